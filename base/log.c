@@ -9,11 +9,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/name.h"
 
 enum { LOG_LINE_BYTES_MAX = 2048 }; /* a line is one write(2), so lines of different threads never mix */
 
 static _Atomic int log_level_min = LOG_INFO_LEVEL;
-static char log_name[64];
+static char log_name[NAME_BYTES_MAX + 2];
 
 static const struct {
 	const char *word, *priority;
@@ -31,7 +32,8 @@ void log_level_set(enum log_level level)
 
 void log_name_set(const char *name)
 {
-	snprintf(log_name, sizeof log_name, "%s%s", name != NULL ? name : "", name != NULL ? " " : "");
+	snprintf(log_name, sizeof log_name, "%.*s%s", (int)sizeof log_name - 2, name != NULL ? name : "",
+	         name != NULL ? " " : "");
 }
 
 static int log_head(char *line, size_t size, enum log_level level)

@@ -107,10 +107,8 @@ enum cli_exit command_cert_node(const struct invocation *invocation, struct aren
 	const char *name = invocation->arguments[0], *address = name;
 	struct cert_node node = cert_node_of(name, cert_directory(invocation));
 	struct problem problem;
-	if (!name_is_valid(name))
-		return command_fail(EXIT_USAGE,
-		                    "'%.80s' is not a valid name of a node: use 1 to %d of A-Z a-z 0-9 . _ -", name,
-		                    NAME_BYTES_MAX);
+	if (!name_is_plain(name))
+		return command_fail(EXIT_USAGE, "'%.80s' is not a valid name of a node: " NAME_PLAIN_RULE, name);
 	for (size_t at = 1; at < invocation->argument_count; at++)
 		node.hosts[node.host_count++] = invocation->arguments[at];
 	if (invocation->argument_count > 1) /* scp(1) wants an IPv6 address in brackets */

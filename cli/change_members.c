@@ -45,8 +45,7 @@ static enum cli_exit member_check(const Etcfs__Control__MemberChangeRequest *req
 	    url_parse(request->peer_url, "the peer URL", arena, &url, &problem) != ERR_OK)
 		return command_fail(EXIT_USAGE, "%s", problem.text);
 	if (request->kind == ETCFS__CONTROL__MEMBER_CHANGE_KIND__add && !name_is_valid(request->member))
-		return command_fail(EXIT_USAGE, "'%s' is not a valid name of a node: use 1 to %d of A-Z a-z 0-9 . _ -",
-		                    request->member, NAME_BYTES_MAX);
+		return command_fail(EXIT_USAGE, "'%s' is not a valid name of a node: " NAME_RULE, request->member);
 	return EXIT_OK;
 }
 

@@ -88,10 +88,9 @@ static enum err member_parse(struct setup *setup, const char *word, struct setup
 		    &setup->problem,
 		    "'%s' is not NAME=ADDRESS, such as n1=10.0.0.1. The file of another machine is given alone", word);
 	member.name = arena_dup_string(setup->arena, bytes_of(word, (size_t)(equals - word)));
-	if (!name_is_valid(member.name))
-		return problem_set(&setup->problem,
-		                   "'%s' is not a valid name of a node: use 1 to %d of A-Z a-z 0-9 . _ -", member.name,
-		                   NAME_BYTES_MAX);
+	if (!name_is_plain(member.name))
+		return problem_set(&setup->problem, "'%s' is not a valid name of a node: " NAME_PLAIN_RULE,
+		                   member.name);
 	TRY(url_parse(member_complete_url(equals + 1, setup->arena), word, setup->arena, &member.url, &setup->problem));
 	if (!member.url.tls)
 		return problem_set(&setup->problem, "%s: etcfs setup uses TLS: leave out the scheme", word);
@@ -142,14 +141,14 @@ static enum err members_read(struct setup *setup)
 /* A cluster of one node has the name and the address of this machine. */
 static enum err members_guess(struct setup *setup)
 {
-	char name[NAME_BYTES_MAX + 1] = "";
+	char name[NAME_PLAIN_BYTES_MAX + 1] = "";
 	const char *address = interface_address(AF_UNSPEC, setup->arena);
 	gethostname(name, sizeof name - 1);
 	name[strcspn(name, ".")] = '\0';
 	if (setup->invocation->name != NULL)
 		snprintf(name, sizeof name, "%s", setup->invocation->name);
 	setup->members[0] = (struct setup_member){
-	    .name = name_is_valid(name) ? arena_dup_string(setup->arena, bytes_of_string(name)) : "n1",
+	    .name = name_is_plain(name) ? arena_dup_string(setup->arena, bytes_of_string(name)) : "n1",
 	    .url = {.tls = true, .host = address != NULL ? address : "127.0.0.1", .port = SETUP_PORT}};
 	setup->self = &setup->members[0];
 	setup->count = 1;

@@ -35,8 +35,7 @@ static enum err cluster_parse_entry(struct option_set *set, const char *word, st
 		return problem_set(problem, "%s: '%s' is not NAME=URL", origin, word);
 	ret_entry->name = arena_dup_string(&set->arena, bytes_of(word, (size_t)(equals - word)));
 	if (!name_is_valid(ret_entry->name))
-		return problem_set(problem, "%s: '%s' is not a valid name: use 1 to %d of A-Z a-z 0-9 . _ -", origin,
-		                   ret_entry->name, NAME_BYTES_MAX);
+		return problem_set(problem, "%s: '%s' is not a valid name: " NAME_RULE, origin, ret_entry->name);
 	return url_parse(equals + 1, origin, &set->arena, &ret_entry->url, problem);
 }
 

@@ -104,8 +104,8 @@ static enum err config_name(struct option_set *set, struct config *config, struc
 	config->name = option_text(set, OPTION_NAME);
 	if (name_is_valid(config->name))
 		return ERR_OK;
-	return problem_set(problem, "%s: '%.80s' is not a valid name: use 1 to %d of A-Z a-z 0-9 . _ -",
-	                   option_origin(set, OPTION_NAME), config->name, NAME_BYTES_MAX);
+	return problem_set(problem, "%s: '%.80s' is not a valid name: " NAME_RULE, option_origin(set, OPTION_NAME),
+	                   config->name);
 }
 
 /* ---- groups ---- */
@@ -153,10 +153,11 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 static enum err config_node(struct option_set *set, struct config *config, struct problem *problem)
 {
 	uint64_t memory;
+	char plain[NAME_PLAIN_BYTES_MAX + 1];
 	TRY(config_name(set, config, problem));
 	config->data_directory = option_text(set, OPTION_DATA_DIR);
 	if (config->data_directory == NULL)
-		config->data_directory = arena_format(&set->arena, "%s.etcfs", config->name);
+		config->data_directory = arena_format(&set->arena, "%s.etcfs", name_plain(config->name, plain));
 	if (config->data_directory[0] == '\0')
 		return problem_set(problem, "%s: the name of the directory is empty",
 		                   option_origin(set, OPTION_DATA_DIR));

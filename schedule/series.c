@@ -8,18 +8,19 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/name.h"
 
 #define SERIES_HEAD "etcfs-%Y-%m-%dT%H%M%SZ"
 
 const char *series_name(const struct series *series, int64_t time_s, char name[SERIES_NAME_BYTES_MAX])
 {
 	struct tm utc;
-	char head[64];
+	char head[64], node[NAME_PLAIN_BYTES_MAX + 1];
 	time_t seconds = time_s;
 	gmtime_r(&seconds, &utc);
 	check(strftime(head, sizeof head, SERIES_HEAD, &utc) != 0);
-	int size =
-	    snprintf(name, SERIES_NAME_BYTES_MAX, "%s-%s-%016" PRIx64 ".backup", head, series->node, series->cluster);
+	int size = snprintf(name, SERIES_NAME_BYTES_MAX, "%s-%s-%016" PRIx64 ".backup", head,
+	                    name_plain(series->node, node), series->cluster);
 	check(size > 0 && size < SERIES_NAME_BYTES_MAX);
 	return name;
 }

@@ -20,7 +20,7 @@ struct series {
 };
 
 #define SERIES_PARTIAL ".partial"
-enum { SERIES_NAME_BYTES_MAX = 128 }; /* a node's name has at most 64 */
+enum { SERIES_NAME_BYTES_MAX = 128 }; /* the node's name is made plain: base/name.h */
 
 /* Returns `name`. `time_s` since 1970. */
 const char *series_name(const struct series *series, int64_t time_s, char name[SERIES_NAME_BYTES_MAX]);

@@ -70,9 +70,7 @@ static enum err members_fill(struct rpc_call *call, const Etcfs__Control__Member
 	change->name = request->member;
 	change->reads_only = request->reads_only;
 	if (!name_is_valid(change->name))
-		return rpc_explain(call, ERR_INVALID,
-		                   "'%.80s' is not a valid name: use 1 to %d of the characters A-Z a-z 0-9 . _ -",
-		                   change->name, NAME_BYTES_MAX);
+		return rpc_explain(call, ERR_INVALID, "'%.80s' is not a valid name: " NAME_RULE, change->name);
 	return ERR_OK;
 }
 

@@ -50,6 +50,20 @@ static int cluster_compare(const void *left, const void *right)
 	return (one->id > other->id) - (one->id < other->id);
 }
 
+/* Members store a URL without TLS as tcp://, and their ids depend on that text. etcd's clients take only http and
+ * https. */
+static char **cluster_shown_urls(const char *stored, size_t *ret_count, struct arena *arena)
+{
+	char **urls = urls_split(stored, ret_count, arena);
+	for (size_t at = 0; at < *ret_count; at++) {
+		struct problem problem;
+		struct url url;
+		if (url_parse(urls[at], "the URL", arena, &url, &problem) == ERR_OK)
+			urls[at] = (char *)url_format(&url, url.tls ? "https" : "http", arena);
+	}
+	return urls;
+}
+
 static Etcdserverpb__Member *cluster_member(const struct replica_member_status *known, struct arena *arena)
 {
 	Etcdserverpb__Member *member = arena_take(arena, sizeof *member);
@@ -59,8 +73,8 @@ static Etcdserverpb__Member *cluster_member(const struct replica_member_status *
 	    .name = arena_dup_string(arena, bytes_of_string(known->name != NULL ? known->name : "")),
 	    .islearner = !known->is_voter,
 	};
-	member->peerurls = urls_split(known->peer_urls, &member->n_peerurls, arena);
-	member->clienturls = urls_split(known->client_urls, &member->n_clienturls, arena);
+	member->peerurls = cluster_shown_urls(known->peer_urls, &member->n_peerurls, arena);
+	member->clienturls = cluster_shown_urls(known->client_urls, &member->n_clienturls, arena);
 	return member;
 }
 

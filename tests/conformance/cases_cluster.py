@@ -120,7 +120,7 @@ def _asked_of_all(c, *words):
 
 def operators_see_all(c):
     c.n2.put("a", "1")
-    said = c.n2.run_etcdctl("member", "list").stdout.decode().replace("tcp://", "http://")
+    said = c.n2.run_etcdctl("member", "list").stdout.decode()
     c.n2.record("etcdctl member list", sorted(line.split(", ", 1)[1] for line in said.splitlines()))
     c.n3.call("Cluster.MemberList")
     c.n3.call("Cluster.MemberList", linearizable=True)

@@ -282,8 +282,6 @@ class Client:
         if isinstance(value, dict):
             value = value | {left: "nearly all" for left, granted in LIFETIMES if _is_fresh(value, left, granted)}
             return {key: self.normal(key, one) for key, one in value.items()}
-        if name == "peerURLs":
-            return [self._normal_text(self._peer_url(url)) for url in value]
         if isinstance(value, list):
             shown = [self.normal(name, one) for one in value]
             return sorted(shown, key=str) if name in UNORDERED else shown
@@ -300,12 +298,6 @@ class Client:
         if name in IDS:
             return self.names.get(value, self.names.get(value & (1 << 64) - 1, value))
         return value
-
-    def _peer_url(self, url):
-        """Members of etcfs speak to each other over TCP, not HTTP."""
-        scheme = "http://" if self.server.name == "etcd" else "tcp://"
-        expect(url.startswith(scheme), f"a peer URL of {self.server.name}: {url}")
-        return f"PEERS://{url[len(scheme):]}"
 
     def _normal_text(self, text):
         if isinstance(text, bytes):

@@ -242,9 +242,6 @@ DIFFERENCES.update(
     maintenance=of(VERSION, ("1.out[0][0].Status.version", "3.4.23", "3.6.11")),
     endpoints=[*of(VERSION, ("4.out[0][0].Status.version", "3.4.23", "3.6.11")),
                *of(HASH, ("8.out[0][0].HashKV.hash", ANY, ANY))],
-    members=of("members of etcfs speak to each other over TCP, not HTTP", (
-        "0.out[0]", "<itself>, started, n1, http://PEER, http://CLIENT, false",
-        "<itself>, started, n1, tcp://PEER, http://CLIENT, false")),
     watches=of(PAST_HEADER, ("8[0].Header.revision", "@+4", "@+3"), ("9[2]", ANY, ANY)),
     a_learner_comes_and_goes=of(
         "fixed: in etcd 3.4, a learner that gets another address becomes a voter (21694)",

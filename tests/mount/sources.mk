@@ -24,6 +24,7 @@ MOUNT_TESTS = \
 	tests/mount/test_links.py \
 	tests/mount/test_local_reads.py \
 	tests/mount/test_locks.py \
+	tests/mount/test_member_calls.py \
 	tests/mount/test_members.py \
 	tests/mount/test_netns.py \
 	tests/mount/test_no_quorum.py \

@@ -502,10 +502,12 @@ static void values_are_read_as_people_type_them(void **state)
 static void names_fit_into_paths_and_lists(void **state)
 {
 	refused(MAKE("--name", ""), "is not a valid name");
-	refused(MAKE("--name", "a/b"), "is not a valid name");
+	refused(MAKE("--name", "a=b"), "is not a valid name");
 	refused(MAKE("--name", "a,b"), "is not a valid name");
 	refused(MAKE("--name", "a\nb"), "is not a valid name");
-	refused(MAKE("--name", "."), "is not a valid name");
+	assert_int_equal(MAKE("--name", "../a b", "--initial-cluster", "../a b=http://127.0.0.1:1"), ERR_OK);
+	assert_string_equal(config.name, "../a b");
+	assert_memory_equal(config.data_directory, "_._a_b_", 7);
 	refused(MAKE("--root-key", "site"), "--root-key");
 	refused(MAKE("--root-key", "/site/"), "--root-key");
 	assert_int_equal(MAKE("--root-key", "/site/a"), ERR_OK);

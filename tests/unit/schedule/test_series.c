@@ -2,6 +2,7 @@
 #include "tests/unit/unit.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "schedule/series.h"
 
@@ -13,6 +14,19 @@ static void a_name_says_when_where_and_of_which_cluster(void **state)
 	assert_string_equal(series_name(&series, 1798006892, name),
 	                    "etcfs-2026-12-23T062132Z-n1-8f985208be377e06.backup");
 	assert_string_equal(series_name(&series, 0, name), "etcfs-1970-01-01T000000Z-n1-8f985208be377e06.backup");
+}
+
+static void any_name_of_a_node_makes_the_name_of_one_file(void **state)
+{
+	char node[256] = "rack/", name[SERIES_NAME_BYTES_MAX];
+	int64_t time_s;
+	bool is_partial;
+	memset(node + 5, 'a', 250);
+	const struct series long_series = {node, 1};
+	assert_null(strchr(series_name(&long_series, 0, name), '/'));
+	assert_int_equal(series_read_name(&long_series, name, &time_s, &is_partial), ERR_OK);
+	node[254] = 'b';
+	assert_int_equal(series_read_name(&long_series, name, &time_s, &is_partial), ERR_NOT_FOUND);
 }
 
 static void names_of_others_do_not_belong_to_the_series(void **state)
@@ -60,6 +74,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_name_says_when_where_and_of_which_cluster),
 	    cmocka_unit_test(names_of_others_do_not_belong_to_the_series),
+	    cmocka_unit_test(any_name_of_a_node_makes_the_name_of_one_file),
 	    cmocka_unit_test(a_name_is_read_back_with_its_time),
 	    cmocka_unit_test(times_after_now_are_the_oldest),
 	};
