@@ -71,6 +71,15 @@ static enum cli_exit target_open_temporary(struct target *target, struct arena *
 	return EXIT_OK;
 }
 
+/* In a directory such as /tmp, another user can put a link or a pipe at the name beforehand. Then the backup would
+ * replace any file, or go to that user. */
+static bool target_is_of_another_user(const struct target *target)
+{
+	struct stat stat_now;
+	return lstat(target->name, &stat_now) == 0 && (S_ISLNK(stat_now.st_mode) || S_ISFIFO(stat_now.st_mode)) &&
+	       stat_now.st_uid != 0 && stat_now.st_uid != geteuid();
+}
+
 /* A link stays a link: the file that it names is replaced. A device or a pipe is written as it is. */
 static enum cli_exit target_open(struct target *target, struct arena *arena)
 {
@@ -81,6 +90,10 @@ static enum cli_exit target_open(struct target *target, struct arena *arena)
 		                               : command_fail(EXIT_USAGE, "a backup is no text for a terminal: name a "
 		                                                          "file, or send the output to a program");
 	}
+	if (target_is_of_another_user(target))
+		return command_fail(EXIT_FAILED,
+		                    "%s is a link or a pipe that belongs to another user: choose another name",
+		                    target->name);
 	if (stat(target->name, &stat_now) == 0 && S_ISDIR(stat_now.st_mode))
 		return command_fail(EXIT_USAGE, "%s is a directory: name a file in it", target->name);
 	if (stat(target->name, &stat_now) == 0 && !S_ISREG(stat_now.st_mode)) {

@@ -70,6 +70,31 @@ static enum cli_exit restoring_add(void *argument, const struct kv_record *recor
 	return EXIT_OK;
 }
 
+static enum cli_exit restoring_add_above(void *argument, const struct kv_record *record, struct arena *scratch)
+{
+	struct restoring *restoring = argument;
+	Etcfs__Control__ImportRequest *request = restoring->request;
+	Etcfs__Control__ApplyFile *file;
+	enum cli_exit status = saved_file(restoring->backup, "/", record, scratch, &file);
+	if (status != EXIT_OK)
+		return status;
+	request->above = arena_more(restoring->arena, request->above, request->n_above, sizeof file);
+	request->above[request->n_above++] = local_dup(file, restoring->arena);
+	return EXIT_OK;
+}
+
+/* The directories above the path may be gone, too. Their permissions protected the files. */
+static enum cli_exit restoring_read_above(struct restoring *restoring)
+{
+	struct bytes path = bytes_of_string(restoring->path);
+	enum cli_exit status = EXIT_OK;
+	for (size_t size = 2; size < path.size && status == EXIT_OK; size++)
+		if (path.data[size - 1] == '/')
+			status =
+			    saved_one(restoring->backup, bytes_of(path.data, size), restoring_add_above, restoring);
+	return status;
+}
+
 static enum cli_exit restore_send(const struct invocation *invocation, Etcfs__Control__ImportRequest *request,
                                   struct trees_restored *restored, struct arena *arena)
 {
@@ -110,6 +135,8 @@ static enum cli_exit restore_read(struct restoring *restoring, const struct invo
 	enum cli_exit status =
 	    invocation->to == NULL ? tree_list(invocation, restoring->path, NULL, arena, &restoring->now) : EXIT_OK;
 	if (status == EXIT_OK)
+		status = restoring_read_above(restoring);
+	if (status == EXIT_OK)
 		status = saved_each(restoring->backup, restoring->path, restoring_add, restoring);
 	if (status == EXIT_OK && restoring->request->n_files == 0)
 		status = command_fail(EXIT_NOT_FOUND, "there is no %s in the backup", restoring->path);
@@ -123,11 +150,13 @@ enum cli_exit restore_from_backup(const struct invocation *invocation, struct ar
 {
 	Etcfs__Control__ImportRequest request = ETCFS__CONTROL__IMPORT_REQUEST__INIT;
 	struct restoring restoring = {.path = invocation->arguments[0], .arena = arena, .request = &request};
-	enum cli_exit status = saved_open(invocation, invocation->from, &restoring.backup);
+	enum cli_exit status = saved_open_files(invocation, invocation->from, &restoring.backup);
 	if (status != EXIT_OK)
 		return status;
 	request.path = proto_data(bytes_of_string(invocation->to != NULL ? invocation->to : restoring.path));
-	request.whole = request.remove = true;
+	const struct backup_about *about = backup_about(restoring.backup);
+	request.whole = request.remove = request.leaves_leased = true;
+	request.keeps_attributes = about->kind == BACKUP_ETCD && !about->has_attributes;
 	status = restore_read(&restoring, invocation, arena);
 	backup_close(restoring.backup);
 	return status;

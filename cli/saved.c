@@ -25,8 +25,25 @@ enum cli_exit saved_open(const struct invocation *invocation, const char *path, 
 	return err == ERR_OK ? EXIT_OK : command_fail(EXIT_FAILED, "%s", problem.text);
 }
 
+enum cli_exit saved_open_files(const struct invocation *invocation, const char *path, struct backup **ret_backup)
+{
+	struct backup *backup;
+	struct problem problem;
+	enum cli_exit status = saved_open(invocation, path, &backup);
+	if (status != EXIT_OK)
+		return status;
+	if (backup_about(backup)->kind == BACKUP_ETCD && backup_check(backup, NULL, &problem) != ERR_OK) {
+		backup_close(backup);
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	}
+	*ret_backup = backup;
+	return EXIT_OK;
+}
+
 static enum cli_exit saved_fail(enum err err)
 {
+	if (err == ERR_CORRUPT)
+		return command_fail(EXIT_FAILED, "the backup is damaged: copy it again, or use another backup");
 	return command_fail(EXIT_FAILED, "the backup cannot be read: %s; see etcfs backup check", err_text(err));
 }
 
@@ -50,6 +67,19 @@ static enum cli_exit saved_each_below(struct backup *backup, struct bytes prefix
 	return err == ERR_OK || err == ERR_NOT_FOUND ? status : saved_fail(err);
 }
 
+enum cli_exit saved_one(struct backup *backup, struct bytes key, saved_visit *visit, void *argument)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct kv_record record;
+	enum err err = backup_seek(backup, key);
+	if (err == ERR_OK)
+		err = backup_next(backup, &arena, &record);
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return saved_fail(err);
+	return err == ERR_OK && bytes_equal(record.key, key) ? visit(argument, &record, &arena) : EXIT_OK;
+}
+
 /* "/a" has the key "/a", and those that begin with "/a/". Other keys can be between them. */
 enum cli_exit saved_each(struct backup *backup, const char *path, saved_visit *visit, void *argument)
 {
@@ -59,16 +89,20 @@ enum cli_exit saved_each(struct backup *backup, const char *path, saved_visit *v
 	if (file.size != 0 && file.data[file.size - 1] == '/')
 		file.size--;
 	const char *below = arena_format(&arena, "%.*s/", (int)file.size, path);
-	struct kv_record record;
-	enum err err = file.size != 0 ? backup_seek(backup, file) : ERR_NOT_FOUND;
-	if (err == ERR_OK)
-		err = backup_next(backup, &arena, &record);
-	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		return saved_fail(err);
-	enum cli_exit status = EXIT_OK;
-	if (err == ERR_OK && bytes_equal(record.key, file))
-		status = visit(argument, &record, &arena);
+	enum cli_exit status = file.size != 0 ? saved_one(backup, file, visit, argument) : EXIT_OK;
 	return status == EXIT_OK ? saved_each_below(backup, bytes_of_string(below), visit, argument) : status;
+}
+
+static enum cli_exit saved_try(void *backup, const struct kv_record *record, struct arena *arena)
+{
+	struct kv_record whole = *record;
+	enum err err = backup_content(backup, arena, &whole);
+	return err == ERR_OK ? EXIT_OK : saved_fail(err);
+}
+
+enum cli_exit saved_check(struct backup *backup, const char *path)
+{
+	return saved_each(backup, path, saved_try, backup);
 }
 
 /* ---- files ---- */

@@ -8,11 +8,19 @@
 /* Opens the backup at this path, with the passphrase of --passphrase-file. "-" is standard input. Prints errors, as the
  * other functions do. */
 enum cli_exit saved_open(const struct invocation *invocation, const char *path, struct backup **ret_backup) MUST_USE;
+/* The same for a caller that reads its files. A snapshot of etcd has only one checksum for everything, so this compares
+ * it first. Ours have one for each block. */
+enum cli_exit saved_open_files(const struct invocation *invocation, const char *path,
+                               struct backup **ret_backup) MUST_USE;
 
 /* Calls `visit` for each record at and below the path, in the order of keys. The record is lent for the call. Values
  * can be left out: see backup_content(). */
 typedef enum cli_exit saved_visit(void *argument, const struct kv_record *record, struct arena *arena);
 enum cli_exit saved_each(struct backup *backup, const char *path, saved_visit *visit, void *argument) MUST_USE;
+/* The same for one key, if the backup has it. */
+enum cli_exit saved_one(struct backup *backup, struct bytes key, saved_visit *visit, void *argument) MUST_USE;
+/* Reads everything at and below the path, to see that nothing of it is damaged. */
+enum cli_exit saved_check(struct backup *backup, const char *path) MUST_USE;
 
 /* The files at and below the path, as tree_list() returns them. */
 enum cli_exit saved_list(struct backup *backup, const char *path, struct arena *arena,

@@ -52,7 +52,7 @@ enum cli_exit command_backup_ls(const struct invocation *invocation, struct aren
 	struct backup *backup;
 	struct tree_listing listing;
 	const char *path = backup_path(invocation);
-	enum cli_exit status = saved_open(invocation, invocation->arguments[0], &backup);
+	enum cli_exit status = saved_open_files(invocation, invocation->arguments[0], &backup);
 	if (status != EXIT_OK)
 		return status;
 	status = saved_list(backup, path, arena, &listing);
@@ -68,7 +68,7 @@ enum cli_exit command_backup_cat(const struct invocation *invocation, struct are
 {
 	struct backup *backup;
 	struct bytes content;
-	enum cli_exit status = saved_open(invocation, invocation->arguments[0], &backup);
+	enum cli_exit status = saved_open_files(invocation, invocation->arguments[0], &backup);
 	if (status != EXIT_OK)
 		return status;
 	status = saved_content(backup, bytes_of_string(invocation->arguments[1]), arena, &content);
@@ -89,7 +89,7 @@ static enum cli_exit diff_content(const struct difference_side *side, const Etcf
 static enum cli_exit diff_read(const struct invocation *invocation, const char *file, struct arena *arena,
                                struct backup **backup, struct difference_side *side)
 {
-	enum cli_exit status = saved_open(invocation, file, backup);
+	enum cli_exit status = saved_open_files(invocation, file, backup);
 	if (status != EXIT_OK)
 		return status;
 	*side = (struct difference_side){.source = *backup, .content = diff_content};
@@ -143,11 +143,13 @@ static enum cli_exit extract_add(void *argument, const struct kv_record *record,
 enum cli_exit command_backup_extract(const struct invocation *invocation, struct arena *arena)
 {
 	struct extract extract = {.invocation = invocation};
-	enum cli_exit status = saved_open(invocation, invocation->arguments[0], &extract.backup);
+	enum cli_exit status = saved_open_files(invocation, invocation->arguments[0], &extract.backup);
 	if (status != EXIT_OK)
 		return status;
 	progress_begin(&extract.progress, "extracting");
-	status = saved_each(extract.backup, invocation->arguments[1], extract_add, &extract);
+	status = saved_check(extract.backup, invocation->arguments[1]);
+	if (status == EXIT_OK)
+		status = saved_each(extract.backup, invocation->arguments[1], extract_add, &extract);
 	if (status == EXIT_OK && extract.writer == NULL)
 		status = command_fail(EXIT_NOT_FOUND, "there is no %s in the backup", invocation->arguments[1]);
 	if (status == EXIT_OK)

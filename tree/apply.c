@@ -86,11 +86,33 @@ static bool apply_is_top(const struct tree_making *making, struct bytes key, str
 	return making->now || kv_directory(making->plan->view, key, &directory) == ERR_OK;
 }
 
+/* Only the content changes. Other content for a link or a device makes a regular file of it. */
+static enum err apply_content(const struct tree_making *making, struct bytes value, struct kv_record *ret_wanted)
+{
+	struct kv_record record = *making->now;
+	struct attr attr;
+	enum err err = tree_attr(&record, &attr);
+	if (err != ERR_OK)
+		return err;
+	if (record.attr.size != 0 && !bytes_equal(record.value, value)) {
+		if (!S_ISREG(attr.mode) && !S_ISDIR(attr.mode))
+			attr = (struct attr){.mode = S_IFREG | S_IRUSR | S_IWUSR, .uid = attr.uid, .gid = attr.gid};
+		attr.mtime_ns = attr.ctime_ns = making->plan->now_ns;
+		record.attr = attr_encode(&attr, making->arena);
+		record.attr_is_older = false;
+	}
+	record.value = value;
+	*ret_wanted = record;
+	return ERR_OK;
+}
+
 static enum err apply_make(const struct tree_making *making, struct kv_record *ret_wanted)
 {
 	const struct tree_apply *asked = making->argument;
 	const struct tree_want *want = &asked->wants[making->at];
 	struct attr attr;
+	if (want->is_bare && making->now && asked->keeps_attributes)
+		return apply_content(making, want->value, ret_wanted);
 	if (want->is_bare) {
 		*ret_wanted = (struct kv_record){.key = want->key, .value = want->value, .is_open = want->is_open};
 		return ERR_OK;
@@ -152,17 +174,30 @@ static enum err apply_siblings(struct tree_plan *plan, const struct tree_apply *
 	return err;
 }
 
-/* Creates the missing directories above the path. */
-static enum err apply_above(struct tree_plan *plan, const struct tree_apply *asked)
+static enum err apply_make_above(struct tree_plan *plan, const struct tree_apply *asked, struct bytes key,
+                                 struct arena *arena, struct kv_record *ret_made)
 {
-	AUTO_ARENA struct arena scratch;
-	arena_init(&scratch);
+	struct tree_apply given = {.wants = asked->above};
+	for (size_t at = 0; at < asked->above_count; at++)
+		if (bytes_equal(asked->above[at].key, key))
+			return apply_make(&(struct tree_making){plan, &given, at, NULL, arena}, ret_made);
 	struct attr attr = {.mode = APPLY_MODE_ABOVE,
 	                    .uid = asked->uid,
 	                    .gid = asked->gid,
 	                    .atime_ns = plan->now_ns,
 	                    .mtime_ns = plan->now_ns,
 	                    .ctime_ns = plan->now_ns};
+	enum err err = apply_inherit(plan, key, &attr);
+	if (err == ERR_OK)
+		*ret_made = (struct kv_record){.key = key, .attr = attr_encode(&attr, arena)};
+	return err;
+}
+
+/* Creates the missing directories above the path. */
+static enum err apply_above(struct tree_plan *plan, const struct tree_apply *asked)
+{
+	AUTO_ARENA struct arena scratch;
+	arena_init(&scratch);
 	enum err err = ERR_OK;
 	for (size_t size = 2; size < plan->path.size && err == ERR_OK; size++) {
 		struct tree_want above = {.key = bytes_of(plan->path.data, size)};
@@ -173,10 +208,9 @@ static enum err apply_above(struct tree_plan *plan, const struct tree_apply *ask
 		if (err != ERR_NOT_FOUND)
 			continue;
 		err = apply_sibling(plan, &above, &scratch);
-		struct attr inherited = attr;
+		struct kv_record made;
 		if (err == ERR_OK)
-			err = apply_inherit(plan, above.key, &inherited);
-		struct kv_record made = {.key = above.key, .attr = attr_encode(&inherited, &scratch)};
+			err = apply_make_above(plan, asked, above.key, &scratch, &made);
 		if (err == ERR_OK)
 			err = tree_plan_put(plan, NULL, &made);
 	}
@@ -282,6 +316,8 @@ static enum err apply_wanted(struct tree_plan *plan, const struct tree_apply *wh
 {
 	struct tree_apply without_root = *whole, *asked = &without_root;
 	struct tree_match match = {.remove = asked->remove,
+	                           .leaves_leased = asked->leaves_leased,
+	                           .keeps_attributes = asked->keeps_attributes,
 	                           .wanted_count = asked->count,
 	                           .part = asked->part,
 	                           .make = apply_make,

@@ -85,7 +85,7 @@ static enum err match_remove(struct tree_plan *plan, const struct tree_match *ma
 	if (directory.size == 0) {
 		++*at;
 		if (tree_is_directory(now->key))
-			return match_reset(plan, now);
+			return match->keeps_attributes ? ERR_OK : match_reset(plan, now);
 		tree_plan_delete(plan, now);
 		return tree_plan_check(plan);
 	}
@@ -101,7 +101,7 @@ static enum err match_put(struct tree_plan *plan, const struct tree_match *match
 	struct kv_record whole, made;
 	AUTO_ARENA struct arena scratch; /* existing records are only read */
 	arena_init(&scratch);
-	if (now && match->revisions && (match->revisions[wanted] == now->mod_revision || now->lease != 0))
+	if (now && match->revisions && match->revisions[wanted] == now->mod_revision)
 		return ERR_OK;
 	enum err err = now ? kv_get(plan->view, now->key, &scratch, &whole) : ERR_OK;
 	struct tree_making making = {plan, match->argument, wanted, now ? &whole : NULL, &scratch};
@@ -127,7 +127,7 @@ static enum err match_want(struct matching *matching, const struct kv_record *no
 	size_t same_as = match->same_as ? match->same_as[wanted] : 0;
 	struct bytes link_to = match->link_to ? match->link_to[wanted] : BYTES_NONE;
 	enum err err = ERR_OK;
-	if (match->is_left && match->is_left[wanted])
+	if ((match->is_left && match->is_left[wanted]) || (match->leaves_leased && now && now->lease != 0))
 		return ERR_OK;
 	if (same_as != 0)
 		err = tree_plan_link(plan, now, match->wanted[wanted], match->wanted[same_as - 1],

@@ -18,7 +18,7 @@ struct tree_making {
 };
 typedef enum err (*tree_make)(const struct tree_making *making, struct kv_record *ret_wanted);
 
-/* Keys with a lease are not deleted. If there are `revisions`, they are not changed either. */
+/* Keys with a lease are not deleted. */
 struct tree_match {
 	struct tree_records now;
 	const struct bytes *wanted; /* keys, ascending */
@@ -32,8 +32,8 @@ struct tree_match {
 	const struct bytes *link_to;
 	const bool *is_left; /* wanted keys that stay as they are. NULL: none */
 	size_t wanted_count;
-	struct tree_part *part; /* see tree_apply */
-	bool remove;
+	struct tree_part *part;                       /* see tree_apply */
+	bool remove, leaves_leased, keeps_attributes; /* the same */
 	tree_make make;
 	void *argument;
 };

@@ -95,7 +95,7 @@ static enum err restore_read(struct tree_plan *plan, int64_t revision, struct tr
 enum err tree_restore(struct tree_plan *plan, int64_t revision)
 {
 	struct restore restore = {.revision = revision};
-	struct tree_match match = {.remove = true, .make = restore_make, .argument = &restore};
+	struct tree_match match = {.remove = true, .leaves_leased = true, .make = restore_make, .argument = &restore};
 	enum err err = restore_read(plan, revision, &restore.then);
 	if (err == ERR_OK)
 		err = restore_read(plan, kv_view_revision(plan->view), &match.now);

@@ -141,7 +141,12 @@ struct tree_part {
 struct tree_apply {
 	const struct tree_want *wants;
 	size_t count;
+	/* Directories above the path, as they are made if they are missing. Others get mode 0755. */
+	const struct tree_want *above;
+	size_t above_count;
 	bool remove;            /* delete what is not wanted, except keys with a lease */
+	bool leaves_leased;     /* do not change those either */
+	bool keeps_attributes;  /* existing files and directories keep theirs, if none are wanted */
 	bool existing;          /* skip wanted directories that do not exist */
 	uint32_t uid, gid;      /* for new files; existing ones keep their owner and their xattrs */
 	int64_t base_revision;  /* not 0: ERR_CONFLICT if anything at or below the path has changed since */

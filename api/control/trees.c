@@ -486,6 +486,14 @@ static enum err import_wants(struct rpc_call *call, const Etcfs__Control__ApplyR
 	return err;
 }
 
+static enum err import_above(struct rpc_call *call, const Etcfs__Control__ImportRequest *request,
+                             struct tree_want **ret_wants)
+{
+	const Etcfs__Control__ApplyRequest above = {
+	    .n_files = request->n_above, .files = request->above, .archive = true};
+	return import_wants(call, &above, BYTES_NONE, ret_wants);
+}
+
 static enum err import_make(struct rpc_call *call, struct kv_command *ret_command)
 {
 	const Etcfs__Control__ImportRequest *request = (const Etcfs__Control__ImportRequest *)call->request;
@@ -493,10 +501,12 @@ static enum err import_make(struct rpc_call *call, struct kv_command *ret_comman
 	    .path = request->path, .n_files = request->n_files, .files = request->files, .archive = true};
 	struct planned *planned = call->state;
 	struct bytes path = tree_path(request->path);
-	struct tree_want *wants = NULL;
+	struct tree_want *wants = NULL, *above = NULL;
 	enum err err = apply_check_path(call, request->path);
 	if (err == ERR_OK)
 		err = import_wants(call, &files, path, &wants);
+	if (err == ERR_OK)
+		err = import_above(call, request, &above);
 	if (err != ERR_OK)
 		return err;
 	planned_begin(call, planned, path);
@@ -507,7 +517,11 @@ static enum err import_make(struct rpc_call *call, struct kv_command *ret_comman
 	                                   .seen = request->seen_revision};
 	const struct tree_apply asked = {.wants = wants,
 	                                 .count = request->n_files,
+	                                 .above = above,
+	                                 .above_count = request->n_above,
 	                                 .remove = request->remove && !request->existing,
+	                                 .leaves_leased = request->leaves_leased,
+	                                 .keeps_attributes = request->keeps_attributes,
 	                                 .existing = request->existing,
 	                                 .part = &planned->part};
 	return planned_finish(call, tree_apply(&planned->tree, &asked), request->dry_run, ret_command);

@@ -48,6 +48,9 @@ enum err etcd_open(struct source *source, struct etcd **ret_etcd, struct problem
 	                          .is_plain_copy = source_size(source) % ETCD_SECTOR_BYTES != ETCD_DIGEST_BYTES,
 	                          .file_bytes = source_size(source)};
 	enum err err = bolt_open(source, &etcd->bolt, ret_problem);
+	if (err == ERR_OK && etcd->about.is_plain_copy && source_size(source) % etcd->bolt.meta.page_bytes != 0)
+		err = problem_of(ERR_CORRUPT, ret_problem,
+		                 "its end is missing or damaged: copy it again, or use another snapshot");
 	if (err == ERR_OK)
 		err = etcd_problem(etcd_scan(etcd), ret_problem);
 	if (err == ERR_OK)

@@ -117,6 +117,81 @@ def snapshots_of_etcd_and_encrypted_backups(cluster):
     expect(n1.etcfs("backup", "diff", folder / "snapshot", "/d") == "", "it has the attributes, too")
 
 
+def modes(node, *names):
+    return sh(f"stat -c '%a %u' {' '.join(names)}", cwd=node.mount).splitlines()
+
+
+def a_restored_file_is_as_closed_as_it_was(cluster):
+    """Only the directories above it keep others out."""
+    n1, backup = cluster[1], cluster.folder / "closed"
+    sh("mkdir -p top/closed/sub && echo secret > top/closed/sub/key && chmod 710 top/closed &&"
+       "chown 7 top/closed && setfacl -m u:5:x top/closed", cwd=n1.mount)
+    before = sh("getfacl top/closed top/closed/sub", cwd=n1.mount)
+    for kind in ((), ("--etcd",)):
+        n1.etcfs("backup", *kind, backup)
+        sh("rm -r top/closed && chmod 751 top", cwd=n1.mount)
+        revision = now(n1)
+        n1.etcfs("restore", "--from", backup, "/top/closed/sub/key")
+        expect_same_text(before, sh("getfacl top/closed top/closed/sub", cwd=n1.mount), "the directories above")
+        expect(modes(n1, "top") == ["751 0"] and now(n1) == revision + 1, "one that exists stays; it is one revision")
+        sh("chmod 755 top", cwd=n1.mount)
+
+
+def a_snapshot_without_attributes_opens_no_file(cluster):
+    n1, backup = cluster[1], cluster.folder / "bare"
+    sh("mkdir -m 700 own && echo 1 > own/same && echo 1 > own/changed && chmod 600 own/* && chown 7 own/*",
+       cwd=n1.mount)
+    n1.etcfs("backup", "--etcd", "--bare", backup)
+    save(n1 / "own/changed", "2\n")
+    said = n1.etcfs("restore", "--from", backup, "/own")
+    expect(modes(n1, "own", "own/same", "own/changed") == ["700 0", "600 7", "600 7"], f"nothing is opened:\n{said}")
+    expect(load(n1 / "own/changed") == "1\n" and "/own/same" not in said, f"only the content comes back:\n{said}")
+
+
+def a_restore_leaves_keys_with_a_lease_alone(cluster):
+    n1, backup = cluster[1], cluster.folder / "unleased"
+    etcdctl.put(n1, "/service/leader", b"former")
+    n1.etcfs("backup", backup)
+    etcdctl.run(n1, "put", "--lease", f"{etcdctl.ask(n1, 'lease', 'grant', '3600')['ID']:x}", "/service/leader", "now")
+    n1.etcfs("restore", "--from", backup, "/service")
+    expect(load(n1 / "service/leader") == "now", "the client that keeps the lease alive has its value")
+
+
+def a_damaged_file_changes_nothing(cluster):
+    n1, folder = cluster[1], cluster.folder
+    (n1 / "whole").mkdir()
+    save(n1 / "whole/a", "the first file")
+    (n1 / "whole/z").write_bytes(last := os.urandom(MEBIBYTE // 2))
+    n1.etcfs("backup", folder / "ours")
+    n1.etcfs("backup", "--etcd", folder / "theirs")
+    save(n1 / "whole/a", "changed")
+    revision, damaged = now(n1), folder / "damaged"
+    for name in ("ours", "theirs"):
+        good = (folder / name).read_bytes()
+        at = good.index(last[300_000:300_020])
+        for content in (good[:at] + bytes([good[at] ^ 1]) + good[at + 1:], good[:-5], good + b"\n"):
+            damaged.write_bytes(content)
+            for words in (("backup", "check", damaged), ("backup", "cat", damaged, "/whole/z"),
+                          ("backup", "extract", damaged, "/whole", folder / "nothing"),
+                          ("restore", "--from", damaged, "--to", "/nothing", "/whole")):
+                said = n1.etcfs(*words, status=1)
+                expect("damaged" in said, f"{name}, {words}: {said[:200]}")
+                expect(now(n1) == revision and not (folder / "nothing").exists(), f"{name}, {words} changes nothing")
+
+
+def a_backup_goes_through_no_link_or_pipe_of_another_user(cluster):
+    n1, folder = cluster[1], cluster.folder / "shared"
+    folder.mkdir()
+    save(folder / "precious", "precious")
+    sh("ln -s precious link && mkfifo pipe && chown -h 7 link pipe", cwd=folder)
+    for name in ("link", "pipe"):
+        expect("belongs to another user" in n1.etcfs("backup", folder / name, status=1), f"the {name} is refused")
+    expect(load(folder / "precious") == "precious", "the file stays")
+    sh("chown -h 0 link", cwd=folder)
+    n1.etcfs("backup", folder / "link")
+    expect("a backup of etcfs" in n1.etcfs("backup", "check", folder / "precious"), "a link of one's own is followed")
+
+
 def mistakes_are_explained(cluster):
     n1, folder = cluster[1], cluster.folder
     (folder / "cut").write_bytes((folder / "b.etcfs").read_bytes()[:5000])
@@ -138,4 +213,7 @@ def mistakes_are_explained(cluster):
 
 require("setfacl", "setfattr", "etcdctl")
 run(Cluster(2), a_backup_has_everything, files_come_back_from_a_backup_in_one_revision,
-    snapshots_of_etcd_and_encrypted_backups, a_failed_backup_leaves_the_former_one, mistakes_are_explained)
+    snapshots_of_etcd_and_encrypted_backups, a_failed_backup_leaves_the_former_one,
+    a_restored_file_is_as_closed_as_it_was, a_snapshot_without_attributes_opens_no_file,
+    a_restore_leaves_keys_with_a_lease_alone, a_damaged_file_changes_nothing,
+    a_backup_goes_through_no_link_or_pipe_of_another_user, mistakes_are_explained)

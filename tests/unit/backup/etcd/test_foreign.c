@@ -127,6 +127,10 @@ static void a_cut_file_is_refused(void **state)
 	fill(snapped);
 	for (size_t size = 0; size < snapped->file.size - DIGEST_BYTES; size += 7000)
 		assert_int_not_equal(snapped_check(snapped, bytes_of(snapped->file.data, size)), ERR_OK);
+	for (size_t lost = 1; lost < DIGEST_BYTES; lost++) {
+		struct bytes cut = bytes_of(snapped->file.data, snapped->file.size - lost);
+		assert_int_equal(snapped_check(snapped, cut), ERR_CORRUPT);
+	}
 }
 
 static void a_copy_of_the_database_says_so(void **state)
