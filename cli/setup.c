@@ -23,10 +23,7 @@
 #define SETUP_PORT "2380"
 #define SETUP_CLIENT_PORT "2379"
 
-enum {
-	SETUP_MEMBERS_MAX = 9, /* of a new cluster: all of them vote */
-	SETUP_CONFIG_BYTES_MAX = 256 << 10,
-};
+enum { SETUP_MEMBERS_MAX = 9 /* of a new cluster: all of them vote */ };
 
 struct setup_member {
 	const char *name;
@@ -465,6 +462,23 @@ static enum err add_self(struct setup *setup, const struct setup_node *node)
 	return ERR_OK;
 }
 
+/* `own` has no name if the options of this machine were not read. */
+static void add_mark_existing(struct setup *setup, const struct setup_node *own)
+{
+	struct problem problem;
+	enum err err = own->name != NULL ? setup_machine_mark_existing(&setup->machine, own, setup->arena, &problem)
+	                                 : ERR_NOT_FOUND;
+	if (err == ERR_OK)
+		printf("\n%s now has the line '" SETUP_EXISTING "'.\n"
+		       "So this node does not begin another cluster if it loses its disk.\n",
+		       setup->machine.config_file);
+	else if (err != ERR_NOT_FOUND)
+		fprintf(stderr,
+		        "etcfs: %s. Add the line '" SETUP_EXISTING "', so that this node does not begin "
+		        "another cluster if it loses its disk\n",
+		        problem.text);
+}
+
 /* Other machines get files. */
 static enum err add_others(struct setup *setup, const struct setup_node *own, const struct url *join)
 {
@@ -487,6 +501,7 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 	       added > 1 ? "s" : "");
 	tell_copies(setup);
 	tell_start(setup, " there", false);
+	add_mark_existing(setup, own);
 	return ERR_OK;
 }
 

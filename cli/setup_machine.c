@@ -3,10 +3,13 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "base/file.h"
 
 const char *setup_path(const struct setup_machine *machine, const char *path, struct arena *arena)
 {
@@ -27,7 +30,7 @@ bool setup_machine_is_set_up(const struct setup_machine *machine)
 
 /* ---- checks ---- */
 
-/* False, too, if there is something else than a directory. */
+/* False, too, if there is something else than a directory. A new disk has only lost+found. */
 static bool directory_is_empty(const char *path)
 {
 	DIR *directory = opendir(path);
@@ -35,7 +38,8 @@ static bool directory_is_empty(const char *path)
 		return errno == ENOENT;
 	bool is_empty = true;
 	for (const struct dirent *entry; is_empty && (entry = readdir(directory)) != NULL;)
-		is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
+		is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+		           strcmp(entry->d_name, "lost+found") == 0;
 	closedir(directory);
 	return is_empty;
 }
@@ -130,4 +134,27 @@ enum err setup_machine_install(const struct setup_machine *machine, const struct
 	if (err != ERR_OK)
 		machine_remove_certificates(certificates, arena);
 	return err;
+}
+
+enum err setup_machine_mark_existing(const struct setup_machine *machine, const struct setup_node *node,
+                                     struct arena *arena, struct problem *ret_problem)
+{
+	const char *config = setup_path(machine, machine->config_file, arena),
+	           *data = node->data_directory != NULL ? node->data_directory : SETUP_DATA_DIRECTORY;
+	bool knows_others = node->join != NULL || (node->initial_cluster != NULL && strchr(node->initial_cluster, ','));
+	if (knows_others || node->initial_cluster_state != NULL || directory_is_empty(setup_path(machine, data, arena)))
+		return ERR_NOT_FOUND;
+	struct bytes text;
+	if (file_read(config, SETUP_CONFIG_BYTES_MAX, arena, &text) != ERR_OK ||
+	    memchr(text.data, 0, text.size) != NULL)
+		return problem_set(ret_problem, "%s is no text in UTF-8", config);
+	const char *lines =
+	    "\n# This node has begun its cluster, and must not begin another one with an empty disk.\n" SETUP_EXISTING
+	    "\n";
+	int fd = open(config, O_WRONLY | O_APPEND | O_CLOEXEC);
+	bool is_added = fd >= 0 && file_write_all(fd, bytes_of_string(lines)) == ERR_OK && fsync(fd) == 0;
+	int error = errno;
+	if (fd >= 0)
+		close(fd);
+	return is_added ? ERR_OK : problem_set(ret_problem, "%s cannot be written: %s", config, strerror(error));
 }

@@ -17,6 +17,7 @@ static const struct setup_row {
     {"listen-peer-urls", offsetof(struct setup_node, listen_peer_url)},
     {"initial-advertise-peer-urls", offsetof(struct setup_node, advertise_peer_url)},
     {"initial-cluster", offsetof(struct setup_node, initial_cluster)},
+    {"initial-cluster-state", offsetof(struct setup_node, initial_cluster_state)},
     {"join", offsetof(struct setup_node, join)},
     {"replace", offsetof(struct setup_node, replace)},
 };

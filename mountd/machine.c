@@ -75,7 +75,8 @@ static bool machine_directory_has_entries(const char *path)
 		return errno == EACCES; /* there is a file; the error comes when it is opened */
 	bool found = false;
 	for (const struct dirent *entry; !found && (entry = readdir(directory)) != NULL;)
-		found = strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+		found = strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+		        strcmp(entry->d_name, "lost+found") != 0; /* a new disk has it */
 	closedir(directory);
 	return found;
 }

@@ -104,11 +104,35 @@ def a_node_moves_to_another_address(site):
     expect(site[2].run("cat /etc.d/nginx/moved") == "moved\n", "the nodes work together")
 
 
+def the_first_node_begins_no_second_cluster_with_a_new_disk(site):
+    """Its options still name the backup that it began with."""
+    site[1].power_off()
+    shutil.rmtree(site[1] / "var/lib/etcfs")
+    (site[1] / "var/lib/etcfs/lost+found").mkdir(parents=True)
+    site[1].run("systemctl start etcfsd", 1)
+    expect("holds no node" in site[1].log_tail(), f"the log says why:\n{site[1].log_tail()}")
+
+
+def the_machine_that_is_left_may_have_joined(site):
+    """It also has a line of an earlier move, with which the new cluster would give out revisions twice."""
+    left = site[2]
+
+    def revision():
+        return int(left.run("cat /etc.d/.etcfs/revision"))
+    before = revision()
+    left.run("echo 'keep-revisions = true' >>/etc/etcfsd.conf")
+    for item in PAGE.take("A majority", last="systemctl start"):
+        left.run(item.text)
+    expect_members(site, 2)
+    expect(revision() > before + 1_000_000, "the revisions continue far ahead")
+
+
 def a_lost_cluster_begins_again(site):
     shutil.copy(site[1] / "root/etcfs.backup", site.folder)
     for number in (1, 2):
         site[number].replace()
     shutil.copy(site.folder / "etcfs.backup", site[1] / "root")
+    (site[1] / "var/lib/etcfs/lost+found").mkdir(parents=True)  # a new disk
     follow(site, PAGE, "Everything")
     expect_members(site, 1)
 
@@ -160,5 +184,6 @@ if __name__ == "__main__":
     require("ip", "unshare", "nsenter", "setpriv", "faketime", "etcdctl", "etcd", "/usr/bin/python3")
     run(Site(), a_cluster_has_worked_for_two_hours, a_backup_is_made_every_day_or_at_once, a_lost_directory_comes_back,
         a_lost_disk_is_replaced, a_lost_machine_is_replaced, one_machine_of_three_becomes_a_cluster,
-        a_node_moves_to_another_address, a_lost_cluster_begins_again, a_cluster_moves_from_etcd_and_to_etcd,
+        a_node_moves_to_another_address, the_first_node_begins_no_second_cluster_with_a_new_disk,
+        the_machine_that_is_left_may_have_joined, a_lost_cluster_begins_again, a_cluster_moves_from_etcd_and_to_etcd,
         every_command_and_option_of_the_docs_exists, every_command_was_run)

@@ -39,7 +39,7 @@ class Machine:
         return next(self.root.glob("**/etcfsd.conf"))
 
     def options(self):
-        return dict(line.split(" = ") for line in load(self.config).splitlines() if not line.startswith("#"))
+        return dict(line.split(" = ") for line in load(self.config).splitlines() if line[:1] not in ("", "#"))
 
     def command(self):
         """The daemon reads the options, but its directories are below those of the machine."""
