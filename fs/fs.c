@@ -114,6 +114,7 @@ static void fs_follow(struct fs *fs, const struct kv_change *change)
 	if (change->time_ns > atomic_load(&fs->newest_time_ns))
 		atomic_store(&fs->newest_time_ns, change->time_ns);
 	lock_table_changed(fs->locks, change);
+	remains_follow(fs, change);
 	replay_changing(fs->replay, change, note, fs_is_own(fs, note) ? REPLAY_OWN : REPLAY_REMOTE);
 	node_follow(fs->nodes, change, note, fs_node_deleted, fs);
 	replay_changed(fs->replay);

@@ -83,17 +83,38 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory)
 	replay_park(call->fs->replay, directory);
 }
 
-enum verdict call_directory_gone(struct call *call, size_t at)
+static enum verdict call_stale_once(struct call *call, size_t at)
 {
-	call->stale_directory = node_id(call->nodes[at]);
-	return last_nodes_is(&call->fs->last_stale, call->thread, call->stale_directory) ? VERDICT_ABSENT
-	                                                                                 : VERDICT_STALE;
+	call->stale_node = node_id(call->nodes[at]);
+	return last_nodes_is(&call->fs->last_stale, call->thread, call->stale_node) ? VERDICT_ABSENT : VERDICT_STALE;
+}
+
+enum verdict call_gone(struct call *call, size_t at)
+{
+	uint64_t retry_ns = CALL_RETRY_MS * CLOCK_NS_PER_MS;
+	uint64_t since_ns = call->begun_ns > retry_ns ? call->begun_ns - retry_ns : 0;
+	return last_nodes_has_since(&call->fs->last_stale, call->thread, since_ns) ? VERDICT_ABSENT
+	                                                                           : call_stale_once(call, at);
+}
+
+enum verdict call_directory_replaced(struct call *call)
+{
+	return call_stale_once(call, 0);
+}
+
+/* A request that changes something is the last one of its system call, unless it says ESTALE. */
+static void call_note_stale(struct call *call, int error)
+{
+	if (error == ESTALE && call->stale_node != 0)
+		last_nodes_set(&call->fs->last_stale, call->thread, call->stale_node);
+	else if (call->kind->need == CALL_CHANGES || call->kind->need == CALL_WRITES_ON)
+		last_nodes_forget(&call->fs->last_stale, call->thread);
 }
 
 enum verdict call_directory(struct call *call, struct kv_view *view, size_t at, struct object *ret_directory)
 {
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[at], &call->scratch, ret_directory);
-	return verdict == VERDICT_STALE ? call_directory_gone(call, at) : verdict;
+	return verdict == VERDICT_STALE ? call_gone(call, at) : verdict;
 }
 
 /* ---- ending ---- */
@@ -112,8 +133,7 @@ void call_finish(struct call *call, int error)
 	if (answers) {
 		if (call->armed)
 			fuse_req_interrupt_func(call->req, NULL, NULL);
-		if (error == ESTALE && call->stale_directory != 0)
-			last_nodes_set(&call->fs->last_stale, call->thread, call->stale_directory);
+		call_note_stale(call, error);
 		call->kind->finish(call, error);
 	}
 	if (call->kind->end)

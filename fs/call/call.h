@@ -41,6 +41,7 @@ enum {
 	 * timeout once. */
 	CALL_FAILED_MS = 1000,
 	CALL_FAILED_WAIT_MS = 100,
+	CALL_RETRY_MS = 1000,           /* after ESTALE, the kernel's second try begins within this time */
 	CALL_UNINTERRUPTIBLE_MS = 2000, /* longer than an election takes */
 };
 
@@ -121,9 +122,9 @@ struct call {
 	bool reports_save; /* the caller gets the error of the commit that the call waits for */
 	int space;         /* enum space: the cluster's answer */
 	struct call_found found;
-	uint64_t stale_directory; /* in which a name was looked up; 0: none */
-	int64_t revision;         /* of the result */
-	uint64_t index;           /* of its log entry */
+	uint64_t stale_node; /* for which the call says ESTALE, see call_gone(); 0: none */
+	int64_t revision;    /* of the result */
+	uint64_t index;      /* of its log entry */
 };
 
 struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kind);
@@ -152,10 +153,14 @@ void call_answer_overdue(struct fs *fs);
 bool call_is_canceled(struct call *call);
 /* False: the call was not in the state `from` any more. */
 bool call_move(struct call *call, enum call_state from, enum call_state to);
-/* The verdict on a name in the directory nodes[at], which is gone. STALE: the kernel walks the path again, because
- * another directory may be there by now. ABSENT: the same thread comes back to the directory, so its system call began
- * there, at a descriptor or the working directory. */
-enum verdict call_directory_gone(struct call *call, size_t at);
+/* The verdict on nodes[at], which is gone, for a system call that names it by a path. STALE: the kernel walks the path
+ * again, because another object may be there by now. It does so only once, and then gives ESTALE to the program.
+ * ABSENT: this is the second try, so the call has to end as on a local filesystem on which the object was removed just
+ * after the walk. */
+enum verdict call_gone(struct call *call, size_t at);
+/* The same for a LOOKUP in the directory nodes[0], which another one has replaced. ABSENT only if the
+ * thread comes back to it: then its system call began there, at a descriptor or the working directory. */
+enum verdict call_directory_replaced(struct call *call);
 /* The directory nodes[at], in which a name is looked up. */
 enum verdict call_directory(struct call *call, struct kv_view *view, size_t at, struct object *ret_directory);
 /* Call this if the kernel holds the directory's lock meanwhile: replays there have to wait. */

@@ -9,7 +9,7 @@
  * may_lookup(), may_open()). So the barrier of the first one is new enough for the second. The reverse does not hold: a
  * separate system call may ask for attributes, through a descriptor that was only looked up (O_PATH).
  *
- * `last_stale`: the directory for which the thread last got ESTALE, see call_directory_gone().
+ * `last_stale`: the node for which the thread last got ESTALE, see call_gone().
  */
 #pragma once
 
@@ -24,6 +24,7 @@ struct last_nodes {
 	struct last_nodes_thread {
 		int32_t thread;
 		uint64_t node;
+		uint64_t set_ns; /* steady clock */
 	} threads[LAST_NODES_THREADS];
 };
 
@@ -31,5 +32,9 @@ void last_nodes_init(struct last_nodes *last);
 void last_nodes_fini(struct last_nodes *last);
 /* Node 0: forgets the thread's node. Thread 0 is none. */
 void last_nodes_set(struct last_nodes *last, int32_t thread, uint64_t node);
+/* Forgets the thread's node, but not that of another thread in its slot. */
+void last_nodes_forget(struct last_nodes *last, int32_t thread);
+/* True: the thread has a node, which was set at this time or later. */
+bool last_nodes_has_since(struct last_nodes *last, int32_t thread, uint64_t since_ns);
 /* True: this is the thread's last node. */
 bool last_nodes_is(struct last_nodes *last, int32_t thread, uint64_t node);

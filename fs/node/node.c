@@ -463,11 +463,20 @@ struct node *node_bind_anyway(struct node_table *table, const struct node_place 
 	return node_pinned(node_bind_locked(table, place));
 }
 
+struct node *node_expect(struct node_table *table, uint64_t record_id, mode_t type)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
+	struct node *node = node_new_locked(table, record_id, S_ISDIR(type));
+	node_state_set_locked(table, node, NODE_GONE);
+	return node_pinned(node);
+}
+
 enum err node_stage(struct node_table *table, const struct node_place *place, struct node **ret_node)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
 	struct node *occupant = node_child_locked(table, place->parent, place->segment, false);
-	if (occupant && occupant->state == NODE_STAGED)
+	if (occupant && (occupant->state == NODE_STAGED || occupant->revision > place->view_revision ||
+	                 table->revision > place->view_revision))
 		return ERR_EXISTS;
 	struct node *node = node_new_locked(table, place->record_id, false);
 	node->pins++;

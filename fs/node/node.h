@@ -26,6 +26,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "base/arena.h"
 #include "base/bytes.h"
@@ -107,8 +108,11 @@ struct node_place {
 enum err node_bind(struct node_table *table, const struct node_place *place, struct node **ret_node) MUST_USE;
 /* The same as node_bind(), even if names have changed since. */
 struct node *node_bind_anyway(struct node_table *table, const struct node_place *place);
+/* Makes the node of an object that a proposal will create with this id, so that the table follows the object from its
+ * start. It is GONE until then. Pinned. */
+struct node *node_expect(struct node_table *table, uint64_t record_id, mode_t type);
 /* Makes the node of a new file that only this mount sees until it is committed. Pinned. ERR_EXISTS: there is a STAGED
- * node at that place. */
+ * node at that place, or a file that is newer than the view. */
 enum err node_stage(struct node_table *table, const struct node_place *place, struct node **ret_node) MUST_USE;
 /* The STAGED node was committed as this record. */
 void node_commit(struct node_table *table, struct node *node, uint64_t record_id, int64_t revision);

@@ -70,6 +70,13 @@ static uint64_t event_lost_id(const struct kv_event *event)
 	return event->has_prev && event->prev.id != event->record.id ? event->prev.id : 0;
 }
 
+/* Two nodes can have one record, see node_commit(); only one of them is in by_record. */
+static struct node *node_of_lost_locked(struct node_table *table, uint64_t lost, struct bytes key)
+{
+	struct node *node = node_at_locked(table, key);
+	return node && node->record_id == lost && node->state != NODE_STAGED ? node : NULL;
+}
+
 /* Pass 1: empties names that lost their object. */
 static void follow_lost_locked(struct node_table *table, const struct kv_change *change, struct detached_list *detached)
 {
@@ -83,8 +90,8 @@ static void follow_lost_locked(struct node_table *table, const struct kv_change 
 		node_suspect_locked(table, node_walk_locked(table, event->record.key, &rest));
 		if (object_key_is_directory(event->record.key))
 			continue;
-		struct node *node = map_find(&table->by_record, lost);
-		if (!node || node->state == NODE_STAGED || !node_is_at_locked(table, node, event->record.key))
+		struct node *node = node_of_lost_locked(table, lost, event->record.key);
+		if (!node)
 			continue;
 		detached_add(detached, node, event);
 		node_detach_locked(table, node);

@@ -30,8 +30,9 @@ enum verdict entry_of_object(struct fs *fs, struct kv_view *view, struct node *p
 	if (node_bind(fs->nodes, &place, &found.node) != ERR_OK)
 		return VERDICT_AGAIN;
 	struct stage *stage = node_get_stage(fs->nodes, found.node);
-	if (stage && stage_is_orphan(stage))
-		stage_revive(stage);
+	if (stage && !object->is_directory)
+		stage_revive_if_linked(stage); /* it may have been deleted since it was bound */
+	remains_remember(fs, view, found.node, object);
 	entry_overlay(fs, found.node, &found.stat);
 	*ret_found = found;
 	return VERDICT_GO;
@@ -98,16 +99,13 @@ enum verdict entry_find(struct fs *fs, struct kv_view *view, struct node *parent
 	return entry_of_object(fs, view, parent, dentry.segment, &dentry.object, ret_found);
 }
 
-/* Attributes of objects that only this mount has: a staged file, or the rest of a deleted one. A deleted directory
- * is empty; a program can only leave it. */
+/* Attributes of objects that only this mount has: a staged file, or the remains of a deleted object. */
 static bool entry_stat_here(struct fs *fs, struct node *node, struct arena *arena, struct stat *ret_stat)
 {
 	struct node_look look = node_look(fs->nodes, node, arena);
-	if (look.state == NODE_GONE && look.is_directory) {
-		*ret_stat = (struct stat){.st_ino = kv_id_inode(look.record_id), .st_mode = S_IFDIR | 0555};
-		return true;
-	}
-	struct stage *stage = look.state != NODE_LINKED ? node_get_stage(fs->nodes, node) : NULL;
+	struct stage *stage = look.state == NODE_GONE ? remains_find(fs, node) : NULL;
+	if (!stage && look.state != NODE_LINKED)
+		stage = node_get_stage(fs->nodes, node);
 	struct stat stat = {.st_ino = kv_id_inode(look.record_id)};
 	if (!stage || !stage_stat(stage, &stat))
 		return false;
@@ -115,6 +113,17 @@ static bool entry_stat_here(struct fs *fs, struct node *node, struct arena *aren
 		stat.st_nlink = 0; /* also while a running commit has not noticed it yet */
 	*ret_stat = stat;
 	return true;
+}
+
+/* The view does not show the object. The table may not know yet that a directory has ended. */
+static bool entry_stat_remains(struct fs *fs, struct node *node, struct arena *arena, struct stat *ret_stat)
+{
+	struct stage *stage = remains_find(fs, node);
+	if (!stage)
+		return entry_stat_here(fs, node, arena, ret_stat);
+	ret_stat->st_ino = kv_id_inode(node_record_id(fs->nodes, node));
+	ret_stat->st_nlink = 0;
+	return stage_stat(stage, ret_stat);
 }
 
 static enum verdict entry_stat_folder(struct fs *fs, struct kv_view *view, struct node *node, struct arena *arena,
@@ -142,7 +151,7 @@ enum verdict entry_stat(struct fs *fs, struct kv_view *view, struct node *node, 
 	if (folder_is(node_id(node)))
 		return entry_stat_folder(fs, view, node, arena, ret_stat);
 	enum verdict verdict = fs_object(fs, view, node, arena, &object);
-	if (verdict == VERDICT_STALE && entry_stat_here(fs, node, arena, ret_stat))
+	if (verdict == VERDICT_STALE && entry_stat_remains(fs, node, arena, ret_stat))
 		return VERDICT_GO; /* it was deleted just now */
 	if (verdict != VERDICT_GO)
 		return verdict;
@@ -150,6 +159,7 @@ enum verdict entry_stat(struct fs *fs, struct kv_view *view, struct node *node, 
 		return VERDICT_UNREADABLE;
 	if (object.is_root)
 		stat.st_ino = NODE_ID_ROOT;
+	remains_remember(fs, view, node, &object);
 	entry_overlay(fs, node, &stat);
 	*ret_stat = stat;
 	return VERDICT_GO;
@@ -178,10 +188,38 @@ enum verdict entry_find_now(struct fs *fs, struct node *parent, const char *name
 	return verdict;
 }
 
-int entry_find_made(struct call *call, size_t at, const char *name)
+int entry_find_made(struct call *call, size_t at, const char *name, struct node *made)
 {
-	enum verdict verdict = entry_find_now(call->fs, call->nodes[at], name, &call->scratch, &call->found);
+	struct fs *fs = call->fs;
+	struct stat stat;
+	enum verdict verdict = entry_find_now(fs, call->nodes[at], name, &call->scratch, &call->found);
+	bool is_there = verdict == VERDICT_GO && call->found.node == made;
+	if (made && !is_there && entry_stat_now(fs, made, &call->scratch, &stat) == VERDICT_GO) {
+		if (verdict == VERDICT_GO)
+			node_unpin(fs->nodes, call->found.node);
+		call->found = (struct call_found){.node = node_pin(fs->nodes, made), .stat = stat};
+		verdict = VERDICT_GO;
+	}
 	if (verdict == VERDICT_GO)
 		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
 	return verdict_errno(verdict);
+}
+
+bool entry_is_in_successor(struct fs *fs, struct kv_view *view, struct node *gone, const char *name,
+                           struct arena *arena)
+{
+	struct object successor;
+	struct dentry dentry;
+	struct bytes key = remains_key(fs, gone, arena);
+	if (key.size == 0)
+		return true;
+	if (object_read(view, key, arena, &successor) != ERR_OK)
+		return false;
+	if (filename_parse(name, arena).kind == FILENAME_FOLDER)
+		return true;
+	if (dentry_read(view, &successor, name, arena, &dentry) != VERDICT_GO || dentry.kind == DENTRY_NEGATIVE)
+		return false;
+	const struct object *child = &dentry.object;
+	int64_t since = child->is_directory ? child->directory.create_revision : child->record.create_revision;
+	return since <= successor.directory.create_revision;
 }

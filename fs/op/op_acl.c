@@ -20,8 +20,10 @@ static enum verdict acl_attr(struct call *call, struct kv_view *view, struct att
 {
 	struct object object;
 	struct attr attr = {0};
-	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
+	struct stage *stage = verdict == VERDICT_STALE ? remains_find(call->fs, call->nodes[0]) : NULL;
+	if (!stage)
+		stage = node_get_stage(call->fs->nodes, call->nodes[0]);
 	if (verdict == VERDICT_GO && object_attr(&object, &attr) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	if (stage && stage_attr(stage, &attr, &call->scratch))
@@ -83,9 +85,12 @@ static void acl_take_sgid(struct call *call, struct attr *attr)
 static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
 	struct object object;
-	struct attr old;
+	struct attr old = {0};
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
-	if (verdict == VERDICT_GO && object_attr(&object, &old) != ERR_OK)
+	struct stage *remains = verdict == VERDICT_STALE ? remains_find(call->fs, call->nodes[0]) : NULL;
+	if (remains && stage_attr(remains, &old, &call->scratch))
+		verdict = VERDICT_GO;
+	else if (verdict == VERDICT_GO && object_attr(&object, &old) != ERR_OK)
 		verdict = VERDICT_UNREADABLE;
 	if (verdict != VERDICT_GO)
 		return verdict;
@@ -102,6 +107,10 @@ static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct
 	if (attr.mode == old.mode && bytes_equal(attr.xattrs, old.xattrs))
 		return VERDICT_DONE;
 	attr.ctime_ns = fs_now_ns(call->fs);
+	if (remains) {
+		stage_keep_attr(remains, &attr);
+		return VERDICT_DONE;
+	}
 	if (object.is_directory)
 		attr.tree_revision = object.directory.changed_revision;
 	return plan_attr(plan, &object, &attr);
@@ -135,7 +144,8 @@ bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes li
 	struct fs *fs = fs_of(req);
 	struct node *node = node_find(fs->nodes, id);
 	struct stage *stage = node ? node_get_stage(fs->nodes, node) : NULL;
-	bool staged = stage && (stage_is_orphan(stage) || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
+	bool staged = stage && strcmp(name, ACL_ACCESS) == 0 &&
+	              (stage_is_orphan(stage) || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
 	struct call *call = call_new(fs, req, staged ? &acl_set_staged_kind : &acl_set_kind);
 	call->stage = stage;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));

@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "fs/op/entry.h"
@@ -15,6 +16,7 @@
 #include "fs/op/op_file.h"
 #include "fs/op/op_make.h"
 #include "fs/op/space.h"
+#include "object/acl.h"
 
 struct create_call {
 	struct call call;
@@ -45,41 +47,7 @@ static void create_reply(struct call *call)
 	handle_free(fs, handle);
 }
 
-/* ---- at once ---- */
-
-/* Without O_EXCL, another program may have created the file by now: open it. */
-static enum verdict create_now_plan(struct call *call, struct kv_view *view, struct plan *plan)
-{
-	enum verdict verdict = make_plan(call, create_make(call), view, plan);
-	return verdict == VERDICT_EXISTS && !(call->info.flags & O_EXCL) ? VERDICT_DONE : verdict;
-}
-
-static void create_now_finish(struct call *call, int error)
-{
-	if (error == 0)
-		error = entry_find_made(call, 0, call->name);
-	/* The existing file must be emptied first, or it is no regular file. With ESTALE, the kernel walks the path
-	 * again, and opens the object there. */
-	bool made = call->revision != 0;
-	if (error == 0 && !made && (call->info.flags & O_TRUNC || !S_ISREG(call->found.stat.st_mode)))
-		error = ESTALE;
-	if (error != 0) {
-		fuse_reply_err(call->req, error);
-		return;
-	}
-	call->handle = handle_new_file(call->fs, call->found.node, call->info.flags);
-	if (made)
-		stage_created_excl(call->handle, call->thread, call->info.flags);
-	create_reply(call);
-}
-
-static const struct call_kind create_now_kind = {.need = CALL_CHANGES,
-                                                 .size = sizeof(struct create_call),
-                                                 .commits_first = commit_first_names,
-                                                 .plan = create_now_plan,
-                                                 .finish = create_now_finish};
-
-/* ---- staged ---- */
+/* ---- a file that another program created after the kernel's lookup ---- */
 
 /* Forgets the result of an earlier look at the name. */
 static void create_forget(struct call *call)
@@ -90,6 +58,93 @@ static void create_forget(struct call *call)
 	node_unpin(call->fs->nodes, call->nodes[CALL_NODES_MAX - 1]);
 	call->nodes[CALL_NODES_MAX - 1] = NULL;
 }
+
+/* The kernel checks no permission of a file that it believes to be new. */
+static bool create_may_open(struct call *call, struct kv_view *view)
+{
+	struct fs *fs = call->fs;
+	struct object object;
+	struct caller caller;
+	struct attr attr = {0};
+	if (call->caller.uid == 0)
+		return true;
+	bool is_known = fs_object(fs, view, call->found.node, &call->scratch, &object) == VERDICT_GO &&
+	                object_attr(&object, &attr) == ERR_OK;
+	is_known = stage_attr(stage_of(fs, call->found.node), &attr, &call->scratch) || is_known;
+	int access = call->info.flags & O_ACCMODE;
+	unsigned want = (access != O_WRONLY ? R_OK : 0) | (access != O_RDONLY || call->info.flags & O_TRUNC ? W_OK : 0);
+	return is_known && !call_is_canceled(call) && fs_caller(call->req, &call->scratch, &caller) &&
+	       acl_permits(&attr, want, &caller);
+}
+
+/* Opens the file, as open(2) without O_EXCL does. ABSENT: there is none. If the object cannot be opened here, the
+ * kernel walks the path again and decides itself. */
+static enum verdict create_open(struct call *call, struct kv_view *view)
+{
+	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
+	if (verdict != VERDICT_GO)
+		return verdict == VERDICT_STALE ? VERDICT_ABSENT : verdict;
+	if (call->nodes[CALL_NODES_MAX - 1] != call->found.node)
+		create_forget(call);
+	else
+		node_unpin(call->fs->nodes, call->found.node); /* both looks pinned it */
+	call->nodes[CALL_NODES_MAX - 1] = call->found.node;
+	if (S_ISDIR(call->found.stat.st_mode))
+		return VERDICT_IS_DIRECTORY;
+	bool is_file = S_ISREG(call->found.stat.st_mode);
+	if (is_file && create_may_open(call, view))
+		return file_open(call, view, call->found.node);
+	if (call_gone(call, 0) == VERDICT_STALE)
+		return VERDICT_STALE;
+	return is_file ? VERDICT_FORBIDDEN : VERDICT_EXISTS;
+}
+
+/* ---- at once ---- */
+
+static enum verdict create_now_plan(struct call *call, struct kv_view *view, struct plan *plan)
+{
+	enum verdict verdict = make_plan(call, create_make(call), view, plan);
+	if (verdict != VERDICT_EXISTS || call->info.flags & O_EXCL || !call->fresh)
+		return verdict;
+	verdict = create_open(call, view);
+	if (verdict == VERDICT_ABSENT) /* the name is reserved for a hidden directory */
+		return VERDICT_EXISTS;
+	return verdict == VERDICT_GO ? VERDICT_DONE : verdict;
+}
+
+/* Others may have removed the new file already: then the handle has its remains. */
+static int create_open_made(struct call *call)
+{
+	create_forget(call);
+	int error = entry_find_made(call, 0, call->name, call->nodes[MAKE_NODE]);
+	if (error != 0)
+		return error;
+	call->handle = handle_new_file(call->fs, call->found.node, call->info.flags);
+	stage_created_excl(call->handle, call->thread, call->info.flags);
+	struct kv_view *view = kv_view_open(call->fs->kv);
+	enum verdict verdict = stage_recover(call->handle->stage, view, &call->scratch);
+	kv_view_close(view);
+	return verdict == VERDICT_GO ? 0 : ENOENT;
+}
+
+static void create_now_finish(struct call *call, int error)
+{
+	if (error == 0 && call->revision != 0)
+		error = create_open_made(call);
+	if (error == 0)
+		create_reply(call);
+	else
+		fuse_reply_err(call->req, error);
+}
+
+static const struct call_kind create_now_kind = {.need = CALL_CHANGES,
+                                                 .size = sizeof(struct create_call),
+                                                 .commits_first = commit_first_names,
+                                                 .plan = create_now_plan,
+                                                 .finish = create_now_finish,
+                                                 .end = file_end};
+
+/* ---- staged ---- */
 
 static enum verdict create_stage(struct call *call, struct kv_view *view, const struct object *directory,
                                  const struct dentry *dentry)
@@ -108,7 +163,10 @@ static enum verdict create_stage(struct call *call, struct kv_view *view, const 
 	                       .umask = call->umask,
 	                       .now_ns = fs_now_ns(fs)};
 	struct attr attr = mode_new_attr(&new, &parent, &call->scratch);
-	struct node_place place = {.parent = call->nodes[0], .segment = dentry->segment, .record_id = make->id};
+	struct node_place place = {.parent = call->nodes[0],
+	                           .segment = dentry->segment,
+	                           .record_id = make->id,
+	                           .view_revision = kv_view_revision(view)};
 	struct call_found found = {.stat.st_ino = kv_id_inode(make->id)};
 	struct kv_put put = {.key = dentry->file_key, .attr = attr_encode(&attr, &call->scratch)};
 	enum verdict verdict = space_check(call, view, &put);
@@ -125,31 +183,11 @@ static enum verdict create_stage(struct call *call, struct kv_view *view, const 
 	return VERDICT_GO;
 }
 
-/* Another program created the file after the kernel's lookup: open it, as open(2) without O_EXCL does. */
-static enum verdict create_open(struct call *call, struct kv_view *view)
-{
-	if (S_ISDIR(call->found.stat.st_mode))
-		return VERDICT_IS_DIRECTORY;
-	if (!S_ISREG(call->found.stat.st_mode))
-		return VERDICT_STALE; /* the kernel walks the path again, and finds the object */
-	return file_open(call, view, call->found.node);
-}
-
 static enum verdict create_look(struct call *call, struct kv_view *view)
 {
 	struct object directory;
 	struct dentry dentry;
-	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
-	if (verdict == VERDICT_GO) {
-		if (call->nodes[CALL_NODES_MAX - 1] != call->found.node)
-			create_forget(call);
-		else
-			node_unpin(call->fs->nodes, call->found.node); /* both looks pinned it */
-		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
-		return create_open(call, view);
-	}
-	if (verdict == VERDICT_STALE)
-		return call_directory_gone(call, 0);
+	enum verdict verdict = create_open(call, view);
 	if (verdict != VERDICT_ABSENT)
 		return verdict;
 	verdict = call_directory(call, view, 0, &directory);
@@ -188,6 +226,8 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	*create_make(call) = (struct make){
 	    .kind = now ? NOTE_CREATE_OPEN : NOTE_CREATE, .mode = S_IFREG | (mode & ~(mode_t)S_IFMT), .id = id};
+	if (now)
+		call->nodes[MAKE_NODE] = node_expect(fs->nodes, id, S_IFREG);
 	call->info = *info;
 	call_park(call, 0, parent);
 	call_run(call);

@@ -53,10 +53,24 @@ enum verdict file_open(struct call *call, struct kv_view *view, struct node *nod
 	if (!call->handle)
 		call->handle = handle_new_file(call->fs, node, call->info.flags);
 	call->stage = call->handle->stage;
-	if (!(call->info.flags & O_TRUNC))
-		return VERDICT_GO;
-	enum verdict verdict = file_check_space(call, view, &(struct stage_write){.cuts = true});
+	/* The file may have been deleted before it had this handle. */
+	enum verdict verdict = stage_recover(call->stage, view, &call->scratch);
+	if (verdict != VERDICT_GO || !(call->info.flags & O_TRUNC))
+		return verdict == VERDICT_STALE ? VERDICT_ABSENT : verdict;
+	verdict = file_check_space(call, view, &(struct stage_write){.cuts = true});
 	return verdict == VERDICT_GO ? stage_ask_for(call, view, file_empty) : verdict;
+}
+
+/* The file was removed or replaced after the kernel's lookup. A reader gets the old content. A writer should
+ * get the file that has the name now, so the kernel walks the path again. The second try opens the
+ * deleted file, as on a local filesystem: the path may be /proc/self/fd/N, or the race was lost twice. Without a
+ * thread, the tries cannot be told apart: then only a file that no program has open is refused. */
+static bool open_walks_again(struct call *call)
+{
+	const struct handle *handle = call->handle;
+	if (!handle->writable || (call->thread == 0 && !stage_is_lost(handle->stage)))
+		return false;
+	return call_gone(call, 0) == VERDICT_STALE;
 }
 
 static enum verdict open_look(struct call *call, struct kv_view *view)
@@ -68,17 +82,12 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 	if (!call->handle)
 		call->handle = handle_new_file(fs, node, call->info.flags);
 	struct node_look look = node_look(fs->nodes, node, &call->scratch);
-	if (look.state == NODE_GONE) {
-		/* The file was replaced after the kernel's lookup. A reader gets the old content. A writer should
-		 * not write to a deleted file: with ESTALE, the kernel walks the path again. */
-		if (call->handle->writable && stage_is_lost(call->handle->stage))
-			return VERDICT_STALE;
-		enum verdict verdict = stage_recover(call->handle->stage, view, &call->scratch);
-		if (verdict != VERDICT_GO)
-			return verdict;
-	}
+	if (look.state == NODE_GONE && open_walks_again(call))
+		return VERDICT_STALE;
 	if (look.state == NODE_LINKED) {
 		enum verdict verdict = fs_object(fs, view, node, &call->scratch, &object);
+		if (verdict == VERDICT_STALE && node_look(fs->nodes, node, NULL).state == NODE_GONE)
+			return VERDICT_AGAIN;
 		if (verdict != VERDICT_GO)
 			return verdict;
 		if (object.is_directory)

@@ -7,6 +7,7 @@
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
 #include "fs/op/pages.h"
+#include "fs/stage/stage.h"
 
 /* If no quota is set: the quota of etcd. */
 #define STATFS_QUOTA_DEFAULT (UINT64_C(2) << 30)
@@ -23,7 +24,11 @@ static enum verdict lookup_look(struct call *call, struct kv_view *view)
 	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
 	if (verdict == VERDICT_GO)
 		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
-	return verdict == VERDICT_STALE ? call_directory_gone(call, 0) : verdict;
+	if (verdict != VERDICT_STALE)
+		return verdict;
+	/* Say ESTALE only if it helps: the kernel does not try again for the new name of mkdir(2) or link(2). */
+	bool is_elsewhere = entry_is_in_successor(call->fs, view, call->nodes[0], call->name, &call->scratch);
+	return is_elsewhere ? call_directory_replaced(call) : VERDICT_ABSENT;
 }
 
 static void lookup_finish(struct call *call, int error)
@@ -121,6 +126,10 @@ static enum verdict readlink_look(struct call *call, struct kv_view *view)
 	struct object object;
 	struct attr attr;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
+	struct stage *remains = verdict == VERDICT_STALE ? remains_find(call->fs, call->nodes[0]) : NULL;
+	if (remains && !stage_is_lost(remains) &&
+	    stage_read(remains, 0, SIZE_MAX, &call->scratch, readlink_target(call)) == STAGE_DONE)
+		return VERDICT_GO;
 	if (verdict != VERDICT_GO)
 		return verdict;
 	if (object_attr(&object, &attr) != ERR_OK || !S_ISLNK(attr.mode))

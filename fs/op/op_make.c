@@ -70,10 +70,23 @@ static enum verdict make_any_plan(struct call *call, struct kv_view *view, struc
 	return make_plan(call, make_of(call), view, plan);
 }
 
+/* Others have removed or moved the new directory already, and its id is unknown. The caller gets one that is gone. */
+static int make_find_vanished(struct call *call)
+{
+	struct fs *fs = call->fs;
+	node_unpin(fs->nodes, call->nodes[CALL_NODES_MAX - 1]);
+	call->nodes[CALL_NODES_MAX - 1] = call->found.node =
+	    node_expect(fs->nodes, replica_new_id(fs->replica), S_IFDIR);
+	return verdict_errno(entry_stat_now(fs, call->found.node, &call->scratch, &call->found.stat));
+}
+
 static void make_finish(struct call *call, int error)
 {
+	bool is_made = error == 0 && call->revision != 0;
 	if (error == 0)
-		error = entry_find_made(call, 0, call->name);
+		error = entry_find_made(call, 0, call->name, call->nodes[MAKE_NODE]);
+	if (is_made && make_of(call)->kind == NOTE_MKDIR && (error != 0 || !S_ISDIR(call->found.stat.st_mode)))
+		error = make_find_vanished(call);
 	if (error == 0)
 		reply_entry(call, node_id(call->nodes[0]), call->name);
 	else
@@ -97,6 +110,8 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, const stru
 	*make = *asked;
 	/* The store gives a directory its id. */
 	make->id = asked->kind == NOTE_MKDIR ? 0 : replica_new_id(fs->replica);
+	if (make->id != 0)
+		call->nodes[MAKE_NODE] = node_expect(fs->nodes, make->id, make->mode);
 	if (asked->value.data)
 		make->value = arena_dup(&call->arena, asked->value);
 	call_park(call, 0, parent);

@@ -5,6 +5,8 @@
 #include "fs/call/call.h"
 
 /* The object that a request creates. Its name is in the call. */
+enum { MAKE_NODE = 2 }; /* in call->nodes: the new object, see node_expect() */
+
 struct make {
 	enum note_kind kind;
 	uint32_t mode;

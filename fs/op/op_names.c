@@ -75,7 +75,10 @@ static enum verdict names_dentry_looked_up(struct call *call, struct kv_view *vi
 	struct node *found = id != 0 ? node_find(fs->nodes, id) : NULL;
 	bool is_other = found && node_look(fs->nodes, found, &call->scratch).is_directory &&
 	                node_record_id(fs->nodes, found) != object_id(&ret_dentry->object);
+	bool is_gone = is_other && node_look(fs->nodes, found, NULL).state == NODE_GONE;
 	node_unpin(fs->nodes, found);
+	if (is_gone && name == call->name) /* the object of the call, not the one that a rename replaces */
+		return call_gone(call, parent);
 	return is_other ? VERDICT_STALE : VERDICT_GO;
 }
 
@@ -195,6 +198,8 @@ static enum verdict link_plan(struct call *call, struct kv_view *view, struct pl
 	struct object object;
 	struct dentry dentry;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
+	if (verdict == VERDICT_STALE)
+		return call_gone(call, 0);
 	if (verdict == VERDICT_GO)
 		verdict = names_dentry(call, view, 1, call->new_name, &dentry);
 	return verdict == VERDICT_GO ? plan_link(plan, &object, &dentry) : verdict;
@@ -203,7 +208,7 @@ static enum verdict link_plan(struct call *call, struct kv_view *view, struct pl
 static void link_finish(struct call *call, int error)
 {
 	if (error == 0)
-		error = entry_find_made(call, 1, call->new_name);
+		error = entry_find_made(call, 1, call->new_name, call->nodes[0]);
 	if (error == 0)
 		reply_entry(call, node_id(call->nodes[1]), call->new_name);
 	else

@@ -70,8 +70,8 @@ static enum verdict setattr_resize(struct call *call, struct kv_view *view, stru
  * stage. */
 static enum verdict setattr_orphan(struct call *call, struct kv_view *view)
 {
-	call->stage = node_get_stage(call->fs->nodes, call->nodes[0]);
-	if (!call->stage || !stage_is_orphan(call->stage))
+	call->stage = remains_find(call->fs, call->nodes[0]);
+	if (!call->stage)
 		return VERDICT_STALE;
 	enum verdict verdict = stage_ask_for(call, view, setattr_ask);
 	return verdict == VERDICT_GO ? VERDICT_DONE : verdict;

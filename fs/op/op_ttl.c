@@ -106,7 +106,7 @@ static enum verdict ttl_plan(struct call *call, struct kv_view *view, struct pla
 	struct attr attr;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
 	if (verdict != VERDICT_GO)
-		return verdict;
+		return verdict == VERDICT_STALE ? VERDICT_ABSENT : verdict;
 	if (object.is_directory)
 		return VERDICT_IS_DIRECTORY;
 	if (object_attr(&object, &attr) != ERR_OK)
@@ -196,7 +196,7 @@ static enum verdict ttl_look(struct call *call, struct kv_view *view)
 	struct object object;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
 	if (verdict != VERDICT_GO)
-		return verdict;
+		return verdict == VERDICT_STALE ? VERDICT_NO_ATTRIBUTE : verdict;
 	if (!object.has_record || object.record.lease == 0)
 		return VERDICT_NO_ATTRIBUTE;
 	call_arm(call);

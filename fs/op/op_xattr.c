@@ -17,18 +17,11 @@
 
 /* ---- reading ---- */
 
-/* The stage of a deleted file that is still open. */
-static struct stage *xattr_orphan(struct call *call)
-{
-	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
-	return stage && stage_is_orphan(stage) ? stage : NULL;
-}
-
 static enum verdict xattr_object(struct call *call, struct kv_view *view, struct object *object)
 {
 	struct attr attr = {0};
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, object);
-	struct stage *orphan = verdict == VERDICT_STALE ? xattr_orphan(call) : NULL;
+	struct stage *orphan = verdict == VERDICT_STALE ? remains_find(call->fs, call->nodes[0]) : NULL;
 	if (!orphan || !stage_attr(orphan, &attr, &call->scratch))
 		return verdict;
 	*object = (struct object){.record.attr = attr_encode(&attr, &call->scratch)};
@@ -172,7 +165,7 @@ static enum verdict setxattr_plan(struct call *call, struct kv_view *view, struc
 	struct object object;
 	struct attr attr;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
-	struct stage *orphan = verdict == VERDICT_STALE ? xattr_orphan(call) : NULL;
+	struct stage *orphan = verdict == VERDICT_STALE ? remains_find(call->fs, call->nodes[0]) : NULL;
 	if (orphan)
 		return setxattr_orphan(call, orphan);
 	if (verdict == VERDICT_GO)

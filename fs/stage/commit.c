@@ -108,7 +108,7 @@ static enum verdict commit_plan_content(struct call *call, struct kv_view *view,
 	if (object_attr(object, &there) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	if (!S_ISREG(there.mode))
-		return VERDICT_STALE;
+		return VERDICT_EXISTS;
 	enum verdict verdict = commit_look_back(call, view, object);
 	if (verdict != VERDICT_GO)
 		return verdict;
@@ -278,6 +278,20 @@ static void commit_failed(struct call *call, struct stage *stage, int error)
 	stage_move(stage, STAGE_EMPTY);
 }
 
+/* A new file became the file that another node had created. The table did not know that yet when it followed the
+ * changes that were applied together with the commit: one of them may have deleted the file. */
+static bool commit_was_overtaken(struct call *call)
+{
+	struct object object;
+	enum verdict verdict = VERDICT_AGAIN;
+	for (unsigned looks = 0; looks < CALL_LOOKS_MAX && verdict == VERDICT_AGAIN; looks++) {
+		struct kv_view *view = fs_view(call->fs);
+		verdict = fs_object(call->fs, view, call->stage->node, &call->scratch, &object);
+		kv_view_close(view);
+	}
+	return verdict == VERDICT_STALE;
+}
+
 static void commit_finish(struct call *call, int error)
 {
 	struct commit_call *commit = commit_call_of(call);
@@ -289,6 +303,10 @@ static void commit_finish(struct call *call, int error)
 		error = ESTALE; /* the object was gone when this was planned, and is back: nothing was committed */
 	if (error == 0 && !gone)
 		node_commit(fs->nodes, stage->node, commit->id, call->revision);
+	if (error == 0 && !gone && commit->id != look.record_id && commit_was_overtaken(call)) {
+		node_mark_gone(fs->nodes, stage->node);
+		gone = true;
+	}
 	pthread_mutex_lock(&stage->mutex);
 	check(stage->state == STAGE_COMMITTING);
 	bool merged = error == 0 && !gone && commit->content.data != stage->copy.content;

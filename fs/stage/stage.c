@@ -157,6 +157,8 @@ enum verdict stage_load(struct stage *stage, struct kv_view *view, struct arena 
 	if (stage_is_lost(stage))
 		return stage_recover(stage, view, arena);
 	enum verdict verdict = fs_object(stage->fs, view, stage->node, arena, &object);
+	if (verdict == VERDICT_STALE && stage_is_orphan(stage)) /* it was deleted just now */
+		return stage_recover(stage, view, arena);
 	if (verdict != VERDICT_GO)
 		return verdict;
 	if (object.is_directory)
@@ -681,10 +683,17 @@ static bool stage_lacks(const struct stage *stage, const struct kv_record *last)
 	return stage->state <= STAGE_LOADED && !(last && kv_content_revision(last) == stage->content_revision);
 }
 
+/* A symbolic link is read without a handle. */
+static bool stage_is_read(const struct stage *stage, const struct kv_record *last)
+{
+	struct attr attr;
+	return stage->handles != 0 || (attr_of_file(last, &attr) == ERR_OK && S_ISLNK(attr.mode));
+}
+
 bool stage_wants_last(struct stage *stage, const struct kv_record *last)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return last && stage->handles != 0 && stage_lacks(stage, last);
+	return last && stage_is_read(stage, last) && stage_lacks(stage, last);
 }
 
 void stage_orphan(struct stage *stage, const struct kv_record *last)
@@ -694,7 +703,7 @@ void stage_orphan(struct stage *stage, const struct kv_record *last)
 	bool is_old = stage_lacks(stage, last);
 	if (is_old) {
 		bool has_value = last && (last->value.data || last->value.size == 0),
-		     keeps = has_value && stage->handles != 0;
+		     keeps = has_value && stage_is_read(stage, last);
 		working_copy_fini(&stage->copy);
 		working_copy_init(&stage->copy, keeps ? last->value : BYTES_NONE);
 		if (!keeps)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The content of a file that is, or was, open on this mount, as far as it is kept in memory: written but not committed,
- * of a deleted object, or large and being read in pieces. All handles of the file on this node share it.
+ * of a deleted object, or large and being read in pieces. All handles of the file on this node share it. The
+ * stage of a directory has only attributes: see remains.h.
  *
  *  from        to          by                   when
  *  EMPTY       LOADED      stage_load           the committed content was read
@@ -71,7 +72,8 @@ struct unsaved {
 	struct doubt doubt; /* a commit without an answer */
 };
 
-/* The content of an orphan that no program had open when the object was deleted. */
+/* The content of an orphan that no program had open when the object was deleted. For a directory: its last key, and a
+ * revision at which it was gone. */
 struct orphan {
 	bool lost;        /* the content is not in memory, but was at this key in this revision */
 	struct bytes key; /* owned; empty: unknown */
@@ -277,4 +279,5 @@ enum err stage_load_doubts(struct fs *fs, struct cursor *cursor) MUST_USE;
 #include "fs/stage/handle.h"
 #include "fs/stage/mode.h"
 #include "fs/stage/commit_first.h"
+#include "fs/stage/remains.h"
 #include "fs/stage/dirty_list.h"

@@ -36,6 +36,7 @@ MOUNT_TESTS = \
 	tests/mount/test_quota.py \
 	tests/mount/test_readers.py \
 	tests/mount/test_recovery.py \
+	tests/mount/test_removed.py \
 	tests/mount/test_request_limit.py \
 	tests/mount/test_reload.py \
 	tests/mount/test_restore.py \

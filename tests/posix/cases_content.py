@@ -254,6 +254,31 @@ def a_directory_that_was_removed_is_empty():
     yield os.fstat(fd).st_nlink, said(os.stat, ".") == os.fstat(fd)
 
 
+@of("rmdir(2)")
+def a_directory_that_was_removed_keeps_its_attributes():
+    folder("d")
+    os.chown("d", 3, 4)
+    os.chmod("d", 0o2751)
+    os.setxattr("d", "user.old", b"o")
+    os.chdir("d")
+    os.rmdir("../d")
+    for change in (lambda: None, lambda: os.chmod(".", 0o700), lambda: os.chown(".", 5, 6),
+                   lambda: os.setxattr(".", "user.new", b"n"), lambda: os.removexattr(".", "user.old")):
+        change()
+        status = os.stat(".")
+        yield status.st_mode, status.st_nlink, status.st_uid, status.st_gid, sorted(os.listxattr("."))
+    os.utime(".", (1, 2))
+    yield os.stat(".").st_mtime, said(os.getxattr, ".", "system.posix_acl_access")
+
+
+@of("readlink(2)")
+def a_link_that_was_removed_keeps_its_target():
+    os.symlink("target", "link")
+    fd = os.open("link", os.O_PATH | os.O_NOFOLLOW)
+    os.unlink("link")
+    yield os.readlink("", dir_fd=fd), os.fstat(fd).st_nlink
+
+
 @of("fsync(2)")
 def everything_can_be_synced():
     folder("d")
