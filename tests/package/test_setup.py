@@ -141,13 +141,13 @@ def a_machine_with_the_ca_joins_without_a_file(site):
 
 def bad_words_are_explained(site):
     for words, status, text in (
-            ("n1", FAILED, "Give NAME=ADDRESS"), ("--join https://192.0.2.1:2380", FAILED, "give the new machine"),
+            ("n1", FAILED, "Give NAME=ADDRESS"), ("--join https://192.0.2.1:2380", USAGE, "give the new machine"),
             ("n1=10.0.0.1 n2", USAGE, "NAME=ADDRESS"),
             ("n/1=10.0.0.1", USAGE, "not a valid name"), ("n1=10.0.0.1:99999", USAGE, "10.0.0.1:99999"),
             ("n1=10.0.0.1 --mount etc", USAGE, "--mount"),
             ("n1=tcp://10.0.0.1:2380", USAGE, "TLS"), ("n1=10.0.0.1 n1=10.0.0.2", USAGE, "of its own"),
-            ("n1=10.0.0.1 n2=10.0.0.1", USAGE, "of its own"), ("n1=10.0.0.1 --name n2", FAILED, "--name n2"),
-            ("n1=10.0.0.1 n2=10.0.0.2", FAILED, "--name")):
+            ("n1=10.0.0.1 n2=10.0.0.1", USAGE, "of its own"), ("n1=10.0.0.1 --name n2", USAGE, "--name n2"),
+            ("n1=10.0.0.1 n2=10.0.0.2", USAGE, "--name")):
         said = site.setup(f"--root {site.folder}/nowhere {words}", status)
         expect(text in said, f"{words}: {said}")
     expect(not (site.folder / "nowhere").exists(), "nothing was written")
