@@ -53,12 +53,12 @@ static enum cli_exit restoring_add(void *argument, const struct kv_record *recor
 	enum cli_exit status = saved_file(is_same ? NULL : restoring->backup, restoring->path, record, scratch, &file);
 	if (status != EXIT_OK)
 		return status;
-	file->leave = is_same;
 	if (file->id[0] != '\0') {
 		const struct link *link =
 		    links_add(&restoring->links, 0, quantity_id(file->id), proto_bytes(file->name));
 		file->link_to = proto_data(link->count > 1 ? link->name : BYTES_NONE);
 	}
+	file->leave = is_same && file->link_to.len == 0; /* the first name may become another file */
 	restoring->bytes += local_size(file);
 	if (restoring->bytes > RESTORE_BYTES_MAX)
 		return command_fail(EXIT_FAILED,

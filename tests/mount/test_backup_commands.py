@@ -117,6 +117,16 @@ def snapshots_of_etcd_and_encrypted_backups(cluster):
     expect(n1.etcfs("backup", "diff", folder / "snapshot", "/d") == "", "it has the attributes, too")
 
 
+def a_name_comes_back_to_its_file(cluster):
+    n1, backup = cluster[1], cluster.folder / "linked"
+    sh("mkdir names && echo 1 > names/a && ln names/a names/b", cwd=n1.mount)
+    for name in ("a", "b"):
+        n1.etcfs("backup", backup)
+        (n1 / "names" / name).unlink()
+        n1.etcfs("restore", "--from", backup, "/names")
+        expect(os.path.samefile(n1 / "names/a", n1 / "names/b"), f"{name} is a name of the same file again")
+
+
 def modes(node, *names):
     return sh(f"stat -c '%a %u' {' '.join(names)}", cwd=node.mount).splitlines()
 
@@ -214,6 +224,6 @@ def mistakes_are_explained(cluster):
 require("setfacl", "setfattr", "etcdctl")
 run(Cluster(2), a_backup_has_everything, files_come_back_from_a_backup_in_one_revision,
     snapshots_of_etcd_and_encrypted_backups, a_failed_backup_leaves_the_former_one,
-    a_restored_file_is_as_closed_as_it_was, a_snapshot_without_attributes_opens_no_file,
+    a_name_comes_back_to_its_file, a_restored_file_is_as_closed_as_it_was, a_snapshot_without_attributes_opens_no_file,
     a_restore_leaves_keys_with_a_lease_alone, a_damaged_file_changes_nothing,
     a_backup_goes_through_no_link_or_pipe_of_another_user, mistakes_are_explained)
