@@ -38,7 +38,7 @@ static enum stage_answer setattr_ask(struct call *call)
 	if (asked->to_set & FUSE_SET_ATTR_SIZE)
 		answer = stage_resize(call->stage, (size_t)asked->stat.st_size, call);
 	if (answer == STAGE_DONE && rest != 0)
-		answer = stage_set_attr(call->stage, &asked->stat, asked->to_set & ~FUSE_SET_ATTR_SIZE, call);
+		answer = stage_set_attr(call->stage, &asked->stat, asked->to_set, call);
 	return answer;
 }
 
@@ -58,7 +58,7 @@ static enum verdict setattr_resize(struct call *call, struct kv_view *view, stru
 	uint8_t *value = arena_zero(&call->scratch, size, 1);
 	if (old.size != 0)
 		memcpy(value, old.data, old.size < size ? old.size : size);
-	attr->mode = mode_after_write(attr->mode, call->caller.uid);
+	attr->mode = stage_mode_after_write(attr, call);
 	if (!(asked->to_set & FUSE_SET_ATTR_MTIME))
 		attr->mtime_ns = attr->ctime_ns;
 	struct plan_content content = {

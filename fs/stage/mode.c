@@ -6,9 +6,17 @@
 
 enum { MODE_PERMISSIONS = 07777 };
 
-uint32_t mode_after_write(uint32_t mode, uint32_t writer_uid)
+bool mode_needs_groups(uint32_t mode)
 {
-	return writer_uid == 0 ? mode : mode & ~(uint32_t)(S_ISUID | S_ISGID);
+	return (mode & (S_ISGID | S_IXGRP)) == S_ISGID;
+}
+
+uint32_t mode_after_write(const struct attr *attr, const struct caller *writer)
+{
+	if (writer->uid == 0)
+		return attr->mode;
+	bool keeps_group = mode_needs_groups(attr->mode) && caller_is_of_group(writer, attr->gid);
+	return attr->mode & ~(uint32_t)(keeps_group ? S_ISUID : S_ISUID | S_ISGID);
 }
 
 /* chown(2): set-gid without group execution was a flag for mandatory locks, not a privilege. */

@@ -263,12 +263,22 @@ static void stage_mark_dirty(struct stage *stage, const struct call *call)
 		stage_move(stage, STAGE_DIRTY);
 }
 
+uint32_t stage_mode_after_write(const struct attr *attr, const struct call *call)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct caller writer;
+	/* The groups are read from /proc, which is slow. If that fails, only the main group counts. */
+	if (call->caller.uid == 0 || !mode_needs_groups(attr->mode) || !fs_caller(call->req, &arena, &writer))
+		writer = (struct caller){.kind = CALLER_PROGRAM, .uid = call->caller.uid, .gid = call->caller.gid};
+	return mode_after_write(attr, &writer);
+}
+
 static void stage_touch(struct stage *stage, const struct call *call, int64_t fence)
 {
 	if (fence != 0)
 		stage->unsaved.fence = fence;
 	int64_t now_ns = fs_now_ns(stage->fs);
-	uint32_t mode = mode_after_write(stage->attr.mode, call ? call->caller.uid : 0);
+	uint32_t mode = call ? stage_mode_after_write(&stage->attr, call) : stage->attr.mode;
 	if (mode != stage->attr.mode)
 		stage->unsaved.attr_set |= FUSE_SET_ATTR_MODE;
 	stage->attr.mode = mode;
@@ -467,7 +477,10 @@ enum stage_answer stage_set_attr(struct stage *stage, const struct stat *asked, 
 	enum stage_answer answer = stage_ask(stage, call);
 	if (answer == STAGE_DONE) {
 		mode_set_attr(&stage->attr, asked, to_set, fs_now_ns(stage->fs));
-		stage_changed_attr(stage, to_set, call);
+		/* The mode that the kernel sends with a truncation can still have a set-group-ID bit that must go. */
+		if (to_set & FUSE_SET_ATTR_SIZE)
+			stage->attr.mode = stage_mode_after_write(&stage->attr, call);
+		stage_changed_attr(stage, to_set & ~FUSE_SET_ATTR_SIZE, call);
 	}
 	return stage_changed(stage, answer);
 }

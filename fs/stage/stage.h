@@ -175,13 +175,15 @@ void stage_refuse(struct stage *stage, const struct call *call);
 /* The error that this open file gets since then: NO_SPACE or TOO_LARGE. GO: none. */
 enum verdict stage_refused(struct stage *stage, uint64_t handle);
 enum stage_answer stage_resize(struct stage *stage, size_t size, struct call *call) MUST_USE;
+/* mode_after_write() for the caller, who must still be waiting. */
+uint32_t stage_mode_after_write(const struct attr *attr, const struct call *call);
 struct stage_range {
 	size_t offset, size;
 	bool grows;  /* extends a shorter file */
 	bool clears; /* overwrites the range with zeros */
 };
 enum stage_answer stage_reserve(struct stage *stage, const struct stage_range *range, struct call *call) MUST_USE;
-/* Sets the attributes of `asked` that to_set names (FUSE_SET_ATTR_…), except the size. */
+/* Sets the attributes of `asked` that to_set names (FUSE_SET_ATTR_…). A size is left to stage_resize(). */
 enum stage_answer stage_set_attr(struct stage *stage, const struct stat *asked, int to_set, struct call *call) MUST_USE;
 /* Sets the attributes of an orphan, which only the stage has. */
 void stage_keep_attr(struct stage *stage, const struct attr *attr);

@@ -113,6 +113,31 @@ def truncating_takes_the_set_id_bits():
             yield answer, facts(name)
 
 
+def _changed_by(action, name):
+    if action == "truncate":
+        return os.truncate(name, 1)
+    fd = os.open(name, os.O_WRONLY | (os.O_TRUNC if action == "open" else 0))
+    try:
+        if action == "ftruncate":
+            os.ftruncate(fd, 1)
+        elif action == "write":
+            os.write(fd, b"x")
+        elif action == "fallocate":
+            os.posix_fallocate(fd, 0, 10)
+        return os.fstat(fd).st_mode
+    finally:
+        os.close(fd)
+
+
+@of("truncate(2), write(2) set-group-ID")
+def only_the_group_keeps_a_set_group_bit_without_execution():
+    for user in (ROOT, ALICE, BOB, (1003, 3000, ())):
+        for mode in (0o2666, 0o6666, 0o2676):
+            for action in ("truncate", "ftruncate", "open", "write", "fallocate"):
+                name = make(f"{user[0]}-{mode:o}-{action}", b"abc", mode, (0, 3000))
+                yield name, by(user, _changed_by, action, name), facts(name)
+
+
 @of("open(2), inode(7) set-group-ID")
 def a_set_group_directory_gives_its_group():
     folder("d", 0o2777, (0, 3000))

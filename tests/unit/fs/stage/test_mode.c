@@ -3,11 +3,18 @@
 
 #include "fs/stage/mode.h"
 
+static uint32_t written(uint32_t mode, uint32_t uid, uint32_t gid)
+{
+	return mode_after_write(&(struct attr){.mode = S_IFREG | mode, .gid = 50},
+	                        &(struct caller){.uid = uid, .gid = gid});
+}
+
 static void a_write_clears_the_set_id_bits(void **state)
 {
-	assert_int_equal(mode_after_write(S_IFREG | 06755, 1000), S_IFREG | 0755);
-	assert_int_equal(mode_after_write(S_IFREG | 02644, 1000), S_IFREG | 0644);
-	assert_int_equal(mode_after_write(S_IFREG | 06755, 0), S_IFREG | 06755);
+	assert_int_equal(written(06755, 1000, 50), S_IFREG | 0755);
+	assert_int_equal(written(02644, 1000, 1000), S_IFREG | 0644);
+	assert_int_equal(written(06644, 1000, 50), S_IFREG | 02644);
+	assert_int_equal(written(06755, 0, 0), S_IFREG | 06755);
 }
 
 static void only_the_requested_attributes_change(void **state)
