@@ -209,6 +209,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->replica = replica;
 	fs->kv = replica_kv(replica);
 	fs->nonce = random_from_system();
+	fs->mount_point_mode = MOUNTPOINT_MODE_UNKNOWN;
 	fs->owner_uid = geteuid();
 	fs->owner_gid = getegid();
 	fs->started_ns = clock_wall_ns();
@@ -325,13 +326,15 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 
 static enum err fs_open_new(const struct fs_options *options, struct replica *replica, struct fs **ret_fs)
 {
+	mode_t mode;
 	fs_takeover_end(options->takeover);
 	enum err err = mountpoint_prepare(options->mount_point);
 	if (err == ERR_OK)
-		err = mountpoint_protect(options->mount_point);
+		err = mountpoint_protect(options->mount_point, &mode);
 	if (err != ERR_OK)
 		return err;
 	*ret_fs = fs_new(options, replica);
+	(*ret_fs)->mount_point_mode = mode;
 	node_table_followed((*ret_fs)->nodes, fs_revision(*ret_fs));
 	return ERR_OK;
 }
@@ -447,6 +450,6 @@ void fs_close(struct fs *fs)
 	/* The replica has answered all calls that waited for it. */
 	check(atomic_load(&fs->calls) == 0);
 	if (!fs->options.stays_closed)
-		mountpoint_release(fs->options.mount_point);
+		mountpoint_release(fs->options.mount_point, fs->mount_point_mode);
 	fs_free(fs);
 }

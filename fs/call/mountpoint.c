@@ -13,6 +13,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -21,6 +22,9 @@
 enum {
 	MOUNTPOINT_FIELDS_BEFORE_POINT = 4, /* id, parent, device, root */
 	MOUNTPOINT_STALE_LAYERS_MAX = 16,   /* a daemon that crashed repeatedly leaves one mount over the other */
+	MOUNTPOINT_MODE_BITS = 07777,
+	MOUNTPOINT_MODE_USUAL = 0755,
+	MOUNTPOINT_NOTE_BYTES = sizeof "7777",
 };
 
 /* proc(5): space, tab, newline and backslash are written as \ooo. */
@@ -153,7 +157,7 @@ enum err mountpoint_clear(const char *path)
 		if (errno != ENOTCONN && errno != ECONNABORTED)
 			return mountpoint_refuse(ERR_MOUNT, path, strerror(errno), "unmount it by hand: umount -l");
 		if (umount2(path, MNT_DETACH) != 0)
-			return mountpoint_refuse(ERR_MOUNT, path, strerror(errno),
+			return mountpoint_refuse(errno == EPERM ? ERR_PERMISSION : ERR_MOUNT, path, strerror(errno),
 			                         "run as root, or unmount it by hand: umount -l");
 		log_info("stale_mount_removed", "path=%s", path);
 	}
@@ -199,38 +203,87 @@ enum err mountpoint_prepare(const char *path)
 	return mountpoint_check_empty(path);
 }
 
-/* Some filesystems do not support flags (ENOTTY, EOPNOTSUPP), and some users may not set them (EPERM): then mode 0 must
- * be enough. */
-static void mountpoint_set_immutable(const char *path, unsigned flag)
+/* ---- the protection ---- */
+
+/* Returns whether the flag was set before. Some filesystems do not support flags (ENOTTY, EOPNOTSUPP), and some users
+ * may not set them (EPERM): then mode 0 must be enough. */
+static bool mountpoint_set_immutable(const char *path, unsigned flag)
 {
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), flags = 0;
 	if (fd < 0)
-		return;
+		return false;
 	if (ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0 && ((unsigned)flags & FS_IMMUTABLE_FL) != flag) {
-		flags = (int)(((unsigned)flags & ~(unsigned)FS_IMMUTABLE_FL) | flag);
-		if (ioctl(fd, FS_IOC_SETFLAGS, &flags) != 0)
+		int wanted = (int)(((unsigned)flags & ~(unsigned)FS_IMMUTABLE_FL) | flag);
+		if (ioctl(fd, FS_IOC_SETFLAGS, &wanted) != 0)
 			log_debug("mount_point_flag", "path=%s error=\"%s\"", path, strerror(errno));
 	}
 	close(fd);
+	return ((unsigned)flags & FS_IMMUTABLE_FL) != 0;
 }
 
-enum err mountpoint_protect(const char *path)
+/* Older versions of tmpfs have only the first kind of attribute; root of a user namespace may set only the second. */
+static const char *const mountpoint_notes[] = {"trusted.etcfs.mode", "user.etcfs.mode"};
+enum { MOUNTPOINT_NOTES = sizeof mountpoint_notes / sizeof *mountpoint_notes };
+
+static void mountpoint_note_write(const char *path, mode_t mode)
+{
+	char text[MOUNTPOINT_NOTE_BYTES];
+	snprintf(text, sizeof text, "%04o", mode & MOUNTPOINT_MODE_BITS);
+	for (size_t at = 0; at < MOUNTPOINT_NOTES; at++)
+		if (setxattr(path, mountpoint_notes[at], text, strlen(text), 0) == 0)
+			return;
+	log_debug("mount_point_mode_not_noted", "path=%s error=\"%s\"", path, strerror(errno));
+}
+
+static mode_t mountpoint_note_read(const char *path, mode_t otherwise)
+{
+	for (size_t at = 0; at < MOUNTPOINT_NOTES; at++) {
+		char text[MOUNTPOINT_NOTE_BYTES] = "";
+		if (getxattr(path, mountpoint_notes[at], text, sizeof text - 1) > 0)
+			return (mode_t)strtoul(text, NULL, 8) & MOUNTPOINT_MODE_BITS;
+	}
+	return otherwise;
+}
+
+/* fusermount3(1) mounts only on a directory that its user can write to, so only root protects. */
+static bool mountpoint_is_to_protect(const struct stat *status)
+{
+	return geteuid() == 0 && status->st_uid == 0;
+}
+
+enum err mountpoint_protect(const char *path, mode_t *ret_mode)
 {
 	struct stat status;
 	if (stat(path, &status) != 0)
 		return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
 		                         "name an existing, empty directory with --mount");
-	if (status.st_uid != geteuid())
-		return ERR_OK;
-	if ((status.st_mode & 07777) != 0 && chmod(path, 0) != 0 && errno != EROFS)
-		return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
-		                         "make the directory writable for etcfsd");
-	mountpoint_set_immutable(path, FS_IMMUTABLE_FL);
+	mode_t mode = status.st_mode & MOUNTPOINT_MODE_BITS;
+	if (mountpoint_is_to_protect(&status) && mode != 0) {
+		mountpoint_note_write(path, mode);
+		/* EPERM: the administrator has made it immutable. Then it is safe, and stays as it is. */
+		if (chmod(path, 0) != 0 && errno != EROFS && errno != EPERM)
+			return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
+			                         "make the directory writable for etcfsd");
+	}
+	bool was_protected = mountpoint_is_to_protect(&status) && mountpoint_set_immutable(path, FS_IMMUTABLE_FL);
+	*ret_mode = was_protected && mode == 0 ? MOUNTPOINT_MODE_UNKNOWN : mode;
 	return ERR_OK;
 }
 
-void mountpoint_release(const char *path)
+void mountpoint_release(const char *path, mode_t mode)
 {
-	if (!mountpoint_is_ours(path))
-		mountpoint_set_immutable(path, 0);
+	struct stat status;
+	if (mountpoint_is_ours(path) || stat(path, &status) != 0 || !mountpoint_is_to_protect(&status) ||
+	    (status.st_mode & MOUNTPOINT_MODE_BITS) != 0)
+		return;
+	mode = mountpoint_note_read(path, mode != MOUNTPOINT_MODE_UNKNOWN ? mode : MOUNTPOINT_MODE_USUAL);
+	mountpoint_set_immutable(path, 0);
+	if (chmod(path, mode) != 0) {
+		log_warn("mount_point_not_released",
+		         "path=%s error=\"%s\" remedy=\"run chattr -i and chmod %04o on it\"", path, strerror(errno),
+		         mode);
+		return;
+	}
+	for (size_t at = 0; at < MOUNTPOINT_NOTES; at++)
+		removexattr(path, mountpoint_notes[at]);
 }

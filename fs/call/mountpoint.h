@@ -7,6 +7,8 @@
  * next mount would hide. So its mode is 0, and all users except root get EACCES. Where the filesystem supports it, the
  * directory is also immutable, and root gets EPERM. It stays immutable when a daemon dies, until the next one has
  * stopped cleanly: so there is no moment in between at which a program could save a file there.
+ *
+ * The former mode is noted in an extended attribute of the directory, so that any later daemon can put it back.
  */
 #pragma once
 
@@ -17,6 +19,7 @@
 #include "base/err.h"
 
 #define MOUNTPOINT_TYPE "fuse.etcfs" /* the filesystem type of our mounts in mountinfo */
+#define MOUNTPOINT_MODE_UNKNOWN ((mode_t)-1)
 
 /*
  * Removes a stale mount of ours, whose daemon is dead. Then checks that `path` is an existing, empty directory without
@@ -24,13 +27,14 @@
  * ERR_PERMISSION, ERR_MOUNT (the stale mount cannot be removed); logged with the remedy.
  */
 enum err mountpoint_prepare(const char *path) MUST_USE;
-/* The first step of it alone. ERR_EXISTS: a daemon serves the mount; not logged. ERR_MOUNT; logged. */
+/* The first step of it alone. ERR_EXISTS: a daemon serves the mount; not logged. ERR_PERMISSION, ERR_MOUNT; logged. */
 enum err mountpoint_clear(const char *path) MUST_USE;
-/* Call this before the mount: sets mode 0, and the immutable flag (FS_IOC_SETFLAGS). Leaves another user's directory as
- * it is: ERR_OK. */
-enum err mountpoint_protect(const char *path) MUST_USE;
-/* After a clean stop: clears the immutable flag, so that the directory can be removed. Logs a failure. */
-void mountpoint_release(const char *path);
+/* Call this before the mount: sets mode 0, and the immutable flag (FS_IOC_SETFLAGS). Only root does so, and only to a
+ * directory of root; else ERR_OK. *ret_mode is the former mode; MOUNTPOINT_MODE_UNKNOWN if it was protected already. */
+enum err mountpoint_protect(const char *path, mode_t *ret_mode) MUST_USE;
+/* After a clean stop: ends the protection, and puts the noted mode back. Without a note, sets `mode`, or 0755 if that
+ * is unknown. Logs a failure. */
+void mountpoint_release(const char *path, mode_t mode);
 /* The absolute path of a mount point. Does not look at the mount point itself, which may have no daemon. The caller
  * frees it. */
 char *mountpoint_absolute(const char *path);

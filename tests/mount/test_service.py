@@ -77,6 +77,7 @@ def systemd_gets_notified_of_readiness_and_stop(cluster):
     expect(cluster.told_until("STOPPING=1") == ["STOPPING=1"], "STOPPING=1")
     expect(errno_of(save, n3.mount / "below", "x") == errno.EPERM,
            "while the node is stopped, nobody can save in the directory below the mount")
+    expect(os.stat(n3.mount).st_mode & 0o7777 == 0, "and users do not take it for an empty configuration")
     n3.start().wait_ready()
 
 

@@ -53,14 +53,17 @@ static void a_line_without_its_fields_is_refused(void **state)
 	assert_false(mountpoint_parse(no_separator, &parsed));
 }
 
-static void an_empty_directory_is_accepted_and_gets_mode_0(void **state)
+static void an_empty_directory_is_accepted_and_closed_until_its_release(void **state)
 {
 	AUTO_FREE char *directory = scratch();
 	assert_int_equal(mountpoint_prepare(directory), ERR_OK);
-	assert_int_equal(mountpoint_protect(directory), ERR_OK);
+	mode_t mode;
+	assert_int_equal(chmod(directory, 0710), 0);
+	assert_int_equal(mountpoint_protect(directory, &mode), ERR_OK);
+	assert_int_equal(mode, 0710);
 	struct stat status;
 	assert_int_equal(stat(directory, &status), 0);
-	assert_int_equal(status.st_mode & 07777, 0);
+	assert_int_equal(status.st_mode & 07777, geteuid() == 0 ? 0 : 0710);
 	AUTO_FREE char *fallen = memory_format("%s/fallen-through", directory);
 	int flags = 0, fd = open(directory, O_RDONLY | O_DIRECTORY);
 	bool knows_flags = geteuid() == 0 && ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0;
@@ -68,7 +71,9 @@ static void an_empty_directory_is_accepted_and_gets_mode_0(void **state)
 	if (knows_flags)
 		assert_int_equal(open(fallen, O_WRONLY | O_CREAT, 0600), -1);
 	assert_int_equal(mountpoint_prepare(directory), ERR_OK);
-	mountpoint_release(directory);
+	mountpoint_release(directory, mode);
+	assert_int_equal(stat(directory, &status), 0);
+	assert_int_equal(status.st_mode & 07777, 0710);
 	assert_int_equal(file_remove_tree(directory), ERR_OK);
 }
 
@@ -98,7 +103,7 @@ int main(void)
 	    cmocka_unit_test(a_line_of_mountinfo_is_parsed),
 	    cmocka_unit_test(the_device_of_a_mount_is_found_by_path_and_by_id),
 	    cmocka_unit_test(a_line_without_its_fields_is_refused),
-	    cmocka_unit_test(an_empty_directory_is_accepted_and_gets_mode_0),
+	    cmocka_unit_test(an_empty_directory_is_accepted_and_closed_until_its_release),
 	    cmocka_unit_test(everything_except_an_empty_directory_is_refused),
 	    cmocka_unit_test(a_mount_of_another_type_is_not_ours),
 	};
