@@ -224,7 +224,8 @@ bool setting_next_line(struct bytes *content, struct setting_line *line)
 			return false;
 		line->text = setting_trim(line_take(content));
 		line->number++;
-	} while (line->text.size == 0 || line->text.data[0] == '#');
+	} while (line->text.size == 0 || line->text.data[0] == '#' ||
+	         bytes_equal(without_comment(line->text), BYTES_LITERAL("---")));
 	size_t mark = 0;
 	while (mark < line->text.size && line->text.data[mark] != '=' && line->text.data[mark] != ':')
 		mark++;

@@ -48,6 +48,6 @@ struct setting_line {
 	bool has_value;       /* false: the line has neither '=' nor ':' */
 };
 
-/* Moves *content past the next line that is neither empty nor a comment. Before the first call, *line is zero. False:
- * there is no such line. */
+/* Moves *content past the next line that is not empty, a comment, or the --- that begins a YAML file. Before the first
+ * call, *line is zero. False: there is no such line. */
 bool setting_next_line(struct bytes *content, struct setting_line *line);

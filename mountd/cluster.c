@@ -136,8 +136,8 @@ static enum err cluster_advertise(struct option_set *set, const struct cluster *
 static enum err cluster_check_state(struct option_set *set, struct config *config, struct problem *problem)
 {
 	const char *state = option_text(set, OPTION_INITIAL_CLUSTER_STATE);
-	config->must_exist = strcmp(state, "existing") == 0;
-	if (config->must_exist || strcmp(state, "new") == 0)
+	config->must_exist = strcasecmp(state, "existing") == 0;
+	if (config->must_exist || strcasecmp(state, "new") == 0)
 		return ERR_OK;
 	return problem_set(problem, "%s: '%s' is neither new nor existing",
 	                   option_origin(set, OPTION_INITIAL_CLUSTER_STATE), state);

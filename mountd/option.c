@@ -52,7 +52,11 @@ static const char *option_nearest(const char *name)
 	const char *names[OPTION_COUNT];
 	for (size_t option = 0; option < OPTION_COUNT; option++)
 		names[option] = option_rows[option].name;
-	return nearest_word(name, names, OPTION_COUNT);
+	char usual[OPTION_NAME_BYTES_MAX];
+	snprintf(usual, sizeof usual, "%s", name);
+	for (char *at = usual; *at != '\0'; at++)
+		*at = *at == '_' ? '-' : (char)tolower((unsigned char)*at);
+	return nearest_word(usual, names, OPTION_COUNT);
 }
 
 static enum err option_unknown(const char *where, const char *name, struct problem *problem)
@@ -120,7 +124,7 @@ static enum err option_read_flag(struct option_set *set, const char *const *argv
 	struct bytes name = bytes_of(begin, strcspn(begin, "="));
 	enum option option = strcmp(word, "-h") == 0 ? OPTION_HELP : option_find(name);
 	if (option == OPTION_COUNT)
-		return option_unknown("--", arena_dup_string(&set->arena, name), problem);
+		return option_unknown(begin == word + 1 ? "-" : "--", arena_dup_string(&set->arena, name), problem);
 	const char *text = begin[name.size] == '=' ? begin + name.size + 1 : option_next_word(option, argv, at);
 	if (text == NULL)
 		return problem_set(problem, "--%s needs a value: --%s %s", option_rows[option].name,

@@ -122,7 +122,7 @@ static void a_flag_wins_over_the_environment_and_that_over_the_file(void **state
 
 static void a_file_has_comments_quotes_and_both_separators(void **state)
 {
-	assert_int_equal(read_file("# a node\n\n  name: \"n 1\"  \ninitial-cluster = a=tcp://h:1,b=tcp://h:2\n"
+	assert_int_equal(read_file("---\n# a node\n\n  name: \"n 1\"  \ninitial-cluster = a=tcp://h:1,b=tcp://h:2\n"
 	                           "mount:/m\nroot-key=''\nallow-plain-peers: true"),
 	                 ERR_OK);
 	assert_string_equal(option_text(&set, OPTION_NAME), "n 1");
@@ -188,6 +188,8 @@ static void an_unknown_flag_is_answered_with_the_nearest(void **state)
 	assert_non_null(strstr(problem.text, "did you mean --initial-cluster"));
 	assert_int_equal(READ("--frobnicate"), ERR_INVALID);
 	assert_null(strstr(problem.text, "did you mean"));
+	assert_int_equal(READ("-x"), ERR_INVALID);
+	assert_ptr_equal(strstr(problem.text, "-x: "), problem.text);
 }
 
 static void an_option_of_etcd_is_answered_with_ours(void **state)
@@ -226,6 +228,12 @@ static void an_unknown_variable_or_key_is_named(void **state)
 	assert_non_null(strstr(problem.text, "ETCFS_NMAE"));
 	assert_int_equal(read_file("name: a\nreed: local\n"), ERR_INVALID);
 	assert_non_null(strstr(problem.text, ":2: reed"));
+}
+
+static void a_key_in_the_form_of_a_variable_is_answered_with_the_option(void **state)
+{
+	assert_int_equal(read_file("LISTEN_PEER_URLS = x\n"), ERR_INVALID);
+	assert_non_null(strstr(problem.text, "did you mean listen-peer-urls"));
 }
 
 static void what_is_said_twice_must_agree(void **state)
@@ -298,6 +306,7 @@ int main(void)
 	    CASE(an_option_of_etcd_is_answered_with_ours),
 	    CASE(variables_of_etcd_are_named_and_not_read),
 	    CASE(an_unknown_variable_or_key_is_named),
+	    CASE(a_key_in_the_form_of_a_variable_is_answered_with_the_option),
 	    CASE(what_is_said_twice_must_agree),
 	    CASE(a_file_that_contradicts_itself_is_refused),
 	    CASE(half_a_flag_is_refused),
