@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/visible.h"
 
 #define LINE_BEGINNING "{\"revision\":"
 
@@ -24,39 +25,22 @@ static void line_put(struct buffer *buffer, const char *format, ...)
 	buffer_put(buffer, bytes_of(text, (size_t)size));
 }
 
-/* The size of the UTF-8 character at the front (RFC 3629), or 0. */
-static size_t line_character(struct bytes text)
-{
-	uint8_t first = text.data[0];
-	size_t size = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
-	if (size == 0 || size > text.size)
-		return 0;
-	for (size_t at = 1; at < size; at++)
-		if ((text.data[at] & 0xc0) != 0x80)
-			return 0;
-	uint8_t second = size > 2 ? text.data[1] : 0x80;
-	bool is_wrong = (first == 0xe0 && second < 0xa0) || (first == 0xed && second > 0x9f) ||
-	                (first == 0xf0 && second < 0x90) || (first == 0xf4 && second > 0x8f);
-	return is_wrong ? 0 : size;
-}
-
 static void line_put_string(struct buffer *buffer, struct bytes text)
 {
 	if (text.size > LIMIT_KEY_BYTES)
 		text.size = LIMIT_KEY_BYTES; /* a refused key can be too long for the store */
 	buffer_put_u8(buffer, '"');
 	while (text.size > 0) {
-		size_t size = line_character(text);
-		uint8_t first = text.data[0];
-		if (size == 0)
-			line_put(buffer, "\\udc%02x", first);
-		else if (first < ' ' || first == 0x7f)
-			line_put(buffer, "\\u%04x", first);
-		else if (first == '"' || first == '\\')
-			line_put(buffer, "\\%c", first);
+		struct visible_character next = visible_character(text);
+		if (next.kind == VISIBLE_INVALID)
+			line_put(buffer, "\\udc%02" PRIx32, next.code);
+		else if (next.kind == VISIBLE_CONTROL)
+			line_put(buffer, "\\u%04" PRIx32, next.code);
+		else if (next.code == '"' || next.code == '\\')
+			line_put(buffer, "\\%c", text.data[0]);
 		else
-			buffer_put(buffer, bytes_of(text.data, size));
-		text = bytes_from(text, size != 0 ? size : 1);
+			buffer_put(buffer, bytes_of(text.data, next.size));
+		text = bytes_from(text, next.size);
 	}
 	buffer_put_u8(buffer, '"');
 }

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/name.h"
+#include "base/visible.h"
 
 enum { LOG_LINE_BYTES_MAX = 2048 }; /* a line is one write(2), so lines of different threads never mix */
 
@@ -54,14 +55,12 @@ static void log_line(enum log_level level, const char *event, const char *format
 {
 	if ((int)level < atomic_load_explicit(&log_level_min, memory_order_relaxed))
 		return;
-	char line[LOG_LINE_BYTES_MAX];
-	size_t used = (size_t)log_head(line, sizeof line, level);
+	char raw[LOG_LINE_BYTES_MAX], line[LOG_LINE_BYTES_MAX];
+	size_t used = (size_t)log_head(raw, sizeof raw, level);
 	used +=
-	    (size_t)snprintf(line + used, sizeof line - used, "%s%s%s", log_name, event, format[0] != '\0' ? " " : "");
-	int rest = vsnprintf(line + used, sizeof line - used, format, arguments);
-	used += rest > 0 ? (size_t)rest : 0;
-	if (used > sizeof line - 1)
-		used = sizeof line - 1;
+	    (size_t)snprintf(raw + used, sizeof raw - used, "%s%s%s", log_name, event, format[0] != '\0' ? " " : "");
+	vsnprintf(raw + used, sizeof raw - used, format, arguments);
+	used = visible_write(bytes_of_string(raw), line, sizeof line);
 	line[used] = '\n';
 	ssize_t written = write(STDERR_FILENO, line, used + 1);
 	(void)written; /* a failure to write the log cannot be logged */

@@ -5,7 +5,7 @@
  *     log_info("leader_elected", "term=%" PRIu64 " name=%s", term, name);
  *
  * The level and the format of the time are set once at the start. If JOURNAL_STREAM is set (by systemd), lines begin
- * with the syslog priority instead of the time.
+ * with the syslog priority instead of the time. Control characters are escaped (base/visible.h).
  */
 #pragma once
 

@@ -7,34 +7,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
-
-/* Reads one character (RFC 3629). 0: the bytes are no UTF-8. */
-static uint32_t name_next_character(const char **text)
-{
-	static const uint32_t least[] = {0, 0x80, 0x800, 0x10000};
-	uint8_t first = (uint8_t) * *text;
-	(*text)++;
-	if (first < 0x80)
-		return first;
-	if (first < 0xc0 || first >= 0xf8)
-		return 0;
-	size_t more = first < 0xe0 ? 1 : first < 0xf0 ? 2 : 3;
-	uint32_t code = first & (0x3fu >> more);
-	for (size_t at = 0; at < more; at++, (*text)++) {
-		if ((**text & 0xc0) != 0x80)
-			return 0;
-		code = code << 6 | (**text & 0x3f);
-	}
-	bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
-	return code < least[more] || code > 0x10ffff || is_surrogate ? 0 : code;
-}
-
-/* Also the characters that end a line or change its direction. */
-static bool name_character_is_control(uint32_t code)
-{
-	return code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
-	       (code >= 0x2066 && code <= 0x2069);
-}
+#include "base/visible.h"
 
 bool name_is_valid(const char *name)
 {
@@ -42,10 +15,7 @@ bool name_is_valid(const char *name)
 	if (size == 0 || size > NAME_BYTES_MAX || name[0] == ' ' || name[size - 1] == ' ' ||
 	    strpbrk(name, ",=") != NULL)
 		return false;
-	while (*name != '\0')
-		if (name_character_is_control(name_next_character(&name)))
-			return false;
-	return true;
+	return visible_is_plain(bytes_of(name, size));
 }
 
 static bool name_byte_is_plain(const char *name, size_t at)

@@ -32,5 +32,6 @@ libbase_a_SOURCES = \
 	base/role.c base/role.h \
 	base/setting.c base/setting.h \
 	base/url.c base/url.h \
+	base/visible.c base/visible.h \
 	base/wait.c base/wait.h \
 	base/when.c base/when.h

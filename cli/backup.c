@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/memory.h"
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/client.h"
 #include "cli/progress.h"
 #include "cli/saved.h"
@@ -219,8 +220,8 @@ static enum cli_exit backup_print_end(const struct invocation *invocation, const
 	if (invocation->json)
 		saved_print_facts(invocation, target->name, about, arena);
 	else
-		printf("%s: revision %" PRId64 ", %" PRId64 " keys, %s, made %s\n", target->name, about->revision,
-		       about->keys, table_size(about->file_bytes, arena), made);
+		printf("%s: revision %" PRId64 ", %" PRId64 " keys, %s, made %s\n", visible_string(target->name, arena),
+		       about->revision, about->keys, table_size(about->file_bytes, arena), made);
 	backup_close(backup);
 	return EXIT_OK;
 }

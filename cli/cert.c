@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/name.h"
+#include "cli/terminal.h"
 
 #define CERT_DIRECTORY "certificates"
 
@@ -54,11 +55,12 @@ enum cli_exit command_cert_init(const struct invocation *invocation, struct aren
 		return command_fail(EXIT_USAGE, "--dir: the name of the directory is empty");
 	if (issue_ca(directory, CERT_CA_DAYS, &expiry_s, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	printf("%s has a new CA, valid until %s. Keep " ISSUE_CA_KEY " secret: with it, anybody can join the cluster.\n"
-	       "\n"
-	       "Next, make a certificate for each node, with its name and its address:\n"
-	       "  etcfs cert node%s n1 10.0.0.1\n",
-	       directory, cert_day(expiry_s, arena), option);
+	terminal_print("%s has a new CA, valid until %s. Keep " ISSUE_CA_KEY
+	               " secret: with it, anybody can join the cluster.\n"
+	               "\n"
+	               "Next, make a certificate for each node, with its name and its address:\n"
+	               "  etcfs cert node%s n1 10.0.0.1\n",
+	               directory, cert_day(expiry_s, arena), option);
 	return EXIT_OK;
 }
 
@@ -88,18 +90,18 @@ enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct pro
 static void cert_tell_node(const struct cert_node *node, bool is_new, const char *address)
 {
 	if (is_new)
-		printf("\n"
-		       "\n"
-		       "Copy this directory to the node, and start the daemon there with --certificates:\n"
-		       "  scp -r %s %s:/etc/etcfs-certificates\n"
-		       "  etcfsd --name %s --certificates /etc/etcfs-certificates ...\n",
-		       node->directory, address, node->name);
+		terminal_print("\n"
+		               "\n"
+		               "Copy this directory to the node, and start the daemon there with --certificates:\n"
+		               "  scp -r %s %s:/etc/etcfs-certificates\n"
+		               "  etcfsd --name %s --certificates /etc/etcfs-certificates ...\n",
+		               node->directory, address, node->name);
 	else
-		printf("\n"
-		       "\n"
-		       "Copy the files to the node. A running daemon uses them within seconds:\n"
-		       "  scp %s/* %s:/etc/etcfs-certificates/\n",
-		       node->directory, address);
+		terminal_print("\n"
+		               "\n"
+		               "Copy the files to the node. A running daemon uses them within seconds:\n"
+		               "  scp %s/* %s:/etc/etcfs-certificates/\n",
+		               node->directory, address);
 }
 
 enum cli_exit command_cert_node(const struct invocation *invocation, struct arena *arena)
@@ -117,16 +119,17 @@ enum cli_exit command_cert_node(const struct invocation *invocation, struct aren
 	bool is_new = access(arena_format(arena, "%s/%s/node.crt", node.ca_directory, name), F_OK) != 0;
 	if (cert_node_issue(&node, arena, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	printf("%s has the certificate of %s, valid until %s, for", node.directory, name,
-	       cert_day(node.expiry_s, arena));
+	terminal_print("%s has the certificate of %s, valid until %s, for", node.directory, name,
+	               cert_day(node.expiry_s, arena));
 	for (size_t at = 0; at < node.host_count; at++)
-		printf("%s %s", at > 0 ? "," : "", node.hosts[at]);
+		terminal_print("%s %s", at > 0 ? "," : "", node.hosts[at]);
 	if (invocation->argument_count == 1)
-		printf("\n"
-		       "\n"
-		       "It has no address, so other machines can only use the name %s in their URLs. To add one:\n"
-		       "  etcfs cert node %s 10.0.0.1",
-		       name, name);
+		terminal_print(
+		    "\n"
+		    "\n"
+		    "It has no address, so other machines can only use the name %s in their URLs. To add one:\n"
+		    "  etcfs cert node %s 10.0.0.1",
+		    name, name);
 	cert_tell_node(&node, is_new, address);
 	return EXIT_OK;
 }
@@ -157,13 +160,13 @@ enum cli_exit command_cert_user(const struct invocation *invocation, struct aren
 	request.directory = arena_format(arena, "%s/%s", request.ca_directory, name);
 	if (issue_pair(&request, &expiry_s, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	printf("%s has the certificate of the user %s, valid until %s.\n"
-	       "\n"
-	       "Clients on other machines use it like this:\n"
-	       "  etcfs --endpoint https://10.0.0.1:2379 --certificates %s status\n"
-	       "  etcdctl --endpoints https://10.0.0.1:2379 --cacert %s/ca.crt \\\n"
-	       "    --cert %s/user.crt --key %s/user.key get /motd\n",
-	       request.directory, name, cert_day(expiry_s, arena), request.directory, request.directory,
-	       request.directory, request.directory);
+	terminal_print("%s has the certificate of the user %s, valid until %s.\n"
+	               "\n"
+	               "Clients on other machines use it like this:\n"
+	               "  etcfs --endpoint https://10.0.0.1:2379 --certificates %s status\n"
+	               "  etcdctl --endpoints https://10.0.0.1:2379 --cacert %s/ca.crt \\\n"
+	               "    --cert %s/user.crt --key %s/user.key get /motd\n",
+	               request.directory, name, cert_day(expiry_s, arena), request.directory, request.directory,
+	               request.directory, request.directory);
 	return EXIT_OK;
 }

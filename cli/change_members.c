@@ -5,7 +5,9 @@
 #include "base/name.h"
 #include "base/proto.h"
 #include "base/url.h"
+#include "base/visible.h"
 #include "cli/client.h"
+#include "cli/terminal.h"
 
 /* ---- member ---- */
 
@@ -23,16 +25,18 @@ static const char *const member_changed[] = {
 static void member_print(const Etcfs__Control__MemberChangeRequest *request,
                          const Etcfs__Control__MemberResponse *response)
 {
-	const char *name = response->name[0] != '\0' ? response->name : request->member;
+	AUTO_ARENA struct arena arena = {0};
+	const char *name = visible_string(response->name[0] != '\0' ? response->name : request->member, &arena);
 	if (response->note[0] != '\0') {
-		printf("%s\n", response->note);
+		printf("%s\n", visible_string(response->note, &arena));
 		return;
 	}
 	printf("%s (%s) %s", name, response->id, member_changed[request->kind]);
 	if (request->kind == ETCFS__CONTROL__MEMBER_CHANGE_KIND__add)
-		printf("\n  etcfsd --join URL-OF-ANY-MEMBER --name %s --listen-peer-urls %s", name, request->peer_url);
+		terminal_print("\n  etcfsd --join URL-OF-ANY-MEMBER --name %s --listen-peer-urls %s", name,
+		               request->peer_url);
 	else if (request->peer_url[0] != '\0')
-		printf(" %s", request->peer_url);
+		terminal_print(" %s", request->peer_url);
 	putchar('\n');
 }
 
@@ -112,10 +116,11 @@ enum cli_exit command_member_read_write(const struct invocation *invocation, str
 static void leader_print(const struct invocation *invocation, const Etcfs__Control__MemberResponse *leader,
                          const char *after)
 {
+	AUTO_ARENA struct arena arena = {0};
 	if (invocation->json)
 		control_print_json(stdout, &leader->base, CONTROL_INDENTED);
 	else
-		printf("%s%s\n", leader->name, after);
+		printf("%s%s\n", visible_string(leader->name, &arena), after);
 }
 
 enum cli_exit command_leader(const struct invocation *invocation, struct arena *arena)

@@ -12,6 +12,7 @@
 #include "base/nearest.h"
 #include "base/quantity.h"
 #include "base/setting.h"
+#include "base/visible.h"
 #include "cli/command_table.h"
 #include "cli/terminal.h"
 
@@ -59,12 +60,11 @@ const struct command *command_find(const struct command *parent, const char *wor
 enum cli_exit command_fail(enum cli_exit status, const char *format, ...)
 {
 	va_list arguments;
+	AUTO_ARENA struct arena arena = {0};
 	terminal_spin_end();
-	fputs("etcfs: ", stderr);
 	va_start(arguments, format);
-	vfprintf(stderr, format, arguments);
+	fprintf(stderr, "etcfs: %s\n", visible_string(arena_format_list(&arena, format, arguments), &arena));
 	va_end(arguments);
-	fputc('\n', stderr);
 	return status;
 }
 

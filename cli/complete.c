@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/client.h"
 #include "cli/command_table.h"
 #include "cli/table.h"
@@ -33,8 +34,8 @@ struct completion {
 
 static void completion_offer(const struct completion *completion, const char *value, const char *meaning)
 {
-	if (strncmp(value, completion->word, strlen(completion->word)) == 0 && strpbrk(value, "\t\n") == NULL)
-		printf("%s%s\t%s\n", completion->before, value, meaning);
+	if (strncmp(value, completion->word, strlen(completion->word)) == 0 && visible_is_plain(bytes_of_string(value)))
+		printf("%s%s\t%s\n", completion->before, value, visible_string(meaning, completion->arena));
 }
 
 /* ---- values that the cluster knows ---- */

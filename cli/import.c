@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/client.h"
 #include "cli/local.h"
 #include "cli/progress.h"
@@ -315,7 +316,7 @@ static enum cli_exit import_ask_left_out(const struct import *import)
 	for (size_t at = 0; at < summary->n_left_out && !invocation->json; at++)
 		fprintf(stderr, "left out  %s: %s\n",
 		        table_escape(proto_bytes(summary->left_out[at]->path), 0, import->arena),
-		        summary->left_out[at]->reason);
+		        visible_string(summary->left_out[at]->reason, import->arena));
 	if (summary->n_left_out == 0 || invocation->yes || invocation->dry_run)
 		return EXIT_OK;
 	if (!trees_asks_first(invocation))

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/cursor.h"
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/table.h"
 #include "object/attr.h"
 
@@ -241,10 +242,12 @@ enum cli_exit saved_content(struct backup *backup, struct bytes key, struct aren
 static void saved_print_text(const char *name, const struct backup_about *about, struct arena *arena)
 {
 	const char *made = saved_time(about->made_ns, arena);
-	printf("%s: %s%s\n", name, about->kind == BACKUP_ETCD ? "a snapshot of etcd" : "a backup of etcfs",
+	printf("%s: %s%s\n", visible_string(name, arena),
+	       about->kind == BACKUP_ETCD ? "a snapshot of etcd" : "a backup of etcfs",
 	       about->is_sealed ? ", encrypted" : "");
 	printf("made       %s%s%s, version %s\n", made[0] != '\0' ? made : "at an unknown time",
-	       about->node[0] != '\0' ? " by " : "", about->node, about->version);
+	       about->node[0] != '\0' ? " by " : "", visible_string(about->node, arena),
+	       visible_string(about->version, arena));
 	if (about->cluster != 0)
 		printf("cluster    %016" PRIx64 "\n", about->cluster);
 	const char *history = "";

@@ -19,6 +19,7 @@
 #include "cli/places.h"
 #include "cli/setup_address.h"
 #include "cli/setup_machine.h"
+#include "cli/terminal.h"
 
 #define SETUP_PORT "2380"
 #define SETUP_CLIENT_PORT "2379"
@@ -223,21 +224,21 @@ static void tell_options(const struct setup_node *node, struct arena *arena)
 	struct bytes text = bytes_of_string(setup_node_text(node, arena));
 	while (text.size > 0) {
 		size_t size = (size_t)((const uint8_t *)memchr(text.data, '\n', text.size) - text.data) + 1;
-		printf("    %.*s", (int)size, (const char *)text.data);
+		terminal_print("    %.*s", (int)size, (const char *)text.data);
 		text = bytes_from(text, size);
 	}
 }
 
 static void tell_file(const char *path, const char *purpose)
 {
-	printf("  %-27s %s\n", path, purpose);
+	terminal_print("  %-27s %s\n", path, purpose);
 }
 
 static void tell_machine(const struct setup *setup, const struct setup_node *node)
 {
 	const char *root = setup->machine.root;
-	printf("%s%s %s the node %s:\n", root[0] != '\0' ? "The image in " : "This machine", root,
-	       setup->invocation->dry_run ? "would become" : "is now", node->name);
+	terminal_print("%s%s %s the node %s:\n", root[0] != '\0' ? "The image in " : "This machine", root,
+	               setup->invocation->dry_run ? "would become" : "is now", node->name);
 	tell_file(setup->machine.config_file, "the options of its daemon");
 	tell_file(node->certificates, "its certificate");
 	tell_file(node->mount, "the directory for the mount");
@@ -247,26 +248,27 @@ static void tell_machine(const struct setup *setup, const struct setup_node *nod
 static void tell_copies(const struct setup *setup)
 {
 	const char *options = getenv("SUDO_UID") != NULL ? "-t " : "", *sudo = options[0] != '\0' ? "sudo " : "";
-	printf("\nCopy each file to its machine, where etcfs is installed, too, and use it there:\n");
+	terminal_print("\nCopy each file to its machine, where etcfs is installed, too, and use it there:\n");
 	for (size_t at = 0; at < setup->count; at++) {
 		const struct setup_member *member = &setup->members[at];
 		const char *host = member->url.host;
 		if (member->file != NULL)
-			printf("  scp %s %s%s%s:\n"
-			       "  ssh %s%s %setcfs setup %s\n",
-			       member->file, strchr(host, ':') != NULL ? "[" : "", host,
-			       strchr(host, ':') != NULL ? "]" : "", options, host, sudo, member->file);
+			terminal_print("  scp %s %s%s%s:\n"
+			               "  ssh %s%s %setcfs setup %s\n",
+			               member->file, strchr(host, ':') != NULL ? "[" : "", host,
+			               strchr(host, ':') != NULL ? "]" : "", options, host, sudo, member->file);
 	}
-	printf("These files have secret keys: delete them after that.\n");
+	terminal_print("These files have secret keys: delete them after that.\n");
 }
 
 static void tell_start(const struct setup *setup, const char *where, bool waits)
 {
 	if (access("/run/systemd/system", F_OK) == 0 || setup->machine.root[0] != '\0')
-		printf("\nThen start the daemon%s:\n  systemctl enable --now %setcfsd\n", where,
-		       waits ? "--no-block " : "");
+		terminal_print("\nThen start the daemon%s:\n  systemctl enable --now %setcfsd\n", where,
+		               waits ? "--no-block " : "");
 	else
-		printf("\nThen start the daemon%s:\n  etcfsd --config-file %s\n", where, setup->machine.config_file);
+		terminal_print("\nThen start the daemon%s:\n  etcfsd --config-file %s\n", where,
+		               setup->machine.config_file);
 }
 
 static void tell_busy_port(const struct setup *setup)
@@ -276,10 +278,10 @@ static void tell_busy_port(const struct setup *setup)
 	struct problem problem;
 	if (setup->machine.root[0] == '\0' && setup_address_find(&clients, &place, &problem) == ERR_OK &&
 	    place == SETUP_PLACE_IN_USE)
-		printf("\nPort " SETUP_CLIENT_PORT
-		       " is in use, perhaps by etcd. Stop that program, or add a line to %s:\n"
-		       "  listen-client-urls = http://127.0.0.1:2389\n",
-		       setup->machine.config_file);
+		terminal_print("\nPort " SETUP_CLIENT_PORT
+		               " is in use, perhaps by etcd. Stop that program, or add a line to %s:\n"
+		               "  listen-client-urls = http://127.0.0.1:2389\n",
+		               setup->machine.config_file);
 }
 
 static enum err setup_check_root(struct setup *setup)
@@ -336,10 +338,10 @@ static void begin_tell(const struct setup *setup, const struct setup_node *node)
 	tell_start(setup, is_alone ? "" : " on every machine", !is_alone);
 	tell_busy_port(setup);
 	if (is_alone)
-		printf("\nTo add a machine later, run here: etcfs setup NAME=ADDRESS\n");
+		terminal_print("\nTo add a machine later, run here: etcfs setup NAME=ADDRESS\n");
 	else
-		printf("\nThe cluster works once %zu of the %zu machines run. To see it: etcfs status\n",
-		       setup->count / 2 + 1, setup->count);
+		terminal_print("\nThe cluster works once %zu of the %zu machines run. To see it: etcfs status\n",
+		               setup->count / 2 + 1, setup->count);
 }
 
 static enum err setup_begin(struct setup *setup)
@@ -355,7 +357,7 @@ static enum err setup_begin(struct setup *setup)
 	TRY(begin_check(setup, &node));
 	if (setup->invocation->dry_run) {
 		tell_machine(setup, &node);
-		printf("\nThe options:\n");
+		terminal_print("\nThe options:\n");
 		tell_options(&node, setup->arena);
 		return ERR_OK;
 	}
@@ -450,7 +452,7 @@ static enum err add_self(struct setup *setup, const struct setup_node *node)
 	TRY(begin_check(setup, node));
 	if (setup->invocation->dry_run) {
 		tell_machine(setup, node);
-		printf("\nThe options:\n");
+		terminal_print("\nThe options:\n");
 		tell_options(node, setup->arena);
 		return ERR_OK;
 	}
@@ -469,14 +471,14 @@ static void add_mark_existing(struct setup *setup, const struct setup_node *own)
 	enum err err = own->name != NULL ? setup_machine_mark_existing(&setup->machine, own, setup->arena, &problem)
 	                                 : ERR_NOT_FOUND;
 	if (err == ERR_OK)
-		printf("\n%s now has the line '" SETUP_EXISTING "'.\n"
-		       "So this node does not begin another cluster if it loses its disk.\n",
-		       setup->machine.config_file);
+		terminal_print("\n%s now has the line '" SETUP_EXISTING "'.\n"
+		               "So this node does not begin another cluster if it loses its disk.\n",
+		               setup->machine.config_file);
 	else if (err != ERR_NOT_FOUND)
-		fprintf(stderr,
-		        "etcfs: %s. Add the line '" SETUP_EXISTING "', so that this node does not begin "
-		        "another cluster if it loses its disk\n",
-		        problem.text);
+		command_fail(EXIT_OK,
+		             "%s. Add the line '" SETUP_EXISTING "', so that this node does not begin "
+		             "another cluster if it loses its disk",
+		             problem.text);
 }
 
 /* Other machines get files. */
@@ -489,7 +491,7 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 			continue;
 		added++;
 		if (setup->invocation->dry_run) {
-			printf("etcfs-%s.setup would have a certificate, and these options:\n", node.name);
+			terminal_print("etcfs-%s.setup would have a certificate, and these options:\n", node.name);
 			tell_options(&node, setup->arena);
 			continue;
 		}
@@ -497,8 +499,8 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 	}
 	if (setup->invocation->dry_run || added == 0)
 		return ERR_OK;
-	printf("%s%zu machine%s can join the cluster now.\n", setup->self != NULL ? "\n" : "", added,
-	       added > 1 ? "s" : "");
+	terminal_print("%s%zu machine%s can join the cluster now.\n", setup->self != NULL ? "\n" : "", added,
+	               added > 1 ? "s" : "");
 	tell_copies(setup);
 	tell_start(setup, " there", false);
 	add_mark_existing(setup, own);
@@ -587,7 +589,7 @@ static enum err setup_use(struct setup *setup)
 	tell_machine(setup, &file.node);
 	if (setup->invocation->dry_run)
 		return ERR_OK;
-	printf("\n%s has a secret key, and is not needed any more: rm %s\n", path, path);
+	terminal_print("\n%s has a secret key, and is not needed any more: rm %s\n", path, path);
 	tell_start(setup, "", file.node.initial_cluster != NULL);
 	tell_busy_port(setup);
 	return ERR_OK;

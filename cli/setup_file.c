@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cli/command.h"
 #include "tls/issue.h"
 
 enum { SETUP_FILE_BYTES_MAX = 256 << 10 };
@@ -78,7 +79,7 @@ static void setup_file_give(const char *path)
 	if (uid == NULL || gid == NULL)
 		return;
 	if (lchown(path, (uid_t)strtoul(uid, NULL, 10), (gid_t)strtoul(gid, NULL, 10)) != 0)
-		fprintf(stderr, "etcfs: %s stays a file of root: %s\n", path, strerror(errno));
+		command_fail(EXIT_OK, "%s stays a file of root: %s", path, strerror(errno));
 }
 
 enum err setup_file_write(const struct setup_file *file, const char *path, struct arena *arena,

@@ -9,6 +9,7 @@
 #include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/saved.h"
+#include "cli/terminal.h"
 #include "cli/writer.h"
 
 /* ---- check ---- */
@@ -73,7 +74,7 @@ enum cli_exit command_backup_cat(const struct invocation *invocation, struct are
 		return status;
 	status = saved_content(backup, bytes_of_string(invocation->arguments[1]), arena, &content);
 	if (status == EXIT_OK)
-		fwrite(content.data, 1, content.size, stdout);
+		terminal_print_content(content);
 	backup_close(backup);
 	return status;
 }

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/client.h"
 #include "cli/reload.h"
 #include "cli/table.h"
@@ -50,8 +51,8 @@ static void changes_print_event(const Etcfs__Control__Change *change, const Etcf
 	bool deleted = event->type == ETCFS__CONTROL__EVENT_TYPE__delete;
 	enum colour colour = deleted ? COLOUR_BAD : event->created ? COLOUR_GOOD : COLOUR_NONE;
 	printf("%8" PRId64 "  %s%.19sZ%s  %-8s  %s%-6s%s  %s", change->revision, terminal_begin(COLOUR_FAINT),
-	       change->time, terminal_end(COLOUR_FAINT), change->node, terminal_begin(colour), changes_verb(event),
-	       terminal_end(colour), table_escape(proto_bytes(record->key), 0, arena));
+	       change->time, terminal_end(COLOUR_FAINT), visible_string(change->node, arena), terminal_begin(colour),
+	       changes_verb(event), terminal_end(colour), table_escape(proto_bytes(record->key), 0, arena));
 	if (record->value.len > 0)
 		printf("  %s", table_escape(proto_bytes(record->value), CHANGES_VALUE_COLUMNS, arena));
 	changes_print_author(change->author, arena);

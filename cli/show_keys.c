@@ -6,8 +6,10 @@
 #include <unistd.h>
 
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/client.h"
 #include "cli/leases.h"
+#include "cli/terminal.h"
 
 static ProtobufCBinaryData keys_argument(const struct invocation *invocation, size_t at)
 {
@@ -15,14 +17,6 @@ static ProtobufCBinaryData keys_argument(const struct invocation *invocation, si
 }
 
 /* ---- get ---- */
-
-/* Prints the value unchanged. Only on a terminal a missing newline is added. */
-static void keys_print_value(ProtobufCBinaryData value)
-{
-	fwrite(value.data, 1, value.len, stdout);
-	if (isatty(STDOUT_FILENO) == 1 && value.len > 0 && value.data[value.len - 1] != '\n')
-		putchar('\n');
-}
 
 enum cli_exit command_get(const struct invocation *invocation, struct arena *arena)
 {
@@ -39,7 +33,7 @@ enum cli_exit command_get(const struct invocation *invocation, struct arena *are
 	if (invocation->json)
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
 	else
-		keys_print_value(response->record->value);
+		terminal_print_content(proto_bytes(response->record->value));
 	return EXIT_OK;
 }
 
@@ -87,7 +81,7 @@ static enum cli_exit keys_put(const struct invocation *invocation, Etcfs__Contro
 	request->keep_files = true;
 	if (request->key.len > 0 && request->key.data[0] != '/')
 		fprintf(stderr, "etcfs: %s does not begin with '/': the key is no file on any mount\n",
-		        invocation->arguments[0]);
+		        visible_string(invocation->arguments[0], arena));
 	enum cli_exit status = keys_lease(invocation, arena, request);
 	return status == EXIT_OK ? client_change(invocation, "put", &request->base, arena) : status;
 }

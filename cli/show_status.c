@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/visible.h"
 #include "cli/client.h"
 #include "cli/member_note.h"
 #include "cli/table.h"
@@ -40,7 +41,9 @@ static void status_add_member(struct table *table, const Etcfs__Control__Member 
 
 static void status_say(enum colour colour, const char *text)
 {
-	printf("%s%s%s\n", terminal_begin(colour), text, terminal_end(colour));
+	fputs(terminal_begin(colour), stdout);
+	terminal_print("%s", text);
+	puts(terminal_end(colour));
 }
 
 /* "7 in /backup, the newest from 2026-12-22 06:21:32Z (3.1 MiB, revision 17)" */
@@ -57,20 +60,22 @@ static const char *status_backups(const Etcfs__Control__BackupStatus *backup, st
 
 static void status_print_head(const Etcfs__Control__StatusResponse *status, struct arena *arena)
 {
-	printf("cluster %s   leader %s   revision %" PRId64 "   asked %s, etcfsd %s", status->cluster_id,
-	       status->leader[0] != '\0' ? status->leader : "none", status->revision, status->name, status->version);
+	const char *name = visible_string(status->name, arena);
+	terminal_print("cluster %s   leader %s   revision %" PRId64 "   asked %s, etcfsd %s", status->cluster_id,
+	               status->leader[0] != '\0' ? visible_string(status->leader, arena) : "none", status->revision,
+	               name, status->version);
 	if (status->cluster_version != 0) /* older daemons do not send it */
 		printf("   cluster version %" PRIu32, status->cluster_version);
 	putchar('\n');
 	if (status->trouble[0] != '\0')
-		printf("%s%s; %s%s\n", terminal_begin(COLOUR_BAD), status->trouble, status->remedy,
-		       terminal_end(COLOUR_BAD));
+		status_say(COLOUR_BAD,
+		           visible_string(arena_format(arena, "%s; %s", status->trouble, status->remedy), arena));
 	if (!status->has_quorum)
 		status_say(COLOUR_BAD, "writes wait and then fail; --reads=local still reads");
 	if (status->reads_only)
 		printf("%s only reads: an administrator has set this. To permit changes and locks here, run this on "
 		       "another member: etcfs member read-write %s\n",
-		       status->name, status->name);
+		       name, name);
 	if (status->warning[0] != '\0')
 		status_say(COLOUR_BAD, status->warning);
 	if (status->certificate_expiry[0] != '\0')
@@ -82,10 +87,11 @@ static void status_print_head(const Etcfs__Control__StatusResponse *status, stru
 		printf("the certificate for other nodes expires at %.10s %.8sZ\n", status->peer_certificate_expiry,
 		       status->peer_certificate_expiry + 11);
 	for (size_t at = 0; at < status->n_alarms; at++)
-		printf("%salarm %s%s\n", terminal_begin(COLOUR_BAD), status->alarms[at], terminal_end(COLOUR_BAD));
+		printf("%salarm %s%s\n", terminal_begin(COLOUR_BAD), visible_string(status->alarms[at], arena),
+		       terminal_end(COLOUR_BAD));
 	if (status->backup != NULL)
-		printf("backups of this node: %s; the next one is due at %s\n", status_backups(status->backup, arena),
-		       status_time(status->backup->next, arena));
+		terminal_print("backups of this node: %s; the next one is due at %s\n",
+		               status_backups(status->backup, arena), status_time(status->backup->next, arena));
 	if (status->converting)
 		printf("older records are being converted: %" PRId64 " so far\n", status->converted_records);
 	if (status->snapshot_busy)

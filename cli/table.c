@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/visible.h"
 
 void table_init(struct table *table, const struct table_column *columns, size_t column_count, struct arena *arena)
 {
@@ -48,24 +49,6 @@ void table_add_size(struct table *table, unsigned long long bytes)
 
 /* ---- width ---- */
 
-/* The size of the UTF-8 character at the front (RFC 3629), or 0. */
-static size_t table_character(struct bytes text)
-{
-	uint8_t first = text.data[0];
-	size_t size = first < 0x80                    ? 1
-	              : first >= 0xc2 && first < 0xe0 ? 2
-	              : first >= 0xe0 && first < 0xf0 ? 3
-	              : first >= 0xf0 && first < 0xf5 ? 4
-	                                              : 0;
-	if (size == 0 || size > text.size)
-		return 0;
-	for (size_t at = 1; at < size; at++) {
-		if ((text.data[at] & 0xc0) != 0x80)
-			return 0;
-	}
-	return size;
-}
-
 static size_t table_width(const char *text)
 {
 	size_t width = 0;
@@ -74,45 +57,20 @@ static size_t table_width(const char *text)
 	return width;
 }
 
-/* Writes one character to `out`, or one escaped byte of an invalid one. *ret_columns is its width. Returns the number
- * of bytes read. */
-static size_t table_escape_one(struct bytes text, char out[8], size_t *ret_columns)
-{
-	size_t size = table_character(text);
-	bool control = size == 1 && (text.data[0] < 0x20 || text.data[0] == 0x7f);
-	bool control_of_8_bits = size == 2 && text.data[0] == 0xc2 && text.data[1] < 0xa0;
-	*ret_columns = 1;
-	if (size > 0 && !control && !control_of_8_bits) {
-		memcpy(out, text.data, size);
-		out[size] = '\0';
-		return size;
-	}
-	if (text.data[0] == '\n' || text.data[0] == '\t')
-		*ret_columns = (size_t)snprintf(out, 8, "\\%c", text.data[0] == '\n' ? 'n' : 't');
-	else
-		*ret_columns = (size_t)snprintf(out, 8, "\\x%02x", text.data[0]);
-	return 1;
-}
-
 const char *table_escape(struct bytes text, size_t columns_max, struct arena *arena)
 {
-	char *whole = arena_take(arena, text.size * 4 + sizeof "…"), *out = whole;
-	size_t columns = 0;
-	while (text.size > 0) {
-		char one[8];
-		size_t wide, used = table_escape_one(text, one, &wide);
-		if (columns_max > 0 && columns + wide > columns_max) {
-			memcpy(out, "…", sizeof "…");
-			return whole;
-		}
-		size_t size = strlen(one);
-		memcpy(out, one, size);
-		out += size;
-		columns += wide;
-		text = bytes_from(text, used);
+	if (columns_max == 0)
+		return visible_line(text, arena);
+	size_t size = 0;
+	for (size_t columns = 0; size < text.size;) {
+		struct bytes next = bytes_from(text, size);
+		next.size = visible_character(next).size;
+		columns += table_width(visible_line(next, arena));
+		if (columns > columns_max)
+			return arena_format(arena, "%s…", visible_line(bytes_of(text.data, size), arena));
+		size += next.size;
 	}
-	*out = '\0';
-	return whole;
+	return visible_line(text, arena);
 }
 
 /* ---- printing ---- */

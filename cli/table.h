@@ -37,6 +37,5 @@ void table_add_size(struct table *table, unsigned long long bytes);    /* as tab
 const char *table_size(unsigned long long bytes, struct arena *arena); /* "1.5 MiB" */
 void table_print(const struct table *table, FILE *file);
 
-/* Escapes a text for one line: control characters and invalid UTF-8 become \xNN. After `columns_max` columns it is cut,
- * with an ellipsis (0: no limit). */
+/* As visible_line(), but after `columns_max` columns the text is cut, with an ellipsis (0: no limit). */
 const char *table_escape(struct bytes text, size_t columns_max, struct arena *arena);

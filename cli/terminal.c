@@ -2,12 +2,15 @@
 #include "cli/terminal.h"
 
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <termios.h>
 #include <unistd.h>
+
+#include "base/visible.h"
 
 static bool terminal_has_colours, terminal_has_spinner, terminal_spins;
 static char terminal_task[256];
@@ -23,8 +26,9 @@ void terminal_init(void)
 const char *terminal_begin(enum colour colour)
 {
 	static const char *const sequences[] = {
-	    [COLOUR_NONE] = "",         [COLOUR_GOOD] = "\x1b[32m",      [COLOUR_BAD] = "\x1b[31m",
-	    [COLOUR_FAINT] = "\x1b[2m", [COLOUR_DIRECTORY] = "\x1b[34m", [COLOUR_TITLE] = "\x1b[1m",
+	    [COLOUR_NONE] = "",          [COLOUR_GOOD] = "\x1b[32m",      [COLOUR_BAD] = "\x1b[31m",
+	    [COLOUR_FAINT] = "\x1b[2m",  [COLOUR_DIRECTORY] = "\x1b[34m", [COLOUR_TITLE] = "\x1b[1m",
+	    [COLOUR_PLACE] = "\x1b[36m",
 	};
 	return terminal_has_colours ? sequences[colour] : "";
 }
@@ -32,6 +36,28 @@ const char *terminal_begin(enum colour colour)
 const char *terminal_end(enum colour colour)
 {
 	return terminal_has_colours && colour != COLOUR_NONE ? "\x1b[0m" : "";
+}
+
+void terminal_print(const char *format, ...)
+{
+	va_list arguments;
+	AUTO_ARENA struct arena arena = {0};
+	va_start(arguments, format);
+	visible_print_lines(bytes_of_string(arena_format_list(&arena, format, arguments)), stdout);
+	va_end(arguments);
+}
+
+void terminal_print_content(struct bytes content)
+{
+	if (content.size == 0)
+		return;
+	if (isatty(STDOUT_FILENO) != 1) {
+		fwrite(content.data, 1, content.size, stdout);
+		return;
+	}
+	visible_print_lines(content, stdout);
+	if (content.data[content.size - 1] != '\n')
+		putchar('\n');
 }
 
 void terminal_spin(const char *what)
@@ -55,7 +81,7 @@ void terminal_spin_end(void)
 
 void terminal_set_task(const char *text)
 {
-	snprintf(terminal_task, sizeof terminal_task, "%s", text);
+	visible_write(bytes_of_string(text), terminal_task, sizeof terminal_task);
 	if (text[0] != '\0')
 		terminal_spin(text);
 	else
@@ -83,7 +109,7 @@ bool terminal_ask_secret(const char *question, char *ret_line, size_t size)
 {
 	struct termios hidden;
 	struct sigaction former[TERMINAL_ENDS], show = {.sa_handler = terminal_show_and_end};
-	fputs(question, stderr);
+	visible_print_lines(bytes_of_string(question), stderr);
 	fflush(stderr);
 	if (tcgetattr(STDIN_FILENO, &terminal_shown) != 0)
 		return false;
@@ -107,7 +133,8 @@ bool terminal_confirm(const char *question)
 {
 	char answer[16] = "";
 	fflush(stdout);
-	fprintf(stderr, "%s [y/N] ", question);
+	visible_print_lines(bytes_of_string(question), stderr);
+	fputs(" [y/N] ", stderr);
 	fflush(stderr);
 	bool has_answer = fgets(answer, sizeof answer, stdin) != NULL;
 	if (!has_answer)

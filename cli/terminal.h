@@ -5,7 +5,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum colour { COLOUR_NONE, COLOUR_GOOD, COLOUR_BAD, COLOUR_FAINT, COLOUR_DIRECTORY, COLOUR_TITLE };
+#include "base/bytes.h"
+
+enum colour { COLOUR_NONE, COLOUR_GOOD, COLOUR_BAD, COLOUR_FAINT, COLOUR_DIRECTORY, COLOUR_TITLE, COLOUR_PLACE };
 
 /* Call this once at the start. Respects NO_COLOR and TERM=dumb. */
 void terminal_init(void);
@@ -13,6 +15,12 @@ void terminal_init(void);
 /* The sequences that begin and end a colour; "" without a terminal. */
 const char *terminal_begin(enum colour colour);
 const char *terminal_end(enum colour colour);
+
+/* As printf(3), but escapes control characters, except tabs and line ends. A name that others chose needs
+ * visible_line(), so that it cannot forge a line. */
+void terminal_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Prints a value or a file unchanged. On a terminal, escapes it in the same way, and adds a missing newline. */
+void terminal_print_content(struct bytes content);
 
 /* Draw the next frame of the spinner with this text, and remove the spinner. */
 void terminal_spin(const char *what);

@@ -7,7 +7,9 @@
 #include "api/json/json.h"
 #include "base/check.h"
 #include "base/cursor.h"
+#include "base/memory.h"
 #include "base/proto.h"
+#include "base/visible.h"
 
 enum err control_put_frame(struct buffer *buffer, const ProtobufCMessage *message)
 {
@@ -83,10 +85,12 @@ void control_print_json(FILE *file, const ProtobufCMessage *message, enum contro
 	check(err == ERR_OK); /* the buffer has no maximum */
 	if (layout == CONTROL_INDENTED) {
 		json_t *json = json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL);
-		json_dumpf(json, file, JSON_INDENT(2));
+		AUTO_FREE char *indented = json_dumps(json, JSON_INDENT(2));
+		check(indented != NULL);
+		visible_print_json(bytes_of_string(indented), file);
 		json_decref(json);
 	} else {
-		fwrite(text.data, 1, text.size, file);
+		visible_print_json(buffer_bytes(&text), file);
 	}
 	fputc('\n', file);
 }

@@ -58,7 +58,7 @@ enum err control_listen(const char *path, const struct control_access *access, i
 extern const struct connection_protocol control_protocol;
 
 enum control_layout { CONTROL_INDENTED, CONTROL_ONE_LINE };
-/* Prints the message as proto_json_write_plain() writes it. */
+/* Prints the message as proto_json_write_plain() writes it, with all control characters escaped. */
 void control_print_json(FILE *file, const ProtobufCMessage *message, enum control_layout layout);
 /* Reads JSON from a daemon, as proto_json_read(). ERR_PROTOCOL. */
 enum err control_read_json(const ProtobufCMessageDescriptor *type, struct bytes text, struct arena *arena,

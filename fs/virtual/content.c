@@ -9,6 +9,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/visible.h"
 #include "object/lock_record.h"
 #include "object/note.h"
 
@@ -33,14 +34,18 @@ struct virtual_page {
 	struct buffer text;
 };
 
-/* Text over the limit is left out: only people read the page. */
+/* Prints one line: the format ends with its only newline. Control characters of the arguments are escaped. Text over
+ * the limit is left out: only people read the page. */
 __attribute__((format(printf, 2, 3))) static void virtual_print(struct virtual_page *page, const char *format, ...)
 {
 	va_list arguments;
 	va_start(arguments, format);
-	const char *line = arena_format_list(page->arena, format, arguments);
+	struct bytes line = bytes_of_string(arena_format_list(page->arena, format, arguments));
 	va_end(arguments);
-	enum err err = buffer_append(&page->text, bytes_of_string(line));
+	check(line.size > 0 && line.data[line.size - 1] == '\n');
+	const char *shown =
+	    arena_format(page->arena, "%s\n", visible_line(bytes_of(line.data, line.size - 1), page->arena));
+	enum err err = buffer_append(&page->text, bytes_of_string(shown));
 	(void)err;
 }
 
@@ -149,13 +154,10 @@ static void virtual_metrics(struct virtual_page *page)
 		virtual_print(page, "# cut: %s\n", err_text(err));
 }
 
+/* A key may have zero bytes, so it is escaped before it becomes a string. */
 static const char *virtual_key(struct virtual_page *page, struct bytes key)
 {
-	char *text = arena_dup_string(page->arena, key);
-	for (size_t i = 0; i < key.size; i++)
-		if ((unsigned char)text[i] < 0x20 || text[i] == 0x7f)
-			text[i] = '?';
-	return text;
+	return visible_line(key, page->arena);
 }
 
 /* " by NAME (UID)", or "" if it is unknown. */
@@ -260,12 +262,11 @@ static void virtual_lock(struct virtual_page *page, struct kv_view *view, const 
 {
 	bool has_path = record->path.size != 0 && virtual_shows(page, view, record->path, kv_view_revision(view));
 	const char *last = lock->last == INT64_MAX ? "" : arena_format(page->arena, "%" PRIu64, lock->last);
-	virtual_print(page, "%" PRId64 " %s %d %s %s %s %" PRIu64 "-%s %s %s\n", lock->revision,
-	              virtual_member_name(page, record->member), (int)lock->pid,
-	              lock->command[0] != '\0' ? virtual_key(page, bytes_of_string(lock->command)) : "-",
-	              lock->owner.kind == LOCK_FLOCK ? "flock" : "fcntl",
-	              lock->mode == LOCK_SHARED ? "shared" : "exclusive", lock->start, last,
-	              lock->wait != 0 ? "waits" : "held", has_path ? virtual_key(page, record->path) : "-");
+	virtual_print(
+	    page, "%" PRId64 " %s %d %s %s %s %" PRIu64 "-%s %s %s\n", lock->revision,
+	    virtual_member_name(page, record->member), (int)lock->pid, lock->command[0] != '\0' ? lock->command : "-",
+	    lock->owner.kind == LOCK_FLOCK ? "flock" : "fcntl", lock->mode == LOCK_SHARED ? "shared" : "exclusive",
+	    lock->start, last, lock->wait != 0 ? "waits" : "held", has_path ? virtual_key(page, record->path) : "-");
 }
 
 static void virtual_locks(struct virtual_page *page)

@@ -18,12 +18,13 @@ def typed(node, *words, answer="", status=0):
     process = subprocess.Popen([str(word) for word in command], stdin=there, stdout=there, stderr=there,
                                env={**os.environ, "NO_COLOR": "1"})
     os.close(there)
-    shown = ""
+    shown = b""
     try:
         while more := _read(here):
             shown += more
-            if answer and shown.endswith("[y/N] "):
+            if answer and shown.endswith(b"[y/N] "):
                 os.write(here, f"{answer}\n".encode())
+        shown = shown.decode(errors="surrogateescape")
         expect(process.wait(SECONDS) == status, f"etcfs {words} ended with {process.returncode}:\n{shown}")
     finally:
         process.kill()
@@ -35,6 +36,6 @@ def typed(node, *words, answer="", status=0):
 def _read(terminal):
     """Reading fails with EIO once the other end is closed."""
     try:
-        return os.read(terminal, 4096).decode()
+        return os.read(terminal, 4096)
     except OSError:
-        return ""
+        return b""

@@ -20,6 +20,7 @@ BASE_TESTS = \
 	tests/unit/base/test_random \
 	tests/unit/base/test_setting \
 	tests/unit/base/test_url \
+	tests/unit/base/test_visible \
 	tests/unit/base/test_when
 check_PROGRAMS += $(BASE_TESTS)
 TESTS += $(BASE_TESTS)
@@ -43,5 +44,6 @@ tests_unit_base_test_file_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_filename_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_nearest_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_name_LDADD = libbase.a $(UNIT_LIBS)
+tests_unit_base_test_visible_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_when_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_url_LDADD = libbase.a $(HTTP_PARSER_LIBS) $(UNIT_LIBS)
