@@ -4,6 +4,7 @@
 
 #include "cli/command.h"
 #include "cli/complete.h"
+#include "cli/remount.h"
 #include "cli/terminal.h"
 
 int main(int argc, char **argv)
@@ -14,6 +15,8 @@ int main(int argc, char **argv)
 	arena_init(&arena);
 	if (argc > 1 && strcmp(argv[1], "complete") == 0) /* no command for people, so it is not in their table */
 		return (int)complete_run(argc - 2, argv + 2, &arena);
+	if (remount_is_asked(argc, argv))
+		return remount_run(argv, &arena);
 	terminal_init();
 	enum cli_exit status = command_parse(argc, argv, &invocation, &command);
 	if (status == EXIT_OK && command != NULL && !invocation.help)

@@ -41,6 +41,7 @@ libcli_a_SOURCES = \
 	cli/tree_client.c cli/tree_client.h \
 	cli/trees.h \
 	cli/progress.c cli/progress.h \
+	cli/remount.c cli/remount.h \
 	cli/restore_backup.c \
 	cli/saved.c cli/saved.h \
 	cli/show_backup.c \

@@ -26,6 +26,10 @@ static int root_open(const char *mount_point)
 		log_error("replay_helper_clone", "mount=%s reason=\"%s\"", mount_point, strerror(errno));
 		return -1;
 	}
+	/* The clone of a read-only mount is read-only, too. The helper's calls change nothing (replay.h). */
+	struct mount_attr writable = {.attr_clr = MOUNT_ATTR_RDONLY};
+	if (mount_setattr(tree, "", AT_EMPTY_PATH, &writable, sizeof writable) != 0)
+		log_debug("replay_helper_flags", "mount=%s reason=\"%s\"", mount_point, strerror(errno));
 	int root = openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (root < 0)
 		log_error("replay_helper_open", "mount=%s reason=\"%s\"", mount_point, strerror(errno));

@@ -213,19 +213,21 @@ static int step_tries(struct replay *replay, struct step *step, unsigned *deaths
 	return error;
 }
 
-/* The helper is root, so only a sandbox refuses it something. */
+/* The helper is root, so only a sandbox or a read-only filesystem refuses it something. */
 static void step_say_refused(struct replay *replay, const struct step *step, int error)
 {
 	uint64_t now_ns = clock_steady_ns();
-	if ((error != EPERM && error != ENOSYS) ||
+	if ((error != EPERM && error != ENOSYS && error != EROFS) ||
 	    (replay->refused_ns != 0 && now_ns - replay->refused_ns < REFUSED_SAY_S * CLOCK_NS_PER_S))
 		return;
 	replay->refused_ns = now_ns;
 	log_warn("replay_refused",
 	         "mount=%s kind=%d name=%s error=\"%s\" "
 	         "consequence=\"programs on this node miss events of changes on other nodes\" "
-	         "remedy=\"allow system calls, capabilities and devices as in etcfsd.service\"",
-	         replay->options.mount_point, (int)step->kind, step->at.name, strerror(error));
+	         "remedy=\"%s\"",
+	         replay->options.mount_point, (int)step->kind, step->at.name, strerror(error),
+	         error == EROFS ? "run mount -o remount,rw, and then mount -o remount,bind,ro"
+	                        : "allow system calls, capabilities and devices as in etcfsd.service");
 }
 
 static void step_do(struct replay *replay, struct step *step, unsigned *deaths)

@@ -8,6 +8,7 @@ MOUNT_TESTS = \
 	tests/mount/test_client_socket.py \
 	tests/mount/test_command_line.py \
 	tests/mount/test_compaction.py \
+	tests/mount/test_control_characters.py \
 	tests/mount/test_copy.py \
 	tests/mount/test_crash.py \
 	tests/mount/test_edit.py \
@@ -26,6 +27,7 @@ MOUNT_TESTS = \
 	tests/mount/test_locks.py \
 	tests/mount/test_member_calls.py \
 	tests/mount/test_members.py \
+	tests/mount/test_mount_point.py \
 	tests/mount/test_netns.py \
 	tests/mount/test_no_quorum.py \
 	tests/mount/test_one_world.py \
