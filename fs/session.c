@@ -64,12 +64,13 @@ static enum err session_mount_as_root(struct fs *fs, int *ret_fd)
 		*ret_fd = fd;
 		return ERR_OK;
 	}
+	int error = errno;
 	log_error("mount_failed",
 	          "mount=%s error=\"%s\" remedy=\"check that /dev/fuse exists and that mounting is allowed here\"",
-	          fs->options.mount_point, strerror(errno));
+	          fs->options.mount_point, strerror(error));
 	if (fd >= 0)
 		close(fd);
-	return ERR_MOUNT;
+	return error == EPERM || error == EACCES ? ERR_PERMISSION : ERR_MOUNT; /* /dev/fuse may still appear */
 }
 
 static enum err session_mount_as_user(struct fs *fs, int *ret_fd)
@@ -79,7 +80,7 @@ static enum err session_mount_as_user(struct fs *fs, int *ret_fd)
 		return ERR_OK;
 	}
 	log_error("mount_failed", "mount=%s remedy=\"run as root, or install fuse3\"", fs->options.mount_point);
-	return ERR_MOUNT;
+	return access("/dev/fuse", F_OK) == 0 ? ERR_PERMISSION : ERR_MOUNT;
 }
 
 static enum err session_make(struct fs *fs)

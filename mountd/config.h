@@ -107,8 +107,11 @@ void config_find_exposed(struct config *config, struct arena *arena);
 /* Reads the files of the certificates, for clients if a URL of theirs is https, and for other nodes, and of the key for
  * tokens. ERR_INVALID with the problem. */
 enum err config_check_certificate(const struct config *config, struct problem *ret_problem) MUST_USE;
+/* True if one of these files, or the passphrase of backups, is missing or empty: another program may still write it. */
+bool config_lacks_file(const struct config *config);
 
 /* Checks that the parent of the data directory exists, that neither the mount point nor the data directory is inside
  * the other, that the audit log has a directory outside the mount, that backups and the copy go neither to the mount
- * nor to the data directory, and that an existing member has its data. ERR_INVALID with the problem. */
+ * nor to the data directory, and that an existing member has its data. With the problem: ERR_NOT_FOUND if a
+ * directory is missing, which a disk may still bring; else ERR_INVALID. */
 enum err config_check_machine(const struct config *config, struct arena *arena, struct problem *ret_problem) MUST_USE;

@@ -35,8 +35,9 @@ static enum err machine_check_parent(const struct config *config, struct arena *
 	}
 	if (stat(parent, &status) == 0 && S_ISDIR(status.st_mode))
 		return ERR_OK;
-	return problem_set(problem, "--data-dir %s: %s does not exist: create it first, or choose another directory",
-	                   config->data_directory, parent);
+	return problem_of(ERR_NOT_FOUND, problem,
+	                  "--data-dir %s: %s does not exist: create it first, or choose another directory",
+	                  config->data_directory, parent);
 }
 
 /* The real path of an existing file, or that of its parent with the last part. NULL if neither exists. */
@@ -139,9 +140,9 @@ static enum err machine_check_audit_log(const struct config *config, struct aren
 	const char *file = machine_real_path(config->audit_log, arena);
 	const char *mount = config->mount_point != NULL ? machine_real_path(config->mount_point, arena) : NULL;
 	if (file == NULL)
-		return problem_set(problem,
-		                   "--audit-log %s: %s does not exist: create it first, or choose another directory",
-		                   config->audit_log, machine_parent(config->audit_log, arena));
+		return problem_of(ERR_NOT_FOUND, problem,
+		                  "--audit-log %s: %s does not exist: create it first, or choose another directory",
+		                  config->audit_log, machine_parent(config->audit_log, arena));
 	if (mount == NULL || !machine_contains(mount, file))
 		return ERR_OK;
 	return problem_set(problem, "--audit-log %s is inside --mount %s: choose a file outside the mount",
@@ -188,6 +189,27 @@ static enum err machine_check_certificates(const struct config *config, const st
 			                   files[at], config->mount_point);
 	}
 	return ERR_OK;
+}
+
+static bool machine_lacks(const char *file)
+{
+	struct stat status;
+	if (file == NULL)
+		return false;
+	return stat(file, &status) == 0 ? S_ISREG(status.st_mode) && status.st_size == 0 : errno != EACCES;
+}
+
+static bool machine_lacks_certificate(const struct tls_options *tls)
+{
+	return machine_lacks(tls->cert_file) || machine_lacks(tls->key_file) || machine_lacks(tls->ca_file) ||
+	       machine_lacks(tls->crl_file);
+}
+
+bool config_lacks_file(const struct config *config)
+{
+	return (config->has_tls_port && machine_lacks_certificate(&config->tls)) ||
+	       machine_lacks_certificate(&config->peer_tls) || machine_lacks(config->token_key.public_file) ||
+	       machine_lacks(config->token_key.private_file) || machine_lacks(config->backup_passphrase_file);
 }
 
 enum err config_check_machine(const struct config *config, struct arena *arena, struct problem *ret_problem)

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/role.h"
+#include "base/visible.h"
 #include "mountd/backups.h"
 #include "mountd/config.h"
 #include "mountd/foreign.h"
@@ -99,6 +100,15 @@ static int main_exit_status(enum err err)
 	}
 	check(false);
 	return EXIT_FAILED;
+}
+
+/* For node_open(). A running node that ends with one of these may be repaired at its next start. But a start that
+ * finds damage which it cannot repair, or the wrong program at --join, will find the same again. */
+static int main_refusal_status(enum err err)
+{
+	bool lasts = err == ERR_CORRUPT || err == ERR_DAMAGED || err == ERR_PROTOCOL || err == ERR_TOO_LARGE ||
+	             err == ERR_UNSUPPORTED;
+	return lasts ? EXIT_IN_THE_WAY : main_exit_status(err);
 }
 
 static void main_bound_arenas(void)
@@ -277,7 +287,7 @@ static int main_run(const struct config *config, struct fs_takeover *takeover, c
 		readiness_inherit();
 	enum err err = node_open(config, &patience, takeover, &node);
 	if (err != ERR_OK)
-		return main_exit_status(err);
+		return main_refusal_status(err);
 	err = node_start(node);
 	int signal = 0;
 	if (err == ERR_OK) {
@@ -298,7 +308,7 @@ static int main_run(const struct config *config, struct fs_takeover *takeover, c
 	return main_exit_status(err);
 }
 
-/* Wrong options are a usage error. A problem of the machine may be temporary. */
+/* Wrong options are a usage error. Of the problems of the machine, only a missing file may end by itself. */
 static int main_configure(struct option_set *options, const struct fs_takeover *takeover, struct config *config,
                           struct problem *problem)
 {
@@ -312,7 +322,7 @@ static int main_configure(struct option_set *options, const struct fs_takeover *
 		source_name_value(options, problem);
 	if (!is_certified || /* files may come later, but not for a successor */
 	    backups_read_passphrase(config, &options->arena, problem) != ERR_OK)
-		return only_checks ? EXIT_USAGE : EXIT_FAILED;
+		return only_checks ? EXIT_USAGE : config_lacks_file(config) ? EXIT_FAILED : EXIT_IN_THE_WAY;
 	if (only_checks)
 		return successor_check_version(problem) == ERR_OK ? EXIT_SUCCESS : EXIT_USAGE;
 	config_find_data(config, &options->arena);
@@ -323,7 +333,8 @@ static int main_configure(struct option_set *options, const struct fs_takeover *
 	config_find_exposed(config, &options->arena);
 	if (takeover->connection >= 0) /* the mount point exists, and programs that look at it wait for this process */
 		return EXIT_SUCCESS;
-	return config_check_machine(config, &options->arena, problem) == ERR_OK ? EXIT_SUCCESS : EXIT_FAILED;
+	enum err err = config_check_machine(config, &options->arena, problem);
+	return err == ERR_NOT_FOUND ? EXIT_FAILED : main_exit_status(err);
 }
 
 static int main_with_options(struct option_set *options, struct fs_takeover *takeover, int argc, char **argv)
@@ -351,7 +362,7 @@ static int main_with_options(struct option_set *options, struct fs_takeover *tak
 		return main_exit_status(shown_put(&config));
 	if (status == EXIT_SUCCESS)
 		return main_run(&config, takeover, argv);
-	fprintf(stderr, "etcfsd: %s\n", problem.text);
+	fprintf(stderr, "etcfsd: %s\n", visible_string(problem.text, &options->arena));
 	return status;
 }
 

@@ -37,7 +37,7 @@ SILENT_SECONDS = 25  # A handshake may take 10 s.
 VALUE = b"x" * 1_000_000
 CROWD = 200
 HALF_SECONDS = 7  # Two looks.
-USAGE, FAILED = 2, 1
+USAGE, IN_THE_WAY = 2, 3
 
 
 class Secured(Cluster):
@@ -214,7 +214,7 @@ def a_restart_in_place_serves_it_again(secured):
 
 
 def wrong_files_are_told_at_the_start(secured):
-    for words, status in ((["--check"], USAGE), ([], FAILED)):
+    for words, status in ((["--check"], USAGE), ([], IN_THE_WAY)):
         command = secured[1].command(key_file=secured.made / "alice.key", data_dir=secured.folder / "other", mount=None)
         done = subprocess.run([*command, *words], capture_output=True, text=True, timeout=60, check=False)
         expect(done.returncode == status and "it is not the key" in done.stderr, f"{done.returncode}: {done.stderr}")

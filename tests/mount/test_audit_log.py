@@ -212,7 +212,7 @@ def entries_until(journal, revision):
 def a_file_on_the_mount_is_refused(cluster):
     node = cluster[2]
     done = subprocess.run(node.command(audit_log=node / "log"), capture_output=True, text=True, timeout=30, check=False)
-    expect(done.returncode == 1 and "outside the mount" in done.stderr, f"status {done.returncode}: {done.stderr}")
+    expect(done.returncode == 3 and "outside the mount" in done.stderr, f"status {done.returncode}: {done.stderr}")
 
 
 if __name__ == "__main__":

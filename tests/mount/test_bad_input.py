@@ -141,7 +141,7 @@ def data_directories_that_are_not_ours(cluster):
     expect_same_text(before, _state(node), "the data directory before and after")
     plain = cluster.folder / "plain"
     save(plain, "plain")
-    refused(node.command(data_dir=plain), FAILED, plain, "directory")
+    refused(node.command(data_dir=plain), IN_THE_WAY, plain, "directory")
     refused(node.command(data_dir=cluster.folder / "absent/below"), FAILED, "absent")
     node.start().wait_ready()
     expect(load(node / "kept") == "kept", "the node still starts with its content")
@@ -160,6 +160,33 @@ def data_of_a_newer_version(cluster):
     node.start().wait_ready()
     expect(load(node / "kept") == "kept", "the node starts with the right format")
     node.stop()
+
+
+def refusals_that_no_restart_mends(cluster):
+    """With status 1, systemd would start the daemon again every second."""
+    node, other, folder = cluster[1], cluster[2], cluster.folder
+    save(folder / "nonsense", "nonsense")
+    save(folder / "empty", "")
+    secure = {"listen_client_urls": f"https://127.0.0.1:{other.client_port}", "key_file": folder / "nonsense"}
+    for changes, status, text in (({"initial_cluster_state": "existing"}, IN_THE_WAY, "--join"),
+                                  ({"data_dir": other / "data"}, IN_THE_WAY, "inside --mount"),
+                                  ({"audit_log": other / "audit"}, IN_THE_WAY, "inside --mount"),
+                                  ({"backup_dir": other / "backups"}, IN_THE_WAY, "inside --mount"),
+                                  ({"copy_to": other / "copy"}, IN_THE_WAY, "inside --mount"),
+                                  ({**secure, "cert_file": folder / "nonsense"}, IN_THE_WAY, "nonsense"),
+                                  ({**secure, "cert_file": folder / "empty"}, FAILED, "empty"),
+                                  ({**secure, "cert_file": folder / "later"}, FAILED, "later"),
+                                  ({"audit_log": folder / "later/audit"}, FAILED, "later")):
+        refused(other.command(**changes), status, text)
+    expect(not other.data.exists(), "no data directory was made")
+    refused(["setpriv", "--bounding-set", "-sys_admin", *other.command()], IN_THE_WAY, "mount_failed")
+    other.forget()
+    identity = (node.data / "identity").read_bytes()
+    (node.data / "identity").write_bytes(identity[:-1])
+    refused(node.command(), IN_THE_WAY, "identity_unusable")
+    (node.data / "identity").unlink()
+    refused(node.command(), IN_THE_WAY, "identity_unusable")
+    (node.data / "identity").write_bytes(identity)
 
 
 def _state(node):
@@ -220,4 +247,5 @@ if __name__ == "__main__":
     require()
     run(Strangers(), flags_that_are_wrong, lines_that_are_wrong, flags_that_contradict_each_other, ports_that_are_taken,
         addresses_that_may_come_later, data_directories_that_are_not_ours, data_of_a_newer_version,
-        mount_points_that_cannot_be_used, names_and_files_that_are_too_large, a_command_line_that_is_wrong)
+        refusals_that_no_restart_mends, mount_points_that_cannot_be_used, names_and_files_that_are_too_large,
+        a_command_line_that_is_wrong)

@@ -8,7 +8,6 @@ from cluster import REMOVED, STOP_SECONDS, Cluster, is_mounted
 from harness import expect, load, require, run, save, until
 
 IN_THE_WAY = 3  # the exit status if a restart would not help
-FAILED = 1
 
 
 def contents(node):
@@ -76,7 +75,7 @@ def a_joiner_without_an_answer_waits_and_can_be_stopped(cluster):
 
 def joining_at_a_client_url_is_refused(cluster):
     node = attempt(cluster, join=cluster[1].client_url)
-    refused(node, FAILED, "join_failed", "peer URL", "client URL")
+    refused(node, IN_THE_WAY, "join_failed", "peer URL", "client URL")
 
 
 def a_taken_name_and_another_election_timeout_are_refused(cluster):

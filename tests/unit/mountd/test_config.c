@@ -47,11 +47,16 @@ static enum err make(const char *const *argv)
 
 #define MAKE(...) make((const char *[]){"etcfsd", __VA_ARGS__, NULL})
 
-static void refused(enum err err, const char *word)
+static void refused_as(enum err expected, enum err err, const char *word)
 {
-	assert_int_equal(err, ERR_INVALID);
+	assert_int_equal(err, expected);
 	if (strstr(problem.text, word) == NULL)
 		fail_msg("'%s' does not say '%s'", problem.text, word);
+}
+
+static void refused(enum err err, const char *word)
+{
+	refused_as(ERR_INVALID, err, word);
 }
 
 static void a_mount_alone_is_a_cluster_of_one(void **state)
@@ -481,6 +486,8 @@ static void words_outside_a_choice_are_refused_with_the_choice(void **state)
 	refused(MAKE("--reads", "fast"), "linearizable, local");
 	refused(MAKE("--log-level", "loud"), "debug, info, warn, error");
 	refused(MAKE("--initial-cluster-state", "old"), "neither new nor existing");
+	assert_int_equal(MAKE("--initial-cluster-state", "Existing"), ERR_OK);
+	assert_true(config.must_exist);
 }
 
 static void values_are_read_as_people_type_them(void **state)
@@ -643,7 +650,8 @@ static void a_problem_names_the_line_of_its_option(void **state)
 	assert_int_equal(write(fd, text, sizeof text - 1), sizeof text - 1);
 	close(fd);
 	assert_int_equal(MAKE("--config-file", path, "--copy-to", "/copy"), ERR_OK);
-	refused(config_check_machine(&config, &set.arena, &problem), "--data-dir /none/data: /none does not exist");
+	refused_as(ERR_NOT_FOUND, config_check_machine(&config, &set.arena, &problem),
+	           "--data-dir /none/data: /none does not exist");
 	source_name_flags(&set, &problem);
 	const char *begin = arena_format(&set.arena, "data-dir in %s:1 /none/data: /none does not exist: create", path);
 	assert_non_null(strstr(problem.text, begin));
@@ -668,7 +676,7 @@ static void the_machine_must_offer_what_is_asked(void **state)
 	assert_int_equal(MAKE("--data-dir", inside), ERR_OK);
 	assert_int_equal(config_check_machine(&config, &set.arena, &problem), ERR_OK);
 	assert_int_equal(MAKE("--data-dir", deep), ERR_OK);
-	refused(config_check_machine(&config, &set.arena, &problem), "create it first");
+	refused_as(ERR_NOT_FOUND, config_check_machine(&config, &set.arena, &problem), "create it first");
 	assert_int_equal(MAKE("--data-dir", inside, "--mount", top), ERR_OK);
 	refused(config_check_machine(&config, &set.arena, &problem), "is inside --mount");
 	assert_int_equal(MAKE("--data-dir", "/tmp", "--mount", top, "--peer-cert-file", "/tmp", "--peer-key-file",
