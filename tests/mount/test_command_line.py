@@ -267,7 +267,7 @@ def the_daemon_refuses_wrong_flags(cluster):
     typed = ("TIME", "SIZE", "N", "KIND", "MODE", "LEVEL", "URL", "URL,...")
     wrong = [flag if value else f"{flag}=maybe" for flag, value in flags]
     wrong += [f"{flag}=nonsense" for flag, value in flags if value in typed]
-    wrong += ["word", "--no-such-flag", "--replace n1", "--name a/b"]
+    wrong += ["word", "--no-such-flag", "--replace n1", "--name a,b"]
     check = f"'{BUILDDIR}/etcfsd' --check --data-dir '{cluster.folder}/none' $words 2>/dev/null"
     accepted = sh(f"for words in {' '.join(map(repr, wrong))}; do {check}; test $? = 2 || echo \"$words\"; done")
     expect(accepted == "", f"these must end with status 2:\n{accepted}")
