@@ -81,6 +81,15 @@ static bool writer_file_owner(int directory, const char *name, const Etcfs__Cont
 	return errno == EPERM;
 }
 
+/* The owner of an existing directory can replace a new file by a link. glibc needs /proc to refuse one, and a rescue
+ * shell may have none. */
+static bool writer_file_mode(int directory, const char *name, mode_t mode)
+{
+	if (fchmodat(directory, name, mode, AT_SYMLINK_NOFOLLOW) == 0)
+		return true;
+	return errno == EOPNOTSUPP && access("/proc/self/fd", F_OK) != 0 && fchmodat(directory, name, mode, 0) == 0;
+}
+
 static struct timespec writer_file_time(int64_t time_ns)
 {
 	int64_t second = time_ns / (int64_t)CLOCK_NS_PER_S, rest = time_ns % (int64_t)CLOCK_NS_PER_S;
@@ -94,6 +103,6 @@ bool writer_file_attributes(int directory, const char *name, const Etcfs__Contro
 	/* The mode comes last: a new owner takes away the set-user-ID bit, and without its access control list, a file
 	 * with this mode could be open to its group. */
 	return writer_file_owner(directory, name, file, &mode) && writer_file_xattrs(directory, name, file, &mode) &&
-	       (S_ISLNK(file->mode) || fchmodat(directory, name, mode, 0) == 0) &&
+	       (S_ISLNK(file->mode) || writer_file_mode(directory, name, mode)) &&
 	       utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW) == 0;
 }

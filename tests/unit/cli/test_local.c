@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files that change while they are read. */
+/* Files that change while they are read or written. */
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -11,6 +11,7 @@
 
 #include "base/proto.h"
 #include "cli/local.h"
+#include "cli/writer_file.h"
 
 static char folder[64];
 static struct arena arena;
@@ -94,6 +95,21 @@ static void a_file_that_is_gone_is_no_failure(void **state)
 	assert_int_equal(local_read_file(&file, LOCAL_ARCHIVE, 100, &arena, &read), EXIT_NOT_FOUND);
 }
 
+/* The owner of the directory has replaced the file that an export has just made. */
+static void a_mode_is_not_set_through_a_link(void **state)
+{
+	const Etcfs__Control__ApplyFile file = {.mode = S_IFREG | 0666, .uid = geteuid(), .gid = getegid()};
+	struct stat status;
+	int directory = open(folder, O_RDONLY | O_DIRECTORY);
+	unlink(path_of("a"));
+	assert_return_code(symlink("b", path_of("a")), errno);
+	bool is_set = writer_file_attributes(directory, "a", &file);
+	close(directory);
+	assert_return_code(stat(path_of("b"), &status), errno);
+	assert_int_equal(status.st_mode & 0777, 0644);
+	assert_false(is_set);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -101,6 +117,7 @@ int main(void)
 	                                    folder_end),
 	    cmocka_unit_test_setup_teardown(content_has_the_permissions_of_its_own_file, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_file_that_is_gone_is_no_failure, folder_begin, folder_end),
+	    cmocka_unit_test_setup_teardown(a_mode_is_not_set_through_a_link, folder_begin, folder_end),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
