@@ -31,6 +31,7 @@ libfs_replay_a_SOURCES = \
 	fs/replay/replay_run.c fs/replay/replay_run.h \
 	fs/replay/replay_save.c \
 	fs/replay/replay_state.h \
+	fs/replay/shadow.c fs/replay/shadow.h \
 	fs/replay/step.h \
 	fs/replay/step_queue.c fs/replay/step_queue.h
 FS_REPLAY_LIBS = libfs-replay.a $(FS_WATCHERS_LIBS)

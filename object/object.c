@@ -94,17 +94,26 @@ struct bytes object_key_after(struct bytes key, struct arena *arena)
 	return bytes_of(arena_dup_string(arena, key), key.size + 1);
 }
 
+static bool marker_is_bare(const struct kv_record *marker)
+{
+	return marker->attr.size == 0 && (marker->mod_revision == marker->create_revision || marker->is_folder);
+}
+
+bool object_marker_keeps_name(const struct kv_record *marker, const struct kv_record *value)
+{
+	return marker_is_bare(marker) && value->create_revision == marker->create_revision;
+}
+
 bool object_is_hidden(struct kv_view *view, const struct object *directory)
 {
 	const struct kv_record *marker = &directory->record;
 	struct kv_record value;
-	if (!directory->has_record || directory->directory.children != 0 || marker->attr.size != 0 ||
-	    (marker->mod_revision != marker->create_revision && !marker->is_folder))
+	if (!directory->has_record || directory->directory.children != 0 || !marker_is_bare(marker))
 		return false;
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
 	enum err err = kv_look(view, bytes_of(marker->key.data, marker->key.size - 1), &arena, &value);
-	return err == ERR_OK && value.create_revision == marker->create_revision;
+	return err == ERR_OK && object_marker_keeps_name(marker, &value);
 }
 
 static const char *const xattr_numbers[] = {"revision", "version", "create_revision", "lease"};

@@ -37,6 +37,8 @@ uint64_t object_id(const struct object *object);
  * without attributes, so that the value keeps the name. The directory is hidden until somebody creates it or puts
  * something into it. Its marker is deleted with the value. */
 bool object_is_hidden(struct kv_view *view, const struct object *directory);
+/* True: the directory with this marker is hidden while it is empty. `value` is the record beside it. */
+bool object_marker_keeps_name(const struct kv_record *marker, const struct kv_record *value);
 struct bytes object_key_in(struct bytes parent_key, struct bytes segment, bool is_directory, struct arena *arena);
 /* The key with one more byte: the next possible key, and for a directory the first possible key below it. */
 struct bytes object_key_after(struct bytes key, struct arena *arena);

@@ -104,6 +104,7 @@ struct call {
 	int timeout_error;     /* the errno if the call cannot wait any longer; 0: EIO */
 	bool in_doubt;         /* the outcome of its proposal is unknown */
 	bool fresh;            /* new views show everything that was acknowledged before the call */
+	bool is_misnamed;      /* it takes a value by its escaped name, while listings show the plain one */
 	unsigned attempts;
 	int32_t thread; /* that makes the request, as the kernel numbers it; 0: none */
 	uint64_t begun_ns, deadline_ns, op;

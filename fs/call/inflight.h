@@ -25,5 +25,6 @@ void inflight_fini(struct inflight *inflight);
 /* The number of a new operation. */
 uint64_t inflight_add(struct inflight *inflight, struct call *call);
 void inflight_remove(struct inflight *inflight, uint64_t op);
-/* On the apply role: the operation was committed. True: it is under way here, and its caller will get success. */
+/* On the apply role: the operation was committed. True: it is under way here, its caller will get success, and
+ * the kernel raises its events under the right names. */
 bool inflight_claim(struct inflight *inflight, uint64_t op);

@@ -82,15 +82,24 @@ static enum verdict names_dentry_looked_up(struct call *call, struct kv_view *vi
 	return is_other ? VERDICT_STALE : VERDICT_GO;
 }
 
+/* `rm -r` lists a value under its escaped name, and removes the directory beside it first. Watchers know the plain name
+ * by then, so the replay has to repeat the call under that one. */
+static bool names_is_unlisted(const struct dentry *dentry)
+{
+	return dentry->is_value && !dentry->has_directory;
+}
+
 static enum verdict unlink_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
 	struct dentry dentry;
 	enum verdict verdict = names_dentry_looked_up(call, view, 0, call->name, &dentry);
 	if (verdict == VERDICT_GO)
 		verdict = plan_unlink(plan, &dentry);
-	if (verdict == VERDICT_GO)
-		names_begin_unlinking(call, &dentry.object);
-	return verdict;
+	if (verdict != VERDICT_GO)
+		return verdict;
+	call->is_misnamed = names_is_unlisted(&dentry);
+	names_begin_unlinking(call, &dentry.object);
+	return VERDICT_GO;
 }
 
 static enum verdict rmdir_plan(struct call *call, struct kv_view *view, struct plan *plan)
@@ -129,6 +138,7 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 		verdict = names_check_file_key(call, view, &from, &to);
 	if (verdict != VERDICT_GO)
 		return verdict;
+	call->is_misnamed = names_is_unlisted(&from);
 	verdict = plan_rename(plan, &from, &to, names_call_of(call)->mode, fs_now_ns(call->fs));
 	if (verdict == VERDICT_GO && to.kind == DENTRY_FILE)
 		names_begin_unlinking(call, &to.object);

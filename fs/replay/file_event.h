@@ -20,6 +20,9 @@
 #include "object/object.h"
 #include "store/kv.h"
 
+/* The name of a value, see shadow.h. USUAL: the one that it has while it is at the key. */
+enum file_event_name { FILE_EVENT_USUAL, FILE_EVENT_PLAIN, FILE_EVENT_ESCAPED };
+
 /* Keys of directories end in '/'. */
 struct file_event {
 	enum helper_kind kind;
@@ -27,6 +30,11 @@ struct file_event {
 	struct bytes to;    /* for RENAME, EXCHANGE; for LINK: a name that the file had before */
 	uint64_t record_id; /* of the file that is or was at the key; 0: a directory */
 	uint64_t other_id;  /* of the object that was at `to` before; 0: none, or an exchanged directory */
+
+	/* Set by shadow_correct(). A RENAME with `key` equal to `to` changes only the name. */
+	enum file_event_name name, to_name;
+	bool is_implied; /* no system call has raised it, not even on the mount that made the change */
+	bool is_hiding;  /* REMOVE of a directory that only becomes hidden */
 };
 
 /* The state after the change. */

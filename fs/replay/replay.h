@@ -72,7 +72,8 @@ enum err replay_load(struct replay *replay, struct cursor *cursor) MUST_USE;
 /* ---- on the apply role ---- */
 
 enum replay_origin {
-	/* by another node, by a client of the API, or by a call of this mount whose caller got an error */
+	/* by another node, by a client of the API, or by a call of this mount whose caller got an error or
+	 * used a name that no listing shows */
 	REPLAY_REMOTE,
 	REPLAY_OWN, /* by a call of this mount that succeeds: that call itself raised the events */
 };

@@ -10,6 +10,7 @@
 #include "fs/replay/file_event.h"
 #include "base/filename.h"
 #include "fs/replay/replay_state.h"
+#include "fs/replay/shadow.h"
 
 /* Ids of phantoms: between the store's own ids (a counter) and those of KV_ID_OWN. */
 #define PHANTOM_ID_FIRST (UINT64_C(1) << 62)
@@ -47,23 +48,25 @@ static struct bytes segment_of(struct bytes key)
 	return bytes_of(key.data + parent_size, end - parent_size);
 }
 
-static enum filename_role role_of(struct preparation *preparation, const struct file_event *file_event,
-                                  struct bytes key)
+enum side { SIDE_AT, SIDE_TO };
+
+static enum filename_role role_of(struct preparation *preparation, const struct file_event *file_event, enum side side)
 {
+	struct bytes key = side == SIDE_AT ? file_event->key : file_event->to;
+	enum file_event_name name = side == SIDE_AT ? file_event->name : file_event->to_name;
 	if (object_key_is_directory(key))
 		return FILENAME_OF_DIRECTORY;
+	if (name != FILE_EVENT_USUAL)
+		return name == FILE_EVENT_PLAIN ? FILENAME_OF_FILE : FILENAME_OF_SHADOWED_FILE;
 	/* The file changed places with a directory, which was not at this name before. */
 	if (file_event->kind == HELPER_EXCHANGE &&
 	    object_key_is_directory(file_event->key) != object_key_is_directory(file_event->to))
 		return FILENAME_OF_FILE;
-	char *prefix = arena_format(preparation->arena, "%.*s/", (int)key.size, (const char *)key.data);
-	memcpy(prefix, key.data, key.size); /* for a key with a NUL, where the format stopped */
-	struct kv_directory directory;
-	bool shadowed = kv_directory(preparation->view, bytes_of(prefix, key.size + 1), &directory) == ERR_OK;
-	/* If a directory has just replaced the file, the file had the plain name. */
-	if (file_event->kind == HELPER_REMOVE && shadowed)
-		shadowed = directory.create_revision < preparation->revision;
-	return shadowed ? FILENAME_OF_SHADOWED_FILE : FILENAME_OF_FILE;
+	/* A file that leaves a key had its name before the change. */
+	bool leaves = side == SIDE_AT && (file_event->kind == HELPER_REMOVE || file_event->kind == HELPER_RENAME);
+	int64_t revision = leaves ? preparation->revision - 1 : preparation->revision;
+	return shadow_covers(preparation->view, key, revision, preparation->arena) ? FILENAME_OF_SHADOWED_FILE
+	                                                                           : FILENAME_OF_FILE;
 }
 
 /* The node of an existing directory. It is made if necessary, because the kernel may hold an object below a directory
@@ -121,6 +124,12 @@ static struct node *object_find(struct node_table *nodes, struct bytes key, uint
 	return node == NULL && record_id != 0 ? node_find_record(nodes, record_id) : node;
 }
 
+/* The value keeps its key, and gets its other name. */
+static bool event_changes_name(const struct file_event *file_event)
+{
+	return file_event->kind == HELPER_RENAME && bytes_equal(file_event->key, file_event->to);
+}
+
 /* Finds the nodes that the kernel may hold. */
 static void step_find(struct preparation *preparation, const struct file_event *file_event, struct step *step)
 {
@@ -128,12 +137,14 @@ static void step_find(struct preparation *preparation, const struct file_event *
 	bool is_root = file_event->key.size <= preparation->root.size;
 	step->kind = file_event->kind;
 	step->at.directory = node_find_key(nodes, is_root ? file_event->key : node_parent_key(file_event->key));
-	if (!kind_makes(step->kind))
+	if (event_changes_name(file_event))
+		step->object.node = node_find_record(nodes, file_event->record_id);
+	else if (!kind_makes(step->kind) && !file_event->is_hiding)
 		step->object.node = object_find(nodes, file_event->key, file_event->record_id);
 	if (file_event->to.size == 0)
 		return;
 	step->to.directory = node_find_key(nodes, node_parent_key(file_event->to));
-	if (step->kind != HELPER_LINK)
+	if (step->kind != HELPER_LINK && !event_changes_name(file_event))
 		step->other.node = object_find(nodes, file_event->to, file_event->other_id);
 }
 
@@ -166,9 +177,10 @@ static bool step_is_seen(struct replay *replay, const struct file_event *file_ev
 }
 
 /* False: the directory does not exist. */
-static bool place_complete(struct preparation *preparation, const struct file_event *file_event, struct bytes key,
+static bool place_complete(struct preparation *preparation, const struct file_event *file_event, enum side side,
                            struct step_place *place)
 {
+	struct bytes key = side == SIDE_AT ? file_event->key : file_event->to;
 	bool is_root = key.size <= preparation->root.size;
 	if (place->directory == NULL || node_id(place->directory) == 0) {
 		node_unpin(preparation->replay->options.nodes, place->directory);
@@ -179,7 +191,7 @@ static bool place_complete(struct preparation *preparation, const struct file_ev
 	place->directory_id = node_id(place->directory);
 	const char *name = "";
 	if (!is_root)
-		name = filename_of_segment(segment_of(key), role_of(preparation, file_event, key), preparation->arena);
+		name = filename_of_segment(segment_of(key), role_of(preparation, file_event, side), preparation->arena);
 	place->name = memory_dup_string(name);
 	return true;
 }
@@ -204,7 +216,8 @@ static void objects_complete(struct preparation *preparation, const struct file_
 	bool moves = file_event->to.size != 0;
 	bool is_directory = object_key_is_directory(file_event->key);
 	step->object = object_of(step->object.node, is_directory);
-	if (step->object.node == NULL && step->kind == HELPER_REMOVE)
+	if (step->object.node == NULL &&
+	    (step->kind == HELPER_REMOVE || step->kind == HELPER_REVALIDATE || event_changes_name(file_event)))
 		step->object = replay_phantom_new(preparation->replay, is_directory);
 	else if (step->object.node == NULL)
 		prepared->object = object_arrived(preparation, moves ? file_event->to : file_event->key,
@@ -228,8 +241,8 @@ static struct prepared *prepare(struct preparation *preparation, const struct fi
 	step_find(preparation, file_event, step);
 	bool moves = file_event->to.size != 0, is_seen = step_is_seen(replay, file_event, step);
 	atomic_fetch_add(&replay->unseen, !is_seen);
-	if (!is_seen || !place_complete(preparation, file_event, file_event->key, &step->at) ||
-	    (moves && !place_complete(preparation, file_event, file_event->to, &step->to))) {
+	if (!is_seen || !place_complete(preparation, file_event, SIDE_AT, &step->at) ||
+	    (moves && !place_complete(preparation, file_event, SIDE_TO, &step->to))) {
 		step_free(replay, step);
 		return NULL;
 	}
@@ -278,16 +291,29 @@ static bool own_is_repeated(struct replay *replay, const struct step *step)
 	return step_is_pending(replay, step);
 }
 
+static bool own_needs_steps(struct replay *replay)
+{
+	return replay->options.reads == FS_READS_LOCAL || atomic_load(&replay->pending) != 0;
+}
+
+/* Only a call that takes a name away can change the name of another object: see shadow.h. */
+static bool own_may_imply(const struct note *note)
+{
+	return note == NULL || note->kind == NOTE_UNLINK || note->kind == NOTE_RMDIR || note->kind == NOTE_RENAME;
+}
+
 static void prepare_all(struct preparation *preparation, const struct file_events *file_events,
                         enum replay_origin origin)
 {
 	struct replay *replay = preparation->replay;
 	struct prepared **end = &replay->prepared;
 	for (size_t at = 0; at < file_events->count; at++) {
-		struct prepared *prepared = prepare(preparation, &file_events->list[at]);
+		bool is_raised = origin == REPLAY_OWN && !file_events->list[at].is_implied;
+		struct prepared *prepared =
+		    !is_raised || own_needs_steps(replay) ? prepare(preparation, &file_events->list[at]) : NULL;
 		if (prepared == NULL)
 			continue;
-		if (origin == REPLAY_OWN && !own_is_repeated(replay, prepared->step)) {
+		if (is_raised && !own_is_repeated(replay, prepared->step)) {
 			step_free(replay, prepared->step);
 			free(prepared);
 			continue;
@@ -301,8 +327,7 @@ void replay_changing(struct replay *replay, const struct kv_change *change, cons
                      enum replay_origin origin)
 {
 	check(replay->prepared == NULL);
-	bool caches = replay->options.reads == FS_READS_LOCAL;
-	if (origin == REPLAY_OWN && !caches && atomic_load(&replay->pending) == 0)
+	if (origin == REPLAY_OWN && !own_needs_steps(replay) && !own_may_imply(note))
 		return;
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
@@ -316,6 +341,8 @@ void replay_changing(struct replay *replay, const struct kv_change *change, cons
 	struct file_event_state state = {directory_is_there, &preparation, preparation.root};
 	struct file_events file_events = {.arena = &arena};
 	file_events_of_change(&state, change, note, &file_events);
+	shadow_correct(&(struct shadow_change){preparation.view, replay->options.nodes, preparation.root, change, note},
+	               &file_events);
 	prepare_all(&preparation, &file_events, origin);
 	replay->prepared_revision = change->revision;
 	kv_view_close(preparation.view);

@@ -25,6 +25,7 @@
 #include "fs/replay/helper.h"
 #include "base/filename.h"
 #include "fs/replay/replay_state.h"
+#include "fs/replay/shadow.h"
 
 enum {
 	STEP_TRIES_MAX = 3,
@@ -259,6 +260,22 @@ static struct step_object refresh_object_before(struct replay *replay, const str
 	return object_is_there(replay, before) ? replay_phantom_new(replay, before->is_directory) : *before;
 }
 
+/* A lookup finds a value under its escaped name even if listings show the plain one. */
+static bool refresh_name_is_unlisted(struct replay *replay, const struct step *step, struct node *node)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct bytes key;
+	int64_t revision;
+	if (filename_parse(step->at.name, &arena).kind != FILENAME_SHADOWED ||
+	    node_key(replay->options.nodes, node, &arena, &key, &revision) != ERR_OK)
+		return false;
+	struct kv_view *view = kv_view_open(replay->options.kv);
+	bool is_listed = shadow_covers(view, key, kv_view_revision(view), &arena);
+	kv_view_close(view);
+	return !is_listed;
+}
+
 /* The object that is there now, with its type. Id 0: there is none. */
 static struct step_object refresh_object_now(struct replay *replay, const struct step *step, mode_t *ret_type)
 {
@@ -267,6 +284,10 @@ static struct step_object refresh_object_now(struct replay *replay, const struct
 	*ret_type = 0;
 	if (replay->options.child(replay->options.argument, step->at.directory, step->at.name, &node) != ERR_OK)
 		return (struct step_object){0};
+	if (refresh_name_is_unlisted(replay, step, node)) {
+		node_unpin(replay->options.nodes, node);
+		return (struct step_object){0};
+	}
 	if (replay->options.attributes(replay->options.argument, node, &status) == ERR_OK)
 		*ret_type = status.st_mode & S_IFMT;
 	return (struct step_object){.node = node, .id = node_id(node), .is_directory = S_ISDIR(*ret_type)};

@@ -37,6 +37,9 @@ class Recorder:
     def wait_mark(self, marks, name):
         """Creates a mark where the changes are made, and waits for its event. Every mask contains one for it."""
         save(marks / name, "x", os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+        self.wait_seen(name)
+
+    def wait_seen(self, name):
         with self._changed:
             if not self._changed.wait_for(lambda: name in self._seen, MARK_SECONDS):
                 raise Failure("the event of the mark is missing; so far:\n" + "\n".join(self.lines))
@@ -50,6 +53,9 @@ class Recorder:
     def end(self, marks):
         """Returns all events since begin()."""
         self.wait_mark(marks, "end")
+        return self.stop()
+
+    def stop(self):
         self._process.stdin.close()
         self._process.wait(MARK_SECONDS)
         self._reader.join(MARK_SECONDS)

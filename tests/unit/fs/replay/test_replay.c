@@ -306,6 +306,38 @@ static void a_file_beside_a_directory_has_an_escaped_name(void **state)
 	assert_string_equal(steps(), "content .etcfs:vname");
 }
 
+static void a_value_is_renamed_when_a_directory_comes_or_goes(void **state)
+{
+	put(0, "/d/a");
+	hold("d", NULL);
+	steps();
+	put(0, "/d/a/b/c");
+	assert_string_equal(steps(), "rename a .etcfs:va; make a");
+	put(0, "/d/a/");
+	drop(0, "/d/a/b/c");
+	steps();
+	world.origin = REPLAY_OWN;
+	drop(NOTE_RMDIR, "/d/a/");
+	assert_string_equal(steps(), "rename .etcfs:va a");
+}
+
+/* The store applies many changes at once, so the observer may see a state that is newer than its change. */
+static void the_names_are_those_of_the_change_and_not_of_the_newest_state(void **state)
+{
+	put(0, "/d/a");
+	hold("d", NULL);
+	put(0, "/d/a/b");
+	struct kv_event event = {.type = KV_EVENT_PUT, .record.key = BYTES_LITERAL("/d/a/b")};
+	struct kv_change change = {.revision = node_table_revision(world.nodes), .events = &event, .event_count = 1};
+	event.record.create_revision = change.revision;
+	drop(0, "/d/a/b");
+	drop(0, "/d/a");
+	steps();
+	replay_changing(world.replay, &change, NULL, REPLAY_REMOTE);
+	replay_changed(world.replay);
+	assert_string_equal(steps(), "rename a .etcfs:va");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -318,6 +350,9 @@ int main(void)
 	                                    world_end),
 	    cmocka_unit_test_setup_teardown(a_new_name_does_not_make_the_content_newer, world_make, world_end),
 	    cmocka_unit_test_setup_teardown(a_file_beside_a_directory_has_an_escaped_name, world_make, world_end),
+	    cmocka_unit_test_setup_teardown(a_value_is_renamed_when_a_directory_comes_or_goes, world_make, world_end),
+	    cmocka_unit_test_setup_teardown(the_names_are_those_of_the_change_and_not_of_the_newest_state, world_make,
+	                                    world_end),
 	};
 	return UNIT_RUN(tests);
 }
