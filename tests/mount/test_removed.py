@@ -124,6 +124,16 @@ def a_removed_working_directory_is_empty_and_keeps_its_attributes(cluster):
         os.close(fd)
 
 
+def a_directory_that_one_transaction_replaces_is_never_empty(cluster):
+    here, there = cluster[1], cluster[2]
+    etcdctl.put(here, "/swapped/old", b"x")
+    until(lambda: os.listdir(here / "swapped") == ["old"], 10, "the kernel knows the directory")
+    with kernel_not_told(here):
+        etcdctl.run(there, "txn", value=b"\ndel /swapped/old\nput /swapped/new y\n\n\n")
+        catch_up(here)
+        expect(load(here / "swapped/new") == "y", "the path leads into the new directory")
+
+
 def race(cluster, step, allowed):
     """Runs step(node, call) twice on each node at once. call(name, function, …) returns None for an error, which must
     be in allowed[name]."""
@@ -190,4 +200,4 @@ if __name__ == "__main__":
     for reads in ("linearizable", "local"):
         run(Cluster(3, reads=reads), descriptors_outlive_the_names, a_removed_file_is_created_again,
             a_removed_working_directory_is_empty_and_keeps_its_attributes, lock_files_come_and_go_on_all_nodes,
-            directories_and_links_come_and_go_on_all_nodes)
+            directories_and_links_come_and_go_on_all_nodes, a_directory_that_one_transaction_replaces_is_never_empty)
