@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian packages on machines with systemd: installation, `etcfs setup`, a reboot, upgrades under load, a
-downgrade, a broken program, removal.
+"""The Debian packages on machines with systemd: installation, `etcfs setup`, a reboot, the units, upgrades under
+load, a downgrade, a broken program, removal, a restore.
 
     BUILDDIR=build tests/package/test_packages_long.py [SUITE...]
 
@@ -30,6 +30,12 @@ while [ ! -e /run/enough ]; do
 	etcfs put /put $number >/dev/null || echo "failed: put $number"
 done
 echo "done: $number"
+"""
+WEB = """[Service]
+ExecStart=/bin/sleep infinity
+ExecReload=/bin/cp /etc.d/web/conf.d/site /run/site
+[Install]
+WantedBy=multi-user.target
 """
 # Files of these places change on any machine that runs, or when any package is installed.
 PASSING = ("/dev/", "/proc/", "/run/", "/sys/", "/tmp/", "/var/cache/", "/var/lib/dpkg/", "/var/lib/systemd/",
@@ -117,6 +123,38 @@ def a_reboot_brings_the_mount_back(site):
     expect(machine.run("cat /etc.d/motd") == "good morning\n", "the file is there")
 
 
+def a_service_follows_its_files_after_any_end_of_the_daemon(site):
+    first, machine = site.machines[:2]
+    unit = machine / "etc/systemd/system/web.service"
+    unit.write_text(WEB)
+    first.run("mkdir -p /etc.d/web/conf.d")
+    machine.run("systemctl enable --now web etcfs-reload@web")
+    ends = (lambda: None, machine.reboot, lambda: machine.run("systemctl kill --signal=KILL etcfsd"),
+            lambda: machine.run("systemctl stop etcfsd"))
+    for number, end in enumerate(ends):
+        end()
+        for text in (f"meanwhile {number}", f"later {number}"):
+            first.run(f"echo {text} >/etc.d/web/conf.d/site")
+            machine.run("systemctl start etcfsd")
+            until(lambda text=text: text in machine.run("cat /run/site", None), READY_SECONDS, f"a reload: {text}")
+    machine.run("systemctl disable --now web")
+    unit.unlink()
+
+
+def the_sandbox_allows_backups_and_a_copy(site):
+    machine = site.machines[1]
+    machine.run("printf 'copy-to = /var/lib/etcfs-copy\\nbackup-dir = /var/tmp/backups\\n' >>/etc/etcfsd.conf && "
+                "systemctl reload etcfsd")
+    until(lambda: list((machine / "var/tmp").glob("backups/*.backup")), READY_SECONDS, "there is a backup")
+    until(lambda: (machine / "var/lib/etcfs-copy/files/motd").exists(), READY_SECONDS, "there is a copy")
+    machine.run("systemctl enable etcfs-copy && systemctl disable --now etcfsd")
+    for then in (machine.reboot, lambda: machine.run("systemctl enable --now etcfsd")):
+        expect(machine.run("cat /etc.d/motd") == "good morning\n", "programs find the copy")
+        expect("Read-only" in machine.run("touch /etc.d/motd", 1), "nobody can change it")
+        then()
+    wait_healthy(machine)
+
+
 def an_upgrade_disturbs_no_program(site):
     new, log = repack(site.package, site.folder, "2.0"), site.folder / "log"
     first, last = site.machines[0], site.machines[2]
@@ -156,9 +194,8 @@ def a_daemon_that_cannot_be_replaced_keeps_running(site):
 
 
 def a_removal_leaves_only_data(site):
-    copying, killed = site.machines[1:]
-    copying.run("echo 'copy-to = /var/lib/etcfs-copy' >>/etc/etcfsd.conf && systemctl reload etcfsd")
-    until(lambda: copying.run("ls /var/lib/etcfs-copy/files", None).count("motd"), READY_SECONDS, "there is a copy")
+    """n2 has a copy and all units. The daemon of n3 was killed."""
+    killed = site.machines[2]
     killed.run("systemctl kill --kill-whom=all --signal=KILL etcfsd && systemctl stop etcfsd", None)
     for machine in site.machines[1:]:
         machine.run("dpkg --remove etcfs")
@@ -187,6 +224,16 @@ def one_machine_becomes_two(site):
     expect("set up already" in second.run("etcfs setup /root/etcfs-n2.setup", 1), "its own daemon uses the port")
 
 
+def a_new_machine_begins_with_the_automatic_backup(site):
+    machine = site.machines[2]
+    shutil.copy(max((site.machines[1] / "var/tmp/backups").glob("*.backup")), machine / "root/etcfs.backup")
+    machine.run("rm -r /var/lib/etcfs")
+    site.install(machine, repack(site.package, site.folder, "6.0"))
+    machine.run(f"etcfs setup n3={machine.address} && echo 'restore = /root/etcfs.backup' >>/etc/etcfsd.conf && "
+                "systemctl enable --now etcfsd")
+    expect(machine.run("cat /etc.d/motd") == "good morning\n", "the file is back")
+
+
 if __name__ == "__main__":
     skip_unless_possible()
     asked = sys.argv[1:] or SUITES
@@ -196,6 +243,7 @@ if __name__ == "__main__":
     print(f"--- {asked[0]}", flush=True)
     harness.SCRIPT_SECONDS_MAX = PATIENCE
     run(Packages(asked[0]), an_installation_starts_nothing, two_commands_make_three_machines_a_cluster,
-        a_reboot_brings_the_mount_back, an_upgrade_disturbs_no_program,
+        a_reboot_brings_the_mount_back, a_service_follows_its_files_after_any_end_of_the_daemon,
+        the_sandbox_allows_backups_and_a_copy, an_upgrade_disturbs_no_program,
         a_daemon_that_cannot_be_replaced_keeps_running, a_removal_leaves_only_data,
-        one_machine_becomes_two)
+        one_machine_becomes_two, a_new_machine_begins_with_the_automatic_backup)
