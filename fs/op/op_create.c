@@ -178,6 +178,9 @@ static enum verdict create_stage(struct call *call, struct kv_view *view, const 
 	call->found = found;
 	call->nodes[CALL_NODES_MAX - 1] = found.node;
 	call->handle = handle_new_file(fs, found.node, call->info.flags);
+	struct caller creator;
+	bool has_groups = !call_is_canceled(call) && fs_caller(call->req, &call->scratch, &creator);
+	stage_set_creator(call->handle->stage, has_groups ? &creator : &call->caller);
 	stage_create(call->handle->stage, &attr, call->thread, call->info.flags);
 	stage_stat(call->handle->stage, &call->found.stat);
 	return VERDICT_GO;

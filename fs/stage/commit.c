@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commit of a stage: one transaction with the whole content, merged into the newest committed one. */
 #include <errno.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -140,6 +141,23 @@ static enum verdict commit_plan_content(struct call *call, struct kv_view *view,
 	return plan_content(plan, object, &content);
 }
 
+/* The kernel has checked no permission of the file that got the name meanwhile. The creator can read and write it
+ * afterwards, and the staged mode and owner are applied to it. */
+static bool commit_may_join(const struct stage *stage, const struct object *file, uint64_t own_id)
+{
+	enum { OF_OWNER = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID | STAGE_SET_ACL };
+	struct attr attr;
+	struct caller creator = stage->creator;
+	if (creator.kind != CALLER_PROGRAM)
+		creator = (struct caller){.kind = CALLER_PROGRAM, .uid = stage->attr.uid, .gid = stage->attr.gid};
+	if (creator.uid == 0 || object_id(file) == own_id)
+		return true;
+	if (object_attr(file, &attr) != ERR_OK)
+		return false;
+	return attr.uid == creator.uid ||
+	       (!(stage->unsaved.attr_set & OF_OWNER) && acl_permits(&attr, R_OK | W_OK, &creator));
+}
+
 /* Another file may have got the name meanwhile. Opening with O_CREAT would have opened that file, so the content
  * goes there. */
 static enum verdict commit_plan_creation(struct call *call, struct kv_view *view, struct plan *plan)
@@ -163,6 +181,8 @@ static enum verdict commit_plan_creation(struct call *call, struct kv_view *view
 		return verdict;
 	if (dentry.kind == DENTRY_DIRECTORY)
 		return VERDICT_IS_DIRECTORY;
+	if (dentry.kind == DENTRY_FILE && !commit_may_join(stage, &dentry.object, look.record_id))
+		return VERDICT_FORBIDDEN;
 	if (dentry.kind == DENTRY_FILE)
 		return commit_plan_content(call, view, plan, &dentry.object);
 	commit->id = look.record_id;

@@ -43,6 +43,7 @@ void stage_free(struct stage *stage)
 	free((void *)stage->attr.xattrs.data);
 	free((void *)stage->orphan.key.data);
 	free((void *)stage->doubted.data);
+	free((void *)stage->creator.groups);
 	pthread_mutex_destroy(&stage->mutex);
 	free(stage);
 }
@@ -215,6 +216,15 @@ void stage_create(struct stage *stage, const struct attr *attr, int32_t writer, 
 	stage_move(stage, STAGE_DIRTY);
 	pthread_mutex_unlock(&stage->mutex);
 	dirty_list_add(stage->fs->dirty_list, stage);
+}
+
+void stage_set_creator(struct stage *stage, const struct caller *creator)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	check(!stage->creator.groups);
+	stage->creator = *creator;
+	size_t size = creator->group_count * sizeof *creator->groups;
+	stage->creator.groups = size != 0 ? memory_dup(creator->groups, size) : NULL;
 }
 
 void stage_created_excl(const struct handle *handle, int32_t writer, int flags)

@@ -105,6 +105,8 @@ struct stage {
 
 	/* The programs that write the file. */
 	struct authors authors;
+	/* The user who staged the new file; the groups are owned. CALLER_ETCFS: another daemon staged it. */
+	struct caller creator;
 	int32_t writer;      /* the thread that wrote, created or emptied the file last: its fchmod is staged, too */
 	uint64_t written_ns; /* steady clock */
 	bool created_excl;   /* created here by open(2) with O_EXCL, and neither committed nor closed since */
@@ -152,6 +154,8 @@ enum verdict stage_load(struct stage *stage, struct kv_view *view, struct arena 
 /* The stage of a new file, whose node is STAGED. `flags`: of open(2). With O_TRUNC, the commit replaces the whole
  * content, also if another node has created the file meanwhile. */
 void stage_create(struct stage *stage, const struct attr *attr, int32_t writer, int flags);
+/* Before stage_create(). Copies the groups. */
+void stage_set_creator(struct stage *stage, const struct caller *creator);
 /* An empty file was created in the cluster, and this thread will write it. sed -i, install and cp first set its mode
  * and owner. `flags`: as above, but the content is replaced by the first write through this handle. */
 void stage_created_excl(const struct handle *handle, int32_t writer, int flags);

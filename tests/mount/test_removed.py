@@ -10,6 +10,8 @@ import os
 import signal
 import stat
 import struct
+import subprocess
+import sys
 
 import etcdctl
 from cluster import Cluster
@@ -195,9 +197,46 @@ def directories_and_links_come_and_go_on_all_nodes(cluster):
                          "chmod": absent, "list": absent, "unlink": absent, "rmdir": [errno.ENOENT, errno.ENOTEMPTY]})
 
 
+# User 7, also in group 8, creates a file, waits for a line, and saves. Prints the errno.
+CREATOR = """
+import os, sys
+os.chdir(sys.argv[1])
+os.setgroups([8]), os.setgid(7), os.setuid(7)
+fd = os.open(sys.argv[2], os.O_RDWR | os.O_CREAT)
+print(flush=True), input()
+try:
+    os.write(fd, b"X")
+    if sys.argv[2] == "chmod":
+        os.fchmod(fd, 0o666)
+    os.close(fd)
+    print(0)
+except OSError as error:
+    print(error.errno)
+"""
+
+
+def a_new_file_joins_the_file_of_another_user_only_with_permission(cluster):
+    here, there = cluster[1], cluster[2]
+    os.mkdir(here / "shared")
+    os.chmod(here / "shared", 0o1777)
+    catch_up(there)
+    for name, mode, error in (("secret", 0o600, errno.EACCES), ("group", 0o660, 0), ("chmod", 0o660, errno.EACCES)):
+        with subprocess.Popen([sys.executable, "-c", CREATOR, here / "shared", name], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE) as creator:
+            creator.stdout.readline()
+            save(there / "shared" / name, "root")
+            os.chown(there / "shared" / name, 0, 8)
+            os.chmod(there / "shared" / name, mode)
+            said = int(creator.communicate(b"\n", timeout=60)[0])
+        catch_up(there)
+        found = said, load(there / "shared" / name), stat.S_IMODE(os.stat(there / "shared" / name).st_mode)
+        expect(found == (error, "root" if error else "Xoot", mode), f"{name}: {found}")
+
+
 if __name__ == "__main__":
     require("etcdctl")
     for reads in ("linearizable", "local"):
         run(Cluster(3, reads=reads), descriptors_outlive_the_names, a_removed_file_is_created_again,
             a_removed_working_directory_is_empty_and_keeps_its_attributes, lock_files_come_and_go_on_all_nodes,
-            directories_and_links_come_and_go_on_all_nodes, a_directory_that_one_transaction_replaces_is_never_empty)
+            directories_and_links_come_and_go_on_all_nodes, a_directory_that_one_transaction_replaces_is_never_empty,
+            a_new_file_joins_the_file_of_another_user_only_with_permission)
