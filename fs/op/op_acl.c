@@ -148,6 +148,7 @@ bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes li
 	              (stage_is_orphan(stage) || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
 	struct call *call = call_new(fs, req, staged ? &acl_set_staged_kind : &acl_set_kind);
 	call->stage = stage;
+	call->fresh = staged; /* as in op_setattr() */
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	acl_call_of(call)->list = arena_dup(&call->arena, list);
 	if (call_take_node(call, 0, id))

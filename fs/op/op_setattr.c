@@ -77,25 +77,34 @@ static enum verdict setattr_orphan(struct call *call, struct kv_view *view)
 	return verdict == VERDICT_GO ? VERDICT_DONE : verdict;
 }
 
+/* tar, cp and rsync give most objects the owner and the mode that they have already. That needs no revision. But the
+ * key of a client, or a directory that nobody made, has attributes of its own only afterwards. */
+static bool setattr_changes(const struct object *object, const struct attr *old, const struct attr *attr)
+{
+	return !object->has_record || object->record.attr.size == 0 || !attr_permits_same(old, attr) ||
+	       old->mode != attr->mode || old->atime_ns != attr->atime_ns || old->mtime_ns != attr->mtime_ns;
+}
+
 static enum verdict setattr_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
 	const struct setattr_call *asked = setattr_call_of(call);
 	struct object object;
-	struct attr attr;
+	struct attr old;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
 	if (verdict == VERDICT_STALE)
 		return setattr_orphan(call, view);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	if (object_attr(&object, &attr) != ERR_OK)
+	if (object_attr(&object, &old) != ERR_OK)
 		return VERDICT_UNREADABLE;
+	struct attr attr = old;
 	mode_set_attr(&attr, &asked->stat, asked->to_set, fs_now_ns(call->fs));
 	acl_follow_mode(&attr, &call->scratch);
 	if (object.is_directory)
 		attr.tree_revision = object.directory.changed_revision;
 	if (asked->to_set & FUSE_SET_ATTR_SIZE)
 		return setattr_resize(call, view, plan, &object, &attr);
-	return plan_attr(plan, &object, &attr);
+	return setattr_changes(&object, &old, &attr) ? plan_attr(plan, &object, &attr) : VERDICT_DONE;
 }
 
 static void setattr_finish(struct call *call, int error)
@@ -143,6 +152,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t id, struct stat *asked, int to_set, s
 	    stage && (by_handle || stage_is_orphan(stage) || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
 	struct call *call = call_new(fs, req, staged ? &setattr_staged_kind : &setattr_kind);
 	call->stage = stage;
+	call->fresh = staged; /* also with --reads=local, an old state must not say that nothing changes */
 	setattr_call_of(call)->stat = *asked;
 	if (info)
 		call->info = *info;

@@ -83,13 +83,20 @@ static const struct call_kind *getxattr_kind_of(const char *name)
 	return &getxattr_kind;
 }
 
+/* The error for an attribute that no file has. ls(1) asks each file for its SELinux label until it gets EOPNOTSUPP. The
+ * kernel asks for others itself, such as security.capability, and expects ENODATA. */
+static int xattr_absence(const char *name)
+{
+	bool is_security = bytes_have_prefix(bytes_of_string(name), BYTES_LITERAL("security."));
+	return is_security && strcmp(name, "security.selinux") != 0 ? ENODATA : EOPNOTSUPP;
+}
+
 void op_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 {
 	if (op_acl_get(req, id, name, size))
 		return;
 	if (!xattr_is_kept(name) && !xattr_is_etcfs(name)) {
-		bool security = bytes_have_prefix(bytes_of_string(name), BYTES_LITERAL("security."));
-		fuse_reply_err(req, security ? ENODATA : EOPNOTSUPP);
+		fuse_reply_err(req, xattr_absence(name));
 		return;
 	}
 	if (folder_is(id) && xattr_is_etcfs(name)) { /* the answer would be the key of the folder's directory */
