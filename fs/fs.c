@@ -136,9 +136,18 @@ static void fs_changed(void *argument, const struct kv_change *change)
 	fs_follow(argument, &net);
 }
 
+/* Any path in the kernel's caches may be outdated. */
+static void fs_set_all_changed(struct fs *fs)
+{
+	struct node *root = node_find(fs->nodes, NODE_ID_ROOT);
+	node_set_changed(root);
+	node_unpin(fs->nodes, root);
+}
+
 static void fs_replaced(void *argument, struct kv_view *before)
 {
 	struct fs *fs = argument;
+	fs_set_all_changed(fs);
 	struct kv_view *view = kv_view_open(fs->kv);
 	node_follow_replaced(fs->nodes, &(struct node_states){.before = before, .now = view}, fs_node_deleted, fs);
 	lock_table_replaced(fs->locks, view);
@@ -224,6 +233,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	writing_init(&fs->writing);
 	last_nodes_init(&fs->last_getattr);
 	last_nodes_init(&fs->last_stale);
+	rewalks_init(&fs->rewalks);
 	fs->nodes = node_table_new(fs->options.root_key, stage_free);
 	fs->history = history_table_new();
 	inbox_init(&fs->inbox);
@@ -231,7 +241,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->background = background_new(fs);
 	fs->locks = lock_table_new(fs);
 	fs->pages = pages_new(fs);
-	fs->watchers = watchers_new(0);
+	fs->watchers = watchers_new(options->reads == FS_READS_OPEN ? FS_CACHE_MS : 0);
 	struct replay_options replay = {
 	    .mount_point = fs->options.mount_point,
 	    .root_key = fs->options.root_key,
@@ -268,6 +278,7 @@ static void fs_free(struct fs *fs)
 	writing_fini(&fs->writing);
 	last_nodes_fini(&fs->last_getattr);
 	last_nodes_fini(&fs->last_stale);
+	rewalks_fini(&fs->rewalks);
 	map_fini(&fs->handles);
 	pthread_cond_destroy(&fs->worker_left);
 	pthread_mutex_destroy(&fs->workers_mutex);
@@ -316,6 +327,7 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 		problem = "this version needs other options of the connection";
 	if (!problem) {
 		takeover_close(options->takeover);
+		fs_set_all_changed(fs);
 		return fs;
 	}
 	log_warn("mount_not_taken_over", "mount=%s reason=\"%s\" consequence=\"programs must open their files again\"",
@@ -376,7 +388,7 @@ enum err fs_start(struct fs *fs)
 		err = replay_start(fs->replay);
 	if (err == ERR_OK)
 		log_info(is_new ? "mounted" : "taken_over", "mount=%s reads=%s", fs->options.mount_point,
-		         fs_is_local(fs) ? "local" : "linearizable");
+		         FS_READS_NAMES[fs->options.reads]);
 	return err;
 }
 

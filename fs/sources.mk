@@ -48,6 +48,7 @@ libfs_call_a_SOURCES = \
 	fs/call/last_nodes.c fs/call/last_nodes.h \
 	fs/call/mountpoint.c fs/call/mountpoint.h \
 	fs/call/reply.c fs/call/reply.h \
+	fs/call/rewalks.c fs/call/rewalks.h \
 	fs/call/state.c fs/call/state.h \
 	fs/call/timeouts.c fs/call/timeouts.h \
 	fs/call/unlinking.c fs/call/unlinking.h \
@@ -95,7 +96,9 @@ FS_VIRTUAL_LIBS = libfs-virtual.a $(FS_STAGE_LIBS)
 
 libfs_op_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_op_a_SOURCES = \
+	fs/op/cached_path.c fs/op/cached_path.h \
 	fs/op/entry.c fs/op/entry.h \
+	fs/op/loan.c fs/op/loan.h \
 	fs/op/lock_call.c fs/op/lock_call.h \
 	fs/op/lock_graph.c fs/op/lock_graph.h \
 	fs/op/op.c fs/op/op.h \

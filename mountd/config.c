@@ -123,11 +123,11 @@ static enum err config_lock_ttl(struct option_set *set, struct config *config, s
 
 static enum err config_mount(struct option_set *set, struct config *config, struct problem *problem)
 {
-	static const char *const kinds[] = {"linearizable", "local", NULL};
 	size_t kind;
 	uint64_t file_bytes;
-	TRY(config_choice(set, OPTION_READS, kinds, &kind, problem));
-	config->reads = kind == 0 ? FS_READS_LINEARIZABLE : FS_READS_LOCAL;
+	TRY(config_choice(set, OPTION_READS, FS_READS_NAMES, &kind, problem));
+	config->reads = (enum fs_reads)kind;
+	config->lends_directories = option_is_true(set, OPTION_REUSE_DIRECTORY_ATTRIBUTES);
 	TRY(config_ms(set, OPTION_READ_TIMEOUT, &config->read_timeout_ms, problem));
 	TRY(config_ms(set, OPTION_WRITE_TIMEOUT, &config->write_timeout_ms, problem));
 	TRY(config_lock_ttl(set, config, problem));

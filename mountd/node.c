@@ -136,6 +136,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .root_key = config->root_key,
 	    .control_path = config->control_path,
 	    .reads = config->reads,
+	    .lends_directories = config->lends_directories,
 	    .read_timeout_ms = config->read_timeout_ms,
 	    .write_timeout_ms = config->write_timeout_ms,
 	    .takeover_timeout_ms = config->takeover_timeout_ms,

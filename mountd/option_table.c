@@ -18,7 +18,11 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Show only the keys below KEY (such as /site), as the root of the mount."),
     ROW(READS, "reads", "KIND", "linearizable", MOUNT,
         "linearizable: a read sees every write that finished before it began, on any node.\n"
+        "open: much faster; opens and listings stay linearizable, but stat may be up to 1s old.\n"
         "local: a read returns what this node knows; works without a quorum, and may be old."),
+    ROW(REUSE_DIRECTORY_ATTRIBUTES, "reuse-directory-attributes", NULL, "false", MOUNT,
+        "Makes linearizable reads of deep paths faster. In return, the attributes and permissions of\n"
+        "a working directory or an open directory may be up to 20ms old."),
     ROW(READ_TIMEOUT, "read-timeout", "TIME", "5s", MOUNT,
         "How long a read waits for a quorum before it fails with EIO."),
     ROW(WRITE_TIMEOUT, "write-timeout", "TIME", "10s", MOUNT,

@@ -291,12 +291,20 @@ void call_work(struct call *call)
 		call_finish(call, verdict_errno(verdict));
 }
 
+/* The cluster has answered the call: this node has applied all that was acknowledged before the call began. */
+static void call_caught_up(struct call *call)
+{
+	fs_end_grace(call->fs);
+	if (call->fs->options.reads == FS_READS_OPEN)
+		atomic_store(&call->fs->current_ns, call->begun_ns);
+}
+
 static void call_ready(void *argument, enum err err)
 {
 	struct call *call = argument;
 	bool waited = err == ERR_OK;
 	if (waited)
-		fs_end_grace(call->fs);
+		call_caught_up(call);
 	if (err == ERR_TIMEOUT && call->kind->need <= CALL_WRITES_ON && !call_is_canceled(call)) {
 		atomic_store(&call->fs->failed_thread, call->thread);
 		atomic_store(&call->fs->failed_ns, clock_steady_ns());
@@ -343,7 +351,7 @@ void call_run(struct call *call)
 	if (call->kind->commits_first && call->kind->commits_first(call))
 		return;
 	bool follows = call->kind->need == CALL_READS_ON || call->kind->need == CALL_WRITES_ON;
-	if (follows && !call->fresh && !fs_is_local(call->fs)) /* with --reads=local, attributes need no barrier */
+	if (follows && !call->fresh && !fs_caches(call->fs)) /* cached attributes are from another call */
 		call->fresh = last_nodes_is(&call->fs->last_getattr, call->thread, node_id(call->nodes[0]));
 	if (call->kind->plan || call->fresh)
 		call_work(call);
@@ -373,7 +381,7 @@ static void call_proposed(void *argument, enum err err, struct kv_result *result
 	/* If a guard or the store refused the proposal, the state that refused it is applied here by now. */
 	if (err == ERR_OK) {
 		call->fresh = true;
-		fs_end_grace(call->fs);
+		call_caught_up(call);
 	}
 	bool changed_under_us = err == ERR_OK && (refused == ERR_NOT_FOUND || (refused == ERR_OK && !succeeded));
 	kv_result_free(result);

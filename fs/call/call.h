@@ -85,6 +85,7 @@ struct call_found {
 	struct node *node; /* pinned, in call->nodes */
 	struct stat stat;
 	int64_t revision; /* of the file's record */
+	bool is_lent;     /* see fs/op/loan.h */
 };
 
 struct call {

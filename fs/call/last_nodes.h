@@ -5,9 +5,10 @@
  *
  * `last_getattr`: the node whose attributes the thread last got. The kernel may not cache linearizable attributes. So
  * it asks for those of a directory before each LOOKUP or CREATE in it, to check permissions, and for those of a file
- * before each OPEN. Both requests come from the same thread, within one system call (Linux: inode_permission() from
- * may_lookup(), may_open()). So the barrier of the first one is new enough for the second. The reverse does not hold: a
- * separate system call may ask for attributes, through a descriptor that was only looked up (O_PATH).
+ * before each OPEN, unless the lookup of the file has lent them (fs/op/loan.h). Both requests come from the same
+ * thread, within one system call (Linux: inode_permission() from may_lookup(), may_open()). So the barrier of the first
+ * one is new enough for the second. The reverse does not hold: a separate system call may ask for attributes, through a
+ * descriptor that was only looked up (O_PATH).
  *
  * `last_stale`: the node for which the thread last got ESTALE, see call_gone().
  */

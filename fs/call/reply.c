@@ -8,11 +8,30 @@
 
 enum { ONLY_ATTRIBUTES = -1 /* fuse_lowlevel.h: a negative offset */ };
 
-/* The notification does not wait: for attributes alone, the kernel takes no lock of the file. */
+void reply_forget_attr(struct fs *fs, const struct node *node)
+{
+	fuse_lowlevel_notify_inval_inode(fs->session, node_id(node), ONLY_ATTRIBUTES, 0);
+}
+
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)
 {
 	if (unlinking_has(&fs->unlinking, node_id(node), thread))
-		fuse_lowlevel_notify_inval_inode(fs->session, node_id(node), ONLY_ATTRIBUTES, 0);
+		reply_forget_attr(fs, node);
+}
+
+/* A folder has the attributes of its directory, and nothing tells the kernel when they change. */
+static double reply_cache_s(struct fs *fs, const struct node *node)
+{
+	return folder_is(node_id(node)) ? 0.0 : (double)fs_cache_ms(fs) / 1000;
+}
+
+static bool reply_keeps_name(const struct fs *fs, const struct stat *stat)
+{
+	/* The table knows only one of a file's names, so after a snapshot the kernel could be made to ask only for that
+	 * one. */
+	if (!S_ISDIR(stat->st_mode) && stat->st_nlink > 1)
+		return false;
+	return !S_ISLNK(stat->st_mode) || fs_is_local(fs); /* see fs/op/cached_path.h */
 }
 
 struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const char *name,
@@ -21,15 +40,14 @@ struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const 
 	struct fs *fs = call->fs;
 	reply_invalidate_attr(fs, found->node, call->thread);
 	node_set_asked(found->node);
-	bool kept = fs_is_local(fs) && !folder_is(node_id(found->node)) && !replay_is_pending(fs->replay, parent, name);
-	/* The table knows only one of a file's names, so after a snapshot the kernel could be made to ask only for that
-	 * one. */
-	bool is_one_of_several = !S_ISDIR(found->stat.st_mode) && found->stat.st_nlink > 1;
+	double cache_s = reply_cache_s(fs, found->node);
+	if (cache_s > 0 && replay_is_pending(fs->replay, parent, name))
+		cache_s = 0;
 	return (struct fuse_entry_param){
 	    .ino = node_id(found->node),
 	    .attr = found->stat,
-	    .attr_timeout = kept ? REPLY_CACHE_S : 0.0,
-	    .entry_timeout = kept && !is_one_of_several ? REPLY_CACHE_S : 0.0,
+	    .attr_timeout = found->is_lent ? REPLY_LOAN_S : cache_s,
+	    .entry_timeout = reply_keeps_name(fs, &found->stat) ? cache_s : 0.0,
 	};
 }
 
@@ -46,9 +64,7 @@ void reply_attr(struct call *call, const struct stat *stat)
 {
 	reply_invalidate_attr(call->fs, call->nodes[0], call->thread);
 	node_set_asked(call->nodes[0]);
-	/* A folder has the attributes of its directory, and nothing tells the kernel when they change. */
-	bool kept = fs_is_local(call->fs) && !folder_is(node_id(call->nodes[0]));
-	fuse_reply_attr(call->req, stat, kept ? REPLY_CACHE_S : 0.0);
+	fuse_reply_attr(call->req, stat, reply_cache_s(call->fs, call->nodes[0]));
 }
 
 void reply_status(struct call *call, int error)

@@ -4,10 +4,14 @@
 
 #include "fs/call/call.h"
 
-/* With --reads=local, the kernel caches names and attributes for this time; a change invalidates them. With
- * linearizable reads, it asks each time. */
+/* For attributes that never change. */
 #define REPLY_CACHE_S 3600.0
+/* For lent attributes. The kernel rounds it up to its next tick (Linux: fuse_time_to_jiffies()). */
+#define REPLY_LOAN_S 1e-6
 
+/* Makes the kernel drop the node's attributes, and those in answers that are under way. Does not wait: for attributes
+ * alone, the kernel takes no lock of the file. */
+void reply_forget_attr(struct fs *fs, const struct node *node);
 /* Call this before a thread gets attributes (0: for the helper). The kernel must not learn the link count of a file
  * that is losing a name, see unlinking.h. */
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread);

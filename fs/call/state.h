@@ -16,6 +16,7 @@
 #include "object/object.h"
 #include "fs/call/inflight.h"
 #include "fs/call/last_nodes.h"
+#include "fs/call/rewalks.h"
 #include "fs/call/writing.h"
 #include "base/caller.h"
 #include "replica/replica.h"
@@ -43,6 +44,7 @@ struct fs {
 	struct writing writing;
 	struct last_nodes last_getattr;
 	struct last_nodes last_stale;
+	struct rewalks rewalks;
 	struct background *background;
 	struct inbox inbox;
 	struct dirty_list *dirty_list;
@@ -62,6 +64,7 @@ struct fs {
 	uint64_t nonce;                  /* identifies this mount in its notes */
 	_Atomic int64_t newest_time_ns;  /* of the commits that were applied */
 	_Atomic uint64_t calls;          /* under way */
+	_Atomic uint64_t current_ns;     /* steady clock: when the last barrier began; only with --reads=open */
 	_Atomic uint64_t failed_ns;      /* steady clock: when a barrier last timed out */
 	_Atomic int32_t failed_thread;   /* the thread that waited for it */
 	_Atomic bool root_failed;        /* the last barrier for the root's attributes timed out */
@@ -85,6 +88,10 @@ void fs_end_grace(struct fs *fs);
 /* The time for a change that is made here: the wall clock, but always later than the commits applied so far. */
 int64_t fs_now_ns(struct fs *fs);
 bool fs_is_local(const struct fs *fs);
+/* True: the kernel caches names and attributes, and has to be told of changes. */
+bool fs_caches(const struct fs *fs);
+/* For how long the kernel may cache what a view shows now. */
+uint64_t fs_cache_ms(struct fs *fs);
 
 /* The object of a node. GO; STALE; AGAIN: names moved after the view was opened; UNREADABLE. */
 enum verdict fs_object(struct fs *fs, struct kv_view *view, struct node *node, struct arena *arena,

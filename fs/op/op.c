@@ -13,16 +13,19 @@
 #include "object/acl.h"
 #include "object/xattr.h"
 
-/* With READDIRPLUS_AUTO, the kernel can ask for the names alone first. */
+/* With READDIRPLUS_AUTO, the kernel can ask for the names alone first. With --reads=open it gets the attributes, too,
+ * because each later lookup would wait for a barrier. */
 static void answer_init(void *userdata, struct fuse_conn_info *connection)
 {
-	(void)userdata;
+	const struct fs *fs = userdata;
 	connection->want |= connection->capable & (FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_ATOMIC_O_TRUNC |
 	                                           FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_READDIRPLUS |
 	                                           FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK);
 	/* With the writeback cache, the kernel would decide the sizes and times of the files in it. With
 	 * HANDLE_KILLPRIV, it would keep the set-user-ID bit after chown(f, -1, -1), which then sends no request. */
 	connection->want &= ~(unsigned)(FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_HANDLE_KILLPRIV);
+	if (fs->options.reads == FS_READS_OPEN)
+		connection->want &= ~(unsigned)FUSE_CAP_READDIRPLUS_AUTO;
 	connection->time_gran = 1;
 }
 

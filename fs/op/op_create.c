@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
+#include "fs/op/loan.h"
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
 #include "fs/op/op.h"
@@ -40,11 +42,21 @@ static void create_reply(struct call *call)
 	call->info.fh = handle->number;
 	call->info.direct_io = handle->past_cache;
 	call->handle = NULL;
+	loan_recall(fs, call->found.node);
 	node_count_lookup(fs->nodes, call->found.node);
 	if (fuse_reply_create(call->req, &param, &call->info) == 0)
 		return;
 	node_forget(fs->nodes, param.ino, 1);
 	handle_free(fs, handle);
+}
+
+static void create_finish(struct call *call, int error)
+{
+	cached_path_opened(call, error);
+	if (error == 0)
+		create_reply(call);
+	else
+		fuse_reply_err(call->req, error);
 }
 
 /* ---- a file that another program created after the kernel's lookup ---- */
@@ -129,12 +141,7 @@ static int create_open_made(struct call *call)
 
 static void create_now_finish(struct call *call, int error)
 {
-	if (error == 0 && call->revision != 0)
-		error = create_open_made(call);
-	if (error == 0)
-		create_reply(call);
-	else
-		fuse_reply_err(call->req, error);
+	create_finish(call, error == 0 && call->revision != 0 ? create_open_made(call) : error);
 }
 
 static const struct call_kind create_now_kind = {.need = CALL_CHANGES,
@@ -199,14 +206,6 @@ static enum verdict create_look(struct call *call, struct kv_view *view)
 	return verdict == VERDICT_GO ? create_stage(call, view, &directory, &dentry) : verdict;
 }
 
-static void create_finish(struct call *call, int error)
-{
-	if (error == 0)
-		create_reply(call);
-	else
-		fuse_reply_err(call->req, error);
-}
-
 static const struct call_kind create_kind = {.need = CALL_WRITES_ON,
                                              .size = sizeof(struct create_call),
                                              .look = create_look,
@@ -226,6 +225,10 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 	struct call *call = call_new(fs, req, now ? &create_now_kind : &create_kind);
 	if (!call_take_node(call, 0, parent))
 		return;
+	if (cached_path_is_outdated(call)) { /* the lookup of the name has just passed the barrier */
+		call_finish(call, ESTALE);
+		return;
+	}
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	*create_make(call) = (struct make){
 	    .kind = now ? NOTE_CREATE_OPEN : NOTE_CREATE, .mode = S_IFREG | (mode & ~(mode_t)S_IFMT), .id = id};

@@ -7,7 +7,9 @@
 
 #include "base/check.h"
 #include "fs/op/process.h"
+#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
+#include "fs/op/loan.h"
 #include "fs/stage/stage.h"
 #include "fs/op/op.h"
 #include "fs/op/op_lock.h"
@@ -78,6 +80,8 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 	struct fs *fs = call->fs;
 	struct node *node = call->nodes[0];
 	struct object object;
+	if (!call->handle && cached_path_is_outdated(call))
+		return VERDICT_STALE;
 	/* Create the handle first: if the object is deleted from now on, its content is kept. */
 	if (!call->handle)
 		call->handle = handle_new_file(fs, node, call->info.flags);
@@ -112,6 +116,7 @@ static void open_reply(struct fs *fs, fuse_req_t req, struct fuse_file_info *inf
 
 static void open_finish(struct call *call, int error)
 {
+	cached_path_opened(call, error);
 	if (error != 0) {
 		fuse_reply_err(call->req, error);
 		return;
@@ -119,6 +124,7 @@ static void open_finish(struct call *call, int error)
 	struct handle *handle = call->handle;
 	handle->opener = call->thread;
 	call->handle = NULL;
+	loan_recall(call->fs, handle->node);
 	open_reply(call->fs, call->req, &call->info, handle, call->found.revision);
 }
 
@@ -253,8 +259,10 @@ static const struct call_kind read_kind = {
 /* Reads for mappings and sendfile(2) come here, too, but without a lock owner: Linux sets one only for read(2). They
  * must not wait for a cluster without a quorum, because that would kill the program that has mapped the file. When
  * the kernel reads pages for a read(2), it asks for the attributes first. */
-static bool read_starts(const struct handle *handle, off_t offset, const struct fuse_file_info *info)
+static bool read_starts(struct fs *fs, const struct handle *handle, off_t offset, const struct fuse_file_info *info)
 {
+	if (fs->options.reads == FS_READS_OPEN && fs_cache_ms(fs) != 0)
+		return false; /* a read may be as old as the attributes */
 	return offset == 0 && handle->past_cache && info->lock_owner != 0 && !stage_is_ahead(handle->stage);
 }
 
@@ -262,7 +270,7 @@ void op_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fu
 {
 	struct fs *fs = fs_of(req);
 	struct handle *handle = handle_of(fs, info);
-	struct call *call = call_new(fs, req, read_starts(handle, offset, info) ? &read_start_kind : &read_kind);
+	struct call *call = call_new(fs, req, read_starts(fs, handle, offset, info) ? &read_start_kind : &read_kind);
 	call->handle = handle;
 	call->stage = handle->stage;
 	call->info = *info;

@@ -4,7 +4,9 @@
 
 #include "base/check.h"
 #include "fs/call/call.h"
+#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
+#include "fs/op/loan.h"
 #include "fs/op/op.h"
 #include "fs/op/pages.h"
 #include "fs/stage/stage.h"
@@ -22,8 +24,10 @@ enum {
 static enum verdict lookup_look(struct call *call, struct kv_view *view)
 {
 	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
-	if (verdict == VERDICT_GO)
+	if (verdict == VERDICT_GO) {
 		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
+		call->found.is_lent = loan_give(call->fs, view, &call->found);
+	}
 	if (verdict != VERDICT_STALE)
 		return verdict;
 	/* Say ESTALE only if it helps: the kernel does not try again for the new name of mkdir(2) or link(2). */
@@ -34,6 +38,9 @@ static enum verdict lookup_look(struct call *call, struct kv_view *view)
 static void lookup_finish(struct call *call, int error)
 {
 	fuse_ino_t parent = node_id(call->nodes[0]);
+	error = cached_path_looked_up(call, error);
+	if (error == 0 && call->found.is_lent && !S_ISDIR(call->found.stat.st_mode))
+		last_nodes_set(&call->fs->last_getattr, call->thread, node_id(call->found.node));
 	last_lookups_set(&call->fs->last_lookups, call->thread, parent, call->name,
 	                 error == 0 ? node_id(call->found.node) : 0);
 	if (error == 0)
@@ -74,12 +81,20 @@ static enum verdict getattr_look(struct call *call, struct kv_view *view)
 	return entry_stat(call->fs, view, call->nodes[0], &call->scratch, getattr_stat(call));
 }
 
+/* True: the barrier of this request is new enough for the thread's next one on the node, see last_nodes.h. If the
+ * attributes of a directory can be lent, a later system call may look a name up there without asking for them. */
+static bool getattr_serves_next(struct call *call)
+{
+	bool may_be_lent = call->fs->options.lends_directories && S_ISDIR(getattr_stat(call)->st_mode) &&
+	                   node_id(call->nodes[0]) != NODE_ID_ROOT;
+	return call->fresh && call->kind->need != CALL_READS_HERE && !may_be_lent;
+}
+
 static void getattr_finish(struct call *call, int error)
 {
-	bool waited = error == 0 && call->fresh && call->kind->need != CALL_READS_HERE;
+	bool waited = error == 0 && getattr_serves_next(call);
 	struct node *node = call->nodes[0];
 	/* The attributes of a folder are those of its directory. */
-	/* Attributes that were read without a barrier are too old for the next request. */
 	uint64_t id =
 	    folder_is(node_id(node)) ? node_look(call->fs->nodes, node, &call->scratch).parent_id : node_id(node);
 	last_nodes_set(&call->fs->last_getattr, call->thread, waited ? id : 0);

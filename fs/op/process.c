@@ -3,9 +3,11 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "fs/call/call.h"
@@ -13,6 +15,8 @@
 enum {
 	PROCESS_FDS_MAX = 256,    /* to look at: a process with more of them is no shell */
 	PROCESS_INFO_BYTES = 512, /* of fdinfo: pos, flags, mnt_id and ino come first */
+	PROCESS_CALL_BYTES = 16,
+	PROCESS_CALL_TRIES = 100, /* a thread that has sent a request goes to sleep next */
 };
 
 static uint64_t fdinfo_number(const char *info, const char *name)
@@ -60,4 +64,40 @@ bool process_is_opener(int32_t thread, int32_t opener)
 		return true;
 	snprintf(path, sizeof path, "/proc/%d/task/%d", (int)thread, (int)opener);
 	return access(path, F_OK) == 0;
+}
+
+/* proc(5), syscall: the number comes first, or "running". -1: unknown. */
+static long process_call_number(int32_t thread)
+{
+	char path[64], text[PROCESS_CALL_BYTES] = "";
+	snprintf(path, sizeof path, "/proc/%d/syscall", (int)thread);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return -1;
+	for (int i = 0; i < PROCESS_CALL_TRIES && pread(fd, text, sizeof text - 1, 0) > 0 && text[0] == 'r'; i++)
+		sched_yield();
+	close(fd);
+	char *end;
+	long number = strtol(text, &end, 10);
+	return end != text ? number : -1;
+}
+
+enum process_call process_call(int32_t thread)
+{
+	switch (process_call_number(thread)) {
+#ifdef SYS_open
+	case SYS_open:
+	case SYS_creat:
+#endif
+	case SYS_openat:
+	case SYS_openat2:
+	case SYS_execve:
+	case SYS_execveat:
+		return PROCESS_OPENS;
+	case SYS_read:
+	case SYS_readv:
+		return PROCESS_READS;
+	default:
+		return PROCESS_OTHER;
+	}
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The process that sends a FLUSH: does it close the file for the last time? For `echo x > f`, a shell closes one
- * descriptor of f before it writes to another one. A commit at the first close would show the empty file to every node.
- * The kernel does not tell which close it is, but /proc shows which descriptors the process still has.
+ * Facts from /proc about the process that sends a request.
+ *
+ * Does a FLUSH close the file for the last time? For `echo x > f`, a shell closes one descriptor of f before it writes
+ * to another one. A commit at the first close would show the empty file to every node.
  */
 #pragma once
 
@@ -20,3 +21,7 @@ struct process_file {
 bool process_is_opener(int32_t thread, int32_t opener);
 /* True: the process of this thread has a descriptor of the file. False: it has none, or this is unknown. */
 bool process_has_file(int32_t thread, const struct process_file *file);
+
+enum process_call { PROCESS_OTHER /* or unknown */, PROCESS_OPENS /* a path, also to execute it */, PROCESS_READS };
+/* The system call in which the thread waits for the answer to a request. */
+enum process_call process_call(int32_t thread);

@@ -11,7 +11,7 @@
  *  1. Only the notify role waits for the helper. No handler waits for it, and nothing that a handler waits for does. No
  *     thread of the daemon makes a call that the kernel may end only after a request was answered: if the daemon were
  *     killed during the call, it could not end, and every program that uses the mount would hang.
- *     fuse_lowlevel_notify_* are such calls, except the one in unlinking.h.
+ *     fuse_lowlevel_notify_* are such calls, except the one for attributes alone (reply_forget_attr()).
  *  2. The steps of one directory run in the order of the changes. A rename keeps its place in both directories.
  *  3. A request of the helper changes nothing: it is answered from the step that is being replayed and from the applied
  *     state.
@@ -40,7 +40,7 @@ struct replay;
 struct replay_options {
 	const char *mount_point, *root_key; /* as in fs_options */
 	struct kv *kv;
-	enum fs_reads reads; /* local: the kernel caches names and attributes; every change invalidates them */
+	enum fs_reads reads; /* unless linearizable, the kernel caches names and attributes; changes invalidate them */
 	struct node_table *nodes;
 	/* The node's attributes as applied here, without a barrier; for a GONE node, the last known ones. Called on the
 	 * FUSE and notify roles, with no lock held. ERR_NOT_FOUND. */

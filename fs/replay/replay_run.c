@@ -6,7 +6,7 @@
  * flight, for a page that is being read, and for the handlers that answer it. None of these waits for this role, and
  * the helper can always be killed.
  *
- * With --reads=local, the steps themselves correct the names that the kernel caches. While a step for a name is queued,
+ * If the kernel caches names, the steps themselves correct them. While a step for a name is queued,
  * the kernel must not cache that name (replay_is_pending()). So the kernel either has the name from before the step, or
  * asks again. If it has another one and the step fails, HELPER_REVALIDATE makes it ask again.
  */
@@ -324,7 +324,7 @@ static void revalidate_held(struct replay *replay, struct node *node, struct are
 {
 	struct node_look look = node_look(replay->options.nodes, node, arena);
 	revalidate_node(replay, look.id);
-	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads != FS_READS_LOCAL)
+	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads == FS_READS_LINEARIZABLE)
 		return; /* no name is cached */
 	enum filename_role role = look.is_directory ? FILENAME_OF_DIRECTORY : FILENAME_OF_FILE;
 	char *name = arena_dup_string(arena, bytes_of_string(filename_of_segment(look.segment, role, arena)));

@@ -349,7 +349,7 @@ static void commit_finish(struct call *call, int error)
 	if (lost)
 		node_mark_gone(fs->nodes, stage->node);
 	/* The write may have cleared the set-uid bit, and the kernel does not ask for the mode after a write. */
-	if (merged || (commit->changes_mode && fs_is_local(fs)))
+	if (merged || (commit->changes_mode && fs_caches(fs)))
 		replay_invalidate(fs->replay, look.id);
 	dirty_list_remove(fs->dirty_list, stage);
 	while (waiters) {

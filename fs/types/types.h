@@ -6,7 +6,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum fs_reads { FS_READS_LINEARIZABLE, FS_READS_LOCAL };
+/* The next daemon gets the number, see takeover.h. */
+enum fs_reads {
+	FS_READS_LINEARIZABLE,
+	FS_READS_LOCAL, /* the state of this node; the kernel caches until something changes */
+	FS_READS_OPEN,  /* open(2) is linearizable; the kernel caches for FS_CACHE_MS */
+};
+
+/* As --reads takes them; ends with NULL. */
+#define FS_READS_NAMES ((const char *const[]){"linearizable", "local", "open", NULL})
+
+/* FS_READS_OPEN: nothing that the kernel shows is older than this. */
+enum { FS_CACHE_MS = 1000 };
 
 /* The descriptors that a daemon leaves to the next one, see fs_hand_over(); -1: none. */
 struct fs_takeover {
@@ -19,6 +30,7 @@ struct fs_options {
 	const char *root_key;     /* "" or "/a/b": the place of the root in the key space */
 	const char *control_path; /* the node's control socket, which the mount shows; NULL: none */
 	enum fs_reads reads;
+	bool lends_directories; /* see fs/op/loan.h */
 	uint64_t read_timeout_ms, write_timeout_ms;
 	uint64_t takeover_timeout_ms; /* how long programs wait for a daemon that took over the mount to catch up */
 	uint64_t lock_ttl_s;          /* after this time, a silent node loses its locks; 0: the default, 10 */

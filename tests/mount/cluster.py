@@ -20,7 +20,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from harness import BUILDDIR, Failure, errno_of, expect, sh, until
+from harness import BUILDDIR, Failure, children, errno_of, expect, sh, until
 
 DATA_BYTES_MAX = 2 << 30  # so that a leaking daemon is killed, and not the machine
 READY_SECONDS = 30
@@ -192,6 +192,29 @@ class Node:
 
     def voters(self):
         return {name for name, member in self.members().items() if member["voter"]}
+
+    @contextlib.contextmanager
+    def without_replay(self):
+        """Stops the daemon's helpers meanwhile, so that no change of another node is repeated here."""
+        helpers = children(self.process.pid)
+        expect(helpers, f"{self.name} has a helper")
+        for pid in helpers:
+            os.kill(pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            for pid in helpers:
+                os.kill(pid, signal.SIGCONT)
+
+    def requests_for(self, action, *arguments, times=100):
+        """How many requests the kernel sends for the action, on average. The daemon reads each with one system call.
+        Its other work counts, too, so the result is a little too high."""
+        def reads():
+            return int(Path(f"/proc/{self.process.pid}/io").read_text(encoding="ascii").split("syscr:")[1].split()[0])
+        before = reads()
+        for _ in range(times):
+            action(*arguments)
+        return (reads() - before) / times
 
     def log_tail(self):
         lines = self.log.read_text(errors="replace").splitlines() if self.log.exists() else []

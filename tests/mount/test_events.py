@@ -351,7 +351,7 @@ if __name__ == "__main__":
     if "--table" in sys.argv:
         run(Cluster(2), print_table)
     else:
-        options = {"reads": "local"} if "--local" in sys.argv else {}
+        options = {"reads": kind for kind in ("local", "open") if f"--{kind}" in sys.argv}
         run(Cluster(2, **options), each_change_raises_the_same_events_as_on_tmpfs,
             programs_with_a_mask_get_the_same_events, changes_by_clients_raise_the_events_of_their_result,
             a_change_by_a_client_of_this_node_raises_events, a_local_change_raises_its_events_once,

@@ -89,6 +89,18 @@ def a_save_updates_the_attributes_of_the_file(cluster):
               f"{node.name} shows the time of the save")
 
 
+def a_mode_that_only_this_node_still_has_is_set_again(cluster):
+    """The node does not know yet that the file has another mode by now."""
+    there, here = cluster.leader(), cluster.followers()[0]
+    save(there / "mode", "")
+    until(lambda: os.path.exists(here / "mode"), 20, "the node has the file")
+    for turn in range(100):
+        os.chmod(there / "mode", 0o666)
+        os.chmod(here / "mode", 0o600)
+        os.setxattr(there / "mode", "user.turn", str(turn).encode())  # the leader has applied all before it
+        until(lambda: os.stat(there / "mode").st_mode & 0o777 == 0o600, 5, "the last chmod counts")
+
+
 def a_node_that_was_killed_starts_again(cluster):
     """The kernel remembers answers of the dead daemon, which do not mean that the new one is ready."""
     node = cluster[2]
@@ -149,5 +161,6 @@ if __name__ == "__main__":
     require()
     run(Cluster(3, reads="local", write_timeout=f"{WRITE_SECONDS}s"), a_reader_sees_whole_files_in_their_order,
         a_cached_listing_follows_the_directory, a_save_updates_the_attributes_of_the_file,
-        a_node_that_was_killed_starts_again, after_all_were_killed_one_node_shows_its_files_alone,
+        a_mode_that_only_this_node_still_has_is_set_again, a_node_that_was_killed_starts_again,
+        after_all_were_killed_one_node_shows_its_files_alone,
         without_a_quorum_shells_report_that_nothing_is_saved)

@@ -235,7 +235,7 @@ def a_new_file_joins_the_file_of_another_user_only_with_permission(cluster):
 
 if __name__ == "__main__":
     require("etcdctl")
-    for reads in ("linearizable", "local"):
+    for reads in ("linearizable", "open", "local"):
         run(Cluster(3, reads=reads), descriptors_outlive_the_names, a_removed_file_is_created_again,
             a_removed_working_directory_is_empty_and_keeps_its_attributes, lock_files_come_and_go_on_all_nodes,
             directories_and_links_come_and_go_on_all_nodes, a_directory_that_one_transaction_replaces_is_never_empty,

@@ -34,6 +34,31 @@ def a_save_is_one_revision(cluster):
            "an attribute has the revision of the file")
 
 
+def attributes_that_stay_make_no_revision(cluster):
+    os.mkdir(cluster[1] / "stays")
+    save(cluster[1] / "stays/file", "")
+    for name in ("stays", "stays/file"):
+        for change in (lambda path: os.chmod(path, 0o2750), lambda path: os.chown(path, 3, 4),
+                       lambda path: os.chmod(path, 0o750), lambda path: os.chmod(path, 0o1750),
+                       lambda path: os.utime(path, ns=(5, 6)), lambda path: os.utime(path, ns=(7, 6)),
+                       lambda path: os.utime(path, ns=(7, 8))):
+            status = os.stat(cluster[1] / name)
+            before = revision(cluster)
+            change(cluster[1] / name)
+            changed = os.stat(cluster[1] / name)
+            change(cluster[2] / name)
+            made = revision(cluster) - before
+            expect(made == (status.st_ctime_ns != changed.st_ctime_ns) and os.stat(cluster[1] / name) == changed,
+                   f"the same change of {name} twice makes {made} revisions")
+        expect((changed.st_mode & 0o7777, changed.st_uid, changed.st_atime_ns, changed.st_mtime_ns) ==
+               (0o1750, 3, 7, 8), f"{name} has {changed}")
+
+
+def ls_need_not_ask_each_file_for_a_label(cluster):
+    expect(errno_of(os.getxattr, cluster[1].mount, "security.selinux") == errno.EOPNOTSUPP, "there are no labels")
+    expect(errno_of(os.getxattr, cluster[1].mount, "security.capability") == errno.ENODATA, "there are no capabilities")
+
+
 def mode_and_owner_of_a_new_file_come_with_its_content(cluster):
     """As sed -i, install and cp do it: create the file with O_EXCL, set mode and owner, then write."""
     n1, n2 = cluster[1], cluster[2]
@@ -418,4 +443,5 @@ if __name__ == "__main__":
         a_file_is_distinguished_from_one_on_another_filesystem,
         a_file_that_leaves_the_mounted_directory_can_come_back,
         an_append_keeps_the_lines_that_another_node_saved_in_a_new_file,
+        attributes_that_stay_make_no_revision, ls_need_not_ask_each_file_for_a_label,
         a_file_whose_unsaved_content_is_too_large_can_be_removed)

@@ -8,9 +8,11 @@ everything before. It looks in another order each time, because only the first l
 refreshed.
 """
 
+import contextlib
 import multiprocessing
 import os
 import random
+import threading
 import time
 
 from cluster import Cluster
@@ -18,6 +20,7 @@ from harness import errno_of, expect, require, run, save, until
 
 ROUNDS = 4
 KEPT_TURNS = 40
+STAT_TURNS = 100
 SEED = 7
 
 
@@ -136,8 +139,8 @@ def _talk(speaker, listener, folder):
     there.end()
 
 
-def _pair(speaker, listener):
-    folder = f"{speaker.name}-{listener.name}"
+def _pair(speaker, listener, tag=""):
+    folder = f"{speaker.name}-{listener.name}{tag}"
     os.mkdir(speaker / folder)
     save(speaker / folder / "held", "held")
     _talk(speaker, listener, folder)
@@ -178,7 +181,75 @@ def a_program_that_keeps_a_file_open_reads_new_saves(cluster):
         _saves_and_reads(speaker, listener, os.O_RDWR)
 
 
+def _expect_new_times(there, looks, what):
+    """looks(): a context that has just walked the path, and gives a function that returns the attributes."""
+    old = 0
+    for turn in range(1, STAT_TURNS + 1):
+        with looks() as status:
+            os.utime(there, ns=(turn, turn))
+            old += status().st_mtime_ns != turn
+    expect(not old, f"{old} of {STAT_TURNS} times are old: {what}")
+
+
+@contextlib.contextmanager
+def _opened(path, looks_up_again=False):
+    fd = os.open(path, os.O_RDONLY)
+    if looks_up_again:
+        os.stat(path)
+    yield lambda: os.fstat(fd)
+    os.close(fd)
+
+
+@contextlib.contextmanager
+def _entered(path):
+    with contextlib.chdir(path):
+        yield lambda: os.stat(".")
+
+
+def attributes_that_came_with_a_name_are_not_shown_later(cluster):
+    """The helper is stopped, because its calls would soon refresh the attributes, too."""
+    speaker, listener = cluster.followers()
+    os.mkdir(speaker / "fresh")
+    there, here = speaker / "fresh/file", listener / "fresh/file"
+    save(there, "")
+    with listener.without_replay():
+        _expect_new_times(there, lambda: _opened(here), "fstat after open")
+        _expect_new_times(there, lambda: _opened(here, True), "fstat after a lookup of the open file")
+        _expect_new_times(there.parent, lambda: _opened(here.parent), "fstat of a directory")
+        _expect_new_times(there.parent, lambda: _entered(here.parent), "stat of the working directory")
+
+
+def _expect_requests(node, count):
+    os.makedirs(node / "deep/er", exist_ok=True)
+    save(node / "deep/er/file", "")
+    until(lambda: node.requests_for(os.stat, node / "deep/er/file") < count + 0.5, 30, f"a stat is {count} requests")
+
+
+def the_kernel_asks_once_for_the_attributes_of_a_file(cluster):
+    _expect_requests(cluster.leader(), 6)
+
+
+def paths_stay_exact_if_attributes_of_directories_are_reused(cluster):
+    for node in cluster:
+        node.stop()
+        node.options["reuse_directory_attributes"] = True
+        node.start().wait_ready()
+    _expect_requests(cluster.leader(), 4)
+    speaker, listener = cluster.followers()
+    _pair(speaker, listener, "-reused")
+    with contextlib.chdir(listener / "deep"), listener.without_replay():
+        for turn in range(STAT_TURNS):
+            os.stat(".")
+            other = threading.Thread(target=os.stat, args=(listener / "deep",))  # lends the attributes
+            other.start()
+            other.join()
+            os.symlink("nowhere", speaker / f"deep/{turn}")
+            expect(os.path.lexists(str(turn)), f"the working directory has the new name {turn}")
+
+
 if __name__ == "__main__":
     require()
     run(Cluster(3), a_follower_sees_saves_of_the_leader_at_once, the_leader_sees_saves_of_a_follower_at_once,
-        a_follower_sees_saves_of_another_follower_at_once, a_program_that_keeps_a_file_open_reads_new_saves)
+        a_follower_sees_saves_of_another_follower_at_once, a_program_that_keeps_a_file_open_reads_new_saves,
+        attributes_that_came_with_a_name_are_not_shown_later, the_kernel_asks_once_for_the_attributes_of_a_file,
+        paths_stay_exact_if_attributes_of_directories_are_reused)
