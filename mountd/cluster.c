@@ -56,6 +56,19 @@ static enum err cluster_check_distinct(struct option_set *set, const struct clus
 	return ERR_OK;
 }
 
+/* For a running cluster, `etcdctl member add` also lists members that have not started, without a name, and a member
+ * once for each of its URLs. */
+static bool cluster_needs_word(const struct cluster *cluster, const struct config *config, const char *word)
+{
+	size_t size = strcspn(word, "=");
+	if (!config->must_exist || word[size] != '=')
+		return true;
+	for (const struct cluster_entry *entry = cluster->entries; entry < cluster->entries + cluster->count; entry++)
+		if (entry != cluster->self && bytes_equal(bytes_of_string(entry->name), bytes_of(word, size)))
+			return false;
+	return size != 0;
+}
+
 static enum err cluster_parse(struct option_set *set, const struct config *config, struct cluster *cluster,
                               struct problem *problem)
 {
@@ -64,13 +77,15 @@ static enum err cluster_parse(struct option_set *set, const struct config *confi
 		return problem_set(problem, "%s: %zu members; use 1 to %d", option_origin(set, OPTION_INITIAL_CLUSTER),
 		                   words.count, LIMIT_MEMBERS);
 	cluster->entries = arena_zero(&set->arena, words.count, sizeof *cluster->entries);
-	cluster->count = words.count;
 	for (size_t at = 0; at < words.count; at++) {
-		enum err err = cluster_parse_entry(set, words.words[at], &cluster->entries[at], problem);
+		if (!cluster_needs_word(cluster, config, words.words[at]))
+			continue;
+		struct cluster_entry *entry = &cluster->entries[cluster->count++];
+		enum err err = cluster_parse_entry(set, words.words[at], entry, problem);
 		if (err != ERR_OK)
 			return err;
-		if (strcmp(cluster->entries[at].name, config->name) == 0)
-			cluster->self = &cluster->entries[at];
+		if (strcmp(entry->name, config->name) == 0)
+			cluster->self = entry;
 	}
 	enum err err = cluster_check_distinct(set, cluster, problem);
 	if (err != ERR_OK || cluster->self != NULL)
@@ -239,6 +254,7 @@ enum err cluster_make(struct option_set *set, struct config *config, struct prob
 	struct cluster_entry alone = {.name = config->name, .url = advertise};
 	if (cluster.count == 0)
 		cluster = (struct cluster){.entries = &alone, .count = 1, .self = &alone};
+	config->cluster_exists = config->must_exist && cluster.count > 1;
 	config->names_no_cluster = !option_is_given(set, OPTION_INITIAL_CLUSTER);
 	config->names_no_url = config->names_no_cluster && !option_is_given(set, OPTION_LISTEN_PEER_URLS) &&
 	                       !option_is_given(set, OPTION_ADVERTISE_PEER_URLS);

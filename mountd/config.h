@@ -33,6 +33,7 @@ struct config {
 	bool names_no_cluster, names_no_url; /* as in struct replica_options */
 	const char *cluster_token;
 	bool must_exist;                /* --initial-cluster-state=existing */
+	bool cluster_exists;            /* the same, with other members: see struct replica_options */
 	const char *join_url;           /* NULL: the node does not join; otherwise initial_cluster has only this node */
 	const char *replace;            /* the member to replace, or NULL */
 	struct replica_restore restore; /* file NULL: none */

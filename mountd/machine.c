@@ -227,11 +227,12 @@ enum err config_check_machine(const struct config *config, struct arena *arena, 
 		err = machine_check_certificates(config, &config->tls, arena, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_certificates(config, &config->peer_tls, arena, ret_problem);
-	if (err != ERR_OK || !config->must_exist || machine_directory_has_entries(config->data_directory))
+	if (err != ERR_OK || !config->must_exist || config->cluster_exists ||
+	    machine_directory_has_entries(config->data_directory))
 		return err;
 	return problem_set(
 	    ret_problem,
 	    "--initial-cluster-state existing, but --data-dir %s holds no node: to add one to a running cluster, give "
-	    "--join URL instead",
+	    "--join URL instead, or name the other members in --initial-cluster",
 	    config->data_directory);
 }

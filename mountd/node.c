@@ -44,6 +44,7 @@ static enum err node_open_replica(const struct config *config, const struct node
 	    .names_no_cluster = config->names_no_cluster,
 	    .names_no_url = config->names_no_url,
 	    .join_url = config->join_url,
+	    .cluster_exists = config->cluster_exists,
 	    .replace = config->replace,
 	    .restore = config->restore.file != NULL ? &config->restore : NULL,
 	    .give_up = patience->is_over,

@@ -87,7 +87,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "(default: this node alone)."),
     ROW(INITIAL_CLUSTER_STATE, "initial-cluster-state", "STATE", "new", CLUSTER,
         "new: create the cluster, unless the data directory already belongs to one.\n"
-        "existing: the data directory must already belong to this node."),
+        "existing: never create a cluster. Without data, join the members in --initial-cluster;\n"
+        "`etcdctl member add` or `etcfs member add` must have added this node."),
     ROW(INITIAL_CLUSTER_TOKEN, "initial-cluster-token", "TOKEN", "etcfs-cluster", CLUSTER,
         "Distinguishes clusters whose members have the same names and URLs."),
     ROW(LISTEN_PEER_URLS, "listen-peer-urls", "URL", NULL, CLUSTER,

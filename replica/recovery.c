@@ -32,15 +32,16 @@ static void recovery_say_new(const char *data_directory)
 static enum err recovery_new_identity(struct replica *replica, const struct identity *derived)
 {
 	const struct replica_options *options = &replica->options;
+	bool joins = options->join_url != NULL || options->cluster_exists;
 	enum err err = ERR_OK;
 	replica->identity = *derived;
 	if (options->restore == NULL)
 		err = restore_check_none(options->data_directory);
-	if (err == ERR_OK && options->join_url == NULL)
+	if (err == ERR_OK && !joins)
 		err = join_check_none(options->data_directory);
 	if (err != ERR_OK)
 		return err;
-	if (options->join_url != NULL)
+	if (joins)
 		err = join_cluster(options, &replica->arena, &replica->identity);
 	else if (options->restore != NULL)
 		err = restore_begin(options, &replica->identity);

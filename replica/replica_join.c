@@ -126,6 +126,41 @@ static enum err asker_find(struct replica *replica, const char *text, uint64_t *
 	return ERR_NOT_FOUND;
 }
 
+/* True if a member waits for a node at these URLs, or this node has taken that place already. */
+static bool asker_is_expected(const struct kv_member_list *list, const Peer__Join *join)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		const struct kv_member *member = &list->members[i];
+		if (member->claim == join->claim ||
+		    (member->claim == KV_CLAIM_OPEN && address_lists_meet(member->peer_urls, join->peer_urls)))
+			return true;
+	}
+	return false;
+}
+
+/* True: the joiner wants only a place that was added for it, and has got another answer. */
+static bool asker_turn_away(struct replica *replica, uint64_t ticket, const Peer__Join *join)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_member_list list = {0};
+	if (!join->was_added)
+		return false;
+	if (replica_world_members(replica, &arena, &list, NULL) != ERR_OK) {
+		asker_answer(replica, ticket, JOIN_LATER, "the disk of the leader is damaged");
+		return true;
+	}
+	if (asker_is_expected(&list, join))
+		return false;
+	asker_refuse(
+	    replica, ticket, join->name,
+	    arena_format(&arena,
+	                 "the data directory is empty, and the cluster expects no new member at %.256s: run "
+	                 "`etcfs member add` or `etcdctl member add` first. If this node was a member, put its "
+	                 "data directory back, or give --join and --replace",
+	                 address_of(join->peer_urls)));
+	return true;
+}
+
 /* By a follower. */
 static void asker_redirect(struct replica *replica, uint64_t ticket, uint64_t leader)
 {
@@ -208,6 +243,6 @@ void replica_asked(void *argument, uint64_t ticket, const Peer__Join *join)
 		asker_redirect(replica, ticket, leader);
 	else if (!replica_lease_index(replica, &index) || store_applied(replica->store) < index)
 		asker_answer(replica, ticket, JOIN_LATER, "the leader has just been elected");
-	else
+	else if (!asker_turn_away(replica, ticket, join))
 		asker_add(replica, ticket, join);
 }

@@ -273,6 +273,7 @@ static void decision_add(const struct decision_question *question, struct decisi
 static void decision_remove(const struct roster *roster, uint64_t id, struct decision *decision)
 {
 	roster_step_change(&decision->step, RAFT_CHANGE_REMOVE, id);
+	roster_keep_a_voter(roster, &decision->step);
 	decision_take(roster, decision);
 }
 
@@ -318,6 +319,7 @@ static void decision_demote(const struct roster *roster, const struct roster_mem
 	roster_step_say(&decision->step, &fact);
 	if (member->voter)
 		roster_step_change(&decision->step, RAFT_CHANGE_LEARNER, fact.id);
+	roster_keep_a_voter(roster, &decision->step);
 	decision_take(roster, decision);
 }
 

@@ -165,6 +165,20 @@ static bool roster_may_promote(const struct roster_member *member)
 	       member->known.replaces == 0 && roster_member_is_ready(member);
 }
 
+void roster_keep_a_voter(const struct roster *roster, struct roster_step *step)
+{
+	const struct roster_member *best = NULL;
+	if (roster_voters_after(roster, step) != 0)
+		return;
+	for (size_t i = 0; i < roster->count; i++) {
+		const struct roster_member *member = &roster->members[i];
+		if (roster_may_promote(member) && (best == NULL || member->lag < best->lag))
+			best = member;
+	}
+	if (best != NULL)
+		roster_step_change(step, RAFT_CHANGE_VOTER, best->known.id);
+}
+
 static size_t roster_wanted(const struct roster *roster)
 {
 	size_t voters = 0, ready = 0, max = roster->voters_max != 0 ? roster->voters_max : ROSTER_VOTERS_DEFAULT;

@@ -80,5 +80,9 @@ size_t roster_voters_after(const struct roster *roster, const struct roster_step
  * only. */
 void roster_replace(const struct roster *roster, const struct roster_member *member, struct roster_step *ret_step);
 
+/* If the step leaves no voter, adds the promotion of the learner that lags least, among those that wait for a vote and
+ * have caught up. There may be none. */
+void roster_keep_a_voter(const struct roster *roster, struct roster_step *step);
+
 /* The automatic change that is due. False: there is none, or none is safe. */
 bool roster_next(const struct roster *roster, struct roster_step *ret_step);

@@ -151,7 +151,8 @@ enum err identity_derive(const struct replica_options *options, struct arena *ar
 		return err;
 	struct identity identity = {.name = options->name,
 	                            .member_count = options->initial_count,
-	                            .names_no_cluster = options->names_no_cluster};
+	                            .names_no_cluster = options->names_no_cluster,
+	                            .cluster_exists = options->cluster_exists};
 	identity.token = identity_hash(bytes_of_string(options->cluster_token));
 	identity.members = arena_zero(arena, options->initial_count, sizeof *identity.members);
 	for (size_t i = 0; i < options->initial_count; i++) {
@@ -333,10 +334,11 @@ static size_t identity_shared_members(const struct identity *one, const struct i
 	return count;
 }
 
-/* A member that joined names no cluster when it starts again, so nothing can contradict the stored one. */
+/* A member that joined names no cluster when it starts again, or only the members that it asked. So nothing can
+ * contradict the stored one. */
 static bool identity_names_its_cluster(const struct identity *stored, const struct identity *derived)
 {
-	if (stored->joined && derived->member_count == 1)
+	if (stored->joined && (derived->member_count == 1 || derived->cluster_exists))
 		return true;
 	return stored->token == derived->token &&
 	       (derived->names_no_cluster || identity_shared_members(stored, derived) != 0);

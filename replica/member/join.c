@@ -107,6 +107,8 @@ struct join {
 	const struct replica_options *options;
 	struct arena *arena; /* for the results */
 	struct peer_client *client;
+	const char *url; /* of the member that is asked first in this try */
+	size_t next;     /* in the initial cluster */
 	uint64_t claim;
 	struct buffer ask;
 	struct random random;
@@ -127,7 +129,7 @@ static bool join_look(void *argument)
 	uint64_t now_ns = clock_steady_ns();
 	if (now_ns - join->said_ns >= JOIN_SAY_MS * CLOCK_NS_PER_MS) {
 		join->said_ns = now_ns;
-		log_info("joining", "url=%s waits_for=\"%s\"", join->options->join_url, join->waits_for);
+		log_info("joining", "url=%s waits_for=\"%s\"", join->url, join->waits_for);
 	}
 	return join_is_given_up(join);
 }
@@ -161,6 +163,7 @@ static enum err join_pack(const struct replica_options *options, uint64_t claim,
 	                  .peer_urls = url,
 	                  .client_urls = (char *)options->client_urls,
 	                  .replace = (char *)options->replace,
+	                  .was_added = options->cluster_exists,
 	                  .election_timeout_ms = options->election_timeout_ms,
 	                  .knows = options->version_max != 0 ? options->version_max : KV_CLUSTER_NEWEST};
 	Peer__Envelope envelope = {
@@ -242,23 +245,22 @@ static enum err join_say_over(const struct join *join, enum err err, const char 
 {
 	switch ((int)err) {
 	case ERR_INVALID:
-		log_error("join_refused", "url=%s name=%s reason=\"%s\"", join->options->join_url, join->options->name,
-		          why);
+		log_error("join_refused", "url=%s name=%s reason=\"%s\"", join->url, join->options->name, why);
 		break;
 	case ERR_PROTOCOL:
 		log_error("join_failed",
 		          "url=%s reason=\"no etcfs of this version answers there\" remedy=\"give the peer URL "
 		          "of a member, not its client URL\"",
-		          join->options->join_url);
+		          join->url);
 		break;
 	case ERR_ADDRESS_INVALID:
 		log_error("join_failed",
 		          "url=%s reason=\"the URL is invalid\" remedy=\"give tcp://HOST:PORT or https://HOST:PORT of "
 		          "a member\"",
-		          join->options->join_url);
+		          join->url);
 		break;
 	default:
-		log_info("join_given_up", "url=%s waits_for=\"%s\"", join->options->join_url, join->waits_for);
+		log_info("join_given_up", "url=%s waits_for=\"%s\"", join->url, join->waits_for);
 	}
 	return err;
 }
@@ -287,7 +289,7 @@ static enum err join_heed(struct join *join, const Peer__JoinAnswer *answer, con
 /* Asks once, and follows referrals. ERR_BUSY: no member could decide now. */
 static enum err join_try(struct join *join, struct identity *ret_identity)
 {
-	const char *url = join->options->join_url;
+	const char *url = join->url;
 	enum err err = ERR_CONFLICT;
 	for (int i = 0; err == ERR_CONFLICT && i <= JOIN_REDIRECTS_MAX; i++) {
 		AUTO_ARENA struct arena arena = {0};
@@ -295,16 +297,31 @@ static enum err join_try(struct join *join, struct identity *ret_identity)
 		err = join_ask_at(join, url, &arena, &answer);
 		if (err == ERR_OK)
 			err = join_heed(join, answer, &url, ret_identity);
-		else if (url != join->options->join_url)
+		else if (url != join->url)
 			err = ERR_BUSY; /* a member's wrong referral does not count against the URL in the options */
 	}
 	bool again = err == ERR_CONFLICT || err == ERR_UNREACHABLE || err == ERR_CLOSED;
 	return again ? ERR_BUSY : err;
 }
 
+/* Without join_url, the other members of the initial cluster take turns: some may be down. */
+static const char *join_next_url(struct join *join)
+{
+	const struct replica_options *options = join->options;
+	if (options->join_url != NULL)
+		return options->join_url;
+	check(options->initial_count > 1);
+	const struct replica_peer *peer;
+	do
+		peer = &options->initial_cluster[join->next++ % options->initial_count];
+	while (strcmp(peer->name, options->name) == 0);
+	return peer->url;
+}
+
 static enum err join_ask_until_answered(struct join *join, struct identity *ret_identity)
 {
 	for (;;) {
+		join->url = join_next_url(join);
 		enum err err = join_is_given_up(join) ? ERR_CANCELED : join_try(join, ret_identity);
 		if (err == ERR_PROTOCOL || err == ERR_ADDRESS_INVALID || err == ERR_CANCELED)
 			return join_say_over(join, err, "");

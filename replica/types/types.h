@@ -47,6 +47,9 @@ struct replica_options {
 	bool names_no_cluster;
 	bool names_no_url;    /* no URL was given either: listen at the default one */
 	const char *join_url; /* of a member of the cluster to join; NULL: none */
+	/* The initial cluster runs already, and has at least one other member. Without data, this node joins through
+	 * those members, if it was added in advance. Excludes join_url. */
+	bool cluster_exists;
 	/* NULL: none. Ignored if the data directory has a cluster already. Used by replica_open() alone. */
 	const struct replica_restore *restore;
 	const char *replace; /* name or hexadecimal id of the member that the joiner replaces; NULL: none */

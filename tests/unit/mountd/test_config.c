@@ -506,6 +506,17 @@ static void values_are_read_as_people_type_them(void **state)
 	assert_string_equal(config.initial_cluster[1].name, "b");
 }
 
+static void a_running_cluster_is_listed_as_etcdctl_prints_it(void **state)
+{
+	const char *list = "a=http://127.0.0.1:1,a=http://127.0.0.1:2,=http://127.0.0.1:3,b=http://127.0.0.1:4";
+	assert_int_equal(MAKE("--name", "b", "--initial-cluster", list, "--initial-cluster-state", "existing"), ERR_OK);
+	assert_true(config.cluster_exists);
+	assert_int_equal(config.initial_count, 2);
+	assert_string_equal(config.listen_peer_url, "tcp://127.0.0.1:4");
+	refused(MAKE("--name", "a", "--initial-cluster", list, "--initial-cluster-state", "existing"), "has a twice");
+	refused(MAKE("--name", "b", "--initial-cluster", list), "is not a valid name");
+}
+
 static void names_fit_into_paths_and_lists(void **state)
 {
 	refused(MAKE("--name", ""), "is not a valid name");
@@ -749,6 +760,7 @@ int main(void)
 	    CASE(an_odd_number_of_members_votes),
 	    CASE(words_outside_a_choice_are_refused_with_the_choice),
 	    CASE(values_are_read_as_people_type_them),
+	    CASE(a_running_cluster_is_listed_as_etcdctl_prints_it),
 	    CASE(names_fit_into_paths_and_lists),
 	    CASE(client_urls_are_advertised_as_they_are_listened_on),
 	    CASE(a_url_for_all_addresses_is_advertised_with_one),

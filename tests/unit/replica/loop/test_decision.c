@@ -298,6 +298,7 @@ static void what_would_leave_no_quorum_is_refused(void **state)
 	    make((struct replica_change){.kind = REPLICA_ADD, .name = "n6", .peer_urls = "tcp://f:1", .claim = 600}),
 	    ERR_OK);
 	members[1].voter = members[2].voter = false;
+	members[1].heard = members[3].heard = false; /* nobody could take the vote */
 	assert_int_equal(make_of(REPLICA_REMOVE, 1), ERR_INVALID);
 	assert_int_equal(make_of(REPLICA_DEMOTE, 1), ERR_INVALID);
 }
@@ -441,6 +442,24 @@ static void what_is_no_change_is_refused_before_it_goes_anywhere(void **state)
 	assert_int_equal(decision_check(&(struct replica_change){.kind = REPLICA_REMOVE, .id = 3}), ERR_OK);
 }
 
+static void the_only_voter_leaves_its_vote_to_a_member_that_has_caught_up(void **state)
+{
+	static const enum replica_change_kind kinds[] = {REPLICA_REMOVE, REPLICA_DEMOTE};
+	members[1].voter = members[2].voter = false;
+	members[1].lag = 2;
+	members[2].lag = 1;
+	members[3].known.wants_no_vote = true;
+	for (size_t at = 0; at < sizeof kinds / sizeof *kinds; at++) {
+		assert_int_equal(make_of(kinds[at], 1), ERR_OK);
+		assert_int_equal(decision.step.change_count, 2);
+		assert_int_equal(decision.step.changes[1].op, RAFT_CHANGE_VOTER);
+		assert_int_equal(decision.step.changes[1].id, 3);
+	}
+	members[1].known.reads_only = true;
+	members[2].lag = ROSTER_LAG_ENTRIES_MAX + 1;
+	assert_int_equal(make_of(REPLICA_REMOVE, 1), ERR_INVALID);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, setup)
@@ -468,6 +487,7 @@ int main(void)
 	    TEST(while_there_is_one_a_joiner_only_reads_too),
 	    TEST(a_joiner_takes_the_rights_of_nobody_elsewhere),
 	    TEST(what_is_no_change_is_refused_before_it_goes_anywhere),
+	    TEST(the_only_voter_leaves_its_vote_to_a_member_that_has_caught_up),
 	};
 	return UNIT_RUN(tests);
 }
