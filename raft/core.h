@@ -83,7 +83,10 @@ struct raft {
 	/* before this time, only the leader gets this node's vote: thesis §4.2.3, and raft/lease.h */
 	uint64_t loyal_until_ms;
 	bool campaign_is_transfer;
-	uint64_t candidacy; /* pre-candidate: the number of its current request */
+	uint64_t candidacy;    /* pre-candidate: the number of its current request */
+	uint64_t ask_again_ms; /* pre-candidate: the time to repeat that request */
+	bool has_yielded;      /* pre-candidate: see raft_candidacy_yield() */
+	uint64_t led_term;     /* the last term that this run has led; 0: none */
 
 	struct raft_peers peers;
 	uint64_t term_start; /* leader: the index of its no-op */
@@ -150,6 +153,10 @@ void raft_campaign_first(struct raft *raft); /* asks whether it would be elected
 void raft_campaign(struct raft *raft);
 void raft_ballot_own(struct raft *raft); /* votes for itself, if it is a voter */
 void raft_tally(struct raft *raft);
+/* Called when this node has refused a pre-vote. If it has no leader either, it campaigns early. */
+void raft_timer_hasten(struct raft *raft);
+/* Called when this node has granted a pre-vote. */
+void raft_candidacy_yield(struct raft *raft, uint64_t asker);
 void raft_election_tick(struct raft *raft);
 uint64_t raft_election_wake_ms(const struct raft *raft);
 

@@ -16,6 +16,19 @@ void raft_timer_reset(struct raft *raft)
 		raft->campaign_at_ms = raft->loyal_until_ms;
 }
 
+/* The asker may never win: its log is shorter, or it has given up while this node kept a promise of its last run. It
+ * gets one more try first. Then this node campaigns at a random time, so that several such nodes split no vote. */
+void raft_timer_hasten(struct raft *raft)
+{
+	uint64_t beat_ms = raft->options.heartbeat_interval_ms;
+	bool is_loyal = raft->now_ms < raft->loyal_until_ms;
+	if (raft->role != RAFT_FOLLOWER || (is_loyal && raft->leader != 0) || !raft_may_campaign(raft))
+		return;
+	uint64_t earliest_ms = (is_loyal ? raft->loyal_until_ms : raft->now_ms) + beat_ms;
+	if (raft->campaign_at_ms > earliest_ms + 2 * beat_ms)
+		raft->campaign_at_ms = earliest_ms + random_below(&raft->random, 2 * beat_ms);
+}
+
 static void raft_term_adopt(struct raft *raft, uint64_t term)
 {
 	check(term > raft->term);
@@ -88,9 +101,29 @@ static void raft_votes_ask(struct raft *raft, struct raft_message message)
 	message.index_term = raft_trail_last_term(&raft->trail);
 	for (size_t i = 0; i < config->count; i++) {
 		message.to = config->members[i].id;
-		if (message.to != raft->options.id && raft_config_votes(config, message.to))
+		if (message.to != raft->options.id && raft_config_votes(config, message.to) &&
+		    raft_peers_get(&raft->peers, message.to)->ballot != RAFT_BALLOT_YES)
 			raft_send(raft, message);
 	}
+}
+
+/* The leader of a term may succeed itself, whatever the voters have promised. A voter that is still in this term has
+ * promised only this node, or earlier leaders, whose leases had ended when this node was elected. A voter that has
+ * restarted cannot know that, so the request is marked like one after a transfer. */
+static bool raft_succeeds_itself(const struct raft *raft)
+{
+	return raft->led_term != 0 && raft->led_term == raft->term;
+}
+
+/* A pre-vote changes nothing, so it is repeated at each heartbeat. A voter that comes back then need not wait for
+ * the next election timeout. */
+static void raft_pre_votes_ask(struct raft *raft)
+{
+	raft->ask_again_ms = raft->now_ms + raft->options.heartbeat_interval_ms;
+	raft_votes_ask(raft, (struct raft_message){.type = RAFT_PRE_VOTE,
+	                                           .term = raft->term + 1,
+	                                           .read_id = raft->candidacy,
+	                                           .transfer = raft_succeeds_itself(raft)});
 }
 
 void raft_ballot_own(struct raft *raft)
@@ -117,19 +150,35 @@ void raft_campaign_first(struct raft *raft)
 	raft_say(raft, "pre_campaign term=%ju", (uintmax_t)raft->term + 1);
 	raft_ballot_own(raft);
 	raft->candidacy = raft->reads.next_wire_id++;
-	raft_votes_ask(
-	    raft, (struct raft_message){.type = RAFT_PRE_VOTE, .term = raft->term + 1, .read_id = raft->candidacy});
+	raft->has_yielded = false;
+	raft_pre_votes_ask(raft);
 	raft_tally(raft);
+}
+
+/* Two pre-candidates that grant each other would split the vote. So the asker goes first. If their requests have
+ * crossed, the one with the lower id drops its own. A node yields once in a candidacy: the asker may never win. */
+void raft_candidacy_yield(struct raft *raft, uint64_t asker)
+{
+	if (raft->role != RAFT_PRE_CANDIDATE || raft->has_yielded)
+		return;
+	raft->has_yielded = true;
+	raft->ask_again_ms = raft->now_ms + raft->options.heartbeat_interval_ms;
+	if (asker < raft->options.id)
+		return;
+	raft_peers_reset(&raft->peers, raft_last(raft) + 1, raft->now_ms);
+	raft_ballot_own(raft);
+	raft->candidacy = raft->reads.next_wire_id++;
 }
 
 void raft_campaign(struct raft *raft)
 {
 	check(raft->role != RAFT_LEADER && raft_may_campaign(raft));
+	bool transfer = raft->campaign_is_transfer || raft_succeeds_itself(raft);
 	raft_candidacy_begin(raft, RAFT_CANDIDATE);
 	raft_term_adopt(raft, raft->term + 1);
 	raft->vote = raft->options.id;
 	raft_say(raft, "campaign term=%ju", (uintmax_t)raft->term);
-	raft_votes_ask(raft, (struct raft_message){.type = RAFT_VOTE, .transfer = raft->campaign_is_transfer});
+	raft_votes_ask(raft, (struct raft_message){.type = RAFT_VOTE, .transfer = transfer});
 	raft->campaign_is_transfer = false;
 }
 
@@ -138,6 +187,7 @@ static void raft_become_leader(struct raft *raft)
 	check(raft->role == RAFT_CANDIDATE && raft->vote == raft->options.id);
 	raft_say(raft, "lead term=%ju", (uintmax_t)raft->term);
 	raft->role = RAFT_LEADER;
+	raft->led_term = raft->term;
 	raft->leader = raft->options.id;
 	raft_peers_reset(&raft->peers, raft_last(raft) + 1, raft->now_ms);
 	raft_lease_reset(&raft->lease);
@@ -175,8 +225,11 @@ void raft_tally(struct raft *raft)
 void raft_election_tick(struct raft *raft)
 {
 	check(raft->role != RAFT_LEADER);
-	if (raft->now_ms < raft->campaign_at_ms)
+	if (raft->now_ms < raft->campaign_at_ms) {
+		if (raft->role == RAFT_PRE_CANDIDATE && raft->now_ms >= raft->ask_again_ms)
+			raft_pre_votes_ask(raft);
 		return;
+	}
 	if (raft_may_campaign(raft)) {
 		raft_campaign_first(raft);
 		return;
@@ -190,6 +243,8 @@ void raft_election_tick(struct raft *raft)
 uint64_t raft_election_wake_ms(const struct raft *raft)
 {
 	uint64_t wake_ms = raft->campaign_at_ms;
+	if (raft->role == RAFT_PRE_CANDIDATE && raft->ask_again_ms < wake_ms)
+		wake_ms = raft->ask_again_ms;
 	for (size_t i = 0; i < raft->reads.count; i++) {
 		const struct raft_waiting_read *read = &raft->reads.items[i];
 		uint64_t read_ms = read->again_ms < read->until_ms ? read->again_ms : read->until_ms;

@@ -141,7 +141,8 @@ struct raft_message {
 	 * as far as the leader knows. */
 	bool reject;
 	uint64_t hint, hint_term;
-	/* VOTE: part of a transfer, so leases do not refuse it. */
+	/* PRE_VOTE, VOTE: the leader of the term before has given up its lease, for a transfer or to succeed itself.
+	 * So promises to a leader do not refuse it. */
 	bool transfer;
 	/* APPEND without entries: only a new commit index. A receiver that accepts it sends no answer. */
 	bool notice;
@@ -301,6 +302,8 @@ struct raft_start {
 	bool damaged;
 	/* The longest election timeout of an earlier run that may have answered a leader; 0: the current one. */
 	uint32_t promised_ms;
+	/* The last run ended at least this long before now_ms; 0: unknown. */
+	uint64_t absent_ms;
 };
 
 struct raft;

@@ -21,7 +21,7 @@ static bool raft_knows_its_log(const struct raft *raft)
 	return !raft->damaged || RAFT_HAS_BUG(DAMAGED_VOTES);
 }
 
-/* Changes no state, whatever the answer is. */
+/* Changes neither the term nor the vote, whatever the answer is. */
 void raft_recv_pre_vote(struct raft *raft, const struct raft_message *message)
 {
 	if (RAFT_HAS_BUG(PRE_VOTE_ADOPTED) && message->term > raft->term)
@@ -35,6 +35,10 @@ void raft_recv_pre_vote(struct raft *raft, const struct raft_message *message)
 	                                      .term = grant ? message->term : raft->term,
 	                                      .read_id = message->read_id,
 	                                      .reject = !grant});
+	if (grant)
+		raft_candidacy_yield(raft, message->from);
+	else
+		raft_timer_hasten(raft);
 }
 
 void raft_recv_vote(struct raft *raft, const struct raft_message *message)

@@ -105,26 +105,30 @@ static bool raft_is_only_voter(const struct raft *raft)
 	return voters == 1 && raft_is_voter(raft) && raft_history_now(&raft->history)->index <= raft->commit;
 }
 
+static uint64_t raft_promised_ms(const struct raft *raft, const struct raft_start *start)
+{
+	uint32_t timeout_ms = raft->options.election_timeout_ms;
+	return start->promised_ms > timeout_ms ? start->promised_ms : timeout_ms;
+}
+
 /* How long other members may still use shares of a lease that an earlier run of this node gave them. */
 static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft_start *start)
 {
-	uint64_t timeout_ms = raft->options.election_timeout_ms;
 	size_t others = 0;
 	for (size_t i = 0; i < raft->history.count; i++)
 		others += raft->history.items[i].config.count > 1;
 	if (others == 0)
 		return 0;
-	return (start->promised_ms > timeout_ms ? start->promised_ms : timeout_ms) / RAFT_SHARE_PART + 1;
+	return raft_promised_ms(raft, start) / RAFT_SHARE_PART + 1;
 }
 
 static void raft_begin(struct raft *raft, const struct raft_start *start)
 {
 	/* After a restart, the node does not know whose messages it had answered. So it votes for nobody for as long
 	 * as it may have promised. */
-	if (raft->term != 0 && !RAFT_HAS_BUG(DISLOYAL))
-		raft->loyal_until_ms = raft->now_ms + (start->promised_ms > raft->options.election_timeout_ms
-		                                           ? start->promised_ms
-		                                           : raft->options.election_timeout_ms);
+	uint64_t promised_ms = raft_promised_ms(raft, start);
+	if (raft->term != 0 && start->absent_ms < promised_ms && !RAFT_HAS_BUG(DISLOYAL))
+		raft->loyal_until_ms = raft->now_ms + promised_ms - start->absent_ms;
 	raft->commit = raft->applied = start->snapshot_index;
 	raft_membership_follow(raft);
 	raft_commit_to(raft, start->applied);

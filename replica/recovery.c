@@ -394,6 +394,9 @@ enum err recovery_start(struct replica *replica, const struct raftlog_state *sta
 	    .applied = store_applied(replica->store),
 	    .damaged = damaged,
 	};
+	start.absent_ms = absence_ms(replica->options.data_directory, replica->identity.boot - 1, start.now_ms);
+	if (start.absent_ms != 0)
+		log_info("last_stop", "ago_ms=%" PRIu64, start.absent_ms);
 	/* The configuration at the applied index. The log adds the later ones; earlier ones no longer matter. */
 	err = store_config(replica->store, arena, &start.config_payload);
 	if (err == ERR_OK && start.damaged) {

@@ -165,6 +165,7 @@ void replica_stop(struct replica *replica)
 	transport_stop(replica->transport);
 	snapshots_stop(replica->snapshots);
 	crew_stop(replica->crew);
+	absence_begin(replica->options.data_directory, replica->identity.boot, clock_steady_ms());
 	replica_drop_letters(mailbox_drain(replica->inbox, 0));
 	loop_stop(replica->loop);
 	pending_stop(replica->pending);

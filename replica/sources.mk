@@ -23,6 +23,7 @@ replica/peer/peer.pb-c.h: replica/peer/peer.pb-c.c
 
 # The identity of members, and their promises.
 libreplica_member_a_SOURCES = \
+	replica/member/absence.c replica/member/absence.h \
 	replica/member/identity.c replica/member/identity.h \
 	replica/member/join.c replica/member/join.h \
 	replica/member/member.h \

@@ -28,10 +28,11 @@ enum {
 	JOIN_SAY_MS = 5000, /* between two log lines about the members that it waits for */
 };
 
-/* Joins by the options' join_url, or else by the other members of their initial cluster. The data directory is locked and has no identity. Everything in *ret_identity is
- * allocated in the arena; the caller saves it. ERR_INVALID: refused for good. ERR_PROTOCOL: no etcfs answers there.
- * ERR_ADDRESS_INVALID. ERR_TOO_LARGE. ERR_CANCELED: options->give_up ended it. ERR_IO, ERR_NO_SPACE, ERR_PERMISSION:
- * for the claim. Logged with the remedy. */
+/* Joins by the options' join_url, or else by the other members of their initial cluster. The data directory is
+ * locked and has no identity. Everything in *ret_identity is allocated in the arena; the caller saves it.
+ * ERR_INVALID: refused for good. ERR_PROTOCOL: no etcfs answers there. ERR_ADDRESS_INVALID. ERR_TOO_LARGE.
+ * ERR_CANCELED: options->give_up ended it. ERR_IO, ERR_NO_SPACE, ERR_PERMISSION: for the claim. Logged with the
+ * remedy. */
 enum err join_cluster(const struct replica_options *options, struct arena *arena,
                       struct identity *ret_identity) MUST_USE;
 /* A directory with an unfinished join must not begin a cluster of its own. ERR_INVALID: it has one; logged with the

@@ -3,6 +3,7 @@
  * the data directory, and their rules. */
 #pragma once
 
+#include "replica/member/absence.h"
 #include "replica/member/identity.h"    /* the identity of this member */
 #include "replica/member/join.h"        /* how a node becomes a member */
 #include "replica/member/known_peers.h" /* the data directories of the others */

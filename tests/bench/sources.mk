@@ -15,6 +15,7 @@ EXTRA_DIST += \
 	tests/bench/bench.py \
 	tests/bench/bench_api.py tests/bench/bench_backup.py \
 	tests/bench/bench_files.py \
+	tests/bench/bench_quorum.py \
 	tests/bench/bench_tls.py \
 	tests/bench/etcd.py \
 	tests/bench/events.py \

@@ -27,6 +27,10 @@ SCENARIOS = \
 	tests/scenario/pre_vote_late.txt \
 	tests/scenario/quorum_shrinks.txt \
 	tests/scenario/reads.txt \
+	tests/scenario/return_crossed.txt \
+	tests/scenario/return_follower.txt \
+	tests/scenario/return_leader.txt \
+	tests/scenario/return_longer.txt \
 	tests/scenario/shares.txt \
 	tests/scenario/shares_only_voter.txt \
 	tests/scenario/shares_slow.txt \

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/memory.h"
+#include "raft/core.h"
 #include "tests/sim/say.h"
 
 enum { WORLD_HEARTBEAT_MS = 100, WORLD_ELECTION_MS = 1000, WORLD_QUEUE_MAX = 10000 };
@@ -211,8 +212,9 @@ static void command_campaign(struct world *world, const struct arguments *argume
 	struct node *node = argument_node(world, arguments, 1);
 	if (node->update.wake_at_ms == 0)
 		world_tick(node, node->now_ms);
-	uint64_t wake_ms = node->update.wake_at_ms;
-	world_tick(node, wake_ms);
+	/* A pre-candidate wakes earlier, to repeat its request. */
+	bool asks = node->update.role == RAFT_PRE_CANDIDATE;
+	world_tick(node, asks ? node->raft->campaign_at_ms : node->update.wake_at_ms);
 }
 
 /* tick ID|all MS: the clock advances by this time, and is read once */
@@ -476,13 +478,14 @@ static void command_crash(struct world *world, const struct arguments *arguments
 	node_crash(node);
 }
 
-/* restart ID [damaged=1]: damaged means that the log is lost from the flushed state on */
+/* restart ID [damaged=1] [absent=MS]: damaged means that the log is lost from the flushed state on */
 static void command_restart(struct world *world, const struct arguments *arguments)
 {
 	struct node *node = argument_node(world, arguments, 1);
 	if (argument_option(arguments, "damaged", 0) != 0)
 		node_damage(node);
-	world_start_node(world, node, node->now_ms + 1);
+	node->absent_ms = argument_option(arguments, "absent", 0);
+	world_start_node(world, node, node->now_ms + 1 + node->absent_ms);
 }
 
 /* cut A B: loses everything that A sends to B; heal: ends all cuts */

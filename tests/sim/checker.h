@@ -61,8 +61,9 @@ struct checker {
 	uint64_t lost[CHECKER_NODES_MAX + 1];                           /* the highest committed index lost by damage */
 	uint64_t matches[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1]; /* [leader][member], in the leader's term */
 	enum raft_role roles[CHECKER_NODES_MAX + 1];
-	uint64_t said;                         /* messages so far; `asked` and `wanted` hold their numbers */
-	uint64_t asked[CHECKER_NODES_MAX + 1]; /* the last request for pre-votes */
+	uint64_t said;                           /* messages so far; `asked` and `wanted` hold their numbers */
+	uint64_t asked[CHECKER_NODES_MAX + 1];   /* the last request for pre-votes, when it was first sent */
+	uint64_t request[CHECKER_NODES_MAX + 1]; /* its number */
 	uint64_t wanted[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1]; /* [candidate][member]: the last grant */
 	struct checker_index *indexes;
 	size_t index_capacity;

@@ -32,8 +32,10 @@ static void candidate_has_vote(const struct node *node, const struct raft_update
 void checker_candidate_sent(struct checker *checker, const struct raft_message *message)
 {
 	checker->said++;
-	if (message->type == RAFT_PRE_VOTE)
+	if (message->type == RAFT_PRE_VOTE && message->read_id != checker->request[message->from]) {
+		checker->request[message->from] = message->read_id;
 		checker->asked[message->from] = checker->said;
+	}
 	if (message->type == RAFT_PRE_VOTE_REPLY && !message->reject)
 		checker->wanted[message->to][message->from] = checker->said;
 }

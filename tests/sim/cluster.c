@@ -371,7 +371,9 @@ void cluster_restart(struct cluster *cluster, uint64_t id)
 	machine->tick_at_us = 0;
 	node->update = (struct raft_update){0};
 	cluster_say(cluster, "%ju: starts%s", (uintmax_t)id, node->damaged ? " damaged" : "");
-	node_start(node, cluster->options, cluster_clock_ms(cluster, id), random_next(&machine->dice));
+	uint64_t now_ms = cluster_clock_ms(cluster, id), seed = random_next(&machine->dice);
+	node->absent_ms = seed % 2 == 0 ? now_ms - node->now_ms : 0; /* only after a clean stop does a node know it */
+	node_start(node, cluster->options, now_ms, seed);
 	checker_restarted(cluster->checker, node);
 	if (node->damaged)
 		cluster_hurry_offers(cluster, id);

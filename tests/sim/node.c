@@ -224,6 +224,7 @@ void node_start(struct node *node, struct raft_options options, uint64_t now_ms,
 	                           .applied = node->flushed.applied,
 	                           .entries = headers,
 	                           .count = node->log.count,
+	                           .absent_ms = node->absent_ms,
 	                           .damaged = node->damaged};
 	enum err err = raft_new(&options, &start, &node->raft);
 	check(err == ERR_OK);

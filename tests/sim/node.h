@@ -80,6 +80,7 @@ struct node {
 	size_t held_count, held_capacity;
 	bool damaged; /* the disk is damaged and not repaired yet */
 	uint64_t now_ms;
+	uint64_t absent_ms;             /* for the next start: see struct raft_start */
 	struct raft_update update;      /* the newest; its pointers are invalid */
 	const struct node_entry *given; /* the entries of the current event */
 	size_t given_count;

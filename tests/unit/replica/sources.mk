@@ -19,6 +19,7 @@ REPLICA_TESTS = \
 	tests/unit/replica/loop/test_pending \
 	tests/unit/replica/loop/test_roster \
 	tests/unit/replica/loop/test_wire \
+	tests/unit/replica/member/test_absence \
 	tests/unit/replica/member/test_identity \
 	tests/unit/replica/member/test_join \
 	tests/unit/replica/member/test_known_peers \
@@ -65,6 +66,7 @@ tests_unit_replica_loop_test_loop_lease_LDADD = libloopworld.a $(REPLICA_LOOP_LI
 tests_unit_replica_loop_test_pending_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_roster_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_wire_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
+tests_unit_replica_member_test_absence_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_identity_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_join_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_known_peers_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
