@@ -164,13 +164,11 @@ def a_disk_that_cannot_be_used_is_reported(cluster):
 
 
 def the_disk_of_the_data_keeps_free_space(cluster):
-    """These backups are encrypted, too."""
-    node, disk, passphrase = cluster[1], cluster.shared, cluster.folder / "passphrase"
-    save(passphrase, "correct horse\n")
+    node, disk = cluster[1], cluster.shared
     node.stop()
     expect(len(list(node.backups.iterdir())) == len(names(node)), "no unfinished file is left")
     node.data, node.backups = disk / "data", disk / "backups"
-    node.options.update(data_dir=node.data, backup_dir=node.backups, backup_passphrase_file=passphrase)
+    node.options.update(data_dir=node.data, backup_dir=node.backups)
     with open(disk / "ballast", "wb") as file:
         os.posix_fallocate(file.fileno(), 0, DISK_MIB * 3 // 4 << 20)
     node.start().wait_ready()
@@ -178,6 +176,16 @@ def the_disk_of_the_data_keeps_free_space(cluster):
         pass
     os.unlink(disk / "ballast")
     recovers(node)
+
+
+def they_can_be_encrypted(cluster):
+    """On a busy machine the key takes longer than the interval, so the health may warn that one is late."""
+    node, passphrase = cluster[1], cluster.folder / "passphrase"
+    save(passphrase, "correct horse\n")
+    node.stop()
+    node.options["backup_passphrase_file"] = passphrase
+    node.start().wait_ready()
+    wait_made(node)
     newest = node.backups / names(node)[-1]
     node.etcfs("backup", "check", newest, status=1)
     node.etcfs("backup", "check", "--passphrase-file", passphrase, newest)
@@ -220,4 +228,4 @@ if __name__ == "__main__":
     require()
     run(Disks(), they_come_by_themselves_and_some_are_kept, a_restart_continues_the_interval,
         a_full_disk_keeps_the_older_ones, a_disk_that_cannot_be_used_is_reported,
-        the_disk_of_the_data_keeps_free_space, a_disk_that_hangs_holds_up_nobody)
+        the_disk_of_the_data_keeps_free_space, they_can_be_encrypted, a_disk_that_hangs_holds_up_nobody)
