@@ -328,6 +328,7 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 	if (!problem) {
 		takeover_close(options->takeover);
 		fs_set_all_changed(fs);
+		watchers_take_over(fs->watchers);
 		return fs;
 	}
 	log_warn("mount_not_taken_over", "mount=%s reason=\"%s\" consequence=\"programs must open their files again\"",

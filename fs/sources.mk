@@ -13,6 +13,7 @@ libfs_node_a_SOURCES = \
 FS_NODE_LIBS = libfs-node.a libobject.a
 
 libfs_watchers_a_SOURCES = \
+	fs/watchers/askers.h \
 	fs/watchers/scan.c fs/watchers/scan.h \
 	fs/watchers/watchers.c fs/watchers/watchers.h
 FS_WATCHERS_LIBS = libfs-watchers.a $(FS_NODE_LIBS)

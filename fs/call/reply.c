@@ -39,7 +39,7 @@ struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const 
 {
 	struct fs *fs = call->fs;
 	reply_invalidate_attr(fs, found->node, call->thread);
-	node_set_asked(found->node);
+	watchers_tell(fs->watchers, found->node, call->thread);
 	double cache_s = reply_cache_s(fs, found->node);
 	if (cache_s > 0 && replay_is_pending(fs->replay, parent, name))
 		cache_s = 0;
@@ -63,7 +63,7 @@ void reply_entry(struct call *call, fuse_ino_t parent, const char *name)
 void reply_attr(struct call *call, const struct stat *stat)
 {
 	reply_invalidate_attr(call->fs, call->nodes[0], call->thread);
-	node_set_asked(call->nodes[0]);
+	watchers_tell(call->fs->watchers, call->nodes[0], call->thread);
 	fuse_reply_attr(call->req, stat, reply_cache_s(call->fs, call->nodes[0]));
 }
 

@@ -5,9 +5,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -19,6 +21,11 @@ enum {
 
 /* Linux: PROC_PID_INIT_INO. Only processes of the first namespace see all others. */
 #define SCAN_FIRST_NAMESPACE "pid:[4026531836]"
+
+static bool scan_has_ended(int error)
+{
+	return error == ENOENT || error == ESRCH;
+}
 
 static bool scan_number(const char *line, const char *name, uint64_t *ret_number)
 {
@@ -44,59 +51,69 @@ void scan_line(struct scan *scan, dev_t device, const char *line)
 		map_set(&scan->inodes, inode, scan);
 }
 
-static void scan_descriptor(struct scan *scan, dev_t device, int thread, int descriptor)
+/* False: it is unknown what the descriptor watches. */
+static bool scan_descriptor(struct scan *scan, dev_t device, int thread, int descriptor)
 {
 	char path[SCAN_PATH_BYTES], *line = NULL;
 	size_t room = 0;
 	snprintf(path, sizeof path, "/proc/%d/fdinfo/%d", thread, descriptor);
 	FILE *file = fopen(path, "re");
-	if (!file) {
-		scan->all |= errno != ENOENT && errno != ESRCH;
-		return;
-	}
+	if (!file)
+		return scan_has_ended(errno);
 	while (getline(&line, &room, file) > 0)
 		scan_line(scan, device, line);
 	free(line);
 	fclose(file);
+	return true;
 }
 
-/* False: the thread shows no descriptors. */
+/* False: not all descriptors could be read. */
 static bool scan_thread(struct scan *scan, dev_t device, int thread)
 {
 	char path[SCAN_PATH_BYTES], link[SCAN_LINK_BYTES];
 	snprintf(path, sizeof path, "/proc/%d/fd", thread);
 	DIR *directory = opendir(path);
-	if (!directory) {
-		scan->all |= errno != ENOENT && errno != ESRCH;
-		return true;
-	}
-	bool has = false;
-	for (struct dirent *entry; (entry = readdir(directory));) {
+	if (!directory)
+		return scan_has_ended(errno);
+	bool is_whole = true;
+	for (struct dirent *entry; is_whole && (entry = readdir(directory));) {
 		if (entry->d_name[0] == '.')
 			continue;
 		ssize_t size = readlinkat(dirfd(directory), entry->d_name, link, sizeof link - 1);
-		has = true;
+		is_whole = size >= 0 || scan_has_ended(errno);
 		link[size > 0 ? size : 0] = 0;
 		if (strcmp(link, "anon_inode:inotify") == 0 || strcmp(link, "anon_inode:[fanotify]") == 0)
-			scan_descriptor(scan, device, thread, (int)strtol(entry->d_name, NULL, 10));
+			is_whole = scan_descriptor(scan, device, thread, (int)strtol(entry->d_name, NULL, 10));
 	}
 	closedir(directory);
-	return has;
+	return is_whole;
 }
 
-/* If the first thread of a process has ended, only the others show its descriptors. */
-static void scan_process(struct scan *scan, dev_t device, int process)
+/* Threads usually share their descriptors. But one can have its own (unshare(2)), and one that has ended has none. */
+static void scan_process(struct scan *scan, dev_t device, const struct askers *askers, int process)
 {
 	char path[SCAN_PATH_BYTES];
-	if (scan_thread(scan, device, process))
-		return;
 	snprintf(path, sizeof path, "/proc/%d/task", process);
 	DIR *directory = opendir(path);
-	bool has = false;
-	for (struct dirent *entry; directory && !has && (entry = readdir(directory));)
-		has = entry->d_name[0] != '.' && scan_thread(scan, device, (int)strtol(entry->d_name, NULL, 10));
-	if (directory)
-		closedir(directory);
+	if (!directory) {
+		scan->all |= !scan_has_ended(errno);
+		return;
+	}
+	int scanned = 0;
+	bool is_whole = true, has_asked = false;
+	for (struct dirent *entry; (entry = readdir(directory));) {
+		int thread = (int)strtol(entry->d_name, NULL, 10);
+		if (thread == 0)
+			continue;
+		has_asked |= askers_have(askers, thread);
+		if (scanned != 0 && syscall(SYS_kcmp, scanned, thread, KCMP_FILES, 0, 0) == 0)
+			continue;
+		is_whole &= scan_thread(scan, device, thread);
+		scanned = thread;
+	}
+	closedir(directory);
+	/* Linux also refuses the descriptors of a process that is just ending. */
+	scan->all |= !is_whole && has_asked && access(path, F_OK) == 0;
 }
 
 static bool scan_sees_all(void)
@@ -107,14 +124,14 @@ static bool scan_sees_all(void)
 	return strcmp(link, SCAN_FIRST_NAMESPACE) == 0;
 }
 
-struct scan scan_processes(dev_t device)
+struct scan scan_processes(dev_t device, const struct askers *askers)
 {
 	struct scan scan = {.all = !scan_sees_all()};
 	DIR *directory = scan.all ? NULL : opendir("/proc");
 	scan.all |= !directory;
 	for (struct dirent *entry; !scan.all && (entry = readdir(directory));)
 		if (isdigit((unsigned char)entry->d_name[0]))
-			scan_process(&scan, device, (int)strtol(entry->d_name, NULL, 10));
+			scan_process(&scan, device, askers, (int)strtol(entry->d_name, NULL, 10));
 	if (directory)
 		closedir(directory);
 	return scan;

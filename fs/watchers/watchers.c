@@ -23,6 +23,7 @@ struct watchers {
 	dev_t device;
 	pthread_t thread;
 	bool runs;
+	struct askers askers;
 
 	pthread_mutex_t mutex; /* protects the rest; a leaf */
 	pthread_cond_t wake;
@@ -75,7 +76,7 @@ static void *watchers_run(void *argument)
 	uint64_t next_ns = clock_steady_ns() + watchers->margin_ns;
 	while (watchers_wait(watchers, next_ns)) {
 		uint64_t begun_ns = clock_steady_ns();
-		struct scan scan = scan_processes(watchers->device);
+		struct scan scan = scan_processes(watchers->device, &watchers->askers);
 		uint64_t took_ns = clock_steady_ns() - begun_ns, pause_ns = SCAN_PAUSE_MS * CLOCK_NS_PER_MS;
 		watchers_keep(watchers, scan, begun_ns);
 		next_ns = begun_ns + (took_ns * SCAN_SHARE > pause_ns ? took_ns * SCAN_SHARE : pause_ns);
@@ -117,6 +118,17 @@ void watchers_free(struct watchers *watchers)
 }
 
 /* ---- for other threads ---- */
+
+void watchers_take_over(struct watchers *watchers)
+{
+	watchers->askers.has_all = true;
+}
+
+void watchers_tell(struct watchers *watchers, struct node *node, int32_t thread)
+{
+	askers_add(&watchers->askers, thread);
+	node_set_asked(node);
+}
 
 static bool scan_has(const struct scan *scan, const struct node_look *node)
 {

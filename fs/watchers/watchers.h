@@ -10,8 +10,8 @@
  *  - if one of the last two scans has found it: a descriptor can move from process to process during a scan,
  *  - if the kernel was told its attributes less than WATCHERS_MARGIN_MS before the last scan began, or later.
  *
- * Everything counts as watched if a whole filesystem is marked (fanotify), if this process does not see all others, and
- * until two scans have ended. A mark on the whole filesystem is seen only by the next scan.
+ * Everything counts as watched if a whole filesystem is marked (fanotify), if this process does not see all others, if
+ * it may not look at one that has used the mount, and until two scans have ended. A mark on the whole filesystem is seen only by the next scan.
  */
 #pragma once
 
@@ -30,8 +30,12 @@ struct watchers;
 struct watchers *watchers_new(uint64_t cached_ms);
 /* Also ends the thread. */
 void watchers_free(struct watchers *watchers);
+/* The mount is older than this process. Call it before the mount is served. */
+void watchers_take_over(struct watchers *watchers);
 /* `device`: of the mount. */
 enum err watchers_start(struct watchers *watchers, dev_t device) MUST_USE;
 
+/* The kernel is told the node's attributes now, for this thread of a program. */
+void watchers_tell(struct watchers *watchers, struct node *node, int32_t thread);
 /* False: no program of this machine watches the node. */
 bool watchers_may_see(struct watchers *watchers, const struct node_look *node);

@@ -4,6 +4,7 @@
 
 import os
 import random
+import select
 import sys
 from pathlib import Path
 
@@ -21,8 +22,10 @@ def unseen(node):
     return next(int(line.split()[1]) for line in lines if line.startswith("etcfs_replay_unseen_total "))
 
 
-def nothing_is_repeated_if_nobody_watches(cluster):
+def only_watched_changes_are_repeated(cluster):
     here, there = cluster[1], cluster[2]
+    watched.prepare(there / "old watches", len(watched.KINDS))
+    watches = [kind(here / f"old watches/lane{lane}", "file0") for lane, kind in enumerate(watched.KINDS)]
     os.makedirs(there / "quiet/deeper")
     save(there / "quiet/file", "0")
     sh(f"ls -lR {here.mount}")  # now the kernel holds all of it
@@ -35,6 +38,11 @@ def nothing_is_repeated_if_nobody_watches(cluster):
         save(there / "quiet/file", "1")
         return unseen(here) > before
     until(is_unseen, UNSEEN_SECONDS, "a save that nobody watches is not repeated")
+    # By now only the daemon's search knows of the watches.
+    for lane, fd in enumerate(watches):
+        save(there / f"old watches/lane{lane}/file0", "1")
+        expect(select.select([fd], [], [], watched.EVENT_SECONDS)[0], f"{watched.KINDS[lane].__name__} gets the event")
+        os.close(fd)
 
 
 def a_working_directory_follows_a_rename_elsewhere(cluster):
@@ -66,5 +74,5 @@ def whoever_watches_in_a_container_gets_the_event(cluster):
 
 if __name__ == "__main__":
     require("unshare")
-    run(Cluster(2), nothing_is_repeated_if_nobody_watches, a_working_directory_follows_a_rename_elsewhere,
+    run(Cluster(2), only_watched_changes_are_repeated, a_working_directory_follows_a_rename_elsewhere,
         whoever_watches_gets_the_event, whoever_watches_in_a_container_gets_the_event)
