@@ -11,7 +11,8 @@
  *  - if the kernel was told its attributes less than WATCHERS_MARGIN_MS before the last scan began, or later.
  *
  * Everything counts as watched if a whole filesystem is marked (fanotify), if this process does not see all others, if
- * it may not look at one that has used the mount, and until two scans have ended. A mark on the whole filesystem is seen only by the next scan.
+ * it may not look at one that has used the mount, and until two scans have ended. A mark on the whole filesystem
+ * is seen only by the next scan.
  */
 #pragma once
 
