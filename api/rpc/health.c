@@ -26,6 +26,19 @@ static void health_check_begin(struct rpc_call *call)
 		rpc_finish(call, RPC_NOT_FOUND, "unknown service");
 }
 
+static void health_list_begin(struct rpc_call *call)
+{
+	Grpc__Health__V1__HealthCheckResponse health = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
+	Grpc__Health__V1__HealthListResponse__Entry all = GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__ENTRY__INIT;
+	Grpc__Health__V1__HealthListResponse__Entry *statuses[] = {&all};
+	Grpc__Health__V1__HealthListResponse response = GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__INIT;
+	health.status = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING;
+	all.value = &health;
+	response.statuses = statuses;
+	response.n_statuses = 1;
+	rpc_reply(call, &response.base);
+}
+
 /* The server is healthy as long as it can answer, so one message is enough, and the stream stays open. For an unknown
  * service it stays open, too, because the service could appear. */
 static void health_watch_begin(struct rpc_call *call)
@@ -42,6 +55,11 @@ const struct rpc_method rpc_health_methods[] = {
      .needs = RPC_NEEDS_NOTHING,
      .kind = RPC_UNARY,
      .begin = health_check_begin},
+    {.service = &grpc__health__v1__health__descriptor,
+     .name = "List",
+     .needs = RPC_NEEDS_NOTHING,
+     .kind = RPC_UNARY,
+     .begin = health_list_begin},
     {.service = &grpc__health__v1__health__descriptor,
      .name = "Watch",
      .kind = RPC_SERVER_STREAM,

@@ -359,14 +359,18 @@ static void range_stream_read(struct rpc_call *call)
 		range_stream_go(range);
 }
 
-/* Sorting needs the whole range in memory. etcd does not stream it either, and its clients then use Range. */
+/* Sorting needs the whole range in memory. etcd does not stream it either, and its clients then use Range. A target
+ * without an order asks for no sorting here. */
 void range_stream_begin(struct rpc_call *call)
 {
 	if (!range_passes(call))
 		return;
-	const struct kv_range_request request = rpc_range_of((Etcdserverpb__RangeRequest *)call->request);
+	Etcdserverpb__RangeRequest *asked = (Etcdserverpb__RangeRequest *)call->request;
+	if (asked->sort_order == ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__NONE)
+		asked->sort_target = ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY;
+	const struct kv_range_request request = rpc_range_of(asked);
 	if (kv_range_sorts(&request))
-		rpc_finish(call, RPC_UNIMPLEMENTED, "etcdserver: RangeStream supports only the order of the keys");
+		rpc_finish(call, RPC_UNIMPLEMENTED, "RangeStream does not support custom sort orders");
 	else
 		range_wait(call, range_stream_read);
 }

@@ -455,6 +455,19 @@ static void a_stream_stays_until_its_client_goes(void **state)
 	what_is_put_is_ranged(state);
 }
 
+static void the_health_list_has_the_whole_server(void **state)
+{
+	Grpc__Health__V1__HealthListRequest request = GRPC__HEALTH__V1__HEALTH_LIST_REQUEST__INIT;
+	struct client_call *call = client_ask(&client, HEALTH "List", &request.base);
+	assert_ends(call, RPC_OK, "");
+	const Grpc__Health__V1__HealthListResponse *list =
+	    client_message(call, 0, &grpc__health__v1__health_list_response__descriptor);
+	assert_int_equal(list->n_statuses, 1);
+	assert_string_equal(list->statuses[0]->key, "");
+	assert_int_equal(list->statuses[0]->value->status,
+	                 GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING);
+}
+
 /* Without a quorum both calls wait: one until its own deadline, the other for the server's time limit. */
 static void a_call_ends_by_the_clients_deadline(void **state)
 {
@@ -595,6 +608,7 @@ int main(void)
 	    CASE(a_message_that_is_no_message_ends_its_call_alone),
 	    CASE(messages_within_messages_have_an_end),
 	    CASE(a_stream_stays_until_its_client_goes),
+	    CASE(the_health_list_has_the_whole_server),
 	    CASE(a_call_ends_by_the_clients_deadline),
 	    CASE(a_stream_ends_by_the_clients_deadline),
 	    CASE(a_client_may_go_while_its_call_waits),

@@ -297,13 +297,28 @@ static void what_cannot_be_streamed_says_so(void **state)
 	Etcdserverpb__RangeRequest request = range_of("/r/", "/r0");
 	request.sort_order = ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND;
 	assert_refused(KV "RangeStream", &request, RPC_UNIMPLEMENTED,
-	               "etcdserver: RangeStream supports only the order of the keys");
+	               "RangeStream does not support custom sort orders");
 	request.sort_order = ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__ASCEND;
 	request.revision = 9;
 	assert_refused(KV "RangeStream", &request, RPC_OUT_OF_RANGE,
 	               "etcdserver: mvcc: required revision is a future revision");
 	request = range_of("", "");
 	assert_refused(KV "RangeStream", &request, RPC_INVALID_ARGUMENT, "etcdserver: key is not provided");
+}
+
+static void a_sort_target_without_an_order_is_streamed_by_key(void **state)
+{
+	struct fixture *fixture = fixture_of(state);
+	fixture_put_elsewhere(fixture, "/r/a", BYTES_LITERAL("2"));
+	fixture_put_elsewhere(fixture, "/r/b", BYTES_LITERAL("1"));
+	Etcdserverpb__RangeRequest request = range_of("/r/", "/r0");
+	request.sort_target = ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE;
+	struct client_call *call = stream_begin(&request);
+	client_until_closed(call);
+	assert_int_equal(assert_pieces(call, 2)->count, 2);
+	request.sort_order = ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__ASCEND;
+	assert_refused(KV "RangeStream", &request, RPC_UNIMPLEMENTED,
+	               "RangeStream does not support custom sort orders");
 }
 
 static void who_leaves_a_stream_leaves_nothing_behind(void **state)
@@ -565,6 +580,7 @@ int main(void)
 	    CASE(what_is_too_much_to_be_deleted_at_once_is_told_so),
 	    CASE(a_stream_stands_at_the_state_that_it_began_with),
 	    CASE(what_cannot_be_streamed_says_so),
+	    CASE(a_sort_target_without_an_order_is_streamed_by_key),
 	    CASE(who_leaves_a_stream_leaves_nothing_behind),
 	    CASE(a_range_of_many_pieces_is_one_answer),
 	    CASE(large_answers_wait_for_each_other),
