@@ -306,6 +306,11 @@ enum err txn_check(const struct kv_txn *txn)
 	return err == ERR_OK ? claims_check(txn->failure, txn->failure_count) : err;
 }
 
+bool kv_txn_overlaps(const struct kv_txn *txn)
+{
+	return txn_check(txn) == ERR_DUPLICATE_KEY;
+}
+
 /* ---- scans ---- */
 
 static bool ops_scan(const struct kv_op *ops, size_t count)

@@ -524,6 +524,9 @@ bool kv_range_sorts(const struct kv_range_request *request);
 /* The request filters by revision. */
 bool kv_range_filters(const struct kv_range_request *request);
 
+/* Would the transaction be refused with ERR_DUPLICATE_KEY? That does not depend on a state. */
+bool kv_txn_overlaps(const struct kv_txn *txn);
+
 /* Reads a transaction that cannot change anything: only ranges, also nested. Otherwise ERR_INVALID. The result is the
  * same as if the transaction had been applied just after the view's index. It points into `arena`, and its own arena
  * stays empty. ERR_COMPACTED, ERR_FUTURE, ERR_LIMIT, ERR_TOO_LARGE. */

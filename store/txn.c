@@ -339,17 +339,37 @@ static enum err txn_execute_ops(struct txn_run *run, const struct kv_txn *txn, s
 
 /* ---- checks before any change ---- */
 
+/* The faults that etcd finds in a put before it executes anything, in its order (txn/put.go: checkPut). */
+static enum err put_fault(struct txn_run *run, const struct kv_put *put)
+{
+	struct batch *batch = run->edit->batch;
+	enum err fault = ERR_OK;
+	if (put->lease != 0 && !lease_exists(batch, put->lease)) {
+		fault = ERR_LEASE_NOT_FOUND;
+	} else if (put->keep_value || put->keep_lease) {
+		const struct slot *slot = batch_slot(batch, put->key);
+		fault = slot->live && !slot->record.is_hidden ? ERR_OK : ERR_NOT_FOUND;
+	}
+	/* Without permission for the directory, nobody learns whether the key exists. */
+	enum err err = fault != ERR_OK ? judge_read(&run->judge, put->key, NULL) : ERR_OK;
+	return err != ERR_OK ? err : fault;
+}
+
 /* A range at a compacted or future revision refuses the whole transaction. All nodes must agree on that, so it does not
- * matter whether somebody waits for the response. */
+ * matter whether somebody waits for the response. Of several faults, etcd's clients get the first one on the path. The
+ * error is stored with the outcome, so this order begins with a cluster version. */
 static enum err txn_refused(struct txn_run *run, const struct kv_txn *txn)
 {
 	bool holds = run->path[run->path_at++];
 	const struct kv_op *ops = holds ? txn->success : txn->failure;
 	size_t count = holds ? txn->success_count : txn->failure_count;
+	bool checks_puts = run->as_etcd && run->edit->batch->state.version >= KV_CLUSTER_USERS;
 	enum err err = ERR_OK;
 	for (size_t i = 0; i < count && err == ERR_OK; i++) {
 		if (ops[i].kind == KV_TXN)
 			err = txn_refused(run, ops[i].txn);
+		else if (ops[i].kind == KV_PUT && checks_puts)
+			err = put_fault(run, &ops[i].put);
 		else if (ops[i].kind == KV_RANGE && ops[i].range.revision > 0)
 			err = view_check(run->edit->batch->base, ops[i].range.revision);
 	}

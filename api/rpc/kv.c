@@ -22,12 +22,16 @@ static void kv_reply(struct rpc_call *call, rpc_make *make, const struct kv_resu
 		rpc_reply(call, answer);
 }
 
-/* False: the call was refused, and is finished. The size limit is etcd's, too: it applies to requests that are written
- * to the log. */
+/* The limit is etcd's, too: it applies to requests that are written to the log. */
+static bool kv_is_too_large(const struct rpc_call *call)
+{
+	return protobuf_c_message_get_packed_size(call->request) > call->service->proposal_bytes_max;
+}
+
+/* False: the call was refused, and is finished. */
 static bool kv_passes(struct rpc_call *call, struct rpc_status status)
 {
-	if (status.message == NULL &&
-	    protobuf_c_message_get_packed_size(call->request) > call->service->proposal_bytes_max)
+	if (status.message == NULL && kv_is_too_large(call))
 		status = rpc_status_of(ERR_TOO_LARGE);
 	if (status.message != NULL)
 		rpc_finish(call, status.code, status.message);
@@ -203,8 +207,11 @@ static void txn_read(struct rpc_call *call)
 static void kv_txn_begin(struct rpc_call *call)
 {
 	const Etcdserverpb__TxnRequest *request = (Etcdserverpb__TxnRequest *)call->request;
-	if (!kv_passes(call, rpc_check_txn(request, call->service->txn_ops_max)))
+	struct rpc_status status = rpc_check_txn(request, call->service->txn_ops_max);
+	if (status.message != NULL) {
+		rpc_finish(call, status.code, status.message);
 		return;
+	}
 	switch (rpc_txn_kind_of(request)) {
 	case RPC_TXN_CHANGES:
 		break;
@@ -219,7 +226,10 @@ static void kv_txn_begin(struct rpc_call *call)
 		return;
 	}
 	const struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = rpc_txn_of(request, &call->arena)};
-	rpc_propose(call, &command, txn_done);
+	if (kv_is_too_large(call)) /* etcd names a duplicate key first */
+		rpc_fail(call, kv_txn_overlaps(&command.txn) ? ERR_DUPLICATE_KEY : ERR_TOO_LARGE);
+	else
+		rpc_propose(call, &command, txn_done);
 }
 
 /* ---- Compact ---- */

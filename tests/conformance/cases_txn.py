@@ -318,3 +318,11 @@ def a_large_transaction(s):
     s.txn([], [put(f"large/{number}", b"x" * 12_000) for number in range(100)])
     s.txn([], [put(f"large/{number}", b"x" * 16_000) for number in range(100)])
     s.range("large/", range_end="large0", count_only=True)
+
+
+def the_size_of_a_transaction_is_checked_last(s):
+    large = b"x" * 1_600_000
+    s.txn([], [put("a", large), put("")])
+    s.txn([], [put("a", large), put("a")])
+    s.txn([], [put("a", large, lease=4711)])
+    s.txn([compare("a", value=large)], [], [get("a")])  # not written to the log

@@ -104,7 +104,7 @@ def at_steps(steps, *rows):
 DIFFERENCES.update(
     requests_that_are_too_large=of(KEYS, ("2", ANSWER, TOO_LARGE)),
     of_two_faults_one_is_told=of(
-        "either fault may be reported", ("0", "NOT_FOUND: etcdserver: requested lease not found", NO_KEY),
+        "the first fault on the path is reported, as in etcd 3.7; etcd 3.4 checks all puts before the ranges",
         ("1", NO_KEY, "OUT_OF_RANGE: etcdserver: mvcc: required revision is a future revision")),
     a_stream_of_a_range=of(
         STREAM, ("0[0]", "UNIMPLEMENTED: unknown method RangeStream for service etcdserverpb.KV", ANSWER)),

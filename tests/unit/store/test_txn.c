@@ -266,6 +266,32 @@ static void a_caller_may_name_an_id_of_its_own_or_one_that_was_given(void **stat
 	assert_int_equal(FIXTURE_OPS(f, PUT(.key = B("/d"), .id = given + 1000)), ERR_INVALID);
 }
 
+static enum err faults_as_etcd(struct fixture *f, struct kv_op first, struct kv_op second)
+{
+	const struct kv_txn nested = {.success = &first, .success_count = 1};
+	const struct kv_op ops[] = {{.kind = KV_TXN, .txn = &nested}, second};
+	return fixture_txn(f, &(struct kv_txn){.success = ops, .success_count = 2, .as_etcd = true})->err;
+}
+
+/* Older members check all ranges first, and a put's key before its lease. All members must store the same outcome. */
+static void of_several_faults_a_client_gets_the_first(void **state)
+{
+	struct fixture *f = *state;
+	const struct kv_op no_key = PUT(.key = B("/a"), .keep_value = true), no_lease = PUT(.key = B("/b"), .lease = 5);
+	const struct kv_op neither = PUT(.key = B("/c"), .keep_value = true, .lease = 5), good = PUT(.key = B("/d"));
+	const struct kv_op future = RANGE(.range = {B("/a")}, .revision = 9);
+	bool is_new = fixture_version >= KV_CLUSTER_USERS;
+	if (!is_new)
+		fixture_raise(f, KV_CLUSTER_FOLDERS);
+	assert_int_equal(faults_as_etcd(f, no_key, future), is_new ? ERR_NOT_FOUND : ERR_FUTURE);
+	assert_int_equal(faults_as_etcd(f, no_lease, future), is_new ? ERR_LEASE_NOT_FOUND : ERR_FUTURE);
+	assert_int_equal(faults_as_etcd(f, good, neither), is_new ? ERR_LEASE_NOT_FOUND : ERR_NOT_FOUND);
+	assert_int_equal(faults_as_etcd(f, future, no_lease), ERR_FUTURE);
+	assert_int_equal(faults_as_etcd(f, no_key, no_lease), ERR_NOT_FOUND);
+	assert_int_equal(faults_as_etcd(f, no_lease, no_key), ERR_LEASE_NOT_FOUND);
+	assert_int_equal(fixture_revision(f), 1);
+}
+
 static void previous_records_come_when_they_are_wanted(void **state)
 {
 	struct fixture *f = *state;
@@ -652,6 +678,7 @@ int main(void)
 	    FIXTURE_TEST(keeping_what_is_not_there_refuses_the_whole),
 	    FIXTURE_TEST(a_put_with_an_unknown_lease_refuses_the_whole),
 	    FIXTURE_TEST(a_caller_may_name_an_id_of_its_own_or_one_that_was_given),
+	    FIXTURE_TEST(of_several_faults_a_client_gets_the_first),
 	    FIXTURE_TEST(previous_records_come_when_they_are_wanted),
 	    FIXTURE_TEST(the_observer_sees_each_revision_with_what_was_before),
 	    FIXTURE_TEST(the_change_log_tells_the_same_later),
