@@ -213,6 +213,8 @@ static bool watch_tell(struct watch *watch, const struct events_batch *batch)
 		answer->fragment = at < batch->count || batch->goes_on;
 		if (answer->n_events == 0 && (answer->fragment || !watch->fragmented))
 			continue;
+		if (!answer->fragment && !watch->fragmented) /* the filters may have dropped later events */
+			answer->header->revision = answer->events[answer->n_events - 1]->kv->mod_revision;
 		watch->fragmented = answer->fragment;
 		watch->large_revision = batch->revision;
 		good = watch_sent(watch, rpc_send_anyway(stream->call, &answer->base));
@@ -524,10 +526,10 @@ static bool watch_range_is_empty(const struct kv_range *range)
 static const char *watch_objection(const struct watch_stream *stream, const Etcdserverpb__WatchCreateRequest *request)
 {
 	const struct kv_range range = watch_range(request);
-	if (watch_range_is_empty(&range))
-		return WATCH_IS_EMPTY;
 	if (request->start_revision < 0)
 		return WATCH_IS_COMPACTED;
+	if (watch_range_is_empty(&range))
+		return WATCH_IS_EMPTY;
 	if (request->watch_id != 0 && watch_is_taken(stream, request->watch_id))
 		return WATCH_IS_DUPLICATE;
 	return events_count(stream->call->service->events) < WATCH_COUNT_MAX ? NULL : WATCH_ARE_TOO_MANY;

@@ -137,6 +137,20 @@ static void history_comes_before_what_is_new(void **state)
 	}
 }
 
+static void the_header_names_the_last_event_that_the_filters_leave(void **state)
+{
+	Etcdserverpb__WatchCreateRequest__FilterType filter = ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE;
+	fixture_put(fixture_of(state), "/a", "one");
+	delete ("/a");
+	struct client_call *call = stream_begin();
+	Etcdserverpb__WatchCreateRequest request = create("/a", "", 2);
+	request.filters = &filter;
+	request.n_filters = 1;
+	send_create(call, &request);
+	assert_int_equal(response(call, 1)->n_events, 1);
+	assert_int_equal(response(call, 1)->header->revision, 2);
+}
+
 static void a_watch_may_begin_in_the_future(void **state)
 {
 	struct client_call *call = stream_begin();
@@ -178,6 +192,26 @@ static void what_was_compacted_is_said_to_be(void **state)
 	assert_int_equal(first->n_events, 3);
 	send_create(call, &never);
 	assert_not_created(response(call, 4), COMPACTED);
+}
+
+/* As Kubernetes' WatchFromZero: the compaction is the last entry of the log. Later the log goes on. */
+static void an_event_at_the_compacted_revision_has_no_prev_kv(void **state)
+{
+	fixture_put(fixture_of(state), "/a", "one");
+	fixture_put(fixture_of(state), "/a", "two");
+	compact(3);
+	for (int64_t now = 3; now <= 4; now++) {
+		struct client_call *call = stream_begin();
+		Etcdserverpb__WatchCreateRequest request = create("/a", "", 3);
+		send_create(call, &request);
+		assert_created(response(call, 0), 0, now);
+		const Etcdserverpb__WatchResponse *first = response(call, 1);
+		assert_int_equal(first->n_events, now - 2);
+		assert_int_equal(first->events[0]->kv->mod_revision, 3);
+		assert_null(first->events[0]->prev_kv);
+		fixture_put(fixture_of(state), "/a", "later");
+		assert_int_equal(response(call, 2)->events[0]->prev_kv->mod_revision, now);
+	}
 }
 
 static void ids_are_given_or_taken(void **state)
@@ -358,8 +392,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(changes_come_as_they_are_made),
 	    CASE(history_comes_before_what_is_new),
+	    CASE(the_header_names_the_last_event_that_the_filters_leave),
 	    CASE(a_watch_may_begin_in_the_future),
 	    CASE(what_was_compacted_is_said_to_be),
+	    CASE(an_event_at_the_compacted_revision_has_no_prev_kv),
 	    CASE(ids_are_given_or_taken),
 	    CASE(filters_leave_out),
 	    CASE(progress_is_behind_the_events),
