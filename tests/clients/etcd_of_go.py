@@ -24,6 +24,8 @@ def program(name, version=VERSION):
 
 def build(version=VERSION, names=("etcd", "etcdctl")):
     """Returns None, or the reason why there is no etcd."""
+    if all(Path(program(name, version)).exists() for name in names):
+        return None  # without the lock, which the build of another version holds for minutes
     FOLDER.mkdir(parents=True, exist_ok=True)
     with open(FOLDER / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -2,6 +2,7 @@
 """The two servers that get the same requests: Debian's etcd, and etcfsd without a mount. Each has one node and its own
 directory."""
 
+import functools
 import shutil
 import subprocess
 import tempfile
@@ -13,6 +14,7 @@ from harness import BUILDDIR, Failure, spawn, until
 READY_SECONDS = 30
 STOP_SECONDS = 30
 LOG_LINES_SHOWN = 60
+SPARE_PORTS = 5
 
 
 class Server:
@@ -33,6 +35,11 @@ class Server:
     @property
     def peer_url(self):
         return f"http://127.0.0.1:{self.peer_port}"
+
+    @functools.cached_property
+    def spare_ports(self):
+        """Reserved for members that never start."""
+        return [self.ports.take() for _ in range(SPARE_PORTS)]
 
     def begin(self):
         """Starts the server with an empty directory."""

@@ -1,4 +1,4 @@
-# Comparison with Debian's etcd. Each script runs alone, and skips itself if something is missing.
+# Comparison with etcd. Each script runs alone, and skips itself if something is missing.
 CONFORMANCE_TESTS = \
 	tests/conformance/test_access.py \
 	tests/conformance/test_chance.py \
@@ -7,7 +7,8 @@ CONFORMANCE_TESTS = \
 	tests/conformance/test_hostile.py \
 	tests/conformance/test_kubernetes.py
 TESTS += $(CONFORMANCE_TESTS)
-dist_check_SCRIPTS += $(CONFORMANCE_TESTS)
+LONG_TESTS += tests/conformance/test_chance_long.py
+dist_check_SCRIPTS += $(CONFORMANCE_TESTS) tests/conformance/test_chance_long.py
 EXTRA_DIST += \
 	tests/conformance/cases_access.py \
 	tests/conformance/cases_cluster.py \
@@ -24,12 +25,21 @@ EXTRA_DIST += \
 	tests/conformance/cases_watch.py \
 	tests/conformance/cases_websocket.py \
 	tests/conformance/chance.py \
+	tests/conformance/chance_differences.py \
+	tests/conformance/chance_watches.py \
 	tests/conformance/client.py \
 	tests/conformance/compare.py \
 	tests/conformance/debian.py \
 	tests/conformance/differences.py \
 	tests/conformance/marks.py \
 	tests/conformance/members.py \
+	tests/conformance/recorded/seed_1.txt \
+	tests/conformance/recorded/seed_2.txt \
+	tests/conformance/recorded/seed_3.txt \
+	tests/conformance/recorded/seed_4.txt \
+	tests/conformance/recorded/seed_5.txt \
+	tests/conformance/recorded/seed_6.txt \
+	tests/conformance/recording.py \
 	tests/conformance/requests_of_txn.py \
 	tests/conformance/servers.py \
 	tests/conformance/suite.py \

@@ -14,16 +14,16 @@ from harness import Failure
 from servers import Etcd, Etcfsd
 from wire import Wire
 
-LABEL_LETTERS_MAX, LINES_MAX = 300, 8  # of a failure that is printed
+LABEL_LETTERS_MAX, LINES_MAX, STEPS_MAX = 1000, 8, 10  # of a failure that is printed
 
 
 class Pair:
     """Both servers, with a client for each."""
 
-    def __init__(self, etcd=None, etcfs=None):
-        """The arguments are the options of each server."""
+    def __init__(self, etcd=None, etcfs=None, kinds=(Etcd, Etcfsd)):
+        """`etcd` and `etcfs` are the options of each server."""
         self.wire, self.ports = Wire(), Ports()
-        self.servers = (Etcd(self.ports, **(etcd or {})), Etcfsd(self.ports, **(etcfs or {})))
+        self.servers = tuple(kind(self.ports, **((etcfs if kind is Etcfsd else etcd) or {})) for kind in kinds)
         self.clients, self.is_spoilt, self._both = (), False, ThreadPoolExecutor(2)
 
     def __enter__(self):
@@ -85,12 +85,14 @@ def complain(case, wrong, transcripts):
     shown = {}
     for path, text in wrong:
         shown.setdefault(re.split(r"[.\[]", path)[0], []).append(f"{path}: {text}")
-    for step, lines in shown.items():
+    for step, lines in list(shown.items())[:STEPS_MAX]:
         label = f"     {transcripts[1][int(step)][0]}" if step.isdigit() else f"     {case.__name__}"
         print(label[:LABEL_LETTERS_MAX])
         print("\n".join(f"       {line}" for line in lines[:LINES_MAX]))
         if len(lines) > LINES_MAX:
             print(f"       and {len(lines) - LINES_MAX} more")
+    if len(shown) > STEPS_MAX:
+        print(f"     and {len(shown) - STEPS_MAX} more steps")
 
 
 def show(transcripts):
