@@ -54,7 +54,8 @@ def a_user_can_install_into_a_directory(place):
         path = next(file for file in place.rglob(program) if os.access(file, os.X_OK) and file.is_file())
         done = subprocess.run([path, "--version"], cwd="/", env={}, text=True, capture_output=True, check=False)
         expect(done.stdout.startswith(program), f"{path}: {done}")
-    units = [path.read_text() for path in place.rglob("*.service")]
+    prefix = sh(f"{MAKE} -s --eval='say: ; @echo $(prefix)' say").strip()  # distcheck has it in the sources
+    units = [path.read_text().replace(f"{prefix}/", "/") for path in place.rglob("*.service")]
     expect(units and not any("@sbindir@" in unit or str(TOP) in unit for unit in units), "the units name the programs")
     sh(f"{MAKE} uninstall DESTDIR={place}")
     expect(not [path for path in place.rglob("*") if not path.is_dir()], "uninstall removes all files")
