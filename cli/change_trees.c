@@ -179,6 +179,17 @@ static enum cli_exit apply_confirm(const struct invocation *invocation, Etcfs__C
 	return terminal_confirm(question) ? EXIT_OK : trees_declined();
 }
 
+void trees_print_applied(const struct invocation *invocation, const Etcfs__Control__ApplyResponse *response,
+                         struct arena *arena)
+{
+	if (invocation->json) {
+		control_print_json(stdout, &response->base, CONTROL_INDENTED);
+		return;
+	}
+	trees_print(response->changes, response->n_changes, arena);
+	trees_print_end(invocation, response->n_changes, response->revision);
+}
+
 enum cli_exit trees_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
                           struct arena *arena)
 {
@@ -186,15 +197,9 @@ enum cli_exit trees_apply(const struct invocation *invocation, Etcfs__Control__A
 	request->uid = geteuid();
 	request->gid = getegid();
 	enum cli_exit status = client_ask(invocation, "apply", &request->base, arena, &response);
-	if (status != EXIT_OK)
-		return status;
-	if (invocation->json) {
-		control_print_json(stdout, &response->base, CONTROL_INDENTED);
-		return EXIT_OK;
-	}
-	trees_print(response->changes, response->n_changes, arena);
-	trees_print_end(invocation, response->n_changes, response->revision);
-	return EXIT_OK;
+	if (status == EXIT_OK)
+		trees_print_applied(invocation, response, arena);
+	return status;
 }
 
 /* The revision has changed the times of the directories. So this sends the directories again, alone. */

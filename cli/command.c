@@ -24,6 +24,11 @@ bool command_takes(const struct command *command, const struct command_option *o
 	       (command != NULL && strchr(command->options, option->letter) != NULL);
 }
 
+bool command_takes_program(const struct command *command)
+{
+	return command != NULL && strstr(command->arguments, "CMD") != NULL;
+}
+
 bool command_is_below(const struct command *command, const struct command *parent)
 {
 	size_t size = parent != NULL ? strlen(parent->name) : 0;
@@ -228,6 +233,10 @@ static enum cli_exit command_read_argument(struct command_words *words, struct i
 		return command_fail(EXIT_USAGE, "'%s' is one word too many; usage: etcfs %s %s", word,
 		                    words->command->name, words->command->arguments);
 	invocation->arguments[invocation->argument_count++] = word;
+	if (command_takes_program(words->command) && invocation->argument_count == words->command->arguments_max) {
+		invocation->program = words->argv + words->at - 1;
+		words->at = words->argc;
+	}
 	return EXIT_OK;
 }
 

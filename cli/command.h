@@ -20,6 +20,7 @@ enum {
 struct invocation {
 	const char *arguments[COMMAND_ARGUMENTS_MAX];
 	size_t argument_count;
+	char *const *program;                  /* CMD and its arguments, up to a NULL: see command_takes_program() */
 	const char *data_directory, *endpoint; /* NULL: not given */
 	const char *certificates, *cacert, *cert, *key, *user;
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
@@ -67,7 +68,7 @@ command_run command_lease_grant, command_lease_keep, command_lease_revoke, comma
 command_run command_watch, command_log, command_diff;
 command_run command_lock, command_locks;
 command_run command_setup;
-command_run command_edit, command_restore, command_apply, command_import, command_export;
+command_run command_together, command_edit, command_restore, command_apply, command_import, command_export;
 command_run command_backup, command_backup_check, command_backup_ls, command_backup_cat, command_backup_diff,
     command_backup_extract;
 command_run command_cert_init, command_cert_node, command_cert_user;

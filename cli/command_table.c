@@ -254,6 +254,30 @@ const struct command commands[] = {
      "  etcfs edit /nginx/site.conf\n"
      "  EDITOR='code --wait' etcfs edit /nginx\n",
      command_edit},
+    {"together", "DIR CMD [ARG...]", 2, 2, "dt", "run a command, and save all its changes in one revision",
+     "Runs the command with a private copy of DIR, a directory on a mount, at its usual path.\n"
+     "If the command ends with status 0, everything that it has changed there is saved in one\n"
+     "revision. Otherwise nothing is changed, and the exit status is that of the command.\n"
+     "Others never see half of the work, and for many files it is much faster.\n"
+     "\n"
+     "The price: until the command ends, nothing is saved, and it shares no changes\n"
+     "and no locks in DIR with other programs.\n"
+     "\n"
+     "If somebody else has changed DIR in the meantime, or the work cannot be saved, nothing\n"
+     "is changed. The work is then kept in TMPDIR or /tmp, and a message says how to apply it.\n"
+     "One revision holds about 16,000 changes and 64 MiB. The copy is in memory, so choose a\n"
+     "small DIR. If it does not exist, the command can make it. The rest of the mount is\n"
+     "read-only for the command. Options of etcfs come before CMD.\n"
+     "\n"
+     "Users other than root need user namespaces. In the copy, all files seem to be theirs,\n"
+     "but they can save only what the mount allows them.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs together /etc.d/nginx tar -xf sites.tar -C /etc.d/nginx\n"
+     "  etcfs together /etc.d/app git clone https://git.example/app.git /etc.d/app\n"
+     "  etcfs together . sh -c 'sed -i s/8080/8443/ *.conf && nginx -t'\n"
+     "  etcfs together --dry-run . git pull\n",
+     command_together},
     {"restore", "PATH", 1, 1, "aMpdty", "restore a file or a directory from the history or a backup",
      "Restores a file, or a directory with everything below it, to an earlier state: contents,\n"
      "modes, owners, links and extended attributes. Files that were removed since then return,\n"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/complete.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -117,6 +118,24 @@ static void complete_directories(struct completion *completion)
 	puts(":directories");
 }
 
+static void complete_programs(struct completion *completion)
+{
+	char *path = arena_dup_string(completion->arena, bytes_of_string(getenv("PATH") ?: ""));
+	if (strchr(completion->word, '/') != NULL) {
+		complete_files(completion);
+		return;
+	}
+	for (const char *place; (place = strsep(&path, ":")) != NULL;) {
+		DIR *directory = opendir(place);
+		if (directory == NULL)
+			continue;
+		for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+			if (entry->d_type != DT_DIR)
+				completion_offer(completion, entry->d_name, "");
+		closedir(directory);
+	}
+}
+
 /* ---- what belongs at a place ---- */
 
 /* By the name of the value in the help. */
@@ -128,7 +147,7 @@ static const struct {
     {"NAME", complete_members},    {"ID", complete_leases},          {"N", complete_revisions},
     {"WHEN", complete_revisions},  {"A", complete_revisions},        {"B", complete_revisions},
     {"FILE", complete_files},      {"NAME=ADDRESS", complete_files}, /* of etcfs setup, which also takes a file */
-    {"DIR", complete_directories},
+    {"DIR", complete_directories}, {"CMD", complete_programs},
 };
 
 static void complete_value(struct completion *completion, struct bytes name)
@@ -192,10 +211,19 @@ static void completion_read_option(struct completion *completion, const char *wo
 		completion_set(completion, option, equals != NULL ? equals + 1 : NULL);
 }
 
+/* The words behind CMD are not ours. */
+static bool completion_is_in_program(const struct completion *completion)
+{
+	return command_takes_program(completion->command) &&
+	       completion->argument_count >= completion->command->arguments_max;
+}
+
 /* False: there is no such command. */
 static bool completion_read(struct completion *completion, const char *word)
 {
 	const char *nearest;
+	if (completion_is_in_program(completion))
+		return true;
 	if (completion->option != NULL) {
 		completion_set(completion, completion->option, word);
 		completion->option = NULL;
@@ -217,6 +245,10 @@ static void completion_answer(struct completion *completion)
 {
 	const char *word = completion->word, *equals = word[0] == '-' ? strchr(word, '=') : NULL;
 	const struct command_option *option = completion->option;
+	if (completion_is_in_program(completion)) {
+		complete_files(completion);
+		return;
+	}
 	if (equals != NULL) {
 		option = command_option_find(completion->command, word, (size_t)(equals - word));
 		completion->before = arena_dup_string(completion->arena, bytes_of(word, (size_t)(equals - word) + 1));

@@ -38,6 +38,11 @@ libcli_a_SOURCES = \
 	cli/show_status.c \
 	cli/table.c cli/table.h \
 	cli/terminal.c cli/terminal.h \
+	cli/together.c \
+	cli/together_kept.c cli/together_kept.h \
+	cli/together_owner.c cli/together_owner.h \
+	cli/together_room.c cli/together_room.h \
+	cli/together_work.c cli/together_work.h \
 	cli/tree_client.c cli/tree_client.h \
 	cli/trees.h \
 	cli/progress.c cli/progress.h \

@@ -27,6 +27,9 @@ void trees_print_end_of_restore(const struct invocation *invocation, const struc
 /* etcfs restore --from. */
 enum cli_exit restore_from_backup(const struct invocation *invocation, struct arena *arena) MUST_USE;
 
+/* Prints the changes and the revision, or JSON. */
+void trees_print_applied(const struct invocation *invocation, const Etcfs__Control__ApplyResponse *response,
+                         struct arena *arena);
 /* Sends the request as the user that runs this program, and prints the changes. */
 enum cli_exit trees_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
                           struct arena *arena) MUST_USE;

@@ -290,6 +290,11 @@ static enum err config_client_port(struct option_set *set, struct config *config
 	struct url *url = &config->listen_clients[config->listen_client_count];
 	TRY(url_parse(text, origin, &set->arena, url, problem));
 	config->has_tls_port = config->has_tls_port || url->tls;
+	if (config->local_client_url == NULL && !url->tls && (url_is_loopback(url) || url_is_any(url))) {
+		const char *loopback = strchr(url->host, ':') != NULL ? "::1" : "127.0.0.1";
+		const struct url local = {.host = url_is_any(url) ? loopback : url->host, .port = url->port};
+		config->local_client_url = url_format(&local, "http", &set->arena);
+	}
 	config->advertise_client_urls = arena_format(&set->arena, "%s%s%s", config->advertise_client_urls,
 	                                             config->listen_client_count > 0 ? "," : "",
 	                                             url_format(url, url->tls ? "https" : "http", &set->arena));

@@ -64,6 +64,7 @@ struct config {
 	size_t client_socket_count;
 	uint32_t client_socket_mode, client_socket_group; /* group UINT32_MAX: the one of this process */
 	const char *advertise_client_urls;                /* comma-separated */
+	const char *local_client_url;                     /* the first one without TLS, for this machine; NULL: none */
 	size_t request_bytes_max, txn_ops_max;            /* for etcd clients */
 	uint64_t watch_progress_ms;
 	const char *const *origins, *const *hosts; /* as in api_options */

@@ -135,6 +135,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	struct fs_options options = {
 	    .mount_point = config->mount_point,
 	    .root_key = config->root_key,
+	    .client_url = config->local_client_url,
 	    .control_path = config->control_path,
 	    .reads = config->reads,
 	    .lends_directories = config->lends_directories,

@@ -51,12 +51,22 @@ void tree_plan_guard(struct tree_plan *plan, struct bytes key, enum kv_target ta
 /* Puts a record: copies key, value and attr of `wanted`. `now` is the whole record that has the key at present, or
  * NULL. */
 enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted) MUST_USE;
+/* The same, but the caller says which object gets the record. */
+enum tree_object {
+	TREE_OBJECT_FITTING, /* the present one, unless it has other names or another type */
+	TREE_OBJECT_SAME,    /* the present one, with all its names; it has the wanted type */
+	TREE_OBJECT_NEW,
+};
+enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted,
+                         enum tree_object object) MUST_USE;
 /* Gives the object at `from` another key. from_changed: this plan writes `from`, and may put another object there. */
 enum err tree_plan_link(struct tree_plan *plan, const struct kv_record *now, struct bytes key, struct bytes from,
                         bool from_changed) MUST_USE;
 void tree_plan_delete(struct tree_plan *plan, const struct kv_record *now);
 /* Deletes a directory, whose key ends in '/', with everything below it. */
 void tree_plan_delete_directory(struct tree_plan *plan, struct bytes directory);
+/* Gives a directory that has no marker one without an attr, so that it stays when it is empty. */
+void tree_plan_mark(struct tree_plan *plan, struct bytes directory, uint64_t id);
 /* If the path was the last in its directory, the directory stays. */
 void tree_plan_keep_parent(struct tree_plan *plan);
 

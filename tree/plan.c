@@ -229,6 +229,12 @@ static bool plan_closes(const struct kv_record *now, const struct kv_record *wan
 
 enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted)
 {
+	return tree_plan_write(plan, now, wanted, TREE_OBJECT_FITTING);
+}
+
+enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted,
+                         enum tree_object object)
+{
 	enum tree_change_kind change = TREE_ADDED;
 	struct kv_directory directory = {0};
 	struct kv_record bare;
@@ -236,6 +242,10 @@ enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, cons
 	enum err err = now ? ERR_OK : plan_bare_directory(plan, wanted->key, &directory, &bare, &is_bare);
 	if (err == ERR_OK && (now || is_bare))
 		err = plan_difference(plan, now ? now : &bare, wanted, &change, &differs);
+	if (err == ERR_OK && !differs && now && object == TREE_OBJECT_NEW) {
+		change = TREE_CHANGED;
+		differs = true;
+	}
 	if (err != ERR_OK || !differs)
 		return err;
 	plan->bytes += wanted->key.size + wanted->value.size + wanted->attr.size;
@@ -249,7 +259,8 @@ enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, cons
 		return err;
 	if (is_bare)
 		tree_plan_guard(plan, key, KV_ID, (int64_t)directory.id);
-	bool is_other = now && (plan_is_other(now, wanted) || plan_is_shared(plan, now));
+	bool is_other = now && object != TREE_OBJECT_SAME &&
+	                (object == TREE_OBJECT_NEW || plan_is_other(now, wanted) || plan_is_shared(plan, now));
 	bool closes = (now || is_bare) && plan_closes(now ? now : &bare, wanted);
 	uint64_t id = is_other ? plan->new_id(plan->argument) : directory.id;
 	plan_op(plan, KV_PUT)->put = (struct kv_put){.key = key,
@@ -302,6 +313,12 @@ void tree_plan_delete_directory(struct tree_plan *plan, struct bytes directory)
 	              .target = KV_MOD, .result = KV_LESS, .range = all, .number = kv_view_revision(plan->view) + 1});
 	plan_op(plan, KV_DELETE)->del.range = all;
 	plan_tell(plan, TREE_REMOVED, directory);
+}
+
+void tree_plan_mark(struct tree_plan *plan, struct bytes directory, uint64_t id)
+{
+	tree_plan_guard(plan, directory, KV_MOD, 0);
+	plan_op(plan, KV_PUT)->put = (struct kv_put){.key = directory, .id = id, .keep_attr = true};
 }
 
 /* The path has the keys "/a" and those that begin with "/a/". Other keys of the directory can be before, between and

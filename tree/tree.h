@@ -122,6 +122,7 @@ struct tree_want {
 	bool is_bare;         /* it has no attributes, as the keys of etcd's clients */
 	bool is_open;         /* kv_record.is_open */
 	bool is_left;         /* the key stays as it is */
+	bool is_in_place;     /* only for tree_amend(): the object at the key changes, under all its names */
 	bool has_twin;        /* a directory and a file of this name are both wanted, perhaps in another part */
 };
 
@@ -155,6 +156,21 @@ struct tree_apply {
 /* Makes the subtree what `whole` wants. Errors: see tree_restore(). ERR_CONFLICT also: a directory is where a file is
  * wanted, or the reverse, and may not be deleted. */
 enum err tree_apply(struct tree_plan *plan, const struct tree_apply *whole) MUST_USE;
+
+/* Some changes below a directory. All other keys stay as they are. */
+struct tree_amend {
+	/* Each has an attr. Its directory exists, or is wanted. link_to: a file that stays, or a wanted one. */
+	const struct tree_want *wants;
+	size_t count;
+	const struct bytes *removed; /* keys, ascending; that of a directory stands for everything below it */
+	size_t removed_count;
+	/* ERR_CONFLICT if one of these keys has changed since, or a key without a lease at or below `watched`. */
+	int64_t base_revision;
+	struct bytes watched;
+	const struct caller *user; /* may do only what the mount allows this user; NULL: everything */
+};
+/* Errors: see tree_restore(). Also ERR_INVALID, ERR_PERMISSION. */
+enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked) MUST_USE;
 
 /* ---- one key ---- */
 

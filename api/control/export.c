@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads whole files with all attributes, in pages. */
+#include <string.h>
+
 #include "api/control/rows.h"
 #include "api/control/scope.h"
 #include "api/control/shape.h"
@@ -17,7 +19,9 @@ struct export
 	struct bytes path;
 	struct bytes before; /* the key before the next one */
 	size_t bytes;
-	bool is_full; /* the next file is for another page */
+	bool is_full;        /* the next file is for another page */
+	bool conceals;       /* ExportRequest.conceals, for a caller whose permissions count */
+	struct bytes closed; /* the last directory that was concealed; empty: none */
 };
 
 /* `name` is what follows the path and its '/'. */
@@ -54,10 +58,41 @@ static enum err export_add(struct export *export, const struct kv_record *record
 	return tree_shape_xattrs(attr->xattrs, arena, &file->n_xattrs, &file->xattrs);
 }
 
+/* Only what stat(2) tells. */
+static enum err export_conceal(struct export *export, struct bytes key, struct attr attr)
+{
+	Etcfs__Control__ExportResponse *response = export->response;
+	size_t count = response->n_files;
+	attr.xattrs = BYTES_NONE;
+	enum err err = export_add(export, &(struct kv_record){.key = key}, &attr);
+	if (response->n_files > count)
+		response->files[count]->leave = true;
+	return err;
+}
+
+static bool export_is_in_closed(const struct export *export, struct bytes key)
+{
+	return export->closed.size != 0 && bytes_have_prefix(key, export->closed);
+}
+
+static bool export_may_enter(struct export *export, struct bytes directory, const struct kv_record *marker)
+{
+	const struct caller *caller = export->call->caller;
+	struct kv_view *view = export->past.view;
+	return kv_may_list(view, caller, directory, tree_with(directory, '-', &export->call->arena)) &&
+	       (marker == NULL || kv_may_read(view, caller, directory, marker));
+}
+
 static enum err export_directory(struct export *export, struct bytes directory, const struct kv_record *marker)
 {
 	struct attr attr;
+	if (export_is_in_closed(export, directory))
+		return ERR_OK;
 	enum err err = tree_directory_attr(&export->past, directory, marker, &attr);
+	if (err == ERR_OK && export->conceals && !export_may_enter(export, directory, marker)) {
+		export->closed = directory;
+		return export_conceal(export, directory, attr);
+	}
 	return err == ERR_OK ? export_add(export, &(struct kv_record){.key = directory}, &attr) : err;
 }
 
@@ -78,7 +113,7 @@ static enum err export_one(struct export *export, struct bytes key)
 	struct kv_record record;
 	struct attr attr;
 	enum err err = kv_get_at(export->past.view, key, export->past.revision, &export->call->arena, &record);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !export->conceals)
 		err = control_check_read(export->call, export->past.view, key, &record);
 	export->is_full = export->response->n_files != 0 && export->bytes + record.value.size > EXPORT_BYTES_MAX;
 	if (err == ERR_OK && !export->is_full)
@@ -88,8 +123,21 @@ static enum err export_one(struct export *export, struct bytes key)
 	export->before = key;
 	if (key.data[key.size - 1] == '/')
 		return export_directory(export, key, &record);
+	if (export_is_in_closed(export, key))
+		return ERR_OK;
 	err = tree_attr(&record, &attr);
+	if (err == ERR_OK && export->conceals && !kv_may_read(export->past.view, export->call->caller, key, &record))
+		return export_conceal(export, key, attr);
 	return err == ERR_OK ? export_add(export, &record, &attr) : err;
+}
+
+/* No key below the directory is greater. */
+static struct bytes export_behind(struct export *export, struct bytes directory)
+{
+	uint8_t *key = arena_take(&export->call->arena, LIMIT_KEY_BYTES);
+	memset(key, UINT8_MAX, LIMIT_KEY_BYTES);
+	memcpy(key, directory.data, directory.size);
+	return bytes_of(key, LIMIT_KEY_BYTES);
 }
 
 static enum err export_page(struct export *export, struct bytes after)
@@ -102,6 +150,8 @@ static enum err export_page(struct export *export, struct bytes after)
 	for (size_t at = 0; at < found.count && err == ERR_OK && !export->is_full; at++)
 		err = export_one(export, found.records[at].key);
 	export->response->more = export->is_full || found.count == range.max;
+	if (export_is_in_closed(export, export->before)) /* behind all its names, which stay secret */
+		export->before = export_behind(export, export->closed);
 	export->response->last = proto_data(export->before);
 	return err;
 }
@@ -111,6 +161,7 @@ enum err control_export(struct rpc_call *call, struct kv_view *view, void *answe
 	const Etcfs__Control__ExportRequest *request = (const Etcfs__Control__ExportRequest *)call->request;
 	struct export export = {.call = call, .response = answer, .past.view = view};
 	enum err err = tree_check_path(call, request->path);
+	export.conceals = request->conceals && caller_is_judged(call->caller) && !kv_obeys_roles(view, call->caller);
 	export.path = scope_trim(proto_bytes(request->path));
 	if (err == ERR_OK)
 		err = control_check_list(call, view, tree_with(export.path, '/', &call->arena));

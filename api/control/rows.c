@@ -31,6 +31,7 @@ const struct rpc_method control_methods[] = {
     {CHANGE(delete, RIGHTS), LONG},
     {CHANGE(restore, ROOT), LONG},
     {CHANGE(apply, ROOT), LONG},
+    {CHANGE(amend, NEIGHBOUR), LONG}, /* it asks for more itself */
     {CHANGE(import, ROOT), LONG},
     {READ(export, RIGHTS), LONG},
     {CHANGE(lease_grant, USER)},

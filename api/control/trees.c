@@ -29,7 +29,8 @@ struct planned {
 	struct tree_part part; /* only of import */
 	/* restore: the revision to restore, and its time; apply: the revision that the files were compared with */
 	int64_t at_revision, at_time_ns;
-	int64_t revision; /* the new one; 0: nothing was changed */
+	int64_t revision;          /* the new one; 0: nothing was changed */
+	const struct caller *user; /* only of amend: see tree_amend */
 };
 
 enum err tree_check_path(struct rpc_call *call, ProtobufCBinaryData path)
@@ -207,16 +208,20 @@ static void planned_done(struct rpc_call *call, const struct kv_result *result)
 	rpc_reply_aside(call, planned->answer, planned);
 }
 
+static struct planned *planned_new(struct rpc_call *call, rpc_plan_make *make, rpc_make *answer)
+{
+	struct planned *planned = arena_take(&call->arena, sizeof *planned);
+	*planned = (struct planned){.plan = {.make = make, .done = planned_done, .is_large = true}, .answer = answer};
+	return planned;
+}
+
 static void planned_start(struct rpc_call *call, rpc_plan_make *make, rpc_make *answer)
 {
 	enum err err = gate_ask_for_all_files(call); /* they may get any owner and mode */
-	if (err != ERR_OK) {
+	if (err == ERR_OK)
+		rpc_plan_begin(call, &planned_new(call, make, answer)->plan);
+	else
 		rpc_fail(call, err);
-		return;
-	}
-	struct planned *planned = arena_take(&call->arena, sizeof *planned);
-	*planned = (struct planned){.plan = {.make = make, .done = planned_done, .is_large = true}, .answer = answer};
-	rpc_plan_begin(call, &planned->plan);
 }
 
 /* ---- restore ---- */
@@ -550,4 +555,66 @@ static enum err import_answer(struct rpc_call *call, const void *context, const 
 void control_import(struct rpc_call *call)
 {
 	planned_start(call, import_make, import_answer);
+}
+
+/* ---- amend ---- */
+
+static enum err amend_read(struct rpc_call *call, const Etcfs__Control__AmendRequest *request, struct tree_amend *asked)
+{
+	const Etcfs__Control__ApplyRequest files = {
+	    .n_files = request->n_files, .files = request->files, .archive = true};
+	struct bytes path = tree_path(request->path);
+	struct bytes *removed = arena_zero(&call->scratch, request->n_removed + 1, sizeof *removed);
+	struct tree_want *wants = NULL;
+	enum err err = apply_wants(call, &files, path, &wants);
+	for (size_t at = 0; at < request->n_files && err == ERR_OK; at++) {
+		const Etcfs__Control__ApplyFile *file = request->files[at];
+		wants[at].is_in_place = file->in_place;
+		if (file->link_to.len != 0)
+			wants[at].link_to = apply_key(call, path, proto_bytes(file->link_to));
+	}
+	for (size_t at = 0; at < request->n_removed; at++)
+		removed[at] = apply_key(call, path, proto_bytes(request->removed[at]));
+	asked->wants = wants;
+	asked->count = request->n_files;
+	asked->removed = removed;
+	asked->removed_count = request->n_removed;
+	return err;
+}
+
+static enum err amend_make(struct rpc_call *call, struct kv_command *ret_command)
+{
+	const Etcfs__Control__AmendRequest *request = (const Etcfs__Control__AmendRequest *)call->request;
+	struct planned *planned = call->state;
+	struct tree_amend asked = {
+	    .base_revision = request->base_revision, .watched = tree_path(request->watched), .user = planned->user};
+	enum err err = tree_check_path(call, request->path);
+	if (err == ERR_OK)
+		err = amend_read(call, request, &asked);
+	if (err != ERR_OK)
+		return err;
+	planned_begin(call, planned, tree_path(request->path));
+	planned->at_revision = kv_view_revision(planned->tree.view);
+	return planned_finish(call, tree_amend(&planned->tree, &asked), request->dry_run, ret_command);
+}
+
+/* The plan checks the permissions of a local user, as the kernel does for a program on the mount, and guards what it
+ * has read. The law for clients could not: it knows nothing of owners that change modes, or of new directories. */
+void control_amend(struct rpc_call *call)
+{
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+	bool is_user = call->caller->kind == CALLER_CLIENT && caller_is_judged(call->caller) &&
+	               !kv_obeys_roles(view, call->caller);
+	kv_view_close(view);
+	if (!is_user) {
+		if (rpc_is_for_caller(call))
+			planned_start(call, amend_make, apply_answer);
+		return;
+	}
+	struct planned *planned = planned_new(call, amend_make, apply_answer);
+	struct caller *program = arena_take(&call->arena, sizeof *program);
+	*program = *call->caller;
+	program->kind = CALLER_PROGRAM;
+	planned->user = call->caller = program;
+	rpc_plan_begin(call, &planned->plan);
 }

@@ -254,11 +254,13 @@ static void answer_readdirplus(fuse_req_t req, fuse_ino_t id, size_t size, off_t
 
 static void answer_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 {
-	const char *control = fs_of(req)->options.control_path;
+	const char *control = fs_of(req)->options.control_path, *url = fs_of(req)->options.client_url;
 	if (acl_is_name(name) && replay_getxattr(replay_of(req), req, id))
 		return;
 	if (control && strcmp(name, XATTR_ETCFS "control") == 0)
 		reply_xattr(req, bytes_of_string(control), size, 0);
+	else if (url && strcmp(name, XATTR_ETCFS "endpoint") == 0)
+		reply_xattr(req, bytes_of_string(url), size, 0);
 	else if (!op_virtual_getxattr(req, id, name, size))
 		op_getxattr(req, id, name, size);
 }

@@ -28,6 +28,7 @@ struct fs_takeover {
 struct fs_options {
 	const char *mount_point;  /* an existing, empty directory */
 	const char *root_key;     /* "" or "/a/b": the place of the root in the key space */
+	const char *client_url;   /* where users of this machine reach the node, which the mount shows; NULL: nowhere */
 	const char *control_path; /* the node's control socket, which the mount shows; NULL: none */
 	enum fs_reads reads;
 	bool lends_directories; /* see fs/op/loan.h */

@@ -52,6 +52,7 @@ MOUNT_TESTS = \
 	tests/mount/test_stall.py \
 	tests/mount/test_talk.py \
 	tests/mount/test_takeover.py \
+	tests/mount/test_together.py \
 	tests/mount/test_tools.py \
 	tests/mount/test_watched.py
 # Tests that take minutes, or search at random.
