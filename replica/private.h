@@ -95,6 +95,7 @@ struct replica {
 	atomic_uint_fast64_t write_began_ns;    /* when the current write began; 0: there is none */
 	atomic_size_t write_bytes;              /* payload of the current write */
 	uint64_t written_told, stalled_told_ns; /* used by the raft role alone */
+	atomic_uint_fast64_t log_read_ns;       /* when the raft role last read old entries for a member; 0: never */
 	struct histogram writes_took, applies_took;
 	struct metrics_sources metrics; /* from other parts of the program */
 	struct replica_status_source status_sources[REPLICA_STATUS_SOURCES_MAX];
@@ -175,6 +176,7 @@ void replica_trace(void *argument, const char *line);
 void replica_raft(void *argument); /* the duty of the crew */
 enum err replica_loop_new(struct replica *replica, const struct raft_start *start, struct loop **ret_loop) MUST_USE;
 bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envelope);
+void replica_delivered(void *argument, enum transport_loan loan);
 void replica_unreachable(void *argument, uint64_t peer);
 
 /* The members in the applied state, and the removed ones (unless NULL). In the arena. */

@@ -74,6 +74,7 @@ static enum err replica_open_transport(struct replica *replica)
 	    .listen_url = replica->options.listen_peer_url,
 	    .security = security_of(replica->options.peer_certificate, replica->options.plain_peers),
 	    .received = replica_received,
+	    .delivered = replica_delivered,
 	    .unreachable = replica_unreachable,
 	    .is_fresh = replica_is_fresh,
 	    .judge = replica_judge,

@@ -66,6 +66,13 @@ bool replica_reads_only(struct replica *replica);
  * ERR_UNSUPPORTED. ON_ANY_THREAD */
 enum err replica_propose(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
                          replica_proposed done, void *argument) MUST_USE;
+/* As replica_propose(), but wakes no thread: call replica_flush() soon, once for all that were queued. ON_ANY_THREAD */
+enum err replica_queue(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                       replica_proposed done, void *argument) MUST_USE;
+/* Sends the queued proposals on their way. If the raft role is free, the caller takes it once: it never writes to the
+ * disk, but completions of any request may run in this call. So hold no lock, and do not call it from a completion.
+ * ON_ANY_THREAD */
+void replica_flush(struct replica *replica);
 /* Predicts the result of the command from the state that is applied here. Errors as for replica_propose(), and
  * ERR_QUOTA also if the command would be refused when it is applied. ON_ANY_THREAD */
 enum err replica_foresee(struct replica *replica, const struct kv_command *command) MUST_USE;

@@ -44,7 +44,7 @@ static bool replica_post_message(struct replica *replica, struct arena *arena, P
 		free(letter);
 		return false;
 	}
-	crew_want(replica->crew, CREW_RAFT);
+	crew_note(replica->crew, CREW_RAFT); /* replica_delivered() follows */
 	return true;
 }
 
@@ -76,6 +76,15 @@ bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envel
 	default:
 		return false; /* from a later version */
 	}
+}
+
+void replica_delivered(void *argument, enum transport_loan loan)
+{
+	static const enum crew_reach reaches[] = {[TRANSPORT_LOAN_NONE] = CREW_REACH_NONE,
+	                                          [TRANSPORT_LOAN_SHORT] = CREW_REACH_RAFT,
+	                                          [TRANSPORT_LOAN_LONG] = CREW_REACH_ALL};
+	struct replica *replica = argument;
+	crew_help(replica->crew, reaches[loan]);
 }
 
 void replica_unreachable(void *argument, uint64_t peer)
@@ -113,6 +122,7 @@ static enum err replica_world_read_log(void *argument, uint64_t index, size_t co
                                        struct arena *arena, struct raftlog_entry **ret_entries, size_t *ret_count)
 {
 	struct replica *replica = argument;
+	atomic_store(&replica->log_read_ns, clock_steady_ns());
 	return raftlog_read(replica->log, index, count_max, size_bytes_max, arena, ret_entries, ret_count);
 }
 

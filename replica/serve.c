@@ -68,19 +68,42 @@ bool replica_serves(struct replica *replica)
 	return !atomic_load(&replica->differs);
 }
 
-enum err replica_propose(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
-                         replica_proposed done, void *argument)
+static enum err replica_add_proposal(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                                     replica_proposed done, void *argument)
 {
 	struct kv_command own = *command;
 	own.quota_bytes = replica->options.quota_bytes;
 	enum err err = replica_refuses_changes(replica);
 	if (err == ERR_OK)
 		err = store_admit(replica->store, &own);
-	if (err == ERR_OK)
-		err = pending_add(replica->pending, &own, deadline_ns, done, argument);
+	return err == ERR_OK ? pending_add(replica->pending, &own, deadline_ns, done, argument) : err;
+}
+
+enum err replica_propose(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                         replica_proposed done, void *argument)
+{
+	enum err err = replica_add_proposal(replica, command, deadline_ns, done, argument);
 	if (err == ERR_OK)
 		crew_want(replica->crew, CREW_RAFT);
 	return err;
+}
+
+enum err replica_queue(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                       replica_proposed done, void *argument)
+{
+	enum err err = replica_add_proposal(replica, command, deadline_ns, done, argument);
+	if (err == ERR_OK)
+		crew_note(replica->crew, CREW_RAFT);
+	return err;
+}
+
+/* While a member catches up, the raft role reads old entries from the disk. The crew does that. */
+void replica_flush(struct replica *replica)
+{
+	enum { CATCHING_UP_MS = 1000 };
+	uint64_t read_ns = atomic_load(&replica->log_read_ns);
+	bool reads_log = read_ns != 0 && clock_steady_ns() - read_ns < CATCHING_UP_MS * CLOCK_NS_PER_MS;
+	crew_help(replica->crew, reads_log ? CREW_REACH_NONE : CREW_REACH_RAFT);
 }
 
 enum err replica_foresee(struct replica *replica, const struct kv_command *command)

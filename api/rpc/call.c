@@ -502,6 +502,12 @@ static const char *rpc_deed(const struct kv_command *command)
 	return reads ? "read or write" : "write";
 }
 
+/* The completions that may run in it only post their tasks, as on any other thread. */
+static void rpc_flush_proposals(void *replica)
+{
+	replica_flush(replica);
+}
+
 void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_proposed *then)
 {
 	struct kv_command own = *command;
@@ -509,8 +515,10 @@ void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_pr
 	own.caller = *call->caller;
 	wait->proposed = then;
 	wait->deed = rpc_deed(command);
-	enum err err = replica_propose(call->service->replica, &own, rpc_deadline_ns(call), rpc_is_proposed, wait);
-	if (err != ERR_OK)
+	enum err err = replica_queue(call->service->replica, &own, rpc_deadline_ns(call), rpc_is_proposed, wait);
+	if (err == ERR_OK)
+		reactor_finish_with(call->service->reactor, rpc_flush_proposals, call->service->replica);
+	else
 		rpc_wait_refused(wait, err);
 }
 

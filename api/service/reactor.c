@@ -24,7 +24,9 @@ struct reactor {
 	struct mailbox *posted;
 	atomic_bool woken; /* the eventfd is already written */
 	atomic_bool stopped;
-	struct reactor_task *deferred; /* newest first */
+	struct reactor_task *deferred;  /* newest first */
+	void (*finish)(void *argument); /* NULL: not asked for in this turn */
+	void *finish_argument;
 	pthread_t thread;
 };
 
@@ -40,13 +42,31 @@ static void reactor_run_letters(struct mailbox_letter *letter)
 	}
 }
 
+static void reactor_finish(struct reactor *reactor)
+{
+	void (*finish)(void *argument) = reactor->finish;
+	reactor->finish = NULL;
+	if (finish != NULL)
+		finish(reactor->finish_argument);
+}
+
+void reactor_finish_with(struct reactor *reactor, void (*finish)(void *argument), void *argument)
+{
+	check(reactor->finish == NULL || (reactor->finish == finish && reactor->finish_argument == argument));
+	reactor->finish = finish;
+	reactor->finish_argument = argument;
+}
+
+/* Finishes first, so that other threads can work while the tasks run, and again if the tasks ask for it. */
 static void reactor_run_deferred(struct reactor *reactor)
 {
+	reactor_finish(reactor);
 	while (reactor->deferred != NULL) {
 		struct reactor_task *task = reactor->deferred;
 		reactor->deferred = (struct reactor_task *)task->letter.next;
 		task->run(task);
 	}
+	reactor_finish(reactor);
 }
 
 void reactor_defer(struct reactor *reactor, struct reactor_task *task)

@@ -42,6 +42,8 @@ enum err reactor_add(struct reactor *reactor, struct reactor_source *source, uin
 void reactor_change(struct reactor *reactor, struct reactor_source *source, uint32_t events);
 void reactor_remove(struct reactor *reactor, struct reactor_source *source); /* call it before closing the descriptor */
 void reactor_defer(struct reactor *reactor, struct reactor_task *task);
+/* Calls `finish` once after the events of this turn, however often it was asked for. Always pass the same values. */
+void reactor_finish_with(struct reactor *reactor, void (*finish)(void *argument), void *argument);
 
 /* Never fails: the number of tasks is bounded by the calls in progress. ON_ANY_THREAD */
 void reactor_post(struct reactor *reactor, struct reactor_task *task);

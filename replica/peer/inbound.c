@@ -475,12 +475,17 @@ static void inbound_heard(void *argument)
 		next = inbound_take(inbound, nng_aio_count(inbound->hearing));
 	if (next == INBOUND_HEAR && inbound->receiver.peer != 0)
 		stream_peer_heard(inbound->transport, inbound->receiver.peer);
+	bool has_delivered = receiver_take_delivered(&inbound->receiver);
+	/* This callback keeps its reference to the end. So transport_stop() waits for a loan, and the library's thread
+	 * that frees connections does not. */
 	if (next == INBOUND_HEAR) {
+		atomic_fetch_add(&inbound->operations, 1);
 		inbound_hear(inbound);
-		return;
-	}
-	if (next == INBOUND_END)
+	} else if (next == INBOUND_END) {
 		inbound_close(inbound);
+	}
+	if (has_delivered)
+		receiver_lend_thread(inbound->transport);
 	inbound_unref(inbound);
 }
 

@@ -387,6 +387,8 @@ static enum err link_take(struct link *link, size_t size)
 	enum err err = receiver_filled(&link->receiver, size);
 	if (err == ERR_OK)
 		err = link_read(link);
+	if (receiver_take_delivered(&link->receiver)) /* rare: only while the peer cannot dial this node */
+		link->transport->options.delivered(link->transport->options.argument, TRANSPORT_LOAN_NONE);
 	if (link->channel.tls != NULL)
 		link_flush(link); /* the next part of the handshake, an alert, or the hello */
 	return err;

@@ -107,5 +107,23 @@ enum err receiver_deliver(struct receiver *receiver, struct bytes body)
 		err = receiver_deliver_message(receiver, &arena, envelope, &taken);
 	if (!taken)
 		arena_fini(&arena);
+	receiver->has_delivered |= taken;
 	return err;
+}
+
+bool receiver_take_delivered(struct receiver *receiver)
+{
+	bool has_delivered = receiver->has_delivered;
+	receiver->has_delivered = false;
+	return has_delivered && receiver->transport->options.delivered != NULL;
+}
+
+void receiver_lend_thread(struct transport *transport)
+{
+	/* At most one long loan at a time. All transports of a process share the library's threads. */
+	static atomic_bool is_lent;
+	bool is_long = transport->has_spare_thread && !atomic_exchange(&is_lent, true);
+	transport->options.delivered(transport->options.argument, is_long ? TRANSPORT_LOAN_LONG : TRANSPORT_LOAN_SHORT);
+	if (is_long)
+		atomic_store(&is_lent, false);
 }

@@ -59,6 +59,7 @@ struct stream_ask {
 struct transport {
 	struct transport_options options;
 	uint64_t opened_ns, start;
+	bool has_spare_thread; /* the library has enough threads for a long loan */
 	nng_stream_listener *listener;
 	nng_aio *accepting;
 	pthread_mutex_t mutex; /* protects the tables below; a leaf */
@@ -163,6 +164,7 @@ struct receiver {
 	uint64_t peer;           /* 0: has not said hello, so its frames must be small */
 	struct stream_life life; /* of the peer */
 	bool speaks;             /* it has sent something after the hello */
+	bool has_delivered;      /* a frame was taken since receiver_take_delivered() */
 	struct buffer in;
 	size_t done;       /* position in `in` after the frames that were read */
 	size_t wanted;     /* size of the next frame, as far as it is known */
@@ -181,6 +183,10 @@ enum err receiver_next(struct receiver *receiver, struct bytes *ret_body) MUST_U
 void receiver_set_peer(struct receiver *receiver, const Peer__Hello *hello);
 /* Passes on a frame of a peer that said hello, or ignores it. ERR_PROTOCOL, ERR_WRONG_MEMBER: close the connection. */
 enum err receiver_deliver(struct receiver *receiver, struct bytes body) MUST_USE;
+/* True if frames were taken since the last call. Then the caller calls options.delivered, or receiver_lend_thread(). */
+bool receiver_take_delivered(struct receiver *receiver);
+/* Calls options.delivered with the longest loan that the library can afford. The next read must be under way. */
+void receiver_lend_thread(struct transport *transport);
 
 /* ---- binding.c: which certificate may be which member's; the transport's mutex is held ---- */
 /* The member has these URLs from now on. NULL: it is unknown again. */

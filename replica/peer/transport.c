@@ -2,6 +2,7 @@
 #include "replica/peer/transport.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -73,6 +74,9 @@ enum err transport_open(const struct transport_options *options, struct transpor
 	transport->options = *options;
 	transport->opened_ns = clock_steady_ns();
 	transport->start = random_from_system();
+	/* The library has two threads for callbacks per processor (nng 1.5, nni_taskq_sys_init). Two are too few: the
+	 * callback `speaks` may wait for the disk, too. */
+	transport->has_spare_thread = sysconf(_SC_NPROCESSORS_ONLN) > 1;
 	transport->options.name = memory_dup_string(options->name);
 	transport->options.listen_url = memory_dup_string(options->listen_url);
 	pthread_mutex_init(&transport->mutex, NULL);

@@ -66,6 +66,13 @@ enum transport_verdict {
 /* The outcomes of a request to join (peer.proto). */
 enum join_outcome { JOIN_LET_IN = 1, JOIN_ELSEWHERE, JOIN_REFUSED, JOIN_LATER };
 
+/* How long a callback may keep the library's thread. */
+enum transport_loan {
+	TRANSPORT_LOAN_NONE,  /* the connection is not read meanwhile */
+	TRANSPORT_LOAN_SHORT, /* it may compute and send, but not write to the disk */
+	TRANSPORT_LOAN_LONG,  /* for any time: other threads serve all connections, this one too */
+};
+
 struct transport;
 
 struct transport_options {
@@ -79,6 +86,8 @@ struct transport_options {
 	/* A checked frame of a member that said hello. The envelope is in the arena; both are taken if it returns
 	 * true. */
 	bool (*received)(void *argument, struct arena *arena, Peer__Envelope *envelope);
+	/* Follows the frames that came in one read, on the same thread, if `received` has taken any. May be NULL. */
+	void (*delivered)(void *argument, enum transport_loan loan);
 	/* Messages to this peer may have been lost. */
 	void (*unreachable)(void *argument, uint64_t peer);
 	/* For hellos: true if this member has made no promises yet. */

@@ -2,12 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A disk stalls for longer than an election timeout. Its node does not lead, and the others continue."""
 
+import base64
 import contextlib
+import http.client
+import json
+import signal
 import subprocess
 import tempfile
 import time
 
-from cluster import Cluster
+from cluster import STOP_SECONDS, Cluster, is_mounted
 from harness import Worker, errno_of, expect, load, require, run, save, until
 
 STALL = "20s"  # for each sync: longer than the case takes
@@ -41,6 +45,13 @@ def _said(file):
     return file.read()
 
 
+def _begin_put(node, key):
+    """Returns the connection, without waiting for the answer."""
+    connection = http.client.HTTPConnection("127.0.0.1", node.client_port)
+    connection.request("POST", "/v3/kv/put", json.dumps({"key": base64.b64encode(key.encode()).decode()}))
+    return connection
+
+
 def a_leader_whose_disk_stalls_gives_up_leadership(cluster):
     leader, others = cluster.leader(), cluster.followers()
     with stalled(leader) as has_noticed:
@@ -71,6 +82,25 @@ def a_node_whose_disk_stalls_is_not_elected(cluster):
     leader.start().wait_ready()
 
 
+def a_follower_whose_disk_stalls_serves_its_connections(cluster):
+    """Threads that bring messages and puts do the work of the replica, too. The sync must keep none that is needed."""
+    leader, follower = cluster.leader(), cluster.followers()[0]
+    puts = []
+    with stalled(follower) as has_noticed:
+        for number in range(3):  # the first one begins the sync
+            puts.append(_begin_put(follower, f"/forwarded-{number}"))
+            until(lambda number=number: (leader / f"forwarded-{number}").exists(), 10, "the follower forwards a put")
+            until(has_noticed, 10, "the follower has noticed the stall")
+        commit = leader.members()[leader.name]["commit"]
+        until(lambda: follower.members()[follower.name]["commit"] >= commit, 10, "the follower hears the leader")
+        for put in puts:
+            put.close()
+        follower.signal(signal.SIGTERM)
+        until(lambda: not is_mounted(follower.mount), STOP_SECONDS, "the follower begins to stop")
+    expect(follower.process.wait(STOP_SECONDS) == 0, "the follower stops once its disk is back")
+    follower.start().wait_ready()
+
+
 def all_nodes_can_save_after_the_stall(cluster):
     for node in cluster:
         node.wait_ready()
@@ -81,4 +111,5 @@ def all_nodes_can_save_after_the_stall(cluster):
 if __name__ == "__main__":
     require("strace")
     run(Cluster(3), a_leader_whose_disk_stalls_gives_up_leadership, all_nodes_can_save_after_the_stall,
-        a_node_whose_disk_stalls_is_not_elected, all_nodes_can_save_after_the_stall)
+        a_node_whose_disk_stalls_is_not_elected, all_nodes_can_save_after_the_stall,
+        a_follower_whose_disk_stalls_serves_its_connections, all_nodes_can_save_after_the_stall)

@@ -11,6 +11,10 @@
 /* clang-format off */
 #define COUNTERS(each) \
 	each(DELIVERED, "frames delivered") \
+	each(LOAN_NONE, "frames whose thread only woke the crew") \
+	each(LOAN_SHORT, "frames whose thread could step the core") \
+	each(LOAN_LONG, "frames whose thread could do any duty") \
+	each(FLUSHED, "proposals whose thread could step the core") \
 	each(CUT_OFF, "frames cut off") \
 	each(DROPPED, "frames dropped") \
 	each(REPEATED, "frames repeated") \

@@ -17,6 +17,7 @@
 #include "tests/sim/stack_leases.h"
 #include "tests/sim/stack_machine.h"
 #include "tests/sim/stack_model.h"
+#include "tests/sim/stack_network.h"
 
 enum {
 	HISTORY_CLIENTS = 6,
@@ -312,8 +313,11 @@ static void history_write(struct call *call, uint64_t for_ms)
 	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = txn.txn};
 	world_say(call->node, "client: command %ju: kind=%d key=%u", (uintmax_t)call->command.number,
 	          (int)call->command.kind, call->command.key);
-	enum err err = replica_propose(machine_at(call->node)->replica, &command, history_deadline_ns(for_ms),
-	                               history_wrote, call);
+	bool queues = network_has_thread(call->node) && world_chance(500000);
+	enum err err = (queues ? replica_queue : replica_propose)(machine_at(call->node)->replica, &command,
+	                                                          history_deadline_ns(for_ms), history_wrote, call);
+	if (err == ERR_OK && queues)
+		network_flush_later(call->node);
 	if (err == ERR_OK)
 		return;
 	check(err == ERR_BUSY || err == ERR_STOPPED || err == ERR_READS_ONLY);

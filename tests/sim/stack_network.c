@@ -11,15 +11,20 @@
 #include "replica/private.h"
 #include "tests/sim/stack_checker.h"
 #include "tests/sim/stack_counters.h"
+#include "tests/sim/stack_fibre.h"
 #include "tests/sim/stack_machine.h"
 
 /* The values of `magic` in a hello. A node that gets a hello sends an answer. */
 enum { NETWORK_HELLO = 1, NETWORK_ANSWER };
 
+/* Threads of a node that may be guests of its crew at once. */
+enum { NETWORK_GUESTS_MAX = 3 };
+
 struct transport {
 	struct transport_options options;
 	unsigned node;
 	bool hears;
+	unsigned guests;
 	bool answered[WORLD_NODES_MAX + 1]; /* the hello to that node was answered */
 };
 
@@ -83,6 +88,50 @@ void network_break(unsigned node, unsigned peer)
 	world_plan(WORLD_UNREACHABLE, node, world_below(5 * WORLD_MS), peer, NULL);
 }
 
+/* ---- guests of the crew ---- */
+
+bool network_has_thread(unsigned node)
+{
+	const struct transport *transport = network.transports[node];
+	return transport != NULL && transport->hears && transport->guests < NETWORK_GUESTS_MAX;
+}
+
+static void *network_lend(void *argument)
+{
+	struct transport *transport = argument;
+	bool is_long = world_chance(700000);
+	counters_add(is_long ? COUNTER_LOAN_LONG : COUNTER_LOAN_SHORT);
+	transport->options.delivered(transport->options.argument, is_long ? TRANSPORT_LOAN_LONG : TRANSPORT_LOAN_SHORT);
+	transport->guests--;
+	return NULL;
+}
+
+static void network_delivered(struct transport *transport)
+{
+	if (network_has_thread(transport->node) && world_chance(700000)) {
+		transport->guests++;
+		fibre_start(transport->node, network_lend, transport);
+	} else {
+		counters_add(COUNTER_LOAN_NONE);
+		transport->options.delivered(transport->options.argument, TRANSPORT_LOAN_NONE);
+	}
+}
+
+static void *network_flush(void *argument)
+{
+	struct transport *transport = argument;
+	counters_add(COUNTER_FLUSHED);
+	replica_flush(transport->options.argument);
+	transport->guests--;
+	return NULL;
+}
+
+void network_flush_later(unsigned node)
+{
+	network.transports[node]->guests++;
+	fibre_start(node, network_flush, network.transports[node]);
+}
+
 /* ---- frames ---- */
 
 static struct frame *network_carry(unsigned from, unsigned to, struct bytes content);
@@ -144,7 +193,9 @@ static void network_arrive(const struct frame *frame, struct transport *transpor
 		network_heed_hello(transport, envelope->hello);
 	else if (ours && envelope->cluster == transport->options.cluster)
 		taken = transport->options.received(transport->options.argument, &arena, envelope);
-	if (!taken)
+	if (taken)
+		network_delivered(transport);
+	else
 		arena_fini(&arena);
 }
 

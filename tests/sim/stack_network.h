@@ -28,5 +28,9 @@ void network_forget(unsigned node);
 /* Sends a frame that no program of ours would send, from a member that only reads. It arrives only if the receiver
  * knows by then that the member only reads. */
 void network_forge(unsigned from, unsigned to, struct bytes frame);
+/* True if the node has a free thread. Then network_flush_later() may be called. */
+bool network_has_thread(unsigned node);
+/* A thread of the node calls replica_flush() soon, as the loop of the API does. */
+void network_flush_later(unsigned node);
 /* Tells the node that its connection to the peer broke. */
 void network_break(unsigned node, unsigned peer);

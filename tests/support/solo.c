@@ -441,6 +441,17 @@ enum err replica_propose(struct replica *replica, const struct kv_command *comma
 	return err;
 }
 
+enum err replica_queue(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                       replica_proposed done, void *argument)
+{
+	return replica_propose(replica, command, deadline_ns, done, argument);
+}
+
+void replica_flush(struct replica *replica)
+{
+	(void)replica;
+}
+
 enum err replica_foresee(struct replica *replica, const struct kv_command *command)
 {
 	struct kv_command stamped = *command;

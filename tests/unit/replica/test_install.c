@@ -127,6 +127,7 @@ static void life_hear(struct life *life, Peer__Raft *raft)
 	envelope->raft = arena_take(&arena, sizeof *raft);
 	*envelope->raft = *raft;
 	REQUIRE(replica_received(life->replica, &arena, envelope));
+	replica_delivered(life->replica, TRANSPORT_LOAN_NONE);
 }
 
 /* Appends entries that the snapshot makes useless: they are from a leader whose successor has replaced them. They may

@@ -20,6 +20,11 @@ void reactor_post(struct reactor *reactor, struct reactor_task *task)
 	assert_null(already);
 }
 
+void reactor_finish_with(struct reactor *reactor, void (*finish)(void *argument), void *argument)
+{
+	finish(argument);
+}
+
 void reactor_defer(struct reactor *reactor, struct reactor_task *task)
 {
 	task->run(task);

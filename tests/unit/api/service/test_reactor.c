@@ -40,10 +40,50 @@ static void what_is_left_at_the_end_is_done(void **state)
 	assert_int_equal(defers.ran, STEPS);
 }
 
+struct asker {
+	struct reactor_task task;
+	struct reactor *reactor;
+	int finished, finished_before_deferred;
+};
+
+static void asker_finish(void *argument)
+{
+	struct asker *asker = argument;
+	asker->finished++;
+}
+
+static void asker_ask_again(struct reactor_task *task)
+{
+	struct asker *asker = (struct asker *)task;
+	asker->finished_before_deferred = asker->finished;
+	reactor_finish_with(asker->reactor, asker_finish, asker);
+}
+
+static void asker_ask(struct reactor_task *task)
+{
+	struct asker *asker = (struct asker *)task;
+	reactor_finish_with(asker->reactor, asker_finish, asker);
+	reactor_finish_with(asker->reactor, asker_finish, asker);
+	assert_int_equal(asker->finished, 0);
+	task->run = asker_ask_again;
+	reactor_defer(asker->reactor, task);
+}
+
+static void a_turn_is_finished_once_for_its_events_and_once_for_its_deferred_tasks(void **state)
+{
+	struct asker asker = {.task.run = asker_ask};
+	assert_int_equal(reactor_new(&asker.reactor), ERR_OK);
+	reactor_post(asker.reactor, &asker.task);
+	reactor_free(asker.reactor);
+	assert_int_equal(asker.finished_before_deferred, 1);
+	assert_int_equal(asker.finished, 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(what_is_left_at_the_end_is_done),
+	    cmocka_unit_test(a_turn_is_finished_once_for_its_events_and_once_for_its_deferred_tasks),
 	};
 	return UNIT_RUN(tests);
 }

@@ -42,7 +42,18 @@ static bool end_received(void *argument, struct arena *arena, Peer__Envelope *en
 		atomic_store(&end->disorder, true);
 	atomic_store(&end->last, envelope->forward->attempt);
 	atomic_fetch_add(&end->received, 1);
-	return false;
+	if (!atomic_load(&end->takes))
+		return false;
+	arena_fini(arena);
+	return true;
+}
+
+static void end_delivered(void *argument, enum transport_loan loan)
+{
+	struct end *end = argument;
+	atomic_fetch_add(&end->loans[loan], 1);
+	while (loan == TRANSPORT_LOAN_LONG && atomic_load(&end->stalls))
+		poll(NULL, 0, LOOK_MS);
 }
 
 static void end_unreachable(void *argument, uint64_t peer)
@@ -107,6 +118,7 @@ void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarn
 	                                    .listen_url = end->url,
 	                                    .security = security_of(files, !end->only_tls),
 	                                    .received = end_received,
+	                                    .delivered = end_delivered,
 	                                    .unreachable = end_unreachable,
 	                                    .directory = 1000 + id,
 	                                    .is_fresh = end_is_fresh,

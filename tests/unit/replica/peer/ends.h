@@ -31,7 +31,10 @@ struct end {
 	/* Its verdict on others, and the verdicts of others on it. */
 	_Atomic enum transport_verdict verdict;
 	atomic_uint judged[TRANSPORT_NOT_COVERED + 1];
-	atomic_bool deaf; /* refuses to hear messages */
+	atomic_bool deaf;   /* refuses to hear messages */
+	atomic_bool takes;  /* the frames, so that it is lent threads */
+	atomic_bool stalls; /* keeps a long loan */
+	atomic_uint loans[TRANSPORT_LOAN_LONG + 1];
 	atomic_uint asks;
 	atomic_uint_fast64_t ticket, directory;
 };

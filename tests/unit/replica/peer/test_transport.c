@@ -55,6 +55,46 @@ static void a_peer_that_comes_back_is_dialled_again(void **state)
 	end_close(&other);
 }
 
+static void *end_stop(void *argument)
+{
+	struct end *end = argument;
+	transport_stop(end->transport);
+	return atomic_load(&end->stalls) ? NULL : end;
+}
+
+static void a_long_loan_delays_the_stop_and_nothing_else(void **state)
+{
+	enum { FRAMES = 40 }; /* more than the library has threads */
+	struct end one = {0}, other = {.takes = true, .stalls = true};
+	unsigned long_loans = sysconf(_SC_NPROCESSORS_ONLN) > 1;
+	end_open(&other, 2);
+	for (uint64_t i = 1; i <= FRAMES; i++) {
+		if (i % 10 == 1) { /* connections end and begin meanwhile */
+			if (i != 1)
+				end_close(&one);
+			end_open_as(&one, 1, CLUSTER, i);
+			transport_start(one.transport);
+			assert_int_equal(transport_peer(one.transport, 2, "other", other.url), ERR_OK);
+			WAIT_FOR(transport_is_up(one.transport, 2));
+		}
+		assert_int_equal(end_send(&one, &other, i, 10), ERR_OK);
+		transport_flush(one.transport);
+		WAIT_FOR(atomic_load(&other.loans[TRANSPORT_LOAN_SHORT]) +
+		             atomic_load(&other.loans[TRANSPORT_LOAN_LONG]) ==
+		         i);
+		assert_int_equal(atomic_load(&other.loans[TRANSPORT_LOAN_LONG]), long_loans);
+	}
+	pthread_t stopper;
+	void *has_waited = NULL;
+	pthread_create(&stopper, NULL, end_stop, &other);
+	WAIT_FOR(!transport_is_up(one.transport, 2));
+	end_close(&one);
+	atomic_store(&other.stalls, false);
+	pthread_join(stopper, &has_waited);
+	assert_true(has_waited != NULL || long_loans == 0);
+	transport_close(other.transport);
+}
+
 struct sender {
 	struct end *from, *to;
 	atomic_bool stopping;
@@ -219,7 +259,7 @@ static void who_has_started_elsewhere_is_dialled_anew(void **state)
 static void who_cannot_dial_sends_where_it_was_dialled(void **state)
 {
 	enum { FRAMES = 200 };
-	struct end one = {0}, other = {0}, nowhere = {0};
+	struct end one = {0}, other = {.takes = true}, nowhere = {0};
 	int listener = deaf_listener(nowhere.url, 8);
 	end_open(&one, 1);
 	end_open(&other, 2);
@@ -235,6 +275,7 @@ static void who_cannot_dial_sends_where_it_was_dialled(void **state)
 	WAIT_FOR(atomic_load(&other.received) == FRAMES);
 	assert_false(atomic_load(&other.disorder));
 	assert_int_equal(atomic_load(&other.directory), 1001);
+	WAIT_FOR(atomic_load(&other.loans[TRANSPORT_LOAN_NONE]) > 0);
 	/* Messages arrive on the connection, so it is kept. */
 	transport_review(other.transport, clock_steady_ns());
 	assert_true(transport_is_up(other.transport, 1));
@@ -550,6 +591,7 @@ int main(void)
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
 	    cmocka_unit_test(nothing_is_sent_to_who_does_not_hear),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
+	    cmocka_unit_test(a_long_loan_delays_the_stop_and_nothing_else),
 	    cmocka_unit_test(an_earlier_start_of_a_member_is_refused),
 	    cmocka_unit_test(another_election_timeout_is_refused),
 	    cmocka_unit_test(who_is_turned_away_is_told_why),
