@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures etcfs, etcd and the local filesystem in one run, and prints every figure.
 
-    make bench                   everything, about half an hour
+    make bench                   everything, about 40 minutes
     bench.py [PART...]           saves events memory; with the local filesystem: files trees floor told; etcd's API: put
                                  range range-serializable txn watch million compaction; backup;
+                                 a machine in use: use gluster; large directories: directories;
                                  --quick for one short round
+    bench.py --former DIR use    also measures the etcfsd of another build directory
     bench.py --tls [PART...]     saves put: the cost of TLS between the nodes
 
 In each round the two sides take turns on the same disk. Each figure is the median of the rounds. docs/benchmarks.md
@@ -14,6 +16,7 @@ explains the tables.
 
 import argparse
 import os
+import signal
 import sys
 import time
 from pathlib import Path
@@ -22,13 +25,16 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "mount"))
 import bench_api  # noqa: E402
 import bench_backup  # noqa: E402
+import bench_directories  # noqa: E402
 import bench_files  # noqa: E402
+import bench_gluster  # noqa: E402
 import bench_tls  # noqa: E402
+import bench_use  # noqa: E402
 import events  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from etcd import Etcd  # noqa: E402
 from figures import (Table, cpu_each, daemons, latency, load, per_second, rate, ratio,  # noqa: E402
-                     resident_mib, restart, with_cpu)
+                     resident_mib, with_cpu)
 from harness import BUILDDIR, expect, require, sh  # noqa: E402
 
 WRITERS = (1, 16, 64)
@@ -49,11 +55,9 @@ def bench_saves(options):
             places = [("1 node", "leader", etcd_leader)] if count == 1 else \
                 [("3 nodes, leader", "leader", etcd_leader), ("3 nodes, follower", "follower", etcd_follower)]
             for place, role, client in places:
-                restart(cluster)
                 node = cluster.leader() if role == "leader" else cluster.followers()[0]
                 for writers in WRITERS:
                     _row_of_saves(table, options, place, writers, cluster, node, etcd, client)
-    _bench_held(options)
     with Cluster(1, starts=False) as place:
         table = Table("The disk itself", "writers", "saves/s", "µs p50 / p99")
         for writers in WRITERS:
@@ -62,24 +66,10 @@ def bench_saves(options):
 
 
 def _make_folders(cluster):
-    """Creates the directory for saves and the one for puts."""
+    """Creates the directory for saves and the one for puts, and waits as bench_api.settle() does."""
     leader = cluster.leader()
     os.mkdir(leader.mount / "saves")
-    load("put", leader.data / "control.sock", max(WRITERS), 0.1)
-
-
-def _bench_held(options):
-    table = Table("The same at the top of the mount", "writers", "saves/s", "puts/s",
-                  "save µs p50 / p99", "put µs p50 / p99", "CPU per save", "per put")
-    with Cluster(3) as cluster:
-        leader, pids = cluster.leader(), daemons(cluster)
-        places = (("save", leader.mount), ("put-top", leader.data / "control.sock"))
-        for writers in WRITERS:
-            rounds = [[with_cpu(pids, lambda kind=kind, place=place: load(kind, place, writers, options.seconds))
-                       for kind, place in places] for _ in range(options.rounds)]
-            saves, puts = zip(*rounds)
-            table.row(str(writers), per_second(saves), per_second(puts), latency(saves), latency(puts), cpu_each(saves),
-                      cpu_each(puts))
+    load("put", leader.data / "control.sock", max(WRITERS), bench_api.SETTLE_SECONDS)
 
 
 def _row_of_saves(table, options, place, writers, cluster, node, etcd, client):
@@ -140,7 +130,7 @@ def _memory(cluster, etcd):
 
 
 PARTS = {"saves": bench_saves, "events": bench_events, "memory": bench_memory, **bench_files.PARTS, **bench_api.PARTS,
-         **bench_backup.PARTS}
+         **bench_backup.PARTS, **bench_use.PARTS, **bench_gluster.PARTS, **bench_directories.PARTS}
 
 
 def print_machine():
@@ -155,13 +145,17 @@ def main():
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"one of {', '.join(PARTS)}; default: all")
     parser.add_argument("--quick", action="store_true", help="one round of one second, and a tenth of the keys")
     parser.add_argument("--tls", action="store_true", help="saves and put, with TLS between the nodes and without")
+    parser.add_argument("--former", type=lambda text: Path(text).resolve(), metavar="DIR",
+                        help="use: the etcfsd of this build directory takes turns with ours")
     options = parser.parse_args()
     options.rounds, options.seconds, options.keys = (1, 1, KEYS // 10) if options.quick else (ROUNDS, SECONDS, KEYS)
     options.million = bench_api.MILLION // 20 if options.quick else bench_api.MILLION
     options.events = EVENTS // 10 if options.quick else EVENTS
     unknown = set(options.parts) - set(bench_tls.PARTS if options.tls else PARTS)
     expect(not unknown, f"unknown parts: {unknown}")
-    require("etcd", "h2load")
+    expect(not options.former or (options.former / "etcfsd").is_file(), f"{options.former} has no etcfsd; build it")
+    require("etcd", "git", *(["h2load"] if not options.parts or "saves" in options.parts else []))
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that mounts and directories are removed
     print_machine()
     if options.tls:
         bench_tls.bench(options, WRITERS)

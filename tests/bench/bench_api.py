@@ -10,13 +10,13 @@ from functools import partial
 
 from cluster import Cluster
 from etcd import Etcd, call
-from figures import Table, cpu_each, daemons, latency, median, per_second, ratio, resident_mib, restart, with_cpu
+from figures import Table, cpu_each, daemons, latency, median, per_second, ratio, resident_mib, with_cpu
 from harness import BUILDDIR, expect, until
 
 CLIENTS = ((1, 1), (10, 1), (10, 10), (100, 10))  # connections, parallel calls on each
 KEYS = 10_000
 ROUNDS, SECONDS = 5, 1  # many short turns, because other programs may use the machine too
-WARM_SECONDS = 1
+SETTLE_SECONDS = 3
 MILLION = 1_000_000
 READY_SECONDS = 300
 SECONDS_MAX = 1800
@@ -65,9 +65,6 @@ class Ours:
 
     def pids(self):
         return daemons(self.cluster)
-
-    def restart(self):
-        restart(self.cluster)
 
     def stop(self):
         for node in self.cluster:
@@ -123,16 +120,19 @@ def bench_calls(kind, options):
                         _row_of_calls(table, options, (kind, place, nodes, count), clients, sides)
 
 
-def _begun(kind, amount, *sides):
-    """Creates the keys, then restarts both sides. Otherwise the kernels of etcfs would still hold the new directories,
-    and every node would repeat each change in them for programs that may watch. And etcd's reads are slower after many
-    writes."""
-    for side in sides:
+def settle(side):
+    """After a start or a listing, etcfs repeats changes until it has looked for watchers (docs/decisions/0032)."""
+    measured("put", side.addresses()[:1], (1, 1), SETTLE_SECONDS)
+
+
+def _begun(kind, amount, ours, theirs):
+    """Creates the keys. etcd then restarts, because its reads are slower after many writes."""
+    for side in (ours, theirs):
         measured(kind, side.addresses()[:1], (1, 1), amount)
-        side.restart()
-    for side in sides:  # finishes the work that a start leaves
-        measured("put", side.addresses()[:1], (1, 1), WARM_SECONDS)
-    return sides
+    theirs.restart()
+    for side in (ours, theirs):
+        settle(side)
+    return ours, theirs
 
 
 def _row_of_calls(table, options, what, clients, sides):

@@ -11,7 +11,7 @@ import time
 
 import events
 from cluster import Cluster
-from figures import Table, latency, load, median, tmpfs
+from figures import Table, by_turns, latency, load, median, tmpfs
 from harness import BUILDDIR, expect, save, sh
 
 FILES = 1000
@@ -38,12 +38,6 @@ def _mounts(*modes):
 ALL_MODES = ((1, "linearizable"), (3, "linearizable"), (3, "local"))
 
 
-def _by_turns(rounds, *sides):
-    """Returns a list of results for each side."""
-    results = [[side() for side in sides] for _ in range(rounds)]
-    return zip(*results)
-
-
 def _times(ours, theirs):
     return f"{median(ours, lambda one: one['p50_us']) / median(theirs, lambda one: one['p50_us']):.2f}"
 
@@ -62,7 +56,7 @@ def bench_files(options):
         for kind, name, aim in READS:
             turns = [lambda path=folder / name, kind=kind: load(kind, path, 1, options.seconds / 6)
                      for folder in folders]
-            ours, local = _by_turns(options.rounds, *turns)
+            ours, local = by_turns(options.rounds, *turns)
             table.row(where, kind, latency(ours), latency(local), _times(ours, local),
                       aim if "local reads" in where else "")
 
@@ -113,7 +107,7 @@ def bench_beside(options):
         for number in range(LARGE_FILES):
             save(folders[1] / f"large{number}", "x" * LARGE_BYTES)
         for name, step in BESIDE.items():
-            alone, beside = ([statistics.median(times) for times in _by_turns(options.rounds * 200, *(
+            alone, beside = ([statistics.median(times) for times in by_turns(options.rounds * 200, *(
                 lambda folder=folder, step=step: _step_us(step, folder) for folder in folders))])
             table.row(name, f"{alone:.0f}", f"{beside:.0f}", f"{beside / alone:.2f}", "≤ 1.2")
 
@@ -158,7 +152,7 @@ def bench_floor(options):
             os.mkdir(node / "saves")
         load("put", node.data / "control.sock", 1, 0.1)
         load("disk", disk, 1, 0.1)
-        saves, puts, writes = _by_turns(
+        saves, puts, writes = by_turns(
             options.rounds * 3, lambda node=node: load("save", node / "saves", 1, options.seconds / 6),
             lambda node=node: load("put", node.data / "control.sock", 1, options.seconds / 6),
             lambda disk=disk: load("disk", disk, 1, options.seconds / 6))

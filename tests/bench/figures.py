@@ -7,14 +7,36 @@ import os
 import statistics
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
-from harness import BUILDDIR, children, sh
+from harness import BUILDDIR, children, expect, sh
+
+LONG_SECONDS = 600
+CACHE_SECONDS = 1.2  # caches of one second have expired then
+OUTDATED_SECONDS = 2  # with --reads=open, opens are slower for this long after a change (docs/decisions/0033)
+IDLE_SECONDS, IDLE_SHARE, IDLE_LOOKS_MAX = 0.1, 0.25, 100
 
 
-def load(kind, path, threads, amount):
-    words = [BUILDDIR / "tests/bench/load", kind, path, str(threads), str(amount)]
+def load(kind, path, threads, amount, prefix=()):
+    words = [*prefix, BUILDDIR / "tests/bench/load", kind, path, str(threads), str(amount)]
     return json.loads(subprocess.run(words, check=True, capture_output=True, text=True).stdout)
+
+
+def seconds_of(command, folder, pause=0, prefix=()):
+    """The time of a shell command in a directory, after a pause. The start of the shell does not count."""
+    time.sleep(pause)
+    script = f'cd "$0" && began=$EPOCHREALTIME && {{ {command}; }} >&2 && echo $began $EPOCHREALTIME'
+    done = subprocess.run([*prefix, "bash", "-c", script, folder], stdin=subprocess.DEVNULL, capture_output=True,
+                          text=True, timeout=LONG_SECONDS, check=False, env={**os.environ, "LC_ALL": "C"})
+    expect(done.returncode == 0, f"{folder}$ {command}\n{done.stderr}(exit status {done.returncode})")
+    began, ended = map(float, done.stdout.split())
+    return ended - began
+
+
+def by_turns(rounds, *sides):
+    """Returns a list of results for each side."""
+    return list(zip(*([side() for side in sides] for _ in range(rounds))))
 
 
 def cpu_seconds(pids):
@@ -24,6 +46,15 @@ def cpu_seconds(pids):
         fields = Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rsplit(")", 1)[1].split()
         ticks += int(fields[11]) + int(fields[12])
     return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def wait_idle(pids):
+    """Work that one side does after its turn must not slow the next side down."""
+    for _ in range(IDLE_LOOKS_MAX):
+        before = cpu_seconds(pids)
+        time.sleep(IDLE_SECONDS)
+        if cpu_seconds(pids) - before < IDLE_SHARE * IDLE_SECONDS:
+            return
 
 
 def resident_mib(pids):
@@ -92,10 +123,3 @@ def with_cpu(pids, measure):
 
 def ratio(ours, theirs):
     return f"{median(ours, rate) / median(theirs, rate):.2f}"
-
-
-def restart(cluster):
-    """A kernel holds each directory that was created on it or shown to it. A new mount holds only its top."""
-    for node in cluster:  # one by one: another run of the tests could take the ports of stopped nodes
-        node.stop()
-        node.start().wait_ready()

@@ -3,7 +3,7 @@
  * Repeats one kind of file operation on some threads. Prints count and times as one line of JSON.
  *
  *     load KIND PATH THREADS SECONDS
- *     load fill DIRECTORY THREADS COUNT
+ *     load fill|fill-synced DIRECTORY THREADS COUNT
  *
  *     save         rewrite a file of 256 bytes, one per thread     (open O_TRUNC, write, close)
  *     save-synced  the same with fsync before close, which a local disk needs for a safe save
@@ -12,8 +12,8 @@
  *     list-long    the same, and lstat of each name                (what ls -l does)
  *     disk         the disk's part of a save: overwrite 256 bytes, and fdatasync, in one open file per thread in PATH
  *     put          rewrite a key of 256 bytes through the control socket PATH: /puts/w0 ..., one for each thread
- *     put-top      the same with keys directly below the top: /w0 ...; every node's kernel holds that directory
  *     fill         COUNT new files of 256 bytes in directories of 1,000
+ *     fill-synced  the same with fsync before close
  */
 #include <dirent.h>
 #include <errno.h>
@@ -143,18 +143,25 @@ static void run_disk(struct load *load, int thread)
 		load_fail("write", path);
 }
 
-static void run_fill(struct load *load, int thread)
+static void load_fill(struct load *load, enum file_end end)
 {
 	int64_t rest = atomic_fetch_sub(&load->rest, 1);
 	if (rest <= 0)
 		return;
 	int64_t number = load->count - rest;
 	char path[PATH_BYTES];
-	snprintf(path, sizeof(path), "%s/d%04" PRId64, load->path, number / FOLDER_FILES);
-	if (mkdir(path, 0755) != 0 && errno != EEXIST)
-		load_fail("mkdir", path);
 	snprintf(path, sizeof(path), "%s/d%04" PRId64 "/f%07" PRId64, load->path, number / FOLDER_FILES, number);
-	file_write(path, FILE_CLOSED);
+	file_write(path, end);
+}
+
+static void run_fill(struct load *load, int thread)
+{
+	load_fill(load, FILE_CLOSED);
+}
+
+static void run_fill_synced(struct load *load, int thread)
+{
+	load_fill(load, FILE_SYNCED);
 }
 
 static void run_put(struct load *load, int thread)
@@ -162,22 +169,26 @@ static void run_put(struct load *load, int thread)
 	putter_put(&load->putters[thread]);
 }
 
-static void run_put_top(struct load *load, int thread)
+static bool load_fills(const struct load *load)
 {
-	run_put(load, thread);
+	return load->run == run_fill || load->run == run_fill_synced;
 }
 
-static bool load_puts(const struct load *load)
+static void folders_make(const struct load *load)
 {
-	return load->run == run_put || load->run == run_put_top;
+	for (int64_t first = 0; first < load->count; first += FOLDER_FILES) {
+		char path[PATH_BYTES];
+		snprintf(path, sizeof(path), "%s/d%04" PRId64, load->path, first / FOLDER_FILES);
+		if (mkdir(path, 0755) != 0 && errno != EEXIST)
+			load_fail("mkdir", path);
+	}
 }
 
 static void putters_open(struct load *load, int threads)
 {
-	const char *folder = load->run == run_put_top ? "" : "/puts";
 	for (int i = 0; i < threads; i++) {
 		char key[PATH_BYTES];
-		snprintf(key, sizeof(key), "%s/w%d", folder, i);
+		snprintf(key, sizeof(key), "/puts/w%d", i);
 		putter_open(&load->putters[i], load->path, key, bytes_of(value, VALUE_BYTES));
 	}
 }
@@ -194,7 +205,7 @@ static const struct {
 } kinds[] = {
     {"save", run_save}, {"save-synced", run_save_synced}, {"stat", run_stat}, {"read", run_read},
     {"list", run_list}, {"list-long", run_list_long},     {"disk", run_disk}, {"fill", run_fill},
-    {"put", run_put},   {"put-top", run_put_top},
+    {"put", run_put},   {"fill-synced", run_fill_synced},
 };
 
 static load_kind kind_find(const char *name)
@@ -210,7 +221,7 @@ static void *worker_run(void *argument)
 {
 	struct worker *worker = argument;
 	struct load *load = worker->load;
-	while (load->run == run_fill ? atomic_load(&load->rest) > 0 : clock_steady_ns() < load->end_ns) {
+	while (load_fills(load) ? atomic_load(&load->rest) > 0 : clock_steady_ns() < load->end_ns) {
 		uint64_t start_ns = clock_steady_ns();
 		load->run(load, worker->number);
 		uint64_t took_ns = clock_steady_ns() - start_ns;
@@ -254,7 +265,9 @@ int main(int count, char **words)
 	static struct load load;
 	load = (struct load){.run = kind_find(words[1]), .path = words[2], .count = strtoll(words[4], NULL, 10)};
 	load.rest = load.count;
-	if (load_puts(&load))
+	if (load_fills(&load))
+		folders_make(&load);
+	if (load.run == run_put)
 		putters_open(&load, threads);
 	uint64_t start_ns = clock_steady_ns();
 	load.end_ns = start_ns + (uint64_t)(strtod(words[4], NULL) * CLOCK_NS_PER_S);
@@ -270,7 +283,7 @@ int main(int count, char **words)
 	load_print(workers, threads, clock_steady_ns() - start_ns);
 	for (int i = 0; i < threads; i++)
 		free(workers[i].samples_ns);
-	if (load_puts(&load))
+	if (load.run == run_put)
 		putters_close(&load, threads);
 	return 0;
 }

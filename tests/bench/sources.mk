@@ -14,12 +14,17 @@ tests_bench_rpcload_LDADD = $(API_PROTO_LIBS) libbase.a $(NGHTTP2_LIBS) $(PROTOB
 EXTRA_DIST += \
 	tests/bench/bench.py \
 	tests/bench/bench_api.py tests/bench/bench_backup.py \
+	tests/bench/bench_directories.py \
 	tests/bench/bench_files.py \
+	tests/bench/bench_gluster.py \
 	tests/bench/bench_quorum.py \
 	tests/bench/bench_tls.py \
+	tests/bench/bench_use.py \
 	tests/bench/etcd.py \
 	tests/bench/events.py \
-	tests/bench/figures.py
+	tests/bench/figures.py \
+	tests/bench/gluster.py \
+	tests/bench/machine.py
 
 bench: all tests/bench/load$(EXEEXT) tests/bench/commits$(EXEEXT) tests/bench/rpcload$(EXEEXT) \
 		tests/support/watch$(EXEEXT)

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A cluster in the state of machines in use, and the trees that the parts put into it."""
+
+import contextlib
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import events
+from bench_api import KEYS, Ours, measured
+from cluster import Cluster
+from figures import LONG_SECONDS
+from harness import sh, until
+
+WATCHED = ("nginx", "systemd", "cron.d")
+FOLDER_FILES = 100
+GIT = "GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 git"
+
+
+@contextlib.contextmanager
+def in_use(program=None, **options):
+    """Three nodes with KEYS files. Each mount was listed once, and has a watcher for each of WATCHED. `program`:
+    another etcfsd."""
+    with Cluster(3, starts=False, **options) as cluster, contextlib.ExitStack() as stack:
+        for node in cluster:
+            node.program = program or node.program
+        cluster.start()
+        measured("fill", Ours(cluster).addresses()[:1], (1, 1), KEYS)
+        sh(f"mkdir saves {' '.join(WATCHED)}", cwd=cluster[1].mount)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda node: sh("find . -size +1M", cwd=node.mount, seconds=LONG_SECONDS), cluster))
+        for node in cluster:
+            for name in WATCHED:
+                stack.enter_context(watching(node / name))
+        yield cluster
+
+
+@contextlib.contextmanager
+def watching(*folders):
+    """A program that reads the events of these directories. Yields a function that counts them."""
+    with tempfile.NamedTemporaryFile() as output:
+        def lines():
+            return Path(output.name).read_bytes().count(b"\n")
+
+        words = [events.WATCH, "CLOSE_WRITE|CREATE|DELETE|MOVED_TO", *(f"D={folder}" for folder in folders)]
+        with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=output):
+            until(lines, LONG_SECONDS, "the watches exist")
+            yield lambda: lines() - 1
+
+
+def make_project(folder, files):
+    """A git repository with a work tree: files of about 256 bytes, in directories of FOLDER_FILES."""
+    for number in range(files):
+        path = folder / f"d{number // FOLDER_FILES:02}" / f"f{number:04}.conf"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"setting{number:04} = on\n" * 15)
+    sh(f"{GIT} init -q --template= && {GIT} add . && "
+       f"{GIT} -c user.name=bench -c user.email=bench@example.org commit -qm all && {GIT} gc -q",
+       cwd=folder, seconds=LONG_SECONDS)
+    return folder
+
+
+def follower_with(cluster, project):
+    """Returns a follower. The cluster then has the project at /project."""
+    node = cluster.followers()[0]
+    node.etcfs("apply", "--to", "/project", project, seconds=LONG_SECONDS)
+    return node
