@@ -122,7 +122,12 @@ void kept_write(const struct work *work)
 		command_fail(EXIT_FAILED, "the work cannot be kept in TMPDIR or /tmp: %s", strerror(errno));
 		return;
 	}
-	if (!kept_write_files(work, arena_format(work->arena, "%s/files", folder)) || !kept_write_lists(work, folder)) {
+	bool is_written = kept_write_files(work, arena_format(work->arena, "%s/files", folder));
+	if (!work->is_whole) {
+		command_fail(EXIT_FAILED, "only the files before this error are kept, in %s/files", folder);
+		return;
+	}
+	if (!is_written || !kept_write_lists(work, folder)) {
 		command_fail(EXIT_FAILED, "only a part of the work is kept, in %s: set TMPDIR to a disk with room",
 		             folder);
 		return;

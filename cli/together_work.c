@@ -210,6 +210,8 @@ static enum cli_exit work_compare_name(const struct comparison *comparison, stru
 	}
 	if (name->before != NULL) {
 		name->before->has_name = true;
+		name->before->is_replaced =
+		    first == name && name->is_changed && !work_is_in_place(name) && !S_ISDIR(name->shown.mode);
 		name->before->is_touched |= name->is_changed || !work_is_in_place(name);
 	}
 	if (name->origin != NULL && !work_is_in_place(name))
@@ -223,17 +225,17 @@ enum cli_exit work_compare(struct work *work)
 	for (size_t at = 0; at < work->original_count; at++)
 		if (work->originals[at].inode != 0)
 			map_set(&comparison.origins, work->originals[at].inode, &work->originals[at]);
-	enum cli_exit status = walk_files(work->copy, work_visit, &comparison);
-	for (size_t at = 0; at < work->name_count && status == EXIT_OK; at++)
-		status = work_compare_name(&comparison, work->names[at]);
+	work->is_whole = walk_files(work->copy, work_visit, &comparison) == EXIT_OK;
+	for (size_t at = 0; at < work->name_count; at++)
+		work->is_whole = work_compare_name(&comparison, work->names[at]) == EXIT_OK && work->is_whole;
 	map_fini(&comparison.origins);
 	map_fini(&comparison.firsts);
-	return status;
+	return work->is_whole ? EXIT_OK : EXIT_FAILED;
 }
 
 bool work_is_removed(const struct work *work, const struct work_original *original)
 {
-	if (original->has_name || original->inode == 0)
+	if (!work->is_whole || original->has_name || original->inode == 0)
 		return false;
 	const struct work_original *parent = work_find(work, name_parent(proto_bytes(original->file.real->name)));
 	return parent == NULL || parent->has_name;
@@ -256,12 +258,13 @@ static enum cli_exit work_refuse(const struct work *work, const char *path, cons
 	return command_fail(EXIT_FAILED, "%s%s %s", work->directory, path + 1, why);
 }
 
-/* A moved file is saved as a new one, which only root can give to somebody else. */
+/* The node lets a user move the files of others, but neither their directories nor a second name. */
 static enum cli_exit work_check(const struct work *work, const struct work_name *name)
 {
 	struct bytes own = name->walked.name;
-	if (work->owner.is_alone && work->owner.uid != 0 && name->origin != NULL && !work_is_in_place(name) &&
-	    name->origin->file.real->uid != work->owner.uid)
+	bool is_of_other = work->owner.is_alone && work->owner.uid != 0 && name->origin != NULL &&
+	                   name->origin->file.real->uid != work->owner.uid;
+	if (is_of_other && !work_is_in_place(name) && (S_ISDIR(name->shown.mode) || name->wanted.link_to.len != 0))
 		return work_refuse(work, name->origin->path,
 		                   "belongs to another user: move or link it as root, or without etcfs together");
 	if (name->before == NULL &&
@@ -270,11 +273,20 @@ static enum cli_exit work_check(const struct work *work, const struct work_name 
 	return EXIT_OK;
 }
 
+/* In the cluster, a directory stays if its name is used again, and so does a file that an equal one replaces. */
+static bool work_has_moved(const struct work_name *name)
+{
+	return name->origin != NULL && !work_is_in_place(name) && name->wanted.link_to.len == 0 &&
+	       (!name->origin->has_name || name->origin->is_replaced);
+}
+
 static enum cli_exit work_request_name(const struct work *work, struct work_name *name, size_t *bytes,
                                        Etcfs__Control__AmendRequest *request)
 {
 	bool has_value = name->wanted.link_to.len == 0 && !S_ISDIR(name->wanted.mode);
 	enum cli_exit status = work_check(work, name);
+	if (work_has_moved(name))
+		name->wanted.moved_from = name->origin->file.real->name;
 	*bytes += local_size(&name->wanted) + (has_value ? (size_t)name->walked.stat.st_size : 0);
 	if (status == EXIT_OK && *bytes > CONTROL_FRAME_BYTES_MAX - (1 << 20))
 		return work_refuse(work, name->path,

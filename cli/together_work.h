@@ -11,8 +11,9 @@ struct work_original {
 	struct owner_file file;
 	const char *path; /* in the copy, from its top */
 	uint64_t inode;
-	bool has_name;   /* after the command, a file or directory as before has this name */
-	bool is_touched; /* it was changed, moved or replaced */
+	bool has_name;    /* after the command, a file or directory as before has this name */
+	bool is_replaced; /* the request writes a new file at this name */
+	bool is_touched;  /* it was changed, moved or replaced */
 };
 
 /* A name that the copy has after the command. */
@@ -35,6 +36,7 @@ struct work {
 	size_t original_count;
 	struct work_name **names; /* the same */
 	size_t name_count;
+	bool is_whole;    /* all names could be read; else none is known to be removed */
 	int64_t begun_ns; /* before the command */
 };
 

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "base/map.h"
 #include "tree/permit.h"
 
 struct amend {
@@ -15,6 +16,7 @@ struct amend {
 	struct bytes *wanted;    /* the keys */
 	struct tree_records now; /* at and below the path */
 	struct bytes *present;   /* their keys */
+	struct map moved;        /* the ids of the objects that a user has moved so far */
 };
 
 static enum err amend_fail(struct amend *amend, enum err err, struct bytes key, const char *what)
@@ -33,6 +35,13 @@ static bool keys_have(const struct bytes *keys, size_t count, struct bytes key)
 static bool amend_wants(const struct amend *amend, struct bytes key)
 {
 	return keys_have(amend->wanted, amend->asked->count, key);
+}
+
+/* NULL: the key is not wanted. */
+static const struct tree_want *amend_find(const struct amend *amend, struct bytes key)
+{
+	size_t at = tree_lower_bound(amend->wanted, amend->asked->count, key);
+	return amend_wants(amend, key) ? &amend->asked->wants[at] : NULL;
 }
 
 /* The key itself, or a directory above it. */
@@ -105,21 +114,35 @@ static bool amend_is_watched(const struct amend *amend, struct bytes key)
 	return bytes_have_prefix(key, watched) && (key.size == watched.size || key.data[watched.size] == '/');
 }
 
-/* A key with a lease appears and expires all the time. It counts only if the request changes it, too. */
+static bool keys_begin_with(const struct bytes *keys, size_t count, struct bytes prefix)
+{
+	size_t at = tree_lower_bound(keys, count, prefix);
+	return at < count && bytes_have_prefix(keys[at], prefix);
+}
+
+/* A key with a lease appears and expires all the time. It counts only if the request changes it, too. For a name that
+ * the user may not know, only its directory counts: else a conflict would confirm a guess. */
 static enum err amend_notice(struct amend *amend, const struct kv_record *record, const char *how)
 {
-	if (!amend_wants(amend, record->key) && !amend_removes(amend, record->key) &&
-	    (record->lease != 0 || !amend_is_watched(amend, record->key)))
+	const struct tree_amend *asked = amend->asked;
+	struct bytes key = permit_visible(&amend->permit, record->key, asked->base_revision);
+	bool is_hidden = key.size != record->key.size;
+	bool is_touched = amend_wants(amend, key) || amend_removes(amend, key) ||
+	                  (is_hidden && (keys_begin_with(amend->wanted, asked->count, key) ||
+	                                 keys_begin_with(asked->removed, asked->removed_count, key)));
+	if (!is_touched && (record->lease != 0 || !amend_is_watched(amend, key)))
 		return ERR_OK;
-	struct bytes key = permit_visible(&amend->permit, record->key);
 	return tree_fail(amend->plan, ERR_CONFLICT, "somebody else has %s %.*s in the meantime",
-	                 key.size == record->key.size ? how : "changed", (int)key.size, (const char *)key.data);
+	                 is_hidden ? "changed" : how, (int)key.size, (const char *)key.data);
 }
 
 static enum err amend_check_base(struct amend *amend)
 {
 	const struct tree_records *now = &amend->now;
 	struct tree_records then = {0};
+	struct bytes top = tree_with(amend->plan->path, '/', amend->plan->arena);
+	if (!amend_exists(amend, top))
+		return amend_fail(amend, ERR_CONFLICT, top, "does not exist any more");
 	if (amend->asked->base_revision == kv_view_revision(amend->plan->view))
 		return ERR_OK;
 	enum err err = tree_plan_read(amend->plan, amend->asked->base_revision, &then);
@@ -227,6 +250,35 @@ static bool amend_can_change(const struct kv_record *now, const struct tree_want
 	       (S_ISREG(attr.mode) || bytes_equal(now->value, want->value));
 }
 
+/* Does the request take the key from its file? */
+static bool amend_ends(const struct amend *amend, struct bytes key)
+{
+	const struct tree_want *next = tree_is_directory(key) ? NULL : amend_find(amend, key);
+	return amend_removes(amend, key) || (next != NULL && !next->is_in_place && next->link_to.size == 0);
+}
+
+/* A file can move only once: a user cannot multiply the files of others. */
+static enum err amend_permit_new(struct amend *amend, const struct tree_want *want, struct attr *attr)
+{
+	struct bytes from = want->moved_from;
+	struct kv_directory directory = {0};
+	if (from.size == 0 || amend->asked->user == NULL)
+		return permit_make(&amend->permit, want->key, attr);
+	enum err err = permit_reach(&amend->permit, from);
+	if (err != ERR_OK)
+		return err;
+	if (!amend_is_inside(amend, from) || !amend_exists(amend, from) || !amend_ends(amend, from) ||
+	    (tree_is_directory(from) && kv_directory(amend->plan->view, from, &directory) != ERR_OK))
+		return amend_fail(amend, ERR_INVALID, from, "is not moved away");
+	uint64_t id = tree_is_directory(from)
+	                  ? directory.id
+	                  : amend->now.records[tree_lower_bound(amend->present, amend->now.count, from)].id;
+	if (map_find(&amend->moved, id) != NULL)
+		return amend_fail(amend, ERR_INVALID, from, "is moved twice");
+	map_set(&amend->moved, id, amend);
+	return permit_move(&amend->permit, want, attr);
+}
+
 static enum err amend_write(struct amend *amend, const struct tree_want *want, struct arena *scratch)
 {
 	struct tree_plan *plan = amend->plan;
@@ -242,7 +294,7 @@ static enum err amend_write(struct amend *amend, const struct tree_want *want, s
 		err = is_same ? permit_change(&amend->permit, want->key, &attr)
 		              : amend_check_name(amend, want->key, scratch);
 	if (err == ERR_OK && !is_same)
-		err = permit_make(&amend->permit, want->key, &attr);
+		err = amend_permit_new(amend, want, &attr);
 	if (err != ERR_OK)
 		return err;
 	if (is_directory && now != NULL) /* a client of etcd can have given it one */
@@ -254,9 +306,7 @@ static enum err amend_write(struct amend *amend, const struct tree_want *want, s
 static enum err amend_link(struct amend *amend, const struct tree_want *want, struct arena *scratch)
 {
 	struct bytes from = want->link_to;
-	const struct tree_want *origin =
-	    amend_wants(amend, from) ? &amend->asked->wants[tree_lower_bound(amend->wanted, amend->asked->count, from)]
-	                             : NULL;
+	const struct tree_want *origin = amend_find(amend, from);
 	bool is_new = origin != NULL && !origin->is_in_place;
 	struct kv_record *now = NULL;
 	enum err err = is_new ? ERR_OK : permit_reach(&amend->permit, from);
@@ -330,5 +380,6 @@ enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked)
 		err = amend_wanted(&amend, AMEND_WRITES);
 	if (err == ERR_OK)
 		err = amend_wanted(&amend, AMEND_LINKS);
+	map_fini(&amend.moved);
 	return err == ERR_OK ? tree_plan_check(plan) : err;
 }

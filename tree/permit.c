@@ -45,11 +45,23 @@ static enum err permit_directory(const struct permit *permit, struct bytes direc
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-struct bytes permit_visible(const struct permit *permit, struct bytes key)
+static bool permit_shows(const struct permit *permit, struct bytes directory, int64_t revision)
 {
-	for (size_t size = 1; size < key.size && permit->user != NULL; size++) {
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct kv_record marker;
+	struct attr attr;
+	if (kv_look(permit->plan->view, directory, &arena, &marker) == ERR_OK && marker.mod_revision > revision)
+		return false;
+	return permit_attr(permit, directory, &arena, &attr) == ERR_OK &&
+	       permit_has(permit, &attr, MAY_READ | MAY_SEARCH);
+}
+
+struct bytes permit_visible(const struct permit *permit, struct bytes key, int64_t revision)
+{
+	for (size_t size = permit->plan->path.size + 1; size < key.size && permit->user != NULL; size++) {
 		struct bytes above = bytes_of(key.data, size);
-		if (tree_is_directory(above) && permit_directory(permit, above, MAY_READ | MAY_SEARCH) != ERR_OK)
+		if (tree_is_directory(above) && !permit_shows(permit, above, revision))
 			return above;
 	}
 	return key;
@@ -212,6 +224,30 @@ enum err permit_make(struct permit *permit, struct bytes key, struct attr *attr)
 	given.mode = above.mode & S_ISGID;
 	given.gid = given.mode != 0 ? above.gid : permit->user->gid;
 	return permit_own(permit, key, &given, attr);
+}
+
+/* A file of somebody else stays exactly as it is, and must be readable: else the user could guess its content.
+ * A directory of somebody else cannot move, because the user could put files into the new one. */
+enum err permit_move(struct permit *permit, const struct tree_want *want, struct attr *attr)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct bytes from = want->moved_from;
+	struct kv_record record;
+	struct attr was;
+	enum err err = permit_attr(permit, from, permit->plan->arena, &was);
+	if (err != ERR_OK)
+		return err;
+	bool has_type = (was.mode & S_IFMT) == (attr->mode & S_IFMT) && was.rdev == attr->rdev;
+	if (has_type && was.uid == permit->user->uid)
+		return permit_own(permit, want->key, &was, attr);
+	bool is_same = has_type && !S_ISDIR(was.mode) && acl_permits(&was, MAY_READ, permit->user) &&
+	               attr_permits_same(&was, attr) && was.mode == attr->mode && was.mtime_ns == attr->mtime_ns &&
+	               bytes_equal(was.xattrs, attr->xattrs) &&
+	               kv_get(permit->plan->view, from, &arena, &record) == ERR_OK &&
+	               bytes_equal(record.value, want->value);
+	attr->atime_ns = was.atime_ns;
+	return permit_say(permit, is_same ? ERR_OK : ERR_PERMISSION, "both move and change", from);
 }
 
 /* Others may only write. That sets the time, and takes the privileges from a program. */

@@ -118,12 +118,13 @@ struct tree_want {
 	/* Only with an attr: this is another name of an earlier file, which has this place, counted from 1. 0: a file
 	 * of its own. */
 	size_t same_as;
-	struct bytes link_to; /* the same for a file that an earlier part has written: its key */
-	bool is_bare;         /* it has no attributes, as the keys of etcd's clients */
-	bool is_open;         /* kv_record.is_open */
-	bool is_left;         /* the key stays as it is */
-	bool is_in_place;     /* only for tree_amend(): the object at the key changes, under all its names */
-	bool has_twin;        /* a directory and a file of this name are both wanted, perhaps in another part */
+	struct bytes link_to;    /* the same for a file that an earlier part has written: its key */
+	bool is_bare;            /* it has no attributes, as the keys of etcd's clients */
+	bool is_open;            /* kv_record.is_open */
+	bool is_left;            /* the key stays as it is */
+	struct bytes moved_from; /* only for tree_amend(): the key that the file had, and loses */
+	bool is_in_place;        /* only for tree_amend(): the object at the key changes, under all its names */
+	bool has_twin;           /* a directory and a file of this name are both wanted, perhaps in another part */
 };
 
 /* One of several plans for a large tree. The wanted files of all parts are in the order of their keys. Each part begins

@@ -58,13 +58,24 @@ static enum err export_add(struct export *export, const struct kv_record *record
 	return tree_shape_xattrs(attr->xattrs, arena, &file->n_xattrs, &file->xattrs);
 }
 
-/* Only what stat(2) tells. */
+/* Only what stat(2) tells, and only of a name that a listing shows now. */
 static enum err export_conceal(struct export *export, struct bytes key, struct attr attr)
 {
 	Etcfs__Control__ExportResponse *response = export->response;
+	struct rpc_call *call = export->call;
+	struct kv_view *view = export->past.view;
+	struct bytes top = tree_with(export->path, '/', &call->arena);
+	struct bytes name = bytes_of(key.data, key.size - (key.data[key.size - 1] == '/'));
+	struct kv_directory directory;
+	struct kv_record record;
 	size_t count = response->n_files;
+	enum err err =
+	    name.size != key.size ? kv_directory(view, key, &directory) : kv_look(view, key, &call->arena, &record);
+	if (err == ERR_NOT_FOUND || (key.size > top.size && !kv_may_list(view, call->caller, top, name)))
+		return rpc_refuse(call, "list", top);
 	attr.xattrs = BYTES_NONE;
-	enum err err = export_add(export, &(struct kv_record){.key = key}, &attr);
+	if (err == ERR_OK)
+		err = export_add(export, &(struct kv_record){.key = key}, &attr);
 	if (response->n_files > count)
 		response->files[count]->leave = true;
 	return err;
@@ -140,6 +151,14 @@ static struct bytes export_behind(struct export *export, struct bytes directory)
 	return bytes_of(key, LIMIT_KEY_BYTES);
 }
 
+/* A client can ask for a page that begins in a closed directory. */
+static void export_find_closed(struct export *export, struct bytes after)
+{
+	for (size_t size = export->path.size + 1; size <= after.size && export->closed.size == 0; size++)
+		if (after.data[size - 1] == '/' && !export_may_enter(export, bytes_of(after.data, size), NULL))
+			export->closed = bytes_of(after.data, size);
+}
+
 static enum err export_page(struct export *export, struct bytes after)
 {
 	const struct tree_range range = {
@@ -147,6 +166,8 @@ static enum err export_page(struct export *export, struct bytes after)
 	struct tree_records found = {0};
 	enum err err = tree_read(export->past.view, &range, &export->call->arena, &found);
 	export->before = after;
+	if (export->conceals)
+		export_find_closed(export, after);
 	for (size_t at = 0; at < found.count && err == ERR_OK && !export->is_full; at++)
 		err = export_one(export, found.records[at].key);
 	export->response->more = export->is_full || found.count == range.max;
@@ -163,6 +184,8 @@ enum err control_export(struct rpc_call *call, struct kv_view *view, void *answe
 	enum err err = tree_check_path(call, request->path);
 	export.conceals = request->conceals && caller_is_judged(call->caller) && !kv_obeys_roles(view, call->caller);
 	export.path = scope_trim(proto_bytes(request->path));
+	if (err == ERR_OK && export.conceals)
+		err = control_check_size(call, request->after.len);
 	if (err == ERR_OK)
 		err = control_check_list(call, view, tree_with(export.path, '/', &call->arena));
 	if (err == ERR_OK)

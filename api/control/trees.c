@@ -570,6 +570,8 @@ static enum err amend_read(struct rpc_call *call, const Etcfs__Control__AmendReq
 	for (size_t at = 0; at < request->n_files && err == ERR_OK; at++) {
 		const Etcfs__Control__ApplyFile *file = request->files[at];
 		wants[at].is_in_place = file->in_place;
+		if (file->moved_from.len != 0)
+			wants[at].moved_from = apply_key(call, path, proto_bytes(file->moved_from));
 		if (file->link_to.len != 0)
 			wants[at].link_to = apply_key(call, path, proto_bytes(file->link_to));
 	}

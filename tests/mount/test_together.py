@@ -119,7 +119,9 @@ def the_copy_is_alike_and_passing_through_changes_nothing(site):
 
 
 def changes_have_the_same_effect_as_on_the_mount(site):
-    n1, n2, _ = site
+    node = site.leader()
+    source = fill(site.scratch / "template")
+    sh(f"find {source} -type f -exec touch -d 2001-02-03 {{}} +")
     for number, script in enumerate((
             "sed -i s/two/2/ a/b/two; sed -i s/one/1/ hard", "echo more >>hard; ln a/one third; ln a/b/two 0",
             "mv a moved; mv link a", "rm -r a; echo file >a; rm link; mkdir link; echo x >link/x",
@@ -128,12 +130,13 @@ def changes_have_the_same_effect_as_on_the_mount(site):
             "printf 'TWO\\n' >a/b/two; touch -d 2001-02-03 a/b/two")):
         script += "; find . -type f -newermt 2002-01-01 -exec touch -d 2003-01-01 {} +"
         for name in ("direct", "copied"):
-            sh(f"find {fill(n1 / f'{name}{number}')} -type f -exec touch -d 2001-02-03 {{}} +")
+            os.mkdir(node / f"{name}{number}")
+            together(node / f"{name}{number}", f"cp -a {source}/. .")
             for key in ("bare/key", "bare/d/k") if "bare" in script else ():
-                n1.etcfs("put", f"/{name}{number}/{key}", "value")
-        sh(script, cwd=n1 / f"direct{number}")
-        makes_revisions(n1, 1, together, n1 / f"copied{number}", script)
-        expect_same_text(state(n2 / f"direct{number}"), state(n2 / f"copied{number}"), f"the results of {script}")
+                node.etcfs("put", f"/{name}{number}/{key}", "value")
+        sh(script, cwd=node / f"direct{number}")
+        makes_revisions(node, 1, together, node / f"copied{number}", script)
+        expect_same_text(state(node / f"direct{number}"), state(node / f"copied{number}"), f"the results of {script}")
 
 
 def only_changed_files_are_written_and_watchers_are_told(site):
@@ -215,6 +218,8 @@ def work_beyond_a_limit_is_kept(site):
         kept = re.search(r"kept in (.*)", said)[1]
         expect(script.split()[-1].lstrip(">") in os.listdir(kept), "the file is kept")
         shutil.rmtree(kept)
+    said = makes_revisions(n1, 0, together, n1 / "limit", f"echo a >a; mkdir -p {'x/' * 300}", status=1)
+    expect(load(re.search(r"before this error are kept, in (.*)", said)[1] + "/a") == "a\n", said)
 
 
 def home(node, name):
@@ -223,6 +228,7 @@ def home(node, name):
        "echo secret >sub/secret && echo secret >closed/name && echo root >root && echo root >roots/file && "
        "echo all >shared && echo other >sticky/other && echo listed >listed && "
        f"chown {USER.pw_uid}:{USER.pw_gid} . sub own listed && chown {OTHER.pw_uid} sticky/other && chgrp 99 team && "
+       f"mkdir grouped && echo x >grouped/x && chown -R {USER.pw_uid}:99 grouped && "
        "chmod 600 sub/secret && chmod 700 closed && chmod 666 shared && chmod 1777 sticky && chmod 2777 team && "
        "setfacl -m u:77:r listed && setfacl -dm g:78:rw team && find . -exec touch -d 2001-02-03 {} +")
     return node / name
@@ -231,8 +237,8 @@ def home(node, name):
 def a_user_gets_the_same_result_as_on_the_mount(site):
     n1 = site[1]
     script = ("echo more >>shared; sed -i s/l/L/ listed; chmod 444 own; mv own sub/moved; ln sub/moved again; "
-              "mkdir team/d ro; echo x >team/d/x; echo x >ro/x; chmod 555 ro; echo x >sticky/mine; rm -f root; "
-              "touch -d 2003-01-01 listed team/d/x ro/x sticky/mine")
+              "mkdir team/d ro; echo x >team/d/x; echo x >ro/x; chmod 555 ro; echo x >sticky/mine; mv root sub; "
+              "mv grouped renamed; touch -d 2003-01-01 listed team/d/x ro/x sticky/mine")
     direct, copied = home(n1, "user-direct"), home(n1, "user-copied")
     sh(shlex.join([*AS_USER, "sh", "-ec", script]), cwd=direct)
     makes_revisions(n1, 1, together, copied, script, user=AS_USER)
@@ -251,11 +257,24 @@ def a_user_gets_past_no_permission(site):
                           ("chmod u+s shared", "attributes of /user/shared"), ("touch roots/new", "create"),
                           ("rm roots/file", "remove /user/roots/file"), ("rm -r roots", "files in /user/roots/"),
                           ("sed -i s/r/R/ roots/file", "remove"), ("rm sticky/other", "remove /user/sticky/other"),
-                          ("chmod 777 roots", "change /user/roots/"), ("mv root mine", "root belongs to another"),
+                          ("chmod 777 roots", "change /user/roots/"), ("mv roots mine", "roots belongs to another"),
                           ("ln root mine", "root belongs to another"), ("mv sub moved", "sub/secret is not in"),
-                          ("rm -rf sub", "sub/secret is not in"), ("rmdir closed", "closed is not in")):
+                          ("rm -rf sub", "sub/secret is not in"), ("rmdir closed", "closed is not in"),
+                          ("mv root mine; echo x >>mine", "both move and change /user/root")):
         said = makes_revisions(n1, 0, together, folder, f"echo x >new; {script}", user=AS_USER, status=1)
         expect(named in said and "kept" in said, f"{script}:\n{said}")
+
+
+def a_user_copies_a_tree_of_several_pages_and_applies_kept_work(site):
+    n1 = site[1]
+    folder = home(n1, "pages")
+    together(folder, "seq -f closed/%g 1500 | xargs touch; seq -f roots/%g 1100 | xargs touch")
+    said = together(folder, "ls roots | wc -l; chmod 700 closed; ls closed; exit 9", user=AS_USER, status=9)
+    expect(said.startswith("1101\netcfs:"), said)
+    said = together(folder, "for n in 1 2 3 4 5; do head -c 1M /dev/zero >$n; done; rm own", user=AS_USER, status=1)
+    expect("4 MiB" in said, said)
+    sh(f"{shlex.join(AS_USER)} {kept_command(said, 1)}")
+    expect(os.path.getsize(folder / "5") == 1 << 20 and not os.path.exists(folder / "own"), "the work is applied")
 
 
 def a_command_that_loses_its_copy_does_not_write_directly(site):
@@ -290,5 +309,6 @@ run(Site(3), the_root_of_an_empty_store_takes_files, tar_and_cp_make_one_revisio
     a_command_that_fails_changes_nothing, a_process_that_still_writes_is_not_saved_by_half,
     changes_of_others_are_not_overwritten_and_the_work_is_kept, keys_keep_their_leases_and_may_change_meanwhile,
     work_beyond_a_limit_is_kept, a_user_gets_the_same_result_as_on_the_mount, a_user_gets_past_no_permission,
+    a_user_copies_a_tree_of_several_pages_and_applies_kept_work,
     a_command_that_loses_its_copy_does_not_write_directly, without_namespaces_the_refusal_has_a_remedy,
     without_a_quorum_the_work_is_kept)

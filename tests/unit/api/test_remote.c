@@ -237,6 +237,21 @@ static void each_key_is_judged(void **state)
 	refused(fixture, "put", &put, "may not write /closed");
 }
 
+static void an_export_conceals_names_wherever_it_begins(void **state)
+{
+	static const char *const beginnings[] = {"/open", "/private/", "/private/a"};
+	struct fixture *fixture = fixture_of(state);
+	Etcfs__Control__ExportRequest request = ETCFS__CONTROL__EXPORT_REQUEST__INIT;
+	caller = &user;
+	request.conceals = true;
+	for (size_t at = 0; at < sizeof beginnings / sizeof *beginnings; at++) {
+		request.after = proto_data(B(beginnings[at]));
+		const Etcfs__Control__Answer *answer = fixture_ask(fixture, "export", false, &request);
+		assert_string_equal(answer->error, "");
+		assert_null(memmem(answer->response.data, answer->response.len, "private/key", strlen("private/key")));
+	}
+}
+
 static void a_watch_and_the_log_leave_out(void **state)
 {
 	struct fixture *fixture = fixture_of(state);
@@ -266,8 +281,13 @@ static void a_watch_and_the_log_leave_out(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    CASE(the_client_port_takes_commands),   CASE(it_must_be_asked_for),    CASE(pages_cannot_use_it),
-	    CASE(the_number_of_clients_is_limited), CASE(each_method_is_for_some), CASE(each_key_is_judged),
+	    CASE(the_client_port_takes_commands),
+	    CASE(it_must_be_asked_for),
+	    CASE(pages_cannot_use_it),
+	    CASE(the_number_of_clients_is_limited),
+	    CASE(each_method_is_for_some),
+	    CASE(each_key_is_judged),
+	    CASE(an_export_conceals_names_wherever_it_begins),
 	    CASE(a_watch_and_the_log_leave_out),
 	};
 	return UNIT_RUN(tests);

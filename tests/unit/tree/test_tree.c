@@ -680,6 +680,80 @@ static void a_directory_with_files_keeps_its_owner_and_mode(void **state)
 	assert_int_equal(tree_check_delete(planning(world, ""), bytes_of_string("/never/")), ERR_OK);
 }
 
+/* ---- amend ---- */
+
+/* The files of makes() belong to user 5. */
+static const struct caller visitor = {.kind = CALLER_PROGRAM, .uid = 7, .gid = 7};
+
+static enum err amends(struct world *world, struct tree_amend request)
+{
+	struct tree_plan *plan = planning(world, "/d");
+	request.user = &visitor;
+	if (request.base_revision == 0)
+		request.base_revision = kv_view_revision(plan->view);
+	return tree_amend(plan, &request);
+}
+
+static void a_user_cannot_forge_a_file(void **state)
+{
+	static const struct attr own = {.uid = 7, .gid = 7}, theirs = {.uid = 5, .gid = 6},
+	                         grouped = {.uid = 7, .gid = 6};
+	struct world *world = *state;
+	makes(world, "/d/", S_IFDIR | 0777, "");
+	makes(world, "/d/f", S_IFREG | 04755, "x");
+	const struct bytes from = BYTES_LITERAL("/d/f"), key = BYTES_LITERAL("/d/new"), value = BYTES_LITERAL("x");
+	const struct {
+		struct tree_want want;
+		enum err err;
+	} cases[] = {
+	    {{key, S_IFREG | 0644, value, .attr = &own}, ERR_OK},
+	    {{key, S_IFREG | 0644, value, .attr = &theirs}, ERR_PERMISSION},
+	    {{key, S_IFREG | 0644, value, .attr = &grouped}, ERR_PERMISSION},
+	    {{key, S_IFBLK | 0644, BYTES_NONE, .attr = &own}, ERR_PERMISSION},
+	    {{key, S_IFREG | 0644, value, .attr = &own, .link_to = from}, ERR_PERMISSION},
+	    {{key, S_IFREG | 04755, value, .attr = &theirs, .moved_from = from}, ERR_INVALID},
+	    {{from, S_IFREG | 04755, value, .attr = &own, .is_in_place = true}, ERR_PERMISSION},
+	    {{BYTES_LITERAL("/d/f/"), S_IFDIR | 0755, BYTES_NONE, .attr = &own}, ERR_CONFLICT},
+	    {{BYTES_LITERAL("/d/no/parent"), S_IFREG | 0644, value, .attr = &own}, ERR_CONFLICT},
+	};
+	for (size_t at = 0; at < sizeof cases / sizeof *cases; at++)
+		if (amends(world, (struct tree_amend){.wants = &cases[at].want, .count = 1}) != cases[at].err)
+			fail_msg("case %zu", at);
+	const struct tree_want twice[] = {
+	    {BYTES_LITERAL("/d/g"), S_IFREG | 04755, value, .attr = &theirs, .moved_from = from},
+	    {key, S_IFREG | 04755, value, .attr = &theirs, .moved_from = from}};
+	assert_int_equal(amends(world, (struct tree_amend){twice, 1, &from, .removed_count = 1}), ERR_OK);
+	assert_int_equal(amends(world, (struct tree_amend){twice, 2, &from, .removed_count = 1}), ERR_INVALID);
+}
+
+static void a_chmod_between_check_and_change_fails_a_guard(void **state)
+{
+	struct world *world = *state;
+	const struct tree_want want = {BYTES_LITERAL("/d/e/new"), S_IFREG | 0644,
+	                               .attr = &(struct attr){.uid = 7, .gid = 7}};
+	makes(world, "/d/", S_IFDIR | 0755, "");
+	makes(world, "/d/e/", S_IFDIR | 0777, "");
+	assert_int_equal(amends(world, (struct tree_amend){.wants = &want, .count = 1}), ERR_OK);
+	makes(world, "/d/", S_IFDIR | 0700, "");
+	assert_false(applied(world));
+	assert_int_equal(amends(world, (struct tree_amend){.wants = &want, .count = 1}), ERR_PERMISSION);
+}
+
+static void a_conflict_tells_no_name_in_a_closed_directory(void **state)
+{
+	struct world *world = *state;
+	const struct tree_want want = {BYTES_LITERAL("/d/new"), S_IFREG | 0644,
+	                               .attr = &(struct attr){.uid = 7, .gid = 7}};
+	struct tree_amend request = {.wants = &want, .count = 1, .watched = BYTES_LITERAL("/d/closed/secret")};
+	makes(world, "/d/", S_IFDIR | 0777, "");
+	request.base_revision = makes(world, "/d/closed/", S_IFDIR | 0700, "");
+	file(world, "/d/closed/secret", "");
+	assert_int_equal(amends(world, request), ERR_OK);
+	request.watched = BYTES_LITERAL("/d");
+	assert_int_equal(amends(world, request), ERR_CONFLICT);
+	assert_string_equal(world->plan.why, "somebody else has changed /d/closed/ in the meantime");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -704,6 +778,9 @@ int main(void)
 	    CASE(each_part_removes_only_what_no_part_wants),
 	    CASE(a_key_of_a_client_comes_back_without_attributes),
 	    CASE(what_came_after_the_question_is_not_removed),
+	    CASE(a_user_cannot_forge_a_file),
+	    CASE(a_chmod_between_check_and_change_fails_a_guard),
+	    CASE(a_conflict_tells_no_name_in_a_closed_directory),
 	    CASE(a_large_directory_is_read_whole_or_given_up),
 	    CASE(a_point_of_the_history_is_a_revision),
 	    CASE(a_put_that_would_hide_files_is_refused),
