@@ -171,7 +171,7 @@ static enum cli_exit client_connect(struct client *client)
 	return err == ERR_OK ? EXIT_OK : client_complain(client, err, &problem);
 }
 
-static enum cli_exit client_timeout(const char *text, uint32_t *ret_ms)
+enum cli_exit client_timeout(const char *text, uint32_t *ret_ms)
 {
 	uint64_t ms = 0;
 	if (text != NULL && (quantity_ms(text, &ms) != ERR_OK || ms == 0))

@@ -21,6 +21,8 @@ struct client {
 	struct arena *arena;
 };
 
+/* Parses --timeout. NULL gives 0. EXIT_USAGE. */
+enum cli_exit client_timeout(const char *text, uint32_t *ret_ms) MUST_USE;
 /* EXIT_NO_CONNECTION, EXIT_USAGE. The invocation is lent until client_close(). */
 enum cli_exit client_open(const struct invocation *invocation, struct arena *arena, struct client *ret_client) MUST_USE;
 /* The same, but waits for the daemon as long as it takes. */

@@ -81,7 +81,7 @@ static enum cli_exit together_find_directory(struct together *together)
 		return command_fail(EXIT_USAGE, "%s cannot be changed: name a directory outside .etcfs", word);
 	const char *key = together_fact(together, real, "user.etcfs.key");
 	if (key == NULL && (errno == ENODATA || errno == EOPNOTSUPP))
-		return command_fail(EXIT_USAGE, "%s is not on a mount of etcfs: give a path such as /etc.d/nginx",
+		return command_fail(EXIT_FAILED, "%s is not on a mount of etcfs: give a path such as /etc.d/nginx",
 		                    word);
 	if (key == NULL)
 		return command_fail(EXIT_FAILED, "%s: %s", word, strerror(errno));
@@ -211,7 +211,10 @@ enum cli_exit command_together(const struct invocation *invocation, struct arena
 	if (room_is_around())
 		return command_fail(EXIT_USAGE, "this runs under etcfs together already: run %s without a second one",
 		                    invocation->program[0]);
-	enum cli_exit status = together_find_directory(&together);
+	uint32_t timeout_ms; /* a mistake in it is told first */
+	enum cli_exit status = client_timeout(invocation->timeout, &timeout_ms);
+	if (status == EXIT_OK)
+		status = together_find_directory(&together);
 	if (status == EXIT_OK)
 		status = together_find_node(&together);
 	if (status == EXIT_OK)

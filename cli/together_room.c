@@ -67,7 +67,7 @@ enum cli_exit room_find(const char *directory, struct arena *arena, struct room 
 	const char *below = room_read_mounts(&room, mounts, arena);
 	endmntent(mounts);
 	if (room.mount_point == NULL)
-		return command_fail(EXIT_USAGE, "%s is not on a mount of etcfs: give a path such as /etc.d/nginx",
+		return command_fail(EXIT_FAILED, "%s is not on a mount of etcfs: give a path such as /etc.d/nginx",
 		                    directory);
 	if (below != NULL)
 		return command_fail(EXIT_FAILED,

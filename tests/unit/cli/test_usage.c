@@ -33,7 +33,7 @@ static const struct {
     {"DIR", "folder", NULL},     {"COMMAND", "true", NULL},
     {"HOST", "localhost", NULL}, {"A", "1", "nonsense"},
     {"B", "now", "nonsense"},    {"WHEN", "1", "nonsense"},
-    {"N", "1", "many"},
+    {"N", "1", "many"},          {"CMD", "true", NULL},
 };
 
 /* Options that a command needs besides its arguments, or that keep it from changing this machine. */
@@ -138,23 +138,38 @@ static void expect_usage(struct line line)
 		fail_msg("%s ended with status %d", text, status);
 }
 
+/* The line has options behind the correct arguments. Behind CMD, they would belong to that program. */
+static void expect_usage_of_options(const struct command *command, struct line line)
+{
+	struct line right = line_of(command, 0, NULL);
+	if (command_takes_program(command)) {
+		memmove(&line.words[right.count - 1], &line.words[right.count],
+		        (line.count - right.count) * sizeof *line.words);
+		line.words[line.count - 1] = right.words[right.count - 1];
+	}
+	expect_usage(line);
+}
+
 static void expect_wrong_words(const struct command *command)
 {
 	struct line line = line_of(command, 0, NULL);
 	line_add(&line, "--no-such-option");
-	expect_usage(line);
+	expect_usage_of_options(command, line);
 	line = line_of(command, 0, NULL);
 	if (command->arguments_min > 0)
 		expect_usage(line_begin(command));
 	for (size_t at = command->arguments_min; at <= command->arguments_max; at++)
 		line_add(&line, "more");
-	expect_usage(line);
+	if (!command_takes_program(command))
+		expect_usage(line);
 }
 
 static void expect_wrong_arguments(const struct command *command)
 {
 	const char *argument = command->arguments;
 	for (size_t at = 1; argument[0] != '\0' && argument[0] != '|'; at++, argument = next_argument(argument)) {
+		if (at > command->arguments_max && command_takes_program(command))
+			break;
 		size_t kind = kind_of(argument + (argument[0] == '['));
 		if (kinds[kind].wrong != NULL)
 			expect_usage(line_of(command, at, kinds[kind].wrong));
@@ -172,7 +187,7 @@ static void expect_wrong_options(const struct command *command, bool asks_daemon
 			continue;
 		line_add(&line, option->name);
 		if (option->argument != NULL)
-			expect_usage(line); /* without its value */
+			expect_usage_of_options(command, line); /* without its value */
 		else
 			line.words[line.count - 1] = arena_format(&arena, "%s=maybe", option->name);
 		bool is_used = option->letter != 0 && option->letter != COMMAND_REMOTE;
@@ -180,7 +195,7 @@ static void expect_wrong_options(const struct command *command, bool asks_daemon
 		if (option->argument != NULL)
 			line_add(&line, kinds[kind].wrong != NULL ? kinds[kind].wrong : "");
 		if (option->argument == NULL || is_used || (asks_daemon && kinds[kind].wrong != NULL))
-			expect_usage(line);
+			expect_usage_of_options(command, line);
 	}
 }
 
