@@ -54,7 +54,7 @@ uint64_t __wrap_clock_steady_ns(void)
 
 struct backup_writer {
 	struct kv_view *view;
-	uint64_t made;
+	uint64_t made, size;
 };
 
 static struct {
@@ -76,6 +76,7 @@ enum err backup_writer_new(struct kv_view *view, const struct backup_wish *wish,
 {
 	*ret_writer = memory_new(sizeof **ret_writer);
 	(*ret_writer)->view = view;
+	(*ret_writer)->size = it.file_bytes;
 	it.wish = *wish;
 	atomic_fetch_add(&it.writers, 1);
 	return ERR_OK;
@@ -89,16 +90,16 @@ enum err backup_writer_next(struct backup_writer *writer, struct buffer *buffer,
 	}
 	if (it.err != ERR_OK)
 		return it.err;
-	for (int i = 0; i < PIECE_BYTES && writer->made < it.file_bytes; i++)
+	for (int i = 0; i < PIECE_BYTES && writer->made < writer->size; i++)
 		buffer_put_u8(buffer, byte_at(writer->made++));
 	atomic_store(&it.made, writer->made);
-	*ret_done = writer->made == it.file_bytes;
+	*ret_done = writer->made == writer->size;
 	return ERR_OK;
 }
 
 struct backup_progress backup_writer_progress(const struct backup_writer *writer)
 {
-	return (struct backup_progress){writer->made, it.file_bytes};
+	return (struct backup_progress){writer->made, writer->size};
 }
 
 void backup_writer_free(struct backup_writer *writer)

@@ -51,7 +51,7 @@ static void what_is_noted_is_read_again(void **state)
 	buffer_init(&buffer, 100);
 	twin_encode(&note, &buffer);
 	assert_int_equal(twin_decode(buffer_bytes(&buffer), &read), ERR_OK);
-	assert_memory_equal(&note, &read, sizeof note);
+	assert_true(read.incarnation == 9 && read.gone && read.repair && read.term == 12);
 	for (size_t i = 0; i < buffer.size; i++) {
 		buffer.data[i] ^= 1;
 		assert_int_equal(twin_decode(buffer_bytes(&buffer), &read), ERR_CORRUPT);

@@ -21,12 +21,13 @@ enum { STEPS_MAX = 60000, KEEP = 2 };
 static char folder[64], directory[96];
 static struct replica *replica;
 static struct schedule *schedule;
+static uint64_t every_s;
 
 static void begin_in(enum solo_weather weather, struct bytes passphrase)
 {
 	const struct schedule_options options = {.directory = directory,
 	                                         .data_directory = folder,
-	                                         .every_s = 1,
+	                                         .every_s = every_s,
 	                                         .keep = KEEP,
 	                                         .passphrase = passphrase,
 	                                         .node = "solo",
@@ -40,6 +41,7 @@ static void begin_in(enum solo_weather weather, struct bytes passphrase)
 static int setup(void **state)
 {
 	log_level_set(LOG_ERROR_LEVEL + 1);
+	every_s = 1;
 	atomic_store(&fake_backup.pieces, 30);
 	atomic_store(&fake_backup.written, 0);
 	snprintf(folder, sizeof folder, "/tmp/test_schedule.XXXXXX");
@@ -105,6 +107,7 @@ static void backups_come_by_themselves(void **state)
 	const char *warnings;
 	char path[512];
 	struct stat file;
+	every_s = 3600; /* so that no second one begins while this one is looked at */
 	begin_in(SOLO_FAIR, BYTES_NONE);
 	wait_for("");
 	struct replica_backups backups = status(&arena, &warnings);

@@ -272,7 +272,7 @@ static void a_service_is_named_as_its_path(void **state)
 	     "RoleRevokePermission"},
 	    {&v3lockpb__lock__descriptor, "v3lockpb.Lock", "Lock Unlock"},
 	    {&v3electionpb__election__descriptor, "v3electionpb.Election", "Campaign Proclaim Leader Observe Resign"},
-	    {&grpc__health__v1__health__descriptor, "grpc.health.v1.Health", "Check Watch"},
+	    {&grpc__health__v1__health__descriptor, "grpc.health.v1.Health", "Check List Watch"},
 	};
 	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
 		char methods[512] = "";
