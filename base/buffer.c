@@ -111,3 +111,16 @@ void buffer_put_sized(struct buffer *buffer, struct bytes bytes)
 	buffer_put_varint(buffer, bytes.size);
 	buffer_put(buffer, bytes);
 }
+
+void buffer_insert_size(struct buffer *buffer, size_t start)
+{
+	check(start <= buffer->size);
+	uint8_t raw[10];
+	size_t size = buffer->size - start;
+	buffer_put_varint(buffer, size);
+	size_t raw_size = buffer->size - start - size;
+	uint8_t *bytes = buffer->data + start;
+	memcpy(raw, bytes + size, raw_size);
+	memmove(bytes + raw_size, bytes, size);
+	memcpy(bytes, raw, raw_size);
+}

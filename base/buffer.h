@@ -36,5 +36,7 @@ void buffer_put_u64_be(struct buffer *buffer, uint64_t value);
 void buffer_put_varint(struct buffer *buffer, uint64_t value); /* LEB128, as in protobuf */
 /* varint length, then the bytes */
 void buffer_put_sized(struct buffer *buffer, struct bytes bytes);
+/* The same for bytes that were put already: inserts their length at `start`, where they begin. */
+void buffer_insert_size(struct buffer *buffer, size_t start);
 
 #define AUTO_BUFFER __attribute__((cleanup(buffer_fini)))

@@ -223,11 +223,19 @@ void database_unref(struct database *database)
 	database_free(database);
 }
 
+/* By default RocksDB counts each comparison of keys, in a thread-local variable that is slow to reach. Nobody
+ * reads these counts. The level belongs to the thread, and any thread may come here. */
+static void database_count_nothing(void)
+{
+	rocksdb_set_perf_level(rocksdb_disable);
+}
+
 /* ---- writing ---- */
 
 static enum err database_write_now(struct database *database, rocksdb_writebatch_t *batch)
 {
 	char *error = NULL;
+	database_count_nothing();
 	rocksdb_write(database->rocks, database->writes, batch, &error);
 	enum err err = database_err(database->path, error);
 	if (err != ERR_OK && err != ERR_CORRUPT && !database->is_unfinished)
@@ -331,6 +339,7 @@ enum err database_get(struct database *database, const rocksdb_readoptions_t *re
                       struct bytes key, struct arena *arena, struct bytes *ret_value)
 {
 	char *error = NULL;
+	database_count_nothing();
 	rocksdb_pinnableslice_t *slice = rocksdb_get_pinned_cf(database->rocks, reads, database->families[family],
 	                                                       (const char *)key.data, key.size, &error);
 	if (error != NULL)

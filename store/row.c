@@ -355,10 +355,10 @@ static void row_event_encode(const struct kv_event *event, struct buffer *buffer
 		row_brief_encode(&event->record, buffer);
 	if (!event->carries_prev)
 		return;
-	AUTO_BUFFER struct buffer row;
-	buffer_init(&row, ROW_CARRIED_BYTES_MAX);
-	row_record_encode(&event->prev, &row);
-	buffer_put_sized(buffer, buffer_bytes(&row));
+	size_t start = buffer->size;
+	row_record_encode(&event->prev, buffer);
+	check(buffer->size - start <= ROW_CARRIED_BYTES_MAX);
+	buffer_insert_size(buffer, start);
 }
 
 void row_change_encode(const struct kv_change *change, struct bytes drops, struct buffer *buffer)

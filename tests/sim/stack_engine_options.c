@@ -78,6 +78,11 @@ void rocksdb_writeoptions_disable_WAL(rocksdb_writeoptions_t *options, int disab
 	options->wal_off = disable;
 }
 
+void rocksdb_set_perf_level(int level)
+{
+	(void)level;
+}
+
 struct rocksdb_lru_cache_options_t {
 	size_t size;
 };

@@ -32,12 +32,32 @@ static void big_endian_numbers_sort_as_numbers(void **state)
 	assert_true(bytes_compare(buffer_bytes(&small), buffer_bytes(&large)) < 0);
 }
 
+static void a_size_that_is_inserted_equals_one_that_was_put_first(void **state)
+{
+	static const size_t sizes[] = {0, 1, 127, 128, 16383, 16384};
+	static uint8_t content[16384];
+	for (size_t i = 0; i < sizeof content; i++)
+		content[i] = (uint8_t)(i % 251);
+	AUTO_BUFFER struct buffer first;
+	AUTO_BUFFER struct buffer after;
+	buffer_init(&first, SIZE_MAX);
+	buffer_init(&after, SIZE_MAX);
+	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+		size_t start = after.size;
+		buffer_put_sized(&first, bytes_of(content, sizes[i]));
+		buffer_put(&after, bytes_of(content, sizes[i]));
+		buffer_insert_size(&after, start);
+		assert_true(bytes_equal(buffer_bytes(&first), buffer_bytes(&after)));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(appending_past_the_maximum_changes_nothing),
 	    cmocka_unit_test(consuming_drops_the_front),
 	    cmocka_unit_test(big_endian_numbers_sort_as_numbers),
+	    cmocka_unit_test(a_size_that_is_inserted_equals_one_that_was_put_first),
 	};
 	return UNIT_RUN(tests);
 }
