@@ -55,6 +55,8 @@ enum verdict file_open(struct call *call, struct kv_view *view, struct node *nod
 	if (!call->handle)
 		call->handle = handle_new_file(call->fs, node, call->info.flags);
 	call->stage = call->handle->stage;
+	if (!stage_admit(call->stage, call))
+		return VERDICT_FORBIDDEN;
 	/* The file may have been deleted before it had this handle. */
 	enum verdict verdict = stage_recover(call->stage, view, &call->scratch);
 	if (verdict != VERDICT_GO || !(call->info.flags & O_TRUNC))

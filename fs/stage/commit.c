@@ -141,21 +141,32 @@ static enum verdict commit_plan_content(struct call *call, struct kv_view *view,
 	return plan_content(plan, object, &content);
 }
 
-/* The kernel has checked no permission of the file that got the name meanwhile. The creator can read and write it
- * afterwards, and the staged mode and owner are applied to it. */
-static bool commit_may_join(const struct stage *stage, const struct object *file, uint64_t own_id)
+enum { OF_OWNER = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID | STAGE_SET_ACL };
+
+/* The creator can read and write the file afterwards, and the staged mode and owner are applied to it. */
+static bool commit_admits_creator(const struct stage *stage, const struct attr *there)
 {
-	enum { OF_OWNER = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID | STAGE_SET_ACL };
-	struct attr attr;
 	struct caller creator = stage->creator;
 	if (creator.kind != CALLER_PROGRAM)
 		creator = (struct caller){.kind = CALLER_PROGRAM, .uid = stage->attr.uid, .gid = stage->attr.gid};
-	if (creator.uid == 0 || object_id(file) == own_id)
+	return creator.uid == 0 || there->uid == creator.uid ||
+	       (!(stage->unsaved.attr_set & OF_OWNER) && acl_permits(there, R_OK | W_OK, &creator));
+}
+
+/* The kernel has checked no permission of the file that got the name meanwhile. */
+static bool commit_may_join(struct stage *stage, const struct object *file, uint64_t own_id)
+{
+	struct attr there;
+	if (object_id(file) == own_id)
 		return true;
-	if (object_attr(file, &attr) != ERR_OK)
+	if (object_attr(file, &there) != ERR_OK || !commit_admits_creator(stage, &there))
 		return false;
-	return attr.uid == creator.uid ||
-	       (!(stage->unsaved.attr_set & OF_OWNER) && acl_permits(&attr, R_OK | W_OK, &creator));
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	bool is_alike = !(stage->unsaved.attr_set & OF_OWNER) && attr_permits_same(&stage->attr, &there);
+	if (is_alike || !S_ISREG(there.mode))
+		return true; /* another type is refused later */
+	stage->unsaved.joins_other = !stage->unsaved.has_guests;
+	return stage->unsaved.joins_other;
 }
 
 /* Another file may have got the name meanwhile. Opening with O_CREAT would have opened that file, so the content
@@ -321,6 +332,8 @@ static void commit_finish(struct call *call, int error)
 	bool gone = look.state == NODE_GONE;
 	if (error == 0 && !gone && call->revision == 0)
 		error = ESTALE; /* the object was gone when this was planned, and is back: nothing was committed */
+	if (error == 0 && !gone && commit->id != look.record_id)
+		node_set_changed(stage->node); /* the kernel may have cached the staged permissions */
 	if (error == 0 && !gone)
 		node_commit(fs->nodes, stage->node, commit->id, call->revision);
 	if (error == 0 && !gone && commit->id != look.record_id && commit_was_overtaken(call)) {

@@ -63,7 +63,11 @@ static bool commit_first_name(struct call *call, struct node *parent, const char
 
 bool commit_first_node(struct call *call)
 {
-	return commit_first_stage_of(call, call->nodes[0], commit_first_resume);
+	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
+	if (!stage || stage_admit(stage, call))
+		return stage && commit_first_stage(call, stage);
+	call_finish(call, EACCES);
+	return true;
 }
 
 bool commit_first_names(struct call *call)

@@ -227,6 +227,15 @@ void stage_set_creator(struct stage *stage, const struct caller *creator)
 	stage->creator.groups = size != 0 ? memory_dup(creator->groups, size) : NULL;
 }
 
+bool stage_admit(struct stage *stage, const struct call *call)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	if (!stage->unsaved.created || call->caller.uid == 0 || call->caller.uid == stage->creator.uid)
+		return true;
+	stage->unsaved.has_guests = !stage->unsaved.joins_other;
+	return stage->unsaved.has_guests;
+}
+
 void stage_created_excl(const struct handle *handle, int32_t writer, int flags)
 {
 	struct stage *stage = handle->stage;

@@ -70,6 +70,9 @@ struct unsaved {
 	/* From a refused write until the next accepted one: TOO_LARGE or NO_SPACE. Otherwise GO. */
 	enum verdict refused;
 	struct doubt doubt; /* a commit without an answer */
+	/* Of a created file, see stage_admit(). They exclude each other. */
+	bool has_guests;  /* another user than its creator has used it */
+	bool joins_other; /* a commit was planned into a file with other permissions */
 };
 
 /* The content of an orphan that no program had open when the object was deleted. For a directory: its last key, and a
@@ -156,6 +159,9 @@ enum verdict stage_load(struct stage *stage, struct kv_view *view, struct arena 
 void stage_create(struct stage *stage, const struct attr *attr, int32_t writer, int flags);
 /* Before stage_create(). Copies the groups. */
 void stage_set_creator(struct stage *stage, const struct caller *creator);
+/* The kernel has let the call's user open or change the file. If it is new, the permissions were the staged ones, so it
+ * must not become another node's file with other permissions. False: it is becoming one already. */
+bool stage_admit(struct stage *stage, const struct call *call);
 /* An empty file was created in the cluster, and this thread will write it. sed -i, install and cp first set its mode
  * and owner. `flags`: as above, but the content is replaced by the first write through this handle. */
 void stage_created_excl(const struct handle *handle, int32_t writer, int flags);

@@ -24,7 +24,7 @@ enum {
 
 /* Saved with the attributes that were changed, whose bits leave these free. Older daemons never set them, and ignore
  * them. */
-enum { STAGE_CUT_OFF = 1 << 29, STAGE_CREATED_EXCL = 1 << 28 };
+enum { STAGE_CUT_OFF = 1 << 29, STAGE_CREATED_EXCL = 1 << 28, STAGE_HAS_GUESTS = 1 << 27 };
 
 static void working_copy_save(const struct working_copy *copy, struct buffer *buffer)
 {
@@ -102,7 +102,8 @@ static void stage_save(const struct stage *stage, struct buffer *buffer)
 	buffer_put_u64(buffer, node_id(stage->node));
 	buffer_put_u8(buffer, (uint8_t)state);
 	buffer_put_u8(buffer, stage_flags(stage));
-	int more = (stage->unsaved.cut_off ? STAGE_CUT_OFF : 0) | (stage->created_excl ? STAGE_CREATED_EXCL : 0);
+	int more = (stage->unsaved.cut_off ? STAGE_CUT_OFF : 0) | (stage->created_excl ? STAGE_CREATED_EXCL : 0) |
+	           (stage->unsaved.has_guests ? STAGE_HAS_GUESTS : 0);
 	buffer_put_u32(buffer, (uint32_t)(stage->unsaved.attr_set | more));
 	buffer_put_u32(buffer, (uint32_t)stage->failure);
 	buffer_put_u32(buffer, (uint32_t)stage->writer);
@@ -142,7 +143,8 @@ static bool stage_load_one(struct fs *fs, struct cursor *cursor)
 	if (stage->known_open)
 		writing_add(&fs->writing, node_record_id(fs->nodes, node), 0);
 	int more = (int)cursor_u32(cursor);
-	stage->unsaved.attr_set = more & ~(STAGE_CUT_OFF | STAGE_CREATED_EXCL);
+	stage->unsaved.attr_set = more & ~(STAGE_CUT_OFF | STAGE_CREATED_EXCL | STAGE_HAS_GUESTS);
+	stage->unsaved.has_guests = more & STAGE_HAS_GUESTS;
 	stage->unsaved.cut_off = more & STAGE_CUT_OFF;
 	stage->created_excl = more & STAGE_CREATED_EXCL;
 	stage->failure = (int)cursor_u32(cursor);

@@ -3,6 +3,7 @@
 """Objects that another node or a client removes while programs here hold them or name them. No call says ESTALE."""
 
 import collections
+import concurrent.futures
 import contextlib
 import errno
 import fcntl
@@ -233,10 +234,47 @@ def a_new_file_joins_the_file_of_another_user_only_with_permission(cluster):
         expect(found == (error, "root" if error else "Xoot", mode), f"{name}: {found}")
 
 
+def _errno_of_user_7(action):
+    """In another thread than the one that writes the file."""
+    os.seteuid(7)
+    try:
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            return pool.submit(errno_of, action).result()
+    finally:
+        os.seteuid(0)
+
+
+def a_new_file_that_others_use_joins_only_a_file_with_its_permissions(cluster):
+    here, there = cluster[1], cluster[2]
+    cluster.folder.chmod(0o755)
+    held = []
+    cases = {"opened": (0o600, lambda: held.append(os.open(here / "opened", os.O_RDONLY))),
+             "truncated": (0o600, lambda: os.truncate(here / "truncated", 1)),
+             "alike": (0o666, lambda: held.append(os.open(here / "alike", os.O_RDONLY)))}
+    for name, (mode, use) in cases.items():
+        umask = os.umask(0)
+        fd = os.open(here / name, os.O_WRONLY | os.O_CREAT, 0o666)
+        other = os.open(there / name, os.O_WRONLY | os.O_CREAT, mode)
+        os.umask(umask)
+        os.write(other, b"secret")
+        os.close(other)
+        _errno_of_user_7(use)
+        error = errno_of(os.fsync, fd)
+        errno_of(os.close, fd)
+        catch_up(there)
+        expect(load(there / name) == "secret", f"{name}: user 7 has changed the file")
+        if held:
+            with contextlib.suppress(OSError), open(held.pop(), "rb") as file:
+                seen = file.read() if mode == 0o600 else b""
+                expect(seen == b"", f"{name}: user 7 reads {seen}")
+            expect(error == (0 if mode == 0o666 else errno.EACCES), f"{name}: fsync says {error}")
+
+
 if __name__ == "__main__":
     require("etcdctl")
     for reads in ("linearizable", "open", "local"):
         run(Cluster(3, reads=reads), descriptors_outlive_the_names, a_removed_file_is_created_again,
             a_removed_working_directory_is_empty_and_keeps_its_attributes, lock_files_come_and_go_on_all_nodes,
             directories_and_links_come_and_go_on_all_nodes, a_directory_that_one_transaction_replaces_is_never_empty,
-            a_new_file_joins_the_file_of_another_user_only_with_permission)
+            a_new_file_joins_the_file_of_another_user_only_with_permission,
+            a_new_file_that_others_use_joins_only_a_file_with_its_permissions)
