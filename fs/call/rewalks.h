@@ -23,6 +23,7 @@ struct rewalk {
 	enum rewalk_state state;
 	uint64_t node;        /* how far the thread has come */
 	uint64_t answered_ns; /* steady clock: when */
+	uint64_t system_call; /* see struct process_call; 0: unknown */
 };
 
 struct rewalks {

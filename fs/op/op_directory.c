@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests on open directories. The first READDIR waits for the barrier, so that OPENDIR can answer at once. */
+/* Requests on open directories. The first READDIR waits for the barrier, so that OPENDIR can answer at once.
+ * With --reads=open, OPENDIR waits, too: it checks the path by which the kernel came. */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
@@ -357,21 +359,44 @@ static bool opendir_keeps_cache(struct fs *fs, struct node *node)
 	return !has_staged;
 }
 
+static enum verdict opendir_look(struct call *call, struct kv_view *view)
+{
+	return cached_path_of_directory_is_outdated(call) ? VERDICT_STALE : VERDICT_GO;
+}
+
+static void opendir_finish(struct call *call, int error)
+{
+	struct fs *fs = call->fs;
+	struct fuse_file_info *info = &call->info;
+	cached_path_opened(call, error);
+	if (error != 0) {
+		fuse_reply_err(call->req, error);
+		return;
+	}
+	struct handle *handle = handle_new_directory(fs, call->nodes[0]);
+	info->cache_readdir = opendir_keeps_cache(fs, call->nodes[0]);
+	info->keep_cache = info->cache_readdir && handle_share_listing(fs, handle);
+	info->fh = handle->number;
+	if (fuse_reply_open(call->req, info) != 0)
+		handle_free(fs, handle);
+}
+
+static const struct call_kind opendir_kind = {.need = CALL_READS, .look = opendir_look, .finish = opendir_finish};
+/* The helpers open the root, also without a quorum. */
+static const struct call_kind opendir_root_kind = {
+    .need = CALL_READS_ROOT, .look = opendir_look, .finish = opendir_finish};
+
 void op_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
-	struct node *node = node_find(fs->nodes, id);
-	if (!node) {
-		fuse_reply_err(req, ESTALE);
+	struct call *call = call_new(fs, req, id == FUSE_ROOT_ID ? &opendir_root_kind : &opendir_kind);
+	call->info = *info;
+	if (!call_take_node(call, 0, id))
 		return;
-	}
-	struct handle *handle = handle_new_directory(fs, node);
-	info->cache_readdir = opendir_keeps_cache(fs, node);
-	info->keep_cache = info->cache_readdir && handle_share_listing(fs, handle);
-	node_unpin(fs->nodes, node);
-	info->fh = handle->number;
-	if (fuse_reply_open(req, info) != 0)
-		handle_free(fs, handle);
+	if (fs->options.reads == FS_READS_OPEN)
+		call_run(call);
+	else
+		call_finish(call, 0);
 }
 
 void op_releasedir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)

@@ -154,6 +154,7 @@ static enum verdict readlink_look(struct call *call, struct kv_view *view)
 
 static void readlink_finish(struct call *call, int error)
 {
+	error = cached_path_followed(call, error); /* the lookup of the link has just passed the barrier */
 	if (error == 0)
 		fuse_reply_readlink(call->req, arena_dup_string(&call->scratch, *readlink_target(call)));
 	else

@@ -15,7 +15,7 @@
 enum {
 	PROCESS_FDS_MAX = 256,    /* to look at: a process with more of them is no shell */
 	PROCESS_INFO_BYTES = 512, /* of fdinfo: pos, flags, mnt_id and ino come first */
-	PROCESS_CALL_BYTES = 16,
+	PROCESS_CALL_BYTES = 256,
 	PROCESS_CALL_TRIES = 100, /* a thread that has sent a request goes to sleep next */
 };
 
@@ -66,25 +66,9 @@ bool process_is_opener(int32_t thread, int32_t opener)
 	return access(path, F_OK) == 0;
 }
 
-/* proc(5), syscall: the number comes first, or "running". -1: unknown. */
-static long process_call_number(int32_t thread)
+static enum process_does process_does(long number)
 {
-	char path[64], text[PROCESS_CALL_BYTES] = "";
-	snprintf(path, sizeof path, "/proc/%d/syscall", (int)thread);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -1;
-	for (int i = 0; i < PROCESS_CALL_TRIES && pread(fd, text, sizeof text - 1, 0) > 0 && text[0] == 'r'; i++)
-		sched_yield();
-	close(fd);
-	char *end;
-	long number = strtol(text, &end, 10);
-	return end != text ? number : -1;
-}
-
-enum process_call process_call(int32_t thread)
-{
-	switch (process_call_number(thread)) {
+	switch (number) {
 #ifdef SYS_open
 	case SYS_open:
 	case SYS_creat:
@@ -100,4 +84,22 @@ enum process_call process_call(int32_t thread)
 	default:
 		return PROCESS_OTHER;
 	}
+}
+
+/* proc(5), syscall: the number, the arguments, the stack pointer and the program counter; or "running". */
+struct process_call process_call(int32_t thread)
+{
+	char path[64], text[PROCESS_CALL_BYTES] = "";
+	snprintf(path, sizeof path, "/proc/%d/syscall", (int)thread);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return (struct process_call){0};
+	for (int i = 0; i < PROCESS_CALL_TRIES && pread(fd, text, sizeof text - 1, 0) > 0 && text[0] == 'r'; i++)
+		sched_yield();
+	close(fd);
+	char *end;
+	long number = strtol(text, &end, 10);
+	if (end == text)
+		return (struct process_call){0};
+	return (struct process_call){process_does(number), hash_bytes(HASH_START, bytes_of_string(text)) | 1};
 }

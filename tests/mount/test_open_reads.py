@@ -6,6 +6,7 @@ The helper of the reading node is stopped, so nothing but the checks of `open` c
 """
 
 import errno
+import fcntl
 import os
 import struct
 import time
@@ -49,6 +50,14 @@ def _swap_links(at, text):
     os.symlink("next", at / "link")
 
 
+def _swap_directories_of_links(at, text):
+    os.mkdir(at / "next")
+    save(at / "target", text)
+    os.symlink("../target", at / "next/enabled")
+    os.rename(at / "links", at / "former")
+    os.rename(at / "next", at / "links")
+
+
 # Each with the path that is opened afterwards.
 CHANGES = {
     "a save": (lambda at, text: save(at / "d/file", text), "d/file"),
@@ -60,6 +69,7 @@ CHANGES = {
     "another directory with a new file": (_swap_directories, "d/added"),
     "a rename of the directory": (lambda at, _: os.rename(at / "d", at / "e"), "d/file"),
     "another link": (_swap_links, "link/file"),
+    "another directory of links": (_swap_directories_of_links, "links/enabled"),
 }
 
 
@@ -69,9 +79,12 @@ def prepared(writer, reader, name):
     os.makedirs(there / "d")
     save(there / "d/file", "old")
     os.symlink("d", there / "link")
+    os.mkdir(there / "links")
+    os.symlink("../d/file", there / "links/enabled")
     opened(here / "link/file")
     until(lambda: reader.requests_for(os.stat, here / "d/file") < 0.5, 30, "the kernel caches the path")
     os.stat(here / "link/file")
+    os.stat(here / "links/enabled")
     return there, here
 
 
@@ -95,6 +108,49 @@ def a_file_is_made_in_the_directory_that_is_there_now(cluster):
         expect(opened(there / "d/made") == (4, b"made") and not os.path.exists(there / "former/made"), name)
 
 
+def _make_directory_again(at, text):
+    os.unlink(at / "d/file")
+    os.rmdir(at / "d")
+    os.mkdir(at / "d")
+    save(at / "d/added", text)
+
+
+def the_directory_that_is_there_now_is_listed(cluster):
+    writer, reader = cluster.followers()
+    for change in (_swap_directories, _make_directory_again):
+        there, here = prepared(writer, reader, change.__name__)
+        with reader.without_replay():
+            change(there, "new")
+            listed = os.listdir(here / "d")
+        expect(listed == os.listdir(there / "d"), f"after {change.__name__}, the listing is {listed}")
+
+
+def an_open_that_failed_does_not_excuse_the_next_one(cluster):
+    writer, reader = cluster.followers()
+    there, here = prepared(writer, reader, "excuse")
+    save(there / "d/fresh", "old")
+    os.chmod(there / "d", 0o775)
+    expect(opened(here / "d/missing") == "ENOENT", "the second walk ends without an open")
+    os.stat(here / "d/fresh")
+    with reader.without_replay():
+        save(there / "d/new", "the new content")
+        os.rename(there / "d/new", there / "d/fresh")
+        seen = opened(here / "d/fresh")
+    expect(seen == opened(there / "d/fresh"), f"the file is {seen}")
+
+
+def a_path_without_names_opens_the_file_as_it_is_now(cluster):
+    """Like a bind mount of one file, with which containers get their configuration."""
+    writer, reader = cluster.followers()
+    there, here = prepared(writer, reader, "bound")
+    fd = os.open(here / "d/file", os.O_PATH)
+    with reader.without_replay():
+        save(there / "d/file", "the new content")
+        seen = opened(f"/proc/self/fd/{fd}")
+    os.close(fd)
+    expect(seen == opened(there / "d/file"), f"the file is {seen}")
+
+
 def a_name_that_was_removed_can_be_made_at_once(cluster):
     writer, reader = cluster.followers()
     there, here = prepared(writer, reader, "lock")
@@ -104,7 +160,19 @@ def a_name_that_was_removed_can_be_made_at_once(cluster):
         os.rename(there / "d", there / "e")
         os.mkdir(here / "e/below")
         os.unlink(there / "link")
-        expect(os.listdir(here) == ["e"], f"a listing is new: {os.listdir(here)}")
+        expect(sorted(os.listdir(here)) == ["e", "links"], f"a listing is new: {os.listdir(here)}")
+
+
+def a_lock_shows_what_its_last_holder_has_saved(cluster):
+    writer, reader = cluster.followers()
+    there, here = prepared(writer, reader, "locked")
+    with open(here / "d/file", "rb", buffering=0) as file, reader.without_replay():
+        with open(there / "d/file", "ab", buffering=0) as other:
+            fcntl.flock(other, fcntl.LOCK_EX)
+            os.fstat(file.fileno())
+            other.write(b" and new")
+        fcntl.flock(file, fcntl.LOCK_EX)
+        expect(file.seek(0, os.SEEK_END) == len("old and new"), f"the file ends at {file.tell()}")
 
 
 def _as_alice(action):
@@ -129,6 +197,24 @@ def permissions_count_at_once(cluster):
             expect(look() == (3, b"old"), f"{closed} is open again")
 
 
+def permissions_count_where_the_path_begins(cluster):
+    writer, reader = cluster.followers()
+    cluster.folder.chmod(0o755)
+    there, here = prepared(writer, reader, "begins")
+    fd = os.open(here / "d", os.O_PATH)
+    looks = {"a working directory": (there / "d", lambda: os.close(os.open("file", os.O_RDONLY, dir_fd=fd))),
+             "a listed directory": (there / "d", lambda: os.listdir(here / "d")),
+             "the top of the mount": (writer.mount, lambda: load(here / "d/file"))}
+    for what, (closed, look) in looks.items():
+        until(lambda look=look: errno_of(_as_alice, look) == 0, 30, f"{what} is open to alice")
+        with reader.without_replay():
+            os.chmod(closed, 0o700)
+            error = errno_of(_as_alice, look)
+            os.chmod(closed, 0o755)
+        expect(error == errno.EACCES, f"{what} is closed to alice")
+    os.close(fd)
+
+
 def attributes_follow_soon_without_events(cluster):
     writer, reader = cluster.followers()
     there, here = prepared(writer, reader, "soon")
@@ -146,10 +232,16 @@ def readers_of_a_changing_path_get_no_error(cluster):
     writer, reader = cluster.followers()
     there, here = prepared(writer, reader, "busy")
     seen = []
-    readers = [Worker(lambda: seen.append(opened(here / "d/file"))) for _ in range(READERS)]
+
+    def read():
+        seen.extend(opened(here / path) for path in ("d/file", "link/../links/enabled"))
+        errors = [errno_of(os.listdir, here / path) for path in ("d", "link", "links/..")]
+        seen.extend(errno.errorcode[error] for error in errors if error)
+
+    readers = [Worker(read) for _ in range(READERS)]
     for turn in range(REPLACEMENTS):
         _replace(there, f"{turn:03}")
-        os.utime(there / "d")
+        os.utime(there / ("d", ".")[turn % 2])
     for worker in readers:
         worker.stop()
     expect(seen and not {found for found in seen if isinstance(found, str)}, f"the readers got {set(seen)}")
@@ -189,5 +281,8 @@ if __name__ == "__main__":
     require()
     run(Cluster(3, reads="open", read_timeout="3s"), a_file_is_opened_as_it_is_now,
         a_file_is_made_in_the_directory_that_is_there_now, a_name_that_was_removed_can_be_made_at_once,
+        the_directory_that_is_there_now_is_listed, an_open_that_failed_does_not_excuse_the_next_one,
+        a_path_without_names_opens_the_file_as_it_is_now, permissions_count_where_the_path_begins,
+        a_lock_shows_what_its_last_holder_has_saved,
         permissions_count_at_once, attributes_follow_soon_without_events, readers_of_a_changing_path_get_no_error,
         fanotify_opens_the_file_of_an_event, whoever_watches_gets_the_event, a_node_that_is_cut_off_soon_shows_nothing)
