@@ -78,6 +78,8 @@ static void takeover_save(struct fs *fs, struct buffer *buffer)
 	history_save(fs->history, buffer);
 	replay_save(fs->replay, buffer);
 	last_lookups_save(&fs->last_lookups, buffer);
+	if (fs->options.reads == FS_READS_OPEN) /* daemons without this mode refuse the terms */
+		rewalks_save(&fs->rewalks, buffer);
 	stage_save_doubts(fs, buffer);
 }
 
@@ -147,7 +149,9 @@ static const char *takeover_load(struct fs *fs, struct cursor *cursor, int64_t r
 	             stage_load_all(fs, cursor) == ERR_OK && handle_load_all(fs, cursor) == ERR_OK &&
 	             lock_table_load(fs->locks, cursor) == ERR_OK && history_load(fs->history, cursor) == ERR_OK &&
 	             replay_load(fs->replay, cursor) == ERR_OK &&
-	             last_lookups_load(&fs->last_lookups, cursor) == ERR_OK && stage_load_doubts(fs, cursor) == ERR_OK;
+	             last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
+	             (fs->options.reads != FS_READS_OPEN || rewalks_load(&fs->rewalks, cursor) == ERR_OK) &&
+	             stage_load_doubts(fs, cursor) == ERR_OK;
 	nodes_unpin(fs, nodes, count);
 	if (!whole)
 		return "the saved state is damaged";

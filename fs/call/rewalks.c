@@ -56,3 +56,37 @@ void rewalks_put(struct rewalks *rewalks, int32_t thread, struct rewalk rewalk)
 	free(map_remove(&rewalks->newer, (uint64_t)thread));
 	map_set(&rewalks->newer, (uint64_t)thread, entry);
 }
+
+static void rewalks_save_half(const struct map *entries, struct buffer *buffer)
+{
+	uint64_t thread;
+	void *entry;
+	for (size_t at = 0; map_next(entries, &at, &thread, &entry);) {
+		const struct rewalk *rewalk = entry;
+		buffer_put_u32(buffer, (uint32_t)thread);
+		buffer_put_u8(buffer, (uint8_t)rewalk->state);
+		buffer_put_u64(buffer, rewalk->node);
+		buffer_put_u64(buffer, rewalk->answered_ns);
+		buffer_put_u64(buffer, rewalk->system_call);
+	}
+}
+
+void rewalks_save(struct rewalks *rewalks, struct buffer *buffer)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&rewalks->mutex);
+	rewalks_save_half(&rewalks->older, buffer);
+	rewalks_save_half(&rewalks->newer, buffer);
+	buffer_put_u32(buffer, 0);
+}
+
+enum err rewalks_load(struct rewalks *rewalks, struct cursor *cursor)
+{
+	for (int32_t thread; (thread = (int32_t)cursor_u32(cursor)) > 0;) {
+		struct rewalk rewalk = {.state = cursor_u8(cursor)};
+		rewalk.node = cursor_u64(cursor);
+		rewalk.answered_ns = cursor_u64(cursor);
+		rewalk.system_call = cursor_u64(cursor);
+		rewalks_put(rewalks, thread, rewalk);
+	}
+	return cursor->bad ? ERR_CORRUPT : ERR_OK;
+}

@@ -12,6 +12,9 @@
 #include <pthread.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
+#include "base/cursor.h"
+#include "base/err.h"
 #include "base/map.h"
 
 /* Threads in the table. A walk can end without a request, so entries stay behind: the older half goes then. */
@@ -37,3 +40,7 @@ void rewalks_fini(struct rewalks *rewalks);
 struct rewalk rewalks_take(struct rewalks *rewalks, int32_t thread);
 /* The thread must not be 0. */
 void rewalks_put(struct rewalks *rewalks, int32_t thread, struct rewalk rewalk);
+
+/* For the next daemon, which gets the rest of these walks. ERR_CORRUPT. */
+void rewalks_save(struct rewalks *rewalks, struct buffer *buffer);
+enum err rewalks_load(struct rewalks *rewalks, struct cursor *cursor) MUST_USE;

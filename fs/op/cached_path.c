@@ -62,7 +62,12 @@ bool cached_path_is_outdated(struct call *call)
 {
 	if (!cached_path_applies(call))
 		return false;
-	if (cached_path_take(call).node == node_id(call->nodes[0]) || !cached_path_has_changed(call))
+	struct rewalk rewalk = cached_path_take(call);
+	if (rewalk.node == node_id(call->nodes[0])) {
+		rewalks_put(&call->fs->rewalks, call->thread, rewalk); /* the next daemon may get this request again */
+		return false;
+	}
+	if (!cached_path_has_changed(call))
 		return false;
 	/* fanotify opens the file of an event while a program reads the event. There is no path, and no second try. */
 	return process_call(call->thread).does != PROCESS_READS;
@@ -79,10 +84,12 @@ void cached_path_opened(struct call *call, int error)
 {
 	if (!cached_path_applies(call))
 		return;
-	if (error == ESTALE)
+	if (error == ESTALE) {
 		cached_path_walk_again(call);
-	else
-		last_nodes_forget(&call->fs->last_stale, call->thread);
+		return;
+	}
+	rewalks_take(&call->fs->rewalks, call->thread);
+	last_nodes_forget(&call->fs->last_stale, call->thread);
 }
 
 /* If a name that the kernel knew is missing, it looks the name up once more. That may also be the thread's next system

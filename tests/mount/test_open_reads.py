@@ -7,6 +7,7 @@ The helper of the reading node is stopped, so nothing but the checks of `open` c
 
 import errno
 import fcntl
+import itertools
 import os
 import struct
 import time
@@ -14,9 +15,11 @@ import time
 import watched
 from cluster import Cluster
 from harness import Worker, errno_of, expect, load, require, run, save, sh, until
+from test_takeover import restart
 
 ALICE = 1000
 ROUNDS = 8
+RESTARTS = 5
 CACHE_SECONDS = 1
 READERS, REPLACEMENTS = 4, 100
 
@@ -247,6 +250,20 @@ def readers_of_a_changing_path_get_no_error(cluster):
     expect(seen and not {found for found in seen if isinstance(found, str)}, f"the readers got {set(seen)}")
 
 
+def a_second_walk_survives_a_restart_in_place(cluster):
+    """After a restart every path is outdated, so the next restart comes in the middle of second walks."""
+    writer, reader = cluster.followers()
+    _, here = prepared(writer, reader, "restarts")
+    seen, numbers = set(), itertools.count()
+    workers = [Worker(lambda: seen.add(errno_of(load, here / "d/file"))) for _ in range(READERS)]
+    workers.append(Worker(lambda: seen.add(errno_of(save, here / f"d/{next(numbers)}", ""))))
+    for _ in range(RESTARTS):
+        restart(reader)
+    for worker in workers:
+        worker.stop()
+    expect(0 in seen and errno.ESTALE not in seen, f"the programs got the errors {seen}")
+
+
 def fanotify_opens_the_file_of_an_event(cluster):
     writer, reader = cluster.followers()
     there, here = prepared(writer, reader, "marked")
@@ -285,4 +302,5 @@ if __name__ == "__main__":
         a_path_without_names_opens_the_file_as_it_is_now, permissions_count_where_the_path_begins,
         a_lock_shows_what_its_last_holder_has_saved,
         permissions_count_at_once, attributes_follow_soon_without_events, readers_of_a_changing_path_get_no_error,
+        a_second_walk_survives_a_restart_in_place,
         fanotify_opens_the_file_of_an_event, whoever_watches_gets_the_event, a_node_that_is_cut_off_soon_shows_nothing)
