@@ -78,6 +78,23 @@ static struct bytes acl_encode(const struct acl *acl, struct arena *arena)
 	return arena_dup(arena, buffer_bytes(&buffer));
 }
 
+/* acl(5), "Valid ACLs", in the order of tags that the kernel needs. Each tag is one bit. */
+bool acl_is_valid(struct bytes list)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct acl acl;
+	bool is_valid = acl_decode(list, &arena, &acl) == ERR_OK;
+	for (size_t i = 0; is_valid && i < acl.count; i++) {
+		unsigned tag = acl.entries[i].tag, before = i > 0 ? acl.entries[i - 1].tag : 0;
+		if (tag == ACL_USER || tag == ACL_GROUP)
+			is_valid = tag >= before && acl.mask != NULL && acl.entries[i].id != (uint32_t)ACL_UNDEFINED_ID;
+		else
+			is_valid = tag > before && tag <= ACL_OTHER && (tag & (tag - 1)) == 0;
+	}
+	return is_valid;
+}
+
 /* ---- a list and a mode ---- */
 
 static uint32_t acl_mode(const struct acl *acl)

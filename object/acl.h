@@ -22,6 +22,8 @@ bool acl_is_name(const char *name);
 
 enum { ACL_ENTRIES_MAX = 4096 }; /* a new directory has two lists, and both must fit beside its other xattrs */
 
+/* Would the kernel take this list? For those that do not come from it. */
+bool acl_is_valid(struct bytes list);
 /* Sets the access list, and the mode with it. An empty list removes it. Memory: the arena. ERR_INVALID,
  * ERR_TOO_LARGE, ERR_CORRUPT. */
 enum err acl_set_access(struct attr *attr, struct bytes list, struct arena *arena) MUST_USE;

@@ -3,12 +3,8 @@
 
 #include "base/buffer.h"
 #include "base/cursor.h"
-#include "base/limits.h"
 
-enum {
-	XATTR_BYTES_MAX = LIMIT_ATTR_BYTES - 1024, /* leaves room for the other attributes */
-	XATTR_HEAD_BYTES_MAX = 20,                 /* the sizes of name and value */
-};
+enum { XATTR_HEAD_BYTES_MAX = 20 /* the sizes of name and value */ };
 
 bool xattr_is_etcfs(const char *name)
 {
@@ -18,8 +14,7 @@ bool xattr_is_etcfs(const char *name)
 bool xattr_is_kept(const char *name)
 {
 	struct bytes text = bytes_of_string(name);
-	return (bytes_have_prefix(text, BYTES_LITERAL("user.")) && !xattr_is_etcfs(name)) ||
-	       bytes_have_prefix(text, BYTES_LITERAL("trusted."));
+	return (bytes_have_prefix(text, BYTES_LITERAL("user.")) && !xattr_is_etcfs(name)) || xattr_is_trusted(text);
 }
 
 enum err xattr_find(struct bytes xattrs, struct bytes name, struct bytes *ret_value)
@@ -87,7 +82,7 @@ enum err xattr_names(struct bytes xattrs, enum xattr_reader reader, struct arena
 	while (!cursor.bad && cursor.rest.size != 0) {
 		struct bytes name = cursor_sized(&cursor);
 		cursor_sized(&cursor);
-		if (reader != XATTR_ROOT && bytes_have_prefix(name, BYTES_LITERAL("trusted.")))
+		if (reader != XATTR_ROOT && xattr_is_trusted(name))
 			continue;
 		buffer_put(&buffer, name);
 		buffer_put_u8(&buffer, 0);

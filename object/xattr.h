@@ -7,11 +7,20 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "base/limits.h"
+
+enum { XATTR_BYTES_MAX = LIMIT_ATTR_BYTES - 1024 }; /* leaves room for the other attributes */
 
 #define XATTR_ETCFS "user.etcfs." /* read-only; their values come from the store */
 bool xattr_is_etcfs(const char *name);
 /* user.* and trusted.*, except user.etcfs.*. */
 bool xattr_is_kept(const char *name);
+
+/* xattr(7): only root sees and changes trusted.*. */
+static inline bool xattr_is_trusted(struct bytes name)
+{
+	return bytes_have_prefix(name, BYTES_LITERAL("trusted."));
+}
 
 /* ERR_NOT_FOUND, ERR_CORRUPT. */
 enum err xattr_find(struct bytes xattrs, struct bytes name, struct bytes *ret_value) MUST_USE;

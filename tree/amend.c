@@ -24,6 +24,22 @@ static enum err amend_fail(struct amend *amend, enum err err, struct bytes key, 
 	return tree_fail(amend->plan, err, "%.*s %s", (int)key.size, (const char *)key.data, what);
 }
 
+static enum err amend_go_on(const struct amend *amend)
+{
+	const struct tree_plan *plan = amend->plan;
+	return plan->give_up != NULL && plan->give_up(plan->argument) ? ERR_CANCELED : ERR_OK;
+}
+
+/* All records at and below the path. */
+static enum err amend_list(struct amend *amend, int64_t revision, struct tree_records *ret_records)
+{
+	enum err err = tree_plan_read(amend->plan, revision, ret_records);
+	if (err == ERR_OK && ret_records->count > TREE_KEYS_MAX)
+		return tree_fail(amend->plan, ERR_LIMIT, "the directory has more than %d files: choose a smaller one",
+		                 TREE_KEYS_MAX);
+	return err;
+}
+
 /* ---- the request ---- */
 
 static bool keys_have(const struct bytes *keys, size_t count, struct bytes key)
@@ -85,9 +101,6 @@ static enum err amend_check_request(struct amend *amend)
 	const struct tree_amend *asked = amend->asked;
 	if (asked->base_revision <= 0)
 		return tree_fail(amend->plan, ERR_INVALID, "the revision of the copy is missing");
-	if (asked->count + asked->removed_count > TREE_OPS_MAX)
-		return tree_fail(amend->plan, ERR_LIMIT, "%zu changes are more than the %d that one revision can hold",
-		                 asked->count + asked->removed_count, TREE_OPS_MAX);
 	for (size_t at = 0; at < asked->removed_count; at++) {
 		struct bytes key = asked->removed[at];
 		if (!amend_is_inside(amend, key) || (at > 0 && bytes_compare(asked->removed[at - 1], key) >= 0) ||
@@ -131,9 +144,24 @@ static enum err amend_notice(struct amend *amend, const struct kv_record *record
 	                  (is_hidden && (keys_begin_with(amend->wanted, asked->count, key) ||
 	                                 keys_begin_with(asked->removed, asked->removed_count, key)));
 	if (!is_touched && (record->lease != 0 || !amend_is_watched(amend, key)))
-		return ERR_OK;
+		return amend_go_on(amend);
 	return tree_fail(amend->plan, ERR_CONFLICT, "somebody else has %s %.*s in the meantime",
 	                 is_hidden ? "changed" : how, (int)key.size, (const char *)key.data);
+}
+
+/* The user cannot have copied a directory that was out of reach, and must not learn what it had then. */
+static enum err amend_check_way(struct amend *amend)
+{
+	const struct tree_plan *plan = amend->plan;
+	struct tree_sight then = {.view = plan->view,
+	                          .revision = amend->asked->base_revision,
+	                          .user = amend->asked->user,
+	                          .path = plan->path};
+	struct bytes closed;
+	enum err err = tree_find_hiding(&then, plan->path, &closed);
+	return err == ERR_OK && closed.size != 0
+	           ? amend_fail(amend, ERR_CONFLICT, closed, "was closed at the revision of the copy")
+	           : err;
 }
 
 static enum err amend_check_base(struct amend *amend)
@@ -145,10 +173,12 @@ static enum err amend_check_base(struct amend *amend)
 		return amend_fail(amend, ERR_CONFLICT, top, "does not exist any more");
 	if (amend->asked->base_revision == kv_view_revision(amend->plan->view))
 		return ERR_OK;
-	enum err err = tree_plan_read(amend->plan, amend->asked->base_revision, &then);
+	enum err err = amend_list(amend, amend->asked->base_revision, &then);
 	if (err == ERR_COMPACTED)
 		return tree_fail(amend->plan, err,
 		                 "the copy is older than the history, so changes of others are unknown");
+	if (err == ERR_OK)
+		err = amend_check_way(amend);
 	for (size_t old = 0, new = 0; err == ERR_OK && (old < then.count || new < now->count);) {
 		int order = old == then.count   ? 1
 		            : new == now->count ? -1
@@ -204,8 +234,11 @@ static enum err amend_remove(struct amend *amend, size_t place)
 		tree_plan_delete(amend->plan, &amend->now.records[at]);
 		return tree_plan_check(amend->plan);
 	}
-	for (; err == ERR_OK && at < amend->now.count && bytes_have_prefix(amend->present[at], key); at++)
-		err = permit_remove_below(&amend->permit, key, amend->present[at]);
+	for (; err == ERR_OK && at < amend->now.count && bytes_have_prefix(amend->present[at], key); at++) {
+		err = amend_go_on(amend);
+		if (err == ERR_OK)
+			err = permit_remove_below(&amend->permit, key, amend->present[at]);
+	}
 	if (err == ERR_OK)
 		tree_plan_delete_directory(amend->plan, key);
 	return err == ERR_OK ? tree_plan_check(amend->plan) : err;
@@ -222,7 +255,7 @@ static enum err amend_check_new(struct amend *amend, struct bytes key, struct ar
 		return amend_fail(amend, ERR_CONFLICT, key, "does not exist any more");
 	if (!amend_wants(amend, parent) && !amend_exists(amend, parent))
 		return amend_fail(amend, ERR_CONFLICT, parent, "does not exist any more");
-	if (amend_stays(amend, twin))
+	if (amend_stays(amend, twin) || amend_wants(amend, twin))
 		return amend_fail(amend, ERR_CONFLICT, twin, "is in the way");
 	return permit_add(&amend->permit, key);
 }
@@ -315,6 +348,8 @@ static enum err amend_link(struct amend *amend, const struct tree_want *want, st
 		return amend_fail(amend, ERR_CONFLICT, from, "is no file that can get another name");
 	if (err == ERR_OK && !is_new)
 		err = permit_link(&amend->permit, from);
+	else if (err == ERR_OK)
+		err = permit_link_new(&amend->permit, origin);
 	if (err == ERR_OK)
 		err = amend_check_name(amend, want->key, scratch);
 	if (err == ERR_OK)
@@ -328,19 +363,21 @@ static enum err amend_wanted(struct amend *amend, enum amend_round round)
 {
 	AUTO_ARENA struct arena scratch;
 	arena_init(&scratch);
-	struct tree_plan *plan = amend->plan;
+	amend->permit.scratch = &scratch;
 	enum err err = ERR_OK;
 	for (size_t at = 0; at < amend->asked->count && err == ERR_OK; at++) {
 		const struct tree_want *want = &amend->asked->wants[at];
 		if ((want->link_to.size != 0) != (round == AMEND_LINKS))
 			continue;
 		arena_reset(&scratch);
-		err = plan->give_up && plan->give_up(plan->argument) ? ERR_CANCELED
-		                                                     : permit_reach(&amend->permit, want->key);
+		err = amend_go_on(amend);
+		if (err == ERR_OK)
+			err = permit_reach(&amend->permit, want->key);
 		if (err == ERR_OK)
 			err = round == AMEND_LINKS ? amend_link(amend, want, &scratch)
 			                           : amend_write(amend, want, &scratch);
 	}
+	amend->permit.scratch = NULL;
 	return err;
 }
 
@@ -349,10 +386,7 @@ static enum err amend_wanted(struct amend *amend, enum amend_round round)
 static enum err amend_read(struct amend *amend)
 {
 	struct tree_plan *plan = amend->plan;
-	enum err err = tree_plan_read(plan, kv_view_revision(plan->view), &amend->now);
-	if (err == ERR_OK && amend->now.count > TREE_KEYS_MAX)
-		return tree_fail(plan, ERR_LIMIT, "the directory has more than %d files: choose a smaller one",
-		                 TREE_KEYS_MAX);
+	enum err err = amend_list(amend, kv_view_revision(plan->view), &amend->now);
 	amend->present = arena_zero(plan->arena, amend->now.count + 1, sizeof *amend->present);
 	for (size_t at = 0; at < amend->now.count; at++)
 		amend->present[at] = amend->now.records[at].key;

@@ -14,6 +14,8 @@ struct permit {
 	struct tree_plan *plan;
 	const struct caller *user; /* NULL: everything is allowed */
 	struct bytes reached;      /* the last key: the directories above it were checked */
+	struct bytes emptied;      /* the same for permit_remove_below() */
+	struct arena *scratch;     /* for the attributes that the functions change */
 };
 
 /* May the user search all directories above the key? Missing ones are the user's new ones. */
@@ -29,6 +31,8 @@ enum err permit_remove_below(struct permit *permit, struct bytes top, struct byt
 enum err permit_add(struct permit *permit, struct bytes key) MUST_USE;
 /* May the user give this file another name? */
 enum err permit_link(struct permit *permit, struct bytes from) MUST_USE;
+/* The same for a file that the plan makes or moves. */
+enum err permit_link_new(struct permit *permit, const struct tree_want *want) MUST_USE;
 /* May a new object have these attributes? Changes *attr as the kernel would. */
 enum err permit_make(struct permit *permit, struct bytes key, struct attr *attr) MUST_USE;
 /* The same for a new object that stands for the one at want->moved_from, which the user can reach. */

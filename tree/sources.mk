@@ -8,6 +8,7 @@ libtree_a_SOURCES = \
 	tree/plan.c \
 	tree/read.c \
 	tree/restore.c \
+	tree/sight.c \
 	tree/single.c \
 	tree/tree.h
 TREE_LIBS = libtree.a libobject.a

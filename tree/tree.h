@@ -62,6 +62,21 @@ struct tree_past {
 enum err tree_directory_attr(const struct tree_past *past, struct bytes directory, const struct kv_record *marker,
                              struct attr *ret_attr) MUST_USE;
 
+/* The names below a path that a user could see at a revision. */
+struct tree_sight {
+	struct kv_view *view;
+	int64_t revision;
+	const struct caller *user; /* NULL: sees everything */
+	struct bytes path;         /* the user must list it and the directories below it, and search those above it */
+	struct bytes passed;       /* borrowed from an earlier key: a directory whose names the user sees */
+};
+
+/* *ret_directory is the first directory on the way to the key that hides it; empty: none. A directory is on the way to
+ * its own key. Returns the errors of the store. */
+enum err tree_find_hiding(struct tree_sight *sight, struct bytes key, struct bytes *ret_directory) MUST_USE;
+/* Only root sees the extended attribute with this name. */
+bool tree_xattr_is_secret(struct bytes name);
+
 /* The key with one more byte, in the arena. '/' gives the directory of this name, and '\0' the next possible key. */
 struct bytes tree_with(struct bytes key, char last, struct arena *arena);
 

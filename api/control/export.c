@@ -16,6 +16,7 @@ struct export
 	struct rpc_call *call;
 	Etcfs__Control__ExportResponse *response;
 	struct tree_past past;
+	struct tree_sights sights;
 	struct bytes path;
 	struct bytes before; /* the key before the next one */
 	size_t bytes;
@@ -55,7 +56,7 @@ static enum err export_add(struct export *export, const struct kv_record *record
 	response->files = arena_more(arena, response->files, response->n_files, sizeof file);
 	response->files[response->n_files++] = file;
 	export->bytes += record->key.size + record->value.size + attr->xattrs.size;
-	return tree_shape_xattrs(attr->xattrs, arena, &file->n_xattrs, &file->xattrs);
+	return tree_shape_xattrs(export->call, export->past.view, attr->xattrs, &file->n_xattrs, &file->xattrs);
 }
 
 /* Only what stat(2) tells, and only of a name that a listing shows now. */
@@ -90,7 +91,9 @@ static bool export_may_enter(struct export *export, struct bytes directory, cons
 {
 	const struct caller *caller = export->call->caller;
 	struct kv_view *view = export->past.view;
-	return kv_may_list(view, caller, directory, tree_with(directory, '-', &export->call->arena)) &&
+	struct bytes hiding;
+	return tree_sights_find(&export->sights, directory, &hiding) == ERR_OK && hiding.size == 0 &&
+	       kv_may_list(view, caller, directory, tree_with(directory, '-', &export->call->arena)) &&
 	       (marker == NULL || kv_may_read(view, caller, directory, marker));
 }
 
@@ -119,27 +122,36 @@ static enum err export_above(struct export *export, struct bytes key)
 	return err;
 }
 
-static enum err export_one(struct export *export, struct bytes key)
+/* `listed` has no value. A hidden value is not read, and its size does not decide where a page ends. */
+static enum err export_one(struct export *export, const struct kv_record *listed)
 {
-	struct kv_record record;
+	struct rpc_call *call = export->call;
+	struct kv_view *view = export->past.view;
+	struct kv_record record = *listed;
+	struct bytes key = listed->key, hiding = BYTES_NONE;
 	struct attr attr;
-	enum err err = kv_get_at(export->past.view, key, export->past.revision, &export->call->arena, &record);
+	bool is_directory = key.data[key.size - 1] == '/';
+	enum err err = export->conceals ? tree_sights_find(&export->sights, key, &hiding)
+	                                : tree_sights_check(call, &export->sights, key);
 	if (err == ERR_OK && !export->conceals)
-		err = control_check_read(export->call, export->past.view, key, &record);
+		err = control_check_read(call, view, key, listed);
+	bool is_shown = !export->conceals || (hiding.size == 0 && kv_may_read(view, call->caller, key, listed));
+	if (err == ERR_OK && is_shown && !is_directory)
+		err = kv_get_at(view, key, export->past.revision, &call->arena, &record);
 	export->is_full = export->response->n_files != 0 && export->bytes + record.value.size > EXPORT_BYTES_MAX;
 	if (err == ERR_OK && !export->is_full)
 		err = export_above(export, key);
 	if (err != ERR_OK || export->is_full)
 		return err;
 	export->before = key;
-	if (key.data[key.size - 1] == '/')
+	if (is_directory)
 		return export_directory(export, key, &record);
 	if (export_is_in_closed(export, key))
 		return ERR_OK;
 	err = tree_attr(&record, &attr);
-	if (err == ERR_OK && export->conceals && !kv_may_read(export->past.view, export->call->caller, key, &record))
-		return export_conceal(export, key, attr);
-	return err == ERR_OK ? export_add(export, &record, &attr) : err;
+	if (err != ERR_OK)
+		return err;
+	return is_shown ? export_add(export, &record, &attr) : export_conceal(export, key, attr);
 }
 
 /* No key below the directory is greater. */
@@ -169,7 +181,7 @@ static enum err export_page(struct export *export, struct bytes after)
 	if (export->conceals)
 		export_find_closed(export, after);
 	for (size_t at = 0; at < found.count && err == ERR_OK && !export->is_full; at++)
-		err = export_one(export, found.records[at].key);
+		err = export_one(export, &found.records[at]);
 	export->response->more = export->is_full || found.count == range.max;
 	if (export_is_in_closed(export, export->before)) /* behind all its names, which stay secret */
 		export->before = export_behind(export, export->closed);
@@ -184,7 +196,7 @@ enum err control_export(struct rpc_call *call, struct kv_view *view, void *answe
 	enum err err = tree_check_path(call, request->path);
 	export.conceals = request->conceals && caller_is_judged(call->caller) && !kv_obeys_roles(view, call->caller);
 	export.path = scope_trim(proto_bytes(request->path));
-	if (err == ERR_OK && export.conceals)
+	if (err == ERR_OK)
 		err = control_check_size(call, request->after.len);
 	if (err == ERR_OK)
 		err = control_check_list(call, view, tree_with(export.path, '/', &call->arena));
@@ -193,5 +205,10 @@ enum err control_export(struct rpc_call *call, struct kv_view *view, void *answe
 	if (err == ERR_OK)
 		err = kv_revision_time(view, export.past.revision, &export.past.time_ns);
 	export.response->revision = export.past.revision;
+	export.sights = tree_sights_of(call, view, export.path, export.past.revision);
+	if (err == ERR_OK)
+		err = tree_sights_check(call, &export.sights, tree_with(export.path, '/', &call->arena));
+	if (err == ERR_OK && !export.conceals)
+		err = tree_sights_check(call, &export.sights, proto_bytes(request->after));
 	return err == ERR_OK ? export_page(&export, proto_bytes(request->after)) : err;
 }

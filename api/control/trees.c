@@ -68,11 +68,48 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
 	return err;
 }
 
+/* ---- hidden names ---- */
+
+static bool tree_judges(const struct rpc_call *call, struct kv_view *view)
+{
+	return caller_is_judged(call->caller) && !kv_obeys_roles(view, call->caller);
+}
+
+struct tree_sights tree_sights_of(struct rpc_call *call, struct kv_view *view, struct bytes path, int64_t revision)
+{
+	const struct tree_sight now = {.view = view,
+	                               .revision = kv_view_revision(view),
+	                               .user = tree_judges(call, view) ? call->caller : NULL,
+	                               .path = path};
+	struct tree_sights sights = {now, now};
+	sights.then.revision = revision;
+	return sights;
+}
+
+enum err tree_sights_find(struct tree_sights *sights, struct bytes key, struct bytes *ret_directory)
+{
+	struct bytes then = BYTES_NONE;
+	enum err err = tree_find_hiding(&sights->now, key, ret_directory);
+	if (err == ERR_OK)
+		err = tree_find_hiding(&sights->then, ret_directory->size != 0 ? *ret_directory : key, &then);
+	if (then.size != 0)
+		*ret_directory = then;
+	return err;
+}
+
+enum err tree_sights_check(struct rpc_call *call, struct tree_sights *sights, struct bytes key)
+{
+	struct bytes directory;
+	enum err err = tree_sights_find(sights, key, &directory);
+	return err == ERR_OK && directory.size != 0 ? rpc_refuse(call, "list", directory) : err;
+}
+
 /* ---- tree ---- */
 
-enum err tree_shape_xattrs(struct bytes xattrs, struct arena *arena, size_t *ret_count,
+enum err tree_shape_xattrs(struct rpc_call *call, struct kv_view *view, struct bytes xattrs, size_t *ret_count,
                            Etcfs__Control__Xattr ***ret_xattrs)
 {
+	struct arena *arena = &call->arena;
 	struct cursor cursor = cursor_over(xattrs);
 	Etcfs__Control__Xattr **list = NULL;
 	size_t count = 0;
@@ -81,6 +118,8 @@ enum err tree_shape_xattrs(struct bytes xattrs, struct arena *arena, size_t *ret
 		etcfs__control__xattr__init(xattr);
 		xattr->name = proto_data(cursor_sized(&cursor));
 		xattr->value = proto_data(cursor_sized(&cursor));
+		if (tree_xattr_is_secret(proto_bytes(xattr->name)) && tree_judges(call, view))
+			continue;
 		list = arena_more(arena, list, count, sizeof xattr);
 		list[count++] = xattr;
 	}
@@ -89,9 +128,10 @@ enum err tree_shape_xattrs(struct bytes xattrs, struct arena *arena, size_t *ret
 	return cursor.bad ? ERR_CORRUPT : ERR_OK;
 }
 
-static enum err tree_shape_entry(const struct kv_record *record, struct arena *arena,
+static enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, const struct kv_record *record,
                                  Etcfs__Control__TreeEntry **ret_entry)
 {
+	struct arena *arena = &call->arena;
 	struct attr attr;
 	enum err err = tree_attr(record, &attr);
 	if (err != ERR_OK)
@@ -107,7 +147,7 @@ static enum err tree_shape_entry(const struct kv_record *record, struct arena *a
 	    .time = shape_time(record->time_ns, arena),
 	};
 	*ret_entry = entry;
-	return tree_shape_xattrs(attr.xattrs, arena, &entry->n_xattrs, &entry->xattrs);
+	return tree_shape_xattrs(call, view, attr.xattrs, &entry->n_xattrs, &entry->xattrs);
 }
 
 static enum err tree_list(struct rpc_call *call, struct kv_view *view, Etcfs__Control__TreeResponse *response)
@@ -120,6 +160,11 @@ static enum err tree_list(struct rpc_call *call, struct kv_view *view, Etcfs__Co
 	if (err == ERR_OK)
 		err = tree_find_when(call, view, request->when, &response->revision);
 	range.revision = response->revision;
+	struct tree_sights sights = tree_sights_of(call, view, range.path, range.revision);
+	if (err == ERR_OK)
+		err = tree_sights_check(call, &sights, tree_with(range.path, '/', &call->arena));
+	if (err == ERR_OK)
+		err = tree_sights_check(call, &sights, range.after);
 	if (err == ERR_OK)
 		err = tree_read(view, &range, &call->arena, &found);
 	if (err != ERR_OK)
@@ -127,9 +172,11 @@ static enum err tree_list(struct rpc_call *call, struct kv_view *view, Etcfs__Co
 	response->entries = arena_take(&call->arena, (found.count + 1) * sizeof *response->entries);
 	for (; response->n_entries < found.count && err == ERR_OK; response->n_entries++) {
 		const struct kv_record *record = &found.records[response->n_entries];
-		err = control_check_read(call, view, record->key, record);
+		err = tree_sights_check(call, &sights, record->key);
 		if (err == ERR_OK)
-			err = tree_shape_entry(record, &call->arena, &response->entries[response->n_entries]);
+			err = control_check_read(call, view, record->key, record);
+		if (err == ERR_OK)
+			err = tree_shape_entry(call, view, record, &response->entries[response->n_entries]);
 	}
 	response->more = found.count == range.max;
 	return err;
@@ -139,6 +186,8 @@ enum err control_tree(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__TreeRequest *request = (const Etcfs__Control__TreeRequest *)call->request;
 	enum err err = tree_check_path(call, request->path);
+	if (err == ERR_OK)
+		err = control_check_size(call, request->after.len);
 	return err == ERR_OK ? tree_list(call, view, answer) : err;
 }
 
@@ -591,6 +640,10 @@ static enum err amend_make(struct rpc_call *call, struct kv_command *ret_command
 	struct tree_amend asked = {
 	    .base_revision = request->base_revision, .watched = tree_path(request->watched), .user = planned->user};
 	enum err err = tree_check_path(call, request->path);
+	size_t count = request->n_files + request->n_removed;
+	if (err == ERR_OK && count > TREE_OPS_MAX) /* before each name becomes a key, which can be far longer */
+		err = rpc_explain(call, ERR_LIMIT, "%zu changes are more than the %d that one revision can hold", count,
+		                  TREE_OPS_MAX);
 	if (err == ERR_OK)
 		err = amend_read(call, request, &asked);
 	if (err != ERR_OK)
@@ -605,8 +658,7 @@ static enum err amend_make(struct rpc_call *call, struct kv_command *ret_command
 void control_amend(struct rpc_call *call)
 {
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
-	bool is_user = call->caller->kind == CALLER_CLIENT && caller_is_judged(call->caller) &&
-	               !kv_obeys_roles(view, call->caller);
+	bool is_user = call->caller->kind == CALLER_CLIENT && tree_judges(call, view);
 	kv_view_close(view);
 	if (!is_user) {
 		if (rpc_is_for_caller(call))

@@ -4,11 +4,23 @@
 
 #include "api/control/control.h"
 #include "api/rpc/rpc.h"
+#include "tree/tree.h"
 
 /* ERR_INVALID, ERR_TOO_LARGE: no file can have this path. */
 enum err tree_check_path(struct rpc_call *call, ProtobufCBinaryData path) MUST_USE;
 /* "" is the revision of the view. The errors of tree_when(), explained. */
 enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char *when, int64_t *ret_revision) MUST_USE;
-/* Splits the packed attributes of a file. ERR_CORRUPT. */
-enum err tree_shape_xattrs(struct bytes xattrs, struct arena *arena, size_t *ret_count,
+
+/* The names below a path that a caller may know: the permissions of then and of now must both allow it. */
+struct tree_sights {
+	struct tree_sight then, now;
+};
+struct tree_sights tree_sights_of(struct rpc_call *call, struct kv_view *view, struct bytes path, int64_t revision);
+/* As tree_find_hiding(). */
+enum err tree_sights_find(struct tree_sights *sights, struct bytes key, struct bytes *ret_directory) MUST_USE;
+/* ERR_PERMISSION: the key is hidden. The refusal names only the directory. */
+enum err tree_sights_check(struct rpc_call *call, struct tree_sights *sights, struct bytes key) MUST_USE;
+
+/* Splits the packed attributes of a file. Only root gets trusted.*. ERR_CORRUPT. */
+enum err tree_shape_xattrs(struct rpc_call *call, struct kv_view *view, struct bytes xattrs, size_t *ret_count,
                            Etcfs__Control__Xattr ***ret_xattrs) MUST_USE;

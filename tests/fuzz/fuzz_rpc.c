@@ -8,6 +8,7 @@
 #include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "api/control/rows.h"
@@ -160,10 +161,13 @@ static void exchange_stream(struct exchange *exchange)
 static void exchange_begin(const struct service *service, void *argument)
 {
 	struct exchange *exchange = argument;
-	/* Once the requests have enabled users, their roles count for the second one. */
+	/* Once the requests have enabled users, their roles count for the second one. Until then it is an ordinary
+	 * user. */
 	static struct credentials credentials[] = {
 	    {.references = 1},
-	    {.references = 1, .caller = {.kind = CALLER_CLIENT, .name = BYTES_LITERAL("a"), .obeys_roles = true}},
+	    {.references = 1,
+	     .caller =
+	         {.kind = CALLER_CLIENT, .uid = 1000, .gid = 1000, .name = BYTES_LITERAL("a"), .obeys_roles = true}},
 	};
 	struct rpc_call *call =
 	    rpc_call_new(service, &credentials[exchange->obeys_roles], exchange->method, &transport, exchange);
@@ -226,10 +230,10 @@ static uint64_t seed_edge(struct random *random)
 static void seed_bytes(struct random *random, const ProtobufCFieldDescriptor *field, unsigned depth,
                        struct buffer *buffer)
 {
-	static const struct bytes texts[] = {BYTES_LITERAL(""),    BYTES_LITERAL("\0"),
-	                                     BYTES_LITERAL("a"),   BYTES_LITERAL("b"),
-	                                     BYTES_LITERAL("b/1"), BYTES_LITERAL("http://127.0.0.1:1"),
-	                                     BYTES_LITERAL("root")};
+	static const struct bytes texts[] = {
+	    BYTES_LITERAL(""),     BYTES_LITERAL("\0"),  BYTES_LITERAL("a"),
+	    BYTES_LITERAL("b"),    BYTES_LITERAL("b/1"), BYTES_LITERAL("http://127.0.0.1:1"),
+	    BYTES_LITERAL("root"), BYTES_LITERAL("/"),   BYTES_LITERAL("b/")};
 	AUTO_BUFFER struct buffer inner;
 	buffer_init(&inner, SEED_BYTES_MAX);
 	if (field->type == PROTOBUF_C_TYPE_MESSAGE)
@@ -243,6 +247,7 @@ static void seed_message(struct random *random, const ProtobufCMessageDescriptor
                          struct buffer *buffer)
 {
 	enum { VARINT = 0, DELIMITED = 2 };
+	static const uint32_t modes[] = {S_IFREG | 0666, S_IFDIR | 0777, S_IFLNK | 0777, S_IFCHR, UINT32_MAX};
 	for (unsigned at = 0; at < type->n_fields; at++) {
 		const ProtobufCFieldDescriptor *field = &type->fields[at];
 		bool sized = field->type == PROTOBUF_C_TYPE_MESSAGE || field->type == PROTOBUF_C_TYPE_BYTES ||
@@ -252,6 +257,8 @@ static void seed_message(struct random *random, const ProtobufCMessageDescriptor
 			buffer_put_varint(buffer, (uint64_t)field->id << 3 | (sized ? DELIMITED : VARINT));
 			if (sized)
 				seed_bytes(random, field, depth, buffer);
+			else if (strcmp(field->name, "mode") == 0)
+				buffer_put_varint(buffer, modes[random_below(random, sizeof modes / sizeof *modes)]);
 			else
 				buffer_put_varint(buffer, seed_edge(random));
 		}

@@ -61,6 +61,13 @@ tests_fuzz_fuzz_wire_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_wire_LDADD = $(FUZZ_MAIN) $(FS_LIBS) $(REPLICA_ALL) libraft.a $(STORE_LIBS) libbase.a \
 	$(NNG_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 
+# Hostile requests of an ordinary user, with the real permissions. It has its own main program.
+check_PROGRAMS += tests/fuzz/test_amend
+TESTS += tests/fuzz/test_amend
+tests_fuzz_test_amend_SOURCES = tests/fuzz/test_amend.c $(API_FIXTURE)
+tests_fuzz_test_amend_LDADD = $(API_TEST_LIBS)
+tests_fuzz_test_amend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rpc_call_new
+
 # Runs each target for FUZZ_SECONDS, with clang's libFuzzer and sanitizers (Debian: clang, libclang-rt-dev). Findings
 # are in fuzz/findings, and the corpus is in fuzz/corpus.
 FUZZ_SECONDS = 600

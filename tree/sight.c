@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Hides from a reader what the mount hides. */
+#include <unistd.h>
+
+#include "object/acl.h"
+#include "object/xattr.h"
+#include "tree/match.h"
+
+/* An owner can change the mode. For a directory that clients made, a certificate is enough: see object/law.h. */
+static enum err sight_passes(const struct tree_sight *sight, struct bytes directory, bool *ret_passes)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	const struct caller *user = sight->user;
+	struct kv_record marker = {0};
+	struct attr attr;
+	enum err err = kv_get_at(sight->view, directory, sight->revision, &arena, &marker);
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		err = attr_of_directory(directory, &(struct kv_directory){0}, &marker, &attr);
+	if (err != ERR_OK)
+		return err;
+	*ret_passes = attr.uid == user->uid ||
+	              (user->kind == CALLER_STRANGER && user->is_certified && marker.attr.size == 0) ||
+	              acl_permits(&attr, directory.size > sight->path.size ? R_OK | X_OK : X_OK, user);
+	return ERR_OK;
+}
+
+enum err tree_find_hiding(struct tree_sight *sight, struct bytes key, struct bytes *ret_directory)
+{
+	*ret_directory = BYTES_NONE;
+	for (size_t size = 1; size <= key.size && sight->user != NULL; size++) {
+		struct bytes directory = bytes_of(key.data, size);
+		bool passes = false;
+		if (!tree_is_directory(directory) || bytes_have_prefix(sight->passed, directory))
+			continue;
+		enum err err = sight_passes(sight, directory, &passes);
+		if (err != ERR_OK || !passes) {
+			*ret_directory = directory;
+			return err;
+		}
+		sight->passed = directory;
+	}
+	return ERR_OK;
+}
+
+bool tree_xattr_is_secret(struct bytes name)
+{
+	return xattr_is_trusted(name);
+}
