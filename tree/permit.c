@@ -73,6 +73,8 @@ static enum err permit_say(struct permit *permit, enum err err, const char *deed
 {
 	if (err != ERR_PERMISSION)
 		return err;
+	permit->plan->refused_deed = deed;
+	permit->plan->refused_key = key;
 	return tree_fail(permit->plan, err, "permission denied: user %u may not %s %.*s", (unsigned)permit->user->uid,
 	                 deed, (int)key.size, (const char *)key.data);
 }

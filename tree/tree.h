@@ -107,6 +107,9 @@ struct tree_plan {
 	struct bytes guarded_parent; /* the last parent that got a guard */
 	bool parent_is_new;
 	const char *why; /* the reason of an error, for people; NULL: the error's own text is enough */
+	/* With ERR_PERMISSION: the user may not do this (a verb) with this key. */
+	const char *refused_deed;
+	struct bytes refused_key;
 };
 
 /* The view and the path are lent as long as the plan is used. Everything else is in the arena. Except for one key (see

@@ -222,6 +222,8 @@ static enum err planned_finish(struct rpc_call *call, enum err err, bool dry_run
 	struct planned *planned = call->state;
 	struct tree_plan *tree = &planned->tree;
 	kv_view_close(tree->view);
+	if (err == ERR_PERMISSION && tree->refused_deed != NULL) /* so it gets into the log and the audit log */
+		return rpc_refuse(call, tree->refused_deed, tree->refused_key);
 	if (err != ERR_OK)
 		return tree->why != NULL ? rpc_explain(call, err, "%s", tree->why) : err;
 	if (!dry_run && tree->op_count != 0)

@@ -263,6 +263,7 @@ def a_user_gets_past_no_permission(site):
                           ("mv root mine; echo x >>mine", "both move and change /user/root")):
         said = makes_revisions(n1, 0, together, folder, f"echo x >new; {script}", user=AS_USER, status=1)
         expect(named in said and "kept" in said, f"{script}:\n{said}")
+    expect(re.search(r'client_refused.*key="/user/roots/file"', load(n1.log)), "the log tells of a refusal")
 
 
 def a_user_copies_a_tree_of_several_pages_and_applies_kept_work(site):
