@@ -89,14 +89,14 @@ static struct attr attr_at(const char *key)
 	return attr;
 }
 
-static int begin(void **state)
+static int begin_with(void **state, uint32_t newest)
 {
 	static const uint64_t member = SOLO_MEMBER;
 	fixture_law = &object_law;
 	int failed = fixture_begin(state);
 	fixture = fixture_of(state);
 	fixture->timeout_ms = 60000;
-	for (uint32_t version = KV_CLUSTER_RAISED; version <= KV_CLUSTER_NEWEST; version++)
+	for (uint32_t version = KV_CLUSTER_RAISED; version <= newest; version++)
 		kv_result_free(solo_apply_remote(
 		    fixture->replica, &(struct kv_command){.kind = KV_COMMAND_RAISE, .raise = {version, &member, 1}}));
 	makes("/home/", USER, 0755);
@@ -104,6 +104,17 @@ static int begin(void **state)
 	makes("/home/closed/secret", 0, 0644);
 	makes("/home/own", USER, 0644);
 	return failed;
+}
+
+static int begin(void **state)
+{
+	return begin_with(state, KV_CLUSTER_NEWEST);
+}
+
+/* The store judges no client yet. */
+static int begin_with_old_members(void **state)
+{
+	return begin_with(state, KV_CLUSTER_LINKS);
 }
 
 /* ---- reading ---- */
@@ -529,6 +540,7 @@ int main(void)
 	    CASE(attributes_of_root_stay),
 	    CASE(a_file_and_a_directory_cannot_get_one_name),
 	    CASE(no_request_changes_the_files_of_root),
+	    cmocka_unit_test_setup_teardown(no_request_changes_the_files_of_root, begin_with_old_members, fixture_end),
 	    CASE(a_change_of_permissions_stops_a_plan),
 	};
 	return UNIT_RUN(tests);

@@ -65,9 +65,10 @@ def fill(folder):
 class Paused:
     """A command that has done its work, and waits for a line."""
 
-    def __init__(self, folder, script, then="true"):
+    def __init__(self, folder, script, then="true", user=()):
         self.process = subprocess.Popen(
-            ["etcfs", "together", "--timeout", "2s", ".", "sh", "-c", f"{script}; echo done; read line; {then}"],
+            [*user, "etcfs", "together", "--timeout", "2s", ".", "sh", "-c",
+             f"{script}; echo done; read line; {then}"],
             cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         expect(self.process.stdout.readline() == "done\n", "the command has etcfs's standard output")
 
@@ -278,6 +279,19 @@ def a_user_copies_a_tree_of_several_pages_and_applies_kept_work(site):
     expect(os.path.getsize(folder / "5") == 1 << 20 and not os.path.exists(folder / "own"), "the work is applied")
 
 
+def with_users_of_etcd_the_roles_decide(site):
+    n1 = site[1]
+    folder, etcdctl = home(n1, "roles"), f"etcdctl --endpoints {n1.client_url}"
+    paused = Paused(folder, "echo x >new", user=AS_USER)
+    sh(f"{etcdctl} user add root:word && {etcdctl} user grant-role root root && {etcdctl} auth enable")
+    try:
+        makes_revisions(n1, 0, paused.end, 1)
+        said = together(folder, "cat own", user=AS_USER, status=1)
+        expect("own" not in said.split(), said)
+    finally:
+        sh(f"{etcdctl} --user root:word auth disable")
+
+
 def a_command_that_loses_its_copy_does_not_write_directly(site):
     n1, n2, _ = site
     os.mkdir(n1 / "lost")
@@ -311,5 +325,6 @@ run(Site(3), the_root_of_an_empty_store_takes_files, tar_and_cp_make_one_revisio
     changes_of_others_are_not_overwritten_and_the_work_is_kept, keys_keep_their_leases_and_may_change_meanwhile,
     work_beyond_a_limit_is_kept, a_user_gets_the_same_result_as_on_the_mount, a_user_gets_past_no_permission,
     a_user_copies_a_tree_of_several_pages_and_applies_kept_work,
+    with_users_of_etcd_the_roles_decide,
     a_command_that_loses_its_copy_does_not_write_directly, without_namespaces_the_refusal_has_a_remedy,
     without_a_quorum_the_work_is_kept)
