@@ -303,8 +303,9 @@ def a_daemon_reads_settings_as_people_save_them(cluster):
         expect("http://10.0.0.7:2379" in str(listed) and "0.0.0.0" not in str(listed),
                f"others can use the URL: {listed}")
         ask = "import urllib.request as r; print(r.urlopen('http://10.0.0.7:2379/health', timeout=10).status)"
-        said = sh(f'nsenter --net=/proc/{node.process.pid}/ns/net {sys.executable} -c "{ask}"')
-        expect(said.strip() == "200", f"a host that was listed with its port is served: {said}")
+        command = f'nsenter --net=/proc/{node.process.pid}/ns/net {sys.executable} -c "{ask}"'
+        # The node is healthy only once the cluster knows its URLs.
+        until(lambda: sh(command, status=None).strip() == "200", 30, "a host that was listed with its port is served")
         node.stop()
     finally:
         node.clean()

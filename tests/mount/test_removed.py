@@ -3,7 +3,6 @@
 """Objects that another node or a client removes while programs here hold them or name them. No call says ESTALE."""
 
 import collections
-import concurrent.futures
 import contextlib
 import errno
 import fcntl
@@ -13,6 +12,7 @@ import stat
 import struct
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import etcdctl
 from cluster import Cluster
@@ -238,7 +238,7 @@ def _errno_of_user_7(action):
     """In another thread than the one that writes the file."""
     os.seteuid(7)
     try:
-        with concurrent.futures.ThreadPoolExecutor() as pool:
+        with ThreadPoolExecutor() as pool:
             return pool.submit(errno_of, action).result()
     finally:
         os.seteuid(0)

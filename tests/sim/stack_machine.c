@@ -29,6 +29,7 @@ enum {
 	MACHINE_SEGMENT_BYTES = 64 << 10,
 	MACHINE_MEMORY_BYTES = 1 << 20,
 	MACHINE_FLUSH_US = 500,
+	MACHINE_SLOW_FLUSH_US = 50000, /* long enough for the next entry to arrive */
 	MACHINE_AMBUSH_PPM = 200000
 };
 
@@ -448,8 +449,10 @@ static void machine_meet(enum engine_moment moment)
 {
 	if (fibre_self() == NULL)
 		return;
-	if (moment == ENGINE_CHOSEN && world_chance(MACHINE_AMBUSH_PPM))
+	if (moment == ENGINE_CHOSEN && world_chance(MACHINE_AMBUSH_PPM)) {
+		fibre_sleep_us(world_below(MACHINE_SLOW_FLUSH_US));
 		faults_moment(world_node());
+	}
 	fibre_sleep_us(world_below(MACHINE_FLUSH_US));
 }
 
