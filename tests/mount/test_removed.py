@@ -7,7 +7,6 @@ import contextlib
 import errno
 import fcntl
 import os
-import signal
 import stat
 import struct
 import subprocess
@@ -16,24 +15,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import etcdctl
 from cluster import Cluster
-from harness import Worker, children, errno_of, expect, load, require, run, save, sh, until
+from harness import Worker, errno_of, expect, load, require, run, save, sh, until
 
 ROUNDS = int(os.environ.get("ROUNDS", 20))
 # An access control list with an entry for user 7: a version, then tag, permissions and id of each entry.
 ACL = struct.pack("<I" + "HHi" * 5, 2, 1, 7, -1, 2, 5, 7, 4, 5, -1, 16, 5, -1, 32, 0, -1)
-
-
-@contextlib.contextmanager
-def kernel_not_told(node):
-    """Holds the moment between a change and its replay."""
-    helpers = children(node.process.pid)
-    for helper in helpers:
-        os.kill(helper, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for helper in helpers:
-            os.kill(helper, signal.SIGCONT)
 
 
 def catch_up(node):
@@ -65,7 +51,7 @@ def descriptors_outlive_the_names(cluster):
     file = os.open(here / "file", os.O_RDWR)
     path, link = (os.open(here / name, os.O_PATH | os.O_NOFOLLOW) for name in ("path", "link"))
     catch_up(there)
-    with kernel_not_told(here):
+    with here.without_replay():
         sh("rm file path link", cwd=there.mount)
         catch_up(here)
         expect(os.getxattr(file, "user.old") == b"o", "the file keeps its attribute")
@@ -88,7 +74,7 @@ def a_removed_file_is_created_again(cluster):
     here, there = cluster[1], cluster[2]
     for flags in (0, os.O_TRUNC, os.O_APPEND):
         save(here / "lock", "old")
-        with open(here / "lock", encoding="utf-8") as old, kernel_not_told(here):
+        with open(here / "lock", encoding="utf-8") as old, here.without_replay():
             catch_up(there)
             os.unlink(there / "lock")
             catch_up(here)
@@ -112,7 +98,7 @@ def a_removed_working_directory_is_empty_and_keeps_its_attributes(cluster):
         fd = os.open(here / name, os.O_RDONLY)
         before = os.fstat(fd)
         catch_up(there)
-        with kernel_not_told(here):
+        with here.without_replay():
             remove()
             catch_up(here)
             made = [errno_of(lambda: os.mkdir("x", dir_fd=fd)), errno_of(lambda: os.symlink("x", "y", dir_fd=fd))]
@@ -131,7 +117,7 @@ def a_directory_that_one_transaction_replaces_is_never_empty(cluster):
     here, there = cluster[1], cluster[2]
     etcdctl.put(here, "/swapped/old", b"x")
     until(lambda: os.listdir(here / "swapped") == ["old"], 10, "the kernel knows the directory")
-    with kernel_not_told(here):
+    with here.without_replay():
         etcdctl.run(there, "txn", value=b"\ndel /swapped/old\nput /swapped/new y\n\n\n")
         catch_up(here)
         expect(load(here / "swapped/new") == "y", "the path leads into the new directory")
