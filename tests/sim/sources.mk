@@ -33,7 +33,7 @@ tests_sim_bugs_SOURCES = tests/sim/bugs.c $(SIM_SOURCES)
 tests_sim_bugs_CPPFLAGS = $(AM_CPPFLAGS) -DRAFT_PLANT_BUGS
 tests_sim_bugs_LDFLAGS = $(SIM_LINK)
 tests_sim_bugs_LDADD = libraft-bugs.a libbase.a
-TESTS += tests/sim/bugs
+LONG_TESTS += tests/sim/bugs
 dist_check_SCRIPTS += tests/sim/sim-long.sh
 LONG_TESTS += tests/sim/sim-long.sh
 
@@ -100,7 +100,7 @@ tests_sim_stack_bugs_LDADD = \
 	libchecker.a tests/unit/store/raftlog/libmemorydisk.a \
 	libreplica-bugs.a libstore-bugs.a libstore-raftlog-bugs.a $(BACKUP_LIBS) libraft.a libtls.a libbase.a \
 	$(STACK_LIBS)
-TESTS += tests/sim/stack_bugs
+LONG_TESTS += tests/sim/stack_bugs
 
 # The store's own tests of a database also run on the engine that replaces RocksDB.
 ENGINE_TESTS = tests/sim/engine_model tests/sim/engine_apply tests/sim/engine_sweep tests/sim/engine_crash \
