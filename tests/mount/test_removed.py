@@ -214,6 +214,7 @@ def a_new_file_joins_the_file_of_another_user_only_with_permission(cluster):
             save(there / "shared" / name, "root")
             os.chown(there / "shared" / name, 0, 8)
             os.chmod(there / "shared" / name, mode)
+            catch_up(here)  # with --reads=local, the permissions count that this node knows
             said = int(creator.communicate(b"\n", timeout=60)[0])
         catch_up(there)
         found = said, load(there / "shared" / name), stat.S_IMODE(os.stat(there / "shared" / name).st_mode)
