@@ -1,23 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "object/law.h"
 
-#include "object/acl.h"
-#include "object/attr.h"
+#include "object/access.h"
 #include "object/top.h"
 #include "object/xattr.h"
-
-enum { MAY_EXECUTE = 1, MAY_WRITE = 2, MAY_READ = 4 };
-
-/* A client on another machine with a certificate, such as an API server of Kubernetes. */
-static bool caller_is_trusted(const struct caller *caller)
-{
-	return caller->kind == CALLER_STRANGER && caller->is_certified;
-}
 
 /* Do the permissions not count for the caller? */
 static bool caller_is_free(const struct caller *caller, struct bytes key, bool is_open, struct bytes attr)
 {
-	return (is_open || (caller_is_trusted(caller) && attr.size == 0)) && !top_is_obeyed(key);
+	return (is_open || access_by_certificate(attr, caller)) && !top_is_obeyed(key);
 }
 
 static bool record_is_free(const struct caller *caller, const struct kv_record *record)
@@ -66,10 +57,10 @@ static struct place place_read(const struct kv_sight *sight, struct bytes prefix
 	return place;
 }
 
-/* Nobody but trusted clients shares the directories of Kubernetes, however they came to be. */
+/* Nobody but clients with a certificate shares the directories of Kubernetes, however they came to be. */
 static bool place_is_free(const struct place *place, const struct caller *caller, struct bytes key)
 {
-	if (!caller_is_trusted(caller) && top_is_of_kubernetes(place->prefix))
+	if (!access_by_certificate(BYTES_NONE, caller) && top_is_of_kubernetes(place->prefix))
 		return false;
 	return caller_is_free(caller, key, place->is_open, place->stored);
 }
@@ -102,7 +93,7 @@ static bool law_search(const struct kv_sight *sight, const struct caller *caller
 		if (prefix.data[size - 1] != '/')
 			continue;
 		struct place place = place_read(sight, bytes_of(prefix.data, size), &arena);
-		if (!place_is_free(&place, caller, place.prefix) && !place_permits(&place, caller, MAY_EXECUTE))
+		if (!place_is_free(&place, caller, place.prefix) && !place_permits(&place, caller, ACCESS_SEARCH))
 			return false;
 	}
 	return true;
@@ -113,15 +104,7 @@ static bool law_list(const struct kv_sight *sight, const struct caller *caller, 
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
 	struct place place = place_read(sight, prefix, &arena);
-	return place_is_free(&place, caller, prefix) || place_permits(&place, caller, MAY_READ);
-}
-
-/* inode(7): in a directory with the sticky bit, only the owners of the file and of the directory may remove it. */
-static bool place_is_sticky_for(const struct place *place, const struct caller *caller, const struct kv_record *removed)
-{
-	struct attr attr;
-	return (place->attr.mode & S_ISVTX) && caller->uid != place->attr.uid &&
-	       (attr_of_file(removed, &attr) != ERR_OK || caller->uid != attr.uid);
+	return place_is_free(&place, caller, prefix) || place_permits(&place, caller, ACCESS_READ);
 }
 
 static bool law_change(const struct kv_sight *sight, const struct caller *caller, struct bytes key,
@@ -144,8 +127,12 @@ static bool law_change(const struct kv_sight *sight, const struct caller *caller
 		removed = &hidden;
 	if (place_is_free(&place, caller, key) && (removed == NULL || record_is_free(caller, removed)))
 		return true;
-	return place_permits(&place, caller, MAY_WRITE | MAY_EXECUTE) &&
-	       (removed == NULL || !place_is_sticky_for(&place, caller, removed));
+	if (removed == NULL)
+		return place_permits(&place, caller, ACCESS_ADD);
+	struct attr file;
+	if (attr_of_file(removed, &file) != ERR_OK)
+		file.uid = place.attr.uid; /* so it has no owner of its own */
+	return place.is_readable && access_may_unlink(&place.attr, &file, caller);
 }
 
 /* On the mount, a write takes these privileges from a program. The store keeps the attributes, so it must not write. */
@@ -169,13 +156,13 @@ static bool law_use(const struct caller *caller, const struct kv_record *record,
 		return false;
 	switch (want) {
 	case KV_WANT_READ:
-		return acl_permits(&attr, MAY_READ, caller);
+		return acl_permits(&attr, ACCESS_READ, caller);
 	case KV_WANT_WRITE:
 		/* The value of a symbolic link is its target, which nobody can write on the mount. */
 		return (S_ISREG(attr.mode) || S_ISDIR(attr.mode)) && !attr_has_privileges(&attr) &&
-		       acl_permits(&attr, MAY_WRITE, caller);
+		       acl_permits(&attr, ACCESS_WRITE, caller);
 	case KV_WANT_RECALL:
-		return caller->uid == attr.uid && acl_permits(&attr, MAY_READ, caller);
+		return access_may_recall(&attr, ACCESS_READ, caller);
 	}
 	return false;
 }

@@ -1,6 +1,7 @@
 # The files of object/.
 noinst_LIBRARIES += libobject.a
 libobject_a_SOURCES = \
+	object/access.c object/access.h \
 	object/acl.c object/acl.h \
 	object/attr.c object/attr.h \
 	object/law.c object/law.h \

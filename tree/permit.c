@@ -6,10 +6,8 @@
 
 #include "base/buffer.h"
 #include "base/cursor.h"
-#include "object/acl.h"
+#include "object/access.h"
 #include "object/xattr.h"
-
-enum { MAY_SEARCH = 1, MAY_WRITE = 2, MAY_READ = 4 };
 
 /* ---- what is there ---- */
 
@@ -30,11 +28,6 @@ static enum err permit_attr(const struct permit *permit, struct bytes key, struc
 	return err == ERR_OK ? attr_of_directory(key, &directory, marker, ret_attr) : err;
 }
 
-static bool permit_has(const struct permit *permit, const struct attr *attr, unsigned want)
-{
-	return attr->uid == permit->user->uid || acl_permits(attr, want, permit->user);
-}
-
 /* ERR_PERMISSION has no reason yet. */
 static enum err permit_directory(const struct permit *permit, struct bytes directory, unsigned want)
 {
@@ -42,7 +35,7 @@ static enum err permit_directory(const struct permit *permit, struct bytes direc
 	arena_init(&arena);
 	struct attr attr;
 	enum err err = permit_attr(permit, directory, &arena, &attr);
-	if (err == ERR_OK && !permit_has(permit, &attr, want))
+	if (err == ERR_OK && !access_owns_or_may(&attr, want, permit->user))
 		return ERR_PERMISSION;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -56,7 +49,7 @@ static bool permit_shows(const struct permit *permit, struct bytes directory, in
 	if (kv_look(permit->plan->view, directory, &arena, &marker) == ERR_OK && marker.mod_revision > revision)
 		return false;
 	return permit_attr(permit, directory, &arena, &attr) == ERR_OK &&
-	       permit_has(permit, &attr, MAY_READ | MAY_SEARCH);
+	       access_owns_or_may(&attr, ACCESS_LIST, permit->user);
 }
 
 struct bytes permit_visible(const struct permit *permit, struct bytes key, int64_t revision)
@@ -105,7 +98,7 @@ enum err permit_reach(struct permit *permit, struct bytes key)
 		struct bytes above = bytes_of(key.data, size);
 		if (!tree_is_directory(above) || bytes_have_prefix(tree_parent(permit->reached), above))
 			continue;
-		err = permit_say(permit, permit_directory(permit, above, MAY_SEARCH), "search", above);
+		err = permit_say(permit, permit_directory(permit, above, ACCESS_SEARCH), "search", above);
 		if (err == ERR_OK)
 			err = permit_guard(permit, above);
 		if (err == ERR_OK)
@@ -115,7 +108,7 @@ enum err permit_reach(struct permit *permit, struct bytes key)
 	return err;
 }
 
-/* inode(7): with the sticky bit, only the owners of the file and of the directory may remove it. */
+/* `want`: all that the directory must allow. */
 static enum err permit_unlink(const struct permit *permit, struct bytes key, unsigned want)
 {
 	AUTO_ARENA struct arena arena;
@@ -126,15 +119,15 @@ static enum err permit_unlink(const struct permit *permit, struct bytes key, uns
 		err = permit_attr(permit, key, &arena, &attr);
 	if (err != ERR_OK)
 		return err;
-	bool sticks = (parent.mode & S_ISVTX) && parent.uid != permit->user->uid && attr.uid != permit->user->uid;
-	return permit_has(permit, &parent, want) && !sticks ? ERR_OK : ERR_PERMISSION;
+	bool may = parent.uid == permit->user->uid ||
+	           (access_may_unlink(&parent, &attr, permit->user) && acl_permits(&parent, want, permit->user));
+	return may ? ERR_OK : ERR_PERMISSION;
 }
 
 enum err permit_remove(struct permit *permit, struct bytes key)
 {
-	return permit->user != NULL
-	           ? permit_say(permit, permit_unlink(permit, key, MAY_WRITE | MAY_SEARCH), "remove", key)
-	           : ERR_OK;
+	return permit->user != NULL ? permit_say(permit, permit_unlink(permit, key, ACCESS_ADD), "remove", key)
+	                            : ERR_OK;
 }
 
 enum err permit_remove_below(struct permit *permit, struct bytes top, struct bytes key)
@@ -143,7 +136,7 @@ enum err permit_remove_below(struct permit *permit, struct bytes top, struct byt
 	for (size_t size = top.size + 1; size <= key.size && err == ERR_OK && permit->user != NULL; size++) {
 		struct bytes name = bytes_of(key.data, size);
 		if (size == key.size || (tree_is_directory(name) && !bytes_have_prefix(permit->emptied, name)))
-			err = permit_say(permit, permit_unlink(permit, name, MAY_READ | MAY_WRITE | MAY_SEARCH),
+			err = permit_say(permit, permit_unlink(permit, name, ACCESS_ADD | ACCESS_LIST),
 			                 "remove the files in", tree_parent(name));
 	}
 	permit->emptied = key;
@@ -154,7 +147,7 @@ enum err permit_add(struct permit *permit, struct bytes key)
 {
 	if (permit->user == NULL)
 		return ERR_OK;
-	return permit_say(permit, permit_directory(permit, tree_parent(key), MAY_WRITE | MAY_SEARCH), "create", key);
+	return permit_say(permit, permit_directory(permit, tree_parent(key), ACCESS_ADD), "create", key);
 }
 
 enum err permit_link(struct permit *permit, struct bytes from)
@@ -329,7 +322,7 @@ enum err permit_move(struct permit *permit, const struct tree_want *want, struct
 	bool has_type = (was.mode & S_IFMT) == (attr->mode & S_IFMT) && was.rdev == attr->rdev;
 	if (has_type && was.uid == permit->user->uid)
 		return permit_own(permit, want->key, &was, attr);
-	bool is_same = has_type && !S_ISDIR(was.mode) && acl_permits(&was, MAY_READ, permit->user) &&
+	bool is_same = has_type && !S_ISDIR(was.mode) && acl_permits(&was, ACCESS_READ, permit->user) &&
 	               attr_permits_same(&was, attr) && was.mode == attr->mode && was.mtime_ns == attr->mtime_ns &&
 	               xattrs_are_same(was.xattrs, attr->xattrs) &&
 	               kv_get(permit->plan->view, from, &arena, &record) == ERR_OK &&
@@ -351,7 +344,7 @@ enum err permit_change(struct permit *permit, struct bytes key, struct attr *att
 	attr->rdev = now.rdev;
 	if (now.uid == permit->user->uid)
 		return permit_own(permit, key, &now, attr);
-	if (S_ISLNK(now.mode) || !acl_permits(&now, MAY_WRITE, permit->user))
+	if (S_ISLNK(now.mode) || !acl_permits(&now, ACCESS_WRITE, permit->user))
 		return permit_say(permit, ERR_PERMISSION, "change", key);
 	if (!attr_permits_same(&now, attr) || !xattrs_are_same(now.xattrs, attr->xattrs) ||
 	    (attr->mode & ~now.mode) != 0)

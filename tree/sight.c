@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Hides from a reader what the mount hides. */
-#include <unistd.h>
-
-#include "object/acl.h"
+#include "object/access.h"
 #include "object/xattr.h"
 #include "tree/match.h"
 
-/* An owner can change the mode. For a directory that clients made, a certificate is enough: see object/law.h. */
 static enum err sight_passes(const struct tree_sight *sight, struct bytes directory, bool *ret_passes)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	const struct caller *user = sight->user;
+	unsigned want = directory.size > sight->path.size ? ACCESS_LIST : ACCESS_SEARCH;
 	struct kv_record marker = {0};
 	struct attr attr;
 	enum err err = kv_get_at(sight->view, directory, sight->revision, &arena, &marker);
@@ -19,9 +16,7 @@ static enum err sight_passes(const struct tree_sight *sight, struct bytes direct
 		err = attr_of_directory(directory, &(struct kv_directory){0}, &marker, &attr);
 	if (err != ERR_OK)
 		return err;
-	*ret_passes = attr.uid == user->uid ||
-	              (user->kind == CALLER_STRANGER && user->is_certified && marker.attr.size == 0) ||
-	              acl_permits(&attr, directory.size > sight->path.size ? R_OK | X_OK : X_OK, user);
+	*ret_passes = access_owns_or_may(&attr, want, sight->user) || access_by_certificate(marker.attr, sight->user);
 	return ERR_OK;
 }
 

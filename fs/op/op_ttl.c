@@ -7,13 +7,13 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/quantity.h"
-#include "object/acl.h"
+#include "object/access.h"
 #include "fs/call/call.h"
 #include "base/caller.h"
 #include "fs/op/op.h"
 #include "fs/stage/stage.h"
 
-enum { TTL_TEXT_BYTES_MAX = 64, TTL_SEARCH = 1, TTL_WRITE = 2 /* bits of rwx */ };
+enum { TTL_TEXT_BYTES_MAX = 64 };
 
 /* ---- changing ---- */
 
@@ -37,11 +37,8 @@ static bool ttl_permits_name(struct kv_view *view, struct bytes key, const struc
 {
 	struct object directory;
 	struct attr above;
-	if (object_read(view, node_parent_key(key), arena, &directory) != ERR_OK ||
-	    object_attr(&directory, &above) != ERR_OK)
-		return false;
-	bool sticky = above.mode & S_ISVTX && caller->uid != above.uid && caller->uid != attr->uid;
-	return acl_permits(&above, TTL_SEARCH | TTL_WRITE, caller) && !sticky;
+	return object_read(view, node_parent_key(key), arena, &directory) == ERR_OK &&
+	       object_attr(&directory, &above) == ERR_OK && access_may_unlink(&above, attr, caller);
 }
 
 /* When the lease ends, the file is deleted with all its names. So the caller needs the permissions of unlink(2) for

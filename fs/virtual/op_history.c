@@ -90,7 +90,7 @@ static void history_end(struct history_request *request)
 }
 
 /* A caller whose groups are unknown gets no permission: a group can also be denied access. */
-static int history_permits(struct history_request *request, enum past_want want)
+static int history_permits(struct history_request *request, unsigned want)
 {
 	struct caller caller;
 	if (!fs_caller(request->req, &request->arena, &caller))
@@ -143,7 +143,7 @@ static enum err history_find_folder(struct history_request *request, struct byte
 static int history_find_child(struct history_request *request, const char *name, struct object *object,
                               struct stat *stat)
 {
-	int error = history_permits(request, PAST_SEARCH);
+	int error = history_permits(request, ACCESS_SEARCH);
 	if (error != 0)
 		return error;
 	name = arena_format(&request->arena, "%s%s", filename_of_beginning(request->beginning, &request->arena), name);
@@ -293,7 +293,7 @@ void op_history_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t
 	int error = history_begin(&request, req, id);
 	/* The kernel reads access lists to check permissions, so they need none. */
 	if (error == 0 && !bytes_have_prefix(bytes_of_string(name), BYTES_LITERAL("system.")))
-		error = history_permits(&request, PAST_READ);
+		error = history_permits(&request, ACCESS_READ);
 	if (error == 0 && request.folder.size != 0 && xattr_is_etcfs(name))
 		error = ENODATA; /* as for current folders: see op_getxattr() */
 	if (error == 0)
@@ -332,7 +332,7 @@ void op_history_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	}
 	error = history_begin(&request, req, id);
 	if (error == 0)
-		error = history_permits(&request, PAST_READ);
+		error = history_permits(&request, ACCESS_READ);
 	if (error == 0)
 		error = history_object(&request, &object);
 	if (error == 0) {
@@ -356,7 +356,7 @@ int op_history_may_list(fuse_req_t req, fuse_ino_t id)
 	struct history_request request;
 	int error = history_begin(&request, req, id);
 	if (error == 0)
-		error = history_permits(&request, PAST_READ);
+		error = history_permits(&request, ACCESS_READ);
 	history_end(&request);
 	return error;
 }

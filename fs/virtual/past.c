@@ -3,7 +3,6 @@
 
 #include "base/limits.h"
 #include "fs/types/types.h"
-#include "object/acl.h"
 
 uint64_t past_number(const struct past *past, struct bytes key)
 {
@@ -198,7 +197,7 @@ enum err past_enter(const struct past *past, const struct past_folder *in, struc
 
 /* ---- permissions ---- */
 
-static enum err past_object_permits(const struct past *past, struct bytes key, enum past_want want,
+static enum err past_object_permits(const struct past *past, struct bytes key, unsigned want,
                                     const struct caller *caller, struct arena *arena)
 {
 	struct object then = {.key = key, .has_record = true}, today = {0};
@@ -215,7 +214,7 @@ static enum err past_object_permits(const struct past *past, struct bytes key, e
 		return err;
 	uint64_t id = then.has_record ? then.record.id : 0; /* 0: unknown, so only the name counts */
 	bool is_there = err == ERR_OK, is_same = then.is_root || (is_there && (id == 0 || id == object_id(&today)));
-	bool allows = acl_permits(&attr_then, want, caller) && (is_same || caller->uid == attr_then.uid);
+	bool allows = is_same ? acl_permits(&attr_then, want, caller) : access_may_recall(&attr_then, want, caller);
 	if (allows && is_there) {
 		err = object_attr(&today, &attr_today);
 		allows = err == ERR_OK && acl_permits(&attr_today, want, caller);
@@ -223,7 +222,7 @@ static enum err past_object_permits(const struct past *past, struct bytes key, e
 	return allows ? ERR_OK : err != ERR_OK && err != ERR_NOT_FOUND ? err : ERR_PERMISSION;
 }
 
-enum err past_permits(const struct past *past, struct bytes key, enum past_want want, const struct caller *caller)
+enum err past_permits(const struct past *past, struct bytes key, unsigned want, const struct caller *caller)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
@@ -233,7 +232,7 @@ enum err past_permits(const struct past *past, struct bytes key, enum past_want 
 	for (size_t size = past->root_key.size; size < key.size && err == ERR_OK; size++) {
 		struct bytes above = bytes_of(key.data, size);
 		if (object_key_is_directory(above))
-			err = past_object_permits(past, above, PAST_SEARCH, caller, &arena);
+			err = past_object_permits(past, above, ACCESS_SEARCH, caller, &arena);
 	}
 	return err == ERR_OK ? past_object_permits(past, key, want, caller, &arena) : err;
 }

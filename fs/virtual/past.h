@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "base/caller.h"
+#include "object/access.h"
 #include "object/object.h"
 
 struct past {
@@ -57,10 +57,7 @@ enum err past_enter(const struct past *past, const struct past_folder *in, struc
 
 /* ---- permissions ---- */
 
-enum past_want { PAST_SEARCH = 1, PAST_READ = 4 }; /* bits of the permissions */
-
 /* The caller needs the permission both then and today: for the object itself, and to search each directory above it.
  * If the object no longer exists, or another object has its name, only root and the owner of that time have access.
  * ERR_PERMISSION, and the errors of past_read(). */
-enum err past_permits(const struct past *past, struct bytes key, enum past_want want,
-                      const struct caller *caller) MUST_USE;
+enum err past_permits(const struct past *past, struct bytes key, unsigned want, const struct caller *caller) MUST_USE;

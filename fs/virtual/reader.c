@@ -16,9 +16,9 @@ bool reader_sees(const struct virtual_reader *reader, struct kv_view *view, stru
 	for (size_t size = reader->root_key.size; size < key.size && sees; size++) {
 		struct bytes above = bytes_of(key.data, size);
 		if (object_key_is_directory(above))
-			sees = past_permits(&past, above, PAST_READ, &reader->caller) == ERR_OK;
+			sees = past_permits(&past, above, ACCESS_READ, &reader->caller) == ERR_OK;
 	}
-	return sees && past_permits(&past, key, PAST_READ, &reader->caller) == ERR_OK;
+	return sees && past_permits(&past, key, ACCESS_READ, &reader->caller) == ERR_OK;
 }
 
 /* passwd(5): name, password and uid. */

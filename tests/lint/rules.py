@@ -22,7 +22,7 @@ FOLDERS = {
     "replica": ["base/", "tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
                 "backup/backup.h"],
     "fs": ["base/", "replica/replica.h", "store/kv.h", "object/"],
-    "tree": ["base/", "store/kv.h", "object/acl.h", "object/attr.h", "object/xattr.h"],
+    "tree": ["base/", "store/kv.h", "object/access.h", "object/acl.h", "object/attr.h", "object/xattr.h"],
     "audit": ["base/", "replica/replica.h", "store/kv.h"],
     "schedule": ["base/", "backup/backup.h", "backup/source/seal.h", "replica/replica.h", "store/kv.h"],
     "copy": ["base/", "replica/replica.h", "store/kv.h", "object/"],

@@ -1,5 +1,6 @@
 # The tests of tests/unit/object.
 OBJECT_TESTS = \
+	tests/unit/object/test_access \
 	tests/unit/object/test_acl \
 	tests/unit/object/test_attr \
 	tests/unit/object/test_law \
@@ -11,6 +12,7 @@ OBJECT_TESTS = \
 check_PROGRAMS += $(OBJECT_TESTS)
 TESTS += $(OBJECT_TESTS)
 
+tests_unit_object_test_access_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)
 tests_unit_object_test_acl_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)
 tests_unit_object_test_attr_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)
 tests_unit_object_test_law_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)

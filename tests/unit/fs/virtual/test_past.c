@@ -103,7 +103,7 @@ static enum err permits(struct world *world, int64_t revision, const char *key, 
 {
 	struct past past = past_at(world, revision);
 	struct caller caller = {.uid = uid, .gid = uid};
-	enum err err = past_permits(&past, bytes_of_string(key), PAST_READ, &caller);
+	enum err err = past_permits(&past, bytes_of_string(key), ACCESS_READ, &caller);
 	kv_view_close(past.view);
 	return err;
 }
