@@ -16,8 +16,3 @@ bool access_may_recall(const struct attr *then, unsigned want, const struct call
 {
 	return then->uid == caller->uid && acl_permits(then, want, caller);
 }
-
-bool access_by_certificate(struct bytes stored, const struct caller *caller)
-{
-	return caller->kind == CALLER_STRANGER && caller->is_certified && stored.size == 0;
-}

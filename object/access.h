@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What permissions allow a user other than root, as the kernel decides it: path_resolution(7), inode(7). Pure. */
+/* The rights of users other than root, as the kernel decides them: path_resolution(7), inode(7). Pure. */
 #pragma once
 
 #include "object/acl.h"
@@ -12,5 +12,3 @@ bool access_owns_or_may(const struct attr *attr, unsigned want, const struct cal
 bool access_may_unlink(const struct attr *directory, const struct attr *file, const struct caller *caller);
 /* For the old attributes of an object that has lost its name: it is withdrawn from all but its owner. */
 bool access_may_recall(const struct attr *then, unsigned want, const struct caller *caller);
-/* A certificate opens what clients made, as long as nobody has given it attributes (`stored`: kv_record.attr). */
-bool access_by_certificate(struct bytes stored, const struct caller *caller);

@@ -5,10 +5,16 @@
 #include "object/top.h"
 #include "object/xattr.h"
 
+/* A client on another machine with a certificate, such as an API server of Kubernetes. */
+static bool caller_is_trusted(const struct caller *caller)
+{
+	return caller->kind == CALLER_STRANGER && caller->is_certified;
+}
+
 /* Do the permissions not count for the caller? */
 static bool caller_is_free(const struct caller *caller, struct bytes key, bool is_open, struct bytes attr)
 {
-	return (is_open || access_by_certificate(attr, caller)) && !top_is_obeyed(key);
+	return (is_open || (caller_is_trusted(caller) && attr.size == 0)) && !top_is_obeyed(key);
 }
 
 static bool record_is_free(const struct caller *caller, const struct kv_record *record)
@@ -57,10 +63,10 @@ static struct place place_read(const struct kv_sight *sight, struct bytes prefix
 	return place;
 }
 
-/* Nobody but clients with a certificate shares the directories of Kubernetes, however they came to be. */
+/* Nobody but trusted clients shares the directories of Kubernetes, however they came to be. */
 static bool place_is_free(const struct place *place, const struct caller *caller, struct bytes key)
 {
-	if (!access_by_certificate(BYTES_NONE, caller) && top_is_of_kubernetes(place->prefix))
+	if (!caller_is_trusted(caller) && top_is_of_kubernetes(place->prefix))
 		return false;
 	return caller_is_free(caller, key, place->is_open, place->stored);
 }
@@ -130,9 +136,8 @@ static bool law_change(const struct kv_sight *sight, const struct caller *caller
 	if (removed == NULL)
 		return place_permits(&place, caller, ACCESS_ADD);
 	struct attr file;
-	if (attr_of_file(removed, &file) != ERR_OK)
-		file.uid = place.attr.uid; /* so it has no owner of its own */
-	return place.is_readable && access_may_unlink(&place.attr, &file, caller);
+	bool has_owner = attr_of_file(removed, &file) == ERR_OK;
+	return place.is_readable && access_may_unlink(&place.attr, has_owner ? &file : &place.attr, caller);
 }
 
 /* On the mount, a write takes these privileges from a program. The store keeps the attributes, so it must not write. */

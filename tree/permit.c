@@ -108,7 +108,6 @@ enum err permit_reach(struct permit *permit, struct bytes key)
 	return err;
 }
 
-/* `want`: all that the directory must allow. */
 static enum err permit_unlink(const struct permit *permit, struct bytes key, unsigned want)
 {
 	AUTO_ARENA struct arena arena;

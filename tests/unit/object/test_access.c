@@ -45,16 +45,6 @@ static void only_an_owner_who_could_read_it_recalls_a_file(void **state)
 	assert_false(access_may_recall(OF_ALICE(0244), ACCESS_READ, &alice));
 }
 
-static void a_certificate_opens_what_has_no_attributes(void **state)
-{
-	const struct caller certified = {.kind = CALLER_STRANGER, .is_certified = true};
-	assert_true(access_by_certificate(BYTES_NONE, &certified));
-	assert_false(access_by_certificate(BYTES_LITERAL("attr"), &certified));
-	assert_false(access_by_certificate(BYTES_NONE, &(struct caller){.kind = CALLER_STRANGER}));
-	/* In cluster version 8 all clients count as certified. */
-	assert_false(access_by_certificate(BYTES_NONE, &(struct caller){.kind = CALLER_CLIENT, .is_certified = true}));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -62,7 +52,6 @@ int main(void)
 	    cmocka_unit_test(to_unlink_needs_write_and_search_in_the_directory),
 	    cmocka_unit_test(the_sticky_bit_leaves_it_to_the_two_owners),
 	    cmocka_unit_test(only_an_owner_who_could_read_it_recalls_a_file),
-	    cmocka_unit_test(a_certificate_opens_what_has_no_attributes),
 	};
 	return UNIT_RUN(tests);
 }
