@@ -31,21 +31,33 @@ enum {
 	API_AROUND_BYTES_MAX = 512 << 10,    /* etcd's allowance for the rest of the message */
 	API_TXN_OPS_MAX = 128,               /* etcd's --max-txn-ops */
 	API_LEAVE_MS = 1000,                 /* for calls that have begun, at the end */
+	API_CLIENTS_PER_MONITOR = 8,         /* connections: the store's descriptors stay free if both ports are full */
+};
+
+enum api_port { API_CONTROL, API_CLIENTS, API_METRICS, API_PORTS };
+
+/* Each port has its own connections, and its own limits for them. */
+struct api_set {
+	struct connection_set connections;
+	struct api *api;
 };
 
 struct api {
 	struct service service;
+	struct service monitoring; /* of the metrics port: it has nothing that a call needs */
 	size_t bodies_bytes, answers_bytes, deliveries;
+	size_t monitoring_bodies_bytes, monitoring_answers_bytes;
 	struct grpc_load grpc;
 	struct rpc_led led;
 	struct rpc_large large;
 	struct refusals refusals;
 	struct gatherings gatherings;
-	struct connection_set control_clients, http_clients;
+	struct api_set sets[API_PORTS];
+	size_t set_count;               /* that are open */
 	struct listener control, *http; /* one per address */
 	size_t http_count;
-	struct certificate *certificate;                 /* NULL: no address has TLS */
-	enum { API_NONE, API_SETS, API_CONTROL } opened; /* how much api_open() has opened */
+	bool has_control;                /* its listener is open */
+	struct certificate *certificate; /* NULL: no address has TLS */
 	struct reactor_task leave;
 	struct tick patience;
 	uint64_t leave_ns; /* when api_leave() ran */
@@ -54,20 +66,30 @@ struct api {
 	sem_t left;
 };
 
+static struct connection_set *api_connections(struct api *api, enum api_port port)
+{
+	return &api->sets[port].connections;
+}
+
 static enum err api_open_sets(struct api *api, const struct api_options *options)
 {
-	enum err err = connection_set_init(&api->control_clients, api->service.reactor, api->service.clients,
-	                                   &control_protocol, &api->service);
-	if (err != ERR_OK)
-		return err;
-	err = connection_set_init(&api->http_clients, api->service.reactor, api->service.clients, &front_protocol,
-	                          &api->service);
-	if (err != ERR_OK) {
-		connection_set_fini(&api->control_clients);
-		return err;
+	static const struct connection_protocol *const protocols[API_PORTS] = {[API_CONTROL] = &control_protocol,
+	                                                                       [API_CLIENTS] = &front_protocol,
+	                                                                       [API_METRICS] = &front_metrics_protocol};
+	for (enum api_port port = 0; port < API_PORTS; port++) {
+		enum err err =
+		    connection_set_init(api_connections(api, port), api->service.reactor, api->service.clients,
+		                        protocols[port], port == API_METRICS ? &api->monitoring : &api->service);
+		if (err != ERR_OK)
+			return err;
+		api->sets[port].api = api;
+		api->set_count++;
 	}
-	api->opened = API_SETS;
-	api->http_clients.names_users = options->names_users;
+	struct connection_set *clients = api_connections(api, API_CLIENTS),
+	                      *metrics = api_connections(api, API_METRICS);
+	clients->names_users = options->names_users;
+	if (metrics->count_max > clients->count_max / API_CLIENTS_PER_MONITOR)
+		metrics->count_max = clients->count_max / API_CLIENTS_PER_MONITOR;
 	return ERR_OK;
 }
 
@@ -75,28 +97,29 @@ static enum err api_open_listeners(struct api *api, const struct api_options *op
 {
 	bool is_checked = false;
 	for (size_t at = 0; at < options->listen_count; at++) {
-		enum err err = listener_open(&api->http[at], &api->http_clients, &options->listen[at]);
+		const struct api_address *address = &options->listen[at];
+		enum api_port port = address->for_metrics ? API_METRICS : API_CLIENTS;
+		enum err err = listener_open(&api->http[at], api_connections(api, port), address);
 		if (err != ERR_OK)
 			return err;
-		api->http[at].certificate = options->listen[at].tls ? api->certificate : NULL;
+		api->http[at].certificate = address->tls ? api->certificate : NULL;
 		api->http_count++;
-		if (options->listen[at].path == NULL && !is_checked)
+		bool asks_kernel = address->path == NULL && port == API_CLIENTS;
+		if (asks_kernel && !is_checked)
 			clients_check(api->service.clients, api->http[at].source.fd);
-		is_checked = is_checked || options->listen[at].path == NULL;
+		is_checked = is_checked || asks_kernel;
 	}
-	enum err err = listener_open_control(&api->control, &api->control_clients, options->control_path);
-	if (err == ERR_OK)
-		api->opened = API_CONTROL;
+	enum err err = listener_open_control(&api->control, api_connections(api, API_CONTROL), options->control_path);
+	api->has_control = err == ERR_OK;
 	return err;
 }
 
 static void api_close_listeners(struct api *api)
 {
 	void (*close_one)(struct listener * listener) = api->followed ? listener_close : listener_remove;
-	if (api->opened == API_CONTROL) {
+	if (api->has_control)
 		close_one(&api->control);
-		api->opened = API_SETS;
-	}
+	api->has_control = false;
 	for (; api->http_count > 0; api->http_count--)
 		close_one(&api->http[api->http_count - 1]);
 }
@@ -104,10 +127,8 @@ static void api_close_listeners(struct api *api)
 void api_close(struct api *api)
 {
 	api_close_listeners(api);
-	if (api->opened != API_NONE) {
-		connection_set_fini(&api->control_clients);
-		connection_set_fini(&api->http_clients);
-	}
+	for (enum api_port port = 0; port < api->set_count; port++)
+		connection_set_fini(api_connections(api, port));
 	if (api->certificate != NULL)
 		certificate_close(api->certificate);
 	if (api->service.gate != NULL)
@@ -139,10 +160,23 @@ static void api_attach(struct api *api)
 	struct kv_observer events = events_observer(api->service.events);
 	replica_observe(replica, &events);
 	replica_add_metrics(replica, &(struct metrics_source){rpc_counts_write, api->service.rpc_counts});
-	replica_add_metrics(replica, &(struct metrics_source){connection_set_metrics, &api->http_clients});
+	replica_add_metrics(replica,
+	                    &(struct metrics_source){connection_set_metrics, api_connections(api, API_CLIENTS)});
 	replica_add_metrics(replica, &(struct metrics_source){process_metrics, NULL});
 	if (api->certificate != NULL)
 		replica_add_metrics(replica, &(struct metrics_source){certificate_metrics, api->certificate});
+}
+
+static void api_init_monitoring(struct api *api)
+{
+	api->monitoring = (struct service){.replica = api->service.replica,
+	                                   .reactor = api->service.reactor,
+	                                   .read_timeout_ms = api->service.read_timeout_ms,
+	                                   .routes = &gateway_metrics_routes,
+	                                   .bodies_bytes = &api->monitoring_bodies_bytes,
+	                                   .answers_bytes = &api->monitoring_answers_bytes,
+	                                   .access = api->service.access,
+	                                   .version = api->service.version};
 }
 
 enum err api_open(const struct api_options *options, struct replica *replica, struct api **ret_api)
@@ -190,6 +224,7 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	    .version = options->version,
 	};
 	api->service.request_bytes_max = api->service.proposal_bytes_max + API_AROUND_BYTES_MAX;
+	api_init_monitoring(api);
 	sem_init(&api->left, 0, 0);
 	api->http = memory_new_array(options->listen_count + 1, sizeof *api->http);
 	const struct gate_options gate = {.token_ttl_s = options->token_ttl_s,
@@ -202,8 +237,9 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 		err = gate_new(&api->service, &gate, &api->service.gate);
 	if (err == ERR_OK)
 		err = api_open_sets(api, options);
+	const struct certificate_ports ports = {api_connections(api, API_CLIENTS), api_connections(api, API_METRICS)};
 	if (err == ERR_OK && options->tls != NULL)
-		err = certificate_open(&api->service, &api->http_clients, options->tls, &api->certificate);
+		err = certificate_open(&api->service, &ports, options->tls, &api->certificate);
 	if (err == ERR_OK)
 		err = api_open_listeners(api, options);
 	if (err != ERR_OK) {
@@ -233,8 +269,11 @@ static void api_has_left(struct api *api)
 
 static void api_clients_left(struct connection_set *set)
 {
-	struct api *api = (struct api *)((char *)set->context - offsetof(struct api, service));
-	if (api->control_clients.count == 0 && api->http_clients.count == 0)
+	struct api *api = ((struct api_set *)set)->api;
+	size_t count = 0;
+	for (enum api_port port = 0; port < API_PORTS; port++)
+		count += api_connections(api, port)->count;
+	if (count == 0)
 		api_has_left(api);
 }
 
@@ -243,7 +282,9 @@ static void api_wait(struct tick *tick, uint64_t now_ns)
 	struct api *api = (struct api *)((char *)tick - offsetof(struct api, patience));
 	if (api->hang_up || now_ns - api->leave_ns > API_LEAVE_MS * CLOCK_NS_PER_MS)
 		api_has_left(api);
-	api->hang_up = connection_set_is_served(&api->http_clients) && connection_set_is_served(&api->control_clients);
+	api->hang_up = true;
+	for (enum api_port port = 0; port < API_PORTS; port++)
+		api->hang_up = api->hang_up && connection_set_is_served(api_connections(api, port));
 }
 
 static void api_leave(struct reactor_task *task)
@@ -253,8 +294,8 @@ static void api_leave(struct reactor_task *task)
 	api->leave_ns = clock_steady_ns();
 	api->patience.run = api_wait;
 	ticks_add(api->service.ticks, &api->patience);
-	connection_set_leave(&api->control_clients, api_clients_left);
-	connection_set_leave(&api->http_clients, api_clients_left);
+	for (enum api_port port = 0; port < API_PORTS; port++)
+		connection_set_leave(api_connections(api, port), api_clients_left);
 }
 
 void api_stop(struct api *api, bool followed)
@@ -265,7 +306,7 @@ void api_stop(struct api *api, bool followed)
 	while (sem_wait(&api->left) != 0)
 		check(errno == EINTR);
 	reactor_stop(api->service.reactor);
-	clients_stop(api->service.clients);          /* they may read files of the mount, which is still there */
-	connection_set_close(&api->control_clients); /* so that threads end work for them early */
-	connection_set_close(&api->http_clients);
+	clients_stop(api->service.clients); /* they may read files of the mount, which is still there */
+	for (enum api_port port = 0; port < API_PORTS; port++)
+		connection_set_close(api_connections(api, port)); /* so that threads end work for them early */
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The server side for clients: the control socket in the data directory (for the `etcfs` command line), and the client
- * port (etcd v3, and /health, /livez, /readyz, /version, /metrics over HTTP).
+ * The server side for clients: the control socket in the data directory (for the `etcfs` command line), the client
+ * port (etcd v3, and /health, /livez, /readyz, /version, /metrics over HTTP), and the metrics port (only these paths).
  */
 #pragma once
 
@@ -22,6 +22,7 @@ struct api_address {
 	const char *path;                   /* instead of these: a Unix socket */
 	uint32_t socket_mode, socket_group; /* of the Unix socket; group UINT32_MAX: the one of this process */
 	bool tls;                           /* with the certificate of api_options */
+	bool for_metrics;                   /* it belongs to the metrics port, not to the client port */
 };
 
 struct api_options {

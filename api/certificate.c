@@ -18,7 +18,7 @@ enum { CERTIFICATE_LOOK_S = 3 };
 struct certificate {
 	struct reactor_source timer;
 	struct service *service;
-	struct connection_set *clients;
+	struct certificate_ports ports;
 	struct tls_files *files;
 	struct tls_context *context; /* a reference */
 	struct aside_work work;
@@ -30,7 +30,8 @@ struct certificate {
 static void certificate_renew(struct certificate *certificate)
 {
 	struct tls_context *former = certificate->context, *context = tls_files_context(certificate->files);
-	connection_set_judge(certificate->clients, context); /* compares it with the former one */
+	connection_set_judge(certificate->ports.clients, context); /* compares it with the former one */
+	connection_set_judge(certificate->ports.metrics, context);
 	tls_context_unref(former);
 	certificate->context = context;
 	certificate->expiry_s = certificate->service->certificate_expiry_s = tls_context_expiry_s(context);
@@ -78,8 +79,8 @@ static enum err certificate_begin(struct certificate *certificate)
 	return reactor_add(certificate->service->reactor, &certificate->timer, EPOLLIN);
 }
 
-enum err certificate_open(struct service *service, struct connection_set *clients, const struct tls_options *options,
-                          struct certificate **ret_certificate)
+enum err certificate_open(struct service *service, const struct certificate_ports *ports,
+                          const struct tls_options *options, struct certificate **ret_certificate)
 {
 	struct tls_files *files;
 	enum err err = tls_files_open(options, "clients", &files);
@@ -87,7 +88,7 @@ enum err certificate_open(struct service *service, struct connection_set *client
 		return err;
 	struct certificate *certificate = memory_new(sizeof *certificate);
 	certificate->service = service;
-	certificate->clients = clients;
+	certificate->ports = *ports;
 	certificate->files = files;
 	certificate_renew(certificate);
 	err = certificate_begin(certificate);

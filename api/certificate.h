@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The certificate of the client port. Its files are looked at every few seconds. If one of them has changed, another
- * thread makes a new TLS context, which new connections use. If the files do not fit together, the old one stays.
- * Connections whose certificate was revoked meanwhile are closed.
+ * The certificate of the client port and the metrics port. Its files are looked at every few seconds. If one of them
+ * has changed, another thread makes a new TLS context, which new connections use. If the files do not fit together, the
+ * old one stays. Connections whose certificate was revoked meanwhile are closed.
  */
 #pragma once
 
@@ -11,9 +11,13 @@
 
 struct certificate;
 
-/* `clients` are those of the client port. The options must outlive the certificate. Logged: ERR_INVALID, ERR_LIMIT. */
-enum err certificate_open(struct service *service, struct connection_set *clients, const struct tls_options *options,
-                          struct certificate **ret_certificate) MUST_USE;
+struct certificate_ports {
+	struct connection_set *clients, *metrics;
+};
+
+/* The options must outlive the certificate. Logged: ERR_INVALID, ERR_LIMIT. */
+enum err certificate_open(struct service *service, const struct certificate_ports *ports,
+                          const struct tls_options *options, struct certificate **ret_certificate) MUST_USE;
 /* The present one, for connections that begin now. On the api role. */
 const struct tls_context *certificate_context(const struct certificate *certificate);
 /* Ends the looks. Call it after the loop has ended, and certificate_free() after reactor_free(). */

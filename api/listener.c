@@ -164,13 +164,14 @@ static enum err listener_err_of_errno(int error)
 	}
 }
 
+/* The name of the option follows. */
 static const char *listener_remedy(enum err err)
 {
 	if (err == ERR_ADDRESS_IN_USE)
-		return "another program listens there: see `ss -ltnp`, or give --listen-client-urls another port";
+		return "another program listens there: see `ss -ltnp`, or put another port into";
 	if (err == ERR_ADDRESS_INVALID)
-		return "listen on an address of this machine: see --listen-client-urls";
-	return "see --listen-client-urls";
+		return "listen on an address of this machine: see";
+	return "see";
 }
 
 /* Accepted sockets inherit all of these. */
@@ -220,8 +221,8 @@ static enum err listener_open_tcp(struct listener *listener, struct connection_s
 	enum err err = listener_bind(list, &fd);
 	freeaddrinfo(list);
 	if (err != ERR_OK) {
-		log_error("listen_failed", "address=%s:%s reason=\"%s\" remedy=\"%s\"", address->host, address->port,
-		          err_text(err), listener_remedy(err));
+		log_error("listen_failed", "address=%s:%s reason=\"%s\" remedy=\"%s %s\"", address->host, address->port,
+		          err_text(err), listener_remedy(err), set->protocol->option);
 		return err;
 	}
 	return listener_begin(listener, set, fd);

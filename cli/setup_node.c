@@ -32,7 +32,8 @@ static const char **setup_field(struct setup_node *node, const struct setup_row 
 const char *setup_node_text(const struct setup_node *node, struct arena *arena)
 {
 	struct setup_node copy = *node;
-	const char *text = "# Written by `etcfs setup`. These options and all others are in etcfsd(8).\n";
+	const char *text = "# Written by `etcfs setup`. These options and all others are in etcfsd(8).\n"
+	                   "# For probes and Prometheus, add: listen-metrics-urls = http://127.0.0.1:2381\n";
 	for (size_t at = 0; at < SETUP_ROWS; at++) {
 		const char *value = *setup_field(&copy, &setup_rows[at]);
 		const char *quote = value != NULL && strpbrk(value, " #'") != NULL ? "\"" : "";

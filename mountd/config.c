@@ -333,7 +333,54 @@ static enum err config_clients(struct option_set *set, struct config *config, st
 	return option_is_given(set, OPTION_ADVERTISE_CLIENT_URLS) ? config_advertise(set, config, problem) : ERR_OK;
 }
 
+/* ---- metrics URLs ---- */
+
+/* The option that listens at this address already; OPTION_COUNT: none does. */
+static enum option config_find_listener(struct option_set *set, const struct config *config, const struct url *url)
+{
+	struct url peers;
+	struct problem problem;
+	for (size_t at = 0; at < config->listen_client_count; at++)
+		if (url_equal(url, &config->listen_clients[at]))
+			return OPTION_LISTEN_CLIENT_URLS;
+	for (size_t at = 0; at < config->listen_metrics_count; at++)
+		if (url_equal(url, &config->listen_metrics[at]))
+			return OPTION_LISTEN_METRICS_URLS;
+	bool has_peers = url_parse(config->listen_peer_url, "", &set->arena, &peers, &problem) == ERR_OK;
+	return has_peers && url_equal(url, &peers) ? OPTION_LISTEN_PEER_URLS : OPTION_COUNT;
+}
+
+static enum err config_metrics(struct option_set *set, struct config *config, struct problem *problem)
+{
+	const char *origin = option_origin(set, OPTION_LISTEN_METRICS_URLS),
+	           *text = option_text(set, OPTION_LISTEN_METRICS_URLS);
+	struct setting_list words = setting_list(text != NULL ? text : "", &set->arena);
+	if (words.count > CONFIG_METRICS_URLS_MAX)
+		return problem_set(problem, "%s: more than %d URLs", origin, CONFIG_METRICS_URLS_MAX);
+	for (size_t at = 0; at < words.count; at++) {
+		struct url url;
+		TRY(url_parse(words.words[at], origin, &set->arena, &url, problem));
+		enum option other = config_find_listener(set, config, &url);
+		if (other != OPTION_COUNT)
+			return problem_set(problem,
+			                   "%s: %s has the address of %.80s already: choose another port, such as 2381",
+			                   origin, option_flag(other), words.words[at]);
+		config->has_tls_port = config->has_tls_port || url.tls;
+		config->listen_metrics[config->listen_metrics_count++] = url;
+	}
+	return ERR_OK;
+}
+
 /* ---- TLS ---- */
+
+/* An option with an https URL, if there is one. */
+static enum option config_tls_option(const struct config *config)
+{
+	for (size_t at = 0; at < config->listen_client_count; at++)
+		if (config->listen_clients[at].tls)
+			return OPTION_LISTEN_CLIENT_URLS;
+	return OPTION_LISTEN_METRICS_URLS;
+}
 
 static enum err config_tls_versions(struct option_set *set, struct tls_options *tls, struct problem *problem)
 {
@@ -388,7 +435,7 @@ static enum err config_tls(struct option_set *set, struct config *config, struct
 		                   option_flag(tls->cert_file != NULL ? OPTION_KEY_FILE : OPTION_CERT_FILE));
 	if (config->has_tls_port && tls->cert_file == NULL)
 		return problem_set(problem, "%s: https needs --certificates, or --cert-file and --key-file",
-		                   option_origin(set, OPTION_LISTEN_CLIENT_URLS));
+		                   option_origin(set, config_tls_option(config)));
 	if (tls->crl_file != NULL && !tls->wants_certificate)
 		return problem_set(problem, "%s needs --trusted-ca-file: without it, no client shows a certificate",
 		                   option_origin(set, OPTION_CLIENT_CRL_FILE));
@@ -558,6 +605,7 @@ enum err config_make(struct option_set *set, struct config *ret_config, struct p
 	TRY(cluster_make(set, &config, ret_problem));
 	TRY(restore_make(set, &config, ret_problem));
 	TRY(config_clients(set, &config, ret_problem));
+	TRY(config_metrics(set, &config, ret_problem));
 	TRY(config_tls(set, &config, ret_problem));
 	TRY(config_users(set, &config, ret_problem));
 	TRY(peers_make(set, &config, ret_problem));

@@ -15,6 +15,7 @@
 
 enum {
 	CONFIG_CLIENT_URLS_MAX = 8, /* of both kinds together */
+	CONFIG_METRICS_URLS_MAX = 8,
 };
 
 struct config {
@@ -51,7 +52,9 @@ struct config {
 
 	struct url listen_clients[CONFIG_CLIENT_URLS_MAX];
 	size_t listen_client_count;
-	bool has_tls_port;                                  /* one of them is https */
+	struct url listen_metrics[CONFIG_METRICS_URLS_MAX];
+	size_t listen_metrics_count;
+	bool has_tls_port;                                  /* one of all these is https */
 	struct tls_options tls;                             /* of these */
 	bool client_cert_auth;                              /* as names_users in struct api_options */
 	bool has_token_key;                                 /* tokens are JSON Web Tokens */

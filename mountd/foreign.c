@@ -9,7 +9,7 @@
 #include "mountd/option_table.h"
 
 #define FOREIGN_PREFIX "ETCD_"
-#define FOREIGN_NEEDLESS "etcfsd does not need it: leave it out"
+#define FOREIGN_NEEDLESS "etcfsd does not need these options of etcd"
 #define FOREIGN_LOG "the log goes to standard error, and --log-level limits it"
 #define FOREIGN_CERTIFICATES "make certificates with etcfs cert, and give --certificates"
 #define FOREIGN_DISCOVERY "name the members in --initial-cluster, or one of them in --join"
@@ -36,9 +36,7 @@ static const struct {
     {"peer-client-key-file", "nodes also use --peer-key-file as clients"},
     {"client-cert-allowed-hostname", "give --client-cert-auth, and let users and roles decide"},
     {"listen-client-http-urls", "--listen-client-urls serves gRPC and HTTP"},
-    {"listen-metrics-urls", "--listen-client-urls serves /metrics and /health, too"},
     {"metrics", "/metrics always has everything"},
-    {"experimental-watch-progress-notify-interval", "use --watch-progress-notify-interval"},
     {"logger", FOREIGN_LOG},
     {"log-format", FOREIGN_LOG},
     {"log-output", FOREIGN_LOG},
@@ -86,6 +84,18 @@ const char *foreign_remedy(const char *name)
 		if (fnmatch(foreign_rows[at].pattern, name, 0) == 0)
 			return foreign_rows[at].remedy;
 	return NULL;
+}
+
+bool foreign_is_needless(const char *name)
+{
+	const char *remedy = foreign_remedy(name);
+	return remedy != NULL && strcmp(remedy, FOREIGN_NEEDLESS) == 0;
+}
+
+void foreign_note_ignored(const char *names)
+{
+	if (names != NULL)
+		log_info("etcd_options_ignored", "options=\"%s\" reason=\"" FOREIGN_NEEDLESS "\"", names);
 }
 
 static bool foreign_is_ours(const char *name)

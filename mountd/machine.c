@@ -212,11 +212,26 @@ bool config_lacks_file(const struct config *config)
 	       machine_lacks(config->token_key.private_file) || machine_lacks(config->backup_passphrase_file);
 }
 
+/* Somebody has put etcfsd in the place of etcd. An API server that found the store empty would end all its pods. */
+static enum err machine_check_etcd_data(const struct config *config, struct arena *arena, struct problem *problem)
+{
+	bool has_source = config->restore.file != NULL || config->join_url != NULL || config->cluster_exists;
+	if (has_source || access(arena_format(arena, "%s/member/snap/db", config->data_directory), F_OK) != 0 ||
+	    access(arena_format(arena, "%s/identity", config->data_directory), F_OK) == 0)
+		return ERR_OK;
+	return problem_set(problem,
+	                   "--data-dir %s has the data of an etcd, and this node would start empty: give --restore "
+	                   "with a snapshot of that etcd, or choose another directory",
+	                   config->data_directory);
+}
+
 enum err config_check_machine(const struct config *config, struct arena *arena, struct problem *ret_problem)
 {
 	enum err err = machine_check_parent(config, arena, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_nesting(config, arena, ret_problem);
+	if (err == ERR_OK)
+		err = machine_check_etcd_data(config, arena, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_audit_log(config, arena, ret_problem);
 	if (err == ERR_OK)

@@ -327,6 +327,7 @@ static int main_configure(struct option_set *options, const struct fs_takeover *
 		return successor_check_version(problem) == ERR_OK ? EXIT_SUCCESS : EXIT_USAGE;
 	config_find_data(config, &options->arena);
 	config_ask_kernel(config, &options->arena);
+	foreign_note_ignored(options->ignored);
 	foreign_warn((const char *const *)environ, &options->arena);
 	config_find_advertised(config, &options->arena);
 	config_find_useless(config, &options->arena);

@@ -85,7 +85,7 @@ static bool node_knows_something(struct node *node)
 
 static enum err node_open_api(const struct config *config, struct node *node)
 {
-	struct api_address addresses[CONFIG_CLIENT_URLS_MAX];
+	struct api_address addresses[CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX];
 	size_t count = 0;
 	for (size_t at = 0; at < config->listen_client_count; at++)
 		addresses[count++] = (struct api_address){.host = config->listen_clients[at].host,
@@ -95,6 +95,11 @@ static enum err node_open_api(const struct config *config, struct node *node)
 		addresses[count++] = (struct api_address){.path = config->client_sockets[at],
 		                                          .socket_mode = config->client_socket_mode,
 		                                          .socket_group = config->client_socket_group};
+	for (size_t at = 0; at < config->listen_metrics_count; at++)
+		addresses[count++] = (struct api_address){.host = config->listen_metrics[at].host,
+		                                          .port = config->listen_metrics[at].port,
+		                                          .tls = config->listen_metrics[at].tls,
+		                                          .for_metrics = true};
 	if (config->tls.cert_file != NULL && !config->has_tls_port)
 		log_warn("certificate_unused", "file=%s reason=\"no URL of --listen-client-urls is https\"",
 		         config->tls.cert_file);

@@ -32,6 +32,8 @@ void option_set_fini(struct option_set *set)
 
 static enum option option_find(struct bytes name)
 {
+	if (bytes_equal(name, BYTES_LITERAL("experimental-watch-progress-notify-interval")))
+		return OPTION_WATCH_PROGRESS; /* its name before etcd 3.6 */
 	enum option option = 0;
 	while (option < OPTION_COUNT && !bytes_equal(name, bytes_of_string(option_rows[option].name)))
 		option++;
@@ -59,8 +61,13 @@ static const char *option_nearest(const char *name)
 	return nearest_word(usual, names, OPTION_COUNT);
 }
 
-static enum err option_unknown(const char *where, const char *name, struct problem *problem)
+/* ERR_OK: it is an option of etcd that means nothing here, and is noted in the set. */
+static enum err option_unknown(struct option_set *set, const char *where, const char *name, struct problem *problem)
 {
+	if (foreign_is_needless(name)) {
+		set->ignored = set->ignored != NULL ? arena_format(&set->arena, "%s %s", set->ignored, name) : name;
+		return ERR_OK;
+	}
 	const char *nearest = option_nearest(name), *remedy = foreign_remedy(name);
 	if (remedy != NULL)
 		return problem_set(problem, "%s%s is an option of etcd, not of etcfsd: %s", where, name, remedy);
@@ -123,8 +130,12 @@ static enum err option_read_flag(struct option_set *set, const char *const *argv
 		return problem_set(problem, "'%s' is not a flag: etcfsd takes only flags; see etcfsd --help", word);
 	struct bytes name = bytes_of(begin, strcspn(begin, "="));
 	enum option option = strcmp(word, "-h") == 0 ? OPTION_HELP : option_find(name);
-	if (option == OPTION_COUNT)
-		return option_unknown(begin == word + 1 ? "-" : "--", arena_dup_string(&set->arena, name), problem);
+	if (option == OPTION_COUNT) {
+		if (begin[name.size] != '=' && argv[*at + 1] != NULL && argv[*at + 1][0] != '-')
+			++*at; /* its value */
+		return option_unknown(set, begin == word + 1 ? "-" : "--", arena_dup_string(&set->arena, name),
+		                      problem);
+	}
 	const char *text = begin[name.size] == '=' ? begin + name.size + 1 : option_next_word(option, argv, at);
 	if (text == NULL)
 		return problem_set(problem, "--%s needs a value: --%s %s", option_rows[option].name,
@@ -216,7 +227,7 @@ static enum err option_read_line(struct option_set *set, const char *where, cons
 		                   arena_dup_string(&set->arena, line->text));
 	enum option option = option_find(line->name);
 	if (option == OPTION_COUNT)
-		return option_unknown(arena_format(&set->arena, "%s: ", where),
+		return option_unknown(set, arena_format(&set->arena, "%s: ", where),
 		                      arena_dup_string(&set->arena, line->name), problem);
 	if (option == OPTION_CONFIG_FILE || option_runs_no_daemon(option))
 		return problem_set(problem, "%s: %s cannot be set in a file", where, option_rows[option].name);

@@ -60,6 +60,7 @@ enum option {
 	OPTION_SNAPSHOT_COUNT,
 	OPTION_CERTIFICATES,
 	OPTION_LISTEN_CLIENT_URLS,
+	OPTION_LISTEN_METRICS_URLS,
 	OPTION_CERT_FILE,
 	OPTION_KEY_FILE,
 	OPTION_TRUSTED_CA_FILE,
@@ -105,6 +106,8 @@ struct option_value {
 
 struct option_set {
 	struct option_value values[OPTION_COUNT];
+	const char
+	    *ignored; /* the names of etcd's options that were given and mean nothing here, with spaces; or NULL */
 	struct arena arena;
 };
 

@@ -139,6 +139,9 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(LISTEN_CLIENT_URLS, "listen-client-urls", "URL,...", "http://127.0.0.1:2379", CLIENTS,
         "Where this node serves etcd's API, /health, /livez, /readyz, /version and /metrics:\n"
         "http://HOST:PORT, https://HOST:PORT, or unix://PATH for a Unix socket."),
+    ROW(LISTEN_METRICS_URLS, "listen-metrics-urls", "URL,...", NULL, CLIENTS,
+        "Where this node serves only /health, /livez, /readyz, /version and /metrics, for probes and\n"
+        "Prometheus: http://HOST:PORT, or https://HOST:PORT with the certificates of the client port."),
     ROW(CERT_FILE, "cert-file", "FILE", NULL, CLIENTS,
         "The certificate for https URLs, followed by its intermediates (PEM). Replaced files are\n"
         "used within seconds, without a restart."),

@@ -253,7 +253,7 @@ static enum err context_load_judge(struct tls_context *context, struct problem *
 static int context_choose(SSL *ssl, const unsigned char **ret_name, unsigned char *ret_size,
                           const unsigned char *offered, unsigned offered_size, void *argument)
 {
-	const char *protocols = argument;
+	const char *own = tls_offered(SSL_get_app_data(ssl)), *protocols = own != NULL ? own : argument;
 	unsigned char *name;
 	int found = SSL_select_next_proto(&name, ret_size, (const unsigned char *)protocols,
 	                                  (unsigned)strlen(protocols), offered, offered_size);

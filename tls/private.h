@@ -10,6 +10,7 @@ SSL_CTX *tls_context_ssl(const struct tls_context *context);
 /* As tls_is_trusted(). `others`: the intermediates, or NULL. */
 bool tls_context_trusts(const struct tls_context *context, X509 *certificate, STACK_OF(X509) * others);
 SSL *tls_session(const struct tls *tls);
+const char *tls_offered(const struct tls *tls); /* by tls_offer(); or NULL */
 /* The fault behind the verdict on a certificate (X509_V_…), or behind an error of OpenSSL. */
 enum tls_fault tls_fault_of(long verdict, unsigned long error, bool *ret_by_other);
 /* ---- names.c ---- */

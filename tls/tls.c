@@ -21,6 +21,7 @@ struct tls {
 	SSL *ssl;
 	BIO *in, *out; /* one for each direction: SSL_get_error() looks at the flags of the last use */
 	enum tls_state state;
+	const char *protocols; /* NULL: those of the context */
 	struct buffer sealed;
 	uint32_t records; /* written with the present key */
 	enum tls_fault fault;
@@ -49,6 +50,16 @@ struct tls *tls_accept(const struct tls_context *context)
 	struct tls *tls = tls_new(context);
 	SSL_set_accept_state(tls->ssl);
 	return tls;
+}
+
+void tls_offer(struct tls *tls, const char *protocols)
+{
+	tls->protocols = protocols;
+}
+
+const char *tls_offered(const struct tls *tls)
+{
+	return tls->protocols;
 }
 
 struct tls *tls_connect(const struct tls_context *context, const char *host)

@@ -90,6 +90,8 @@ enum tls_state { TLS_HANDSHAKING, TLS_OPEN, TLS_ENDED, TLS_FAILED };
 struct tls;
 
 struct tls *tls_accept(const struct tls_context *context);
+/* Before the handshake: these protocols replace those of the context's options. Lent until tls_free(). */
+void tls_offer(struct tls *tls, const char *protocols);
 /* The other side's certificate must cover this host name or IP address. The output has the first bytes. The context
  * must be one for peers, or only_dials. */
 struct tls *tls_connect(const struct tls_context *context, const char *host);

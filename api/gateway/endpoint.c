@@ -61,15 +61,21 @@ static void (*endpoint_find(const char *path))(struct exchange *exchange)
 	return health_serves(path) ? health_run : NULL;
 }
 
+static const char *endpoint_absent(const struct exchange *exchange)
+{
+	if (exchange->service->routes == &gateway_metrics_routes)
+		return "no such path: this port serves only /health, /livez, /readyz, /version and /metrics\n";
+	return "no such path: this port serves /health, /livez, /readyz, /version, /metrics, and etcd's API below "
+	       "/v3/\n";
+}
+
 static void endpoint_whole(struct exchange *exchange)
 {
 	void (*run)(struct exchange * exchange) = endpoint_find(exchange->request.path);
 	if (strcmp(exchange->request.method, "OPTIONS") == 0) {
 		exchange_text(exchange, 200, "");
 	} else if (run == NULL) {
-		exchange_text(exchange, 404,
-		              "no such path: this port serves /health, /livez, /readyz, /version, /metrics, and etcd's "
-		              "API below /v3/\n");
+		exchange_text(exchange, 404, endpoint_absent(exchange));
 	} else if (strcmp(exchange->request.method, "GET") != 0) {
 		exchange->response.allow = "GET";
 		exchange_text(exchange, 405, "Method Not Allowed\n");
@@ -99,7 +105,7 @@ static void endpoint_refuse(struct exchange *exchange)
 static const struct exchange_handler endpoint_refusal = {
     .body = EXCHANGE_BODY_PASSED_OVER, .body_bytes_max = GATEWAY_BODY_BYTES_MAX, .whole = endpoint_refuse};
 
-static void endpoint_choose(struct exchange *exchange)
+static void endpoint_choose_own(struct exchange *exchange)
 {
 	const char *why;
 	if (endpoint_judge(exchange, &why) != 200) {
@@ -107,9 +113,17 @@ static void endpoint_choose(struct exchange *exchange)
 		return;
 	}
 	exchange->readers = access_readers(&exchange->service->access, exchange->request.origin);
-	exchange->handler = gateway_handler_of(exchange);
-	if (exchange->handler == NULL)
-		exchange->handler = &endpoint_handler;
+	exchange->handler = &endpoint_handler;
+}
+
+static void endpoint_choose(struct exchange *exchange)
+{
+	endpoint_choose_own(exchange);
+	const struct exchange_handler *call =
+	    exchange->handler == &endpoint_handler ? gateway_handler_of(exchange) : NULL;
+	if (call != NULL)
+		exchange->handler = call;
 }
 
 const struct exchange_routes gateway_routes = {.choose = endpoint_choose, .takes_websocket = gateway_has};
+const struct exchange_routes gateway_metrics_routes = {.choose = endpoint_choose_own};

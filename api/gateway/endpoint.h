@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The paths of the client port outside etcd's API. */
+/* The paths of the client port outside etcd's API. The metrics port has only these. */
 #pragma once
 
 #include <jansson.h>

@@ -115,8 +115,8 @@ struct exchange {
 
 /* Which handler serves which path: api/gateway/ knows. In struct service. */
 struct exchange_routes {
-	void (*choose)(struct exchange *exchange); /* sets the handler, and the readers */
-	bool (*takes_websocket)(struct bytes target);
+	void (*choose)(struct exchange *exchange);    /* sets the handler, and the readers */
+	bool (*takes_websocket)(struct bytes target); /* NULL: no path does */
 };
 
 /* ---- for carriers ---- */

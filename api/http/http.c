@@ -195,7 +195,7 @@ static const char *http_refusal_text(int status)
 {
 	switch (status) {
 	case 400:
-		return "this is neither HTTP/1.1 nor HTTP/2; TLS is not served here yet\n";
+		return "this is not a valid request of HTTP/1.1\n";
 	case 413:
 		return "the body is too large\n";
 	case 503:
@@ -297,7 +297,8 @@ static int http_header_ends(struct http *http)
 {
 	int status = http_judge_header(http);
 	http->expects = http->expects || http_header_is(http, "expect", "100-continue");
-	http->asks = http->asks || http_header_is(http, "upgrade", http_service(http)->upgrade.name);
+	const char *upgrade = http_service(http)->upgrade.name;
+	http->asks = http->asks || (upgrade != NULL && http_header_is(http, "upgrade", upgrade));
 	struct bytes name = bytes_of(http->name, http->name_size), value = buffer_bytes(&http->value);
 	http_field(&http->fields, name, value, &http->arena);
 	websocket_field(&http->offer, name, value, &http->arena);

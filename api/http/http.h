@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * HTTP/1.1 on the client port. libhttp-parser reads the requests, and each becomes an exchange (api/http/exchange.h).
- * Requests are processed one after the other; further ones wait. The context of the connections is the service.
+ * HTTP/1.1 on the client port and the metrics port. libhttp-parser reads the requests, and each becomes an exchange
+ * (api/http/exchange.h). Requests are processed one after the other; further ones wait. The context of the connections
+ * is the service.
  *
  * Sources: RFC 9112 (chunks, persistent connections), RFC 9110 §10.1.1 (Expect), §9.3.2 (HEAD).
  */

@@ -74,7 +74,7 @@ void websocket_field(struct websocket_offer *offer, struct bytes name, struct by
 
 bool websocket_is_offered(const struct websocket_offer *offer, const struct service *service, struct bytes target)
 {
-	return offer->upgrades && service->routes->takes_websocket(target);
+	return offer->upgrades && service->routes->takes_websocket != NULL && service->routes->takes_websocket(target);
 }
 
 int websocket_judge(const struct websocket_offer *offer, const struct access *access, const char **ret_why)

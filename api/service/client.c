@@ -234,6 +234,11 @@ struct credentials *clients_find(struct clients *clients, int fd, struct client_
 	return credentials != NULL ? credentials : credentials_ref(clients->stranger);
 }
 
+struct credentials *clients_anonymous(struct clients *clients)
+{
+	return credentials_ref(clients->stranger);
+}
+
 void clients_forget(struct client_wait *wait)
 {
 	LIST_REMOVE(wait, next);

@@ -32,6 +32,8 @@ void clients_check(const struct clients *clients, int listener);
  * unless clients_forget() comes first. */
 struct credentials *clients_find(struct clients *clients, int fd, struct client_wait *wait) MUST_USE;
 void clients_forget(struct client_wait *wait);
+/* A reference to the credentials of a client whose user is unknown. */
+struct credentials *clients_anonymous(struct clients *clients) MUST_USE;
 /* Waits for the look-ups that have begun. Call it after the loop has ended, and before reactor_settle(). */
 void clients_stop(struct clients *clients);
 void clients_free(struct clients *clients); /* call it after clients_stop() and reactor_settle() */

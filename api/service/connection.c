@@ -530,8 +530,19 @@ static void connection_is_known(struct client_wait *wait, struct credentials *cr
 	connection_watch(connection);
 }
 
+static void connection_set_close_oldest(struct connection_set *set)
+{
+	struct connection *oldest = LIST_FIRST(&set->all);
+	while (oldest != NULL && LIST_NEXT(oldest, next) != NULL)
+		oldest = LIST_NEXT(oldest, next);
+	if (oldest != NULL)
+		connection_close(oldest);
+}
+
 void connection_open(struct connection_set *set, int fd, const struct tls_context *tls)
 {
+	if (set->protocol->is_for_probes && set->count >= set->count_max)
+		connection_set_close_oldest(set);
 	bool full = set->shaking >= CONNECTION_SHAKING_MAX || set->secured >= CONNECTION_TLS_MAX;
 	if (set->count >= set->count_max || (tls != NULL && full)) {
 		connection_set_complain(set, fd, "connection_refused", "protocol=%s connections=%zu handshakes=%zu",
@@ -550,7 +561,11 @@ void connection_open(struct connection_set *set, int fd, const struct tls_contex
 	                                  .begun_ns = tls != NULL ? clock_steady_ns() : 0,
 	                                  .moved_ns = clock_steady_ns()};
 	channel_init(&connection->channel, fd, tls);
-	connection->credentials = clients_find(set->clients, fd, &connection->client_wait);
+	if (tls != NULL && set->protocol->alpn != NULL)
+		tls_offer(connection->channel.tls, set->protocol->alpn);
+	connection->credentials = set->protocol->is_for_probes
+	                              ? clients_anonymous(set->clients)
+	                              : clients_find(set->clients, fd, &connection->client_wait);
 	if (reactor_add(set->reactor, &connection->source, connection->credentials != NULL ? EPOLLIN : 0) != ERR_OK) {
 		if (connection->credentials == NULL)
 			clients_forget(&connection->client_wait);

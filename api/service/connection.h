@@ -27,6 +27,8 @@ struct connection;
 
 struct connection_protocol {
 	const char *name;
+	const char *option;      /* that has the addresses of such a set, for remedies */
+	const char *alpn;        /* as for tls_offer(); NULL: the protocols of the TLS context */
 	size_t connections_max;  /* of a set whose first protocol this is */
 	size_t input_bytes_max;  /* of one request */
 	size_t output_bytes_max; /* of unsent output */
@@ -34,6 +36,9 @@ struct connection_protocol {
 	uint64_t idle_ms_max;    /* between requests; 0: for ever */
 	uint64_t stalled_ms_max; /* without progress in sending the output */
 	bool serves_etcd;        /* all protocols of such a set are etcd's: the callers obey roles */
+	/* A probe that fails gets the node killed. So all clients of such a set are anonymous, because looking up a
+	 * user may wait for a network. And if the set is full, its oldest connection makes room for a new one. */
+	bool is_for_probes;
 	void (*opened)(struct connection *connection);
 	/* Called for new input: takes whole requests off it (buffer_consume) until connection_is_busy(). */
 	void (*received)(struct connection *connection);

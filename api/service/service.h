@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The public header of this folder: the event loop, the connections of clients, work outside the loop, and the struct
- * that every request gets. There is one struct service for each struct api.
+ * that every request gets. Each struct api has one struct service, and a reduced one for its metrics port.
  */
 #pragma once
 
@@ -60,7 +60,7 @@ struct service {
 	size_t answers_bytes_max;
 	struct gatherings *gatherings;
 	const struct exchange_routes *routes; /* of HTTP requests */
-	struct upgrade upgrade;               /* of HTTP connections to our own protocol */
+	struct upgrade upgrade;               /* of HTTP connections to our own protocol; name NULL: none */
 	struct access access;                 /* of HTTP requests */
 	const char *warnings;                 /* about this machine, one on each line; or NULL */
 	int64_t certificate_expiry_s;         /* of the client port, since 1970; 0: it has no certificate */

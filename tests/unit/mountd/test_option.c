@@ -204,6 +204,19 @@ static void an_option_of_etcd_is_answered_with_ours(void **state)
 	assert_non_null(strstr(problem.text, "did you mean --log-level"));
 }
 
+static void a_needless_option_of_etcd_is_noted_and_ignored(void **state)
+{
+	assert_int_equal(READ("--feature-gates", "InitialCorruptCheck=true", "--enable-pprof", "--name", "a",
+	                      "--max-learners=2", "--experimental-watch-progress-notify-interval", "5s"),
+	                 ERR_OK);
+	assert_string_equal(set.ignored, "feature-gates enable-pprof max-learners");
+	assert_string_equal(option_text(&set, OPTION_NAME), "a");
+	assert_string_equal(option_text(&set, OPTION_WATCH_PROGRESS), "5s");
+	assert_int_equal(read_file("experimental-initial-corrupt-check: true\n"), ERR_OK);
+	assert_non_null(strstr(set.ignored, "experimental-initial-corrupt-check"));
+	assert_int_equal(READ("--max-learners=2", "3"), ERR_INVALID);
+}
+
 static void variables_of_etcd_are_named_and_not_read(void **state)
 {
 	const char *environment[] = {"ETCD_NAME=x",
@@ -304,6 +317,7 @@ int main(void)
 	    CASE(a_line_that_cannot_be_read_is_named),
 	    CASE(an_unknown_flag_is_answered_with_the_nearest),
 	    CASE(an_option_of_etcd_is_answered_with_ours),
+	    CASE(a_needless_option_of_etcd_is_noted_and_ignored),
 	    CASE(variables_of_etcd_are_named_and_not_read),
 	    CASE(an_unknown_variable_or_key_is_named),
 	    CASE(a_key_in_the_form_of_a_variable_is_answered_with_the_option),
