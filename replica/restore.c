@@ -55,6 +55,12 @@ static enum err restore_open(const struct replica_options *options, const struct
 		return err;
 	if (wish->server == NULL)
 		return backup_open(wish->file, secret, ret_backup, problem);
+	if (secret.size != 0 && wish->server->user == NULL)
+		return problem_set(
+		    problem,
+		    "%s: the snapshot of a server is not encrypted: leave out --restore-passphrase-file, "
+		    "or add --restore-user if the file has a user's password",
+		    wish->file);
 	struct backup_server server = *wish->server;
 	server.password = secret.size != 0 ? arena_dup_string(&arena, secret) : NULL;
 	return backup_fetch(&server, options->data_directory, listener, ret_backup, problem);

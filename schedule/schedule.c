@@ -228,7 +228,7 @@ static enum err schedule_look(struct schedule *schedule, struct shelf **shelf, b
 	if (err != ERR_OK)
 		return err;
 	const struct shelf_found *found = &(*shelf)->found;
-	bool has_age = found->count != 0 && found->newest_s <= wall_s;
+	bool has_age = found->newest_s != 0 && found->newest_s <= wall_s;
 	int64_t age_ns = has_age ? (wall_s - found->newest_s) * (int64_t)CLOCK_NS_PER_S : -1,
 	        now_ns = schedule_now_ns();
 	pthread_mutex_lock(&schedule->lock);

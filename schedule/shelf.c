@@ -66,6 +66,7 @@ void shelf_free(void *argument)
 		close(shelf->directory);
 	seal_free(shelf->seal);
 	free(shelf->times_s);
+	free(shelf->plain_s);
 	buffer_fini(&shelf->content);
 	arena_fini(&shelf->arena);
 	free(shelf);
@@ -116,6 +117,18 @@ static enum err shelf_open(struct shelf *shelf)
 	return shelf->directory >= 0 ? ERR_OK : shelf_failed(shelf, "open");
 }
 
+/* False if the disk does not say. */
+static bool shelf_is_plain(const struct shelf *shelf, const char *name)
+{
+	uint8_t head[SEAL_HEAD_BYTES];
+	int fd = openat(shelf->directory, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	if (fd < 0)
+		return false;
+	ssize_t size = read(fd, head, sizeof head);
+	close(fd);
+	return size >= 0 && !seal_begins(bytes_of(head, (size_t)size));
+}
+
 /* Adds a file of the series, or removes it if it was not finished. */
 static void shelf_add(struct shelf *shelf, const char *name)
 {
@@ -129,6 +142,11 @@ static void shelf_add(struct shelf *shelf, const char *name)
 		         failed == 0 ? "yes" : strerror(errno));
 		return;
 	}
+	if (shelf->options.passphrase.size != 0 && shelf_is_plain(shelf, name)) {
+		shelf->plain_s = memory_resize(shelf->plain_s, shelf->plain_count + 1, sizeof *shelf->plain_s);
+		shelf->plain_s[shelf->plain_count++] = time_s;
+		return;
+	}
 	shelf->times_s = memory_resize(shelf->times_s, shelf->found.count + 1, sizeof *shelf->times_s);
 	shelf->times_s[shelf->found.count++] = time_s;
 }
@@ -139,7 +157,7 @@ static enum err shelf_list(struct shelf *shelf)
 	DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
 	if (directory == NULL)
 		return shelf_failed(shelf, "read");
-	shelf->found.count = 0;
+	shelf->found.count = shelf->plain_count = 0;
 	errno = 0;
 	for (const struct dirent *entry; (entry = readdir(directory)) != NULL; errno = 0)
 		shelf_add(shelf, entry->d_name);
@@ -148,7 +166,8 @@ static enum err shelf_list(struct shelf *shelf)
 	return err;
 }
 
-/* The revision is only for people: a file that cannot be read has none. */
+/* The revision is only for people: a file that cannot be read has none. But a file that the passphrase does not open
+ * may be anybody's, so it puts off no backup. */
 static void shelf_ask_newest(struct shelf *shelf, int64_t newest_s)
 {
 	struct backup *backup;
@@ -160,21 +179,31 @@ static void shelf_ask_newest(struct shelf *shelf, int64_t newest_s)
 	if (fstatat(shelf->directory, shelf->name, &status, 0) == 0)
 		found->bytes = (uint64_t)status.st_size;
 	AUTO_FREE char *path = memory_format("%s/%s", shelf->options.directory, shelf->name);
-	if (backup_open(path, shelf->options.passphrase, &backup, &problem) != ERR_OK)
-		return;
-	found->revision = backup_about(backup)->revision;
-	backup_close(backup);
+	if (backup_open(path, shelf->options.passphrase, &backup, &problem) == ERR_OK) {
+		found->revision = backup_about(backup)->revision;
+		backup_close(backup);
+	} else if (shelf->options.passphrase.size != 0) {
+		log_warn("backup_refused", "reason=\"%s\" consequence=\"a new backup is made\"", problem.text);
+		*found = (struct shelf_found){.count = found->count};
+	}
 }
 
 static enum err shelf_judge(struct shelf *shelf, int64_t now_s)
 {
 	series_sort(shelf->times_s, shelf->found.count, now_s);
+	if (shelf->plain_count != 0)
+		log_warn("backups_not_encrypted",
+		         "directory=%s files=%zu consequence=\"they do not count as backups, and are removed first\" "
+		         "remedy=\"if they are newer than --backup-passphrase-file, find out who wrote them\"",
+		         shelf->options.directory, shelf->plain_count);
 	if (shelf->found.count != 0) {
 		if (shelf->times_s[0] != shelf->found.newest_s)
 			shelf_ask_newest(shelf, shelf->times_s[0]);
 		return ERR_OK;
 	}
 	shelf->found = (struct shelf_found){0};
+	if (shelf->plain_count != 0)
+		return ERR_OK;
 	enum err err = place_check_empty(shelf->options.data_directory, shelf->options.directory, &shelf->problem);
 	shelf->was_emptied = err == ERR_NOT_FOUND;
 	return err == ERR_UNREACHABLE ? err : ERR_OK;
@@ -299,19 +328,27 @@ static enum err shelf_read_back(struct shelf *shelf, struct worker *worker)
 	                  problem.text);
 }
 
-static void shelf_remove_oldest(struct shelf *shelf)
+/* Removes the oldest of these files until `keep` are left. Returns how many are. */
+static size_t shelf_trim(const struct shelf *shelf, int64_t *times_s, size_t count, size_t keep)
 {
 	char name[SERIES_NAME_BYTES_MAX];
-	series_sort(shelf->times_s, shelf->found.count, shelf->time_s);
-	while (shelf->found.count > shelf->options.keep) {
-		series_name(&shelf->series, shelf->times_s[shelf->found.count - 1], name);
+	series_sort(times_s, count, shelf->time_s);
+	for (; count > keep; count--) {
+		series_name(&shelf->series, times_s[count - 1], name);
 		if (unlinkat(shelf->directory, name, 0) != 0 && errno != ENOENT) {
 			log_warn("backup_kept", "path=%s/%s error=\"%s\" remedy=\"remove it, before the disk is full\"",
 			         shelf->options.directory, name, strerror(errno));
-			return;
+			break;
 		}
-		shelf->found.count--;
 	}
+	return count;
+}
+
+static void shelf_remove_oldest(struct shelf *shelf)
+{
+	size_t keep = shelf->options.keep, count = shelf_trim(shelf, shelf->times_s, shelf->found.count, keep);
+	shelf->plain_count = shelf_trim(shelf, shelf->plain_s, shelf->plain_count, count < keep ? keep - count : 0);
+	shelf->found.count = count;
 }
 
 static enum err shelf_publish(struct shelf *shelf)

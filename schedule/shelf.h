@@ -27,7 +27,7 @@ struct shelf_options {
 /* The backups of the series. */
 struct shelf_found {
 	size_t count;
-	int64_t newest_s; /* 0: there is none */
+	int64_t newest_s; /* 0: there is none, or the passphrase does not open it */
 	uint64_t bytes;   /* of its file */
 	int64_t revision; /* 0: its file does not say */
 };
@@ -40,8 +40,11 @@ struct shelf {
 	char name[SERIES_NAME_BYTES_MAX];
 	char partial[SERIES_NAME_BYTES_MAX + 16]; /* "": there is none */
 	int64_t *times_s;                         /* of all backups of the series */
-	uint64_t written, rested_ns;              /* the second: when the last rest ended; see shelf_rest() */
-	bool has_data;                            /* see schedule/room.h */
+	/* With a passphrase: files of the series that are not encrypted. They are no backups, and are removed first. */
+	int64_t *plain_s;
+	size_t plain_count;
+	uint64_t written, rested_ns; /* the second: when the last rest ended; see shelf_rest() */
+	bool has_data;               /* see schedule/room.h */
 
 	int64_t time_s;        /* for shelf_look(): now; for shelf_begin(): when the state was read */
 	int64_t revision;      /* of this state */

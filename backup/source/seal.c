@@ -68,3 +68,8 @@ void seal_finish(struct seal *seal, struct buffer *sealed)
 	seal_put_head(seal, sealed);
 	seal_put_piece(seal, buffer_bytes(&seal->held), true, sealed);
 }
+
+bool seal_begins(struct bytes head)
+{
+	return cipher_is(head);
+}

@@ -26,3 +26,7 @@ enum { SEAL_MORE_BYTES = 68 << 10 };
 void seal_add(struct seal *seal, struct bytes content, struct buffer *sealed);
 /* Appends the end of the file. */
 void seal_finish(struct seal *seal, struct buffer *sealed);
+
+enum { SEAL_HEAD_BYTES = 64 };
+/* Do the first SEAL_HEAD_BYTES of a file say that it is sealed? Only source_open() can tell whether that is true. */
+bool seal_begins(struct bytes head);

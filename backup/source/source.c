@@ -126,6 +126,11 @@ enum err source_open(const char *path, struct bytes passphrase, struct source **
 			err = problem_of(err, ret_problem, "it cannot be read: %s", err_text(err));
 		else if (cipher_is(bytes_of(head, size)))
 			err = source_unseal(source, bytes_of(head, size), passphrase, ret_problem);
+		else if (passphrase.size != 0) /* the seal is all that tells who made the file */
+			err = problem_set(
+			    ret_problem,
+			    "it is not encrypted, so anybody could have made it: if you trust it, leave out "
+			    "--passphrase-file, or etcfsd's --restore-passphrase-file");
 	}
 	if (err == ERR_OK)
 		*ret_source = source;

@@ -10,7 +10,7 @@
 struct source;
 /* "-" is standard input, which is first copied to a temporary file without a name. passphrase: empty if none was given.
  * Each error comes with the problem. ERR_NOT_FOUND, ERR_PERMISSION, ERR_IO; ERR_INVALID: the passphrase is missing or
- * wrong; ERR_FORMAT_NEWER; ERR_CORRUPT: the file is sealed, and cut. */
+ * wrong, or there is one for a plain file; ERR_FORMAT_NEWER; ERR_CORRUPT: the file is sealed, and cut. */
 enum err source_open(const char *path, struct bytes passphrase, struct source **ret_source,
                      struct problem *ret_problem) MUST_USE;
 void source_close(struct source *source); /* may be NULL */

@@ -117,6 +117,24 @@ def snapshots_of_etcd_and_encrypted_backups(cluster):
     expect(n1.etcfs("backup", "diff", folder / "snapshot", "/d") == "", "it has the attributes, too")
 
 
+def with_a_passphrase_a_plain_backup_is_refused(cluster):
+    n1, folder = cluster[1], cluster.folder
+    secret, plain = ("--passphrase-file", folder / "passphrase"), folder / "b.etcfs"
+    n1.etcfs("backup", *secret, "--etcd", folder / "sealed-snapshot")
+    expect("encrypted" in n1.etcfs("backup", "check", *secret, folder / "sealed-snapshot"), "both kinds have a seal")
+    for file in plain, folder / "snapshot":
+        for words, status in ((("backup", "check", file), 1), (("backup", "ls", file), 1),
+                              (("backup", "cat", file, "/d/key"), 1), (("backup", "diff", file), 2),
+                              (("backup", "diff", folder / "sealed-snapshot", "--with", file), 2),
+                              (("backup", "extract", file, "/", folder / "refused"), 1),
+                              (("restore", "--from", file, "--to", "/refused", "/d"), 1)):
+            said = n1.etcfs(*words, *secret, status=status)
+            expect(f"{file}: it is not encrypted" in said and "leave out --passphrase-file" in said, f"{words}: {said}")
+    said = sh(f"cat {plain} | {BUILDDIR}/etcfs backup check --passphrase-file {secret[1]} -", status=1)
+    expect("standard input: it is not encrypted" in said, said)
+    expect(not (folder / "refused").exists() and not (n1 / "refused").exists(), "nothing was written")
+
+
 def a_name_comes_back_to_its_file(cluster):
     n1, backup = cluster[1], cluster.folder / "linked"
     sh("mkdir names && echo 1 > names/a && ln names/a names/b", cwd=n1.mount)
@@ -223,7 +241,8 @@ def mistakes_are_explained(cluster):
 
 require("setfacl", "setfattr", "etcdctl")
 run(Cluster(2), a_backup_has_everything, files_come_back_from_a_backup_in_one_revision,
-    snapshots_of_etcd_and_encrypted_backups, a_failed_backup_leaves_the_former_one,
+    snapshots_of_etcd_and_encrypted_backups, with_a_passphrase_a_plain_backup_is_refused,
+    a_failed_backup_leaves_the_former_one,
     a_name_comes_back_to_its_file, a_restored_file_is_as_closed_as_it_was, a_snapshot_without_attributes_opens_no_file,
     a_restore_leaves_keys_with_a_lease_alone, a_damaged_file_changes_nothing,
     a_backup_goes_through_no_link_or_pipe_of_another_user, mistakes_are_explained)

@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node writes backups by itself. Whatever happens to their disk, older backups stay, and the node serves."""
 
+import calendar
 import contextlib
 import os
 import random
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -15,6 +17,7 @@ from cluster import Cluster, is_mounted
 from harness import expect, load, require, run, save, sh, until
 
 KEPT, SECONDS = 2, 30
+STAMP = "etcfs-%Y-%m-%dT%H%M%SZ"
 DISK_MIB = 160  # of which a quarter stays free for the node's own data
 QUICK_SECONDS = 10  # to stop; a disk that hangs would take forever
 
@@ -191,6 +194,31 @@ def they_can_be_encrypted(cluster):
     node.etcfs("backup", "check", "--passphrase-file", passphrase, newest)
 
 
+def only_what_the_passphrase_opens_counts(cluster):
+    """Somebody who can write to the disk adds files that are newer than all backups."""
+    node = cluster[1]
+    node.etcfs("backup", cluster.folder / "plain")
+    wait_made(node, KEPT)
+    node.stop()
+    newest = names(node)[-1]
+    second = max(int(time.time()), calendar.timegm(time.strptime(newest[:24], STAMP)) + KEPT + 1)
+    planted = [time.strftime(STAMP, time.gmtime(second - age)) + newest[24:] for age in range(KEPT + 1)]
+    for name in planted[:KEPT]:
+        shutil.copy(cluster.folder / "plain", node.backups / name)
+    until(lambda: time.time() > second + 1, SECONDS, "they are not from the future")
+    node.options.update(backup_every="30s")
+    node.start().wait_ready()
+    until(lambda: "backups_not_encrypted" in load(node.log), SECONDS, "the log names them")
+    until(lambda: backup(node)["count"] == KEPT and backup(node)["revision"] != 0, SECONDS, "they are not counted")
+    node.stop()
+    save(node.backups / planted[KEPT], "This file is an encrypted backup of etcfs.\n")
+    node.start().wait_ready()
+    until(lambda: "backup_refused" in load(node.log), SECONDS, "a forged head is found")
+    wait_made(node)
+    expect(not set(planted[:KEPT]) & set(names(node)) and len(names(node)) == KEPT, f"plain ones go: {names(node)}")
+    node.options.update(backup_every="1s")
+
+
 def a_disk_that_hangs_holds_up_nobody(cluster):
     """The directory is in the mount of another daemon, which is stopped."""
     node, server = cluster[1], cluster[2].start().wait_ready()
@@ -228,4 +256,5 @@ if __name__ == "__main__":
     require()
     run(Disks(), they_come_by_themselves_and_some_are_kept, a_restart_continues_the_interval,
         a_full_disk_keeps_the_older_ones, a_disk_that_cannot_be_used_is_reported,
-        the_disk_of_the_data_keeps_free_space, they_can_be_encrypted, a_disk_that_hangs_holds_up_nobody)
+        the_disk_of_the_data_keeps_free_space, they_can_be_encrypted, only_what_the_passphrase_opens_counts,
+        a_disk_that_hangs_holds_up_nobody)

@@ -145,7 +145,27 @@ def an_interrupted_restore_is_done_again_or_refused(cluster):
     expect(load(node / "new") == "new\n", "the next start has everything")
 
 
+def a_passphrase_is_only_for_encrypted_backups(cluster):
+    """The passphrase for a node's own backups says nothing about the one that it begins with."""
+    node, passphrase = Node("n5", cluster.folder / "n5", cluster.ports), cluster.folder / "passphrase"
+    cluster.nodes.append(node)
+    passphrase.write_text("a few words\n", encoding="ascii")
+    cluster[2].etcfs("backup", "--etcd", cluster.folder / "snapshot")
+    node.options.update(initial_cluster=None, listen_peer_urls=node.peer_url, restore_passphrase_file=passphrase,
+                        backup_dir=cluster.folder / "backups", backup_passphrase_file=passphrase)
+    for source in cluster.folder / "plain", cluster[2].client_url, cluster.folder / "snapshot":
+        node.log.write_text("", encoding="ascii")
+        node.options.update(restore=source)
+        node.start()
+        ended(node, "not encrypted")
+        expect("--restore-passphrase-file" in node.log_tail(), "the log names the option")
+    node.options.update(restore_passphrase_file=None)
+    node.start().wait_ready(JOIN_SECONDS)
+    expect(load(node / "new") == "new\n", "without it, the snapshot is restored")
+
+
 if __name__ == "__main__":
     require("setfattr", "setfacl")
     run(Cluster(3), a_lost_cluster_begins_again_with_everything, a_node_of_the_lost_cluster_is_kept_out,
-        a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused)
+        a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused,
+        a_passphrase_is_only_for_encrypted_backups)

@@ -143,6 +143,14 @@ static void a_wrong_or_missing_passphrase_is_named(void **state)
 	assert_int_equal(open_file(f, PASSPHRASE), ERR_OK);
 }
 
+static void a_plain_file_is_refused_with_a_passphrase(void **state)
+{
+	struct fixture *f = *state;
+	write_file(f, bytes_of(f->content, CONTENT_BYTES));
+	assert_int_equal(open_file(f, PASSPHRASE), ERR_INVALID);
+	assert_non_null(strstr(f->problem.text, "it is not encrypted"));
+}
+
 /* Opens the file, and reads all of it. */
 static enum err read_all(struct fixture *f)
 {
@@ -277,6 +285,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_plain_file_is_read_at_any_place, setup, teardown),
 	    cmocka_unit_test_setup_teardown(what_was_encrypted_is_read_with_the_passphrase, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_wrong_or_missing_passphrase_is_named, setup, teardown),
+	    cmocka_unit_test_setup_teardown(a_plain_file_is_refused_with_a_passphrase, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_cut_anywhere_is_found, setup, teardown),
 	    cmocka_unit_test_setup_teardown(a_changed_byte_is_found, setup, teardown),
 	    cmocka_unit_test_setup_teardown(pieces_stay_in_their_place_and_file, setup, teardown),
