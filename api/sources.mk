@@ -108,6 +108,7 @@ nodist_libcontrol_a_SOURCES = $(CONTROL_PROTO)
 CONTROL_LIBS = libcontrol.a libapi-json.a libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)
 libapi_control_a_SOURCES = \
 	api/control/backup.c \
+	api/control/compact.c \
 	api/control/door.c \
 	api/control/export.c \
 	api/control/keys.c \

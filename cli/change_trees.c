@@ -74,10 +74,23 @@ static void restore_say_moment(const struct moment *moment, const Etcfs__Control
 		        response->at_revision);
 }
 
+static void restore_say_too_old(const Etcfs__Control__RestoreResponse *response, struct arena *arena)
+{
+	if (response->too_old_count != 0)
+		fprintf(stderr,
+		        "etcfs: %s%s: too old, because one of etcd's clients has compacted their history. All keys of "
+		        "these clients stay as they are; a backup may have the old ones\n",
+		        table_escape(proto_bytes(response->too_old_first), 0, arena),
+		        response->too_old_count > 1
+		            ? arena_format(arena, " and %" PRIu64 " more", response->too_old_count - 1)
+		            : "");
+}
+
 void trees_print_restored(const struct trees_restored *restored, struct arena *arena)
 {
 	restore_say_moment(&restored->moment, &restored->response, arena);
 	trees_print(restored->response.changes, restored->response.n_changes, arena);
+	restore_say_too_old(&restored->response, arena);
 }
 
 void trees_print_end_of_restore(const struct invocation *invocation, const struct trees_restored *restored,

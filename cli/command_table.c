@@ -298,6 +298,25 @@ const struct command commands[] = {
      "  etcfs restore --at 4711 /nginx/site.conf\n"
      "  etcfs restore --from monday.etcfs /nginx\n",
      command_restore},
+    {"compact", "[WHEN]", 0, 1, "dty", "remove the history of all files, also from the disks",
+     "Removes every old version that was replaced or deleted at WHEN or earlier; without WHEN,\n"
+     "all of them. The present files stay. This cannot be undone: on a terminal it asks for\n"
+     "confirmation, unless --yes is given. Only administrators may do it.\n"
+     "\n"
+     "You need it after a secret was saved by mistake: first remove or overwrite the file, then\n"
+     "compact. Each member rewrites its store, and the command ends when this node has. It\n"
+     "names the places that can still have a copy, so replace the secret in any case.\n"
+     "\n"
+     "You do not need it for space. Old history is removed automatically (etcfsd\n"
+     "--auto-compaction-retention), and does not count against the quota. etcdctl compact\n"
+     "removes only the old values of keys that etcd's clients share, and of Kubernetes.\n"
+     "\n"
+     "WHEN is a revision, a time or an age, as for etcfs restore.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs del /ssl/leaked.key && etcfs compact\n"
+     "  etcfs compact --dry-run -1h\n",
+     command_compact},
     {"backup", "FILE", 1, 1, "Lbpt", "save everything in a file, while the cluster runs",
      "Fetches the whole state of one revision from a node: files, keys, leases and users. FILE\n"
      "is replaced only when the new backup is complete. '-' is standard output. etcfs restore\n"

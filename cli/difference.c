@@ -21,6 +21,7 @@ struct difference {
 	const struct difference_side *before, *after;
 	struct arena *piece; /* for one file */
 	size_t count;
+	size_t too_old_count;
 };
 
 /* ---- one file ---- */
@@ -137,6 +138,20 @@ static enum cli_exit difference_print_contents(struct difference *difference, co
 	return EXIT_OK;
 }
 
+/* Whether the contents differ is unknown. The other files are still compared. */
+static enum cli_exit difference_too_old(struct difference *difference, const Etcfs__Control__TreeEntry *before,
+                                        const Etcfs__Control__TreeEntry *after)
+{
+	if (!difference->invocation->json)
+		difference_attributes(difference, before, after);
+	else if (!difference_same_attributes(before, after))
+		difference_tell(difference, ETCFS__CONTROL__PLANNED_KIND__attributes, after);
+	difference->too_old_count++;
+	enum cli_exit status = command_flush();
+	tree_say_too_old(proto_bytes(after->key), difference->piece);
+	return status;
+}
+
 static enum cli_exit difference_both(struct difference *difference, const Etcfs__Control__TreeEntry *before,
                                      const Etcfs__Control__TreeEntry *after)
 {
@@ -144,6 +159,8 @@ static enum cli_exit difference_both(struct difference *difference, const Etcfs_
 	const struct difference_side *left = difference->before, *right = difference->after;
 	if (before->revision == after->revision && strcmp(before->time, after->time) == 0)
 		return EXIT_OK; /* the same record, perhaps in a backup */
+	if (before->too_old || after->too_old)
+		return difference_too_old(difference, before, after);
 	enum cli_exit status = left->content(left, before, difference->piece, &contents[0]);
 	if (status == EXIT_OK)
 		status = right->content(right, after, difference->piece, &contents[1]);
@@ -212,7 +229,7 @@ enum cli_exit difference_show(const struct invocation *invocation, const struct 
 		status = difference_all(&difference);
 	if (status == EXIT_OK)
 		status = command_flush();
-	if (status != EXIT_OK)
+	if (status != EXIT_OK || difference.too_old_count != 0)
 		return difference_trouble();
 	return (enum cli_exit)(difference.count != 0 ? DIFFERENCE_FOUND : DIFFERENCE_NONE);
 }

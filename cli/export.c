@@ -7,6 +7,7 @@
 #include "cli/client.h"
 #include "cli/moment.h"
 #include "cli/progress.h"
+#include "cli/tree_client.h"
 #include "cli/writer.h"
 
 struct export
@@ -15,7 +16,7 @@ struct export
 	struct writer *writer; /* opened with the first file, so that a wrong path changes nothing */
 	struct progress progress;
 	int64_t revision;
-	uint64_t files, bytes;
+	uint64_t files, bytes, too_old;
 };
 
 static enum cli_exit export_write(struct export *export, const Etcfs__Control__ExportResponse *page)
@@ -47,6 +48,7 @@ static enum cli_exit export_all(struct export *export, const char *when)
 	enum cli_exit status;
 	request.path = proto_data(bytes_of_string(export->invocation->arguments[0]));
 	request.when = (char *)when;
+	request.skips_too_old = true;
 	do {
 		arena_reset(&page_arena);
 		status = client_ask(export->invocation, "export", &request.base, &page_arena, &page);
@@ -54,6 +56,9 @@ static enum cli_exit export_all(struct export *export, const char *when)
 			status = export_write(export, page);
 		if (status != EXIT_OK)
 			break;
+		for (size_t at = 0; at < page->n_too_old; at++)
+			tree_say_too_old(proto_bytes(page->too_old[at]), &page_arena);
+		export->too_old += page->n_too_old;
 		arena_reset(&next);
 		export->revision = page->revision;
 		request.when = arena_format(&next, "%" PRId64, page->revision);
@@ -80,6 +85,8 @@ enum cli_exit command_export(const struct invocation *invocation, struct arena *
 	progress_begin(&export.progress, "exporting");
 	if (status == EXIT_OK)
 		status = export_all(&export, moment.when);
+	if (status == EXIT_OK && export.writer == NULL && export.too_old != 0)
+		status = EXIT_FAILED;
 	if (status == EXIT_OK && export.writer == NULL)
 		status =
 		    command_fail(EXIT_NOT_FOUND, "there is no %s%s%s", invocation->arguments[0],
@@ -93,5 +100,9 @@ enum cli_exit command_export(const struct invocation *invocation, struct arena *
 	writer_free(export.writer);
 	if (status == EXIT_OK)
 		export_print(&export, arena);
+	if (status == EXIT_OK && export.too_old != 0)
+		status = command_fail(EXIT_FAILED,
+		                      "%s lacks the files that are too old (%" PRIu64 "); a backup may have them",
+		                      invocation->arguments[1], export.too_old);
 	return status;
 }

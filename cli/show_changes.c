@@ -44,8 +44,9 @@ static void changes_print_author(const Etcfs__Control__Author *author, struct ar
 		printf("  by %" PRIu32, author->uid);
 }
 
+/* `left_out` stands for a value that the node has left out. */
 static void changes_print_event(const Etcfs__Control__Change *change, const Etcfs__Control__Event *event,
-                                struct arena *arena)
+                                const char *left_out, struct arena *arena)
 {
 	const Etcfs__Control__Record *record = event->record;
 	bool deleted = event->type == ETCFS__CONTROL__EVENT_TYPE__delete;
@@ -55,14 +56,16 @@ static void changes_print_event(const Etcfs__Control__Change *change, const Etcf
 	       changes_verb(event), terminal_end(colour), table_escape(proto_bytes(record->key), 0, arena));
 	if (record->value.len > 0)
 		printf("  %s", table_escape(proto_bytes(record->value), CHANGES_VALUE_COLUMNS, arena));
+	if (record->value_left_out)
+		fputs(left_out, stdout);
 	changes_print_author(change->author, arena);
 	putchar('\n');
 }
 
-static void changes_print(const Etcfs__Control__Change *change, struct arena *arena)
+static void changes_print(const Etcfs__Control__Change *change, const char *left_out, struct arena *arena)
 {
 	for (size_t at = 0; at < change->n_events; at++)
-		changes_print_event(change, change->events[at], arena);
+		changes_print_event(change, change->events[at], left_out, arena);
 }
 
 /* ---- watch ---- */
@@ -86,7 +89,7 @@ static enum cli_exit watch_follow(const struct invocation *invocation, struct cl
 		if (invocation->json)
 			control_print_json(stdout, &answer->base, CONTROL_ONE_LINE);
 		else
-			changes_print(answer->change, &arena);
+			changes_print(answer->change, "  (too old)", &arena);
 		if (command_flush() != EXIT_OK)
 			return EXIT_FAILED;
 	}
@@ -144,7 +147,7 @@ static void log_print(const struct invocation *invocation, const Etcfs__Control_
 		if (invocation->json)
 			control_print_json(stdout, &page->changes[at]->base, CONTROL_ONE_LINE);
 		else
-			changes_print(page->changes[at], arena);
+			changes_print(page->changes[at], "", arena);
 	}
 }
 

@@ -20,6 +20,7 @@ libcli_a_SOURCES = \
 	cli/command.c cli/command.h \
 	cli/command_help.c \
 	cli/command_table.c cli/command_table.h \
+	cli/compact.c \
 	cli/complete.c cli/complete.h \
 	cli/lock.c \
 	cli/login.c cli/login.h \

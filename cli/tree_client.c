@@ -6,6 +6,7 @@
 
 #include "base/proto.h"
 #include "cli/client.h"
+#include "cli/table.h"
 
 static void tree_add(struct tree_listing *listing, const Etcfs__Control__TreeResponse *page, struct arena *arena)
 {
@@ -51,4 +52,10 @@ enum cli_exit tree_content(const struct invocation *invocation, ProtobufCBinaryD
 	if (status == EXIT_OK)
 		*ret_content = proto_bytes(response->record->value);
 	return status;
+}
+
+void tree_say_too_old(struct bytes key, struct arena *arena)
+{
+	command_fail(EXIT_FAILED, "%s: too old: one of etcd's clients has compacted the history of this key",
+	             table_escape(key, 0, arena));
 }

@@ -17,3 +17,5 @@ enum cli_exit tree_list(const struct invocation *invocation, const char *path, c
 /* Reads the content of a file into the arena. */
 enum cli_exit tree_content(const struct invocation *invocation, ProtobufCBinaryData key, int64_t revision,
                            struct arena *arena, struct bytes *ret_content) MUST_USE;
+/* Says on standard error that a client's compaction has removed the old content of this file. */
+void tree_say_too_old(struct bytes key, struct arena *arena);

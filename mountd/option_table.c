@@ -49,8 +49,9 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "applies to all nodes."),
     ROW(COMPACTION_RETENTION, "auto-compaction-retention", "N", NULL, NODE,
         "How much history to keep. periodic: a time, or a number of hours (default 24h).\n"
-        "revision: a number of revisions (default 1000000). 0: all of it. Otherwise the leader\n"
-        "shortens history that takes more than twice the quota on its disk."),
+        "revision: a number of revisions (default 1000000). 0: all of it. The leader shortens\n"
+        "history that takes more than twice the quota on its disk; with 0, only as far as a\n"
+        "client has compacted."),
     ROW(MEMORY, "memory", "SIZE", "64MiB", NODE, "Memory for the store's caches."),
     ROW(COPY_TO, "copy-to", "DIR", NULL, NODE,
         "Keep a plain copy of the mount's files in DIR/files on the local disk, for programs that\n"

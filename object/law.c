@@ -172,4 +172,5 @@ static bool law_use(const struct caller *caller, const struct kv_record *record,
 	return false;
 }
 
-const struct kv_law object_law = {.search = law_search, .list = law_list, .change = law_change, .use = law_use};
+const struct kv_law object_law = {
+    .search = law_search, .list = law_list, .change = law_change, .use = law_use, .is_transient = top_is_transient};

@@ -154,3 +154,14 @@ bool top_is_of_kubernetes(struct bytes prefix)
 		is = bytes_equal(prefix, bytes_of_string(kubernetes[i]));
 	return is;
 }
+
+bool top_is_transient(const struct kv_record *record)
+{
+	struct bytes key = record->key;
+	if (key.size == 0 || key.data[0] != '/')
+		return true;
+	const uint8_t *slash = memchr(key.data + 1, '/', key.size - 1);
+	if (slash != NULL && top_is_of_kubernetes(bytes_of(key.data, (size_t)(slash - key.data) + 1)))
+		return true;
+	return record->is_open && !top_is_obeyed(key);
+}

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
+#include "store/kv.h"
 
 /* The key is "/", the top directory itself. */
 static inline bool top_is(struct bytes key)
@@ -17,3 +18,7 @@ bool top_is_obeyed(struct bytes key);
 
 /* A directory in which Kubernetes keeps its objects, secrets too. Without attributes of its own, it is root's alone. */
 bool top_is_of_kubernetes(struct bytes prefix);
+
+/* The record is data of etcd's clients, not a file of the administrator: it is open, Kubernetes', or no file at all.
+ * See kv_law.is_transient. */
+bool top_is_transient(const struct kv_record *record);

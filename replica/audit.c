@@ -152,8 +152,8 @@ void audit_go_on(struct replica *replica, uint64_t now_ns)
 	if (round != audit->round_begun && audit->sum == NULL)
 		audit_begin(replica, round, now_ns);
 	struct kv_view *view = audit->sum == NULL ? audit_take(audit) : NULL;
-	if (view != NULL && kv_sum_new(view, &audit->sum) != ERR_OK)
-		audit->sum = NULL; /* logged; the next round tries again */
+	if (view != NULL)
+		audit->sum = kv_sum_new(view);
 	if (audit->sum != NULL)
 		audit_read(replica, now_ns);
 }

@@ -54,7 +54,7 @@ static enum err metrics_of_store(struct replica *replica, struct buffer *buffer)
 {
 	struct kv_stats stats = {0};
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
-	int64_t revision = kv_view_revision(view), compacted = kv_view_compacted(view);
+	int64_t revision = kv_view_revision(view), compacted = kv_view_etcd_compacted(view);
 	enum err err = kv_stats(view, &stats);
 	kv_view_close(view);
 	if (err != ERR_OK)
@@ -65,7 +65,7 @@ static enum err metrics_of_store(struct replica *replica, struct buffer *buffer)
 	     (uint64_t)kv_cluster_version(store_kv(replica->store))},
 	    {"etcfs_known_version", "gauge", "Newest cluster version that this member knows.", replica_knows(replica)},
 	    {"etcd_debugging_mvcc_current_revision", "gauge", "Revision of the store.", (uint64_t)revision},
-	    {"etcd_debugging_mvcc_compact_revision", "gauge", "Oldest revision that can be read; 0: all.",
+	    {"etcd_debugging_mvcc_compact_revision", "gauge", "Oldest revision that etcd's clients can read; 0: all.",
 	     compacted > 0 ? (uint64_t)compacted : 0},
 	    {"etcd_mvcc_db_total_size_in_bytes", "gauge",
 	     "Bytes of live keys and values, which count against the quota, and the size of an empty store.",

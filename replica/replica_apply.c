@@ -324,6 +324,7 @@ void replica_apply(void *argument)
 		apply_job_free(job);
 		crew_want(replica->crew, CREW_RAFT);
 	}
+	store_refresh(replica->store);
 	/* Release the readers that began to wait while their entries were being applied. */
 	barriers_applied(replica->barriers, store_applied(replica->store));
 }

@@ -286,6 +286,8 @@ static void keeper_round(struct replica *replica)
 	replica_alarms_review(replica, &arena);
 	replica_version_review(replica, &arena);
 	keeper_compact(replica, now_ns);
+	if (store_wants_refresh(replica->store))
+		crew_want(replica->crew, CREW_APPLY);
 	replica_mend_review(replica, now_ns, &arena);
 	replica_room_review(replica, now_ns, &arena);
 	replica_health_review(replica, now_ns);

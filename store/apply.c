@@ -127,7 +127,10 @@ void store_write(struct store *store)
 	store->write_next = false;
 	if (batch->state.index == batch->base->state.index)
 		return;
-	bool compacted = batch->state.compacted != batch->base->state.compacted;
+	const struct state *before = &batch->base->state;
+	bool compacted = batch->state.compacted != before->compacted ||
+	                 batch->state.client_compacted != before->client_compacted ||
+	                 batch->state.erase_index != before->erase_index;
 	if (!batch->unreadable) {
 		sessions_write(&store->sessions, batch);
 		store_name_version(store);
@@ -302,14 +305,22 @@ static enum err apply_lease_checkpoint(struct store *store, const struct kv_comm
 }
 
 /* Source: etcd mvcc/kvstore.go Compact(). */
-static enum err apply_compact(struct store *store, int64_t revision)
+static enum err apply_compact(struct store *store, const struct kv_command *command)
 {
 	struct state *state = &store->batch.state;
-	if (revision <= state->compacted)
+	int64_t revision = command->compact.revision;
+	bool erases = state->version >= KV_CLUSTER_KEPT && command->compact.erases;
+	bool keeps_files = state->version >= KV_CLUSTER_KEPT && !erases && command->caller.kind != CALLER_ETCFS;
+	if (!erases && revision <= (keeps_files ? state_etcd_compacted(state) : state->compacted))
 		return ERR_COMPACTED;
 	if (revision > state->revision)
 		return ERR_FUTURE;
-	state->compacted = revision;
+	if (keeps_files)
+		state->client_compacted = revision;
+	else if (revision > state->compacted)
+		state->compacted = revision;
+	if (erases)
+		state->erase_index = state->index;
 	return ERR_OK;
 }
 
@@ -338,7 +349,7 @@ static enum err apply_kind(struct store *store, const struct kv_command *command
 	case KV_COMMAND_TXN:
 		return apply_txn(store, command, result);
 	case KV_COMMAND_COMPACT:
-		return apply_compact(store, command->compact.revision);
+		return apply_compact(store, command);
 	case KV_COMMAND_SESSION:
 		result->session =
 		    sessions_open(&store->sessions, batch, command->session_open.member, command->session_open.nonce);
@@ -570,6 +581,22 @@ size_t store_apply(struct store *store, const struct store_entry *entries, size_
 	} while (++i < count && !store->batch.unreadable && !apply_gives_up(store));
 	store_write(store);
 	return i;
+}
+
+bool store_wants_refresh(struct store *store)
+{
+	return atomic_load(&store->kv.wants_refresh);
+}
+
+void store_refresh(struct store *store)
+{
+	struct batch *batch = &store->batch;
+	role_check(&role_apply);
+	if (batch->unreadable || !atomic_exchange(&store->kv.wants_refresh, false))
+		return;
+	check(batch_is_empty(batch));
+	store_publish(store, view_new(batch->base->database, &store->memory, &batch->state));
+	batch_reset(batch, kv_view_open(&store->kv));
 }
 
 bool store_is_unreadable(const struct store *store)

@@ -325,6 +325,7 @@ static enum err body_pack(const struct kv_command *command, struct arena *arena,
 	case KV_COMMAND_COMPACT:
 		message->body_case = STORE__COMMAND__BODY_COMPACT;
 		message->compact = command->compact.revision;
+		message->erases = command->compact.erases;
 		return ERR_OK;
 	case KV_COMMAND_SESSION:
 		message->body_case = STORE__COMMAND__BODY_SESSION_OPEN;
@@ -589,6 +590,7 @@ static enum err body_unpack(const Store__Command *message, struct arena *arena, 
 	case STORE__COMMAND__BODY_COMPACT:
 		ret_command->kind = KV_COMMAND_COMPACT;
 		ret_command->compact.revision = message->compact;
+		ret_command->compact.erases = message->erases;
 		return ERR_OK;
 	case STORE__COMMAND__BODY_SESSION_OPEN:
 		ret_command->kind = KV_COMMAND_SESSION;

@@ -36,6 +36,11 @@ void content_write_older(struct batch *batch, struct kv_record *record, uint64_t
 	batch_put_bytes(batch, FAMILY_CHANGES, layout_content(record->content, &batch->arena), record->value);
 }
 
+int64_t content_revision(uint64_t content)
+{
+	return content < OLDER_CONTENT ? (int64_t)(content >> PLACE_BITS) : INT64_MAX;
+}
+
 /* Does another key of the object still have it? */
 static bool content_is_elsewhere(struct batch *batch, const struct kv_record *was)
 {

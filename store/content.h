@@ -28,6 +28,8 @@ void contents_write(struct contents *contents, struct kv_record *record);
 /* The same for a value that was there before records had contents, or before the store. `number`: how many such
  * contents there are, with this one. */
 void content_write_older(struct batch *batch, struct kv_record *record, uint64_t number);
+/* The revision that wrote a content. Of an older value: a number above all revisions. */
+int64_t content_revision(uint64_t content);
 /* The contents that the edit took from the last newest record, as row_change_encode() wants them. In the batch's
  * arena. */
 struct bytes contents_dropped(struct edit *edit);

@@ -30,6 +30,7 @@ enum {
 	MEMORY_RATIO_MAX = 3,    /* writers wait for a flush if memory has this many times what it should */
 	FORMAT_VERSION = 5,      /* of RocksDB's tables: bloom filters in whole cache lines */
 	READ_TIER_PERSISTED = 2, /* rocksdb/options.h: kPersistedTier */
+	LAST_LEVEL_FORCED = 2,   /* the same: BottommostLevelCompaction::kForce */
 };
 
 #define MEMTABLE_FILTER_RATIO 0.05 /* of the size at which a memtable is flushed */
@@ -331,6 +332,62 @@ enum err database_checkpoint(struct database *database, const char *directory)
 	pthread_mutex_unlock(&database->flushing);
 	rocksdb_checkpoint_object_destroy(checkpoint);
 	return err == ERR_OK ? database_err(directory, error) : err;
+}
+
+/* ---- rewriting ---- */
+
+uint64_t database_sequence(struct database *database)
+{
+	return rocksdb_get_latest_sequence_number(database->rocks);
+}
+
+/* The published view is always there, so there is an oldest one. */
+uint64_t database_oldest_read(struct database *database)
+{
+	uint64_t sequence = 0;
+	int failed = rocksdb_property_int(database->rocks, "rocksdb.oldest-snapshot-sequence", &sequence);
+	check(failed == 0);
+	return sequence;
+}
+
+static int database_table_order(const void *left, const void *right)
+{
+	const struct database_table *a = left, *b = right;
+	return a->family != b->family ? (int)a->family - (int)b->family : bytes_compare(a->last_key, b->last_key);
+}
+
+struct database_tables database_tables(struct database *database, struct arena *arena)
+{
+	const rocksdb_livefiles_t *files = rocksdb_livefiles(database->rocks);
+	struct database_tables tables = {.count = (size_t)rocksdb_livefiles_count(files)};
+	tables.list = arena_zero(arena, tables.count + 1, sizeof *tables.list);
+	for (int i = 0; i < (int)tables.count; i++) {
+		struct database_table *table = &tables.list[i];
+		size_t size = 0;
+		const char *key = rocksdb_livefiles_largestkey(files, i, &size);
+		table->last_key = arena_dup(arena, bytes_of(key, size));
+		table->path = arena_format(arena, "%s/%s", database->path, rocksdb_livefiles_name(files, i));
+		for (int family = 0; family < FAMILY_COUNT; family++)
+			if (strcmp(family_name((enum family)family), rocksdb_livefiles_column_family_name(files, i)) ==
+			    0)
+				table->family = (enum family)family;
+	}
+	rocksdb_livefiles_destroy(files);
+	qsort(tables.list, tables.count, sizeof *tables.list, database_table_order);
+	return tables;
+}
+
+/* It flushes first if the range has data in memory, so it needs the same care as any flush. */
+void database_rewrite(struct database *database, enum family family, struct bytes first, struct bytes last)
+{
+	rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
+	rocksdb_compactoptions_set_bottommost_level_compaction(options, LAST_LEVEL_FORCED);
+	pthread_mutex_lock(&database->flushing);
+	if (database_touch(database) == ERR_OK)
+		rocksdb_compact_range_cf_opt(database->rocks, database->families[family], options,
+		                             (const char *)first.data, first.size, (const char *)last.data, last.size);
+	pthread_mutex_unlock(&database->flushing);
+	rocksdb_compactoptions_destroy(options);
 }
 
 /* ---- reading ---- */

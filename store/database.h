@@ -66,6 +66,24 @@ void database_flush(struct database *database);
  * during the call. ON_ANY_THREAD */
 enum err database_checkpoint(struct database *database, const char *directory) MUST_USE;
 
+/* RocksDB numbers all writes. The newest number, and the oldest that a view can still read at. */
+uint64_t database_sequence(struct database *database);
+uint64_t database_oldest_read(struct database *database);
+/* The files that have rows, ordered by family and last key. In the arena. */
+struct database_table {
+	const char *path;
+	enum family family;
+	struct bytes last_key;
+};
+struct database_tables {
+	struct database_table *list;
+	size_t count;
+};
+struct database_tables database_tables(struct database *database, struct arena *arena);
+/* Writes the tables with keys from `first` to `last` again, without the rows that no view can read. RocksDB reports no
+ * failure. ON_ANY_THREAD */
+void database_rewrite(struct database *database, enum family family, struct bytes first, struct bytes last);
+
 /* The value is in the arena. ERR_NOT_FOUND; ERR_CORRUPT, ERR_IO: logged. */
 enum err database_get(struct database *database, const rocksdb_readoptions_t *reads, enum family family,
                       struct bytes key, struct arena *arena, struct bytes *ret_value) MUST_USE;

@@ -4,9 +4,10 @@
  * makes no difference where a version is stored, or how much compaction has deleted.
  *
  * It covers all records and deletions after the compacted revision. Before that, it covers only the record of each key
- * that is readable at the compacted revision.
+ * that is readable at the compacted revision. Of a record that was replaced before a client's compaction, it covers the
+ * size instead of the value, which may be gone.
  */
-#include "store/version.h"
+#include "store/digest.h"
 
 #include <stdlib.h>
 
@@ -14,6 +15,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "store/version.h"
 
 enum {
 	DIGEST_ROW_BYTES = 64,     /* cost of a version, in addition to its value */
@@ -22,13 +24,14 @@ enum {
 
 struct kv_digest {
 	struct kv_view *view;
-	int64_t revision;
+	int64_t compacted, revision;
 	uint32_t value;
 	struct walk head, past;
 	struct bytes past_key; /* of the current row of `past`, in `at`; no data: none */
 	struct versions versions;
 	bool in_key;            /* `version` was added, and the next older one follows */
 	struct version version; /* in `here` */
+	int64_t replaced;       /* the revision of the version after it; INT64_MAX: none */
 	bool has_past;          /* the key has rows in `past` */
 	struct arena at, here, next;
 	enum err err;
@@ -53,13 +56,10 @@ static void digest_find_past(struct kv_digest *digest)
 		digest->err = digest_unreadable(digest);
 }
 
-enum err kv_digest_new(struct kv_view *view, int64_t revision, struct kv_digest **ret_digest)
+struct kv_digest *digest_new(struct kv_view *view, int64_t compacted, int64_t revision)
 {
-	enum err err = view_check(view, revision);
-	if (err != ERR_OK)
-		return err;
 	struct kv_digest *digest = memory_new(sizeof *digest);
-	*digest = (struct kv_digest){.view = view, .revision = revision};
+	*digest = (struct kv_digest){.view = view, .compacted = compacted, .revision = revision};
 	arena_init(&digest->at);
 	arena_init(&digest->here);
 	arena_init(&digest->next);
@@ -69,8 +69,15 @@ enum err kv_digest_new(struct kv_view *view, int64_t revision, struct kv_digest 
 	walk_seek(&digest->head, BYTES_NONE);
 	walk_seek(&digest->past, BYTES_NONE);
 	digest_find_past(digest);
-	*ret_digest = digest;
-	return ERR_OK;
+	return digest;
+}
+
+enum err kv_digest_new(struct kv_view *view, int64_t revision, struct kv_digest **ret_digest)
+{
+	enum err err = view_check_as_etcd(view, revision);
+	if (err == ERR_OK)
+		*ret_digest = digest_new(view, kv_view_etcd_compacted(view), revision);
+	return err;
 }
 
 void kv_digest_free(struct kv_digest *digest)
@@ -116,7 +123,8 @@ static void digest_add(struct kv_digest *digest)
 	    record->attr.size,
 	    (uint64_t)(digest->version.is_deletion ? 1 : 0) | (uint64_t)(record->attr_is_older ? 2 : 0),
 	};
-	digest->err = kv_content(digest->view, &digest->here, record);
+	bool may_be_gone = digest->replaced <= digest->view->state.client_compacted;
+	digest->err = record->is_gone ? ERR_OK : kv_content(digest->view, &digest->here, record);
 	if (digest->err != ERR_OK)
 		return;
 	AUTO_BUFFER struct buffer buffer;
@@ -125,10 +133,13 @@ static void digest_add(struct kv_digest *digest)
 		buffer_put_u64(&buffer, numbers[at]);
 	if (!digest->version.is_deletion)
 		digest_put_traits(record, &buffer);
+	if (may_be_gone)
+		buffer_put_u64(&buffer, record->value.size);
 	digest->value = crc32c(digest->value, buffer_bytes(&buffer));
 	digest->value = crc32c(digest->value, record->key);
 	digest->value = crc32c(digest->value, record->attr);
-	digest->value = crc32c(digest->value, record->value);
+	if (!may_be_gone && !record->is_gone)
+		digest->value = crc32c(digest->value, record->value);
 }
 
 /* Adds the current version, unless the digest is of an earlier revision. The last version of a key is the one that is
@@ -136,8 +147,7 @@ static void digest_add(struct kv_digest *digest)
 static void digest_see(struct kv_digest *digest, size_t *ret_bytes)
 {
 	const struct kv_record *record = &digest->version.record;
-	bool is_last =
-	    record->mod_revision <= digest->revision && record->mod_revision <= digest->view->state.compacted;
+	bool is_last = record->mod_revision <= digest->revision && record->mod_revision <= digest->compacted;
 	if (record->mod_revision <= digest->revision && !(is_last && digest->version.is_deletion))
 		digest_add(digest);
 	*ret_bytes = DIGEST_ROW_BYTES + record->key.size + record->value.size;
@@ -161,6 +171,7 @@ static void digest_older(struct kv_digest *digest, size_t *ret_bytes)
 	older.record.key = arena_dup(&now, digest->version.record.key);
 	digest->next = digest->here;
 	digest->here = now;
+	digest->replaced = digest->version.record.mod_revision;
 	digest->version = older;
 	digest_see(digest, ret_bytes);
 }
@@ -193,6 +204,7 @@ static void digest_key(struct kv_digest *digest, size_t *ret_bytes)
 	version.record.key = arena_dup(&digest->here, at_head ? walk_key(walk) : digest->past_key);
 	if (version.is_deletion)
 		version.record.mod_revision = layout_past_revision(walk_key(walk));
+	digest->replaced = INT64_MAX;
 	digest->version = version;
 	digest_skip_past(digest, version.record.key);
 	if (at_head)

@@ -30,7 +30,7 @@ enum err dump_read_record(const struct dump_row *row, struct kv_record *ret_reco
 	bool is_tombstone = false;
 	struct kv_record record;
 	enum err err = row->part == DUMP_RECORDS ? row_record_decode(row->value, &record, &is_tombstone) : ERR_CORRUPT;
-	if (err != ERR_OK || is_tombstone)
+	if (err != ERR_OK || is_tombstone || record.is_gone)
 		return ERR_CORRUPT;
 	record.key = row->key;
 	*ret_record = record;

@@ -17,6 +17,7 @@
 
 struct kv_changes {
 	struct kv_view *view;
+	int64_t compacted; /* for this reader */
 	struct walk rows;
 	struct versions versions;
 	int64_t revision;
@@ -29,9 +30,17 @@ struct kv_changes *kv_changes_open(struct kv_view *view)
 {
 	struct kv_changes *changes = memory_new(sizeof *changes);
 	changes->view = view;
+	changes->compacted = view->state.compacted;
 	arena_init(&changes->arena);
 	view_walk(view, FAMILY_CHANGES, layout_changes_end(), &changes->rows);
 	versions_open(&changes->versions, view, BYTES_NONE);
+	return changes;
+}
+
+struct kv_changes *kv_changes_open_as_etcd(struct kv_view *view)
+{
+	struct kv_changes *changes = kv_changes_open(view);
+	changes->compacted = kv_view_etcd_compacted(view);
 	return changes;
 }
 
@@ -62,7 +71,7 @@ static enum err changes_look(struct kv_changes *changes, struct kv_change *ret_c
 		return err == ERR_OK ? ERR_NOT_FOUND : err;
 	}
 	changes->revision = layout_change_revision(walk_key(&changes->rows));
-	if (changes->revision < changes->view->state.compacted)
+	if (changes->revision < changes->compacted)
 		return ERR_COMPACTED;
 	changes->events = cursor_over(walk_value(&changes->rows));
 	enum err err = row_change_head_decode(&changes->events, &change, &drops);
@@ -76,7 +85,7 @@ static enum err changes_look(struct kv_changes *changes, struct kv_change *ret_c
 
 enum err kv_changes_from(struct kv_changes *changes, int64_t revision, struct kv_change *ret_change)
 {
-	if (revision < changes->view->state.compacted)
+	if (revision < changes->compacted)
 		return ERR_COMPACTED;
 	arena_reset(&changes->arena);
 	walk_seek(&changes->rows, layout_change(revision > 0 ? revision : 0, &changes->arena));
@@ -85,7 +94,7 @@ enum err kv_changes_from(struct kv_changes *changes, int64_t revision, struct kv
 
 enum err kv_changes_until(struct kv_changes *changes, int64_t revision, struct kv_change *ret_change)
 {
-	if (revision < changes->view->state.compacted)
+	if (revision < changes->compacted)
 		return ERR_COMPACTED;
 	arena_reset(&changes->arena);
 	walk_seek_backwards(&changes->rows, layout_change(revision > 0 ? revision : 0, &changes->arena));
@@ -126,11 +135,15 @@ enum err kv_changes_record(struct kv_changes *changes, struct arena *arena, stru
 		return ERR_OK;
 	if (event->is_brief) {
 		event->record.value = arena_dup(arena, event->record.value);
+		event->record.is_gone =
+		    changes->revision < changes->view->state.client_compacted; /* see thin_event() */
+		if (event->record.is_gone)
+			event->record.value = BYTES_NONE;
 		return ERR_OK;
 	}
 	struct kv_record record;
 	enum err err = changes_version(changes, event->record.key, arena, &record);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !record.is_gone)
 		err = kv_content(changes->view, arena, &record);
 	if (err != ERR_OK)
 		return changes_fail(changes, err == ERR_NOT_FOUND ? ERR_CORRUPT : err);
@@ -144,12 +157,14 @@ static enum err changes_before(struct kv_changes *changes, struct arena *arena, 
 {
 	struct version version = {.record = event->prev};
 	struct kv_record newer = {.key = event->record.key, .mod_revision = changes->revision};
-	if (changes->revision <= changes->view->state.compacted)
+	if (changes->revision <= changes->compacted)
 		return ERR_NOT_FOUND; /* compacted */
 	enum err err = event->carries_prev ? ERR_OK : versions_before(&changes->versions, &newer, arena, &version);
 	if (err == ERR_OK && event->carries_prev) {
 		version.record.attr = arena_dup(arena, version.record.attr);
-		if (version.record.content == 0)
+		version.record.key = newer.key;
+		view_age_record(changes->view, changes->revision, &version.record);
+		if (version.record.content == 0 && !version.record.is_gone)
 			version.record.value = arena_dup(arena, version.record.value);
 	}
 	if (err == ERR_OK && version.is_deletion)
@@ -166,7 +181,7 @@ enum err kv_changes_prev(struct kv_changes *changes, struct arena *arena, struct
 	if (event->type == KV_EVENT_PUT && event->record.create_revision == changes->revision)
 		return ERR_OK;
 	enum err err = changes_before(changes, arena, event, &event->prev);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !event->prev.is_gone)
 		err = kv_content(changes->view, arena, &event->prev);
 	event->has_prev = err == ERR_OK;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)

@@ -60,10 +60,14 @@ static uint64_t keeper_sweep_step(struct keeper *keeper, struct kv_view *view, b
 {
 	size_t events = 0;
 	enum sweep_outcome sweep = sweep_step(view, &events);
-	if (sweep == SWEEP_DONE)
-		atomic_store(&keeper->kv->swept, view->state.compacted);
 	*more = sweep == SWEEP_MORE;
-	return *more ? keeper_rest_ns(events, atomic_load(&keeper->kv->sweep_waiters)) : LOOK_MS * CLOCK_NS_PER_MS;
+	unsigned waiters = atomic_load(&keeper->kv->sweep_waiters) + kv_is_erasing(keeper->kv);
+	if (sweep != SWEEP_DONE)
+		return *more ? keeper_rest_ns(events, waiters) : LOOK_MS * CLOCK_NS_PER_MS;
+	atomic_store(&keeper->kv->swept, kv_view_etcd_compacted(view));
+	uint64_t rest_ns = erase_step(&keeper->erase, keeper->kv, view);
+	*more = rest_ns != 0;
+	return *more ? rest_ns : LOOK_MS * CLOCK_NS_PER_MS;
 }
 
 /* Returns for how long there is nothing to do. */
@@ -104,6 +108,7 @@ static void *keeper_run(void *argument)
 		keeper_read(mailbox_drain(keeper->mailbox, clock_steady_ns() + rest_ns), &flush, &sweep);
 		rest_ns = keeper_work(keeper, flush, &sweep);
 	}
+	erase_reset(&keeper->erase);
 	return NULL;
 }
 

@@ -12,20 +12,21 @@
 #include <stdint.h>
 
 #include "base/mailbox.h"
-#include "store/view.h"
+#include "store/erase.h"
 
 struct keeper {
 	pthread_t thread;
 	struct kv *kv;
 	_Atomic uint64_t flushed; /* see store_flushed() */
 	struct mailbox *mailbox;
+	struct erase erase; /* only for the thread */
 };
 
 void keeper_start(struct keeper *keeper, struct kv *kv);
 /* Waits for the current step. */
 void keeper_stop(struct keeper *keeper);
 void keeper_flush(struct keeper *keeper);   /* ON_ANY_THREAD */
-void keeper_sweep(struct keeper *keeper);   /* the compacted revision was raised; ON_ANY_THREAD */
+void keeper_sweep(struct keeper *keeper);   /* there may be more to delete; ON_ANY_THREAD */
 void keeper_relieve(struct keeper *keeper); /* the database is full; ON_ANY_THREAD */
 
 /* Everything up to this index is on disk. */
@@ -33,8 +34,3 @@ void keeper_found_flushed(struct keeper *keeper, uint64_t index);
 
 /* How long to rest after a step with this many events, while `waiters` threads wait for the end of the clean-up. */
 uint64_t keeper_rest_ns(size_t events, unsigned waiters);
-
-enum sweep_outcome { SWEEP_MORE, SWEEP_DONE, SWEEP_FAILED };
-/* One step of the clean-up: see sweep.c. DONE: everything that the view's compaction made unreadable is deleted. The
- * number of events measures the cost. */
-enum sweep_outcome sweep_step(struct kv_view *view, size_t *ret_events);

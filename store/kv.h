@@ -17,6 +17,9 @@
  *              key.
  *   folder     a directory that somebody made. It is a record at its prefix, but no key: requests as those of etcd's
  *              clients (as_etcd) do not see it.
+ *   history    has two beginnings. Nothing is left from before the compacted revision. For etcd's clients it begins
+ *              where one of them has compacted, which can be later. Between the two, all changes and records are kept,
+ *              but not the old values of transient keys (kv_law.is_transient).
  *
  * The structs borrow their bytes.
  */
@@ -97,6 +100,9 @@ struct kv_record {
 	uint64_t content;
 	uint32_t content_crc;
 	bool carries_prev; /* the row of its change has the previous record: only for the store */
+
+	/* From KV_CLUSTER_KEPT on: an old record whose value a client's compaction has removed. The size is right. */
+	bool is_gone;
 };
 
 /* Grows when the content changes. The same for all keys of an object. */
@@ -162,7 +168,7 @@ struct kv_range_request {
 	/* The number of keys in the range, if the caller knows it: then nothing is read after the limit. 0: count them.
 	 * Not allowed with filters, or in a transaction. */
 	int64_t known_count;
-	bool as_etcd; /* without folders; in a transaction, its as_etcd counts */
+	bool as_etcd; /* without folders, and from kv_view_etcd_compacted() on; in a transaction, its as_etcd counts */
 	/* Refuse the range if this caller may not read all of it: ERR_PERMISSION, ERR_NO_USER. NULL: do not judge. */
 	const struct caller *caller;
 };
@@ -350,8 +356,12 @@ struct kv_command {
 	struct caller caller;
 	union {
 		struct kv_txn txn;
+		/* From KV_CLUSTER_KEPT on, the compaction of a caller other than etcfs itself is only for etcd's
+		 * clients and for transient keys, unless it erases. Then it is for all, also removes the old data from
+		 * the files of each member (kv_is_erasing()), and succeeds for a revision that is compacted already. */
 		struct {
 			int64_t revision;
+			bool erases;
 		} compact;
 		struct {
 			uint64_t member, nonce;
@@ -482,6 +492,10 @@ void kv_view_close(struct kv_view *view);
 int64_t kv_view_revision(const struct kv_view *view);
 uint64_t kv_view_index(const struct kv_view *view);
 int64_t kv_view_compacted(const struct kv_view *view); /* -1: never */
+/* The same for etcd's clients. Never less. */
+int64_t kv_view_etcd_compacted(const struct kv_view *view);
+/* Does a client's compaction remove the value once the record is replaced? */
+bool kv_is_transient(const struct kv_view *view, const struct kv_record *record);
 
 /* All functions that read can return ERR_CORRUPT or ERR_IO: this node's disk is damaged. The error was logged. */
 
@@ -491,7 +505,7 @@ enum err kv_get(struct kv_view *view, struct bytes key, struct arena *arena, str
 enum err kv_look(struct kv_view *view, struct bytes key, struct arena *arena, struct kv_record *ret_record) MUST_USE;
 /* Have both the same value? Also if it was left out. */
 bool kv_same_value(const struct kv_record *one, const struct kv_record *other);
-/* Reads the value if it was left out. */
+/* Reads the value if it was left out. ERR_COMPACTED: it is gone. */
 enum err kv_content(struct kv_view *view, struct arena *arena, struct kv_record *record) MUST_USE;
 /* The keys of an object whose records are linked, in the order in which they were added. ERR_NOT_FOUND. */
 struct kv_names {
@@ -501,9 +515,12 @@ struct kv_names {
 };
 enum err kv_names(struct kv_view *view, uint64_t id, struct arena *arena, struct kv_names *ret_names) MUST_USE;
 
-/* The record at a revision. ERR_COMPACTED, ERR_FUTURE, ERR_NOT_FOUND. */
+/* The record at a revision. ERR_COMPACTED (also if only its value is gone), ERR_FUTURE, ERR_NOT_FOUND. */
 enum err kv_get_at(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
                    struct kv_record *ret_record) MUST_USE;
+/* The same, but leaves out a value that has a row of its own, or is gone. */
+enum err kv_look_at(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
+                    struct kv_record *ret_record) MUST_USE;
 
 /* etcd's Range, with its sorting and filters. */
 enum err kv_range(struct kv_view *view, const struct kv_range_request *request, struct arena *arena,
@@ -599,6 +616,8 @@ enum err kv_find_directories(struct kv_view *view, struct kv_found *found, size_
  * kv_changes_from() or kv_changes_until(). */
 struct kv_changes;
 struct kv_changes *kv_changes_open(struct kv_view *view);
+/* The same for etcd's clients: it begins at kv_view_etcd_compacted(), so no value in it is gone. */
+struct kv_changes *kv_changes_open_as_etcd(struct kv_view *view);
 void kv_changes_close(struct kv_changes *changes);
 /* Goes to the change of a revision, or to the next one after it. Returns it without its events, but with their number.
  * ERR_NOT_FOUND: there is none up to the view's revision. ERR_COMPACTED. */
@@ -608,7 +627,7 @@ enum err kv_changes_until(struct kv_changes *changes, int64_t revision, struct k
 /* The next event of the change: its type, and the record's key, mod_revision and id. ERR_NOT_FOUND: there are no
  * more. */
 enum err kv_changes_event(struct kv_changes *changes, struct kv_event *ret_event) MUST_USE;
-/* Reads the rest of the record into the arena. A DELETE has no more. */
+/* Reads the rest of the record into the arena. A DELETE has no more. The value can be gone. */
 enum err kv_changes_record(struct kv_changes *changes, struct arena *arena, struct kv_event *event) MUST_USE;
 /* Reads the key's previous record, unless it was compacted. Call kv_changes_record() first. */
 enum err kv_changes_prev(struct kv_changes *changes, struct arena *arena, struct kv_event *event) MUST_USE;
@@ -618,9 +637,11 @@ enum err kv_revision_at(struct kv_view *view, int64_t time_ns, int64_t *ret_revi
 /* When a revision was made, by the same clock. INT64_MIN for revision 1, with which a store begins. */
 enum err kv_revision_time(struct kv_view *view, int64_t revision, int64_t *ret_time_ns) MUST_USE;
 
-/* The compacted revision for which this node has deleted everything that the compaction made unreadable. -1: none since
- * the store was opened. ON_ANY_THREAD */
+/* The kv_view_etcd_compacted() for which this node has deleted everything that compactions made unreadable. -1: none
+ * since the store was opened. ON_ANY_THREAD */
 int64_t kv_swept(struct kv *kv);
+/* May the files of this node's database still have data that a compaction was to erase? ON_ANY_THREAD */
+bool kv_is_erasing(struct kv *kv);
 /* Between the two calls the deletion runs faster, because somebody waits for it. ON_ANY_THREAD */
 void kv_sweep_await(struct kv *kv);
 void kv_sweep_leave(struct kv *kv);
@@ -710,6 +731,9 @@ struct kv_law {
 	               const struct kv_record *removed);
 	/* May the caller do this with the record, apart from its directory? */
 	bool (*use)(const struct caller *caller, const struct kv_record *record, enum kv_want want);
+	/* Is the record data of etcd's clients, who decide how long its old values are kept? Nothing that members must
+	 * agree on depends on the answer. NULL: no record is. */
+	bool (*is_transient)(const struct kv_record *record);
 };
 
 /* May the caller read what the view has at the key? If `then` is not NULL, it is the key's record at an older revision,
@@ -728,8 +752,8 @@ void kv_reader_free(struct kv_reader *reader); /* may be NULL */
 
 /* ---- the whole state, in steps ---- */
 
-/* A checksum of what readers can see at the revisions from the compacted one to `revision`. Members with the same
- * compacted revision get the same value, however much each has already deleted. Takes the view unless it fails:
+/* A checksum of what etcd's clients can see at the revisions from their compacted one to `revision`. Members with the
+ * same compacted revision get the same value, however much each has already deleted. Takes the view unless it fails:
  * ERR_COMPACTED, ERR_FUTURE. Free it with kv_digest_free() after any step. */
 struct kv_digest;
 enum err kv_digest_new(struct kv_view *view, int64_t revision, struct kv_digest **ret_digest) MUST_USE;
@@ -739,10 +763,9 @@ enum err kv_digest_step(struct kv_digest *digest, size_t bytes, bool *ret_done) 
 uint32_t kv_digest_value(const struct kv_digest *digest);
 
 /* A checksum of everything that readers can see in a view: records, directories and changes. Members whose views have
- * the same index get the same value. Takes the view, even if it fails: ERR_CORRUPT, ERR_IO. Free it with kv_sum_free()
- * after any step; NULL is allowed. */
+ * the same index get the same value. Takes the view. Free it with kv_sum_free() after any step; NULL is allowed. */
 struct kv_sum;
-enum err kv_sum_new(struct kv_view *view, struct kv_sum **ret_sum) MUST_USE;
+struct kv_sum *kv_sum_new(struct kv_view *view);
 void kv_sum_free(struct kv_sum *sum);
 /* Like kv_digest_step(). */
 enum err kv_sum_step(struct kv_sum *sum, size_t bytes, bool *ret_done) MUST_USE;

@@ -189,6 +189,16 @@ struct bytes layout_swept(void)
 	return BYTES_LITERAL("W");
 }
 
+struct bytes layout_thinned(void)
+{
+	return BYTES_LITERAL("T");
+}
+
+struct bytes layout_erased(void)
+{
+	return BYTES_LITERAL("X");
+}
+
 struct bytes layout_converting(void)
 {
 	return BYTES_LITERAL("F");

@@ -51,7 +51,10 @@ struct bytes layout_tree_children(struct bytes prefix, struct arena *arena);
 /* Rows of meta. */
 struct bytes layout_state(void);
 struct bytes layout_config(void);
-struct bytes layout_swept(void); /* how far this node has deleted compacted data; not replicated */
+/* How far this node has come with store/sweep.c, store/thin.c and store/erase.c; not replicated. */
+struct bytes layout_swept(void);
+struct bytes layout_thinned(void);
+struct bytes layout_erased(void);
 struct bytes layout_converting(void);
 struct bytes layout_session(uint64_t session, struct arena *arena);
 struct bytes layout_outcomes(uint64_t index, struct arena *arena);

@@ -103,7 +103,8 @@ static bool state_is_sound(const struct state *state)
 	return state->revision >= 1 && state->revision <= FOUNDING_REVISION_MAX && state->compacted >= -1 &&
 	       state->compacted <= state->revision && state->time_ns >= 0 && state->index < NUMBER_MAX &&
 	       state->term < NUMBER_MAX && state->next_id >= state_first().next_id && state->next_id < NUMBER_MAX &&
-	       state->users_revision >= 1;
+	       state->users_revision >= 1 && state->client_compacted >= -1 &&
+	       state->client_compacted <= state->revision;
 }
 
 /* The alarms are left out. Keys are counted again. */
@@ -121,6 +122,7 @@ static enum err load_first(struct load *load, const struct dump_row *row)
 		state.compacted = state.revision;
 	state.limit_bytes = INT64_MAX;
 	state.stops = 0;
+	state.erase_index = 0;
 	state.keys = state.value_bytes = 0;
 	*load_state(load) = state;
 	load->proof.compacted = state.compacted;
@@ -230,7 +232,8 @@ static bool record_is_sound(const struct state *state, const struct kv_record *r
 	       record->create_revision >= 1 && record->create_revision <= record->mod_revision &&
 	       record->mod_revision <= state->revision && record->version >= 1 && record->time_ns >= 0 &&
 	       (!record->is_hidden || layout_is_directory(record->key)) &&
-	       (record->content == 0 || state->version >= KV_CLUSTER_FOLDERS);
+	       (record->content == 0 || state->version >= KV_CLUSTER_FOLDERS) &&
+	       (!record->is_gone || state->version >= KV_CLUSTER_KEPT);
 }
 
 static enum err load_attach(struct load *load, const struct kv_record *record)

@@ -215,13 +215,18 @@ enum err reading_step(struct kv_reading *reading, size_t *bytes, struct arena *a
 	return ERR_OK;
 }
 
+static enum err range_check(const struct range_options *options, int64_t revision)
+{
+	return options->as_etcd ? view_check_as_etcd(options->view, revision) : view_check(options->view, revision);
+}
+
 /* The request's bytes are lent until the scan is closed. */
 static enum err reading_begin(struct kv_reading *reading, const struct range_options *options,
                               const struct kv_range_request *request)
 {
 	int64_t revision = request->revision > 0 ? request->revision : options->view->state.revision;
 	bool patched = request->revision <= 0;
-	enum err err = view_check(options->view, revision);
+	enum err err = range_check(options, revision);
 	if (err != ERR_OK)
 		return err;
 	reading->request = *request;
@@ -270,8 +275,11 @@ static enum err range_one(const struct range_options *options, const struct kv_r
 	struct kv_record record;
 	struct kv_view *view = options->view;
 	struct bytes key = request->range.start;
-	enum err err = request->revision > 0 ? kv_get_at(view, key, request->revision, arena, &record)
-	                                     : kv_look(view, key, arena, &record);
+	int64_t revision = request->revision > 0 ? request->revision : view->state.revision;
+	enum err err = range_check(options, revision);
+	if (err == ERR_OK)
+		err = request->revision > 0 ? view_record_at(view, key, revision, arena, &record)
+		                            : kv_look(view, key, arena, &record);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
 	struct kv_reading reading = {

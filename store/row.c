@@ -30,7 +30,8 @@ enum {
 	TRAIT_CONTENT = 8,
 	TRAIT_AUTHOR = 16,
 	TRAIT_CARRIES = 32, /* its change carries the previous record: store/version.h */
-	TRAITS_ALL = 63,
+	TRAIT_GONE = 64,
+	TRAITS_ALL = 127,
 };
 /* Of a directory's row. */
 enum { DIRECTORY_MARKER = 1, DIRECTORY_HIDDEN = 2, DIRECTORY_CLOSED = 4, DIRECTORY_AUTHOR = 8, DIRECTORY_ALL = 15 };
@@ -88,6 +89,7 @@ struct state state_first(void)
 	    .next_id = FIRST_ID,
 	    .limit_bytes = INT64_MAX,
 	    .users_revision = 1,
+	    .client_compacted = -1,
 	};
 }
 
@@ -111,6 +113,10 @@ void row_state_encode(const struct state *state, struct buffer *buffer)
 		return;
 	buffer_put_u8(buffer, state->users_are_enabled ? 1 : 0);
 	row_put_signed(buffer, state->users_revision);
+	if (state->version < KV_CLUSTER_KEPT)
+		return;
+	row_put_signed(buffer, state->client_compacted);
+	buffer_put_varint(buffer, state->erase_index);
 }
 
 enum err row_state_decode(struct bytes row, struct state *ret_state)
@@ -136,6 +142,8 @@ enum err row_state_decode(struct bytes row, struct state *ret_state)
 	cursor.bad |= (state.stops & ~STATE_STOPS_ALL) != 0;
 	state.users_are_enabled = format >= KV_CLUSTER_USERS && cursor_u8(&cursor) != 0;
 	state.users_revision = format >= KV_CLUSTER_USERS ? row_signed(&cursor) : 1;
+	state.client_compacted = format >= KV_CLUSTER_KEPT ? row_signed(&cursor) : -1;
+	state.erase_index = format >= KV_CLUSTER_KEPT ? cursor_varint(&cursor) : 0;
 	if (format >= ROW_FORMAT_OLDEST && row_end(&cursor) == ERR_OK) {
 		*ret_state = state;
 		return ERR_OK;
@@ -153,6 +161,7 @@ static unsigned record_traits(const struct kv_record *record)
 	traits |= record->content != 0 ? TRAIT_CONTENT : 0;
 	traits |= record->author.is_known ? TRAIT_AUTHOR : 0;
 	traits |= record->carries_prev ? TRAIT_CARRIES : 0;
+	traits |= record->is_gone ? TRAIT_GONE : 0;
 	return traits;
 }
 
@@ -161,6 +170,8 @@ static void row_put_traits(struct buffer *buffer, const struct kv_record *record
 	buffer_put_varint(buffer, traits);
 	if (record->author.is_known)
 		row_put_author(buffer, &record->author);
+	if (record->is_gone)
+		buffer_put_varint(buffer, record->value.size);
 	if (record->content == 0)
 		return;
 	buffer_put_varint(buffer, record->value.size);
@@ -178,12 +189,16 @@ static void row_traits(struct cursor *cursor, struct kv_record *record)
 	record->carries_prev = (traits & TRAIT_CARRIES) != 0;
 	if ((traits & TRAIT_AUTHOR) != 0)
 		record->author = row_author(cursor);
+	if ((traits & (TRAIT_CONTENT | TRAIT_GONE)) == 0)
+		return;
+	record->is_gone = (traits & TRAIT_GONE) != 0;
+	record->value.size = (size_t)cursor_varint(cursor);
+	cursor->bad |= record->value.size == 0 || record->value.size > LIMIT_VALUE_BYTES;
 	if ((traits & TRAIT_CONTENT) == 0)
 		return;
-	record->value.size = (size_t)cursor_varint(cursor);
 	record->content = cursor_u64(cursor);
 	record->content_crc = cursor_u32(cursor);
-	cursor->bad |= record->content == 0 || record->value.size == 0 || record->value.size > LIMIT_VALUE_BYTES;
+	cursor->bad |= record->content == 0 || record->is_gone;
 }
 
 void row_record_encode(const struct kv_record *record, struct buffer *buffer)
@@ -204,7 +219,7 @@ void row_record_encode(const struct kv_record *record, struct buffer *buffer)
 	if (traits != 0)
 		row_put_traits(buffer, record, traits);
 	buffer_put_sized(buffer, record->attr);
-	if (record->content == 0)
+	if (record->content == 0 && !record->is_gone)
 		buffer_put(buffer, record->value);
 }
 
@@ -232,7 +247,7 @@ enum err row_record_decode(struct bytes row, struct kv_record *ret_record, bool 
 			row_traits(&cursor, &record);
 		record.attr = cursor_sized(&cursor);
 		record.is_open ^= record.attr.size == 0;
-		if (record.content == 0)
+		if (record.content == 0 && !record.is_gone)
 			record.value = cursor_bytes(&cursor, cursor.rest.size);
 	}
 	if (!is_record && kind == ROW_TOMBSTONE_CARRIES)

@@ -37,8 +37,16 @@ struct state {
 	/* From KV_CLUSTER_USERS on. See struct kv_users. */
 	bool users_are_enabled;
 	int64_t users_revision;
+	/* From KV_CLUSTER_KEPT on. */
+	int64_t client_compacted; /* the revision of the newest compaction by a client; -1: none */
+	uint64_t erase_index;     /* of the newest compaction that erases; 0: none */
 };
 enum { STATE_STOPS_PUTS = 1, STATE_STOPS_CHANGES = 2, STATE_STOPS_ALL = 3 };
+
+static inline int64_t state_etcd_compacted(const struct state *state)
+{
+	return state->client_compacted > state->compacted ? state->client_compacted : state->compacted;
+}
 
 /* The state before the first entry. */
 struct state state_first(void);

@@ -220,6 +220,7 @@ enum err store_snapshot_install(struct store *store, const char *directory)
 	if (err != ERR_OK)
 		log_fatal("snapshot_unreadable", "path=%s condition=%s", store->directory, err_name(err));
 	keeper_found_flushed(&store->keeper, store->batch.state.index);
+	keeper_sweep(&store->keeper); /* the other member may have been in the middle of it */
 	store_tell_replaced(store, before);
 	kv_view_close(before);
 	log_info("snapshot_installed", "index=%" PRIu64 " revision=%" PRId64, store->batch.state.index,

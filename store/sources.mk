@@ -31,9 +31,10 @@ libstore_a_SOURCES = \
 	store/convert.c store/convert.h \
 	store/core.h \
 	store/database.c store/database.h \
-	store/digest.c \
+	store/digest.c store/digest.h \
 	store/dump.c store/dump_row.c store/dump.h \
 	store/edit.c store/edit.h \
+	store/erase.c store/erase.h \
 	store/find.c \
 	store/history.c \
 	store/fill.c store/fill.h \
@@ -67,9 +68,10 @@ libstore_a_SOURCES = \
 	store/store.c \
 	store/store.h \
 	store/sum.c \
-	store/sweep.c \
+	store/sweep.c store/sweep.h \
 	store/table.c store/table.h \
 	store/tally.c store/tally.h \
+	store/thin.c store/thin.h \
 	store/tree.c store/tree.h \
 	store/txn.c store/txn.h \
 	store/txn_read.c \

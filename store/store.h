@@ -66,6 +66,12 @@ struct store_entry {
 size_t store_apply(struct store *store, const struct store_entry *entries, size_t count, const bool *wanted,
                    struct kv_result **ret_results);
 
+/* The published view keeps deleted rows in RocksDB's files, so an erasure waits for a newer one, also if no entry
+ * comes. True: call store_refresh(). ON_ANY_THREAD */
+bool store_wants_refresh(struct store *store);
+/* Publishes the same state in a new view, if that is wanted. ON_APPLY_THREAD */
+void store_refresh(struct store *store);
+
 /* True after a store_apply() that found damaged data. It has applied fewer entries, maybe none, and its results mean
  * nothing. Do not call it again before a snapshot is installed. ON_APPLY_THREAD */
 bool store_is_unreadable(const struct store *store);

@@ -13,6 +13,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "store/digest.h"
 
 enum { SUM_ROW_BYTES = 128 /* cost of a row, in addition to its value */, SUM_NUMBERS_MAX = 8 };
 
@@ -26,21 +27,14 @@ struct kv_sum {
 	uint32_t records_value;
 };
 
-enum err kv_sum_new(struct kv_view *view, struct kv_sum **ret_sum)
+struct kv_sum *kv_sum_new(struct kv_view *view)
 {
 	struct kv_sum *sum = memory_new(sizeof *sum);
 	sum->view = view;
 	view_ref(view);
-	enum err err = kv_digest_new(view, view->state.revision, &sum->records);
-	if (err != ERR_OK) {
-		kv_view_close(view);
-		kv_view_close(view);
-		free(sum);
-		return err;
-	}
+	sum->records = digest_new(view, view->state.compacted, view->state.revision);
 	arena_init(&sum->arena);
-	*ret_sum = sum;
-	return ERR_OK;
+	return sum;
 }
 
 void kv_sum_free(struct kv_sum *sum)

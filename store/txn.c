@@ -371,7 +371,7 @@ static enum err txn_refused(struct txn_run *run, const struct kv_txn *txn)
 		else if (ops[i].kind == KV_PUT && checks_puts)
 			err = put_fault(run, &ops[i].put);
 		else if (ops[i].kind == KV_RANGE && ops[i].range.revision > 0)
-			err = view_check(run->edit->batch->base, ops[i].range.revision);
+			err = view_check_as_etcd(run->edit->batch->base, ops[i].range.revision);
 	}
 	return err;
 }

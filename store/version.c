@@ -87,16 +87,25 @@ enum err versions_newest(struct versions *versions, struct bytes key, struct are
 	return versions_take(versions, key, row, arena, ret_version);
 }
 
-enum err versions_before(struct versions *versions, const struct kv_record *newer, struct arena *arena,
-                         struct version *ret_version)
+static enum err versions_in_past(struct versions *versions, const struct kv_record *newer, struct arena *arena,
+                                 struct version *ret_version)
 {
-	arena_reset(&versions->arena);
-	if (newer->carries_prev)
-		return versions_carried(versions, newer, arena, ret_version);
 	versions_walk(versions);
 	struct bytes row = layout_past(newer->key, newer->mod_revision - 1, &versions->arena);
 	walk_seek(&versions->past, row);
 	return versions_take(versions, newer->key, row, arena, ret_version);
+}
+
+enum err versions_before(struct versions *versions, const struct kv_record *newer, struct arena *arena,
+                         struct version *ret_version)
+{
+	int64_t replaced = newer->mod_revision; /* `newer` may be in *ret_version */
+	arena_reset(&versions->arena);
+	enum err err = newer->carries_prev ? versions_carried(versions, newer, arena, ret_version)
+	                                   : versions_in_past(versions, newer, arena, ret_version);
+	if (err == ERR_OK && !ret_version->is_deletion)
+		view_age_record(versions->view, replaced, &ret_version->record);
+	return err;
 }
 
 /* Goes to the oldest row of `past` that is newer than the revision, if there is one. */

@@ -42,7 +42,8 @@ void versions_close(struct versions *versions);
 enum err versions_newest(struct versions *versions, struct bytes key, struct arena *arena,
                          struct version *ret_version) MUST_USE;
 
-/* The next older version. ERR_NOT_FOUND: none is kept. Its bytes are in the arena; a value can be left out. */
+/* The next older version. ERR_NOT_FOUND: none is kept. Its bytes are in the arena; a value can be left out, or
+ * gone. */
 enum err versions_before(struct versions *versions, const struct kv_record *newer, struct arena *arena,
                          struct version *ret_version) MUST_USE;
 /* The record of the key at a revision, from its newest version on. ERR_NOT_FOUND. */

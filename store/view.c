@@ -51,6 +51,8 @@ void kv_init(struct kv *kv)
 	pthread_mutex_init(&kv->lock, NULL);
 	kv->now = NULL;
 	atomic_init(&kv->swept, -1);
+	atomic_init(&kv->erased, 0);
+	atomic_init(&kv->wants_refresh, false);
 	atomic_init(&kv->sweep_waiters, 0);
 }
 
@@ -104,11 +106,41 @@ int64_t kv_view_compacted(const struct kv_view *view)
 	return view->state.compacted;
 }
 
+int64_t kv_view_etcd_compacted(const struct kv_view *view)
+{
+	return state_etcd_compacted(&view->state);
+}
+
+bool kv_is_transient(const struct kv_view *view, const struct kv_record *record)
+{
+	return !record->is_hidden && view->law != NULL && view->law->is_transient != NULL &&
+	       view->law->is_transient(record);
+}
+
+void record_drop_value(struct kv_record *record)
+{
+	record->is_gone = record->value.size != 0;
+	record->value.data = record->is_gone ? NULL : record->value.data;
+	record->content = 0;
+	record->content_crc = 0;
+}
+
+void view_age_record(const struct kv_view *view, int64_t replaced, struct kv_record *record)
+{
+	if (replaced <= view->state.client_compacted && kv_is_transient(view, record))
+		record_drop_value(record);
+}
+
 enum err view_check(const struct kv_view *view, int64_t revision)
 {
 	if (revision > view->state.revision)
 		return ERR_FUTURE;
 	return revision < view->state.compacted ? ERR_COMPACTED : ERR_OK;
+}
+
+enum err view_check_as_etcd(const struct kv_view *view, int64_t revision)
+{
+	return revision < view->state.client_compacted ? ERR_COMPACTED : view_check(view, revision);
 }
 
 enum err view_get(struct kv_view *view, enum family family, struct bytes key, struct arena *arena,
@@ -153,6 +185,8 @@ enum err kv_look(struct kv_view *view, struct bytes key, struct arena *arena, st
 enum err kv_content(struct kv_view *view, struct arena *arena, struct kv_record *record)
 {
 	struct bytes value;
+	if (record->is_gone)
+		return ERR_COMPACTED;
 	if (record->content == 0 || record->value.data != NULL)
 		return ERR_OK;
 	enum err err = view_get(view, FAMILY_CHANGES, layout_content(record->content, arena), arena, &value);
@@ -174,6 +208,8 @@ static uint32_t record_value_crc(const struct kv_record *record)
 
 bool kv_same_value(const struct kv_record *one, const struct kv_record *other)
 {
+	if (one->is_gone || other->is_gone)
+		return false;
 	if (one->value.size != other->value.size || (one->content != 0 && one->content == other->content))
 		return one->value.size == other->value.size;
 	if (one->value.data != NULL && other->value.data != NULL)
@@ -200,7 +236,7 @@ enum err view_record_at(struct kv_view *view, struct bytes key, int64_t revision
 	enum err err = kv_look(view, key, arena, &newest.record);
 	if (err != ERR_NOT_FOUND && (err != ERR_OK || newest.record.mod_revision <= revision)) {
 		*ret_record = newest.record;
-		return err == ERR_OK ? kv_content(view, arena, ret_record) : err;
+		return err;
 	}
 	struct versions versions;
 	versions_open(&versions, view, key);
@@ -210,17 +246,27 @@ enum err view_record_at(struct kv_view *view, struct bytes key, int64_t revision
 		err = versions_at(&versions, &newest, revision, arena, &record);
 	versions_close(&versions);
 	if (err == ERR_OK)
-		err = kv_content(view, arena, &record);
-	if (err == ERR_OK)
 		*ret_record = record;
 	return err;
+}
+
+enum err kv_look_at(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
+                    struct kv_record *ret_record)
+{
+	enum err err = view_check(view, revision);
+	return err == ERR_OK ? view_record_at(view, key, revision, arena, ret_record) : err;
 }
 
 enum err kv_get_at(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
                    struct kv_record *ret_record)
 {
-	enum err err = view_check(view, revision);
-	return err == ERR_OK ? view_record_at(view, key, revision, arena, ret_record) : err;
+	struct kv_record record;
+	enum err err = kv_look_at(view, key, revision, arena, &record);
+	if (err == ERR_OK)
+		err = kv_content(view, arena, &record);
+	if (err == ERR_OK)
+		*ret_record = record;
+	return err;
 }
 
 void kv_sweep_await(struct kv *kv)
@@ -237,4 +283,12 @@ void kv_sweep_leave(struct kv *kv)
 int64_t kv_swept(struct kv *kv)
 {
 	return atomic_load(&kv->swept);
+}
+
+bool kv_is_erasing(struct kv *kv)
+{
+	struct kv_view *view = kv_view_open(kv);
+	bool is_erasing = atomic_load(&kv->erased) < view->state.erase_index;
+	kv_view_close(view);
+	return is_erasing;
 }

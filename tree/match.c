@@ -27,17 +27,17 @@ struct kept {
 };
 
 /* A lease is a promise to a client, which keeps it alive or lets it end. So nobody else deletes its keys. */
-static bool match_keeps(const struct tree_match *match, const struct kv_record *now)
+static bool match_keeps(const struct tree_plan *plan, const struct tree_match *match, const struct kv_record *now)
 {
 	bool is_newer = match->part && match->part->seen != 0 && now->mod_revision > match->part->seen;
-	return now->lease != 0 || is_newer;
+	return now->lease != 0 || is_newer || (match->keeps_transient && kv_is_transient(plan->view, now));
 }
 
 static struct kept match_kept(const struct tree_plan *plan, const struct tree_match *match)
 {
 	struct kept kept = {0};
 	for (size_t at = 0; at < match->now.count; at++) {
-		if (!match_keeps(match, &match->now.records[at]))
+		if (!match_keeps(plan, match, &match->now.records[at]))
 			continue;
 		kept.keys = arena_more(plan->arena, kept.keys, kept.count, sizeof *kept.keys);
 		kept.keys[kept.count++] = match->now.records[at].key;
@@ -77,7 +77,7 @@ static enum err match_remove(struct tree_plan *plan, const struct tree_match *ma
                              size_t *at)
 {
 	const struct kv_record *now = &match->now.records[*at];
-	if (match_keeps(match, now)) {
+	if (match_keeps(plan, match, now)) {
 		++*at;
 		return ERR_OK;
 	}

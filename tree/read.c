@@ -53,7 +53,7 @@ static enum err tree_read_itself(struct kv_view *view, const struct tree_range *
 	struct kv_record record;
 	if (range->path.size == 0 || bytes_compare(range->after, range->path) >= 0)
 		return ERR_OK;
-	enum err err = kv_get_at(view, range->path, range->revision, arena, &record);
+	enum err err = kv_look_at(view, range->path, range->revision, arena, &record);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	records->records = arena_more(arena, records->records, records->count, sizeof record);

@@ -59,7 +59,8 @@ static enum err restore_above(struct tree_plan *plan, struct bytes above, int64_
 		err = restore_record(&(struct tree_making){.plan = plan, .arena = &scratch}, above, revision, &record);
 	if (err == ERR_OK)
 		return tree_plan_put(plan, NULL, &record);
-	return err == ERR_NOT_FOUND ? ERR_OK : err; /* it had no marker then, and needs none now */
+	/* It had no marker then, or one of etcd's clients that is gone, and needs none now. */
+	return err == ERR_NOT_FOUND || err == ERR_COMPACTED ? ERR_OK : err;
 }
 
 static enum err restore_all_above(struct tree_plan *plan, int64_t revision)
@@ -81,6 +82,29 @@ static void restore_drop_leased(struct tree_records *records)
 		if (records->records[at].lease == 0)
 			records->records[kept++] = records->records[at];
 	records->count = kept;
+}
+
+/* If a value is gone, no transient key is restored or deleted. */
+static enum err restore_leave_transient(struct tree_plan *plan, const struct restore *restore, struct tree_match *match)
+{
+	const struct tree_records *then = &restore->then;
+	bool *is_left = arena_zero(plan->arena, then->count + 1, sizeof *is_left), has_others = false;
+	for (size_t at = 0; at < then->count; at++) {
+		const struct kv_record *record = &then->records[at];
+		is_left[at] = record->is_gone || kv_is_transient(plan->view, record);
+		has_others |= !is_left[at] && !tree_is_directory(record->key);
+		if (record->is_gone && plan->too_old_count++ == 0)
+			plan->too_old_first = record->key;
+	}
+	if (plan->too_old_count == 0)
+		return ERR_OK;
+	if (!has_others)
+		return tree_fail(plan, ERR_COMPACTED, "revision %lld is too old for %.*s: " TREE_TOO_OLD,
+		                 (long long)restore->revision, (int)plan->too_old_first.size,
+		                 (const char *)plan->too_old_first.data);
+	match->is_left = is_left;
+	match->keeps_transient = true;
+	return ERR_OK;
 }
 
 static enum err restore_read(struct tree_plan *plan, int64_t revision, struct tree_records *ret_records)
@@ -114,7 +138,8 @@ enum err tree_restore(struct tree_plan *plan, int64_t revision)
 	match.wanted = keys;
 	match.revisions = revisions;
 	match.wanted_count = restore.then.count;
-	if (match.wanted_count != 0)
+	err = restore_leave_transient(plan, &restore, &match);
+	if (err == ERR_OK && match.wanted_count != 0)
 		err = restore_all_above(plan, revision);
 	if (err == ERR_OK)
 		err = tree_match(plan, &match);

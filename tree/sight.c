@@ -12,7 +12,7 @@ static enum err sight_passes(const struct tree_sight *sight, struct bytes direct
 	unsigned want = directory.size > sight->path.size ? ACCESS_LIST : ACCESS_SEARCH;
 	struct kv_record marker = {0};
 	struct attr attr;
-	enum err err = kv_get_at(sight->view, directory, sight->revision, &arena, &marker);
+	enum err err = kv_look_at(sight->view, directory, sight->revision, &arena, &marker);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = attr_of_directory(directory, &(struct kv_directory){0}, &marker, &attr);
 	*ret_passes = err == ERR_OK && (access_owns_or_may(&attr, want, sight->user) ||

@@ -27,6 +27,9 @@ enum {
 	TREE_KEYS_MAX = 200000, /* below a path, at each of the two revisions: they are kept in memory */
 };
 
+/* Why a value is gone (kv_record.is_gone), for people. */
+#define TREE_TOO_OLD "it belongs to etcd's clients, and one of them has compacted their history; a backup may have it"
+
 /* Converts "4711", a time or an age (base/when.h) to a revision that can be read. ERR_INVALID, ERR_FUTURE,
  * ERR_COMPACTED (also for a time before the history begins), ERR_CORRUPT, ERR_IO. */
 enum err tree_when(struct kv_view *view, const char *text, int64_t now_ns, int64_t *ret_revision) MUST_USE;
@@ -106,6 +109,8 @@ struct tree_plan {
 	bool times_later;            /* but not of directories: their files may still follow */
 	struct bytes guarded_parent; /* the last parent that got a guard */
 	bool parent_is_new;
+	size_t too_old_count; /* of a restore: files whose content is gone */
+	struct bytes too_old_first;
 	const char *why; /* the reason of an error, for people; NULL: the error's own text is enough */
 	/* With ERR_PERMISSION: the user may not do this (a verb) with this key. */
 	const char *refused_deed;
@@ -119,9 +124,10 @@ void tree_plan_init(struct tree_plan *plan, struct kv_view *view, struct bytes p
 struct kv_txn tree_plan_txn(const struct tree_plan *plan);
 
 /* Restores a revision: files that were deleted since come back, and files that were added since are deleted. Keys that
- * have a lease, or had one then, are left alone. ERR_NOT_FOUND: nothing was at the path, and nothing is now.
- * ERR_CONFLICT: a file is in the way of the path. ERR_LIMIT, ERR_TOO_LARGE: more than one transaction can hold.
- * ERR_COMPACTED, ERR_FUTURE, ERR_CORRUPT, ERR_FORMAT_NEWER, ERR_IO. */
+ * have a lease, or had one then, are left alone. If the value of a file is gone, so are all transient keys, because
+ * half of a client's old state is worse than none; ERR_COMPACTED if there are no other files. ERR_NOT_FOUND: nothing
+ * was at the path, and nothing is now. ERR_CONFLICT: a file is in the way of the path. ERR_LIMIT, ERR_TOO_LARGE: more
+ * than one transaction can hold. ERR_COMPACTED, ERR_FUTURE, ERR_CORRUPT, ERR_FORMAT_NEWER, ERR_IO. */
 enum err tree_restore(struct tree_plan *plan, int64_t revision) MUST_USE;
 
 /* A file or directory that the subtree should have. Ordered by key. The key of a directory ends in '/'. */

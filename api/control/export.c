@@ -122,6 +122,17 @@ static enum err export_above(struct export *export, struct bytes key)
 	return err;
 }
 
+static enum err export_leave_out(struct export *export, struct bytes key)
+{
+	struct rpc_call *call = export->call;
+	Etcfs__Control__ExportResponse *response = export->response;
+	if (!((const Etcfs__Control__ExportRequest *)call->request)->skips_too_old)
+		return control_too_old(call, key, export->past.revision);
+	response->too_old = arena_more(&call->arena, response->too_old, response->n_too_old, sizeof *response->too_old);
+	response->too_old[response->n_too_old++] = proto_data(key);
+	return ERR_OK;
+}
+
 /* `listed` has no value. A hidden value is not read, and its size does not decide where a page ends. */
 static enum err export_one(struct export *export, const struct kv_record *listed)
 {
@@ -136,7 +147,8 @@ static enum err export_one(struct export *export, const struct kv_record *listed
 	if (err == ERR_OK && !export->conceals)
 		err = control_check_read(call, view, key, listed);
 	bool is_shown = !export->conceals || (hiding.size == 0 && kv_may_read(view, call->caller, key, listed));
-	if (err == ERR_OK && is_shown && !is_directory)
+	bool is_too_old = is_shown && !is_directory && listed->is_gone;
+	if (err == ERR_OK && is_shown && !is_directory && !is_too_old)
 		err = kv_get_at(view, key, export->past.revision, &call->arena, &record);
 	export->is_full = export->response->n_files != 0 && export->bytes + record.value.size > EXPORT_BYTES_MAX;
 	if (err == ERR_OK && !export->is_full)
@@ -148,6 +160,8 @@ static enum err export_one(struct export *export, const struct kv_record *listed
 		return export_directory(export, key, &record);
 	if (export_is_in_closed(export, key))
 		return ERR_OK;
+	if (is_too_old)
+		return export_leave_out(export, key);
 	err = tree_attr(&record, &attr);
 	if (err != ERR_OK)
 		return err;

@@ -51,11 +51,15 @@ enum err control_get(struct rpc_call *call, struct kv_view *view, void *answer)
 	enum err err = keys_check(call, key);
 	if (err != ERR_OK)
 		return err;
-	err = request->revision > 0 ? kv_get_at(view, key, request->revision, &call->arena, &record)
-	                            : kv_get(view, key, &call->arena, &record);
+	err = request->revision > 0 ? kv_look_at(view, key, request->revision, &call->arena, &record)
+	                            : kv_look(view, key, &call->arena, &record);
 	enum err judged = control_check_read(call, view, key, err == ERR_OK ? &record : NULL);
 	if (judged != ERR_OK)
 		return judged;
+	if (err == ERR_OK && record.is_gone)
+		return control_too_old(call, key, request->revision);
+	if (err == ERR_OK)
+		err = kv_content(view, &call->arena, &record);
 	if (err != ERR_OK)
 		return get_fail(call, view, err);
 	response->record = shape_record(&record, SHAPE_WITH_VALUES, &call->arena);

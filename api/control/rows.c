@@ -33,6 +33,7 @@ const struct rpc_method control_methods[] = {
     {CHANGE(apply, ROOT), LONG},
     {CHANGE(amend, NEIGHBOUR), LONG}, /* it asks for more itself */
     {CHANGE(import, ROOT), LONG},
+    {CHANGE(compact, ROOT)},
     {READ(export, RIGHTS), LONG},
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
@@ -77,4 +78,10 @@ enum err control_check_size(struct rpc_call *call, size_t key_bytes)
 	return key_bytes <= LIMIT_KEY_BYTES
 	           ? ERR_OK
 	           : rpc_explain(call, ERR_TOO_LARGE, "a key has at most %d bytes", LIMIT_KEY_BYTES);
+}
+
+enum err control_too_old(struct rpc_call *call, struct bytes key, int64_t revision)
+{
+	return rpc_explain(call, ERR_COMPACTED, "revision %lld is too old for %.*s: " TREE_TOO_OLD, (long long)revision,
+	                   (int)key.size, (const char *)key.data);
 }

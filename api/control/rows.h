@@ -18,7 +18,7 @@ rpc_handler control_status, control_members, control_member_change, control_lead
 rpc_handler control_put, control_delete, control_restore, control_apply, control_amend, control_import;
 rpc_handler control_lease_grant, control_lease_revoke, control_lease_keep;
 rpc_handler control_watch, control_watch_drained, control_watch_ended;
-rpc_handler control_backup;
+rpc_handler control_backup, control_compact;
 rpc_reader control_get, control_list, control_log, control_locks, control_leases, control_tree, control_export;
 
 /* ---- shared ---- */
@@ -42,5 +42,7 @@ enum err control_check_read(struct rpc_call *call, struct kv_view *view, struct 
                             const struct kv_record *then) MUST_USE;
 /* ERR_PERMISSION, ERR_NO_USER: the caller may not know the names below the directory, which ends in '/'. */
 enum err control_check_list(struct rpc_call *call, struct kv_view *view, struct bytes directory) MUST_USE;
+/* Explains that the value of the key is gone. Returns ERR_COMPACTED. */
+enum err control_too_old(struct rpc_call *call, struct bytes key, int64_t revision) MUST_USE;
 /* Reads the id of a lease, in hexadecimal. ERR_INVALID. */
 enum err control_lease_id(struct rpc_call *call, const char *text, int64_t *ret_id) MUST_USE;

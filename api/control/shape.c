@@ -33,12 +33,13 @@ char *shape_time(int64_t time_ns, struct arena *arena)
 Etcfs__Control__Record *shape_record(const struct kv_record *record, enum shape_values values, struct arena *arena)
 {
 	Etcfs__Control__Record *message = arena_take(arena, sizeof *message);
+	bool has_value = values == SHAPE_WITH_VALUES && !record->is_gone;
 	*message = (Etcfs__Control__Record){
 	    .base = PROTO_BASE(etcfs__control__record),
 	    .key = proto_data(record->key),
-	    .value = proto_data(values == SHAPE_WITH_VALUES ? record->value : BYTES_NONE),
+	    .value = proto_data(has_value ? record->value : BYTES_NONE),
 	    .size = record->value.size,
-	    .value_left_out = values == SHAPE_WITHOUT_VALUES,
+	    .value_left_out = !has_value,
 	    .create_revision = record->create_revision,
 	    .mod_revision = record->mod_revision,
 	    .version = record->version,

@@ -145,6 +145,7 @@ static enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, co
 	    .gid = attr.gid,
 	    .revision = record->mod_revision,
 	    .time = shape_time(record->time_ns, arena),
+	    .too_old = record->is_gone,
 	};
 	*ret_entry = entry;
 	return tree_shape_xattrs(call, view, attr.xattrs, &entry->n_xattrs, &entry->xattrs);
@@ -327,6 +328,8 @@ static enum err restore_answer(struct rpc_call *call, const void *context, const
 	    .base = PROTO_BASE(etcfs__control__restore_response),
 	    .at_revision = planned->at_revision,
 	    .at_time = shape_time(planned->at_time_ns, &call->arena),
+	    .too_old_count = planned->tree.too_old_count,
+	    .too_old_first = proto_data(planned->tree.too_old_first),
 	    .revision = planned->revision,
 	    .changes = planned_changes(call),
 	    .n_changes = planned->tree.change_count,

@@ -133,7 +133,7 @@ static void watch_begin(struct rpc_call *call)
 	}
 	struct watch *watch = memory_new(sizeof *watch);
 	*watch = (struct watch){
-	    .events = {.changed = watch_changed, .lost = watch_lost, .takes_pieces = true},
+	    .events = {.changed = watch_changed, .lost = watch_lost, .takes_pieces = true, .is_of_files = true},
 	    .guarded.judge = watch_judge,
 	    .call = call,
 	    .path = proto_bytes(request->path),

@@ -122,7 +122,7 @@ static bool events_fill(struct events *events, int64_t revision, struct kv_recor
 	if (record->value.size == 0 || record->value.data != NULL)
 		return true;
 	struct kv_view *view = kv_view_open(replica_kv(events->replica));
-	bool good = kv_view_compacted(view) < revision && kv_content(view, &arena, &whole) == ERR_OK;
+	bool good = kv_view_etcd_compacted(view) < revision && kv_content(view, &arena, &whole) == ERR_OK;
 	kv_view_close(view);
 	if (!good)
 		return false;
@@ -394,20 +394,22 @@ static void events_offer_new(struct events *events)
 
 /* ---- older changes, from disk ---- */
 
-/* Takes in all watches that begin within the next EVENTS_TURN_CHANGES revisions. */
-static void events_window_open(struct events *events, int64_t from)
+/* Takes in all watches that begin within the next EVENTS_TURN_CHANGES revisions, and have the same history. */
+static void events_window_open(struct events *events, const struct events_watch *first)
 {
+	int64_t from = first->next_revision;
 	struct events_window *window = memory_new(sizeof *window);
 	struct events_watch *watch, *following;
 	arena_init(&window->arena);
 	window->view = kv_view_open(replica_kv(events->replica));
-	window->log = kv_changes_open(window->view);
+	window->log = first->is_of_files ? kv_changes_open(window->view) : kv_changes_open_as_etcd(window->view);
 	window->until = from - 1;
 	window->last = events->revision;
 	events->window = window;
 	for (watch = TAILQ_FIRST(&events->in[EVENTS_BEHIND]); watch != NULL; watch = following) {
 		following = TAILQ_NEXT(watch, alike);
-		if (watch->next_revision >= from && watch->next_revision < from + EVENTS_TURN_CHANGES)
+		if (watch->next_revision >= from && watch->next_revision < from + EVENTS_TURN_CHANGES &&
+		    watch->is_of_files == first->is_of_files)
 			events_move(events, watch, EVENTS_READING);
 	}
 }
@@ -520,7 +522,8 @@ static void events_window_end(struct events *events)
 static void events_window_fail(struct events *events, enum err err)
 {
 	struct events_watch *first = TAILQ_FIRST(&events->in[EVENTS_READING]), *watch;
-	int64_t compacted = kv_view_compacted(events->window->view);
+	struct kv_view *view = events->window->view;
+	int64_t compacted = first->is_of_files ? kv_view_compacted(view) : kv_view_etcd_compacted(view);
 	while ((watch = TAILQ_LAST(&events->in[EVENTS_READING], events_list)) != first)
 		events_move(events, watch, EVENTS_BEHIND);
 	events_window_close(events);
@@ -535,7 +538,7 @@ static void events_read(struct events *events)
 	if (events->window == NULL && first == NULL)
 		return;
 	if (events->window == NULL)
-		events_window_open(events, first->next_revision);
+		events_window_open(events, first);
 	enum err err = events_window_read(events, events->window);
 	if (err == ERR_OK)
 		events_deliver_pieces(events);

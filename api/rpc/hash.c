@@ -61,7 +61,7 @@ void hash_kv_begin(struct rpc_call *call)
 	struct hash_kv *hash = memory_new(sizeof *hash);
 	*hash = (struct hash_kv){.task.run = hash_kv_run,
 	                         .call = call,
-	                         .compacted = kv_view_compacted(view),
+	                         .compacted = kv_view_etcd_compacted(view),
 	                         .newest = kv_view_revision(view)};
 	hash->revision = asked > 0 ? asked : hash->newest;
 	enum err err = kv_digest_new(view, hash->revision, &hash->digest);

@@ -170,7 +170,7 @@ static enum err gather_read(struct gather *gather, const struct kv_range_request
 static enum err gather_records(struct gather *gather, bool *ret_done)
 {
 	const struct kv_range_request request = {
-	    .range = GATHER_ALL, .revision = kv_view_compacted(gather->view), .as_etcd = true};
+	    .range = GATHER_ALL, .revision = kv_view_etcd_compacted(gather->view), .as_etcd = true};
 	struct kv_response response = {0};
 	*ret_done = request.revision <= 0;
 	enum err err = *ret_done ? ERR_OK : gather_read(gather, &request, &response, ret_done);
@@ -204,7 +204,8 @@ static enum err gather_event(struct gather *gather, struct kv_event *event)
 /* The records of the compacted revision are there already, but not its deletions. */
 static bool gather_has(const struct gather *gather, const struct kv_event *event)
 {
-	return gather->revision == kv_view_compacted(gather->view) && event->type == KV_EVENT_PUT && !event->is_brief;
+	return gather->revision == kv_view_etcd_compacted(gather->view) && event->type == KV_EVENT_PUT &&
+	       !event->is_brief;
 }
 
 /* Goes to the next change, or event. ERR_NOT_FOUND: there are no more. */
@@ -217,7 +218,7 @@ static enum err gather_change(struct gather *gather)
 		return gather_has(gather, &event) ? ERR_OK : gather_event(gather, &event);
 	if (err != ERR_NOT_FOUND)
 		return err;
-	int64_t compacted = kv_view_compacted(gather->view), next = gather->revision + 1;
+	int64_t compacted = kv_view_etcd_compacted(gather->view), next = gather->revision + 1;
 	err = kv_changes_from(gather->changes, next > compacted ? next : compacted, &change);
 	if (err == ERR_OK)
 		gather->revision = change.revision;
@@ -414,7 +415,7 @@ static enum err gather_settings(struct gather *gather, bool *ret_done)
 		err = gather_item(gather, BUCKET_AUTH, BYTES_LITERAL("authEnabled"), bytes_of(&are_enabled, 1));
 	if (err == ERR_OK)
 		err = gather_item(gather, BUCKET_AUTH, BYTES_LITERAL("authRevision"), buffer_bytes(&revision));
-	int64_t compacted = kv_view_compacted(gather->view);
+	int64_t compacted = kv_view_etcd_compacted(gather->view);
 	if (err == ERR_OK && compacted > 0) {
 		struct bytes mark = layout_revision(compacted, 0, compaction);
 		err = gather_item(gather, BUCKET_META, BYTES_LITERAL("finishedCompactRev"), mark);

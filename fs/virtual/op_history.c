@@ -103,6 +103,13 @@ static int history_object(struct history_request *request, struct object *ret_ob
 	return history_errno(past_read(&request->past, request->place.key, &request->arena, ret_object));
 }
 
+/* The same for a request that needs the content. */
+static int history_content(struct history_request *request, struct object *ret_object)
+{
+	int error = history_object(request, ret_object);
+	return error == 0 && ret_object->record.is_gone ? history_errno(ERR_COMPACTED) : error;
+}
+
 /* ---- lookup ---- */
 
 /* An object of the past never changes. So the kernel caches it, and can read it even after the revision is
@@ -277,7 +284,7 @@ void op_history_readlink(fuse_req_t req, fuse_ino_t id)
 	struct object object;
 	int error = history_begin(&request, req, id);
 	if (error == 0)
-		error = history_object(&request, &object);
+		error = history_content(&request, &object);
 	if (error == 0)
 		fuse_reply_readlink(req, arena_dup_string(&request.arena, object.record.value));
 	else
@@ -334,7 +341,7 @@ void op_history_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	if (error == 0)
 		error = history_permits(&request, ACCESS_READ);
 	if (error == 0)
-		error = history_object(&request, &object);
+		error = history_content(&request, &object);
 	if (error == 0) {
 		struct handle *handle = handle_new_virtual(request.fs);
 		handle->content = arena_dup(&handle->arena, object.record.value);

@@ -63,7 +63,9 @@ enum err past_read(const struct past *past, struct bytes key, struct arena *aren
 		object.has_record = false;
 		err = past_read_directory(past, &object, arena);
 	} else {
-		err = kv_get_at(past->view, key, past->revision, arena, &object.record);
+		err = kv_look_at(past->view, key, past->revision, arena, &object.record);
+		if (err == ERR_OK && !object.record.is_gone)
+			err = kv_content(past->view, arena, &object.record);
 	}
 	if (err == ERR_OK)
 		*ret_object = object;
@@ -113,12 +115,12 @@ static bool past_is_hidden(const struct past *past, struct bytes directory, stru
 {
 	struct kv_record marker, value, below;
 	struct kv_range rest = kv_prefix(directory, arena);
-	if (kv_get_at(past->view, directory, past->revision, arena, &marker) != ERR_OK || marker.attr.size != 0 ||
+	if (kv_look_at(past->view, directory, past->revision, arena, &marker) != ERR_OK || marker.attr.size != 0 ||
 	    (marker.mod_revision != marker.create_revision && !marker.is_folder))
 		return false;
 	rest.start = object_key_after(directory, arena);
 	return past_first(past, rest, arena, &below) == ERR_NOT_FOUND &&
-	       kv_get_at(past->view, bytes_of(directory.data, directory.size - 1), past->revision, arena, &value) ==
+	       kv_look_at(past->view, bytes_of(directory.data, directory.size - 1), past->revision, arena, &value) ==
 	           ERR_OK &&
 	       value.create_revision == marker.create_revision;
 }

@@ -25,8 +25,8 @@ struct past {
  * no other number, and no st_nlink. */
 uint64_t past_number(const struct past *past, struct bytes key);
 
-/* Memory: the arena. The root of the mount always exists. ERR_NOT_FOUND, ERR_COMPACTED, ERR_FUTURE, ERR_CORRUPT,
- * ERR_IO. */
+/* Memory: the arena. The root of the mount always exists. The value of a file can be gone (kv_record.is_gone).
+ * ERR_NOT_FOUND, ERR_COMPACTED, ERR_FUTURE, ERR_CORRUPT, ERR_IO. */
 enum err past_read(const struct past *past, struct bytes key, struct arena *arena, struct object *ret_object) MUST_USE;
 /* ERR_CORRUPT, ERR_FORMAT_NEWER. */
 enum err past_stat(const struct past *past, const struct object *object, struct stat *ret_stat) MUST_USE;

@@ -60,7 +60,7 @@ static bool may_use(const struct caller *who, const struct kv_record *record, en
 	return record->attr.size == 0;
 }
 
-static const struct kv_law law = {may_search, may_search, may_change, may_use};
+static const struct kv_law law = {.search = may_search, .list = may_search, .change = may_change, .use = may_use};
 
 static void save(struct fixture *fixture, const char *key, const char *attr)
 {
@@ -189,7 +189,7 @@ static bool is_one_of(const char *name, const char *const *names)
 static void each_method_is_for_some(void **state)
 {
 	static const char *const for_root[] = {"backup", "restore", "apply", "import", NULL};
-	static const char *const for_certified[] = {"member_change", "leader_move", NULL};
+	static const char *const for_certified[] = {"member_change", "leader_move", "compact", NULL};
 	static const struct caller *const callers[] = {&root, &certified, &stranger, &user};
 	const Etcfs__Control__StatusRequest nothing = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	for (size_t at = 0; at < control_method_count; at++) {

@@ -55,7 +55,7 @@ static bool may_use(const struct caller *who, const struct kv_record *record, en
 	return record->attr.size == 0;
 }
 
-static const struct kv_law law = {may_search, may_search, may_change, may_use};
+static const struct kv_law law = {.search = may_search, .list = may_search, .change = may_change, .use = may_use};
 
 static int begin_older(void **state)
 {

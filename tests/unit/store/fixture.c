@@ -251,9 +251,8 @@ bool fixture_has_directory(struct fixture *fixture, const char *prefix)
 
 uint64_t fixture_sum(struct fixture *fixture, size_t bytes)
 {
-	struct kv_sum *sum;
+	struct kv_sum *sum = kv_sum_new(kv_view_open(fixture->kv));
 	bool done = false;
-	assert_int_equal(kv_sum_new(kv_view_open(fixture->kv), &sum), ERR_OK);
 	while (!done)
 		assert_int_equal(kv_sum_step(sum, bytes, &done), ERR_OK);
 	uint64_t value = kv_sum_value(sum);

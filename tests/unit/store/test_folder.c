@@ -225,7 +225,7 @@ static bool list(const struct kv_sight *sight, const struct caller *caller, stru
 	return !bytes_equal(prefix, B("/unlisted/")) || caller->uid == 7;
 }
 
-static const struct kv_law law = {search, list, change, use};
+static const struct kv_law law = {.search = search, .list = list, .change = change, .use = use};
 
 static const char *refusal(struct fixture *f, struct kv_op op, uint32_t uid)
 {

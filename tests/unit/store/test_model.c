@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies random transactions to the store and to the model, and compares the two. */
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,6 +12,17 @@
 #include "tests/unit/store/model.h"
 
 enum { STEPS = 400, ENTRIES_MAX = 4096 };
+
+/* Where a client has compacted; 0: nowhere. */
+static int64_t client_compacted;
+
+/* By name, so that moves and links give one content to transient records and to others. */
+static bool is_transient(const struct kv_record *record)
+{
+	return bytes_have_prefix(record->key, B("/b"));
+}
+
+static const struct kv_law law = {.is_transient = is_transient};
 
 /* ---- comparison ---- */
 
@@ -95,6 +107,32 @@ static void records_agree(struct fixture *f, struct kv_view *view, struct model 
 		assert_int_equal(record->id, key->id);
 	}
 	assert_int_equal(response.record_count, at);
+}
+
+/* Before a client's compaction, each record is there, and only the values of replaced transient ones are gone. */
+static void kept_records_agree(struct fixture *f, struct kv_view *view, struct model *model, int64_t revision)
+{
+	const struct model_state *expected = &model->states[revision];
+	struct kv_range_request request = {.range = {B("\0"), B("\0")}, .revision = revision, .keys_only = true};
+	struct kv_response response;
+	assert_int_equal(kv_range(view, &request, &f->arena, &response), ERR_OK);
+	assert_int_equal(response.record_count, expected->count);
+	for (size_t i = 0; i < expected->count; i++) {
+		const struct model_key *key = &expected->keys[i];
+		const struct model_key *later = model_find(&model->states[client_compacted], key->name);
+		struct kv_record record = response.records[i];
+		bool is_gone = is_transient(&record) && model_value_size(key->value) != 0 &&
+		               (later == NULL || later->mod != key->mod);
+		assert_bytes(record.key, key->name);
+		assert_int_equal(record.mod_revision, key->mod);
+		assert_int_equal(record.is_gone, is_gone);
+		assert_int_equal(kv_get_at(view, record.key, revision, &f->arena, &record),
+		                 is_gone ? ERR_COMPACTED : ERR_OK);
+		if (!is_gone)
+			value_agrees(record.value, key);
+	}
+	request.as_etcd = true;
+	assert_int_equal(kv_range(view, &request, &f->arena, &response), ERR_COMPACTED);
 }
 
 static void directories_agree(struct fixture *f, struct model *model)
@@ -209,8 +247,12 @@ static void all_agrees(struct fixture *f, struct model *model, int64_t *compacte
 	records_agree(f, view, model, model->revision, false);
 	records_agree(f, view, model, model->revision, true);
 	for (int64_t past = *compacted > 0 ? *compacted : 1; past < model->revision;
-	     past += 1 + (int64_t)random_below(&chance, 1 + (uint64_t)(model->revision - *compacted) / 4))
-		records_agree(f, view, model, past, random_below(&chance, 2) == 0);
+	     past += 1 + (int64_t)random_below(&chance, 1 + (uint64_t)(model->revision - *compacted) / 4)) {
+		if (past < client_compacted)
+			kept_records_agree(f, view, model, past);
+		else
+			records_agree(f, view, model, past, random_below(&chance, 2) == 0);
+	}
 	directories_agree(f, model);
 	lists_agree(f, view, model);
 	stats_agree(view, model);
@@ -258,6 +300,26 @@ static void step_compact(struct fixture *f, struct model *model, int64_t *compac
 		*compacted = revision;
 }
 
+/* The checksum is the same before and after the sweep, which only a new view shows. */
+static void step_compact_as_client(struct fixture *f, struct model *model, int64_t compacted)
+{
+	int64_t revision = model->revision - (int64_t)random_below(&chance, 1 + (uint64_t)model->revision / 4);
+	struct kv_command command = {
+	    .kind = KV_COMMAND_COMPACT, .caller.kind = CALLER_CLIENT, .compact.revision = revision};
+	struct kv_result *result = fixture_apply(f, &command);
+	bool is_new = revision > compacted && revision > client_compacted;
+	assert_int_equal(result->err, is_new ? ERR_OK : ERR_COMPACTED);
+	kv_result_free(result);
+	if (!is_new)
+		return;
+	client_compacted = revision;
+	uint64_t sum = fixture_sum(f, SIZE_MAX);
+	while (kv_swept(f->kv) < revision)
+		sched_yield();
+	fixture_reopen(f);
+	assert_int_equal(fixture_sum(f, SIZE_MAX), sum);
+}
+
 /* Another store installs a snapshot, and takes the place of this one. */
 static void step_snapshot(struct fixture *f)
 {
@@ -272,6 +334,7 @@ static void step_snapshot(struct fixture *f)
 	fixture_stop(&other);
 	fixture_close(f);
 	*f = other;
+	f->law = &law;
 	fixture_start(f);
 }
 
@@ -293,6 +356,9 @@ static void run_seed(uint64_t seed)
 	random_init(&chance, seed);
 	struct fixture fixture;
 	fixture_open(&fixture);
+	fixture.law = &law;
+	fixture_reopen(&fixture);
+	client_compacted = 0;
 	struct model *model = model_new();
 	model->has_folders = fixture_version >= KV_CLUSTER_FOLDERS;
 	int64_t compacted = 0;
@@ -301,6 +367,8 @@ static void run_seed(uint64_t seed)
 		step_version(&fixture, model, step);
 		if (random_below(&chance, 20) == 0)
 			step_compact(&fixture, model, &compacted);
+		if (fixture_version >= KV_CLUSTER_KEPT && random_below(&chance, 40) == 0)
+			step_compact_as_client(&fixture, model, compacted);
 		if (random_below(&chance, 60) == 0)
 			fixture_reopen(&fixture);
 		if (random_below(&chance, 100) == 0)

@@ -4,6 +4,19 @@
 #include "store/core.h"
 #include "tests/unit/store/fixture.h"
 
+static size_t count_bytes(struct fixture *f, enum family family)
+{
+	struct kv_view *view = kv_view_open(f->kv);
+	struct walk walk;
+	size_t bytes = 0;
+	walk_open(&walk, view->database, NULL, family, BYTES_NONE);
+	for (walk_seek(&walk, B("")); walk_at_row(&walk); walk_next(&walk))
+		bytes += walk_value(&walk).size;
+	walk_close(&walk);
+	kv_view_close(view);
+	return bytes;
+}
+
 static size_t count_rows(struct fixture *f, enum family family)
 {
 	struct kv_view *view = kv_view_open(f->kv);
@@ -104,6 +117,39 @@ static void what_is_gone_is_told(void **state)
 		;
 }
 
+static void a_step_does_not_end_before_the_compacted_revision(void **state)
+{
+	struct fixture *f = *state;
+	for (int i = 0; i < 200; i++) /* as many as a step takes */
+		assert_int_equal(fixture_put(f, arena_format(&f->arena, "/%d", i), "x"), ERR_OK);
+	assert_int_equal(FIXTURE_OPS(f, DELETE(.range = {B("/"), B("0")})), ERR_OK);
+	assert_int_equal(fixture_compact(f, 202), ERR_OK);
+	sweep(f);
+	assert_int_equal(count_rows(f, FAMILY_PAST), 200); /* only the deletions */
+}
+
+static bool is_transient(const struct kv_record *record)
+{
+	return true;
+}
+
+static void the_compaction_of_a_client_frees_the_values(void **state)
+{
+	static const struct kv_law law = {.is_transient = is_transient};
+	struct fixture *f = *state;
+	f->law = &law;
+	fixture_reopen(f);
+	for (int i = 0; i < 300; i++) /* in changes, in `past`, and as contents */
+		assert_int_equal(fixture_put(f, "/a", arena_format(&f->arena, "%*d", i % 3 != 0 ? 3000 : 5000, i)),
+		                 ERR_OK);
+	struct kv_command command = {.kind = KV_COMMAND_COMPACT, .caller.kind = CALLER_CLIENT, .compact.revision = 301};
+	kv_result_free(fixture_apply(f, &command));
+	while (kv_swept(f->kv) < 301)
+		;
+	assert_in_range(count_bytes(f, FAMILY_PAST) + count_bytes(f, FAMILY_CHANGES), 0, 300 * 100);
+	assert_int_equal(count_rows(f, FAMILY_CHANGES), fixture_version >= KV_CLUSTER_KEPT ? 300 : 1);
+}
+
 static void the_rests_are_a_part_of_the_work(void **state)
 {
 	(void)state;
@@ -121,6 +167,8 @@ int main(void)
 	    FIXTURE_TEST(the_watch_of_the_compacted_revision_still_sees_its_deletion),
 	    FIXTURE_TEST(many_changes_are_swept_in_steps_and_a_stop_loses_none),
 	    FIXTURE_TEST(what_is_gone_is_told),
+	    FIXTURE_TEST(a_step_does_not_end_before_the_compacted_revision),
+	    FIXTURE_TEST(the_compaction_of_a_client_frees_the_values),
 	    cmocka_unit_test(the_rests_are_a_part_of_the_work),
 	};
 	return FIXTURE_RUN(tests);
