@@ -122,11 +122,26 @@ static void history_that_fills_the_disk_loses_its_older_half(void **state)
 	assert_int_equal(target(f, &compactor, 6 * MINUTE_MS), 0);
 }
 
+static void without_a_retention_only_what_a_client_has_compacted_is_shortened(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = {.kind = REPLICA_COMPACT_NEVER, .quota_bytes = 1};
+	struct kv_command command = {.kind = KV_COMMAND_COMPACT, .caller.kind = CALLER_CLIENT, .compact.revision = 8};
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (int i = 0; i < 20; i++)
+		put_at(f, 0);
+	fixture_reopen(f); /* the history is on disk */
+	assert_int_equal(target(f, &compactor, 0), 0);
+	kv_result_free(fixture_apply(f, &command));
+	assert_int_equal(target(f, &compactor, 2 * MINUTE_MS), 4);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 	    TEST(what_is_older_than_the_retention_goes),
+	    TEST(without_a_retention_only_what_a_client_has_compacted_is_shortened),
 	    TEST(it_is_looked_at_in_steps),
 	    TEST(so_many_revisions_are_kept),
 	    TEST(never_is_never),
