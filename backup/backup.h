@@ -59,6 +59,11 @@ enum err backup_content(struct backup *backup, struct arena *arena, struct kv_re
 
 /* ---- a new cluster ---- */
 
+/* The names and peer URLs of the members that only read, in the arena. ERR_NOT_FOUND: the cluster may have had some, but
+ * the file is too old to say. ERR_CORRUPT, ERR_IO, with the problem. */
+enum err backup_readers(struct backup *backup, struct arena *arena, struct kv_member_list *ret_readers,
+                        struct problem *ret_problem) MUST_USE;
+
 /* Makes a store of the backup. First reads all of it, so a damaged file changes nothing. Each error comes with the
  * problem. */
 enum err backup_restore(struct backup *backup, const struct load_options *options,

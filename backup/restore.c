@@ -28,3 +28,10 @@ enum err backup_restore(struct backup *backup, const struct load_options *option
 		err = BACKUP_CALL(backup, restore, options, &own, ret_place, ret_problem);
 	return backup_problem(backup->path, err, ret_problem);
 }
+
+enum err backup_readers(struct backup *backup, struct arena *arena, struct kv_member_list *ret_readers,
+                        struct problem *ret_problem)
+{
+	enum err err = BACKUP_CALL(backup, readers, arena, ret_readers, ret_problem);
+	return err == ERR_NOT_FOUND ? err : backup_problem(backup->path, err, ret_problem);
+}

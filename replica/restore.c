@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -15,6 +16,7 @@
 #include "base/random.h"
 #include "replica/installing.h"
 #include "replica/loop/loop.h"
+#include "replica/peer/peer.h"
 
 enum { RESTORE_SAY_MS = 5000 /* between two log lines about the progress */ };
 
@@ -38,6 +40,97 @@ static bool restore_heard(void *argument, const struct backup_progress *progress
 	if (options->restoring != NULL)
 		options->restoring(options->patience_argument, progress->done, progress->total);
 	return options->give_up != NULL && options->give_up(options->patience_argument);
+}
+
+/* ---- members ---- */
+
+static uint64_t restore_new_id(void)
+{
+	uint64_t id = random_from_system();
+	return id != 0 ? id : 1; /* 0 stands for "none" */
+}
+
+/* Why a member that only read cannot be one in the new cluster. NULL: it can. */
+static const char *restore_obstacle(const struct replica_options *options, const struct kv_member *self,
+                                    const struct kv_member *reader)
+{
+	if (strcmp(reader->name, self->name) == 0 || address_lists_meet(reader->peer_urls, self->peer_urls))
+		return "this node has its name or its address";
+	if (options->peer_certificate == NULL || options->plain_peers)
+		return "members that only read need TLS between all members, without --allow-plain-peers";
+	if (strlen(reader->name) > LIMIT_MEMBER_STRING_BYTES || strlen(reader->peer_urls) > LIMIT_MEMBER_STRING_BYTES)
+		return "its name or its address is too long";
+	return NULL;
+}
+
+/* Each is added as by `etcfs member add --read-only`, so that its machine has no moment to join with more rights. */
+static struct kv_member_list restore_keep_readers(const struct replica_options *options, const struct kv_member *self,
+                                                  const struct kv_member_list *former, struct arena *arena)
+{
+	struct kv_member_list kept = {.members = arena_zero(arena, former->count, sizeof *kept.members)};
+	for (size_t at = 0; at < former->count; at++) {
+		const struct kv_member *reader = &former->members[at];
+		const char *obstacle = restore_obstacle(options, self, reader);
+		if (obstacle != NULL) {
+			log_warn(
+			    "reader_lost",
+			    "name=%.255s reason=\"%s\" consequence=\"this member only read, and now its machine can "
+			    "get "
+			    "the right to write\" remedy=\"revoke its certificate, or end that reason and run `etcfs "
+			    "member add --read-only %.255s %.255s` before it joins\"",
+			    reader->name, obstacle, reader->name, reader->peer_urls);
+			continue;
+		}
+		kept.members[kept.count++] = (struct kv_member){.id = restore_new_id(),
+		                                                .name = reader->name,
+		                                                .peer_urls = reader->peer_urls,
+		                                                .client_urls = "",
+		                                                .claim = KV_CLAIM_OPEN,
+		                                                .reads_only = true};
+	}
+	return kept;
+}
+
+static enum err restore_readers(const struct replica_options *options, struct backup *backup, struct arena *arena,
+                                struct load_options *load, struct problem *problem)
+{
+	struct kv_member_list former = {0};
+	enum err err = backup_readers(backup, arena, &former, problem);
+	if (err == ERR_NOT_FOUND)
+		log_warn("readers_unknown",
+		         "reason=\"this backup is too old to say which members only read\" consequence=\"if there were "
+		         "any, their machines can join with the right to write\" remedy=\"before they join, run `etcfs "
+		         "member add --read-only NAME URL` for each\"");
+	load->readers = restore_keep_readers(options, load->member, &former, arena);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static void restore_say_readers(const struct kv_member_list *readers)
+{
+	for (size_t at = 0; at < readers->count; at++)
+		log_info("reader_restored",
+		         "name=%.255s url=%.255s consequence=\"it still only reads; if its machine is gone, run `etcfs "
+		         "member remove %.255s`\"",
+		         readers->members[at].name, readers->members[at].peer_urls, readers->members[at].name);
+	if (readers->count != 0)
+		log_warn(
+		    "joiners_only_read",
+		    "reason=\"the cluster has members that only read\" remedy=\"for each machine that is to write, "
+		    "run `etcfs member add NAME URL` before it joins, or `etcfs member read-write NAME` afterwards\"");
+}
+
+static struct bytes restore_configuration(const struct load_options *load, struct arena *arena)
+{
+	AUTO_BUFFER struct buffer payload;
+	struct raft_config config = {0};
+	buffer_init(&payload, CONFIGURATION_BYTES_MAX);
+	enum err err = raft_config_set(&config, (struct raft_member){.id = load->member->id, .voter = true});
+	for (size_t at = 0; err == ERR_OK && at < load->readers.count; at++)
+		err = raft_config_set(&config, (struct raft_member){.id = load->readers.members[at].id});
+	check(err == ERR_OK); /* a backup names fewer than LIMIT_MEMBERS */
+	configuration_encode(&config, NULL, 0, &payload);
+	raft_config_fini(&config);
+	return arena_dup(arena, buffer_bytes(&payload));
 }
 
 /* ---- the store ---- */
@@ -72,32 +165,28 @@ static enum err restore_read(const struct replica_options *options, const struct
 	struct restore restore = {.options = options, .told_ns = clock_steady_ns()};
 	const struct backup_listener listener = {.heard = restore_heard, .argument = &restore};
 	struct backup *backup;
-	AUTO_BUFFER struct buffer config;
-	buffer_init(&config, CONFIGURATION_BYTES_MAX);
-	configuration_begin(identity->members, identity->member_count, &config);
-	const struct load_options load = {
+	AUTO_ARENA struct arena arena = {0};
+	struct load_options load = {
 	    .directory = directory,
 	    .memory_bytes = options->memory_bytes,
 	    .revisions = options->restore->keeps_revisions ? LOAD_REVISIONS_KEPT : LOAD_REVISIONS_ABOVE,
 	    .member = identity->members,
-	    .config_payload = buffer_bytes(&config),
 	    .now_ns = clock_wall_ns(),
 	};
 	enum err err = restore_open(options, &listener, &backup, problem);
 	if (err != ERR_OK)
 		return err;
-	err = backup_restore(backup, &load, &listener, ret_place, problem);
+	err = restore_readers(options, backup, &arena, &load, problem);
+	load.config_payload = restore_configuration(&load, &arena);
+	if (err == ERR_OK)
+		err = backup_restore(backup, &load, &listener, ret_place, problem);
+	if (err == ERR_OK)
+		restore_say_readers(&load.readers);
 	backup_close(backup);
 	return err;
 }
 
 /* ---- the steps ---- */
-
-static uint64_t restore_new_id(void)
-{
-	uint64_t id = random_from_system();
-	return id != 0 ? id : 1; /* 0 stands for "none" */
-}
 
 static void restore_say(const struct replica_options *options, const struct identity *identity,
                         const struct load_place *place)

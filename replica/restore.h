@@ -12,7 +12,8 @@
  * crash before step 5, the next start finishes it, with --restore or without.
  *
  * The ids of the cluster and of its member are random, also with the same options as before. So members of the lost
- * cluster that still run cannot take part, and locks of the lost member are not taken for this one's.
+ * cluster that still run cannot take part, and locks of the lost member are not taken for this one's. Members that
+ * only read are members again, with new ids, and wait for their machines to join.
  */
 #pragma once
 

@@ -12,7 +12,7 @@ enum { DUMP_STATE_ROW_BYTES = 256, DUMP_CONTENTS_FIRST = 1024 };
 
 /* The rows of DUMP_STATE after the state itself, by their first letter, in ascending order. The rest belongs to this
  * cluster's members, or follows from the records. */
-static const char dump_letters[] = "Flnstuv";
+static const char dump_letters[] = "Flmnstuv";
 
 struct dump {
 	struct kv_view *view;
@@ -129,10 +129,26 @@ static void dump_begin(struct dump *dump)
 	dump->is_walking = true;
 }
 
+/* Of the members, only those that only read. Programs before KV_CLUSTER_KEPT would refuse a backup with such a row. */
+static bool dump_leaves_out(struct dump *dump)
+{
+	struct kv_member member = {0};
+	if (!bytes_have_prefix(walk_key(&dump->walk), layout_members()))
+		return false;
+	arena_reset(&dump->arena);
+	if (row_member_decode(walk_value(&dump->walk), &dump->arena, &member) != ERR_OK)
+		dump->err = dump_fail(dump, "member");
+	return !member.reads_only || dump->view->state.version < KV_CLUSTER_KEPT;
+}
+
 /* Goes on to the next row with one of the letters. */
 static bool dump_at_state(struct dump *dump)
 {
-	while (walk_at_row(&dump->walk)) {
+	while (dump->err == ERR_OK && walk_at_row(&dump->walk)) {
+		if (dump_leaves_out(dump)) {
+			walk_next(&dump->walk);
+			continue;
+		}
 		char letter = (char)walk_key(&dump->walk).data[0];
 		const char *next = dump_letters;
 		while (*next != '\0' && *next < letter)

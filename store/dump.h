@@ -6,7 +6,8 @@
  * deleted are missing, and so is everything that only they need. The state row says so.
  *
  * Left out is what belongs to this cluster's members (members, outcomes, alarms), and the keys of leases, because the
- * records name their leases. The sessions are there, because ids contain their numbers.
+ * records name their leases. The sessions are there, because ids contain their numbers. From KV_CLUSTER_KEPT
+ * on, so are the members that only read, because their machines must not get more rights by a restore.
  *
  * The functions that explain a row need no database, so that a program can read a backup without RocksDB.
  */
@@ -60,5 +61,7 @@ enum err dump_read_record(const struct dump_row *row, struct kv_record *ret_reco
 /* The key of the row in DUMP_CONTENTS, in the arena. */
 struct bytes dump_content_key(uint64_t content, struct arena *arena);
 /* For rows of DUMP_STATE. */
-enum dump_kind { DUMP_OTHER, DUMP_LEASE, DUMP_USER, DUMP_ROLE };
+enum dump_kind { DUMP_OTHER, DUMP_LEASE, DUMP_USER, DUMP_ROLE, DUMP_READER };
 enum dump_kind dump_kind(const struct dump_row *row);
+/* Of DUMP_READER, in the arena. */
+enum err dump_read_reader(const struct dump_row *row, struct arena *arena, struct kv_member *ret_member) MUST_USE;

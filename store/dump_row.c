@@ -47,8 +47,15 @@ enum dump_kind dump_kind(const struct dump_row *row)
 	if (row->part != DUMP_STATE || row->key.size == 0)
 		return DUMP_OTHER;
 	const uint8_t letter = row->key.data[0];
-	return letter == layout_leases().data[0]  ? DUMP_LEASE
-	       : letter == layout_users().data[0] ? DUMP_USER
-	       : letter == layout_roles().data[0] ? DUMP_ROLE
-	                                          : DUMP_OTHER;
+	return letter == layout_leases().data[0]    ? DUMP_LEASE
+	       : letter == layout_users().data[0]   ? DUMP_USER
+	       : letter == layout_roles().data[0]   ? DUMP_ROLE
+	       : letter == layout_members().data[0] ? DUMP_READER
+	                                            : DUMP_OTHER;
+}
+
+enum err dump_read_reader(const struct dump_row *row, struct arena *arena, struct kv_member *ret_member)
+{
+	enum err err = row_member_decode(row->value, arena, ret_member);
+	return err == ERR_OK && !ret_member->reads_only ? ERR_CORRUPT : err;
 }

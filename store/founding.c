@@ -83,6 +83,8 @@ enum err founding_open(struct founding *founding, const struct load_options *opt
 		err = founding_open_database(founding);
 	if (err != ERR_OK)
 		founding_close(founding);
+	for (size_t at = 0; err == ERR_OK && at < options->readers.count; at++)
+		member_begin(&founding->batch, &options->readers.members[at]);
 	return err;
 }
 

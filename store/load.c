@@ -198,7 +198,7 @@ static enum err load_common(struct load *load, const struct dump_row *row)
 	return err;
 }
 
-/* The member gets its own session when the store is finished. */
+/* The member gets its own session when the store is finished. Members that only read come with the options. */
 static enum err load_meta(struct load *load, const struct dump_row *row)
 {
 	static const struct {
@@ -210,6 +210,8 @@ static enum err load_meta(struct load *load, const struct dump_row *row)
 	};
 	enum err err = ERR_CORRUPT;
 	struct bytes letter = bytes_of(row->key.data, 1);
+	if (dump_kind(row) == DUMP_READER)
+		return dump_read_reader(row, &load->arena, &(struct kv_member){0});
 	if (bytes_equal(row->key, layout_converting()))
 		err = convert_check(row->value);
 	else if (bytes_equal(letter, BYTES_LITERAL("n")))

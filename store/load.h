@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Makes the store of a new cluster from the rows of a backup (store/dump.h). The cluster begins with one member.
+ * Makes the store of a new cluster from the rows of a backup (store/dump.h). The cluster begins with one voter.
  *
  *     open --rows--> open --finish--> a store that store_open() reads
  *       '------------------cancel--> nothing is left
@@ -32,7 +32,8 @@ struct load_options {
 	const char *directory; /* of the store; it must not exist yet */
 	size_t memory_bytes;
 	enum load_revisions revisions;
-	const struct kv_member *member; /* the only member of the new cluster */
+	const struct kv_member *member; /* the only voter of the new cluster */
+	struct kv_member_list readers;  /* its other members, which only read */
 	struct bytes config_payload;    /* its configuration, for store_config() */
 	int64_t now_ns;                 /* wall clock */
 };

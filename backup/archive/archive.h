@@ -30,6 +30,8 @@ enum err archive_check(struct archive *archive, const struct backup_listener *li
 enum err archive_seek(struct archive *archive, struct bytes key) MUST_USE;
 enum err archive_next(struct archive *archive, struct arena *arena, struct kv_record *ret_record) MUST_USE;
 enum err archive_content(struct archive *archive, struct arena *arena, struct kv_record *record) MUST_USE;
+enum err archive_readers(struct archive *archive, struct arena *arena, struct kv_member_list *ret_readers,
+                         struct problem *ret_problem) MUST_USE;
 /* After archive_check(). */
 enum err archive_restore(struct archive *archive, const struct load_options *options,
                          const struct backup_listener *listener, struct load_place *ret_place,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Apart from the readers, because it needs RocksDB. */
 #include "backup/archive/private.h"
+#include "base/limits.h"
 
 static enum err restore_problem(const struct load_options *options, enum err err, struct problem *ret_problem)
 {
@@ -58,4 +59,35 @@ enum err archive_restore(struct archive *archive, const struct load_options *opt
 		return problem_of(err, ret_problem, "its parts do not fit together: use another backup%s",
 		                  options->revisions == LOAD_REVISIONS_KEPT ? ", or do without the old revisions" : "");
 	return err == ERR_OK ? ERR_OK : restore_problem(options, err, ret_problem);
+}
+
+static enum err restore_reader(const struct dump_row *row, struct arena *arena, struct kv_member_list *readers)
+{
+	if (readers->count + 1 >= LIMIT_MEMBERS)
+		return ERR_CORRUPT;
+	readers->members = arena_more(arena, readers->members, readers->count, sizeof *readers->members);
+	return dump_read_reader(row, arena, &readers->members[readers->count++]);
+}
+
+enum err archive_readers(struct archive *archive, struct arena *arena, struct kv_member_list *ret_readers,
+                         struct problem *ret_problem)
+{
+	struct kv_member_list readers = {0};
+	struct dump_summary summary = {0};
+	struct dump_row row;
+	struct rows rows;
+	archive_rows(archive, &rows);
+	enum err err = rows_next(&rows, &row);
+	if (err == ERR_OK)
+		err = dump_read_summary(&row, &summary);
+	while (err == ERR_OK && (err = rows_next(&rows, &row)) == ERR_OK && row.part == DUMP_STATE)
+		if (dump_kind(&row) == DUMP_READER)
+			err = restore_reader(&row, arena, &readers);
+	err = err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK : archive_problem(&rows, err, ret_problem);
+	rows_fini(&rows);
+	if (err == ERR_OK && summary.version == KV_CLUSTER_USERS)
+		return ERR_NOT_FOUND;
+	if (err == ERR_OK)
+		*ret_readers = readers;
+	return err;
 }

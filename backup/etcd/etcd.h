@@ -29,6 +29,8 @@ enum err etcd_check(struct etcd *etcd, const struct backup_listener *listener, s
 enum err etcd_seek(struct etcd *etcd, struct bytes key) MUST_USE;
 enum err etcd_next(struct etcd *etcd, struct arena *arena, struct kv_record *ret_record) MUST_USE;
 enum err etcd_content(struct etcd *etcd, struct arena *arena, struct kv_record *record) MUST_USE;
+enum err etcd_readers(struct etcd *etcd, struct arena *arena, struct kv_member_list *ret_readers,
+                      struct problem *ret_problem) MUST_USE;
 /* After etcd_check(). */
 enum err etcd_restore(struct etcd *etcd, const struct load_options *options, const struct backup_listener *listener,
                       struct load_place *ret_place, struct problem *ret_problem) MUST_USE;

@@ -128,6 +128,13 @@ static enum err gather_finish_attributes(struct gather *gather)
 }
 
 /* Messages of protobuf can be joined: their lists continue. */
+static enum err gather_join(struct gather *gather, const Snapshot__Attributes *message)
+{
+	gather_pack(gather, &message->base);
+	buffer_put(&gather->attributes, buffer_bytes(&gather->packed));
+	return gather->attributes.size >= ATTRIBUTES_VALUE_BYTES ? gather_finish_attributes(gather) : ERR_OK;
+}
+
 static enum err gather_attributes(struct gather *gather, const struct kv_record *record)
 {
 	Snapshot__Entry entry, *list = &entry;
@@ -136,9 +143,30 @@ static enum err gather_attributes(struct gather *gather, const struct kv_record 
 	attributes_of(record, &entry);
 	const Snapshot__Attributes message = {
 	    .base = PROTO_BASE(snapshot__attributes), .n_entries = 1, .entries = &list};
-	gather_pack(gather, &message.base);
-	buffer_put(&gather->attributes, buffer_bytes(&gather->packed));
-	return gather->attributes.size >= ATTRIBUTES_VALUE_BYTES ? gather_finish_attributes(gather) : ERR_OK;
+	return gather_join(gather, &message);
+}
+
+/* After all attributes. A snapshot that needs no key of ours gets none. */
+static enum err gather_readers(struct gather *gather, bool *ret_done)
+{
+	struct kv_member_list members = {0};
+	*ret_done = true;
+	enum err err = gather->wish->bare ? ERR_OK : kv_members(gather->view, &gather->arena, &members);
+	for (size_t at = 0; err == ERR_OK && at < members.count; at++) {
+		const struct kv_member *member = &members.members[at];
+		Snapshot__Reader reader = {.base = PROTO_BASE(snapshot__reader),
+		                           .name = (char *)member->name,
+		                           .peer_urls = (char *)member->peer_urls};
+		Snapshot__Reader *list = &reader;
+		const Snapshot__Attributes message = {
+		    .base = PROTO_BASE(snapshot__attributes), .n_readers = 1, .readers = &list};
+		if (member->reads_only)
+			err = gather_join(gather, &message);
+	}
+	if (err != ERR_OK || gather->attributes.size + gather->attributes_count == 0)
+		return err;
+	return gather_join(gather,
+	                   &(Snapshot__Attributes){.base = PROTO_BASE(snapshot__attributes), .names_readers = true});
 }
 
 /* ---- records ---- */
@@ -480,8 +508,8 @@ static enum err gather_finish(struct gather *gather, bool *ret_done)
 /* ---- all parts ---- */
 
 static enum err (*const gather_parts[])(struct gather *gather, bool *ret_done) = {
-    gather_records, gather_changes,    gather_folders, gather_locks,    gather_leases, gather_role_names,
-    gather_roles,   gather_user_names, gather_users,   gather_settings, gather_finish,
+    gather_records,    gather_changes, gather_folders,    gather_readers, gather_locks,    gather_leases,
+    gather_role_names, gather_roles,   gather_user_names, gather_users,   gather_settings, gather_finish,
 };
 
 struct gather *gather_new(struct kv_view *view, const struct backup_wish *wish, struct heap *heap,

@@ -20,6 +20,8 @@ struct etcd {
 	struct arena arena;     /* has the attributes */
 	size_t next;            /* entry of the index */
 	int64_t users_revision;
+	struct kv_member_list readers; /* of the cluster of etcfs that wrote the attributes */
+	bool names_readers;            /* else that version left them out */
 };
 
 /* The key of a record in the file: its revision, and its place in the transaction. */

@@ -373,3 +373,19 @@ enum err etcd_restore(struct etcd *etcd, const struct load_options *options, con
 	arena_fini(&restore.arena);
 	return err == ERR_OK || err == ERR_CANCELED ? err : restore_fail(&restore, err);
 }
+
+enum err etcd_readers(struct etcd *etcd, struct arena *arena, struct kv_member_list *ret_readers,
+                      struct problem *ret_problem)
+{
+	struct kv_member_list readers = {.count = etcd->readers.count};
+	if (etcd->about.has_attributes && !etcd->names_readers)
+		return ERR_NOT_FOUND;
+	readers.members = arena_zero(arena, readers.count, sizeof *readers.members);
+	for (size_t at = 0; at < readers.count; at++) {
+		const struct kv_member *reader = &etcd->readers.members[at];
+		readers.members[at].name = arena_dup_string(arena, bytes_of_string(reader->name));
+		readers.members[at].peer_urls = arena_dup_string(arena, bytes_of_string(reader->peer_urls));
+	}
+	*ret_readers = readers;
+	return ERR_OK;
+}

@@ -149,6 +149,20 @@ static enum err etcd_attach(struct etcd *etcd, const Snapshot__Entry *entry)
 	return ERR_OK;
 }
 
+static enum err etcd_add_readers(struct etcd *etcd, const Snapshot__Attributes *attributes)
+{
+	struct kv_member_list *list = &etcd->readers;
+	etcd->names_readers |= attributes->names_readers;
+	if (list->count + attributes->n_readers >= LIMIT_MEMBERS)
+		return ERR_CORRUPT;
+	for (size_t at = 0; at < attributes->n_readers; at++) {
+		const Snapshot__Reader *reader = attributes->readers[at];
+		list->members = arena_more(&etcd->arena, list->members, list->count, sizeof *list->members);
+		list->members[list->count++] = (struct kv_member){.name = reader->name, .peer_urls = reader->peer_urls};
+	}
+	return ERR_OK;
+}
+
 static enum err etcd_read_attributes(struct etcd *etcd)
 {
 	struct bytes prefix = ATTRIBUTES_PREFIX;
@@ -170,6 +184,8 @@ static enum err etcd_read_attributes(struct etcd *etcd)
 			err = ERR_CORRUPT;
 		for (size_t i = 0; err == ERR_OK && i < attributes->n_entries; i++)
 			err = etcd_attach(etcd, attributes->entries[i]);
+		if (err == ERR_OK)
+			err = etcd_add_readers(etcd, attributes);
 	}
 	return err;
 }

@@ -7,6 +7,7 @@ import errno
 import fcntl
 import json
 import os
+import shutil
 import signal
 import urllib.error
 import urllib.request
@@ -224,6 +225,37 @@ def an_administrator_lets_it_write_again(site):
     until(lambda: errno_of(save, n4 / "new", "y") == errno.EROFS, SECONDS, "it does not write")
 
 
+def with_new_disk(node, **options):
+    shutil.rmtree(node.data, ignore_errors=True)
+    node.options.update(initial_cluster=None, listen_peer_urls=node.peer_url, **options)
+    return node.start().wait_ready()
+
+
+def it_still_only_reads_after_a_restore(site):
+    n4, backup, snapshot = site[4], site.folder / "backup", site.folder / "snapshot"
+    readers = {name for name, member in site[1].members().items() if member["reads_only"]}
+    site[1].etcfs("backup", backup)
+    site[1].etcfs("backup", "--etcd", snapshot)
+    site.kill_all()
+    for name, source in ("n21", snapshot), ("n22", backup):
+        first = with_new_disk(site.another(name), join=None, restore=source)
+        found = {name for name, member in first.members().items() if member["reads_only"]}
+        expect("n4" in found and found == readers, f"{source.name} has {found} of {readers}")
+        expect("reader_restored name=n4" in load(first.log), "the log says so")
+        with_new_disk(n4, join=first.peer_url)
+        expect(load(n4 / "new") and errno_of(save, n4 / "new", "z") == errno.EROFS, "it joins, and only reads")
+        n4.stop()
+    other, writer = site[2], site[3]
+    first.etcfs("member", "add", writer.name, writer.peer_url)
+    for node in other, writer:
+        with_new_disk(node, join=first.peer_url)
+    expect(errno_of(save, other / "new", "z") == errno.EROFS, "under another name, a machine gets no more rights")
+    save(writer / "new", "a machine that was added writes")
+    first.etcfs("member", "remove", "n4")
+    said = load(with_new_disk(site[1], restore=backup, allow_plain_peers=True).log)
+    expect("reader_lost name=n4" in said and f"member add --read-only n4 {n4.peer_url}" in said, said)
+
+
 def without_tls_nobody_is_told_to_only_read(_):
     with Cluster(1) as plain:
         until(lambda: plain[1].status()["cluster_version"] >= 9, SECONDS, "the node knows such members")
@@ -236,4 +268,5 @@ if __name__ == "__main__":
     run(Site(3, starts=False, write_timeout="1s"), a_machine_is_added_that_only_reads, programs_there_see_every_change,
         programs_there_change_nothing, it_neither_votes_nor_leads, root_there_changes_nothing_either,
         root_there_passes_for_no_user, it_does_not_lead_when_the_leader_is_gone, it_cannot_join_again_with_more_rights,
-        a_shared_certificate_is_refused, an_administrator_lets_it_write_again, without_tls_nobody_is_told_to_only_read)
+        a_shared_certificate_is_refused, an_administrator_lets_it_write_again, it_still_only_reads_after_a_restore,
+        without_tls_nobody_is_told_to_only_read)
