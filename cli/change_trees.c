@@ -203,16 +203,26 @@ void trees_print_applied(const struct invocation *invocation, const Etcfs__Contr
 	trees_print_end(invocation, response->n_changes, response->revision);
 }
 
-enum cli_exit trees_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
-                          struct arena *arena)
+static enum cli_exit apply_send(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+                                const Etcfs__Control__ApplyResponse *report, struct arena *arena)
 {
 	const Etcfs__Control__ApplyResponse *response;
 	request->uid = geteuid();
 	request->gid = getegid();
 	enum cli_exit status = client_ask(invocation, "apply", &request->base, arena, &response);
-	if (status == EXIT_OK)
-		trees_print_applied(invocation, response, arena);
-	return status;
+	if (status != EXIT_OK)
+		return status;
+	Etcfs__Control__ApplyResponse shown = *response;
+	shown.left_out = report->left_out;
+	shown.n_left_out = report->n_left_out;
+	trees_print_applied(invocation, &shown, arena);
+	return EXIT_OK;
+}
+
+enum cli_exit trees_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+                          struct arena *arena)
+{
+	return apply_send(invocation, request, &(Etcfs__Control__ApplyResponse){0}, arena);
 }
 
 /* The revision has changed the times of the directories. So this sends the directories again, alone. */
@@ -236,14 +246,15 @@ enum cli_exit command_apply(const struct invocation *invocation, struct arena *a
 {
 	Etcfs__Control__ApplyRequest request = ETCFS__CONTROL__APPLY_REQUEST__INIT;
 	request.archive = invocation->archive;
-	enum cli_exit status = local_read(invocation->arguments[0], arena, &request);
+	Etcfs__Control__ApplyResponse report = ETCFS__CONTROL__APPLY_RESPONSE__INIT;
+	enum cli_exit status = local_read_without(invocation, arena, &request, &report);
 	request.path = trees_path(invocation->to != NULL ? invocation->to : "/");
 	request.remove = invocation->remove;
 	request.dry_run = invocation->dry_run;
 	if (status == EXIT_OK && trees_asks_first(invocation))
 		status = apply_confirm(invocation, &request, arena);
 	if (status == EXIT_OK)
-		status = trees_apply(invocation, &request, arena);
+		status = apply_send(invocation, &request, &report, arena);
 	if (status == EXIT_OK && request.archive && !request.dry_run)
 		status = apply_directory_times(invocation, &request, arena);
 	return status;

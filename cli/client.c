@@ -2,6 +2,7 @@
 #include "cli/client.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -100,6 +101,19 @@ static enum cli_exit client_find(const struct invocation *invocation, struct are
 	if (client->path == NULL)
 		client->path = client_usual_path();
 	return client_check_local(invocation);
+}
+
+const char *client_data_directory(const struct invocation *invocation, struct arena *arena)
+{
+	bool is_named = invocation->endpoint != NULL || invocation->data_directory != NULL;
+	const char *endpoint = is_named ? invocation->endpoint : getenv("ETCFS_ENDPOINT");
+	const char *directory = is_named ? invocation->data_directory : getenv("ETCFS_DATA_DIR");
+	const char *socket = endpoint != NULL ? client_path_of_endpoint(endpoint) : NULL;
+	if (socket == NULL && directory != NULL)
+		return directory;
+	if (socket == NULL)
+		socket = client_path_of_mount(arena);
+	return dirname(arena_format(arena, "%s", socket != NULL ? socket : client_usual_path()));
 }
 
 /* Why a socket may be missing, and what to do. */

@@ -23,6 +23,8 @@ struct client {
 
 /* Parses --timeout. NULL gives 0. EXIT_USAGE. */
 enum cli_exit client_timeout(const char *text, uint32_t *ret_ms) MUST_USE;
+/* The data directory of the node that the command asks; for a URL, the usual one of this machine. */
+const char *client_data_directory(const struct invocation *invocation, struct arena *arena);
 /* EXIT_NO_CONNECTION, EXIT_USAGE. The invocation is lent until client_close(). */
 enum cli_exit client_open(const struct invocation *invocation, struct arena *arena, struct client *ret_client) MUST_USE;
 /* The same, but waits for the daemon as long as it takes. */

@@ -26,6 +26,7 @@ struct invocation {
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
 	const char *name, *mount, *join, *replace, *root;
 	const char *passphrase_file, *from, *with;
+	bool with_secrets;
 	bool history, etcd, bare;
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, help, version;
 };

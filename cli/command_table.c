@@ -514,6 +514,8 @@ const struct command_option command_options[] = {
      "a revision, a time or an age: 4711, 2026-12-01T13:00, -10m"},
     {"--to", "PATH", 'T', 0, offsetof(struct invocation, to), "the path in the cluster"},
     {"--delete", NULL, 'X', 0, offsetof(struct invocation, remove), "remove files that are not in DIR"},
+    {"--with-secrets", NULL, 'X', 0, offsetof(struct invocation, with_secrets),
+     "also copy the cluster's keys and SSH host keys"},
     {"--archive", NULL, 'A', 'a', offsetof(struct invocation, archive),
      "preserve owners, times, attributes and hard links"},
     {"--ttl", "TIME", 'e', 0, offsetof(struct invocation, ttl), "remove the key after this time: 30s, 5m, 1h30m"},

@@ -39,6 +39,9 @@ struct import {
 	struct arena *arena; /* for the whole command */
 	enum import_step step;
 	struct links links;
+	struct secrets secrets;
+	Etcfs__Control__LeftOut **secrets_left; /* they need no confirmation, so the summary gets them last */
+	size_t secret_count;
 	uint64_t file_bytes_max, request_bytes_max;
 	uint64_t files, bytes; /* of the whole tree */
 	uint64_t done_files, done_bytes;
@@ -196,17 +199,6 @@ static enum cli_exit import_look(struct import *import, const struct walk_file *
 	return EXIT_OK;
 }
 
-/* Only the name: the daemon leaves the key as it is. */
-static Etcfs__Control__ApplyFile *import_name(const struct walk_file *from, struct arena *arena)
-{
-	Etcfs__Control__ApplyFile *file = arena_take(arena, sizeof *file);
-	etcfs__control__apply_file__init(file);
-	file->name = proto_data(arena_dup(arena, from->name));
-	file->mode = S_IFREG;
-	file->leave = file->has_twin = true;
-	return file;
-}
-
 static enum cli_exit import_read(struct import *import, const struct walk_file *from,
                                  Etcfs__Control__ApplyFile **ret_file)
 {
@@ -233,6 +225,18 @@ static enum cli_exit import_add(struct import *import, Etcfs__Control__ApplyFile
 	return import_send(import, request->n_files - 1, true, &is_full);
 }
 
+static enum cli_exit import_leave(struct import *import, const struct walk_file *from, const char *reason)
+{
+	if (import->step == IMPORT_LOOKS && reason[0] != '\0') {
+		import->secrets_left =
+		    arena_more(import->arena, import->secrets_left, import->secret_count, sizeof *import->secrets_left);
+		import->secrets_left[import->secret_count++] =
+		    secrets_report(import->invocation, from, reason, import->arena);
+	}
+	bool is_sent = import->step == IMPORT_SHOWS || import->step == IMPORT_COPIES;
+	return is_sent ? import_add(import, local_name(from, &import->pages[0])) : EXIT_OK;
+}
+
 static enum cli_exit import_visit(void *argument, const struct walk_file *from)
 {
 	AUTO_ARENA struct arena arena;
@@ -243,14 +247,17 @@ static enum cli_exit import_visit(void *argument, const struct walk_file *from)
 	const char *obstacle = import_obstacle(import, from, &arena);
 	if (import_is_target(import, from))
 		return import_skip_target(import, from, &arena);
-	if (import->step == IMPORT_LOOKS)
-		return import_look(import, from, obstacle);
 	if (import->step == IMPORT_TIMES && !is_directory)
 		return EXIT_OK;
+	const char *secret = secrets_find(&import->secrets, from);
+	if (secret != NULL)
+		return import_leave(import, from, secret);
+	if (import->step == IMPORT_LOOKS)
+		return import_look(import, from, obstacle);
 	import->missing += obstacle != NULL;
 	enum cli_exit status = EXIT_OK;
 	if (obstacle != NULL)
-		file = import_name(from, &import->pages[0]);
+		file = local_name(from, &import->pages[0]);
 	else
 		status = import_read(import, from, &file);
 	if (status == EXIT_OK)
@@ -358,6 +365,11 @@ static void import_print(struct import *import)
 	Etcfs__Control__ImportSummary *summary = &import->summary;
 	summary->files = import->files;
 	summary->bytes = import->bytes;
+	for (size_t at = 0; at < import->secret_count; at++) {
+		summary->left_out =
+		    arena_more(import->arena, summary->left_out, summary->n_left_out, sizeof *summary->left_out);
+		summary->left_out[summary->n_left_out++] = import->secrets_left[at];
+	}
 	if (import->invocation->json) {
 		control_print_json(stdout, &summary->base, CONTROL_INDENTED);
 		return;
@@ -406,6 +418,8 @@ enum cli_exit command_import(const struct invocation *invocation, struct arena *
 	etcfs__control__import_summary__init(&import.summary);
 	import.request.path = proto_data(bytes_of_string(invocation->to != NULL ? invocation->to : "/"));
 	enum cli_exit status = import_ask_limits(&import);
+	if (status == EXIT_OK)
+		status = secrets_learn(invocation, arena, &import.secrets);
 	if (status == EXIT_OK)
 		status = import_walk(&import, IMPORT_LOOKS, "looking");
 	if (status == EXIT_OK)

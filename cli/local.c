@@ -114,6 +114,16 @@ enum cli_exit local_read_file(const struct walk_file *from, enum local_detail de
 	return status;
 }
 
+Etcfs__Control__ApplyFile *local_name(const struct walk_file *from, struct arena *arena)
+{
+	Etcfs__Control__ApplyFile *file = arena_take(arena, sizeof *file);
+	etcfs__control__apply_file__init(file);
+	file->name = proto_data(arena_dup(arena, from->name));
+	file->mode = S_ISDIR(from->stat.st_mode) ? S_IFDIR : S_IFREG;
+	file->leave = file->has_twin = true;
+	return file;
+}
+
 Etcfs__Control__ApplyFile *local_dup(const Etcfs__Control__ApplyFile *file, struct arena *arena)
 {
 	ProtobufCMessage *copy;
@@ -137,13 +147,39 @@ struct local {
 	Etcfs__Control__ApplyRequest *request;
 	size_t bytes;
 	struct links links;
+	struct secrets secrets;
+	const struct invocation *invocation;
+	Etcfs__Control__ApplyResponse *report;
 };
+
+/* Its name keeps --delete from removing it. It has no type, so that an older daemon, which would write an empty file,
+ * refuses the request. */
+static void local_leave(struct local *local, const struct walk_file *from, const char *reason)
+{
+	Etcfs__Control__ApplyRequest *request = local->request;
+	Etcfs__Control__ApplyResponse *report = local->report;
+	Etcfs__Control__ApplyFile *file = local_name(from, local->arena);
+	file->mode = 0;
+	if (local->invocation->remove) {
+		request->files = arena_more(local->arena, request->files, request->n_files, sizeof file);
+		request->files[request->n_files++] = file;
+	}
+	if (reason[0] == '\0')
+		return;
+	report->left_out = arena_more(local->arena, report->left_out, report->n_left_out, sizeof *report->left_out);
+	report->left_out[report->n_left_out++] = secrets_report(local->invocation, from, reason, local->arena);
+}
 
 static enum cli_exit local_add(void *argument, const struct walk_file *from)
 {
 	struct local *local = argument;
 	Etcfs__Control__ApplyRequest *request = local->request;
 	Etcfs__Control__ApplyFile *file;
+	const char *reason = secrets_find(&local->secrets, from);
+	if (reason != NULL) {
+		local_leave(local, from, reason);
+		return EXIT_OK;
+	}
 	enum cli_exit status = local_read_file(from, request->archive ? LOCAL_ARCHIVE : LOCAL_PLAIN, LIMIT_VALUE_BYTES,
 	                                       local->arena, &file);
 	if (status != EXIT_OK)
@@ -169,11 +205,23 @@ static enum cli_exit local_add(void *argument, const struct walk_file *from)
 	return EXIT_OK;
 }
 
+static enum cli_exit local_walk(const char *path, struct local *local)
+{
+	links_init(&local->links);
+	enum cli_exit status = walk_files(path, local_add, local);
+	links_fini(&local->links);
+	return status;
+}
+
 enum cli_exit local_read(const char *path, struct arena *arena, Etcfs__Control__ApplyRequest *request)
 {
-	struct local local = {.arena = arena, .request = request};
-	links_init(&local.links);
-	enum cli_exit status = walk_files(path, local_add, &local);
-	links_fini(&local.links);
-	return status;
+	return local_walk(path, &(struct local){.arena = arena, .request = request});
+}
+
+enum cli_exit local_read_without(const struct invocation *invocation, struct arena *arena,
+                                 Etcfs__Control__ApplyRequest *request, Etcfs__Control__ApplyResponse *report)
+{
+	struct local local = {.arena = arena, .request = request, .invocation = invocation, .report = report};
+	enum cli_exit status = secrets_learn(invocation, arena, &local.secrets);
+	return status == EXIT_OK ? local_walk(invocation->arguments[0], &local) : status;
 }

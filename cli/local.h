@@ -4,6 +4,7 @@
 
 #include "api/control/control.h"
 #include "cli/links.h"
+#include "cli/secrets.h"
 #include "cli/walk.h"
 
 enum local_detail {
@@ -14,6 +15,8 @@ enum local_detail {
  * gone. Prints other errors. */
 enum cli_exit local_read_file(const struct walk_file *file, enum local_detail detail, size_t size_max,
                               struct arena *arena, Etcfs__Control__ApplyFile **ret_file) MUST_USE;
+/* Only the name: the daemon leaves the key as it is. */
+Etcfs__Control__ApplyFile *local_name(const struct walk_file *from, struct arena *arena);
 /* A copy of everything, in the arena. */
 Etcfs__Control__ApplyFile *local_dup(const Etcfs__Control__ApplyFile *file, struct arena *arena);
 /* The bytes that the file takes in a request. */
@@ -26,3 +29,6 @@ enum cli_exit local_archive(const struct walk_file *from, struct arena *arena,
  * also reads owners, times, attributes, hard links and special files; without it, a special file is an error. More than
  * one call can hold is an error too. Prints errors. */
 enum cli_exit local_read(const char *path, struct arena *arena, Etcfs__Control__ApplyRequest *request) MUST_USE;
+/* The same for etcfs apply: without the secrets. Adds those to report->left_out. */
+enum cli_exit local_read_without(const struct invocation *invocation, struct arena *arena,
+                                 Etcfs__Control__ApplyRequest *request, Etcfs__Control__ApplyResponse *report) MUST_USE;

@@ -28,6 +28,7 @@ libcli_a_SOURCES = \
 	cli/moment.c cli/moment.h \
 	cli/reload.c cli/reload.h \
 	cli/resolve.c \
+	cli/secrets.c cli/secrets.h \
 	cli/setup.c \
 	cli/setup_address.c cli/setup_address.h \
 	cli/setup_file.c cli/setup_file.h \

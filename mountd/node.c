@@ -7,6 +7,7 @@
 #include "audit/audit.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "mountd/secret_files.h"
 #include "copy/copy.h"
 #include "mountd/readiness.h"
 #include "mountd/trial.h"
@@ -208,6 +209,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 		err = tls_files_open(&config->peer_tls, "the other nodes", &node->peer_certificate);
 	if (err == ERR_OK)
 		err = node_open_replica(config, patience, node);
+	if (err == ERR_OK)
+		secret_files_write(config);
 	if (err == ERR_OK && config->audit_log != NULL)
 		node->audit = audit_new(&audit, node->replica);
 	if (err == ERR_OK && config->copy_directory != NULL)

@@ -15,6 +15,7 @@ libmountd_a_SOURCES = \
 	mountd/peers.c mountd/peers.h \
 	mountd/readiness.c mountd/readiness.h \
 	mountd/restore.c mountd/restore.h \
+	mountd/secret_files.c mountd/secret_files.h \
 	mountd/source.c mountd/source.h
 
 sbin_PROGRAMS += etcfsd

@@ -6,6 +6,7 @@ libtls_a_SOURCES = \
 	tls/files.c \
 	tls/issue.c tls/issue.h \
 	tls/names.c \
+	tls/pem.c tls/pem.h \
 	tls/private.h \
 	tls/sign.c tls/sign.h \
 	tls/tls.c tls/tls.h

@@ -414,7 +414,7 @@ static enum err apply_want(struct rpc_call *call, const Etcfs__Control__ApplyFil
 	struct bytes name = proto_bytes(file->name);
 	bool directory = name.size != 0 && name.data[name.size - 1] == '/';
 	struct bytes key = apply_key(call, path, name);
-	if (key.size == 0 || !apply_type_is_known(file->mode, directory, archive))
+	if (key.size == 0 || (!file->leave && !apply_type_is_known(file->mode, directory, archive)))
 		return rpc_explain(call, ERR_INVALID, "'%s' has a name or a file type that cannot be applied",
 		                   arena_dup_string(&call->arena, name));
 	if (key.size > LIMIT_KEY_BYTES)
@@ -423,7 +423,11 @@ static enum err apply_want(struct rpc_call *call, const Etcfs__Control__ApplyFil
 		return rpc_explain(call, ERR_TOO_LARGE, "%s has %zu bytes; etcfsd --max-file-size is %zu",
 		                   arena_dup_string(&call->arena, name.size != 0 ? name : path), file->value.len,
 		                   call->service->value_bytes_max);
-	*want = (struct tree_want){.key = key, .mode = file->mode, .value = proto_bytes(file->value)};
+	*want = (struct tree_want){.key = key,
+	                           .mode = file->mode,
+	                           .value = proto_bytes(file->value),
+	                           .is_left = file->leave,
+	                           .has_twin = file->leave};
 	return ERR_OK;
 }
 
@@ -537,7 +541,6 @@ static enum err import_wants(struct rpc_call *call, const Etcfs__Control__ApplyR
 		wants[at].is_open = file->open;
 		wants[at].is_bare = file->bare;
 		wants[at].has_twin = file->has_twin;
-		wants[at].is_left = file->leave;
 		if (file->link_to.len != 0)
 			import_link(wants, at, apply_key(call, path, proto_bytes(file->link_to)));
 	}

@@ -250,10 +250,36 @@ def no_name_leads_out_of_the_directory(cluster):
         expect(etcdctl.get(n1, key.replace("/k/", "/again/", 1))["value"] == f"{number}".encode(), key)
 
 
-require("setfacl", "setfattr", "etcdctl")
+def secrets_are_left_out(cluster):
+    n1, etc = cluster[1], cluster.folder / "etc"
+    etc.mkdir()
+    sh(f"{BUILDDIR}/etcfs cert init --dir ca && {BUILDDIR}/etcfs cert user --dir ca alice && ln ca/ca.key linked"
+       " && tar cf ca.tar ca && echo host > ssh_host_rsa_key && cp ssh_host_rsa_key old && echo words > phrase"
+       " && echo public > ssh_host_rsa_key.pub && openssl genpkey -algorithm ed25519 -out web.key"
+       f" && mkdir data && cp {n1.data}/identity {n1.data}/tokens.key data", cwd=etc)
+    n1.stop()
+    n1.options.update(backup_dir=cluster.folder / "backups", backup_passphrase_file=etc / "phrase")
+    n1.start().wait_ready()
+    secrets = {"ca/ca.key", "ca/alice/user.key", "linked", "ca.tar", "ssh_host_rsa_key", "old", "phrase", "data"}
+    for number, words in enumerate((("import",), ("apply",), ("apply", "--archive"))):
+        there, words = n1 / f"etc{number}", (*words, etc, "--to", f"/etc{number}")
+        expect(len(json.loads(n1.etcfs(*words, "--dry-run", "--json"))["left_out"]) == len(secrets), "JSON has them")
+        said = n1.etcfs(*words)
+        for name in secrets:
+            expect(f"left out  {etc / name}: " in said and not (there / name).exists(), f"{name}:\n{said}")
+        expect(all((there / name).exists() for name in ("web.key", "ca/ca.crt", "ssh_host_rsa_key.pub")), said)
+        n1.etcfs(*words, "--delete")
+        expect(not any((there / name).exists() for name in secrets), "--delete makes none")
+        n1.etcfs(*words, "--with-secrets")
+        n1.etcfs(*words, "--delete")
+        expect(sh(f"diff -r {etc} {there}") == "", "the option takes them, and --delete leaves them")
+        expect("--with-secrets" in n1.etcfs(words[0], etc / "ca/alice/user.key", "--to", "/one", status=1), "one file")
+
+
+require("setfacl", "setfattr", "etcdctl", "openssl")
 run(Cluster(2), a_tree_comes_and_goes_as_cp_a_copies_it, a_large_tree_takes_few_revisions_and_can_be_interrupted,
     what_cannot_be_imported_is_said_first, a_person_is_asked_before_files_are_removed,
     a_tree_with_the_mount_is_not_imported_into_itself, an_export_overwrites_nothing_by_accident,
     a_copy_is_open_to_nobody_who_may_not_read_the_files,
     a_user_extracts_what_a_user_may_have, an_interrupted_export_leaves_no_temporary_file,
-    no_name_leads_out_of_the_directory)
+    no_name_leads_out_of_the_directory, secrets_are_left_out)
