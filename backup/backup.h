@@ -59,7 +59,7 @@ enum err backup_content(struct backup *backup, struct arena *arena, struct kv_re
 
 /* ---- a new cluster ---- */
 
-/* The names and peer URLs of the members that only read, in the arena. ERR_NOT_FOUND: the cluster may have had some, but
+/* Names and peer URLs of the members that only read, in the arena. ERR_NOT_FOUND: the cluster may have had some, but
  * the file is too old to say. ERR_CORRUPT, ERR_IO, with the problem. */
 enum err backup_readers(struct backup *backup, struct arena *arena, struct kv_member_list *ret_readers,
                         struct problem *ret_problem) MUST_USE;

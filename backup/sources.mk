@@ -30,6 +30,7 @@ libbackup_etcd_a_SOURCES = \
 	backup/etcd/bolt.c backup/etcd/bolt.h \
 	backup/etcd/bucket.c backup/etcd/bucket.h \
 	backup/etcd/check.c \
+	backup/etcd/closed.c backup/etcd/closed.h \
 	backup/etcd/etcd.c backup/etcd/etcd.h backup/etcd/private.h \
 	backup/etcd/gather.c backup/etcd/gather.h \
 	backup/etcd/heap.c backup/etcd/heap.h \

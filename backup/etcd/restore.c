@@ -7,7 +7,7 @@
  */
 #include <stdlib.h>
 
-#include "backup/etcd/private.h"
+#include "backup/etcd/closed.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -25,6 +25,7 @@ struct restore {
 	const struct load_options *options;
 	int64_t compacted;   /* in the snapshot; after a loss, its last revision */
 	int64_t base;        /* up to here, there are only records */
+	int64_t last;        /* the revision of the whole state */
 	bool is_compacted;   /* the new store has this compacted revision */
 	uint64_t generation; /* of the last user */
 	const struct backup_listener *listener;
@@ -96,6 +97,9 @@ static enum err restore_role(struct restore *restore, struct bytes value)
 			return ERR_CORRUPT;
 		grants[at] = (struct kv_grant){(enum kv_right)(grant->right + 1), proto_bytes(grant->start),
 		                               proto_bytes(grant->end)};
+		if (restore->etcd->about.users_are_enabled && !restore->etcd->about.has_attributes &&
+		    grant->start.len <= LIMIT_KEY_BYTES)
+			closed_add(restore->etcd, grants[at].start);
 	}
 	if (role.grant_count > 1)
 		qsort(grants, role.grant_count, sizeof *grants, restore_grant_order);
@@ -202,6 +206,14 @@ static enum err restore_change(struct restore *restore)
 
 /* ---- records ---- */
 
+static void restore_close(struct restore *restore, const struct index_entry *entry, struct kv_record *record)
+{
+	if (!entry->is_closed)
+		return;
+	record->attr = closed_attr(entry->key, restore->options->now_ns, &restore->arena);
+	record->is_folder = entry->key.data[entry->key.size - 1] == '/';
+}
+
 static void restore_attributes(struct index_entry *entry, struct kv_record *record)
 {
 	while (entry->attributes != NULL && entry->attributes->next != NULL &&
@@ -227,9 +239,10 @@ static bool restore_is_live(const struct restore *restore, const struct index_en
  * to delete. Nobody can read it. */
 static enum err restore_stand_in(struct restore *restore, const struct index_entry *entry)
 {
-	const struct kv_record record = {
+	struct kv_record record = {
 	    .key = entry->key, .create_revision = 1, .mod_revision = 1, .version = 1, .is_open = true};
-	return entry->is_made ? ERR_OK : fill_record(restore->fill, &record);
+	restore_close(restore, entry, &record);
+	return entry->is_made || record.is_folder ? ERR_OK : fill_record(restore->fill, &record);
 }
 
 static enum err restore_record(struct restore *restore, struct bolt_place place, const struct etcd_revision *at,
@@ -246,6 +259,7 @@ static enum err restore_record(struct restore *restore, struct bolt_place place,
 		return ERR_TOO_LARGE;
 	record.time_ns = restore->options->now_ns;
 	restore_attributes(entry, &record);
+	restore_close(restore, entry, &record);
 	if (at->revision <= restore->base)
 		return restore_is_live(restore, entry, place) ? fill_record(restore->fill, &record) : ERR_OK;
 	if (at->revision == restore->compacted) {
@@ -255,7 +269,8 @@ static enum err restore_record(struct restore *restore, struct bolt_place place,
 	struct kv_event *event = restore_event(restore);
 	*event = (struct kv_event){.type = at->is_deletion ? KV_EVENT_DELETE : KV_EVENT_PUT, .record = record};
 	if (at->is_deletion)
-		event->record = (struct kv_record){.key = record.key, .mod_revision = at->revision};
+		event->record = (struct kv_record){
+		    .key = record.key, .mod_revision = at->revision, .is_folder = entry->is_closed && record.is_folder};
 	return err;
 }
 
@@ -322,15 +337,57 @@ static int restore_folder_order(const void *left, const void *right)
 	return (one > other) - (one < other);
 }
 
+/* A closed directory is there from the first revision that can be read, unless a key with its name is. */
+static void restore_close_folder(struct restore *restore, struct index_entry *entry)
+{
+	bool has_history = restore->options->revisions == LOAD_REVISIONS_KEPT;
+	if (entry->key.data[entry->key.size - 1] != '/' || (has_history ? entry->compacted : entry->newest).exists)
+		return;
+	struct arena *arena = &restore->etcd->arena;
+	int64_t revision = restore->base >= 1 ? 1 : 2, now_ns = restore->options->now_ns;
+	Snapshot__Entry *folder = arena_take(arena, sizeof *folder);
+	*folder = (Snapshot__Entry){.key = proto_data(entry->key),
+	                            .create_revision = revision,
+	                            .mod_revision = revision,
+	                            .version = 1,
+	                            .time_ns = now_ns,
+	                            .attr = proto_data(closed_attr(entry->key, now_ns, arena)),
+	                            .is_open = true};
+	entry->folder = folder;
+	if (restore->last < revision)
+		restore->last = revision;
+}
+
+static void restore_close_all(struct restore *restore)
+{
+	const struct index *index = &restore->etcd->index;
+	size_t count = restore->etcd->about.users_are_enabled ? closed_add_all(restore->etcd) : 0;
+	for (size_t at = 0; at < index->count; at++)
+		if (index->entries[at]->is_closed)
+			restore_close_folder(restore, index->entries[at]);
+	if (count != 0 || (restore->etcd->about.users_are_enabled && !restore->etcd->about.has_attributes))
+		log_warn("keys_closed",
+		         "names=%zu reason=\"roles protected the keys, and programs on the mount have none\" "
+		         "consequence=\"only root can read below the names at the top; all users can read below new "
+		         "ones, and on a mount whose --root-key is deeper\" remedy=\"open a name with chown or chmod "
+		         "755 on the mount; close another with chmod 700\"",
+		         count);
+}
+
+static bool restore_has_folder(const struct index_entry *entry)
+{
+	return entry->folder != NULL && (entry->is_closed || !entry->newest.exists);
+}
+
 static void restore_find_folders(struct restore *restore)
 {
 	const struct index *index = &restore->etcd->index;
 	for (size_t at = 0; at < index->count; at++)
-		restore->folder_count += index->entries[at]->folder != NULL && !index->entries[at]->newest.exists;
+		restore->folder_count += restore_has_folder(index->entries[at]);
 	restore->folders = memory_new_array(restore->folder_count + 1, sizeof *restore->folders);
 	size_t count = 0;
 	for (size_t at = 0; at < index->count; at++)
-		if (index->entries[at]->folder != NULL && !index->entries[at]->newest.exists)
+		if (restore_has_folder(index->entries[at]))
 			restore->folders[count++] = index->entries[at]->folder;
 	if (count > 1)
 		qsort(restore->folders, count, sizeof *restore->folders, restore_folder_order);
@@ -342,10 +399,13 @@ static enum err restore_run(struct restore *restore, struct load_place *ret_plac
 	if (err != ERR_OK)
 		return err;
 	err = restore_users(restore);
+	restore->last = restore->etcd->about.revision;
+	restore_close_all(restore);
+	restore_find_folders(restore);
 	if (err == ERR_OK)
 		err = restore_records(restore);
 	if (err == ERR_OK)
-		return fill_finish(restore->fill, restore->etcd->about.revision, ret_place);
+		return fill_finish(restore->fill, restore->last, ret_place);
 	fill_cancel(restore->fill);
 	return err;
 }
@@ -366,7 +426,6 @@ enum err etcd_restore(struct etcd *etcd, const struct load_options *options, con
 		    "snapshot_without_digest",
 		    "consequence=\"this is a copy of member/snap/db: if etcd was running when it was copied, changes "
 		    "can be missing\" remedy=\"prefer etcdctl snapshot save\"");
-	restore_find_folders(&restore);
 	enum err err = restore_run(&restore, ret_place);
 	free(restore.folders);
 	free(restore.events);

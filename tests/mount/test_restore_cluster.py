@@ -6,6 +6,7 @@ import base64
 import fcntl
 import json
 import os
+import shutil
 import urllib.error
 import urllib.request
 
@@ -164,8 +165,35 @@ def a_passphrase_is_only_for_encrypted_backups(cluster):
     expect(load(node / "new") == "new\n", "without it, the snapshot is restored")
 
 
+def what_roles_protected_is_closed(cluster):
+    """A snapshot without attributes is what etcd writes."""
+    old, node, snapshot = cluster[2], cluster[5], cluster.folder / "bare"
+    token = log_in(old)
+    ask(old, "auth/role/add", token, name="web")
+    ask(old, "auth/role/grant", token, name="web", perm={"permType": 2, "key": "L3dlYi8=", "range_end": "L3dlYjA="})
+    ask(old, "auth/user/add", token, name="bob", password=PASSWORD)
+    ask(old, "auth/user/grant", token, user="bob", role="web")
+    for key in b"/db/", b"/db/password", b"/top":
+        ask(old, "kv/put", token, key=key, value=b"secret")
+    ask(old, "kv/deleterange", token, key=b"/db/")
+    old.etcfs("backup", "--etcd", "--bare", snapshot)
+    for keeps in None, True:
+        node.stop()
+        shutil.rmtree(node.data)
+        node.options.update(restore=snapshot, keep_revisions=keeps)
+        node.start().wait_ready(JOIN_SECONDS)
+        bob = ask(node, "auth/authenticate", name="bob", password=PASSWORD)["token"]
+        expect("error" not in ask(node, "kv/put", bob, key=b"/web/later", value=b"secret"), "roles work")
+        revision = node.status()["revision"]
+        read = "setpriv --reuid 1000 --regid 1000 --clear-groups cat "
+        for name in "db/password", "top", "web/later", f".etcfs/at/{revision}/db/password":
+            expect(load(node / name) == "secret" and "denied" in sh(read + name, node.mount, status=1), name)
+        expect("keys_closed" in load(node.log), "the log says so")
+        expect(sh(f"chmod 755 db && {read} db/password", node.mount) == "secret", "its remedy works")
+
+
 if __name__ == "__main__":
     require("setfattr", "setfacl")
     run(Cluster(3), a_lost_cluster_begins_again_with_everything, a_node_of_the_lost_cluster_is_kept_out,
         a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused,
-        a_passphrase_is_only_for_encrypted_backups)
+        a_passphrase_is_only_for_encrypted_backups, what_roles_protected_is_closed)
