@@ -18,13 +18,6 @@ enum {
 	SWEEP_REST_AWAITED_NS = 4000,
 };
 
-enum keeper_request_kind { KEEPER_FLUSH, KEEPER_SWEEP, KEEPER_RELIEVE };
-
-struct keeper_request {
-	struct mailbox_letter letter;
-	enum keeper_request_kind kind;
-};
-
 /* The index never goes back: the database that was read may have been replaced meanwhile. */
 void keeper_found_flushed(struct keeper *keeper, uint64_t index)
 {
@@ -86,14 +79,13 @@ static uint64_t keeper_work(struct keeper *keeper, bool flush, bool *sweep)
 	return rest_ns;
 }
 
-static void keeper_read(struct mailbox_letter *letters, bool *flush, bool *sweep)
+/* A letter only wakes the thread. A full mailbox drops it, so it cannot say what is wanted. */
+static void keeper_hear(struct keeper *keeper, uint64_t until_ns)
 {
-	for (struct mailbox_letter *next; letters != NULL; letters = next) {
-		next = letters->next;
-		struct keeper_request *request = (struct keeper_request *)letters;
-		*flush |= request->kind == KEEPER_FLUSH;
-		*sweep |= request->kind == KEEPER_SWEEP;
-		free(request);
+	for (struct mailbox_letter *letter = mailbox_drain(keeper->mailbox, until_ns), *next; letter != NULL;
+	     letter = next) {
+		next = letter->next;
+		free(letter);
 	}
 }
 
@@ -104,9 +96,9 @@ static void *keeper_run(void *argument)
 	bool sweep = true; /* the last stop may have left some */
 	uint64_t rest_ns = 0;
 	while (!mailbox_is_stopped(keeper->mailbox)) {
-		bool flush = false;
-		keeper_read(mailbox_drain(keeper->mailbox, clock_steady_ns() + rest_ns), &flush, &sweep);
-		rest_ns = keeper_work(keeper, flush, &sweep);
+		keeper_hear(keeper, clock_steady_ns() + rest_ns);
+		sweep |= atomic_exchange(&keeper->wants_sweep, false);
+		rest_ns = keeper_work(keeper, atomic_exchange(&keeper->wants_flush, false), &sweep);
 	}
 	erase_reset(&keeper->erase);
 	return NULL;
@@ -125,32 +117,32 @@ void keeper_start(struct keeper *keeper, struct kv *kv)
 
 void keeper_stop(struct keeper *keeper)
 {
-	bool unused = false;
 	mailbox_stop(keeper->mailbox);
 	pthread_join(keeper->thread, NULL);
-	keeper_read(mailbox_drain(keeper->mailbox, 0), &unused, &unused);
+	keeper_hear(keeper, 0);
 	mailbox_free(keeper->mailbox);
 }
 
-static void keeper_post(struct keeper *keeper, enum keeper_request_kind kind)
+static void keeper_wake(struct keeper *keeper)
 {
-	struct keeper_request *request = memory_new(sizeof *request);
-	request->kind = kind;
-	if (mailbox_post(keeper->mailbox, &request->letter) != ERR_OK)
-		free(request); /* as many requests wait already, or the keeper is stopping */
+	struct mailbox_letter *letter = memory_new(sizeof *letter);
+	if (mailbox_post(keeper->mailbox, letter) != ERR_OK)
+		free(letter); /* others will wake it, or it is stopping */
 }
 
 void keeper_flush(struct keeper *keeper)
 {
-	keeper_post(keeper, KEEPER_FLUSH);
+	atomic_store(&keeper->wants_flush, true);
+	keeper_wake(keeper);
 }
 
 void keeper_sweep(struct keeper *keeper)
 {
-	keeper_post(keeper, KEEPER_SWEEP);
+	atomic_store(&keeper->wants_sweep, true);
+	keeper_wake(keeper);
 }
 
 void keeper_relieve(struct keeper *keeper)
 {
-	keeper_post(keeper, KEEPER_RELIEVE);
+	keeper_wake(keeper);
 }

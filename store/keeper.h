@@ -18,6 +18,7 @@ struct keeper {
 	pthread_t thread;
 	struct kv *kv;
 	_Atomic uint64_t flushed; /* see store_flushed() */
+	_Atomic bool wants_flush, wants_sweep;
 	struct mailbox *mailbox;
 	struct erase erase; /* only for the thread */
 };
