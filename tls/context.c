@@ -19,13 +19,9 @@
 enum {
 	CONTEXT_FILES = 4,
 	CONTEXT_FILES_OF_PAIR = 2, /* the certificate and its key come first */
-	CONTEXT_RESUME_S = 300, /* a resumed session is not judged again, so an expired certificate gets in that long */
+	CONTEXT_RESUME_S = 300,    /* the life of a ticket */
 	CONTEXT_CHAIN_MAX = 8,
 };
-
-/* The system's openssl.cnf may prefer groups that cost twice the time. */
-#define CONTEXT_GROUPS "X25519:P-256:P-384:P-521"
-#define CONTEXT_CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
 
 struct file_stamp {
 	dev_t device;
@@ -134,7 +130,6 @@ static enum err context_load_pair(struct tls_context *context, struct problem *p
 
 /* ---- the other side ---- */
 
-/* Takes the list. */
 static void context_add_crl(struct tls_context *context, X509_CRL *crl)
 {
 	const ASN1_TIME *due = X509_CRL_get0_nextUpdate(crl);
@@ -144,35 +139,19 @@ static void context_add_crl(struct tls_context *context, X509_CRL *crl)
 		if (context->crl_due_s == 0 || due_s < context->crl_due_s)
 			context->crl_due_s = due_s;
 	}
-	X509_STORE_add_crl(SSL_CTX_get_cert_store(context->ssl), crl);
-	X509_CRL_free(crl);
-}
-
-static int context_add_pem_crls(struct tls_context *context, BIO *file)
-{
-	int count = 0;
-	for (X509_CRL *crl; (crl = PEM_read_bio_X509_CRL(file, NULL, context_no_password, NULL)) != NULL; count++)
-		context_add_crl(context, crl);
-	/* the end of the file is an error, too */
-	bool whole = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-	return whole ? count : 0;
+	int is_added = X509_STORE_add_crl(SSL_CTX_get_cert_store(context->ssl), crl);
+	check(is_added == 1); /* fails only without memory */
 }
 
 static enum err context_load_crl(struct tls_context *context, struct problem *problem)
 {
-	const char *name = context->options->crl_file;
-	BIO *file = BIO_new_file(name, "r");
-	if (file == NULL)
-		return context_problem(problem, name, "it cannot be read");
-	int count = context_add_pem_crls(context, file);
-	X509_CRL *crl = count == 0 && BIO_seek(file, 0) == 0 ? d2i_X509_CRL_bio(file, NULL) : NULL;
-	BIO_free(file);
-	if (count == 0 && crl == NULL)
-		return context_problem(problem, name, "it is not a list of revoked certificates (CRL)");
-	if (crl != NULL)
-		context_add_crl(context, crl);
-	ERR_clear_error();
-	return ERR_OK;
+	STACK_OF(X509_CRL) *lists = sk_X509_CRL_new_null();
+	check(lists != NULL);
+	enum err err = crl_read_file(context->options->crl_file, lists, problem);
+	for (int at = 0; at < sk_X509_CRL_num(lists) && err == ERR_OK; at++)
+		context_add_crl(context, sk_X509_CRL_value(lists, at));
+	sk_X509_CRL_pop_free(lists, X509_CRL_free);
+	return err;
 }
 
 /* As in etcd, a list counts however old it is. OpenSSL's own check would refuse everybody after its next update. */
@@ -192,13 +171,15 @@ static bool context_is_revoked(X509_STORE_CTX *judge, X509 *certificate)
 bool tls_context_trusts(const struct tls_context *context, X509 *certificate, STACK_OF(X509) * others)
 {
 	X509_STORE *store = SSL_CTX_get_cert_store(context->ssl);
-	STACK_OF(X509) *chain = X509_build_chain(certificate, others, store, 1, NULL, NULL);
 	X509_STORE_CTX *judge = X509_STORE_CTX_new();
-	bool is_good = chain != NULL && X509_STORE_CTX_init(judge, store, certificate, others) == 1;
+	bool is_good = judge != NULL && X509_STORE_CTX_init(judge, store, certificate, others) == 1;
+	if (is_good)
+		X509_STORE_CTX_set_flags(judge, X509_V_FLAG_NO_CHECK_TIME); /* see tls_other_expiry_s() */
+	is_good = is_good && X509_verify_cert(judge) == 1;
+	STACK_OF(X509) *chain = is_good ? X509_STORE_CTX_get0_chain(judge) : NULL;
 	for (int at = 0; at < sk_X509_num(chain) && is_good; at++)
 		is_good = !context_is_revoked(judge, sk_X509_value(chain, at));
 	X509_STORE_CTX_free(judge);
-	sk_X509_pop_free(chain, X509_free);
 	ERR_clear_error();
 	return is_good;
 }
@@ -261,27 +242,6 @@ static int context_choose(SSL *ssl, const unsigned char **ret_name, unsigned cha
 	return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-static enum err context_set_ciphers(struct tls_context *context, struct problem *problem)
-{
-	char list[1024] = "", *place,
-	     *words = context->options->ciphers != NULL ? memory_dup_string(context->options->ciphers) : NULL;
-	enum err err = ERR_OK;
-	for (char *word = words != NULL ? strtok_r(words, ", ", &place) : NULL; word != NULL && err == ERR_OK;
-	     word = strtok_r(NULL, ", ", &place)) {
-		const char *name = OPENSSL_cipher_name(word);
-		size_t size = strlen(list);
-		if (strcmp(name, "(NONE)") == 0 || size + strlen(name) + 2 > sizeof list)
-			err =
-			    problem_set(problem, "'%.80s' is not a cipher suite of TLS 1.2 that this system has", word);
-		else
-			snprintf(list + size, sizeof list - size, "%s%s", size > 0 ? ":" : "", name);
-	}
-	free(words);
-	if (err == ERR_OK && SSL_CTX_set_cipher_list(context->ssl, list[0] != '\0' ? list : CONTEXT_CIPHERS) != 1)
-		err = context_problem(problem, "the cipher suites", "none of them is for TLS 1.2");
-	return err;
-}
-
 static enum err context_set_protocol(struct tls_context *context, struct problem *problem)
 {
 	static const int versions[] = {[TLS_VERSION_1_2] = TLS1_2_VERSION, [TLS_VERSION_1_3] = TLS1_3_VERSION};
@@ -297,15 +257,15 @@ static enum err context_set_protocol(struct tls_context *context, struct problem
 	SSL_CTX_set_session_id_context(ssl, purpose, sizeof purpose - 1);
 	SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF); /* clients keep their tickets */
 	SSL_CTX_set_timeout(ssl, CONTEXT_RESUME_S);
+	expiry_limit_tickets(ssl);
 	if (options->for_peers) {
 		SSL_CTX_set_num_tickets(ssl, 0);
 		SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET);
 	}
 	if (options->protocols != NULL)
 		SSL_CTX_set_alpn_select_cb(ssl, context_choose, (void *)options->protocols);
-	if (SSL_CTX_set1_groups_list(ssl, CONTEXT_GROUPS) != 1)
-		return context_problem(problem, "OpenSSL", "it lacks the groups " CONTEXT_GROUPS);
-	return context_set_ciphers(context, problem);
+	enum err err = suites_set_groups(ssl, problem);
+	return err == ERR_OK ? suites_set(ssl, options, problem) : err;
 }
 
 /* ---- life ---- */

@@ -13,6 +13,18 @@ SSL *tls_session(const struct tls *tls);
 const char *tls_offered(const struct tls *tls); /* by tls_offer(); or NULL */
 /* The fault behind the verdict on a certificate (X509_V_…), or behind an error of OpenSSL. */
 enum tls_fault tls_fault_of(long verdict, unsigned long error, bool *ret_by_other);
+/* ---- crl.c ---- */
+/* Appends all lists of the file, and on failure perhaps some. ERR_INVALID with the problem. */
+enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem) MUST_USE;
+/* ---- expiry.c ---- */
+/* As tls_other_expiry_s(), once the other side's certificate is verified. */
+int64_t expiry_of_other(SSL *ssl);
+/* No session is resumed after that time. */
+void expiry_limit_tickets(SSL_CTX *context);
+/* ---- suites.c: ERR_INVALID with the problem ---- */
+/* Call it after the versions are set: suites of TLS 1.3 alone turn off TLS 1.2. */
+enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;
+enum err suites_set_groups(SSL_CTX *context, struct problem *ret_problem) MUST_USE;
 /* ---- names.c ---- */
 bool names_cover(X509 *certificate, const char *host);
 /* As tls_common_name(), or NULL. Freed with free(). */

@@ -2,6 +2,8 @@
 noinst_LIBRARIES += libtls.a
 libtls_a_SOURCES = \
 	tls/context.c \
+	tls/crl.c \
+	tls/expiry.c \
 	tls/fault.c \
 	tls/files.c \
 	tls/issue.c tls/issue.h \
@@ -9,5 +11,6 @@ libtls_a_SOURCES = \
 	tls/pem.c tls/pem.h \
 	tls/private.h \
 	tls/sign.c tls/sign.h \
+	tls/suites.c \
 	tls/tls.c tls/tls.h
 TLS_LIBS = libtls.a $(OPENSSL_LIBS)

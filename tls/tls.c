@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tls/tls.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
@@ -28,12 +29,14 @@ struct tls {
 	bool is_refused; /* by the other side */
 	char reason[160], names[TLS_NAMES_BYTES_MAX];
 	bool is_certified;
+	int64_t other_expiry_s;
 	char *common_name; /* NULL: none */
 };
 
 static struct tls *tls_new(const struct tls_context *context)
 {
 	struct tls *tls = memory_new(sizeof *tls);
+	tls->other_expiry_s = TLS_NO_EXPIRY;
 	tls->ssl = SSL_new(tls_context_ssl(context));
 	tls->in = BIO_new(BIO_s_mem());
 	tls->out = BIO_new(BIO_s_mem());
@@ -62,6 +65,19 @@ const char *tls_offered(const struct tls *tls)
 	return tls->protocols;
 }
 
+/* RFC 6066 §3: never an address, and without a trailing dot. A proxy or a server chooses its certificate by it. */
+static void tls_name_server(struct tls *tls, const char *host)
+{
+	struct in_addr address;
+	size_t size = strlen(host);
+	size -= size > 0 && host[size - 1] == '.';
+	if (size == 0 || size > TLSEXT_MAXLEN_host_name || strchr(host, ':') != NULL || inet_aton(host, &address) != 0)
+		return;
+	AUTO_FREE char *name = memory_format("%.*s", (int)size, host);
+	long is_set = SSL_set_tlsext_host_name(tls->ssl, name);
+	check(is_set == 1);
+}
+
 struct tls *tls_connect(const struct tls_context *context, const char *host)
 {
 	struct tls *tls = tls_new(context);
@@ -69,6 +85,7 @@ struct tls *tls_connect(const struct tls_context *context, const char *host)
 	SSL_set_hostflags(tls->ssl, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	int is_set = SSL_set1_host(tls->ssl, host[0] != '\0' ? host : "none.invalid"); /* "" would match any host */
 	check(is_set == 1);
+	tls_name_server(tls, host);
 	size_t none = tls_read(tls, NULL, 0); /* the first bytes */
 	check(none == 0);
 	return tls;
@@ -132,6 +149,11 @@ bool tls_is_trusted(const struct tls *tls, const struct tls_context *context)
 {
 	X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
 	return certificate == NULL || tls_context_trusts(context, certificate, SSL_get_peer_cert_chain(tls->ssl));
+}
+
+int64_t tls_other_expiry_s(const struct tls *tls)
+{
+	return tls->other_expiry_s;
 }
 
 struct bytes tls_protocol(const struct tls *tls)
@@ -223,6 +245,7 @@ static void tls_know_other(struct tls *tls)
 	if (certificate == NULL)
 		return;
 	tls_note_names(tls, certificate);
+	tls->other_expiry_s = expiry_of_other(tls->ssl);
 	tls->is_certified = SSL_get_verify_result(tls->ssl) == X509_V_OK;
 	if (tls->is_certified)
 		tls->common_name = names_find_common(certificate);

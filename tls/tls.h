@@ -32,14 +32,16 @@ enum {
 	TLS_COMMON_NAME_BYTES_MAX = 1024, /* as for a user of etcd; X.520 allows 64 characters */
 };
 
+#define TLS_NO_EXPIRY INT64_MAX
+
 enum tls_version { TLS_VERSION_ANY, TLS_VERSION_1_2, TLS_VERSION_1_3 };
 
 struct tls_options {
 	const char *cert_file, *key_file; /* PEM; the certificate is followed by its intermediates */
 	const char *ca_file;              /* of clients, PEM; NULL: the CAs of the system */
-	const char *crl_file;             /* PEM or DER; NULL: none */
+	const char *crl_file;             /* lists as PEM or DER; NULL: none */
 	bool wants_certificate;           /* clients without one are refused */
-	const char *ciphers;              /* for TLS 1.2: IANA names, comma-separated; NULL: the default */
+	const char *ciphers;              /* names of IANA or Go, comma-separated; NULL: the default */
 	enum tls_version version_min, version_max;
 	const char *protocols; /* for ALPN, best first, each after its length: "\2h2"; NULL: no ALPN */
 	/* Between equals: this side accepts and dials with the same certificate, and no session is resumed. */
@@ -92,8 +94,8 @@ struct tls;
 struct tls *tls_accept(const struct tls_context *context);
 /* Before the handshake: these protocols replace those of the context's options. Lent until tls_free(). */
 void tls_offer(struct tls *tls, const char *protocols);
-/* The other side's certificate must cover this host name or IP address. The output has the first bytes. The context
- * must be one for peers, or only_dials. */
+/* The other side's certificate must cover this host name or IP address. A name is also sent as the server name. The
+ * output has the first bytes. The context must be one for peers, or only_dials. */
 struct tls *tls_connect(const struct tls_context *context, const char *host);
 void tls_free(struct tls *tls);
 enum tls_state tls_state(const struct tls *tls);
@@ -147,6 +149,10 @@ const char *tls_common_name(const struct tls *tls);
 /* For an open session: whether this context, too, trusts the CA of the other side's certificate, and no list of it
  * revokes the certificate. A resumed session has no intermediates: then they must be among the CAs. */
 bool tls_is_trusted(const struct tls *tls, const struct tls_context *context);
+/* For an open session, also a resumed one: the earliest expiry in the other side's chain of certificates, in seconds
+ * since 1970. TLS_NO_EXPIRY: it has shown none. The caller ends the session then. */
+int64_t tls_other_expiry_s(const struct tls *tls);
+bool tls_is_past(int64_t expiry_s);
 /* Whether the other side's certificate covers this host name or IP address. Common names do not count. */
 bool tls_covers(const struct tls *tls, const char *host);
 /* The protocol that ALPN chose; empty: none. */

@@ -31,7 +31,7 @@ enum {
 	CONNECTION_SHAKERS_MAX = 2,              /* threads for handshakes: more would take processors from the rest */
 	CONNECTION_COMPLAINTS_S = 60,
 	CONNECTION_COMPLAINT_BYTES = 1024, /* with the names in a certificate */
-	CONNECTION_JUDGED_MAX = 64,        /* certificates per turn of the loop: each takes about 10 µs */
+	CONNECTION_JUDGED_MAX = 8,         /* certificates per turn of the loop: each takes about 100 µs */
 };
 
 /* ---- complaints ---- */
@@ -612,6 +612,11 @@ static bool connection_is_overdue(const struct connection *connection, uint64_t 
 	return protocol->idle_ms_max != 0 && still_ms > protocol->idle_ms_max;
 }
 
+static bool connection_has_expired(const struct connection *connection)
+{
+	return connection->channel.tls != NULL && tls_is_past(tls_other_expiry_s(connection->channel.tls));
+}
+
 static void connection_sweep(struct reactor_source *source, uint32_t events)
 {
 	struct connection_set *set =
@@ -628,6 +633,10 @@ static void connection_sweep(struct reactor_source *source, uint32_t events)
 				connection_refuse_tls(connection, channel_reason(&connection->channel));
 			else
 				log_debug("connection_overdue", "protocol=%s", connection->protocol->name);
+			connection_close(connection);
+		} else if (connection_has_expired(connection)) {
+			connection_refuse_tls(
+			    connection, "the certificate, or one of its CAs, has expired since the client connected");
 			connection_close(connection);
 		} else if (connection->protocol->swept != NULL) {
 			connection->protocol->swept(connection, now_ns);

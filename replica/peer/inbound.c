@@ -364,6 +364,10 @@ static bool inbound_is_of_another_cluster(const struct inbound *inbound, const P
 static enum inbound_next inbound_first(struct inbound *inbound, const Peer__Envelope *envelope)
 {
 	atomic_store(&inbound->until_ns, 0);
+	if (!peer_channel_is_trusted_now(&inbound->channel, inbound->transport->options.security.files)) {
+		stream_complain(inbound->transport, inbound->stream, &inbound->channel, &security_distrust);
+		return INBOUND_END;
+	}
 	if (envelope->body_case == PEER__ENVELOPE__BODY_JOIN)
 		return inbound_ask(inbound, envelope->join);
 	if (!stream_hello_is_good(inbound->transport, envelope, 0))
@@ -589,7 +593,8 @@ void inbound_review(struct transport *transport, uint64_t now_ns)
 	LIST_FOREACH(inbound, &transport->inbounds, next)
 	{
 		if (stream_is_overdue(atomic_load(&inbound->until_ns), now_ns) ||
-		    stream_is_overdue(atomic_load(&inbound->sent_until_ns), now_ns))
+		    stream_is_overdue(atomic_load(&inbound->sent_until_ns), now_ns) ||
+		    peer_channel_has_expired(&inbound->channel))
 			inbound_close(inbound);
 	}
 }

@@ -333,6 +333,10 @@ static enum err link_judge_answer(struct link *link, struct bytes body)
 		return err;
 	if (!stream_hello_is_good(transport, envelope, link->peer))
 		return ERR_WRONG_MEMBER;
+	if (!peer_channel_is_trusted_now(&link->channel, transport->options.security.files)) {
+		link_complain(link, &security_distrust);
+		return ERR_WRONG_MEMBER;
+	}
 	if (envelope->hello->verdict == TRANSPORT_NOT_COVERED) {
 		link_complain(link, security_refusal(TLS_FAULT_HOST, true));
 		return ERR_WRONG_MEMBER;
@@ -579,7 +583,9 @@ void link_review(struct link *link, uint64_t now_ns)
 	 * moment first: if a data directory was copied, the earlier start may be the one that answers. */
 	bool gone = up && now_ns > link->up_since_ns + TRANSPORT_BACKOFF_MAX_MS * CLOCK_NS_PER_MS &&
 	            link->receiver.life.incarnation < peer.life.incarnation;
-	bool report = (silent || gone) && link_fail(link);
+	/* No fault yet: the peer has usually renewed its files. If not, the next handshake fails with the reason. */
+	bool expired = up && peer_channel_has_expired(&link->channel);
+	bool report = (silent || gone || expired) && link_fail(link);
 	nng_aio *overdue = link_overdue(link, now_ns);
 	pthread_mutex_unlock(&link->mutex);
 	if (overdue != NULL)

@@ -17,7 +17,7 @@ const struct bytes peer_channel_tls_only = {(const uint8_t[]){PEER_CHANNEL_ALERT
 
 void peer_channel_init(struct peer_channel *channel)
 {
-	*channel = (struct peer_channel){.is_open = true};
+	*channel = (struct peer_channel){.is_open = true, .expiry_s = TLS_NO_EXPIRY};
 	pthread_mutex_init(&channel->mutex, NULL);
 	buffer_init(&channel->wire, TLS_SEALED_BYTES_MAX);
 }
@@ -35,6 +35,7 @@ void peer_channel_fini(struct peer_channel *channel)
 static void peer_channel_note(struct peer_channel *channel)
 {
 	atomic_store(&channel->is_open, tls_state(channel->tls) == TLS_OPEN);
+	atomic_store(&channel->expiry_s, tls_other_expiry_s(channel->tls));
 	atomic_store(&channel->owes, tls_output(channel->tls).size != 0);
 }
 
@@ -183,4 +184,19 @@ bool peer_channel_is_trusted(struct peer_channel *channel, const struct tls_cont
 	bool is_trusted = tls_is_trusted(channel->tls, context);
 	pthread_mutex_unlock(&channel->mutex);
 	return is_trusted;
+}
+
+bool peer_channel_is_trusted_now(struct peer_channel *channel, struct tls_files *files)
+{
+	if (channel->tls == NULL)
+		return true;
+	struct tls_context *context = tls_files_context(files);
+	bool is_trusted = peer_channel_is_trusted(channel, context);
+	tls_context_unref(context);
+	return is_trusted;
+}
+
+bool peer_channel_has_expired(const struct peer_channel *channel)
+{
+	return tls_is_past(atomic_load(&channel->expiry_s));
 }

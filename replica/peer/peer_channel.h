@@ -23,9 +23,10 @@ struct outbox;
 struct peer_channel {
 	struct tls *tls; /* NULL: frames are sent as they are */
 	pthread_mutex_t mutex;
-	atomic_bool is_open; /* frames can be sent */
-	atomic_bool owes;    /* TLS itself has something to send */
-	struct buffer wire;  /* sealed bytes on their way; used by the sender */
+	atomic_bool is_open;      /* frames can be sent */
+	atomic_bool owes;         /* TLS itself has something to send */
+	_Atomic int64_t expiry_s; /* of the other side's certificate */
+	struct buffer wire;       /* sealed bytes on their way; used by the sender */
 	size_t wire_done;
 	uint8_t *in; /* sealed bytes that come; used by the receiver */
 };
@@ -61,3 +62,7 @@ void peer_channel_names(struct peer_channel *channel, char names[TLS_NAMES_BYTES
 bool peer_channel_covers(struct peer_channel *channel, const char *host);
 /* As tls_is_trusted(). */
 bool peer_channel_is_trusted(struct peer_channel *channel, const struct tls_context *context);
+/* The same by the present files, which may have changed since the handshake began. */
+bool peer_channel_is_trusted_now(struct peer_channel *channel, struct tls_files *files);
+/* Whether the certificate that the other side has shown has expired since. Takes no lock. */
+bool peer_channel_has_expired(const struct peer_channel *channel);

@@ -90,4 +90,7 @@ openssl ca -config ca.cnf -gencrl -crl_lastupdate 20200101000000Z -crl_nextupdat
 openssl crl -in bob.crl -outform DER -out bob.der
 openssl ca -config ca.cnf -revoke revoked.crt
 openssl ca -config ca.cnf -gencrl -out revoked.crl
+openssl ca -config other.cnf -revoke mallory.crt
+openssl ca -config other.cnf -gencrl -out mallory.crl
+openssl crl -in mallory.crl -outform DER -out mallory.der
 openssl x509 -in server.crt -outform DER -out server.der

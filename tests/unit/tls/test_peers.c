@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "tests/unit/tls/certificates.h"
 #include "tests/unit/unit.h"
-#include "tls/tls.h"
+#include "tls/private.h"
 
 static struct tls_options options;
 static struct problem problem;
@@ -74,6 +74,18 @@ static void both_sides_know_whom_the_other_covers(void **state)
 		assert_false(tls_covers(pair.other, "127.0.0.2") || tls_covers(pair.other, "server"));
 		assert_int_equal(tls_write(pair.dialler, BYTES_LITERAL("frame")), 5);
 		assert_int_equal(carry(pair.dialler, pair.other), 5);
+		pair_end(&pair);
+	}
+}
+
+static void a_name_is_sent_to_the_server_and_an_address_is_not(void **state)
+{
+	static const char *const hosts[][2] = {
+	    {"localhost", "localhost"}, {"localhost.", "localhost"}, {"127.0.0.1", "none"}, {"::1", "none"}};
+	for (size_t at = 0; at < sizeof hosts / sizeof *hosts; at++) {
+		struct pair pair = pair_begin(hosts[at][0]);
+		const char *name = SSL_get_servername(tls_session(pair.other), TLSEXT_NAMETYPE_host_name);
+		assert_string_equal(name != NULL ? name : "none", hosts[at][1]);
 		pair_end(&pair);
 	}
 }
@@ -170,6 +182,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(both_sides_know_whom_the_other_covers, set_up),
+	    cmocka_unit_test_setup(a_name_is_sent_to_the_server_and_an_address_is_not, set_up),
 	    cmocka_unit_test_setup(another_host_is_not_covered, set_up),
 	    cmocka_unit_test_setup(a_list_revokes_the_certificate_of_an_open_session, set_up),
 	    cmocka_unit_test_setup(a_side_that_reads_nothing_ends_the_session_with_a_reason, set_up),

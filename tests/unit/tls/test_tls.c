@@ -396,6 +396,60 @@ static void revoked_clients_are_refused(void **state)
 	}
 }
 
+static void all_lists_of_a_file_count(void **state)
+{
+	static const char *const good[] = {"cat mallory.der bob.der", "cat none.crl bob.crl mallory.crl",
+	                                   "cat bob.der mallory.crl", "cat mallory.crl bob.der; echo",
+	                                   "cat ca.crt bob.crl; openssl crl -text -in mallory.crl; echo '# end'"};
+	static const char *const bad[] = {"cat bob.der; echo garbage",
+	                                  "cat bob.crl; echo garbage",
+	                                  "cat bob.der; head -c 99 mallory.der",
+	                                  "cat bob.crl; head -c 99 mallory.der; cat none.crl",
+	                                  "cat none.crl; sed 1d bob.crl; cat none.crl",
+	                                  "cat none.crl; sed '$d' none.crl; cat bob.crl"};
+	options.ca_file = "both.crt";
+	options.wants_certificate = true;
+	options.crl_file = "several";
+	for (size_t at = 0; at < sizeof good / sizeof *good; at++) {
+		RUN("sh", "-c", "eval \"$0\" >several", good[at]);
+		make();
+		judged_bad("bob", "revoked");
+		judged_bad("mallory", "revoked");
+		assert_int_equal(judged("alice", 0), TLS_OPEN);
+		assert_int_equal(judged("foreign", 0), TLS_OPEN);
+	}
+	for (size_t at = 0; at < sizeof bad / sizeof *bad; at++) {
+		RUN("sh", "-c", "eval \"$0\" >several", bad[at]);
+		refused("several: the rest after");
+	}
+}
+
+static void suites_have_the_names_of_go(void **state)
+{
+	options.ciphers = "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305, TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305 "
+	                  "TLS_AES_128_GCM_SHA256,TLS_RSA_WITH_RC4_128_SHA,TLS_RSA_WITH_3DES_EDE_CBC_SHA";
+	make();
+	assert_int_equal(judged(NULL, TLS1_2_VERSION), TLS_OPEN);
+	options.ciphers = "TLS_AES_128_GCM_SHA256,TLS_CHACHA20_POLY1305_SHA256";
+	make();
+	assert_int_equal(judged(NULL, TLS1_2_VERSION), TLS_FAILED);
+	assert_int_equal(judged(NULL, TLS1_3_VERSION), TLS_OPEN);
+	options.version_max = TLS_VERSION_1_2;
+	refused("none of them works with TLS 1.2");
+}
+
+static void the_group_that_a_client_prefers_is_served(void **state)
+{
+	struct client client;
+	make();
+	client_begin(&client, NULL, TLS1_3_VERSION, NULL);
+	assert_int_equal(
+	    SSL_set1_groups_list(client.ssl, OpenSSL_version_num() >= 0x30500000 ? "X25519MLKEM768" : "X25519"), 1);
+	shake(&client, TLS_RECEIVE_BYTES_MAX);
+	assert_int_equal(tls_state(client.server), TLS_OPEN);
+	client_end(&client);
+}
+
 static void a_list_says_when_it_is_due(void **state)
 {
 	make();
@@ -513,6 +567,9 @@ int main(void)
 	    CASE(a_client_is_known_by_its_common_name),
 	    CASE(without_a_file_the_cas_of_the_system_count),
 	    CASE(revoked_clients_are_refused),
+	    CASE(all_lists_of_a_file_count),
+	    CASE(suites_have_the_names_of_go),
+	    CASE(the_group_that_a_client_prefers_is_served),
 	    CASE(a_list_says_when_it_is_due),
 	    CASE(a_new_context_judges_resumed_clients_again),
 	    CASE(versions_are_kept),
