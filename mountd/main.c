@@ -185,9 +185,10 @@ static bool main_is_told_to_stop(void *argument)
 static void main_report(struct node *node, uint64_t began_ns)
 {
 	char why[256];
+	bool is_ready = node_is_ready(node);
 	if (readiness_is_reached())
 		return;
-	if (node_is_ready(node)) {
+	if (is_ready) {
 		readiness_reached();
 		log_info("ready", "after_ms=%" PRIu64, (clock_steady_ns() - began_ns) / CLOCK_NS_PER_MS);
 		return;

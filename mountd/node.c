@@ -10,6 +10,7 @@
 #include "mountd/secret_files.h"
 #include "copy/copy.h"
 #include "mountd/readiness.h"
+#include "mountd/root_key.h"
 #include "mountd/trial.h"
 #include "object/law.h"
 #include "schedule/schedule.h"
@@ -28,6 +29,7 @@ struct node {
 	const char *shown_copy; /* is at the mount point until the mount is; NULL: none */
 	bool serves_at_once;    /* --reads=local, and a state to read: no other node is needed */
 	struct trial trial;
+	struct root_key root_key;
 };
 
 static enum err node_open_replica(const struct config *config, const struct node_patience *patience, struct node *node)
@@ -66,9 +68,11 @@ static enum err node_open_replica(const struct config *config, const struct node
 	    .version = ETCFS_VERSION,
 	};
 	enum err err = replica_open(&options, &node->replica);
-	if (err == ERR_OK)
-		trial_init(&node->trial, node->replica);
-	return err;
+	if (err != ERR_OK)
+		return err;
+	trial_init(&node->trial, node->replica);
+	root_key_init(&node->root_key, config->root_key, node->replica, node->trial.bell);
+	return ERR_OK;
 }
 
 unsigned node_cluster_version(struct node *node)
@@ -237,6 +241,7 @@ enum err node_start(struct node *node)
 	enum err err = replica_start(node->replica);
 	node->replica_started = err == ERR_OK;
 	if (err == ERR_OK) {
+		root_key_begin(&node->root_key);
 		err = api_start(node->api);
 		node->api_started = err == ERR_OK;
 	}
@@ -258,7 +263,7 @@ enum err node_start(struct node *node)
 
 bool node_is_ready(struct node *node)
 {
-	return node->serves_at_once || trial_passed(&node->trial);
+	return (trial_passed(&node->trial) && root_key_settle(&node->root_key)) || node->serves_at_once;
 }
 
 int node_bell(struct node *node)
@@ -328,6 +333,7 @@ static void node_close(struct node *node)
 	schedule_free(node->schedule);
 	copy_free(node->copy);
 	if (node->replica != NULL) {
+		root_key_fini(&node->root_key);
 		trial_fini(&node->trial);
 		replica_close(node->replica);
 	}

@@ -27,7 +27,7 @@ enum err node_open(const struct config *config, const struct node_patience *pati
                    struct node **ret_node) MUST_USE;
 enum err node_start(struct node *node) MUST_USE;
 /* Whether this node's reads and writes work, or with --reads=local, whether it has data to show. Stays true from
- * then on. Asks the cluster if it does not know. */
+ * then on. Asks the cluster if it does not know. Call it also afterwards: it keeps --root-key protected. */
 bool node_is_ready(struct node *node);
 /* a descriptor that becomes readable when the result of node_is_ready() may have changed */
 int node_bell(struct node *node);

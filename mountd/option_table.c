@@ -15,7 +15,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(MOUNT, "mount", "DIR", NULL, MOUNT,
         "Mount the filesystem on this empty directory. Without this flag the node has no mount."),
     ROW(ROOT_KEY, "root-key", "KEY", "", MOUNT,
-        "Show only the keys below KEY (such as /site), as the root of the mount."),
+        "Show only the keys below KEY (such as /site), as the root of the mount, which is root's."),
     ROW(READS, "reads", "KIND", "linearizable", MOUNT,
         "linearizable: a read sees every write that finished before it began, on any node.\n"
         "open: much faster; opens and listings stay linearizable, but stat may be up to 1s old.\n"

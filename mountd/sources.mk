@@ -19,7 +19,7 @@ libmountd_a_SOURCES = \
 	mountd/source.c mountd/source.h
 
 sbin_PROGRAMS += etcfsd
-etcfsd_SOURCES = mountd/main.c mountd/node.c mountd/node.h mountd/shown.c mountd/shown.h \
-	mountd/successor.c mountd/successor.h mountd/trial.c mountd/trial.h
+etcfsd_SOURCES = mountd/main.c mountd/node.c mountd/node.h mountd/root_key.c mountd/root_key.h \
+	mountd/shown.c mountd/shown.h mountd/successor.c mountd/successor.h mountd/trial.c mountd/trial.h
 etcfsd_LDADD = libmountd.a $(API_LIBS) libaudit.a libcopy.a libschedule.a libtree.a $(FS_LIBS) $(REPLICA_LIBS) \
 	$(BACKUP_LIBS) $(FUSE3_LIBS) $(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(JANSSON_LIBS)

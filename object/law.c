@@ -11,15 +11,25 @@ static bool caller_is_trusted(const struct caller *caller)
 	return caller->kind == CALLER_STRANGER && caller->is_certified;
 }
 
-/* Do the permissions not count for the caller? */
-static bool caller_is_free(const struct caller *caller, struct bytes key, bool is_open, struct bytes attr)
+/* Is the key at or below a name that root's programs obey, in the root of any mount? */
+static bool key_is_obeyed(const struct kv_sight *sight, struct bytes key)
 {
-	return (is_open || (caller_is_trusted(caller) && attr.size == 0)) && !top_is_obeyed(key);
+	bool is = false;
+	for (size_t at = 0; at < key.size && !is; at++)
+		is =
+		    top_is_obeyed(bytes_from(key, at)) && kv_top_in(sight, bytes_of(key.data, at + 1)) >= KV_TOP_CLOSED;
+	return is;
 }
 
-static bool record_is_free(const struct caller *caller, const struct kv_record *record)
+/* Do the permissions not count for the caller, unless the key is obeyed? */
+static bool caller_is_free(const struct caller *caller, bool is_open, struct bytes attr)
 {
-	return caller_is_free(caller, record->key, record->is_open, record->attr);
+	return is_open || (caller_is_trusted(caller) && attr.size == 0);
+}
+
+static bool record_is_free(const struct kv_sight *sight, const struct caller *caller, const struct kv_record *record)
+{
+	return caller_is_free(caller, record->is_open, record->attr) && !key_is_obeyed(sight, record->key);
 }
 
 /* Records of etcfs itself, such as locks. They name files of closed directories, and programs obey them. */
@@ -43,7 +53,7 @@ struct place {
 static bool place_is_fresh_top(const struct place *place)
 {
 	struct bytes list;
-	return place->attr.uid == 0 && place->attr.mode == ATTR_MODE_DIRECTORY &&
+	return place->is_readable && place->attr.uid == 0 && place->attr.mode == ATTR_MODE_DIRECTORY &&
 	       xattr_find(place->attr.xattrs, bytes_of_string(ACL_ACCESS), &list) == ERR_NOT_FOUND;
 }
 
@@ -58,17 +68,18 @@ static struct place place_read(const struct kv_sight *sight, struct bytes prefix
 	place.is_open = has_marker ? marker.is_open : place.exists && directory.is_open;
 	place.stored = has_marker ? marker.attr : BYTES_NONE;
 	place.is_readable = attr_of_directory(prefix, &directory, has_marker ? &marker : NULL, &place.attr) == ERR_OK;
-	if (prefix.size == 0 || top_is(prefix))
-		place.is_open = place.is_readable && place_is_fresh_top(&place);
+	if (prefix.size <= 1)
+		place.is_open = place_is_fresh_top(&place);
 	return place;
 }
 
 /* Nobody but trusted clients shares the directories of Kubernetes, however they came to be. */
-static bool place_is_free(const struct place *place, const struct caller *caller, struct bytes key)
+static bool place_is_free(const struct kv_sight *sight, const struct place *place, const struct caller *caller,
+                          struct bytes key)
 {
 	if (!caller_is_trusted(caller) && top_is_of_kubernetes(place->prefix))
 		return false;
-	return caller_is_free(caller, key, place->is_open, place->stored);
+	return caller_is_free(caller, place->is_open, place->stored) && !key_is_obeyed(sight, key);
 }
 
 static bool place_permits(const struct place *place, const struct caller *caller, unsigned want)
@@ -99,7 +110,8 @@ static bool law_search(const struct kv_sight *sight, const struct caller *caller
 		if (prefix.data[size - 1] != '/')
 			continue;
 		struct place place = place_read(sight, bytes_of(prefix.data, size), &arena);
-		if (!place_is_free(&place, caller, place.prefix) && !place_permits(&place, caller, ACCESS_SEARCH))
+		if (!place_permits(&place, caller, ACCESS_SEARCH) &&
+		    !place_is_free(sight, &place, caller, place.prefix))
 			return false;
 	}
 	return true;
@@ -110,7 +122,7 @@ static bool law_list(const struct kv_sight *sight, const struct caller *caller, 
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
 	struct place place = place_read(sight, prefix, &arena);
-	return place_is_free(&place, caller, prefix) || place_permits(&place, caller, ACCESS_READ);
+	return place_permits(&place, caller, ACCESS_READ) || place_is_free(sight, &place, caller, prefix);
 }
 
 static bool law_change(const struct kv_sight *sight, const struct caller *caller, struct bytes key,
@@ -123,15 +135,18 @@ static bool law_change(const struct kv_sight *sight, const struct caller *caller
 	if (key_is_own(key))
 		return false;
 	struct place place = place_read(sight, directory_of(key), &arena);
-	while (!place.exists && place.prefix.size > 1) {
+	enum kv_top top;
+	while ((top = kv_top_in(sight, place.prefix)) < KV_TOP_CLOSED && !place.exists) {
 		missing = place.prefix;
 		place = place_read(sight, directory_above(missing), &arena);
 	}
+	if (top >= KV_TOP_CLOSED)
+		place.is_open = top == KV_TOP_SHARED && place_is_fresh_top(&place);
 	/* On the mount, a new directory takes the name of a file. So it needs the right to remove the file. */
 	if (missing.size != 0 &&
 	    sight->record(sight->state, bytes_of(missing.data, missing.size - 1), &arena, &hidden) == ERR_OK)
 		removed = &hidden;
-	if (place_is_free(&place, caller, key) && (removed == NULL || record_is_free(caller, removed)))
+	if (place_is_free(sight, &place, caller, key) && (removed == NULL || record_is_free(sight, caller, removed)))
 		return true;
 	if (removed == NULL)
 		return place_permits(&place, caller, ACCESS_ADD);
@@ -150,12 +165,13 @@ static bool attr_has_privileges(const struct attr *attr)
 	        xattr_find(attr->xattrs, bytes_of_string("security.capability"), &capability) != ERR_NOT_FOUND);
 }
 
-static bool law_use(const struct caller *caller, const struct kv_record *record, enum kv_want want)
+static bool law_use(const struct kv_sight *sight, const struct caller *caller, const struct kv_record *record,
+                    enum kv_want want)
 {
 	struct attr attr;
 	if (key_is_own(record->key))
 		return false;
-	if (record_is_free(caller, record))
+	if (record_is_free(sight, caller, record))
 		return true;
 	if (attr_of_file(record, &attr) != ERR_OK)
 		return false;

@@ -14,6 +14,7 @@ libobject_a_SOURCES = \
 	object/plan_make.c \
 	object/plan_remove.c \
 	object/plan_rename.c \
+	object/root.c object/root.h \
 	object/top.c object/top.h \
 	object/verdict.c object/verdict.h \
 	object/xattr.c object/xattr.h

@@ -7,12 +7,6 @@
 #include "base/bytes.h"
 #include "store/kv.h"
 
-/* The key is "/", the top directory itself. */
-static inline bool top_is(struct bytes key)
-{
-	return key.size == 1 && key.data[0] == '/';
-}
-
 /* Programs of root read and obey files at or below this name in /etc, whoever owns them. */
 bool top_is_obeyed(struct bytes key);
 

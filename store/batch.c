@@ -280,3 +280,26 @@ void batch_write(struct batch *batch)
 	if (err != ERR_OK)
 		batch_fail(batch, err);
 }
+
+/* ---- for the law ---- */
+
+static enum err sight_record(void *state, struct bytes key, struct arena *arena, struct kv_record *ret_record)
+{
+	const struct slot *slot = batch_slot(state, key);
+	if (slot->live)
+		*ret_record = slot->record;
+	return slot->live ? ERR_OK : ERR_NOT_FOUND;
+}
+
+static enum err sight_directory(void *state, struct bytes prefix, struct kv_directory *ret_directory)
+{
+	const struct branch *branch = batch_branch(state, prefix);
+	if (branch->exists)
+		*ret_directory = branch->directory;
+	return branch->exists ? ERR_OK : ERR_NOT_FOUND;
+}
+
+struct kv_sight batch_sight(struct batch *batch)
+{
+	return (struct kv_sight){sight_record, sight_directory, batch, batch->state.version};
+}

@@ -62,7 +62,8 @@ enum kv_cluster_version {
 	KV_CLUSTER_BRIEF,     /* a key that is put and deleted in one revision has two events */
 	KV_CLUSTER_FOLDERS,   /* folders are no keys; records have authors; large contents in rows of their own */
 	KV_CLUSTER_USERS,     /* users and roles; changes name the user; members that may change nothing */
-	KV_CLUSTER_KEPT,      /* files keep their history if a client compacts; a certificate counts everywhere */
+	/* Also: top directories (enum kv_top); a range in a command is judged by the directories of its revision. */
+	KV_CLUSTER_KEPT, /* files keep their history if a client compacts; a certificate counts everywhere */
 	KV_CLUSTER_END,
 	KV_CLUSTER_NEWEST = KV_CLUSTER_END - 1, /* the newest version that this program knows */
 };
@@ -711,7 +712,22 @@ struct kv_sight {
 	enum err (*record)(void *state, struct bytes key, struct arena *arena, struct kv_record *ret_record);
 	enum err (*directory)(void *state, struct bytes prefix, struct kv_directory *ret_directory);
 	void *state;
+	enum kv_cluster_version version;
 };
+
+/*
+ * The directory that a node mounts as its root is a top directory, like "/". The state says so, because all members
+ * must judge alike: a folder at kv_top_key() is the mark, from KV_CLUSTER_KEPT on. It outlasts the directory.
+ * A directory that is not KV_TOP_NONE gets no author from its first key, and so it is root's.
+ */
+enum kv_top {
+	KV_TOP_NONE,
+	KV_TOP_ABOVE,  /* a top directory is below it */
+	KV_TOP_CLOSED, /* only its permissions say who may add names */
+	KV_TOP_SHARED, /* the mark is open: clients add names and share them, as in "/" */
+};
+struct bytes kv_top_key(struct bytes prefix, struct arena *arena);
+enum kv_top kv_top_in(const struct kv_sight *sight, struct bytes prefix);
 
 enum kv_want {
 	KV_WANT_READ,
@@ -730,7 +746,8 @@ struct kv_law {
 	bool (*change)(const struct kv_sight *sight, const struct caller *caller, struct bytes key,
 	               const struct kv_record *removed);
 	/* May the caller do this with the record, apart from its directory? */
-	bool (*use)(const struct caller *caller, const struct kv_record *record, enum kv_want want);
+	bool (*use)(const struct kv_sight *sight, const struct caller *caller, const struct kv_record *record,
+	            enum kv_want want);
 	/* Is the record data of etcd's clients, who decide how long its old values are kept? Nothing that members must
 	 * agree on depends on the answer. NULL: no record is. */
 	bool (*is_transient)(const struct kv_record *record);
@@ -748,6 +765,11 @@ struct kv_reader;
 struct kv_reader *kv_reader_new(struct kv_view *view, const struct caller *caller);
 bool kv_reader_reads(struct kv_reader *reader, struct bytes key, const struct kv_record *then);
 bool kv_reader_lists(struct kv_reader *reader, struct bytes start, struct bytes key);
+/* May the caller learn whether the key existed at the revision? The permissions of then and now must both allow it.
+ * `start` is the key itself if the caller has named it. */
+bool kv_reader_knows(struct kv_reader *reader, struct bytes start, struct bytes key, int64_t revision);
+/* May the caller get the event, with its record? `start`: the same. */
+bool kv_reader_hears(struct kv_reader *reader, struct bytes start, const struct kv_event *event);
 void kv_reader_free(struct kv_reader *reader); /* may be NULL */
 
 /* ---- the whole state, in steps ---- */

@@ -111,19 +111,22 @@ static enum err response_add(const struct kv_reading *reading, struct kv_respons
 static enum err reading_judge(const struct kv_reading *reading, const struct kv_record *record)
 {
 	const struct kv_range *range = &reading->request.range;
-	enum err err = range_is_single(range) ? ERR_OK : judge_list(reading->judge, range->start, record->key);
+	const struct judge_past past = {reading->from, reading->request.revision};
+	struct bytes start = range_is_single(range) ? record->key : range->start;
+	enum err err = judge_list(reading->judge, start, record->key);
 	if (err != ERR_OK)
 		return err;
-	if (!judge_sits(reading->judge) || reading->request.revision <= 0)
+	if (!judge_sits(reading->judge) || past.revision <= 0)
 		return judge_read(reading->judge, record->key, record);
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	struct kv_record now;
-	err = kv_look(reading->from, record->key, &arena, &now);
+	struct kv_record found;
+	err = kv_look(reading->from, record->key, &arena, &found);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
-	return judge_recall(reading->judge, reading->from, reading->request.revision, record,
-	                    err == ERR_OK ? &now : NULL);
+	const struct kv_record *now = err == ERR_OK ? &found : NULL;
+	err = record_is_present(record, now) ? ERR_OK : judge_list_at(reading->judge, past, start, record->key);
+	return err == ERR_OK ? judge_recall(reading->judge, past, record, now) : err;
 }
 
 /* *ret_bytes is the cost: a row that is only counted is read too. */
@@ -234,7 +237,8 @@ static enum err reading_begin(struct kv_reading *reading, const struct range_opt
 	reading->from = options->view;
 	reading->judge = options->judge;
 	if (reading->refusal == ERR_OK) /* by the roles */
-		reading->refusal = judge_range(reading->judge, &request->range);
+		reading->refusal = judge_range_at(reading->judge, (struct judge_past){options->view, request->revision},
+		                                  &request->range);
 	bool counts = options->patch_count == 0 && !kv_range_filters(request) && !judge_sits(reading->judge);
 	if (revision == options->view->state.revision && counts)
 		reading->directories = options->view;
@@ -289,7 +293,7 @@ static enum err range_one(const struct range_options *options, const struct kv_r
 	if (err == ERR_OK && !(options->as_etcd && record.is_hidden))
 		err = reading_add(&reading, &record, arena, &response, &bytes);
 	else
-		err = judge_read(options->judge, key, NULL);
+		err = judge_absence(options->judge, (struct judge_past){view, request->revision}, key);
 	if (err == ERR_OK)
 		reading_finish(&reading, &response);
 	else

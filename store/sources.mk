@@ -72,6 +72,7 @@ libstore_a_SOURCES = \
 	store/table.c store/table.h \
 	store/tally.c store/tally.h \
 	store/thin.c store/thin.h \
+	store/top.c \
 	store/tree.c store/tree.h \
 	store/txn.c store/txn.h \
 	store/txn_read.c \

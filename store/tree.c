@@ -8,12 +8,14 @@ static void branch_begin(struct batch *batch, struct branch *branch, const struc
                          struct tree_time now)
 {
 	bool is_marker = bytes_equal(first->key, branch->node.key);
+	const struct kv_sight sight = batch_sight(batch);
+	bool is_roots = branch->node.key.size > 1 && kv_top_in(&sight, branch->node.key) != KV_TOP_NONE;
 	branch->exists = true;
 	branch->directory = (struct kv_directory){
 	    .id = is_marker ? first->id : batch->state.next_id++,
 	    .create_revision = now.revision,
 	    .create_time_ns = now.time_ns,
-	    .author = first->author,
+	    .author = is_roots ? (struct kv_author){0} : first->author,
 	    .is_open = first->is_open || batch->state.version < KV_CLUSTER_FOLDERS,
 	};
 }

@@ -123,13 +123,16 @@ uint64_t slot_id(struct batch *batch, const struct slot *slot)
 
 bool directory_opens(struct batch *batch, struct bytes prefix, bool at_top)
 {
-	for (; prefix.size > 1; prefix = layout_parent(prefix)) {
+	const struct kv_sight sight = batch_sight(batch);
+	for (;; prefix = layout_parent(prefix)) {
+		enum kv_top top = kv_top_in(&sight, prefix);
+		if (top >= KV_TOP_CLOSED)
+			return top == KV_TOP_SHARED && at_top;
 		const struct branch *branch = batch_branch(batch, prefix);
 		if (branch->exists)
 			return branch->directory.marker ? batch_slot(batch, prefix)->record.is_open
 			                                : branch->directory.is_open;
 	}
-	return at_top;
 }
 
 static bool put_opens(struct txn_run *run, const struct kv_put *put, const struct slot *slot)
@@ -247,9 +250,9 @@ static enum err range_find(struct txn_run *run, const struct kv_range_request *r
 		edit_patches(run->edit, &request->range, &options.patches, &options.patch_count);
 	}
 	enum err err = range_run(&options, request, arena, response);
-	/* Without permission for the directory, nobody learns that a key does not exist. */
-	return err == ERR_OK && is_single && response->count == 0 ? judge_read(&run->judge, request->range.start, NULL)
-	                                                          : err;
+	bool is_absent = err == ERR_OK && is_single && response->count == 0;
+	const struct judge_past past = {batch->base, request->revision};
+	return is_absent ? judge_absence(&run->judge, past, request->range.start) : err;
 }
 
 /* A range changes nothing. So if nobody waits for the response, it is only executed to judge the caller: all nodes must
@@ -420,27 +423,11 @@ enum err txn_execute(struct edit *edit, const struct kv_command *command, struct
 
 /* ---- permissions ---- */
 
-static enum err sight_record(void *state, struct bytes key, struct arena *arena, struct kv_record *ret_record)
-{
-	const struct slot *slot = batch_slot(state, key);
-	if (slot->live)
-		*ret_record = slot->record;
-	return slot->live ? ERR_OK : ERR_NOT_FOUND;
-}
-
-static enum err sight_directory(void *state, struct bytes prefix, struct kv_directory *ret_directory)
-{
-	const struct branch *branch = batch_branch(state, prefix);
-	if (branch->exists)
-		*ret_directory = branch->directory;
-	return branch->exists ? ERR_OK : ERR_NOT_FOUND;
-}
-
 struct judge batch_judge(struct batch *batch, const struct caller *caller)
 {
 	struct judge judge;
-	judge_init(&judge, batch->base->law, judge_caller(&batch->state, caller, &batch->arena),
-	           (struct kv_sight){.record = sight_record, .directory = sight_directory, .state = batch},
+	judge_init(&judge, batch->base->law, judge_caller(&batch->state, caller, &batch->arena), batch_sight(batch),
 	           &batch->arena);
+	judge.ignores_past_names = batch->state.version < KV_CLUSTER_KEPT;
 	return judge;
 }

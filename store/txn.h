@@ -54,7 +54,7 @@ void comparing_end(struct comparing *comparing); /* after any step */
  * of them came first. */
 uint64_t slot_id(struct batch *batch, const struct slot *slot);
 /* Is a new key in this directory open to etcd's clients? The nearest directory that exists says so, and `at_top` if
- * there is none below the top. */
+ * there is none below a top directory (enum kv_top). */
 bool directory_opens(struct batch *batch, struct bytes prefix, bool at_top);
 /* KV_MOVE and KV_EXCHANGE. */
 enum err move_execute(struct edit *edit, const struct kv_op *op, int64_t *ret_count) MUST_USE;

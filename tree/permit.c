@@ -46,9 +46,10 @@ static bool permit_shows(const struct permit *permit, struct bytes directory, in
 	arena_init(&arena);
 	struct kv_record marker;
 	struct attr attr;
-	if (kv_look(permit->plan->view, directory, &arena, &marker) == ERR_OK && marker.mod_revision > revision)
-		return false;
-	return permit_attr(permit, directory, &arena, &attr) == ERR_OK &&
+	bool has_changed = kv_look(permit->plan->view, directory, &arena, &marker) == ERR_OK
+	                       ? marker.mod_revision > revision
+	                       : kv_look_at(permit->plan->view, directory, revision, &arena, &marker) == ERR_OK;
+	return !has_changed && permit_attr(permit, directory, &arena, &attr) == ERR_OK &&
 	       access_owns_or_may(&attr, ACCESS_LIST, permit->user);
 }
 

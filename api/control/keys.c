@@ -42,6 +42,15 @@ static enum err get_fail(struct rpc_call *call, struct kv_view *view, enum err e
 	return err;
 }
 
+/* In a directory that was closed at the revision, all keys are refused, so that nobody can guess names. */
+static enum err get_check_past(struct rpc_call *call, struct kv_view *view, struct bytes key, int64_t revision)
+{
+	struct kv_reader *reader = revision > 0 ? control_reader(view, call->caller) : NULL;
+	bool knows = reader == NULL || kv_reader_knows(reader, key, key, revision);
+	kv_reader_free(reader);
+	return knows ? ERR_OK : rpc_refuse(call, "read", key);
+}
+
 enum err control_get(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__GetRequest *request = (const Etcfs__Control__GetRequest *)call->request;
@@ -54,6 +63,8 @@ enum err control_get(struct rpc_call *call, struct kv_view *view, void *answer)
 	err = request->revision > 0 ? kv_look_at(view, key, request->revision, &call->arena, &record)
 	                            : kv_look(view, key, &call->arena, &record);
 	enum err judged = control_check_read(call, view, key, err == ERR_OK ? &record : NULL);
+	if (judged == ERR_OK && (err == ERR_OK || err == ERR_NOT_FOUND))
+		judged = get_check_past(call, view, key, request->revision);
 	if (judged != ERR_OK)
 		return judged;
 	if (err == ERR_OK && record.is_gone)
@@ -300,6 +311,18 @@ static Etcfs__Control__Entry *keys_entry_of_child(const struct kv_child *child, 
 	return entry;
 }
 
+/* Only who may list a directory learns how many names it has. */
+static bool keys_may_count(struct kv_reader *reader, struct bytes prefix, struct bytes name)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	uint8_t *key = arena_take(&arena, prefix.size + name.size + 1);
+	memcpy(key, prefix.data, prefix.size);
+	memcpy(key + prefix.size, name.data, name.size);
+	key[prefix.size + name.size] = '/';
+	return kv_reader_lists(reader, prefix, bytes_of(key, prefix.size + name.size + 1));
+}
+
 static enum err keys_list_directory(struct rpc_call *call, struct kv_view *view, size_t max,
                                     Etcfs__Control__ListResponse *response)
 {
@@ -324,8 +347,14 @@ static enum err keys_list_directory(struct rpc_call *call, struct kv_view *view,
 	if (err != ERR_OK)
 		return err;
 	response->entries = arena_take(&call->arena, count * sizeof *response->entries);
-	for (size_t at = 0; at < count; at++)
+	struct kv_reader *reader = control_reader(view, call->caller);
+	for (size_t at = 0; at < count; at++) {
+		if (reader != NULL && children[at].is_directory &&
+		    !keys_may_count(reader, list.prefix, children[at].name))
+			children[at].directory.children = -1;
 		response->entries[response->n_entries++] = keys_entry_of_child(&children[at], &call->arena);
+	}
+	kv_reader_free(reader);
 	response->more = count == max;
 	return ERR_OK;
 }

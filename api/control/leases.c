@@ -169,7 +169,7 @@ void control_lease_keep(struct rpc_call *call)
 
 /* ---- all ---- */
 
-/* Leaves out the keys that the caller may not read. */
+/* Leaves out the keys that the caller may not list, or not read. */
 static enum err lease_add_keys(struct kv_reader *reader, struct kv_view *view, struct arena *arena, int64_t id,
                                Etcfs__Control__Lease *lease)
 {
@@ -180,7 +180,7 @@ static enum err lease_add_keys(struct kv_reader *reader, struct kv_view *view, s
 	lease->locks_of = lease_locker(view, &list, arena);
 	lease->keys = arena_take(arena, (list.count + 1) * sizeof *lease->keys);
 	for (size_t at = 0; at < list.count; at++)
-		if (kv_reader_reads(reader, list.keys[at], NULL))
+		if (kv_reader_lists(reader, BYTES_NONE, list.keys[at]) && kv_reader_reads(reader, list.keys[at], NULL))
 			lease->keys[lease->n_keys++] = proto_data(list.keys[at]);
 	return ERR_OK;
 }

@@ -31,6 +31,17 @@ static Etcfs__Control__Lock *lock_shape(const struct lock_record *record, const 
 	return message;
 }
 
+/* A lock has the path that its file had. If the file has left it, nothing says any more who could know this name. */
+static bool lock_is_shown(struct rpc_call *call, struct kv_view *view, struct bytes path)
+{
+	struct kv_directory directory;
+	struct kv_record record;
+	if (!kv_may_list(view, call->caller, BYTES_NONE, path) || !kv_may_read(view, call->caller, path, NULL))
+		return false;
+	return !caller_is_judged(call->caller) || kv_obeys_roles(view, call->caller) ||
+	       kv_look(view, path, &call->scratch, &record) == ERR_OK || kv_directory(view, path, &directory) == ERR_OK;
+}
+
 static enum err locks_shape(struct rpc_call *call, struct kv_view *view, const struct kv_response *found,
                             Etcfs__Control__LocksResponse *response)
 {
@@ -39,7 +50,7 @@ static enum err locks_shape(struct rpc_call *call, struct kv_view *view, const s
 		struct lock_record record;
 		if (lock_record_decode(&found->records[i], arena, &record) != ERR_OK)
 			return rpc_explain(call, ERR_FORMAT_NEWER, "there are locks that this version cannot read");
-		if (!kv_may_read(view, call->caller, record.path, NULL))
+		if (!lock_is_shown(call, view, record.path))
 			continue;
 		char *node = shape_member(view, record.member, arena);
 		for (size_t j = 0; j < record.set.count; j++) {

@@ -23,15 +23,12 @@ struct log_reading {
 /* The permissions of the record count, or of the one that was deleted. */
 static enum err log_sees(struct log_reading *reading, struct kv_event *event, bool *ret_sees)
 {
-	bool is_put = event->type == KV_EVENT_PUT;
-	enum err err = ERR_OK;
-	*ret_sees = reading->reader == NULL;
-	if (*ret_sees)
+	*ret_sees = control_hears(reading->reader, reading->path, event);
+	if (!*ret_sees || reading->reader == NULL || event->type == KV_EVENT_PUT)
 		return ERR_OK;
-	if (!is_put)
-		err = kv_changes_prev(reading->log, &reading->call->scratch, event);
-	const struct kv_record *then = is_put ? &event->record : event->has_prev ? &event->prev : NULL;
-	*ret_sees = err == ERR_OK && kv_reader_reads(reading->reader, event->record.key, then);
+	enum err err = kv_changes_prev(reading->log, &reading->call->scratch, event);
+	*ret_sees =
+	    err == ERR_OK && (!event->has_prev || kv_reader_reads(reading->reader, event->record.key, &event->prev));
 	return err;
 }
 
@@ -71,6 +68,8 @@ static enum err log_change(struct log_reading *reading, const struct kv_change *
 		message->events = arena_more(arena, message->events, message->n_events, sizeof *message->events);
 		message->events[message->n_events++] = shown;
 	}
+	if (message != NULL && reading->reader != NULL)
+		message->event_count = message->n_events; /* the number would tell of hidden events */
 	*ret_message = message;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

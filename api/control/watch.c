@@ -26,15 +26,6 @@ struct watch {
 
 /* ---- answers ---- */
 
-/* The log has no permissions of a key that was put and deleted in one revision. */
-static bool watch_sees(const struct watch *watch, const struct kv_event *event)
-{
-	struct bytes key = event->record.key;
-	return watch->reader == NULL ||
-	       (!event->is_brief && kv_reader_lists(watch->reader, watch->path, key) &&
-	        kv_reader_reads(watch->reader, key, event->type == KV_EVENT_PUT ? &event->record : NULL));
-}
-
 /* Adds events of one change that are at or below the path, from the hit `at` on, until the answer is full. Returns the
  * first hit that is left. Events that the caller may not see are left out. */
 static size_t watch_gather(const struct watch *watch, const struct events_batch *batch, size_t at,
@@ -45,7 +36,7 @@ static size_t watch_gather(const struct watch *watch, const struct events_batch 
 	size_t bytes = 0;
 	for (; at < batch->count && batch->hits[at].change == change; at++) {
 		const struct kv_event *event = batch->hits[at].event;
-		if (!scope_holds(watch->path, event->record.key) || !watch_sees(watch, event))
+		if (!scope_holds(watch->path, event->record.key) || !control_hears(watch->reader, watch->path, event))
 			continue;
 		bytes += event->record.key.size + event->record.value.size;
 		if (message->n_events > 0 && bytes > WATCH_ANSWER_BYTES)
@@ -64,6 +55,8 @@ static enum err watch_answer(struct watch *watch, struct kv_view *view, const st
 	arena_reset(&watch->call->scratch);
 	response.change = shape_change(view, change, &watch->call->scratch);
 	*at = watch_gather(watch, batch, *at, response.change);
+	if (watch->reader != NULL) /* the number would tell of hidden events */
+		response.change->event_count = response.change->n_events;
 	bool goes_on = *at < batch->count ? batch->hits[*at].change == change : batch->goes_on;
 	response.revision = goes_on ? change->revision - 1 : change->revision;
 	return response.change->n_events > 0 ? rpc_send_anyway(watch->call, &response.base) : ERR_OK;

@@ -89,18 +89,15 @@ static void look_gone(struct rpc_call *call)
 	rpc_reply(call, &answer->base);
 }
 
-/* The request does not name the keys of the lease. So a refusal must not tell names in closed directories. */
-static struct bytes look_name(const struct rpc_call *call, struct kv_view *view, struct bytes key)
-{
-	return kv_may_list(view, call->caller, BYTES_NONE, key) ? key : BYTES_LITERAL(LEASE_KEYS);
-}
-
-/* A folder can have a lease, too. */
+/* The request does not name the keys of the lease. So neither the answer nor a refusal may tell names in closed
+ * directories. A folder can have a lease, too. */
 static enum err look_at_key(struct rpc_call *call, struct kv_view *view, struct bytes key, bool *ret_is_key)
 {
 	struct kv_record record;
+	if (!kv_may_list(view, call->caller, BYTES_NONE, key))
+		return rpc_refuse(call, "read", BYTES_LITERAL(LEASE_KEYS));
 	if (!kv_may_read(view, call->caller, key, NULL))
-		return rpc_refuse(call, "read", look_name(call, view, key));
+		return rpc_refuse(call, "read", key);
 	if (key.data[key.size - 1] != '/')
 		return ERR_OK;
 	enum err err = kv_look(view, key, &call->arena, &record);

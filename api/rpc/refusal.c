@@ -9,6 +9,9 @@
 
 enum { REFUSAL_TOLD_S = 60 };
 
+#define BY_PERMISSIONS "change the permissions on the mount"
+#define BY_CERTIFICATE "a client certificate for keys that clients made; for other files, " BY_PERMISSIONS
+
 /* Printable ASCII, because it goes into a header of HTTP. Clients of gRPC decode '%' there. */
 static const char *refusal_printable(struct bytes what, struct arena *arena)
 {
@@ -52,9 +55,11 @@ static const char *refusal_remedy(const struct refusal *refusal)
 		return refusal->caller->kind == CALLER_STRANGER
 		           ? "use a client on this machine, or a client certificate"
 		           : "use sudo";
-	return refusal->caller->kind == CALLER_STRANGER
-	           ? "use a client on this machine, or chmod the file or a directory above it on the mount"
-	           : "use sudo, or chmod or chown the file or a directory above it on the mount";
+	/* New permissions end the sharing. So a certificate comes first: it locks nobody out. */
+	if (refusal->caller->kind == CALLER_STRANGER)
+		return refusal->caller->is_certified ? "use a client on this machine, or " BY_PERMISSIONS
+		                                     : "use a client on this machine, or " BY_CERTIFICATE;
+	return refusal->caller->is_certified ? "use sudo, or " BY_PERMISSIONS : "use sudo, or " BY_CERTIFICATE;
 }
 
 static const char *refusal_user(const struct refusal *refusal, struct arena *arena)

@@ -9,43 +9,36 @@
 struct watch_reader watch_reader_open(const struct watch_filter *filter)
 {
 	const struct rpc_call *call = filter->call;
-	bool is_judged = caller_is_judged(call->caller) && !gate_roles_count(call);
-	return (struct watch_reader){*filter, is_judged ? kv_view_open(replica_kv(call->service->replica)) : NULL};
+	if (!caller_is_judged(call->caller) || gate_roles_count(call))
+		return (struct watch_reader){.filter = *filter};
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+	return (struct watch_reader){*filter, view, kv_reader_new(view, call->caller)};
 }
 
 void watch_reader_close(const struct watch_reader *reader)
 {
+	kv_reader_free(reader->reader);
 	if (reader->view != NULL)
 		kv_view_close(reader->view);
 }
 
-/* `then` is NULL if only the name is told. */
-static bool reader_may_read(const struct watch_reader *reader, struct bytes key, const struct kv_record *then)
-{
-	return reader->view == NULL || kv_may_read(reader->view, reader->filter.call->caller, key, then);
-}
-
-static bool reader_may_list(const struct watch_reader *reader, struct bytes key)
-{
-	const struct watch_filter *filter = &reader->filter;
-	return filter->start.size == 0 || kv_may_list(reader->view, filter->call->caller, filter->start, key);
-}
-
-/* The log has no permissions of a key that was put and deleted in one revision. */
 bool watch_reader_wants(const struct watch_reader *reader, const struct kv_event *event)
 {
 	enum rpc_told told = rpc_told_of(event);
 	if (told == RPC_TOLD_NOTHING || (told == RPC_TOLD_PUT ? reader->filter.no_put : reader->filter.no_delete))
 		return false;
-	return reader->view == NULL ||
-	       (!event->is_brief && reader_may_list(reader, event->record.key) &&
-	        reader_may_read(reader, event->record.key, told == RPC_TOLD_PUT ? &event->record : NULL));
+	struct kv_event heard = *event;
+	heard.type = told == RPC_TOLD_PUT ? KV_EVENT_PUT : KV_EVENT_DELETE;
+	struct bytes start = reader->filter.start.size != 0 ? reader->filter.start : event->record.key;
+	return reader->view == NULL || kv_reader_hears(reader->reader, start, &heard);
 }
 
 const struct kv_record *watch_reader_prev(const struct watch_reader *reader, const struct kv_event *event)
 {
 	const struct kv_record *prev = reader->filter.wants_prev ? rpc_prev_of(event) : NULL;
-	return prev != NULL && reader_may_read(reader, event->record.key, prev) ? prev : NULL;
+	return prev != NULL && (reader->view == NULL || kv_reader_reads(reader->reader, event->record.key, prev))
+	           ? prev
+	           : NULL;
 }
 
 Mvccpb__Event *watch_reader_shape(const struct kv_event *event, const struct kv_record *prev, struct arena *arena)

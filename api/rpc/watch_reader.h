@@ -13,7 +13,8 @@ struct watch_filter {
 /* For the events of one answer. */
 struct watch_reader {
 	struct watch_filter filter;
-	struct kv_view *view; /* for the permissions of files; NULL: they do not count */
+	struct kv_view *view;     /* for the permissions of files; NULL: they do not count */
+	struct kv_reader *reader; /* of the view */
 };
 
 struct watch_reader watch_reader_open(const struct watch_filter *filter);

@@ -213,8 +213,12 @@ static void virtual_log_change(struct virtual_page *page, struct kv_view *view, 
 		virtual_print(page, "%s %s %s%s\n", head, is_put ? "put" : "delete",
 		              virtual_key(page, event->record.key), virtual_author(page, view, &change->author));
 	}
-	if (shown != 0 && change->event_count > VIRTUAL_LOG_EVENTS_MAX)
+	if (shown == 0 || change->event_count <= VIRTUAL_LOG_EVENTS_MAX)
+		return;
+	if (page->reader->caller.uid == 0)
 		virtual_print(page, "%s and %zu more\n", head, change->event_count - VIRTUAL_LOG_EVENTS_MAX);
+	else /* the number would tell of hidden events */
+		virtual_print(page, "%s and more\n", head);
 }
 
 /* Copies the change and the events to show. False: it changes only records of etcfs itself, such as locks, which have

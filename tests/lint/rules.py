@@ -31,8 +31,8 @@ FOLDERS = {
     "cli": ["base/", "tls/issue.h", "tls/pem.h", "tls/tls.h", "remote/", "store/kv.h", "object/attr.h",
             "backup/backup.h", "backup/source/seal.h", "api/control/control.h"],
     "mountd": ["base/", "tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
-               "replica/replica.h", "object/law.h", "fs/fs.h", "audit/audit.h", "api/api.h", "backup/backup.h",
-               "schedule/schedule.h", "copy/copy.h"],
+               "replica/replica.h", "object/law.h", "object/root.h", "fs/fs.h", "audit/audit.h", "api/api.h",
+               "backup/backup.h", "schedule/schedule.h", "copy/copy.h"],
 }
 
 # Folders inside a folder, from the ground up. Each is a floor: it may include the floors before it, and the headers

@@ -17,6 +17,7 @@ MOUNT_TESTS = \
 	tests/mount/test_events_names.py \
 	tests/mount/test_follow.py \
 	tests/mount/test_full_disk.py \
+	tests/mount/test_hidden_names.py \
 	tests/mount/test_history.py \
 	tests/mount/test_import.py \
 	tests/mount/test_join.py \
@@ -24,6 +25,7 @@ MOUNT_TESTS = \
 	tests/mount/test_listings.py \
 	tests/mount/test_lists.py \
 	tests/mount/test_links.py \
+	tests/mount/test_local_certificate.py \
 	tests/mount/test_local_reads.py \
 	tests/mount/test_locks.py \
 	tests/mount/test_member_calls.py \
@@ -46,6 +48,7 @@ MOUNT_TESTS = \
 	tests/mount/test_reload.py \
 	tests/mount/test_restore.py \
 	tests/mount/test_restore_cluster.py \
+	tests/mount/test_root_key.py \
 	tests/mount/test_sandbox.py \
 	tests/mount/test_semantics.py \
 	tests/mount/test_service.py \
@@ -94,6 +97,7 @@ EXTRA_DIST += \
 	tests/mount/register.py \
 	tests/mount/sandbox.py \
 	tests/mount/terminal.py \
+	tests/mount/users.py \
 	tests/mount/watched.py \
 	tests/mount/watchers/Watch.java \
 	tests/mount/watchers/chokidar_watch.js \

@@ -55,7 +55,8 @@ static bool may_change(const struct kv_sight *sight, const struct caller *who, s
 	return true;
 }
 
-static bool may_use(const struct caller *who, const struct kv_record *record, enum kv_want want)
+static bool may_use(const struct kv_sight *sight, const struct caller *who, const struct kv_record *record,
+                    enum kv_want want)
 {
 	return record->attr.size == 0;
 }

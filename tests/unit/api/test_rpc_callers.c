@@ -13,7 +13,8 @@
 
 #define KV "/etcdserverpb.KV/"
 #define B(text) bytes_of_string(text)
-#define FILES ": use sudo, or chmod or chown the file or a directory above it on the mount"
+#define REMEDY "a client certificate for keys that clients made; for other files, change the permissions on the mount"
+#define FILES ": use sudo, or " REMEDY
 #define DENIED "etcdserver: permission denied: user 1000 may not "
 
 static const struct caller user = {.kind = CALLER_CLIENT, .uid = 1000, .gid = 1000}, root = {.kind = CALLER_CLIENT},
@@ -50,7 +51,8 @@ static bool may_change(const struct kv_sight *sight, const struct caller *who, s
 	return !bytes_have_prefix(key, B("/sudoers.d/"));
 }
 
-static bool may_use(const struct caller *who, const struct kv_record *record, enum kv_want want)
+static bool may_use(const struct kv_sight *sight, const struct caller *who, const struct kv_record *record,
+                    enum kv_want want)
 {
 	return record->attr.size == 0;
 }
@@ -160,8 +162,7 @@ static void a_read_is_refused(void **state)
 		caller = at == 0 ? &user : &stranger;
 		const char *why = at == 0 ? DENIED "read /b" FILES
 		                          : "etcdserver: permission denied: a client on another machine may not read "
-		                            "/b: use a client on this machine, or chmod the file or a directory "
-		                            "above it on the mount";
+		                            "/b: use a client on this machine, or " REMEDY;
 		assert_refused(KV "Range", &one, RPC_PERMISSION_DENIED, why);
 		assert_refused(KV "Range", &all, RPC_PERMISSION_DENIED, why);
 		assert_refused(KV "RangeStream", &all, RPC_PERMISSION_DENIED, why);

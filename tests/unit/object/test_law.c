@@ -119,13 +119,13 @@ static void ask(const struct tree *tree, const struct caller *caller, const char
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	const struct kv_sight sight = {tree_record, tree_directory, (void *)tree};
+	const struct kv_sight sight = {tree_record, tree_directory, (void *)tree, KV_CLUSTER_NEWEST};
 	struct kv_record record;
 	struct bytes name = bytes_of_string(key);
 	bool exists = tree_record((void *)tree, name, &arena, &record) == ERR_OK;
 	bool searches = home_of(key).size == 0 || object_law.search(&sight, caller, home_of(key));
-	bool reads = searches && (!exists || object_law.use(caller, &record, KV_WANT_READ));
-	bool puts = searches && (exists ? object_law.use(caller, &record, KV_WANT_WRITE)
+	bool reads = searches && (!exists || object_law.use(&sight, caller, &record, KV_WANT_READ));
+	bool puts = searches && (exists ? object_law.use(&sight, caller, &record, KV_WANT_WRITE)
 	                                : object_law.change(&sight, caller, name, NULL));
 	bool deletes = searches && exists && object_law.change(&sight, caller, name, &record);
 	snprintf(answers, 4, "%c%c%c", reads ? 'r' : '-', puts ? 'w' : '-', deletes ? 'd' : '-');
@@ -293,14 +293,14 @@ static void only_root_and_certified_clients_get_to_kubernetes(void **state)
 static void the_records_of_etcfs_are_for_nobody(void **state)
 {
 	const struct tree tree = {0};
-	const struct kv_sight sight = {tree_record, tree_directory, (void *)&tree};
+	const struct kv_sight sight = {tree_record, tree_directory, (void *)&tree, KV_CLUSTER_NEWEST};
 	const struct kv_record locks = {.key = BYTES_LITERAL("\0etcfs.lock.1.2"), .is_open = true};
 	for (size_t at = 0; at < 3; at++) {
 		const struct caller *caller = at == 0 ? &alice : at == 1 ? &stranger : &certified;
 		assert_false(object_law.change(&sight, caller, locks.key, NULL));
 		assert_false(object_law.change(&sight, caller, locks.key, &locks));
-		assert_false(object_law.use(caller, &locks, KV_WANT_READ));
-		assert_false(object_law.use(caller, &locks, KV_WANT_WRITE));
+		assert_false(object_law.use(&sight, caller, &locks, KV_WANT_READ));
+		assert_false(object_law.use(&sight, caller, &locks, KV_WANT_WRITE));
 	}
 }
 
@@ -308,13 +308,15 @@ static void only_the_owner_recalls_a_removed_file(void **state)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
+	const struct kv_sight sight = {tree_record, tree_directory, &(struct tree){0}, KV_CLUSTER_NEWEST};
 	const struct kv_record file = record_of(&(struct item){"/a", FILE_(0644), ALICE, ALICE, CLOSED}, &arena),
 	                       key = record_of(&(struct item){"/a", 0, ALICE, ALICE, OPEN}, &arena),
 	                       damaged = {.key = BYTES_LITERAL("/a"), .attr = BYTES_LITERAL("?")};
-	assert_true(object_law.use(&alice, &file, KV_WANT_RECALL) && object_law.use(&bob, &file, KV_WANT_READ));
-	assert_false(object_law.use(&bob, &file, KV_WANT_RECALL));
-	assert_true(object_law.use(&bob, &key, KV_WANT_RECALL));
-	assert_false(object_law.use(&alice, &damaged, KV_WANT_READ));
+	assert_true(object_law.use(&sight, &alice, &file, KV_WANT_RECALL) &&
+	            object_law.use(&sight, &bob, &file, KV_WANT_READ));
+	assert_false(object_law.use(&sight, &bob, &file, KV_WANT_RECALL));
+	assert_true(object_law.use(&sight, &bob, &key, KV_WANT_RECALL));
+	assert_false(object_law.use(&sight, &alice, &damaged, KV_WANT_READ));
 }
 
 /* ---- the kernel's answers ---- */

@@ -204,7 +204,8 @@ static bool search(const struct kv_sight *sight, const struct caller *caller, st
 	struct kv_record folder;
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	return sight->record(sight->state, prefix, &arena, &folder) != ERR_OK || caller->uid == 7;
+	return sight->record(sight->state, prefix, &arena, &folder) != ERR_OK || caller->uid == 7 ||
+	       (caller->kind == CALLER_STRANGER && caller->is_certified);
 }
 
 static bool change(const struct kv_sight *sight, const struct caller *caller, struct bytes key,
@@ -214,7 +215,8 @@ static bool change(const struct kv_sight *sight, const struct caller *caller, st
 	return removed == NULL ? key.data[1] != 'n' : removed->value.size != 0 || caller->uid == 7;
 }
 
-static bool use(const struct caller *caller, const struct kv_record *record, enum kv_want want)
+static bool use(const struct kv_sight *sight, const struct caller *caller, const struct kv_record *record,
+                enum kv_want want)
 {
 	return caller->uid == 7 || bytes_compare(record->value, B("secret")) != 0 || want == KV_WANT_WRITE;
 }
@@ -309,6 +311,34 @@ static void the_law_counts_when_all_members_know_it(void **state)
 	assert_int_equal(read_of(f, "/s"), ERR_PERMISSION);
 	assert_false(lists(f, "/closed/a"));
 	assert_string_equal(refusal(f, (struct kv_op)PUT(.key = B("/new2"), .keep_attr = true), 1000), "/new2");
+}
+
+static enum err put_with_certificate(struct fixture *f)
+{
+	const struct kv_op op = PUT(.key = B("/closed/a"), .keep_attr = true);
+	struct kv_command command = {.kind = KV_COMMAND_TXN,
+	                             .txn = {.success = &op, .success_count = 1, .as_etcd = true},
+	                             .caller = {.kind = CALLER_CLIENT, .uid = 1000, .is_certified = true}};
+	struct kv_result *result = fixture_apply(f, &command);
+	enum err err = result->err;
+	kv_result_free(result);
+	return err;
+}
+
+static void a_local_certificate_counts_when_all_members_know_it(void **state)
+{
+	struct fixture *f = *state;
+	fixture_stop(f);
+	f->law = &law;
+	fixture_version = KV_CLUSTER_FOLDERS;
+	fixture_start(f);
+	assert_int_equal(make(f, "/closed/"), ERR_OK);
+	assert_int_equal(put_with_certificate(f), ERR_PERMISSION);
+	fixture_raise(f, KV_CLUSTER_USERS);
+	assert_int_equal(put_with_certificate(f), ERR_PERMISSION);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	assert_int_equal(put_with_certificate(f), ERR_OK);
+	assert_int_equal(read_of(f, "/closed/a"), ERR_PERMISSION);
 }
 
 /* Applies the operations like a member on which nobody waits for the response. */
@@ -450,6 +480,7 @@ int main(void)
 	    FIXTURE_TEST(the_mark_survives_a_replacement_and_a_restoration),
 	    FIXTURE_TEST(the_law_is_asked_about_each_key),
 	    FIXTURE_TEST(the_law_counts_when_all_members_know_it),
+	    FIXTURE_TEST(a_local_certificate_counts_when_all_members_know_it),
 	    FIXTURE_TEST(a_key_that_moves_into_a_closed_directory_is_closed),
 	    FIXTURE_TEST(all_members_refuse_alike),
 	    FIXTURE_TEST(a_range_reveals_only_names_that_the_caller_may_list),

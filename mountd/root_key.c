@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "mountd/root_key.h"
+
+#include <stdlib.h>
+#include <sys/eventfd.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/visible.h"
+#include "object/root.h"
+
+enum { ROOT_KEY_PROPOSAL_S = 60 };
+
+void root_key_init(struct root_key *root, const char *key, struct replica *replica, int bell)
+{
+	*root = (struct root_key){.replica = replica, .bell = bell};
+	if (key[0] != '\0')
+		root->prefix = memory_format("%s/", key);
+}
+
+void root_key_fini(struct root_key *root)
+{
+	free(root->prefix);
+}
+
+static void root_key_answered(void *argument, enum err err, struct kv_result *result)
+{
+	struct root_key *root = argument;
+	atomic_store(&root->outcome, err == ERR_OK ? result->err : err);
+	kv_result_free(result);
+	atomic_store(&root->is_proposed, false);
+	eventfd_write(root->bell, 1);
+}
+
+/* ERR_OK: nothing is missing. ERR_BUSY: a proposal is under way. ERR_UNSUPPORTED: the cluster's version is too old. A
+ * node without a state does not know the version yet; the record has no effect in an older one. */
+static enum err root_key_claim(struct root_key *root)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct kv_command command = {.kind = KV_COMMAND_TXN};
+	if (atomic_load(&root->is_proposed))
+		return ERR_BUSY;
+	bool is_old = kv_cluster_version(replica_kv(root->replica)) < KV_CLUSTER_KEPT;
+	struct kv_view *view = kv_view_open(replica_kv(root->replica));
+	enum err err = is_old && kv_view_index(view) != 0
+	                   ? ERR_UNSUPPORTED
+	                   : root_plan(view, bytes_of_string(root->prefix), &arena, &command.txn);
+	kv_view_close(view);
+	if (err != ERR_OK || command.txn.success_count == 0)
+		return err;
+	atomic_store(&root->is_proposed, true);
+	uint64_t deadline_ns = clock_steady_ns() + ROOT_KEY_PROPOSAL_S * CLOCK_NS_PER_S;
+	err = replica_propose(root->replica, &command, deadline_ns, root_key_answered, root);
+	if (err != ERR_OK)
+		atomic_store(&root->is_proposed, false);
+	return err == ERR_OK ? ERR_BUSY : err;
+}
+
+void root_key_begin(struct root_key *root)
+{
+	if (root->prefix != NULL)
+		(void)root_key_claim(root); /* root_key_settle() tries again, and reports */
+}
+
+static void root_key_tell_obstacle(struct root_key *root, enum err err)
+{
+	const char *reason = err_text(err), *remedy = "see etcfs status; the node keeps trying";
+	if (err == ERR_UNSUPPORTED) {
+		reason = "the cluster's version is below 10";
+		remedy = "upgrade all members; until then, mkdir the directory as root, and chown it if it is a user's";
+	} else if (err == ERR_READS_ONLY || err == ERR_PERMISSION) {
+		reason = "this member only reads";
+		remedy = "start a member that may write with the same --root-key, once";
+	}
+	if (reason != root->told)
+		log_warn("root_key_unprotected",
+		         "key=%s reason=\"%s, so clients may own the root of the mount, or make files there that root "
+		         "obeys\" "
+		         "remedy=\"%s\"",
+		         root->prefix, reason, remedy);
+	root->told = reason;
+}
+
+static void root_key_tell_danger(const struct root_key *root)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	struct root_danger danger;
+	struct kv_view *view = kv_view_open(replica_kv(root->replica));
+	enum err err = root_find_danger(view, bytes_of_string(root->prefix), &arena, &danger);
+	kv_view_close(view);
+	if (err == ERR_OK)
+		log_warn("root_key_unsafe", "key=\"%s\" owner=%u reason=\"%s\" remedy=\"%s\"",
+		         visible_line(danger.key, &arena), danger.uid, danger.reason, danger.remedy);
+}
+
+bool root_key_settle(struct root_key *root)
+{
+	if (root->prefix == NULL)
+		return true;
+	enum err before = atomic_load(&root->outcome), err = root_key_claim(root);
+	if (err == ERR_BUSY && (before == ERR_OK || before == ERR_TIMEOUT))
+		return false;
+	if (err != ERR_OK) {
+		root_key_tell_obstacle(root, err == ERR_BUSY ? before : err);
+		return true;
+	}
+	if (!root->is_checked) {
+		root_key_tell_danger(root);
+		log_info("root_key_protected", "key=%s", root->prefix);
+	}
+	root->is_checked = true;
+	root->told = NULL;
+	return true;
+}
