@@ -61,8 +61,7 @@ static enum err metrics_of_store(struct replica *replica, struct buffer *buffer)
 		return err;
 	const struct metric metrics[] = {
 	    {"etcd_debugging_mvcc_keys_total", "gauge", "Live keys.", (uint64_t)stats.keys},
-	    {"etcfs_cluster_version", "gauge", "Newest version that all members know.",
-	     (uint64_t)kv_cluster_version(store_kv(replica->store))},
+	    {"etcfs_cluster_version", "gauge", "Newest version that all members know.", replica_version_shown(replica)},
 	    {"etcfs_known_version", "gauge", "Newest cluster version that this member knows.", replica_knows(replica)},
 	    {"etcd_debugging_mvcc_current_revision", "gauge", "Revision of the store.", (uint64_t)revision},
 	    {"etcd_debugging_mvcc_compact_revision", "gauge", "Oldest revision that etcd's clients can read; 0: all.",

@@ -181,7 +181,7 @@ struct replica_member_status {
 	int64_t heard_ns;   /* wall clock of its newest report; self: now */
 	uint64_t checksum, checksum_index;
 	unsigned knows; /* the newest cluster version that it has reported; 0: it has not reported yet */
-	/* Why this node cannot dial it, if TLS or a certificate is the reason: a sentence, static. Else NULL. */
+	/* Why this node cannot dial it, if TLS, a certificate or its age is the reason: a sentence, static. Else NULL. */
 	const char *trouble;
 	/* The cluster's version cannot be raised until this member is updated, answers, or is removed. */
 	bool holds_version;
@@ -213,7 +213,7 @@ struct replica_status {
 	uint64_t cluster_id, member_id, leader_id, term, commit, applied;
 	int64_t revision, compacted;
 	const char *name;
-	unsigned cluster_version; /* enum kv_cluster_version */
+	unsigned cluster_version; /* enum kv_cluster_version; 0: the cluster is new, and has none yet */
 	bool reads_only;          /* see replica_reads_only() */
 	bool has_quorum;          /* a leader is known: this node heard from it within an election timeout */
 	bool damaged;             /* the log is damaged */

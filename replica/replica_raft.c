@@ -190,6 +190,7 @@ enum err replica_loop_new(struct replica *replica, const struct raft_start *star
 	              .config_changed = replica_world_config_changed,
 	              .members = replica_world_members,
 	              .unheld = replica_world_unheld,
+	              .first_command = replica_world_first_command,
 	              .leases = replica_world_leases},
 	};
 	return loop_new(&options, ret_loop);

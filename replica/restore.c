@@ -172,6 +172,7 @@ static enum err restore_read(const struct replica_options *options, const struct
 	    .revisions = options->restore->keeps_revisions ? LOAD_REVISIONS_KEPT : LOAD_REVISIONS_ABOVE,
 	    .member = identity->members,
 	    .now_ns = clock_wall_ns(),
+	    .version_min = options->version_max != 0 ? options->version_max : KV_CLUSTER_NEWEST,
 	};
 	enum err err = restore_open(options, &listener, &backup, problem);
 	if (err != ERR_OK)

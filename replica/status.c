@@ -20,6 +20,13 @@ static const char *status_role(int role, bool voter)
 	return "unknown";
 }
 
+static const char *status_trouble(struct replica *replica, uint64_t member)
+{
+	return replica_refused_as_old(replica, member)
+	           ? "its program does not know the cluster's version: upgrade etcfs on that machine"
+	           : transport_trouble(replica->transport, member);
+}
+
 static struct replica_member_status status_member(struct replica *replica, const struct kv_member *known,
                                                   const Peer__Status *own, struct arena *arena)
 {
@@ -68,7 +75,7 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    .checksum = mark.checksum,
 	    .checksum_index = mark.index,
 	    .knows = report.knows,
-	    .trouble = self ? NULL : transport_trouble(replica->transport, known->id),
+	    .trouble = self ? NULL : status_trouble(replica, known->id),
 	};
 }
 
@@ -86,6 +93,8 @@ static void status_self(struct replica *replica, struct arena *arena, struct rep
 static void status_version(struct replica_status *status)
 {
 	unsigned newest = status->cluster_version;
+	if (newest == 0)
+		return;
 	for (size_t i = 0; i < status->member_count; i++)
 		newest = status->members[i].knows > newest ? status->members[i].knows : newest;
 	for (size_t i = 0; i < status->member_count && newest > status->cluster_version; i++) {
@@ -171,7 +180,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .revision = kv_view_revision(view),
 	    .compacted = kv_view_compacted(view),
 	    .name = arena_dup_string(arena, bytes_of_string(replica->identity.name)),
-	    .cluster_version = kv_cluster_version(store_kv(replica->store)),
+	    .cluster_version = replica_version_shown(replica),
 	    .trouble = replica_trouble(replica),
 	    .reads_only = replica_reads_only(replica),
 	    .has_quorum = atomic_load(&replica->shown.leader) != 0,

@@ -12,9 +12,10 @@
 /* Older members do not ask for certificates: every client has the rights of one that has such a certificate. */
 const struct caller *judge_caller(const struct state *state, const struct caller *caller, struct arena *arena)
 {
-	if (caller == NULL || state->version < KV_CLUSTER_FOLDERS || roles_count(state, caller))
+	enum kv_cluster_version version = state_rules_version(state);
+	if (caller == NULL || version < KV_CLUSTER_FOLDERS || roles_count(state, caller))
 		return NULL;
-	if (state->version >= KV_CLUSTER_USERS || !caller_is_judged(caller))
+	if (version >= KV_CLUSTER_USERS || !caller_is_judged(caller))
 		return caller;
 	struct caller *certified = arena_take(arena, sizeof *certified);
 	*certified = *caller;

@@ -48,7 +48,7 @@ uint64_t kv_id_inode(uint64_t id);
 /*
  * The version that all members understand. The format of entries, rows, checksums and frames depends on it. A log entry
  * raises it (KV_COMMAND_RAISE) after all members have reported that they know the next version. So it is part of the
- * state, and the same on every member.
+ * state, and the same on every member. A new cluster has that command as its first entry: replica/replica_version.c.
  *
  * If an older member would not understand something, or would apply it differently, do it only from its version on: ask
  * kv_cluster_version() before proposing or sending, and state.version when applying. The version is also the format of
@@ -479,10 +479,13 @@ struct kv; /* the store, for readers */
 
 /* The version never decreases, so whatever it allows stays allowed. ON_ANY_THREAD */
 enum kv_cluster_version kv_cluster_version(struct kv *kv);
+/* The version by whose rules callers are judged. The first entry of the log decides the version of a new cluster. Until
+ * it is applied, a node sends only what the oldest version understands, and allows only what the newest one allows. */
+struct kv_view;
+enum kv_cluster_version kv_rules_version(const struct kv_view *view);
 
 /* After a raise to KV_CLUSTER_FOLDERS, older records are converted bit by bit: how many so far. ERR_NOT_FOUND: all
  * are. */
-struct kv_view;
 enum err kv_converted(struct kv_view *view, int64_t *ret_records) MUST_USE;
 
 /* A pinned, consistent state: reads see exactly the state after one applied index. Opening a view takes about a

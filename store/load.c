@@ -11,6 +11,7 @@
 #include "store/convert.h"
 #include "store/founding.h"
 #include "store/proof.h"
+#include "store/raise.h"
 
 /* After a loss, these are skipped, because the lost cluster may have given them to objects that the backup lacks:
  * programs that remember an inode number would take a new file for one of those. */
@@ -27,6 +28,7 @@ struct load {
 	struct founding founding;
 	enum load_revisions revisions;
 	int64_t now_ns;
+	unsigned version_min;
 	bool has_state;
 	enum dump_part part;
 	struct buffer last; /* the key of the last row in this part */
@@ -54,6 +56,7 @@ enum err load_open(const struct load_options *options, struct load **ret_load)
 	}
 	load->revisions = options->revisions;
 	load->now_ns = options->now_ns;
+	load->version_min = options->version_min;
 	buffer_init(&load->last, 4 * LIMIT_KEY_BYTES); /* in `past`, each byte can take two */
 	proof_init(&load->proof, -1);
 	arena_init(&load->arena);
@@ -422,6 +425,8 @@ enum err load_finish(struct load *load, struct load_place *ret_place)
 		load_cancel(load);
 		return err;
 	}
+	if (load_state(load)->version < load->version_min)
+		raise_to(&load->founding.batch, load->version_min);
 	load_raise(load);
 	err = founding_finish(&load->founding, ret_place);
 	load_free(load);

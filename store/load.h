@@ -36,6 +36,7 @@ struct load_options {
 	struct kv_member_list readers;  /* its other members, which only read */
 	struct bytes config_payload;    /* its configuration, for store_config() */
 	int64_t now_ns;                 /* wall clock */
+	unsigned version_min;           /* enum kv_cluster_version: an older backup is raised to it */
 };
 
 /* The place of the new store in the log, which begins after it, and its revision. */

@@ -31,18 +31,34 @@ static bool raise_is_known_to_all(struct batch *batch, const struct kv_command *
 	return true;
 }
 
-void raise_apply(struct batch *batch, const struct kv_command *command, bool *ret_succeeded)
+/* A store without a change has no records. Programs that know no more than KV_CLUSTER_USERS convert it anyway. */
+static bool raise_converts(const struct state *state, uint32_t version)
+{
+	bool is_new = state->index == 1 && state->revision == 1 && version > KV_CLUSTER_USERS;
+	return state->version < KV_CLUSTER_FOLDERS && version >= KV_CLUSTER_FOLDERS && !is_new;
+}
+
+void raise_to(struct batch *batch, uint32_t version)
 {
 	struct state *state = &batch->state;
-	uint32_t version = command->raise.version;
-	*ret_succeeded = version <= state->version || raise_is_known_to_all(batch, command);
-	if (!*ret_succeeded || version <= state->version)
-		return;
 	log_info("cluster_version", "from=%u to=%" PRIu32 " index=%" PRIu64, state->version, version, state->index);
-	if (state->version < KV_CLUSTER_FOLDERS && version >= KV_CLUSTER_FOLDERS)
+	if (raise_converts(state, version))
 		convert_begin(batch);
 	state->version = version;
 	state_mix(state, crc32c(0, bytes_of(&version, sizeof version)));
+}
+
+void raise_apply(struct batch *batch, const struct kv_command *command, bool *ret_succeeded)
+{
+	uint32_t version = command->raise.version;
+	*ret_succeeded = version <= batch->state.version || raise_is_known_to_all(batch, command);
+	if (*ret_succeeded && version > batch->state.version)
+		raise_to(batch, version);
+}
+
+enum kv_cluster_version kv_rules_version(const struct kv_view *view)
+{
+	return state_rules_version(&view->state);
 }
 
 enum kv_cluster_version kv_cluster_version(struct kv *kv)

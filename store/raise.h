@@ -4,5 +4,7 @@
 
 #include "store/batch.h"
 
+/* Raises the state to a higher version. */
+void raise_to(struct batch *batch, uint32_t version);
 /* *ret_succeeded: the state has at least this version now. Members are read only from the database. */
 void raise_apply(struct batch *batch, const struct kv_command *command, bool *ret_succeeded);

@@ -52,6 +52,12 @@ static inline int64_t state_etcd_compacted(const struct state *state)
 struct state state_first(void);
 
 void row_state_encode(const struct state *state, struct buffer *buffer);
+/* As kv_rules_version(). */
+static inline enum kv_cluster_version state_rules_version(const struct state *state)
+{
+	return state->index == 0 ? KV_CLUSTER_NEWEST : state->version;
+}
+
 /* ERR_FORMAT_NEWER: the version is above KV_CLUSTER_NEWEST. */
 enum err row_state_decode(struct bytes row, struct state *ret_state) MUST_USE;
 

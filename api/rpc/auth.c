@@ -46,13 +46,14 @@ static bool auth_is_understood(const struct rpc_call *call)
 	return kv_cluster_version(replica_kv(call->service->replica)) >= KV_CLUSTER_USERS;
 }
 
-/* The cluster's version stays old until each member knows the next one. "": it rises in a moment. */
+/* The cluster's version stays old until each member knows the next one. "": it rises in a moment, or the
+ * cluster is new and has none yet. */
 static const char *auth_older_members(struct rpc_call *call)
 {
 	const char *names = "";
 	struct replica_status status = {0};
 	replica_status(call->service->replica, &call->arena, &status);
-	for (size_t at = 0; at < status.member_count; at++) {
+	for (size_t at = 0; at < status.member_count && status.cluster_version != 0; at++) {
 		const struct replica_member_status *member = &status.members[at];
 		if (member->self || member->knows >= KV_CLUSTER_USERS)
 			continue;

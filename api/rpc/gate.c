@@ -154,10 +154,9 @@ bool gate_is_root(const struct rpc_call *call)
 /* Users can be enabled or disabled at any moment. So one view says whether the roles count, and judges by them. */
 enum err gate_ask_for_root(struct rpc_call *call)
 {
-	struct kv *kv = replica_kv(call->service->replica);
-	struct kv_view *view = kv_view_open(kv);
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
 	enum err err = kv_obeys_roles(view, call->caller) ? kv_may_administer(view, call->caller)
-	               : caller_is_like_root(call->caller, kv_cluster_version(kv)) ? ERR_OK
+	               : caller_is_like_root(call->caller, kv_rules_version(view)) ? ERR_OK
 	                                                                           : ERR_PERMISSION;
 	kv_view_close(view);
 	if (err == ERR_PERMISSION)

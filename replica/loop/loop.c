@@ -137,6 +137,15 @@ static void loop_send_messages(struct loop *loop, const struct raft_update *upda
 
 /* ---- writing ---- */
 
+/* The core treats a no-op like a command, so the first entry of a cluster can be one. */
+static void loop_found(const struct loop *loop, struct entry *entry)
+{
+	check(entry->kind == RAFT_ENTRY_NOOP);
+	entry->blob = loop->world.first_command(loop->world.argument);
+	if (entry->blob != NULL)
+		entry->kind = RAFT_ENTRY_COMMAND;
+}
+
 static struct entry loop_appended(const struct loop *loop, const struct raft_update *update,
                                   const struct loop_source *source, size_t number)
 {
@@ -145,6 +154,8 @@ static struct entry loop_appended(const struct loop *loop, const struct raft_upd
 		entry.kind = update->append_kind;
 		entry.term = update->append_term;
 		entry.blob = blob_new(update->append_payload);
+		if (entry.index == 1)
+			loop_found(loop, &entry);
 		return entry;
 	}
 	check(update->append_count <= source->count);

@@ -81,6 +81,8 @@ struct loop_world {
 	/* Leader: why this member (0: a new one) could not be kept from changing something, with the remedy. NULL: it
 	 * can be. May use the arena. */
 	const char *(*unheld)(void *argument, uint64_t member, struct arena *arena);
+	/* Leader of an empty log: the command that takes the place of its no-op. Taken. NULL: there is none. */
+	struct blob *(*first_command)(void *argument);
 	/* Leader: as kv_leases(), from the applied state. */
 	enum err (*leases)(void *argument, int64_t after, size_t max, struct arena *arena,
 	                   struct kv_lease_list *ret_list);

@@ -120,13 +120,5 @@ class Etcfsd(Server):
     def program(self):
         return [str(BUILDDIR / "etcfsd"), "--log-level=warn"]
 
-    def _is_ready(self):
-        """Waits for the newest cluster version, too: a new cluster has it soon after its start."""
-        if not super()._is_ready():
-            return False
-        with urllib.request.urlopen(f"{self.url}/metrics", timeout=5) as answer:
-            metrics = dict(line.rsplit(" ", 1) for line in answer.read().decode().splitlines())
-        return metrics["etcfs_cluster_version"] == metrics["etcfs_known_version"]
-
     def join(self, members):
         self.options.update(initial_cluster=None, join=members[0].peer_url)

@@ -30,7 +30,6 @@ class Audited(Cluster):
             sh(f"mount -t tmpfs -o size=256k etcfs-test '{node.audit}'")
             node.options["audit_log"] = node.audit / "log"
         self.start()
-        until(lambda: "records_converted" in load(self.leader().log), 30, "the cluster knows users")
         return self
 
     def _clean(self):

@@ -10,7 +10,7 @@ import subprocess
 
 import etcdctl
 from cluster import Cluster, expect_alike, expect_same_text
-from harness import BUILDDIR, expect, load, require, run, save, sh, until
+from harness import BUILDDIR, expect, load, require, run, save, sh
 from terminal import typed
 
 MEBIBYTE = 1 << 20
@@ -33,7 +33,6 @@ def fill(node):
 def a_backup_has_everything(cluster):
     n1, n2 = cluster
     fill(n1)
-    until(lambda: "records_converted" in n1.log.read_text(), 30, "the new cluster makes no more revisions by itself")
     revision, backup = now(n1), cluster.folder / "b.etcfs"
     said = n2.etcfs("backup", backup)
     expect(re.fullmatch(rf"{backup}: revision {revision}, \d+ keys, .* KiB, made \S+Z\n", said), said)

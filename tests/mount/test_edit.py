@@ -11,7 +11,7 @@ from pathlib import Path
 
 import etcdctl
 from cluster import Cluster
-from harness import expect, load, require, run, save, sh, until
+from harness import expect, load, require, run, save, sh
 
 
 def now(node):
@@ -77,7 +77,6 @@ def a_time_means_the_newest_revision_at_that_time(cluster):
 
 def the_log_of_a_directory_has_all_changes_below_it(cluster):
     n1 = cluster[1]
-    until(lambda: n1.status()["cluster_version"] >= 8, 30, "changes have authors")
     sh("mkdir -p l/m && echo x > l/m/f && echo y > lm", cwd=cluster[2].mount)
     said = n1.etcfs("log", "/l")
     expect("/l/m/f" in said and " n2 " in said and "/lm" not in said, said)

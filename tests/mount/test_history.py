@@ -177,7 +177,6 @@ def only_its_owner_can_read_a_file_that_is_deleted_or_replaced_today(cluster):
 
 def the_log_names_the_user_and_hides_private_names(cluster):
     n1, n2 = cluster[1], cluster[2]
-    until(lambda: n1.status()["cluster_version"] >= 8, 30, "changes have authors")
     os.chmod(n1.folder.parent, 0o755)
     save(n1 / "passwd", "root:x:0:0::/:/bin/sh\nsomebody::12345:12345::/:/bin/sh\n")
     os.mkdir(n1 / "closed")

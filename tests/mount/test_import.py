@@ -52,7 +52,6 @@ def a_tree_comes_and_goes_as_cp_a_copies_it(cluster):
     n1, source, copy = cluster[1], cluster.folder / "source", cluster.folder / "copy"
     source.mkdir()
     make_tree(source)
-    until(lambda: "records_converted" in n1.log.read_text(), 30, "the new cluster makes no more revisions by itself")
     before = now(n1)
     said = n1.etcfs("import", source, "--to", "/t")
     expect(now(n1) == before + 1 and f"revision {before + 1}" in said, f"a small tree is one revision:\n{said}")

@@ -7,10 +7,9 @@ import os
 
 import etcdctl
 from cluster import Cluster
-from harness import append, expect, load, require, run, save, until
+from harness import append, expect, load, require, run, save
 
 KIB = 1024
-VERSION = 8  # of the cluster: KV_CLUSTER_FOLDERS
 SIZES = (4 * KIB - 1, 4 * KIB, 200 * KIB)  # in the record's row; in a row of its own; kept in memory while it is open
 
 
@@ -22,10 +21,6 @@ def expect_everywhere(cluster, name, text):
     for node in cluster:
         expect(os.stat(node / name).st_size == len(text), f"{node.name} shows the size of {name}")
         expect(load(node / name) == text, f"{node.name} reads {name}")
-
-
-def contents_have_their_own_rows(cluster):
-    until(lambda: cluster[1].status()["cluster_version"] >= VERSION, 30, "all members have told their version")
 
 
 def attributes_and_names_change_without_the_content(cluster):
@@ -112,6 +107,6 @@ def watches_get_the_content(cluster):
 
 if __name__ == "__main__":
     require("etcdctl")
-    run(Cluster(2), contents_have_their_own_rows, attributes_and_names_change_without_the_content,
+    run(Cluster(2), attributes_and_names_change_without_the_content,
         every_way_to_write_begins_with_the_content, open_files_keep_their_content, two_writers_are_merged,
         long_links_are_read, trees_are_compared_and_restored_with_their_contents, watches_get_the_content)

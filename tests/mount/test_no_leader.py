@@ -30,17 +30,10 @@ def ask(node, path, request):
         return json.load(error)
 
 
-def has_newest_version(node):
-    with urllib.request.urlopen(f"{node.client_url}/metrics", timeout=WAIT_SECONDS) as said:
-        metrics = dict(line.rsplit(" ", 1) for line in said.read().decode().splitlines())
-    return metrics["etcfs_cluster_version"] == metrics["etcfs_known_version"]
-
-
 def each_change_ends_so_that_clients_try_it_again(cluster):
     n1, n2, n3 = cluster
     ask(n1, "lease/grant", {"ID": "7", "TTL": "600"})
     ask(n1, "kv/put", {"key": KEY})
-    until(lambda: has_newest_version(n1), WAIT_SECONDS, "the cluster knows users and roles")
     n2.kill()
     n3.stop()
     until(lambda: "leader" not in ask(n1, "maintenance/status", {}), WAIT_SECONDS, "n1 has no leader")

@@ -127,7 +127,6 @@ def a_delete_removes_both_key_and_file(cluster):
 
 
 def directories_are_prefixes(cluster):
-    until(lambda: cluster[1].status()["cluster_version"] >= 8, 30, "folders are no keys")
     etcdctl.put(cluster[1], "/tree/a/b/c", b"deep")
     expect(os.listdir(cluster[2] / "tree/a") == ["b"], "a deep key creates the directories above it")
     os.mkdir(cluster[2] / "tree/made")

@@ -12,7 +12,7 @@ import subprocess
 
 import etcdctl
 from cluster import Cluster
-from harness import expect, load, require, run, save, sh, until
+from harness import expect, load, require, run, save, sh
 
 REFUSED = "permission denied"
 HERE, THERE = "10.57.0.1", "10.57.0.2"  # the node, and a client in a network namespace of its own
@@ -40,7 +40,6 @@ class Site(Cluster):
             self.node.options["listen_client_urls"] = f"{self.node.client_url},http://{HERE}:{self.node.client_port}"
             self.node.options["advertise_client_urls"] = self.node.client_url
             self.start()
-            until(lambda: "records_converted" in load(self.node.log), 30, "the cluster knows callers")
         except BaseException:
             self._clean()
             raise

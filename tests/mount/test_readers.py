@@ -57,7 +57,6 @@ class Site(Cluster):
 
 def a_machine_is_added_that_only_reads(site):
     n1, n4 = site[1], site.another("n4")
-    until(lambda: n1.status()["cluster_version"] >= 9, SECONDS, "all nodes know such members")
     said = n1.etcfs("member", "add", "--read-only", "n4", n4.peer_url)
     expect("n4" in said, said)
     save(n1 / "motd", "good morning")
@@ -258,7 +257,6 @@ def it_still_only_reads_after_a_restore(site):
 
 def without_tls_nobody_is_told_to_only_read(_):
     with Cluster(1) as plain:
-        until(lambda: plain[1].status()["cluster_version"] >= 9, SECONDS, "the node knows such members")
         said = plain[1].etcfs("member", "add", "--read-only", "n2", "tcp://127.0.0.1:1", status=FAILED)
         expect("TLS" in said, said)
 

@@ -68,6 +68,8 @@
 	each(MEMBER_WRITES, "members that may write again") \
 	each(FORGED, "forged messages of members that only read") \
 	each(VERSION_RAISED, "members that saw the cluster's version raised") \
+	each(FOUNDED_NEWEST, "members of a cluster that began with the newest version") \
+	each(FORMER_REFUSED, "older programs that came too late, and were upgraded") \
 	each(CONVERTED, "commands that convert older records") \
 	each(LEADER_MOVED, "leaders moved by hand") \
 	each(MEMBER_LEARNED, "members that learned of their removal") \

@@ -402,8 +402,10 @@ uint64_t faults_run_stack(uint64_t seed)
 	accounts_begin();
 	world_handle(WORLD_FAULT, faults_on_fault);
 	world_handle(WORLD_CLIENT, faults_on_client);
-	for (unsigned node = 1; node <= machine_count(); node++)
-		world_plan(WORLD_BOOT, node, world_below(100 * WORLD_MS), 0, NULL);
+	for (unsigned node = 1; node <= machine_count(); node++) {
+		bool is_late = node == 3 && world_chance(300000); /* the others may begin without it */
+		world_plan(WORLD_BOOT, node, world_below(is_late ? 3 * WORLD_S : 100 * WORLD_MS), 0, NULL);
+	}
 	world_plan(WORLD_CLIENT, 0, 0, 0, NULL);
 	world_plan(WORLD_FAULT, 0, 2 * WORLD_S, 0, NULL);
 	world_run(2 * WORLD_S + STORM_US, NULL);

@@ -91,9 +91,11 @@ void machine_complains(unsigned node, const char *event)
 void machine_dies(unsigned node, const char *event)
 {
 	struct machine *machine = machine_at(node);
-	if (!machine->excused)
+	bool is_too_old =
+	    machine->is_former && (strcmp(event, "entry_unreadable") == 0 || strcmp(event, "version_unknown") == 0);
+	if (!machine->excused && !is_too_old)
 		world_fail("n%u ends itself, but nothing was done to it: %s", node, event);
-	counters_add(COUNTER_DISK_FAILED);
+	counters_add(is_too_old ? COUNTER_FORMER_REFUSED : COUNTER_DISK_FAILED);
 	machine->dying = true;
 	world_plan(WORLD_CRASH, node, 0, MEMORY_KILLED, NULL);
 	world_plan(WORLD_BOOT, node, 10 * WORLD_MS + world_below(2 * WORLD_S), 0, NULL);
@@ -116,11 +118,18 @@ enum err __wrap_identity_lock(const char *data_directory, int *ret_lock)
 	return err;
 }
 
-/* Some initial members run a program that knows only the first version, until they are restarted. */
+/* The version that the older program of this seed knows. 0: there is none. */
+static unsigned machine_former_version(void)
+{
+	static const unsigned versions[] = {KV_CLUSTER_LINKS, KV_CLUSTER_USERS, KV_CLUSTER_LINKS, 0};
+	return versions[world_seed / 3 % (sizeof versions / sizeof *versions)];
+}
+
+/* Some initial members run the older program, until they are restarted. */
 static unsigned machine_version_max(const struct machine *machine)
 {
 	bool is_former = (world_seed + (uint64_t)(machine - machines.machines)) % 3 == 0;
-	return is_former && machine->boots == 0 && !machine->joins ? KV_CLUSTER_LINKS : 0;
+	return is_former && machine->boots == 0 && !machine->joins ? machine_former_version() : 0;
 }
 
 /* For an initial member, or for a joining node, which names only itself. */
@@ -225,6 +234,7 @@ static void *machine_main(void *argument)
 	struct replica_peer peers[WORLD_NODES_MAX];
 	struct replica_options options = machine_options(machine, peers);
 	struct replica *replica = NULL;
+	machine->is_former = options.version_max != 0;
 	enum err err = replica_open(&options, &replica);
 	if (err != ERR_OK)
 		machine_did_not_open(node, err);
@@ -395,10 +405,16 @@ bool machine_flip_bit(unsigned node)
 
 static void machine_look_at_version(struct machine *machine)
 {
-	if (machine->raised || kv_cluster_version(replica_kv(machine->replica)) != KV_CLUSTER_NEWEST)
+	unsigned version = replica_version_shown(machine->replica);
+	if (version == 0)
 		return;
-	machine->raised = true;
-	counters_add(COUNTER_VERSION_RAISED);
+	if (version != KV_CLUSTER_NEWEST && machine_former_version() == 0)
+		world_fail("%s has version %u, although no member ever ran an older program", machine->name, version);
+	if (version != KV_CLUSTER_NEWEST)
+		machine->was_older = true;
+	else if (!machine->is_newest && (machine->was_older || machine_former_version() == 0))
+		counters_add(machine->was_older ? COUNTER_VERSION_RAISED : COUNTER_FOUNDED_NEWEST);
+	machine->is_newest = machine->is_newest || version == KV_CLUSTER_NEWEST;
 }
 
 void machine_look(unsigned node)
@@ -409,6 +425,10 @@ void machine_look(unsigned node)
 	enum err verdict = replica_verdict(machine_at(node)->replica);
 	if (verdict == ERR_OK)
 		return;
+	if (verdict == ERR_FORMAT_NEWER) {
+		machine_dies(node, "version_unknown");
+		return;
+	}
 	if (verdict != ERR_REMOVED || !checker_was_removed(node))
 		world_fail("n%u believes that it must end: %s", node, err_name(verdict));
 	counters_add(COUNTER_MEMBER_LEARNED);

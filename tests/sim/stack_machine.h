@@ -33,7 +33,9 @@ struct machine {
 	bool excused; /* it may end itself because of a planted fault */
 	bool disk_slow;
 	uint64_t boots;
-	bool raised; /* its state has reached the newest cluster version */
+	bool is_former; /* its program does not know the newest cluster version */
+	bool was_older; /* its state had entries, and an older cluster version */
+	bool is_newest; /* its state has reached the newest cluster version */
 };
 
 struct machine_plan {

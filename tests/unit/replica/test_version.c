@@ -86,13 +86,59 @@ static void remove_member(struct cluster *cluster, size_t by, uint64_t id)
 	assert_int_equal(atomic_load(&answer), 1);
 }
 
-static void a_new_cluster_has_the_newest_version_soon(void **state)
+/* The first version that the node shows. */
+static unsigned first_version(struct replica *replica)
+{
+	unsigned version = 0;
+	for (uint64_t deadline_ns = cluster_soon(); version == 0; cluster_pause()) {
+		assert_true(clock_steady_ns() < deadline_ns);
+		version = status_of(replica).cluster_version;
+	}
+	return version;
+}
+
+static void a_majority_founds_a_cluster_with_the_newest_version(void **state)
 {
 	struct cluster *cluster = *state;
-	begin(cluster, 0, 0, 0);
-	for (size_t i = 0; i < 3; i++)
-		wait_for_version(cluster->nodes[i], KV_CLUSTER_NEWEST);
+	int64_t records = 0;
+	cluster_start(cluster, 0);
+	assert_int_equal(status_of(cluster->nodes[0]).cluster_version, 0);
 	assert_int_equal(held_by(cluster->nodes[0]), 0);
+	cluster_start(cluster, 1);
+	assert_int_equal(first_version(cluster->nodes[0]), KV_CLUSTER_NEWEST);
+	struct kv_view *view = kv_view_open(replica_kv(cluster->nodes[0]));
+	assert_int_equal(kv_converted(view, &records), ERR_NOT_FOUND);
+	kv_view_close(view);
+	assert_int_equal(first_version(cluster->nodes[1]), KV_CLUSTER_NEWEST);
+	assert_int_equal(held_by(cluster->nodes[0]), 0);
+	cluster_start(cluster, 2);
+	assert_int_equal(first_version(cluster->nodes[2]), KV_CLUSTER_NEWEST);
+}
+
+static void an_older_initial_member_that_comes_later_is_refused(void **state)
+{
+	struct cluster *cluster = *state;
+	cluster_start(cluster, 0);
+	cluster_start(cluster, 1);
+	wait_for_version(cluster->nodes[0], KV_CLUSTER_NEWEST);
+	wait_for_version(cluster->nodes[1], KV_CLUSTER_NEWEST);
+	cluster->knows[2] = KV_CLUSTER_USERS;
+	cluster_start(cluster, 2);
+	for (uint64_t end_ns = cluster_soon(); replica_verdict(cluster->nodes[2]) != ERR_FORMAT_NEWER; cluster_pause())
+		assert_true(clock_steady_ns() < end_ns);
+	update(cluster, 2);
+	assert_int_equal(first_version(cluster->nodes[2]), KV_CLUSTER_NEWEST);
+}
+
+/* Either of the two may lead. */
+static void a_founder_takes_the_version_of_an_older_one(void **state)
+{
+	struct cluster *cluster = *state;
+	cluster->knows[0] = KV_CLUSTER_USERS;
+	cluster_start(cluster, 0);
+	cluster_start(cluster, 1);
+	assert_int_equal(first_version(cluster->nodes[0]), KV_CLUSTER_USERS);
+	assert_int_equal(first_version(cluster->nodes[1]), KV_CLUSTER_USERS);
 }
 
 static void it_is_raised_when_the_last_member_is_updated(void **state)
@@ -115,7 +161,9 @@ static void it_is_raised_when_the_last_member_is_updated(void **state)
 static void who_is_silent_holds_it_back_until_it_is_removed(void **state)
 {
 	struct cluster *cluster = *state;
-	begin(cluster, 0, 0, KV_CLUSTER_LINKS);
+	begin(cluster, 0, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS);
+	wait_for_version(cluster->nodes[0], KV_CLUSTER_LINKS);
+	update(cluster, 1);
 	uint64_t third = status_of(cluster->nodes[2]).member_id;
 	cluster_stop(cluster, 2);
 	cluster_leader(cluster);
@@ -163,7 +211,9 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
-	    TEST(a_new_cluster_has_the_newest_version_soon),
+	    TEST(a_majority_founds_a_cluster_with_the_newest_version),
+	    TEST(an_older_initial_member_that_comes_later_is_refused),
+	    TEST(a_founder_takes_the_version_of_an_older_one),
 	    TEST(it_is_raised_when_the_last_member_is_updated),
 	    TEST(who_is_silent_holds_it_back_until_it_is_removed),
 	    TEST(an_older_program_is_refused_once_it_is_raised),

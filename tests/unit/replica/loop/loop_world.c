@@ -64,6 +64,12 @@ static enum err world_members(void *argument, struct arena *arena, struct kv_mem
 	return ERR_OK;
 }
 
+static struct blob *world_first_command(void *argument)
+{
+	(void)argument;
+	return NULL;
+}
+
 static const char *world_unheld(void *argument, uint64_t member, struct arena *arena)
 {
 	return NULL;
@@ -129,6 +135,7 @@ void world_init_promised(struct world *world, size_t voters, uint32_t promised_m
 	                                         .config_changed = world_config_changed,
 	                                         .members = world_members,
 	                                         .unheld = world_unheld,
+	                                         .first_command = world_first_command,
 	                                         .leases = world_leases}};
 	assert_int_equal(loop_new(&options, &world->loop), ERR_OK);
 }
