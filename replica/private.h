@@ -140,6 +140,8 @@ struct replica {
 	struct compactor compactor;                                                /* used by the keeper alone */
 	uint64_t flush_asked_ns, flush_asked_index, reported_ns, reported_applied; /* used by the keeper alone */
 	uint64_t standing_said_ns;
+	uint64_t version_looked_ns, version_said_ns; /* about the version's warning; used by the keeper alone */
+	uint32_t version_said_crc;
 	uint64_t room_looked_ns, room_said_ns, handed_over_ns; /* about the disk; used by the keeper alone */
 	/* When any member led last; 0: never; used by the keeper alone. */
 	uint64_t led_ns;
@@ -306,7 +308,7 @@ bool replica_refused_as_old(struct replica *replica, uint64_t member);
 struct blob *replica_world_first_command(void *argument);
 /* The version for status and metrics. 0: the cluster is new, and this node has not applied its first entry. */
 unsigned replica_version_shown(struct replica *replica);
-void replica_version_review(struct replica *replica, struct arena *arena); /* by the keeper, on a leader */
+void replica_version_review(struct replica *replica, struct arena *arena); /* by the keeper */
 
 /* ---- status.c ---- */
 enum health replica_health(struct replica *replica);

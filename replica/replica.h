@@ -181,7 +181,7 @@ struct replica_member_status {
 	int64_t heard_ns;   /* wall clock of its newest report; self: now */
 	uint64_t checksum, checksum_index;
 	unsigned knows; /* the newest cluster version that it has reported; 0: it has not reported yet */
-	/* Why this node cannot dial it, if TLS, a certificate or its age is the reason: a sentence, static. Else NULL. */
+	/* Why this node cannot dial it, if TLS or its version is the reason: a sentence, static. Else NULL. */
 	const char *trouble;
 	/* The cluster's version cannot be raised until this member is updated, answers, or is removed. */
 	bool holds_version;
@@ -229,6 +229,7 @@ struct replica_status {
 	int64_t certificate_expiry_s; /* of the peer certificate, since 1970; 0: there is none */
 	/* Problems that harm no reads and writes, each on a line, with the remedy. NULL: there are none. */
 	const char *warnings;
+	const char *version_warning;           /* the one of them about permissions that wait for an upgrade; or NULL */
 	const struct replica_backups *backups; /* NULL: it makes none */
 	struct replica_member_status *members;
 	size_t member_count;

@@ -103,6 +103,33 @@ static void status_version(struct replica_status *status)
 	}
 }
 
+/* The members that keep the version below KV_CLUSTER_USERS, each with its remedy. */
+static const char *status_awaited(const struct replica_status *status, struct arena *arena)
+{
+	const char *all = "";
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct replica_member_status *member = &status->members[i];
+		if (member->reachable && member->knows >= KV_CLUSTER_USERS)
+			continue;
+		all = arena_format(arena, "%s%s%s (%s)", all, all[0] != '\0' ? ", " : "it waits for ",
+		                   member->name[0] != '\0' ? member->name : "a new member",
+		                   member->reachable ? "upgrade it" : "start it, or remove it");
+	}
+	return all[0] != '\0' ? all : "it rises in a moment";
+}
+
+static void status_warn_of_version(struct replica_status *status, struct arena *arena)
+{
+	if (status->cluster_version == 0 || status->cluster_version >= KV_CLUSTER_USERS)
+		return;
+	const char *open = status->cluster_version < KV_CLUSTER_FOLDERS
+	                       ? "every client of etcd's API can read and change all files and the members"
+	                       : "clients on other machines have the rights of a certificate without showing one";
+	status->version_warning = arena_format(arena, "while the cluster's version is %u, %s; %s",
+	                                       status->cluster_version, open, status_awaited(status, arena));
+	replica_status_warn(status, status->version_warning, arena);
+}
+
 static void status_members(struct replica *replica, struct kv_view *view, struct arena *arena,
                            struct replica_status *status)
 {
@@ -194,6 +221,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	        replica->options.peer_certificate != NULL ? tls_files_expiry_s(replica->options.peer_certificate) : 0,
 	};
 	status_members(replica, view, arena, &status);
+	status_warn_of_version(&status, arena);
 	enum err err = kv_alarms(view, arena, &status.alarms);
 	(void)err; /* logged; the list stays empty */
 	kv_view_close(view);

@@ -775,6 +775,11 @@ bool kv_reader_knows(struct kv_reader *reader, struct bytes start, struct bytes 
 bool kv_reader_hears(struct kv_reader *reader, struct bytes start, const struct kv_event *event);
 void kv_reader_free(struct kv_reader *reader); /* may be NULL */
 
+/* Below KV_CLUSTER_USERS: a key of the transaction that the caller may use now, and not after the upgrade. Empty: none
+ * was found among its first keys. In the arena. */
+struct bytes kv_forecast(struct kv_view *view, const struct caller *caller, const struct kv_txn *txn,
+                         struct arena *arena);
+
 /* ---- the whole state, in steps ---- */
 
 /* A checksum of what etcd's clients can see at the revisions from their compacted one to `revision`. Members with the

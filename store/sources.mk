@@ -38,6 +38,7 @@ libstore_a_SOURCES = \
 	store/find.c \
 	store/history.c \
 	store/fill.c store/fill.h \
+	store/forecast.c \
 	store/founding.c store/founding.h \
 	store/id.c \
 	store/judge.c store/judge.h \

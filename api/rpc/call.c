@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "api/rpc/counts.h"
+#include "api/rpc/forecast.h"
 #include "api/rpc/gate.h"
 #include "api/service/service.h"
 #include "base/check.h"
@@ -515,6 +516,8 @@ void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_pr
 	own.caller = *call->caller;
 	wait->proposed = then;
 	wait->deed = rpc_deed(command);
+	if (command->kind == KV_COMMAND_TXN)
+		forecast_txn(call, &command->txn);
 	enum err err = replica_queue(call->service->replica, &own, rpc_deadline_ns(call), rpc_is_proposed, wait);
 	if (err == ERR_OK)
 		reactor_finish_with(call->service->reactor, rpc_flush_proposals, call->service->replica);

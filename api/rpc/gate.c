@@ -161,6 +161,10 @@ enum err gate_ask_for_root(struct rpc_call *call)
 	kv_view_close(view);
 	if (err == ERR_PERMISSION)
 		call->refusal = gate_refusal(call);
+	if (err == ERR_OK && !gate_roles_count(call) && !caller_is_like_root(call->caller, KV_CLUSTER_NEWEST)) {
+		const struct refusal refusal = gate_refusal(call);
+		refusal_foretell(&refusal, call->service->refusals, &call->arena);
+	}
 	return err;
 }
 

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "api/rpc/answer.h"
+#include "api/rpc/forecast.h"
 #include "api/rpc/gathering.h"
 #include "api/rpc/range_counts.h"
 #include "base/buffer.h"
@@ -169,8 +170,10 @@ static bool range_passes(struct rpc_call *call)
 
 static void range_wait(struct rpc_call *call, rpc_handler *then)
 {
-	bool local = ((const Etcdserverpb__RangeRequest *)call->request)->serializable;
-	if (local && replica_serves(call->service->replica))
+	const Etcdserverpb__RangeRequest *request = (const Etcdserverpb__RangeRequest *)call->request;
+	const struct kv_range range = rpc_range_of(request).range;
+	forecast_read(call, &range);
+	if (request->serializable && replica_serves(call->service->replica))
 		then(call);
 	else
 		rpc_barrier(call, then);

@@ -28,22 +28,22 @@ static const char *refusal_printable(struct bytes what, struct arena *arena)
 }
 
 /* False: it was told less than a minute ago, or too many others were. */
-static bool refusals_note(struct refusals *refusals, const struct refusal *refusal)
+static bool refusals_note(struct refusal_told *told, const struct refusal *refusal)
 {
 	uint64_t now_ns = clock_steady_ns();
 	uint32_t user = crc32c(refusal->caller->uid, refusal->caller->name);
 	uint64_t hash = (uint64_t)user << 32 | crc32c(refusal->caller->kind, refusal->what);
 	size_t unused = REFUSALS_MAX;
 	for (size_t at = 0; at < REFUSALS_MAX; at++) {
-		if (refusals->told[at].until_ns <= now_ns)
+		if (told[at].until_ns <= now_ns)
 			unused = at;
-		else if (refusals->told[at].hash == hash)
+		else if (told[at].hash == hash)
 			return false;
 	}
 	if (unused == REFUSALS_MAX)
 		return false;
-	refusals->told[unused].hash = hash;
-	refusals->told[unused].until_ns = now_ns + REFUSAL_TOLD_S * CLOCK_NS_PER_S;
+	told[unused].hash = hash;
+	told[unused].until_ns = now_ns + REFUSAL_TOLD_S * CLOCK_NS_PER_S;
 	return true;
 }
 
@@ -74,10 +74,19 @@ void refusal_report(const struct refusal *refusal, struct refusals *refusals, st
 {
 	if (refusals->refused != NULL)
 		refusals->refused(refusals->argument, refusal->caller, refusal->deed, refusal->what);
-	if (refusals_note(refusals, refusal))
+	if (refusals_note(refusals->told, refusal))
 		log_warn("client_refused", "user=%s %s=\"%s\" remedy=\"%s\"", refusal_user(refusal, arena),
 		         refusal->is_method ? "call" : "key", refusal_printable(refusal->what, arena),
 		         refusal_remedy(refusal));
+}
+
+void refusal_foretell(const struct refusal *refusal, struct refusals *refusals, struct arena *arena)
+{
+	if (refusals_note(refusals->foretold, refusal))
+		log_warn("client_will_be_refused",
+		         "user=%s %s=\"%s\" when=\"the cluster's version rises\" remedy=\"%s\"",
+		         refusal_user(refusal, arena), refusal->is_method ? "call" : "key",
+		         refusal_printable(refusal->what, arena), refusal_remedy(refusal));
 }
 
 const char *refusal_tell(const struct refusal *refusal, struct refusals *refusals, struct arena *arena)

@@ -21,9 +21,9 @@ struct refusals {
 	/* Gets the calls of rpc_note(), as in api_options. May be NULL. */
 	void (*called)(void *argument, const struct caller *caller, const char *method, struct bytes what);
 	void *argument;
-	struct {
+	struct refusal_told {
 		uint64_t hash, until_ns;
-	} told[REFUSALS_MAX];
+	} told[REFUSALS_MAX], foretold[REFUSALS_MAX];
 };
 
 struct refusal {
@@ -37,5 +37,7 @@ struct refusal {
 
 /* Logs it, and passes it to the audit log. On the api role. */
 void refusal_report(const struct refusal *refusal, struct refusals *refusals, struct arena *arena);
-/* The same, and makes the text for the client in the arena. Not for those by roles. */
+/* Only logs that an upgraded cluster will refuse this, within the same limits. */
+void refusal_foretell(const struct refusal *refusal, struct refusals *refusals, struct arena *arena);
+/* Like refusal_report(), and makes the text for the client in the arena. Not for those by roles. */
 const char *refusal_tell(const struct refusal *refusal, struct refusals *refusals, struct arena *arena);

@@ -1,5 +1,6 @@
 # Clients of etcd, existing ones and our own. Each script runs alone, and skips itself if a package is missing.
 CLIENTS_TESTS = tests/clients/test_certificates.py tests/clients/test_etcd_snapshot.py \
+	tests/clients/test_founding.py tests/clients/test_upgrade_second.py \
 	tests/clients/test_former_commands.py tests/clients/test_kubeadm.py tests/clients/test_lock.py \
 	tests/clients/test_expiry.py tests/clients/test_metrics_port.py \
 	tests/clients/test_python_etcd3.py tests/clients/test_stop.py tests/clients/test_tls.py \

@@ -28,7 +28,7 @@ from ledger import Ledger  # noqa: E402
 from recorder import Recorder  # noqa: E402
 
 PATIENCE = 60
-FORMER_VERSION = 5  # The cluster version that members with the earlier program know.
+FORMER_VERSION = 5  # The cluster version that the earlier programs begin with.
 CHANGES = 100  # Changes that a watcher must get over a restart in place.
 MARK_EVERY = 1024  # Entries between two checksums that members compare.
 SAVE_SECONDS, PUT_SECONDS = 0.3, 0.2  # Pauses between the writes of one writer; each change is looked up in the end.
@@ -52,9 +52,9 @@ KEYS = (b"set/no/path", b"/set//empty", b"/set/plain/below", "/set/größe".enco
 class Former(Cluster):
     """The program of each node is a symbolic link, which first points to the earlier program."""
 
-    def __init__(self, programs, **options):
+    def __init__(self, commit, **options):
         super().__init__(3, starts=False, **options)
-        self.programs = programs
+        self.programs, self.version = former.programs(commit), former.KNOWS[commit]
 
     def __enter__(self):
         super().__enter__()
@@ -62,6 +62,9 @@ class Former(Cluster):
             self.give(node, self.programs)
         try:
             self.start()
+            if self.version > FORMER_VERSION:
+                until(lambda: all(" records_converted " in load(node.log) for node in self), PATIENCE,
+                      "the earlier program has raised the version")
         except BaseException as error:
             self.__exit__(Failure, error, None)
             raise
@@ -165,7 +168,7 @@ class Upgrade(Exercise):
         formers = {each.name for each in self.cluster if is_former(each)}
         until(lambda: _holders(node) == formers, PATIENCE,
               f"{node.name} shows that {formers} hold back the cluster version")
-        expect(node.status()["cluster_version"] == FORMER_VERSION,
+        expect(node.status()["cluster_version"] == self.cluster.version,
                f"{node.name} must keep the cluster version of the others")
         for each in self.cluster:
             self.picture.expect_hash_at(each)
@@ -299,8 +302,12 @@ def the_former_program_refuses_what_it_does_not_know(cluster):
     node.start().wait_ready()
 
 
-if __name__ == "__main__":
+def main(commit):
     require("setfacl", "setfattr", "git", "autoreconf")
-    run(Former(former.programs(), watch_progress_notify_interval=NOTICES),
+    run(Former(commit, watch_progress_notify_interval=NOTICES),
         a_cluster_is_upgraded_node_by_node_under_load, the_former_command_line_goes_on_working,
         the_former_program_refuses_what_it_does_not_know)
+
+
+if __name__ == "__main__":
+    main(former.FIRST)

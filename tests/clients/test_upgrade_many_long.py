@@ -138,4 +138,4 @@ def _expect_whole(upgrade, cluster, history):
 if __name__ == "__main__":
     require("git", "autoreconf")
     harness.SCRIPT_SECONDS_MAX = PATIENCE
-    run(Former(former.programs()), a_large_cluster_is_upgraded_in_place)
+    run(Former(former.FIRST), a_large_cluster_is_upgraded_in_place)

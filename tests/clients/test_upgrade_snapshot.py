@@ -38,4 +38,4 @@ def a_former_member_takes_a_snapshot_of_an_upgraded_leader(cluster):
 
 if __name__ == "__main__":
     require("setfacl", "setfattr", "git", "autoreconf")
-    run(Former(former.programs(), snapshot_count=LOG_KEPT), a_former_member_takes_a_snapshot_of_an_upgraded_leader)
+    run(Former(former.FIRST, snapshot_count=LOG_KEPT), a_former_member_takes_a_snapshot_of_an_upgraded_leader)

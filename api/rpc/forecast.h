@@ -1,0 +1,8 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* While an upgrade waits for a member, logs the clients that the newer permissions will refuse. Changes no answer. */
+#pragma once
+
+#include "api/rpc/call.h"
+
+void forecast_txn(const struct rpc_call *call, const struct kv_txn *txn);
+void forecast_read(const struct rpc_call *call, const struct kv_range *range);
