@@ -42,7 +42,7 @@ def start(nodes, programs):
 def expect_closed(node):
     for words in CLOSED:
         expect(is_refused(node, *words), f"{node.name} must refuse {words}")
-    expect(load(node / ".etcfs/health") == "healthy\n", f"{node.name} has no warning")
+    until(lambda: load(node / ".etcfs/health") == "healthy\n", SECONDS, f"{node.name} is healthy, without a warning")
 
 
 def a_majority_founds_a_cluster_and_refuses_older_programs(_):

@@ -33,6 +33,8 @@ CHANGES = 100  # Changes that a watcher must get over a restart in place.
 MARK_EVERY = 1024  # Entries between two checksums that members compare.
 SAVE_SECONDS, PUT_SECONDS = 0.3, 0.2  # Pauses between the writes of one writer; each change is looked up in the end.
 IN_THE_WAY = 3  # The exit status of a daemon that a restart would not help.
+REFUSALS = {former.FIRST: "this data was written by a newer version of etcfsd: start that one",
+            former.SECOND: "a newer version of etcfsd wrote this data: start that version"}
 
 # The earlier program writes every kind of file and attribute.
 FILES = """
@@ -54,7 +56,7 @@ class Former(Cluster):
 
     def __init__(self, commit, **options):
         super().__init__(3, starts=False, **options)
-        self.programs, self.version = former.programs(commit), former.KNOWS[commit]
+        self.commit, self.programs, self.version = commit, former.programs(commit), former.KNOWS[commit]
 
     def __enter__(self):
         super().__enter__()
@@ -296,8 +298,7 @@ def the_former_program_refuses_what_it_does_not_know(cluster):
     cluster.give(node, cluster.programs)
     expect(node.start().process.wait(PATIENCE) == IN_THE_WAY,
            f"the daemon must end with status {IN_THE_WAY}, not {node.process.returncode}")
-    expect("this data was written by a newer version of etcfsd: start that one" in node.log_tail(),
-           "the log gives the reason")
+    expect(REFUSALS[cluster.commit] in node.log_tail(), "the log gives the reason")
     cluster.give(node, BUILDDIR)
     node.start().wait_ready()
 
