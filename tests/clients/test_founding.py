@@ -68,10 +68,15 @@ def an_upgrade_that_waits_says_so_and_its_backup_is_restored_closed(_):
     with Cluster(3, starts=False) as cluster, Cluster(1, starts=False) as restored:
         n1, n2, n3 = cluster
         programs, backup = former.programs(former.SECOND), cluster.folder / "backup"
+        copy = n1.options["copy_to"] = n1.folder / "copy"
         start([n1, n2], programs)
         sh(f"{FILES} && '{programs / 'etcfs'}' --data-dir '{n1.data}' backup '{backup}'", cwd=n1.mount)
+        until((copy / "files/motd").exists, SECONDS, "the earlier program has made a local copy")
         n1.stop()
         start([n1], BUILDDIR)
+        sh("echo later >later", cwd=n1.mount)
+        until((copy / "files/later").exists, SECONDS, "the local copy is continued")
+        expect(load(copy / "files/shadow") == "secret\n", "the local copy still has the earlier files")
         waits = "all files and the members; it waits for n3 (start it, or remove it)"
         until(lambda: waits in load(n1.log), SECONDS, "the log says what is open")
         expect(waits in n1.etcfs("status"), "the status says it")
