@@ -479,8 +479,7 @@ struct kv; /* the store, for readers */
 
 /* The version never decreases, so whatever it allows stays allowed. ON_ANY_THREAD */
 enum kv_cluster_version kv_cluster_version(struct kv *kv);
-/* The version by whose rules callers are judged. The first entry of the log decides the version of a new cluster. Until
- * it is applied, a node sends only what the oldest version understands, and allows only what the newest one allows. */
+/* The version by whose rules callers are judged: the newest one until the log's first entry has decided it. */
 struct kv_view;
 enum kv_cluster_version kv_rules_version(const struct kv_view *view);
 
@@ -775,8 +774,7 @@ bool kv_reader_knows(struct kv_reader *reader, struct bytes start, struct bytes 
 bool kv_reader_hears(struct kv_reader *reader, struct bytes start, const struct kv_event *event);
 void kv_reader_free(struct kv_reader *reader); /* may be NULL */
 
-/* Below KV_CLUSTER_USERS: a key of the transaction that the caller may use now, and not after the upgrade. Empty: none
- * was found among its first keys. In the arena. */
+/* Below KV_CLUSTER_USERS: one of the first keys that the caller may use now, and not after the upgrade; or empty. */
 struct bytes kv_forecast(struct kv_view *view, const struct caller *caller, const struct kv_txn *txn,
                          struct arena *arena);
 
