@@ -507,6 +507,29 @@ void rocksdb_compact_range_cf(rocksdb_t *rocks, rocksdb_column_family_handle_t *
 	check(error == NULL);
 }
 
+rocksdb_compactoptions_t *rocksdb_compactoptions_create(void)
+{
+	return memory_new(1);
+}
+
+void rocksdb_compactoptions_destroy(rocksdb_compactoptions_t *options)
+{
+	free(options);
+}
+
+void rocksdb_compact_range_cf_opt(rocksdb_t *rocks, rocksdb_column_family_handle_t *family,
+                                  rocksdb_compactoptions_t *options, const char *begin, size_t begin_size,
+                                  const char *end, size_t end_size)
+{
+	(void)options;
+	rocksdb_compact_range_cf(rocks, family, begin, begin_size, end, end_size);
+}
+
+uint64_t rocksdb_get_latest_sequence_number(rocksdb_t *rocks)
+{
+	return rocks->newest;
+}
+
 /* ---- checkpoints ---- */
 
 rocksdb_checkpoint_t *rocksdb_checkpoint_object_create(rocksdb_t *rocks, char **error)

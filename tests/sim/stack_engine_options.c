@@ -151,6 +151,7 @@ rocksdb_filterpolicy_t *rocksdb_filterpolicy_create_ribbon_hybrid(double bits, i
 		(void)value;                                                                                           \
 	}
 
+ENGINE_IGNORES(rocksdb_compactoptions_set_bottommost_level_compaction, rocksdb_compactoptions_t, unsigned char)
 ENGINE_IGNORES(rocksdb_options_set_create_missing_column_families, rocksdb_options_t, unsigned char)
 ENGINE_IGNORES(rocksdb_options_set_paranoid_checks, rocksdb_options_t, unsigned char)
 ENGINE_IGNORES(rocksdb_options_set_atomic_flush, rocksdb_options_t, unsigned char)
@@ -182,3 +183,47 @@ ENGINE_IGNORES(rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in
 ENGINE_IGNORES(rocksdb_block_based_options_set_block_cache, rocksdb_block_based_table_options_t, rocksdb_cache_t *)
 ENGINE_IGNORES(rocksdb_block_based_options_set_filter_policy, rocksdb_block_based_table_options_t,
                rocksdb_filterpolicy_t *)
+
+/* ---- table files: the engine has none, and reads keep none alive ---- */
+
+int rocksdb_property_int(rocksdb_t *rocks, const char *name, uint64_t *ret_value)
+{
+	(void)name;
+	*ret_value = rocksdb_get_latest_sequence_number(rocks);
+	return 0;
+}
+
+const rocksdb_livefiles_t *rocksdb_livefiles(rocksdb_t *rocks)
+{
+	(void)rocks;
+	return NULL;
+}
+
+void rocksdb_livefiles_destroy(const rocksdb_livefiles_t *files)
+{
+	(void)files;
+}
+
+int rocksdb_livefiles_count(const rocksdb_livefiles_t *files)
+{
+	(void)files;
+	return 0;
+}
+
+const char *rocksdb_livefiles_name(const rocksdb_livefiles_t *files, int index)
+{
+	(void)files;
+	(void)index;
+	abort();
+}
+
+const char *rocksdb_livefiles_column_family_name(const rocksdb_livefiles_t *files, int index)
+{
+	return rocksdb_livefiles_name(files, index);
+}
+
+const char *rocksdb_livefiles_largestkey(const rocksdb_livefiles_t *files, int index, size_t *ret_size)
+{
+	(void)ret_size;
+	return rocksdb_livefiles_name(files, index);
+}
