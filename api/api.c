@@ -88,6 +88,7 @@ static enum err api_open_sets(struct api *api, const struct api_options *options
 	struct connection_set *clients = api_connections(api, API_CLIENTS),
 	                      *metrics = api_connections(api, API_METRICS);
 	clients->names_users = options->names_users;
+	clients->admin_names = options->admin_names;
 	if (metrics->count_max > clients->count_max / API_CLIENTS_PER_MONITOR)
 		metrics->count_max = clients->count_max / API_CLIENTS_PER_MONITOR;
 	return ERR_OK;

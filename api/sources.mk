@@ -73,6 +73,7 @@ libapi_rpc_a_SOURCES = \
 	api/rpc/range_counts.c api/rpc/range_counts.h \
 	api/rpc/status.c api/rpc/refusal.c api/rpc/refusal.h \
 	api/rpc/forecast.c api/rpc/forecast.h \
+	api/rpc/rank.c api/rpc/rank.h \
 	api/rpc/rows.h \
 	api/rpc/rpc.h \
 	api/rpc/table.c api/rpc/table.h \

@@ -158,15 +158,19 @@ enum cli_exit command_cert_user(const struct invocation *invocation, struct aren
 		                    "with '.' or '-'",
 		                    name);
 	request.directory = arena_format(arena, "%s/%s", request.ca_directory, name);
+	request.is_admin = invocation->admin || issue_replaces_admin(&request);
 	if (issue_pair(&request, &expiry_s, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	terminal_print("%s has the certificate of the user %s, valid until %s.\n"
-	               "\n"
+	terminal_print("%s has the certificate of the user %s, valid until %s.\n", request.directory, name,
+	               cert_day(expiry_s, arena));
+	if (request.is_admin)
+		terminal_print("It is an administrator's%s: whoever has its key is root of all files.\n",
+		               invocation->admin ? "" : ", like the one that it replaces");
+	terminal_print("\n"
 	               "Clients on other machines use it like this:\n"
 	               "  etcfs --endpoint https://10.0.0.1:2379 --certificates %s status\n"
 	               "  etcdctl --endpoints https://10.0.0.1:2379 --cacert %s/ca.crt \\\n"
 	               "    --cert %s/user.crt --key %s/user.key get /motd\n",
-	               request.directory, name, cert_day(expiry_s, arena), request.directory, request.directory,
-	               request.directory, request.directory);
+	               request.directory, request.directory, request.directory, request.directory);
 	return EXIT_OK;
 }

@@ -28,7 +28,7 @@ struct invocation {
 	const char *passphrase_file, *from, *with;
 	bool with_secrets;
 	bool history, etcd, bare;
-	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, help, version;
+	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
 
 /* Runs a command that was parsed. Prints its errors. */

@@ -94,7 +94,8 @@ const struct command commands[] = {
      "  etcfs member read-only web7\n",
      command_member_read_only},
     {"member read-write", "NAME", 1, 1, "t", "let a member change files again",
-     "Undoes etcfs member read-only. Run it on a member that may change files.\n"
+     "Undoes etcfs member read-only. Run it as root on a member that may change files, or with\n"
+     "the certificate of an administrator.\n"
      "\n"
      "Example\n"
      "  etcfs member read-write web7\n",
@@ -465,12 +466,17 @@ const struct command commands[] = {
      "  etcfs cert node n1 10.0.0.1\n"
      "  etcfs cert node n2 10.0.0.2 n2.example.com\n",
      command_cert_node},
-    {"cert user", "NAME", 1, 1, "D", "make or renew the certificate of a client",
+    {"cert user", "NAME", 1, 1, "DU", "make or renew the certificate of a client",
      "Makes the directory NAME below that of the CA, with user.crt, user.key and ca.crt. Clients\n"
      "on other machines need them. If users are enabled, NAME is the user that the client is.\n"
      "\n"
-     "Example\n"
+     "Such a client reads what everybody may read, and uses the keys that clients made. With\n"
+     "--admin it is root of all files, and manages users, members and backups. A renewal keeps\n"
+     "that. To take it away, revoke the certificate, and remove the directory.\n"
+     "\n"
+     "Examples\n"
      "  etcfs cert user alice\n"
+     "  etcfs cert user --admin bob\n"
      "  etcfs --endpoint https://10.0.0.1:2379 --certificates certificates/alice status\n",
      command_cert_user},
     {"version", "", 0, 0, "", "print the version of this program", "Prints the version of this program.\n",
@@ -521,6 +527,7 @@ const struct command_option command_options[] = {
     {"--ttl", "TIME", 'e', 0, offsetof(struct invocation, ttl), "remove the key after this time: 30s, 5m, 1h30m"},
     {"--lease", "ID", 'e', 0, offsetof(struct invocation, lease), "remove the key with this lease"},
     {"--read-only", NULL, 'o', 0, offsetof(struct invocation, read_only), "the member may change nothing"},
+    {"--admin", NULL, 'U', 0, offsetof(struct invocation, admin), "for an administrator: root of all files"},
     {"--force", NULL, 'f', 0, offsetof(struct invocation, force), "revoke even if programs lose locks"},
     {"--force", NULL, 'F', 0, offsetof(struct invocation, force), "replace existing files"},
     {"--dir", "DIR", 'D', 0, offsetof(struct invocation, directory),

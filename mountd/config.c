@@ -439,6 +439,13 @@ static enum err config_tls(struct option_set *set, struct config *config, struct
 	if (tls->crl_file != NULL && !tls->wants_certificate)
 		return problem_set(problem, "%s needs --trusted-ca-file: without it, no client shows a certificate",
 		                   option_origin(set, OPTION_CLIENT_CRL_FILE));
+	if (option_is_given(set, OPTION_CLIENT_CERT_ADMIN_CN)) {
+		config->admin_names = setting_list(option_text(set, OPTION_CLIENT_CERT_ADMIN_CN), &set->arena).words;
+		if (tls->ca_file == NULL) /* a public CA certifies the name of anybody's host */
+			return problem_set(problem, "%s needs an https URL for clients, and --certificates or %s",
+			                   option_origin(set, OPTION_CLIENT_CERT_ADMIN_CN),
+			                   option_flag(OPTION_TRUSTED_CA_FILE));
+	}
 	return config_tls_versions(set, tls, problem);
 }
 

@@ -57,6 +57,7 @@ struct config {
 	bool has_tls_port;                                  /* one of all these is https */
 	struct tls_options tls;                             /* of these */
 	bool client_cert_auth;                              /* as names_users in struct api_options */
+	const char *const *admin_names;                     /* as in struct api_options */
 	bool has_token_key;                                 /* tokens are JSON Web Tokens */
 	struct sign_options token_key;                      /* of these */
 	uint64_t token_ttl_s;                               /* as in struct api_options */

@@ -115,6 +115,7 @@ static enum err node_open_api(const struct config *config, struct node *node)
 	    .listen_count = count,
 	    .tls = config->has_tls_port ? &config->tls : NULL,
 	    .names_users = config->client_cert_auth,
+	    .admin_names = config->admin_names,
 	    .read_timeout_ms = config->read_timeout_ms,
 	    .write_timeout_ms = config->write_timeout_ms,
 	    .election_timeout_ms = config->election_timeout_ms,

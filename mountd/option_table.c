@@ -152,6 +152,9 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(CLIENT_CERT_AUTH, "client-cert-auth", NULL, "false", CLIENTS,
         "Accept only clients on https URLs that have a certificate: of --trusted-ca-file, or else of\n"
         "the CAs of this system. If users are enabled, the common name (CN) is the client's user."),
+    ROW(CLIENT_CERT_ADMIN_CN, "client-cert-admin-cn", "NAME,...", NULL, CLIENTS,
+        "Client certificates with these common names are administrators, too, like those of\n"
+        "`etcfs cert user --admin`: they are root of all files, and manage users and backups."),
     ROW(CLIENT_CRL_FILE, "client-crl-file", "FILE", NULL, CLIENTS,
         "Refuse the client certificates that this list revokes (PEM or DER)."),
     ROW(CIPHER_SUITES, "cipher-suites", "NAME,...", NULL, CLIENTS,

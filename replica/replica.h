@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "replica/types/types.h"
 #include "store/kv.h"
+#include "tls/tls.h"
 
 struct replica;
 
@@ -115,6 +116,12 @@ enum err replica_lease(struct replica *replica, enum replica_lease_ask ask, int6
  * ERR_INVALID (see the fields of replica_change), ERR_BUSY, ERR_STOPPED, ERR_DAMAGED. ON_ANY_THREAD */
 enum err replica_change(struct replica *replica, const struct replica_change *change, uint64_t deadline_ns,
                         replica_changed done, void *argument) MUST_USE;
+
+/* Members that only read, as soon as this node's log says so. ON_ANY_THREAD */
+bool replica_has_readers(struct replica *replica);
+bool replica_is_reader(struct replica *replica, uint64_t member);
+/* Whether a peer URL of such a member has one of these hosts. Also true if the members cannot be read. */
+bool replica_has_reader_among(struct replica *replica, struct tls_hosts *hosts);
 
 /* Whether all members know peer URLs with https, so that a member may have one. ON_ANY_THREAD */
 static inline bool replica_knows_https(struct replica *replica)

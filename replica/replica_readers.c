@@ -13,7 +13,36 @@
 
 bool replica_reads_only(struct replica *replica)
 {
-	return readers_have(replica->readers, replica->identity.member);
+	return replica_is_reader(replica, replica->identity.member);
+}
+
+bool replica_is_reader(struct replica *replica, uint64_t member)
+{
+	return readers_have(replica->readers, member);
+}
+
+bool replica_has_readers(struct replica *replica)
+{
+	uint64_t ids[LIMIT_MEMBERS];
+	return readers_list(replica->readers, ids) != 0;
+}
+
+bool replica_has_reader_among(struct replica *replica, struct tls_hosts *hosts)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_member_list list = {0};
+	char host[ADDRESS_HOST_BYTES_MAX + 1];
+	if (!replica_has_readers(replica))
+		return false;
+	bool has = replica_world_members(replica, &arena, &list, NULL) != ERR_OK;
+	for (size_t i = 0; i < list.count && !has; i++) {
+		const char *urls = replica_is_reader(replica, list.members[i].id) ? list.members[i].peer_urls : NULL;
+		while (urls != NULL && !has) {
+			urls = address_next_host(urls, host);
+			has = tls_hosts_cover(hosts, host);
+		}
+	}
+	return has;
 }
 
 static void replica_tell_rights(struct replica *replica, bool reads_only)

@@ -17,6 +17,7 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/file.h"
+#include "tls/private.h"
 
 enum {
 	ISSUE_SERIAL_BITS = 127, /* RFC 5280 §4.1.2.2: positive, at most 20 bytes */
@@ -211,7 +212,7 @@ static X509 *ca_new(EVP_PKEY *key, unsigned days)
 	int good = RAND_bytes(tail, sizeof tail);
 	check(good == 1);
 	/* Two CAs with the same name would be hard to tell apart. */
-	snprintf(name, sizeof name, "etcfs CA %02x%02x%02x%02x", tail[0], tail[1], tail[2], tail[3]);
+	snprintf(name, sizeof name, CERTIFICATE_CA_PREFIX "%02x%02x%02x%02x", tail[0], tail[1], tail[2], tail[3]);
 	X509 *ca = certificate_new(name, key, days);
 	check(ca != NULL);
 	X509_set_issuer_name(ca, X509_get_subject_name(ca));
@@ -358,6 +359,19 @@ static enum err pair_set_hosts(X509 *certificate, const struct issue_request *re
 	return err;
 }
 
+static enum err pair_mark_admin(X509 *certificate, const struct issue_request *request, struct problem *problem)
+{
+	int good = X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_organizationalUnitName,
+	                                      MBSTRING_UTF8, (const unsigned char *)CERTIFICATE_ADMIN_UNIT, -1, 0, 0);
+	check(good == 1);
+	if (certificate_kind(certificate) == TLS_KIND_ADMIN)
+		return ERR_OK;
+	return problem_set(problem,
+	                   "etcfs has not made the CA in %s, so --admin has no effect: leave it out, and give the "
+	                   "nodes --client-cert-admin-cn %s",
+	                   request->ca_directory, request->name);
+}
+
 /* ERR_INVALID: the name or a host is not valid. */
 static enum err pair_sign(const struct issue_request *request, const struct ca *ca, EVP_PKEY *key,
                           X509 **ret_certificate, struct problem *problem)
@@ -377,6 +391,8 @@ static enum err pair_sign(const struct issue_request *request, const struct ca *
 	certificate_set_extension(certificate, ca->certificate, NID_subject_key_identifier, "hash");
 	certificate_set_extension(certificate, ca->certificate, NID_authority_key_identifier, "keyid");
 	enum err err = pair_set_hosts(certificate, request, problem);
+	if (err == ERR_OK && request->is_admin)
+		err = pair_mark_admin(certificate, request, problem);
 	if (err == ERR_OK && X509_sign(certificate, ca->key, EVP_sha256()) == 0)
 		err = problem_set(problem, "the key of the CA in %s cannot sign: use an ECDSA or RSA key",
 		                  request->ca_directory);
@@ -424,4 +440,17 @@ enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, 
 	EVP_PKEY_free(key);
 	ca_fini(&ca);
 	return err;
+}
+
+bool issue_replaces_admin(const struct issue_request *request)
+{
+	AUTO_ARENA struct arena arena;
+	arena_init(&arena);
+	BIO *file = BIO_new_file(arena_format(&arena, "%s/%s.crt", request->directory, request->stem), "re");
+	X509 *certificate = file != NULL ? PEM_read_bio_X509(file, NULL, ca_no_password, NULL) : NULL;
+	bool is_admin = certificate != NULL && certificate_kind(certificate) == TLS_KIND_ADMIN;
+	ERR_clear_error();
+	X509_free(certificate);
+	BIO_free(file);
+	return is_admin;
 }

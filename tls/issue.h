@@ -9,6 +9,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -35,7 +36,10 @@ struct issue_request {
 	const char *const *hosts; /* host names and addresses; one that is there twice counts once */
 	size_t host_count;        /* 0: the certificate is only for a client; else for servers and clients */
 	unsigned days;            /* but not longer than the CA */
+	bool is_admin;            /* see TLS_KIND_ADMIN; refused if the CA is a foreign one */
 };
 
 /* Makes a new pair, or replaces it. ERR_INVALID with the problem. */
 enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, struct problem *ret_problem) MUST_USE;
+/* Whether the certificate that this request would replace is an administrator's. */
+bool issue_replaces_admin(const struct issue_request *request);

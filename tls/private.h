@@ -13,6 +13,10 @@ SSL *tls_session(const struct tls *tls);
 const char *tls_offered(const struct tls *tls); /* by tls_offer(); or NULL */
 /* The fault behind the verdict on a certificate (X509_V_…), or behind an error of OpenSSL. */
 enum tls_fault tls_fault_of(long verdict, unsigned long error, bool *ret_by_other);
+/* ---- certificate.c ---- */
+#define CERTIFICATE_CA_PREFIX "etcfs CA "             /* of the common name of a CA that issue_ca() makes */
+#define CERTIFICATE_ADMIN_UNIT "etcfs administrators" /* the organizational unit in the subject of an administrator */
+enum tls_kind certificate_kind(const X509 *certificate);
 /* ---- crl.c ---- */
 /* Appends all lists of the file, and on failure perhaps some. ERR_INVALID with the problem. */
 enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem) MUST_USE;

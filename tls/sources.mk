@@ -1,6 +1,7 @@
 # The files of tls/.
 noinst_LIBRARIES += libtls.a
 libtls_a_SOURCES = \
+	tls/certificate.c \
 	tls/context.c \
 	tls/crl.c \
 	tls/expiry.c \

@@ -157,3 +157,18 @@ bool tls_is_past(int64_t expiry_s);
 bool tls_covers(const struct tls *tls, const char *host);
 /* The protocol that ALPN chose; empty: none. */
 struct bytes tls_protocol(const struct tls *tls);
+
+/* Of the other side's certificate. */
+enum tls_kind {
+	TLS_KIND_NONE,    /* it has shown none */
+	TLS_KIND_OWN,     /* its CA was made by issue_ca() */
+	TLS_KIND_ADMIN,   /* the same, and it was issued for an administrator */
+	TLS_KIND_FOREIGN, /* of any other CA */
+};
+enum tls_kind tls_kind(const struct tls *tls);
+
+/* The hosts that the other side's certificate covers. They outlive the session. NULL: it names none. */
+struct tls_hosts;
+struct tls_hosts *tls_hosts_new(const struct tls *tls);
+bool tls_hosts_cover(struct tls_hosts *hosts, const char *host);
+void tls_hosts_free(struct tls_hosts *hosts); /* may be NULL */

@@ -39,8 +39,8 @@ const struct rpc_method control_methods[] = {
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
     {CHANGE(lease_keep, USER), LONG},
-    {CHANGE(member_change, ROOT)},
-    {CHANGE(leader_move, ROOT)},
+    {CHANGE(member_change, OPERATOR)},
+    {CHANGE(leader_move, OPERATOR)},
 };
 const size_t control_method_count = sizeof control_methods / sizeof *control_methods;
 

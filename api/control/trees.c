@@ -269,11 +269,7 @@ static struct planned *planned_new(struct rpc_call *call, rpc_plan_make *make, r
 
 static void planned_start(struct rpc_call *call, rpc_plan_make *make, rpc_make *answer)
 {
-	enum err err = gate_ask_for_all_files(call); /* they may get any owner and mode */
-	if (err == ERR_OK)
-		rpc_plan_begin(call, &planned_new(call, make, answer)->plan);
-	else
-		rpc_fail(call, err);
+	rpc_plan_begin(call, &planned_new(call, make, answer)->plan);
 }
 
 /* ---- restore ---- */
@@ -669,7 +665,7 @@ void control_amend(struct rpc_call *call)
 	bool is_user = call->caller->kind == CALLER_CLIENT && tree_judges(call, view);
 	kv_view_close(view);
 	if (!is_user) {
-		if (rpc_is_for_caller(call))
+		if (rpc_is_for_caller(call, RPC_NEEDS_ROOT))
 			planned_start(call, amend_make, apply_answer);
 		return;
 	}

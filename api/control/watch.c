@@ -95,7 +95,7 @@ static void watch_lost(struct events_watch *events, enum err err, int64_t compac
 
 /* ---- life ---- */
 
-/* Each event is judged for itself. But a watch ends with its token. */
+/* Each event is judged for itself. But a watch ends with its user. */
 static bool watch_judge(struct guarded *guarded)
 {
 	struct watch *watch = (struct watch *)((char *)guarded - offsetof(struct watch, guarded));

@@ -10,6 +10,7 @@
 #include "api/rpc/answer.h"
 #include "api/rpc/gate.h"
 #include "api/rpc/password.h"
+#include "api/rpc/rank.h"
 #include "api/rpc/rows.h"
 #include "base/base64.h"
 #include "base/log.h"
@@ -510,7 +511,7 @@ static enum err auth_user_get(struct rpc_call *call, struct kv_view *view, void 
 	Etcdserverpb__AuthUserGetResponse *answer = response;
 	struct bytes name = bytes_of_string(((const Etcdserverpb__AuthUserGetRequest *)call->request)->name);
 	struct kv_user user = {0};
-	enum err err = gate_ask_for_root(call);
+	enum err err = rank_check(call, RPC_NEEDS_ROOT);
 	if (err != ERR_OK && (err == ERR_NO_USER || !bytes_equal(name, call->caller->name)))
 		return err;
 	err = kv_user(view, name, &call->arena, &user);
@@ -549,7 +550,7 @@ static enum err auth_role_get(struct rpc_call *call, struct kv_view *view, void 
 	Etcdserverpb__AuthRoleGetResponse *answer = response;
 	struct bytes name = bytes_of_string(((const Etcdserverpb__AuthRoleGetRequest *)call->request)->role);
 	struct kv_role role = {0};
-	enum err err = gate_ask_for_root(call);
+	enum err err = rank_check(call, RPC_NEEDS_ROOT);
 	if (err != ERR_OK && (err == ERR_NO_USER || !auth_has_role(call, view, name)))
 		return err;
 	err = kv_role(view, name, &call->arena, &role);

@@ -10,6 +10,7 @@
 #include "api/rpc/counts.h"
 #include "api/rpc/forecast.h"
 #include "api/rpc/gate.h"
+#include "api/rpc/rank.h"
 #include "api/service/service.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -69,8 +70,14 @@ void rpc_set_token(struct rpc_call *call, struct bytes text)
 {
 	const struct bytes kind = BYTES_LITERAL("Bearer ");
 	struct bytes token = bytes_have_prefix(text, kind) ? bytes_from(text, kind.size) : text;
-	if (token.size != 0)
-		call->token = bytes_of(memory_dup(token.data, token.size), token.size);
+	if (token.size == 0)
+		return;
+	call->token = bytes_of(memory_dup(token.data, token.size), token.size);
+	if (call->credentials->certificate == TLS_KIND_ADMIN) { /* who logs in wants to be that user */
+		call->named = *call->caller;
+		call->named.obeys_roles = true;
+		call->caller = &call->named;
+	}
 }
 
 void rpc_restart_timeout(struct rpc_call *call)
@@ -304,11 +311,10 @@ bool rpc_send_asked(struct rpc_call *call, const ProtobufCMessage *message)
 
 void rpc_fail(struct rpc_call *call, enum err err)
 {
+	bool by_roles = gate_roles_count(call);
+	call->err = err = by_roles ? gate_report(call, err) : err;
 	struct rpc_status status = rpc_status_of(err);
-	call->err = err;
-	if (gate_roles_count(call))
-		gate_report(call, err);
-	else if (err == ERR_PERMISSION && call->refusal.deed != NULL)
+	if (!by_roles && err == ERR_PERMISSION && call->refusal.deed != NULL)
 		call->detail = status.message = refusal_tell(&call->refusal, call->service->refusals, &call->arena);
 	if (err == ERR_TIMEOUT && clock_steady_ns() >= call->deadline_ns)
 		rpc_expire(call);
@@ -331,9 +337,9 @@ enum err rpc_refuse(struct rpc_call *call, const char *deed, struct bytes key)
 	return ERR_PERMISSION;
 }
 
-bool rpc_is_for_caller(struct rpc_call *call)
+bool rpc_is_for_caller(struct rpc_call *call, enum rpc_need need)
 {
-	enum err err = gate_ask_for_root(call);
+	enum err err = rank_check(call, need);
 	if (err != ERR_OK)
 		rpc_fail(call, err);
 	return err == ERR_OK;
@@ -518,7 +524,9 @@ void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_pr
 	wait->deed = rpc_deed(command);
 	if (command->kind == KV_COMMAND_TXN)
 		forecast_txn(call, &command->txn);
-	enum err err = replica_queue(call->service->replica, &own, rpc_deadline_ns(call), rpc_is_proposed, wait);
+	enum err err = rank_check_write(call);
+	if (err == ERR_OK)
+		err = replica_queue(call->service->replica, &own, rpc_deadline_ns(call), rpc_is_proposed, wait);
 	if (err == ERR_OK)
 		reactor_finish_with(call->service->reactor, rpc_flush_proposals, call->service->replica);
 	else
@@ -559,9 +567,11 @@ void rpc_change(struct rpc_call *call, const struct replica_change *change, rpc_
 	rpc_note_change(call, change);
 	struct rpc_wait *wait = rpc_wait_new(call);
 	wait->changed = then;
-	enum err err = change->kind == REPLICA_LEAD
-	                   ? replica_lead(replica, change->id, rpc_deadline_ns(call), rpc_is_changed, wait)
-	                   : replica_change(replica, change, rpc_deadline_ns(call), rpc_is_changed, wait);
+	enum err err = rank_check_change(call, change);
+	if (err == ERR_OK && change->kind == REPLICA_LEAD)
+		err = replica_lead(replica, change->id, rpc_deadline_ns(call), rpc_is_changed, wait);
+	else if (err == ERR_OK)
+		err = replica_change(replica, change, rpc_deadline_ns(call), rpc_is_changed, wait);
 	if (err != ERR_OK)
 		rpc_wait_refused(wait, err);
 }
@@ -571,7 +581,9 @@ void rpc_lease(struct rpc_call *call, enum replica_lease_ask ask, int64_t id, vo
 	struct rpc_wait *wait = rpc_wait_new(call);
 	wait->leased = then;
 	wait->context = context;
-	enum err err = replica_lease(call->service->replica, ask, id, rpc_deadline_ns(call), rpc_is_leased, wait);
+	enum err err = ask != REPLICA_LEASE_LOOK ? rank_check_write(call) : ERR_OK;
+	if (err == ERR_OK)
+		err = replica_lease(call->service->replica, ask, id, rpc_deadline_ns(call), rpc_is_leased, wait);
 	if (err == ERR_OK)
 		return;
 	wait->lease.err = err;

@@ -70,7 +70,10 @@ enum rpc_need {
 	RPC_NEEDS_RIGHTS,      /* on what the request names: the store judges its keys, or the row does */
 	RPC_NEEDS_USER,        /* any user, or any certificate of the clients' CA */
 	RPC_NEEDS_NEIGHBOUR,   /* the same, or a client on this machine */
-	RPC_NEEDS_ROOT,        /* the role root. While users are not enabled, see rpc_is_for_caller() */
+	/* The role root. While users are not enabled, these are the ranks of api/rpc/rank.h, the lowest first. */
+	RPC_NEEDS_CERTIFICATE,
+	RPC_NEEDS_OPERATOR,
+	RPC_NEEDS_ROOT, /* an administrator */
 };
 
 struct rpc_call;
@@ -257,8 +260,8 @@ void rpc_note(struct rpc_call *call, const char *format, ...) __attribute__((for
 /* Keeps the key that the caller may not read, or write, for the words of rpc_fail(), and returns ERR_PERMISSION. Work
  * on another thread may call it. */
 enum err rpc_refuse(struct rpc_call *call, const char *deed, struct bytes key);
-/* For a method that only some requests need root for. False: the caller is not root, and the call is finished. */
-bool rpc_is_for_caller(struct rpc_call *call);
+/* For a method whose requests need different ranks. False: the caller lacks this one, and the call is finished. */
+bool rpc_is_for_caller(struct rpc_call *call, enum rpc_need need);
 /* Fails the call as its row does if a barrier fails: see rpc_method.fail. */
 void rpc_fail_request(struct rpc_call *call, enum err err);
 

@@ -245,7 +245,7 @@ static void cluster_member_add(struct rpc_call *call)
 	const char *urls = cluster_urls(call, request->peerurls, request->n_peerurls);
 	if (urls == NULL)
 		cluster_finish(call, cluster_bad_urls);
-	else if (rpc_is_for_caller(call))
+	else if (rpc_is_for_caller(call, RPC_NEEDS_OPERATOR))
 		cluster_change(call, &(struct replica_change){.kind = REPLICA_ADD,
 		                                              .name = "",
 		                                              .peer_urls = urls,
@@ -290,10 +290,10 @@ static void cluster_member_promote(struct rpc_call *call)
 
 const struct rpc_method rpc_cluster_methods[] = {
     CLUSTER_ROW("MemberAdd", "/v3/cluster/member/add", RIGHTS, cluster_member_add),
-    CLUSTER_ROW("MemberRemove", "/v3/cluster/member/remove", ROOT, cluster_member_remove),
-    CLUSTER_ROW("MemberUpdate", "/v3/cluster/member/update", ROOT, cluster_member_update),
+    CLUSTER_ROW("MemberRemove", "/v3/cluster/member/remove", OPERATOR, cluster_member_remove),
+    CLUSTER_ROW("MemberUpdate", "/v3/cluster/member/update", OPERATOR, cluster_member_update),
     /* Debian's Patroni asks before it logs in. */
     CLUSTER_ROW("MemberList", "/v3/cluster/member/list", NEIGHBOUR, cluster_member_list),
-    CLUSTER_ROW("MemberPromote", "/v3/cluster/member/promote", ROOT, cluster_member_promote),
+    CLUSTER_ROW("MemberPromote", "/v3/cluster/member/promote", OPERATOR, cluster_member_promote),
 };
 const size_t rpc_cluster_count = sizeof rpc_cluster_methods / sizeof *rpc_cluster_methods;

@@ -259,11 +259,6 @@ static void delivery_start(struct rpc_call *call)
 void delivery_begin(struct rpc_call *call, const struct backup_wish *wish, const struct delivery_form *form)
 {
 	const struct service *service = call->service;
-	enum err err = gate_ask_for_all_files(call);
-	if (err != ERR_OK) {
-		rpc_fail(call, err);
-		return;
-	}
 	struct delivery *delivery = memory_new(sizeof *delivery);
 	*delivery = (struct delivery){.task.run = delivery_is_made,
 	                              .tick.run = delivery_look,

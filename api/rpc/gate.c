@@ -8,6 +8,7 @@
 
 #include "api/rpc/counts.h"
 #include "api/rpc/password.h"
+#include "api/rpc/rank.h"
 #include "base/check.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -135,49 +136,12 @@ enum err gate_ask_for_user(const struct rpc_call *call)
 	return !gate_roles_count(call) || caller->name.size != 0 || caller->is_certified ? ERR_OK : ERR_NO_USER;
 }
 
-/* While users are not enabled. Older members refuse fewer callers. */
-static bool caller_is_like_root(const struct caller *caller, enum kv_cluster_version version)
-{
-	if (caller->kind == CALLER_CLIENT)
-		return caller->uid == 0 || version < KV_CLUSTER_FOLDERS;
-	return caller->kind != CALLER_STRANGER || caller->is_certified || version < KV_CLUSTER_USERS;
-}
-
 bool gate_is_root(const struct rpc_call *call)
 {
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
 	enum err err = kv_may_administer(view, call->caller);
 	kv_view_close(view);
 	return err == ERR_OK;
-}
-
-/* Users can be enabled or disabled at any moment. So one view says whether the roles count, and judges by them. */
-enum err gate_ask_for_root(struct rpc_call *call)
-{
-	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
-	enum err err = kv_obeys_roles(view, call->caller) ? kv_may_administer(view, call->caller)
-	               : caller_is_like_root(call->caller, kv_rules_version(view)) ? ERR_OK
-	                                                                           : ERR_PERMISSION;
-	kv_view_close(view);
-	if (err == ERR_PERMISSION)
-		call->refusal = gate_refusal(call);
-	if (err == ERR_OK && !gate_roles_count(call) && !caller_is_like_root(call->caller, KV_CLUSTER_NEWEST)) {
-		const struct refusal refusal = gate_refusal(call);
-		refusal_foretell(&refusal, call->service->refusals, &call->arena);
-	}
-	return err;
-}
-
-enum err gate_ask_for_all_files(struct rpc_call *call)
-{
-	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
-	bool allowed = kv_obeys_roles(view, call->caller) || !caller_is_judged(call->caller);
-	kv_view_close(view);
-	if (allowed)
-		return ERR_OK;
-	call->refusal = gate_refusal(call);
-	call->refusal.remedy = "run it on a node's machine, as root";
-	return ERR_PERMISSION;
 }
 
 enum err gate_ask_for(struct rpc_call *call, const struct kv_grant *wanted)
@@ -204,8 +168,10 @@ static enum err gate_judge(struct rpc_call *call)
 		return call->caller->kind != CALLER_STRANGER ? ERR_OK : gate_ask_for_user(call);
 	case RPC_NEEDS_USER:
 		return gate_ask_for_user(call);
+	case RPC_NEEDS_CERTIFICATE:
+	case RPC_NEEDS_OPERATOR:
 	case RPC_NEEDS_ROOT:
-		return gate_ask_for_root(call);
+		return rank_check(call, call->method->needs);
 	}
 	check(false); /* the row does not say what it needs */
 	return ERR_PERMISSION;
@@ -262,25 +228,43 @@ static const char *gate_remedy(enum err err)
 	if (err == ERR_PERMISSION)
 		return "give the user a role that allows it";
 	if (err == ERR_NO_USER)
-		return "log in, or use a client certificate";
+		return "log in, or use a client certificate that names a user";
 	return err == ERR_BAD_TOKEN ? "log in again" : NULL;
 }
 
-void gate_report(struct rpc_call *call, enum err err)
+/* etcd does not look at a certificate without --client-cert-auth. The certificates of `etcfs cert` always have a name,
+ * which need not be a user's. */
+static bool gate_lacks_user(const struct rpc_call *call, struct arena *arena)
+{
+	const struct credentials *credentials = call->credentials;
+	struct kv_user user;
+	if (call->login != NULL || credentials->name == NULL || credentials->certificate != TLS_KIND_OWN)
+		return call->login == NULL && credentials->name == NULL;
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+	enum err err = kv_user(view, call->caller->name, arena, &user);
+	kv_view_close(view);
+	return err == ERR_USER_NOT_FOUND;
+}
+
+enum err gate_report(struct rpc_call *call, enum err err)
 {
 	AUTO_ARENA struct arena arena; /* a stream may be refused very often */
 	struct refusal refusal = call->refusal.deed != NULL ? call->refusal : gate_refusal(call);
 	arena_init(&arena);
 	call->refusal.deed = NULL;
+	if ((err == ERR_PERMISSION || err == ERR_USER_NOT_FOUND) && gate_lacks_user(call, &arena))
+		err = ERR_NO_USER;
+	refusal.is_by_roles = true;
 	if (refusal.remedy == NULL)
 		refusal.remedy = gate_remedy(err);
 	if (refusal.remedy != NULL)
 		refusal_report(&refusal, call->service->refusals, &arena);
+	return err;
 }
 
-const char *gate_reason(enum err err, struct arena *arena)
+const char *gate_reason(struct rpc_call *call, enum err err, struct arena *arena)
 {
-	struct rpc_status status = rpc_status_of(err);
+	struct rpc_status status = rpc_status_of(gate_report(call, err));
 	return arena_format(arena, "rpc error: code = %s desc = %s", rpc_code_name(status.code), status.message);
 }
 

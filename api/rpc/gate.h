@@ -48,18 +48,14 @@ bool gate_roles_count(const struct rpc_call *call);
 enum err gate_ask_for_user(const struct rpc_call *call) MUST_USE;
 /* Has the user the role root? Only while roles count. */
 bool gate_is_root(const struct rpc_call *call);
-/* ERR_PERMISSION, ERR_NO_USER, ERR_USER_NOT_FOUND: the caller may not do what is root's. */
-enum err gate_ask_for_root(struct rpc_call *call) MUST_USE;
-/* For a method that uses files whatever their permissions are. A certificate alone does not allow this, so after
- * gate_ask_for_root() it also asks for root on this machine, unless roles count. ERR_PERMISSION. */
-enum err gate_ask_for_all_files(struct rpc_call *call) MUST_USE;
 /* Do the roles give this right? ERR_OK also if they do not count. After ERR_PERMISSION, fail the call or report it,
  * while the bytes of `wanted` are valid. */
 enum err gate_ask_for(struct rpc_call *call, const struct kv_grant *wanted) MUST_USE;
-/* Reports to the log and to the audit log whom the roles have refused something, if `err` says so. */
-void gate_report(struct rpc_call *call, enum err err);
-/* The error as the answers of watches have it: as Go prints a status. */
-const char *gate_reason(enum err err, struct arena *arena);
+/* Reports to the log and to the audit log whom the roles have refused something, if `err` says so. Returns the error
+ * for the client: ERR_NO_USER if it is no user, because etcd's client for Go then logs in. */
+enum err gate_report(struct rpc_call *call, enum err err) MUST_USE;
+/* The same, with the error as the answers of watches have it: as Go prints a status. */
+const char *gate_reason(struct rpc_call *call, enum err err, struct arena *arena);
 
 /* ---- long calls ---- */
 
@@ -75,7 +71,7 @@ void gate_guard(struct gate *gate, struct guarded *guarded);
 void gate_unguard(struct gate *gate, struct guarded *guarded);
 /* Call it before each use. False: users or roles have changed, and the part has ended. */
 bool gate_still_allows(struct gate *gate, struct guarded *guarded) MUST_USE;
-/* Was the token of the call revoked? ERR_BAD_TOKEN. Its end by time does not count. */
+/* Was the user of the token deleted? ERR_BAD_TOKEN. As in etcd, its end by time or by a new password does not count. */
 enum err gate_look_again(const struct rpc_call *call) MUST_USE;
 
 /* ---- passwords ---- */

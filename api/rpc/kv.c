@@ -313,6 +313,6 @@ const struct rpc_method rpc_kv_methods[] = {
     KV_ROW("Put", "/v3/kv/put", RIGHTS, kv_put_begin),
     KV_ROW("DeleteRange", "/v3/kv/deleterange", RIGHTS, kv_delete_begin, .fail = delete_fail),
     KV_ROW("Txn", "/v3/kv/txn", RIGHTS, kv_txn_begin, .ended = txn_ended),
-    KV_ROW("Compact", "/v3/kv/compaction", ROOT, kv_compact_begin, .ended = compact_ended),
+    KV_ROW("Compact", "/v3/kv/compaction", CERTIFICATE, kv_compact_begin, .ended = compact_ended),
 };
 const size_t rpc_kv_count = sizeof rpc_kv_methods / sizeof *rpc_kv_methods;

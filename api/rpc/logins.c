@@ -237,7 +237,7 @@ static enum err token_judge(const struct logins *logins, const struct token *tok
 	return token->revision > users.revision ? ERR_FUTURE : ERR_BAD_TOKEN;
 }
 
-static struct login *login_new(const uint8_t *digest, const struct token *token, const struct kv_user *user)
+static struct login *login_new(const uint8_t *digest, const struct token *token)
 {
 	struct login *login = memory_new(sizeof *login + token->user.size);
 	memcpy(login->digest, digest, SIGN_DIGEST_BYTES);
@@ -245,8 +245,6 @@ static struct login *login_new(const uint8_t *digest, const struct token *token,
 	login->name_size = token->user.size;
 	login->references = 1;
 	login->until_s = token->until_s;
-	login->generation = user->generation;
-	login->is_sealed = token->seal.size != 0;
 	return login;
 }
 
@@ -265,7 +263,7 @@ static enum err logins_check(struct logins *logins, struct kv_view *view, struct
 		err = token_judge(logins, &token, view, &arena, &user);
 	if (err != ERR_OK)
 		return err;
-	*ret_login = login_new(digest, &token, &user);
+	*ret_login = login_new(digest, &token);
 	logins_add(logins, *ret_login);
 	return ERR_OK;
 }
@@ -304,6 +302,5 @@ bool login_holds(const struct login *login, struct kv_view *view)
 	AUTO_ARENA struct arena arena;
 	struct kv_user user;
 	arena_init(&arena);
-	enum err err = kv_user(view, bytes_of(login->name, login->name_size), &arena, &user);
-	return err == ERR_OK && (!login->is_sealed || user.generation == login->generation);
+	return kv_user(view, bytes_of(login->name, login->name_size), &arena, &user) == ERR_OK;
 }

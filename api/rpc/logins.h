@@ -24,9 +24,7 @@ struct login {
 	uint8_t digest[SIGN_DIGEST_BYTES];
 	uint64_t used_ns;
 	int64_t until_s;
-	int64_t revision;    /* of the users when it was last checked */
-	uint64_t generation; /* of the user's password then */
-	bool is_sealed;      /* with the generation */
+	int64_t revision; /* of the users when it was last checked */
 	size_t name_size;
 	uint8_t name[];
 };
@@ -56,7 +54,7 @@ enum err logins_make(const struct logins *logins, struct kv_view *view, const st
 enum err logins_find(struct logins *logins, struct kv_view *view, struct bytes text, struct login **ret_login) MUST_USE;
 /* Does the token come from a newer state than the view's, where users are not enabled? */
 bool logins_are_ahead(const struct logins *logins, struct kv_view *view, struct bytes text);
-/* Would the view accept the token, if its time had not passed? */
+/* Does its user still exist? */
 bool login_holds(const struct login *login, struct kv_view *view);
 struct login *login_ref(struct login *login);
 void login_unref(struct login *login); /* may be NULL */

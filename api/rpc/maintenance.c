@@ -150,7 +150,8 @@ static void maintenance_alarm(struct rpc_call *call)
 		rpc_finish(call, RPC_INVALID_ARGUMENT, "etcdserver: unknown alarm");
 		return;
 	}
-	if (request->action != ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET && !rpc_is_for_caller(call))
+	if (request->action != ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET &&
+	    !rpc_is_for_caller(call, RPC_NEEDS_OPERATOR))
 		return;
 	switch (request->action) {
 	case ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET:
@@ -287,12 +288,12 @@ static void maintenance_downgrade(struct rpc_call *call)
 const struct rpc_method rpc_maintenance_methods[] = {
     MAINTENANCE_ROW("Alarm", "/v3/maintenance/alarm", USER, .begin = maintenance_alarm, .fail = alarm_fail),
     MAINTENANCE_ROW("Status", "/v3/maintenance/status", USER, .begin = maintenance_status),
-    MAINTENANCE_ROW("Defragment", "/v3/maintenance/defragment", ROOT, .begin = maintenance_defragment),
-    MAINTENANCE_ROW("Hash", "/v3/maintenance/hash", ROOT, .begin = maintenance_hash),
-    MAINTENANCE_ROW("HashKV", "/v3/maintenance/hashkv", ROOT, .begin = hash_kv_begin, .ended = hash_kv_ended),
+    MAINTENANCE_ROW("Defragment", "/v3/maintenance/defragment", OPERATOR, .begin = maintenance_defragment),
+    MAINTENANCE_ROW("Hash", "/v3/maintenance/hash", OPERATOR, .begin = maintenance_hash),
+    MAINTENANCE_ROW("HashKV", "/v3/maintenance/hashkv", OPERATOR, .begin = hash_kv_begin, .ended = hash_kv_ended),
     MAINTENANCE_ROW("Snapshot", "/v3/maintenance/snapshot", ROOT, .kind = RPC_SERVER_STREAM,
                     .begin = maintenance_snapshot, .drained = delivery_drained, .ended = delivery_ended),
-    MAINTENANCE_ROW("MoveLeader", "/v3/maintenance/transfer-leadership", ROOT, .begin = maintenance_move_leader),
-    MAINTENANCE_ROW("Downgrade", "/v3/maintenance/downgrade", ROOT, .begin = maintenance_downgrade),
+    MAINTENANCE_ROW("MoveLeader", "/v3/maintenance/transfer-leadership", OPERATOR, .begin = maintenance_move_leader),
+    MAINTENANCE_ROW("Downgrade", "/v3/maintenance/downgrade", OPERATOR, .begin = maintenance_downgrade),
 };
 const size_t rpc_maintenance_count = sizeof rpc_maintenance_methods / sizeof *rpc_maintenance_methods;

@@ -25,7 +25,7 @@ void queue_fail(struct rpc_call *call, enum err err)
 		return;
 	}
 	if (has_roles)
-		gate_report(call, err);
+		status = rpc_status_of(gate_report(call, err));
 	if (err == ERR_LIMIT)
 		rpc_finish(call, RPC_RESOURCE_EXHAUSTED,
 		           "etcdserver: there are too many keys below that name for a queue");

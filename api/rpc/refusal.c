@@ -51,10 +51,6 @@ static const char *refusal_remedy(const struct refusal *refusal)
 {
 	if (refusal->remedy != NULL)
 		return refusal->remedy;
-	if (refusal->is_method)
-		return refusal->caller->kind == CALLER_STRANGER
-		           ? "use a client on this machine, or a client certificate"
-		           : "use sudo";
 	/* New permissions end the sharing. So a certificate comes first: it locks nobody out. */
 	if (refusal->caller->kind == CALLER_STRANGER)
 		return refusal->caller->is_certified ? "use a client on this machine, or " BY_PERMISSIONS
@@ -65,7 +61,7 @@ static const char *refusal_remedy(const struct refusal *refusal)
 static const char *refusal_user(const struct refusal *refusal, struct arena *arena)
 {
 	const struct caller *caller = refusal->caller;
-	if (refusal->remedy != NULL)
+	if (refusal->is_by_roles)
 		return caller->name.size != 0 ? refusal_printable(caller->name, arena) : "nobody";
 	return caller->kind == CALLER_STRANGER ? "stranger" : arena_format(arena, "%u", caller->uid);
 }

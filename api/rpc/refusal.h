@@ -32,7 +32,8 @@ struct refusal {
 	/* The key, or the name of a method that only root may call. */
 	struct bytes what;
 	bool is_method;
-	const char *remedy; /* if roles are the reason, and not the permissions of a file; else NULL */
+	bool is_by_roles;
+	const char *remedy; /* NULL: the one for the permissions of a file */
 };
 
 /* Logs it, and passes it to the audit log. On the api role. */

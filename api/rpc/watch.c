@@ -496,8 +496,7 @@ static bool watch_judge(struct guarded *guarded)
 		rpc_fail(call, err);
 		return false;
 	}
-	gate_report(call, err);
-	watch_end(watch, gate_reason(err, &arena));
+	watch_end(watch, gate_reason(call, err, &arena));
 	return false;
 }
 
@@ -598,10 +597,7 @@ static const char *watch_ask(struct rpc_call *call, const struct kv_range *range
 	enum err err = gate_identify(call);
 	if (err == ERR_OK)
 		err = gate_ask_for(call, &(struct kv_grant){KV_RIGHT_READ, range->start, range->end});
-	if (err == ERR_OK)
-		return NULL;
-	gate_report(call, err);
-	return gate_reason(err, arena);
+	return err == ERR_OK ? NULL : gate_reason(call, err, arena);
 }
 
 /* Users may have been enabled during the trial. */

@@ -321,10 +321,10 @@ const char *connection_common_name(const struct connection *connection)
 static void connection_identify(struct connection *connection)
 {
 	const struct connection_set *set = connection->set;
-	const char *name = set->names_users ? connection_common_name(connection) : "";
-	bool is_certified = connection->channel.tls != NULL && tls_is_certified(connection->channel.tls);
 	if (set->protocol->serves_etcd)
-		connection->credentials = credentials_new_client(connection->credentials, is_certified ? name : NULL);
+		connection->credentials = credentials_new_client(
+		    connection->credentials, connection->channel.tls,
+		    &(struct credentials_rules){.names_users = set->names_users, .admin_names = set->admin_names});
 }
 
 /* ---- receiving ---- */

@@ -102,7 +102,8 @@ struct connection_set {
 	uint64_t complained_ns;  /* when the present minute of connection_set_complain() began */
 	unsigned complaints;     /* in this minute */
 	bool names_users;        /* the common name in a client's certificate is its user, as with --client-cert-auth */
-	struct aside *shakers;   /* the threads for handshakes; NULL: stopped */
+	const char *const *admin_names;  /* as in struct api_options */
+	struct aside *shakers;           /* the threads for handshakes; NULL: stopped */
 	const struct tls_context *judge; /* see connection_set_judge(); NULL: no connection has TLS */
 	unsigned judges;                 /* counts those with other rules */
 	struct reactor_task judging;

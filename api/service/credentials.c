@@ -2,6 +2,7 @@
 #include "api/service/credentials.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/memory.h"
@@ -22,18 +23,33 @@ struct credentials *credentials_new(const struct caller *caller)
 	return credentials;
 }
 
-struct credentials *credentials_new_client(struct credentials *user, const char *certificate)
+static enum tls_kind credentials_kind(const struct tls *tls, const char *const *admin_names)
+{
+	enum tls_kind kind = tls != NULL ? tls_kind(tls) : TLS_KIND_NONE;
+	for (; kind != TLS_KIND_NONE && admin_names != NULL && *admin_names != NULL; admin_names++)
+		if (**admin_names != '\0' && strcmp(*admin_names, tls_common_name(tls)) == 0)
+			return TLS_KIND_ADMIN;
+	return kind;
+}
+
+struct credentials *credentials_new_client(struct credentials *user, const struct tls *tls,
+                                           const struct credentials_rules *rules)
 {
 	struct credentials *credentials = memory_new(sizeof *credentials);
-	credentials->caller = user->caller;
-	credentials->caller.obeys_roles = true;
-	if (certificate != NULL) {
-		credentials->name = memory_dup_string(certificate);
-		credentials->caller.name = bytes_of_string(credentials->name);
-		credentials->caller.is_certified = true;
-	}
+	credentials->certificate = credentials_kind(tls, rules->admin_names);
+	bool is_admin = credentials->certificate == TLS_KIND_ADMIN;
+	credentials->caller = is_admin ? (struct caller){.kind = CALLER_CLIENT} : user->caller;
+	credentials->caller.obeys_roles = !is_admin;
 	credentials->user = user;
 	credentials->references = 1;
+	if (credentials->certificate == TLS_KIND_NONE)
+		return credentials;
+	credentials->caller.is_certified = true;
+	credentials->hosts = tls_hosts_new(tls);
+	if (rules->names_users || is_admin) {
+		credentials->name = memory_dup_string(tls_common_name(tls));
+		credentials->caller.name = bytes_of_string(credentials->name);
+	}
 	return credentials;
 }
 
@@ -50,6 +66,7 @@ void credentials_unref(struct credentials *credentials)
 		return;
 	if (credentials->user != NULL)
 		credentials_unref(credentials->user);
+	tls_hosts_free(credentials->hosts);
 	free(credentials->name);
 	free(credentials);
 }

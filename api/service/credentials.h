@@ -6,12 +6,15 @@
 #include <sys/queue.h>
 
 #include "base/caller.h"
+#include "tls/tls.h"
 
 struct credentials {
 	struct caller caller;
 	unsigned references;
 	struct credentials *user;      /* a reference, whose groups these are; NULL: they have their own */
-	char *name;                    /* the caller's, or NULL */
+	char *name;                    /* the caller's; NULL: no certificate names the client */
+	enum tls_kind certificate;     /* TLS_KIND_ADMIN also by its name */
+	struct tls_hosts *hosts;       /* those that the certificate covers, or NULL */
 	uint64_t known_ns;             /* when the groups were looked up */
 	TAILQ_ENTRY(credentials) next; /* while its groups are kept for other connections */
 	uint32_t groups[];
@@ -19,8 +22,15 @@ struct credentials {
 
 /* The caller and its groups are copied. */
 struct credentials *credentials_new(const struct caller *caller);
-/* The same user as a client of etcd's API, who obeys roles. Takes the reference to the user. `certificate` NULL: the
- * client has shown none; otherwise the name of its owner, which is copied, or "". */
-struct credentials *credentials_new_client(struct credentials *user, const char *certificate);
+
+/* What the common name in a certificate says, as in struct api_options. */
+struct credentials_rules {
+	bool names_users;
+	const char *const *admin_names;
+};
+/* The same user as a client of etcd's API, who obeys roles. With an administrator's certificate it is root instead, as
+ * on the control socket. Takes the reference to the user. `tls`: an open session, or NULL. */
+struct credentials *credentials_new_client(struct credentials *user, const struct tls *tls,
+                                           const struct credentials_rules *rules);
 struct credentials *credentials_ref(struct credentials *credentials);
 void credentials_unref(struct credentials *credentials);

@@ -25,11 +25,11 @@ def has_compiler():
     return shutil.which("protoc-c") is not None
 
 
-def _pool():
+def _pool(*more):
     with tempfile.NamedTemporaryFile() as file:
         protos = [f"api/proto/{name}.proto" for name in FILES]
-        subprocess.run(["protoc-c", f"--descriptor_set_out={file.name}", "--include_imports", "-I.", *protos],
-                       cwd=SRCDIR, check=True)
+        subprocess.run(["protoc-c", f"--descriptor_set_out={file.name}", "--include_imports", "-I.", *protos,
+                        *more], cwd=SRCDIR, check=True)
         files = descriptor_pb2.FileDescriptorSet.FromString(file.read()).file
     pool = descriptor_pool.DescriptorPool()
     for one in files:
@@ -38,11 +38,13 @@ def _pool():
 
 
 class Wire:
-    def __init__(self):
-        self.pool = _pool()
+    def __init__(self, control=False):
+        """control: also the methods of etcfs, as the service Node."""
+        self.pool = _pool("api/control/control.proto") if control else _pool()
         self._factory = message_factory.MessageFactory(self.pool)
         packages = {**dict.fromkeys(("KV", "Watch", "Lease", "Cluster", "Maintenance", "Auth"), "etcdserverpb"),
-                    "Lock": "v3lockpb", "Election": "v3electionpb", "Health": "grpc.health.v1"}
+                    "Lock": "v3lockpb", "Election": "v3electionpb", "Health": "grpc.health.v1",
+                    **({"Node": "etcfs.control"} if control else {})}
         self.services = {name: self.pool.FindServiceByName(f"{package}.{name}") for name, package in packages.items()}
 
     def method(self, name):

@@ -191,7 +191,7 @@ def users_have_roles(site):
     for item in CLIENTS.take("Users and roles", last="etcdctl --user root auth disable"):
         asked = 2 if "user add" in item.text else 1 if "--user" in item.text else 0
         machine.answer(item.text, [SECRET] * asked)
-    make, change = CLIENTS.take("Users and roles", "etcfs cert user root")
+    make, change = CLIENTS.take("Users and roles", "etcfs cert user --admin bob")
     machine.run("etcdctl auth enable")
     with by_hand(machine, SECURITY.take("Certificates")[-1]):
         machine.run(make.text)

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/rpc/rank.h"
+
+#include "base/check.h"
+
+#define RANK_FOR_ADMINISTRATORS                                                                                        \
+	"it is for administrators: run it as root on a node, or use a certificate of `etcfs cert user NAME --admin`"
+
+static enum err rank_refuse(struct rpc_call *call, const char *remedy)
+{
+	call->refusal = (struct refusal){.caller = call->caller,
+	                                 .deed = "call",
+	                                 .what = bytes_of_string(call->method->name),
+	                                 .is_method = true,
+	                                 .remedy = remedy};
+	return ERR_PERMISSION;
+}
+
+enum err rank_check_write(struct rpc_call *call)
+{
+	struct tls_hosts *hosts = call->credentials->hosts;
+	if (hosts == NULL || !replica_has_reader_among(call->service->replica, hosts))
+		return ERR_OK;
+	return rank_refuse(call, "its certificate is that of a member that only reads: use one of a user");
+}
+
+static enum rpc_need rank_of(const struct rpc_call *call)
+{
+	if (!caller_is_judged(call->caller))
+		return RPC_NEEDS_ROOT;
+	if (call->credentials->certificate == TLS_KIND_FOREIGN)
+		return RPC_NEEDS_OPERATOR;
+	return call->caller->is_certified ? RPC_NEEDS_CERTIFICATE : RPC_NEEDS_NOTHING;
+}
+
+/* Until the version of an upgraded cluster makes permissions count for a caller, it keeps what older members allow it.
+ * Except the rights of an administrator: a user that it adds in the last moment would stay. */
+static bool rank_is_waived(const struct caller *caller, enum rpc_need need, enum kv_cluster_version version)
+{
+	return need != RPC_NEEDS_ROOT &&
+	       version < (caller->kind == CALLER_CLIENT ? KV_CLUSTER_FOLDERS : KV_CLUSTER_USERS);
+}
+
+static const char *rank_remedy(const struct rpc_call *call, enum rpc_need need)
+{
+	if (call->caller->kind == CALLER_CLIENT && !call->caller->is_certified)
+		return "use sudo";
+	return need == RPC_NEEDS_CERTIFICATE ? "run it as root on a node, or use a client certificate"
+	                                     : RANK_FOR_ADMINISTRATORS;
+}
+
+/* Users can be enabled or disabled at any moment. So one view says whether the roles count, and decides by them. */
+enum err rank_check(struct rpc_call *call, enum rpc_need need)
+{
+	check(need >= RPC_NEEDS_CERTIFICATE);
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+	bool by_roles = kv_obeys_roles(view, call->caller);
+	bool is_waived = rank_is_waived(call->caller, need, kv_rules_version(view));
+	enum err err = kv_may_administer(view, call->caller);
+	kv_view_close(view);
+	if (by_roles)
+		return err == ERR_PERMISSION ? rank_refuse(call, NULL) : err;
+	if (rank_of(call) >= need)
+		return ERR_OK;
+	err = rank_refuse(call, rank_remedy(call, need));
+	if (!is_waived)
+		return err;
+	refusal_foretell(&call->refusal, call->service->refusals, &call->arena);
+	call->refusal.deed = NULL;
+	return ERR_OK;
+}
+
+/* A certificate is tied to its member by the peer URL. So a new URL can free the certificate of a member that only
+ * reads, or give it the place of one that writes. Once removed, such a machine may be able to join with all rights. */
+static bool change_lets_write(struct replica *replica, const struct replica_change *change)
+{
+	switch (change->kind) {
+	case REPLICA_ADD:
+		return !change->reads_only && replica_has_readers(replica);
+	case REPLICA_UPDATE:
+		return replica_has_readers(replica);
+	case REPLICA_REMOVE:
+		return replica_is_reader(replica, change->id);
+	case REPLICA_READ_WRITE:
+		return true;
+	case REPLICA_PROMOTE:
+	case REPLICA_DEMOTE:
+	case REPLICA_LEAD:
+	case REPLICA_READ_ONLY:
+		break;
+	}
+	return false;
+}
+
+enum err rank_check_change(struct rpc_call *call, const struct replica_change *change)
+{
+	enum err err = rank_check_write(call);
+	if (err != ERR_OK || !change_lets_write(call->service->replica, change))
+		return err;
+	err = rank_check(call, RPC_NEEDS_ROOT);
+	if (err == ERR_PERMISSION && call->refusal.remedy != NULL)
+		call->refusal.remedy = "it can let a machine write where some only read, so " RANK_FOR_ADMINISTRATORS;
+	return err;
+}

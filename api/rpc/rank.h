@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Who administers the cluster. Only this file decides it, for all ports. docs/security.md has the same as a table.
+ *
+ *     rank            who has it                                              what it adds
+ *     administrator   root and the daemon's user; an administrator's          users and roles, backups, any owner and
+ *                     certificate; while users are enabled, the role root     mode, the right of a machine to write
+ *     operator        a certificate of a foreign CA, as in etcd               members, leader, alarms, hashes
+ *     certified       a certificate of `etcfs cert`                           etcd's Compact
+ *
+ * 1. An administrator's certificate makes its client root (api/service/credentials.h).
+ * 2. While roles count for a call, there are only administrators and callers without a rank, as in etcd.
+ * 3. The certificate of a member that only reads changes nothing, whatever rank or role its client has otherwise. Root
+ *    on such a member has the rank, but that member's changes are refused (replica/readers.h).
+ *
+ * A refusal sets call->refusal, for rpc_fail(). On the api role.
+ */
+#pragma once
+
+#include "api/rpc/call.h"
+
+/* `need`: RPC_NEEDS_CERTIFICATE or above. ERR_PERMISSION; by the roles also ERR_NO_USER, ERR_USER_NOT_FOUND. */
+enum err rank_check(struct rpc_call *call, enum rpc_need need) MUST_USE;
+/* Before anything is changed for the call. ERR_PERMISSION: see 3. */
+enum err rank_check_write(struct rpc_call *call) MUST_USE;
+/* The same before a change of the members, which needs an administrator if it can give a machine the right to write. */
+enum err rank_check_change(struct rpc_call *call, const struct replica_change *change) MUST_USE;

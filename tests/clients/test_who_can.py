@@ -1,0 +1,250 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The tables "Who can do what" of docs/security.md: each kind of caller tries every method on every port.
+
+    BUILDDIR=build tests/clients/test_who_can.py [new] [half-started] [upgraded] [restored]
+
+The expected answers are read from the page. who_attempts.py says to which column each request belongs.
+"""
+
+import fcntl
+import os
+import re
+import signal
+import sys
+import time
+from pathlib import Path
+
+os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # It reports refused connections.
+sys.dont_write_bytecode = True
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("mount", "conformance")]
+import debian  # noqa: E402
+
+debian.require("openssl")
+import former  # noqa: E402
+import who_attempts  # noqa: E402
+from harness import BUILDDIR, expect, require, until  # noqa: E402
+from who_attempts import CONNECT  # noqa: E402
+from who_site import DAEMON, SECONDS, USER, Caller, Site, enter_own_network  # noqa: E402
+from who_transports import NOT_SERVED, Gateway  # noqa: E402
+from wire import SRCDIR, Wire  # noqa: E402
+
+REFUSALS = re.compile("permission denied|user name is empty|user name not found|"
+                      "^(PERMISSION|READS_ONLY|NO_USER|USER_NOT_FOUND):")
+CONNECTION_SECONDS = 20  # the node closes idle connections after a minute
+NOBODY = "nobody"  # no row of a table: the caller does not get in
+PROBES = "probes"  # nor is this: the metrics port
+
+
+def _certificates(row, *names, login=None):
+    return [Caller(row, "n1", "https", None, name, login) for name in names]
+
+
+def _local(row, node, uid, *ports, login=None):
+    return [Caller(row, node, port, uid, None, login) for port in ports]
+
+
+SHUT_OUT = [
+    Caller(NOBODY, "n1", "https"), *_local(NOBODY, "n1", USER, "control"),
+    *(Caller(NOBODY, "n1", "peer", 0, name) for name in (None, "alice", "admin", "n4")),
+    Caller(PROBES, "n1", "metrics"), Caller(PROBES, "n1", "metrics", 0),
+]
+WITHOUT_USERS = [
+    Caller("a client elsewhere, by `http://`", "n1", "http"),
+    *_local("a user of a member", "n1", USER, "http", "unix"),
+    *_certificates("a certificate of `etcfs cert`", "alice", "root", "n3"),
+    Caller("a certificate of `etcfs cert`", "n1", "https", USER, "alice"),
+    *_certificates("a certificate of a foreign CA", "kubeadm", "pretender"),
+    *_certificates("an administrator's certificate", "admin", "named"),
+    *_local("root of a member", "n1", 0, "http", "unix", "control"),
+    *_local("root of a member", "n2", DAEMON, "http", "control"),
+    *_certificates("the certificate of a member that only reads", "n4"),
+    Caller("the certificate of a member that only reads", "n2", "https", None, "n4"),
+    *_local("root of a member that only reads", "n4", 0, "http", "control"),
+]
+WITH_USERS = [
+    Caller("a client elsewhere, without a login", "n1", "http"),
+    *_local("a client on a member, without a login", "n1", USER, "unix"),
+    *_local("a client on a member, without a login", "n1", 0, "http"),
+    *_certificates("a certificate that names no user", "alice", "kubeadm", "pretender"),
+    Caller("a user", "n1", "http", login="app"), *_local("a user", "n1", 0, "unix", login="app"),
+    *_certificates("a user", "app"), *_certificates("a user", "admin", login="app"),
+    Caller("a user with the role `root`", "n1", "http", login="root"),
+    *_certificates("a user with the role `root`", "root"),
+    *_certificates("an administrator's certificate", "admin", "named"),
+    *_local("root of a member, by `etcfs`", "n1", 0, "control"),
+    *_certificates("the role `root`, with the certificate of a member that only reads", "n4", login="root"),
+    *_local("root of a member that only reads, by `etcfs`", "n4", 0, "control"),
+]
+
+
+def read_tables():
+    """Each as {row: {column: cell}}: the one without users, and the one with users."""
+    section = (SRCDIR / "docs/security.md").read_text().split("\n## Who can do what\n")[1].split("\n## ")[0]
+    section, tables = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", section), []
+    for text in re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE):
+        head, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in text.splitlines())
+        if head[0] == "caller":
+            tables.append({row[0]: dict(zip(head[1:], row[1:])) for row in rows})
+    return tables
+
+
+def check_that_nothing_is_left_out(wire, tables):
+    tried = {attempt.method for attempt in who_attempts.ALL}
+    missing = set(wire.methods()) - tried
+    expect(not missing, f"who_attempts.py lacks these methods: {sorted(missing)}")
+    missing = {method for method in tried if Gateway.serves(method) and method.split(".")[1] not in Gateway.paths}
+    expect(not missing, f"the gateway's paths of these methods were not found: {sorted(missing)}")
+    for table, callers, field in zip(tables, (WITHOUT_USERS, WITH_USERS), ("column", "with_users")):
+        rows = {caller.row for caller in callers}
+        expect(rows == set(table), f"the page and the test differ in these rows: {rows ^ set(table)}")
+        columns = {getattr(attempt, field) for attempt in who_attempts.ALL}
+        for row, cells in table.items():
+            expect(set(cells) <= columns and set(cells.values()) <= {"yes", "read", "no"}, f"{row}: {cells}")
+
+
+class Trial:
+    def __init__(self, site, tables):
+        self.site, self.tables, self.count, self.wrong = site, tables, 0, []
+        self.connected = time.monotonic()
+
+    def is_promised(self, caller, attempt):
+        if caller.row in (NOBODY, PROBES):
+            return caller.row == PROBES and attempt.method.startswith("/")
+        column = attempt.with_users if self.site.has_users else attempt.column
+        column = column(self.site) if callable(column) else column
+        cell = "yes" if column == CONNECT else self.tables[self.site.has_users][caller.row][column]
+        return cell == "yes" or cell == "read" and not attempt.changes
+
+    def judge(self, caller, attempt, answer):
+        """What is wrong with the answer, or None."""
+        is_shut_out = caller.row in (NOBODY, PROBES)
+        if not answer.error or any(part in answer.error for part in attempt.passes):
+            is_allowed = attempt.shows.encode() in answer.data
+        elif answer.error.startswith(NOT_SERVED) if is_shut_out else REFUSALS.search(answer.error):
+            is_allowed = bool(attempt.shows) and attempt.shows.encode() in answer.data
+        else:
+            return f"fails for another reason: {answer.error}"
+        if is_allowed == self.is_promised(caller, attempt):
+            return None
+        return "is allowed" if is_allowed else f"is refused: {answer.error or 'the answer lacks ' + attempt.shows}"
+
+    def prepare(self, attempt):
+        fields = attempt.fields(self.site) if callable(attempt.fields) else attempt.fields or {}
+        self.site.catch_up()
+        return fields
+
+    def run(self, callers, attempts=who_attempts.ALL):
+        """A request is used again until it has changed something."""
+        callers = [caller for caller in callers if self.site.has_reader or "only reads" not in caller.row]
+        for attempt in attempts:
+            if time.monotonic() - self.connected > CONNECTION_SECONDS:
+                self.site.hang_up()
+                self.connected = time.monotonic()
+            fields = self.prepare(attempt)
+            for caller in callers:
+                for name, transport in self.site.session(caller).items():
+                    if not transport.serves(attempt.method):
+                        continue
+                    fields = self.prepare(attempt) if fields is None else fields
+                    answer = transport.call(attempt.method, fields)
+                    self.count += 1
+                    if wrong := self.judge(caller, attempt, answer):
+                        users = "with" if self.site.has_users else "without"
+                        self.wrong.append(f"{users} users, {caller}: {attempt} by {name} {wrong}")
+                    if attempt.changes and not answer.error:
+                        fields = None
+                        if attempt.after:
+                            attempt.after(self.site)
+            if attempt.after:
+                attempt.after(self.site)
+
+
+# ---- how the cluster came to be ----
+
+def _begin(site, *nodes, programs=BUILDDIR):
+    site.make_certificates(programs)
+    for node in site:
+        site.run_program(node, programs)
+    site.start_nodes(*nodes)
+    site.make_files()
+
+
+def new(site):
+    _begin(site, *site)
+
+
+def half_started(site):
+    _begin(site, site[1], site[2])
+
+
+def upgraded(site):
+    """The certificates are those of the former release, too."""
+    programs = former.programs(former.SECOND)
+    site.make_certificates(programs)
+    options = {node: dict(node.options) for node in site}
+    for node in site:
+        site.run_program(node, programs)
+        node.options.update(client_cert_admin_cn=None, listen_metrics_urls=None)
+    site.start_nodes(*site)
+    until(lambda: site[1].status()["cluster_version"] == former.KNOWS[former.SECOND], SECONDS, "the version has risen")
+    site.make_files()
+    site.hang_up()
+    for node in site:
+        node.stop()
+        node.options = options[node]
+        site.run_program(node, BUILDDIR)
+        site.start_nodes(node)
+    until(lambda: site[1].status()["cluster_version"] > former.KNOWS[former.SECOND], SECONDS, "the version has risen")
+
+
+def restored(site):
+    _begin(site, *site)
+    backup = site.folder / "backup"
+    site[1].etcfs("backup", backup)
+    backup.chmod(0o644)
+    site.hang_up()
+    for node in site:
+        node.stop()
+        node.forget()
+    site[1].options.update(restore=backup, initial_cluster=site[1].peer)
+    site.start_nodes(site[1])
+    for node in site[2], site[3]:
+        node.options.update(initial_cluster=None, join=site[1].peer_url, listen_peer_urls=node.peer_url)
+    site.start_nodes(site[2], site[3])
+    site.wait_voters(*site)
+
+
+def try_everything(wire, tables, begin):
+    began = time.monotonic()
+    with Site(wire) as site:
+        begin(site)
+        trial = Trial(site, tables)
+        site.make_history()
+        site.make_users()
+        with open(site[1] / "closed/hidden-name", "rb") as locked:
+            fcntl.flock(locked, fcntl.LOCK_SH)
+            trial.run(WITHOUT_USERS, [one for one in who_attempts.MEMBERSHIP if callable(one.column)])
+            site.add_reader()
+            trial.run(WITHOUT_USERS + SHUT_OUT)
+            site.enable_users()
+            trial.run(WITH_USERS + SHUT_OUT)
+        site.hang_up()
+    print(*trial.wrong[:200], sep="\n")
+    print(f"{'FAIL' if trial.wrong else 'ok  '} {begin.__name__}: {trial.count} attempts, {len(trial.wrong)} wrong "
+          f"({time.monotonic() - began:.1f} s)", flush=True)
+    return not trial.wrong
+
+
+def main():
+    require("ip", "nsenter", "unshare", "setpriv")
+    enter_own_network()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    wire, tables = Wire(control=True), read_tables()
+    check_that_nothing_is_left_out(wire, tables)
+    clusters = {begin.__name__.replace("_", "-"): begin for begin in (new, half_started, restored, upgraded)}
+    sys.exit(not all([try_everything(wire, tables, clusters[name]) for name in sys.argv[1:] or clusters]))
+
+
+if __name__ == "__main__":
+    main()
