@@ -23,9 +23,9 @@ import debian  # noqa: E402
 debian.require("openssl")
 import former  # noqa: E402
 import who_attempts  # noqa: E402
-from harness import BUILDDIR, expect, require, until  # noqa: E402
+from harness import BUILDDIR, expect, require, sh, until  # noqa: E402
 from who_attempts import CONNECT  # noqa: E402
-from who_site import DAEMON, SECONDS, USER, Caller, Site, enter_own_network  # noqa: E402
+from who_site import DAEMON, SECONDS, SECRET, USER, Caller, Site, enter_own_network  # noqa: E402
 from who_transports import NOT_SERVED, Gateway  # noqa: E402
 from wire import SRCDIR, Wire  # noqa: E402
 
@@ -215,6 +215,32 @@ def restored(site):
     site.wait_voters(*site)
 
 
+def a_client_with_a_password_is_told_to_log_in(site):
+    """etcd's client for Go logs in on this answer, and on no other. So it goes on if users are enabled while it runs."""
+    put = "KV.Put", {"key": "/shared/key", "value": SECRET}
+    watch = "Watch.Watch", {"create_request": {"key": "/shared/key"}}
+
+    def says(certificate, *request):
+        return site.session(Caller("", "n1", "https", None, certificate))["gRPC"].call(*request).error
+    for request in put, watch:
+        expect(says("alice", *request).endswith("user name is empty"), f"alice: {says('alice', *request)}")
+        expect(says("kubeadm", *request).endswith("permission denied"), "with --client-cert-auth, as in etcd")
+    site.hang_up()
+    site[1].stop()
+    site[1].options.update(certificates=None, cert_file=site.made / "n1/node.crt", key_file=site.made / "n1/node.key",
+                           peer_cert_file=site.made / "n1/node.crt", peer_key_file=site.made / "n1/node.key",
+                           peer_trusted_ca_file=site.made / "ca.crt")
+    site.start_nodes(site[1])
+    for request in put, watch:
+        expect(says("kubeadm", *request).endswith("user name is empty"), "without --client-cert-auth, as in etcd")
+
+
+def a_foreign_ca_makes_no_administrator(site):
+    sh("mkdir other && cp foreign.crt other/ca.crt && cp foreign.key other/ca.key", site.made)
+    said = sh(f"'{BUILDDIR}/etcfs' cert user --dir other --admin bob", site.made, status=1)
+    expect("--client-cert-admin-cn bob" in said and not (site.made / "other/bob").exists(), said)
+
+
 def try_everything(wire, tables, begin):
     began = time.monotonic()
     with Site(wire) as site:
@@ -229,6 +255,9 @@ def try_everything(wire, tables, begin):
             trial.run(WITHOUT_USERS + SHUT_OUT)
             site.enable_users()
             trial.run(WITH_USERS + SHUT_OUT)
+        if begin is new:
+            a_client_with_a_password_is_told_to_log_in(site)
+            a_foreign_ca_makes_no_administrator(site)
         site.hang_up()
     print(*trial.wrong[:200], sep="\n")
     print(f"{'FAIL' if trial.wrong else 'ok  '} {begin.__name__}: {trial.count} attempts, {len(trial.wrong)} wrong "

@@ -93,7 +93,7 @@ FILES = [
     *_writes("/sudoers.d/", ALL_FILES, REST),
     Attempt("Node.list", ALL_FILES, REST, {"directory": "/closed/"}, shows="hidden-name"),
     Attempt("Node.tree", ALL_FILES, REST, lambda site: {"path": "/closed", "when": str(site.first_revision)},
-           , shows="hidden-name"),
+            shows="hidden-name"),
     Attempt("Node.log", ALL_FILES, REST, {"path": "/closed"}, shows="hidden-name"),
     Attempt("Node.watch", ALL_FILES, REST, lambda site: {"path": "/", "start_revision": site.first_revision},
             shows="hidden-name"),

@@ -6,6 +6,7 @@ node knows a caller by the namespace and the user that made its socket, so one p
 """
 
 import ctypes
+import functools
 import itertools
 import os
 import socket
@@ -91,7 +92,8 @@ class Site(Cluster):
             sh(f"'{programs}/etcfs' cert node --dir {made} n{number} 127.0.1.{number} {HERE if number == 1 else ''}")
         for name in ("alice", "named", "app", "root"):
             sh(f"'{programs}/etcfs' cert user --dir {made} {name}")
-        sh(f"'{BUILDDIR}/etcfs' cert user --dir {made} --admin admin && '{BUILDDIR}/etcfs' cert user --dir {made} admin")
+        for flags in ("--admin", ""):  # a renewal keeps it
+            sh(f"'{BUILDDIR}/etcfs' cert user --dir {made} {flags} admin")
         new = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
         sh(f"{new} -x509 -keyout foreign.key -out foreign.crt -subj /CN=foreign && cat ca.crt foreign.crt >both.crt",
            made)
@@ -157,20 +159,34 @@ class Site(Cluster):
     def _connect_unix(self, caller, path):
         """The user of a Unix socket is the effective one of the process that connects it."""
         made = socket.socket(socket.AF_UNIX)
-        done = subprocess.run([sys.executable, "-IS", "-c", "import os, socket, sys; os.setgroups([]);"
-                               f"os.setgid({caller.uid}); os.setuid({caller.uid});"
-                               f"socket.socket(fileno={made.fileno()}).connect(sys.argv[1])", path],
-                              pass_fds=[made.fileno()], check=False, stderr=subprocess.DEVNULL)
-        if done.returncode:
+        os.setgroups([])
+        os.setegid(caller.uid)
+        os.seteuid(caller.uid)
+        try:
+            made.connect(str(path))
+        except OSError:
             made.close()
-            raise PermissionError(path)
+            raise
+        finally:
+            os.seteuid(0)
+            os.setegid(0)
         return made
+
+    @functools.cache
+    def _context(self, name, protocol):
+        context = ssl.create_default_context(cafile=self.made / "ca.crt")
+        context.set_alpn_protocols([protocol])
+        if name:
+            certificate, = Path(self.made, name).glob("[nu]*.crt")
+            context.load_cert_chain(certificate, certificate.with_suffix(".key"))
+        return context
 
     def connect(self, caller, protocol):
         """A socket, on which TLS is begun if the port has it. OSError: the caller does not get in."""
         node = self[int(caller.node[1:])]
         if caller.port in ("unix", "control"):
-            made = self._connect_unix(caller, node.folder / ("socket" if caller.port == "unix" else "data/control.sock"))
+            path = node.folder / ("socket" if caller.port == "unix" else "data/control.sock")
+            made = self._connect_unix(caller, path)
             made.settimeout(SECONDS)
             return made
         port = {"http": node.client_port, "https": node.secure_port, "metrics": node.metrics_port,
@@ -181,12 +197,7 @@ class Site(Cluster):
         made.connect((node.host if caller.port == "peer" else HERE, port))
         if caller.port not in ("https", "peer"):
             return made
-        context = ssl.create_default_context(cafile=self.made / "ca.crt")
-        context.set_alpn_protocols([protocol])
-        if caller.certificate:
-            certificate, = Path(self.made, caller.certificate).glob("[nu]*.crt")
-            context.load_cert_chain(certificate, certificate.with_suffix(".key"))
-        return context.wrap_socket(made, server_hostname="localhost")
+        return self._context(caller.certificate, protocol).wrap_socket(made, server_hostname="localhost")
 
     def session(self, caller):
         """The transports of a caller, by their names."""

@@ -39,6 +39,7 @@ struct rpc_call *__wrap_rpc_call_new(const struct service *service, struct crede
 {
 	struct rpc_call *call = __real_rpc_call_new(service, credentials, method, transport, link);
 	call->caller = caller;
+	credentials->certificate = caller->is_certified ? TLS_KIND_FOREIGN : TLS_KIND_NONE;
 	return call;
 }
 

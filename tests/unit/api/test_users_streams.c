@@ -118,13 +118,16 @@ static void a_watch_ends_with_its_user(void **state)
 	assert_string_equal(heard(u, 1)->cancel_reason, BAD_TOKEN);
 }
 
-static void a_watch_ends_with_its_password(void **state)
+static void a_watch_goes_on_after_a_new_password(void **state)
 {
 	struct client_call *u = begin("/etcdserverpb.Watch/Watch", users_login(state, "u"));
 	watch(u, "foo", "");
 	assert_true(heard(u, 0)->created);
 	change(state, "/v3/auth/user/changepw", "{\"name\":\"u\",\"password\":\"pw\"}");
-	assert_string_equal(heard(u, 1)->cancel_reason, BAD_TOKEN);
+	change(state, "/v3/kv/put", "{\"key\":\"Zm9v\"}");
+	assert_int_equal(heard(u, 1)->n_events, 1);
+	change(state, REVOKE_R);
+	assert_string_equal(heard(u, 2)->cancel_reason, DENIED);
 }
 
 static void watches_of_nobody_end_when_users_are_enabled(void **state)
@@ -317,7 +320,7 @@ int main(void)
 	    CASE(a_watch_ends_with_its_right),
 	    CASE(all_watches_end_with_their_right),
 	    CASE(a_watch_ends_with_its_user),
-	    CASE(a_watch_ends_with_its_password),
+	    CASE(a_watch_goes_on_after_a_new_password),
 	    CASE(watches_of_nobody_end_when_users_are_enabled),
 	    CASE(a_lease_has_the_rights_of_its_keys),
 	    CASE(a_keep_alive_ends_with_its_user),
