@@ -85,7 +85,7 @@ const char *replica_unproven(struct replica *replica, uint64_t member, struct ar
 		if (!address_has_tls(list.members[i].peer_urls))
 			return arena_format(arena,
 			                    "members that only read need TLS between all members, and %.128s has no "
-			                    "https peer URL: give it --peer-cert-file and restart it",
+			                    "https peer URL: start it with --certificates or --peer-cert-file",
 			                    list.members[i].name);
 	if (member == 0 || transport_is_proven(replica->transport, member))
 		return NULL;

@@ -8,7 +8,8 @@ CLIENTS_TESTS = tests/clients/test_certificates.py tests/clients/test_etcd_snaps
 	tests/clients/test_users.py tests/clients/test_watch.py tests/clients/test_who_can.py
 CLIENTS_TESTS_LONG = tests/clients/test_drill_long.py tests/clients/test_etcd_snapshot_long.py \
 	tests/clients/test_mirror.py tests/clients/test_npm_etcd3.py \
-	tests/clients/test_upgrade_many_long.py tests/clients/test_users_long.py tests/clients/test_watch_long.py
+	tests/clients/test_upgrade_many_long.py tests/clients/test_users_long.py tests/clients/test_watch_long.py \
+	tests/clients/test_who_can_long.py
 TESTS += $(CLIENTS_TESTS)
 dist_check_SCRIPTS += $(CLIENTS_TESTS) $(CLIENTS_TESTS_LONG)
 EXTRA_DIST += \

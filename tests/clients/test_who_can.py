@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The tables "Who can do what" of docs/security.md: each kind of caller tries every method on every port.
 
-    BUILDDIR=build tests/clients/test_who_can.py [new] [half-started] [upgraded] [restored]
+    BUILDDIR=build tests/clients/test_who_can.py [new] [half-started] [upgraded] [restored]     the clusters; default: new
 
 The expected answers are read from the page. who_attempts.py says to which column each request belongs.
 """
@@ -134,7 +134,7 @@ class Trial:
         self.site.catch_up()
         return fields
 
-    def run(self, callers, attempts=who_attempts.ALL):
+    def run(self, callers, attempts):
         """A request is used again until it has changed something."""
         callers = [caller for caller in callers if self.site.has_reader or "only reads" not in caller.row]
         for attempt in attempts:
@@ -250,11 +250,17 @@ def try_everything(wire, tables, begin):
         site.make_users()
         with open(site[1] / "closed/hidden-name", "rb") as locked:
             fcntl.flock(locked, fcntl.LOCK_SH)
-            trial.run(WITHOUT_USERS, [one for one in who_attempts.MEMBERSHIP if callable(one.column)])
-            site.add_reader()
-            trial.run(WITHOUT_USERS + SHUT_OUT)
+            attempts = who_attempts.ALL
+            if begin is half_started:  # nobody knows whether the third has TLS, so no member can be held to reading
+                said = site[1].etcfs("member", "add", "--read-only", "n4", site.new_url(), status=1)
+                expect("n3 has no https peer URL: start it" in said, said)
+                attempts = [attempt for attempt in attempts if "read" not in attempt.what]
+            else:
+                trial.run(WITHOUT_USERS, [attempt for attempt in attempts if callable(attempt.column)])
+                site.add_reader()
+            trial.run(WITHOUT_USERS + SHUT_OUT, attempts)
             site.enable_users()
-            trial.run(WITH_USERS + SHUT_OUT)
+            trial.run(WITH_USERS + SHUT_OUT, attempts)
         if begin is new:
             a_client_with_a_password_is_told_to_log_in(site)
             a_foreign_ca_makes_no_administrator(site)
@@ -272,7 +278,7 @@ def main():
     wire, tables = Wire(control=True), read_tables()
     check_that_nothing_is_left_out(wire, tables)
     clusters = {begin.__name__.replace("_", "-"): begin for begin in (new, half_started, restored, upgraded)}
-    sys.exit(not all([try_everything(wire, tables, clusters[name]) for name in sys.argv[1:] or clusters]))
+    sys.exit(not all([try_everything(wire, tables, clusters[name]) for name in sys.argv[1:] or ["new"]]))
 
 
 if __name__ == "__main__":
