@@ -52,9 +52,11 @@ static enum err fetch_refused(const struct fetch *fetch, const char *message)
 	                                       "authentication failed"};
 	for (size_t at = 0; at < sizeof of_users / sizeof *of_users; at++)
 		if (strstr(message, of_users[at]) != NULL)
-			return problem_of(ERR_PERMISSION, fetch->problem,
-			                  "%s: %s: a snapshot needs a user with the role root, and the password",
-			                  fetch->server->url, message);
+			return problem_of(
+			    ERR_PERMISSION, fetch->problem,
+			    "%s: %s: a snapshot needs a user with the role root: give --restore-user, and "
+			    "the password in --restore-passphrase-file",
+			    fetch->server->url, message);
 	return problem_set(fetch->problem, "%s: the server gives no snapshot: %s", fetch->server->url, message);
 }
 

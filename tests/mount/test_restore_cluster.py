@@ -190,10 +190,31 @@ def what_roles_protected_is_closed(cluster):
             expect(load(node / name) == "secret" and "denied" in sh(read + name, node.mount, status=1), name)
         expect("keys_closed" in load(node.log), "the log says so")
         expect(sh(f"chmod 755 db && {read} db/password", node.mount) == "secret", "its remedy works")
+    expect("error" not in ask(node, "auth/disable", log_in(node)), "users are disabled")
+    get = f"setpriv --reuid 1000 --regid 1000 --clear-groups curl -s {node.client_url}/v3/kv/range -d "
+    get += """'{"key": "L3dlYi9sYXRlcg=="}'"""  # /web/later
+    expect("kvs" in json.loads(sh(get)), "without users, clients share the keys, as in etcd")
+    sh("chmod 500 web && chmod 700 web", node.mount)
+    expect("permission denied" in sh(get), "until the mode has changed")
+
+
+def a_server_with_users_asks_for_a_login(cluster):
+    node, password = cluster[5], cluster.folder / "password"
+    node.stop()
+    shutil.rmtree(node.data)
+    node.options.update(restore=cluster[2].client_url)
+    node.start().process.wait(JOIN_SECONDS)
+    said = node.log_tail()
+    expect("--restore-user" in said and "--restore-passphrase-file" in said, f"the log names the options:\n{said}")
+    password.write_text(PASSWORD, encoding="ascii")
+    node.options.update(restore_user="root", restore_passphrase_file=password)
+    node.start().wait_ready(JOIN_SECONDS)
+    expect(load(node / "top") == "secret", "they work")
 
 
 if __name__ == "__main__":
-    require("setfattr", "setfacl")
+    require("setfattr", "setfacl", "curl")
     run(Cluster(3), a_lost_cluster_begins_again_with_everything, a_node_of_the_lost_cluster_is_kept_out,
         a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused,
-        a_passphrase_is_only_for_encrypted_backups, what_roles_protected_is_closed)
+        a_passphrase_is_only_for_encrypted_backups, what_roles_protected_is_closed,
+        a_server_with_users_asks_for_a_login)
