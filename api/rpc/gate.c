@@ -238,8 +238,10 @@ static bool gate_lacks_user(const struct rpc_call *call, struct arena *arena)
 {
 	const struct credentials *credentials = call->credentials;
 	struct kv_user user;
-	if (call->login != NULL || credentials->name == NULL || credentials->certificate != TLS_KIND_OWN)
-		return call->login == NULL && credentials->name == NULL;
+	if (call->login != NULL || credentials->certificate == TLS_KIND_NONE)
+		return false;
+	if (credentials->name == NULL || credentials->certificate != TLS_KIND_OWN)
+		return credentials->name == NULL;
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
 	enum err err = kv_user(view, call->caller->name, arena, &user);
 	kv_view_close(view);

@@ -272,8 +272,8 @@ static void only_root_calls_what_is_for_operators(void **state)
 	assert_refused("/etcdserverpb.Maintenance/Alarm", &alarm, RPC_PERMISSION_DENIED, DENIED "call Alarm: use sudo");
 	caller = &stranger;
 	assert_refused(KV "Compact", &compact, RPC_PERMISSION_DENIED,
-	               "etcdserver: permission denied: a client on another machine may not call Compact: use a client "
-	               "on this machine, or a client certificate");
+	               "etcdserver: permission denied: a client on another machine may not call Compact: run it as "
+	               "root on a node, or use a client certificate");
 	struct caller certified = stranger;
 	certified.is_certified = true;
 	caller = &certified;

@@ -40,20 +40,19 @@ static void each_row_says_what_it_needs(void **state)
 	    {rpc_lease_methods, &rpc_lease_count, RPC_NEEDS_USER},
 	    {rpc_lock_methods, &rpc_lock_count, RPC_NEEDS_RIGHTS},
 	    {rpc_election_methods, &rpc_election_count, RPC_NEEDS_RIGHTS},
-	    {rpc_cluster_methods, &rpc_cluster_count, RPC_NEEDS_ROOT},
-	    {rpc_maintenance_methods, &rpc_maintenance_count, RPC_NEEDS_ROOT},
+	    {rpc_cluster_methods, &rpc_cluster_count, RPC_NEEDS_OPERATOR},
+	    {rpc_maintenance_methods, &rpc_maintenance_count, RPC_NEEDS_OPERATOR},
 	    {rpc_auth_methods, &rpc_auth_count, RPC_NEEDS_ROOT},
 	    {rpc_health_methods, &rpc_health_count, RPC_NEEDS_NOTHING},
 	};
 	static const struct {
 		const char *name;
 		enum rpc_need needs;
-	} others[] = {{"Compact", RPC_NEEDS_ROOT},         {"Lock", RPC_NEEDS_USER},
-	              {"Campaign", RPC_NEEDS_USER},        {"MemberAdd", RPC_NEEDS_RIGHTS},
-	              {"MemberList", RPC_NEEDS_NEIGHBOUR}, {"Alarm", RPC_NEEDS_USER},
-	              {"Status", RPC_NEEDS_USER},          {"AuthStatus", RPC_NEEDS_RIGHTS},
-	              {"Authenticate", RPC_NEEDS_NOTHING}, {"UserGet", RPC_NEEDS_RIGHTS},
-	              {"RoleGet", RPC_NEEDS_RIGHTS}};
+	} others[] = {
+	    {"Compact", RPC_NEEDS_CERTIFICATE},  {"Snapshot", RPC_NEEDS_ROOT},    {"Lock", RPC_NEEDS_USER},
+	    {"Campaign", RPC_NEEDS_USER},        {"MemberAdd", RPC_NEEDS_RIGHTS}, {"MemberList", RPC_NEEDS_NEIGHBOUR},
+	    {"Alarm", RPC_NEEDS_USER},           {"Status", RPC_NEEDS_USER},      {"AuthStatus", RPC_NEEDS_RIGHTS},
+	    {"Authenticate", RPC_NEEDS_NOTHING}, {"UserGet", RPC_NEEDS_RIGHTS},   {"RoleGet", RPC_NEEDS_RIGHTS}};
 	for (size_t table = 0; table < sizeof tables / sizeof *tables; table++)
 		for (size_t at = 0; at < *tables[table].count; at++) {
 			const struct rpc_method *method = &tables[table].rows[at];
@@ -145,17 +144,18 @@ static void a_certificate_names_the_user(void **state)
 	assert_denied(state, NULL, "/v3/maintenance/hash", "{}", NOBODY);
 }
 
-/* While users are not enabled, root's calls are for root of a machine of the cluster, and for certificates. */
-static void without_users_strangers_need_a_certificate_for_what_is_roots(void **state)
+static void without_users_only_administrators_add_users(void **state)
 {
 	users_caller = (struct caller){.kind = CALLER_STRANGER, .uid = CALLER_NOBODY, .obeys_roles = true};
 	assert_allowed(state, NULL, "/v3/kv/put", PUT("foo"));
-	assert_denied(
-	    state, NULL, "/v3/auth/user/add", "{\"name\":\"root\",\"password\":\"pw\"}", RPC_PERMISSION_DENIED,
-	    "etcdserver: permission denied: a client on another machine may not call UserAdd: use a client on "
-	    "this machine, or a client certificate");
-	users_caller.is_certified = true;
-	assert_allowed(state, NULL, "/v3/auth/user/add", "{\"name\":\"root\",\"password\":\"pw\"}");
+	for (int is_certified = 0; is_certified < 2; is_certified++) {
+		users_caller.is_certified = is_certified;
+		assert_denied(
+		    state, NULL, "/v3/auth/user/add", "{\"name\":\"root\",\"password\":\"pw\"}", RPC_PERMISSION_DENIED,
+		    "etcdserver: permission denied: a client on another machine may not call UserAdd: it is for "
+		    "administrators: run it as root on a node, or use a certificate of `etcfs cert user NAME "
+		    "--admin`");
+	}
 	users_caller = (struct caller){.kind = CALLER_CLIENT, .uid = 1000, .obeys_roles = true};
 	assert_denied(state, NULL, "/v3/auth/user/list", "{}", RPC_PERMISSION_DENIED,
 	              "etcdserver: permission denied: user 1000 may not call UserList: use sudo");
@@ -398,7 +398,7 @@ int main(void)
 	    CASE(a_user_may_do_what_the_roles_say),
 	    CASE(neighbours_may_see_the_members),
 	    CASE(a_certificate_names_the_user),
-	    CASE_DISABLED(without_users_strangers_need_a_certificate_for_what_is_roots),
+	    CASE_DISABLED(without_users_only_administrators_add_users),
 	    CASE(tokens_come_in_several_headers),
 	    CASE(tokens_come_by_websocket),
 	    CASE(tokens_come_as_metadata),

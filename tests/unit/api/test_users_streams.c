@@ -272,12 +272,15 @@ static void leases_are_for_users(void **state)
 	close(fd);
 }
 
-static void a_watch_of_etcfs_ends_with_its_token(void **state)
+static void a_watch_of_etcfs_ends_with_its_user(void **state)
 {
 	const Etcfs__Control__WatchRequest watch = ETCFS__CONTROL__WATCH_REQUEST__INIT;
 	int fd = command(state, users_login(state, "u"), "watch", &watch);
 	assert_string_equal(fixture_answer(fixture_of(state), fd)->error, ""); /* it has begun */
 	change(state, "/v3/auth/user/changepw", "{\"name\":\"u\",\"password\":\"new\"}");
+	change(state, "/v3/kv/put", "{\"key\":\"Zm9v\"}");
+	assert_string_equal(fixture_answer(fixture_of(state), fd)->error, "");
+	change(state, "/v3/auth/user/delete", "{\"name\":\"u\"}");
 	assert_string_equal(fixture_answer(fixture_of(state), fd)->error, "BAD_TOKEN");
 	close(fd);
 }
@@ -326,7 +329,7 @@ int main(void)
 	    CASE(a_keep_alive_ends_with_its_user),
 	    CASE(locks_and_elections_need_rights_below_their_names),
 	    CASE(leases_are_for_users),
-	    CASE(a_watch_of_etcfs_ends_with_its_token),
+	    CASE(a_watch_of_etcfs_ends_with_its_user),
 	    CASE(many_logins_do_not_stop_others),
 	};
 	return UNIT_RUN(tests);

@@ -177,8 +177,9 @@ static void history_sets_off_no_alert(void **state)
 	memset(value, 'x', VALUE_BYTES);
 	for (int at = 0; at < CHANGES; at++)
 		assert_int_equal(cluster_put(cluster.nodes[0], "/a", value, &revision), ERR_OK);
-	double total = metric(cluster.nodes[0], "etcd_mvcc_db_total_size_in_bytes");
+	/* In this order, because a flush between the two makes the files of the store longer. */
 	double used = metric(cluster.nodes[0], "etcd_mvcc_db_total_size_in_use_in_bytes");
+	double total = metric(cluster.nodes[0], "etcd_mvcc_db_total_size_in_bytes");
 	assert_true(used > VALUE_BYTES && total >= used);
 	assert_true(used / total > 0.5);
 	assert_true(total / metric(cluster.nodes[0], "etcd_server_quota_backend_bytes") < 0.95);
