@@ -32,7 +32,7 @@ struct api_options {
 	size_t listen_count;
 	const struct tls_options *tls; /* for the addresses that want it; NULL: none does; must outlive the api */
 	bool names_users;              /* the common name in a client's certificate is the client's user */
-	/* Certificates with these common names are administrators'. Ends with NULL, or is NULL; must outlive the api. */
+	/* Certificates with these common names are administrators'. Ends with NULL; may be NULL; lent. */
 	const char *const *admin_names;
 	uint64_t read_timeout_ms, write_timeout_ms, election_timeout_ms;
 	uint64_t watch_progress_ms; /* between progress notices of an idle watch; 0: the default, ten minutes */

@@ -164,7 +164,7 @@ enum cli_exit command_cert_user(const struct invocation *invocation, struct aren
 	terminal_print("%s has the certificate of the user %s, valid until %s.\n", request.directory, name,
 	               cert_day(expiry_s, arena));
 	if (request.is_admin)
-		terminal_print("It is an administrator's%s: whoever has its key is root of all files.\n",
+		terminal_print("It is an administrator's%s: a client with its key is root of all files.\n",
 		               invocation->admin ? "" : ", like the one that it replaces");
 	terminal_print("\n"
 	               "Clients on other machines use it like this:\n"

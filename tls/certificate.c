@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The certificate of the other side, for as long as somebody needs it: who has issued it, and what it covers. */
+/* The certificate of the other side, for as long as somebody needs it: its kind, and its hosts. */
 #include <openssl/x509v3.h>
 #include <string.h>
 

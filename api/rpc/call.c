@@ -73,7 +73,7 @@ void rpc_set_token(struct rpc_call *call, struct bytes text)
 	if (token.size == 0)
 		return;
 	call->token = bytes_of(memory_dup(token.data, token.size), token.size);
-	if (call->credentials->certificate == TLS_KIND_ADMIN) { /* who logs in wants to be that user */
+	if (call->credentials->certificate == TLS_KIND_ADMIN) { /* after a login, it is that user */
 		call->named = *call->caller;
 		call->named.obeys_roles = true;
 		call->caller = &call->named;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Who administers the cluster. Only this file decides it, for all ports. docs/security.md has the same as a table.
+ * The rights to manage the cluster. Only this file decides them, for all ports. See docs/security.md.
  *
  *     rank            who has it                                              what it adds
  *     administrator   root and the daemon's user; an administrator's          users and roles, backups, any owner and

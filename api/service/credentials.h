@@ -23,7 +23,7 @@ struct credentials {
 /* The caller and its groups are copied. */
 struct credentials *credentials_new(const struct caller *caller);
 
-/* What the common name in a certificate says, as in struct api_options. */
+/* The meaning of the common name in a certificate, as in struct api_options. */
 struct credentials_rules {
 	bool names_users;
 	const char *const *admin_names;

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The tables "Who can do what" of docs/security.md: each kind of caller tries every method on every port.
 
-    BUILDDIR=build tests/clients/test_who_can.py [new] [half-started] [upgraded] [restored]     the clusters; default: new
+    BUILDDIR=build tests/clients/test_who_can.py [new] [half-started] [upgraded] [restored]     default: new
 
 The expected answers are read from the page. who_attempts.py says to which column each request belongs.
 """
@@ -117,7 +117,7 @@ class Trial:
         return cell == "yes" or cell == "read" and not attempt.changes
 
     def judge(self, caller, attempt, answer):
-        """What is wrong with the answer, or None."""
+        """The fault of the answer, or None."""
         is_shut_out = caller.row in (NOBODY, PROBES)
         if not answer.error or any(part in answer.error for part in attempt.passes):
             is_allowed = attempt.shows.encode() in answer.data
@@ -216,7 +216,7 @@ def restored(site):
 
 
 def a_client_with_a_password_is_told_to_log_in(site):
-    """etcd's client for Go logs in on this answer, and on no other. So it goes on if users are enabled while it runs."""
+    """etcd's client for Go logs in on this answer. So it goes on if users are enabled while it runs."""
     put = "KV.Put", {"key": "/shared/key", "value": SECRET}
     watch = "Watch.Watch", {"create_request": {"key": "/shared/key"}}
 

@@ -24,7 +24,7 @@ ENDLESS = ("Watch.Watch", "Lease.LeaseKeepAlive", "Election.Observe", "Health.Wa
 
 class Answer(NamedTuple):
     error: str  # empty: none
-    data: bytes = b""  # what came before the error, as protobuf
+    data: bytes = b""  # the answers before the error, as protobuf
 
 
 def _is_last(method, message):
@@ -81,7 +81,7 @@ class Grpc(Transport):
         with contextlib.suppress(OSError), listener, listener.accept()[0] as near, \
                 self.site.connect(self.caller, "h2") as far:
             near.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            far.setblocking(False)  # what arrives may be no data, but a ticket of TLS
+            far.setblocking(False)  # a ticket of TLS may arrive, and no data
             while True:
                 source = select.select([near, far], [], [])[0][0]
                 with contextlib.suppress(ssl.SSLWantReadError):
