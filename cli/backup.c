@@ -226,6 +226,21 @@ static enum cli_exit backup_print_end(const struct invocation *invocation, const
 	return EXIT_OK;
 }
 
+/* A bare snapshot has no place for the mark, so its restore cannot say that it is gone. */
+static enum cli_exit backup_warn_of_readers(const struct invocation *invocation, struct arena *arena)
+{
+	const Etcfs__Control__MembersRequest request = ETCFS__CONTROL__MEMBERS_REQUEST__INIT;
+	const Etcfs__Control__MembersResponse *response;
+	enum cli_exit status = client_ask(invocation, "members", &request.base, arena, &response);
+	for (size_t at = 0; status == EXIT_OK && at < response->n_members; at++)
+		if (response->members[at]->reads_only)
+			fprintf(stderr,
+			        "etcfs: warning: a bare snapshot does not say that %s only reads: after a restore, run "
+			        "`etcfs member add --read-only` before that machine joins\n",
+			        visible_string(response->members[at]->name, arena));
+	return status;
+}
+
 enum cli_exit command_backup(const struct invocation *invocation, struct arena *arena)
 {
 	struct target target = {.name = invocation->arguments[0], .fd = -1};
@@ -234,6 +249,8 @@ enum cli_exit command_backup(const struct invocation *invocation, struct arena *
 	enum cli_exit status = target_open(&target, arena);
 	if (status == EXIT_OK)
 		status = backup_read_seal(invocation, &target);
+	if (status == EXIT_OK && invocation->bare)
+		status = backup_warn_of_readers(invocation, arena);
 	if (status == EXIT_OK)
 		status = backup_fetch_file(invocation, &target, arena);
 	target_close(&target);

@@ -234,6 +234,8 @@ def it_still_only_reads_after_a_restore(site):
     n4, backup, snapshot = site[4], site.folder / "backup", site.folder / "snapshot"
     readers = {name for name, member in site[1].members().items() if member["reads_only"]}
     site[1].etcfs("backup", backup)
+    said = site[1].etcfs("backup", "--etcd", "--bare", snapshot)
+    expect("does not say that n4 only reads" in said, said)
     site[1].etcfs("backup", "--etcd", snapshot)
     site.kill_all()
     for name, source in ("n21", snapshot), ("n22", backup):
