@@ -31,6 +31,7 @@ struct gate {
 	uint64_t state;             /* a number that grows with each change of the users */
 	struct tick tick;           /* added while something is guarded */
 	struct reactor_task again;
+	bool is_admitted;              /* the applied state has had this node as a member */
 	bool is_judging;               /* the task `again` is posted */
 	TAILQ_HEAD(, guarded) guarded; /* those judged longest ago come first */
 };
@@ -179,6 +180,23 @@ static enum err gate_judge(struct rpc_call *call)
 
 /* ---- the beginning of a call ---- */
 
+/* A node that joins replays the log from its start. Until its own admission, its state can lack the permissions of an
+ * upgrade, the users, and the members that only read. So clients wait, also those that would accept an old answer. */
+static bool gate_is_too_early(struct rpc_call *call)
+{
+	struct gate *gate = call->service->gate;
+	enum rpc_need need = call->method->needs;
+	struct kv_member own;
+	if (gate->is_admitted || need == RPC_NEEDS_NOTHING || need == RPC_NEEDS_NEIGHBOUR ||
+	    !(caller_is_judged(call->caller) || call->caller->obeys_roles))
+		return false;
+	struct kv_view *view = kv_view_open(replica_kv(gate->service->replica));
+	enum err err = kv_member(view, replica_place(gate->service->replica).member_id, &call->arena, &own);
+	kv_view_close(view);
+	gate->is_admitted = err == ERR_OK;
+	return !gate->is_admitted;
+}
+
 static void gate_pass(struct rpc_call *call, enum err err)
 {
 	if (err == ERR_OK)
@@ -199,7 +217,7 @@ static void gate_is_current(struct rpc_call *call)
 /* Each request of such a stream is judged for itself. */
 static void gate_begin_stream(struct rpc_call *call)
 {
-	bool is_behind = gate_read_token(call) == ERR_FUTURE;
+	bool is_behind = gate_is_too_early(call) || gate_read_token(call) == ERR_FUTURE;
 	call->begun = true;
 	call->method->begin(call);
 	if (!is_behind)
@@ -212,6 +230,11 @@ void gate_begin(struct rpc_call *call)
 {
 	if (call->method->kind == RPC_BIDI) {
 		gate_begin_stream(call);
+		return;
+	}
+	if (gate_is_too_early(call)) {
+		call->local = false;
+		rpc_barrier(call, gate_is_current);
 		return;
 	}
 	enum err err = call->method->needs != RPC_NEEDS_NOTHING ? gate_read_token(call) : ERR_OK;

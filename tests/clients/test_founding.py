@@ -101,7 +101,27 @@ def an_upgrade_that_waits_says_so_and_its_backup_is_restored_closed(_):
         expect_closed(restored[1])
 
 
+def answers_until_refused(node):
+    """The answers to serializable reads of user 1000, from the first one on."""
+    ask = ("curl", "--silent", "--data", '{"key":"L3NoYWRvdw==","serializable":true}', f"{node.client_url}/v3/kv/range")
+    script = 'while :; do said=$("$@"); echo "$said"; case $said in *denied*) exit; esac; done'
+    command = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups", "sh", "-c", script, "sh", *ask]
+    return subprocess.run(command, text=True, timeout=SECONDS, check=True, capture_output=True).stdout.split("\n")
+
+
+def a_node_that_joins_does_not_answer_by_the_rules_of_the_log_that_it_replays(_):
+    with Cluster(3, starts=False) as cluster:
+        n1, n2, n3 = cluster
+        start([n1, n2], former.programs(former.SECOND))
+        sh(f"{FILES} && for i in $(seq 400); do seq $i 2000 >motd; done", cwd=n1.mount)
+        start([n3], BUILDDIR)
+        until(lambda: n3.status()["cluster_version"] == former.KNOWS[former.SECOND], SECONDS, "the version rises")
+        answers = [answer for answer in answers_until_refused(cluster.join(n3)) if answer]
+        expect(len(answers) == 1, f"the first answer is the refusal, not {answers[0]} … {answers[-2:]}")
+
+
 if __name__ == "__main__":
-    require("etcdctl", "git", "autoreconf")
+    require("curl", "etcdctl", "git", "autoreconf")
     run(Cluster(0), a_majority_founds_a_cluster_and_refuses_older_programs,
-        an_upgrade_that_waits_says_so_and_its_backup_is_restored_closed)
+        an_upgrade_that_waits_says_so_and_its_backup_is_restored_closed,
+        a_node_that_joins_does_not_answer_by_the_rules_of_the_log_that_it_replays)
