@@ -64,6 +64,15 @@ enum cli_exit command_cert_init(const struct invocation *invocation, struct aren
 	return EXIT_OK;
 }
 
+/* A user and a node of the same name share a directory, which is copied as a whole. */
+static enum err cert_refuse_shared(const char *directory, struct problem *ret_problem)
+{
+	return problem_set(ret_problem,
+	                   "%s would have the keys of a node and of an administrator, and is copied to the node: "
+	                   "give the administrator another name than the node",
+	                   directory);
+}
+
 /* ---- nodes ---- */
 
 struct cert_node cert_node_of(const char *name, const char *ca_directory)
@@ -84,6 +93,8 @@ enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct pro
 	                                      .hosts = node->hosts,
 	                                      .host_count = node->host_count,
 	                                      .days = CERT_NODE_DAYS};
+	if (issue_replaces_admin(&(struct issue_request){.directory = node->directory, .stem = "user"}))
+		return cert_refuse_shared(node->directory, ret_problem);
 	return issue_pair(&request, &node->expiry_s, ret_problem);
 }
 
@@ -159,7 +170,10 @@ enum cli_exit command_cert_user(const struct invocation *invocation, struct aren
 		                    name);
 	request.directory = arena_format(arena, "%s/%s", request.ca_directory, name);
 	request.is_admin = invocation->admin || issue_replaces_admin(&request);
-	if (issue_pair(&request, &expiry_s, &problem) != ERR_OK)
+	bool is_shared = request.is_admin && access(arena_format(arena, "%s/node.crt", request.directory), F_OK) == 0;
+	enum err err =
+	    is_shared ? cert_refuse_shared(request.directory, &problem) : issue_pair(&request, &expiry_s, &problem);
+	if (err != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	terminal_print("%s has the certificate of the user %s, valid until %s.\n", request.directory, name,
 	               cert_day(expiry_s, arena));

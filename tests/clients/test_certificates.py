@@ -98,6 +98,13 @@ def mistakes_are_explained(certified):
     expect(not (certified.made / "n2").exists(), "nothing is left of a mistake")
 
 
+def no_node_gets_the_key_of_an_administrator(certified):
+    certified.cert("user --admin ops")
+    for words, path in (("user --admin n1", "n1/user.key"), ("node ops", "ops/node.key")):
+        said = certified.cert(words, FAILED)
+        expect("another name than the node" in said and not (certified.made / path).exists(), f"{words}: {said}")
+
+
 def a_full_disk_changes_nothing(certified):
     full = certified.folder / "full"
     full.mkdir()
@@ -261,7 +268,8 @@ def roles_count_when_users_are_enabled(certified):
 if __name__ == "__main__":
     require("openssl", "curl", "etcdctl")
     run(Certified(), openssl_accepts_the_certificates, keys_are_for_nobody_else, mistakes_are_explained,
-        a_full_disk_changes_nothing, other_clients_use_them, a_renewal_needs_no_restart,
-        commands_are_the_same_from_afar, a_watch_is_told_from_afar, faults_of_tls_have_a_remedy,
-        the_control_socket_takes_no_names, users_of_the_machine_have_their_permissions,
-        three_machines_get_an_encrypted_cluster, roles_count_when_users_are_enabled)
+        no_node_gets_the_key_of_an_administrator, a_full_disk_changes_nothing, other_clients_use_them,
+        a_renewal_needs_no_restart, commands_are_the_same_from_afar, a_watch_is_told_from_afar,
+        faults_of_tls_have_a_remedy, the_control_socket_takes_no_names,
+        users_of_the_machine_have_their_permissions, three_machines_get_an_encrypted_cluster,
+        roles_count_when_users_are_enabled)
