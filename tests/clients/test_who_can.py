@@ -105,7 +105,7 @@ def check_that_nothing_is_left_out(wire, tables):
 
 class Trial:
     def __init__(self, site, tables):
-        self.site, self.tables, self.count, self.wrong = site, tables, 0, []
+        self.site, self.tables, self.count, self.wrong = site, tables, 0, 0
         self.connected = time.monotonic()
 
     def is_promised(self, caller, attempt):
@@ -151,7 +151,8 @@ class Trial:
                     self.count += 1
                     if wrong := self.judge(caller, attempt, answer):
                         users = "with" if self.site.has_users else "without"
-                        self.wrong.append(f"{users} users, {caller}: {attempt} by {name} {wrong}")
+                        print(f"{users} users, {caller}: {attempt} by {name} {wrong}", flush=True)
+                        self.wrong += 1
                     if attempt.changes and not answer.error:
                         fields = None
                         if attempt.after:
@@ -265,8 +266,7 @@ def try_everything(wire, tables, begin):
             a_client_with_a_password_is_told_to_log_in(site)
             a_foreign_ca_makes_no_administrator(site)
         site.hang_up()
-    print(*trial.wrong[:200], sep="\n")
-    print(f"{'FAIL' if trial.wrong else 'ok  '} {begin.__name__}: {trial.count} attempts, {len(trial.wrong)} wrong "
+    print(f"{'FAIL' if trial.wrong else 'ok  '} {begin.__name__}: {trial.count} attempts, {trial.wrong} wrong "
           f"({time.monotonic() - began:.1f} s)", flush=True)
     return not trial.wrong
 
