@@ -79,7 +79,9 @@ static void members_changed(struct rpc_call *call, const struct replica_change_o
 	struct replica_status status = {0};
 	bool is_alone = outcome->err == ERR_NOT_FOUND && outcome->why[0] == '\0'; /* see replica_lead() */
 	if (outcome->err != ERR_OK) {
-		rpc_explain(call, outcome->err, "%s", is_alone ? "there is no other member to lead" : outcome->why);
+		if (call->detail == NULL)
+			rpc_explain(call, outcome->err, "%s",
+			            is_alone ? "there is no other member to lead" : outcome->why);
 		rpc_fail(call, outcome->err);
 		return;
 	}

@@ -5,6 +5,7 @@
 
 #define RANK_FOR_ADMINISTRATORS                                                                                        \
 	"it is for administrators: run it as root on a node, or use a certificate of `etcfs cert user NAME --admin`"
+#define RANK_OF_READER "the certificate is that of a member that only reads: use one of a user"
 
 static enum err rank_refuse(struct rpc_call *call, const char *remedy)
 {
@@ -21,7 +22,8 @@ enum err rank_check_write(struct rpc_call *call)
 	struct tls_hosts *hosts = call->credentials->hosts;
 	if (hosts == NULL || !replica_has_reader_among(call->service->replica, hosts))
 		return ERR_OK;
-	return rank_refuse(call, "its certificate is that of a member that only reads: use one of a user");
+	rpc_explain(call, ERR_PERMISSION, "permission denied: %s", RANK_OF_READER); /* etcfs prints it if roles count */
+	return rank_refuse(call, RANK_OF_READER);
 }
 
 static enum rpc_need rank_of(const struct rpc_call *call)

@@ -53,8 +53,9 @@ static const char *refusal_remedy(const struct refusal *refusal)
 		return refusal->remedy;
 	/* New permissions end the sharing. So a certificate comes first: it locks nobody out. */
 	if (refusal->caller->kind == CALLER_STRANGER)
-		return refusal->caller->is_certified ? "use a client on this machine, or " BY_PERMISSIONS
-		                                     : "use a client on this machine, or " BY_CERTIFICATE;
+		return refusal->caller->is_certified
+		           ? "use a certificate of `etcfs cert user NAME --admin`, or " BY_PERMISSIONS
+		           : "use a client on this machine, or " BY_CERTIFICATE;
 	return refusal->caller->is_certified ? "use sudo, or " BY_PERMISSIONS : "use sudo, or " BY_CERTIFICATE;
 }
 
@@ -63,7 +64,9 @@ static const char *refusal_user(const struct refusal *refusal, struct arena *are
 	const struct caller *caller = refusal->caller;
 	if (refusal->is_by_roles)
 		return caller->name.size != 0 ? refusal_printable(caller->name, arena) : "nobody";
-	return caller->kind == CALLER_STRANGER ? "stranger" : arena_format(arena, "%u", caller->uid);
+	if (caller->kind != CALLER_STRANGER)
+		return arena_format(arena, "%u", caller->uid);
+	return caller->name.size != 0 ? refusal_printable(caller->name, arena) : "stranger";
 }
 
 void refusal_report(const struct refusal *refusal, struct refusals *refusals, struct arena *arena)

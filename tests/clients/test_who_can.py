@@ -236,6 +236,12 @@ def a_client_with_a_password_is_told_to_log_in(site):
         expect(says("kubeadm", *request).endswith("user name is empty"), "without --client-cert-auth, as in etcd")
 
 
+def a_refusal_names_the_certificate_of_a_reader(site):
+    control = site.session(Caller("", "n1", "https", None, "n4", "root"))["etcfs"]
+    for call in ("Node.put", {"key": "/x"}), ("Node.member_change", {"kind": "read_write", "member": "n4"}):
+        expect("a member that only reads" in control.call(*call).error, control.call(*call).error)
+
+
 def a_foreign_ca_makes_no_administrator(site):
     sh("mkdir other && cp foreign.crt other/ca.crt && cp foreign.key other/ca.key", site.made)
     said = sh(f"'{BUILDDIR}/etcfs' cert user --dir other --admin bob", site.made, status=1)
@@ -263,6 +269,7 @@ def try_everything(wire, tables, begin):
             site.enable_users()
             trial.run(WITH_USERS + SHUT_OUT, attempts)
         if begin is new:
+            a_refusal_names_the_certificate_of_a_reader(site)
             a_client_with_a_password_is_told_to_log_in(site)
             a_foreign_ca_makes_no_administrator(site)
         site.hang_up()
