@@ -268,6 +268,19 @@ enum err fill_compact(struct fill *fill, int64_t revision)
 
 /* ---- the end ---- */
 
+enum err fill_directory(struct fill *fill, struct bytes prefix, const struct kv_directory *directory)
+{
+	if (prefix.size == 0 || prefix.size > LIMIT_KEY_BYTES || !layout_is_directory(prefix))
+		return ERR_CORRUPT;
+	struct branch *branch = batch_branch(fill_batch(fill), prefix);
+	if (branch->exists) {
+		branch->directory.author = directory->author;
+		branch->directory.is_open = directory->is_open;
+		batch_branch_changed(fill_batch(fill), branch);
+	}
+	return fill_settle(fill);
+}
+
 static enum err fill_end(struct fill *fill, int64_t revision)
 {
 	struct batch *batch = fill_batch(fill);

@@ -45,6 +45,8 @@ enum err fill_change(struct fill *fill, int64_t revision, const struct kv_event 
 /* After the change of this revision: earlier revisions count as compacted, too. The change itself stays, because a
  * watch may begin at the compacted revision. */
 enum err fill_compact(struct fill *fill, int64_t revision) MUST_USE;
+/* After all records and changes: gives a directory this author and is_open, if it exists. ERR_CORRUPT: no prefix. */
+enum err fill_directory(struct fill *fill, struct bytes prefix, const struct kv_directory *directory) MUST_USE;
 
 /* `revision`: of the whole state, at least that of the last change. Otherwise as load_finish(). */
 enum err fill_finish(struct fill *fill, int64_t revision, struct load_place *ret_place) MUST_USE;

@@ -43,6 +43,7 @@ struct gather {
 	int64_t time_ns;
 
 	struct map lock_leases;
+	struct map directories; /* by id: those that the attributes have */
 	struct arena names_arena;
 	struct kv_name_list names;
 	size_t next_name;
@@ -135,6 +136,34 @@ static enum err gather_join(struct gather *gather, const Snapshot__Attributes *m
 	return gather->attributes.size >= ATTRIBUTES_VALUE_BYTES ? gather_finish_attributes(gather) : ERR_OK;
 }
 
+/* Those above the key, as far as they still exist. Each of them once. */
+static enum err gather_directories(struct gather *gather, struct bytes key)
+{
+	enum err err = ERR_OK;
+	for (; err == ERR_OK && key.size > 1; key.size--) {
+		struct kv_directory found;
+		err = key.data[key.size - 1] == '/' ? kv_directory(gather->view, key, &found) : ERR_NOT_FOUND;
+		if (err != ERR_OK) {
+			err = err == ERR_NOT_FOUND ? ERR_OK : err;
+			continue;
+		}
+		if (map_find(&gather->directories, found.id) != NULL)
+			break;
+		map_set(&gather->directories, found.id, gather);
+		Snapshot__Directory directory = {.base = PROTO_BASE(snapshot__directory),
+		                                 .prefix = proto_data(key),
+		                                 .is_open = found.is_open,
+		                                 .has_author = found.author.is_known,
+		                                 .uid = found.author.uid,
+		                                 .gid = found.author.gid};
+		Snapshot__Directory *list = &directory;
+		err = gather_join(gather, &(Snapshot__Attributes){.base = PROTO_BASE(snapshot__attributes),
+		                                                  .n_directories = 1,
+		                                                  .directories = &list});
+	}
+	return err;
+}
+
 static enum err gather_attributes(struct gather *gather, const struct kv_record *record)
 {
 	Snapshot__Entry entry, *list = &entry;
@@ -143,7 +172,8 @@ static enum err gather_attributes(struct gather *gather, const struct kv_record 
 	attributes_of(record, &entry);
 	const Snapshot__Attributes message = {
 	    .base = PROTO_BASE(snapshot__attributes), .n_entries = 1, .entries = &list};
-	return gather_join(gather, &message);
+	enum err err = gather_join(gather, &message);
+	return err == ERR_OK ? gather_directories(gather, record->key) : err;
 }
 
 /* After all attributes. A snapshot that needs no key of ours gets none. */
@@ -534,6 +564,7 @@ void gather_free(struct gather *gather)
 		kv_changes_close(gather->changes);
 	kv_view_close(gather->view);
 	map_fini(&gather->lock_leases);
+	map_fini(&gather->directories);
 	arena_fini(&gather->names_arena);
 	arena_fini(&gather->arena);
 	buffer_fini(&gather->packed);

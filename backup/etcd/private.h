@@ -22,6 +22,8 @@ struct etcd {
 	int64_t users_revision;
 	struct kv_member_list readers; /* of the cluster of etcfs that wrote the attributes */
 	bool names_readers;            /* else that version left them out */
+	const Snapshot__Directory **directories;
+	size_t directory_count;
 };
 
 /* The key of a record in the file: its revision, and its place in the transaction. */

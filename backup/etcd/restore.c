@@ -393,6 +393,19 @@ static void restore_find_folders(struct restore *restore)
 		qsort(restore->folders, count, sizeof *restore->folders, restore_folder_order);
 }
 
+static enum err restore_directories(struct restore *restore)
+{
+	enum err err = ERR_OK;
+	for (size_t at = 0; err == ERR_OK && at < restore->etcd->directory_count; at++) {
+		const Snapshot__Directory *given = restore->etcd->directories[at];
+		const struct kv_directory directory = {
+		    .is_open = given->is_open,
+		    .author = {.is_known = given->has_author, .uid = given->uid, .gid = given->gid}};
+		err = fill_directory(restore->fill, proto_bytes(given->prefix), &directory);
+	}
+	return err;
+}
+
 static enum err restore_run(struct restore *restore, struct load_place *ret_place)
 {
 	enum err err = fill_open(restore->options, restore->base, &restore->fill);
@@ -404,6 +417,8 @@ static enum err restore_run(struct restore *restore, struct load_place *ret_plac
 	restore_find_folders(restore);
 	if (err == ERR_OK)
 		err = restore_records(restore);
+	if (err == ERR_OK)
+		err = restore_directories(restore);
 	if (err == ERR_OK)
 		return fill_finish(restore->fill, restore->last, ret_place);
 	fill_cancel(restore->fill);

@@ -184,6 +184,11 @@ static enum err etcd_read_attributes(struct etcd *etcd)
 			err = ERR_CORRUPT;
 		for (size_t i = 0; err == ERR_OK && i < attributes->n_entries; i++)
 			err = etcd_attach(etcd, attributes->entries[i]);
+		for (size_t i = 0; err == ERR_OK && i < attributes->n_directories; i++) {
+			etcd->directories = arena_more(&etcd->arena, etcd->directories, etcd->directory_count,
+			                               sizeof(Snapshot__Directory *));
+			etcd->directories[etcd->directory_count++] = attributes->directories[i];
+		}
 		if (err == ERR_OK)
 			err = etcd_add_readers(etcd, attributes);
 	}

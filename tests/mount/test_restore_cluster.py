@@ -212,9 +212,31 @@ def a_server_with_users_asks_for_a_login(cluster):
     expect(load(node / "top") == "secret", "they work")
 
 
+def a_snapshot_for_etcd_keeps_the_owners_of_directories(_):
+    """A user has written the only key in a directory of root, which nobody has made by mkdir."""
+    with Cluster(1) as single:
+        node, snapshot = single[1], single.folder / "snapshot"
+        os.chmod(single.folder, 0o755)
+        put = f"setpriv --reuid 1000 --regid 1000 --clear-groups curl -s {node.client_url}/v3/kv/put -d "
+        revision = ask(node, "kv/put", key=b"/app/sub/log")["header"]["revision"]
+        sh("chmod 666 app/sub/log", node.mount)
+        sh(put + """'{"key": "L2FwcC9zdWIvbG9n"}'""")  # /app/sub/log
+        sh(put + """'{"key": "L2hpcy9rZXk="}'""")  # /his/key
+        node.etcfs("compact", "--yes", int(revision) + 3)
+        node.etcfs("backup", "--etcd", snapshot)
+        for keeps in None, True:
+            node.stop()
+            node.forget()
+            node.options.update(restore=snapshot, keep_revisions=keeps)
+            node.start().wait_ready(JOIN_SECONDS)
+            owners = sh("stat -c %u app app/sub his", node.mount).split()
+            expect(owners == ["0", "0", "1000"], f"the owners are {owners}")
+            expect("permission denied" in sh(put + """'{"key": "L2FwcC9uZXc="}'"""), "the user adds no /app/new")
+
+
 if __name__ == "__main__":
     require("setfattr", "setfacl", "curl")
     run(Cluster(3), a_lost_cluster_begins_again_with_everything, a_node_of_the_lost_cluster_is_kept_out,
         a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused,
         a_passphrase_is_only_for_encrypted_backups, what_roles_protected_is_closed,
-        a_server_with_users_asks_for_a_login)
+        a_server_with_users_asks_for_a_login, a_snapshot_for_etcd_keeps_the_owners_of_directories)
