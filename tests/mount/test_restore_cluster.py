@@ -221,7 +221,7 @@ def a_snapshot_for_etcd_keeps_the_owners_of_directories(_):
         revision = ask(node, "kv/put", key=b"/app/sub/log")["header"]["revision"]
         sh("chmod 666 app/sub/log", node.mount)
         sh(put + """'{"key": "L2FwcC9zdWIvbG9n"}'""")  # /app/sub/log
-        sh(put + """'{"key": "L2hpcy9rZXk="}'""")  # /his/key
+        sh(put + """'{"key": "L293bi9rZXk="}'""")  # /own/key
         node.etcfs("compact", "--yes", int(revision) + 3)
         node.etcfs("backup", "--etcd", snapshot)
         for keeps in None, True:
@@ -229,7 +229,7 @@ def a_snapshot_for_etcd_keeps_the_owners_of_directories(_):
             node.forget()
             node.options.update(restore=snapshot, keep_revisions=keeps)
             node.start().wait_ready(JOIN_SECONDS)
-            owners = sh("stat -c %u app app/sub his", node.mount).split()
+            owners = sh("stat -c %u app app/sub own", node.mount).split()
             expect(owners == ["0", "0", "1000"], f"the owners are {owners}")
             expect("permission denied" in sh(put + """'{"key": "L2FwcC9uZXc="}'"""), "the user adds no /app/new")
 
