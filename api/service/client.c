@@ -155,7 +155,8 @@ static void clients_keep(struct clients *clients, struct credentials *credential
 {
 	credentials->known_ns = clock_steady_ns();
 	clients_trim(clients, credentials->known_ns, CLIENT_USERS_MAX - 1);
-	TAILQ_INSERT_TAIL(&clients->known, credentials_ref(credentials), next);
+	credentials_ref(credentials); /* not in the macro, which repeats its arguments */
+	TAILQ_INSERT_TAIL(&clients->known, credentials, next);
 	clients->known_count++;
 }
 
