@@ -2,11 +2,14 @@
 """Random calls of users with random roles, on few keys, so that their ranges touch and overlap. Whether a call is
 allowed depends on all changes of roles before it."""
 
+import random
+
 from callers import ANYTHING
-from chance import FAULTS, KEYS, LEASES, NO_LEASE, Chance
+from chance import KEYS, LEASES, NO_LEASE, Chance
 from world import grants
 
 CALLS = 300
+FAULTS = ("key not found", "lease not found", "has been compacted", "is a future revision")
 GRANTS_MAX = 10  # of a role; etcd sorts more than 12 by start alone, in no particular order
 USERS, ROLES, KINDS = ("a", "b"), ("x", "y", "z"), ("READ", "WRITE", "READWRITE")
 ENDS = ("", "", "b", "c", "d", "\0", "b\0", "e")
@@ -16,8 +19,8 @@ class ChanceOfUsers(Chance):
     """The requests of one seed, which come from Chance. Both servers get the same ones."""
 
     def __init__(self, world, seed):
-        super().__init__(world.client, seed)
-        self._world = world
+        self._world, self._dice, self._care = world, random.Random(seed), 1
+        self._now, self._compacted = world.client.base, 0
 
     def run(self):
         world = self._world

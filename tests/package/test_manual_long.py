@@ -4,6 +4,7 @@
 docs/recovery.md."""
 
 import contextlib
+import re
 import sys
 from pathlib import Path
 
@@ -66,7 +67,7 @@ def members_come_and_go(site):
     machine.run("pkill -KILL -f 'name n3 '")
     expect("no quorum" in machine.run(refused.text, 1), "the quorum stays")
     join_small_node(machine, 4, "--replace n3")
-    until(lambda: machine.run(three.text).count("follower") == 2, READY_SECONDS, "n4 votes")
+    until(lambda: re.search(r"^n4 +follower", machine.run(three.text), re.MULTILINE), READY_SECONDS, "n4 votes")
     for item in (lead, demote, promote, remove):
         machine.run(item.text)
     expect("n2" not in machine.run(two.text), "n2 is no member")
@@ -156,6 +157,10 @@ def a_site_makes_its_own_certificates(site):
     for item in make:
         site[8].run(item.text)
     site[8].run("ls certificates/n1/node.key certificates/alice/user.key")
+    revoke = "\n".join(item.text for item in SECURITY.take("Revoking a certificate"))
+    site[8].run(f"set -e; cd certificates\n{revoke}")
+    said = site[8].run("cd certificates && openssl verify -crl_check -CAfile ca.crt -CRLfile crl.pem */user.crt", 2)
+    expect("alice/user.crt: OK" in said and "certificate revoked" in said, said)
     with by_hand(site[1], options):
         site[1].run("etcfs cert user alice && cp /etc/etcfs-ca/alice/ca.crt . &&"
                     "cp /etc/etcfs-ca/alice/user.crt alice.crt && cp /etc/etcfs-ca/alice/user.key alice.key")
@@ -172,6 +177,9 @@ def clients_have_several_ways_in(site):
         with by_hand(site[1], options):
             said = "".join(site[1].run(item.text) for item in rest)
         expect("/motd\ngood" in said and '"health":"true"' in said, said)
+    options, probe = CLIENTS.take("The metrics port")
+    with by_hand(site[1], options):
+        wait_for(site[1], probe.text, "ok")
 
 
 def programs_read_what_the_pages_describe(site):
