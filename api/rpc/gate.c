@@ -187,7 +187,7 @@ static bool gate_is_too_early(struct rpc_call *call)
 	struct gate *gate = call->service->gate;
 	enum rpc_need need = call->method->needs;
 	struct kv_member own;
-	if (gate->is_admitted || need == RPC_NEEDS_NOTHING || need == RPC_NEEDS_NEIGHBOUR ||
+	if (need == RPC_NEEDS_NOTHING || need == RPC_NEEDS_NEIGHBOUR || gate->is_admitted ||
 	    !(caller_is_judged(call->caller) || call->caller->obeys_roles))
 		return false;
 	struct kv_view *view = kv_view_open(replica_kv(gate->service->replica));

@@ -6,6 +6,7 @@ import random
 
 from callers import ANYTHING
 from chance import KEYS, LEASES, NO_LEASE, Chance
+from chance_differences import INTENDED, for_etcd
 from world import grants
 
 CALLS = 300
@@ -77,13 +78,13 @@ class ChanceOfUsers(Chance):
     def _use(self):
         caller, kind = self._one(self._callers), self._dice.random()
         if kind < .2:
-            caller("KV.Range", ANYTHING, **self._range())
+            caller("KV.Range", ANYTHING, **_alike("KV.Range", self._range()))
         elif kind < .4:
             caller("KV.Put", ANYTHING, **self._put())
         elif kind < .5:
             caller("KV.DeleteRange", ANYTHING, **self._delete())
         elif kind < .7:
-            caller("KV.Txn", ANYTHING, **self._txn())
+            caller("KV.Txn", ANYTHING, **_alike("KV.Txn", self._txn()))
         elif kind < .85:
             caller.watch(expected=ANYTHING, **_with_keys({"key": self._one(KEYS), "range_end": self._one(ENDS)}))
         elif kind < .95:
@@ -95,6 +96,11 @@ class ChanceOfUsers(Chance):
         label, said = self._world.steps[-1]
         if isinstance(said, str) and said.endswith(FAULTS):
             self._world.steps[-1] = (label, "a fault")
+
+
+def _alike(method, fields):
+    """The nearest request that meets no intended difference between the servers."""
+    return for_etcd(INTENDED, method, fields)[1]
 
 
 def _with_keys(fields):

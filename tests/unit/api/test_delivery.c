@@ -257,8 +257,16 @@ static void a_client_that_fetches_nothing_is_given_up(void **state)
 	uint64_t size = read_piece(fixture, fd, 0);
 	until_the_writer_rests(fixture);
 	assert_int_equal(atomic_load(&it.writers), 1);
-	atomic_fetch_add(&later_ns, (DELIVERY_WAIT_MS_MAX + 1000) * CLOCK_NS_PER_MS);
-	until_no_writer();
+	uint64_t made = UINT64_MAX;
+	for (int waited = 0; atomic_load(&it.writers) != 0; waited++) {
+		assert_true(waited < PATIENCE_MS);
+		if (made != atomic_load(&it.made)) { /* on a busy machine the writer may only have seemed to rest */
+			until_the_writer_rests(fixture);
+			made = atomic_load(&it.made);
+			atomic_fetch_add(&later_ns, (DELIVERY_WAIT_MS_MAX + 1000) * CLOCK_NS_PER_MS);
+		}
+		poll(NULL, 0, 1);
+	}
 	const Etcfs__Control__Answer *answer = fixture_answer(fixture, fd);
 	for (; !answer->last; answer = fixture_answer(fixture, fd))
 		size += answer->response.len;
