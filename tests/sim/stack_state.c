@@ -23,6 +23,8 @@ static bool state_has_event(struct kv_view *view, const struct kv_event *event, 
 {
 	struct kv_record record;
 	enum err err = view_record_at(view, event->record.key, revision, arena, &record);
+	if (err == ERR_OK)
+		err = kv_content(view, arena, &record);
 	return event->type == KV_EVENT_DELETE ? err == ERR_NOT_FOUND : err == ERR_OK && record.mod_revision == revision;
 }
 
