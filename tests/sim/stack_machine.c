@@ -118,6 +118,14 @@ enum err __wrap_identity_lock(const char *data_directory, int *ret_lock)
 	return err;
 }
 
+/* The store's reserve gets its size, but no pages: no real disk fills here, and the pages take a quarter of the time. */
+int __wrap_fallocate64(int fd, int mode, off_t offset, off_t length);
+int __wrap_fallocate64(int fd, int mode, off_t offset, off_t length)
+{
+	check(mode == 0 && offset == 0);
+	return ftruncate(fd, length);
+}
+
 /* The version that the older program of this seed knows. 0: there is none. */
 static unsigned machine_former_version(void)
 {
