@@ -16,7 +16,7 @@ from pathlib import Path
 
 import recipes
 from containers import Site, need_control_groups
-from lib.harness import BUILDDIR, expect, sh, until
+from lib.harness import BUILDDIR, expect, scaled, sh, until
 from lib.runner import Group, run_groups
 from manual import Page
 
@@ -208,12 +208,12 @@ def an_upgrade_disturbs_no_program(site):
     first.run("echo >/etc.d/watched/later")
     until(lambda: "later" in Path(f"{log}.watch").read_text(), READY_SECONDS, "the watch has survived")
     watcher.kill()
-    writer.communicate("go on\n", READY_SECONDS)
+    writer.communicate("go on\n", scaled(READY_SECONDS))
     expect(writer.returncode == 0, f"the file was still open: {Path(f'{log}.open').read_text()}")
     expect(first.run("cat /etc.d/open") == "before\nafter\n", "nothing of the open file is lost")
     for machine, saver in zip(site.machines, savers):
         machine.run("touch /run/enough")
-        saver.wait(READY_SECONDS)
+        saver.wait(scaled(READY_SECONDS))
         said = Path(f"{log}.{machine.name}").read_text()
         expect("done: " in said and "failed" not in said, f"saves and puts on {machine.name}:\n{said}")
         print(f"     {machine.name}, saves and puts meanwhile: {said.split()[-1]}")
