@@ -26,13 +26,23 @@ static enum err keys_check(struct rpc_call *call, struct bytes key)
 	return key.size == 0 ? rpc_explain(call, ERR_INVALID, "the key is empty") : control_check_size(call, key.size);
 }
 
+/* The name of a directory is no key, but people type it. Only who may read the directory's key learns of it. */
+static enum err keys_missing(struct rpc_call *call, struct kv_view *view, struct bytes key, const char *remedy)
+{
+	struct bytes prefix = tree_with(scope_trim(key), '/', &call->arena);
+	return kv_may_read(view, call->caller, prefix, NULL) &&
+	               kv_directory(view, prefix, &(struct kv_directory){0}) == ERR_OK
+	           ? rpc_explain(call, ERR_NOT_FOUND, "%s is a directory: %s", keys_printable(call, key), remedy)
+	           : rpc_explain(call, ERR_NOT_FOUND, "there is no key %s", keys_printable(call, key));
+}
+
 /* ---- get ---- */
 
 static enum err get_fail(struct rpc_call *call, struct kv_view *view, enum err err)
 {
 	const Etcfs__Control__GetRequest *request = (const Etcfs__Control__GetRequest *)call->request;
 	if (err == ERR_NOT_FOUND)
-		return rpc_explain(call, err, "there is no key %s", keys_printable(call, proto_bytes(request->key)));
+		return keys_missing(call, view, proto_bytes(request->key), "etcfs ls lists its files");
 	if (err == ERR_FUTURE)
 		return rpc_explain(call, err, "revision %lld is in the future: the newest is %lld",
 		                   (long long)request->revision, (long long)kv_view_revision(view));
@@ -267,11 +277,14 @@ static void delete_answer(struct rpc_call *call, const struct removal *removal, 
 	    .revision = revision,
 	    .deleted = removal->is_unknown ? -1 : removal->deleted,
 	};
-	if (response.deleted != 0)
+	if (response.deleted != 0) {
 		rpc_reply(call, &response.base);
-	else
-		rpc_fail(call, rpc_explain(call, ERR_NOT_FOUND, "there is no key %s",
-		                           keys_printable(call, proto_bytes(request->key))));
+	} else {
+		struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+		rpc_fail(call, keys_missing(call, view, proto_bytes(request->key),
+		                            "use --recursive to delete it, and everything in it"));
+		kv_view_close(view);
+	}
 }
 
 static void delete_done(struct rpc_call *call, const struct kv_result *result)

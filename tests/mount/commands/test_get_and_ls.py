@@ -104,6 +104,31 @@ def cat_and_rm_take_keys_and_paths(cluster):
     expect(not os.path.exists(node / "shell"), "rm -r")
 
 
+def cat_and_rm_say_that_a_path_is_a_directory(cluster):
+    node = cluster[1]
+    change_twice(node, "made")
+    node.etcfs("put", "/implied/file", "")
+    for path in ("/made", "/implied"):
+        for command, remedy in (("cat", "etcfs ls"), ("rm", "--recursive")):
+            said = node.etcfs(command, path, status=3)
+            expect(f"{path} is a directory" in said and remedy in said, said)
+        node.etcfs("rm", "--recursive", path)
+        for command in ("cat", "rm"):
+            expect(f"there is no key {path}" in node.etcfs(command, path, status=3), f"{command} of a missing path")
+
+
+def a_role_for_one_key_learns_of_no_directory(_):
+    with Cluster(1) as cluster:
+        node, user = cluster[1], User(cluster[1])
+        node.etcfs("put", "/name/file", "")
+        for words in ("user add root:secret", "user grant-role root root", "user add alice:secret", "role add one",
+                      "role grant-permission one readwrite /name", "user grant-role alice one", "auth enable"):
+            sh(f"ETCDCTL_API=3 etcdctl --endpoints {node.client_url} {words}")
+        for command in ("cat", "rm"):
+            status, said = user.run("etcfs", "--user", "alice:secret", command, "/name")
+            expect(status == 3 and "there is no key" in said, said)
+
+
 def a_compacted_point_is_too_old(cluster):
     node = cluster[1]
     points = change_twice(node, "compacted")
@@ -116,4 +141,5 @@ def a_compacted_point_is_too_old(cluster):
 if __name__ == "__main__":
     run(Cluster(1), a_revision_or_a_time_gives_the_past, now_has_the_newest_save, an_age_counts_back_from_now,
         a_key_that_is_no_file_has_a_past, a_wrong_point_is_refused, a_user_needs_the_permission_then_and_now,
-        cat_and_rm_take_keys_and_paths, a_compacted_point_is_too_old, needs=["setpriv"])
+        cat_and_rm_take_keys_and_paths, cat_and_rm_say_that_a_path_is_a_directory,
+        a_role_for_one_key_learns_of_no_directory, a_compacted_point_is_too_old, needs=["setpriv", "etcdctl"])
