@@ -65,7 +65,7 @@ enum cli_exit command_export(const struct invocation *invocation, struct arena *
 {
 	struct extraction export = {.invocation = invocation, .target = invocation->arguments[1]};
 	struct moment moment = {.when = ""};
-	enum cli_exit status = invocation->at != NULL ? moment_read(invocation->at, arena, &moment) : EXIT_OK;
+	enum cli_exit status = moment_read_at(invocation, arena, &moment);
 	progress_begin(&export.progress, "exporting");
 	if (status == EXIT_OK)
 		status = export_all(&export, moment.when);

@@ -7,7 +7,7 @@ import os
 from datetime import datetime, timezone
 
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, expect, save, sh, until
+from lib.harness import BUILDDIR, expect, load, save, sh, until
 from lib.runner import run
 from lib.users import User
 
@@ -45,6 +45,18 @@ def now_has_the_newest_save(cluster):
     change_twice(node, "now")
     expect(node.etcfs("get", "--at", "now", "/now/file") == "new", "get")
     expect(node.etcfs("ls", "--at", "now", "/now") == "file\nlater\n", "ls")
+
+
+def now_does_not_depend_on_the_clock_of_the_client(cluster):
+    node, programs, copy = cluster[1], cluster.folder / "programs", cluster.folder / "copy"
+    change_twice(node, "clock")
+    programs.mkdir()
+    save(programs / "date", "#!/bin/sh\necho 1000000000000000000\n")  # in 2001
+    os.chmod(programs / "date", 0o755)
+    etcfs = f"PATH='{programs}' '{BUILDDIR}/etcfs' --endpoint {node.client_url}"
+    expect(sh(f"{etcfs} get --at now /clock/file") == "new", "get")
+    sh(f"{etcfs} export --at now /clock '{copy}'")
+    expect(load(copy / "file") == "new", "export")
 
 
 def an_age_counts_back_from_now(cluster):
@@ -139,7 +151,8 @@ def a_compacted_point_is_too_old(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(1), a_revision_or_a_time_gives_the_past, now_has_the_newest_save, an_age_counts_back_from_now,
+    run(Cluster(1), a_revision_or_a_time_gives_the_past, now_has_the_newest_save,
+        now_does_not_depend_on_the_clock_of_the_client, an_age_counts_back_from_now,
         a_key_that_is_no_file_has_a_past, a_wrong_point_is_refused, a_user_needs_the_permission_then_and_now,
         cat_and_rm_take_keys_and_paths, cat_and_rm_say_that_a_path_is_a_directory,
         a_role_for_one_key_learns_of_no_directory, a_compacted_point_is_too_old, needs=["setpriv", "etcdctl"])
