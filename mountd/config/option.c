@@ -71,9 +71,10 @@ static enum err option_unknown(struct option_set *set, const char *where, const 
 	const char *nearest = option_nearest(name), *remedy = foreign_remedy(name);
 	if (remedy != NULL)
 		return problem_set(problem, "%s%s is an option of etcd, not of etcfsd: %s", where, name, remedy);
-	return problem_set(problem, "%s%s: there is no such option%s%s%s", where, name,
-	                   nearest != NULL ? "; did you mean " : "; see etcfsd --help-all",
-	                   nearest != NULL ? (where[0] == '-' ? "--" : "") : "", nearest != NULL ? nearest : "");
+	return problem_set(problem, "%s%s: there is no such option; %s", where, name,
+	                   nearest != NULL
+	                       ? arena_format(&set->arena, "did you mean %s%s?", where[0] == '-' ? "--" : "", nearest)
+	                       : "see etcfsd --help-all");
 }
 
 /* ---- setting ---- */

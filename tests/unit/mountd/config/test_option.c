@@ -185,9 +185,9 @@ static void an_unknown_flag_is_answered_with_the_nearest(void **state)
 {
 	assert_int_equal(READ("--intial-cluster", "x"), ERR_INVALID);
 	assert_non_null(strstr(problem.text, "--intial-cluster"));
-	assert_non_null(strstr(problem.text, "did you mean --initial-cluster"));
+	assert_non_null(strstr(problem.text, "did you mean --initial-cluster?"));
 	assert_int_equal(READ("--frobnicate"), ERR_INVALID);
-	assert_null(strstr(problem.text, "did you mean"));
+	assert_string_equal(problem.text, "--frobnicate: there is no such option; see etcfsd --help-all");
 	assert_int_equal(READ("-x"), ERR_INVALID);
 	assert_ptr_equal(strstr(problem.text, "-x: "), problem.text);
 }
@@ -246,7 +246,7 @@ static void an_unknown_variable_or_key_is_named(void **state)
 static void a_key_in_the_form_of_a_variable_is_answered_with_the_option(void **state)
 {
 	assert_int_equal(read_file("LISTEN_PEER_URLS = x\n"), ERR_INVALID);
-	assert_non_null(strstr(problem.text, "did you mean listen-peer-urls"));
+	assert_non_null(strstr(problem.text, "did you mean listen-peer-urls?"));
 }
 
 static void what_is_said_twice_must_agree(void **state)
