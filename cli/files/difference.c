@@ -223,7 +223,7 @@ enum cli_exit difference_show(const struct invocation *invocation, const struct 
 	struct difference difference = {
 	    .invocation = invocation, .before = &sides[0], .after = &sides[1], .piece = &piece};
 	enum cli_exit status = EXIT_OK;
-	if (sides[0].listing.count == 0 && sides[1].listing.count == 0)
+	if (sides[0].listing.count == 0 && sides[1].listing.count == 0 && strcmp(path, "/") != 0)
 		status = command_fail(EXIT_NOT_FOUND, "there was no %s at either point", path);
 	if (status == EXIT_OK)
 		status = difference_all(&difference);

@@ -281,6 +281,15 @@ def mistakes_are_explained(cluster):
     expect("no text for a terminal" in typed(n1, "backup", "-", status=2), "a terminal gets no backup")
 
 
+def empty_stores_do_not_differ(_):
+    with Cluster(1) as cluster:
+        node, backup = cluster[1], cluster.folder / "empty"
+        node.etcfs("backup", backup)
+        for words in (("backup", "diff", backup), ("backup", "diff", backup, "--with", backup), ("diff", "now", "now")):
+            expect(node.etcfs(*words) == "", f"{words} finds a difference")
+            expect("there was no /a" in node.etcfs(*words, "/a", status=2), "only the root is always there")
+
+
 if __name__ == "__main__":
     run(Cluster(2), a_backup_has_everything, files_come_back_from_a_backup_in_one_revision,
         snapshots_of_etcd_and_encrypted_backups, with_a_passphrase_a_plain_backup_is_refused,
@@ -289,4 +298,4 @@ if __name__ == "__main__":
         a_name_comes_back_to_its_file, a_restored_file_is_as_closed_as_it_was,
         a_snapshot_without_attributes_opens_no_file, a_restore_leaves_keys_with_a_lease_alone,
         a_damaged_file_changes_nothing, a_backup_goes_through_no_link_or_pipe_of_another_user, mistakes_are_explained,
-        needs=["setfacl", "setfattr", "etcdctl", "strace"])
+        empty_stores_do_not_differ, needs=["setfacl", "setfattr", "etcdctl", "strace"])
