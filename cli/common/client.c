@@ -379,6 +379,8 @@ static enum cli_exit client_refused(const struct client *client, const Etcfs__Co
 		text = "only users may do this: give --user NAME, or a client certificate with a user's name";
 	else if (err == ERR_PERMISSION)
 		text = "permission denied: no role of this user allows it";
+	else if (err == ERR_READS_ONLY)
+		text = "this member only reads: make the change on another member";
 	else if (err == ERR_TIMEOUT || err == ERR_NO_LEADER)
 		return command_fail(EXIT_FAILED, "%s: no quorum was reached; see etcfs status, or read with --local",
 		                    text);

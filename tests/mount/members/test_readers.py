@@ -118,6 +118,7 @@ def programs_there_change_nothing(site):
                   ["leader", "move", "n4"]):
         said = n4.etcfs(*words, status=FAILED)
         expect("only reads" in said, f"etcfs {words}: {said}")
+    expect("on another member" in n4.etcfs("rm", "/motd", status=FAILED), "the refusal has a remedy")
     expect("etcfs member read-write n4" in load(n4 / ".etcfs/status"), "the status says who can change that")
 
 
