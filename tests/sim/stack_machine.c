@@ -118,7 +118,7 @@ enum err __wrap_identity_lock(const char *data_directory, int *ret_lock)
 	return err;
 }
 
-/* The store's reserve gets its size, but no pages: no real disk fills here, and the pages take a quarter of the time. */
+/* The store's reserve gets its size, but no pages: no real disk fills here, and pages take a quarter of the time. */
 int __wrap_fallocate64(int fd, int mode, off_t offset, off_t length);
 int __wrap_fallocate64(int fd, int mode, off_t offset, off_t length)
 {
