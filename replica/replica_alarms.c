@@ -51,15 +51,23 @@ static void alarms_accuse(struct replica *replica, const struct kv_alarm_list *a
 	}
 }
 
+/* The member may be this one: a repaired member can become the leader, and sends itself no report. */
+static bool alarms_know_sum(struct replica *replica, uint64_t member, struct arena *arena)
+{
+	struct report report;
+	if (member == replica->identity.member)
+		return audit_comparison(replica, arena).marks.count != 0;
+	return reports_find(replica->audit.reports, member, &report) && report.marks.count != 0;
+}
+
 /* Clears the alarm of a member that has installed another state and reported its checksum. */
 static void alarms_acquit(struct replica *replica, const struct kv_alarm_list *alarms, struct arena *arena)
 {
-	struct report report;
 	uint64_t index = 0;
 	for (size_t i = 0; i < alarms->count; i++) {
 		const struct kv_alarm *alarm = &alarms->alarms[i];
 		if (alarm->by_itself && alarm->kind == KV_ALARM_CORRUPT &&
-		    reports_find(replica->audit.reports, alarm->member, &report) && report.marks.count != 0 &&
+		    alarms_know_sum(replica, alarm->member, arena) &&
 		    !replica_contradicts(replica, alarm->member, arena, &index))
 			alarms_clear(replica, alarm);
 	}

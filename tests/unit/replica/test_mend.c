@@ -289,27 +289,34 @@ static bool is_accused(struct cluster *cluster)
 	return status.alarms.count != 0 && status.alarms.alarms[0].kind == KV_ALARM_CORRUPT;
 }
 
+/* Node 1 differs and has an alarm. Its log is held, so its repair cannot end. Returns the last index before that. */
+static uint64_t hold_repair(struct cluster *cluster)
+{
+	prepare(cluster, 3, false);
+	hurt(cluster, 1, fixture_lose_row, "/d/07");
+	cluster_start_all(cluster);
+	while (cluster_leader(cluster) == 1) {
+		replica_transfer(cluster->nodes[1], 0);
+		cluster_pause();
+	}
+	atomic_store(&compares, true);
+	WAIT_FOR(!replica_serves(cluster->nodes[1]));
+	atomic_store(&held_log, cluster->nodes[1]->log);
+	uint64_t on_disk = index_of(cluster->nodes[cluster_leader(cluster)]);
+	put_all(cluster);
+	AUTO_FREE char *ready = memory_format("%s/%s/snapshots/ready-1", cluster->directory, cluster->names[1]);
+	WAIT_FOR(access(ready, F_OK) == 0 || replica_serves(cluster->nodes[1]));
+	WAIT_FOR(is_accused(cluster));
+	return on_disk;
+}
+
 /* The member's disk is slow. Until its log has the entries that were written meanwhile, a power cut would leave a log
  * that ends below the state. */
 static void a_state_waits_until_the_log_has_come_as_far(void **state)
 {
 	(void)state;
 	struct cluster cluster;
-	prepare(&cluster, 3, false);
-	hurt(&cluster, 1, fixture_lose_row, "/d/07");
-	cluster_start_all(&cluster);
-	while (cluster_leader(&cluster) == 1) {
-		replica_transfer(cluster.nodes[1], 0);
-		cluster_pause();
-	}
-	atomic_store(&compares, true);
-	WAIT_FOR(!replica_serves(cluster.nodes[1]));
-	atomic_store(&held_log, cluster.nodes[1]->log);
-	uint64_t on_disk = index_of(cluster.nodes[cluster_leader(&cluster)]);
-	put_all(&cluster);
-	AUTO_FREE char *ready = memory_format("%s/%s/snapshots/ready-1", cluster.directory, cluster.names[1]);
-	WAIT_FOR(access(ready, F_OK) == 0 || replica_serves(cluster.nodes[1]));
-	WAIT_FOR(is_accused(&cluster));
+	uint64_t on_disk = hold_repair(&cluster);
 	for (int i = 0; i < HOLD_LOOKS; i++) {
 		assert_true(index_of(cluster.nodes[1]) <= on_disk);
 		cluster_pause();
@@ -317,6 +324,19 @@ static void a_state_waits_until_the_log_has_come_as_far(void **state)
 	atomic_store(&held_log, NULL);
 	WAIT_FOR(replica_serves(cluster.nodes[1]));
 	assert_int_equal(cluster_get(cluster.nodes[1], "/d/07"), 1);
+	WAIT_FOR(!is_accused(&cluster));
+	cluster_fini(&cluster);
+}
+
+static void a_repaired_member_that_leads_clears_its_own_alarm(void **state)
+{
+	struct cluster cluster;
+	hold_repair(&cluster);
+	atomic_store(&compares, false); /* no leader clears the alarm without a new checksum */
+	atomic_store(&held_log, NULL);
+	WAIT_FOR(replica_serves(cluster.nodes[1]));
+	lead(&cluster, 1);
+	atomic_store(&compares, true);
 	WAIT_FOR(!is_accused(&cluster));
 	cluster_fini(&cluster);
 }
@@ -411,6 +431,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test_setup(a_leader_that_cannot_read_a_block_leaves_the_lead_to_others, setup),
 	    cmocka_unit_test_setup(the_only_member_ends_if_it_cannot_read_a_block, setup),
 	    cmocka_unit_test_setup(a_state_waits_until_the_log_has_come_as_far, setup),
+	    cmocka_unit_test_setup(a_repaired_member_that_leads_clears_its_own_alarm, setup),
 	    cmocka_unit_test_setup(what_the_one_that_was_right_had_is_kept, setup),
 	    cmocka_unit_test_setup(nobody_is_mended_where_no_majority_agrees, setup),
 	};
