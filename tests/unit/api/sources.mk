@@ -102,6 +102,7 @@ tests_unit_api_test_gateway_SOURCES = \
 tests_unit_api_test_gateway_LDADD = $(API_TEST_LIBS)
 tests_unit_api_test_grpc_SOURCES = \
 	tests/unit/api/test_grpc.c tests/unit/api/grpc_client.c tests/unit/api/grpc_client.h $(API_FIXTURE)
+tests_unit_api_test_grpc_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=nghttp2_option_set_stream_reset_rate_limit
 tests_unit_api_test_grpc_LDADD = $(API_TEST_LIBS)
 tests_unit_api_test_http_SOURCES = tests/unit/api/test_http.c $(API_FIXTURE)
 tests_unit_api_test_http_LDADD = $(API_TEST_LIBS)

@@ -537,6 +537,16 @@ static void the_end_of_a_call_that_never_began_ends_nothing_else(void **state)
 	assert_ends(client_ask(&client, KV "Range", &range.base), RPC_OK, "");
 }
 
+#if HAVE_DECL_NGHTTP2_OPTION_SET_STREAM_RESET_RATE_LIMIT
+/* A client gains no more resets as time passes. Otherwise a slow server would find it within the limit. */
+void __real_nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option, uint64_t burst, uint64_t rate);
+void __wrap_nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option, uint64_t burst, uint64_t rate);
+void __wrap_nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option, uint64_t burst, uint64_t rate)
+{
+	__real_nghttp2_option_set_stream_reset_rate_limit(option, burst, 0);
+}
+#endif
+
 /* Faster than any normal client: raw frames. */
 static void a_client_that_begins_and_gives_up_is_sent_away(void **state)
 {

@@ -17,6 +17,7 @@ tests_unit_mountd_backups_test_room_LDADD = $(SCHEDULE_TEST_LIBS)
 tests_unit_mountd_backups_test_schedule_SOURCES = tests/unit/mountd/backups/test_schedule.c $(SCHEDULE_FAKE)
 tests_unit_mountd_backups_test_schedule_LDADD = libschedule.a libsolo.a libstore.a $(BACKUP_SOURCE_LIBS) $(UNIT_LIBS) \
 	$(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
+tests_unit_mountd_backups_test_schedule_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=cipher_new
 tests_unit_mountd_backups_test_series_LDADD = $(SCHEDULE_TEST_LIBS)
 tests_unit_mountd_backups_test_shelf_SOURCES = tests/unit/mountd/backups/test_shelf.c $(SCHEDULE_FAKE)
 tests_unit_mountd_backups_test_shelf_LDADD = libschedule.a $(BACKUP_SOURCE_LIBS) $(UNIT_LIBS)

@@ -22,6 +22,14 @@ static struct replica *replica;
 static struct schedule *schedule;
 static uint64_t every_s;
 
+/* The usual cost takes a third of a second of processor time: on a busy machine, more than the deadline. */
+struct cipher *__real_cipher_new(struct bytes passphrase, unsigned cost);
+struct cipher *__wrap_cipher_new(struct bytes passphrase, unsigned cost);
+struct cipher *__wrap_cipher_new(struct bytes passphrase, unsigned cost)
+{
+	return __real_cipher_new(passphrase, 1);
+}
+
 static void begin_in(enum solo_weather weather, struct bytes passphrase)
 {
 	const struct schedule_options options = {.directory = directory,
@@ -60,7 +68,8 @@ static int teardown(void **state)
 	replica_stop(replica);
 	schedule_free(schedule);
 	replica_close(replica);
-	return file_remove_tree(folder) == ERR_OK ? 0 : -1;
+	WAIT_FOR(file_remove_tree(folder) == ERR_OK); /* a slow worker outlives the schedule, and removes its file */
+	return 0;
 }
 
 static struct replica_backups status(struct arena *arena, const char **ret_warnings)
