@@ -9,7 +9,7 @@ from lib.etcd.marks import spoils
 from lib.harness import until
 
 WAIT_SECONDS = 30
-NOTICED_SECONDS = 6  # etcd counts only members that have been connected for 5 s
+NOTICED_SECONDS = 6  # etcd counts a member after 5 s of connection; etcfs gives one up after 3 s of silence
 LEADER_WANTED = (("hasleader", "true"),)
 LEASE = 0x77
 
@@ -147,8 +147,7 @@ def hashes_are_alike(c):
 @spoils
 def a_learner_comes(c):
     """The answers of a learner, and the conditions for its vote."""
-    time.sleep(NOTICED_SECONDS)
-    c.n2.call("Cluster.MemberAdd", peerURLs=[c.servers["n4"].peer_url], isLearner=True)
+    c.n2.call("Cluster.MemberAdd", not_yet="unhealthy cluster", peerURLs=[c.servers["n4"].peer_url], isLearner=True)
     learner = [member.ID for member in c.n2.ask("Cluster.MemberList").members if member.isLearner][0]
     c.n2.call("Cluster.MemberPromote", ID=learner)
     c.join("n4")

@@ -9,7 +9,6 @@ import resource
 import select
 import socket
 import struct
-import time
 
 from lib.cluster import Ports, is_sanitized
 from lib.etcd import websocket_client as websocket
@@ -27,7 +26,7 @@ STALLED_SECONDS = 20  # then a sender concludes that the server has stopped read
 GIVEN_UP_SECONDS = 60
 IDLE_CLIENTS, FILES = 1900, 4096
 STREAMS = 100_000  # of one connection; each takes about 1.5 KiB
-IDLE_SECONDS = 4  # to accept them: after a refusal by the kernel, a client tries again after one second, then after two
+REPEATED_MAX = 3  # attempts to connect: after a refusal by the kernel, a client tries again after a second
 
 
 class Daemon:
@@ -297,14 +296,20 @@ def calls_that_are_reset_at_once(daemon):
     daemon.unharmed()
 
 
+def retransmissions(connection):
+    """tcpi_total_retrans of struct tcp_info (linux/tcp.h)."""
+    return struct.unpack("100xI", connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 104))[0]
+
+
 def clients_that_stay_and_say_nothing(daemon):
     """Like etcd's own clients, each has a connection for as long as it runs."""
     with contextlib.ExitStack() as connections:
-        start = time.monotonic()
+        repeated = 0
         for _ in range(IDLE_CLIENTS):
-            connections.enter_context(daemon.connect2())
-        took = time.monotonic() - start
-        expect(took < scaled(IDLE_SECONDS), f"the connections were accepted after {took:.1f} s, not at once")
+            connection = connections.enter_context(daemon.connect())
+            repeated += retransmissions(connection)
+            expect(repeated <= REPEATED_MAX, f"the connections are accepted at once, not after {repeated} refusals")
+            connection.sendall(PREFACE + frame(SETTINGS, 0, 0, b""))
         daemon.unharmed()
 
 

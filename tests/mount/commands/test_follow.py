@@ -115,7 +115,7 @@ def a_restart_in_place_is_no_change_and_hides_none(cluster):
 
 
 def a_watch_outlasts_a_daemon_that_starts_without_a_quorum(_):
-    with Cluster(3, read_timeout="500ms") as cluster:
+    with Cluster(3) as cluster:
         n1 = cluster[1]
         save(n1 / "motd", "one")
         prefix = "timeout", str(scaled(100))

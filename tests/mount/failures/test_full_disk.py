@@ -16,7 +16,7 @@ from lib.runner import run
 
 DISK_MIB, MORE_MIB = 60, 640
 FILE_BYTES = 700_000
-FLUSH_SECONDS = 6  # a node with a full disk tries a flush within this time
+FLUSH_SECONDS = 6  # a node that knows that its disk is full tries a flush within this time, and does not say so
 FILES_MAX = 400
 QUIET_SECONDS, LINES_MAX = 2, 6
 
@@ -45,6 +45,11 @@ def fill_to_the_last_byte(node):
     with open(node.data / "ballast", "ab", buffering=0) as file, contextlib.suppress(OSError):
         while True:
             file.write(b"x" * 65536)
+
+
+def wait_until_full(node):
+    until(lambda: "disk of the data directory is full" in load(node / ".etcfs/health"), 30,
+          "the health file says which disk is full")
 
 
 def text_of(number):
@@ -98,6 +103,7 @@ def a_replay_that_does_not_fit_stays_in_memory(_):
         for ends in (node.kill, node.stop):
             fill_to_the_last_byte(node)
             node.start().wait_ready()
+            wait_until_full(node)
             time.sleep(FLUSH_SECONDS)
             expect_saved(node, 16)
             ends()
@@ -116,7 +122,7 @@ def a_follower_waits_for_room(_):
         begins = 0
         for _ in range(2):
             until(lambda: "disk_stalled" in load(node.log)[begins:], 30, "the log waits for a segment")
-            expect("disk of the data directory is full" in load(node / ".etcfs/health"), "its health names the disk")
+            wait_until_full(node)
             expect(load(node / "kept") == "kept", "the node can be read")
             begins = len(load(node.log))
             node.kill()
@@ -138,8 +144,7 @@ def a_node_starts_on_a_disk_without_a_free_byte(cluster):
         begins = len(node.log.read_text().splitlines())
         node.start().wait_ready()
         expect(load(node / "kept") == "kept", "files can be read")
-        until(lambda: "disk of the data directory is full" in load(node / ".etcfs/health"), 30,
-              "the health file says which disk is full")
+        wait_until_full(node)
         time.sleep(QUIET_SECONDS)
         lines = node.log.read_text().splitlines()[begins:]
         said = [line for line in lines if "disk_full" in line or "No space" in line]

@@ -16,7 +16,7 @@ from lib.cluster import STOP_SECONDS, Cluster, is_mounted
 from lib.harness import Worker, errno_of, expect, load, save, scaled, until
 from lib.runner import run
 
-STALL = f"{scaled(20):.0f}s"  # for each sync: longer than the case takes
+STALL = "3600s"  # for each sync: until the case ends the stall
 ELECTION_SECONDS = 4  # twice the longest time after which a node without a leader campaigns
 
 
@@ -68,7 +68,7 @@ def a_leader_whose_disk_stalls_gives_up_leadership(cluster):
         until(lambda: any(other.members()[other.name]["role"] == "leader" for other in others), 30,
               "another node leads")
         writer.stop()
-        expect(has_noticed(), "the old leader has noticed the stall")
+        until(has_noticed, 30, "the old leader has noticed the stall")
         save(others[1] / "while", "its disk stalls")
         expect(load(others[0] / "while") == "its disk stalls", "the others continue")
     expect_that_all_nodes_can_save(cluster)

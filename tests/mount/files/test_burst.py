@@ -24,22 +24,33 @@ HOLDER = """
 import os, resource, sys
 folder, count, content = sys.argv[1], int(sys.argv[2]), sys.argv[3].encode()
 resource.setrlimit(resource.RLIMIT_NOFILE, (count + 100, count + 100))
+files = []
 for number in range(count):
-    os.write(os.open(f"{folder}/{number}", os.O_CREAT | os.O_WRONLY), content)
+    files.append(os.open(f"{folder}/{number}", os.O_CREAT | os.O_WRONLY))
+    os.write(files[-1], content)
 print("open", flush=True)
-sys.stdin.read()
+for line in sys.stdin:
+    for file in files[:int(line)]:
+        os.write(file, b"x")
+    print("written", flush=True)
 """
 
 
 @contextlib.contextmanager
 def holding(folder, count, content):
-    """A program has so many new files open. At the end it is killed."""
+    """A program has so many new files open. At the end it is killed. Yields a function that makes it write to the
+    first so many of them."""
+    def write(first):
+        holder.stdin.write(b"%d\n" % first)
+        holder.stdin.flush()
+        expect(holder.stdout.readline() == b"written\n", "the files are written")
+
     os.mkdir(folder)
     with subprocess.Popen([sys.executable, "-c", HOLDER, folder, str(count), content], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as holder:
         try:
             expect(holder.stdout.readline() == b"open\n", "the files are open")
-            yield
+            yield write
         finally:
             holder.kill()
 
@@ -66,22 +77,36 @@ def the_end_of_the_program_holds_up_nobody(cluster):
     expect("does not answer" not in load(node.log), "the leader has answered")
 
 
+def most_proposals_without(others, node):
+    """Stops the others until all open files of the node are due to be saved."""
+    most, all_idle = 0, time.monotonic() + UNWRITTEN_SECONDS + 0.5
+    try:
+        for other in others:
+            other.signal(signal.SIGSTOP)
+        while time.monotonic() < all_idle:
+            most = max(most, metric(node, "etcd_server_proposals_pending"))
+            time.sleep(0.1)
+    finally:
+        for other in others:
+            other.signal(signal.SIGCONT)
+    return most
+
+
 def files_that_wait_to_be_saved_take_turns(cluster):
     """Otherwise they fill the node's queue of proposals, and the saves of other programs fail."""
-    node, count, most = cluster.followers()[0], 3 * UNDER_WAY_MAX, 0
+    node, count = cluster.followers()[0], 3 * UNDER_WAY_MAX
     others = [other for other in cluster if other is not node]
-    with holding(node / "idle", count, ""):
-        try:
-            for other in others:
-                other.signal(signal.SIGSTOP)
-            all_idle = time.monotonic() + UNWRITTEN_SECONDS + 0.5
-            while time.monotonic() < all_idle:
-                most = max(most, metric(node, "etcd_server_proposals_pending"))
-                time.sleep(0.1)
-        finally:
-            for other in others:
-                other.signal(signal.SIGCONT)
-        expect(0 < most <= UNDER_WAY_MAX + 8, f"{most} proposals were under way")
+
+    def reaches_the_limit():
+        """On a slow machine, many files are saved before the others are stopped."""
+        node.wait_ready()
+        write(2 * UNDER_WAY_MAX)
+        most = most_proposals_without(others, node)
+        expect(most <= UNDER_WAY_MAX + 8, f"{most} proposals were under way")
+        return most >= UNDER_WAY_MAX
+
+    with holding(node / "idle", count, "") as write:
+        until(reaches_the_limit, SECONDS, "more files wait than may be saved at once")
         others[0].wait_ready()
         until(lambda: len(os.listdir(others[0] / "idle")) == count, SECONDS, "all files are saved while they are open")
 

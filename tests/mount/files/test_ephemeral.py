@@ -14,7 +14,7 @@ from lib.harness import errno_of, expect, load, save, scaled, sh, until
 from lib.runner import run
 
 TTL = "user.etcfs.ttl"
-TTL_S = 3
+TTL_S = round(scaled(6))  # of a file that is renewed: longer than a busy machine stalls
 NOBODY = 65534
 
 
@@ -36,12 +36,13 @@ def as_nobody(path):
 def a_file_is_removed_when_its_time_is_over(cluster):
     os.mkdir(cluster[1] / "services")
     save(cluster[1] / "services/web", "10.0.0.1:80\n")
-    os.setxattr(cluster[1] / "services/web", TTL, f"{TTL_S}s".encode())
+    os.setxattr(cluster[1] / "services/web", TTL, b"600s")
     expect(load(cluster[2] / "services/web") == "10.0.0.1:80\n", "other nodes have the file")
-    expect(0 < left_s(cluster[2] / "services/web") <= TTL_S, "every node knows the remaining time")
+    expect(500 < left_s(cluster[2] / "services/web") <= 600, "every node knows the remaining time")
     expect(etcdctl.get(cluster[3], "/services/web")["value"] == b"10.0.0.1:80\n", "etcd's clients see the file")
+    os.setxattr(cluster[1] / "services/web", TTL, b"3s")
     for node in cluster:
-        until(lambda node=node: not os.path.exists(node / "services/web"), 6 * TTL_S, f"{node.name} removes the file")
+        until(lambda node=node: not os.path.exists(node / "services/web"), 18, f"{node.name} removes the file")
         expect(os.listdir(node / "services") == [], "the directory stays")
 
 

@@ -266,7 +266,7 @@ def the_past_can_be_read_without_a_quorum(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(3, read_timeout="2s"), the_tree_of_a_revision_is_shown_as_it_was,
+    run(Cluster(3), the_tree_of_a_revision_is_shown_as_it_was,
         programs_take_a_file_of_the_past_for_another_file, a_time_means_the_newest_revision_at_that_time,
         names_that_are_no_revision_do_not_exist, nothing_of_the_past_can_be_changed,
         the_past_is_readable_only_if_permitted_then_and_today,

@@ -13,6 +13,7 @@ from lib.harness import errno_of, expect, load, sh, until
 from lib.runner import run
 
 ALICE, BOB = 1001, 1002
+WRITES_MIN = 100
 
 
 def as_user(uid, action, *arguments):
@@ -73,10 +74,16 @@ def a_list_holds_while_others_write_the_file(cluster):
     n1, _, local = cluster
     sh("echo secret > barred && chown 1002:1002 barred && setfacl -m o::r,u:1001:- barred", cwd=n1.mount)
     until(lambda: may(local, "barred", BOB) and not may(local, "barred", ALICE), 10, "the list is valid")
+
+    def is_refused_during_enough_writes():
+        expect(as_user(ALICE, open_soon, local / "barred", 8) == errno.EACCES, "no open succeeds that the list forbids")
+        return load(local / "barred").count("more") >= WRITES_MIN
+
     with subprocess.Popen("while echo more >> barred; do :; done", shell=True, cwd=n1.mount) as writer:
-        error = as_user(ALICE, open_soon, local / "barred", 8)
-        writer.kill()
-    expect(error == errno.EACCES, "no open succeeds that the list forbids")
+        try:
+            until(is_refused_during_enough_writes, 60, f"the file is written {WRITES_MIN} times")
+        finally:
+            writer.kill()
 
 
 def copies_keep_the_lists(cluster):

@@ -296,7 +296,7 @@ def a_node_that_is_cut_off_soon_shows_nothing(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(3, reads="open", read_timeout="3s"), a_file_is_opened_as_it_is_now,
+    run(Cluster(3, reads="open"), a_file_is_opened_as_it_is_now,
         a_file_is_made_in_the_directory_that_is_there_now, a_name_that_was_removed_can_be_made_at_once,
         the_directory_that_is_there_now_is_listed, an_open_that_failed_does_not_excuse_the_next_one,
         a_path_without_names_opens_the_file_as_it_is_now, permissions_count_where_the_path_begins,
