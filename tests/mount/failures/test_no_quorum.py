@@ -82,10 +82,12 @@ def ctrl_c_ends_a_blocked_call(cluster):
     os.close(alone(cluster, survivor))
     for command in (["cat", survivor / "file"], ["ls", survivor.mount], ["touch", survivor / "new"],
                     ["sh", "-c", f"echo x > '{survivor / 'file'}'"]):
-        start = time.monotonic()
         # The parent process may ignore SIGINT.
         words = ["env", "--default-signal=INT", *(str(word) for word in command)]
         process = subprocess.Popen(words, stderr=subprocess.DEVNULL, start_new_session=True)
+        until(lambda process=process: "request_wait" in load(f"/proc/{process.pid}/wchan"), 30,
+              f"{command} waits for the mount")
+        start = time.monotonic()
         try:
             process.wait(BLOCKED_SECONDS)
             raise AssertionError(f"{command} did not block")
