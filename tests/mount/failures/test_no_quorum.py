@@ -16,6 +16,7 @@ READ_SECONDS, WRITE_SECONDS = 3, 4
 SHELL_SECONDS = 2  # the write timeout in the case with shells
 LATE_SECONDS = 6  # allows for a busy machine
 BLOCKED_SECONDS = 0.5
+PATIENT = f"{scaled(4 * LATE_SECONDS):.0f}s"  # so that only the signal can end a call in time
 
 
 def alone(cluster, survivor):
@@ -133,6 +134,7 @@ if __name__ == "__main__":
     run_groups(
         Group(Cluster(3, read_timeout=f"{READ_SECONDS}s", write_timeout=f"{WRITE_SECONDS}s"),
               calls_on_a_follower_without_a_quorum_fail_as_documented,
-              calls_on_a_leader_without_a_quorum_fail_as_documented, ctrl_c_ends_a_blocked_call),
+              calls_on_a_leader_without_a_quorum_fail_as_documented),
+        Group(Cluster(3, read_timeout=PATIENT, write_timeout=PATIENT), ctrl_c_ends_a_blocked_call),
         Group(Cluster(3, reads="local", write_timeout=f"{SHELL_SECONDS}s"),
               without_a_quorum_shells_report_that_nothing_is_saved))
