@@ -256,6 +256,7 @@ def a_disk_that_hangs_holds_up_nobody(cluster):
     node.ensure_stopped()
     node.backups = server / "backups"
     node.options.update(backup_dir=node.backups, backup_passphrase_file=None)
+    node.prefix = [*node.prefix, "env", "ASAN_OPTIONS=detect_leaks=0"]  # it would wait to stop the hanging thread
     node.start().wait_ready()
     wait_made(node)
     for number, served in ((signal.SIGUSR2, True), (signal.SIGTERM, False)):

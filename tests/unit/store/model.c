@@ -60,7 +60,8 @@ struct bytes model_value(const char *value, struct arena *arena)
 static void name_copy(char *to, struct bytes from)
 {
 	check(from.size < MODEL_NAME_MAX);
-	memcpy(to, from.data, from.size);
+	if (from.size != 0)
+		memcpy(to, from.data, from.size);
 	to[from.size] = '\0';
 }
 
