@@ -337,19 +337,18 @@ void replay_changing(struct replay *replay, const struct kv_change *change, cons
                      enum replay_origin origin)
 {
 	check(replay->prepared == NULL);
+	arena_init(&replay->prepared_keys);
 	if (origin == REPLAY_OWN && !own_needs_steps(replay) && !own_may_imply(note))
 		return;
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
 	struct preparation preparation = {
 	    .replay = replay,
 	    .view = kv_view_open(replay->options.kv),
-	    .arena = &arena,
+	    .arena = &replay->prepared_keys,
 	    .root = bytes_of_string(replay->root),
 	    .revision = change->revision,
 	};
 	struct file_event_state state = {directory_is_there, &preparation, preparation.root};
-	struct file_events file_events = {.arena = &arena};
+	struct file_events file_events = {.arena = preparation.arena};
 	file_events_of_change(&state, change, note, &file_events);
 	shadow_correct(&(struct shadow_change){preparation.view, replay->options.nodes, preparation.root, change, note},
 	               &file_events);
@@ -425,6 +424,7 @@ void replay_changed(struct replay *replay)
 			step_free(replay, prepared->step);
 		free(prepared);
 	}
+	arena_fini(&replay->prepared_keys);
 }
 
 void replay_closed(struct replay *replay, uint64_t record_id)

@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/arena.h"
 #include "base/map.h"
 #include "fs/replay/helper_process.h"
 #include "fs/replay/replay.h"
@@ -45,7 +46,8 @@ struct replay {
 	bool is_requested;    /* the request that makes the change has come */
 	struct replay_counts counts;
 
-	struct prepared *prepared; /* by the apply role, between replay_changing() and replay_changed() */
+	struct prepared *prepared;  /* by the apply role, between replay_changing() and replay_changed() */
+	struct arena prepared_keys; /* those that the change does not have */
 	int64_t prepared_revision;
 	struct replacement *replacement; /* the same between replay_replacing() and replay_replaced() */
 };
