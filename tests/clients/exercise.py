@@ -143,13 +143,21 @@ class Exercise:
 
     def leave_behind(self):
         """Stops a node until the others have removed the log entries that it needs. Its watches continue after a
-        snapshot."""
+        snapshot. The entries may be in its socket by then, or the leader may still have them: so this repeats."""
         node, other = self.cluster.followers()
-        last = node.members()[node.name]["last_index"]
+
+        def index(of, which):
+            return of.members()[of.name][which]
+
+        def needs_a_snapshot():
+            last = index(node, "last_index")
+            self._pause_node(node, lambda _: index(other, "first_index") > last + 1)
+            newest = index(other, "last_index")
+            until(lambda: index(node, "applied") >= newest, SECONDS_MAX, f"{node.name} has caught up")
+            return node.log.read_text(errors="replace").count("snapshot_installed") > before
+
         before = node.log.read_text(errors="replace").count("snapshot_installed")
-        self._pause_node(node, lambda _: other.members()[other.name]["first_index"] > last + 1)
-        until(lambda: node.log.read_text(errors="replace").count("snapshot_installed") > before, SECONDS_MAX,
-              f"{node.name} has installed a snapshot")
+        until(needs_a_snapshot, 3 * SECONDS_MAX, f"{node.name} has installed a snapshot")
 
     def _pause_node(self, node, is_enough):
         node.signal(signal.SIGSTOP)

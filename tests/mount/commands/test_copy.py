@@ -219,7 +219,7 @@ def a_restart_in_place_keeps_the_mount(cluster):
         tasks = f"/proc/{node.process.pid}/task"  # a thread that still runs would take a request, and keep it
         until(lambda: all(") T " in load(f"{tasks}/{task}/stat") for task in os.listdir(tasks)), 30, "all threads stop")
         show(node, EXIT_STATUS="0")
-        show(node)
+        show(node, ASAN_OPTIONS="detect_leaks=0")  # it would wait to stop the thread that asks the mount
         node.signal(signal.SIGCONT)
         restart(node)
         expect(held.read() == "open", "the file is still open")

@@ -15,7 +15,8 @@ from lib.restarts import restart
 from lib.runner import after, run
 from mount.events.test_events import WATCHED, each_change_raises_the_same_events_as_on_tmpfs, prepare, record
 
-SANDBOX = [sys.executable, Path(__file__).with_name("sandbox.py")]
+# The search for leaks needs ptrace(2), which the sandbox refuses.
+SANDBOX = ["env", "ASAN_OPTIONS=detect_leaks=0", sys.executable, Path(__file__).with_name("sandbox.py")]
 
 
 class Sandboxed(Cluster):
