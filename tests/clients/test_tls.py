@@ -29,8 +29,8 @@ READY_SECONDS = 30
 RELOAD_SECONDS = 20  # The daemon looks every 3 s.
 REFUSED_SECONDS = 10
 SILENT_SECONDS = 25  # A handshake may take 10 s.
+CROWD = round(200 / scaled(1))  # All of them must be done within these 10 s, also on a slow machine.
 VALUE = b"x" * 1_000_000
-CROWD = 200
 HALF_SECONDS = 7  # Two looks.
 USAGE, IN_THE_WAY = 2, 3
 
