@@ -36,7 +36,8 @@ def expect_members(site, *numbers):
 def a_cluster_has_worked_for_two_hours(site):
     """The first node began two hours ago. The others join now."""
     first, library = site[1], glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0]
-    first.environment = {"LD_PRELOAD": library, "FAKETIME": "-2h", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    first.environment = {"LD_PRELOAD": library, "FAKETIME": "-2h", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                         "ASAN_OPTIONS": "verify_asan_link_order=0"}
     first.run("etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && etcdctl put /service/key hello &&"
               "mkdir /etc.d/nginx && echo good >/etc.d/nginx/nginx.conf && systemctl stop etcfsd")
     first.environment = {}

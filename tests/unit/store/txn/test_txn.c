@@ -270,7 +270,11 @@ static enum err faults_as_etcd(struct fixture *f, struct kv_op first, struct kv_
 {
 	const struct kv_txn nested = {.success = &first, .success_count = 1};
 	const struct kv_op ops[] = {{.kind = KV_TXN, .txn = &nested}, second};
-	return fixture_txn(f, &(struct kv_txn){.success = ops, .success_count = 2, .as_etcd = true})->err;
+	struct kv_result *result =
+	    fixture_txn(f, &(struct kv_txn){.success = ops, .success_count = 2, .as_etcd = true});
+	enum err err = result->err;
+	kv_result_free(result);
+	return err;
 }
 
 /* Older members check all ranges first, and a put's key before its lease. All members must store the same outcome. */
