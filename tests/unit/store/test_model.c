@@ -466,6 +466,7 @@ static void views_are_equal(struct fixture *one, struct fixture *other)
 			continue;
 		struct kv_directory mine = fixture_directory(one, prefixes[i]),
 		                    theirs = fixture_directory(other, prefixes[i]);
+		mine.author.name.data = theirs.author.name.data = NULL; /* an empty name points anywhere */
 		assert_memory_equal(&mine, &theirs, sizeof mine);
 		assert_string_equal(fixture_list(one, prefixes[i]), fixture_list(other, prefixes[i]));
 	}
