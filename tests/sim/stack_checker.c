@@ -553,13 +553,19 @@ bool checker_was_removed(unsigned node)
 	return member != 0 && map_find(&checker.removed, member) != NULL;
 }
 
-size_t checker_voters(void)
+static bool checker_config_can_spare(const struct raft_config *config)
 {
-	const struct raft_config *config = checker_newest_config();
 	size_t voters = 0;
-	for (size_t i = 0; config != NULL && i < config->count; i++)
+	for (size_t i = 0; i < config->count; i++)
 		voters += config->members[i].voter;
-	return voters;
+	return voters >= 3 && !raft_config_is_joint(config);
+}
+
+bool checker_can_spare_a_voter(void)
+{
+	const struct raft *raft = checker_leader() != 0 ? checker.subjects[checker_leader()].raft : NULL;
+	return raft != NULL && checker_config_can_spare(raft_config_now(raft)) &&
+	       checker_config_can_spare(&raft_history_at(&raft->history, ledger_committed())->config);
 }
 
 bool checker_is_joint(void)

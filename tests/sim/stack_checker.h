@@ -46,5 +46,5 @@ bool checker_is_voter(unsigned node);    /* in the newest committed configuratio
 bool checker_is_member(unsigned node);   /* in the newest committed configuration */
 size_t checker_member_count(void);       /* in the newest committed configuration; 0: there is no leader */
 bool checker_was_removed(unsigned node); /* it was a member, but no committed configuration has it any more */
-size_t checker_voters(void);             /* in the newest committed configuration; the smaller half of a joint one */
+bool checker_can_spare_a_voter(void);    /* by the leader's newest configuration, and by the committed one */
 bool checker_is_joint(void);

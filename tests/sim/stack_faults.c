@@ -104,7 +104,7 @@ static void faults_flip(unsigned node)
 			return;
 	if (!machine_is_up(node) || !checker_is_member(node))
 		return;
-	if (members_may_shrink() || checker_voters() < 3 || checker_is_joint() || !machine_flip_bit(node))
+	if (members_may_shrink() || !checker_can_spare_a_voter() || !machine_flip_bit(node))
 		return;
 	faults_boot_later(node);
 }
