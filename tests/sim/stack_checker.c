@@ -568,6 +568,13 @@ bool checker_can_spare_a_voter(void)
 	       checker_config_can_spare(&raft_history_at(&raft->history, ledger_committed())->config);
 }
 
+/* The node gives up after SNAPSHOT_SILENCE_MS. A late frame from the time of the faults begins this time again. */
+bool checker_fetches_in_vain(unsigned node)
+{
+	uint64_t from = checker.subjects[node].raft->fetch.from;
+	return from != 0 && map_find(&checker.removed, from) != NULL;
+}
+
 bool checker_is_joint(void)
 {
 	const struct raft_config *config = checker_newest_config();

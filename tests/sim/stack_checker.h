@@ -41,10 +41,11 @@ uint64_t checker_committed(void); /* the highest committed index */
 unsigned checker_leader(void);    /* of the highest term, among running nodes; 0: none */
 bool checker_has_led_since(unsigned node, uint64_t us);
 uint64_t checker_commit_of(unsigned node);
-bool checker_is_damaged(unsigned node);  /* or its next start will find the damage */
-bool checker_is_voter(unsigned node);    /* in the newest committed configuration */
-bool checker_is_member(unsigned node);   /* in the newest committed configuration */
-size_t checker_member_count(void);       /* in the newest committed configuration; 0: there is no leader */
-bool checker_was_removed(unsigned node); /* it was a member, but no committed configuration has it any more */
-bool checker_can_spare_a_voter(void);    /* by the leader's newest configuration, and by the committed one */
+bool checker_is_damaged(unsigned node);      /* or its next start will find the damage */
+bool checker_is_voter(unsigned node);        /* in the newest committed configuration */
+bool checker_is_member(unsigned node);       /* in the newest committed configuration */
+size_t checker_member_count(void);           /* in the newest committed configuration; 0: there is no leader */
+bool checker_was_removed(unsigned node);     /* it was a member, but no committed configuration has it any more */
+bool checker_can_spare_a_voter(void);        /* by the leader's newest configuration, and by the committed one */
+bool checker_fetches_in_vain(unsigned node); /* a running node waits for the snapshot of a removed member */
 bool checker_is_joint(void);

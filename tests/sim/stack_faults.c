@@ -315,6 +315,8 @@ static const char *faults_what_is_missing(void)
 			return "a log is damaged";
 		if (!checker_is_member(node))
 			return "a node is not a member";
+		if (checker_fetches_in_vain(node))
+			return "a node waits for the snapshot of a removed member";
 	}
 	return NULL;
 }
