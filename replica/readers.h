@@ -9,7 +9,7 @@
  *  1. A member counts as one as soon as this node's log says so, committed or not.
  *  2. It counts as one until the applied state says otherwise.
  *  3. Nothing that it sends changes this node's term, log, vote or state, except by a command that this node has made
- *     of it: see reader_command().
+ *     of it: see reader_command(). The exception is a member that one with full rights names as its leader.
  */
 #pragma once
 

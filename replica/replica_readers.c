@@ -136,6 +136,18 @@ static bool replica_doubts(struct replica *replica, const Peer__Envelope *envelo
 	return true;
 }
 
+/* This node's knowledge can be wrong: its entry was never committed, or it has missed that the member may write again.
+ * If that member leads, only it can send the correction. So the word of a member with full rights counts. */
+static bool replica_others_follow(struct replica *replica, uint64_t member, struct arena *arena)
+{
+	struct report *reports;
+	for (size_t i = reports_all(replica->reports, arena, &reports); i-- > 0;)
+		if (reports[i].leader == member && reports[i].term >= atomic_load(&replica->shown.term) &&
+		    !readers_have(replica->readers, reports[i].member))
+			return true;
+	return false;
+}
+
 bool replica_admits(struct replica *replica, struct arena *arena, Peer__Envelope *envelope)
 {
 	if (!readers_have(replica->readers, envelope->from) || HAS_BUG(READER_HEARD))
@@ -143,6 +155,8 @@ bool replica_admits(struct replica *replica, struct arena *arena, Peer__Envelope
 	if (replica_doubts(replica, envelope))
 		return false;
 	bool may = reader_may_send(envelope, atomic_load(&replica->shown.term));
+	if (!may && replica_others_follow(replica, envelope->from, arena))
+		return true;
 	uint64_t cost_ms = may ? reader_message_cost_ms(envelope) : 0;
 	if (cost_ms != 0 && !readers_afford(replica->readers, envelope->from, cost_ms, clock_steady_ns()))
 		return false;

@@ -237,6 +237,24 @@ def an_administrator_lets_it_write_again(site):
     until(lambda: errno_of(save, n4 / "new", "y") == errno.EROFS, SECONDS, "it does not write")
 
 
+def a_node_that_has_missed_it_follows_the_former_reader(_):
+    """Only that leader can send it the entry which says that the leader may write."""
+    with Site(3, starts=False) as site:
+        n1, n3, n4 = site[1], site[3], site.another("n4")
+        n1.etcfs("member", "add", "--read-only", "n4", n4.peer_url)
+        n4.start().wait_ready()
+        until(lambda: n3.members().get("n4", {}).get("reads_only"), SECONDS, "n3 knows it")
+        n3.stop()
+        until(lambda: errno_of(save, n1 / "new", "x") == 0, SECONDS, "the others work")
+        n1.etcfs("member", "read-write", "n4")
+        n1.etcfs("member", "promote", "n4")
+        n1.etcfs("leader", "move", "n4")
+        save(n1 / "new", "while n4 leads")
+        n3.start().wait_ready()
+        expect(load(n3 / "new") == "while n4 leads", "n3 has caught up")
+        expect(site.leader() is n4, "n4 still leads")
+
+
 def refusal(node):
     expect(node.start().process.wait(scaled(SECONDS)) != 0, f"{node.name} is refused")
     return re.findall(r"join_refused.*", load(node.log))[-1]
@@ -311,5 +329,6 @@ if __name__ == "__main__":
         programs_there_change_nothing, it_neither_votes_nor_leads, root_there_changes_nothing_either,
         root_there_passes_for_no_user, it_does_not_lead_when_the_leader_is_gone, it_cannot_join_again_with_more_rights,
         a_shared_certificate_is_refused, an_administrator_lets_it_write_again,
+        a_node_that_has_missed_it_follows_the_former_reader,
         a_lost_machine_is_replaced_at_a_new_address, it_still_only_reads_after_a_restore,
         without_tls_nobody_is_told_to_only_read, needs=["openssl"])
