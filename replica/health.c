@@ -16,9 +16,9 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
     [HEALTH_COPIED] = {"data_directory_copied",
                        "another node runs, or ran, with a copy of this data directory, as this member",
                        "stop the other node for good: this one continues once all other voters run"},
-    [HEALTH_FIRST_START] =
-        {"first_start", "no quorum: this member is new, and waits for the other initial members",
-         "start the other initial members; if they run, etcfs status and the log say why they cannot be reached"},
+    [HEALTH_FIRST_START] = {"first_start", "no quorum: this member is new, and waits for the other initial members",
+                            "start the other initial members; if they run, etcfs status and the log say why they "
+                            "cannot be reached; if one was removed, empty this data directory and join with --replace"},
     [HEALTH_CERTIFICATES] = {"certificates", "no quorum: a member cannot be reached because of TLS or a certificate",
                              "etcfs status and the log name the member and the reason"},
     [HEALTH_NO_LEADER] = {"no_leader", "no quorum: no leader is known",

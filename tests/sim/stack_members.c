@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "replica/replica.h"
+#include "replica/private.h"
 #include "tests/sim/stack_checker.h"
 #include "tests/sim/stack_counters.h"
 #include "tests/sim/stack_impostor.h"
@@ -206,10 +206,25 @@ void members_change(void)
 
 /* ---- removed members ---- */
 
+/* An initial member that has never taken part, and has lost those who could confirm that (replica/member/standing.h).
+ * It waits until an administrator replaces it. */
+static bool members_is_stranded(unsigned node)
+{
+	const struct replica *replica = machine_at(node)->replica;
+	if (!machine_is_up(node) || atomic_load(&replica->confirmed))
+		return false;
+	struct standing at_best = replica->standing;
+	for (unsigned other = 1; other <= machine_count(); other++)
+		if (other != node && !machine_at(other)->joins && !machine_at(other)->gone)
+			standing_answered(&at_best, machine_at(other)->member, false);
+	return !standing_is_confirmed(&at_best, replica->identity.member_count) &&
+	       at_best.count + 1 < replica->identity.member_count;
+}
+
 void members_retire(void)
 {
 	for (unsigned node = 1; node <= machine_count(); node++)
-		if (checker_was_removed(node))
+		if (checker_was_removed(node) || members_is_stranded(node))
 			machine_retire(node);
 }
 

@@ -181,10 +181,29 @@ def a_leader_can_be_removed(cluster):
     expect("no voter would be left" in said, f"the last voter cannot be removed: {said}")
 
 
+def an_initial_member_that_comes_after_another_was_removed_is_replaced(_):
+    """Too few are left who know whether it has existed before."""
+    with Cluster(3, starts=False) as cluster:
+        n1, n2, n3 = cluster
+        for node in (n1.start(), n2.start()):
+            node.wait_ready()
+        cluster.join(n1, replace="n2").wait_ready(JOIN_SECONDS)
+        n2.wait_removed()
+        n3.start()
+        until(lambda: "join with --replace" in load(n3.log), JOIN_SECONDS, "the log names the remedy")
+        n3.stop()
+        n3.forget()
+        n3.options.update(initial_cluster=None, join=n1.peer_url, listen_peer_urls=n3.peer_url, replace="n3")
+        n3.start().wait_ready(JOIN_SECONDS)
+        save(n3 / "late", "it has come")
+        expect(load(n1 / "late") == "it has come", "it is a member")
+
+
 if __name__ == "__main__":
     run(Cluster(1), one_node_becomes_three_while_files_are_saved, a_joined_node_restarts_with_the_same_options,
         all_nodes_restart_at_once_and_are_the_same_members, leadership_moves_to_the_requested_node,
         commands_for_unknown_members_change_nothing, a_demoted_member_has_all_files_and_no_vote,
         a_member_moves_to_another_address, a_removal_that_would_lose_the_quorum_is_refused,
         a_dead_node_is_replaced_by_one_command, a_lost_disk_is_replaced_under_the_same_name_and_address,
-        a_removed_node_reports_it_and_ends, a_leader_can_be_removed)
+        a_removed_node_reports_it_and_ends, a_leader_can_be_removed,
+        an_initial_member_that_comes_after_another_was_removed_is_replaced)
