@@ -340,4 +340,3 @@ size_t raft_peers(const struct raft *raft, struct raft_peer_status *ret_peers, s
 uint64_t raft_term_at(const struct raft *raft, uint64_t index);
 
 const char *raft_message_type_name(enum raft_message_type type);
-const char *raft_role_name(enum raft_role role);

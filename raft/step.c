@@ -9,15 +9,6 @@
 #include "base/memory.h"
 #include "raft/config.h"
 
-const char *raft_role_name(enum raft_role role)
-{
-	static const char *const names[] = {[RAFT_FOLLOWER] = "follower",
-	                                    [RAFT_PRE_CANDIDATE] = "pre-candidate",
-	                                    [RAFT_CANDIDATE] = "candidate",
-	                                    [RAFT_LEADER] = "leader"};
-	return names[role];
-}
-
 /* ---- events without a file of their own ---- */
 
 void raft_on_tick(struct raft *raft, const struct raft_event *event)

@@ -96,7 +96,6 @@ void raftlog_trim(struct raftlog *log, uint64_t index);
 /* Empties the log, which then begins after (index, term): for an installed snapshot. The log is not damaged any
  * more. ON_LOG_THREAD */
 void raftlog_reset(struct raftlog *log, uint64_t index, uint64_t term);
-uint64_t raftlog_first(struct raftlog *log); /* ON_ANY_THREAD */
 uint64_t raftlog_disk_bytes(struct raftlog *log);
 /* Could it take an entry of this size, and then some small ones? ON_ANY_THREAD */
 bool raftlog_has_room(struct raftlog *log, uint64_t bytes);

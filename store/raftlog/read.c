@@ -243,14 +243,6 @@ enum err raftlog_scan(struct raftlog *log, void (*fn)(void *argument, const stru
 	return err;
 }
 
-uint64_t raftlog_first(struct raftlog *log)
-{
-	pthread_mutex_lock(&log->mutex);
-	uint64_t first = log->start.index + 1;
-	pthread_mutex_unlock(&log->mutex);
-	return first;
-}
-
 static uint64_t segments_bytes(const struct raftlog_deque *segments)
 {
 	uint64_t bytes = 0;

@@ -520,11 +520,15 @@ static void world_print_config(struct world *world, const struct raft_config *co
 
 static void world_print_status(struct world *world, struct node *node)
 {
+	static const char *const roles[] = {[RAFT_FOLLOWER] = "follower",
+	                                    [RAFT_PRE_CANDIDATE] = "pre-candidate",
+	                                    [RAFT_CANDIDATE] = "candidate",
+	                                    [RAFT_LEADER] = "leader"};
 	struct raft_status status;
 	struct raft_peer_status peers[WORLD_NODES_MAX];
 	raft_status(node->raft, &status);
 	fprintf(world->out, "%ju: %s term=%ju vote=%ju leader=%ju commit=%ju durable=%ju log=%ju..%ju",
-	        (uintmax_t)status.id, raft_role_name(status.role), (uintmax_t)status.term, (uintmax_t)status.vote,
+	        (uintmax_t)status.id, roles[status.role], (uintmax_t)status.term, (uintmax_t)status.vote,
 	        (uintmax_t)status.leader, (uintmax_t)status.commit, (uintmax_t)status.durable_index,
 	        (uintmax_t)status.first_index, (uintmax_t)status.last_index);
 	world_print_config(world, raft_config_now(node->raft));

@@ -163,7 +163,7 @@ static void step_trim(struct model_user *user)
 	next->start_term = model_term_at(next, index);
 	next->start = index;
 	raftlog_trim(user->log, index);
-	assert_int_equal(raftlog_first(user->log), index + 1);
+	assert_int_equal(user->log->start.index, index);
 }
 
 static void step_reset(struct model_user *user)

@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/memory.h"
 #include "store/raftlog/io.h"
+#include "store/raftlog/private.h"
 #include "tests/unit/unit.h"
 
 static char directory[] = "/tmp/etcfs-test-raftlog-XXXXXX";
@@ -109,7 +110,7 @@ static void a_log_of_many_segments_is_scanned_trimmed_and_reset(void **state)
 	assert_int_equal(next, 6001);
 	uint64_t before = raftlog_disk_bytes(log);
 	raftlog_trim(log, 5500);
-	assert_int_equal(raftlog_first(log), 5501);
+	assert_int_equal(log->start.index, 5500);
 	assert_true(raftlog_disk_bytes(log) < before / 2);
 	append(log, 6001, 1, 1, 100);
 	raftlog_close(log);
