@@ -18,6 +18,7 @@ enum {
 	MEMBERS_LEAST = 2,       /* removals leave at least this many members */
 	MEMBERS_ASK_MS = 3000,
 	MEMBERS_URL_BYTES = 64,
+	MEMBERS_PORTS = 1000, /* new addresses have the ports from this one on, and as many */
 	MEMBERS_AGAIN_US = 100 * WORLD_MS,
 };
 
@@ -37,7 +38,14 @@ static struct {
 	char url[MEMBERS_URL_BYTES]; /* the new address in a requested change */
 	/* For each node, the address of the last answered change; empty: unknown. */
 	char urls[WORLD_NODES_MAX + 1][MEMBERS_URL_BYTES];
+	/* A change with an unknown outcome can take effect at any time, also after a later one. */
+	bool is_unknown[WORLD_NODES_MAX + 1][MEMBERS_PORTS];
 } members;
+
+static bool *members_unknown(unsigned node, const char *url)
+{
+	return &members.is_unknown[node][strtoul(strrchr(url, ':') + 1, NULL, 10) % MEMBERS_PORTS];
+}
 
 static void wish_answered(void *argument, const struct replica_change_outcome *outcome);
 
@@ -119,6 +127,8 @@ static void wish_answered(void *argument, const struct replica_change_outcome *o
 		wish_done(wish, outcome);
 	else
 		counters_add(outcome->err == ERR_UNKNOWN_OUTCOME ? COUNTER_CHANGE_UNKNOWN : COUNTER_CHANGE_REFUSED);
+	if (outcome->err == ERR_UNKNOWN_OUTCOME && wish->change.kind == REPLICA_UPDATE)
+		*members_unknown(machine_of_member(wish->change.id), members.url) = true;
 	/* A joining node keeps asking until it is a member. Other changes are dropped if they are refused. */
 	if (outcome->err == ERR_OK || wish->joiner == 0)
 		wish->wanted = false;
@@ -192,7 +202,8 @@ static void members_wish_other(void)
 	if (kind != REPLICA_UPDATE)
 		return;
 	members.urls[node][0] = 0; /* until the answer, both addresses are possible */
-	snprintf(members.url, sizeof members.url, "tcp://10.0.1.%u:%u", node, 1000 + (unsigned)world_below(1000));
+	snprintf(members.url, sizeof members.url, "tcp://10.0.1.%u:%u", node,
+	         MEMBERS_PORTS + (unsigned)world_below(MEMBERS_PORTS));
 	members.other.change.peer_urls = members.url;
 }
 
@@ -214,9 +225,11 @@ static bool members_is_stranded(unsigned node)
 	if (!machine_is_up(node) || atomic_load(&replica->confirmed))
 		return false;
 	struct standing at_best = replica->standing;
-	for (unsigned other = 1; other <= machine_count(); other++)
-		if (other != node && !machine_at(other)->joins && !machine_at(other)->gone)
-			standing_answered(&at_best, machine_at(other)->member, false);
+	for (unsigned other = 1; other <= machine_count(); other++) {
+		const struct machine *machine = machine_at(other);
+		if (other != node && !machine->joins && !machine->gone) /* before its first start, it has no id */
+			standing_answered(&at_best, machine->member != 0 ? machine->member : other, false);
+	}
 	return !standing_is_confirmed(&at_best, replica->identity.member_count) &&
 	       at_best.count + 1 < replica->identity.member_count;
 }
@@ -255,7 +268,8 @@ void members_check_urls(struct kv_view *view)
 	check(err == ERR_OK);
 	for (size_t i = 0; i < list.count; i++) {
 		unsigned node = machine_of_member(list.members[i].id);
-		if (members.urls[node][0] != 0 && strcmp(members.urls[node], list.members[i].peer_urls) != 0)
+		if (members.urls[node][0] != 0 && strcmp(members.urls[node], list.members[i].peer_urls) != 0 &&
+		    !*members_unknown(node, list.members[i].peer_urls))
 			world_fail("n%u has the address %s, but %s was set", node, list.members[i].peer_urls,
 			           members.urls[node]);
 	}
