@@ -100,6 +100,7 @@ tests_unit_replica_test_replaced_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
 tests_unit_replica_test_replica_standing_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_replica_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_readers_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_test_readers_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=transport_may_complain
 tests_unit_replica_test_reports_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room

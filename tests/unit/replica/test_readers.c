@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/proto.h"
 #include "replica/loop/loop.h"
+#include "replica/private.h"
 #include "tests/unit/unit.h"
 
 enum { SELF = 1, READER = 7, OTHER = 8, TERM = 5 };
@@ -199,6 +200,51 @@ static void its_status_moves_nobody(void **state)
 	assert_int_equal(status.applied, 9); /* for people */
 }
 
+/* ---- one that leads ---- */
+
+/* This node has no transport. */
+bool __wrap_transport_may_complain(struct transport *transport);
+bool __wrap_transport_may_complain(struct transport *transport)
+{
+	return false;
+}
+
+/* Does this node take a heartbeat from READER, after the witness has reported this leader and term? */
+static bool is_followed(uint64_t witness, uint64_t leader, uint64_t term)
+{
+	struct replica replica = {.readers = readers, .reports = reports_new(), .shown.term = TERM};
+	Peer__Raft raft = {.type = RAFT_HEARTBEAT, .term = TERM + 1};
+	Peer__Envelope envelope = {.from = READER, .body_case = PEER__ENVELOPE__BODY_RAFT, .raft = &raft};
+	Peer__Status status = PEER__STATUS__INIT;
+	status.leader = leader;
+	status.term = term;
+	reports_heard(replica.reports, witness, &status, 0);
+	bool admitted = replica_admits(&replica, &arena, &envelope);
+	reports_free(replica.reports);
+	return admitted;
+}
+
+static void it_leads_if_a_member_with_full_rights_says_so(void **state)
+{
+	state_says(true, false, 10);
+	assert_true(is_followed(OTHER, READER, TERM));
+	assert_true(is_followed(OTHER, READER, TERM + 1));
+	assert_false(is_followed(OTHER, OTHER, TERM + 1));
+}
+
+static void no_member_that_only_reads_is_a_witness(void **state)
+{
+	state_says(true, true, 10);
+	assert_false(is_followed(READER, READER, TERM + 1));
+	assert_false(is_followed(OTHER, READER, TERM + 1));
+}
+
+static void a_report_of_an_older_term_is_no_witness(void **state)
+{
+	state_says(true, false, 10);
+	assert_false(is_followed(OTHER, READER, TERM - 1));
+}
+
 /* ---- commands ---- */
 
 static const struct kv_member_list members = {
@@ -303,6 +349,9 @@ int main(void)
 	    TEST(it_looks_at_leases_and_keeps_none_alive),
 	    TEST(it_gives_neither_answers_nor_states),
 	    TEST(its_status_moves_nobody),
+	    TEST(it_leads_if_a_member_with_full_rights_says_so),
+	    TEST(no_member_that_only_reads_is_a_witness),
+	    TEST(a_report_of_an_older_term_is_no_witness),
 	    TEST(it_opens_no_session_but_its_own),
 	    TEST(it_publishes_its_client_urls_and_nothing_else),
 	    TEST(all_other_commands_are_refused),
