@@ -84,8 +84,9 @@ const char *replica_unproven(struct replica *replica, uint64_t member, struct ar
 	for (size_t i = 0; i < list.count; i++)
 		if (!address_has_tls(list.members[i].peer_urls))
 			return arena_format(arena,
-			                    "members that only read need TLS between all members, and %.128s has no "
-			                    "https peer URL: start it with --certificates or --peer-cert-file",
+			                    "members that only read need TLS between all members, and %.128s has "
+			                    "never started, or has no https peer URL: start it with --certificates or "
+			                    "--peer-cert-file",
 			                    list.members[i].name);
 	if (member == 0 || transport_is_proven(replica->transport, member))
 		return NULL;
@@ -119,7 +120,8 @@ static void replica_end_amnesia(struct replica *replica)
 	    "directory_lost",
 	    "path=%s name=%s member=%016" PRIx64
 	    " reason=\"this member had another data directory, whose promises this one does not "
-	    "know\" remedy=\"restore the old directory, or empty this one and join again: --join URL --replace %s\"",
+	    "know\" remedy=\"restore the old directory, or empty this one and join again: --join URL --replace %s, "
+	    "without --initial-cluster\"",
 	    replica->options.data_directory, replica->identity.name, replica->identity.member, replica->identity.name);
 	replica_end(replica, ERR_WRONG_MEMBER);
 }

@@ -279,7 +279,8 @@ static enum err restore_check_time(struct rpc_call *call, const char *text, cons
 	if (when.time_ns > now_ns)
 		return rpc_explain(call, ERR_FUTURE, "%.64s is in the future", text);
 	if (planned->at_revision <= 1)
-		return rpc_explain(call, ERR_COMPACTED, "%.64s is before the first change", text);
+		return rpc_explain(call, ERR_COMPACTED,
+		                   "%.64s is before the first change: choose a revision from `etcfs log`", text);
 	return ERR_OK;
 }
 

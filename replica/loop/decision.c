@@ -283,8 +283,8 @@ static void decision_promote(const struct roster *roster, const struct roster_me
 	const struct roster_member *old = roster_find(roster, member->known.replaces);
 	if (member->known.reads_only || (old != NULL && old->known.reads_only)) {
 		decision_refuse(decision, ERR_INVALID,
-		                "%.128s only reads, so it gets no vote: run `etcfs member read-write` first",
-		                member->known.name);
+		                "%.128s only reads, so it gets no vote: run `etcfs member read-write %.128s` first",
+		                member->known.name, member->known.name);
 		return;
 	}
 	bool ready = roster_member_is_ready(member);

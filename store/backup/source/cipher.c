@@ -97,7 +97,8 @@ enum err cipher_read(struct bytes head, struct bytes passphrase, struct cipher *
 		return problem_of(ERR_CORRUPT, ret_problem,
 		                  "its first bytes are damaged: copy it again, or use another backup");
 	if (passphrase.size == 0)
-		return problem_set(ret_problem, "it is encrypted: give its passphrase");
+		return problem_set(ret_problem, "it is encrypted: give its passphrase with --passphrase-file, or "
+		                                "etcfsd's --restore-passphrase-file");
 	struct cipher_secret secret;
 	cipher_derive(passphrase, salt, cost, &secret);
 	if (sign_same(expected, bytes_of(secret.check, sizeof secret.check)))

@@ -56,7 +56,7 @@ def a_lost_disk_is_reported_with_a_remedy_that_works(cluster):
     node.kill()
     node.forget()
     node.start()
-    ended(node, "directory_lost", "empty this one and join again", "--replace n3")
+    ended(node, "directory_lost", "empty this one and join again", "--replace n3, without --initial-cluster")
     node.forget()
     node.options.update(initial_cluster=None, join=cluster[1].peer_url, replace="n3", listen_peer_urls=node.peer_url)
     node.start().wait_ready(JOIN_SECONDS)
