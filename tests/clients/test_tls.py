@@ -195,8 +195,8 @@ def a_silent_client_is_dropped(secured):
 
 
 def a_crowd_is_served(secured):
-    """All handshakes begin at once, and the node answers each. This script ends them one after another, so on a busy
-    machine it is too late with the last ones, and the node rightly drops these."""
+    """All handshakes begin at once, and the node answers each. This script ends them one after another, the newest
+    first. On a busy machine it is too late with the oldest, and the node rightly drops these."""
     context, crowd, in_time = secured.trust(), {}, []
     with contextlib.ExitStack() as stack:
         for _ in range(CROWD):
@@ -208,7 +208,7 @@ def a_crowd_is_served(secured):
             stream.setblocking(False)
             with contextlib.suppress(ssl.SSLWantReadError):
                 stream.do_handshake()
-        for stream, began in crowd.items():
+        for stream, began in reversed(crowd.items()):
             stream.settimeout(scaled(30))
             stream.do_handshake()
             if time.monotonic() - began < IN_TIME_SECONDS:

@@ -360,4 +360,5 @@ if __name__ == "__main__":
             programs_with_a_mask_get_the_same_events, changes_by_clients_raise_the_events_of_their_result,
             a_change_by_a_client_of_this_node_raises_events, a_local_change_raises_its_events_once,
             a_read_after_the_event_returns_the_new_content, a_close_is_reported_when_the_writer_closes_the_file,
-            a_node_that_dies_closes_its_files, flags=["--local", "--open"])
+            a_node_that_dies_closes_its_files, flags=["--local", "--open"],
+            seconds=600)  # each comparison starts two recorders
