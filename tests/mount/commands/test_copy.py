@@ -168,21 +168,25 @@ def a_full_disk_keeps_the_old_revision(cluster):
 
 
 def a_copy_that_has_filled_its_disk_frees_it(cluster):
-    """The names that come are before those that go, and a start needs no space."""
-    node, pages = cluster[2], DISK_KIB // 4
+    """The names that come are before those that go, and a start needs no space. zz comes and goes in one revision: a
+    part of it that just fits would become the shown tree, and leave no room for the next one."""
+    node, many = cluster[2], cluster.folder / "many"
+    sh(f"mkdir '{many}' && for name in $(seq {DISK_KIB // 4}); do echo >'{many}'/$name; done")
     expect_current(node)
-    sh(f"mkdir zz && for name in $(seq {pages}); do echo >zz/$name; done", cwd=cluster[1].mount)
+    cluster[1].etcfs("apply", "--to", "/zz", many)
     until(lambda: "etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), 20, "the disk is full")
     node.kill()
     with open(node.copy / "revision", "r+b") as mark:  # as after a power cut
         mark.seek(mark.read().index(b"boot=") + len("boot="))
         mark.write(b"X")
-    sh("rm -r zz && echo first >aa", cwd=cluster[1].mount)
+    cluster[1].etcfs("del", "--recursive", "/zz")
+    save(cluster[1] / "aa", "first")
     node.start().wait_ready()
     expect_current(node)
-    sh(f"mkdir zz && for name in $(seq {pages}); do echo >zz/$name; done", cwd=cluster[1].mount)
+    cluster[1].etcfs("apply", "--to", "/zz", many)
     until(lambda: "etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), 20, "the disk is full again")
-    sh("echo second >ab && rm -r zz", cwd=cluster[1].mount)
+    save(cluster[1] / "ab", "second")
+    cluster[1].etcfs("del", "--recursive", "/zz")
     expect_current(node)
 
 
