@@ -148,6 +148,7 @@ def hashes_are_alike(c):
 def a_learner_comes(c):
     """The answers of a learner, and the conditions for its vote."""
     c.n2.call("Cluster.MemberAdd", not_yet="unhealthy cluster", peerURLs=[c.servers["n4"].peer_url], isLearner=True)
+    c.until_all_list(voters=3, learners=1)
     learner = [member.ID for member in c.n2.ask("Cluster.MemberList").members if member.isLearner][0]
     c.n2.call("Cluster.MemberPromote", ID=learner)
     c.join("n4")
@@ -167,10 +168,12 @@ def a_learner_comes(c):
     c.n1.call("Maintenance.MoveLeader", targetID=learner)
     c.n4.watch().create("a").take()
     c.n3.call("Cluster.MemberPromote", not_yet="in sync with leader", ID=learner)
+    c.until_all_list(voters=4, learners=0)
     c.n3.call("Cluster.MemberPromote", ID=learner)
     c.n4.range("a")
     c.n4.put("a", "3")
     c.n1.call("Cluster.MemberRemove", ID=learner)
+    c.until_all_list(voters=3, learners=0, among=c)
     c.n2.call("Cluster.MemberRemove", ID=learner)
     c.n2.call("Cluster.MemberList")
 

@@ -120,6 +120,18 @@ class Members:
             until(lambda client=client: client.revision_here() == newest, seconds,
                   f"{client.server.options['name']} of {client.server.name} has revision {newest}")
 
+    def until_all_list(self, voters, learners, among=None):
+        """Waits until every member has applied a change of members. etcd answers when the one that was asked has."""
+        def lists(client):
+            with contextlib.suppress(Failure):  # a learner of etcd refuses the call
+                kinds = [member.isLearner for member in client.ask("Cluster.MemberList").members]
+                return (kinds.count(False), kinds.count(True)) == (voters, learners)
+            return False
+
+        for client in among or self.clients.values():
+            until(lambda client=client: lists(client), WAIT_SECONDS,
+                  f"{client.server.options['name']} of {client.server.name} lists {voters} voters, {learners} learners")
+
     def end(self):
         for client in self.clients.values():
             client.close()
