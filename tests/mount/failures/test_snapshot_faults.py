@@ -12,6 +12,7 @@ from lib.runner import run
 FILE_BYTES = 900_000  # random data, which does not compress
 KEPT_SECONDS = 60  # the log is kept for a while for a member that was recently alive
 KILLS_MAX = 20
+DAMAGES_MAX = 8
 SOME_BYTES = 4 << 20  # enough of a file to continue with it
 
 
@@ -66,16 +67,28 @@ def _flip_a_bit(node):
         file.write(bytes([byte ^ 1]))
 
 
-def a_damaged_state_does_not_spread_by_snapshot(cluster):
+def _receiver_finds_the_damage(cluster, name):
+    """False: a compaction of the leader has read the damaged block first, and the leader has repaired itself."""
     leader, (node, other) = cluster.leader(), cluster.followers()
-    _leave_behind(cluster, leader, node, "more", 60)
+    _leave_behind(cluster, leader, node, name, 60)
+    before = len(_said(leader))
     _flip_a_bit(leader)
     node.start().wait_ready(60)
-    expect_alike(other / "more", node / "more")
-    if leader.is_running:  # otherwise the leader has found the damage, and has ended
+    expect_alike(other / name, node / name)
+    until(lambda: any(word in _said(leader)[before:] for word in (" state_damaged ", " state_mended ")), 60,
+          "the leader reports the damage")
+    if " state_damaged " in _said(leader):
         expect(" snapshot_fetch_failed " in _said(node), "the node refused the leader's damaged data")
-        expect(" state_damaged " in leader.log.read_text(errors="replace"), "the leader reports the damage")
         leader.kill()
+        return True
+    leader.wait_ready()
+    expect_alike(other / name, leader / name)
+    return False
+
+
+def a_damaged_state_does_not_spread_by_snapshot(cluster):
+    expect(any(_receiver_finds_the_damage(cluster, f"more{at}") for at in range(DAMAGES_MAX)),
+           "a receiver has got damaged data")
 
 
 if __name__ == "__main__":
