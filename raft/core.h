@@ -200,7 +200,7 @@ void raft_share_take(struct raft *raft, const struct raft_message *reply, uint64
 /* The sender of an answer. It is alive and follows this node. NULL if this node does not lead it in that term. */
 struct raft_peer *raft_peer_heard(struct raft *raft, const struct raft_message *message);
 void raft_snapshot_ask(struct raft *raft); /* puts at most one request into the update */
-void raft_snapshot_tick(struct raft *raft);
+void raft_snapshot_repeat(struct raft *raft);
 void raft_repair_request(struct raft *raft, uint64_t leader);
 
 /* ---- handlers: one event, or one message that passed raft_message_is_sane() ---- */

@@ -116,7 +116,6 @@ void raft_leader_tick(struct raft *raft)
 	raft_transfer_tick(raft);
 	if (raft->role != RAFT_LEADER)
 		return;
-	raft_snapshot_tick(raft);
 	if (raft->now_ms >= raft->heartbeat_at_ms)
 		raft_round_begin(raft);
 }

@@ -12,6 +12,7 @@ void raft_round_begin(struct raft *raft)
 	raft_lease_round(&raft->lease, raft->now_ms);
 	raft->round_begun = true;
 	raft->heartbeat_at_ms = raft->now_ms + raft->options.heartbeat_interval_ms;
+	raft_snapshot_repeat(raft); /* not on a tick: the rounds of reads can put that off for ever */
 }
 
 static uint64_t raft_round_of(const void *argument, uint64_t id)

@@ -36,7 +36,7 @@ void raft_snapshot_ask(struct raft *raft)
 }
 
 /* An offer may have been lost, or its reader may have restarted. */
-void raft_snapshot_tick(struct raft *raft)
+void raft_snapshot_repeat(struct raft *raft)
 {
 	for (size_t i = 0; i < raft->peers.count; i++) {
 		struct raft_peer *peer = &raft->peers.items[i];

@@ -36,6 +36,7 @@ SCENARIOS = \
 	tests/scenario/shares_slow.txt \
 	tests/scenario/single.txt \
 	tests/scenario/snapshots.txt \
+	tests/scenario/snapshots_beside_reads.txt \
 	tests/scenario/stalls.txt \
 	tests/scenario/strays.txt \
 	tests/scenario/transfer.txt \
