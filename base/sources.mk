@@ -17,6 +17,7 @@ libbase_a_SOURCES = \
 	base/err.c base/err.h \
 	base/file.c base/file.h \
 	base/filename.c base/filename.h \
+	base/held.h \
 	base/histogram.c base/histogram.h \
 	base/host.c base/host.h \
 	base/interface.c base/interface.h \

@@ -52,5 +52,5 @@ struct fs_options {
 
 /* All layers of fs/ use these. */
 #include "fs/hash.h"
-#include "fs/held.h"
+#include "base/held.h"
 #include "fs/owned.h"

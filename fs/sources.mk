@@ -3,7 +3,7 @@ noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-replay.a libfs-c
 	libfs-virtual.a libfs-op.a
 
 libfs_node_a_SOURCES = \
-	fs/hash.h fs/held.h fs/owned.h fs/options.h \
+	fs/hash.h fs/owned.h fs/options.h \
 	fs/node/listing.c fs/node/listing.h \
 	fs/node/node.c fs/node/node.h \
 	fs/node/node_follow.c \

@@ -41,6 +41,10 @@
 #include "base/bytes.h"
 #include "base/err.h"
 
+/* While it has its lease, a leader may promise other members things for this part of an election timeout. After a
+ * restart, a node that is the only voter does not lead before that time has passed. */
+enum { RAFT_PROMISE_PART = 4 };
+
 /* ---- configuration ---- */
 
 struct raft_member {
@@ -331,7 +335,8 @@ struct raft_status {
 	size_t uncommitted_bytes, unapplied_bytes;
 	/* Index of the entry with raft_config_now(), or the beginning of the log if that entry is older. */
 	uint64_t config_index;
-	bool settled; /* leads, and an entry of its term is committed, so a configuration may be proposed */
+	bool settled;   /* leads, and an entry of its term is committed, so a configuration may be proposed */
+	bool transfers; /* leads, and is transferring leadership */
 };
 void raft_status(const struct raft *raft, struct raft_status *ret_status);
 /* Leader only. Fills in up to `max` members and returns their number. */

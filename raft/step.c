@@ -102,7 +102,7 @@ static uint64_t raft_promised_ms(const struct raft *raft, const struct raft_star
 	return start->promised_ms > timeout_ms ? start->promised_ms : timeout_ms;
 }
 
-/* How long other members may still use shares of a lease that an earlier run of this node gave them. */
+/* How long other members may still rely on what an earlier run of this node has promised them as their leader. */
 static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft_start *start)
 {
 	size_t others = 0;
@@ -110,7 +110,7 @@ static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft
 		others += raft->history.items[i].config.count > 1;
 	if (others == 0)
 		return 0;
-	return raft_promised_ms(raft, start) / RAFT_SHARE_PART + 1;
+	return raft_promised_ms(raft, start) / RAFT_PROMISE_PART + 1;
 }
 
 static void raft_begin(struct raft *raft, const struct raft_start *start)
@@ -223,7 +223,8 @@ void raft_status(const struct raft *raft, struct raft_status *ret_status)
 	                                   .uncommitted_bytes = raft->uncommitted_bytes,
 	                                   .unapplied_bytes = raft->unapplied_bytes,
 	                                   .config_index = raft_history_now(&raft->history)->index,
-	                                   .settled = raft_leader_is_settled(raft)};
+	                                   .settled = raft_leader_is_settled(raft),
+	                                   .transfers = raft->transfer.peer != 0};
 }
 
 size_t raft_peers(const struct raft *raft, struct raft_peer_status *ret_peers, size_t max)

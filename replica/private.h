@@ -35,6 +35,7 @@ enum letter_kind {
 	LETTER_TRANSFER,
 	LETTER_CHANGE,
 	LETTER_LEASE,
+	LETTER_RETURN_READ_LEASES,
 	LETTER_TRIM,
 	LETTER_SNAPSHOT_READY,
 	LETTER_SNAPSHOT_FAILED,
@@ -74,6 +75,8 @@ struct replica {
 	struct transport *transport;
 	struct pending *pending;
 	struct barriers *barriers;
+	struct holding *holding;
+	struct replica_cache cache;
 	struct loop *loop;
 	struct crew *crew;
 	struct mailbox *inbox;
@@ -256,6 +259,11 @@ void replica_forget_removed(struct replica *replica, const struct kv_member_list
 /* In the arena. NULL: nobody has called replica_share_writing(). */
 Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena);
 void replica_heard_writing(struct replica *replica, uint64_t member, const Peer__Writing *writing);
+
+/* ---- replica_read_leases.c ---- */
+void replica_world_recalled(void *argument); /* as loop_world.recalled */
+/* A node that stops returns its read leases first, so that no save waits for it. */
+void replica_return_read_leases(struct replica *replica);
 
 /* ---- replica_room.c ---- */
 /* The member that should lead when this node stops, because the disks of others are full. 0: the most up-to-date

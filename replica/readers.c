@@ -210,6 +210,7 @@ bool reader_may_send(const Peer__Envelope *envelope, uint64_t term)
 		return reader_may_ask(envelope->lease_ask);
 	case PEER__ENVELOPE__BODY_FORWARD: /* see reader_command() */
 		return envelope->forward->command.len <= READERS_MESSAGE_BYTES_MAX;
+	case PEER__ENVELOPE__BODY_READ_LEASE_RETURN:
 	case PEER__ENVELOPE__BODY_STATUS:
 	case PEER__ENVELOPE__BODY_SNAPSHOT_ASK:
 	case PEER__ENVELOPE__BODY_CHUNK_ASK:

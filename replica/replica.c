@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/random.h"
 #include "base/wait.h"
 #include "replica/private.h"
 #include "replica/recovery.h"
@@ -55,6 +56,7 @@ static struct replica *replica_new(const struct replica_options *options)
 	replica->inbox = mailbox_new(REPLICA_INBOX_MAX);
 	replica->keeper_bell = mailbox_new(1);
 	replica->barriers = barriers_new();
+	replica->holding = holding_new(options->election_timeout_ms, random_from_system());
 	replica->reports = reports_new();
 	replica->readers = readers_new();
 	audit_init(&replica->audit);
@@ -164,8 +166,10 @@ enum err replica_listen_late(struct replica *replica)
 /* Refuses new work first. Then stops each part before the parts that it gives work to. */
 void replica_stop(struct replica *replica)
 {
-	if (atomic_load(&replica->running))
+	if (atomic_load(&replica->running)) {
+		replica_return_read_leases(replica);
 		replica_hand_over(replica);
+	}
 	if (!atomic_exchange(&replica->running, false))
 		return;
 	replica_keeper_stop(replica);
@@ -206,6 +210,7 @@ void replica_close(struct replica *replica)
 	loop_free(replica->loop);
 	pending_free(replica->pending);
 	barriers_free(replica->barriers);
+	holding_free(replica->holding);
 	reports_free(replica->reports);
 	readers_free(replica->readers);
 	audit_fini(&replica->audit);

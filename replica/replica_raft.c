@@ -62,6 +62,9 @@ bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envel
 	case PEER__ENVELOPE__BODY_CHANGE_REPLY:
 	case PEER__ENVELOPE__BODY_LEASE_ASK:
 	case PEER__ENVELOPE__BODY_LEASE_REPLY:
+	case PEER__ENVELOPE__BODY_READ_LEASE_GRANT:
+	case PEER__ENVELOPE__BODY_READ_LEASE_RECALL:
+	case PEER__ENVELOPE__BODY_READ_LEASE_RETURN:
 		return !promises_nothing && replica_post_message(replica, arena, envelope);
 	case PEER__ENVELOPE__BODY_STATUS:
 		reports_heard(replica->reports, envelope->from, envelope->status, atomic_load(&replica->shown.commit));
@@ -143,6 +146,12 @@ static void replica_world_config_changed(void *argument, const struct raft_confi
 	replica_config_set(argument, config);
 }
 
+static struct kv_view *replica_world_view(void *argument)
+{
+	struct replica *replica = argument;
+	return kv_view_open(store_kv(replica->store));
+}
+
 enum err replica_world_members(void *argument, struct arena *arena, struct kv_member_list *ret_members,
                                struct kv_member_list *ret_removed)
 {
@@ -178,6 +187,7 @@ enum err replica_loop_new(struct replica *replica, const struct raft_start *star
 	    .start = start,
 	    .pending = replica->pending,
 	    .barriers = replica->barriers,
+	    .holding = replica->holding,
 	    .shown = &replica->shown,
 	    .voters_max = replica->options.voters_max,
 	    .world = {.argument = replica,
@@ -191,7 +201,9 @@ enum err replica_loop_new(struct replica *replica, const struct raft_start *star
 	              .members = replica_world_members,
 	              .unheld = replica_world_unheld,
 	              .first_command = replica_world_first_command,
-	              .leases = replica_world_leases},
+	              .leases = replica_world_leases,
+	              .view = replica_world_view,
+	              .recalled = replica_world_recalled},
 	};
 	return loop_new(&options, ret_loop);
 }
@@ -220,6 +232,9 @@ static void replica_open_letter(struct replica *replica, struct letter *letter)
 	case LETTER_LEASE:
 		loop_request_lease(loop, letter->lease_request);
 		letter->lease_request = NULL;
+		break;
+	case LETTER_RETURN_READ_LEASES:
+		loop_return_read_leases(loop, letter->peer);
 		break;
 	case LETTER_TRIM:
 		loop_trimmed(loop, letter->index);

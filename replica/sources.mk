@@ -1,5 +1,6 @@
 # The files of replica/, layer by layer.
-REPLICA_ALL = libreplica.a libreplica-snapshot.a libreplica-loop.a libreplica-member.a libreplica-peer.a
+REPLICA_ALL = libreplica.a libreplica-snapshot.a libreplica-loop.a libreplica-reads.a libreplica-member.a \
+	libreplica-peer.a
 noinst_LIBRARIES += $(REPLICA_ALL)
 
 # Other members, and the connections to them.
@@ -33,6 +34,15 @@ libreplica_member_a_SOURCES = \
 	replica/member/standing.c replica/member/standing.h \
 	replica/member/twin.c replica/member/twin.h
 
+# Read leases.
+libreplica_reads_a_SOURCES = \
+	replica/reads/footprint.c replica/reads/footprint.h \
+	replica/reads/grants.c replica/reads/grants.h \
+	replica/reads/holding.c replica/reads/holding.h \
+	replica/reads/reads.h \
+	replica/reads/table.c replica/reads/table.h \
+	replica/reads/terms.h
+
 # The raft role: the consensus core, and the requests that wait for it.
 libreplica_loop_a_SOURCES = \
 	replica/loop/change_requests.c replica/loop/change_requests.h \
@@ -46,6 +56,8 @@ libreplica_loop_a_SOURCES = \
 	replica/loop/loop.c replica/loop/loop.h replica/loop/loop_private.h \
 	replica/loop/loop_change.c \
 	replica/loop/loop_lease.c \
+	replica/loop/loop_propose.c \
+	replica/loop/loop_reads.c \
 	replica/loop/pending.c replica/loop/pending.h \
 	replica/loop/roster.c replica/loop/roster.h \
 	replica/loop/wire.c replica/loop/wire.h
@@ -77,6 +89,7 @@ libreplica_a_SOURCES = \
 	replica/replica_log.c \
 	replica/replica_mend.c \
 	replica/replica_raft.c \
+	replica/replica_read_leases.c \
 	replica/replica_readers.c \
 	replica/readers.c replica/readers.h \
 	replica/replica_report.c \
@@ -103,8 +116,8 @@ $(libreplica_a_OBJECTS) $(libreplica_snapshot_a_OBJECTS) $(libreplica_loop_a_OBJ
 # The libraries that each layer needs, for programs that link only that layer.
 REPLICA_PEER_LIBS = libreplica-peer.a libtls.a libbase.a $(NNG_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)
 REPLICA_MEMBER_LIBS = libreplica-member.a $(REPLICA_PEER_LIBS)
-REPLICA_LOOP_LIBS = libreplica-loop.a libreplica-peer.a libraft.a $(STORE_LIBS) libtls.a libbase.a $(ROCKSDB_LIBS) \
-	$(PROTOBUF_C_LIBS)
+REPLICA_READS_LIBS = libreplica-reads.a $(STORE_LIBS) libtls.a libbase.a $(ROCKSDB_LIBS) $(PROTOBUF_C_LIBS)
+REPLICA_LOOP_LIBS = libreplica-loop.a libreplica-peer.a libraft.a $(REPLICA_READS_LIBS)
 REPLICA_SNAPSHOT_LIBS = libreplica-snapshot.a libreplica-peer.a $(STORE_LIBS) libtls.a libbase.a $(ROCKSDB_LIBS) \
 	$(NNG_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)
 REPLICA_LIBS = $(REPLICA_ALL) $(BACKUP_LIBS) libraft.a $(STORE_LIBS) libtls.a libbase.a $(ROCKSDB_LIBS) $(NNG_LIBS) \

@@ -131,6 +131,8 @@ static void loop_send_messages(struct loop *loop, const struct raft_update *upda
 		Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
 		                           .body_case = PEER__ENVELOPE__BODY_RAFT,
 		                           .raft = wire_from_message(message, entries, &loop->arena)};
+		if (message->type == RAFT_READ)
+			envelope.read_lease_ask = loop_read_lease_ask(loop);
 		loop_send(loop, message->to, &envelope, message->after_write);
 	}
 }
@@ -266,7 +268,7 @@ static void loop_publish(struct loop *loop, const struct raft_update *update)
 	}
 }
 
-static void loop_pause(struct loop *loop)
+void loop_pause(struct loop *loop)
 {
 	loop->pause_until_ns = loop->now_ns + LOOP_REFUSED_PAUSE_MS * CLOCK_NS_PER_MS;
 }
@@ -322,116 +324,6 @@ static void loop_tell(struct loop *loop, struct raft_event event)
 	(void)loop_step(loop, event, &nothing);
 }
 
-/* ---- proposals ---- */
-
-enum err loop_append(struct loop *loop, size_t count, uint64_t *ret_index)
-{
-	for (size_t i = 0; i < count; i++)
-		loop->proposed[i] = (struct raft_entry){
-		    .kind = RAFT_ENTRY_COMMAND, .size_bytes = (uint32_t)blob_bytes(loop->tries[i].command).size};
-	struct loop_source source = {.count = count, .entries = loop->proposed, .tries = loop->tries};
-	struct raft_event event = {.type = RAFT_EVENT_PROPOSE, .entries = loop->proposed, .count = count};
-	*ret_index = loop->window.next;
-	return loop_step(loop, event, &source);
-}
-
-static void loop_forward(struct loop *loop, uint64_t leader, const struct pending_try *try)
-{
-	Peer__Forward forward = {
-	    .base = PROTO_BASE(peer__forward),
-	    .attempt = try->attempt,
-	    .nonce = loop->nonce,
-	    .command = proto_data(blob_bytes(try->command)),
-	};
-	Peer__Envelope envelope = {
-	    .base = PROTO_BASE(peer__envelope), .body_case = PEER__ENVELOPE__BODY_FORWARD, .forward = &forward};
-	if (loop_send(loop, leader, &envelope, 0))
-		return;
-	pending_refused(loop->pending, try->attempt); /* no leader has it */
-	loop_pause(loop);
-}
-
-/* Makes one round of tries. False: there is nothing more to try now. */
-static bool loop_propose_some(struct loop *loop)
-{
-	uint64_t leader = atomic_load(&loop->shown->leader), term = atomic_load(&loop->shown->term);
-	if (leader == 0 || loop->now_ns < loop->pause_until_ns)
-		return false;
-	struct pending_try *tries = loop->tries;
-	size_t count = pending_take(loop->pending, loop->now_ns, tries);
-	uint64_t index = 0;
-	enum err err = count != 0 && leader == loop->member ? loop_append(loop, count, &index) : ERR_OK;
-	for (size_t i = 0; i < count; i++) {
-		if (leader != loop->member)
-			loop_forward(loop, leader, &tries[i]);
-		else if (err == ERR_OK)
-			pending_accepted(loop->pending, tries[i].attempt, index + i, term);
-		else
-			pending_refused(loop->pending, tries[i].attempt);
-		blob_unref(tries[i].command);
-	}
-	if (err != ERR_OK)
-		loop_pause(loop);
-	return count != 0 && err == ERR_OK && loop->now_ns >= loop->pause_until_ns;
-}
-
-static void loop_answer(struct loop *loop, const struct forwarded *forwarded, uint64_t attempt, enum err err,
-                        uint64_t index)
-{
-	uint32_t outcome = err == ERR_OK ? 0 : err == ERR_BUSY ? 2 : 1;
-	Peer__ForwardReply reply = {.base = PROTO_BASE(peer__forward_reply),
-	                            .attempt = attempt,
-	                            .nonce = forwarded->nonce,
-	                            .outcome = outcome,
-	                            .index = index,
-	                            .term = atomic_load(&loop->shown->term)};
-	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
-	                           .body_case = PEER__ENVELOPE__BODY_FORWARD_REPLY,
-	                           .forward_reply = &reply};
-	loop_send(loop, forwarded->from, &envelope, 0);
-}
-
-static void loop_append_forwarded(struct loop *loop)
-{
-	size_t count = loop->forwarded_count;
-	uint64_t index = 0;
-	if (count == 0)
-		return;
-	enum err err = loop_append(loop, count, &index);
-	for (size_t i = 0; i < count; i++) {
-		loop_answer(loop, &loop->forwarded[i], loop->tries[i].attempt, err, index + i);
-		blob_unref(loop->tries[i].command);
-	}
-	loop->forwarded_count = loop->forwarded_bytes = 0;
-}
-
-static void loop_on_forward(struct loop *loop, uint64_t from, const Peer__Forward *forward)
-{
-	struct forwarded forwarded = {.from = from, .nonce = forward->nonce};
-	if (forward->command.len == 0 || forward->command.len > LIMIT_ENTRY_BYTES) {
-		loop_answer(loop, &forwarded, forward->attempt, ERR_INVALID, 0);
-		return;
-	}
-	if (loop->forwarded_count == PENDING_TAKE_MAX || loop->forwarded_bytes >= PENDING_TAKE_BYTES_MAX)
-		loop_append_forwarded(loop);
-	loop->tries[loop->forwarded_count] =
-	    (struct pending_try){.attempt = forward->attempt, .command = blob_new(proto_bytes(forward->command))};
-	loop->forwarded[loop->forwarded_count++] = forwarded;
-	loop->forwarded_bytes += forward->command.len;
-}
-
-static void loop_on_forward_reply(struct loop *loop, const Peer__ForwardReply *reply)
-{
-	if (reply->nonce != loop->nonce)
-		return; /* for an earlier start of this node */
-	if (reply->outcome == 0) {
-		pending_accepted(loop->pending, reply->attempt, reply->index, reply->term);
-		return;
-	}
-	pending_refused(loop->pending, reply->attempt);
-	loop_pause(loop);
-}
-
 /* ---- events ---- */
 
 static void loop_on_raft(struct loop *loop, uint64_t from, const Peer__Raft *raft)
@@ -450,6 +342,8 @@ void loop_message(struct loop *loop, const Peer__Envelope *envelope)
 {
 	switch ((int)envelope->body_case) {
 	case PEER__ENVELOPE__BODY_RAFT:
+		if (envelope->read_lease_ask != NULL)
+			loop_on_read_lease_ask(loop, envelope->from, envelope->read_lease_ask);
 		loop_on_raft(loop, envelope->from, envelope->raft);
 		break;
 	case PEER__ENVELOPE__BODY_FORWARD:
@@ -469,6 +363,15 @@ void loop_message(struct loop *loop, const Peer__Envelope *envelope)
 		break;
 	case PEER__ENVELOPE__BODY_LEASE_REPLY:
 		loop_on_lease_reply(loop, envelope->lease_reply);
+		break;
+	case PEER__ENVELOPE__BODY_READ_LEASE_GRANT:
+		loop_on_read_lease_grant(loop, envelope->from, envelope->read_lease_grant);
+		break;
+	case PEER__ENVELOPE__BODY_READ_LEASE_RECALL:
+		loop_return_read_leases(loop, envelope->from);
+		break;
+	case PEER__ENVELOPE__BODY_READ_LEASE_RETURN:
+		loop_on_read_lease_return(loop, envelope->from, envelope->read_lease_return);
 		break;
 	default:
 		break; /* from a later version */
@@ -546,7 +449,7 @@ void loop_transfer(struct loop *loop, uint64_t peer)
 {
 	if (peer == 0)
 		peer = loop_furthest_peer(loop);
-	if (peer != 0)
+	if (peer != 0 && !loop_defers_transfer(loop, peer))
 		loop_tell(loop, (struct raft_event){.type = RAFT_EVENT_TRANSFER, .peer = peer});
 }
 
@@ -635,7 +538,7 @@ static void loop_report_dropped(struct loop *loop)
 
 uint64_t loop_finish(struct loop *loop)
 {
-	loop_append_forwarded(loop);
+	loop_append_offered(loop);
 	loop_count_leases(loop);
 	loop_begin_round(loop);
 	while (loop_propose_some(loop)) {
@@ -644,8 +547,10 @@ uint64_t loop_finish(struct loop *loop)
 		loop_review(loop);
 	loop_tick(loop);
 	loop_changes(loop);
+	loop_review_read_leases(loop);
 	loop_report_dropped(loop);
-	uint64_t wake_ns = loop->wake_at_ms * CLOCK_NS_PER_MS;
+	uint64_t recall_ms = grants_wake_ms(loop->reads.grants);
+	uint64_t wake_ns = (recall_ms < loop->wake_at_ms ? recall_ms : loop->wake_at_ms) * CLOCK_NS_PER_MS;
 	bool somebody_waits = pending_count(loop->pending) != 0 || barriers_count(loop->barriers) != 0 ||
 	                      change_requests_count(loop->change_requests) != 0 ||
 	                      lease_requests_count(loop->leases.requests) != 0;
@@ -685,6 +590,7 @@ enum err loop_new(const struct loop_options *options, struct loop **ret_loop)
 	                      .applied = start->applied};
 	random_init(&loop->random, ~options->raft->seed);
 	loop_leases_init(loop);
+	loop_reads_init(loop, options->holding);
 	window_init(&loop->window, start->snapshot_index + start->count + 1);
 	/* Publish the state before the first step. */
 	atomic_store(&loop->shown->term, start->term);
@@ -711,6 +617,7 @@ void loop_free(struct loop *loop)
 	check(loop->forwarded_count == 0); /* each run ends with loop_finish() */
 	change_requests_free(loop->change_requests);
 	loop_leases_fini(loop);
+	loop_reads_fini(loop);
 	window_fini(&loop->window);
 	arena_fini(&loop->arena);
 	buffer_fini(&loop->frame);

@@ -27,6 +27,7 @@
 #include "replica/loop/job.h"
 #include "replica/loop/pending.h"
 #include "replica/loop/roster.h"
+#include "replica/reads/reads.h"
 #include "store/raftlog/raftlog.h"
 
 enum {
@@ -51,6 +52,9 @@ enum {
 	/* Requests about leases that a leader has not answered, and the leases that a new leader reads at once. */
 	LOOP_LEASE_WAITS_MAX = 65536,
 	LOOP_LEASES_READ_MAX = 1024,
+	/* Proposals that wait for the recall of a read lease. Further ones are refused for too much work. */
+	LOOP_PARKED_MAX = 8192,
+	LOOP_PARKED_BYTES_MAX = 64 << 20,
 };
 
 /* Facts about the core that any thread may read. Only the raft role writes them. */
@@ -58,6 +62,7 @@ struct loop_published {
 	atomic_uint_fast64_t term, leader, commit, lease_until_ms, share_until_ms, first_index, last_index;
 	atomic_uint_fast64_t apply_to;       /* committed, and durable here */
 	atomic_uint_fast64_t leader_changes; /* number of times that a leader became known */
+	atomic_uint_fast64_t grantor;        /* the last other member that granted read leases; 0: none */
 	atomic_int role;
 	atomic_bool damaged, removed;
 };
@@ -86,6 +91,8 @@ struct loop_world {
 	/* Leader: as kv_leases(), from the applied state. */
 	enum err (*leases)(void *argument, int64_t after, size_t max, struct arena *arena,
 	                   struct kv_lease_list *ret_list);
+	struct kv_view *(*view)(void *argument); /* leader: opens a view of the applied state */
+	void (*recalled)(void *argument); /* all read leases have ended: nothing may rely on them when this returns */
 };
 
 struct loop_options {
@@ -94,6 +101,7 @@ struct loop_options {
 	const struct raft_start *start;
 	struct pending *pending;      /* lent */
 	struct barriers *barriers;    /* lent */
+	struct holding *holding;      /* lent */
 	struct loop_published *shown; /* lent; filled by loop_new() */
 	uint32_t voters_max;          /* as replica_options */
 	struct loop_world world;
@@ -122,6 +130,8 @@ void loop_change(struct loop *loop, struct change_request *request);
 void loop_transfer(struct loop *loop, uint64_t peer); /* 0: to the most up-to-date voter */
 /* Takes the request. */
 void loop_request_lease(struct loop *loop, struct lease_request *request);
+/* Ends the read leases of this node, and tells that member (0: nobody). */
+void loop_return_read_leases(struct loop *loop, uint64_t to);
 /* An applied change of a lease, in order. Pass all changes up to an index before loop_applied() reports that index. */
 void loop_leased(struct loop *loop, const struct kv_lease_event *event);
 void loop_snapshot_ready(struct loop *loop, uint64_t peer, uint64_t index, uint64_t term, struct bytes config);

@@ -203,21 +203,44 @@ static struct blob *leases_encode(struct loop *loop, struct kv_command *command)
 	return blob_new(buffer_bytes(&buffer));
 }
 
-/* One command for all checkpoints, and one for each lease that ends. Returns the number of commands. */
-static size_t leases_prepare(struct loop *loop, const struct lessor_step *steps, size_t step_count)
+/* False: a read lease is in the way of the lease's end. The end is not parked, because a client could revoke the lease
+ * meanwhile, and grant another one with the same id. */
+static bool leases_prepare_end(struct loop *loop, const struct lessor_step *step, size_t position)
+{
+	struct kv_command command = {.kind = KV_COMMAND_LEASE_EXPIRE, .lease_expire = {step->id, loop->leases.term}};
+	struct blob *blob = loop->tries[position].command = leases_encode(loop, &command);
+	if (loop_admits(loop, blob, position))
+		return true;
+	blob_unref(blob);
+	return false;
+}
+
+static void leases_put_off(struct loop *loop, const struct lessor_step *steps, size_t count)
+{
+	lessor_refused(loop->leases.lessor, steps, count);
+	loop->leases.pause_until_ns = loop->now_ns + LOOP_REFUSED_PAUSE_MS * CLOCK_NS_PER_MS;
+}
+
+/* One command for all checkpoints, and one for each lease that ends. Leaves the steps that they are made of. Returns
+ * the number of commands. */
+static size_t leases_prepare(struct loop *loop, struct lessor_step *steps, size_t *step_count)
 {
 	struct kv_lease_left lefts[LESSOR_STEPS_MAX];
-	uint64_t term = loop->leases.term;
 	size_t left_count = 0, count = 0;
-	for (size_t i = 0; i < step_count; i++) {
-		struct kv_command command = {.kind = KV_COMMAND_LEASE_EXPIRE, .lease_expire = {steps[i].id, term}};
+	for (size_t i = 0; i < *step_count; i++) {
+		if (steps[i].ends && !leases_prepare_end(loop, &steps[i], count)) {
+			leases_put_off(loop, &steps[i], 1);
+			continue;
+		}
+		steps[count + left_count] = steps[i];
 		if (steps[i].ends)
-			loop->tries[count++].command = leases_encode(loop, &command);
+			count++;
 		else
 			lefts[left_count++] = (struct kv_lease_left){steps[i].id, steps[i].left_ms};
 	}
+	*step_count = count + left_count;
 	struct kv_command command = {.kind = KV_COMMAND_LEASE_CHECKPOINT,
-	                             .lease_checkpoint = {term, lefts, left_count}};
+	                             .lease_checkpoint = {loop->leases.term, lefts, left_count}};
 	if (left_count != 0)
 		loop->tries[count++].command = leases_encode(loop, &command);
 	return count;
@@ -228,18 +251,16 @@ static bool leases_propose_some(struct loop *loop)
 {
 	struct lessor_step steps[LESSOR_STEPS_MAX];
 	size_t step_count = lessor_next(loop->leases.lessor, loop->now_ns, steps);
-	if (step_count == 0)
+	size_t count = leases_prepare(loop, steps, &step_count);
+	if (count == 0)
 		return false;
 	uint64_t index = 0;
-	size_t count = leases_prepare(loop, steps, step_count);
 	enum err err = loop_append(loop, count, &index);
 	for (size_t i = 0; i < count; i++)
 		blob_unref(loop->tries[i].command);
-	if (err == ERR_OK)
-		return step_count == LESSOR_STEPS_MAX;
-	lessor_refused(loop->leases.lessor, steps, step_count);
-	loop->leases.pause_until_ns = loop->now_ns + LOOP_REFUSED_PAUSE_MS * CLOCK_NS_PER_MS;
-	return false;
+	if (err != ERR_OK)
+		leases_put_off(loop, steps, step_count);
+	return err == ERR_OK && step_count == LESSOR_STEPS_MAX;
 }
 
 /* ---- at the leader: beginning ---- */

@@ -24,9 +24,27 @@ struct held {
 };
 STAILQ_HEAD(held_list, held);
 
-/* A proposal of another member. It is appended together with the others that came in the same run. */
+/* The origin of a proposal, which may be this node. It is appended together with the others of the same run. */
 struct forwarded {
 	uint64_t from, nonce;
+};
+
+/* A proposal that waits for the recall of a read lease. */
+struct parked {
+	STAILQ_ENTRY(parked) next;
+	struct forwarded forwarded;
+	struct pending_try try;
+};
+STAILQ_HEAD(parked_list, parked);
+
+struct reads {
+	struct holding *holding;
+	struct grants *grants;
+	uint64_t term;  /* in which the grants have last seen every command */
+	uint64_t ended; /* grants_ended() when the waiting work was last tried */
+	struct parked_list parked;
+	size_t parked_count, parked_bytes;
+	uint64_t transfer_to; /* once all read leases have ended; 0: nobody */
 };
 
 /* A waiting request for a change of the members, from another member or from this one. */
@@ -96,6 +114,7 @@ struct loop {
 	struct change_requests *change_requests;
 	struct reform reform;
 	struct leases leases;
+	struct reads reads;
 	uint64_t led_since_ns, roster_at_ns;
 	uint64_t fetch_index, fetch_term; /* of the snapshot that the core requested last */
 	bool fetching;                    /* that snapshot is neither installed nor given up */
@@ -132,10 +151,41 @@ bool loop_send(struct loop *loop, uint64_t to, Peer__Envelope *envelope, uint64_
 enum err loop_step(struct loop *loop, struct raft_event event, const struct loop_source *source);
 /* Leader: the most up-to-date other voter from which it has heard recently; 0: none. */
 uint64_t loop_furthest_peer(const struct loop *loop);
+/* Nothing is proposed or asked for a moment. */
+void loop_pause(struct loop *loop);
 
-/* Appends loop->tries in one step. The core accepts or refuses all of them. *ret_index is the index of the first
- * one. */
+/* ---- loop_propose.c ---- */
+
+/* Makes one round of tries. False: there is nothing more to try now. */
+bool loop_propose_some(struct loop *loop);
+void loop_on_forward(struct loop *loop, uint64_t from, const Peer__Forward *forward);
+void loop_on_forward_reply(struct loop *loop, const Peer__ForwardReply *reply);
+/* Appends loop->tries in one step; loop_admits() has admitted each. The core accepts or refuses all of them. *ret_index
+ * is the index of the first one. */
 enum err loop_append(struct loop *loop, size_t count, uint64_t *ret_index);
+/* Adds a proposal to loop->tries, and takes its command. */
+void loop_offer(struct loop *loop, const struct forwarded *forwarded, const struct pending_try *try);
+/* Appends these proposals, or parks them. Their proposers are told the outcome. */
+void loop_append_offered(struct loop *loop);
+
+/* ---- loop_reads.c ---- */
+
+void loop_reads_init(struct loop *loop, struct holding *holding);
+void loop_reads_fini(struct loop *loop);
+/* The request to send with a READ of the core, in loop->arena. NULL: there is none. */
+Peer__ReadLeases *loop_read_lease_ask(struct loop *loop);
+void loop_on_read_lease_ask(struct loop *loop, uint64_t from, const Peer__ReadLeases *ask);
+void loop_on_read_lease_grant(struct loop *loop, uint64_t from, const Peer__ReadLeases *grant);
+void loop_on_read_lease_return(struct loop *loop, uint64_t from, const Peer__ReadLeases *returned);
+/* True: the command may be at this position of the next loop_append(), and no message may be handled before that.
+ * False: read leases are in its way, and are being recalled. */
+bool loop_admits(struct loop *loop, const struct blob *command, size_t position);
+/* Takes the command, and offers it again when a recall has ended. False: there is no room. */
+bool loop_park(struct loop *loop, const struct forwarded *forwarded, const struct pending_try *try);
+/* True: loop_transfer() is called again when a recall has ended. */
+bool loop_defers_transfer(struct loop *loop, uint64_t peer);
+/* Sends recalls, and continues the work that has waited for them. loop->tries must be free. */
+void loop_review_read_leases(struct loop *loop);
 
 /* ---- loop_lease.c ---- */
 

@@ -47,7 +47,7 @@ PARTS = {
 LAYERS = {
     "store": ["raftlog", "db", "mvcc", "auth", "txn", "dump"],
     "store/backup": ["source", "archive", "etcd"],
-    "replica": ["peer", "member", "loop", "snapshot"],
+    "replica": ["peer", "member", "reads", "loop", "snapshot"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "gateway", "grpc", "control"],
     "cli": ["common", "local", "keys", "files", "cluster"],

@@ -69,6 +69,7 @@ STACK_SOURCES = $(ENGINE_SOURCES) \
 	tests/sim/stack_members.c tests/sim/stack_members.h \
 	tests/sim/stack_model.c tests/sim/stack_model.h \
 	tests/sim/stack_network.c tests/sim/stack_network.h \
+	tests/sim/stack_reads.c tests/sim/stack_reads.h tests/support/outline.c tests/support/outline.h \
 	tests/sim/stack_state.c tests/sim/stack_state.h \
 	tests/sim/stack_switch.c tests/sim/stack_switch.h \
 	tests/sim/stack_world.c tests/sim/stack_world.h
@@ -85,7 +86,7 @@ TESTS += tests/sim/stack-short.sh
 # The same with planted faults outside the core, each of which must be found.
 EXTRA_LIBRARIES += libreplica-bugs.a libstore-bugs.a libstore-raftlog-bugs.a
 libreplica_bugs_a_SOURCES = $(libreplica_a_SOURCES) $(libreplica_snapshot_a_SOURCES) $(libreplica_loop_a_SOURCES) \
-	$(libreplica_member_a_SOURCES) $(libreplica_peer_a_SOURCES)
+	$(libreplica_reads_a_SOURCES) $(libreplica_member_a_SOURCES) $(libreplica_peer_a_SOURCES)
 nodist_libreplica_bugs_a_SOURCES = $(nodist_libreplica_peer_a_SOURCES)
 libreplica_bugs_a_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 libstore_bugs_a_SOURCES = $(libstore_a_SOURCES)

@@ -46,6 +46,20 @@ static const struct {
     {BUG_CONTENT_DROPPED_EARLY, "content-dropped-early"},
     {BUG_CONVERTED_UNWRITTEN, "converted-unwritten"},
     {BUG_READER_HEARD, "reader-heard"},
+    {BUG_PARENTS_UNTOUCHED, "parents-untouched"},
+    {BUG_WITNESS_UNCHECKED, "witness-unchecked"},
+    {BUG_ONE_BRANCH_TOUCHED, "one-branch-touched"},
+    {BUG_LEASE_END_UNTOUCHED, "lease-end-untouched"},
+    {BUG_CLOCKS_NEVER_STOP, "clocks-never-stop"},
+    {BUG_GRANT_WITHOUT_LEASE, "grant-without-lease"},
+    {BUG_TRANSFER_WITH_READ_LEASES, "transfer-with-read-leases"},
+    {BUG_INDEX_OF_OLD_TERM, "index-of-old-term"},
+    {BUG_RETURN_OF_ANY_START, "return-of-any-start"},
+    {BUG_RETURN_OF_ANY_AGE, "return-of-any-age"},
+    {BUG_RETURN_WITH_CACHES, "return-with-caches"},
+    {BUG_GRANT_AFTER_RETURN, "grant-after-return"},
+    {BUG_READ_LEASE_FROM_GRANT, "read-lease-from-grant"},
+    {BUG_READ_LEASE_BEHIND, "read-lease-behind"},
 };
 
 static bool bugs_is_found(size_t at)

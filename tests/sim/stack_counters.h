@@ -54,6 +54,9 @@
 	each(READ_OK, "reads answered") \
 	each(READ_LEASE, "reads by lease") \
 	each(READ_ROUND, "reads by a round of heartbeats") \
+	each(READ_LEASE_USED, "reads under a read lease") \
+	each(READ_LEASE_STOPPED, "the same, by a node whose clock has just stopped") \
+	each(READ_LEASE_RECALLED, "read leases recalled") \
 	each(READ_TIMEOUT, "reads timed out") \
 	each(CONFIG_COMMITTED, "configurations committed") \
 	each(CONFIG_JOINT, "joint configurations committed") \

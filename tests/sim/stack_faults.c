@@ -15,6 +15,7 @@
 #include "tests/sim/stack_machine.h"
 #include "tests/sim/stack_members.h"
 #include "tests/sim/stack_network.h"
+#include "tests/sim/stack_reads.h"
 
 enum {
 	STORM_US = 10 * WORLD_S, /* duration of the faults */
@@ -349,6 +350,7 @@ static void faults_check_calm(void)
 	plan.client_us = CALM_US * UINT64_C(1000);
 	leases_calm();
 	accounts_calm();
+	reads_calm();
 	if (!world_run(deadline_us, faults_all_up))
 		world_fail("the cluster has not recovered %ju s after the faults ended: %s",
 		           (uintmax_t)(CALM_US / WORLD_S), faults_what_is_missing());
@@ -402,6 +404,7 @@ uint64_t faults_run_stack(uint64_t seed)
 	members_begin();
 	leases_begin();
 	accounts_begin();
+	reads_begin();
 	world_handle(WORLD_FAULT, faults_on_fault);
 	world_handle(WORLD_CLIENT, faults_on_client);
 	for (unsigned node = 1; node <= machine_count(); node++) {

@@ -23,6 +23,7 @@
 #include "tests/sim/stack_history.h"
 #include "tests/sim/stack_members.h"
 #include "tests/sim/stack_network.h"
+#include "tests/sim/stack_reads.h"
 #include "tests/sim/stack_state.h"
 
 enum {
@@ -160,7 +161,7 @@ static struct replica_options machine_options(const struct machine *machine, str
 	    .cluster_token = "sim",
 	    .heartbeat_interval_ms = machines.plan.heartbeat_ms,
 	    .election_timeout_ms = machines.plan.election_ms,
-	    .shares_lease = true,
+	    .shares_lease = !reads_stop_clocks(),
 	    .value_bytes_max = 1 << 20,
 	    .memory_bytes = MACHINE_MEMORY_BYTES,
 	    .snapshot_catchup_entries = machines.plan.catchup_entries,
@@ -248,6 +249,7 @@ static void *machine_main(void *argument)
 		machine_did_not_open(node, err);
 	machine->replica = replica;
 	state_opened(node);
+	reads_opened(node, replica);
 	err = replica_start(replica);
 	check(err == ERR_OK);
 	machine->state = MACHINE_UP;
@@ -340,8 +342,10 @@ void machine_crash(unsigned node, enum memory_loss loss)
 	machine->life++;
 	machine->disk_slow = false;
 	world_pause(node, 0);
-	if (loss != MEMORY_KILLED)
+	if (loss != MEMORY_KILLED) {
 		world_clock_new(node);
+		reads_machine_lost(node);
+	}
 }
 
 static void machine_on_crash(const struct event *event)

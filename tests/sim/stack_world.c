@@ -18,6 +18,7 @@ enum { WORLD_LINE_BYTES = 4096 };
 
 struct clock {
 	uint64_t rate_ppm, offset_us, paused_until_us;
+	uint64_t stopped_us, stopped_until_us; /* how long it has stood still by the end of its last stop */
 	int64_t wall_ns;
 };
 
@@ -160,7 +161,9 @@ uint64_t world_now_us(void)
 
 static uint64_t clock_us(const struct clock *clock)
 {
-	return clock->offset_us + (uint64_t)((unsigned __int128)world.now_us * clock->rate_ppm / 1000000);
+	uint64_t run_us =
+	    (world.now_us > clock->stopped_until_us ? world.now_us : clock->stopped_until_us) - clock->stopped_us;
+	return clock->offset_us + (uint64_t)((unsigned __int128)run_us * clock->rate_ppm / 1000000);
 }
 
 uint64_t world_us_of(unsigned node, uint64_t steady_ns)
@@ -169,7 +172,8 @@ uint64_t world_us_of(unsigned node, uint64_t steady_ns)
 	uint64_t us = steady_ns / 1000 + 1;
 	if (us <= clock->offset_us)
 		return world.now_us;
-	uint64_t at_us = (uint64_t)((unsigned __int128)(us - clock->offset_us) * 1000000 / clock->rate_ppm) + 1;
+	uint64_t at_us =
+	    (uint64_t)((unsigned __int128)(us - clock->offset_us) * 1000000 / clock->rate_ppm) + 1 + clock->stopped_us;
 	return at_us > world.now_us ? at_us : world.now_us;
 }
 
@@ -186,6 +190,15 @@ void world_clock_jump(unsigned node, int64_t wall_ns)
 void world_pause(unsigned node, uint64_t for_us)
 {
 	world.clocks[node].paused_until_us = for_us != 0 ? world.now_us + for_us : 0;
+}
+
+void world_stop(unsigned node, uint64_t for_us)
+{
+	struct clock *clock = &world.clocks[node];
+	if (world.now_us < clock->stopped_until_us)
+		return;
+	clock->stopped_us += for_us;
+	clock->stopped_until_us = world.now_us + for_us;
 }
 
 uint64_t clock_steady_ns(void)
@@ -233,7 +246,9 @@ void world_each(enum world_event kind, void (*fn)(struct event *event, void *arg
 /* Events for a paused node wait, and keep their order. */
 static bool world_puts_off(struct event *event)
 {
-	uint64_t paused_until_us = world.clocks[event->node].paused_until_us;
+	const struct clock *clock = &world.clocks[event->node];
+	uint64_t paused_until_us =
+	    clock->paused_until_us > clock->stopped_until_us ? clock->paused_until_us : clock->stopped_until_us;
 	if (event->node == 0 || event->kind == WORLD_CRASH || event->kind == WORLD_BOOT ||
 	    world.now_us >= paused_until_us)
 		return false;

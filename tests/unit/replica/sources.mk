@@ -27,6 +27,9 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/peer/test_address \
 	tests/unit/replica/peer/test_security \
 	tests/unit/replica/peer/test_stream \
+	tests/unit/replica/reads/test_footprint \
+	tests/unit/replica/reads/test_grants \
+	tests/unit/replica/reads/test_holding \
 	tests/unit/replica/snapshot/test_fetch \
 	tests/unit/replica/snapshot/test_offers \
 	tests/unit/replica/test_compactor \
@@ -70,6 +73,11 @@ tests_unit_replica_loop_test_loop_lease_LDADD = libloopworld.a $(REPLICA_LOOP_LI
 tests_unit_replica_loop_test_pending_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_roster_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_wire_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
+tests_unit_replica_reads_test_footprint_SOURCES = tests/unit/replica/reads/test_footprint.c tests/support/outline.c \
+	$(STORE_CHANCE)
+tests_unit_replica_reads_test_footprint_LDADD = libreplica-reads.a $(STORE_TEST_LIBS)
+tests_unit_replica_reads_test_grants_LDADD = libreplica-reads.a $(STORE_TEST_LIBS)
+tests_unit_replica_reads_test_holding_LDADD = $(REPLICA_READS_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_absence_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_identity_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_join_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)

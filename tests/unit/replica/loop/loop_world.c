@@ -96,6 +96,7 @@ void world_init_promised(struct world *world, size_t voters, uint32_t promised_m
 	STAILQ_INIT(&world->applies);
 	world->pending = pending_new(SELF);
 	world->barriers = barriers_new();
+	world->holding = holding_new(TIMEOUT_MS, 1);
 	pending_session_opened(world->pending, 77);
 	struct raft_config config;
 	raft_config_init(&config);
@@ -125,6 +126,7 @@ void world_init_promised(struct world *world, size_t voters, uint32_t promised_m
 	                               .start = &start,
 	                               .pending = world->pending,
 	                               .barriers = world->barriers,
+	                               .holding = world->holding,
 	                               .shown = &world->shown,
 	                               .world = {.argument = world,
 	                                         .send = world_send,
@@ -163,6 +165,7 @@ void world_fini(struct world *world)
 	loop_free(world->loop);
 	pending_free(world->pending);
 	barriers_free(world->barriers);
+	holding_free(world->holding);
 	arena_fini(&world->arena);
 }
 

@@ -18,6 +18,7 @@ struct world {
 	struct loop *loop;
 	struct pending *pending;
 	struct barriers *barriers;
+	struct holding *holding;
 	struct loop_published shown;
 	uint64_t now_ms;
 	enum err send_err;

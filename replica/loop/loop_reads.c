@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Read leases (replica/reads/reads.h): their messages, and the work that waits for a recall. The leader's own reads get
+ * their leases the same way, without messages.
+ *
+ * A request travels with a READ of the core, because a read without a lease waits for that anyway. A leader that knows
+ * no read leases ignores it.
+ */
+#include "replica/loop/loop_private.h"
+
+#include <stdlib.h>
+
+#include "base/bug.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/memory.h"
+#include "base/proto.h"
+
+static uint64_t loop_now_ms(const struct loop *loop)
+{
+	return loop->now_ns / CLOCK_NS_PER_MS;
+}
+
+/* ---- messages ---- */
+
+static Peer__ReadLeases *reads_pack(const struct holding_request *request, struct arena *arena)
+{
+	Peer__ReadLeases *message = arena_take(arena, sizeof *message);
+	*message = (Peer__ReadLeases){.base = PROTO_BASE(peer__read_leases),
+	                              .nonce = request->ask.nonce,
+	                              .number = request->ask.number,
+	                              .asked_ms = request->ask.asked_ms,
+	                              .n_directories = request->count,
+	                              .directories = arena_zero(arena, request->count, sizeof *message->directories),
+	                              .n_indexes = request->count,
+	                              .indexes = arena_zero(arena, request->count, sizeof *message->indexes)};
+	for (size_t i = 0; i < request->count; i++) {
+		message->directories[i] = proto_data(request->leases[i].directory);
+		message->indexes[i] = request->leases[i].index;
+	}
+	return message;
+}
+
+/* A message that is not valid names no directory. */
+static struct holding_request reads_unpack(const Peer__ReadLeases *message, struct arena *arena)
+{
+	struct holding_request request = {.ask = {message->nonce, message->number, message->asked_ms}};
+	if (message->n_directories > READ_LEASE_ASK_MAX || message->n_indexes != message->n_directories)
+		return request;
+	request.count = message->n_directories;
+	request.leases = arena_zero(arena, request.count, sizeof *request.leases);
+	for (size_t i = 0; i < request.count; i++)
+		request.leases[i] = (struct read_lease){proto_bytes(message->directories[i]), message->indexes[i]};
+	return request;
+}
+
+/* ---- the leader ---- */
+
+/* Tells the grants the commands that they have not admitted: those of other leaders, and those from before the first
+ * request. An entry that is not in memory any more counts as a change of all keys. */
+static void reads_catch_up(struct loop *loop, struct kv_view *view)
+{
+	struct reads *reads = &loop->reads;
+	uint64_t term = atomic_load(&loop->shown->term), last = loop->window.next - 1;
+	if (reads->term == term && grants_follow(reads->grants))
+		return;
+	reads->term = term;
+	grants_begin(reads->grants, last);
+	if (loop->window.first > kv_view_index(view) + 1)
+		grants_appended(reads->grants, view, BYTES_NONE, loop->window.first - 1);
+	for (uint64_t index = kv_view_index(view) + 1; index <= last; index++) {
+		const struct entry *entry = window_find(&loop->window, index);
+		if (entry != NULL && entry->kind == RAFT_ENTRY_COMMAND)
+			grants_appended(reads->grants, view, entry_payload(entry), index);
+	}
+}
+
+/* The leader's own lease must last twice as long as needed. A holder whose clock stops is safe for the rest of it, even
+ * if the leader dies meanwhile. */
+static bool reads_may_grant(struct loop *loop)
+{
+	struct raft_status status;
+	raft_status(loop->core, &status);
+	uint64_t needed_ms = 2 * read_lease_times(loop->election_timeout_ms).promise_ms;
+	bool lasts = loop_now_ms(loop) + needed_ms < atomic_load(&loop->shown->lease_until_ms);
+	return (lasts || (HAS_BUG(GRANT_WITHOUT_LEASE) && status.settled)) && !status.transfers &&
+	       loop->reads.transfer_to == 0;
+}
+
+/* Leaves the granted leases in the request. */
+static void reads_grant(struct loop *loop, uint64_t member, struct holding_request *asked)
+{
+	struct grants_request request = {member, asked->ask, asked->leases, asked->count};
+	asked->count = 0;
+	if (request.count == 0 || !reads_may_grant(loop))
+		return;
+	struct kv_view *view = loop->world.view(loop->world.argument);
+	reads_catch_up(loop, view);
+	kv_view_close(view);
+	grants_give(loop->reads.grants, &request, loop->window.next - 1, loop_now_ms(loop));
+	asked->count = request.count;
+}
+
+void loop_on_read_lease_ask(struct loop *loop, uint64_t from, const Peer__ReadLeases *ask)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct holding_request request = reads_unpack(ask, &arena);
+	reads_grant(loop, from, &request);
+	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
+	                           .body_case = PEER__ENVELOPE__BODY_READ_LEASE_GRANT,
+	                           .read_lease_grant = reads_pack(&request, &arena)};
+	loop_send(loop, from, &envelope, 0);
+}
+
+void loop_on_read_lease_return(struct loop *loop, uint64_t from, const Peer__ReadLeases *returned)
+{
+	const struct read_lease_ask ask = {.nonce = returned->nonce, .number = returned->number};
+	grants_returned(loop->reads.grants, from, &ask, loop_now_ms(loop));
+}
+
+bool loop_admits(struct loop *loop, const struct blob *command, size_t position)
+{
+	struct grants *grants = loop->reads.grants;
+	if (!grants_follow(grants) || atomic_load(&loop->shown->role) != RAFT_LEADER)
+		return true;
+	struct kv_view *view = loop->world.view(loop->world.argument);
+	reads_catch_up(loop, view);
+	bool admits = grants_admit(grants, view, blob_bytes(command), loop->window.next + position, loop_now_ms(loop));
+	kv_view_close(view);
+	return admits;
+}
+
+bool loop_park(struct loop *loop, const struct forwarded *forwarded, const struct pending_try *try)
+{
+	struct reads *reads = &loop->reads;
+	size_t size_bytes = blob_bytes(try->command).size;
+	if (reads->parked_count == LOOP_PARKED_MAX || reads->parked_bytes > LOOP_PARKED_BYTES_MAX)
+		return false;
+	struct parked *parked = memory_new(sizeof *parked);
+	*parked = (struct parked){.forwarded = *forwarded, .try = *try};
+	STAILQ_INSERT_TAIL(&reads->parked, parked, next);
+	reads->parked_count++;
+	reads->parked_bytes += size_bytes;
+	return true;
+}
+
+static void reads_unpark(struct loop *loop)
+{
+	struct reads *reads = &loop->reads;
+	struct parked_list all = STAILQ_HEAD_INITIALIZER(all);
+	struct parked *parked;
+	STAILQ_CONCAT(&all, &reads->parked);
+	reads->parked_count = reads->parked_bytes = 0;
+	while ((parked = STAILQ_FIRST(&all)) != NULL) {
+		STAILQ_REMOVE_HEAD(&all, next);
+		loop_offer(loop, &parked->forwarded, &parked->try);
+		free(parked);
+	}
+	loop_append_offered(loop);
+}
+
+/* The next leader does not know the leases, and a transfer lets it lead at once. */
+bool loop_defers_transfer(struct loop *loop, uint64_t peer)
+{
+	bool defers = atomic_load(&loop->shown->role) == RAFT_LEADER && !HAS_BUG(TRANSFER_WITH_READ_LEASES) &&
+	              !grants_recall_all(loop->reads.grants, loop_now_ms(loop));
+	loop->reads.transfer_to = defers ? peer : 0;
+	return defers;
+}
+
+/* ---- the holder ---- */
+
+Peer__ReadLeases *loop_read_lease_ask(struct loop *loop)
+{
+	if (!holding_wants(loop->reads.holding))
+		return NULL;
+	const struct holding_request request = holding_ask(loop->reads.holding, loop_now_ms(loop), &loop->arena);
+	return reads_pack(&request, &loop->arena);
+}
+
+void loop_on_read_lease_grant(struct loop *loop, uint64_t from, const Peer__ReadLeases *grant)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct holding_request answer = reads_unpack(grant, &arena);
+	if (answer.count != 0)
+		atomic_store(&loop->shown->grantor, from);
+	holding_granted(loop->reads.holding, &answer, loop_now_ms(loop));
+}
+
+void loop_return_read_leases(struct loop *loop, uint64_t to)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct holding_request all = {.ask = holding_give_up(loop->reads.holding)};
+	if (!HAS_BUG(RETURN_WITH_CACHES))
+		loop->world.recalled(loop->world.argument);
+	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
+	                           .body_case = PEER__ENVELOPE__BODY_READ_LEASE_RETURN,
+	                           .read_lease_return = reads_pack(&all, &arena)};
+	if (to == loop->member)
+		loop_on_read_lease_return(loop, to, envelope.read_lease_return);
+	else if (to != 0)
+		loop_send(loop, to, &envelope, 0); /* the leader repeats its recall */
+}
+
+static void reads_ask_self(struct loop *loop)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct holding_request request = holding_ask(loop->reads.holding, loop_now_ms(loop), &arena);
+	reads_grant(loop, loop->member, &request);
+	holding_granted(loop->reads.holding, &request, loop_now_ms(loop));
+}
+
+/* ---- a run ---- */
+
+static void reads_recall(struct loop *loop)
+{
+	Peer__ReadLeases nothing = PEER__READ_LEASES__INIT;
+	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
+	                           .body_case = PEER__ENVELOPE__BODY_READ_LEASE_RECALL,
+	                           .read_lease_recall = &nothing};
+	for (uint64_t member; (member = grants_next_recall(loop->reads.grants, loop_now_ms(loop))) != 0;) {
+		if (member == loop->member)
+			loop_return_read_leases(loop, member);
+		else
+			loop_send(loop, member, &envelope, 0);
+	}
+}
+
+void loop_review_read_leases(struct loop *loop)
+{
+	struct reads *reads = &loop->reads;
+	bool leads = atomic_load(&loop->shown->role) == RAFT_LEADER;
+	if (!leads) {
+		reads->transfer_to = 0;
+		reads_unpark(loop); /* the core refuses them */
+	}
+	for (reads_recall(loop); reads->ended != grants_ended(reads->grants); reads_recall(loop)) {
+		reads->ended = grants_ended(reads->grants);
+		reads_unpark(loop);
+		if (reads->transfer_to != 0)
+			loop_transfer(loop, reads->transfer_to);
+	}
+	if (leads && holding_wants(reads->holding))
+		reads_ask_self(loop);
+}
+
+void loop_reads_init(struct loop *loop, struct holding *holding)
+{
+	loop->reads = (struct reads){.holding = holding, .grants = grants_new(loop->election_timeout_ms)};
+	STAILQ_INIT(&loop->reads.parked);
+}
+
+void loop_reads_fini(struct loop *loop)
+{
+	struct parked *parked;
+	while ((parked = STAILQ_FIRST(&loop->reads.parked)) != NULL) {
+		STAILQ_REMOVE_HEAD(&loop->reads.parked, next);
+		blob_unref(parked->try.command);
+		free(parked);
+	}
+	grants_free(loop->reads.grants);
+}

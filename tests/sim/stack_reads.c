@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/stack_reads.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "tests/sim/stack_checker.h"
+#include "tests/sim/stack_counters.h"
+#include "tests/sim/stack_machine.h"
+#include "tests/support/outline.h"
+
+enum {
+	READS_SEEDS_PPM = 600000,
+	READS_STOP_SEEDS_PPM = 400000,
+	READS_EVERY_US = 40 * WORLD_MS,
+	READS_BARRIER_MS = 2000,
+	/* With clocks that run as differently as they may, the leader's wait covers a stop of this length. */
+	READS_STOP_US_MAX = 900 * WORLD_MS,
+	READS_STOP_PPM = 30000,
+	READS_STOP_APART_US = 2 * WORLD_S, /* no lease lasts from one stop of a node to the next */
+};
+
+static const char *const directories[] = {"/",       "/key/",     "/mark/",    "/failed/",
+                                          "/lease/", "/lease/1/", "/lease/2/", "/lease/3/"};
+enum { READS_DIRECTORIES = sizeof directories / sizeof *directories };
+
+struct cached {
+	uint64_t until_ns, index, outline;
+};
+
+struct reader {
+	struct cached cache[READS_DIRECTORIES];
+	struct cached orphans[READS_DIRECTORIES]; /* of the daemon before: no recall reaches them */
+	uint64_t stopped_us, stopped_term;        /* when its clock last stopped */
+};
+
+static struct {
+	struct reader readers[WORLD_NODES_MAX + 1];
+	uint64_t wanted; /* the directories that are read in this run, as bits */
+	bool stops_clocks, calm;
+} reads;
+
+static void reads_recalled(void *argument)
+{
+	struct reader *reader = argument;
+	memset(reader->cache, 0, sizeof reader->cache);
+	counters_add(COUNTER_READ_LEASE_RECALLED);
+}
+
+void reads_opened(unsigned node, struct replica *replica)
+{
+	struct reader *reader = &reads.readers[node];
+	memcpy(reader->orphans, reader->cache, sizeof reader->cache);
+	memset(reader->cache, 0, sizeof reader->cache);
+	replica_set_cache(replica, &(struct replica_cache){.recalled = reads_recalled, .argument = reader});
+}
+
+void reads_machine_lost(unsigned node)
+{
+	reads.readers[node] = (struct reader){0};
+}
+
+/* ---- the rules ---- */
+
+static unsigned reads_most_advanced(void)
+{
+	unsigned best = 0;
+	for (unsigned node = 1; node <= machine_count(); node++)
+		if (machine_is_up(node) && (best == 0 || machine_applied(node) > machine_applied(best)))
+			best = node;
+	return best;
+}
+
+static void reads_judge(unsigned node, size_t at, const struct cached *cached)
+{
+	const struct reader *reader = &reads.readers[node];
+	unsigned best = reads_most_advanced();
+	if (best == 0 || machine_applied(best) < cached->index)
+		return;
+	struct replica *replica = machine_at(best)->replica;
+	bool has_stopped = reader->stopped_us != 0 && world_now_us() < reader->stopped_us + READS_STOP_APART_US;
+	if (has_stopped && replica_place(replica).term != reader->stopped_term)
+		return;
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	if (outline_of(view, bytes_of_string(directories[at])) != cached->outline)
+		world_fail("n%u shows %s of index %ju under a read lease, but n%u has changed it by index %ju", node,
+		           directories[at], (uintmax_t)cached->index, best, (uintmax_t)kv_view_index(view));
+	kv_view_close(view);
+	counters_add(has_stopped ? COUNTER_READ_LEASE_STOPPED : COUNTER_READ_LEASE_USED);
+}
+
+/* ---- reading ---- */
+
+static void reads_ready(void *argument, enum err err)
+{
+	(void)argument;
+	(void)err;
+}
+
+static void reads_fill(unsigned node, size_t at)
+{
+	struct replica *replica = machine_at(node)->replica;
+	struct bytes directory = bytes_of_string(directories[at]);
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	uint64_t until_ns = replica_read_lease(replica, view, directory);
+	bool pending = false;
+	if (until_ns != 0)
+		reads.readers[node].cache[at] =
+		    (struct cached){until_ns, kv_view_index(view), outline_of(view, directory)};
+	else if (replica_barrier(replica, clock_steady_ns() + READS_BARRIER_MS * CLOCK_NS_PER_MS, reads_ready, NULL,
+	                         &pending) != ERR_OK)
+		world_say(node, "a barrier is refused");
+	kv_view_close(view);
+}
+
+static void reads_do(unsigned node, size_t wanted)
+{
+	struct reader *reader = &reads.readers[node];
+	if (machine_is_up(node) && reads.wanted >> wanted & 1 && clock_steady_ns() >= reader->cache[wanted].until_ns)
+		reads_fill(node, wanted);
+	for (size_t at = 0; at < READS_DIRECTORIES; at++) {
+		if (clock_steady_ns() < reader->cache[at].until_ns)
+			reads_judge(node, at, &reader->cache[at]);
+		if (clock_steady_ns() < reader->orphans[at].until_ns)
+			reads_judge(node, at, &reader->orphans[at]);
+	}
+}
+
+/* A leader must not be stopped with its clock: it would trust its own lease for too long. */
+static void reads_stop(unsigned node)
+{
+	struct reader *reader = &reads.readers[node];
+	unsigned leader = checker_leader();
+	if (leader == 0 || !machine_is_up(leader) || !machine_is_up(node) ||
+	    (reader->stopped_us != 0 && world_now_us() < reader->stopped_us + READS_STOP_APART_US))
+		return;
+	struct replica_place own = replica_place(machine_at(node)->replica);
+	if (leader == node || own.leader_id != machine_at(leader)->member ||
+	    own.term != replica_place(machine_at(leader)->replica).term)
+		return;
+	reader->stopped_us = world_now_us();
+	reader->stopped_term = own.term;
+	world_say(node, "stopped with its clock");
+	world_stop(node, 1 + world_below(READS_STOP_US_MAX));
+}
+
+static void reads_on_time(const struct event *event)
+{
+	(void)event;
+	if (reads.calm)
+		return;
+	for (unsigned node = 1; node <= machine_count(); node++) {
+		world_enter(node);
+		reads_do(node, (size_t)world_below(READS_DIRECTORIES));
+		world_leave();
+	}
+	if (reads.stops_clocks && world_chance(READS_STOP_PPM))
+		reads_stop(1 + (unsigned)world_below(machine_count()));
+	world_plan(WORLD_READS, 0, world_below(READS_EVERY_US), 0, NULL);
+}
+
+/* ---- start and end ---- */
+
+void reads_begin(void)
+{
+	memset(&reads, 0, sizeof reads);
+	world_handle(WORLD_READS, reads_on_time);
+	if (!world_chance(READS_SEEDS_PPM))
+		return;
+	reads.wanted = world_number();
+	reads.stops_clocks = world_chance(READS_STOP_SEEDS_PPM);
+	world_plan(WORLD_READS, 0, 0, 0, NULL);
+}
+
+bool reads_stop_clocks(void)
+{
+	return reads.stops_clocks;
+}
+
+void reads_calm(void)
+{
+	reads.calm = true;
+}

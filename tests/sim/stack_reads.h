@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Programs that read directories under read leases. Each node has a cache like the kernel's: it answers until the time
+ * that the replica has named, unless it is recalled, and it outlives a daemon that is killed. Clocks of followers stop.
+ *
+ *  1. A read under a lease shows the directory as the most advanced node has applied it.
+ *  2. The one exception is the documented one: the reader's clock has stopped, and another leader was elected meanwhile.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "replica/replica.h"
+
+void reads_begin(void);
+/* True: clocks stop in this run, so followers must not share the leader's lease. */
+bool reads_stop_clocks(void);
+void reads_opened(unsigned node, struct replica *replica); /* before the replica starts */
+void reads_machine_lost(unsigned node);                    /* its cache is gone */
+void reads_calm(void);

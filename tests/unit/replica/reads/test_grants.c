@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/reads/grants.h"
+
+#include "base/buffer.h"
+#include "base/limits.h"
+#include "tests/unit/store/fixture.h"
+
+enum { TIMEOUT_MS = 1000, WAIT_MS = 1251, PAUSE_MS = 101, SLOW_MS = 11, NONCE = 77, REFUSED = 0 };
+
+static struct grants *grants;
+static struct fixture *fixture;
+static uint64_t now_ms, last_index, asks;
+
+static int setup(void **state)
+{
+	int failed = fixture_setup(state);
+	fixture = *state;
+	grants = grants_new(TIMEOUT_MS);
+	assert_int_equal(fixture_put(fixture, "/nginx/conf", "v"), ERR_OK);
+	assert_int_equal(fixture_put(fixture, "/registry/a", "v"), ERR_OK);
+	now_ms = 5000;
+	last_index = 10;
+	asks = 0;
+	return failed;
+}
+
+static int teardown(void **state)
+{
+	grants_free(grants);
+	return fixture_teardown(state);
+}
+
+/* The index of the lease, or REFUSED. */
+static uint64_t ask_as(uint64_t member, struct read_lease_ask ask, const char *directory)
+{
+	struct read_lease lease = {.directory = bytes_of_string(directory)};
+	struct grants_request request = {member, ask, &lease, 1};
+	grants_give(grants, &request, last_index, now_ms);
+	return request.count != 0 ? lease.index : REFUSED;
+}
+
+static uint64_t ask(uint64_t member, const char *directory)
+{
+	return ask_as(member, (struct read_lease_ask){.nonce = NONCE, .number = ++asks}, directory);
+}
+
+static void give_back(uint64_t member, uint64_t nonce, uint64_t number)
+{
+	grants_returned(grants, member, &(struct read_lease_ask){.nonce = nonce, .number = number}, now_ms);
+}
+
+static bool admits_op(struct kv_op op)
+{
+	AUTO_BUFFER struct buffer buffer;
+	const struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
+	buffer_init(&buffer, LIMIT_ENTRY_BYTES);
+	assert_int_equal(kv_command_encode(&command, &buffer), ERR_OK);
+	struct kv_view *view = kv_view_open(fixture->kv);
+	bool admitted = grants_admit(grants, view, buffer_bytes(&buffer), last_index + 1, now_ms);
+	kv_view_close(view);
+	last_index += admitted;
+	return admitted;
+}
+
+static bool admits(const char *key)
+{
+	return admits_op((struct kv_op)PUT(.key = bytes_of_string(key)));
+}
+
+static void a_put_waits_only_for_the_holders_of_its_directory(void **state)
+{
+	assert_int_equal(ask(2, "/"), 10);
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask(3, "/"), 10);
+	assert_true(admits("/registry/b"));
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	assert_false(admits("/nginx/conf"));
+	assert_int_equal(grants_next_recall(grants, now_ms), 2);
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	assert_true(admits("/registry/c"));
+	give_back(2, NONCE, asks);
+	assert_int_equal(grants_ended(grants), 1);
+	assert_true(admits("/nginx/conf"));
+}
+
+static void a_range_waits_for_the_directories_inside_it(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/sites/"), 10);
+	assert_true(admits_op((struct kv_op)DELETE(.range = {B("/a"), B("/nginx/sites/")})));
+	assert_false(admits_op((struct kv_op)DELETE(.range = {B("/a"), B("/z")})));
+}
+
+static void a_delete_that_waits_does_not_make_other_puts_wait(void **state)
+{
+	assert_int_equal(ask(2, "/"), 10);
+	assert_false(admits_op((struct kv_op)DELETE(.range = {B("/registry/a")})));
+	assert_true(admits("/registry/b"));
+}
+
+static void a_holder_that_does_not_answer_is_waited_for_once(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_false(admits("/nginx/conf"));
+	assert_int_equal(grants_next_recall(grants, now_ms), 2);
+	assert_int_equal(grants_wake_ms(grants), now_ms + PAUSE_MS);
+	now_ms += WAIT_MS - 1;
+	assert_int_equal(grants_next_recall(grants, now_ms), 2);
+	assert_int_equal(grants_wake_ms(grants), now_ms + 1);
+	assert_int_equal(ask(2, "/other/"), REFUSED);
+	assert_false(admits("/nginx/conf"));
+	now_ms++;
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	assert_int_equal(grants_ended(grants), 1);
+	assert_int_equal(grants_wake_ms(grants), UINT64_MAX);
+	assert_true(admits("/nginx/conf"));
+}
+
+static void a_slow_holder_gets_no_lease_for_a_while_even_after_a_restart(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask(3, "/nginx/"), 10);
+	assert_false(admits("/nginx/conf"));
+	now_ms += SLOW_MS;
+	give_back(2, NONCE, asks);
+	now_ms++;
+	give_back(3, NONCE, asks);
+	assert_int_equal(ask(2, "/other/"), 10);
+	now_ms += (SLOW_MS + 1) * (uint64_t)GRANTS_BAR - 1;
+	assert_int_equal(ask_as(3, (struct read_lease_ask){.nonce = NONCE + 1, .number = 1}, "/other/"), REFUSED);
+	now_ms++;
+	assert_int_equal(ask(3, "/other/"), 10);
+}
+
+static void a_directory_that_is_written_often_gets_no_lease(void **state)
+{
+	assert_int_equal(ask(2, "/registry/"), 10);
+	give_back(2, NONCE, asks);
+	for (int i = 0; i < 5; i++) {
+		assert_true(admits("/registry/b"));
+		now_ms += PAUSE_MS - 1;
+		assert_int_equal(ask(2, "/registry/"), REFUSED);
+	}
+	now_ms++;
+	assert_int_equal(ask(2, "/registry/"), 15);
+}
+
+static void the_index_of_a_lease_is_that_of_the_last_change_in_this_term(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_true(admits("/registry/b"));
+	assert_int_equal(ask(3, "/nginx/"), 10);
+	last_index = 20;
+	grants_begin(grants, last_index);
+	assert_int_equal(ask(3, "/nginx/"), 20);
+}
+
+static void only_the_start_that_got_a_lease_can_return_it(void **state)
+{
+	const struct read_lease_ask later = {.nonce = NONCE + 1, .number = 1};
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask_as(2, later, "/other/"), REFUSED);
+	give_back(2, later.nonce, 5);
+	give_back(3, NONCE, 5);
+	assert_false(admits("/nginx/conf"));
+	give_back(2, NONCE, asks);
+	assert_int_equal(ask_as(2, later, "/other/"), 10);
+}
+
+static void late_messages_change_nothing(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	give_back(2, NONCE, 1);
+	assert_false(admits("/nginx/conf"));
+	give_back(2, NONCE, 3);
+	assert_int_equal(ask_as(2, (struct read_lease_ask){.nonce = NONCE, .number = 3}, "/other/"), REFUSED);
+	assert_true(grants_recall_all(grants, now_ms));
+}
+
+static void all_leases_can_be_recalled(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask(3, "/"), 10);
+	assert_false(grants_recall_all(grants, now_ms));
+	assert_int_equal(grants_next_recall(grants, now_ms), 2);
+	assert_int_equal(grants_next_recall(grants, now_ms), 3);
+	give_back(2, NONCE, asks);
+	assert_false(grants_recall_all(grants, now_ms));
+	give_back(3, NONCE, asks);
+	assert_true(grants_recall_all(grants, now_ms));
+}
+
+static void what_is_no_directory_gets_no_lease(void **state)
+{
+	assert_int_equal(ask(2, ""), REFUSED);
+	assert_int_equal(ask(2, "/nginx"), REFUSED);
+	assert_int_equal(ask(2, arena_format(&fixture->arena, "%*s/", READ_LEASE_KEY_BYTES_MAX, "")), REFUSED);
+	assert_false(grants_follow(grants));
+}
+
+static void directories_are_forgotten_but_never_while_they_have_a_lease(void **state)
+{
+	for (int i = 0; i < GRANTS_DIRECTORIES_MAX; i++)
+		assert_int_equal(ask(2, arena_format(&fixture->arena, "/%05d/", i)), 10);
+	now_ms += WAIT_MS - 1;
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	assert_int_equal(ask(3, "/nginx/"), REFUSED);
+	assert_false(admits("/00000/a"));
+	now_ms += PAUSE_MS;
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	assert_int_equal(ask(3, "/nginx/"), 10);
+	now_ms += (uint64_t)GRANTS_FOLLOW_TIMEOUTS * TIMEOUT_MS + 1;
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	assert_false(grants_follow(grants));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(a_put_waits_only_for_the_holders_of_its_directory),
+	    TEST(a_range_waits_for_the_directories_inside_it),
+	    TEST(a_delete_that_waits_does_not_make_other_puts_wait),
+	    TEST(a_holder_that_does_not_answer_is_waited_for_once),
+	    TEST(a_slow_holder_gets_no_lease_for_a_while_even_after_a_restart),
+	    TEST(a_directory_that_is_written_often_gets_no_lease),
+	    TEST(the_index_of_a_lease_is_that_of_the_last_change_in_this_term),
+	    TEST(only_the_start_that_got_a_lease_can_return_it),
+	    TEST(late_messages_change_nothing),
+	    TEST(all_leases_can_be_recalled),
+	    TEST(what_is_no_directory_gets_no_lease),
+	    TEST(directories_are_forgotten_but_never_while_they_have_a_lease),
+	};
+	return UNIT_RUN(tests);
+}

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/reads/holding.h"
+
+#include "tests/unit/unit.h"
+
+enum { TIMEOUT_MS = 1000, USE_MS = 200, PAUSE_MS = 101, SLOW_MS = 11, NONCE = 77, INDEX = 10, REST_MS = 5000 };
+
+static struct holding *holding;
+static struct arena arena;
+static uint64_t now_ms;
+
+static int setup(void **state)
+{
+	holding = holding_new(TIMEOUT_MS, NONCE);
+	arena_init(&arena);
+	now_ms = 5000;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	holding_free(holding);
+	arena_fini(&arena);
+	return 0;
+}
+
+static uint64_t find(const char *directory)
+{
+	return holding_find(holding, bytes_of_string(directory), INDEX, now_ms);
+}
+
+static void grant(struct holding_request request)
+{
+	for (size_t i = 0; i < request.count; i++)
+		request.leases[i].index = INDEX;
+	holding_granted(holding, &request, now_ms);
+}
+
+/* Reads the directory without a lease, and gets all that is asked for after this time. Returns their number. */
+static size_t miss(const char *directory, uint64_t answer_ms)
+{
+	assert_int_equal(find(directory), 0);
+	assert_true(holding_wants(holding));
+	struct holding_request request = holding_ask(holding, now_ms, &arena);
+	assert_false(holding_wants(holding));
+	now_ms += answer_ms;
+	grant(request);
+	return request.count;
+}
+
+static void a_lease_counts_from_its_request_and_needs_its_index(void **state)
+{
+	uint64_t until_ms = now_ms + USE_MS;
+	assert_false(holding_wants(holding));
+	assert_int_equal(miss("/a/", 5), 1);
+	assert_int_equal(holding_find(holding, BYTES_LITERAL("/a/"), INDEX - 1, now_ms), 0);
+	now_ms = until_ms - 1;
+	assert_int_equal(find("/a/"), until_ms);
+	assert_false(holding_wants(holding));
+	now_ms++;
+	assert_int_equal(find("/a/"), 0);
+}
+
+static void a_refused_directory_is_asked_for_only_now_and_then(void **state)
+{
+	assert_int_equal(find("/a/"), 0);
+	assert_int_equal(holding_ask(holding, now_ms, &arena).count, 1);
+	now_ms += PAUSE_MS - 1;
+	assert_int_equal(find("/a/"), 0);
+	assert_false(holding_wants(holding));
+	now_ms++;
+	assert_int_equal(miss("/a/", 0), 1);
+}
+
+static void after_a_rest_one_request_serves_the_whole_path(void **state)
+{
+	assert_int_equal(miss("/", 0), 1);
+	assert_int_equal(miss("/a/", 0), 1);
+	assert_int_equal(miss("/a/b/", 0), 1);
+	for (int i = 0; i < 5; i++) {
+		now_ms += REST_MS;
+		assert_int_equal(miss("/", 0), 3);
+		assert_int_not_equal(find("/a/"), 0);
+		assert_int_not_equal(find("/a/b/"), 0);
+	}
+}
+
+static void a_directory_that_is_not_read_any_more_is_left_out(void **state)
+{
+	assert_int_equal(miss("/service/", 0), 1);
+	now_ms += REST_MS;
+	assert_int_equal(miss("/nginx/", 0), 2);
+	now_ms += REST_MS;
+	assert_int_equal(miss("/nginx/", 0), 1);
+}
+
+static void a_grant_that_a_recall_has_overtaken_does_not_count(void **state)
+{
+	assert_int_equal(miss("/a/", 0), 1);
+	assert_int_equal(find("/b/"), 0);
+	struct holding_request request = holding_ask(holding, now_ms, &arena);
+	struct read_lease_ask returned = holding_give_up(holding);
+	assert_int_equal(returned.nonce, NONCE);
+	assert_int_equal(returned.number, request.ask.number);
+	grant(request);
+	assert_int_equal(find("/a/"), 0);
+	assert_int_equal(miss("/b/", 0), 2);
+	assert_int_not_equal(find("/b/"), 0);
+}
+
+static void a_grant_for_an_earlier_start_does_not_count(void **state)
+{
+	assert_int_equal(find("/a/"), 0);
+	struct holding_request request = holding_ask(holding, now_ms, &arena);
+	request.ask.nonce++;
+	grant(request);
+	assert_int_equal(find("/a/"), 0);
+}
+
+static void a_member_that_is_far_away_asks_for_nothing_until_it_is_near(void **state)
+{
+	for (int i = 0; i < HOLDING_SLOW_MAX; i++, now_ms += REST_MS)
+		assert_int_equal(miss("/a/", SLOW_MS + 1), 1);
+	assert_int_equal(miss("/a/", SLOW_MS + 1), 0);
+	now_ms += REST_MS;
+	assert_int_equal(miss("/a/", SLOW_MS), 0);
+	now_ms += REST_MS;
+	assert_int_equal(miss("/a/", SLOW_MS), 1);
+}
+
+static void a_node_that_stops_asks_for_nothing(void **state)
+{
+	assert_int_equal(find("/a/"), 0);
+	holding_close(holding);
+	assert_int_equal(holding_ask(holding, now_ms, &arena).count, 0);
+	assert_int_equal(find("/b/"), 0);
+	assert_false(holding_wants(holding));
+}
+
+static void requests_are_bounded_and_make_room_for_new_directories(void **state)
+{
+	for (int i = 0; i < HOLDING_DIRECTORIES_MAX; i++)
+		assert_int_equal(find(arena_format(&arena, "/%05d/", i)), 0);
+	for (int i = 0; i < 2 * HOLDING_UNUSED_MAX && find("/new/") == 0; i++) {
+		now_ms += REST_MS;
+		assert_in_range(miss("/new/", 0), 0, READ_LEASE_ASK_MAX);
+	}
+	assert_int_not_equal(find("/new/"), 0);
+	for (int i = 0; i < READ_LEASE_ASK_MAX; i++)
+		assert_int_equal(find(arena_format(&arena, "%0*d/", READ_LEASE_KEY_BYTES_MAX - 1, i)), 0);
+	assert_int_equal(holding_ask(holding, now_ms, &arena).count,
+	                 READ_LEASE_ASK_BYTES_MAX / READ_LEASE_KEY_BYTES_MAX);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(a_lease_counts_from_its_request_and_needs_its_index),
+	    TEST(a_refused_directory_is_asked_for_only_now_and_then),
+	    TEST(after_a_rest_one_request_serves_the_whole_path),
+	    TEST(a_directory_that_is_not_read_any_more_is_left_out),
+	    TEST(a_grant_that_a_recall_has_overtaken_does_not_count),
+	    TEST(a_grant_for_an_earlier_start_does_not_count),
+	    TEST(a_member_that_is_far_away_asks_for_nothing_until_it_is_near),
+	    TEST(a_node_that_stops_asks_for_nothing),
+	    TEST(requests_are_bounded_and_make_room_for_new_directories),
+	};
+	return UNIT_RUN(tests);
+}
