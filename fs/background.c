@@ -88,6 +88,7 @@ static void background_check_mount(struct background *background)
 	if (mountpoint_is_ours(fs->options.mount_point) || atomic_exchange(&fs->is_unmounted, true))
 		return;
 	log_info("unmounted", "mount=%s by=others", fs->options.mount_point);
+	cached_names_stop(fs->names);
 	replay_stop(fs->replay);
 }
 
@@ -116,6 +117,7 @@ static void *background_run(void *argument)
 		struct mailbox_letter *letters = mailbox_drain(background->fs->inbox.mailbox, until_ns);
 		background_read_inbox(background, letters, clock_steady_ns());
 		call_answer_overdue(background->fs);
+		cache_review(background->fs->cache);
 		background_continue_locks(background->fs);
 		background_replay_closes(background->fs);
 		stage_report_closes(background->fs);

@@ -118,6 +118,7 @@ static void fs_follow(struct fs *fs, const struct kv_change *change)
 		fs_follow_writing(fs, change, &decoded);
 	if (change->time_ns > atomic_load(&fs->newest_time_ns))
 		atomic_store(&fs->newest_time_ns, change->time_ns);
+	cache_follow(fs->cache, change);
 	lock_table_changed(fs->locks, change);
 	remains_follow(fs, change);
 	replay_changing(fs->replay, change, note, fs_is_own(fs, note) ? REPLAY_OWN : REPLAY_REMOTE);
@@ -141,19 +142,11 @@ static void fs_changed(void *argument, const struct kv_change *change)
 	fs_follow(argument, &net);
 }
 
-/* Any path in the kernel's caches may be outdated. */
-static void fs_set_all_changed(struct fs *fs)
-{
-	struct node *root = node_find(fs->nodes, NODE_ID_ROOT);
-	node_set_changed(root);
-	node_unpin(fs->nodes, root);
-}
-
 static void fs_replaced(void *argument, struct kv_view *before)
 {
 	struct fs *fs = argument;
-	fs_set_all_changed(fs);
 	struct kv_view *view = kv_view_open(fs->kv);
+	cache_follow_replaced(fs->cache, kv_view_revision(view));
 	replay_replacing(fs->replay, before);
 	node_follow_replaced(fs->nodes, &(struct node_states){.before = before, .now = view}, fs_node_deleted, fs);
 	lock_table_replaced(fs->locks, view);
@@ -169,7 +162,7 @@ static void fs_leased(void *argument, const struct kv_lease_event *event)
 		lock_lease_ended(fs->locks, event->lease.id);
 }
 
-/* ---- callbacks of the replay ---- */
+/* ---- callbacks of the replay and the expirer ---- */
 
 static enum err fs_err(enum verdict verdict)
 {
@@ -203,6 +196,16 @@ static bool fs_is_open(void *argument, struct node *node)
 	struct fs *fs = argument;
 	struct stage *stage = node_get_stage(fs->nodes, node);
 	return stage && stage_is_open(stage);
+}
+
+static void fs_expiry_begins(void *argument, uint64_t directory)
+{
+	cache_expiry_begins(((struct fs *)argument)->cache, directory);
+}
+
+static void fs_expiry_ended(void *argument)
+{
+	cache_expiry_ended(((struct fs *)argument)->cache);
 }
 
 /* ---- opening, starting, stopping ---- */
@@ -240,7 +243,6 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	writing_init(&fs->writing);
 	last_nodes_init(&fs->last_getattr);
 	last_nodes_init(&fs->last_stale);
-	rewalks_init(&fs->rewalks);
 	fs->nodes = node_table_new(fs->options.root_key, stage_free);
 	fs->history = history_table_new();
 	inbox_init(&fs->inbox);
@@ -248,12 +250,22 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->background = background_new(fs);
 	fs->locks = lock_table_new(fs);
 	fs->pages = pages_new(fs);
-	fs->watchers = watchers_new(options->reads == FS_READS_OPEN ? FS_CACHE_MS : 0);
+	fs->watchers = watchers_new(options->read_lease_ms);
+	fs->names = cached_names_new();
+	fs->cache = cache_new(fs);
+	fs->expirer = expirer_new(&(struct expirer_options){.mount_point = fs->options.mount_point,
+	                                                    .nodes = fs->nodes,
+	                                                    .names = fs->names,
+	                                                    .attributes = fs_attributes,
+	                                                    .begins = fs_expiry_begins,
+	                                                    .ended = fs_expiry_ended,
+	                                                    .argument = fs});
 	struct replay_options replay = {
 	    .mount_point = fs->options.mount_point,
 	    .root_key = fs->options.root_key,
 	    .kv = fs->kv,
 	    .reads = options->reads,
+	    .names = fs->names,
 	    .nodes = fs->nodes,
 	    .attributes = fs_attributes,
 	    .child = fs_child,
@@ -276,6 +288,9 @@ static void fs_free(struct fs *fs)
 	lock_table_free(fs->locks);
 	pages_free(fs->pages);
 	replay_free(fs->replay);
+	expirer_free(fs->expirer);
+	cache_free(fs->cache);
+	cached_names_free(fs->names);
 	watchers_free(fs->watchers);
 	node_table_free(fs->nodes);
 	history_table_free(fs->history);
@@ -286,7 +301,6 @@ static void fs_free(struct fs *fs)
 	writing_fini(&fs->writing);
 	last_nodes_fini(&fs->last_getattr);
 	last_nodes_fini(&fs->last_stale);
-	rewalks_fini(&fs->rewalks);
 	map_fini(&fs->handles);
 	pthread_cond_destroy(&fs->worker_left);
 	pthread_mutex_destroy(&fs->workers_mutex);
@@ -374,7 +388,6 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 		fs->backlog = options->takeover->backlog;
 		options->takeover->backlog = NULL;
 		takeover_close(options->takeover);
-		fs_set_all_changed(fs);
 		watchers_take_over(fs->watchers);
 		return fs;
 	}
@@ -406,6 +419,7 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	struct kv_observer observer = {
 	    .changed = fs_changed, .replaced = fs_replaced, .argument = fs, .leased = fs_leased};
 	replica_observe(replica, &observer);
+	replica_set_cache(replica, &(struct replica_cache){.recalled = cache_recalled, .argument = fs->cache});
 	replica_share_writing(
 	    replica, &(struct replica_writers){.tell = fs_report_writing, .heard = fs_receive_writing, .argument = fs});
 	replica_add_metrics(replica, &(struct metrics_source){.write = replay_metrics, .argument = fs->replay});
@@ -436,6 +450,8 @@ enum err fs_start(struct fs *fs)
 	if (err == ERR_OK)
 		err = replay_start(fs->replay);
 	if (err == ERR_OK)
+		err = cache_start(fs->cache);
+	if (err == ERR_OK)
 		log_info(is_new ? "mounted" : "taken_over", "mount=%s reads=%s", fs->options.mount_point,
 		         FS_READS_NAMES[fs->options.reads]);
 	return err;
@@ -458,10 +474,12 @@ void fs_stop(struct fs *fs)
 	uint64_t until_ns = clock_steady_ns() + fs->options.write_timeout_ms * CLOCK_NS_PER_MS;
 	dirty_list_commit_all(fs->dirty_list, until_ns);
 	dirty_list_wait(fs->dirty_list, until_ns);
+	cache_stop(fs->cache);
 	replay_stop(fs->replay);
 	pages_stop(fs->pages);
 	lock_table_stop(fs->locks);
 	session_unmount(fs);
+	cache_give_up(fs->cache);
 	dirty_list_commit_all(fs->dirty_list, until_ns); /* content written during the unmount */
 	dirty_list_wait(fs->dirty_list, until_ns);
 	lock_lease_revoke(fs->locks);
@@ -489,10 +507,12 @@ static uint64_t fs_pause_until_ns(const struct fs *fs)
 void fs_pause(struct fs *fs)
 {
 	uint64_t until_ns = fs_pause_until_ns(fs);
-	if (geteuid() != 0 || fs_is_unmounted(fs)) { /* fusermount(1) controls a user's mount */
+	/* fusermount(1) controls a user's mount. The next daemon would not correct what the kernel has cached. */
+	if (geteuid() != 0 || fs_is_unmounted(fs) || !cache_empty(fs->cache, until_ns)) {
 		fs_stop(fs);
 		return;
 	}
+	cache_stop(fs->cache);
 	replay_pause(fs->replay, until_ns);
 	fs->is_paused = true;
 	if (!fs->init.can_resend)

@@ -10,14 +10,11 @@
 enum fs_reads {
 	FS_READS_LINEARIZABLE,
 	FS_READS_LOCAL, /* the state of this node; the kernel caches until something changes */
-	FS_READS_OPEN,  /* open(2) is linearizable; the kernel caches for FS_CACHE_MS */
+	FS_READS_OPEN,  /* linearizable, on a connection with the flags of the former mode `open` */
 };
 
 /* As --reads takes them; ends with NULL. */
 #define FS_READS_NAMES ((const char *const[]){"linearizable", "local", "open", NULL})
-
-/* FS_READS_OPEN: nothing that the kernel shows is older than this. */
-enum { FS_CACHE_MS = 1000 };
 
 /* The descriptors that a daemon leaves to the next one, see fs_hand_over(); -1: none. */
 struct fs_takeover {
@@ -33,7 +30,7 @@ struct fs_options {
 	const char *client_url;   /* where users of this machine reach the node, which the mount shows; NULL: nowhere */
 	const char *control_path; /* the node's control socket, which the mount shows; NULL: none */
 	enum fs_reads reads;
-	bool lends_directories; /* see fs/op/loan.h */
+	uint64_t read_lease_ms; /* the longest time of a read lease; 0: linearizable reads use none */
 	uint64_t read_timeout_ms, write_timeout_ms;
 	uint64_t takeover_timeout_ms; /* how long programs wait for a daemon that took over the mount to catch up */
 	uint64_t lock_ttl_s;          /* after this time, a silent node loses its locks; 0: the default, 10 */

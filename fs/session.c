@@ -36,7 +36,10 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 	if (!atomic_exchange(&fs->init_answered, true) && init_answered(&fs->init, iov, count))
 		return (ssize_t)(iov[0].iov_len + iov[1].iov_len);
 	atomic_fetch_add_explicit(&fs->answers, 1, memory_order_release);
-	return syscall(SYS_writev, fd, iov, count);
+	timed_reply_guard(iov, count);
+	ssize_t written = syscall(SYS_writev, fd, iov, count);
+	timed_reply_written();
+	return written;
 }
 
 static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)

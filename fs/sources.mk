@@ -4,6 +4,7 @@ noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-replay.a libfs-c
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
+	fs/node/cached_names.c fs/node/cached_names.h \
 	fs/node/listing.c fs/node/listing.h \
 	fs/node/node.c fs/node/node.h \
 	fs/node/node_follow.c \
@@ -20,6 +21,7 @@ FS_WATCHERS_LIBS = libfs-watchers.a $(FS_NODE_LIBS)
 
 libfs_replay_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_replay_a_SOURCES = \
+	fs/replay/expirer.c fs/replay/expirer.h \
 	fs/replay/file_event.c fs/replay/file_event.h \
 	fs/replay/fuse.h \
 	fs/replay/helper.c fs/replay/helper.h \
@@ -40,6 +42,7 @@ FS_REPLAY_LIBS = libfs-replay.a $(FS_WATCHERS_LIBS)
 
 libfs_call_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_call_a_SOURCES = \
+	fs/call/cache.c fs/call/cache.h \
 	fs/call/call.c fs/call/call.h \
 	fs/call/errno.c fs/call/errno.h \
 	fs/call/folder.c fs/call/folder.h \
@@ -52,8 +55,8 @@ libfs_call_a_SOURCES = \
 	fs/call/swap.c fs/call/swap.h \
 	fs/call/own.c fs/call/own.h \
 	fs/call/reply.c fs/call/reply.h \
-	fs/call/rewalks.c fs/call/rewalks.h \
 	fs/call/state.c fs/call/state.h \
+	fs/call/timed_reply.c fs/call/timed_reply.h \
 	fs/call/timeouts.c fs/call/timeouts.h \
 	fs/call/unlinking.c fs/call/unlinking.h \
 	fs/call/writing.c fs/call/writing.h
@@ -101,9 +104,7 @@ FS_VIRTUAL_LIBS = libfs-virtual.a $(FS_STAGE_LIBS)
 
 libfs_op_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_op_a_SOURCES = \
-	fs/op/cached_path.c fs/op/cached_path.h \
 	fs/op/entry.c fs/op/entry.h \
-	fs/op/loan.c fs/op/loan.h \
 	fs/op/lock_call.c fs/op/lock_call.h \
 	fs/op/lock_graph.c fs/op/lock_graph.h \
 	fs/op/op.c fs/op/op.h \

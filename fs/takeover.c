@@ -75,8 +75,8 @@ static void takeover_save(struct fs *fs, struct buffer *buffer)
 	history_save(fs->history, buffer);
 	replay_save(fs->replay, buffer);
 	last_lookups_save(&fs->last_lookups, buffer);
-	if (fs->options.reads == FS_READS_OPEN) /* daemons without this mode refuse the terms */
-		rewalks_save(&fs->rewalks, buffer);
+	if (fs->options.reads == FS_READS_OPEN)
+		buffer_put_u32(buffer, 0); /* see walks_skip() */
 	stage_save_doubts(fs, buffer);
 }
 
@@ -145,6 +145,15 @@ static bool init_load(struct fs *fs, struct cursor *cursor)
 	return true;
 }
 
+/* Daemons that have the mode `open` leave a list of threads, which ends with 0. */
+static bool walks_skip(struct cursor *cursor)
+{
+	enum { WALK_BYTES = 25 };
+	while (cursor_u32(cursor) != 0 && !cursor->bad)
+		cursor_bytes(cursor, WALK_BYTES);
+	return !cursor->bad;
+}
+
 static const char *takeover_load(struct fs *fs, struct cursor *cursor, int64_t revision)
 {
 	struct node **nodes = NULL;
@@ -155,13 +164,12 @@ static const char *takeover_load(struct fs *fs, struct cursor *cursor, int64_t r
 	if (!init_load(fs, cursor))
 		return "the saved state is damaged";
 	atomic_store(&fs->newest_time_ns, (int64_t)cursor_u64(cursor));
-	bool whole = node_table_load(fs->nodes, cursor, &nodes, &count) == ERR_OK &&
-	             stage_load_all(fs, cursor) == ERR_OK && handle_load_all(fs, cursor) == ERR_OK &&
-	             lock_table_load(fs->locks, cursor) == ERR_OK && history_load(fs->history, cursor) == ERR_OK &&
-	             replay_load(fs->replay, cursor) == ERR_OK &&
-	             last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
-	             (fs->options.reads != FS_READS_OPEN || rewalks_load(&fs->rewalks, cursor) == ERR_OK) &&
-	             stage_load_doubts(fs, cursor) == ERR_OK;
+	bool whole =
+	    node_table_load(fs->nodes, cursor, &nodes, &count) == ERR_OK && stage_load_all(fs, cursor) == ERR_OK &&
+	    handle_load_all(fs, cursor) == ERR_OK && lock_table_load(fs->locks, cursor) == ERR_OK &&
+	    history_load(fs->history, cursor) == ERR_OK && replay_load(fs->replay, cursor) == ERR_OK &&
+	    last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
+	    (fs->options.reads != FS_READS_OPEN || walks_skip(cursor)) && stage_load_doubts(fs, cursor) == ERR_OK;
 	nodes_unpin(fs, nodes, count);
 	if (!whole)
 		return "the saved state is damaged";

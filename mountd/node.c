@@ -5,6 +5,7 @@
 
 #include "api/api.h"
 #include "base/log.h"
+#include "raft/raft.h"
 #include "base/memory.h"
 #include "base/tls/tls.h"
 #include "mountd/audit/audit.h"
@@ -175,7 +176,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .client_url = config->local_client_url,
 	    .control_path = config->control_path,
 	    .reads = config->reads,
-	    .lends_directories = config->lends_directories,
+	    .read_lease_ms = config->has_read_leases ? config->election_timeout_ms / RAFT_PROMISE_PART : 0,
 	    .read_timeout_ms = config->read_timeout_ms,
 	    .write_timeout_ms = config->write_timeout_ms,
 	    .takeover_timeout_ms = config->takeover_timeout_ms,

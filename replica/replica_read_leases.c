@@ -5,11 +5,11 @@
 #include "base/check.h"
 #include "base/clock.h"
 
-uint64_t replica_read_lease(struct replica *replica, const struct kv_view *view, struct bytes directory)
+uint64_t replica_read_lease(struct replica *replica, struct bytes directory, uint64_t index)
 {
 	if (!replica_promises(replica) || !replica_serves(replica) || replica_verdict(replica) != ERR_OK)
 		return 0;
-	uint64_t until_ms = holding_find(replica->holding, directory, kv_view_index(view), clock_steady_ms());
+	uint64_t until_ms = holding_find(replica->holding, directory, index, clock_steady_ms());
 	/* A follower asks with its barrier. The leader's barrier wakes nobody. */
 	if (until_ms == 0 && holding_wants(replica->holding) && atomic_load(&replica->shown.role) == RAFT_LEADER)
 		crew_want(replica->crew, CREW_RAFT);

@@ -58,9 +58,12 @@ static void call_unref(struct call *call)
 	struct fs *fs = call->fs;
 	for (size_t i = 0; i < CALL_NODES_MAX; i++)
 		node_unpin(fs->nodes, call->nodes[i]);
-	for (size_t i = 0; i < 2; i++)
-		if (call->parked[i] != 0)
-			replay_unpark(fs->replay, call->parked[i]);
+	for (size_t i = 0; i < 2; i++) {
+		if (call->parked[i] == 0)
+			continue;
+		replay_unpark(fs->replay, call->parked[i]);
+		cached_names_unpin(fs->names, call->parked[i]);
+	}
 	arena_fini(&call->scratch);
 	arena_fini(&call->arena);
 	free(call);
@@ -81,6 +84,7 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory)
 {
 	call->parked[at] = directory;
 	replay_park(call->fs->replay, directory);
+	cached_names_pin(call->fs->names, directory);
 }
 
 static enum verdict call_stale_once(struct call *call, size_t at)
@@ -159,6 +163,8 @@ bool call_postpone(struct call *call, enum err err)
 
 bool call_take_node(struct call *call, size_t at, fuse_ino_t id)
 {
+	if (!call->handle && !call->stage) /* a thread does not wait for all its reads and writes */
+		cached_names_heard(call->fs->names, call->thread);
 	call->nodes[at] = node_find(call->fs->nodes, id);
 	if (call->nodes[at])
 		return true;
@@ -248,7 +254,6 @@ bool call_is_canceled(struct call *call)
 /* ---- continuing ---- */
 
 static void call_propose(struct call *call);
-static void call_wait_for_barrier(struct call *call);
 
 static enum verdict call_look_once(struct call *call)
 {
@@ -291,20 +296,12 @@ void call_work(struct call *call)
 		call_finish(call, verdict_errno(verdict));
 }
 
-/* The cluster has answered the call: this node has applied all that was acknowledged before the call began. */
-static void call_caught_up(struct call *call)
-{
-	fs_end_grace(call->fs);
-	if (call->fs->options.reads == FS_READS_OPEN)
-		atomic_store(&call->fs->current_ns, call->begun_ns);
-}
-
 static void call_ready(void *argument, enum err err)
 {
 	struct call *call = argument;
 	bool waited = err == ERR_OK;
 	if (waited)
-		call_caught_up(call);
+		fs_end_grace(call->fs);
 	if (err == ERR_TIMEOUT && call->kind->need <= CALL_WRITES_ON && !call_is_canceled(call)) {
 		atomic_store(&call->fs->failed_thread, call->thread);
 		atomic_store(&call->fs->failed_ns, clock_steady_ns());
@@ -321,6 +318,7 @@ static void call_ready(void *argument, enum err err)
 		return;
 	}
 	call->fresh = waited;
+	cache_covers(call); /* the lease comes with the barrier */
 	/* The handle belongs to an open file. A program that gets EINTR may close the file, which frees the handle. */
 	if (call->handle && !call_move(call, CALL_WAITING, CALL_COMMITTED))
 		call_finish(call, EINTR);
@@ -328,9 +326,10 @@ static void call_ready(void *argument, enum err err)
 		call_work(call);
 }
 
-static void call_wait_for_barrier(struct call *call)
+void call_wait_for_barrier(struct call *call)
 {
 	bool pending = false;
+	call->has_waited = true;
 	call_arm(call);
 	enum err err = replica_barrier(call->fs->replica, call->deadline_ns, call_ready, call, &pending);
 	if (err != ERR_OK || !pending)
@@ -358,9 +357,11 @@ void call_run(struct call *call)
 	if (call->kind->commits_first && call->kind->commits_first(call))
 		return;
 	bool follows = call->kind->need == CALL_READS_ON || call->kind->need == CALL_WRITES_ON;
-	if (follows && !call->fresh && !fs_caches(call->fs)) /* cached attributes are from another call */
+	call->fresh |= cache_covers(call);
+	if (follows && !call->fresh && !fs_is_local(call->fs))
 		call->fresh = last_nodes_is(&call->fs->last_getattr, call->thread, node_id(call->nodes[0]));
-	if (call->kind->plan || call->fresh || (!changes && call_is_own(call)))
+	call->is_own = !changes && !call->fresh && call_is_own(call);
+	if (call->kind->plan || call->fresh || call->is_own)
 		call_work(call);
 	else
 		call_wait_for_barrier(call);
@@ -388,7 +389,7 @@ static void call_proposed(void *argument, enum err err, struct kv_result *result
 	/* If a guard or the store refused the proposal, the state that refused it is applied here by now. */
 	if (err == ERR_OK) {
 		call->fresh = true;
-		call_caught_up(call);
+		fs_end_grace(call->fs);
 	}
 	bool changed_under_us = err == ERR_OK && (refused == ERR_NOT_FOUND || (refused == ERR_OK && !succeeded));
 	kv_result_free(result);

@@ -20,6 +20,7 @@
 
 #include "base/arena.h"
 #include "base/mailbox.h"
+#include "fs/call/cache.h"
 #include "fs/call/state.h"
 #include "fs/replay/replay.h"
 #include "store/object/plan.h"
@@ -61,6 +62,7 @@ enum call_need {
 
 struct call_kind {
 	enum call_need need;
+	bool is_leased; /* it reads only what a read lease covers of nodes[0], so that one replaces the barrier */
 	/* An operation with arguments or findings of its own keeps them in a struct that begins with the call: this is
 	 * its size. 0: `struct call` is enough. */
 	size_t size;
@@ -84,13 +86,13 @@ struct call_kind {
 struct call_found {
 	struct node *node; /* pinned, in call->nodes */
 	struct stat stat;
-	int64_t revision; /* of the file's record */
-	bool is_lent;     /* see fs/op/loan.h */
+	int64_t revision;     /* of the file's record */
+	uint64_t permissions; /* cache_permissions() of its record; 0: unknown */
 };
 
 struct call {
 	struct mailbox_letter letter;  /* to the background thread */
-	struct call *next_waiter;      /* for the same stage or lease */
+	struct call *next_waiter;      /* for the same stage or lease, or for names to expire */
 	TAILQ_ENTRY(call) next_listed; /* see timeouts.h */
 	bool is_listed;
 	struct fs *fs;
@@ -105,6 +107,8 @@ struct call {
 	int timeout_error;     /* the errno if the call cannot wait any longer; 0: EIO */
 	bool in_doubt;         /* the outcome of its proposal is unknown */
 	bool fresh;            /* new views show everything that was acknowledged before the call */
+	bool has_waited;       /* for a barrier */
+	bool is_own;           /* of the daemon itself, which must not wait */
 	bool is_misnamed;      /* it takes a value by its escaped name, while listings show the plain one */
 	unsigned attempts;
 	int32_t thread; /* that makes the request, as the kernel numbers it; 0: none */
@@ -112,6 +116,10 @@ struct call {
 	void (*resume)(struct call *call, int error); /* continues after a wait for a stage or a lease */
 	struct plan *plan;
 	uint64_t parked[2]; /* directories */
+	struct cache_cover cover;
+	struct {
+		uint64_t directory, since_ms;
+	} held; /* while it waits for names to expire */
 
 	/* ---- arguments and findings that several operations share ---- */
 	struct node *nodes[CALL_NODES_MAX]; /* pinned; [0] the node or the parent, [1] the new parent */
@@ -135,6 +143,8 @@ bool call_take_node(struct call *call, size_t at, fuse_ino_t id);
 void call_run(struct call *call);
 /* Looks or plans now. For kinds that start their calls without call_run(). */
 void call_work(struct call *call);
+/* Looks or plans again after a barrier. */
+void call_wait_for_barrier(struct call *call);
 /* A `resume` that tries again, whatever the outcome of the commit. */
 void call_again(struct call *call, int error);
 /* Ends the call and frees it. */
@@ -175,3 +185,4 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory);
 #include "fs/call/own.h"
 #include "fs/call/reply.h"
 #include "fs/call/swap.h"
+#include "fs/call/timed_reply.h"

@@ -3,12 +3,12 @@
  * Remembers one node for each thread. The mount has two of these tables, so that one system call does not wait for the
  * cluster again and again:
  *
- * `last_getattr`: the node whose attributes the thread last got. The kernel may not cache linearizable attributes. So
- * it asks for those of a directory before each LOOKUP or CREATE in it, to check permissions, and for those of a file
- * before each OPEN, unless the lookup of the file has lent them (fs/op/loan.h). Both requests come from the same
- * thread, within one system call (Linux: inode_permission() from may_lookup(), may_open()). So the barrier of the first
- * one is new enough for the second. The reverse does not hold: a separate system call may ask for attributes, through a
- * descriptor that was only looked up (O_PATH).
+ * `last_getattr`: the node whose attributes the thread last got. The kernel checks the attributes of a directory before
+ * each LOOKUP or CREATE in it, and those of a file before each OPEN, within one system call (Linux: inode_permission()
+ * from may_lookup(), may_open()). Either the thread has just asked for them, and the barrier of that request is new
+ * enough for the next one. Or they were cached, and then this node was up to date in this system call (cache.h). The
+ * reverse does not hold: a separate system call may ask for attributes, through a descriptor that was only looked up
+ * (O_PATH).
  *
  * `last_stale`: the node for which the thread last got ESTALE, see call_gone().
  */

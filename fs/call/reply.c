@@ -8,63 +8,82 @@
 
 enum { ONLY_ATTRIBUTES = -1 /* fuse_lowlevel.h: a negative offset */ };
 
-void reply_forget_attr(struct fs *fs, const struct node *node)
+void reply_forget_attr(struct fs *fs, uint64_t id)
 {
-	fuse_lowlevel_notify_inval_inode(fs->session, node_id(node), ONLY_ATTRIBUTES, 0);
+	fuse_lowlevel_notify_inval_inode(fs->session, id, ONLY_ATTRIBUTES, 0);
 }
 
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)
 {
 	if (unlinking_has(&fs->unlinking, node_id(node), thread))
-		reply_forget_attr(fs, node);
+		reply_forget_attr(fs, node_id(node));
 }
 
 /* A folder has the attributes of its directory, and nothing tells the kernel when they change. */
-static double reply_cache_s(struct fs *fs, const struct node *node)
+static double reply_local_s(struct fs *fs, const struct node *node)
 {
-	return folder_is(node_id(node)) ? 0.0 : (double)fs_cache_ms(fs) / 1000;
+	return fs_is_local(fs) && !folder_is(node_id(node)) ? REPLY_CACHE_S : 0.0;
 }
 
-static bool reply_keeps_name(const struct fs *fs, const struct stat *stat)
+static void reply_prepare(struct call *call, struct node *node)
 {
-	/* The table knows only one of a file's names, so after a snapshot the kernel could be made to ask only for that
-	 * one. */
-	if (!S_ISDIR(stat->st_mode) && stat->st_nlink > 1)
-		return false;
-	return !S_ISLNK(stat->st_mode) || fs_is_local(fs); /* see fs/op/cached_path.h */
+	reply_invalidate_attr(call->fs, node, call->thread);
+	watchers_tell(call->fs->watchers, node, call->thread);
 }
 
 struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const char *name,
                                     const struct call_found *found)
 {
-	struct fs *fs = call->fs;
-	reply_invalidate_attr(fs, found->node, call->thread);
-	watchers_tell(fs->watchers, found->node, call->thread);
-	double cache_s = reply_cache_s(fs, found->node);
-	if (cache_s > 0 && replay_is_pending(fs->replay, parent, name))
+	reply_prepare(call, found->node);
+	double cache_s = reply_local_s(call->fs, found->node);
+	if (cache_s > 0 && replay_is_pending(call->fs->replay, parent, name))
 		cache_s = 0;
+	/* The table knows only one of a file's names, so after a snapshot the kernel could be made to ask only for that
+	 * one. */
+	bool has_one_name = S_ISDIR(found->stat.st_mode) || found->stat.st_nlink <= 1;
 	return (struct fuse_entry_param){
 	    .ino = node_id(found->node),
 	    .attr = found->stat,
-	    .attr_timeout = found->is_lent ? REPLY_LOAN_S : cache_s,
-	    .entry_timeout = reply_keeps_name(fs, &found->stat) ? cache_s : 0.0,
+	    .attr_timeout = cache_s,
+	    .entry_timeout = has_one_name ? cache_s : 0.0,
 	};
+}
+
+static void reply_found(struct call *call, const struct fuse_entry_param *param)
+{
+	node_count_lookup(call->fs->nodes, call->found.node);
+	if (fuse_reply_entry(call->req, param) != 0)
+		node_forget(call->fs->nodes, param->ino, 1);
 }
 
 void reply_entry(struct call *call, fuse_ino_t parent, const char *name)
 {
-	struct fs *fs = call->fs;
-	struct fuse_entry_param param = reply_param(call, parent, name, &call->found);
-	node_count_lookup(fs->nodes, call->found.node);
-	if (fuse_reply_entry(call->req, &param) != 0)
-		node_forget(fs->nodes, param.ino, 1);
+	const struct fuse_entry_param param = reply_param(call, parent, name, &call->found);
+	reply_found(call, &param);
+}
+
+void reply_lookup(struct call *call)
+{
+	struct fuse_entry_param param = reply_param(call, node_id(call->nodes[0]), call->name, &call->found);
+	if (fs_has_leases(call->fs))
+		param.entry_timeout = cache_name_s(call);
+	reply_found(call, &param);
 }
 
 void reply_attr(struct call *call, const struct stat *stat)
 {
-	reply_invalidate_attr(call->fs, call->nodes[0], call->thread);
-	watchers_tell(call->fs->watchers, call->nodes[0], call->thread);
-	fuse_reply_attr(call->req, stat, reply_cache_s(call->fs, call->nodes[0]));
+	reply_prepare(call, call->nodes[0]);
+	fuse_reply_attr(call->req, stat, reply_local_s(call->fs, call->nodes[0]));
+}
+
+void reply_getattr(struct call *call, const struct stat *stat, enum cache_file file)
+{
+	if (!fs_has_leases(call->fs)) {
+		reply_attr(call, stat);
+		return;
+	}
+	reply_prepare(call, call->nodes[0]);
+	cache_reply_attr(call, stat, file);
 }
 
 void reply_status(struct call *call, int error)

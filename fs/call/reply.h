@@ -4,14 +4,12 @@
 
 #include "fs/call/call.h"
 
-/* For attributes that never change. */
+/* For attributes that never change, and with --reads=local, where the replay corrects them. */
 #define REPLY_CACHE_S 3600.0
-/* For lent attributes. The kernel rounds it up to its next tick (Linux: fuse_time_to_jiffies()). */
-#define REPLY_LOAN_S 1e-6
 
 /* Makes the kernel drop the node's attributes, and those in answers that are under way. Does not wait: for attributes
  * alone, the kernel takes no lock of the file. */
-void reply_forget_attr(struct fs *fs, const struct node *node);
+void reply_forget_attr(struct fs *fs, uint64_t id);
 /* Call this before a thread gets attributes (0: for the helper). The kernel must not learn the link count of a file
  * that is losing a name, see unlinking.h. */
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread);
@@ -19,7 +17,11 @@ struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const 
                                     const struct call_found *found);
 /* Answers with call->found, and counts a lookup of the kernel. */
 void reply_entry(struct call *call, fuse_ino_t parent, const char *name);
+/* The same for LOOKUP. */
+void reply_lookup(struct call *call);
 void reply_attr(struct call *call, const struct stat *stat);
+/* The same for GETATTR. */
+void reply_getattr(struct call *call, const struct stat *stat, enum cache_file file);
 /* The `finish` of operations that answer only with an error or success. */
 void reply_status(struct call *call, int error);
 /* Answers getxattr(2) and listxattr(2). `size` is the caller's room; 0 asks for the size. */

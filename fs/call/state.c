@@ -6,7 +6,6 @@
 
 enum {
 	FS_GROUPS_MAX = 65536, /* NGROUPS_MAX of Linux */
-	FS_LOCAL_CACHE_MS = 3600 * 1000,
 };
 
 struct kv_view *fs_view(struct fs *fs)
@@ -43,18 +42,9 @@ bool fs_is_local(const struct fs *fs)
 	return fs->options.reads == FS_READS_LOCAL;
 }
 
-bool fs_caches(const struct fs *fs)
+bool fs_has_leases(const struct fs *fs)
 {
-	return fs->options.reads != FS_READS_LINEARIZABLE;
-}
-
-/* With --reads=open the time counts from the last barrier, so a node that is cut off gives none. */
-uint64_t fs_cache_ms(struct fs *fs)
-{
-	if (fs->options.reads != FS_READS_OPEN)
-		return fs_is_local(fs) ? FS_LOCAL_CACHE_MS : 0;
-	uint64_t current_ns = atomic_load(&fs->current_ns), age_ms = (clock_steady_ns() - current_ns) / CLOCK_NS_PER_MS;
-	return current_ns != 0 && age_ms < FS_CACHE_MS ? FS_CACHE_MS - age_ms : 0;
+	return !fs_is_local(fs) && fs->options.read_lease_ms != 0;
 }
 
 static enum verdict fs_root(struct kv_view *view, struct bytes key, struct arena *arena, struct object *ret_object)

@@ -11,7 +11,6 @@
 #include "fs/call/init.h"
 #include "fs/call/last_lookups.h"
 #include "fs/call/last_nodes.h"
-#include "fs/call/rewalks.h"
 #include "fs/call/timeouts.h"
 #include "fs/call/unlinking.h"
 #include "fs/call/writing.h"
@@ -23,6 +22,7 @@
 
 struct background;
 struct backlog;
+struct cache;
 struct dirty_list;
 struct lock_table;
 struct pages;
@@ -45,7 +45,9 @@ struct fs {
 	struct writing writing;
 	struct last_nodes last_getattr;
 	struct last_nodes last_stale;
-	struct rewalks rewalks;
+	struct cached_names *names;
+	struct expirer *expirer;
+	struct cache *cache;
 	struct background *background;
 	struct inbox inbox;
 	struct dirty_list *dirty_list;
@@ -67,7 +69,6 @@ struct fs {
 	uint64_t nonce;                  /* identifies this mount in its notes */
 	_Atomic int64_t newest_time_ns;  /* of the commits that were applied */
 	_Atomic uint64_t calls;          /* under way */
-	_Atomic uint64_t current_ns;     /* steady clock: when the last barrier began; only with --reads=open */
 	_Atomic uint64_t failed_ns;      /* steady clock: when a barrier last timed out */
 	_Atomic int32_t failed_thread;   /* the thread that waited for it */
 	_Atomic bool root_failed;        /* the last barrier for the root's attributes timed out */
@@ -91,10 +92,8 @@ void fs_end_grace(struct fs *fs);
 /* The time for a change that is made here: the wall clock, but always later than the commits applied so far. */
 int64_t fs_now_ns(struct fs *fs);
 bool fs_is_local(const struct fs *fs);
-/* True: the kernel caches names and attributes, and has to be told of changes. */
-bool fs_caches(const struct fs *fs);
-/* For how long the kernel may cache what a view shows now. */
-uint64_t fs_cache_ms(struct fs *fs);
+/* True: reads are linearizable, and use read leases. */
+bool fs_has_leases(const struct fs *fs);
 
 /* The object of a node. GO; STALE; AGAIN: names moved after the view was opened; UNREADABLE. */
 enum verdict fs_object(struct fs *fs, struct kv_view *view, struct node *node, struct arena *arena,

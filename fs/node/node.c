@@ -361,30 +361,9 @@ void node_set_asked(struct node *node)
 	atomic_store(&node->asked_ns, clock_steady_ns());
 }
 
-void node_set_changed(struct node *node)
+struct node_cached *node_cached(struct node *node)
 {
-	atomic_store(&node->changed_ns, clock_steady_ns());
-}
-
-uint64_t node_path_changed_ns(struct node_table *table, const struct node *node)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
-	uint64_t newest_ns = atomic_load(&table->root.changed_ns); /* a GONE node has no parent */
-	for (; node; node = node->parent) {
-		uint64_t changed_ns = atomic_load(&node->changed_ns);
-		newest_ns = changed_ns > newest_ns ? changed_ns : newest_ns;
-	}
-	return newest_ns;
-}
-
-uint64_t node_loan(const struct node *node)
-{
-	return atomic_load(&node->loan);
-}
-
-bool node_replace_loan(struct node *node, uint64_t old, uint64_t new)
-{
-	return atomic_compare_exchange_strong(&node->loan, &old, new);
+	return &node->cached;
 }
 
 uint64_t node_record_id(struct node_table *table, const struct node *node)

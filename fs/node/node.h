@@ -32,6 +32,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "fs/node/cached_names.h"
 #include "fs/node/listing.h"
 #include "store/kv.h"
 
@@ -95,14 +96,13 @@ void node_count_lookup(struct node_table *table, struct node *node);
 void node_forget(struct node_table *table, uint64_t id, uint64_t count);
 /* The kernel is told the node's attributes now, for a program. */
 void node_set_asked(struct node *node);
-/* A change that the kernel has not made is applied to the node now. For the root: any node may have changed. */
-void node_set_changed(struct node *node);
-/* Steady clock: the newest such change of the node or of a directory above it. 0: there was none. */
-uint64_t node_path_changed_ns(struct node_table *table, const struct node *node);
-/* The hash of the attributes that are lent to the kernel (fs/op/loan.h). 0: none. */
-uint64_t node_loan(const struct node *node);
-/* False: the node's loan is not `old`, and stays. */
-bool node_replace_loan(struct node *node, uint64_t old, uint64_t new);
+/* What the kernel has of the node: see fs/call/cache.h. */
+struct node_cached {
+	_Atomic uint64_t permissions; /* a hash; 0: unknown */
+	_Atomic uint64_t opened_ms;   /* steady clock: when a program last opened the file */
+	_Atomic bool is_long;         /* its attributes, for longer than a lease */
+};
+struct node_cached *node_cached(struct node *node);
 
 /* ---- findings of the handlers ---- */
 

@@ -15,9 +15,8 @@ struct node {
 	enum node_state state;
 	bool is_directory;
 	uint64_t lookups, pins;
-	_Atomic uint64_t asked_ns;   /* steady clock: when the kernel was last told the attributes */
-	_Atomic uint64_t changed_ns; /* steady clock, see node_set_changed(); 0: never */
-	_Atomic uint64_t loan;
+	_Atomic uint64_t asked_ns; /* steady clock: when the kernel was last told the attributes */
+	struct node_cached cached;
 	struct node *parent;  /* pinned */
 	struct bytes segment; /* owned */
 	int64_t revision;

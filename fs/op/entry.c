@@ -39,7 +39,7 @@ enum verdict entry_of_object(struct fs *fs, struct kv_view *view, struct node *p
 	    .revision = object->is_directory ? 0 : kv_content_revision(&object->record),
 	    .view_revision = kv_view_revision(view),
 	};
-	struct call_found found = {.revision = place.revision};
+	struct call_found found = {.revision = place.revision, .permissions = cache_permissions(object)};
 	if (object_stat(object, &found.stat) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	if (node_bind(fs->nodes, &place, &found.node) != ERR_OK)

@@ -258,8 +258,8 @@ static void lock_release(struct call *call, struct kv_view *view, const struct l
  * that it has the lock. If it already got another answer, release the lock again. */
 static void lock_deliver(struct call *call)
 {
-	if (fs_caches(call->fs)) /* it may have the old size */
-		reply_forget_attr(call->fs, call->nodes[0]);
+	if (fs_is_local(call->fs)) /* it may have the old size */
+		reply_forget_attr(call->fs, node_id(call->nodes[0]));
 	if (call_move(call, CALL_WAITING, CALL_COMMITTED)) {
 		call_finish(call, 0);
 		return;

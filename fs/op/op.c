@@ -13,8 +13,7 @@
 #include "store/object/acl.h"
 #include "store/object/xattr.h"
 
-/* With READDIRPLUS_AUTO, the kernel can ask for the names alone first. With --reads=open it gets the attributes, too,
- * because each later lookup would wait for a barrier. */
+/* A daemon can continue a connection only with the same flags: see FS_READS_OPEN. */
 static void answer_init(void *userdata, struct fuse_conn_info *connection)
 {
 	const struct fs *fs = userdata;
@@ -59,7 +58,8 @@ static void answer_forget_multi(fuse_req_t req, size_t count, struct fuse_forget
 
 static void answer_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
-	if (!op_virtual_getattr(req, id) && !replay_getattr(replay_of(req), req, id))
+	if (!expirer_getattr(fs_of(req)->expirer, req, id) && !op_virtual_getattr(req, id) &&
+	    !replay_getattr(replay_of(req), req, id))
 		op_getattr(req, id, info);
 }
 
@@ -101,8 +101,8 @@ static void name_end(struct name *name)
 static void answer_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	AUTO_NAME struct name at = name_begin(req, parent, name);
-	if (!op_lookup_keys(req, at.parent, at.name) && !op_virtual_lookup(req, at.parent, at.name) &&
-	    !replay_lookup(replay_of(req), req, at.parent, at.name))
+	if (!expirer_lookup(fs_of(req)->expirer, req) && !op_lookup_keys(req, at.parent, at.name) &&
+	    !op_virtual_lookup(req, at.parent, at.name) && !replay_lookup(replay_of(req), req, at.parent, at.name))
 		op_lookup(req, at.parent, at.name);
 }
 
@@ -256,7 +256,8 @@ static void answer_readdirplus(fuse_req_t req, fuse_ino_t id, size_t size, off_t
 static void answer_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 {
 	const char *control = fs_of(req)->options.control_path, *url = fs_of(req)->options.client_url;
-	if (acl_is_name(name) && replay_getxattr(replay_of(req), req, id))
+	if (acl_is_name(name) &&
+	    (replay_getxattr(replay_of(req), req, id) || expirer_getxattr(fs_of(req)->expirer, req, id)))
 		return;
 	if (control && strcmp(name, XATTR_ETCFS "control") == 0)
 		reply_xattr(req, bytes_of_string(control), size, 0);

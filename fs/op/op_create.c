@@ -10,9 +10,7 @@
 
 #include "base/check.h"
 #include "fs/call/call.h"
-#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
-#include "fs/op/loan.h"
 #include "fs/op/op.h"
 #include "fs/op/op_file.h"
 #include "fs/op/op_make.h"
@@ -42,7 +40,7 @@ static void create_reply(struct call *call)
 	call->info.fh = handle->number;
 	call->info.direct_io = handle->past_cache;
 	call->handle = NULL;
-	loan_recall(fs, call->found.node);
+	cache_opened(fs->cache, call->found.node);
 	node_count_lookup(fs->nodes, call->found.node);
 	if (fuse_reply_create(call->req, &param, &call->info) == 0)
 		return;
@@ -52,7 +50,6 @@ static void create_reply(struct call *call)
 
 static void create_finish(struct call *call, int error)
 {
-	cached_path_opened(call, error);
 	if (error == 0)
 		create_reply(call);
 	else
@@ -209,6 +206,7 @@ static enum verdict create_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind create_kind = {.need = CALL_WRITES_ON,
+                                             .is_leased = true,
                                              .size = sizeof(struct create_call),
                                              .look = create_look,
                                              .finish = create_finish,
@@ -227,10 +225,6 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 	struct call *call = call_new(fs, req, now ? &create_now_kind : &create_kind);
 	if (!call_take_node(call, 0, parent))
 		return;
-	if (cached_path_is_outdated(call)) { /* the lookup of the name has just passed the barrier */
-		call_finish(call, ESTALE);
-		return;
-	}
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	*create_make(call) = (struct make){
 	    .kind = now ? NOTE_CREATE_OPEN : NOTE_CREATE, .mode = S_IFREG | (mode & ~(mode_t)S_IFMT), .id = id};

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests on open directories. The first READDIR waits for the barrier, so that OPENDIR can answer at once.
- * With --reads=open, OPENDIR waits, too: it checks the path by which the kernel came. */
+/* Requests on open directories. The first READDIR waits for the barrier, so that OPENDIR can answer at once. */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
@@ -61,6 +59,12 @@ static bool readdir_add_dots(struct readdir *readdir)
 	       op_entries_add(&readdir->entries, "..", &param, LISTING_DOT_DOT);
 }
 
+/* Only --reads=local gives the kernel nodes with a listing. Otherwise they would replace what it has cached. */
+static bool readdir_gives_nodes(const struct readdir *readdir)
+{
+	return readdir->entries.kind == OP_READDIR_PLUS && fs_is_local(readdir->call->fs);
+}
+
 /* Names need only the type and the number. PLUS needs the node, too, but does without it while names are being
  * moved. */
 static bool readdir_found(struct readdir *readdir, const struct readdir_entry *entry, struct call_found *found)
@@ -73,7 +77,7 @@ static bool readdir_found(struct readdir *readdir, const struct readdir_entry *e
 		found->node = node_pin(fs->nodes, entry->staged);
 		return stage_stat(stage_of(fs, entry->staged), &found->stat);
 	}
-	if (readdir->entries.kind == OP_READDIR_PLUS &&
+	if (readdir_gives_nodes(readdir) &&
 	    entry_of_object(fs, readdir->view, readdir->directory, entry->segment, entry->object, found) == VERDICT_GO)
 		return true;
 	return object_stat(entry->object, &found->stat) == ERR_OK;
@@ -114,7 +118,7 @@ static bool readdir_add_entry(struct readdir *readdir, const struct readdir_entr
 		return true; /* unreadable: logged, and skipped */
 	}
 	struct fuse_entry_param param = {.attr = found.stat};
-	bool counts = readdir->entries.kind == OP_READDIR_PLUS && found.node;
+	bool counts = readdir_gives_nodes(readdir) && found.node;
 	if (counts)
 		param = reply_param(readdir->call, node_id(readdir->directory), name, &found);
 	size_t next = listing_number(readdir->listing, entry->segment, entry->role == FILENAME_OF_DIRECTORY);
@@ -326,6 +330,7 @@ static void readdir_end(struct call *call, int error)
 }
 
 static const struct call_kind readdir_start_kind = {.need = CALL_READS,
+                                                    .is_leased = true,
                                                     .size = sizeof(struct readdir_call),
                                                     .look = readdir_look,
                                                     .finish = readdir_finish,
@@ -362,44 +367,21 @@ static bool opendir_keeps_cache(struct fs *fs, struct node *node)
 	return !has_staged;
 }
 
-static enum verdict opendir_look(struct call *call, struct kv_view *view)
-{
-	return cached_path_of_directory_is_outdated(call) ? VERDICT_STALE : VERDICT_GO;
-}
-
-static void opendir_finish(struct call *call, int error)
-{
-	struct fs *fs = call->fs;
-	struct fuse_file_info *info = &call->info;
-	cached_path_opened(call, error);
-	if (error != 0) {
-		fuse_reply_err(call->req, error);
-		return;
-	}
-	struct handle *handle = handle_new_directory(fs, call->nodes[0]);
-	info->cache_readdir = opendir_keeps_cache(fs, call->nodes[0]);
-	info->keep_cache = info->cache_readdir && handle_share_listing(fs, handle);
-	info->fh = handle->number;
-	if (fuse_reply_open(call->req, info) != 0)
-		handle_free(fs, handle);
-}
-
-static const struct call_kind opendir_kind = {.need = CALL_READS, .look = opendir_look, .finish = opendir_finish};
-/* The helpers open the root, also without a quorum. */
-static const struct call_kind opendir_root_kind = {
-    .need = CALL_READS_ROOT, .look = opendir_look, .finish = opendir_finish};
-
 void op_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
-	struct call *call = call_new(fs, req, id == FUSE_ROOT_ID ? &opendir_root_kind : &opendir_kind);
-	call->info = *info;
-	if (!call_take_node(call, 0, id))
+	struct node *node = node_find(fs->nodes, id);
+	if (!node) {
+		fuse_reply_err(req, ESTALE);
 		return;
-	if (fs->options.reads == FS_READS_OPEN)
-		call_run(call);
-	else
-		call_finish(call, 0);
+	}
+	struct handle *handle = handle_new_directory(fs, node);
+	info->cache_readdir = opendir_keeps_cache(fs, node);
+	info->keep_cache = info->cache_readdir && handle_share_listing(fs, handle);
+	info->fh = handle->number;
+	if (fuse_reply_open(req, info) != 0)
+		handle_free(fs, handle);
+	node_unpin(fs->nodes, node);
 }
 
 void op_releasedir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)

@@ -7,9 +7,7 @@
 
 #include "base/check.h"
 #include "fs/op/process.h"
-#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
-#include "fs/op/loan.h"
 #include "fs/stage/stage.h"
 #include "fs/op/op.h"
 #include "fs/op/op_lock.h"
@@ -82,8 +80,6 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 	struct fs *fs = call->fs;
 	struct node *node = call->nodes[0];
 	struct object object;
-	if (!call->handle && cached_path_is_outdated(call))
-		return VERDICT_STALE;
 	/* Create the handle first: if the object is deleted from now on, its content is kept. */
 	if (!call->handle)
 		call->handle = handle_new_file(fs, node, call->info.flags);
@@ -118,7 +114,6 @@ static void open_reply(struct fs *fs, fuse_req_t req, struct fuse_file_info *inf
 
 static void open_finish(struct call *call, int error)
 {
-	cached_path_opened(call, error);
 	if (error != 0) {
 		fuse_reply_err(call->req, error);
 		return;
@@ -126,7 +121,7 @@ static void open_finish(struct call *call, int error)
 	struct handle *handle = call->handle;
 	handle->opener = call->thread;
 	call->handle = NULL;
-	loan_recall(call->fs, handle->node);
+	cache_opened(call->fs->cache, handle->node);
 	open_reply(call->fs, call->req, &call->info, handle, call->found.revision);
 }
 
@@ -147,10 +142,10 @@ static bool open_known(struct fs *fs, fuse_req_t req, fuse_ino_t id, struct fuse
 }
 
 static const struct call_kind open_kind = {
-    .need = CALL_READS_ON, .look = open_look, .finish = open_finish, .end = file_end};
+    .need = CALL_READS_ON, .is_leased = true, .look = open_look, .finish = open_finish, .end = file_end};
 
 static const struct call_kind open_to_write_kind = {
-    .need = CALL_WRITES_ON, .look = open_look, .finish = open_finish, .end = file_end};
+    .need = CALL_WRITES_ON, .is_leased = true, .look = open_look, .finish = open_finish, .end = file_end};
 
 void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
@@ -268,17 +263,15 @@ static void read_finish(struct call *call, int error)
 
 /* A read shows every save that ended before it, unless it continues in the content of earlier reads (reader.h). */
 static const struct call_kind read_fresh_kind = {
-    .need = CALL_READS, .size = sizeof(struct read_call), .look = read_look, .finish = read_finish};
+    .need = CALL_READS, .is_leased = true, .size = sizeof(struct read_call), .look = read_look, .finish = read_finish};
 static const struct call_kind read_kind = {
     .need = CALL_READS_HERE, .size = sizeof(struct read_call), .look = read_look, .finish = read_finish};
 
 /* Reads for mappings and sendfile(2) come here, too, but without a lock owner: Linux sets one only for read(2). They
  * must not wait for a cluster without a quorum, because that would kill the program that has mapped the file. When
  * the kernel reads pages for a read(2), it asks for the attributes first. */
-static bool read_needs_barrier(struct fs *fs, const struct handle *handle, const struct fuse_file_info *info)
+static bool read_needs_barrier(const struct handle *handle, const struct fuse_file_info *info)
 {
-	if (fs->options.reads == FS_READS_OPEN && fs_cache_ms(fs) != 0)
-		return false; /* a read may be as old as the attributes */
 	return handle->past_cache && info->lock_owner != 0 && !stage_is_ahead(handle->stage);
 }
 
@@ -287,7 +280,7 @@ void op_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fu
 	struct fs *fs = fs_of(req);
 	struct handle *handle = handle_of(fs, info);
 	bool continues = reader_reach(&handle->reader, (size_t)offset, size) == READER_INSIDE;
-	bool is_fresh = !continues && read_needs_barrier(fs, handle, info);
+	bool is_fresh = !continues && read_needs_barrier(handle, info);
 	struct call *call = call_new(fs, req, is_fresh ? &read_fresh_kind : &read_kind);
 	call->handle = handle;
 	call->stage = handle->stage;

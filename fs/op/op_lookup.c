@@ -4,9 +4,7 @@
 
 #include "base/check.h"
 #include "fs/call/call.h"
-#include "fs/op/cached_path.h"
 #include "fs/op/entry.h"
-#include "fs/op/loan.h"
 #include "fs/op/op.h"
 #include "fs/op/pages.h"
 #include "fs/stage/stage.h"
@@ -21,13 +19,23 @@ enum {
 
 /* ---- lookup ---- */
 
+/* No lease covers a file with several names, and requests for its lists and its target rely on the lookup. */
+static bool lookup_needs_barrier(const struct call *call)
+{
+	return fs_has_leases(call->fs) && !call->has_waited && !call->is_own && !S_ISDIR(call->found.stat.st_mode) &&
+	       call->found.stat.st_nlink > 1;
+}
+
 static enum verdict lookup_look(struct call *call, struct kv_view *view)
 {
 	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
-	if (verdict == VERDICT_GO) {
-		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
-		call->found.is_lent = loan_give(call->fs, view, &call->found);
+	if (verdict == VERDICT_GO && lookup_needs_barrier(call)) {
+		node_unpin(call->fs->nodes, call->found.node);
+		call_wait_for_barrier(call);
+		return VERDICT_WAIT;
 	}
+	if (verdict == VERDICT_GO)
+		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
 	if (verdict != VERDICT_STALE)
 		return verdict;
 	/* Say ESTALE only if it helps: the kernel does not try again for the new name of mkdir(2) or link(2). */
@@ -38,18 +46,16 @@ static enum verdict lookup_look(struct call *call, struct kv_view *view)
 static void lookup_finish(struct call *call, int error)
 {
 	fuse_ino_t parent = node_id(call->nodes[0]);
-	error = cached_path_looked_up(call, error);
-	if (error == 0 && call->found.is_lent && !S_ISDIR(call->found.stat.st_mode))
-		last_nodes_set(&call->fs->last_getattr, call->thread, node_id(call->found.node));
 	last_lookups_set(&call->fs->last_lookups, call->thread, parent, call->name,
 	                 error == 0 ? node_id(call->found.node) : 0);
 	if (error == 0)
-		reply_entry(call, parent, call->name);
+		reply_lookup(call);
 	else
 		fuse_reply_err(call->req, error);
 }
 
-static const struct call_kind lookup_kind = {.need = CALL_READS_ON, .look = lookup_look, .finish = lookup_finish};
+static const struct call_kind lookup_kind = {
+    .need = CALL_READS_ON, .is_leased = true, .look = lookup_look, .finish = lookup_finish};
 
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
@@ -97,36 +103,43 @@ static struct stat *getattr_stat(struct call *call)
 
 static enum verdict getattr_look(struct call *call, struct kv_view *view)
 {
-	return entry_stat(call->fs, view, call->nodes[0], &call->scratch, getattr_stat(call));
+	enum verdict verdict = entry_stat(call->fs, view, call->nodes[0], &call->scratch, getattr_stat(call));
+	bool is_directory = verdict == VERDICT_GO && S_ISDIR(getattr_stat(call)->st_mode);
+	return is_directory && call->kind->is_leased && cache_holds(call, view) ? VERDICT_WAIT : verdict;
 }
 
-/* True: the barrier of this request is new enough for the thread's next one on the node, see last_nodes.h. If the
- * attributes of a directory can be lent, a later system call may look a name up there without asking for them. */
-static bool getattr_serves_next(struct call *call)
+static enum cache_file getattr_file(struct call *call)
 {
-	bool may_be_lent = call->fs->options.lends_directories && S_ISDIR(getattr_stat(call)->st_mode) &&
-	                   node_id(call->nodes[0]) != NODE_ID_ROOT;
-	return call->fresh && call->kind->need != CALL_READS_HERE && !may_be_lent;
+	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
+	if (!stage || S_ISDIR(getattr_stat(call)->st_mode))
+		return CACHE_FILE_CLOSED;
+	return stage_is_ahead(stage) ? CACHE_FILE_UNSAVED : stage_is_open(stage) ? CACHE_FILE_OPEN : CACHE_FILE_CLOSED;
 }
 
 static void getattr_finish(struct call *call, int error)
 {
-	bool waited = error == 0 && getattr_serves_next(call);
+	bool waited = error == 0 && call->fresh && call->kind->need != CALL_READS_HERE;
 	struct node *node = call->nodes[0];
 	/* The attributes of a folder are those of its directory. */
 	uint64_t id =
 	    folder_is(node_id(node)) ? node_look(call->fs->nodes, node, &call->scratch).parent_id : node_id(node);
 	last_nodes_set(&call->fs->last_getattr, call->thread, waited ? id : 0);
 	if (error == 0)
-		reply_attr(call, getattr_stat(call));
+		reply_getattr(call, getattr_stat(call), getattr_file(call));
 	else
 		fuse_reply_err(call->req, error);
 }
 
-static const struct call_kind getattr_kind = {
-    .need = CALL_READS, .size = sizeof(struct getattr_call), .look = getattr_look, .finish = getattr_finish};
-static const struct call_kind getattr_root_kind = {
-    .need = CALL_READS_ROOT, .size = sizeof(struct getattr_call), .look = getattr_look, .finish = getattr_finish};
+static const struct call_kind getattr_kind = {.need = CALL_READS,
+                                              .is_leased = true,
+                                              .size = sizeof(struct getattr_call),
+                                              .look = getattr_look,
+                                              .finish = getattr_finish};
+static const struct call_kind getattr_root_kind = {.need = CALL_READS_ROOT,
+                                                   .is_leased = true,
+                                                   .size = sizeof(struct getattr_call),
+                                                   .look = getattr_look,
+                                                   .finish = getattr_finish};
 
 static const struct call_kind getattr_here_kind = {
     .need = CALL_READS_HERE, .size = sizeof(struct getattr_call), .look = getattr_look, .finish = getattr_finish};
@@ -173,13 +186,13 @@ static enum verdict readlink_look(struct call *call, struct kv_view *view)
 
 static void readlink_finish(struct call *call, int error)
 {
-	error = cached_path_followed(call, error); /* the lookup of the link has just passed the barrier */
 	if (error == 0)
 		fuse_reply_readlink(call->req, arena_dup_string(&call->scratch, *readlink_target(call)));
 	else
 		fuse_reply_err(call->req, error);
 }
 
+/* The walk has just passed the directory of the link. */
 static const struct call_kind readlink_kind = {
     .need = CALL_READS_HERE, .size = sizeof(struct readlink_call), .look = readlink_look, .finish = readlink_finish};
 

@@ -169,7 +169,7 @@ static void names_remove(fuse_req_t req, fuse_ino_t parent, const char *name, co
 		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	call_park(call, 0, parent);
-	call_run(call);
+	cache_run_removal(call);
 }
 
 void op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -200,7 +200,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	call_park(call, 0, parent);
 	if (new_parent != parent)
 		call_park(call, 1, new_parent);
-	call_run(call);
+	cache_run_removal(call);
 }
 
 /* ---- link ---- */

@@ -2,11 +2,9 @@
 #include "fs/op/process.h"
 
 #include <fcntl.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/directory.h"
@@ -15,8 +13,6 @@
 enum {
 	PROCESS_FDS_MAX = 256,    /* to look at: a process with more of them is no shell */
 	PROCESS_INFO_BYTES = 512, /* of fdinfo: pos, flags, mnt_id and ino come first */
-	PROCESS_CALL_BYTES = 256,
-	PROCESS_CALL_TRIES = 100, /* a thread that has sent a request goes to sleep next */
 };
 
 static uint64_t fdinfo_number(const char *info, const char *name)
@@ -62,42 +58,4 @@ bool process_is_opener(int32_t thread, int32_t opener)
 		return true;
 	snprintf(path, sizeof path, "/proc/%d/task/%d", (int)thread, (int)opener);
 	return access(path, F_OK) == 0;
-}
-
-static enum process_does process_does(long number)
-{
-	switch (number) {
-#ifdef SYS_open
-	case SYS_open:
-	case SYS_creat:
-#endif
-	case SYS_openat:
-	case SYS_openat2:
-	case SYS_execve:
-	case SYS_execveat:
-		return PROCESS_OPENS;
-	case SYS_read:
-	case SYS_readv:
-		return PROCESS_READS;
-	default:
-		return PROCESS_OTHER;
-	}
-}
-
-/* proc(5), syscall: the number, the arguments, the stack pointer and the program counter; or "running". */
-struct process_call process_call(int32_t thread)
-{
-	char path[64], text[PROCESS_CALL_BYTES] = "";
-	snprintf(path, sizeof path, "/proc/%d/syscall", (int)thread);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return (struct process_call){0};
-	for (int i = 0; i < PROCESS_CALL_TRIES && pread(fd, text, sizeof text - 1, 0) > 0 && text[0] == 'r'; i++)
-		sched_yield();
-	close(fd);
-	char *end;
-	long number = strtol(text, &end, 10);
-	if (end == text)
-		return (struct process_call){0};
-	return (struct process_call){process_does(number), hash_bytes(HASH_START, bytes_of_string(text)) | 1};
 }

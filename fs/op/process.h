@@ -21,13 +21,3 @@ struct process_file {
 bool process_is_opener(int32_t thread, int32_t opener);
 /* True: the process of this thread has a descriptor of the file. False: it has none, or this is unknown. */
 bool process_has_file(int32_t thread, const struct process_file *file);
-
-enum process_does { PROCESS_OTHER /* or unknown */, PROCESS_OPENS /* a path, also to execute it */, PROCESS_READS };
-
-struct process_call {
-	enum process_does does;
-	uint64_t hash; /* of its number, its arguments and its place in the program; 0: unknown */
-};
-
-/* The system call in which the thread waits for the answer to a request. */
-struct process_call process_call(int32_t thread);

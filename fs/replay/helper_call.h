@@ -34,8 +34,9 @@ enum helper_kind {
 	HELPER_CLOSE,  /* the close of that file: open for writing, close */
 	/* Without an event: makes the kernel ask again for a name that it cached, or for an object's attributes. */
 	HELPER_REVALIDATE,
-	HELPER_STAT,  /* of `at.directory`, which may be of any type; no name */
-	HELPER_PAGES, /* of the file `at.directory`: write what mappings have changed, then drop all pages */
+	HELPER_STAT,   /* of `at.directory`, which may be of any type; no name */
+	HELPER_PAGES,  /* of the file `at.directory`: write what mappings have changed, then drop all pages */
+	HELPER_EXPIRE, /* open(O_PATH), close: see expirer.h */
 };
 
 enum {

@@ -232,6 +232,15 @@ static int do_revalidate(int directory, const struct helper_call *call)
 	return error == EEXIST ? 0 : error;
 }
 
+static int do_expire(int directory, const struct helper_call *call)
+{
+	int fd = openat(directory, call->at.name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return errno;
+	close(fd);
+	return 0;
+}
+
 static int do_call(int directory, int to, const struct helper_call *call)
 {
 	switch (call->kind) {
@@ -263,6 +272,8 @@ static int do_call(int directory, int to, const struct helper_call *call)
 		return do_stat(directory);
 	case HELPER_PAGES:
 		return do_pages(directory);
+	case HELPER_EXPIRE:
+		return do_expire(directory, call);
 	case HELPER_READY:
 		break;
 	}
@@ -271,7 +282,9 @@ static int do_call(int directory, int to, const struct helper_call *call)
 
 int helper_do(int root, const struct helper_call *call)
 {
-	int directory = directory_open(root, &call->at);
+	/* The expirer tries with the root whether handles work. */
+	int directory = call->kind == HELPER_EXPIRE ? directory_open_handle(root, call->at.directory)
+	                                            : directory_open(root, &call->at);
 	if (directory < 0)
 		return errno;
 	bool moves = call->kind == HELPER_RENAME || call->kind == HELPER_EXCHANGE;

@@ -28,6 +28,7 @@
 #include "base/err.h"
 #include "fs/node/node.h"
 #include "fs/options.h"
+#include "fs/replay/expirer.h"
 #include "fs/replay/fuse.h"
 #include "fs/replay/helper.h"
 #include "fs/replay/helper_process.h"
@@ -40,7 +41,8 @@ struct replay;
 struct replay_options {
 	const char *mount_point, *root_key; /* as in fs_options */
 	struct kv *kv;
-	enum fs_reads reads; /* unless linearizable, the kernel caches names and attributes; changes invalidate them */
+	enum fs_reads reads;        /* if local, the steps correct the names and attributes in the kernel */
+	struct cached_names *names; /* otherwise these expire before a step moves or removes them; may be NULL */
 	struct node_table *nodes;
 	/* The node's attributes as applied here, without a barrier; for a GONE node, the last known ones. Called on the
 	 * FUSE and notify roles, with no lock held. ERR_NOT_FOUND. */

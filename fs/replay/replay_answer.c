@@ -65,6 +65,7 @@ static struct answer step_shows(const struct step *step, const struct step_place
 	case HELPER_PAGES:
 		return (struct answer){.what = ANSWER_ORDINARY};
 	case HELPER_READY:
+	case HELPER_EXPIRE:
 		break;
 	}
 	check(!"a step of an unknown kind");

@@ -286,28 +286,20 @@ static void own_invalidate(struct replay *replay, const struct step *step)
  * its events come later, so the own change is reported again after them. */
 static bool own_is_repeated(struct replay *replay, const struct step *step)
 {
-	if (replay->options.reads != FS_READS_LINEARIZABLE)
+	if (replay->options.reads == FS_READS_LOCAL)
 		own_invalidate(replay, step);
 	return step_is_pending(replay, step);
 }
 
 static bool own_needs_steps(struct replay *replay)
 {
-	return replay->options.reads != FS_READS_LINEARIZABLE || atomic_load(&replay->pending) != 0;
+	return replay->options.reads == FS_READS_LOCAL || atomic_load(&replay->pending) != 0;
 }
 
 /* Only a call that takes a name away can change the name of another object: see shadow.h. */
 static bool own_may_imply(const struct note *note)
 {
 	return note == NULL || note->kind == NOTE_UNLINK || note->kind == NOTE_RMDIR || note->kind == NOTE_RENAME;
-}
-
-static void step_set_changed(const struct step *step)
-{
-	if (step->object.node != NULL)
-		node_set_changed(step->object.node);
-	if (step->other.node != NULL)
-		node_set_changed(step->other.node);
 }
 
 static void prepare_all(struct preparation *preparation, const struct file_events *file_events,
@@ -326,8 +318,6 @@ static void prepare_all(struct preparation *preparation, const struct file_event
 			free(prepared);
 			continue;
 		}
-		if (!is_raised)
-			step_set_changed(prepared->step);
 		*end = prepared;
 		end = &prepared->next;
 	}
@@ -401,7 +391,7 @@ void replay_queue(struct replay *replay, struct step *step)
 	}
 	replay->counts.coalesced += pushed == STEP_COALESCED;
 	replay->counts.dropped += pushed == STEP_FULL;
-	replay->all_stale |= pushed == STEP_FULL && replay->options.reads != FS_READS_LINEARIZABLE;
+	replay->all_stale |= pushed == STEP_FULL && replay->options.reads == FS_READS_LOCAL;
 	replay_count_pending(replay);
 	pthread_cond_signal(&replay->wake);
 	pthread_mutex_unlock(&replay->mutex);

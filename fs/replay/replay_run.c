@@ -232,8 +232,18 @@ static void step_say_refused(struct replay *replay, const struct step *step, int
 	                        : "allow system calls, capabilities and devices as in etcfsd.service");
 }
 
+/* A rename would take the time for which the name is cached to its new place. */
+static void place_expire(struct replay *replay, const struct step_place *place)
+{
+	struct cached_names *names = replay->options.names;
+	if (names != NULL && place->name != NULL && cached_names_expire(names, place->directory_id, place->name) != 0)
+		cached_names_await(names, place->directory_id, UINT64_MAX);
+}
+
 static void step_do(struct replay *replay, struct step *step, unsigned *deaths)
 {
+	place_expire(replay, &step->at);
+	place_expire(replay, &step->to);
 	int error = step_tries(replay, step, deaths);
 	step_say_refused(replay, step, error);
 	if (error != 0)
@@ -325,8 +335,8 @@ static void revalidate_held(struct replay *replay, struct node *node, struct are
 {
 	struct node_look look = node_look(replay->options.nodes, node, arena);
 	revalidate_node(replay, look.id);
-	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads == FS_READS_LINEARIZABLE)
-		return; /* no name is cached */
+	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads != FS_READS_LOCAL)
+		return; /* no name is cached, or fs/call/cache.h sees to it */
 	enum filename_role role = look.is_directory ? FILENAME_OF_DIRECTORY : FILENAME_OF_FILE;
 	char *name = arena_dup_string(arena, bytes_of_string(filename_of_segment(look.segment, role, arena)));
 	helper_revalidate(replay, HELPER_REVALIDATE,

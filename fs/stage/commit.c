@@ -339,8 +339,6 @@ static void commit_finish(struct call *call, int error)
 	bool gone = look.state == NODE_GONE;
 	if (error == 0 && !gone && call->revision == 0)
 		error = ESTALE; /* the object was gone when this was planned, and is back: nothing was committed */
-	if (error == 0 && !gone && commit->id != look.record_id)
-		node_set_changed(stage->node); /* the kernel may have cached the staged permissions */
 	if (error == 0 && !gone)
 		node_commit(fs->nodes, stage->node, commit->id, call->revision);
 	if (error == 0 && !gone && commit->id != look.record_id && commit_was_overtaken(call)) {
@@ -369,7 +367,7 @@ static void commit_finish(struct call *call, int error)
 	if (lost)
 		node_mark_gone(fs->nodes, stage->node);
 	/* The write may have cleared the set-uid bit, and the kernel does not ask for the mode after a write. */
-	if (merged || (commit->changes_mode && fs_caches(fs)))
+	if (merged || (commit->changes_mode && fs_is_local(fs)))
 		replay_invalidate(fs->replay, look.id);
 	dirty_list_remove(fs->dirty_list, stage);
 	while (waiters) {

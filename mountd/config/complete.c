@@ -35,7 +35,7 @@ void option_complete(int count, const char *const *words)
 	}
 	for (enum option option = 0; option < OPTION_COUNT; option++) {
 		const struct option_row *row = &option_rows[option];
-		if (strncmp(row->flag, word, strlen(word)) == 0)
+		if (row->section != SECTION_FORMER && strncmp(row->flag, word, strlen(word)) == 0)
 			printf("%s\t%.*s\n", row->flag, (int)strcspn(row->help, "\n"), row->help);
 	}
 }

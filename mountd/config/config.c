@@ -121,7 +121,7 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 	uint64_t file_bytes;
 	TRY(config_choice(set, OPTION_READS, FS_READS_NAMES, &kind, problem));
 	config->reads = (enum fs_reads)kind;
-	config->lends_directories = option_is_true(set, OPTION_REUSE_DIRECTORY_ATTRIBUTES);
+	config->has_read_leases = option_is_true(set, OPTION_READ_LEASES);
 	TRY(config_ms(set, OPTION_READ_TIMEOUT, &config->read_timeout_ms, problem));
 	TRY(config_ms(set, OPTION_WRITE_TIMEOUT, &config->write_timeout_ms, problem));
 	TRY(config_lock_ttl(set, config, problem));

@@ -24,7 +24,7 @@ struct config {
 	const char *mount_point;      /* NULL: no mount */
 	const char *root_key;
 	enum fs_reads reads;
-	bool lends_directories;
+	bool has_read_leases;
 	uint64_t read_timeout_ms, write_timeout_ms, lock_ttl_s, takeover_timeout_ms;
 	size_t file_bytes_max;
 	uint64_t request_limit_ms; /* the kernel's time limit for a request; 0: none */

@@ -30,15 +30,14 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "write; otherwise the log says root_key_unprotected. It says root_key_unsafe if a user owns the\n"
         "directory, or has made such a name before."),
     ROW(READS, "reads", "KIND", "linearizable", MOUNT,
-        "Read mode: linearizable, open or local.\n"
+        "Read mode: linearizable or local.\n"
         "`linearizable`: a read sees every write that finished before it began, on any node.\n"
-        "`open`: much faster, because the kernel caches names and attributes. Opens and listings stay\n"
-        "linearizable, but stat and files that stay open may be up to a second old.\n"
         "`local`: a read returns what this node knows. It works without a quorum, and may be old."),
-    ROW(REUSE_DIRECTORY_ATTRIBUTES, "reuse-directory-attributes", NULL, "false", MOUNT,
-        "Make linearizable reads of deep paths faster.\n"
-        "The kernel uses the attributes that came with the name of a directory. In return, the\n"
-        "attributes and permissions of a working directory or an open directory may be up to 20ms old."),
+    ROW(REUSE_DIRECTORY_ATTRIBUTES, "reuse-directory-attributes", NULL, "false", FORMER, "No effect."),
+    ROW(READ_LEASES, "read-leases", NULL, "true", MOUNT,
+        "Answer linearizable reads from the kernel's caches, under leases from the leader.\n"
+        "Turn it off on a machine that can be stopped together with its clock for more than a second,\n"
+        "or if saves must never wait for this node. Reads are then much slower. See CLOCKS in etcfsd(8)."),
     ROW(READ_TIMEOUT, "read-timeout", "TIME", "5s", MOUNT,
         "How long a read waits for a quorum before it fails with EIO."),
     ROW(WRITE_TIMEOUT, "write-timeout", "TIME", "10s", MOUNT,
@@ -173,10 +172,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Accept only nodes whose certificate has one of these common names."),
     ROW(PEER_CERT_ALLOWED_HOSTNAME, "peer-cert-allowed-hostname", "NAME,...", NULL, CLUSTER,
         "Accept only nodes whose certificate covers one of these hosts."),
-    ROW(SHARE_LEASE, "share-lease", NULL, "false", CLUSTER,
-        "Answer reads under a read lease from the leader, without asking the leader each time.\n"
-        "Only for machines that are never stopped together with their clock. Virtual machines are\n"
-        "stopped like that for a snapshot or a migration. See CLOCKS in etcfsd(8)."),
+    ROW(SHARE_LEASE, "share-lease", NULL, "false", FORMER, "Also read without a read lease: see raft/shares.h."),
     ROW(HEARTBEAT_INTERVAL, "heartbeat-interval", "TIME", "100ms", CLUSTER, "How often the leader sends a heartbeat."),
     ROW(ELECTION_TIMEOUT, "election-timeout", "TIME", "1000ms", CLUSTER,
         "How long nodes wait for a silent leader before they elect another one.\n"

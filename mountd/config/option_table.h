@@ -11,7 +11,8 @@ enum option_section {
 	SECTION_CLIENTS,
 	SECTION_BACKUPS,
 	SECTION_PROGRAM,
-	SECTION_COUNT
+	SECTION_COUNT,
+	SECTION_FORMER /* still accepted, but in no help */
 };
 
 struct option_row {

@@ -141,7 +141,7 @@ bool footprints_reach(struct footprints *footprints, struct kv_view *view, struc
 		return footprint_range_has(range, directory);
 	struct bytes rest = bytes_from(range.start, directory.size);
 	const uint8_t *slash = rest.size != 0 ? memchr(rest.data, '/', rest.size) : NULL;
-	if (slash == NULL)
+	if (slash == NULL || slash == rest.data + rest.size - 1) /* a file in it, or the marker of a subdirectory */
 		return true;
 	struct bytes child = bytes_of(range.start.data, (size_t)(slash + 1 - range.start.data));
 	if (!range_ends_below(range, child))

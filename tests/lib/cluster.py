@@ -206,10 +206,18 @@ class Node:
     def voters(self):
         return {name for name, member in self.members().items() if member["voter"]}
 
+    def helpers(self, name="etcfs-replay"):
+        """The pids of the daemon's helpers that repeat changes. "etcfs-names" makes the kernel forget names."""
+        def name_of(pid):
+            with contextlib.suppress(OSError):
+                return Path(f"/proc/{pid}/comm").read_text(encoding="ascii").strip()
+            return None
+        return [pid for pid in children(self.process.pid) if name_of(pid) == name]
+
     @contextlib.contextmanager
     def without_replay(self):
         """Stops the daemon's helpers meanwhile, so that no change of another node is repeated here."""
-        helpers = children(self.process.pid)
+        helpers = self.helpers()
         expect(helpers, f"{self.name} has a helper")
         for pid in helpers:
             os.kill(pid, signal.SIGSTOP)

@@ -54,6 +54,7 @@ MOUNT_TESTS = \
 	tests/mount/files/test_removed.py \
 	tests/mount/files/test_root_key.py \
 	tests/mount/files/test_semantics.py \
+	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_talk.py \
 	tests/mount/files/test_tools.py \
 	tests/mount/members/test_join.py \

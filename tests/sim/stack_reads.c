@@ -103,7 +103,7 @@ static void reads_fill(unsigned node, size_t at)
 	struct replica *replica = machine_at(node)->replica;
 	struct bytes directory = bytes_of_string(directories[at]);
 	struct kv_view *view = kv_view_open(replica_kv(replica));
-	uint64_t until_ns = replica_read_lease(replica, view, directory);
+	uint64_t until_ns = replica_read_lease(replica, directory, kv_view_index(view));
 	bool pending = false;
 	if (until_ns != 0)
 		reads.readers[node].cache[at] =

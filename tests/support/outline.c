@@ -37,8 +37,10 @@ uint64_t outline_of(struct kv_view *view, struct bytes directory)
 	hash = outline_add_record(hash, &marker);
 	for (size_t i = 0; i < count; i++) {
 		hash = outline_add(hash, crc32c(0, children[i].name));
-		hash = children[i].is_directory ? outline_add(hash, children[i].directory.id)
-		                                : outline_add_record(hash, &children[i].record);
+		if (children[i].is_directory)
+			hash = outline_add(hash, children[i].directory.id);
+		if (!children[i].is_directory || children[i].directory.marker)
+			hash = outline_add_record(hash, &children[i].record);
 	}
 	return hash | 1;
 }

@@ -115,7 +115,7 @@ def remote_calls_alone_are_followed_exactly(cluster):
 
 def helper_of(node):
     """The process id of the helper process, or None."""
-    return next(iter(children(node.process.pid)), None)
+    return next(iter(node.helpers()), None)
 
 
 def a_helper_that_is_killed_is_replaced(cluster):

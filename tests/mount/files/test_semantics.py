@@ -261,7 +261,7 @@ def nothing_is_in_a_directory_that_another_node_removed(cluster):
     save(n1 / "removed/file", "x")
     directory = os.open(n1 / "removed", os.O_RDONLY)
     os.stat("file", dir_fd=directory)
-    helpers = children(n1.process.pid)
+    helpers = n1.helpers()
     for helper in helpers:
         os.kill(helper, signal.SIGSTOP)
     try:

@@ -16,7 +16,6 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/call/test_errno \
 	tests/unit/fs/call/test_inbox \
 	tests/unit/fs/call/test_last_nodes \
-	tests/unit/fs/call/test_rewalks \
 	tests/unit/fs/call/test_writing \
 	tests/unit/fs/stage/test_working_copy \
 	tests/unit/fs/stage/test_page_copies \
@@ -27,7 +26,6 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/virtual/test_past \
 	tests/unit/fs/op/test_lock_graph \
 	tests/unit/fs/test_handle \
-	tests/unit/fs/test_loan \
 	tests/unit/fs/test_space \
 	tests/unit/fs/test_stage \
 	tests/unit/fs/test_stage_many \
@@ -62,8 +60,6 @@ tests_unit_fs_call_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_inbox_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_last_nodes_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_rewalks_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_rewalks_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_writing_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_writing_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 
@@ -93,10 +89,6 @@ tests_unit_fs_test_pages_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_test_space_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_test_space_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)
 FS_STAGE_FIXTURE = tests/unit/fs/stage_fixture.c tests/unit/fs/stage_fixture.h
-tests_unit_fs_test_loan_SOURCES = tests/unit/fs/test_loan.c $(FS_STAGE_FIXTURE)
-tests_unit_fs_test_loan_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_test_loan_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=reply_forget_attr
-tests_unit_fs_test_loan_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_test_stage_SOURCES = tests/unit/fs/test_stage.c $(FS_STAGE_FIXTURE)
 tests_unit_fs_test_stage_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_test_stage_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)

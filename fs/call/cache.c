@@ -1,0 +1,450 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/call/cache.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/memory.h"
+#include "fs/call/call.h"
+#include "fs/call/timed_reply.h"
+
+/* Attributes that end with a lease. */
+struct leased {
+	uint64_t until_ns;
+};
+
+struct cache {
+	struct fs *fs;
+	pthread_mutex_t mutex; /* protects the rest. With it, only other leaves are taken */
+	struct map leased;     /* by node id */
+	struct call *held;     /* wait for names to expire, linked by next_waiter */
+	bool is_closed;
+};
+
+static void cache_drop(struct cache *cache, uint64_t id)
+{
+	reply_forget_attr(cache->fs, id);
+}
+
+static void cache_drop_long(struct cache *cache, struct node *node)
+{
+	struct node_cached *cached = node_cached(node);
+	if (!atomic_load(&cached->is_long))
+		return;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
+	cache_drop(cache, node_id(node));
+	atomic_store(&cached->is_long, false);
+}
+
+static void cache_drop_all_long(struct cache *cache)
+{
+	struct node **nodes = NULL;
+	size_t count = node_held(cache->fs->nodes, &nodes);
+	for (size_t i = 0; i < count; i++) {
+		cache_drop_long(cache, nodes[i]);
+		node_unpin(cache->fs->nodes, nodes[i]);
+	}
+	free(nodes);
+}
+
+/* Drops the attributes whose lease ends by this time. The kernel counts from when a thread has taken the answer, so it
+ * may have them for longer. */
+static void cache_drop_leased(struct cache *cache, uint64_t by_ns)
+{
+	struct map kept = {0};
+	uint64_t id;
+	void *value;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
+	for (size_t at = 0; map_next(&cache->leased, &at, &id, &value);) {
+		if (((const struct leased *)value)->until_ns > by_ns) {
+			map_set(&kept, id, value);
+			continue;
+		}
+		cache_drop(cache, id);
+		free(value);
+	}
+	map_fini(&cache->leased);
+	cache->leased = kept;
+}
+
+void cache_recalled(void *cache)
+{
+	cache_drop_leased(cache, UINT64_MAX);
+}
+
+/* ---- changes: rule 3 ---- */
+
+/* Doubts each name on the path of the key. */
+static void cache_doubt_path(struct cache *cache, struct bytes key, int64_t revision)
+{
+	struct fs *fs = cache->fs;
+	size_t root_size = strlen(fs->options.root_key);
+	if (key.size <= root_size || key.data[root_size] != '/' ||
+	    memcmp(key.data, fs->options.root_key, root_size) != 0)
+		return;
+	struct bytes rest = bytes_from(key, root_size + 1);
+	for (struct node *directory = node_find(fs->nodes, NODE_ID_ROOT), *next; directory != NULL; directory = next) {
+		const uint8_t *slash = rest.size != 0 ? memchr(rest.data, '/', rest.size) : NULL;
+		struct bytes segment = bytes_of(rest.data, slash != NULL ? (size_t)(slash - rest.data) : rest.size);
+		cached_names_doubt(fs->names, node_id(directory), segment, revision);
+		next = slash != NULL ? node_find_child(fs->nodes, directory, segment, true) : NULL;
+		rest = bytes_from(rest, segment.size + (slash != NULL));
+		node_unpin(fs->nodes, directory);
+	}
+}
+
+/* The record may have a name that the event does not mention: the one that was linked. */
+static void cache_follow_record(struct cache *cache, uint64_t record_id, int64_t revision)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct node *node = node_find_record(cache->fs->nodes, record_id);
+	if (node == NULL)
+		return;
+	const struct node_look look = node_look(cache->fs->nodes, node, &arena);
+	cached_names_doubt(cache->fs->names, look.parent_id, look.segment, revision);
+	cache_drop_long(cache, node);
+	node_unpin(cache->fs->nodes, node);
+}
+
+void cache_follow(struct cache *cache, const struct kv_change *change)
+{
+	for (size_t i = 0; i < change->event_count && fs_has_leases(cache->fs); i++) {
+		const struct kv_event *event = &change->events[i];
+		cache_doubt_path(cache, event->record.key, change->revision);
+		cache_follow_record(cache, event->record.id, change->revision);
+		if (event->has_prev && event->prev.id != event->record.id)
+			cache_follow_record(cache, event->prev.id, change->revision);
+	}
+}
+
+void cache_follow_replaced(struct cache *cache, int64_t revision)
+{
+	cached_names_doubt_all(cache->fs->names, revision);
+	cache_drop_all_long(cache);
+}
+
+/* ---- leases: rule 1 ---- */
+
+uint64_t cache_permissions(const struct object *object)
+{
+	struct attr attr = {0};
+	enum err err = object_attr(object, &attr);
+	const uint32_t numbers[] = {attr.mode, attr.uid, attr.gid, (uint32_t)err};
+	return hash_bytes(hash_bytes(HASH_START, bytes_of(numbers, sizeof numbers)), attr.xattrs) | 1;
+}
+
+static uint64_t cache_lease_ns(const struct call *call)
+{
+	const struct cache_cover *cover = &call->cover;
+	return cover->directory.size != 0 ? replica_read_lease(call->fs->replica, cover->directory, cover->index) : 0;
+}
+
+bool cache_covers(struct call *call)
+{
+	struct fs *fs = call->fs;
+	struct object object;
+	call->cover = (struct cache_cover){0};
+	if (!call->kind->is_leased || !fs_has_leases(fs) || folder_is(node_id(call->nodes[0])))
+		return false;
+	struct kv_view *view = fs_view(fs);
+	if (fs_object(fs, view, call->nodes[0], &call->arena, &object) == VERDICT_GO && object.names.count <= 1)
+		call->cover =
+		    (struct cache_cover){.directory = object.is_directory ? object.key : node_parent_key(object.key),
+		                         .index = kv_view_index(view),
+		                         .permissions = cache_permissions(&object)};
+	kv_view_close(view);
+	return cache_lease_ns(call) != 0;
+}
+
+/* Changes are followed only below the root, and only by the names that the keys have. */
+static bool cache_may_keep(struct call *call, struct node *node, const struct node_look *look)
+{
+	return bytes_have_prefix(call->cover.directory, BYTES_LITERAL("/")) && look->state == NODE_LINKED &&
+	       look->id == look->record_id && !folder_is(node_id(node)) && expirer_works(call->fs->expirer);
+}
+
+/* The name is added before the lease is checked: a change after that finds it. */
+double cache_name_s(struct call *call)
+{
+	struct fs *fs = call->fs;
+	const struct call_found *found = &call->found;
+	const struct node_look look = node_look(fs->nodes, found->node, &call->scratch);
+	const struct cached_name name = {.directory = node_id(call->nodes[0]),
+	                                 .node = look.id,
+	                                 .name = call->name,
+	                                 .type = found->stat.st_mode & S_IFMT,
+	                                 .permissions = found->permissions};
+	atomic_store(&node_cached(found->node)->permissions, found->permissions);
+	if (!cache_may_keep(call, found->node, &look) || !bytes_equal(look.segment, bytes_of_string(call->name)) ||
+	    (!look.is_directory && found->stat.st_nlink != 1) ||
+	    replay_is_pending(fs->replay, name.directory, name.name) || cache_lease_ns(call) == 0 ||
+	    !cached_names_add(fs->names, &name, call->thread, clock_steady_ms()))
+		return 0;
+	if (cache_lease_ns(call) != 0)
+		return (double)CACHED_NAMES_MS / 1000;
+	cached_names_doubt(fs->names, name.directory, look.segment, 0);
+	return 0;
+}
+
+/* While the answer with a name is under way, its thread must find no attributes. Then it asks for them, which shows
+ * that it has taken the name. */
+static bool cache_may_keep_attr(struct call *call)
+{
+	struct fs *fs = call->fs;
+	struct node *node = call->nodes[0];
+	const struct node_look look = node_look(fs->nodes, node, NULL);
+	return cache_may_keep(call, node, &look) &&
+	       atomic_load(&node_cached(node)->permissions) == call->cover.permissions &&
+	       !cached_names_are_under_way(fs->names, look.id, clock_steady_ms());
+}
+
+/* The end of the attributes; 0: now; UINT64_MAX: after CACHED_NAMES_MS. Whoever drops attributes takes the mutex, too.
+ * So they find the node, or this finds the lease gone. */
+static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
+{
+	struct cache *cache = call->fs->cache;
+	struct node_cached *cached = node_cached(call->nodes[0]);
+	uint64_t id = node_id(call->nodes[0]);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
+	if (cache->is_closed || cached_names_are_expiring(call->fs->names, id))
+		return 0;
+	if (file == CACHE_FILE_CLOSED && clock_steady_ms() > atomic_load(&cached->opened_ms) + CACHE_OPENED_MS) {
+		bool was_long = atomic_exchange(&cached->is_long, true);
+		if (cache_lease_ns(call) != 0 && clock_steady_ms() > atomic_load(&cached->opened_ms) + CACHE_OPENED_MS)
+			return UINT64_MAX;
+		atomic_store(&cached->is_long, was_long);
+	}
+	uint64_t until_ns = cache_lease_ns(call);
+	if (until_ns == 0)
+		return 0;
+	struct leased *leased = map_find(&cache->leased, id);
+	if (leased == NULL)
+		map_set(&cache->leased, id, leased = memory_new(sizeof *leased));
+	leased->until_ns = until_ns;
+	return until_ns;
+}
+
+void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file)
+{
+	bool keeps = call->fresh && file != CACHE_FILE_UNSAVED && cache_may_keep_attr(call);
+	uint64_t until_ns = keeps ? cache_keep_attr(call, S_ISDIR(stat->st_mode) ? CACHE_FILE_OPEN : file) : 0;
+	if (until_ns == 0 || until_ns == UINT64_MAX)
+		fuse_reply_attr(call->req, stat, until_ns == 0 ? 0 : (double)CACHED_NAMES_MS / 1000);
+	else
+		timed_reply_attr(call->req, stat, until_ns);
+}
+
+/* fstat(2) passes no directory. */
+void cache_opened(struct cache *cache, struct node *node)
+{
+	atomic_store(&node_cached(node)->opened_ms, clock_steady_ms());
+	cache_drop_long(cache, node);
+}
+
+/* ---- waiting for names: rules 4 and 5 ---- */
+
+/* False: no name of the directory is expiring. */
+static bool cache_hold(struct call *call, uint64_t directory, void (*resume)(struct call *call, int error))
+{
+	struct cache *cache = call->fs->cache;
+	if (!cached_names_are_expiring(call->fs->names, directory))
+		return false;
+	call_arm(call);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
+	if (!cached_names_are_expiring(call->fs->names, directory))
+		return false;
+	call->resume = resume;
+	call->held.directory = directory;
+	call->held.since_ms = clock_steady_ms();
+	call->next_waiter = cache->held;
+	cache->held = call;
+	return true;
+}
+
+/* Continues the calls whose names have expired. Those that have waited since before this time get the error. */
+static void cache_release(struct cache *cache, uint64_t before_ms, int error)
+{
+	struct call *ready = NULL, *overdue = NULL;
+	pthread_mutex_lock(&cache->mutex);
+	for (struct call **at = &cache->held, *call; (call = *at) != NULL;) {
+		bool waits = cached_names_are_expiring(cache->fs->names, call->held.directory);
+		if (waits && call->held.since_ms >= before_ms) {
+			at = &call->next_waiter;
+			continue;
+		}
+		*at = call->next_waiter;
+		struct call **list = waits ? &overdue : &ready;
+		call->next_waiter = *list;
+		*list = call;
+	}
+	pthread_mutex_unlock(&cache->mutex);
+	for (struct call *next; ready != NULL; ready = next) {
+		next = ready->next_waiter;
+		ready->resume(ready, 0);
+	}
+	for (struct call *next; overdue != NULL; overdue = next) {
+		next = overdue->next_waiter;
+		call_finish(overdue, error);
+	}
+}
+
+static bool cache_name_is_right(struct call *call, struct kv_view *view, const struct object *directory,
+                                const struct cached_name *name)
+{
+	struct dentry dentry;
+	return dentry_read(view, directory, name->name, &call->scratch, &dentry) == VERDICT_GO &&
+	       dentry.kind != DENTRY_NEGATIVE && object_id(&dentry.object) == name->node &&
+	       dentry.object.names.count <= 1 && cache_permissions(&dentry.object) == name->permissions;
+}
+
+static void cache_judge_doubted(struct call *call, struct kv_view *view)
+{
+	struct fs *fs = call->fs;
+	struct cached_name *doubted = NULL;
+	struct object directory;
+	size_t count = cached_names_doubted(fs->names, node_id(call->nodes[0]), &call->scratch, &doubted);
+	bool exists = count != 0 && fs_object(fs, view, call->nodes[0], &call->scratch, &directory) == VERDICT_GO;
+	for (size_t i = 0; i < count; i++) {
+		if (exists && cache_name_is_right(call, view, &directory, &doubted[i]))
+			cached_names_confirm(fs->names, &doubted[i], kv_view_revision(view));
+		else
+			cached_names_expire(fs->names, doubted[i].directory, doubted[i].name);
+	}
+}
+
+/* Rule 7 for a directory that is not looked up: the root, or a working directory. The helper's check of the permissions
+ * makes the kernel take them, and forget the access control lists. */
+static void cache_refresh_permissions(struct call *call)
+{
+	struct fs *fs = call->fs;
+	_Atomic uint64_t *known = &node_cached(call->nodes[0])->permissions;
+	if (call->cover.permissions == 0 || atomic_load(known) == call->cover.permissions ||
+	    !expirer_works(fs->expirer))
+		return;
+	cached_names_expire_self(fs->names, node_id(call->nodes[0]), clock_steady_ms());
+	atomic_store(known, call->cover.permissions);
+}
+
+static void cache_look_again(struct call *call, int error)
+{
+	(void)error;
+	cache_covers(call);
+	call_work(call);
+}
+
+bool cache_holds(struct call *call, struct kv_view *view)
+{
+	uint64_t directory = node_id(call->nodes[0]);
+	if (!fs_has_leases(call->fs) || call->is_own)
+		return false;
+	if (call->fresh) {
+		cache_judge_doubted(call, view);
+		cache_refresh_permissions(call);
+	} else { /* the root answers without a quorum, but its names must not */
+		cached_names_expire_in(call->fs->names, directory);
+	}
+	return cache_hold(call, directory, cache_look_again);
+}
+
+static void cache_remove_again(struct call *call, int error)
+{
+	(void)error;
+	cache_run_removal(call);
+}
+
+/* The kernel has not looked a cached name up for this call, so it is noted here. */
+static bool cache_holds_removal(struct call *call, uint64_t directory, const char *name)
+{
+	uint64_t node = cached_names_expire(call->fs->names, directory, name);
+	if (node == 0)
+		return false;
+	last_lookups_set(&call->fs->last_lookups, call->thread, directory, name, node);
+	return cache_hold(call, directory, cache_remove_again);
+}
+
+void cache_run_removal(struct call *call)
+{
+	if (!cache_holds_removal(call, node_id(call->nodes[0]), call->name) &&
+	    (call->new_name == NULL || !cache_holds_removal(call, node_id(call->nodes[1]), call->new_name)))
+		call_run(call);
+}
+
+/* ---- the expirer, and the time ---- */
+
+void cache_expiry_begins(struct cache *cache, uint64_t directory)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
+	struct leased *leased = map_remove(&cache->leased, directory);
+	if (leased != NULL)
+		cache_drop(cache, directory);
+	free(leased);
+}
+
+void cache_expiry_ended(struct cache *cache)
+{
+	cache_release(cache, 0, 0);
+}
+
+void cache_review(struct cache *cache)
+{
+	uint64_t now_ms = clock_steady_ms();
+	cache_drop_leased(cache, now_ms * CLOCK_NS_PER_MS);
+	cached_names_sweep(cache->fs->names, now_ms);
+	expirer_review(cache->fs->expirer);
+	cache_release(cache, now_ms > CACHE_HELD_MS ? now_ms - CACHE_HELD_MS : 0, ESTALE);
+}
+
+/* ---- start and end ---- */
+
+struct cache *cache_new(struct fs *fs)
+{
+	struct cache *cache = memory_new(sizeof *cache);
+	cache->fs = fs;
+	pthread_mutex_init(&cache->mutex, NULL);
+	return cache;
+}
+
+/* The helper finds directories by their handles, which needs root. */
+enum err cache_start(struct cache *cache)
+{
+	return fs_has_leases(cache->fs) && geteuid() == 0 ? expirer_start(cache->fs->expirer) : ERR_OK;
+}
+
+static void cache_close(struct cache *cache)
+{
+	pthread_mutex_lock(&cache->mutex);
+	cache->is_closed = true;
+	pthread_mutex_unlock(&cache->mutex);
+	cache_recalled(cache);
+	cache_drop_all_long(cache);
+}
+
+/* One name at a time, so that no directory is held up for long. */
+bool cache_empty(struct cache *cache, uint64_t until_ns)
+{
+	cache_close(cache);
+	for (uint64_t directory; (directory = cached_names_close(cache->fs->names)) != 0;)
+		if (!cached_names_await(cache->fs->names, directory, until_ns))
+			return false;
+	return true;
+}
+
+void cache_stop(struct cache *cache)
+{
+	cache_close(cache);
+	expirer_stop(cache->fs->expirer);
+}
+
+void cache_give_up(struct cache *cache)
+{
+	cache_release(cache, UINT64_MAX, EIO);
+}
+
+void cache_free(struct cache *cache)
+{
+	map_fini(&cache->leased);
+	pthread_mutex_destroy(&cache->mutex);
+	free(cache);
+}

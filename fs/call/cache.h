@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Linearizable reads from the kernel's caches.
+ *
+ * With default_permissions, each step of a walk checks the attributes of the directory before it uses a cached name. So
+ * only those need the short life of a read lease (replica_read_lease()). What is behind them is cached for long, and is
+ * corrected before the kernel gets the directory's attributes again.
+ *
+ *   attributes of a directory, or of a file that is open or just was      until the lease ends
+ *   names, and attributes of other files                                  CACHED_NAMES_MS
+ *   missing names, files with several names, unsaved content              not at all
+ *
+ * Rules:
+ *  1. The kernel may cache only what was read under a lease that still runs.
+ *  2. A lease is returned only after the kernel has dropped the attributes that end with it.
+ *  3. Before a view shows a change, the kernel has dropped the attributes of its files, and its names are doubted.
+ *  4. The attributes of a directory wait until its doubted names are confirmed, or have expired in the kernel.
+ *  5. A name expires before this kernel removes or renames it, for a program or for the replay. The kernel does that
+ *     only when the caller wakes, which can be after other nodes have shown the change.
+ *  6. Attributes come only with GETATTR. Dropping them makes the kernel ignore answers that are under way, but not the
+ *     first LOOKUP of an object (Linux: attr_version in fuse_change_attributes()).
+ *  7. After an ignored answer, the kernel checks the permissions that it had before. So attributes are cached, and
+ *     later dropped, only if it has the present ones.
+ *
+ * A call that finds the attributes of a directory in the kernel is right, because nothing that changes the directory is
+ * committed until they are dropped. Any other call asks for them, and waits for a barrier and for rule 4.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fs/replay/fuse.h"
+#include "store/kv.h"
+
+struct call;
+struct fs;
+struct node;
+struct object;
+
+enum {
+	/* A file that was opened in this time gets attributes as an open one does: it is likely to be opened again. */
+	CACHE_OPENED_MS = 1000,
+	/* A request that has waited so long for names gets ESTALE. Its caller may hold the lock that the expirer waits
+	 * for. It releases the lock then, and the kernel repeats the system call. */
+	CACHE_HELD_MS = 1500,
+};
+
+/* What a read lease may cover of a call's first node. */
+struct cache_cover {
+	struct bytes directory; /* empty: nothing; in the call's arena */
+	uint64_t index;         /* of the view that showed the node there */
+	uint64_t permissions;   /* cache_permissions() in that view */
+};
+
+struct cache;
+struct cache *cache_new(struct fs *fs);
+enum err cache_start(struct cache *cache) MUST_USE;
+/* Makes the kernel forget everything, for a daemon that follows. False: it has not by this time. */
+bool cache_empty(struct cache *cache, uint64_t until_ns);
+/* Call it while the session is still served. */
+void cache_stop(struct cache *cache);
+/* Answers the requests that still wait. Call it when no more come. */
+void cache_give_up(struct cache *cache);
+void cache_free(struct cache *cache);
+/* For the background thread. */
+void cache_review(struct cache *cache);
+/* As replica_cache.recalled. */
+void cache_recalled(void *cache);
+/* As in expirer_options. */
+void cache_expiry_begins(struct cache *cache, uint64_t directory);
+void cache_expiry_ended(struct cache *cache);
+
+/* ---- on the apply role, before the table of nodes follows ---- */
+
+void cache_follow(struct cache *cache, const struct kv_change *change);
+void cache_follow_replaced(struct cache *cache, int64_t revision);
+
+/* ---- in handlers ---- */
+
+/* A hash of the mode, the owner and the access control lists. Never 0. */
+uint64_t cache_permissions(const struct object *object);
+/* Fills in call->cover. True: a lease covers the call, so it needs no barrier. */
+bool cache_covers(struct call *call);
+/* For the answer to a LOOKUP that has set call->found: for how many seconds the kernel may cache the name. */
+double cache_name_s(struct call *call);
+/* Rule 4, for GETATTR of a directory. True: the call waits, and looks again afterwards. */
+bool cache_holds(struct call *call, struct kv_view *view);
+enum cache_file { CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FILE_UNSAVED };
+/* Answers GETATTR. */
+void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file);
+/* Call it after the file has got its handle, and before the kernel gets the answer. Does not wait. */
+void cache_opened(struct cache *cache, struct node *node);
+/* Rule 5, for the names of a parked call. Then runs the call. */
+void cache_run_removal(struct call *call);

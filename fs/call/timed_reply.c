@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/call/timed_reply.h"
+
+#include <signal.h>
+#include <stdbool.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <linux/fuse.h>
+
+#include "base/clock.h"
+
+#define TIMED_REPLY_SIGNAL (SIGRTMIN + 1)
+
+static _Thread_local struct {
+	timer_t timer;
+	bool has_timer, is_armed;
+	volatile sig_atomic_t is_late;
+	volatile struct fuse_attr_out *volatile answer; /* that is being written */
+} own;
+
+static void timed_reply_void(int signal)
+{
+	(void)signal;
+	own.is_late = true;
+	if (own.answer != NULL)
+		own.answer->attr_valid = own.answer->attr_valid_nsec = 0;
+}
+
+/* The timer lasts as long as the process: the threads that answer do, too. */
+static bool timed_reply_make_timer(void)
+{
+	struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = TIMED_REPLY_SIGNAL};
+	sigset_t signals;
+	event._sigev_un._tid = gettid(); /* sigev_notify_thread_id, which glibc 2.36 does not define */
+	sigemptyset(&signals);
+	sigaddset(&signals, TIMED_REPLY_SIGNAL);
+	return sigaction(TIMED_REPLY_SIGNAL,
+	                 &(struct sigaction){.sa_handler = timed_reply_void, .sa_flags = SA_RESTART}, NULL) == 0 &&
+	       pthread_sigmask(SIG_UNBLOCK, &signals, NULL) == 0 &&
+	       timer_create(CLOCK_BOOTTIME, &event, &own.timer) == 0;
+}
+
+/* 0: never. */
+static bool timed_reply_set(uint64_t at_ns)
+{
+	const struct itimerspec time = {.it_value = {(time_t)(at_ns / CLOCK_NS_PER_S), (long)(at_ns % CLOCK_NS_PER_S)}};
+	return timer_settime(own.timer, TIMER_ABSTIME, &time, NULL) == 0;
+}
+
+void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns)
+{
+	own.has_timer = own.has_timer || timed_reply_make_timer();
+	own.is_late = false;
+	own.is_armed = own.has_timer && timed_reply_set(until_ns);
+	uint64_t now_ns = clock_steady_ns();
+	fuse_reply_attr(req, stat,
+	                own.is_armed && now_ns < until_ns ? (double)(until_ns - now_ns) / CLOCK_NS_PER_S : 0);
+	own.is_armed = own.is_armed && !timed_reply_set(0);
+}
+
+void timed_reply_guard(const struct iovec *iov, int count)
+{
+	if (!own.is_armed || count != 2 || iov[1].iov_len != sizeof(struct fuse_attr_out))
+		return;
+	own.answer = iov[1].iov_base;
+	if (own.is_late)
+		timed_reply_void(0);
+}
+
+void timed_reply_written(void)
+{
+	own.answer = NULL;
+}

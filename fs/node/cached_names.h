@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The names that the kernel may use without asking, and those that it must be made to forget. The caller passes the
+ * time. fs/call/cache.h explains the whole.
+ *
+ *     none ── add ──> cached ── doubt ──> doubted ── expire ──> expiring ── done ──> none
+ *                       │ ^──── confirm ─────┘                     ^
+ *                       └───────────── expire ─────────────────────┘
+ *
+ * Invariants:
+ *  1. Each name that the kernel was allowed to cache is here until it has expired there.
+ *  2. A name begins to expire only after the kernel has taken the answer that cached it. Otherwise that answer could
+ *     make it valid again. The next request of the same thread proves it; without one, CACHED_NAMES_TAKE_MS must pass.
+ *  3. A directory gets no names while one of its names expires, or while a program of this machine changes it.
+ *
+ * All functions are ON_ANY_THREAD. There is one mutex inside, a leaf.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/arena.h"
+
+enum {
+	CACHED_NAMES_MAX = 65536, /* the kernel asks for further names each time */
+	CACHED_NAMES_MS = 60000,
+	CACHED_NAMES_TAKE_MS = 1000,
+	CACHED_NAMES_THREADS = 256, /* with an answer under way; if two share a slot, one name is not cached */
+};
+
+/* Expires like a name, and stands for the permissions of the directory itself. */
+#define CACHED_NAME_SELF "."
+
+struct cached_name {
+	uint64_t directory, node; /* their ids */
+	const char *name;
+	mode_t type;
+	uint64_t permissions; /* a hash of those that the kernel got with the name */
+};
+
+struct cached_names;
+struct cached_names *cached_names_new(void);
+void cached_names_free(struct cached_names *names);
+
+/* ---- caching ---- */
+
+/* True: this thread's answer may let the kernel cache the name for CACHED_NAMES_MS. */
+bool cached_names_add(struct cached_names *names, const struct cached_name *name, int32_t thread, uint64_t now_ms);
+/* The thread has sent a request that it could not send while it waits for a name. */
+void cached_names_heard(struct cached_names *names, int32_t thread);
+/* True: the kernel may not have taken an answer with a name of this node yet. */
+bool cached_names_are_under_way(struct cached_names *names, uint64_t node, uint64_t now_ms);
+/* Between the two calls, a program of this machine changes the directory. The calls are counted. */
+void cached_names_pin(struct cached_names *names, uint64_t directory);
+void cached_names_unpin(struct cached_names *names, uint64_t directory);
+/* Forgets the names that have expired by their time. */
+void cached_names_sweep(struct cached_names *names, uint64_t now_ms);
+
+/* ---- doubts ---- */
+
+/* The name may have changed at this revision. */
+void cached_names_doubt(struct cached_names *names, uint64_t directory, struct bytes name, int64_t revision);
+void cached_names_doubt_all(struct cached_names *names, int64_t revision);
+/* The doubted names of a directory, in the arena. Returns their number. */
+size_t cached_names_doubted(struct cached_names *names, uint64_t directory, struct arena *arena,
+                            struct cached_name **ret_names);
+/* The state at this revision has the name as the kernel knows it. */
+void cached_names_confirm(struct cached_names *names, const struct cached_name *name, int64_t revision);
+
+/* ---- expiring ---- */
+
+/* Returns the node that the kernel has at the name; 0: the name is not cached. */
+uint64_t cached_names_expire(struct cached_names *names, uint64_t directory, const char *name);
+void cached_names_expire_in(struct cached_names *names, uint64_t directory);
+void cached_names_expire_self(struct cached_names *names, uint64_t directory, uint64_t now_ms);
+/* No name is added any more. Expires one, and returns its directory; 0: none is left. */
+uint64_t cached_names_close(struct cached_names *names);
+bool cached_names_are_expiring(struct cached_names *names, uint64_t directory);
+/* Waits until no name of the directory is expiring. False: the deadline (clock_steady_ns) came first, or after
+ * cached_names_stop(). */
+bool cached_names_await(struct cached_names *names, uint64_t directory, uint64_t deadline_ns);
+
+/* For the thread that makes the kernel forget: the next name, in the arena. It is the same one until it is done. False:
+ * there is none now. */
+bool cached_names_next(struct cached_names *names, uint64_t now_ms, struct arena *arena, struct cached_name *ret_name);
+/* The kernel has forgotten the name. True: it was the last one of its directory. */
+bool cached_names_done(struct cached_names *names, const struct cached_name *name);
+/* Sleeps until cached_names_next() may have a name. False: after cached_names_stop(). */
+bool cached_names_sleep(struct cached_names *names);
+void cached_names_stop(struct cached_names *names);

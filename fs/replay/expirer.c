@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/replay/expirer.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/role.h"
+#include "fs/options.h"
+#include "fs/replay/helper.h"
+#include "fs/replay/helper_process.h"
+
+enum { EXPIRER_AGAIN_MS = 10 /* after a call that did not reach its name */ };
+
+/* How far the helper's call has come. */
+enum expirer_step { EXPIRER_IDLE, EXPIRER_SENT, EXPIRER_WALKS, EXPIRER_REACHED };
+
+struct expirer {
+	struct expirer_options options;
+	struct helper_process helper; /* for the thread; all threads read its pid */
+	int stop;                     /* an eventfd */
+	pthread_t thread;
+	bool runs;
+	atomic_bool works;
+	pthread_mutex_t mutex; /* protects the rest; a leaf, except for cached_names_done() */
+	enum expirer_step step;
+	struct cached_name name; /* of the call; its text is in the thread's arena */
+	bool is_done;            /* before the call has ended */
+};
+
+/* ---- the helper's requests ---- */
+
+static bool expirer_asks(struct expirer *expirer, fuse_req_t req)
+{
+	pid_t pid = atomic_load_explicit(&expirer->helper.pid, memory_order_relaxed);
+	return pid != 0 && fuse_req_ctx(req)->pid == pid;
+}
+
+/* The kernel ends the watches of an object without links when it drops the name. That is for the replay to do. */
+static struct stat expirer_stat(struct expirer *expirer, struct node *node, mode_t type)
+{
+	struct stat stat;
+	if (expirer->options.attributes(expirer->options.argument, node, &stat) != ERR_OK ||
+	    (stat.st_mode & S_IFMT) != type)
+		stat = (struct stat){.st_ino = kv_id_inode(node_id(node)), .st_mode = type};
+	if (stat.st_nlink == 0)
+		stat.st_nlink = 1;
+	return stat;
+}
+
+/* True: the kernel has to walk again. */
+static bool expirer_begins_walk(struct expirer *expirer)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&expirer->mutex);
+	if (expirer->step != EXPIRER_SENT)
+		return false;
+	expirer->step = strcmp(expirer->name.name, CACHED_NAME_SELF) == 0 ? EXPIRER_REACHED : EXPIRER_WALKS;
+	return expirer->step == EXPIRER_WALKS;
+}
+
+bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id)
+{
+	if (!expirer_asks(expirer, req))
+		return false;
+	struct node *node = expirer_begins_walk(expirer) ? NULL : node_find(expirer->options.nodes, id);
+	if (node == NULL) {
+		fuse_reply_err(req, ESTALE);
+		return true;
+	}
+	const struct stat stat = expirer_stat(expirer, node, S_IFDIR);
+	fuse_reply_attr(req, &stat, 0);
+	node_unpin(expirer->options.nodes, node);
+	return true;
+}
+
+bool expirer_lookup(struct expirer *expirer, fuse_req_t req)
+{
+	if (!expirer_asks(expirer, req))
+		return false;
+	pthread_mutex_lock(&expirer->mutex);
+	const struct cached_name name = expirer->name;
+	expirer->step = EXPIRER_REACHED;
+	pthread_mutex_unlock(&expirer->mutex);
+	struct node_table *nodes = expirer->options.nodes;
+	struct node *node = node_find(nodes, name.node);
+	if (node == NULL) {
+		fuse_reply_err(req, ENOENT);
+		return true;
+	}
+	const struct fuse_entry_param entry = {.ino = name.node, .attr = expirer_stat(expirer, node, name.type)};
+	node_count_lookup(nodes, node);
+	if (fuse_reply_entry(req, &entry) != 0)
+		node_forget(nodes, name.node, 1);
+	node_unpin(nodes, node);
+	return true;
+}
+
+/* The kernel keeps an access control list for all users, so the helper gets the true one if the directory exists. */
+bool expirer_getxattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id)
+{
+	if (!expirer_asks(expirer, req))
+		return false;
+	struct stat stat;
+	struct node *node = node_find(expirer->options.nodes, id);
+	bool is_there = node != NULL && expirer->options.attributes(expirer->options.argument, node, &stat) == ERR_OK;
+	node_unpin(expirer->options.nodes, node);
+	if (!is_there)
+		fuse_reply_err(req, ENODATA);
+	return !is_there;
+}
+
+/* ---- the thread ---- */
+
+static bool expirer_is_forgotten(struct expirer *expirer, uint64_t id)
+{
+	struct node *node = node_find(expirer->options.nodes, id);
+	bool is_forgotten =
+	    id != NODE_ID_ROOT && (node == NULL || node_look(expirer->options.nodes, node, NULL).lookups == 0);
+	node_unpin(expirer->options.nodes, node);
+	return is_forgotten;
+}
+
+/* Ends the name of the call, unless that has happened. */
+static void expirer_finish(struct expirer *expirer, uint64_t node)
+{
+	pthread_mutex_lock(&expirer->mutex);
+	bool ends = expirer->step != EXPIRER_IDLE && !expirer->is_done && expirer->name.node == node;
+	bool was_last = ends && cached_names_done(expirer->options.names, &expirer->name);
+	expirer->is_done |= ends;
+	pthread_mutex_unlock(&expirer->mutex);
+	if (was_last)
+		expirer->options.ended(expirer->options.argument);
+}
+
+void expirer_review(struct expirer *expirer)
+{
+	pthread_mutex_lock(&expirer->mutex);
+	uint64_t node = expirer->step != EXPIRER_IDLE ? expirer->name.node : 0;
+	pthread_mutex_unlock(&expirer->mutex);
+	if (node != 0 && expirer_is_forgotten(expirer, node))
+		expirer_finish(expirer, node);
+}
+
+/* Returns the step before. */
+static enum expirer_step expirer_move(struct expirer *expirer, enum expirer_step step, const struct cached_name *name)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&expirer->mutex);
+	enum expirer_step before = expirer->step;
+	expirer->step = step;
+	expirer->name = *name;
+	expirer->is_done &= step != EXPIRER_SENT;
+	return before;
+}
+
+static enum err expirer_ask(struct expirer *expirer, const struct cached_name *name, int *ret_error)
+{
+	struct helper_call call = {.kind = HELPER_EXPIRE,
+	                           .at = {.directory = name->directory, .path = "", .name = name->name},
+	                           .to = {.path = "", .name = ""}};
+	return helper_process_ask(&expirer->helper, &call, ret_error);
+}
+
+/* ERR_BUSY: the name has to be tried again. */
+static enum err expirer_expire(struct expirer *expirer, const struct cached_name *name)
+{
+	int error = 0;
+	expirer_move(expirer, EXPIRER_SENT, name);
+	bool is_done = expirer_is_forgotten(expirer, name->node);
+	if (!is_done)
+		expirer->options.begins(expirer->options.argument, name->directory);
+	enum err err = is_done ? ERR_OK : expirer_ask(expirer, name, &error);
+	enum expirer_step step = expirer_move(expirer, EXPIRER_WALKS, name);
+	/* ESTALE without a request: the kernel does not have the directory any more. */
+	is_done |= err == ERR_OK && (step == EXPIRER_REACHED || (step == EXPIRER_SENT && error == ESTALE));
+	if (is_done)
+		expirer_finish(expirer, name->node);
+	expirer_move(expirer, EXPIRER_IDLE, &(struct cached_name){0});
+	return err == ERR_OK && !is_done ? ERR_BUSY : err;
+}
+
+/* The first call shows whether the helper holds our mount, and may open directories by their handles. */
+static bool expirer_begin(struct expirer *expirer)
+{
+	const struct cached_name root = {.directory = NODE_ID_ROOT, .name = CACHED_NAME_SELF};
+	int error = 0;
+	enum err err = helper_process_start(&expirer->helper, expirer->options.mount_point);
+	expirer_move(expirer, EXPIRER_SENT, &root);
+	expirer->options.begins(expirer->options.argument, NODE_ID_ROOT);
+	if (err == ERR_OK)
+		err = expirer_ask(expirer, &root, &error);
+	bool works = expirer_move(expirer, EXPIRER_IDLE, &(struct cached_name){0}) == EXPIRER_REACHED && err == ERR_OK;
+	if (!works && err != ERR_STOPPED)
+		log_warn(
+		    "kernel_cache_off",
+		    "mount=%s reason=\"%s\" consequence=\"each stat and open asks the daemon, which is slower\" "
+		    "remedy=\"allow system calls and capabilities as in etcfsd.service, and mount nothing over the "
+		    "mount\"",
+		    expirer->options.mount_point, error != 0 ? strerror(error) : "the helper does not reach the mount");
+	return works;
+}
+
+/* False: the thread ends. Names that are still cached then expire by their time. */
+static bool expirer_serve(struct expirer *expirer)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct cached_name name;
+	if (!cached_names_next(expirer->options.names, clock_steady_ms(), &arena, &name))
+		return cached_names_sleep(expirer->options.names);
+	enum err err = expirer_expire(expirer, &name);
+	if (err == ERR_BUSY)
+		return poll(&(struct pollfd){.fd = expirer->stop, .events = POLLIN}, 1, EXPIRER_AGAIN_MS) <= 0;
+	if (err != ERR_CLOSED)
+		return err == ERR_OK;
+	atomic_store(&expirer->works, false);
+	int status = helper_process_end(&expirer->helper);
+	if (WIFEXITED(status) && WEXITSTATUS(status) == HELPER_EXIT_UNMOUNTED)
+		return false;
+	log_warn("names_helper_ended", "mount=%s status=%d", expirer->options.mount_point, status);
+	atomic_store(&expirer->works, expirer_begin(expirer));
+	return expirer_works(expirer);
+}
+
+static void *expirer_run(void *argument)
+{
+	struct expirer *expirer = argument;
+	role_take(&role_fuse);
+	atomic_store(&expirer->works, expirer_begin(expirer));
+	while (expirer_works(expirer) && expirer_serve(expirer)) {
+	}
+	atomic_store(&expirer->works, false);
+	helper_process_end(&expirer->helper);
+	return NULL;
+}
+
+bool expirer_works(struct expirer *expirer)
+{
+	return atomic_load(&expirer->works);
+}
+
+struct expirer *expirer_new(const struct expirer_options *options)
+{
+	struct expirer *expirer = memory_new(sizeof *expirer);
+	expirer->options = *options;
+	expirer->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	check(expirer->stop >= 0);
+	expirer->helper = (struct helper_process){.socket = -1, .stop = expirer->stop};
+	pthread_mutex_init(&expirer->mutex, NULL);
+	return expirer;
+}
+
+enum err expirer_start(struct expirer *expirer)
+{
+	int failed = pthread_create(&expirer->thread, NULL, expirer_run, expirer);
+	expirer->runs = failed == 0;
+	if (failed == 0)
+		return ERR_OK;
+	log_error("thread_failed", "name=expirer error=%s", strerror(failed));
+	return err_from_errno(failed);
+}
+
+void expirer_stop(struct expirer *expirer)
+{
+	const uint64_t one = 1;
+	cached_names_stop(expirer->options.names);
+	if (!expirer->runs)
+		return;
+	check(write(expirer->stop, &one, sizeof one) == (ssize_t)sizeof one);
+	pthread_join(expirer->thread, NULL);
+	expirer->runs = false;
+}
+
+void expirer_free(struct expirer *expirer)
+{
+	check(!expirer->runs);
+	close(expirer->stop);
+	pthread_mutex_destroy(&expirer->mutex);
+	free(expirer);
+}

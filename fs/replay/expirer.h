@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Makes the kernel forget cached names (fs/node/cached_names.h), without taking the lock of their directory. A program
+ * can hold that lock while it waits for the directory's attributes, and these wait for the names. So neither
+ * FUSE_NOTIFY_INVAL_ENTRY nor the replay can do this: both need the lock.
+ *
+ * A second helper opens the name with O_PATH, and the kernel asks for the directory's attributes. The answer is ESTALE.
+ * So the kernel walks again with LOOKUP_REVAL, and asks for the name although it is cached, with no lock held (Linux:
+ * do_filp_open(), fuse_dentry_revalidate()). The answer is the OLD node, valid for no time. When the call returns, the
+ * name has expired. Mounts on it and working directories below it stay, and no program sees ESTALE.
+ *
+ * If the kernel has dropped the name by itself, the helper does wait for the lock. See expirer_review().
+ */
+#pragma once
+
+#include "fs/node/node.h"
+#include "fs/replay/fuse.h"
+
+struct expirer_options {
+	const char *mount_point; /* lent */
+	struct node_table *nodes;
+	struct cached_names *names;
+	/* As in replay_options. */
+	enum err (*attributes)(void *argument, struct node *node, struct stat *ret_stat);
+	/* The kernel must ask for the attributes of the directory again. */
+	void (*begins)(void *argument, uint64_t directory);
+	/* The last expiring name of a directory is done. */
+	void (*ended)(void *argument);
+	void *argument;
+};
+
+struct expirer;
+struct expirer *expirer_new(const struct expirer_options *options);
+/* Starts a thread and the helper, once the session is served. */
+enum err expirer_start(struct expirer *expirer) MUST_USE;
+/* Ends both, and the helper releases the mount. Call it while the session is still served. */
+void expirer_stop(struct expirer *expirer);
+void expirer_free(struct expirer *expirer);
+
+/* False: the kernel must not cache anything new. */
+bool expirer_works(struct expirer *expirer);
+/* Ends the helper's present name if the kernel has forgotten its node. Call it now and then. */
+void expirer_review(struct expirer *expirer);
+
+/* Each handler calls its function first. True: the request came from this helper, and has been answered. */
+bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id);
+bool expirer_lookup(struct expirer *expirer, fuse_req_t req);
+bool expirer_getxattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id);

@@ -1,0 +1,210 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""The kernel answers reads from its caches, and no answer is old. Only saves of what a node has read wait for it."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import time
+
+from lib import etcdctl
+from lib.cluster import Cluster, SteadyCluster
+from lib.harness import errno_of, expect, load, save, sh, until
+from lib.looks import Talk
+from lib.restarts import restart
+from lib.runner import Group, run_groups
+
+STEPS = int(os.environ.get("ETCFS_TEST_STEPS", "150"))
+SEED = int(os.environ.get("ETCFS_TEST_SEED", "1"))
+STEADY_WAIT_SECONDS = 6.25  # for a holder that does not answer, with the election timeout of a SteadyCluster
+
+# Locks the directories in the kernel again and again, with pauses in which their names are cached.
+WRITER = """
+import os, random, sys, time
+while True:
+    name = f"{sys.argv[1]}/{random.randrange(12)}/~{os.getpid()}"
+    os.mkdir(name)
+    os.stat(name)
+    os.rmdir(name)
+    time.sleep(random.random() / 10)
+"""
+
+
+def _is_cached(node, path):
+    return node.requests_for(os.stat, node / path, times=1000) < 0.1
+
+
+def _hold(node, path):
+    until(lambda: _is_cached(node, path), 20, f"the kernel of {node.name} answers stat of {path} by itself")
+
+
+def _make(node, path, text="old"):
+    os.makedirs((node / path).parent, exist_ok=True)
+    save(node / path, text)
+
+
+def _seconds(action, *arguments):
+    began = time.monotonic()
+    action(*arguments)
+    return time.monotonic() - began
+
+
+@contextlib.contextmanager
+def _stopped(node):
+    node.signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        node.signal(signal.SIGCONT)
+
+
+def stat_needs_no_request_on_any_node(cluster):
+    _make(cluster[1], "deep/er/file")
+    for node in cluster:
+        _hold(node, "deep/er/file")
+
+
+def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster):
+    n1, _, reader = cluster
+    _make(n1, "nginx/conf")
+    for key in ("/registry/nodes/a", "/registry/pods/a", "/service/one/config"):
+        etcdctl.put(n1, key, b"v")
+    lease = etcdctl.ask(n1, "lease", "grant", "60")["ID"]
+    _hold(reader, "nginx/conf")
+    with _stopped(reader):
+        began = time.monotonic()
+        etcdctl.put(n1, "/registry/pods/new/b", b"v")
+        etcdctl.put(n1, "/service/one/leader", b"v", f"--lease={lease:x}")
+        etcdctl.run(n1, "lease", "revoke", f"{lease:x}")
+        etcdctl.run(n1, "del", "--prefix", "/registry/pods/")
+        others = time.monotonic() - began
+        first = _seconds(save, n1 / "nginx/conf", "new")
+        second = _seconds(save, n1 / "nginx/conf", "newer")
+    expect(first > max(others, second), f"the first save waits {first:.1f} s, the second {second:.1f} s, and other "
+                                        f"changes {others:.1f} s")
+    expect(load(reader / "nginx/conf") == "newer", "the node shows the saves when it goes on")
+
+
+def a_node_that_stops_or_restarts_in_place_holds_up_nobody(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "clean/conf")
+    for end in (restart, lambda node: node.stop()):
+        _hold(reader, "clean/conf")
+        end(reader)
+        seconds = _seconds(os.rename, n1 / "clean/conf", n1 / "clean/moved")
+        expect(seconds < STEADY_WAIT_SECONDS / 2, f"the rename waits {seconds:.1f} s")
+        reader.ensure_running()
+        expect(not os.path.exists(reader / "clean/conf"), "the old name is gone")
+        os.rename(n1 / "clean/moved", n1 / "clean/conf")
+
+
+def mounts_and_working_directories_stay_when_names_expire(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "stay/here/file")
+    os.mkdir(n1 / "stay/point")
+    sh(f"mount -t tmpfs tmpfs '{reader / 'stay/point'}'")
+    try:
+        save(reader / "stay/point/mark", "mounted")
+        with contextlib.chdir(reader / "stay/here"):
+            _hold(reader, "stay/here/file")
+            os.chmod(n1 / "stay/point", 0o700)
+            os.chmod(n1 / "stay/here", 0o700)
+            expect(load(reader / "stay/point/mark") == "mounted", "the mount stays")
+            expect(os.getcwd() == str(reader / "stay/here") and load("file") == "old", "the working directory stays")
+    finally:
+        sh(f"umount '{reader / 'stay/point'}'", status=None)
+
+
+def a_helper_that_was_killed_is_replaced(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "killed/file")
+    _hold(reader, "killed/file")
+    os.kill(reader.helpers("etcfs-names")[0], signal.SIGKILL)
+    os.unlink(n1 / "killed/file")
+    expect(not os.path.exists(reader / "killed/file"), "the name is gone")
+    _make(n1, "killed/file")
+    _hold(reader, "killed/file")
+
+
+def a_key_that_becomes_a_directory_is_seen_at_once(cluster):
+    n1, reader, _ = cluster
+    etcdctl.put(n1, "/keys/name", b"v")
+    _hold(reader, "keys/name")
+    etcdctl.put(n1, "/keys/name/below", b"v")
+    _hold(reader, "keys/name/below")
+    etcdctl.run(n1, "del", "/keys/name/below")
+    expect(os.path.isfile(reader / "keys/name"), "the directory has ended with its last key")
+
+
+def _talk(cluster, name):
+    return Talk(cluster.nodes, cluster.folder / "local", name, SEED)
+
+
+def no_answer_is_old(cluster):
+    with _talk(cluster, "plain") as talk:
+        for _ in range(STEPS):
+            talk.step()
+    print(f"{talk.checks} checks")
+
+
+def no_answer_is_old_beside_local_writers(cluster):
+    with _talk(cluster, "busy") as talk:
+        writers = [subprocess.Popen([sys.executable, "-c", WRITER, node / "busy"]) for node in [*cluster, *cluster]]
+        try:
+            for _ in range(STEPS):
+                talk.step()
+            expect(all(writer.poll() is None for writer in writers), "no writer has got an error")
+        finally:
+            for writer in writers:
+                writer.kill()
+                writer.wait()
+    print(f"{talk.checks} checks")
+
+
+def no_answer_is_old_after_restarts_in_place_and_changes_of_leader(cluster):
+    with _talk(cluster, "moving") as talk:
+        for step in range(STEPS):
+            talk.step()
+            if step % 30 == 14:
+                restart(talk.chance.choice(cluster.nodes))
+            elif step % 30 == 29:
+                cluster[1].etcfs("member", "leader", talk.chance.choice(cluster.followers()).name)
+    print(f"{talk.checks} checks")
+
+
+def no_answer_is_old_after_a_node_was_stopped(cluster):
+    with _talk(cluster, "stopped") as talk:
+        for step in range(STEPS):
+            talk.step((lambda other: _stopped(cluster.nodes[other])) if step % 40 == 39 else contextlib.nullcontext)
+    print(f"{talk.checks} checks")
+
+
+def without_a_quorum_nothing_is_shown_from_the_caches(cluster):
+    n1, n2, reader = cluster
+    _make(n1, "top")
+    _hold(reader, "top")
+    with _stopped(n1), _stopped(n2):
+        until(lambda: errno_of(os.stat, reader / "top") != 0, 5, "stat fails when the lease has ended")
+        expect(load(reader / ".etcfs/health"), "the root still leads to .etcfs/")
+    reader.wait_ready()
+
+
+def with_leases_off_a_node_caches_nothing(cluster):
+    node = cluster[1]
+    _make(node, "off/file")
+    expect(not _is_cached(node, "off/file") and not _is_cached(node, "off/file"), "the kernel asks for each stat")
+    expect(not node.helpers("etcfs-names"), "there is no helper for names")
+
+
+if __name__ == "__main__":
+    run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node,
+                     a_node_that_stops_or_restarts_in_place_holds_up_nobody,
+                     mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,
+                     a_key_that_becomes_a_directory_is_seen_at_once,
+                     only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
+               Group(Cluster(3), no_answer_is_old, no_answer_is_old_beside_local_writers,
+                     no_answer_is_old_after_restarts_in_place_and_changes_of_leader,
+                     without_a_quorum_nothing_is_shown_from_the_caches, no_answer_is_old_after_a_node_was_stopped),
+               Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"])
