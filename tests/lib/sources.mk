@@ -22,6 +22,7 @@ EXTRA_DIST += \
 	tests/lib/former.py \
 	tests/lib/harness.py \
 	tests/lib/ledger.py \
+	tests/lib/looks.py \
 	tests/lib/recorder.py \
 	tests/lib/restarts.py \
 	tests/lib/runner.py \

@@ -170,7 +170,7 @@ def no_answer_is_old_after_restarts_in_place_and_changes_of_leader(cluster):
             if step % 30 == 14:
                 restart(talk.chance.choice(cluster.nodes))
             elif step % 30 == 29:
-                cluster[1].etcfs("member", "leader", talk.chance.choice(cluster.followers()).name)
+                cluster[1].etcfs("leader", "move", talk.chance.choice(cluster.followers()).name)
     print(f"{talk.checks} checks")
 
 

@@ -2,6 +2,7 @@
 FS_TEST_GROUND = libsolo.a libstore.a libbase.a $(UNIT_LIBS) $(FUSE3_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 FS_TEST_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 FS_QUICK_TESTS = \
+	tests/unit/fs/node/test_cached_names \
 	tests/unit/fs/node/test_listing \
 	tests/unit/fs/node/test_node \
 	tests/unit/fs/node/test_node_replaced \
@@ -16,6 +17,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/call/test_errno \
 	tests/unit/fs/call/test_inbox \
 	tests/unit/fs/call/test_last_nodes \
+	tests/unit/fs/call/test_timed_reply \
 	tests/unit/fs/call/test_writing \
 	tests/unit/fs/stage/test_working_copy \
 	tests/unit/fs/stage/test_page_copies \
@@ -35,6 +37,7 @@ check_PROGRAMS += $(FS_QUICK_TESTS) $(FS_TESTS)
 QUICK_TESTS += $(FS_QUICK_TESTS)
 TESTS += $(FS_TESTS)
 
+tests_unit_fs_node_test_cached_names_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_listing_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_node_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_node_replaced_LDADD = tests/unit/store/libfixture.a $(FS_NODE_LIBS) $(FS_TEST_GROUND)
@@ -60,6 +63,9 @@ tests_unit_fs_call_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_inbox_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_last_nodes_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_call_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_call_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
+tests_unit_fs_call_test_timed_reply_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_writing_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_writing_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The test takes the place of libfuse, and is held up at each step of an answer. */
+#include "fs/call/timed_reply.h"
+
+#include <poll.h>
+
+#include <linux/fuse.h>
+
+#include "base/clock.h"
+#include "tests/unit/unit.h"
+
+enum { SOON_MS = 50, LATE_MS = 3600 * 1000 };
+
+static enum { NOWHERE, BEFORE_THE_GUARD, BEFORE_THE_WRITE } held_up;
+static uint64_t until_ns, valid_ns;
+
+static void wait_past_the_end(void)
+{
+	while (clock_steady_ns() < until_ns + SOON_MS * CLOCK_NS_PER_MS)
+		poll(NULL, 0, 1);
+}
+
+int __wrap_fuse_reply_attr(fuse_req_t req, const struct stat *stat, double seconds);
+int __wrap_fuse_reply_attr(fuse_req_t req, const struct stat *stat, double seconds)
+{
+	uint64_t ns = (uint64_t)(seconds * CLOCK_NS_PER_S);
+	struct fuse_attr_out out = {.attr_valid = ns / CLOCK_NS_PER_S,
+	                            .attr_valid_nsec = (uint32_t)(ns % CLOCK_NS_PER_S)};
+	const struct iovec iov[2] = {{0}, {&out, sizeof out}};
+	if (held_up == BEFORE_THE_GUARD)
+		wait_past_the_end();
+	timed_reply_guard(iov, 2);
+	if (held_up == BEFORE_THE_WRITE)
+		wait_past_the_end();
+	valid_ns = out.attr_valid * CLOCK_NS_PER_S + out.attr_valid_nsec;
+	timed_reply_written();
+	return 0;
+}
+
+static uint64_t answered_ms(uint64_t for_ms)
+{
+	until_ns = clock_steady_ns() + for_ms * CLOCK_NS_PER_MS;
+	timed_reply_attr(NULL, &(struct stat){0}, until_ns);
+	return valid_ns / CLOCK_NS_PER_MS;
+}
+
+static void an_answer_that_is_written_too_late_is_valid_for_no_time(void **state)
+{
+	held_up = BEFORE_THE_GUARD;
+	assert_int_equal(answered_ms(SOON_MS), 0);
+	held_up = BEFORE_THE_WRITE;
+	assert_int_equal(answered_ms(SOON_MS), 0);
+	held_up = NOWHERE;
+	assert_in_range(answered_ms(LATE_MS), LATE_MS / 2, LATE_MS);
+	assert_int_equal(answered_ms(0), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(an_answer_that_is_written_too_late_is_valid_for_no_time)};
+	return UNIT_RUN(tests);
+}

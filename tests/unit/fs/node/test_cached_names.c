@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/node/cached_names.h"
+
+#include "tests/unit/unit.h"
+
+enum { DIRECTORY = 5, OTHER = 6, NODE = 70, THREAD = 1234 };
+
+static struct cached_names *names;
+static struct arena arena;
+static uint64_t now_ms;
+
+static int setup(void **state)
+{
+	names = cached_names_new();
+	arena_init(&arena);
+	now_ms = 5000;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	cached_names_free(names);
+	arena_fini(&arena);
+	return 0;
+}
+
+static bool offer(uint64_t directory, const char *name, uint64_t node, int32_t thread)
+{
+	return cached_names_add(names, &(struct cached_name){.directory = directory, .node = node, .name = name},
+	                        thread, now_ms);
+}
+
+/* The kernel takes the answer. */
+static bool add(uint64_t directory, const char *name, uint64_t node)
+{
+	bool added = offer(directory, name, node, THREAD);
+	cached_names_heard(names, THREAD);
+	return added;
+}
+
+/* Expires the next name, and returns it; "": there is none. */
+static const char *next(void)
+{
+	struct cached_name name;
+	if (!cached_names_next(names, now_ms, &arena, &name))
+		return "";
+	cached_names_done(names, &name);
+	return name.name;
+}
+
+static size_t doubted(struct cached_name **ret_names)
+{
+	return cached_names_doubted(names, DIRECTORY, &arena, ret_names);
+}
+
+static void a_name_is_known_until_it_has_expired(void **state)
+{
+	struct cached_name name;
+	assert_true(add(DIRECTORY, "a", NODE));
+	assert_true(add(DIRECTORY, "b", NODE + 1));
+	assert_int_equal(cached_names_expire(names, OTHER, "a"), 0);
+	assert_int_equal(cached_names_expire(names, DIRECTORY, "a"), NODE);
+	assert_int_equal(cached_names_expire(names, DIRECTORY, "b"), NODE + 1);
+	assert_true(cached_names_next(names, now_ms, &arena, &name));
+	assert_false(cached_names_done(names, &name));
+	assert_false(cached_names_await(names, DIRECTORY, 0));
+	assert_true(cached_names_next(names, now_ms, &arena, &name));
+	assert_true(cached_names_done(names, &name));
+	assert_true(cached_names_await(names, DIRECTORY, 0));
+	assert_int_equal(cached_names_expire(names, DIRECTORY, "a"), 0);
+}
+
+static void a_name_expires_only_after_its_answer_was_taken(void **state)
+{
+	assert_true(offer(DIRECTORY, "a", NODE, THREAD));
+	assert_true(offer(OTHER, "b", NODE + 1, THREAD + 1));
+	cached_names_expire(names, DIRECTORY, "a");
+	cached_names_expire(names, OTHER, "b");
+	cached_names_heard(names, THREAD + CACHED_NAMES_THREADS);
+	assert_true(cached_names_are_under_way(names, NODE, now_ms));
+	assert_string_equal(next(), "");
+	cached_names_heard(names, THREAD + 1);
+	assert_string_equal(next(), "b");
+	now_ms += CACHED_NAMES_TAKE_MS - 1;
+	assert_string_equal(next(), "");
+	now_ms++;
+	assert_false(cached_names_are_under_way(names, NODE, now_ms));
+	assert_string_equal(next(), "a");
+}
+
+static void no_name_is_cached_whose_answer_could_not_be_followed(void **state)
+{
+	assert_false(offer(DIRECTORY, "a", NODE, 0));
+	assert_true(offer(DIRECTORY, "a", NODE, THREAD));
+	assert_false(offer(DIRECTORY, "a", NODE, THREAD + 1));
+	assert_false(offer(DIRECTORY, "b", NODE + 1, THREAD + CACHED_NAMES_THREADS));
+	cached_names_heard(names, THREAD);
+	assert_false(offer(DIRECTORY, "a", NODE + 1, THREAD + 1));
+	assert_true(offer(DIRECTORY, "a", NODE, THREAD + 1));
+}
+
+static void a_directory_that_is_being_changed_gets_no_names(void **state)
+{
+	assert_true(add(DIRECTORY, "a", NODE));
+	cached_names_pin(names, DIRECTORY);
+	cached_names_expire(names, DIRECTORY, "a");
+	assert_string_equal(next(), "a");
+	assert_false(add(DIRECTORY, "a", NODE));
+	cached_names_unpin(names, DIRECTORY);
+	cached_names_expire_self(names, DIRECTORY, now_ms);
+	assert_false(add(DIRECTORY, "a", NODE));
+	assert_true(add(OTHER, "a", NODE + 1));
+	assert_string_equal(next(), CACHED_NAME_SELF);
+	assert_true(add(DIRECTORY, "a", NODE));
+}
+
+static void a_doubt_is_ended_only_by_a_state_that_is_as_new(void **state)
+{
+	struct cached_name *found = NULL;
+	assert_true(add(DIRECTORY, "a", NODE));
+	assert_true(add(DIRECTORY, "b", NODE + 1));
+	cached_names_doubt(names, DIRECTORY, BYTES_LITERAL("a"), 8);
+	cached_names_doubt(names, DIRECTORY, BYTES_LITERAL("c"), 8);
+	assert_int_equal(doubted(&found), 1);
+	assert_string_equal(found->name, "a");
+	cached_names_confirm(names, found, 7);
+	assert_int_equal(doubted(&found), 1);
+	cached_names_confirm(names, found, 8);
+	assert_int_equal(doubted(&found), 0);
+	cached_names_doubt_all(names, 9);
+	assert_int_equal(doubted(&found), 2);
+	cached_names_expire_in(names, DIRECTORY);
+	cached_names_confirm(names, found, 9);
+	assert_string_not_equal(next(), "");
+	assert_string_not_equal(next(), "");
+}
+
+static void names_are_bounded_and_end_by_their_time(void **state)
+{
+	for (int i = 0; i < CACHED_NAMES_MAX; i++)
+		assert_true(add(DIRECTORY, arena_format(&arena, "%d", i), NODE + (uint64_t)i));
+	assert_false(add(OTHER, "a", 1));
+	cached_names_expire(names, DIRECTORY, "0");
+	cached_names_sweep(names, now_ms += CACHED_NAMES_MS + CACHED_NAMES_TAKE_MS);
+	assert_false(add(OTHER, "a", 1));
+	cached_names_sweep(names, ++now_ms);
+	assert_false(cached_names_are_expiring(names, DIRECTORY));
+	assert_true(add(OTHER, "a", 1));
+}
+
+static void at_the_end_the_names_expire_one_by_one(void **state)
+{
+	assert_true(add(DIRECTORY, "a", NODE));
+	assert_true(add(OTHER, "b", NODE + 1));
+	assert_int_equal(cached_names_close(names), DIRECTORY);
+	assert_false(cached_names_are_expiring(names, OTHER));
+	assert_string_equal(next(), "a");
+	assert_false(add(DIRECTORY, "a", NODE));
+	assert_int_equal(cached_names_close(names), OTHER);
+	assert_int_equal(cached_names_close(names), OTHER);
+	assert_string_equal(next(), "b");
+	assert_int_equal(cached_names_close(names), 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(a_name_is_known_until_it_has_expired),
+	    TEST(a_name_expires_only_after_its_answer_was_taken),
+	    TEST(no_name_is_cached_whose_answer_could_not_be_followed),
+	    TEST(a_directory_that_is_being_changed_gets_no_names),
+	    TEST(a_doubt_is_ended_only_by_a_state_that_is_as_new),
+	    TEST(names_are_bounded_and_end_by_their_time),
+	    TEST(at_the_end_the_names_expire_one_by_one),
+	};
+	return UNIT_RUN(tests);
+}
