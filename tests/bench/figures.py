@@ -14,7 +14,7 @@ from lib.harness import BUILDDIR, children, expect, sh
 
 LONG_SECONDS = 600
 CACHE_SECONDS = 1.2  # caches of one second have expired then
-OUTDATED_SECONDS = 2  # with --reads=open, opens are slower for this long after a change (docs/internals/decisions/0033)
+OUTDATED_SECONDS = 2  # reads are slower for less than this after a change
 IDLE_SECONDS, IDLE_SHARE, IDLE_LOOKS_MAX = 0.1, 0.25, 100
 
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""With --reads=open the kernel caches names and attributes. Programs open the newest files all the same.
+"""--reads=open is still accepted, and programs open the newest files with it.
 
-The helper of the reading node is stopped, so nothing but the checks of `open` corrects the kernel's caches.
+The replay of the reading node is stopped, so it does not correct the kernel's caches.
 """
 
 import errno

@@ -307,11 +307,13 @@ static char *printed_by(void (*print)(FILE *file))
 	return text;
 }
 
-static void the_help_names_every_flag(void **state)
+static void the_help_names_every_flag_but_the_former_ones(void **state)
 {
 	char *text = printed_by(option_print_help_all);
-	for (enum option option = 0; option < OPTION_COUNT; option++)
-		assert_non_null(strstr(text, option_flag(option)));
+	for (enum option option = 0; option < OPTION_COUNT; option++) {
+		bool is_former = option == OPTION_SHARE_LEASE || option == OPTION_REUSE_DIRECTORY_ATTRIBUTES;
+		assert_int_equal(strstr(text, option_flag(option)) == NULL, is_former);
+	}
 	free(text);
 }
 
@@ -324,7 +326,7 @@ static void the_short_help_fits_a_screen(void **state)
 	assert_in_range(count, 15, 23);
 	assert_non_null(strstr(text, "\n  --mount DIR "));
 	assert_non_null(strstr(text, "--help-all"));
-	assert_null(strstr(text, "--reuse-directory-attributes"));
+	assert_null(strstr(text, "--read-leases"));
 	free(text);
 }
 
@@ -364,7 +366,7 @@ int main(void)
 	    CASE(a_file_that_is_not_one_is_refused),
 	    CASE(help_is_given_however_wrong_the_rest_is),
 	    CASE(the_whole_help_is_given_however_wrong_the_rest_is),
-	    CASE(the_help_names_every_flag),
+	    CASE(the_help_names_every_flag_but_the_former_ones),
 	    CASE(the_short_help_fits_a_screen),
 	    CASE(the_first_line_of_each_help_is_a_sentence),
 	};
