@@ -114,9 +114,9 @@ enum err replica_barrier(struct replica *replica, uint64_t deadline_ns, replica_
                          bool *ret_pending) MUST_USE;
 enum err replica_barrier_wait(struct replica *replica, uint64_t deadline_ns) MUST_USE;
 
-/* Until when (clock_steady_ns) a view at this index or later shows the present state of the directory, whose key ends in '/': itself, the
- * names in it, and the records of the files in it that are not linked. 0: the caller needs a barrier, and this node
- * asks for a read lease with it. The time is void after `recalled`. ON_ANY_THREAD */
+/* Until when (clock_steady_ns) a view at this index or later shows the present state of the directory, whose key ends
+ * in '/': itself, the names in it, and their records unless they are linked. 0: the caller needs a barrier, and this
+ * node asks for a read lease with it. The time is void after `recalled`. ON_ANY_THREAD */
 uint64_t replica_read_lease(struct replica *replica, struct bytes directory, uint64_t index);
 /* A cache that answers reads until the times that replica_read_lease() has returned. */
 struct replica_cache {

@@ -3,8 +3,8 @@
  * Linearizable reads from the kernel's caches.
  *
  * With default_permissions, each step of a walk checks the attributes of the directory before it uses a cached name. So
- * only those need the short life of a read lease (replica_read_lease()). What is behind them is cached for long, and is
- * corrected before the kernel gets the directory's attributes again.
+ * only those need the short life of a read lease (replica_read_lease()). The names and files behind them are cached for long,
+ * and are corrected before the kernel gets the directory's attributes again.
  *
  *   attributes of a directory, or of a file that is open or just was      until the lease ends
  *   names, and attributes of other files                                  CACHED_NAMES_MS
@@ -29,8 +29,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
-#include "fs/replay/fuse.h"
 #include "store/kv.h"
 
 struct call;
@@ -46,7 +46,7 @@ enum {
 	CACHE_HELD_MS = 1500,
 };
 
-/* What a read lease may cover of a call's first node. */
+/* The lease that may cover a call's first node. */
 struct cache_cover {
 	struct bytes directory; /* empty: nothing; in the call's arena */
 	uint64_t index;         /* of the view that showed the node there */

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/uio.h>
 
-#include "fs/replay/fuse.h"
+#include "fs/replay/replay.h"
 
 void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns);
 /* Call it with each message to the kernel, just before it is written. */

@@ -96,7 +96,7 @@ void node_count_lookup(struct node_table *table, struct node *node);
 void node_forget(struct node_table *table, uint64_t id, uint64_t count);
 /* The kernel is told the node's attributes now, for a program. */
 void node_set_asked(struct node *node);
-/* What the kernel has of the node: see fs/call/cache.h. */
+/* The state of the node in the caches of the kernel: see fs/call/cache.h. */
 struct node_cached {
 	_Atomic uint64_t permissions; /* a hash; 0: unknown */
 	_Atomic uint64_t opened_ms;   /* steady clock: when a program last opened the file */

@@ -30,14 +30,14 @@ struct footprint {
 	size_t count;
 };
 
-/* What is known of the entries up to the end of the log. */
+/* The known effects of the entries up to the end of the log. */
 struct footprints;
 struct footprints *footprints_new(void);
 void footprints_free(struct footprints *footprints);
 void footprints_clear(struct footprints *footprints);
 
 /* The command will be appended at this index. Since footprints_clear(), each earlier command that the view does not
- * show must have been added. What cannot be decoded or read counts as a change of all keys. The result is in the arena,
+ * show must have been added. A command that cannot be decoded or judged counts as a change of all keys. The result is in the arena,
  * and borrows from `command`. */
 struct footprint footprints_add(struct footprints *footprints, struct kv_view *view, struct bytes command,
                                 uint64_t index, struct arena *arena);

@@ -13,7 +13,9 @@
  *     holding_give_up()    <── recall ──    grants_next_recall()
  *                           ── return ──>   grants_returned(); the proposal is appended
  *
- * A lease covers the directory itself, the names in it, and the records of the files and directories in it. It covers neither what is in its subdirectories, nor the record of a file with several names, which a put to another name changes.
+ * A lease covers the directory itself, the names in it, and the records of the files and directories in it. It covers
+ * neither the content of its subdirectories, nor the record of a file with several names, which a put to another name
+ * changes.
  *
  * Messages may be lost, repeated, reordered and late. This layer has no threads, clocks or sockets.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the leader and the holders of read leases agree on. All members have the same election timeout. */
+/* The terms of read leases, for the leader and the holders. All members have the same election timeout. */
 #pragma once
 
 #include <stddef.h>

@@ -44,6 +44,7 @@ def random_change(chance):
     """Its description, and a function that makes it in a directory."""
     name, other, text = chance.choice(NAMES), chance.choice(NAMES), "x" * chance.randrange(1, 2000)
     mode, rights = chance.choice((0o700, 0o755)), chance.choice((0, 5))
+    entries = _list_for_nobody(rights)
     changes = {
         f"save {name}": lambda folder: save(_refuse_links(folder / name), text),
         "save held": lambda folder: save(folder / "held", text),
@@ -56,8 +57,8 @@ def random_change(chance):
         f"symlink {name}": lambda folder: os.symlink("held", folder / name),
         f"chmod {mode:o} {name}": lambda folder: os.chmod(_refuse_links(folder / name), mode),
         f"chmod {mode:o} .": lambda folder: os.chmod(folder, mode),
-        f"list {rights} {name}": lambda folder: os.setxattr(_refuse_links(folder / name), LIST, _list_for_nobody(rights)),
-        f"list {rights} .": lambda folder: os.setxattr(folder, LIST, _list_for_nobody(rights)),
+        f"list {rights} {name}": lambda folder: os.setxattr(_refuse_links(folder / name), LIST, entries),
+        f"list {rights} .": lambda folder: os.setxattr(folder, LIST, entries),
     }
     return chance.choice(list(changes.items()))
 
@@ -76,7 +77,7 @@ def _facts(found):
 
 
 class Eyes:
-    """What a program sees of one directory. It keeps the directory and one file open."""
+    """A program that looks at one directory. It keeps the directory and one file open."""
 
     def __init__(self, folder):
         self.folder = folder

@@ -4,7 +4,7 @@
  * that the replica has named, unless it is recalled, and it outlives a daemon that is killed. Clocks of followers stop.
  *
  *  1. A read under a lease shows the directory as the most advanced node has applied it.
- *  2. The one exception is the documented one: the reader's clock has stopped, and another leader was elected meanwhile.
+ *  2. The one exception is the documented one: the reader's clock has stopped, and another member leads by now.
  */
 #pragma once
 

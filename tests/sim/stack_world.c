@@ -18,7 +18,7 @@ enum { WORLD_LINE_BYTES = 4096 };
 
 struct clock {
 	uint64_t rate_ppm, offset_us, paused_until_us;
-	uint64_t stopped_us, stopped_until_us; /* how long it has stood still by the end of its last stop */
+	uint64_t stopped_us, stopped_until_us; /* the sum of its stops, and the end of the last one */
 	int64_t wall_ns;
 };
 

@@ -56,7 +56,7 @@ uint64_t world_us_of(unsigned node, uint64_t steady_ns); /* when the node's cloc
 void world_clock_new(unsigned node);                     /* sets a new offset, because the machine was started */
 void world_clock_jump(unsigned node, int64_t wall_ns);
 void world_pause(unsigned node, uint64_t for_us); /* 0: ends the pause */
-void world_stop(unsigned node, uint64_t for_us);  /* a pause in which the steady clock stands still */
+void world_stop(unsigned node, uint64_t for_us);  /* a pause in which the steady clock stops, too */
 
 /* ---- events ---- */
 void world_plan(enum world_event kind, unsigned node, uint64_t in_us, uint64_t number, void *data);
