@@ -3,8 +3,8 @@
  * Linearizable reads from the kernel's caches.
  *
  * With default_permissions, each step of a walk checks the attributes of the directory before it uses a cached name. So
- * only those need the short life of a read lease (replica_read_lease()). The names and files behind them are cached for long,
- * and are corrected before the kernel gets the directory's attributes again.
+ * only those need the short life of a read lease (replica_read_lease()). The names and files behind them are cached for
+ * long, and are corrected before the kernel gets the directory's attributes again.
  *
  *   attributes of a directory, or of a file that is open or just was      until the lease ends
  *   names, and attributes of other files                                  CACHED_NAMES_MS

@@ -37,7 +37,7 @@ void footprints_free(struct footprints *footprints);
 void footprints_clear(struct footprints *footprints);
 
 /* The command will be appended at this index. Since footprints_clear(), each earlier command that the view does not
- * show must have been added. A command that cannot be decoded or judged counts as a change of all keys. The result is in the arena,
+ * show must have been added. One that cannot be judged counts as a change of all keys. The result is in the arena,
  * and borrows from `command`. */
 struct footprint footprints_add(struct footprints *footprints, struct kv_view *view, struct bytes command,
                                 uint64_t index, struct arena *arena);
