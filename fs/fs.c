@@ -504,14 +504,25 @@ static uint64_t fs_pause_until_ns(const struct fs *fs)
 	return clock_steady_ns() + (write_ms < half_ms ? write_ms : half_ms) * CLOCK_NS_PER_MS;
 }
 
+/* The next daemon would not correct what the kernel has cached. Programs are served meanwhile. */
+static bool fs_empty_cache(struct fs *fs)
+{
+	if (cache_empty(fs->cache, clock_steady_ns() + fs->options.takeover_timeout_ms / 4 * CLOCK_NS_PER_MS))
+		return true;
+	log_warn("mount_not_left",
+	         "mount=%s reason=\"the kernel has not forgotten its cached names in time\" consequence=\"programs "
+	         "must open their files again\" remedy=\"raise --takeover-timeout\"",
+	         fs->options.mount_point);
+	return false;
+}
+
 void fs_pause(struct fs *fs)
 {
-	uint64_t until_ns = fs_pause_until_ns(fs);
-	/* fusermount(1) controls a user's mount. The next daemon would not correct what the kernel has cached. */
-	if (geteuid() != 0 || fs_is_unmounted(fs) || !cache_empty(fs->cache, until_ns)) {
+	if (geteuid() != 0 || fs_is_unmounted(fs) || !fs_empty_cache(fs)) { /* fusermount(1) controls a user's mount */
 		fs_stop(fs);
 		return;
 	}
+	uint64_t until_ns = fs_pause_until_ns(fs);
 	cache_stop(fs->cache);
 	replay_pause(fs->replay, until_ns);
 	fs->is_paused = true;
@@ -535,6 +546,7 @@ void fs_close(struct fs *fs)
 	if (!fs)
 		return;
 	/* The replica has answered all calls that waited for it. */
+	cache_give_up(fs->cache);
 	check(atomic_load(&fs->calls) == 0);
 	if (!fs->options.stays_closed)
 		mountpoint_release(fs->options.mount_point, fs->mount_point_mode);

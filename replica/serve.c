@@ -230,11 +230,12 @@ static void replica_wait_led(void *argument, const struct replica_change_outcome
 }
 
 /* Without a transfer, the other members notice that the leader is gone only after an election timeout. Wait until
- * another member leads, at most for that long. */
+ * another member leads, at most for as long as a read lease can hold that up. */
 void replica_hand_over(struct replica *replica)
 {
+	const struct read_lease_times times = read_lease_times(replica->options.election_timeout_ms);
 	uint64_t began_ns = clock_steady_ns();
-	uint64_t deadline_ns = began_ns + replica->options.election_timeout_ms * CLOCK_NS_PER_MS;
+	uint64_t deadline_ns = began_ns + (times.wait_ms + times.pause_ms) * CLOCK_NS_PER_MS;
 	struct replica_wait wait;
 	if (atomic_load(&replica->shown.leader) != replica->identity.member)
 		return;

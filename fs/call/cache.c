@@ -263,14 +263,22 @@ static bool cache_hold(struct call *call, uint64_t directory, void (*resume)(str
 	return true;
 }
 
-/* Continues the calls whose names have expired. Those that have waited since before this time get the error. */
-static void cache_release(struct cache *cache, uint64_t before_ms, int error)
+/* 0: the call waits on. `stuck`: see CACHE_HELD_MS. */
+static int cache_overdue(const struct call *call, uint64_t now_ms, uint64_t stuck)
+{
+	if (now_ms < call->held.since_ms + CACHE_HELD_MS)
+		return 0;
+	return call->held.directory == stuck ? ESTALE : now_ms > call->deadline_ns / CLOCK_NS_PER_MS ? EIO : 0;
+}
+
+/* Continues the calls whose names have expired, and ends those that are overdue at this time. */
+static void cache_release(struct cache *cache, uint64_t now_ms, uint64_t stuck)
 {
 	struct call *ready = NULL, *overdue = NULL;
 	pthread_mutex_lock(&cache->mutex);
 	for (struct call **at = &cache->held, *call; (call = *at) != NULL;) {
 		bool waits = cached_names_are_expiring(cache->fs->names, call->held.directory);
-		if (waits && call->held.since_ms >= before_ms) {
+		if (waits && cache_overdue(call, now_ms, stuck) == 0) {
 			at = &call->next_waiter;
 			continue;
 		}
@@ -286,7 +294,7 @@ static void cache_release(struct cache *cache, uint64_t before_ms, int error)
 	}
 	for (struct call *next; overdue != NULL; overdue = next) {
 		next = overdue->next_waiter;
-		call_finish(overdue, error);
+		call_finish(overdue, cache_overdue(overdue, now_ms, stuck));
 	}
 }
 
@@ -392,8 +400,7 @@ void cache_review(struct cache *cache)
 	uint64_t now_ms = clock_steady_ms();
 	cache_drop_leased(cache, now_ms * CLOCK_NS_PER_MS);
 	cached_names_sweep(cache->fs->names, now_ms);
-	expirer_review(cache->fs->expirer);
-	cache_release(cache, now_ms > CACHE_HELD_MS ? now_ms - CACHE_HELD_MS : 0, ESTALE);
+	cache_release(cache, now_ms, expirer_review(cache->fs->expirer));
 }
 
 /* ---- start and end ---- */
@@ -439,7 +446,7 @@ void cache_stop(struct cache *cache)
 
 void cache_give_up(struct cache *cache)
 {
-	cache_release(cache, UINT64_MAX, EIO);
+	cache_release(cache, UINT64_MAX, 0);
 }
 
 void cache_free(struct cache *cache)

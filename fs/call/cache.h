@@ -41,8 +41,9 @@ struct object;
 enum {
 	/* A file that was opened in this time gets attributes as an open one does: it is likely to be opened again. */
 	CACHE_OPENED_MS = 1000,
-	/* A request that has waited so long for names gets ESTALE. Its caller may hold the lock that the expirer waits
-	 * for. It releases the lock then, and the kernel repeats the system call. */
+	/* A request that has waited so long in the directory that the helper is in gets ESTALE. Its caller may hold the
+	 * lock that the helper waits for. It releases the lock then, and the kernel repeats the system call. Other
+	 * requests wait until their deadline. */
 	CACHE_HELD_MS = 1500,
 };
 
@@ -60,7 +61,7 @@ enum err cache_start(struct cache *cache) MUST_USE;
 bool cache_empty(struct cache *cache, uint64_t until_ns);
 /* Call it while the session is still served. */
 void cache_stop(struct cache *cache);
-/* Answers the requests that still wait. Call it when no more come. */
+/* Answers the requests that still wait. Call it after cache_stop(), and again when the replica has stopped. */
 void cache_give_up(struct cache *cache);
 void cache_free(struct cache *cache);
 /* For the background thread. */

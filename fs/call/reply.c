@@ -68,6 +68,8 @@ void reply_lookup(struct call *call)
 	if (fs_has_leases(call->fs))
 		param.entry_timeout = cache_name_s(call);
 	reply_found(call, &param);
+	if (fs_has_leases(call->fs) && param.entry_timeout > 0)
+		cached_names_answered(call->fs->names, call->thread, param.ino);
 }
 
 void reply_attr(struct call *call, const struct stat *stat)

@@ -37,6 +37,8 @@ struct directory {
 struct taker {
 	_Atomic int32_t thread; /* 0: none; cleared without the mutex */
 	uint64_t node, since_ms;
+	uint64_t answers; /* how many it has got */
+	bool is_answered; /* the last one has been written */
 };
 
 struct cached_names {
@@ -200,8 +202,17 @@ bool cached_names_add(struct cached_names *names, const struct cached_name *cach
 	name_new(names, cached, now_ms)->thread = thread;
 	taker->node = cached->node;
 	taker->since_ms = now_ms;
+	taker->answers++;
+	taker->is_answered = false;
 	atomic_store(&taker->thread, thread);
 	return true;
+}
+
+void cached_names_answered(struct cached_names *names, int32_t thread, uint64_t node)
+{
+	struct taker *taker = taker_of(names, thread);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	taker->is_answered |= atomic_load(&taker->thread) == thread && taker->node == node;
 }
 
 void cached_names_heard(struct cached_names *names, int32_t thread)
@@ -364,12 +375,44 @@ bool cached_names_next(struct cached_names *names, uint64_t now_ms, struct arena
 	return name != NULL;
 }
 
-bool cached_names_done(struct cached_names *names, const struct cached_name *cached)
+void cached_names_ask_takers(struct cached_names *names, bool (*has_taken)(int32_t thread), uint64_t now_ms)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	for (struct taker *taker = names->takers; taker < names->takers + CACHED_NAMES_THREADS; taker++) {
+		int32_t thread = atomic_load(&taker->thread);
+		uint64_t answers = taker->answers;
+		if (TAILQ_EMPTY(&names->expiring) || !taker->is_answered || !taker_is_busy(taker, now_ms))
+			continue;
+		pthread_mutex_unlock(&names->mutex);
+		bool has = has_taken(thread);
+		pthread_mutex_lock(&names->mutex);
+		if (has && taker->answers == answers)
+			atomic_store(&taker->thread, 0);
+	}
+}
+
+static struct name *name_expiring(const struct cached_names *names, const struct cached_name *cached)
+{
 	struct name *name = TAILQ_FIRST(&names->expiring);
 	while (name != NULL && (name->cached.directory != cached->directory || strcmp(name->text, cached->name) != 0))
 		name = TAILQ_NEXT(name, in_queue);
+	return name;
+}
+
+void cached_names_put_off(struct cached_names *names, const struct cached_name *cached)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	struct name *name = name_expiring(names, cached);
+	if (name == NULL)
+		return;
+	TAILQ_REMOVE(&names->expiring, name, in_queue);
+	TAILQ_INSERT_TAIL(&names->expiring, name, in_queue);
+}
+
+bool cached_names_done(struct cached_names *names, const struct cached_name *cached)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	struct name *name = name_expiring(names, cached);
 	if (name != NULL)
 		name_free(names, name);
 	pthread_cond_broadcast(&names->progress);

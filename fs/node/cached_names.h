@@ -10,7 +10,8 @@
  * Invariants:
  *  1. Each name that the kernel was allowed to cache is here until it has expired there.
  *  2. A name begins to expire only after the kernel has taken the answer that cached it. Otherwise that answer could
- *     make it valid again. The next request of the same thread proves it; without one, CACHED_NAMES_TAKE_MS must pass.
+ *     make it valid again. The same thread proves it by its next request, or by sleeping or ending. Otherwise
+ *     CACHED_NAMES_TAKE_MS must pass.
  *  3. A directory gets no names while one of its names expires, or while a program of this machine changes it.
  *
  * All functions are ON_ANY_THREAD. There is one mutex inside, a leaf.
@@ -25,7 +26,8 @@
 #include "base/arena.h"
 
 enum {
-	CACHED_NAMES_MAX = 65536, /* the kernel asks for further names each time */
+	/* The kernel asks for further names each time. A restart in place must be able to expire all in seconds. */
+	CACHED_NAMES_MAX = 16384,
 	CACHED_NAMES_MS = 60000,
 	CACHED_NAMES_TAKE_MS = 1000,
 	CACHED_NAMES_THREADS = 256, /* with an answer under way; if two share a slot, one name is not cached */
@@ -49,6 +51,8 @@ void cached_names_free(struct cached_names *names);
 
 /* True: this thread's answer may let the kernel cache the name for CACHED_NAMES_MS. */
 bool cached_names_add(struct cached_names *names, const struct cached_name *name, int32_t thread, uint64_t now_ms);
+/* That answer has been written. */
+void cached_names_answered(struct cached_names *names, int32_t thread, uint64_t node);
 /* The thread has sent a request that it could not send while it waits for a name. */
 void cached_names_heard(struct cached_names *names, int32_t thread);
 /* True: the kernel may not have taken an answer with a name of this node yet. */
@@ -86,6 +90,10 @@ bool cached_names_await(struct cached_names *names, uint64_t directory, uint64_t
 /* For the thread that makes the kernel forget: the next name, in the arena. It is the same one until it is done. False:
  * there is none now. */
 bool cached_names_next(struct cached_names *names, uint64_t now_ms, struct arena *arena, struct cached_name *ret_name);
+/* If expiring names wait for threads: asks about each whose answer has been written. The mutex is not held. */
+void cached_names_ask_takers(struct cached_names *names, bool (*has_taken)(int32_t thread), uint64_t now_ms);
+/* The next names come before this one. */
+void cached_names_put_off(struct cached_names *names, const struct cached_name *name);
 /* The kernel has forgotten the name. True: it was the last one of its directory. */
 bool cached_names_done(struct cached_names *names, const struct cached_name *name);
 /* Sleeps until cached_names_next() may have a name. False: after cached_names_stop(). */

@@ -111,6 +111,8 @@ static enum verdict getattr_look(struct call *call, struct kv_view *view)
 static enum cache_file getattr_file(struct call *call)
 {
 	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
+	if (S_ISFIFO(getattr_stat(call)->st_mode)) /* the kernel opens it without a request */
+		return CACHE_FILE_OPEN;
 	if (!stage || S_ISDIR(getattr_stat(call)->st_mode))
 		return CACHE_FILE_CLOSED;
 	return stage_is_ahead(stage) ? CACHE_FILE_UNSAVED : stage_is_open(stage) ? CACHE_FILE_OPEN : CACHE_FILE_CLOSED;

@@ -2,8 +2,11 @@
 #include "fs/replay/expirer.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -141,13 +144,14 @@ static void expirer_finish(struct expirer *expirer, uint64_t node)
 		expirer->options.ended(expirer->options.argument);
 }
 
-void expirer_review(struct expirer *expirer)
+uint64_t expirer_review(struct expirer *expirer)
 {
 	pthread_mutex_lock(&expirer->mutex);
-	uint64_t node = expirer->step != EXPIRER_IDLE ? expirer->name.node : 0;
+	const struct cached_name name = expirer->name;
 	pthread_mutex_unlock(&expirer->mutex);
-	if (node != 0 && expirer_is_forgotten(expirer, node))
-		expirer_finish(expirer, node);
+	if (name.node != 0 && expirer_is_forgotten(expirer, name.node))
+		expirer_finish(expirer, name.node);
+	return name.directory;
 }
 
 /* Returns the step before. */
@@ -179,10 +183,13 @@ static enum err expirer_expire(struct expirer *expirer, const struct cached_name
 		expirer->options.begins(expirer->options.argument, name->directory);
 	enum err err = is_done ? ERR_OK : expirer_ask(expirer, name, &error);
 	enum expirer_step step = expirer_move(expirer, EXPIRER_WALKS, name);
-	/* ESTALE without a request: the kernel does not have the directory any more. */
-	is_done |= err == ERR_OK && (step == EXPIRER_REACHED || (step == EXPIRER_SENT && error == ESTALE));
+	/* The kernel does not have the directory any more, or has removed it (Linux: IS_DEADDIR in __lookup_slow()). */
+	bool is_gone = (step == EXPIRER_SENT && error == ESTALE) || (step == EXPIRER_WALKS && error == ENOENT);
+	is_done |= err == ERR_OK && (step == EXPIRER_REACHED || is_gone);
 	if (is_done)
 		expirer_finish(expirer, name->node);
+	else
+		cached_names_put_off(expirer->options.names, name);
 	expirer_move(expirer, EXPIRER_IDLE, &(struct cached_name){0});
 	return err == ERR_OK && !is_done ? ERR_BUSY : err;
 }
@@ -208,13 +215,29 @@ static bool expirer_begin(struct expirer *expirer)
 	return works;
 }
 
+/* A call such as a failed mkdir(2) ends with its lookup. The answer has woken the thread, so it has taken the answer if
+ * it sleeps or is stopped again, or has ended. proc(5): the state follows the name, which is in parentheses. */
+static bool expirer_has_taken(int32_t thread)
+{
+	char path[64], text[128] = "";
+	snprintf(path, sizeof path, "/proc/%d/task/%d/stat", (int)thread, (int)thread);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return kill(thread, 0) != 0 && errno == ESRCH;
+	const char *name_end = read(fd, text, sizeof text - 1) > 0 ? strrchr(text, ')') : NULL;
+	close(fd);
+	return name_end != NULL && name_end[1] == ' ' && name_end[2] != '\0' && strchr("STtZ", name_end[2]) != NULL;
+}
+
 /* False: the thread ends. Names that are still cached then expire by their time. */
 static bool expirer_serve(struct expirer *expirer)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct cached_name name;
-	if (!cached_names_next(expirer->options.names, clock_steady_ms(), &arena, &name))
+	if (!cached_names_next(expirer->options.names, clock_steady_ms(), &arena, &name)) {
+		cached_names_ask_takers(expirer->options.names, expirer_has_taken, clock_steady_ms());
 		return cached_names_sleep(expirer->options.names);
+	}
 	enum err err = expirer_expire(expirer, &name);
 	if (err == ERR_BUSY)
 		return poll(&(struct pollfd){.fd = expirer->stop, .events = POLLIN}, 1, EXPIRER_AGAIN_MS) <= 0;

@@ -39,8 +39,9 @@ void expirer_free(struct expirer *expirer);
 
 /* False: the kernel must not cache anything new. */
 bool expirer_works(struct expirer *expirer);
-/* Ends the helper's present name if the kernel has forgotten its node. Call it now and then. */
-void expirer_review(struct expirer *expirer);
+/* Ends the helper's present name if the kernel has forgotten its node. Call it now and then. Returns the directory
+ * that the helper is in; 0: none. */
+uint64_t expirer_review(struct expirer *expirer);
 
 /* Each handler calls its function first. True: the request came from this helper, and has been answered. */
 bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id);

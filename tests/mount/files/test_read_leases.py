@@ -3,6 +3,7 @@
 """The kernel answers reads from its caches, and no answer is old. Only saves of what a node has read wait for it."""
 
 import contextlib
+import errno
 import os
 import signal
 import subprocess
@@ -29,6 +30,14 @@ while True:
     os.stat(name)
     os.rmdir(name)
     time.sleep(random.random() / 10)
+"""
+POLLER = "import os, sys\nwhile os.path.exists(sys.argv[1]): pass"
+SLEEPER = """
+import contextlib, os, sys
+with contextlib.suppress(FileExistsError):
+    os.mkdir(sys.argv[1])
+print(flush=True)
+sys.stdin.read()
 """
 
 
@@ -128,6 +137,32 @@ def a_helper_that_was_killed_is_replaced(cluster):
     _hold(reader, "killed/file")
 
 
+def a_name_in_a_removed_working_directory_expires(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "dead/here/file")
+    os.mkdir(n1 / "dead/there")
+    with contextlib.chdir(reader / "dead/here"), reader.without_replay():
+        _hold(reader, "dead/here/file")
+        os.rename(n1 / "dead/here/file", n1 / "dead/there/file")
+        with open(reader / "dead/there/file", encoding="ascii"):
+            os.rmdir(reader / "dead/here")
+            expect(os.stat(".").st_nlink == 0 and errno_of(os.stat, "file") == errno.ENOENT, "the directory is empty")
+
+
+def a_lookup_that_ends_its_call_holds_up_no_removal(cluster):
+    """The daemon would wait a second for the next request of the process."""
+    reader, seconds = cluster[2], []
+    _make(reader, "lock/file")
+    for _ in range(5):
+        os.mkdir(reader / "lock/taken")
+        _hold(reader, "lock/file")
+        with subprocess.Popen([sys.executable, "-c", SLEEPER, reader / "lock/taken"], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE) as sleeper:
+            sleeper.stdout.readline()
+            seconds.append(_seconds(os.rmdir, reader / "lock/taken"))
+    expect(min(seconds) < 0.5, f"rmdir takes {seconds} s")
+
+
 def a_key_that_becomes_a_directory_is_seen_at_once(cluster):
     n1, reader, _ = cluster
     etcdctl.put(n1, "/keys/name", b"v")
@@ -191,6 +226,16 @@ def without_a_quorum_nothing_is_shown_from_the_caches(cluster):
     reader.wait_ready()
 
 
+def a_node_stops_cleanly_while_its_root_waits_for_a_quorum(cluster):
+    n1, n2, reader = cluster
+    _make(n1, "last")
+    _hold(reader, "last")
+    with _stopped(n1), _stopped(n2), subprocess.Popen([sys.executable, "-c", POLLER, reader / "last"]) as poller:
+        until(lambda: "wait" in load(f"/proc/{poller.pid}/wchan"), 10, "the program waits for the daemon")
+        reader.stop()
+    reader.ensure_running()
+
+
 def with_leases_off_a_node_caches_nothing(cluster):
     node = cluster[1]
     _make(node, "off/file")
@@ -202,9 +247,11 @@ if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node,
                      a_node_that_stops_or_restarts_in_place_holds_up_nobody,
                      mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,
+                     a_name_in_a_removed_working_directory_expires, a_lookup_that_ends_its_call_holds_up_no_removal,
                      a_key_that_becomes_a_directory_is_seen_at_once,
                      only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
                Group(Cluster(3), no_answer_is_old, no_answer_is_old_beside_local_writers,
                      no_answer_is_old_after_restarts_in_place_and_changes_of_leader,
-                     without_a_quorum_nothing_is_shown_from_the_caches, no_answer_is_old_after_a_node_was_stopped),
+                     without_a_quorum_nothing_is_shown_from_the_caches, no_answer_is_old_after_a_node_was_stopped,
+                     a_node_stops_cleanly_while_its_root_waits_for_a_quorum),
                Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"])

@@ -88,6 +88,35 @@ static void a_name_expires_only_after_its_answer_was_taken(void **state)
 	assert_string_equal(next(), "a");
 }
 
+static bool has_taken(int32_t thread)
+{
+	return thread == THREAD;
+}
+
+static void a_thread_that_sleeps_after_its_answer_has_taken_it(void **state)
+{
+	assert_true(offer(DIRECTORY, "a", NODE, THREAD));
+	assert_true(offer(OTHER, "b", NODE + 1, THREAD + 1));
+	cached_names_expire(names, OTHER, "b");
+	cached_names_expire(names, DIRECTORY, "a");
+	cached_names_answered(names, THREAD + 1, NODE + 1);
+	cached_names_ask_takers(names, has_taken, now_ms);
+	assert_string_equal(next(), "");
+	cached_names_answered(names, THREAD, NODE);
+	cached_names_ask_takers(names, has_taken, now_ms);
+	assert_string_equal(next(), "a");
+}
+
+static void a_name_that_fails_does_not_hold_up_the_others(void **state)
+{
+	assert_true(add(DIRECTORY, "a", NODE));
+	assert_true(add(OTHER, "b", NODE + 1));
+	cached_names_expire(names, DIRECTORY, "a");
+	cached_names_expire(names, OTHER, "b");
+	cached_names_put_off(names, &(struct cached_name){.directory = DIRECTORY, .name = "a"});
+	assert_string_equal(next(), "b");
+}
+
 static void no_name_is_cached_whose_answer_could_not_be_followed(void **state)
 {
 	assert_false(offer(DIRECTORY, "a", NODE, 0));
@@ -169,6 +198,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_name_is_known_until_it_has_expired),
 	    TEST(a_name_expires_only_after_its_answer_was_taken),
+	    TEST(a_thread_that_sleeps_after_its_answer_has_taken_it),
+	    TEST(a_name_that_fails_does_not_hold_up_the_others),
 	    TEST(no_name_is_cached_whose_answer_could_not_be_followed),
 	    TEST(a_directory_that_is_being_changed_gets_no_names),
 	    TEST(a_doubt_is_ended_only_by_a_state_that_is_as_new),
