@@ -84,7 +84,7 @@ static bool call_serve(int socket, int root)
 	struct helper_call call;
 	if (helper_call_decode(bytes_of(message, (size_t)size), &call) != ERR_OK)
 		return false;
-	if (call.kind == HELPER_EXPIRE && call.number == 1)
+	if (call.kind == HELPER_EXPIRE)
 		prctl(PR_SET_NAME, "etcfs-names");
 	return answer_send(socket, call.number, helper_do(root, &call));
 }

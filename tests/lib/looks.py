@@ -19,7 +19,7 @@ NOBODY = 65534
 LIST = "system.posix_acl_access"
 
 
-def _list_for_nobody(rights):
+def list_for_nobody(rights):
     """An access control list as the kernel takes it: owner, nobody, group, mask, others."""
     entries = ((0x01, 7, -1), (0x02, rights, NOBODY), (0x04, 5, -1), (0x10, 7, -1), (0x20, 5, -1))
     return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
@@ -44,7 +44,7 @@ def random_change(chance):
     """Its description, and a function that makes it in a directory."""
     name, other, text = chance.choice(NAMES), chance.choice(NAMES), "x" * chance.randrange(1, 2000)
     mode, rights = chance.choice((0o700, 0o755)), chance.choice((0, 5))
-    entries = _list_for_nobody(rights)
+    entries = list_for_nobody(rights)
     changes = {
         f"save {name}": lambda folder: save(_refuse_links(folder / name), text),
         "save held": lambda folder: save(folder / "held", text),

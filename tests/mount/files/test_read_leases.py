@@ -8,12 +8,13 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 from lib import etcdctl
 from lib.cluster import Cluster, SteadyCluster
 from lib.harness import errno_of, expect, load, save, sh, until
-from lib.looks import Talk
+from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.restarts import restart
 from lib.runner import Group, run_groups
 
@@ -69,10 +70,84 @@ def _stopped(node):
         node.signal(signal.SIGCONT)
 
 
+@contextlib.contextmanager
+def _late_expirer(node, seconds):
+    helper, = node.helpers("etcfs-names")
+    os.kill(helper, signal.SIGSTOP)
+    timer = threading.Timer(seconds, os.kill, (helper, signal.SIGCONT))
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.join()
+
+
+@contextlib.contextmanager
+def _without_steps(writer, reader, folder):
+    """The replay expires the name of each step before it calls its helper. So it is made to wait at an earlier step."""
+    os.stat(reader / folder)
+    with reader.without_replay():
+        os.mkdir(writer / folder / "first")
+        yield
+
+
 def stat_needs_no_request_on_any_node(cluster):
     _make(cluster[1], "deep/er/file")
     for node in cluster:
         _hold(node, "deep/er/file")
+
+
+def a_save_ends_the_cached_attributes(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "size/file")
+    _hold(reader, "size/file")
+    with _without_steps(n1, reader, "size"):
+        save(n1 / "size/file", "longer")
+        expect(os.stat(reader / "size/file").st_size == len("longer"), "stat shows the new size")
+
+
+def a_walk_waits_until_a_removed_name_has_expired(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "walk/file")
+    _hold(reader, "walk/file")
+    with reader.without_replay():
+        with _late_expirer(reader, 0.5):
+            os.rename(n1 / "walk/file", n1 / "walk/moved")
+            expect(not os.path.exists(reader / "walk/file"), "the old name is gone")
+
+
+def a_rename_here_leaves_no_cached_name_behind(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "own/file")
+    _hold(reader, "own/file")
+    with reader.without_replay():
+        os.rename(reader / "own/file", reader / "own/moved")
+        os.rename(n1 / "own/moved", n1 / "own/again")
+        expect(not os.path.exists(reader / "own/moved"), "the second name is gone")
+
+
+def a_repeated_rename_leaves_no_cached_name_behind(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "repeated/file")
+    _hold(reader, "repeated/file")
+    with open(reader / "repeated/file", encoding="ascii") as file:
+        os.rename(n1 / "repeated/file", n1 / "repeated/moved")
+        until(lambda: os.readlink(f"/proc/self/fd/{file.fileno()}").endswith("moved"), 10, "the rename is repeated")
+    with reader.without_replay():
+        os.rename(n1 / "repeated/moved", n1 / "repeated/again")
+        expect(not os.path.exists(reader / "repeated/moved"), "the second name is gone")
+
+
+def a_new_list_of_an_open_directory_counts_after_stat(cluster):
+    """stat(2) refreshes the attributes in the kernel, but not the list."""
+    n1, reader, _ = cluster
+    _make(n1, "list/held")
+    os.setxattr(n1 / "list", LIST, list_for_nobody(5))
+    with contextlib.closing(Eyes(reader / "list")) as eyes, _without_steps(n1, reader, "list"):
+        expect(eyes.by_nobody("held"), "the user may read the file")
+        os.setxattr(n1 / "list", LIST, list_for_nobody(0))
+        until(lambda: reader.requests_for(os.fstat, eyes.directory) < 0.5, 20, "the kernel answers fstat by itself")
+        expect(not eyes.by_nobody("held"), "the user is locked out")
 
 
 def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster):
@@ -135,14 +210,15 @@ def a_helper_that_was_killed_is_replaced(cluster):
     expect(not os.path.exists(reader / "killed/file"), "the name is gone")
     _make(n1, "killed/file")
     _hold(reader, "killed/file")
+    expect(reader.helpers("etcfs-names"), "the new helper has the same name")
 
 
 def a_name_in_a_removed_working_directory_expires(cluster):
     n1, reader, _ = cluster
     _make(n1, "dead/here/file")
     os.mkdir(n1 / "dead/there")
-    with contextlib.chdir(reader / "dead/here"), reader.without_replay():
-        _hold(reader, "dead/here/file")
+    _hold(reader, "dead/here/file")
+    with contextlib.chdir(reader / "dead/here"), _without_steps(n1, reader, "dead"):
         os.rename(n1 / "dead/here/file", n1 / "dead/there/file")
         with open(reader / "dead/there/file", encoding="ascii"):
             os.rmdir(reader / "dead/here")
@@ -178,9 +254,11 @@ def _talk(cluster, name):
 
 
 def no_answer_is_old(cluster):
+    """The replay would soon correct the kernel, too."""
     with _talk(cluster, "plain") as talk:
         for _ in range(STEPS):
-            talk.step()
+            with cluster[1].without_replay(), cluster[2].without_replay(), cluster[3].without_replay():
+                talk.step()
     print(f"{talk.checks} checks")
 
 
@@ -244,7 +322,9 @@ def with_leases_off_a_node_caches_nothing(cluster):
 
 
 if __name__ == "__main__":
-    run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node,
+    run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node, a_save_ends_the_cached_attributes,
+                     a_walk_waits_until_a_removed_name_has_expired, a_rename_here_leaves_no_cached_name_behind,
+                     a_repeated_rename_leaves_no_cached_name_behind, a_new_list_of_an_open_directory_counts_after_stat,
                      a_node_that_stops_or_restarts_in_place_holds_up_nobody,
                      mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,
                      a_name_in_a_removed_working_directory_expires, a_lookup_that_ends_its_call_holds_up_no_removal,
