@@ -27,3 +27,9 @@ struct bytes bytes_from(struct bytes whole, size_t count)
 	check(count <= whole.size);
 	return bytes_of(whole.size != 0 ? whole.data + count : NULL, whole.size - count);
 }
+
+struct bytes bytes_part(struct bytes whole, size_t offset, size_t size_bytes)
+{
+	struct bytes rest = offset < whole.size ? bytes_from(whole, offset) : BYTES_NONE;
+	return bytes_of(rest.data, rest.size < size_bytes ? rest.size : size_bytes);
+}

@@ -34,3 +34,5 @@ bool bytes_equal(struct bytes left, struct bytes right);
 bool bytes_have_prefix(struct bytes whole, struct bytes prefix);
 /* `whole` without its first `count` bytes; count <= whole.size. */
 struct bytes bytes_from(struct bytes whole, size_t count);
+/* At most `size_bytes` from the offset on, as read(2) gives them. */
+struct bytes bytes_part(struct bytes whole, size_t offset, size_t size_bytes);

@@ -198,16 +198,6 @@ static bool fs_is_open(void *argument, struct node *node)
 	return stage && stage_is_open(stage);
 }
 
-static void fs_expiry_begins(void *argument, uint64_t directory)
-{
-	cache_expiry_begins(((struct fs *)argument)->cache, directory);
-}
-
-static void fs_expiry_ended(void *argument)
-{
-	cache_expiry_ended(((struct fs *)argument)->cache);
-}
-
 /* ---- opening, starting, stopping ---- */
 
 bool fs_helper_main(int argc, char **argv, int *ret_status)
@@ -257,8 +247,8 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	                                                    .nodes = fs->nodes,
 	                                                    .names = fs->names,
 	                                                    .attributes = fs_attributes,
-	                                                    .begins = fs_expiry_begins,
-	                                                    .ended = fs_expiry_ended,
+	                                                    .begins = cache_expiry_begins,
+	                                                    .ended = cache_continue,
 	                                                    .argument = fs});
 	struct replay_options replay = {
 	    .mount_point = fs->options.mount_point,
@@ -269,6 +259,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	    .nodes = fs->nodes,
 	    .attributes = fs_attributes,
 	    .child = fs_child,
+	    .await_readers = pages_await_readers,
 	    .is_open = fs_is_open,
 	    .watchers = fs->watchers,
 	    .argument = fs,
@@ -443,6 +434,8 @@ enum err fs_start(struct fs *fs)
 	fs->device = mountpoint_device(fs->options.mount_point);
 	if (!is_new)
 		atomic_store(&fs->grace_until_ns, fs_deadline_ns(fs, fs->options.takeover_timeout_ms));
+	if (!is_new && fs->options.reads == FS_READS_OPEN)
+		atomic_store(&fs->old_names_until_ns, clock_steady_ns() + CLOCK_NS_PER_S);
 	if (err == ERR_OK)
 		err = session_serve(fs);
 	if (err == ERR_OK)

@@ -83,6 +83,7 @@ libfs_stage_a_SOURCES = \
 	fs/stage/handle_save.c \
 	fs/stage/mode.c fs/stage/mode.h \
 	fs/stage/page_copies.c fs/stage/page_copies.h \
+	fs/stage/paged.c fs/stage/paged.h \
 	fs/stage/reader.c fs/stage/reader.h \
 	fs/stage/remains.c fs/stage/remains.h \
 	fs/stage/stage.c fs/stage/stage.h \

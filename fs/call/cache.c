@@ -19,14 +19,9 @@ struct cache {
 	struct fs *fs;
 	pthread_mutex_t mutex; /* protects the rest. With it, only other leaves are taken */
 	struct map leased;     /* by node id */
-	struct call *held;     /* wait for names to expire, linked by next_waiter */
+	struct call *held;     /* linked by next_waiter */
 	bool is_closed;
 };
-
-static void cache_drop(struct cache *cache, uint64_t id)
-{
-	reply_forget_attr(cache->fs, id);
-}
 
 static void cache_drop_long(struct cache *cache, struct node *node)
 {
@@ -34,7 +29,8 @@ static void cache_drop_long(struct cache *cache, struct node *node)
 	if (!atomic_load(&cached->is_long))
 		return;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
-	cache_drop(cache, node_id(node));
+	reply_forget_attr(cache->fs, node_id(node));
+	node_set_asked(node); /* a watch may have been set without a request */
 	atomic_store(&cached->is_long, false);
 }
 
@@ -62,7 +58,7 @@ static void cache_drop_leased(struct cache *cache, uint64_t by_ns)
 			map_set(&kept, id, value);
 			continue;
 		}
-		cache_drop(cache, id);
+		reply_forget_attr(cache->fs, id);
 		free(value);
 	}
 	map_fini(&cache->leased);
@@ -217,7 +213,7 @@ static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 		atomic_store(&cached->is_long, was_long);
 	}
 	uint64_t until_ns = cache_lease_ns(call);
-	if (until_ns == 0)
+	if (until_ns == 0 || (file != CACHE_DIRECTORY && fs_reads_pages(call->fs))) /* then each read(2) must ask */
 		return 0;
 	struct leased *leased = map_find(&cache->leased, id);
 	if (leased == NULL)
@@ -229,7 +225,7 @@ static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file)
 {
 	bool keeps = call->fresh && file != CACHE_FILE_UNSAVED && cache_may_keep_attr(call);
-	uint64_t until_ns = keeps ? cache_keep_attr(call, S_ISDIR(stat->st_mode) ? CACHE_FILE_OPEN : file) : 0;
+	uint64_t until_ns = keeps ? cache_keep_attr(call, file) : 0;
 	if (until_ns == 0 || until_ns == UINT64_MAX)
 		fuse_reply_attr(call->req, stat, until_ns == 0 ? 0 : (double)CACHED_NAMES_MS / 1000);
 	else
@@ -245,22 +241,26 @@ void cache_opened(struct cache *cache, struct node *node)
 
 /* ---- waiting for names: rules 4 and 5 ---- */
 
-/* False: no name of the directory is expiring. */
-static bool cache_hold(struct call *call, uint64_t directory, void (*resume)(struct call *call, int error))
+bool cache_hold(struct call *call, bool (*waits)(struct call *call), void (*then)(struct call *call))
 {
 	struct cache *cache = call->fs->cache;
-	if (!cached_names_are_expiring(call->fs->names, directory))
+	if (!waits(call))
 		return false;
 	call_arm(call);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
-	if (!cached_names_are_expiring(call->fs->names, directory))
+	if (!waits(call))
 		return false;
-	call->resume = resume;
-	call->held.directory = directory;
+	call->held.waits = waits;
+	call->held.then = then;
 	call->held.since_ms = clock_steady_ms();
 	call->next_waiter = cache->held;
 	cache->held = call;
 	return true;
+}
+
+static bool cache_names_expire(struct call *call)
+{
+	return cached_names_are_expiring(call->fs->names, call->held.directory);
 }
 
 /* 0: the call waits on. `stuck`: see CACHE_HELD_MS. */
@@ -268,16 +268,18 @@ static int cache_overdue(const struct call *call, uint64_t now_ms, uint64_t stuc
 {
 	if (now_ms < call->held.since_ms + CACHE_HELD_MS)
 		return 0;
-	return call->held.directory == stuck ? ESTALE : now_ms > call->deadline_ns / CLOCK_NS_PER_MS ? EIO : 0;
+	return stuck != 0 && call->held.directory == stuck    ? ESTALE
+	       : now_ms > call->deadline_ns / CLOCK_NS_PER_MS ? EIO
+	                                                      : 0;
 }
 
-/* Continues the calls whose names have expired, and ends those that are overdue at this time. */
+/* Continues the calls that wait no more, and ends those that are overdue at this time. */
 static void cache_release(struct cache *cache, uint64_t now_ms, uint64_t stuck)
 {
 	struct call *ready = NULL, *overdue = NULL;
 	pthread_mutex_lock(&cache->mutex);
 	for (struct call **at = &cache->held, *call; (call = *at) != NULL;) {
-		bool waits = cached_names_are_expiring(cache->fs->names, call->held.directory);
+		bool waits = call->held.waits(call);
 		if (waits && cache_overdue(call, now_ms, stuck) == 0) {
 			at = &call->next_waiter;
 			continue;
@@ -290,7 +292,7 @@ static void cache_release(struct cache *cache, uint64_t now_ms, uint64_t stuck)
 	pthread_mutex_unlock(&cache->mutex);
 	for (struct call *next; ready != NULL; ready = next) {
 		next = ready->next_waiter;
-		ready->resume(ready, 0);
+		ready->held.then(ready);
 	}
 	for (struct call *next; overdue != NULL; overdue = next) {
 		next = overdue->next_waiter;
@@ -335,9 +337,8 @@ static void cache_refresh_permissions(struct call *call)
 	atomic_store(known, call->cover.permissions);
 }
 
-static void cache_look_again(struct call *call, int error)
+void cache_look_again(struct call *call)
 {
-	(void)error;
 	cache_covers(call);
 	call_work(call);
 }
@@ -353,13 +354,10 @@ bool cache_holds(struct call *call, struct kv_view *view)
 	} else { /* the root answers without a quorum, but its names must not */
 		cached_names_expire_in(call->fs->names, directory);
 	}
-	return cache_hold(call, directory, cache_look_again);
-}
-
-static void cache_remove_again(struct call *call, int error)
-{
-	(void)error;
-	cache_run_removal(call);
+	call->held.directory = directory;
+	/* A helper that is just starting may need files of the mount. */
+	return cache_names_expire(call) && !own_thread(call->thread) &&
+	       cache_hold(call, cache_names_expire, cache_look_again);
 }
 
 /* The kernel has not looked a cached name up for this call, so it is noted here. */
@@ -369,7 +367,8 @@ static bool cache_holds_removal(struct call *call, uint64_t directory, const cha
 	if (node == 0)
 		return false;
 	last_lookups_set(&call->fs->last_lookups, call->thread, directory, name, node);
-	return cache_hold(call, directory, cache_remove_again);
+	call->held.directory = directory;
+	return cache_hold(call, cache_names_expire, cache_run_removal);
 }
 
 void cache_run_removal(struct call *call)
@@ -381,18 +380,19 @@ void cache_run_removal(struct call *call)
 
 /* ---- the expirer, and the time ---- */
 
-void cache_expiry_begins(struct cache *cache, uint64_t directory)
+void cache_expiry_begins(void *fs, uint64_t directory)
 {
+	struct cache *cache = ((struct fs *)fs)->cache;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
 	struct leased *leased = map_remove(&cache->leased, directory);
 	if (leased != NULL)
-		cache_drop(cache, directory);
+		reply_forget_attr(fs, directory);
 	free(leased);
 }
 
-void cache_expiry_ended(struct cache *cache)
+void cache_continue(void *fs)
 {
-	cache_release(cache, 0, 0);
+	cache_release(((struct fs *)fs)->cache, 0, 0);
 }
 
 void cache_review(struct cache *cache)

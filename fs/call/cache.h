@@ -69,8 +69,9 @@ void cache_review(struct cache *cache);
 /* As replica_cache.recalled. */
 void cache_recalled(void *cache);
 /* As in expirer_options. */
-void cache_expiry_begins(struct cache *cache, uint64_t directory);
-void cache_expiry_ended(struct cache *cache);
+void cache_expiry_begins(void *fs, uint64_t directory);
+/* Continues the held calls that wait no more. */
+void cache_continue(void *fs);
 
 /* ---- on the apply role, before the table of nodes follows ---- */
 
@@ -85,9 +86,12 @@ uint64_t cache_permissions(const struct object *object);
 bool cache_covers(struct call *call);
 /* For the answer to a LOOKUP that has set call->found: for how many seconds the kernel may cache the name. */
 double cache_name_s(struct call *call);
+/* Holds the call while `waits` is true, which may take only leaves. False: it is not. */
+bool cache_hold(struct call *call, bool (*waits)(struct call *call), void (*then)(struct call *call));
+void cache_look_again(struct call *call);
 /* Rule 4, for GETATTR of a directory. True: the call waits, and looks again afterwards. */
 bool cache_holds(struct call *call, struct kv_view *view);
-enum cache_file { CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FILE_UNSAVED };
+enum cache_file { CACHE_DIRECTORY, CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FILE_UNSAVED };
 /* Answers GETATTR. */
 void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file);
 /* Call it after the file has got its handle, and before the kernel gets the answer. Does not wait. */

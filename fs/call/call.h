@@ -92,7 +92,7 @@ struct call_found {
 
 struct call {
 	struct mailbox_letter letter;  /* to the background thread */
-	struct call *next_waiter;      /* for the same stage or lease, or for names to expire */
+	struct call *next_waiter;      /* for the same stage or lease, or in cache_hold() */
 	TAILQ_ENTRY(call) next_listed; /* see timeouts.h */
 	bool is_listed;
 	struct fs *fs;
@@ -118,8 +118,10 @@ struct call {
 	uint64_t parked[2]; /* directories */
 	struct cache_cover cover;
 	struct {
+		bool (*waits)(struct call *call);
+		void (*then)(struct call *call);
 		uint64_t directory, since_ms;
-	} held; /* while it waits for names to expire */
+	} held; /* see cache_hold() */
 
 	/* ---- arguments and findings that several operations share ---- */
 	struct node *nodes[CALL_NODES_MAX]; /* pinned; [0] the node or the parent, [1] the new parent */

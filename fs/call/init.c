@@ -7,6 +7,7 @@
 
 /* linux/fuse.h: FUSE_DIRECT_IO_ALLOW_MMAP, since Linux 6.6; bit 36, so it is in flags2. */
 enum { INIT_MMAP_OF_DIRECT = 1 << 4, INIT_HAS_RESEND = 1 << 7 /* since 6.9: bit 39 */ };
+enum { INIT_MINOR_OF_6_14 = 42 };
 
 /*
  * Files are read past the kernel's page cache if the kernel can still map them. With the page cache, a read(2) takes
@@ -25,6 +26,7 @@ void init_asked(struct init *init, const void *request, size_t size)
 	if (size < sizeof *header + sizeof *in || header->opcode != FUSE_INIT)
 		return;
 	init->direct_reads = in->flags & FUSE_INIT_EXT && in->flags2 & INIT_MMAP_OF_DIRECT;
+	init->has_stable_names = in->minor >= INIT_MINOR_OF_6_14;
 	init->can_resend = in->flags & FUSE_INIT_EXT && in->flags2 & INIT_HAS_RESEND;
 	if (size > sizeof init->request || request == init->request)
 		return;

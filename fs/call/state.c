@@ -42,6 +42,11 @@ bool fs_is_local(const struct fs *fs)
 	return fs->options.reads == FS_READS_LOCAL;
 }
 
+bool fs_reads_pages(const struct fs *fs)
+{
+	return !fs->init.direct_reads && !fs_is_local(fs);
+}
+
 bool fs_has_leases(const struct fs *fs)
 {
 	return !fs_is_local(fs) && fs->options.read_lease_ms != 0;

@@ -63,16 +63,17 @@ struct fs {
 	pthread_mutex_t handles_mutex; /* protects the two members below; a leaf */
 	struct map handles;            /* open handles, by number */
 	uint64_t handles_given;
-	dev_t device;                    /* st_dev of its files */
-	mode_t mount_point_mode;         /* of the directory below the mount, before it was protected */
-	bool replaces_mount;             /* fs_start_instead() */
-	uint64_t nonce;                  /* identifies this mount in its notes */
-	_Atomic int64_t newest_time_ns;  /* of the commits that were applied */
-	_Atomic uint64_t calls;          /* under way */
-	_Atomic uint64_t failed_ns;      /* steady clock: when a barrier last timed out */
-	_Atomic int32_t failed_thread;   /* the thread that waited for it */
-	_Atomic bool root_failed;        /* the last barrier for the root's attributes timed out */
-	_Atomic uint64_t grace_until_ns; /* steady clock, see fs_deadline_ns(); 0: no extension */
+	dev_t device;                        /* st_dev of its files */
+	mode_t mount_point_mode;             /* of the directory below the mount, before it was protected */
+	bool replaces_mount;                 /* fs_start_instead() */
+	uint64_t nonce;                      /* identifies this mount in its notes */
+	_Atomic int64_t newest_time_ns;      /* of the commits that were applied */
+	_Atomic uint64_t calls;              /* under way */
+	_Atomic uint64_t failed_ns;          /* steady clock: when a barrier last timed out */
+	_Atomic int32_t failed_thread;       /* the thread that waited for it */
+	_Atomic bool root_failed;            /* the last barrier for the root's attributes timed out */
+	_Atomic uint64_t grace_until_ns;     /* steady clock, see fs_deadline_ns(); 0: no extension */
+	_Atomic uint64_t old_names_until_ns; /* see open_may_be_old() */
 	_Atomic bool is_unmounted, init_answered, is_stopping;
 	_Atomic bool is_draining; /* see session_drain() */
 	struct init init;
@@ -94,6 +95,8 @@ int64_t fs_now_ns(struct fs *fs);
 bool fs_is_local(const struct fs *fs);
 /* True: reads are linearizable, and use read leases. */
 bool fs_has_leases(const struct fs *fs);
+/* True: reads are linearizable, and go through the kernel's page cache. See fs/stage/paged.h. */
+bool fs_reads_pages(const struct fs *fs);
 
 /* The object of a node. GO; STALE; AGAIN: names moved after the view was opened; UNREADABLE. */
 enum verdict fs_object(struct fs *fs, struct kv_view *view, struct node *node, struct arena *arena,

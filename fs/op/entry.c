@@ -24,8 +24,8 @@ static void entry_overlay(struct fs *fs, struct node *node, const struct object 
 	if (object->is_directory)
 		entry_overlay_directory(fs, node, object, stat);
 	struct stage *stage = node_get_stage(fs->nodes, node);
-	if (stage)
-		stage_stat(stage, stat);
+	if (stage && !stage_stat(stage, stat) && !object->is_directory)
+		paged_stat(stage, kv_content_revision(&object->record), stat);
 }
 
 enum verdict entry_of_object(struct fs *fs, struct kv_view *view, struct node *parent, struct bytes segment,
@@ -39,7 +39,8 @@ enum verdict entry_of_object(struct fs *fs, struct kv_view *view, struct node *p
 	    .revision = object->is_directory ? 0 : kv_content_revision(&object->record),
 	    .view_revision = kv_view_revision(view),
 	};
-	struct call_found found = {.revision = place.revision, .permissions = cache_permissions(object)};
+	struct call_found found = {.revision = place.revision,
+	                           .permissions = fs_has_leases(fs) ? cache_permissions(object) : 0};
 	if (object_stat(object, &found.stat) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	if (node_bind(fs->nodes, &place, &found.node) != ERR_OK)

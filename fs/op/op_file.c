@@ -87,7 +87,9 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 	if (look.state == NODE_GONE && open_walks_again(call))
 		return VERDICT_STALE;
 	if (look.state == NODE_LINKED) {
-		enum verdict verdict = fs_object(fs, view, node, &call->scratch, &object);
+		enum verdict verdict = pages_admit(call, view, NULL);
+		if (verdict == VERDICT_GO)
+			verdict = fs_object(fs, view, node, &call->scratch, &object);
 		if (verdict == VERDICT_STALE && node_look(fs->nodes, node, NULL).state == NODE_GONE)
 			return VERDICT_AGAIN;
 		if (verdict != VERDICT_GO)
@@ -120,6 +122,7 @@ static void open_finish(struct call *call, int error)
 	}
 	struct handle *handle = call->handle;
 	handle->opener = call->thread;
+	handle->paged.revision = call->found.revision;
 	call->handle = NULL;
 	cache_opened(call->fs->cache, handle->node);
 	open_reply(call->fs, call->req, &call->info, handle, call->found.revision);
@@ -147,6 +150,18 @@ static const struct call_kind open_kind = {
 static const struct call_kind open_to_write_kind = {
     .need = CALL_WRITES_ON, .is_leased = true, .look = open_look, .finish = open_finish, .end = file_end};
 
+/* The daemon before may have had the mode `open`: it let the kernel cache names for a second, and checked them here.
+ * After ESTALE, the kernel looks them up again. */
+static bool open_may_be_old(struct call *call)
+{
+	if (call->begun_ns >= atomic_load(&call->fs->old_names_until_ns) || call->thread == 0)
+		return false;
+	if (call_gone(call, 0) == VERDICT_STALE)
+		return true;
+	last_nodes_forget(&call->fs->last_stale, call->thread);
+	return false;
+}
+
 void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
@@ -155,7 +170,11 @@ void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	bool writes = (info->flags & O_ACCMODE) != O_RDONLY || info->flags & O_TRUNC;
 	struct call *call = call_new(fs, req, writes ? &open_to_write_kind : &open_kind);
 	call->info = *info;
-	if (call_take_node(call, 0, id))
+	if (!call_take_node(call, 0, id))
+		return;
+	if (open_may_be_old(call))
+		call_finish(call, ESTALE);
+	else
 		call_run(call);
 }
 
@@ -192,8 +211,7 @@ static enum verdict read_committed(struct call *call, struct kv_view *view)
 	verdict = object_content(view, &object, &call->scratch, &value);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	size_t start = read->offset < value.size ? read->offset : value.size, rest = value.size - start;
-	read->data = bytes_of(value.data + start, rest < read->size ? rest : read->size);
+	read->data = bytes_part(value, read->offset, read->size);
 	stage_paged(call->stage, kv_content_revision(&object.record));
 	return VERDICT_GO;
 }
@@ -232,6 +250,8 @@ static enum verdict read_look(struct call *call, struct kv_view *view)
 	struct read_call *read = read_call_of(call);
 	struct reader *reader = &call->handle->reader;
 	struct bytes content;
+	if (paged_read(call->stage, read->offset, read->size, &call->scratch, &read->data))
+		return VERDICT_GO;
 	if (!call->handle->in_pieces)
 		return read_now(call, view);
 	if (read->offset == 0 || reader_reach(reader, read->offset, read->size) == READER_BEYOND) {
@@ -239,7 +259,7 @@ static enum verdict read_look(struct call *call, struct kv_view *view)
 		if (verdict != VERDICT_GO)
 			return verdict;
 		if (read->offset == 0) {
-			read->data.size = content.size < read->size ? content.size : read->size;
+			read->data = bytes_part(content, 0, read->size);
 			reader_begin(reader, content, read->data.size);
 			return VERDICT_GO;
 		}
@@ -428,7 +448,7 @@ void op_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	bool saves = handle->writable && stage_is_dirty(handle->stage);
 	if (saves && !stage_has_writes(handle->stage)) {
 		struct fs *fs = fs_of(req);
-		struct process_file file = {fs->device, node_record_id(fs->nodes, handle->node)};
+		struct process_file file = {fs->device, node_record_id(fs->nodes, handle->node), 0};
 		saves = !process_has_file(fuse_req_ctx(req)->pid, &file);
 	}
 	if (saves)
@@ -462,6 +482,8 @@ void op_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		op_lock_release(fs, handle);
 	handle_free(fs, handle);
 	fuse_reply_err(req, 0);
+	if (fs_reads_pages(fs))
+		cache_continue(fs);
 }
 
 /* ---- fallocate ---- */

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "fs/call/call.h"
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
@@ -13,6 +14,7 @@
 #define STATFS_QUOTA_DEFAULT (UINT64_C(2) << 30)
 
 enum {
+	LOOKUP_MOVED_MS = 100, /* a request is read within this time, and a changed directory has no lease in it */
 	STATFS_BLOCK_BYTES = 4096,
 	STATFS_NAMES_FREE = 1 << 20, /* there is no limit for names, only the quota of bytes */
 };
@@ -26,6 +28,18 @@ static bool lookup_needs_barrier(const struct call *call)
 	       call->found.stat.st_nlink > 1;
 }
 
+/* Before Linux 6.14, the request that checks a cached name has the name of the moment at which it is read. If the replay
+ * has renamed the object since the thread passed the directory, the thread may want the old name. After an error, the
+ * kernel asks for the name that it wants (fuse_dentry_revalidate()). */
+static bool lookup_may_be_misnamed(struct call *call)
+{
+	struct last_nodes *last = &call->fs->last_getattr;
+	uint64_t moved_ns = atomic_load(&node_cached(call->found.node)->moved_ns);
+	return !call->fs->init.has_stable_names && moved_ns > call->begun_ns - LOOKUP_MOVED_MS * CLOCK_NS_PER_MS &&
+	       last_nodes_is(last, call->thread, node_id(call->nodes[0])) &&
+	       !last_nodes_has_since(last, call->thread, moved_ns);
+}
+
 static enum verdict lookup_look(struct call *call, struct kv_view *view)
 {
 	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
@@ -36,6 +50,10 @@ static enum verdict lookup_look(struct call *call, struct kv_view *view)
 	}
 	if (verdict == VERDICT_GO)
 		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
+	if (verdict == VERDICT_GO && lookup_may_be_misnamed(call)) {
+		last_nodes_forget(&call->fs->last_getattr, call->thread);
+		return VERDICT_STALE;
+	}
 	if (verdict != VERDICT_STALE)
 		return verdict;
 	/* Say ESTALE only if it helps: the kernel does not try again for the new name of mkdir(2) or link(2). */
@@ -103,7 +121,11 @@ static struct stat *getattr_stat(struct call *call)
 
 static enum verdict getattr_look(struct call *call, struct kv_view *view)
 {
-	enum verdict verdict = entry_stat(call->fs, view, call->nodes[0], &call->scratch, getattr_stat(call));
+	if (!call->handle && pages_stat_past(call, view, getattr_stat(call)))
+		return VERDICT_GO;
+	enum verdict verdict = call->kind->is_leased ? pages_admit(call, view, call->handle) : VERDICT_GO;
+	if (verdict == VERDICT_GO)
+		verdict = entry_stat(call->fs, view, call->nodes[0], &call->scratch, getattr_stat(call));
 	bool is_directory = verdict == VERDICT_GO && S_ISDIR(getattr_stat(call)->st_mode);
 	return is_directory && call->kind->is_leased && cache_holds(call, view) ? VERDICT_WAIT : verdict;
 }
@@ -113,7 +135,9 @@ static enum cache_file getattr_file(struct call *call)
 	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
 	if (S_ISFIFO(getattr_stat(call)->st_mode)) /* the kernel opens it without a request */
 		return CACHE_FILE_OPEN;
-	if (!stage || S_ISDIR(getattr_stat(call)->st_mode))
+	if (S_ISDIR(getattr_stat(call)->st_mode))
+		return CACHE_DIRECTORY;
+	if (!stage)
 		return CACHE_FILE_CLOSED;
 	return stage_is_ahead(stage) ? CACHE_FILE_UNSAVED : stage_is_open(stage) ? CACHE_FILE_OPEN : CACHE_FILE_CLOSED;
 }
@@ -151,6 +175,8 @@ void op_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	struct fs *fs = fs_of(req);
 	const struct call_kind *kind = id == FUSE_ROOT_ID ? &getattr_root_kind : &getattr_kind;
 	struct call *call = call_new(fs, req, pages_is_helper(fs->pages, req) ? &getattr_here_kind : kind);
+	if (info && fs_reads_pages(fs))
+		call->handle = handle_of(fs, info);
 	if (call_take_node(call, 0, id))
 		call_run(call);
 }

@@ -72,6 +72,10 @@ static enum verdict names_dentry_looked_up(struct call *call, struct kv_view *vi
 	if (verdict != VERDICT_GO || ret_dentry->kind == DENTRY_NEGATIVE)
 		return verdict;
 	uint64_t id = last_lookups_find(&fs->last_lookups, call->thread, node_id(call->nodes[parent]), name);
+	/* The kernel has used a cached name, which has expired since. */
+	if (id == 0 && name == call->name && call->thread != 0 && fs_has_leases(fs) &&
+	    call_gone(call, parent) == VERDICT_STALE)
+		return VERDICT_STALE;
 	struct node *found = id != 0 ? node_find(fs->nodes, id) : NULL;
 	bool is_other = found && node_look(fs->nodes, found, &call->scratch).is_directory &&
 	                node_record_id(fs->nodes, found) != object_id(&ret_dentry->object);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/op/pages.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -13,6 +14,7 @@
 #include "base/memory.h"
 #include "base/role.h"
 #include "fs/replay/replay.h"
+#include "fs/op/process.h"
 #include "fs/stage/stage.h"
 
 enum {
@@ -189,6 +191,70 @@ void pages_flush(struct pages *pages, struct call *call, void (*then)(struct cal
 	free(letter);
 	pages_give_up(pages, call, then);
 	atomic_fetch_sub(&pages->waiting, 1);
+}
+
+static bool pages_are_behind(struct call *call)
+{
+	return paged_is_behind(call->stage);
+}
+
+/* The request does not tell where the read begins. */
+static bool pages_read_goes_on(struct call *call, struct handle *reader)
+{
+	const struct process_file file = {call->fs->device, node_record_id(call->fs->nodes, reader->node), 1};
+	return paged_has(reader) && process_has_file(call->thread, &file);
+}
+
+/* The kernel ignores attributes if it has taken others since it asked (attr_version in fuse_change_attributes()). So
+ * before a read goes on with a newer content, the helper asks for them. */
+enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle *handle)
+{
+	struct handle *reader = handle && !handle->writable ? handle : NULL;
+	call->stage = fs_reads_pages(call->fs) ? node_get_stage(call->fs->nodes, call->nodes[0]) : NULL;
+	enum paged_answer answer = call->stage ? paged_admit(call->stage, reader, view, &call->scratch) : PAGED_SAME;
+	if (answer == PAGED_SAME && !call->held.waits)
+		return VERDICT_GO;
+	if (answer == PAGED_BEHIND && reader && pages_read_goes_on(call, reader))
+		return VERDICT_GO;
+	if (handle) /* after EINTR, a program could close it */
+		call_move(call, CALL_WAITING, CALL_COMMITTED);
+	if (answer != PAGED_BEHIND) {
+		call->held.waits = NULL;
+		pages_flush(call->fs->pages, call, cache_look_again);
+		return VERDICT_WAIT;
+	}
+	if (reader)
+		paged_leave(reader);
+	return cache_hold(call, pages_are_behind, cache_look_again) ? VERDICT_WAIT : VERDICT_AGAIN;
+}
+
+bool pages_stat_past(struct call *call, struct kv_view *view, struct stat *ret_stat)
+{
+	struct node *node = call->nodes[0];
+	struct stage *stage = node_get_stage(call->fs->nodes, node);
+	struct object file;
+	if (!stage || !paged_is_behind(stage) || call->cover.permissions == 0 ||
+	    call->cover.permissions != atomic_load(&node_cached(node)->permissions) ||
+	    fs_object(call->fs, view, node, &call->scratch, &file) != VERDICT_GO ||
+	    object_stat(&file, ret_stat) != ERR_OK)
+		return false;
+	reply_forget_attr(call->fs, node_id(node));
+	return true;
+}
+
+void pages_await_readers(void *argument, struct node *node)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct fs *fs = argument;
+	struct stage *stage = node_get_stage(fs->nodes, node);
+	if (!stage || !paged_is_behind(stage))
+		return;
+	struct kv_view *view = fs_view(fs);
+	paged_admit(stage, NULL, view, &arena); /* the file may only have grown */
+	kv_view_close(view);
+	while (paged_is_behind(stage))
+		poll(NULL, 0, 1);
+	cache_continue(fs);
 }
 
 bool pages_are_idle(struct pages *pages)

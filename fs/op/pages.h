@@ -29,6 +29,15 @@ bool pages_are_idle(struct pages *pages);
  * once if no program can have mapped the file. */
 void pages_flush(struct pages *pages, struct call *call, void (*then)(struct call *call));
 
+/* For a call that shows the file nodes[0] to the kernel, see fs/stage/paged.h. `handle`: through which a program is about
+ * to read; may be NULL. GO, AGAIN, WAIT. */
+enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle *handle);
+/* For GETATTR without a handle. True: the kernel will pass these attributes to the program, and keep the older ones. So
+ * the call need not wait. */
+bool pages_stat_past(struct call *call, struct kv_view *view, struct stat *ret_stat);
+/* Waits until the kernel can be shown the applied content of the node. For the replay. */
+void pages_await_readers(void *fs, struct node *node);
+
 /* True: the helper sent the request, and it is answered. */
 bool pages_open(struct pages *pages, fuse_req_t req, struct fuse_file_info *info);
 /* True: the helper sent the request. For it, the attributes that are applied here are new enough. */

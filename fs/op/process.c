@@ -36,6 +36,7 @@ static bool fdinfo_is(int32_t thread, int directory, const char *name, const str
 	info[size] = '\0';
 	uint64_t inode = fdinfo_number(info, "\nino:"); /* the id, if version 0.1.0 has told the number */
 	return (inode == kv_id_inode(file->id) || inode == file->id) &&
+	       fdinfo_number(info, "pos:") >= file->position_min &&
 	       mountpoint_device_of(thread, (int)fdinfo_number(info, "\nmnt_id:")) == file->device;
 }
 

@@ -13,7 +13,8 @@
 
 struct process_file {
 	dev_t device;
-	uint64_t id; /* in the store */
+	uint64_t id;           /* in the store */
+	uint64_t position_min; /* of the descriptor */
 };
 
 /* True: the process that opened the file closes it (from any of its threads), or this is unknown. False: most likely

@@ -49,6 +49,8 @@ struct replay_options {
 	enum err (*attributes)(void *argument, struct node *node, struct stat *ret_stat);
 	/* True: a program has the file open or mapped, so the kernel may have pages of it. */
 	bool (*is_open)(void *argument, struct node *node);
+	/* Waits until the kernel can be shown the applied content. May be NULL. */
+	void (*await_readers)(void *argument, struct node *node);
 	struct watchers *watchers;
 	/* The node at a name in the applied state, pinned and bound. ERR_NOT_FOUND. On the notify role. */
 	enum err (*child)(void *argument, struct node *parent, const char *name, struct node **ret_node);

@@ -83,6 +83,14 @@ static struct answer answer_at(struct replay *replay, fuse_ino_t parent, const c
 	return answer;
 }
 
+void step_set_moved(const struct step *step, uint64_t moved_ns)
+{
+	if (step->object.node != NULL && (step->kind == HELPER_RENAME || step->kind == HELPER_EXCHANGE))
+		atomic_store(&node_cached(step->object.node)->moved_ns, moved_ns);
+	if (step->other.node != NULL && step->kind == HELPER_EXCHANGE)
+		atomic_store(&node_cached(step->other.node)->moved_ns, moved_ns);
+}
+
 /* The request that makes the change. True: it belongs to the running step, and *ret_object is the object for the
  * answer. */
 static bool step_requested(struct replay *replay, fuse_ino_t parent, const char *name, struct step_object *ret_object)
@@ -93,6 +101,7 @@ static bool step_requested(struct replay *replay, fuse_ino_t parent, const char 
 	if (mine) {
 		replay->is_requested = true;
 		*ret_object = step->object;
+		step_set_moved(step, UINT64_MAX);
 		step_queue_unlinked(&replay->queue, step);
 	}
 	return mine;

@@ -122,6 +122,7 @@ static bool step_end(struct replay *replay)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
 	bool requested = replay->is_requested;
+	step_set_moved(replay->running, clock_steady_ns());
 	replay->running = NULL;
 	return requested;
 }
@@ -244,6 +245,8 @@ static void step_do(struct replay *replay, struct step *step, unsigned *deaths)
 {
 	place_expire(replay, &step->at);
 	place_expire(replay, &step->to);
+	if (step->object.node != NULL && replay->options.await_readers != NULL)
+		replay->options.await_readers(replay->options.argument, step->object.node);
 	int error = step_tries(replay, step, deaths);
 	step_say_refused(replay, step, error);
 	if (error != 0)

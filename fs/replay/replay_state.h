@@ -73,6 +73,8 @@ bool replay_is_seen_moving(struct replay *replay, struct node *node);
 void replay_queue(struct replay *replay, struct step *step);
 /* Call it with the mutex held, after each change of the queue. */
 void replay_count_pending(struct replay *replay);
+/* If the step renames objects: sets their node_cached.moved_ns. */
+void step_set_moved(const struct step *step, uint64_t moved_ns);
 void step_free(struct replay *replay, struct step *step);
 /* Frees a list of steps. */
 void step_free_all(struct replay *replay, struct step *first);

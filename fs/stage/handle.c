@@ -76,6 +76,7 @@ void handle_free(struct fs *fs, struct handle *handle)
 	if (handle->kind == HANDLE_FILE) {
 		if (handle->writable)
 			stage_end_writing(handle->stage);
+		paged_leave(handle);
 		stage_close(handle->stage, handle->number);
 		reader_fini(&handle->reader);
 	}

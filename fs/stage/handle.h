@@ -10,6 +10,7 @@
 
 #include "fs/call/call.h"
 #include "fs/node/node.h"
+#include "fs/stage/paged.h"
 #include "fs/stage/reader.h"
 
 enum handle_kind { HANDLE_FILE, HANDLE_DIRECTORY, HANDLE_VIRTUAL };
@@ -24,9 +25,10 @@ struct handle {
 	/* FILE: bypasses the kernel's page cache. Handles that write do so too, because the kernel asks for
 	 * security.capability before each write into the cache. */
 	bool past_cache;
-	bool in_pieces;          /* FILE: read through `reader` */
-	struct reader reader;    /* FILE */
-	struct listing *listing; /* DIRECTORY: own_listing, or one that is shared */
+	bool in_pieces;            /* FILE: read through `reader` */
+	struct reader reader;      /* FILE */
+	struct paged_reader paged; /* FILE */
+	struct listing *listing;   /* DIRECTORY: own_listing, or one that is shared */
 	struct listing own_listing;
 	struct arena arena;   /* VIRTUAL: memory of the content */
 	struct bytes content; /* VIRTUAL */

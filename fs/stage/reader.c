@@ -60,9 +60,8 @@ bool reader_continue(struct reader *reader, size_t offset, size_t size, struct a
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
 	bool goes_on = reader_is_at(reader, offset);
 	if (goes_on) {
-		size_t rest = reader->size - offset, count = rest < size ? rest : size;
-		*ret_data = count != 0 ? arena_dup(arena, bytes_of(reader->content + offset, count)) : BYTES_NONE;
-		reader->next += count;
+		*ret_data = arena_dup(arena, bytes_part(bytes_of(reader->content, reader->size), offset, size));
+		reader->next += ret_data->size;
 	}
 	if (!goes_on || ret_data->size == 0)
 		reader_end(reader);

@@ -39,6 +39,7 @@ void stage_free(struct stage *stage)
 	check(!stage->waiters);
 	working_copy_fini(&stage->copy);
 	page_copies_fini(&stage->page_copies);
+	paged_end(&stage->paged);
 	authors_fini(&stage->authors);
 	free((void *)stage->attr.xattrs.data);
 	free((void *)stage->orphan.key.data);
@@ -73,6 +74,8 @@ void stage_move(struct stage *stage, enum stage_state to)
 	check(stage_may_move(stage->state, to));
 	stage->state = to;
 	stage->created_excl = stage->created_excl && to <= STAGE_DIRTY;
+	if (to == STAGE_DIRTY)
+		paged_end(&stage->paged);
 	if (to == STAGE_EMPTY) {
 		working_copy_fini(&stage->copy);
 		stage->content_revision = 0;
@@ -546,23 +549,22 @@ enum stage_answer stage_read(struct stage *stage, size_t offset, size_t size, st
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
 	bool current = stage->state != STAGE_EMPTY && (stage->state != STAGE_LOADED || stage_is_current(stage));
 	if (current) {
-		struct bytes content = working_copy_content(&stage->copy);
-		size_t start = offset < content.size ? offset : content.size;
-		size_t rest = content.size - start;
-		*ret_data = arena_dup(arena, bytes_of(content.data + start, rest < size ? rest : size));
-		if (stage->state != STAGE_LOADED)
-			stage->pages_revision = -1;
-		else if (stage->pages_revision != stage->content_revision)
-			stage->pages_revision = stage->pages_revision == 0 ? stage->content_revision : -1;
+		*ret_data = arena_dup(arena, bytes_part(working_copy_content(&stage->copy), offset, size));
+		stage_paged_locked(stage, stage->state == STAGE_LOADED ? stage->content_revision : -1);
 	}
 	return current ? STAGE_DONE : STAGE_LOAD;
+}
+
+void stage_paged_locked(struct stage *stage, int64_t revision)
+{
+	if (stage->pages_revision != revision)
+		stage->pages_revision = stage->pages_revision == 0 ? revision : -1;
 }
 
 void stage_paged(struct stage *stage, int64_t revision)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	if (stage->pages_revision != revision)
-		stage->pages_revision = stage->pages_revision == 0 ? revision : -1;
+	stage_paged_locked(stage, revision);
 }
 
 bool stage_keeps_pages(struct stage *stage, int64_t revision)

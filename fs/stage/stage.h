@@ -36,6 +36,7 @@
 #include "fs/stage/authors.h"
 #include "fs/stage/doubt.h"
 #include "fs/stage/page_copies.h"
+#include "fs/stage/paged.h"
 #include "fs/stage/working_copy.h"
 #include "store/object/verdict.h"
 
@@ -123,6 +124,7 @@ struct stage {
 	int failure;
 
 	/* The kernel's cached pages. */
+	struct paged paged;
 	struct page_copies page_copies; /* of mapped pages, while the file is open for writing */
 	int64_t pages_revision;         /* 0: it has none, -1: several revisions */
 	bool mapped; /* the kernel has read pages, most likely for a mapping, and may still have them */
@@ -205,6 +207,7 @@ enum stage_answer stage_read(struct stage *stage, size_t offset, size_t size, st
                              struct bytes *ret_data) MUST_USE;
 /* The kernel was given a page of this revision. */
 void stage_paged(struct stage *stage, int64_t revision);
+void stage_paged_locked(struct stage *stage, int64_t revision);
 /* True: all pages that the kernel has cached are of this revision, so it can keep them. */
 bool stage_keeps_pages(struct stage *stage, int64_t revision);
 /* After a repair, a file may have another content at the same revision: loaded contents and pages count no more. */

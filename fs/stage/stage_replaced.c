@@ -8,6 +8,7 @@
 static void stage_forget(struct stage *stage)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	paged_end(&stage->paged);
 	if (stage->pages_revision != 0)
 		stage->pages_revision = -1;
 	if (stage->state == STAGE_LOADED)

@@ -10,7 +10,7 @@
 enum { ASKERS_THREADS = 1 << 22 /* Linux: PID_MAX_LIMIT */ };
 
 struct askers {
-	bool has_all; /* an earlier daemon has served the mount */
+	bool has_all; /* an earlier daemon has served the mount, or the kernel shares what it has got */
 	_Atomic uint8_t bits[ASKERS_THREADS / 8];
 };
 

@@ -4,6 +4,8 @@ KERNEL_TESTS = \
 	tests/mount/commands/test_copy.py \
 	tests/mount/events/test_events.py \
 	tests/mount/files/test_locks.py \
+	tests/mount/files/test_read_leases.py \
+	tests/mount/files/test_whole_files.py \
 	tests/mount/commands/test_takeover.py \
 	tests/mount/commands/test_together.py
 EXTRA_DIST += tests/kernel/check.py tests/kernel/guest.sh tests/kernel/image.py tests/kernel/init

@@ -56,6 +56,7 @@ MOUNT_TESTS = \
 	tests/mount/files/test_semantics.py \
 	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_talk.py \
+	tests/mount/files/test_whole_files.py \
 	tests/mount/files/test_tools.py \
 	tests/mount/members/test_join.py \
 	tests/mount/members/test_member_calls.py \

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/stage/paged.h"
+
+#include "base/clock.h"
+#include "fs/stage/stage.h"
+
+static bool paged_is_read(const struct paged *paged)
+{
+	return paged->readers != 0 && clock_steady_ms() < paged->until_ms;
+}
+
+void paged_end(struct paged *paged)
+{
+	bytes_replace(&paged->content, BYTES_NONE);
+	*paged = (struct paged){.number = paged->number + 1};
+}
+
+/* Shows the present content, unless readers are in one that it does not begin with. */
+static void paged_follow(struct paged *paged, struct kv_view *view, const struct object *file, struct arena *arena)
+{
+	struct bytes content;
+	struct stat stat;
+	if (!paged_is_read(paged))
+		paged_end(paged);
+	if (file->record.value.size > READER_BYTES_MAX || object_stat(file, &stat) != ERR_OK ||
+	    object_content(view, file, arena, &content) != VERDICT_GO || !bytes_have_prefix(content, paged->content))
+		return;
+	bytes_replace(&paged->content, content);
+	paged->revision = kv_content_revision(&file->record);
+	paged->mtime = stat.st_mtim;
+}
+
+static enum paged_answer paged_join(struct paged *paged, struct paged_reader *reader)
+{
+	bool is_same = reader->revision == paged->revision;
+	paged->readers += reader->number != paged->number;
+	paged->until_ms = clock_steady_ms() + PAGED_MS;
+	*reader = (struct paged_reader){paged->number, paged->revision};
+	return is_same ? PAGED_SAME : PAGED_NEWER;
+}
+
+enum paged_answer paged_admit(struct stage *stage, struct handle *reader, struct kv_view *view, struct arena *arena)
+{
+	struct paged *paged = &stage->paged;
+	struct object file;
+	if (fs_object(stage->fs, view, stage->node, arena, &file) != VERDICT_GO || file.is_directory)
+		return PAGED_SAME;
+	int64_t revision = kv_content_revision(&file.record);
+	node_update_revision(stage->fs->nodes, stage->node, revision);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	if (stage->state >= STAGE_DIRTY || (reader == NULL && !paged_is_read(paged)))
+		return PAGED_SAME;
+	if (paged->revision < revision)
+		paged_follow(paged, view, &file, arena);
+	if (paged->revision < revision)
+		return paged_is_read(paged) ? PAGED_BEHIND : PAGED_SAME;
+	return reader != NULL ? paged_join(paged, &reader->paged) : PAGED_SAME;
+}
+
+bool paged_is_behind(struct stage *stage)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	return paged_is_read(&stage->paged) &&
+	       stage->paged.revision < node_look(stage->fs->nodes, stage->node, NULL).revision;
+}
+
+bool paged_has(struct handle *handle)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&handle->stage->mutex);
+	return handle->paged.number != 0 && handle->paged.number == handle->stage->paged.number;
+}
+
+void paged_leave(struct handle *handle)
+{
+	struct paged *paged = &handle->stage->paged;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&handle->stage->mutex);
+	if (handle->paged.number != 0 && handle->paged.number == paged->number && --paged->readers == 0)
+		paged_end(paged);
+	handle->paged.number = 0;
+}
+
+void paged_stat(struct stage *stage, int64_t revision, struct stat *stat)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	if (!paged_is_read(&stage->paged) || stage->paged.revision == revision)
+		return;
+	stat->st_size = (off_t)stage->paged.content.size;
+	stat->st_mtim = stage->paged.mtime;
+}
+
+bool paged_read(struct stage *stage, size_t offset, size_t size, struct arena *arena, struct bytes *ret_data)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	if (!paged_is_read(&stage->paged))
+		return false;
+	*ret_data = arena_dup(arena, bytes_part(stage->paged.content, offset, size));
+	stage_paged_locked(stage, stage->paged.revision);
+	return true;
+}

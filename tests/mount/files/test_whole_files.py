@@ -1,0 +1,135 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""A program that reads a file from its start gets one save, while another node saves in place. Before Linux 6.6, reads
+go through the kernel's page cache: `make check-kernel` runs this there."""
+
+import fcntl
+import mmap
+import os
+import random
+import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+from lib.cluster import SteadyCluster
+from lib.harness import IS_EMULATED, Worker, expect, load, save, until
+from lib.runner import run
+
+SAVES = 30 if IS_EMULATED else 200
+TRIES = 20
+MOMENT_SECONDS = 0.2  # for which a reader stays in its content before Linux 6.6
+PAGE = 4096
+
+
+def _open(cluster, name, text):
+    save(cluster[1] / name, text)
+    return open(cluster[2] / name, "rb", buffering=0)
+
+
+def _across_a_save(cluster, name, old, new, go_on):
+    """Reads a part of `old`, saves `new`, and returns what `go_on` reads. Tries again if the machine was too slow."""
+    for _ in range(TRIES):
+        with _open(cluster, name, old) as file:
+            began = time.monotonic()
+            first = file.read(3)
+            save(cluster[1] / name, new)
+            os.listdir(cluster[2].mount)
+            is_in_time = time.monotonic() - began < MOMENT_SECONDS * 3 / 4
+            found = first, go_on(file)
+        if is_in_time:
+            return found
+    return expect(False, f"one of {TRIES} saves takes less than {MOMENT_SECONDS} s")
+
+
+def a_reader_stays_in_its_save(cluster):
+    for old, new in ((9, 5), (9, 9), (9, 20), (40 * PAGE, 50 * PAGE)):
+        found = b"".join(_across_a_save(cluster, "stays", "a" * old, "b" * new, lambda file: file.read()))
+        expect(found == b"a" * old, f"{len(found)} bytes of {set(found.decode())}, after {old} were replaced by {new}")
+
+
+def a_reader_goes_on_into_what_was_appended(cluster):
+    found = _across_a_save(cluster, "grows", "one", "one two", lambda file: file.read())
+    expect(found == (b"one", b" two"), f"it reads {found}")
+
+
+def a_reader_that_begins_again_gets_the_new_save(cluster):
+    def again(file):
+        file.seek(0)
+        return file.read()
+
+    _, found = _across_a_save(cluster, "again", "old text", "the new text", again)
+    expect(found == b"the new text", f"it reads {found}")
+
+
+def a_reader_that_takes_a_lock_gets_the_new_save(cluster):
+    def locked(file):
+        fcntl.flock(file, fcntl.LOCK_SH)
+        return file.read()
+
+    _, found = _across_a_save(cluster, "locks", "old text", "the new text", locked)
+    expect(found == b" new text", f"it reads {found}")
+
+
+def others_get_the_new_save_meanwhile(cluster):
+    path, new = cluster[2] / "others", b"the new text"
+    save(cluster[1] / "others", "")
+    with open(path, "rb", buffering=0) as reading, open(path, "r+b", buffering=0) as writing:
+        for what, look in (("stat", lambda _: os.stat(path).st_size == len(new)),
+                           ("a new reader", lambda _: load(path) == new.decode()),
+                           ("an earlier reader", lambda _: os.pread(reading.fileno(), 99, 0) == new),
+                           ("a writer", lambda _: os.pread(writing.fileno(), 99, 0) == new)):
+            expect(_across_a_save(cluster, "others", "old text", new.decode(), look)[1], f"{what} gets the new save")
+
+
+def a_read_that_waited_for_a_reader_gets_the_new_size(cluster):
+    """The requests of the reader make the kernel ignore the answer to the older one."""
+    def beside(file):
+        late = pool.submit(os.pread, earlier.fileno(), 99, 0)
+        time.sleep(MOMENT_SECONDS / 8)
+        file.read()
+        file.close()
+        return late.result()
+
+    with _open(cluster, "waited", "") as earlier, ThreadPoolExecutor(1) as pool:
+        _, found = _across_a_save(cluster, "waited", "old text", "the new text", beside)
+    expect(found == b"the new text", f"it reads {found}")
+
+
+def a_mapping_follows_when_the_reader_is_done(cluster):
+    with _open(cluster, "mapped", "old text") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as mapping:
+        file.read(3)
+        save(cluster[1] / "mapped", "new text")
+        until(lambda: mapping[:] == b"new text", 10, "the mapping has the new save")
+
+
+def readers_beside_saves_get_whole_files(cluster):
+    """Each save has its own letter and size."""
+    def text(number):
+        return bytes([65 + number % 26]) * (100 + number % 26 * 700)
+
+    def read(node, piece):
+        with open(node / "busy", "rb", buffering=0) as file:
+            began = time.monotonic()
+            found = b"".join(iter(lambda: file.read(piece), b""))
+        if time.monotonic() - began < MOMENT_SECONDS:
+            expect(found == text(found[0] - 65), f"{len(found)} bytes of {set(found.decode())}")
+            reads.append(node)
+
+    reads, chance = [], random.Random(1)
+    (cluster[1] / "busy").write_bytes(text(0))
+    readers = [Worker(partial(read, cluster[node], piece)) for node, piece in ((2, 1 << 16), (2, PAGE), (3, 1 << 16))]
+    try:
+        for _ in range(SAVES):
+            (cluster[1] / "busy").write_bytes(text(chance.randrange(26)))
+    finally:
+        for reader in readers:
+            reader.stop()
+    expect(len(reads) >= SAVES // 3, f"there were only {len(reads)} reads")
+    print(f"{len(reads)} reads")
+
+
+if __name__ == "__main__":
+    run(SteadyCluster(3), a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
+        a_reader_that_begins_again_gets_the_new_save, a_reader_that_takes_a_lock_gets_the_new_save,
+        others_get_the_new_save_meanwhile, a_read_that_waited_for_a_reader_gets_the_new_size,
+        a_mapping_follows_when_the_reader_is_done, readers_beside_saves_get_whole_files)
