@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Faults to plant in store/ and replica/, to show that the simulator of whole nodes finds them. A build with PLANT_BUGS
+ * Faults to plant in store/, replica/ and fs/, to show that the tests find them. A build with PLANT_BUGS
  * has the fault that bug_planted names. In the product's libraries all conditions are the constant false. The faults of
  * the core are in raft/bug.h.
  */
@@ -44,7 +44,19 @@ enum bug {
 	BUG_GRANT_AFTER_RETURN,        /* a grant counts although a recall has overtaken it */
 	BUG_READ_LEASE_FROM_GRANT,     /* a read lease counts from the arrival of its grant */
 	BUG_READ_LEASE_BEHIND,         /* a read lease is used before the state has caught up */
-	BUG_COUNT,
+	BUG_COUNT,                     /* of those above. The others are for tests/mount/faulty.c */
+
+	BUG_CACHED_WITHOUT_LEASE,  /* fs/call/cache.h: rule 1 */
+	BUG_CACHED_AFTER_RECALL,   /* rule 2 */
+	BUG_ATTRIBUTES_KEPT,       /* rule 3 */
+	BUG_NAMES_NOT_DOUBTED,     /* rule 3 */
+	BUG_DIRECTORY_NOT_HELD,    /* rule 4 */
+	BUG_OWN_NAME_KEPT,         /* rule 5 */
+	BUG_REPLAYED_NAME_KEPT,    /* rule 5 */
+	BUG_ATTRIBUTES_WITH_NAME,  /* rule 6 */
+	BUG_READERS_IGNORED,       /* the page cache is shown a new content at once */
+	BUG_NEW_SIZE_TRUSTED,      /* the kernel is trusted to take the attributes of a read that has waited */
+	BUG_REPLAY_PASSES_READERS, /* the replay drops the pages while they are still read from the old content */
 };
 
 #ifdef PLANT_BUGS

@@ -36,6 +36,7 @@ libbase_a_SOURCES = \
 	base/random.c base/random.h \
 	base/role.c base/role.h \
 	base/setting.c base/setting.h \
+	base/thread.c base/thread.h \
 	base/url.c base/url.h \
 	base/visible.c base/visible.h \
 	base/wait.c base/wait.h \

@@ -12,6 +12,7 @@
 #include "base/mailbox.h"
 #include "base/memory.h"
 #include "base/role.h"
+#include "base/thread.h"
 #include "fs/op/op.h"
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
@@ -25,8 +26,7 @@ enum {
 struct background {
 	struct fs *fs;
 	struct mailbox_letter *interrupted; /* calls that may still end by themselves; only the thread uses this */
-	pthread_t thread;
-	bool runs;
+	struct thread thread;
 	int mountinfo;
 };
 
@@ -130,20 +130,13 @@ static void *background_run(void *argument)
 enum err background_start(struct background *background)
 {
 	background->mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
-	int failed = pthread_create(&background->thread, NULL, background_run, background);
-	background->runs = failed == 0;
-	if (failed == 0)
-		return ERR_OK;
-	log_error("thread_failed", "name=background error=%s", strerror(failed));
-	return err_from_errno(failed);
+	return thread_start(&background->thread, "background", background_run, background);
 }
 
 void background_stop(struct background *background)
 {
 	mailbox_stop(background->fs->inbox.mailbox);
-	if (background->runs)
-		pthread_join(background->thread, NULL);
-	background->runs = false;
+	thread_join(&background->thread);
 	if (background->mountinfo >= 0)
 		close(background->mountinfo);
 	background->mountinfo = -1;

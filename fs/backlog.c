@@ -121,7 +121,6 @@ static void backlog_load(struct backlog *backlog, int saved)
 
 static void backlog_woken(int signal)
 {
-	(void)signal;
 }
 
 /* The thread gets only the signal that ends its read(2). The daemon waits for the others later. */

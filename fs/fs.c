@@ -195,7 +195,7 @@ static bool fs_is_open(void *argument, struct node *node)
 {
 	struct fs *fs = argument;
 	struct stage *stage = node_get_stage(fs->nodes, node);
-	return stage && stage_is_open(stage);
+	return stage && stage_look(stage).is_open;
 }
 
 /* ---- opening, starting, stopping ---- */
@@ -212,7 +212,6 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->options.mount_point = memory_dup_string(options->mount_point);
 	fs->options.root_key = memory_dup_string(options->root_key ? options->root_key : "");
 	fs->options.control_path = options->control_path ? mountpoint_absolute(options->control_path) : NULL;
-	fs->options.version = memory_dup_string(options->version ? options->version : "");
 	if (options->lock_ttl_s == 0)
 		fs->options.lock_ttl_s = FS_LOCK_TTL_S;
 	fs->replica = replica;
@@ -225,7 +224,6 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	pthread_mutex_init(&fs->workers_mutex, NULL);
 	wait_cond_init(&fs->worker_left);
 	pthread_mutex_init(&fs->handles_mutex, NULL);
-	map_init(&fs->handles);
 	inflight_init(&fs->inflight);
 	timeouts_init(&fs->timeouts);
 	unlinking_init(&fs->unlinking);
@@ -299,7 +297,6 @@ static void fs_free(struct fs *fs)
 	free((void *)fs->options.mount_point);
 	free((void *)fs->options.root_key);
 	free((void *)fs->options.control_path);
-	free((void *)fs->options.version);
 	free(fs);
 }
 

@@ -43,7 +43,6 @@ struct fs_options {
 	bool stays_closed;
 	bool
 	    is_covered; /* by fs_mount_point_cover() or fs_mount_point_swap(): the directory is checked and protected */
-	const char *version;
 	struct fs_takeover *takeover; /* taken: FS_TAKEOVER_NONE afterwards */
 };
 

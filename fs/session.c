@@ -168,7 +168,6 @@ static void *session_work(void *argument)
 
 static void session_woken(int signal)
 {
-	(void)signal;
 }
 
 enum err session_serve(struct fs *fs)

@@ -186,7 +186,6 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .quota_bytes = config->quota_bytes,
 	    .stays_closed = readiness_is_awaited(),
 	    .is_covered = node->shows_copy,
-	    .version = ETCFS_VERSION,
 	    .takeover = takeover,
 	};
 	return fs_open(&options, node->replica, &node->fs);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/bug.h"
 #include "base/clock.h"
 #include "base/memory.h"
 #include "fs/call/call.h"
@@ -23,26 +24,16 @@ struct cache {
 	bool is_closed;
 };
 
-static void cache_drop_long(struct cache *cache, struct node *node)
+static void cache_drop_long(void *argument, struct node *node)
 {
+	struct cache *cache = argument;
 	struct node_cached *cached = node_cached(node);
-	if (!atomic_load(&cached->is_long))
+	if (!atomic_load(&cached->is_long) || HAS_BUG(ATTRIBUTES_KEPT))
 		return;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
 	reply_forget_attr(cache->fs, node_id(node));
 	node_set_asked(node); /* a watch may have been set without a request */
 	atomic_store(&cached->is_long, false);
-}
-
-static void cache_drop_all_long(struct cache *cache)
-{
-	struct node **nodes = NULL;
-	size_t count = node_held(cache->fs->nodes, &nodes);
-	for (size_t i = 0; i < count; i++) {
-		cache_drop_long(cache, nodes[i]);
-		node_unpin(cache->fs->nodes, nodes[i]);
-	}
-	free(nodes);
 }
 
 /* Drops the attributes whose lease ends by this time. The kernel counts from when a thread has taken the answer, so it
@@ -67,7 +58,7 @@ static void cache_drop_leased(struct cache *cache, uint64_t by_ns)
 
 void cache_recalled(void *cache)
 {
-	cache_drop_leased(cache, UINT64_MAX);
+	cache_drop_leased(cache, HAS_BUG(CACHED_AFTER_RECALL) ? 0 : UINT64_MAX);
 }
 
 /* ---- changes: rule 3 ---- */
@@ -118,7 +109,7 @@ void cache_follow(struct cache *cache, const struct kv_change *change)
 void cache_follow_replaced(struct cache *cache, int64_t revision)
 {
 	cached_names_doubt_all(cache->fs->names, revision);
-	cache_drop_all_long(cache);
+	node_each_held(cache->fs->nodes, cache_drop_long, cache);
 }
 
 /* ---- leases: rule 1 ---- */
@@ -134,6 +125,8 @@ uint64_t cache_permissions(const struct object *object)
 static uint64_t cache_lease_ns(const struct call *call)
 {
 	const struct cache_cover *cover = &call->cover;
+	if (HAS_BUG(CACHED_WITHOUT_LEASE) && call->has_waited)
+		return clock_steady_ns() + call->fs->options.read_lease_ms * CLOCK_NS_PER_MS;
 	return cover->directory.size != 0 ? replica_read_lease(call->fs->replica, cover->directory, cover->index) : 0;
 }
 
@@ -316,7 +309,7 @@ static void cache_judge_doubted(struct call *call, struct kv_view *view)
 	struct object directory;
 	size_t count = cached_names_doubted(fs->names, node_id(call->nodes[0]), &call->scratch, &doubted);
 	bool exists = count != 0 && fs_object(fs, view, call->nodes[0], &call->scratch, &directory) == VERDICT_GO;
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count && !HAS_BUG(NAMES_NOT_DOUBTED); i++) {
 		if (exists && cache_name_is_right(call, view, &directory, &doubted[i]))
 			cached_names_confirm(fs->names, &doubted[i], kv_view_revision(view));
 		else
@@ -356,14 +349,14 @@ bool cache_holds(struct call *call, struct kv_view *view)
 	}
 	call->held.directory = directory;
 	/* A helper that is just starting may need files of the mount. */
-	return cache_names_expire(call) && !own_thread(call->thread) &&
+	return cache_names_expire(call) && !own_thread(call->thread) && !HAS_BUG(DIRECTORY_NOT_HELD) &&
 	       cache_hold(call, cache_names_expire, cache_look_again);
 }
 
 /* The kernel has not looked a cached name up for this call, so it is noted here. */
 static bool cache_holds_removal(struct call *call, uint64_t directory, const char *name)
 {
-	uint64_t node = cached_names_expire(call->fs->names, directory, name);
+	uint64_t node = HAS_BUG(OWN_NAME_KEPT) ? 0 : cached_names_expire(call->fs->names, directory, name);
 	if (node == 0)
 		return false;
 	last_lookups_set(&call->fs->last_lookups, call->thread, directory, name, node);
@@ -425,7 +418,7 @@ static void cache_close(struct cache *cache)
 	cache->is_closed = true;
 	pthread_mutex_unlock(&cache->mutex);
 	cache_recalled(cache);
-	cache_drop_all_long(cache);
+	node_each_held(cache->fs->nodes, cache_drop_long, cache);
 }
 
 /* One name at a time, so that no directory is held up for long. */

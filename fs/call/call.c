@@ -41,8 +41,6 @@ struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kin
 		call->umask = context->umask;
 	}
 	atomic_store(&call->references, 1);
-	arena_init(&call->arena);
-	arena_init(&call->scratch);
 	bool reads_here = fs_is_local(fs) && replica_serves(fs->replica);
 	call->fresh = kind->need == CALL_READS_HERE || (reads_here && kind->need != CALL_WRITES_ON);
 	call->begun_ns = clock_steady_ns();
@@ -138,7 +136,12 @@ void call_finish(struct call *call, int error)
 		if (call->armed)
 			fuse_req_interrupt_func(call->req, NULL, NULL);
 		call_note_stale(call, error);
-		call->kind->finish(call, error);
+		if (call->kind->finish)
+			call->kind->finish(call, error);
+		else if (error == 0 && call->kind->reply)
+			call->kind->reply(call);
+		else
+			fuse_reply_err(call->req, error);
 	}
 	if (call->kind->end)
 		call->kind->end(call, error);
@@ -186,7 +189,6 @@ static atomic_uint call_armings;
 /* libfuse calls this with the request's lock held, so this only informs the background thread. */
 static void call_interrupted(fuse_req_t req, void *argument)
 {
-	(void)req;
 	struct call *call = argument;
 	(void)atomic_load_explicit(&call_armings, memory_order_acquire);
 	if (state_move(&call->interrupt, CALL_ARMING, CALL_INTERRUPTED))
@@ -367,9 +369,14 @@ void call_run(struct call *call)
 		call_wait_for_barrier(call);
 }
 
+void call_start(struct call *call, fuse_ino_t id)
+{
+	if (call_take_node(call, 0, id))
+		call_run(call);
+}
+
 void call_again(struct call *call, int error)
 {
-	(void)error;
 	call_run(call);
 }
 

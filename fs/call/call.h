@@ -19,6 +19,7 @@
 #include <stdatomic.h>
 
 #include "base/arena.h"
+#include "base/check.h"
 #include "base/mailbox.h"
 #include "fs/call/cache.h"
 #include "fs/call/state.h"
@@ -73,8 +74,9 @@ struct call_kind {
 	 * proposed. */
 	enum verdict (*look)(struct call *call, struct kv_view *view);
 	enum verdict (*plan)(struct call *call, struct kv_view *view, struct plan *plan);
-	/* Answers the caller. Runs once, unless the call was canceled. */
+	/* Answers the caller. Runs once, unless the call was canceled. NULL: the answer is the error, or `reply`. */
 	void (*finish)(struct call *call, int error);
+	void (*reply)(struct call *call); /* NULL: the answer is only the success */
 	/* Runs last in every case, also for a canceled call. NULL: there is nothing to do. */
 	void (*end)(struct call *call, int error);
 	/* The call was interrupted and answered, but it may wait for something that never comes: this makes it continue
@@ -139,10 +141,20 @@ struct call {
 	uint64_t index;      /* of its log entry */
 };
 
+/* The struct of an operation: see call_kind.size. */
+#define CALL_AS(type, call) ((struct type *)call_sized(call, sizeof(struct type)))
+static inline struct call *call_sized(struct call *call, size_t size)
+{
+	check(call->kind->size == size);
+	return call;
+}
+
 struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kind);
 /* Finds the node and pins it. False: there is none; the request was answered with ESTALE, and the call is freed. */
 bool call_take_node(struct call *call, size_t at, fuse_ino_t id);
 void call_run(struct call *call);
+/* Both, for nodes[0]. */
+void call_start(struct call *call, fuse_ino_t id);
 /* Looks or plans now. For kinds that start their calls without call_run(). */
 void call_work(struct call *call);
 /* Looks or plans again after a barrier. */

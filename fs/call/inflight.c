@@ -7,7 +7,6 @@ void inflight_init(struct inflight *inflight)
 {
 	*inflight = (struct inflight){0};
 	pthread_mutex_init(&inflight->mutex, NULL);
-	map_init(&inflight->calls);
 }
 
 void inflight_fini(struct inflight *inflight)

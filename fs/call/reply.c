@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "base/check.h"
+#include "base/bug.h"
 #include "fs/call/folder.h"
 
 enum { ONLY_ATTRIBUTES = -1 /* fuse_lowlevel.h: a negative offset */ };
@@ -67,6 +67,8 @@ void reply_lookup(struct call *call)
 	struct fuse_entry_param param = reply_param(call, node_id(call->nodes[0]), call->name, &call->found);
 	if (fs_has_leases(call->fs))
 		param.entry_timeout = cache_name_s(call);
+	if (HAS_BUG(ATTRIBUTES_WITH_NAME))
+		param.attr_timeout = param.entry_timeout;
 	reply_found(call, &param);
 	if (fs_has_leases(call->fs) && param.entry_timeout > 0)
 		cached_names_answered(call->fs->names, call->thread, param.ino);
@@ -88,11 +90,6 @@ void reply_getattr(struct call *call, const struct stat *stat, enum cache_file f
 	cache_reply_attr(call, stat, file);
 }
 
-void reply_status(struct call *call, int error)
-{
-	fuse_reply_err(call->req, error);
-}
-
 void reply_xattr(fuse_req_t req, struct bytes data, size_t size, int error)
 {
 	if (error == 0 && size != 0 && data.size > size)
@@ -105,15 +102,8 @@ void reply_xattr(fuse_req_t req, struct bytes data, size_t size, int error)
 		fuse_reply_buf(req, (const char *)data.data, data.size);
 }
 
-struct xattr_call *xattr_call_of(struct call *call)
-{
-	check(call->kind->finish == reply_found_xattr);
-	check(call->kind->size == sizeof(struct xattr_call));
-	return (struct xattr_call *)call;
-}
-
 void reply_found_xattr(struct call *call, int error)
 {
-	const struct xattr_call *xattr = xattr_call_of(call);
+	const struct xattr_call *xattr = CALL_AS(xattr_call, call);
 	reply_xattr(call->req, xattr->answer, xattr->size, error);
 }

@@ -22,8 +22,6 @@ void reply_lookup(struct call *call);
 void reply_attr(struct call *call, const struct stat *stat);
 /* The same for GETATTR. */
 void reply_getattr(struct call *call, const struct stat *stat, enum cache_file file);
-/* The `finish` of operations that answer only with an error or success. */
-void reply_status(struct call *call, int error);
 /* Answers getxattr(2) and listxattr(2). `size` is the caller's room; 0 asks for the size. */
 void reply_xattr(fuse_req_t req, struct bytes data, size_t size, int error);
 /* A call whose `finish` is reply_found_xattr(). */
@@ -32,5 +30,4 @@ struct xattr_call {
 	struct bytes answer;
 	size_t size; /* the caller's room */
 };
-struct xattr_call *xattr_call_of(struct call *call);
 void reply_found_xattr(struct call *call, int error);

@@ -21,7 +21,6 @@ static _Thread_local struct {
 
 static void timed_reply_void(int signal)
 {
-	(void)signal;
 	own.is_late = true;
 	if (own.answer != NULL)
 		own.answer->attr_valid = own.answer->attr_valid_nsec = 0;

@@ -16,7 +16,6 @@ void writing_init(struct writing *writing)
 {
 	*writing = (struct writing){0};
 	pthread_mutex_init(&writing->mutex, NULL);
-	map_init(&writing->files);
 }
 
 void writing_fini(struct writing *writing)

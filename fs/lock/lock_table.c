@@ -12,7 +12,6 @@ struct lock_table *lock_table_new(struct fs *fs)
 	struct lock_table *table = memory_new(sizeof *table);
 	table->fs = fs;
 	pthread_mutex_init(&table->mutex, NULL);
-	map_init(&table->places);
 	return table;
 }
 
@@ -30,8 +29,6 @@ void lock_table_free(struct lock_table *table)
 {
 	uint64_t object;
 	void *place;
-	if (!table)
-		return;
 	for (size_t at = 0; map_next(&table->places, &at, &object, &place);)
 		place_free(place);
 	map_fini(&table->places);
@@ -180,26 +177,6 @@ void lock_table_changed(struct lock_table *table, const struct kv_change *change
 	table_unlock(table);
 }
 
-/* The objects whose locks have changed, in the arena. */
-static size_t table_take_woken(struct lock_table *table, struct arena *arena, uint64_t **ret_objects)
-{
-	uint64_t object, *objects = NULL;
-	void *value;
-	size_t count = 0;
-	pthread_mutex_lock(&table->mutex);
-	for (size_t at = 0; map_next(&table->places, &at, &object, &value);) {
-		struct lock_place *place = value;
-		if (!place->woken)
-			continue;
-		place->woken = false;
-		objects = arena_more(arena, objects, count, sizeof *objects);
-		objects[count++] = object;
-	}
-	pthread_mutex_unlock(&table->mutex);
-	*ret_objects = objects;
-	return count;
-}
-
 bool lock_request_is_overdue(const struct lock_request *request)
 {
 	return request->deadline_ns != 0 && clock_steady_ns() >= request->deadline_ns;
@@ -253,9 +230,11 @@ static void table_continue(struct lock_table *table, uint64_t object)
 		call_work(call);
 }
 
-static void table_wake_expired(struct lock_table *table, uint64_t now_ns)
+/* The objects whose locks have changed, or whose requests have waited long enough, in the arena. */
+static size_t table_take_woken(struct lock_table *table, struct arena *arena, uint64_t **ret_objects)
 {
-	uint64_t object;
+	uint64_t object, now_ns = clock_steady_ns();
+	size_t count = 0;
 	void *value;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
 	table->has_short_wait = false;
@@ -269,7 +248,13 @@ static void table_wake_expired(struct lock_table *table, uint64_t now_ns)
 			               (request->state == LOCK_PARKED && lock_request_is_overdue(request));
 			table->has_short_wait = table->has_short_wait || waits;
 		}
+		if (!place->woken)
+			continue;
+		place->woken = false;
+		*ret_objects = arena_more(arena, *ret_objects, count, sizeof **ret_objects);
+		(*ret_objects)[count++] = object;
 	}
+	return count;
 }
 
 bool lock_table_has_short_wait(struct lock_table *table)
@@ -282,8 +267,7 @@ int64_t lock_table_turn(struct lock_table *table)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	uint64_t *objects;
-	table_wake_expired(table, clock_steady_ns());
+	uint64_t *objects = NULL;
 	size_t count = table_take_woken(table, &arena, &objects);
 	for (size_t i = 0; i < count; i++)
 		table_continue(table, objects[i]);

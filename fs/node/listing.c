@@ -10,7 +10,6 @@ void listing_init(struct listing *listing)
 {
 	*listing = (struct listing){0};
 	pthread_mutex_init(&listing->mutex, NULL);
-	map_init(&listing->numbers);
 }
 
 void listing_fini(struct listing *listing)

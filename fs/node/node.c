@@ -273,10 +273,6 @@ struct node_table *node_table_new(const char *root_key, void (*stage_free)(struc
 	table->root_prefix = memory_format("%s/", root_key);
 	pthread_mutex_init(&table->mutex, NULL);
 	pthread_cond_init(&table->followed, NULL);
-	map_init(&table->by_id);
-	map_init(&table->by_record);
-	map_init(&table->by_place);
-	map_init(&table->staged);
 	table->root = (struct node){.id = NODE_ID_ROOT, .record_id = NODE_ID_ROOT, .is_directory = true, .pins = 1};
 	map_set(&table->by_id, NODE_ID_ROOT, &table->root);
 	table->keys = (struct node){.id = NODE_ID_KEYS, .record_id = NODE_ID_KEYS, .is_directory = true, .pins = 1};
@@ -287,8 +283,6 @@ struct node_table *node_table_new(const char *root_key, void (*stage_free)(struc
 
 void node_table_free(struct node_table *table)
 {
-	if (!table)
-		return;
 	uint64_t key;
 	void *value;
 	/* The kernel sends no FORGET at an unmount: the nodes that it held are freed with the table. */
@@ -393,7 +387,8 @@ enum err node_key(struct node_table *table, struct node *node, struct arena *are
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
 	enum err err = node_key_locked(table, node, arena, ret_key);
-	*ret_revision = table->revision > table->names_revision ? table->revision : table->names_revision;
+	if (ret_revision)
+		*ret_revision = table->revision > table->names_revision ? table->revision : table->names_revision;
 	return err;
 }
 
@@ -565,7 +560,7 @@ size_t node_staged_in(struct node_table *table, const struct node *parent, struc
 	return count;
 }
 
-size_t node_held(struct node_table *table, struct node ***ret_nodes)
+static size_t node_held(struct node_table *table, struct node ***ret_nodes)
 {
 	size_t count = 0;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
@@ -581,6 +576,15 @@ size_t node_held(struct node_table *table, struct node ***ret_nodes)
 	}
 	*ret_nodes = nodes;
 	return count;
+}
+
+void node_each_held(struct node_table *table, void (*visit)(void *argument, struct node *node), void *argument)
+{
+	AUTO_FREE struct node **held = NULL;
+	for (size_t at = 0, count = node_held(table, &held); at < count; at++) {
+		visit(argument, held[at]);
+		node_unpin(table, held[at]);
+	}
 }
 
 int64_t node_table_revision(struct node_table *table)

@@ -145,8 +145,8 @@ size_t node_staged_count(struct node_table *table);
 /* The STAGED files of a directory: at most `max`, pinned. */
 size_t node_staged_in(struct node_table *table, const struct node *parent, struct node **ret_nodes, size_t max);
 
-/* All nodes that the kernel holds, and the root; pinned. The caller frees the array. */
-size_t node_held(struct node_table *table, struct node ***ret_nodes);
+/* Visits the root, and all nodes that the kernel holds now. No lock is held meanwhile. */
+void node_each_held(struct node_table *table, void (*visit)(void *argument, struct node *node), void *argument);
 
 /* ---- following the store ---- */
 

@@ -69,11 +69,9 @@ static bool node_is_in(struct replaced *replaced, struct node *node, struct byte
 static struct bytes node_place_now(struct replaced *replaced, struct node *node, struct bytes was)
 {
 	struct bytes key;
-	int64_t revision;
 	struct kv_names names = {0};
 	uint64_t id = node_record_id(replaced->table, node);
-	if (node_key(replaced->table, node, &replaced->arena, &key, &revision) == ERR_OK &&
-	    node_is_in(replaced, node, key))
+	if (node_key(replaced->table, node, &replaced->arena, &key, NULL) == ERR_OK && node_is_in(replaced, node, key))
 		return key;
 	if (was.size != 0 && node_is_in(replaced, node, was))
 		return was;
@@ -160,8 +158,6 @@ void node_follow_replaced(struct node_table *table, const struct node_states *st
                           void *argument)
 {
 	struct replaced replaced = {.table = table, .before = states->before, .now = states->now};
-	arena_init(&replaced.arena);
-	arena_init(&replaced.scratch);
 	replaced_begin(&replaced);
 	movers_follow(&replaced, &replaced.directories, deleted, argument);
 	movers_follow(&replaced, &replaced.files, deleted, argument);

@@ -2,7 +2,6 @@
 /* The node table as bytes. Each node has a number there: 1 is the root, and each node comes after its parent. */
 #include <stdlib.h>
 
-#include "base/check.h"
 #include "base/memory.h"
 #include "fs/node/node_table.h"
 #include "base/buffer.h"
@@ -46,7 +45,6 @@ void node_table_save(struct node_table *table, struct buffer *buffer)
 	struct saving saving = {.table = table, .buffer = buffer};
 	uint64_t key;
 	void *value;
-	map_init(&saving.numbers);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
 	map_set(&saving.numbers, (uintptr_t)&table->root, (void *)(uintptr_t)SAVED_ROOT);
 	buffer_put_varint(buffer, (uint64_t)table->revision);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "fs/op/lock_graph.h"
 #include "fs/op/pages.h"
@@ -16,14 +15,6 @@ struct lock_call {
 	struct lock_request request;
 };
 
-static const struct call_kind lock_kind;
-
-static struct lock_request *lock_request_of(struct call *call)
-{
-	check(call->kind == &lock_kind);
-	return &((struct lock_call *)call)->request;
-}
-
 /* ---- proposing ---- */
 
 static void lock_fail(struct lock_request *request, int error)
@@ -35,7 +26,7 @@ static void lock_fail(struct lock_request *request, int error)
 static void lock_proposed(void *argument, enum err err, struct kv_result *result)
 {
 	struct call *call = argument;
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	enum err refused = err == ERR_OK ? result->err : err;
 	bool applied = refused == ERR_OK && result->succeeded;
 	kv_result_free(result);
@@ -55,13 +46,12 @@ static void lock_proposed(void *argument, enum err err, struct kv_result *result
 /* Replaces this node's record of the object with `next`. */
 static void lock_propose(struct call *call, struct kv_view *view, const struct lock_state *state, struct lock_set next)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct fs *fs = call->fs;
 	struct arena *arena = &call->scratch;
-	int64_t revision;
 	struct lock_record record = {
 	    .member = replica_place(fs->replica).member_id, .path = state->own_path, .set = next};
-	if (call->nodes[0] && node_key(fs->nodes, call->nodes[0], arena, &record.path, &revision) != ERR_OK)
+	if (call->nodes[0] && node_key(fs->nodes, call->nodes[0], arena, &record.path, NULL) != ERR_OK)
 		record.path = state->own_path; /* the object has no name any more */
 	uint64_t object = request->place->object;
 	struct bytes key = lock_key(object, request->lock.owner.lease, arena);
@@ -124,7 +114,7 @@ static void lock_passed_log(void *argument, enum err err, struct kv_result *resu
  * False: the request has waited for that already. */
 static bool lock_waits_for_log(struct call *call)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	if (request->has_passed_log)
 		return false;
 	request->has_passed_log = true;
@@ -141,7 +131,7 @@ static bool lock_waits_for_log(struct call *call)
  * True: the call waits for the release. */
 static bool lock_waits_for_close(struct call *call)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	if (request->lock.owner.kind != LOCK_FLOCK)
 		return false;
 	request->short_wait_until_ns = request->begun_ns + LOCK_CLOSING_MS * CLOCK_NS_PER_MS;
@@ -154,7 +144,7 @@ static bool lock_waits_for_close(struct call *call)
 
 static void lock_refuse(struct call *call, struct kv_view *view, const struct lock_state *state)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	if (!request->is_fresh) {
 		request->is_fresh = true;
 		lock_turn_release(call->fs->locks, request);
@@ -177,7 +167,7 @@ static void lock_refuse(struct call *call, struct kv_view *view, const struct lo
  * deadlocks. */
 static bool lock_deadlocks(struct call *call, struct kv_view *view, const struct lock *waiter)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct lock_records records;
 	bool looks = !request->is_deadlock_checked && waiter->owner.kind == LOCK_RANGE;
 	request->is_deadlock_checked = true;
@@ -187,7 +177,7 @@ static bool lock_deadlocks(struct call *call, struct kv_view *view, const struct
 
 static void lock_wait(struct call *call, struct kv_view *view, const struct lock_state *state)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	const struct lock *waiter = lock_find_waiter(&state->own, request);
 	bool is_overdue = lock_request_is_overdue(request);
 	if (is_overdue && !waiter) {
@@ -206,7 +196,7 @@ static void lock_wait(struct call *call, struct kv_view *view, const struct lock
 
 static void lock_acquire(struct call *call, struct kv_view *view, const struct lock_state *state)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	const struct lock *waiter = lock_find_waiter(&state->own, request);
 	const struct lock *obstacle = lock_set_obstacle(&state->all, waiter ? waiter : &request->lock);
 	request->grants = !obstacle;
@@ -231,7 +221,7 @@ static void lock_acquire(struct call *call, struct kv_view *view, const struct l
 
 static void lock_release(struct call *call, struct kv_view *view, const struct lock_state *state)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct lock_table *locks = call->fs->locks;
 	struct lock_set next = state->own;
 	struct lock whole = request->lock;
@@ -264,13 +254,13 @@ static void lock_deliver(struct call *call)
 		call_finish(call, 0);
 		return;
 	}
-	lock_request_of(call)->action = LOCK_UNDO;
+	CALL_AS(lock_call, call)->request.action = LOCK_UNDO;
 	call_work(call);
 }
 
 static void lock_canceled_since(struct call *call)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	if (request->action != LOCK_ACQUIRE || atomic_load(&call->state) != CALL_CANCELED)
 		return;
 	request->action = request->granted ? LOCK_UNDO : LOCK_CLEAN;
@@ -280,7 +270,7 @@ static void lock_canceled_since(struct call *call)
 /* The lease for this step. 0: there is none, and the call waits or has ended. Releasing a lock needs no live lease. */
 static int64_t lock_step_lease(struct call *call)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct lock_table *locks = call->fs->locks;
 	bool acquires = request->action == LOCK_ACQUIRE;
 	int64_t lease = acquires ? lock_lease_get(locks, call, 0) : lock_lease_now(locks);
@@ -298,7 +288,7 @@ static int64_t lock_step_lease(struct call *call)
  * after that the owner can take it again. */
 static void lock_check_loss(struct call *call)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct lock_table *locks = call->fs->locks;
 	uint64_t object = request->place->object;
 	bool asks = request->action == LOCK_ACQUIRE || request->action == LOCK_RELEASE;
@@ -311,7 +301,7 @@ static void lock_check_loss(struct call *call)
 
 static enum verdict lock_look(struct call *call, struct kv_view *view)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct lock_table *locks = call->fs->locks;
 	struct lock_state state;
 	lock_canceled_since(call);
@@ -347,7 +337,7 @@ static enum verdict lock_look(struct call *call, struct kv_view *view)
 
 static void lock_finish(struct call *call, int error)
 {
-	const struct lock_request *request = lock_request_of(call);
+	const struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	if (request->action == LOCK_ACQUIRE && error == EIO)
 		error = ENOLCK; /* fcntl(2): "a remote locking protocol failed"; EIO means a lost lock */
 	bool waited = request->action == LOCK_ACQUIRE && request->closing == LOCK_STAYS_OPEN && error == ENOLCK;
@@ -360,14 +350,14 @@ static void lock_finish(struct call *call, int error)
 
 static void lock_end(struct call *call, int error)
 {
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	if (request->place)
 		lock_request_end(call->fs->locks, request);
 }
 
 static void lock_canceled(struct call *call)
 {
-	lock_unpark(call->fs->locks, lock_request_of(call));
+	lock_unpark(call->fs->locks, &CALL_AS(lock_call, call)->request);
 }
 
 static const struct call_kind lock_kind = {.need = CALL_READS_HERE,
@@ -379,13 +369,13 @@ static const struct call_kind lock_kind = {.need = CALL_READS_HERE,
 
 static void lock_resumed(struct call *call, int error)
 {
-	lock_request_of(call)->error = error;
+	CALL_AS(lock_call, call)->request.error = error;
 	call_work(call);
 }
 
 static void lock_begin(struct call *call, uint64_t object)
 {
-	lock_request_begin(call->fs->locks, lock_request_of(call), object);
+	lock_request_begin(call->fs->locks, &CALL_AS(lock_call, call)->request, object);
 	call->resume = lock_resumed;
 	call_arm(call);
 	call_work(call);
@@ -396,7 +386,7 @@ static void lock_begin(struct call *call, uint64_t object)
 static void lock_file_saved(struct call *call, int error)
 {
 	struct fs *fs = call->fs;
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	struct node_look look = node_look(fs->nodes, call->nodes[0], &call->scratch);
 	if (look.state == NODE_STAGED) {
 		call_finish(call, error != 0 ? error : EIO);
@@ -416,7 +406,7 @@ static void lock_file_saved(struct call *call, int error)
 static void lock_save_file(struct call *call)
 {
 	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
-	bool stays = lock_request_of(call)->closing == LOCK_STAYS_OPEN;
+	bool stays = CALL_AS(lock_call, call)->request.closing == LOCK_STAYS_OPEN;
 	bool waits = stage && (stays ? stage_commit(stage, call) : stage_commit_closing(stage, call));
 	if (!waits)
 		lock_file_saved(call, 0);
@@ -425,7 +415,7 @@ static void lock_save_file(struct call *call)
 static struct call *lock_call_new(struct fs *fs, fuse_req_t req, const struct lock_request *asked)
 {
 	struct call *call = call_new(fs, req, &lock_kind);
-	struct lock_request *request = lock_request_of(call);
+	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	*request = *asked;
 	request->call = call;
 	return call;

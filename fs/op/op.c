@@ -86,7 +86,6 @@ struct name {
 static struct name name_begin(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct name resolved = {.parent = parent, .name = name};
-	arena_init(&resolved.arena);
 	folder_resolve(fs_of(req), &resolved.parent, &resolved.name, &resolved.arena);
 	return resolved;
 }

@@ -6,7 +6,6 @@
  */
 #include <errno.h>
 
-#include "base/check.h"
 #include "fs/call/call.h"
 #include "fs/op/op.h"
 #include "fs/stage/stage.h"
@@ -38,7 +37,7 @@ static enum verdict acl_get_look(struct call *call, struct kv_view *view)
 	enum verdict verdict = acl_attr(call, view, &attr);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	enum err err = xattr_find(attr.xattrs, bytes_of_string(call->name), &xattr_call_of(call)->answer);
+	enum err err = xattr_find(attr.xattrs, bytes_of_string(call->name), &CALL_AS(xattr_call, call)->answer);
 	return err == ERR_OK ? VERDICT_GO : err == ERR_NOT_FOUND ? VERDICT_NO_ATTRIBUTE : VERDICT_UNREADABLE;
 }
 
@@ -51,9 +50,8 @@ bool op_acl_get(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 		return false;
 	struct call *call = call_new(fs_of(req), req, &acl_get_kind);
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	xattr_call_of(call)->size = size;
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	CALL_AS(xattr_call, call)->size = size;
+	call_start(call, id);
 	return true;
 }
 
@@ -63,14 +61,6 @@ struct acl_call {
 	struct call call;
 	struct bytes list;
 };
-
-static const struct call_kind acl_set_kind, acl_set_staged_kind;
-
-static struct acl_call *acl_call_of(struct call *call)
-{
-	check(call->kind == &acl_set_kind || call->kind == &acl_set_staged_kind);
-	return (struct acl_call *)call;
-}
 
 /* fs/posix_acl.c: posix_acl_update_mode. The caller must still be waiting: its groups are read now. */
 static void acl_take_sgid(struct call *call, struct attr *attr)
@@ -96,7 +86,7 @@ static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct
 		return verdict;
 	struct attr attr = old;
 	bool is_access = strcmp(call->name, ACL_ACCESS) == 0;
-	struct bytes list = acl_call_of(call)->list;
+	struct bytes list = CALL_AS(acl_call, call)->list;
 	enum err err =
 	    is_access ? acl_set_access(&attr, list, &call->scratch) : acl_set_default(&attr, list, &call->scratch);
 	if (err != ERR_OK)
@@ -116,16 +106,13 @@ static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct
 	return plan_attr(plan, &object, &attr);
 }
 
-static const struct call_kind acl_set_kind = {.need = CALL_CHANGES,
-                                              .size = sizeof(struct acl_call),
-                                              .commits_first = commit_first_node,
-                                              .plan = acl_set_plan,
-                                              .finish = reply_status};
+static const struct call_kind acl_set_kind = {
+    .need = CALL_CHANGES, .size = sizeof(struct acl_call), .commits_first = commit_first_node, .plan = acl_set_plan};
 
 /* Like a chmod by the thread that is writing the file: see op_setattr.c. */
 static enum stage_answer acl_set_ask(struct call *call)
 {
-	return stage_set_acl(call->stage, acl_call_of(call)->list, call);
+	return stage_set_acl(call->stage, CALL_AS(acl_call, call)->list, call);
 }
 
 static enum verdict acl_set_staged_look(struct call *call, struct kv_view *view)
@@ -135,7 +122,7 @@ static enum verdict acl_set_staged_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind acl_set_staged_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct acl_call), .look = acl_set_staged_look, .finish = reply_status};
+    .need = CALL_READS_HERE, .size = sizeof(struct acl_call), .look = acl_set_staged_look};
 
 bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes list)
 {
@@ -145,14 +132,13 @@ bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes li
 	struct node *node = node_find(fs->nodes, id);
 	struct stage *stage = node ? node_get_stage(fs->nodes, node) : NULL;
 	bool staged = stage && strcmp(name, ACL_ACCESS) == 0 &&
-	              (stage_is_orphan(stage) || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
+	              (stage_look(stage).is_orphan || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
 	struct call *call = call_new(fs, req, staged ? &acl_set_staged_kind : &acl_set_kind);
 	call->stage = stage;
 	call->fresh = staged; /* as in op_setattr() */
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	acl_call_of(call)->list = arena_dup(&call->arena, list);
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	CALL_AS(acl_call, call)->list = arena_dup(&call->arena, list);
+	call_start(call, id);
 	node_unpin(fs->nodes, node);
 	return true;
 }

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "fs/call/call.h"
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
@@ -22,14 +21,6 @@ struct create_call {
 	struct call call;
 	struct make make;
 };
-
-static const struct call_kind create_now_kind, create_kind;
-
-static struct make *create_make(struct call *call)
-{
-	check(call->kind == &create_now_kind || call->kind == &create_kind);
-	return &((struct create_call *)call)->make;
-}
 
 static void create_reply(struct call *call)
 {
@@ -112,7 +103,7 @@ static enum verdict create_open(struct call *call, struct kv_view *view)
 
 static enum verdict create_now_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
-	enum verdict verdict = make_plan(call, create_make(call), view, plan);
+	enum verdict verdict = make_plan(call, &CALL_AS(create_call, call)->make, view, plan);
 	if (verdict != VERDICT_EXISTS || call->info.flags & O_EXCL || !call->fresh)
 		return verdict;
 	verdict = create_open(call, view);
@@ -160,7 +151,7 @@ static enum verdict create_stage(struct call *call, struct kv_view *view, const 
 	enum verdict allowed = plan_check_name(dentry, false);
 	if (allowed != VERDICT_GO)
 		return allowed;
-	const struct make *make = create_make(call);
+	const struct make *make = &CALL_AS(create_call, call)->make;
 	struct mode_new new = {.mode = make->mode,
 	                       .uid = call->caller.uid,
 	                       .gid = call->caller.gid,
@@ -226,7 +217,7 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 	if (!call_take_node(call, 0, parent))
 		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	*create_make(call) = (struct make){
+	CALL_AS(create_call, call)->make = (struct make){
 	    .kind = now ? NOTE_CREATE_OPEN : NOTE_CREATE, .mode = S_IFREG | (mode & ~(mode_t)S_IFMT), .id = id};
 	if (now)
 		call->nodes[MAKE_NODE] = node_expect(fs->nodes, id, S_IFREG);

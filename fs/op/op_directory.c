@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/check.h"
 #include "fs/op/entry.h"
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
@@ -283,18 +282,9 @@ static bool readdir_enter(struct readdir *readdir)
 	return readdir->directory != NULL;
 }
 
-static void readdir_end(struct call *call, int error);
-
-static struct readdir_call *readdir_call_of(struct call *call)
-{
-	check(call->kind->end == readdir_end);
-	check(call->kind->size == sizeof(struct readdir_call));
-	return (struct readdir_call *)call;
-}
-
 static enum verdict readdir_look(struct call *call, struct kv_view *view)
 {
-	struct readdir_call *answer = readdir_call_of(call);
+	struct readdir_call *answer = CALL_AS(readdir_call, call);
 	struct readdir readdir = {.call = call,
 	                          .directory = call->nodes[0],
 	                          .folder = "",
@@ -309,13 +299,9 @@ static enum verdict readdir_look(struct call *call, struct kv_view *view)
 	return verdict;
 }
 
-static void readdir_finish(struct call *call, int error)
+static void readdir_answer(struct call *call)
 {
-	if (error != 0) {
-		fuse_reply_err(call->req, error);
-		return;
-	}
-	struct readdir_call *answer = readdir_call_of(call);
+	struct readdir_call *answer = CALL_AS(readdir_call, call);
 	if (fuse_reply_buf(call->req, (const char *)answer->entries.data, answer->entries.size) == 0)
 		answer->counted_count = 0;
 }
@@ -323,8 +309,7 @@ static void readdir_finish(struct call *call, int error)
 /* Takes back the counted lookups that were not sent to the kernel. */
 static void readdir_end(struct call *call, int error)
 {
-	(void)error;
-	const struct readdir_call *answer = readdir_call_of(call);
+	const struct readdir_call *answer = CALL_AS(readdir_call, call);
 	for (size_t i = 0; i < answer->counted_count; i++)
 		node_forget(call->fs->nodes, answer->counted[i], 1);
 }
@@ -333,12 +318,12 @@ static const struct call_kind readdir_start_kind = {.need = CALL_READS,
                                                     .is_leased = true,
                                                     .size = sizeof(struct readdir_call),
                                                     .look = readdir_look,
-                                                    .finish = readdir_finish,
+                                                    .reply = readdir_answer,
                                                     .end = readdir_end};
 static const struct call_kind readdir_kind = {.need = CALL_READS_HERE,
                                               .size = sizeof(struct readdir_call),
                                               .look = readdir_look,
-                                              .finish = readdir_finish,
+                                              .reply = readdir_answer,
                                               .end = readdir_end};
 
 void op_readdir(fuse_req_t req, const struct op_readdir *asked, struct fuse_file_info *info)
@@ -346,11 +331,10 @@ void op_readdir(fuse_req_t req, const struct op_readdir *asked, struct fuse_file
 	bool starts = asked->offset == LISTING_START;
 	struct call *call = call_new(fs_of(req), req, starts ? &readdir_start_kind : &readdir_kind);
 	call->handle = handle_of(call->fs, info);
-	readdir_call_of(call)->asked = *asked;
+	CALL_AS(readdir_call, call)->asked = *asked;
 	if (asked->size > READDIR_BYTES_MAX)
-		readdir_call_of(call)->asked.size = READDIR_BYTES_MAX;
-	if (call_take_node(call, 0, asked->id))
-		call_run(call);
+		CALL_AS(readdir_call, call)->asked.size = READDIR_BYTES_MAX;
+	call_start(call, asked->id);
 }
 
 /* With --reads=local, the kernel may show its cached list again. Each change of the directory, also a replayed one,

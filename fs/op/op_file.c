@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "base/check.h"
 #include "fs/op/process.h"
 #include "fs/op/entry.h"
 #include "fs/stage/stage.h"
@@ -19,7 +18,6 @@
 
 void file_end(struct call *call, int error)
 {
-	(void)error;
 	if (call->handle)
 		handle_free(call->fs, call->handle);
 }
@@ -29,13 +27,12 @@ void file_end(struct call *call, int error)
 static enum verdict file_check_space(struct call *call, struct kv_view *view, const struct stage_write *write)
 {
 	struct kv_put put;
-	int64_t revision;
 	struct fs *fs = call->fs;
 	enum verdict verdict = VERDICT_GO;
-	if (stage_is_empty(call->stage))
+	if (stage_look(call->stage).is_empty)
 		verdict = stage_load(call->stage, view, &call->scratch);
 	if (verdict != VERDICT_GO || !stage_predict_put(call->stage, write, &call->scratch, &put) ||
-	    node_key(fs->nodes, call->stage->node, &call->scratch, &put.key, &revision) != ERR_OK)
+	    node_key(fs->nodes, call->stage->node, &call->scratch, &put.key, NULL) != ERR_OK)
 		return verdict;
 	verdict = space_check(call, view, &put);
 	if (verdict == VERDICT_NO_SPACE)
@@ -70,7 +67,7 @@ enum verdict file_open(struct call *call, struct kv_view *view, struct node *nod
 static bool open_walks_again(struct call *call)
 {
 	const struct handle *handle = call->handle;
-	if (!handle->writable || (call->thread == 0 && !stage_is_lost(handle->stage)))
+	if (!handle->writable || (call->thread == 0 && !stage_look(handle->stage).is_lost))
 		return false;
 	return call_gone(call, 0) == VERDICT_STALE;
 }
@@ -108,18 +105,14 @@ static void open_reply(struct fs *fs, fuse_req_t req, struct fuse_file_info *inf
 {
 	info->fh = handle->number;
 	info->keep_cache = stage_keeps_pages(handle->stage, revision);
-	info->noflush = !handle->writable && !stage_had_ranges(handle->stage);
+	info->noflush = !handle->writable && !stage_look(handle->stage).had_ranges;
 	info->direct_io = handle->past_cache;
 	if (fuse_reply_open(req, info) != 0)
 		handle_free(fs, handle);
 }
 
-static void open_finish(struct call *call, int error)
+static void open_answer(struct call *call)
 {
-	if (error != 0) {
-		fuse_reply_err(call->req, error);
-		return;
-	}
 	struct handle *handle = call->handle;
 	handle->opener = call->thread;
 	handle->paged.revision = call->found.revision;
@@ -145,10 +138,10 @@ static bool open_known(struct fs *fs, fuse_req_t req, fuse_ino_t id, struct fuse
 }
 
 static const struct call_kind open_kind = {
-    .need = CALL_READS_ON, .is_leased = true, .look = open_look, .finish = open_finish, .end = file_end};
+    .need = CALL_READS_ON, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
 
 static const struct call_kind open_to_write_kind = {
-    .need = CALL_WRITES_ON, .is_leased = true, .look = open_look, .finish = open_finish, .end = file_end};
+    .need = CALL_WRITES_ON, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
 
 /* The daemon before may have had the mode `open`: it let the kernel cache names for a second, and checked them here.
  * After ESTALE, the kernel looks them up again. */
@@ -186,19 +179,10 @@ struct read_call {
 	struct bytes data; /* the answer */
 };
 
-static void read_finish(struct call *call, int error);
-
-static struct read_call *read_call_of(struct call *call)
-{
-	check(call->kind->finish == read_finish);
-	check(call->kind->size == sizeof(struct read_call));
-	return (struct read_call *)call;
-}
-
 /* Small contents are read from the store for each request. The stage keeps larger ones. */
 static enum verdict read_committed(struct call *call, struct kv_view *view)
 {
-	struct read_call *read = read_call_of(call);
+	struct read_call *read = CALL_AS(read_call, call);
 	struct object object;
 	enum verdict verdict = fs_object(call->fs, view, call->stage->node, &call->scratch, &object);
 	if (verdict != VERDICT_GO)
@@ -218,7 +202,7 @@ static enum verdict read_committed(struct call *call, struct kv_view *view)
 
 static bool read_staged(struct call *call)
 {
-	struct read_call *read = read_call_of(call);
+	struct read_call *read = CALL_AS(read_call, call);
 	return stage_read(call->stage, read->offset, read->size, &call->scratch, &read->data) == STAGE_DONE;
 }
 
@@ -233,7 +217,7 @@ static enum verdict read_now(struct call *call, struct kv_view *view)
 
 static enum verdict read_whole(struct call *call, struct kv_view *view, struct bytes *ret_content)
 {
-	struct read_call *read = read_call_of(call);
+	struct read_call *read = CALL_AS(read_call, call);
 	size_t offset = read->offset, size = read->size;
 	read->offset = 0;
 	read->size = SIZE_MAX;
@@ -247,7 +231,7 @@ static enum verdict read_whole(struct call *call, struct kv_view *view, struct b
 
 static enum verdict read_look(struct call *call, struct kv_view *view)
 {
-	struct read_call *read = read_call_of(call);
+	struct read_call *read = CALL_AS(read_call, call);
 	struct reader *reader = &call->handle->reader;
 	struct bytes content;
 	if (paged_read(call->stage, read->offset, read->size, &call->scratch, &read->data))
@@ -270,29 +254,26 @@ static enum verdict read_look(struct call *call, struct kv_view *view)
 	return read_now(call, view);
 }
 
-static void read_finish(struct call *call, int error)
+static void read_answer(struct call *call)
 {
-	const struct read_call *read = read_call_of(call);
-	if (error == 0 && call->info.lock_owner == 0)
+	const struct read_call *read = CALL_AS(read_call, call);
+	if (call->info.lock_owner == 0)
 		stage_give_pages(call->stage, read->offset, read->data);
-	if (error == 0)
-		fuse_reply_buf(call->req, (const char *)read->data.data, read->data.size);
-	else
-		fuse_reply_err(call->req, error);
+	fuse_reply_buf(call->req, (const char *)read->data.data, read->data.size);
 }
 
 /* A read shows every save that ended before it, unless it continues in the content of earlier reads (reader.h). */
 static const struct call_kind read_fresh_kind = {
-    .need = CALL_READS, .is_leased = true, .size = sizeof(struct read_call), .look = read_look, .finish = read_finish};
+    .need = CALL_READS, .is_leased = true, .size = sizeof(struct read_call), .look = read_look, .reply = read_answer};
 static const struct call_kind read_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct read_call), .look = read_look, .finish = read_finish};
+    .need = CALL_READS_HERE, .size = sizeof(struct read_call), .look = read_look, .reply = read_answer};
 
 /* Reads for mappings and sendfile(2) come here, too, but without a lock owner: Linux sets one only for read(2). They
  * must not wait for a cluster without a quorum, because that would kill the program that has mapped the file. When
  * the kernel reads pages for a read(2), it asks for the attributes first. */
 static bool read_needs_barrier(const struct handle *handle, const struct fuse_file_info *info)
 {
-	return handle->past_cache && info->lock_owner != 0 && !stage_is_ahead(handle->stage);
+	return handle->past_cache && info->lock_owner != 0 && !stage_look(handle->stage).is_ahead;
 }
 
 void op_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
@@ -305,10 +286,9 @@ void op_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fu
 	call->handle = handle;
 	call->stage = handle->stage;
 	call->info = *info;
-	read_call_of(call)->offset = (size_t)offset;
-	read_call_of(call)->size = size;
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	CALL_AS(read_call, call)->offset = (size_t)offset;
+	CALL_AS(read_call, call)->size = size;
+	call_start(call, id);
 }
 
 /* ---- write ---- */
@@ -318,18 +298,9 @@ struct write_call {
 	struct stage_write write;
 };
 
-static void write_finish(struct call *call, int error);
-
-static struct stage_write *write_of(struct call *call)
-{
-	check(call->kind->finish == write_finish);
-	check(call->kind->size == sizeof(struct write_call));
-	return &((struct write_call *)call)->write;
-}
-
 static enum stage_answer write_ask(struct call *call)
 {
-	return stage_write(call->stage, write_of(call), call);
+	return stage_write(call->stage, &CALL_AS(write_call, call)->write, call);
 }
 
 static enum verdict write_look(struct call *call, struct kv_view *view)
@@ -338,18 +309,15 @@ static enum verdict write_look(struct call *call, struct kv_view *view)
 	if (refused != VERDICT_GO)
 		return refused;
 	/* Earlier writes already wait for a quorum, and their commit has failed once. */
-	if (stage_is_cut_off(call->stage) && replica_place(call->fs->replica).leader_id == 0)
+	if (stage_look(call->stage).is_cut_off && replica_place(call->fs->replica).leader_id == 0)
 		return VERDICT_NO_QUORUM;
-	enum verdict verdict = file_check_space(call, view, write_of(call));
+	enum verdict verdict = file_check_space(call, view, &CALL_AS(write_call, call)->write);
 	return verdict == VERDICT_GO ? stage_ask_for(call, view, write_ask) : verdict;
 }
 
-static void write_finish(struct call *call, int error)
+static void write_answer(struct call *call)
 {
-	if (error == 0)
-		fuse_reply_write(call->req, write_of(call)->data.size);
-	else
-		fuse_reply_err(call->req, error);
+	fuse_reply_write(call->req, CALL_AS(write_call, call)->write.data.size);
 }
 
 /* The kernel writes back the pages that programs changed in mappings, and would drop them if the write were refused.
@@ -360,11 +328,11 @@ static enum verdict write_back_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind write_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct write_call), .look = write_look, .finish = write_finish};
+    .need = CALL_READS_HERE, .size = sizeof(struct write_call), .look = write_look, .reply = write_answer};
 static const struct call_kind write_alone_kind = {
-    .need = CALL_WRITES_ON, .size = sizeof(struct write_call), .look = write_look, .finish = write_finish};
+    .need = CALL_WRITES_ON, .size = sizeof(struct write_call), .look = write_look, .reply = write_answer};
 static const struct call_kind write_back_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct write_call), .look = write_back_look, .finish = write_finish};
+    .need = CALL_READS_HERE, .size = sizeof(struct write_call), .look = write_back_look, .reply = write_answer};
 
 /* If files can be opened without a quorum, write(2) reports that there is none; otherwise close(2) does. */
 static const struct call_kind *write_kind_of(struct fs *fs, const struct fuse_file_info *info)
@@ -387,13 +355,12 @@ void op_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t size, off_
 	/* An interrupted write may go on after its handle is freed. */
 	call->stage = handle->stage;
 	call->info = *info;
-	*write_of(call) = (struct stage_write){.data = arena_dup(&call->arena, bytes_of(data, size)),
-	                                       .offset = (size_t)offset,
-	                                       .append = handle->append && !info->writepage,
-	                                       .writer = call->thread,
-	                                       .is_page = info->writepage};
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	CALL_AS(write_call, call)->write = (struct stage_write){.data = arena_dup(&call->arena, bytes_of(data, size)),
+	                                                        .offset = (size_t)offset,
+	                                                        .append = handle->append && !info->writepage,
+	                                                        .writer = call->thread,
+	                                                        .is_page = info->writepage};
+	call_start(call, id);
 }
 
 /* ---- flush, fsync, release ---- */
@@ -445,8 +412,8 @@ void op_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	stage_revive_if_linked(handle->stage);
 	if (op_lock_flush(req, info))
 		return;
-	bool saves = handle->writable && stage_is_dirty(handle->stage);
-	if (saves && !stage_has_writes(handle->stage)) {
+	bool saves = handle->writable && stage_look(handle->stage).is_dirty;
+	if (saves && !stage_look(handle->stage).has_writes) {
 		struct fs *fs = fs_of(req);
 		struct process_file file = {fs->device, node_record_id(fs->nodes, handle->node), 0};
 		saves = !process_has_file(fuse_req_ctx(req)->pid, &file);
@@ -493,17 +460,9 @@ struct fallocate_call {
 	struct stage_range range;
 };
 
-static const struct call_kind fallocate_kind;
-
-static struct stage_range *fallocate_range(struct call *call)
-{
-	check(call->kind == &fallocate_kind);
-	return &((struct fallocate_call *)call)->range;
-}
-
 static enum stage_answer fallocate_ask(struct call *call)
 {
-	return stage_reserve(call->stage, fallocate_range(call), call);
+	return stage_reserve(call->stage, &CALL_AS(fallocate_call, call)->range, call);
 }
 
 static enum verdict fallocate_look(struct call *call, struct kv_view *view)
@@ -513,7 +472,7 @@ static enum verdict fallocate_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind fallocate_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct fallocate_call), .look = fallocate_look, .finish = reply_status};
+    .need = CALL_READS_HERE, .size = sizeof(struct fallocate_call), .look = fallocate_look};
 
 /* Reserves no space: a value takes its space when it is saved. Never answer ENOSYS: the kernel would send no more
  * fallocate requests for this mount. */
@@ -526,12 +485,11 @@ void op_fallocate(fuse_req_t req, fuse_ino_t id, int mode, off_t offset, off_t l
 	struct call *call = call_new(fs_of(req), req, &fallocate_kind);
 	call->stage = handle_of(call->fs, info)->stage;
 	call->info = *info;
-	*fallocate_range(call) = (struct stage_range){
+	CALL_AS(fallocate_call, call)->range = (struct stage_range){
 	    .offset = (size_t)offset,
 	    .size = (size_t)length,
 	    .grows = !(mode & FALLOC_FL_KEEP_SIZE),
 	    .clears = (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0,
 	};
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	call_start(call, id);
 }

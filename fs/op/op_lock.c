@@ -11,7 +11,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "fs/op/lock_call.h"
 #include "fs/op/op.h"
@@ -95,14 +94,6 @@ struct getlk_call {
 	const struct lock *found; /* NULL: none */
 };
 
-static const struct call_kind getlk_kind;
-
-static struct getlk_call *getlk_call_of(struct call *call)
-{
-	check(call->kind == &getlk_kind);
-	return (struct getlk_call *)call;
-}
-
 /* A new file that is not saved yet may become the file of the same name that another node has created and locked. */
 static bool getlk_commits_first(struct call *call)
 {
@@ -114,7 +105,7 @@ static enum verdict getlk_look(struct call *call, struct kv_view *view)
 {
 	struct fs *fs = call->fs;
 	struct lock_state state;
-	struct getlk_call *getlk = getlk_call_of(call);
+	struct getlk_call *getlk = CALL_AS(getlk_call, call);
 	uint64_t object = node_record_id(fs->nodes, call->nodes[0]);
 	if (lock_state_read(fs->locks, view, object, NULL, &call->scratch, &state) != ERR_OK)
 		return VERDICT_UNREADABLE;
@@ -125,14 +116,10 @@ static enum verdict getlk_look(struct call *call, struct kv_view *view)
 }
 
 /* A process on another node has no pid here: 0. */
-static void getlk_finish(struct call *call, int error)
+static void getlk_answer(struct call *call)
 {
-	if (error != 0) {
-		fuse_reply_err(call->req, error);
-		return;
-	}
 	struct flock answer = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
-	const struct getlk_call *getlk = getlk_call_of(call);
+	const struct getlk_call *getlk = CALL_AS(getlk_call, call);
 	const struct lock *found = getlk->found;
 	if (found) {
 		answer.l_type = found->mode == LOCK_SHARED ? F_RDLCK : F_WRLCK;
@@ -147,20 +134,19 @@ static const struct call_kind getlk_kind = {.need = CALL_READS,
                                             .size = sizeof(struct getlk_call),
                                             .commits_first = getlk_commits_first,
                                             .look = getlk_look,
-                                            .finish = getlk_finish};
+                                            .reply = getlk_answer};
 
 void op_getlk(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info, struct flock *asked)
 {
 	struct call *call = call_new(fs_of(req), req, &getlk_kind);
-	if (!call_take_node(call, 0, id))
-		return;
 	call->fresh = false; /* with --reads=local, too */
-	getlk_call_of(call)->asks_own = asked->l_type == F_UNLCK;
-	getlk_call_of(call)->asked = (struct lock){.owner = {.number = info->lock_owner, .kind = LOCK_RANGE},
-	                                           .mode = asked->l_type == F_RDLCK ? LOCK_SHARED : LOCK_EXCLUSIVE,
-	                                           .start = (uint64_t)asked->l_start,
-	                                           .last = lock_last(asked)};
-	call_run(call);
+	CALL_AS(getlk_call, call)->asks_own = asked->l_type == F_UNLCK;
+	CALL_AS(getlk_call, call)->asked =
+	    (struct lock){.owner = {.number = info->lock_owner, .kind = LOCK_RANGE},
+	                  .mode = asked->l_type == F_RDLCK ? LOCK_SHARED : LOCK_EXCLUSIVE,
+	                  .start = (uint64_t)asked->l_start,
+	                  .last = lock_last(asked)};
+	call_start(call, id);
 }
 
 /* ---- releasing ---- */
@@ -218,7 +204,7 @@ enum verdict op_lock_token(struct call *call, struct kv_view *view)
 	for (size_t i = 0; i < state.own.count; i++)
 		if (state.own.locks[i].wait == 0 && state.own.locks[i].revision > token)
 			token = state.own.locks[i].revision;
-	xattr_call_of(call)->answer = bytes_of_string(arena_format(&call->scratch, "%" PRId64, token));
+	CALL_AS(xattr_call, call)->answer = bytes_of_string(arena_format(&call->scratch, "%" PRId64, token));
 	return token == 0 ? VERDICT_LOST : VERDICT_GO;
 }
 
@@ -228,7 +214,7 @@ enum verdict op_lock_left(struct call *call, struct kv_view *view)
 	if (verdict != VERDICT_GO)
 		return verdict;
 	uint64_t left_ns = lock_lease_valid_ns(call->fs->locks);
-	xattr_call_of(call)->answer =
+	CALL_AS(xattr_call, call)->answer =
 	    bytes_of_string(arena_format(&call->scratch, "%" PRIu64, left_ns / (uint64_t)CLOCK_NS_PER_MS));
 	return VERDICT_GO;
 }

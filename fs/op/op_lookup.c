@@ -78,10 +78,8 @@ static const struct call_kind lookup_kind = {
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct call *call = call_new(fs_of(req), req, &lookup_kind);
-	if (!call_take_node(call, 0, parent))
-		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	call_run(call);
+	call_start(call, parent);
 }
 
 /* The directory is always the same, so this waits for nothing. */
@@ -110,36 +108,30 @@ struct getattr_call {
 	struct stat stat;
 };
 
-static void getattr_finish(struct call *call, int error);
-
-static struct stat *getattr_stat(struct call *call)
-{
-	check(call->kind->finish == getattr_finish);
-	check(call->kind->size == sizeof(struct getattr_call));
-	return &((struct getattr_call *)call)->stat;
-}
-
 static enum verdict getattr_look(struct call *call, struct kv_view *view)
 {
-	if (!call->handle && pages_stat_past(call, view, getattr_stat(call)))
+	if (!call->handle && pages_stat_past(call, view, &CALL_AS(getattr_call, call)->stat))
 		return VERDICT_GO;
 	enum verdict verdict = call->kind->is_leased ? pages_admit(call, view, call->handle) : VERDICT_GO;
 	if (verdict == VERDICT_GO)
-		verdict = entry_stat(call->fs, view, call->nodes[0], &call->scratch, getattr_stat(call));
-	bool is_directory = verdict == VERDICT_GO && S_ISDIR(getattr_stat(call)->st_mode);
+		verdict =
+		    entry_stat(call->fs, view, call->nodes[0], &call->scratch, &CALL_AS(getattr_call, call)->stat);
+	bool is_directory = verdict == VERDICT_GO && S_ISDIR(CALL_AS(getattr_call, call)->stat.st_mode);
 	return is_directory && call->kind->is_leased && cache_holds(call, view) ? VERDICT_WAIT : verdict;
 }
 
 static enum cache_file getattr_file(struct call *call)
 {
 	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
-	if (S_ISFIFO(getattr_stat(call)->st_mode)) /* the kernel opens it without a request */
+	if (S_ISFIFO(CALL_AS(getattr_call, call)->stat.st_mode)) /* the kernel opens it without a request */
 		return CACHE_FILE_OPEN;
-	if (S_ISDIR(getattr_stat(call)->st_mode))
+	if (S_ISDIR(CALL_AS(getattr_call, call)->stat.st_mode))
 		return CACHE_DIRECTORY;
 	if (!stage)
 		return CACHE_FILE_CLOSED;
-	return stage_is_ahead(stage) ? CACHE_FILE_UNSAVED : stage_is_open(stage) ? CACHE_FILE_OPEN : CACHE_FILE_CLOSED;
+	return stage_look(stage).is_ahead  ? CACHE_FILE_UNSAVED
+	       : stage_look(stage).is_open ? CACHE_FILE_OPEN
+	                                   : CACHE_FILE_CLOSED;
 }
 
 static void getattr_finish(struct call *call, int error)
@@ -151,7 +143,7 @@ static void getattr_finish(struct call *call, int error)
 	    folder_is(node_id(node)) ? node_look(call->fs->nodes, node, &call->scratch).parent_id : node_id(node);
 	last_nodes_set(&call->fs->last_getattr, call->thread, waited ? id : 0);
 	if (error == 0)
-		reply_getattr(call, getattr_stat(call), getattr_file(call));
+		reply_getattr(call, &CALL_AS(getattr_call, call)->stat, getattr_file(call));
 	else
 		fuse_reply_err(call->req, error);
 }
@@ -177,8 +169,7 @@ void op_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	struct call *call = call_new(fs, req, pages_is_helper(fs->pages, req) ? &getattr_here_kind : kind);
 	if (info && fs_reads_pages(fs))
 		call->handle = handle_of(fs, info);
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	call_start(call, id);
 }
 
 /* ---- readlink ---- */
@@ -188,47 +179,35 @@ struct readlink_call {
 	struct bytes target;
 };
 
-static const struct call_kind readlink_kind;
-
-static struct bytes *readlink_target(struct call *call)
-{
-	check(call->kind == &readlink_kind);
-	return &((struct readlink_call *)call)->target;
-}
-
 static enum verdict readlink_look(struct call *call, struct kv_view *view)
 {
 	struct object object;
 	struct attr attr;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
 	struct stage *remains = verdict == VERDICT_STALE ? remains_find(call->fs, call->nodes[0]) : NULL;
-	if (remains && !stage_is_lost(remains) &&
-	    stage_read(remains, 0, SIZE_MAX, &call->scratch, readlink_target(call)) == STAGE_DONE)
+	if (remains && !stage_look(remains).is_lost &&
+	    stage_read(remains, 0, SIZE_MAX, &call->scratch, &CALL_AS(readlink_call, call)->target) == STAGE_DONE)
 		return VERDICT_GO;
 	if (verdict != VERDICT_GO)
 		return verdict;
 	if (object_attr(&object, &attr) != ERR_OK || !S_ISLNK(attr.mode))
 		return VERDICT_UNREADABLE;
-	return object_content(view, &object, &call->scratch, readlink_target(call));
+	return object_content(view, &object, &call->scratch, &CALL_AS(readlink_call, call)->target);
 }
 
-static void readlink_finish(struct call *call, int error)
+static void readlink_answer(struct call *call)
 {
-	if (error == 0)
-		fuse_reply_readlink(call->req, arena_dup_string(&call->scratch, *readlink_target(call)));
-	else
-		fuse_reply_err(call->req, error);
+	fuse_reply_readlink(call->req, arena_dup_string(&call->scratch, CALL_AS(readlink_call, call)->target));
 }
 
 /* The walk has just passed the directory of the link. */
 static const struct call_kind readlink_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct readlink_call), .look = readlink_look, .finish = readlink_finish};
+    .need = CALL_READS_HERE, .size = sizeof(struct readlink_call), .look = readlink_look, .reply = readlink_answer};
 
 void op_readlink(fuse_req_t req, fuse_ino_t id)
 {
 	struct call *call = call_new(fs_of(req), req, &readlink_kind);
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	call_start(call, id);
 }
 
 /* ---- statfs ---- */

@@ -2,7 +2,6 @@
 /* Requests that create an object at once: mknod, mkdir, symlink, and CREATE with O_EXCL (see op_create.c). */
 #include "fs/op/op_make.h"
 
-#include "base/check.h"
 #include "fs/op/entry.h"
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
@@ -37,15 +36,6 @@ struct make_call {
 	struct make make;
 };
 
-static void make_finish(struct call *call, int error);
-
-static struct make *make_of(struct call *call)
-{
-	check(call->kind->finish == make_finish);
-	check(call->kind->size == sizeof(struct make_call));
-	return &((struct make_call *)call)->make;
-}
-
 /* Creates a folder, which only this mount has, without the cluster. */
 static enum verdict make_folder(struct call *call, struct kv_view *view, struct bytes beginning)
 {
@@ -65,9 +55,9 @@ static enum verdict make_folder(struct call *call, struct kv_view *view, struct 
 static enum verdict make_any_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
 	struct filename_meaning meaning = filename_parse(call->name, &call->scratch);
-	if (meaning.kind == FILENAME_FOLDER && make_of(call)->kind == NOTE_MKDIR)
+	if (meaning.kind == FILENAME_FOLDER && CALL_AS(make_call, call)->make.kind == NOTE_MKDIR)
 		return make_folder(call, view, meaning.segment);
-	return make_plan(call, make_of(call), view, plan);
+	return make_plan(call, &CALL_AS(make_call, call)->make, view, plan);
 }
 
 /* Others have removed or moved the new directory already, and its id is unknown. The caller gets one that is gone. */
@@ -85,7 +75,8 @@ static void make_finish(struct call *call, int error)
 	bool is_made = error == 0 && call->revision != 0;
 	if (error == 0)
 		error = entry_find_made(call, 0, call->name, call->nodes[MAKE_NODE]);
-	if (is_made && make_of(call)->kind == NOTE_MKDIR && (error != 0 || !S_ISDIR(call->found.stat.st_mode)))
+	if (is_made && CALL_AS(make_call, call)->make.kind == NOTE_MKDIR &&
+	    (error != 0 || !S_ISDIR(call->found.stat.st_mode)))
 		error = make_find_vanished(call);
 	if (error == 0)
 		reply_entry(call, node_id(call->nodes[0]), call->name);
@@ -106,7 +97,7 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, const stru
 	if (!call_take_node(call, 0, parent))
 		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	struct make *make = make_of(call);
+	struct make *make = &CALL_AS(make_call, call)->make;
 	*make = *asked;
 	/* The store gives a directory its id. */
 	make->id = asked->kind == NOTE_MKDIR ? 0 : replica_new_id(fs->replica);

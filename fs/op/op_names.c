@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <linux/fs.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "fs/call/call.h"
 #include "fs/op/entry.h"
@@ -17,15 +16,6 @@ struct names_call {
 	enum plan_rename_mode mode; /* of a rename */
 };
 
-static void names_end(struct call *call, int error);
-
-static struct names_call *names_call_of(struct call *call)
-{
-	check(call->kind->end == names_end);
-	check(call->kind->size == sizeof(struct names_call));
-	return (struct names_call *)call;
-}
-
 static enum verdict names_dentry(struct call *call, struct kv_view *view, size_t parent, const char *name,
                                  struct dentry *ret_dentry)
 {
@@ -37,7 +27,7 @@ static enum verdict names_dentry(struct call *call, struct kv_view *view, size_t
 static void names_set_unlinking(struct call *call, uint64_t until_ns)
 {
 	struct unlinking_file file = {
-	    .id = names_call_of(call)->unlinked, .thread = call->thread, .until_ns = until_ns};
+	    .id = CALL_AS(names_call, call)->unlinked, .thread = call->thread, .until_ns = until_ns};
 	if (file.id != 0)
 		unlinking_add(&call->fs->unlinking, &file);
 }
@@ -45,7 +35,7 @@ static void names_set_unlinking(struct call *call, uint64_t until_ns)
 /* See unlinking.h. */
 static void names_begin_unlinking(struct call *call, const struct object *file)
 {
-	struct names_call *names = names_call_of(call);
+	struct names_call *names = CALL_AS(names_call, call);
 	names->unlinked = 0;
 	if (file->names.count < 2)
 		return;
@@ -58,7 +48,6 @@ static void names_begin_unlinking(struct call *call, const struct object *file)
 
 static void names_end(struct call *call, int error)
 {
-	(void)error;
 	names_set_unlinking(call, clock_steady_ns() + UNLINKING_MS * CLOCK_NS_PER_MS);
 }
 
@@ -123,7 +112,7 @@ static enum verdict names_check_file_key(struct call *call, struct kv_view *view
 {
 	const struct dentry *directory = from->kind == DENTRY_DIRECTORY ? from : to;
 	struct object value;
-	if (names_call_of(call)->mode != PLAN_EXCHANGE || from->kind == to->kind || !directory->takes_file)
+	if (CALL_AS(names_call, call)->mode != PLAN_EXCHANGE || from->kind == to->kind || !directory->takes_file)
 		return VERDICT_GO;
 	enum err err = object_read(view, directory->file_key, &call->scratch, &value);
 	return err == ERR_OK ? VERDICT_EXISTS : err == ERR_NOT_FOUND ? VERDICT_GO : VERDICT_UNREADABLE;
@@ -143,9 +132,9 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 	if (verdict != VERDICT_GO)
 		return verdict;
 	call->is_misnamed = names_is_unlisted(&from);
-	if (names_call_of(call)->mode == PLAN_EXCHANGE)
+	if (CALL_AS(names_call, call)->mode == PLAN_EXCHANGE)
 		plan->version = kv_cluster_version(call->fs->kv);
-	verdict = plan_rename(plan, &from, &to, names_call_of(call)->mode, fs_now_ns(call->fs));
+	verdict = plan_rename(plan, &from, &to, CALL_AS(names_call, call)->mode, fs_now_ns(call->fs));
 	if (verdict == VERDICT_GO && to.kind == DENTRY_FILE)
 		names_begin_unlinking(call, &to.object);
 	return verdict;
@@ -155,15 +144,13 @@ static const struct call_kind unlink_kind = {.need = CALL_CHANGES,
                                              .size = sizeof(struct names_call),
                                              .commits_first = commit_first_unlinked,
                                              .plan = unlink_plan,
-                                             .finish = reply_status,
                                              .end = names_end};
 static const struct call_kind rmdir_kind = {
-    .need = CALL_CHANGES, .commits_first = commit_first_names, .plan = rmdir_plan, .finish = reply_status};
+    .need = CALL_CHANGES, .commits_first = commit_first_names, .plan = rmdir_plan};
 static const struct call_kind rename_kind = {.need = CALL_CHANGES,
                                              .size = sizeof(struct names_call),
                                              .commits_first = commit_first_names,
                                              .plan = rename_plan,
-                                             .finish = reply_status,
                                              .end = names_end};
 
 static void names_remove(fuse_req_t req, fuse_ino_t parent, const char *name, const struct call_kind *kind)
@@ -198,9 +185,9 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	call->new_name = arena_dup_string(&call->arena, bytes_of_string(new_name));
-	names_call_of(call)->mode = flags == RENAME_NOREPLACE  ? PLAN_NO_REPLACE
-	                            : flags == RENAME_EXCHANGE ? PLAN_EXCHANGE
-	                                                       : PLAN_REPLACE;
+	CALL_AS(names_call, call)->mode = flags == RENAME_NOREPLACE  ? PLAN_NO_REPLACE
+	                                  : flags == RENAME_EXCHANGE ? PLAN_EXCHANGE
+	                                                             : PLAN_REPLACE;
 	call_park(call, 0, parent);
 	if (new_parent != parent)
 		call_park(call, 1, new_parent);

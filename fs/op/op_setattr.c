@@ -2,7 +2,6 @@
 /* chmod, chown, utimes, truncate. If the caller itself is writing the file, the changes are staged with its writes. */
 #include <errno.h>
 
-#include "base/check.h"
 #include "fs/call/call.h"
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
@@ -20,18 +19,9 @@ struct setattr_call {
 	int to_set;       /* FUSE_SET_ATTR_… */
 };
 
-static void setattr_finish(struct call *call, int error);
-
-static struct setattr_call *setattr_call_of(struct call *call)
-{
-	check(call->kind->finish == setattr_finish);
-	check(call->kind->size == sizeof(struct setattr_call));
-	return (struct setattr_call *)call;
-}
-
 static enum stage_answer setattr_ask(struct call *call)
 {
-	const struct setattr_call *asked = setattr_call_of(call);
+	const struct setattr_call *asked = CALL_AS(setattr_call, call);
 	int rest = asked->to_set & SETATTR_ATTRIBUTES;
 	enum stage_answer answer = STAGE_DONE;
 	call->resume = call_again;
@@ -47,7 +37,7 @@ static enum stage_answer setattr_ask(struct call *call)
 static enum verdict setattr_resize(struct call *call, struct kv_view *view, struct plan *plan,
                                    const struct object *object, struct attr *attr)
 {
-	const struct setattr_call *asked = setattr_call_of(call);
+	const struct setattr_call *asked = CALL_AS(setattr_call, call);
 	size_t size = (size_t)asked->stat.st_size;
 	struct bytes old = BYTES_NONE;
 	if (asked->stat.st_size < 0 || size > call->fs->options.file_bytes_max)
@@ -87,7 +77,7 @@ static bool setattr_changes(const struct object *object, const struct attr *old,
 
 static enum verdict setattr_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
-	const struct setattr_call *asked = setattr_call_of(call);
+	const struct setattr_call *asked = CALL_AS(setattr_call, call);
 	struct object object;
 	struct attr old;
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
@@ -149,15 +139,14 @@ void op_setattr(fuse_req_t req, fuse_ino_t id, struct stat *asked, int to_set, s
 	struct stage *stage = node ? node_get_stage(fs->nodes, node) : NULL;
 	bool by_handle = handle && handle->kind == HANDLE_FILE && to_set & FUSE_SET_ATTR_SIZE;
 	bool staged =
-	    stage && (by_handle || stage_is_orphan(stage) || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
+	    stage && (by_handle || stage_look(stage).is_orphan || stage_is_written_by(stage, fuse_req_ctx(req)->pid));
 	struct call *call = call_new(fs, req, staged ? &setattr_staged_kind : &setattr_kind);
 	call->stage = stage;
 	call->fresh = staged; /* also with --reads=local, an old state must not say that nothing changes */
-	setattr_call_of(call)->stat = *asked;
+	CALL_AS(setattr_call, call)->stat = *asked;
 	if (info)
 		call->info = *info;
-	setattr_call_of(call)->to_set = to_set;
-	if (call_take_node(call, 0, id))
-		call_run(call);
+	CALL_AS(setattr_call, call)->to_set = to_set;
+	call_start(call, id);
 	node_unpin(fs->nodes, node);
 }

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 
 #include "base/caller.h"
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/quantity.h"
 #include "fs/call/call.h"
@@ -24,14 +23,6 @@ struct ttl_call {
 	int64_t lease; /* 0: not granted yet */
 };
 
-static const struct call_kind ttl_kind;
-
-static struct ttl_call *ttl_call_of(struct call *call)
-{
-	check(call->kind == &ttl_kind);
-	return (struct ttl_call *)call;
-}
-
 static bool ttl_permits_name(struct kv_view *view, struct bytes key, const struct attr *attr,
                              const struct caller *caller, struct arena *arena)
 {
@@ -46,7 +37,7 @@ static bool ttl_permits_name(struct kv_view *view, struct bytes key, const struc
 static enum verdict ttl_permits(struct call *call, struct kv_view *view, const struct object *object,
                                 const struct attr *attr)
 {
-	const struct caller *caller = &ttl_call_of(call)->caller;
+	const struct caller *caller = &CALL_AS(ttl_call, call)->caller;
 	size_t count = object->names.count;
 	const struct bytes *keys = count != 0 ? object->names.keys : &object->key;
 	bool may = true;
@@ -61,7 +52,7 @@ static void ttl_granted(void *argument, enum err err, struct kv_result *result)
 	if (err == ERR_OK)
 		err = result->err;
 	if (err == ERR_OK)
-		ttl_call_of(call)->lease = result->lease;
+		CALL_AS(ttl_call, call)->lease = result->lease;
 	kv_result_free(result);
 	if (err == ERR_OK)
 		call_run(call);
@@ -71,8 +62,9 @@ static void ttl_granted(void *argument, enum err err, struct kv_result *result)
 
 static void ttl_grant(struct call *call)
 {
-	const struct kv_command command = {.kind = KV_COMMAND_LEASE_GRANT,
-	                                   .lease_grant = {.id = kv_lease_new_id(), .ttl_s = ttl_call_of(call)->ttl_s}};
+	const struct kv_command command = {
+	    .kind = KV_COMMAND_LEASE_GRANT,
+	    .lease_grant = {.id = kv_lease_new_id(), .ttl_s = CALL_AS(ttl_call, call)->ttl_s}};
 	enum err err = replica_propose(call->fs->replica, &command, call->deadline_ns, ttl_granted, call);
 	if (err != ERR_OK)
 		call_finish(call, errno_of_write(err));
@@ -111,7 +103,8 @@ static enum verdict ttl_plan(struct call *call, struct kv_view *view, struct pla
 	verdict = ttl_permits(call, view, &object, &attr);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	int64_t old = object.record.lease, ttl_s = ttl_call_of(call)->ttl_s, granted = ttl_call_of(call)->lease;
+	int64_t old = object.record.lease, ttl_s = CALL_AS(ttl_call, call)->ttl_s,
+	        granted = CALL_AS(ttl_call, call)->lease;
 	struct kv_lease lease;
 	if (ttl_s == 0 && old == 0)
 		return VERDICT_NO_ATTRIBUTE;
@@ -126,18 +119,15 @@ static enum verdict ttl_plan(struct call *call, struct kv_view *view, struct pla
 	return plan_lease(plan, &object, &attr, granted);
 }
 
-static const struct call_kind ttl_kind = {.need = CALL_CHANGES,
-                                          .size = sizeof(struct ttl_call),
-                                          .commits_first = commit_first_node,
-                                          .plan = ttl_plan,
-                                          .finish = reply_status};
+static const struct call_kind ttl_kind = {
+    .need = CALL_CHANGES, .size = sizeof(struct ttl_call), .commits_first = commit_first_node, .plan = ttl_plan};
 
 static void ttl_run(fuse_req_t req, fuse_ino_t id, uint64_t ttl_s)
 {
 	struct call *call = call_new(fs_of(req), req, &ttl_kind);
 	if (!call_take_node(call, 0, id))
 		return;
-	struct ttl_call *ttl = ttl_call_of(call);
+	struct ttl_call *ttl = CALL_AS(ttl_call, call);
 	ttl->ttl_s = (int64_t)ttl_s;
 	if (fs_caller(req, &call->arena, &ttl->caller))
 		call_run(call);
@@ -184,7 +174,7 @@ static void ttl_answered(void *argument, const struct replica_lease_outcome *out
 		return;
 	}
 	int64_t left_s = (outcome->left_ms + CLOCK_MS_PER_S - 1) / CLOCK_MS_PER_S;
-	xattr_call_of(call)->answer = bytes_of_string(arena_format(&call->arena, "%" PRId64 "s", left_s));
+	CALL_AS(xattr_call, call)->answer = bytes_of_string(arena_format(&call->arena, "%" PRId64 "s", left_s));
 	call_finish(call, 0);
 }
 
@@ -213,8 +203,6 @@ static const struct call_kind ttl_look_kind = {.need = CALL_READS,
 void op_ttl_get(fuse_req_t req, fuse_ino_t id, size_t size)
 {
 	struct call *call = call_new(fs_of(req), req, &ttl_look_kind);
-	if (!call_take_node(call, 0, id))
-		return;
-	xattr_call_of(call)->size = size;
-	call_run(call);
+	CALL_AS(xattr_call, call)->size = size;
+	call_start(call, id);
 }

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <sys/xattr.h>
 
-#include "base/check.h"
 #include "fs/call/call.h"
 #include "fs/op/op.h"
 #include "fs/op/op_lock.h"
@@ -32,8 +31,9 @@ static enum verdict getxattr_look(struct call *call, struct kv_view *view)
 {
 	struct object object;
 	enum verdict verdict = xattr_object(call, view, &object);
-	return verdict == VERDICT_GO ? object_xattr(&object, call->name, &call->scratch, &xattr_call_of(call)->answer)
-	                             : verdict;
+	return verdict == VERDICT_GO
+	           ? object_xattr(&object, call->name, &call->scratch, &CALL_AS(xattr_call, call)->answer)
+	           : verdict;
 }
 
 static enum verdict listxattr_look(struct call *call, struct kv_view *view)
@@ -41,7 +41,7 @@ static enum verdict listxattr_look(struct call *call, struct kv_view *view)
 	struct object object;
 	enum verdict verdict = xattr_object(call, view, &object);
 	return verdict == VERDICT_GO
-	           ? object_xattr_names(&object, call->caller.uid, &call->scratch, &xattr_call_of(call)->answer)
+	           ? object_xattr_names(&object, call->caller.uid, &call->scratch, &CALL_AS(xattr_call, call)->answer)
 	           : verdict;
 }
 
@@ -69,7 +69,7 @@ static void lock_resume(struct call *call, int error)
 static enum verdict replay_pending_look(struct call *call, struct kv_view *view)
 {
 	bool is_pending = replay_is_pending_above(call->fs->replay, call->nodes[0], &call->scratch);
-	xattr_call_of(call)->answer = bytes_of_string(is_pending ? "1" : "0");
+	CALL_AS(xattr_call, call)->answer = bytes_of_string(is_pending ? "1" : "0");
 	return VERDICT_GO;
 }
 
@@ -122,22 +122,18 @@ void op_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 		return;
 	}
 	struct call *call = call_new(fs_of(req), req, getxattr_kind_of(name));
-	if (!call_take_node(call, 0, id))
-		return;
 	if (call->kind != &getxattr_kind)
 		call->resume = lock_resume;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	xattr_call_of(call)->size = size;
-	call_run(call);
+	CALL_AS(xattr_call, call)->size = size;
+	call_start(call, id);
 }
 
 void op_listxattr(fuse_req_t req, fuse_ino_t id, size_t size)
 {
 	struct call *call = call_new(fs_of(req), req, &listxattr_kind);
-	if (!call_take_node(call, 0, id))
-		return;
-	xattr_call_of(call)->size = size;
-	call_run(call);
+	CALL_AS(xattr_call, call)->size = size;
+	call_start(call, id);
 }
 
 /* ---- changing ---- */
@@ -148,17 +144,9 @@ struct setxattr_call {
 	enum xattr_mode mode;
 };
 
-static const struct call_kind setxattr_kind;
-
-static struct setxattr_call *setxattr_call_of(struct call *call)
-{
-	check(call->kind == &setxattr_kind);
-	return (struct setxattr_call *)call;
-}
-
 static enum verdict setxattr_edit(struct call *call, struct attr *attr)
 {
-	const struct setxattr_call *asked = setxattr_call_of(call);
+	const struct setxattr_call *asked = CALL_AS(setxattr_call, call);
 	enum err err = xattr_edit(attr->xattrs, bytes_of_string(call->name), asked->value, asked->mode, &call->scratch,
 	                          &attr->xattrs);
 	return err == ERR_OK          ? VERDICT_GO
@@ -202,8 +190,7 @@ static enum verdict setxattr_plan(struct call *call, struct kv_view *view, struc
 static const struct call_kind setxattr_kind = {.need = CALL_CHANGES,
                                                .size = sizeof(struct setxattr_call),
                                                .commits_first = commit_first_node,
-                                               .plan = setxattr_plan,
-                                               .finish = reply_status};
+                                               .plan = setxattr_plan};
 
 struct setxattr {
 	const char *name;
@@ -235,12 +222,10 @@ static void setxattr_run(fuse_req_t req, fuse_ino_t id, const struct setxattr *a
 		return;
 	}
 	struct call *call = call_new(fs_of(req), req, &setxattr_kind);
-	if (!call_take_node(call, 0, id))
-		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(asked->name));
-	setxattr_call_of(call)->value = arena_dup(&call->arena, asked->value);
-	setxattr_call_of(call)->mode = asked->mode;
-	call_run(call);
+	CALL_AS(setxattr_call, call)->value = arena_dup(&call->arena, asked->value);
+	CALL_AS(setxattr_call, call)->mode = asked->mode;
+	call_start(call, id);
 }
 
 void op_setxattr(fuse_req_t req, fuse_ino_t id, const char *name, const char *value, size_t size, int flags)

@@ -7,12 +7,14 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mailbox.h"
 #include "base/memory.h"
 #include "base/role.h"
+#include "base/thread.h"
 #include "fs/replay/replay.h"
 #include "fs/op/process.h"
 #include "fs/stage/stage.h"
@@ -31,8 +33,7 @@ struct pages {
 	_Atomic bool was_asked;       /* the helper has sent a request, so the mount that it holds is ours */
 	uint64_t off_until_ns;        /* used by the thread; steady clock; UINT64_MAX: for ever */
 	int stop;                     /* an eventfd */
-	pthread_t thread;
-	bool runs;
+	struct thread thread;
 };
 
 struct pages_letter {
@@ -54,7 +55,7 @@ struct pages *pages_new(struct fs *fs)
 
 void pages_free(struct pages *pages)
 {
-	check(!pages->runs);
+	check(!pages->thread.runs);
 	mailbox_free(pages->mailbox);
 	close(pages->stop);
 	free(pages);
@@ -154,23 +155,17 @@ static void *pages_run(void *argument)
 
 enum err pages_start(struct pages *pages)
 {
-	int failed = pthread_create(&pages->thread, NULL, pages_run, pages);
-	pages->runs = failed == 0;
-	if (failed == 0)
-		return ERR_OK;
-	log_error("thread_failed", "name=pages error=%s", strerror(failed));
-	return err_from_errno(failed);
+	return thread_start(&pages->thread, "pages", pages_run, pages);
 }
 
 void pages_stop(struct pages *pages)
 {
 	const uint64_t one = 1;
-	if (!pages->runs)
+	if (!pages->thread.runs)
 		return;
 	mailbox_stop(pages->mailbox);
 	check(write(pages->stop, &one, sizeof one) == (ssize_t)sizeof one);
-	pthread_join(pages->thread, NULL);
-	pages->runs = false;
+	thread_join(&pages->thread);
 	pages_serve(pages, mailbox_drain(pages->mailbox, 0));
 }
 
@@ -179,7 +174,7 @@ void pages_stop(struct pages *pages)
 void pages_flush(struct pages *pages, struct call *call, void (*then)(struct call *call))
 {
 	struct stage *stage = call->nodes[0] ? node_get_stage(pages->fs->nodes, call->nodes[0]) : NULL;
-	if (!stage || !stage_is_mapped(stage)) {
+	if (!stage || !stage_look(stage).is_mapped) {
 		then(call);
 		return;
 	}
@@ -209,10 +204,10 @@ static bool pages_read_goes_on(struct call *call, struct handle *reader)
  * before a read goes on with a newer content, the helper asks for them. */
 enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle *handle)
 {
-	struct handle *reader = handle && !handle->writable ? handle : NULL;
+	struct handle *reader = handle && !handle->writable && !HAS_BUG(READERS_IGNORED) ? handle : NULL;
 	call->stage = fs_reads_pages(call->fs) ? node_get_stage(call->fs->nodes, call->nodes[0]) : NULL;
 	enum paged_answer answer = call->stage ? paged_admit(call->stage, reader, view, &call->scratch) : PAGED_SAME;
-	if (answer == PAGED_SAME && !call->held.waits)
+	if ((answer == PAGED_SAME && !call->held.waits) || (HAS_BUG(NEW_SIZE_TRUSTED) && answer != PAGED_BEHIND))
 		return VERDICT_GO;
 	if (answer == PAGED_BEHIND && reader && pages_read_goes_on(call, reader))
 		return VERDICT_GO;
@@ -247,7 +242,7 @@ void pages_await_readers(void *argument, struct node *node)
 	AUTO_ARENA struct arena arena = {0};
 	struct fs *fs = argument;
 	struct stage *stage = node_get_stage(fs->nodes, node);
-	if (!stage || !paged_is_behind(stage))
+	if (!stage || !paged_is_behind(stage) || HAS_BUG(REPLAY_PASSES_READERS))
 		return;
 	struct kv_view *view = fs_view(fs);
 	paged_admit(stage, NULL, view, &arena); /* the file may only have grown */

@@ -5,7 +5,6 @@
 
 static void space_released(void *argument, enum err err, struct kv_result *result)
 {
-	(void)argument;
 	(void)err;
 	kv_result_free(result);
 }

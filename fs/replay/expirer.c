@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/role.h"
+#include "base/thread.h"
 #include "fs/options.h"
 #include "fs/replay/helper.h"
 #include "fs/replay/helper_process.h"
@@ -31,8 +32,7 @@ struct expirer {
 	struct expirer_options options;
 	struct helper_process helper; /* for the thread; all threads read its pid */
 	int stop;                     /* an eventfd */
-	pthread_t thread;
-	bool runs;
+	struct thread thread;
 	atomic_bool works;
 	pthread_mutex_t mutex; /* protects the rest; a leaf, except for cached_names_done() */
 	enum expirer_step step;
@@ -282,28 +282,20 @@ struct expirer *expirer_new(const struct expirer_options *options)
 
 enum err expirer_start(struct expirer *expirer)
 {
-	int failed = pthread_create(&expirer->thread, NULL, expirer_run, expirer);
-	expirer->runs = failed == 0;
-	if (failed == 0)
-		return ERR_OK;
-	log_error("thread_failed", "name=expirer error=%s", strerror(failed));
-	return err_from_errno(failed);
+	return thread_start(&expirer->thread, "expirer", expirer_run, expirer);
 }
 
 void expirer_stop(struct expirer *expirer)
 {
 	const uint64_t one = 1;
 	cached_names_stop(expirer->options.names);
-	if (!expirer->runs)
-		return;
 	check(write(expirer->stop, &one, sizeof one) == (ssize_t)sizeof one);
-	pthread_join(expirer->thread, NULL);
-	expirer->runs = false;
+	thread_join(&expirer->thread);
 }
 
 void expirer_free(struct expirer *expirer)
 {
-	check(!expirer->runs);
+	check(!expirer->thread.runs);
 	close(expirer->stop);
 	pthread_mutex_destroy(&expirer->mutex);
 	free(expirer);

@@ -33,14 +33,13 @@ struct replay *replay_new(const struct replay_options *options)
 	pthread_mutex_init(&replay->mutex, NULL);
 	pthread_cond_init(&replay->wake, NULL);
 	wait_cond_init(&replay->idle);
-	map_init(&replay->stale);
 	step_queue_init(&replay->queue);
 	return replay;
 }
 
 void replay_free(struct replay *replay)
 {
-	check(!replay->is_started);
+	check(!replay->thread.runs);
 	step_free_all(replay, step_queue_clear(&replay->queue));
 	step_queue_fini(&replay->queue);
 	map_fini(&replay->stale);
@@ -56,12 +55,7 @@ void replay_free(struct replay *replay)
 
 enum err replay_start(struct replay *replay)
 {
-	if (pthread_create(&replay->thread, NULL, replay_run, replay) != 0) {
-		log_error("replay_thread", "reason=\"%s\"", strerror(errno));
-		return ERR_LIMIT;
-	}
-	replay->is_started = true;
-	return ERR_OK;
+	return thread_start(&replay->thread, "replay", replay_run, replay);
 }
 
 /* Two threads may call this at once: one that unmounts, and one that notices an unmount. Both return when the helper
@@ -69,7 +63,7 @@ enum err replay_start(struct replay *replay)
 static void replay_end(struct replay *replay, uint64_t until_ns)
 {
 	pthread_mutex_lock(&replay->stop_mutex);
-	if (replay->is_started) {
+	if (replay->thread.runs) {
 		pthread_mutex_lock(&replay->mutex);
 		replay->is_stopping = true;
 		replay->is_off |= until_ns == 0;
@@ -79,8 +73,7 @@ static void replay_end(struct replay *replay, uint64_t until_ns)
 		pthread_mutex_unlock(&replay->mutex);
 		const uint64_t one = 1;
 		check(write(replay->stop, &one, sizeof one) == (ssize_t)sizeof one);
-		pthread_join(replay->thread, NULL);
-		replay->is_started = false;
+		thread_join(&replay->thread);
 	}
 	pthread_mutex_unlock(&replay->stop_mutex);
 }

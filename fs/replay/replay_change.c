@@ -424,8 +424,7 @@ void replay_closed(struct replay *replay, uint64_t record_id)
 	struct node_table *nodes = replay->options.nodes;
 	struct file_event file_event = {.kind = HELPER_CLOSE, .record_id = record_id};
 	struct node *node = node_find_record(nodes, record_id);
-	int64_t revision;
-	bool has_name = node != NULL && node_key(nodes, node, &arena, &file_event.key, &revision) == ERR_OK;
+	bool has_name = node != NULL && node_key(nodes, node, &arena, &file_event.key, NULL) == ERR_OK;
 	node_unpin(nodes, node);
 	if (!has_name)
 		return;

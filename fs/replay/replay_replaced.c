@@ -61,8 +61,7 @@ static struct seen *seen_get(struct replacement *replacement, struct node *node)
 {
 	struct replay *replay = replacement->replay;
 	struct seen *known = map_find(&replacement->by_id, node_id(node)), seen = {.node = node};
-	int64_t revision;
-	if (known != NULL || node_key(replay->options.nodes, node, &replacement->arena, &seen.was, &revision) != ERR_OK)
+	if (known != NULL || node_key(replay->options.nodes, node, &replacement->arena, &seen.was, NULL) != ERR_OK)
 		return known;
 	if (!node_key_is_top(bytes_of_string(replay->root), seen.was)) {
 		seen.parent = replay_bind_directory(replay, replacement->before, node_parent_key(seen.was));
@@ -80,8 +79,9 @@ static struct seen *seen_get(struct replacement *replacement, struct node *node)
 }
 
 /* The names in a folder are those of its directory. */
-static void seen_add(struct replacement *replacement, struct node *node)
+static void seen_add(void *argument, struct node *node)
 {
+	struct replacement *replacement = argument;
 	struct replay *replay = replacement->replay;
 	struct node_look look = node_look(replay->options.nodes, node, NULL);
 	if (look.state != NODE_LINKED || !replay_is_seen_moving(replay, node))
@@ -105,12 +105,7 @@ void replay_replacing(struct replay *replay, struct kv_view *before)
 	check(replay->replacement == NULL);
 	struct replacement *replacement = replay->replacement = memory_new(sizeof *replacement);
 	*replacement = (struct replacement){.replay = replay, .before = before};
-	AUTO_FREE struct node **held = NULL;
-	size_t count = node_held(replay->options.nodes, &held);
-	for (size_t at = 0; at < count; at++) {
-		seen_add(replacement, held[at]);
-		node_unpin(replay->options.nodes, held[at]);
-	}
+	node_each_held(replay->options.nodes, seen_add, replacement);
 	if (replacement->count != 0)
 		qsort(replacement->list, replacement->count, sizeof(struct seen *), seen_deeper_first);
 }
@@ -284,9 +279,8 @@ static void difference_create(struct replacement *replacement, const struct diff
 
 static void seen_locate(struct replacement *replacement, struct seen *seen)
 {
-	int64_t revision;
-	seen->is_gone = node_key(replacement->replay->options.nodes, seen->node, &replacement->arena, &seen->is,
-	                         &revision) != ERR_OK;
+	seen->is_gone =
+	    node_key(replacement->replay->options.nodes, seen->node, &replacement->arena, &seen->is, NULL) != ERR_OK;
 }
 
 static void walk_child(struct replacement *replacement, const struct seen *directory, const struct kv_child *child,

@@ -18,6 +18,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "base/bug.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -131,8 +132,7 @@ static bool step_end(struct replay *replay)
 static const char *directory_path(struct replay *replay, struct node *directory, struct arena *arena)
 {
 	struct bytes key;
-	int64_t revision;
-	if (directory == NULL || node_key(replay->options.nodes, directory, arena, &key, &revision) != ERR_OK)
+	if (directory == NULL || node_key(replay->options.nodes, directory, arena, &key, NULL) != ERR_OK)
 		return NULL;
 	char *path = arena_take(arena, HELPER_PATH_BYTES + 1);
 	bool is_in_root = bytes_have_prefix(key, bytes_of_string(replay->root));
@@ -236,7 +236,7 @@ static void step_say_refused(struct replay *replay, const struct step *step, int
 /* A rename would take the time for which the name is cached to its new place. */
 static void place_expire(struct replay *replay, const struct step_place *place)
 {
-	struct cached_names *names = replay->options.names;
+	struct cached_names *names = HAS_BUG(REPLAYED_NAME_KEPT) ? NULL : replay->options.names;
 	if (names != NULL && place->name != NULL && cached_names_expire(names, place->directory_id, place->name) != 0)
 		cached_names_await(names, place->directory_id, UINT64_MAX);
 }
@@ -280,9 +280,8 @@ static bool refresh_name_is_unlisted(struct replay *replay, const struct step *s
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
 	struct bytes key;
-	int64_t revision;
 	if (filename_parse(step->at.name, &arena).kind != FILENAME_SHADOWED ||
-	    node_key(replay->options.nodes, node, &arena, &key, &revision) != ERR_OK)
+	    node_key(replay->options.nodes, node, &arena, &key, NULL) != ERR_OK)
 		return false;
 	struct kv_view *view = kv_view_open(replay->options.kv);
 	bool is_listed = shadow_covers(view, key, kv_view_revision(view), &arena);
@@ -334,37 +333,26 @@ static void revalidate_node(struct replay *replay, uint64_t id)
 	helper_revalidate(replay, HELPER_STAT, &(struct step_place){.directory_id = id, .name = empty});
 }
 
-static void revalidate_held(struct replay *replay, struct node *node, struct arena *arena)
-{
-	struct node_look look = node_look(replay->options.nodes, node, arena);
-	revalidate_node(replay, look.id);
-	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads != FS_READS_LOCAL)
-		return; /* no name is cached, or fs/call/cache.h sees to it */
-	enum filename_role role = look.is_directory ? FILENAME_OF_DIRECTORY : FILENAME_OF_FILE;
-	char *name = arena_dup_string(arena, bytes_of_string(filename_of_segment(look.segment, role, arena)));
-	helper_revalidate(replay, HELPER_REVALIDATE,
-	                  &(struct step_place){.directory_id = look.parent_id, .name = name});
-}
-
 static bool is_stopping(struct replay *replay)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
 	return replay->is_stopping;
 }
 
-static void revalidate_all(struct replay *replay)
+static void revalidate_held(void *argument, struct node *node)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
-	struct node **held = NULL;
-	size_t count = node_held(replay->options.nodes, &held);
-	for (size_t at = 0; at < count; at++) {
-		if (!is_stopping(replay)) /* there may be very many */
-			revalidate_held(replay, held[at], &arena);
-		node_unpin(replay->options.nodes, held[at]);
-		arena_reset(&arena);
-	}
-	free(held);
+	AUTO_ARENA struct arena arena = {0};
+	struct replay *replay = argument;
+	if (is_stopping(replay)) /* there may be very many */
+		return;
+	struct node_look look = node_look(replay->options.nodes, node, &arena);
+	revalidate_node(replay, look.id);
+	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads != FS_READS_LOCAL)
+		return; /* no name is cached, or fs/call/cache.h sees to it */
+	enum filename_role role = look.is_directory ? FILENAME_OF_DIRECTORY : FILENAME_OF_FILE;
+	char *name = arena_dup_string(&arena, bytes_of_string(filename_of_segment(look.segment, role, &arena)));
+	helper_revalidate(replay, HELPER_REVALIDATE,
+	                  &(struct step_place){.directory_id = look.parent_id, .name = name});
 }
 
 static void revalidate_stale(struct replay *replay, const struct map *stale)
@@ -387,7 +375,6 @@ struct work {
 static bool work_wait(struct replay *replay, struct work *ret_work)
 {
 	struct work work = {0};
-	map_init(&work.stale);
 	pthread_mutex_lock(&replay->mutex);
 	while (!replay->is_stopping) {
 		work.step = step_queue_take(&replay->queue);
@@ -435,7 +422,7 @@ void *replay_run(void *argument)
 		go_on = work_wait(replay, &work);
 		bool can = go_on && atomic_load(&replay->helper.pid) != 0;
 		if (can && work.all_stale)
-			revalidate_all(replay);
+			node_each_held(replay->options.nodes, revalidate_held, replay);
 		else if (can)
 			revalidate_stale(replay, &work.stale);
 		bool does = can && work.step != NULL && atomic_load(&replay->helper.pid) != 0;

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "fs/replay/helper_process.h"
+#include "base/thread.h"
 #include "fs/replay/replay.h"
 #include "fs/replay/step_queue.h"
 
@@ -23,8 +24,7 @@ struct replay {
 	char *root;                 /* the key of the root directory */
 	int stop;                   /* an eventfd */
 	pthread_mutex_t stop_mutex; /* held while the replay ends */
-	pthread_t thread;
-	bool is_started;
+	struct thread thread;
 	struct helper_process helper; /* for the notify role; all threads read its pid */
 	uint64_t refused_ns;     /* for the notify role: when the log last said that the helper is refused something */
 	_Atomic size_t pending;  /* steps that wait or run */

@@ -26,9 +26,6 @@ void step_queue_init(struct step_queue *queue)
 {
 	*queue = (struct step_queue){.count_max = STEP_QUEUE_MAX};
 	queue->end = &queue->first;
-	map_init(&queue->lanes);
-	map_init(&queue->names);
-	map_init(&queue->links);
 }
 
 void step_queue_fini(struct step_queue *queue)

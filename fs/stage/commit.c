@@ -20,14 +20,6 @@ struct commit_call {
 	bool changes_mode;
 };
 
-static const struct call_kind commit_kind_of_call;
-
-static struct commit_call *commit_call_of(struct call *call)
-{
-	check(call->kind == &commit_kind_of_call);
-	return (struct commit_call *)call;
-}
-
 /* A file that was only truncated counts as written, too: it was opened for writing, and will be closed. */
 static enum note_kind commit_kind(const struct stage *stage)
 {
@@ -70,7 +62,7 @@ struct attr stage_attr_on(const struct stage *stage, const struct attr *there, s
  * applied, and nothing else has to be saved. */
 static enum verdict commit_look_back(struct call *call, struct kv_view *view, const struct object *object)
 {
-	struct commit_call *commit = commit_call_of(call);
+	struct commit_call *commit = CALL_AS(commit_call, call);
 	struct stage *stage = call->stage;
 	enum doubt_of of = commit_is_of_attributes(stage) ? DOUBT_OF_ATTRIBUTES : DOUBT_OF_CONTENT;
 	enum err err =
@@ -104,7 +96,7 @@ static enum verdict commit_look_back(struct call *call, struct kv_view *view, co
 static enum verdict commit_plan_content(struct call *call, struct kv_view *view, struct plan *plan,
                                         const struct object *object)
 {
-	struct commit_call *commit = commit_call_of(call);
+	struct commit_call *commit = CALL_AS(commit_call, call);
 	struct stage *stage = call->stage;
 	struct attr there;
 	if (object_attr(object, &there) != ERR_OK)
@@ -174,7 +166,7 @@ static bool commit_may_join(struct stage *stage, const struct object *file, uint
  * goes there. */
 static enum verdict commit_plan_creation(struct call *call, struct kv_view *view, struct plan *plan)
 {
-	struct commit_call *commit = commit_call_of(call);
+	struct commit_call *commit = CALL_AS(commit_call, call);
 	struct stage *stage = call->stage;
 	struct fs *fs = call->fs;
 	struct node_look look = node_look(fs->nodes, stage->node, &call->scratch);
@@ -249,7 +241,7 @@ void stage_report_closes(struct fs *fs)
 
 static void commit_succeeded(struct call *call, struct stage *stage)
 {
-	struct commit_call *commit = commit_call_of(call);
+	struct commit_call *commit = CALL_AS(commit_call, call);
 	if (call->plan->note.kind != NOTE_ATTR)
 		stage->known_open = note_is_of_open(&call->plan->note);
 	if (stage->known_open)
@@ -332,7 +324,7 @@ static bool commit_was_overtaken(struct call *call)
 
 static void commit_finish(struct call *call, int error)
 {
-	struct commit_call *commit = commit_call_of(call);
+	struct commit_call *commit = CALL_AS(commit_call, call);
 	struct stage *stage = call->stage;
 	struct fs *fs = call->fs;
 	struct node_look look = node_look(fs->nodes, stage->node, &call->scratch);

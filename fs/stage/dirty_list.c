@@ -28,8 +28,6 @@ struct dirty_list *dirty_list_new(struct fs *fs)
 
 void dirty_list_free(struct dirty_list *list)
 {
-	if (!list)
-		return;
 	for (size_t i = 0; i < list->count; i++)
 		node_unpin(list->fs->nodes, list->stages[i]->node);
 	free(list->stages);
@@ -59,7 +57,7 @@ void dirty_list_remove(struct dirty_list *list, struct stage *stage)
 	pthread_mutex_lock(&list->mutex);
 	/* The stage may have been written since the caller looked. That writer's dirty_list_add() has returned, or
 	 * waits for the mutex. */
-	bool was = stage->listed && !stage_wants_commit(stage);
+	bool was = stage->listed && !stage_look(stage).wants_commit;
 	stage->listed = stage->listed && !was;
 	for (size_t i = 0; was && i < list->count; i++)
 		if (list->stages[i] == stage) {

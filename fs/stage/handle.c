@@ -40,7 +40,7 @@ struct handle *handle_new_known(struct fs *fs, struct node *node, int flags, int
 	struct handle *handle = handle_new_file(fs, node, flags);
 	struct node_look look = node_look(fs->nodes, node, NULL);
 	*ret_revision = look.revision;
-	if (look.state == NODE_LINKED && !look.is_directory && look.revision != 0 && !stage_is_lost(handle->stage))
+	if (look.state == NODE_LINKED && !look.is_directory && look.revision != 0 && !stage_look(handle->stage).is_lost)
 		return handle;
 	handle_free(fs, handle);
 	return NULL;
@@ -64,7 +64,6 @@ bool handle_share_listing(struct fs *fs, struct handle *handle)
 struct handle *handle_new_virtual(struct fs *fs)
 {
 	struct handle *handle = handle_new(fs, HANDLE_VIRTUAL);
-	arena_init(&handle->arena);
 	return handle;
 }
 

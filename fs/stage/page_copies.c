@@ -6,11 +6,6 @@
 #include "base/memory.h"
 #include "fs/options.h"
 
-void page_copies_init(struct page_copies *page_copies)
-{
-	map_init(&page_copies->pages);
-}
-
 void page_copies_fini(struct page_copies *page_copies)
 {
 	map_free_values(&page_copies->pages);

@@ -17,7 +17,6 @@ struct page_copies {
 	struct map pages; /* page number, from 1 → its bytes */
 };
 
-void page_copies_init(struct page_copies *page_copies);
 /* It is empty afterwards, and can be used again. */
 void page_copies_fini(struct page_copies *page_copies);
 /* The kernel was given these bytes. The offset is the start of a page; the rest of the last page is zeros. */

@@ -69,7 +69,7 @@ struct stage *remains_find(struct fs *fs, struct node *node)
 	if (node_look(fs->nodes, node, NULL).is_directory)
 		return remains_of_directory(fs, node);
 	struct stage *stage = node_get_stage(fs->nodes, node);
-	return stage && stage_is_orphan(stage) ? stage : NULL;
+	return stage && stage_look(stage).is_orphan ? stage : NULL;
 }
 
 struct bytes remains_key(struct fs *fs, struct node *directory, struct arena *arena)

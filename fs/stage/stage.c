@@ -27,7 +27,6 @@ struct stage *stage_of(struct fs *fs, struct node *node)
 	stage->waiters_end = &stage->waiters;
 	pthread_mutex_init(&stage->mutex, NULL);
 	working_copy_init(&stage->copy, BYTES_NONE);
-	page_copies_init(&stage->page_copies);
 	struct stage *there = node_offer_stage(fs->nodes, node, stage);
 	if (there != stage)
 		stage_free(stage);
@@ -158,10 +157,10 @@ enum verdict stage_load(struct stage *stage, struct kv_view *view, struct arena 
 	struct object object;
 	struct attr attr;
 	struct bytes content;
-	if (stage_is_lost(stage))
+	if (stage_look(stage).is_lost)
 		return stage_recover(stage, view, arena);
 	enum verdict verdict = fs_object(stage->fs, view, stage->node, arena, &object);
-	if (verdict == VERDICT_STALE && stage_is_orphan(stage)) /* it was deleted just now */
+	if (verdict == VERDICT_STALE && stage_look(stage).is_orphan) /* it was deleted just now */
 		return stage_recover(stage, view, arena);
 	if (verdict != VERDICT_GO)
 		return verdict;
@@ -592,35 +591,22 @@ bool stage_stat(struct stage *stage, struct stat *stat)
 	return shows;
 }
 
-bool stage_is_dirty(struct stage *stage)
+struct stage_look stage_look(struct stage *stage)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state == STAGE_DIRTY || stage->state == STAGE_COMMITTING;
-}
-
-bool stage_is_empty(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state == STAGE_EMPTY;
-}
-
-bool stage_is_cut_off(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	bool cut_off = stage->state != STAGE_ORPHAN && stage->unsaved.cut_off; /* an orphan needs no quorum */
-	return cut_off;
-}
-
-bool stage_is_ahead(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state >= STAGE_DIRTY;
-}
-
-bool stage_wants_commit(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state == STAGE_COMMITTING || (stage->state == STAGE_DIRTY && !stage->unsaved.reported);
+	bool is_dirty = stage->state == STAGE_DIRTY, commits = stage->state == STAGE_COMMITTING;
+	bool is_orphan = stage->state == STAGE_ORPHAN;
+	return (struct stage_look){.is_empty = stage->state == STAGE_EMPTY,
+	                           .is_dirty = is_dirty || commits,
+	                           .is_ahead = is_dirty || commits || is_orphan,
+	                           .wants_commit = commits || (is_dirty && !stage->unsaved.reported),
+	                           .has_writes = commits || (is_dirty && stage->unsaved.wrote),
+	                           .is_cut_off = !is_orphan && stage->unsaved.cut_off,
+	                           .is_orphan = is_orphan,
+	                           .is_lost = is_orphan && stage->orphan.lost,
+	                           .is_open = stage->handles != 0 || stage->mapped,
+	                           .is_mapped = stage->mapped,
+	                           .had_ranges = stage->had_ranges};
 }
 
 int stage_result(struct stage *stage, uint64_t handle, int error)
@@ -638,28 +624,10 @@ int stage_result(struct stage *stage, uint64_t handle, int error)
 	return error;
 }
 
-bool stage_is_orphan(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state == STAGE_ORPHAN;
-}
-
-bool stage_is_lost(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state == STAGE_ORPHAN && stage->orphan.lost;
-}
-
 bool stage_is_written_by(struct stage *stage, int32_t writer)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
 	return (stage->state == STAGE_DIRTY || stage->created_excl) && stage->writer == writer;
-}
-
-bool stage_has_writes(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->state == STAGE_COMMITTING || (stage->state == STAGE_DIRTY && stage->unsaved.wrote);
 }
 
 void stage_give_pages(struct stage *stage, size_t offset, struct bytes data)
@@ -670,28 +638,10 @@ void stage_give_pages(struct stage *stage, size_t offset, struct bytes data)
 		page_copies_set(&stage->page_copies, offset, data);
 }
 
-bool stage_is_open(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->handles != 0 || stage->mapped;
-}
-
-bool stage_is_mapped(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->mapped;
-}
-
 void stage_note_ranges(struct stage *stage)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
 	stage->had_ranges = true;
-}
-
-bool stage_had_ranges(struct stage *stage)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return stage->had_ranges;
 }
 
 bool stage_is_idle(struct stage *stage, uint64_t now_ns)
@@ -788,7 +738,7 @@ void stage_revive(struct stage *stage)
 
 void stage_revive_if_linked(struct stage *stage)
 {
-	if (!stage_is_orphan(stage))
+	if (!stage_look(stage).is_orphan)
 		return;
 	struct node_look look = node_look(stage->fs->nodes, stage->node, NULL);
 	/* While an object is being deleted, its node is still LINKED, but has no parent. */

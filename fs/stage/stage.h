@@ -219,31 +219,27 @@ bool stage_stat(struct stage *stage, struct stat *stat);
 /* The same for all attributes. *attr: the committed ones; afterwards those that a commit would write. False: nothing
  * is staged. */
 bool stage_attr(struct stage *stage, struct attr *attr, struct arena *arena);
-/* A program has the file open, or the kernel may still have mapped pages of it. */
-bool stage_is_open(struct stage *stage);
-bool stage_is_empty(struct stage *stage);
-bool stage_is_cut_off(struct stage *stage);
-bool stage_is_dirty(struct stage *stage);
-/* Readers here see something else than the committed content: the file is being written here, or its object is gone. */
-bool stage_is_ahead(struct stage *stage);
-/* A commit is running; or the stage is dirty, and no caller knows yet that the content is not saved. */
-bool stage_wants_commit(struct stage *stage);
+struct stage_look {
+	bool is_empty, is_dirty;
+	bool is_ahead; /* readers here do not see the committed content: the file is being written here, or is gone */
+	bool wants_commit; /* a commit is running; or no caller knows yet that the dirty content is not saved */
+	bool has_writes;   /* the file was not only created or emptied */
+	bool is_cut_off;   /* an orphan needs no quorum */
+	bool is_orphan;
+	bool is_lost; /* an orphan whose content is not in memory, because no program had it open */
+	bool is_open; /* a program has the file open, or the kernel may still have mapped pages of it */
+	bool is_mapped, had_ranges;
+};
+struct stage_look stage_look(struct stage *stage);
 /* The errno for a program that saves its open file. `error`: of the commit that it waited for. 0: returns the errno of
  * an earlier commit that failed for good, once, if the program does not know it yet. */
 int stage_result(struct stage *stage, uint64_t handle, int error);
-bool stage_is_orphan(struct stage *stage);
-/* An orphan whose content is not in memory, because no program had it open when the object was deleted. */
-bool stage_is_lost(struct stage *stage);
 /* This thread made the stage dirty, or created the file and has it open. */
 bool stage_is_written_by(struct stage *stage, int32_t writer);
-/* The file was not only created or emptied. */
-bool stage_has_writes(struct stage *stage);
 /* The kernel is about to get these bytes for its pages. */
 void stage_give_pages(struct stage *stage, size_t offset, struct bytes data);
-bool stage_is_mapped(struct stage *stage);
 /* Byte ranges of the file are locked here. */
 void stage_note_ranges(struct stage *stage);
-bool stage_had_ranges(struct stage *stage);
 bool stage_is_idle(struct stage *stage, uint64_t now_ns);
 
 /* The object was deleted. `last` (may be NULL): its last record. It has its value if the stage wants it, because

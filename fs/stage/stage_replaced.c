@@ -2,11 +2,13 @@
 /* The stages after a snapshot has replaced the whole state. */
 #include <stdlib.h>
 
-#include "base/memory.h"
 #include "fs/stage/stage.h"
 
-static void stage_forget(struct stage *stage)
+static void stage_forget(void *fs, struct node *node)
 {
+	struct stage *stage = node_get_stage(((struct fs *)fs)->nodes, node);
+	if (!stage)
+		return;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
 	paged_end(&stage->paged);
 	if (stage->pages_revision != 0)
@@ -17,12 +19,5 @@ static void stage_forget(struct stage *stage)
 
 void stage_forget_all(struct fs *fs)
 {
-	AUTO_FREE struct node **held = NULL;
-	size_t count = node_held(fs->nodes, &held);
-	for (size_t at = 0; at < count; at++) {
-		struct stage *stage = node_get_stage(fs->nodes, held[at]);
-		if (stage)
-			stage_forget(stage);
-		node_unpin(fs->nodes, held[at]);
-	}
+	node_each_held(fs->nodes, stage_forget, fs);
 }

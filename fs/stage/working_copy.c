@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/check.h"
 #include "base/memory.h"
 
 void working_copy_init(struct working_copy *copy, struct bytes base)

@@ -29,8 +29,6 @@ struct history_table *history_table_new(void)
 {
 	struct history_table *table = memory_new(sizeof *table);
 	pthread_mutex_init(&table->mutex, NULL);
-	map_init(&table->by_id);
-	map_init(&table->by_place);
 	return table;
 }
 

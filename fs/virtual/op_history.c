@@ -10,7 +10,6 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/when.h"
 #include "fs/call/call.h"
@@ -71,7 +70,6 @@ static int history_begin(struct history_request *request, fuse_req_t req, fuse_i
 {
 	struct fs *fs = fs_of(req);
 	*request = (struct history_request){.fs = fs, .req = req};
-	arena_init(&request->arena);
 	if (!history_find(fs->history, id, &request->arena, &request->place))
 		return ESTALE;
 	history_enter(request);
@@ -208,17 +206,9 @@ struct history_when_call {
 	struct stat stat;
 };
 
-static const struct call_kind history_when_kind;
-
-static struct history_when_call *history_when_call_of(struct call *call)
-{
-	check(call->kind == &history_when_kind);
-	return (struct history_when_call *)call;
-}
-
 static enum verdict history_when_look(struct call *call, struct kv_view *view)
 {
-	struct history_when_call *found = history_when_call_of(call);
+	struct history_when_call *found = CALL_AS(history_when_call, call);
 	struct past past = {.view = view, .root_key = history_root_key(call->fs, &call->arena)};
 	struct object root;
 	enum verdict verdict = history_revision(view, call->name, &past.revision);
@@ -233,19 +223,16 @@ static enum verdict history_when_look(struct call *call, struct kv_view *view)
 	return err == ERR_OK ? VERDICT_GO : err == ERR_COMPACTED ? VERDICT_COMPACTED : VERDICT_UNREADABLE;
 }
 
-static void history_when_finish(struct call *call, int error)
+static void history_when_answer(struct call *call)
 {
-	const struct history_when_call *found = history_when_call_of(call);
-	if (error == 0)
-		history_reply_entry(call->fs, call->req, &found->place, &found->stat);
-	else
-		fuse_reply_err(call->req, error);
+	const struct history_when_call *found = CALL_AS(history_when_call, call);
+	history_reply_entry(call->fs, call->req, &found->place, &found->stat);
 }
 
 static const struct call_kind history_when_kind = {.need = CALL_READS_ROOT,
                                                    .size = sizeof(struct history_when_call),
                                                    .look = history_when_look,
-                                                   .finish = history_when_finish};
+                                                   .reply = history_when_answer};
 
 void op_history_lookup_when(fuse_req_t req, const char *name)
 {

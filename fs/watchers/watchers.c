@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/role.h"
+#include "base/thread.h"
 #include "base/wait.h"
 #include "fs/options.h"
 #include "fs/watchers/scan.h"
@@ -21,8 +22,7 @@ enum {
 struct watchers {
 	uint64_t margin_ns;
 	dev_t device;
-	pthread_t thread;
-	bool runs;
+	struct thread thread;
 	struct askers askers;
 
 	pthread_mutex_t mutex; /* protects the rest; a leaf */
@@ -88,24 +88,16 @@ static void *watchers_run(void *argument)
 enum err watchers_start(struct watchers *watchers, dev_t device)
 {
 	watchers->device = device;
-	int failed = pthread_create(&watchers->thread, NULL, watchers_run, watchers);
-	watchers->runs = failed == 0;
-	if (failed == 0)
-		return ERR_OK;
-	log_error("thread_failed", "name=watchers error=%s", strerror(failed));
-	return err_from_errno(failed);
+	return thread_start(&watchers->thread, "watchers", watchers_run, watchers);
 }
 
 static void watchers_stop(struct watchers *watchers)
 {
-	if (!watchers->runs)
-		return;
 	pthread_mutex_lock(&watchers->mutex);
 	watchers->is_stopping = true;
 	pthread_cond_signal(&watchers->wake);
 	pthread_mutex_unlock(&watchers->mutex);
-	pthread_join(watchers->thread, NULL);
-	watchers->runs = false;
+	thread_join(&watchers->thread);
 }
 
 void watchers_free(struct watchers *watchers)

@@ -103,7 +103,6 @@ static enum err mount_run(const struct arguments *arguments, int signal_fd)
 	    .read_timeout_ms = arguments->timeout_ms,
 	    .write_timeout_ms = arguments->timeout_ms,
 	    .file_bytes_max = LIMIT_VALUE_BYTES_DEFAULT,
-	    .version = ETCFS_VERSION,
 	};
 	struct replica *replica;
 	struct fs *fs;

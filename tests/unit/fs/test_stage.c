@@ -81,7 +81,7 @@ static void the_release_of_one_handle_does_not_save_half_of_the_next_save(void *
 	stage_commit_last(first->stage);
 	first->writable = false;
 	handle_free(world->fs, first);
-	assert_true(stage_wants_commit(next->stage));
+	assert_true(stage_look(next->stage).wants_commit);
 	expect_stored(world, "old");
 	append(next, "new");
 	stage_commit_last(next->stage);
@@ -184,7 +184,7 @@ static void a_background_commit_in_doubt_is_repeated_in_the_background(void **st
 	append(handle, "+");
 	solo_set_weather(world->replica, SOLO_ANSWERS_LOST);
 	assert_true(stage_commit(handle->stage, NULL));
-	WAIT_FOR(stage_is_cut_off(handle->stage));
+	WAIT_FOR(stage_look(handle->stage).is_cut_off);
 	solo_set_weather(world->replica, SOLO_FAIR);
 	save_unasked(world, handle);
 	assert_int_equal(save(world, handle), 0);
@@ -463,7 +463,7 @@ static void a_file_that_is_deleted_before_the_open_keeps_its_size(void **state)
 	client_deletes(world);
 	struct stage *stage = node_get_stage(world->fs->nodes, node);
 	struct stat stat = {0};
-	assert_true(stage_is_lost(stage));
+	assert_true(stage_look(stage).is_lost);
 	assert_true(stage_stat(stage, &stat));
 	assert_int_equal(stat.st_size, 5);
 	node_unpin(world->fs->nodes, node);

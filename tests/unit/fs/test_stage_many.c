@@ -189,7 +189,7 @@ static void a_save_is_not_reported_if_the_next_daemon_gets_the_request(void **st
 	world->fs->is_paused = world->fs->init.can_resend = true;
 	solo_set_weather(world->replica, SOLO_NO_QUORUM);
 	assert_int_equal(save(world, handle), EROFS);
-	assert_true(stage_wants_commit(handle->stage));
+	assert_true(stage_look(handle->stage).wants_commit);
 	world->fs->is_paused = world->fs->init.can_resend = false;
 	solo_set_weather(world->replica, SOLO_FAIR);
 	save_unasked(world, handle);
@@ -221,9 +221,9 @@ static void a_deleted_file_can_be_written_without_a_quorum(void **state)
 	append(handle, "+");
 	solo_set_weather(world->replica, SOLO_NO_QUORUM);
 	assert_int_equal(save(world, handle), EROFS);
-	assert_true(stage_is_cut_off(handle->stage));
+	assert_true(stage_look(handle->stage).is_cut_off);
 	client_deletes(world);
-	assert_false(stage_is_cut_off(handle->stage));
+	assert_false(stage_look(handle->stage).is_cut_off);
 	solo_set_weather(world->replica, SOLO_FAIR);
 	handle_free(world->fs, handle);
 }
@@ -273,7 +273,7 @@ static void a_deleted_file_that_is_cut_stays_short(void **state)
 	struct call *call = call_new(world->fs, NULL, &kind);
 	call->nodes[0] = node_pin(world->fs->nodes, node);
 	call->stage = node_get_stage(world->fs->nodes, node);
-	assert_true(stage_is_lost(call->stage));
+	assert_true(stage_look(call->stage).is_lost);
 	call_run(call);
 	assert_int_equal(wait_for_answer(world), 0);
 	handle = handle_new_file(world->fs, node, O_RDONLY);

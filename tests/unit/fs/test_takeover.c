@@ -191,12 +191,12 @@ static void unsaved_data_is_taken_over(void **state)
 	struct stat stat = {0};
 	assert_int_equal(new->stage->unsaved.doubt.op, 2);
 	assert_int_equal(new->stage->unsaved.attr_set, old->stage->unsaved.attr_set);
-	assert_true(stage_is_cut_off(new->stage));
+	assert_true(stage_look(new->stage).is_cut_off);
 	assert_int_equal(new->stage->replacing, new->number);
 	assert_true(authors_get(&new->stage->authors, new->number).writes);
 	assert_int_equal(stage_result(new->stage, new->number, 0), EIO);
 	assert_int_equal(stage_result(new->stage, new->number, 0), 0);
-	assert_true(new->writable &&new->append &&stage_has_writes(new->stage));
+	assert_true(new->writable &&new->append &&stage_look(new->stage).has_writes);
 	assert_int_equal(stage_read(new->stage, 5, 100, &world->arena, &content), STAGE_DONE);
 	assert_true(bytes_equal(content, BYTES_LITERAL("a file")));
 	assert_true(stage_stat(new->stage, &stat));

@@ -7,13 +7,12 @@
 
 enum { TWO_PAGES = 2 * PAGE_COPY_BYTES };
 
-static struct page_copies page_copies;
+static struct page_copies page_copies = {0};
 static struct working_copy copy;
 static uint8_t mine[TWO_PAGES];
 
 static int setup(void **state)
 {
-	page_copies_init(&page_copies);
 	memset(mine, 'a', sizeof mine);
 	working_copy_init(&copy, bytes_of(mine, sizeof mine));
 	return 0;
