@@ -26,7 +26,7 @@ def bench_directories(options):
         node = cluster[1]
         for size in sizes:
             _fill(node, size)
-        for mode, reads in (("default", None), ("`--reads=open`", "open")):
+        for mode, reads in (("default", None), ("`--reads=local`", "local")):
             node.stop()
             node.options["reads"] = reads
             node.start().wait_ready()

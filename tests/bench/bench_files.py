@@ -11,19 +11,17 @@ from functools import partial
 import events
 from etcd import Etcd
 from figures import (CACHE_SECONDS, LONG_SECONDS, OUTDATED_SECONDS, Table, by_turns, cpu_each, daemons, latency, load,
-                     median, per_second, seconds_of, short, tmpfs, wait_idle)
+                     median, per_second, rate, seconds_of, short, tmpfs, wait_idle)
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, expect, save, sh
+from lib.harness import BUILDDIR, Worker, expect, save, sh
 from machine import GIT, follower_with, in_use, make_project, watching
 from sides import FOLLOWER, LEADER, TURN_SECONDS, Ours, fill, measured, saves, settle, turn
 
 WRITERS = (1, 64)
 EVENTS = 300  # in each turn
 PROJECT_FILES, TREE_FILES = 1000, 300
-MODES = {"default": {}, "`--share-lease`": {"share_lease": True},
-         "`--share-lease --reuse-directory-attributes`": {"share_lease": True, "reuse_directory_attributes": True},
-         "`--reads=open`": {"reads": "open"}, "`--reads=local`": {"reads": "local"}}
-READ_SECONDS = 0.2
+MODES = {"default": {}, "`--read-leases=false`": {"read_leases": "false"}, "`--reads=local`": {"reads": "local"}}
+READ_SECONDS, READER_PAUSE_SECONDS = 0.2, 0.01
 LARGE_FILES, LARGE_BYTES = 4, 15 << 20
 _numbers = itertools.count()
 
@@ -91,25 +89,58 @@ def reads(options):
     with contextlib.ExitStack() as stack:
         clusters = {name: stack.enter_context(in_use(**more)) for name, more in MODES.items()}
         project = make_project(_on_disk(clusters["default"]), files)
-        rows = {"local disk": project,
-                **{name: follower_with(cluster, project) / "project" for name, cluster in clusters.items()}}
+        rows = {name: follower_with(cluster, project) / "project" for name, cluster in clusters.items()}
+        rows = {"local disk": project, "default, at the leader": clusters["default"].leader() / "project", **rows}
         time.sleep(OUTDATED_SECONDS)  # and git distrusts an index of the same second as the files
         for folder in rows.values():
             changed = sh(f"{GIT} status --short", cwd=folder, seconds=LONG_SECONDS)
             expect(not changed, f"{folder} is not as it was committed:\n{changed}")
         table = Table("Reads", "at a follower", "`stat`, µs", "open, read, close, µs",
                       f"`ls -lR` of {files:,} files, ms", "`git status`, ms")
-        results = by_turns(options.rounds, *(partial(_read, folder, MODES.get(name, {}).get("reads"))
-                                             for name, folder in rows.items()))
+        results = by_turns(options.rounds, *(partial(_read, folder) for folder in rows.values()))
         for name, rounds in zip(rows, results):
             table.row(name, *(short(statistics.median(column)) for column in zip(*rounds)))
 
 
-def _read(folder, mode):
-    """The cells of a row. The commands begin when the caches of --reads=open have expired."""
-    pause = CACHE_SECONDS if mode == "open" else 0
+def _read(folder):
+    """The cells of a row. The commands begin when all read leases have ended."""
     return [*(load(kind, folder / "d00/f0000.conf", 1, READ_SECONDS)["p50_us"] for kind in ("stat", "read")),
-            *(1000 * seconds_of(f"{command} > /dev/null", folder, pause) for command in ("ls -lR", f"{GIT} status"))]
+            *(1000 * seconds_of(f"{command} > /dev/null", folder, CACHE_SECONDS)
+              for command in ("ls -lR", f"{GIT} status"))]
+
+
+def beside_readers(options):
+    """Programs on both followers read one file all the time, or none does."""
+    with in_use() as cluster:
+        ours = Ours(cluster)
+        os.mkdir(cluster[1] / "nginx")
+        save(cluster[1] / "nginx/conf", "text")
+        table = Table("Beside readers", "", "alone", "while both followers read", "ratio")
+        for name, step in (("puts elsewhere, per s", lambda: rate(_puts(ours, WRITERS[1]))),
+                           ("saves of that file, per s", partial(_saves_per_second, cluster.leader() / "nginx/conf"))):
+            alone, beside = map(statistics.median, by_turns(options.rounds, step, partial(_while_read, cluster, step)))
+            table.row(name, short(alone), short(beside), f"{beside / alone:.2f}")
+
+
+def _saves_per_second(path, count=300):
+    began = time.monotonic()
+    for _ in range(count):
+        save(path, "text")
+    return count / (time.monotonic() - began)
+
+
+def _while_read(cluster, step):
+    """The readers pause for a moment, or they would take the processors."""
+    def read(node):
+        (node / "nginx/conf").read_bytes()
+        time.sleep(READER_PAUSE_SECONDS)
+
+    readers = [Worker(partial(read, node)) for node in cluster.followers()]
+    try:
+        return step()
+    finally:
+        for reader in readers:
+            reader.stop()
 
 
 # ---- whole trees ----

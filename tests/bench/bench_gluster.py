@@ -18,7 +18,6 @@ PROJECT_FILES, SMALL_FILES, NEW_FILES = 2000, 300, 200
 TREE = "/etc"
 WRITERS = 16
 SECONDS = 1
-OPEN = "etcfs `--reads=open`"
 DURABILITY = ("When `close` returns, etcfs has the file on a majority of disks. GlusterFS waits for no disk, so a "
               "power failure can lose the file. With `fsync` it waits for the disks of all three bricks.")
 _numbers = itertools.count()
@@ -44,19 +43,17 @@ def bench_gluster(options):
         print("\n## SKIPPED: the comparison with GlusterFS\n\nInstall glusterfs-server to run it.", flush=True)
         return
     share = options.divisor
-    with tmpfs() as memory, gluster.Gluster() as volume, in_use(reads="open") as opened, in_use() as default:
+    with tmpfs() as memory, gluster.Gluster() as volume, in_use() as cluster:
         project = make_project(memory / "project", PROJECT_FILES // share)
-        ours = [Place(node.mount, daemons(cluster), node) for cluster in (opened, default)
-                for node in [follower_with(cluster, project)]]
+        node = follower_with(cluster, project)
+        ours = Place(node.mount, daemons(cluster), node)
         theirs = Place(volume.mount, volume.pids(), prefix=volume.prefix)
         theirs.seconds(f"cp -r {project} .", theirs.mount)
         print(f"\n## Beside GlusterFS\n\n{gluster.version()}: replica 3, default options, three bricks on the disk of "
               "etcfs, and its FUSE client. etcfs: three nodes of a machine in use, at a follower. Each ratio is the "
               "time of etcfs to that of GlusterFS.")
-        with in_use(reads="open", share_lease=True) as shared:
-            sharing = Place(follower_with(shared, project).mount, daemons(shared))
-            time.sleep(OUTDATED_SECONDS)
-            _reads(options, [ours[0], sharing, ours[1], theirs, Place(memory)], PROJECT_FILES // share)
+        time.sleep(OUTDATED_SECONDS)
+        _reads(options, [ours, theirs, Place(memory)], PROJECT_FILES // share)
         _files(options, ours, theirs, NEW_FILES // share)
         _trees(options, ours, theirs, make_project(memory / "small", SMALL_FILES // share), SMALL_FILES // share)
 
@@ -68,9 +65,9 @@ def _ratio(ours, theirs):
 def _reads(options, places, files):
     table = Table(f"Listing and reading {files:,} files\n\nSeconds. Cold: caches of one second have expired. Warm: "
                   "right after the same command. GlusterFS may answer from such caches, even when a file is opened.",
-                  "", OPEN, "and `--share-lease`", "etcfs default", "GlusterFS", "local tmpfs", "`open` : GlusterFS",
-                  "with shares", "default")
-    for name, command in (("`ls -lR`", "ls -lR > /dev/null"), ("`cat` of each", "cat */* > /dev/null")):
+                  "", "etcfs", "GlusterFS", "local tmpfs", "etcfs : GlusterFS")
+    for name, command in (("`ls -lR`", "ls -lR > /dev/null"), ("`cat` of each", "cat */* > /dev/null"),
+                          ("`stat` of each", "stat */* > /dev/null"), ("`git status`", f"{GIT} status > /dev/null")):
         def cold_and_warm(place, command=command):
             time.sleep(CACHE_SECONDS if place.pids else 0)
             return [place.seconds(command, place.mount / "project") for _ in range(2)]
@@ -78,13 +75,12 @@ def _reads(options, places, files):
         results = by_turns(options.rounds, *(partial(cold_and_warm, place) for place in places))
         for at, state in enumerate(("cold", "warm")):
             times = [statistics.median(one[at] for one in rounds) for rounds in results]
-            table.row(f"{name}, {state}", *(f"{took:.3f}" for took in times),
-                      *(_ratio(took, times[3]) for took in times[:3]))
+            table.row(f"{name}, {state}", *(f"{took:.3f}" for took in times), _ratio(*times[:2]))
 
 
 def _files(options, ours, theirs, count):
     table = Table(f"Creating and overwriting files of 256 bytes\n\nFiles per second. {DURABILITY}",
-                  "", OPEN, "etcfs default", "GlusterFS", "with `fsync`", "`open` : GlusterFS", ": with `fsync`")
+                  "", "etcfs", "GlusterFS", "with `fsync`", "etcfs : GlusterFS", ": with `fsync`")
 
     def turn(place, kind, writers, amount):
         one = load(kind, place.new_folder(), writers, amount, place.prefix)
@@ -93,32 +89,32 @@ def _files(options, ours, theirs, count):
 
     for name, kind, amount in (("create", "fill", count), ("overwrite", "save", SECONDS)):
         for writers in (1, WRITERS):
-            sides = [*((place, kind) for place in (*ours, theirs)), (theirs, f"{kind}-synced")]
+            sides = [(ours, kind), (theirs, kind), (theirs, f"{kind}-synced")]
             rates = [median(rounds, rate) for rounds in
                      by_turns(options.rounds, *(partial(turn, *side, writers, amount) for side in sides))]
             table.row(f"{name}, {'1 writer' if writers == 1 else f'{writers} writers'}", *map(short, rates),
-                      *(_ratio(other, rates[0]) for other in rates[2:]))
+                      *(_ratio(other, rates[0]) for other in rates[1:]))
 
 
 def _trees(options, ours, theirs, small, files):
     archive, tree = small.with_suffix(".tar"), small if options.quick else TREE
     seconds_of(f"tar --exclude=.git -cf {archive} .", small)
     table = Table("Writing trees\n\nSeconds. The durability is as above. With `fsync`: each file and directory is "
-                  "synced after the command. `etcfs together` has the default mode.",
-                  "", OPEN, "etcfs default", "revisions", "`etcfs together`", "GlusterFS", "with `fsync`",
-                  "`open` : GlusterFS", ": with `fsync`", "`together` : GlusterFS")
+                  "synced after the command.",
+                  "", "etcfs", "revisions", "`etcfs together`", "GlusterFS", "with `fsync`",
+                  "etcfs : GlusterFS", ": with `fsync`", "`together` : GlusterFS")
     for name, command, names in ((f"`cp -a {tree}`, {_names(tree):,} names", f"cp -a {tree} {{}}", _names(tree)),
                                  (f"`tar x`, {files} files", f"tar -C {{}} -xf {archive}", files),
                                  (f"`git clone`, {files} files", f"env {GIT} clone -q file://{small} {{}}", files)):
-        sides = [*(partial(_written, place, command, names) for place in ours),
-                 partial(_written, ours[1], _together(ours[1].node, command), names),
+        sides = [partial(_written, ours, command, names),
+                 partial(_written, ours, _together(ours.node, command), names),
                  partial(_written, theirs, command, names)]
-        opened, default, together, other = by_turns(options.rounds, *sides)
-        times = [median(rounds, lambda one: one["seconds"]) for rounds in (opened, default, together, other)]
+        default, together, other = by_turns(options.rounds, *sides)
+        times = [median(rounds, lambda one: one["seconds"]) for rounds in (default, together, other)]
         synced = median(other, lambda one: one["synced"])
         cells = [f"{took:.2f}" for took in (*times, synced)]
-        table.row(name, *cells[:2], f"{median(default, lambda one: one['revisions']):,.0f}", *cells[2:],
-                  _ratio(times[0], times[3]), _ratio(times[0], synced), _ratio(times[2], times[3]))
+        table.row(name, cells[0], f"{median(default, lambda one: one['revisions']):,.0f}", *cells[1:],
+                  _ratio(times[0], times[2]), _ratio(times[0], synced), _ratio(times[1], times[2]))
 
 
 def _together(node, command):

@@ -13,5 +13,5 @@ EXTRA_DIST += tests/kernel/check.py tests/kernel/guest.sh tests/kernel/image.py 
 # make check-kernel KERNEL_TESTS='tests/mount/failures/test_crash.py tests/unit/mountd/copy/test_crash' runs others.
 .PHONY: check-kernel
 check-kernel: all
-	$(MAKE) $(AM_MAKEFLAGS) -s tests/support/watch $(KERNEL_TESTS)
+	$(MAKE) $(AM_MAKEFLAGS) -s tests/support/watch tests/mount/faulty $(KERNEL_TESTS)
 	BUILDDIR='$(abs_top_builddir)' $(PYTHON) $(srcdir)/tests/kernel/check.py $(KERNEL_TESTS)

@@ -380,6 +380,20 @@ class SteadyCluster(Cluster):
             self.wait_voters(*self.nodes)
 
 
+class FaultyCluster(SteadyCluster):
+    """Three daemons of tests/mount/faulty.c."""
+
+    def __init__(self, bug=None, old_kernel=False):
+        super().__init__(3)
+        self.variables = [f"FAULTY_BUG={bug}"] * bool(bug) + ["FAULTY_OLD_KERNEL=yes"] * old_kernel
+
+    def start(self):
+        for node in self.nodes:
+            if not node.process:
+                node.program, node.prefix = BUILDDIR / "tests/mount/faulty", ["env", *self.variables, *node.prefix]
+        super().start()
+
+
 LISTING = r"find . -mindepth 1 -printf '%P\t%y\t%m\t%U:%G\t%s\t%T@\t%l\n' | LC_ALL=C sort"
 
 

@@ -81,6 +81,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
 	tests/mount/failures/test_snapshot_faults.py \
+	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
@@ -93,6 +94,14 @@ tests_mount_rebel_SOURCES = $(etcfsd_SOURCES) $(RAFT_SOURCES) tests/mount/rebel.
 tests_mount_rebel_CPPFLAGS = $(AM_CPPFLAGS) -DRAFT_PLANT_BUGS
 tests_mount_rebel_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replica_reads_only,--wrap=kv_command_encode
 tests_mount_rebel_LDADD = $(etcfsd_LDADD)
+
+# These files replace those of the libraries.
+check_PROGRAMS += tests/mount/faulty
+tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
+	fs/call/cache.c fs/call/reply.c fs/op/pages.c fs/replay/replay_run.c
+tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
+tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked
+tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)
 ALONE_TESTS += $(MOUNT_TESTS_ALONE)

@@ -13,12 +13,12 @@ import time
 
 from lib import etcdctl
 from lib.cluster import Cluster, SteadyCluster
-from lib.harness import errno_of, expect, load, save, sh, until
+from lib.harness import IS_EMULATED, errno_of, expect, load, save, sh, until
 from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.restarts import restart
 from lib.runner import Group, run_groups
 
-STEPS = int(os.environ.get("ETCFS_TEST_STEPS", "150"))
+STEPS = int(os.environ.get("ETCFS_TEST_STEPS", "24" if IS_EMULATED else "150"))
 SEED = int(os.environ.get("ETCFS_TEST_SEED", "1"))
 STEADY_WAIT_SECONDS = 6.25  # for a holder that does not answer, with the election timeout of a SteadyCluster
 
@@ -106,11 +106,22 @@ def a_save_ends_the_cached_attributes(cluster):
         expect(os.stat(reader / "size/file").st_size == len("longer"), "stat shows the new size")
 
 
+def a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease(cluster):
+    """The first change recalls the lease. The others come before there is a new one."""
+    n1, reader, _ = cluster
+    _make(n1, "mode/file")
+    with _without_steps(n1, reader, "mode"):
+        _hold(reader, "mode/file")
+        for mode in (0o750, 0o751, 0o752, 0o753):
+            os.chmod(n1 / "mode", mode)
+            expect(os.stat(reader / "mode").st_mode & 0o777 == mode, f"stat shows the mode {mode:o}")
+
+
 def a_walk_waits_until_a_removed_name_has_expired(cluster):
     n1, reader, _ = cluster
     _make(n1, "walk/file")
-    _hold(reader, "walk/file")
-    with reader.without_replay():
+    with _without_steps(n1, reader, "walk"):
+        _hold(reader, "walk/file")
         with _late_expirer(reader, 0.5):
             os.rename(n1 / "walk/file", n1 / "walk/moved")
             expect(not os.path.exists(reader / "walk/file"), "the old name is gone")
@@ -253,6 +264,16 @@ def _talk(cluster, name):
     return Talk(cluster.nodes, cluster.folder / "local", name, SEED)
 
 
+def the_old_name_is_gone_after_each_rename(cluster):
+    """Before Linux 6.14, the replay can change the name in a request that the daemon has not read yet."""
+    n1, reader, _ = cluster
+    _make(n1, "swing/a")
+    for old, new in [("a", "b"), ("b", "a")] * STEPS:
+        os.stat(reader / "swing" / old)
+        os.rename(n1 / "swing" / old, n1 / "swing" / new)
+        expect(not any(os.path.exists(reader / "swing" / old) for _ in range(3)), "the old name is gone")
+
+
 def no_answer_is_old(cluster):
     """The replay would soon correct the kernel, too."""
     with _talk(cluster, "plain") as talk:
@@ -280,9 +301,9 @@ def no_answer_is_old_after_restarts_in_place_and_changes_of_leader(cluster):
     with _talk(cluster, "moving") as talk:
         for step in range(STEPS):
             talk.step()
-            if step % 30 == 14:
+            if step % 24 == 11:
                 restart(talk.chance.choice(cluster.nodes))
-            elif step % 30 == 29:
+            elif step % 24 == 22:
                 cluster[1].etcfs("leader", "move", talk.chance.choice(cluster.followers()).name)
     print(f"{talk.checks} checks")
 
@@ -290,7 +311,7 @@ def no_answer_is_old_after_restarts_in_place_and_changes_of_leader(cluster):
 def no_answer_is_old_after_a_node_was_stopped(cluster):
     with _talk(cluster, "stopped") as talk:
         for step in range(STEPS):
-            talk.step((lambda other: _stopped(cluster.nodes[other])) if step % 40 == 39 else contextlib.nullcontext)
+            talk.step((lambda other: _stopped(cluster.nodes[other])) if step % 40 == 19 else contextlib.nullcontext)
     print(f"{talk.checks} checks")
 
 
@@ -323,6 +344,7 @@ def with_leases_off_a_node_caches_nothing(cluster):
 
 if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node, a_save_ends_the_cached_attributes,
+                     a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease,
                      a_walk_waits_until_a_removed_name_has_expired, a_rename_here_leaves_no_cached_name_behind,
                      a_repeated_rename_leaves_no_cached_name_behind, a_new_list_of_an_open_directory_counts_after_stat,
                      a_node_that_stops_or_restarts_in_place_holds_up_nobody,
@@ -330,7 +352,8 @@ if __name__ == "__main__":
                      a_name_in_a_removed_working_directory_expires, a_lookup_that_ends_its_call_holds_up_no_removal,
                      a_key_that_becomes_a_directory_is_seen_at_once,
                      only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
-               Group(Cluster(3), no_answer_is_old, no_answer_is_old_beside_local_writers,
+               Group(Cluster(3), the_old_name_is_gone_after_each_rename, no_answer_is_old,
+                     no_answer_is_old_beside_local_writers,
                      no_answer_is_old_after_restarts_in_place_and_changes_of_leader,
                      without_a_quorum_nothing_is_shown_from_the_caches, no_answer_is_old_after_a_node_was_stopped,
                      a_node_stops_cleanly_while_its_root_waits_for_a_quorum),

@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
 """A program that reads a file from its start gets one save, while another node saves in place. Before Linux 6.6, reads
-go through the kernel's page cache: `make check-kernel` runs this there."""
+go through the kernel's page cache. The second group makes them do so on any kernel."""
 
 import fcntl
 import mmap
@@ -11,9 +11,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from lib.cluster import SteadyCluster
+from lib.cluster import FaultyCluster, SteadyCluster
 from lib.harness import IS_EMULATED, Worker, expect, load, save, until
-from lib.runner import run
+from lib.runner import Group, run_groups
 
 SAVES = 30 if IS_EMULATED else 200
 TRIES = 20
@@ -128,8 +128,10 @@ def readers_beside_saves_get_whole_files(cluster):
     print(f"{len(reads)} reads")
 
 
+CASES = (a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
+         a_reader_that_begins_again_gets_the_new_save, a_reader_that_takes_a_lock_gets_the_new_save,
+         others_get_the_new_save_meanwhile, a_read_that_waited_for_a_reader_gets_the_new_size,
+         a_mapping_follows_when_the_reader_is_done, readers_beside_saves_get_whole_files)
+
 if __name__ == "__main__":
-    run(SteadyCluster(3), a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
-        a_reader_that_begins_again_gets_the_new_save, a_reader_that_takes_a_lock_gets_the_new_save,
-        others_get_the_new_save_meanwhile, a_read_that_waited_for_a_reader_gets_the_new_size,
-        a_mapping_follows_when_the_reader_is_done, readers_beside_saves_get_whole_files)
+    run_groups(Group(SteadyCluster(3), *CASES), Group(FaultyCluster(old_kernel=True), *CASES, label="page cache"))

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Turns etcfsd into one for the tests of the kernel's caches. FAULTY_BUG plants a fault of base/bug.h, by its name
+ * below. With FAULTY_OLD_KERNEL, the daemon treats any kernel like Linux 6.1.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bug.h"
+#include "base/check.h"
+#include "fs/call/init.h"
+
+enum bug bug_planted;
+
+static const char *const faulty_names[] = {
+    [BUG_CACHED_WITHOUT_LEASE] = "cached-without-lease",
+    [BUG_CACHED_AFTER_RECALL] = "cached-after-recall",
+    [BUG_ATTRIBUTES_KEPT] = "attributes-kept",
+    [BUG_NAMES_NOT_DOUBTED] = "names-not-doubted",
+    [BUG_DIRECTORY_NOT_HELD] = "directory-not-held",
+    [BUG_OWN_NAME_KEPT] = "own-name-kept",
+    [BUG_REPLAYED_NAME_KEPT] = "replayed-name-kept",
+    [BUG_ATTRIBUTES_WITH_NAME] = "attributes-with-name",
+    [BUG_READERS_IGNORED] = "readers-ignored",
+    [BUG_NEW_SIZE_TRUSTED] = "new-size-trusted",
+    [BUG_REPLAY_PASSES_READERS] = "replay-passes-readers",
+};
+
+__attribute__((constructor)) static void faulty_plant(void)
+{
+	const char *name = getenv("FAULTY_BUG");
+	for (size_t at = 0; at < sizeof faulty_names / sizeof *faulty_names && name != NULL; at++)
+		if (faulty_names[at] != NULL && strcmp(name, faulty_names[at]) == 0)
+			bug_planted = (enum bug)at;
+	check(name == NULL || bug_planted != BUG_NONE);
+}
+
+void __real_init_asked(struct init *init, const void *request, size_t size);
+void __wrap_init_asked(struct init *init, const void *request, size_t size);
+
+void __wrap_init_asked(struct init *init, const void *request, size_t size)
+{
+	__real_init_asked(init, request, size);
+	if (getenv("FAULTY_OLD_KERNEL") != NULL)
+		init->direct_reads = init->has_stable_names = false;
+}
