@@ -39,8 +39,7 @@ static void fs_node_deleted(void *argument, struct node *node, const struct kv_r
 		stage_orphan(stage, prev);
 		return;
 	}
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct kv_record last = *prev;
 	struct kv_view *view = kv_view_open(fs->kv);
 	enum err err = kv_content(view, &arena, &last);
@@ -164,17 +163,11 @@ static void fs_leased(void *argument, const struct kv_lease_event *event)
 
 /* ---- callbacks of the replay and the expirer ---- */
 
-static enum err fs_err(enum verdict verdict)
-{
-	return verdict == VERDICT_GO ? ERR_OK : ERR_NOT_FOUND;
-}
-
 static enum err fs_attributes(void *argument, struct node *node, struct stat *ret_stat)
 {
 	struct fs *fs = argument;
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
-	enum err err = fs_err(entry_stat_now(fs, node, &arena, ret_stat));
+	AUTO_ARENA struct arena arena = {0};
+	enum err err = entry_stat_now(fs, node, &arena, ret_stat) == VERDICT_GO ? ERR_OK : ERR_NOT_FOUND;
 	reply_invalidate_attr(fs, node, 0);
 	return err;
 }
@@ -182,13 +175,12 @@ static enum err fs_attributes(void *argument, struct node *node, struct stat *re
 static enum err fs_child(void *argument, struct node *parent, const char *name, struct node **ret_node)
 {
 	struct fs *fs = argument;
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct call_found found;
 	enum verdict verdict = entry_find_now(fs, parent, name, &arena, &found);
 	if (verdict == VERDICT_GO)
 		*ret_node = found.node;
-	return fs_err(verdict);
+	return verdict == VERDICT_GO ? ERR_OK : ERR_NOT_FOUND;
 }
 
 static bool fs_is_open(void *argument, struct node *node)
@@ -224,13 +216,13 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	pthread_mutex_init(&fs->workers_mutex, NULL);
 	wait_cond_init(&fs->worker_left);
 	pthread_mutex_init(&fs->handles_mutex, NULL);
-	inflight_init(&fs->inflight);
-	timeouts_init(&fs->timeouts);
-	unlinking_init(&fs->unlinking);
-	last_lookups_init(&fs->last_lookups);
-	writing_init(&fs->writing);
-	last_nodes_init(&fs->last_getattr);
-	last_nodes_init(&fs->last_stale);
+	fs->inflight = INFLIGHT_INIT;
+	fs->timeouts = TIMEOUTS_INIT(fs->timeouts);
+	fs->unlinking = UNLINKING_INIT;
+	fs->last_lookups = LAST_LOOKUPS_INIT;
+	fs->writing = WRITING_INIT;
+	fs->last_getattr = LAST_NODES_INIT;
+	fs->last_stale = LAST_NODES_INIT;
 	fs->nodes = node_table_new(fs->options.root_key, stage_free);
 	fs->history = history_table_new();
 	inbox_init(&fs->inbox);
@@ -284,12 +276,7 @@ static void fs_free(struct fs *fs)
 	node_table_free(fs->nodes);
 	history_table_free(fs->history);
 	inflight_fini(&fs->inflight);
-	timeouts_fini(&fs->timeouts);
-	unlinking_fini(&fs->unlinking);
-	last_lookups_fini(&fs->last_lookups);
 	writing_fini(&fs->writing);
-	last_nodes_fini(&fs->last_getattr);
-	last_nodes_fini(&fs->last_stale);
 	map_fini(&fs->handles);
 	pthread_cond_destroy(&fs->worker_left);
 	pthread_mutex_destroy(&fs->workers_mutex);

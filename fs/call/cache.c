@@ -217,6 +217,9 @@ static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 
 void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file)
 {
+	_Atomic uint64_t *known = &node_cached(call->nodes[0])->permissions;
+	if (file != CACHE_DIRECTORY && atomic_load(known) != call->cover.permissions)
+		atomic_store(known, 0); /* the kernel may take these, or not */
 	bool keeps = call->fresh && file != CACHE_FILE_UNSAVED && cache_may_keep_attr(call);
 	uint64_t until_ns = keeps ? cache_keep_attr(call, file) : 0;
 	if (until_ns == 0 || until_ns == UINT64_MAX)

@@ -47,8 +47,7 @@ void folder_resolve(struct fs *fs, fuse_ino_t *parent, const char **name, struct
 
 struct node *folder_make(struct fs *fs, const struct folder_place *place)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	return node_bind_anyway(fs->nodes, &(struct node_place){
 	                                       .parent = place->directory,
 	                                       .segment = folder_segment(place->beginning, &arena),
@@ -73,8 +72,7 @@ static bool child_is_in(struct kv_view *view, struct bytes directory_key, const 
 
 bool folder_holds(struct kv_view *view, struct bytes directory_key, struct bytes beginning, struct bytes until)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	const char *folder = filename_of_beginning(beginning, &arena);
 	struct kv_list_request request = {
 	    .prefix = directory_key, .after_name = beginning, .after_is_directory = true, .max = FOLDER_PAGE};

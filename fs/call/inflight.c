@@ -3,12 +3,6 @@
 
 #include "fs/call/call.h"
 
-void inflight_init(struct inflight *inflight)
-{
-	*inflight = (struct inflight){0};
-	pthread_mutex_init(&inflight->mutex, NULL);
-}
-
 void inflight_fini(struct inflight *inflight)
 {
 	map_fini(&inflight->calls);

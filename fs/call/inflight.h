@@ -20,7 +20,7 @@ struct inflight {
 	uint64_t last;
 };
 
-void inflight_init(struct inflight *inflight);
+#define INFLIGHT_INIT ((struct inflight){.mutex = PTHREAD_MUTEX_INITIALIZER})
 void inflight_fini(struct inflight *inflight);
 /* The number of a new operation. */
 uint64_t inflight_add(struct inflight *inflight, struct call *call);

@@ -1,20 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/call/last_lookups.h"
 
-#include <string.h>
-
 #include "fs/options.h"
-
-void last_lookups_init(struct last_lookups *lookups)
-{
-	memset(lookups, 0, sizeof *lookups);
-	pthread_mutex_init(&lookups->mutex, NULL);
-}
-
-void last_lookups_fini(struct last_lookups *lookups)
-{
-	pthread_mutex_destroy(&lookups->mutex);
-}
 
 static struct last_lookups_thread *last_lookups_thread(struct last_lookups *lookups, int32_t thread)
 {

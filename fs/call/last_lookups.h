@@ -26,8 +26,7 @@ struct last_lookups {
 	} threads[LAST_LOOKUPS_THREADS];
 };
 
-void last_lookups_init(struct last_lookups *lookups);
-void last_lookups_fini(struct last_lookups *lookups);
+#define LAST_LOOKUPS_INIT ((struct last_lookups){.mutex = PTHREAD_MUTEX_INITIALIZER})
 /* node 0: the name does not exist. */
 void last_lookups_set(struct last_lookups *lookups, int32_t thread, uint64_t parent, const char *name, uint64_t node);
 /* The node. 0: unknown. */

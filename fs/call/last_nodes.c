@@ -1,21 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/call/last_nodes.h"
 
-#include <string.h>
-
 #include "base/clock.h"
 #include "fs/options.h"
-
-void last_nodes_init(struct last_nodes *last)
-{
-	memset(last->threads, 0, sizeof last->threads);
-	pthread_mutex_init(&last->mutex, NULL);
-}
-
-void last_nodes_fini(struct last_nodes *last)
-{
-	pthread_mutex_destroy(&last->mutex);
-}
 
 static struct last_nodes_thread *last_nodes_thread(struct last_nodes *last, int32_t thread)
 {

@@ -29,8 +29,7 @@ struct last_nodes {
 	} threads[LAST_NODES_THREADS];
 };
 
-void last_nodes_init(struct last_nodes *last);
-void last_nodes_fini(struct last_nodes *last);
+#define LAST_NODES_INIT ((struct last_nodes){.mutex = PTHREAD_MUTEX_INITIALIZER})
 /* Node 0: forgets the thread's node. Thread 0 is none. */
 void last_nodes_set(struct last_nodes *last, int32_t thread, uint64_t node);
 /* Forgets the thread's node, but not that of another thread in its slot. */

@@ -3,17 +3,6 @@
 
 #include "fs/call/call.h"
 
-void timeouts_init(struct timeouts *timeouts)
-{
-	pthread_mutex_init(&timeouts->mutex, NULL);
-	TAILQ_INIT(&timeouts->calls);
-}
-
-void timeouts_fini(struct timeouts *timeouts)
-{
-	pthread_mutex_destroy(&timeouts->mutex);
-}
-
 void timeouts_add(struct timeouts *timeouts, struct call *call)
 {
 	atomic_fetch_add(&call->references, 1);

@@ -18,8 +18,7 @@ struct timeouts {
 	TAILQ_HEAD(, call) calls;
 };
 
-void timeouts_init(struct timeouts *timeouts);
-void timeouts_fini(struct timeouts *timeouts);
+#define TIMEOUTS_INIT(self) ((struct timeouts){PTHREAD_MUTEX_INITIALIZER, TAILQ_HEAD_INITIALIZER((self).calls)})
 /* The call waits from now on. The list has a reference to it. */
 void timeouts_add(struct timeouts *timeouts, struct call *call);
 /* The call has ended. True: the caller gets the list's reference. */

@@ -1,21 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/call/unlinking.h"
 
-#include <string.h>
-
 #include "base/clock.h"
 #include "fs/options.h"
-
-void unlinking_init(struct unlinking *unlinking)
-{
-	memset(unlinking, 0, sizeof *unlinking);
-	pthread_mutex_init(&unlinking->mutex, NULL);
-}
-
-void unlinking_fini(struct unlinking *unlinking)
-{
-	pthread_mutex_destroy(&unlinking->mutex);
-}
 
 static struct unlinking_file *unlinking_file(struct unlinking *unlinking, uint64_t id)
 {

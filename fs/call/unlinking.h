@@ -31,8 +31,7 @@ struct unlinking {
 	} files[UNLINKING_FILES];
 };
 
-void unlinking_init(struct unlinking *unlinking);
-void unlinking_fini(struct unlinking *unlinking);
+#define UNLINKING_INIT ((struct unlinking){.mutex = PTHREAD_MUTEX_INITIALIZER})
 void unlinking_add(struct unlinking *unlinking, const struct unlinking_file *file);
 /* For an answer to a thread: true if the kernel must not learn the count from it. If this is the thread that removed
  * the name, it has its answer and the kernel has counted, so the file is forgotten. */

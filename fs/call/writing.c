@@ -12,12 +12,6 @@ struct writing_file {
 	uint64_t member, index; /* of the newest change that says so */
 };
 
-void writing_init(struct writing *writing)
-{
-	*writing = (struct writing){0};
-	pthread_mutex_init(&writing->mutex, NULL);
-}
-
 void writing_fini(struct writing *writing)
 {
 	map_free_values(&writing->files);

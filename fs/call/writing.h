@@ -63,7 +63,7 @@ struct writing {
 	struct writing_list closed;
 };
 
-void writing_init(struct writing *writing);
+#define WRITING_INIT ((struct writing){.mutex = PTHREAD_MUTEX_INITIALIZER})
 void writing_fini(struct writing *writing);
 
 /* ---- files of this member ---- */

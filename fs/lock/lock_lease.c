@@ -57,8 +57,7 @@ int64_t lock_lease_now(struct lock_table *table)
 
 void lock_lease_ended(struct lock_table *table, int64_t lease)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct lock_loss *losses;
 	size_t count = 0;
 	pthread_mutex_lock(&table->mutex);

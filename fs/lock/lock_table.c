@@ -219,8 +219,7 @@ static struct call *place_continue(struct lock_table *table, uint64_t object, co
 
 static void table_continue(struct lock_table *table, uint64_t object)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct lock_state state;
 	struct kv_view *view = kv_view_open(table->fs->kv);
 	bool readable = lock_state_read(table, view, object, NULL, &arena, &state) == ERR_OK;
@@ -265,8 +264,7 @@ bool lock_table_has_short_wait(struct lock_table *table)
 
 int64_t lock_table_turn(struct lock_table *table)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	uint64_t *objects = NULL;
 	size_t count = table_take_woken(table, &arena, &objects);
 	for (size_t i = 0; i < count; i++)
@@ -329,8 +327,7 @@ static size_t place_take_waiting(struct lock_place *place, struct arena *arena, 
 
 void lock_table_stop(struct lock_table *table)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct call **calls = NULL;
 	size_t count = 0;
 	uint64_t object;

@@ -552,10 +552,11 @@ size_t node_staged_in(struct node_table *table, const struct node *parent, struc
 	void *value;
 	for (size_t at = 0; count < max && map_next(&table->staged, &at, &key, &value);) {
 		struct node *node = value;
-		if (node->parent != parent)
-			continue;
-		node->pins++;
-		ret_nodes[count++] = node;
+		if (node->parent == parent && ret_nodes) {
+			node->pins++;
+			ret_nodes[count] = node;
+		}
+		count += node->parent == parent;
 	}
 	return count;
 }

@@ -142,7 +142,7 @@ void node_set_staging(struct node_table *table, struct node *directory, struct n
 struct node_staging node_staging(struct node_table *table, const struct node *directory);
 /* The number of STAGED files in all directories. */
 size_t node_staged_count(struct node_table *table);
-/* The STAGED files of a directory: at most `max`, pinned. */
+/* The STAGED files of a directory: at most `max`, pinned. NULL: only counts them. */
 size_t node_staged_in(struct node_table *table, const struct node *parent, struct node **ret_nodes, size_t max);
 
 /* Visits the root, and all nodes that the kernel holds now. No lock is held meanwhile. */

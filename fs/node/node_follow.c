@@ -156,8 +156,7 @@ static void follow_rmdir_locked(struct node_table *table, struct bytes key)
 void node_follow(struct node_table *table, const struct kv_change *change, const struct note *note,
                  node_deleted deleted, void *argument)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct detached_list detached = {.arena = &arena};
 	pthread_mutex_lock(&table->mutex);
 	if (note && (note->kind == NOTE_RENAME || note->kind == NOTE_EXCHANGE)) {
@@ -192,8 +191,7 @@ static struct node *suspect_take(struct node_table *table, int64_t view_revision
 
 void node_follow_directories(struct node_table *table, struct kv_view *view)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct bytes key;
 	for (struct node *node; (node = suspect_take(table, kv_view_revision(view), &arena, &key));) {
 		struct kv_directory directory;

@@ -9,12 +9,10 @@
 /* A directory has the time of its newest staged file, until the store has a newer change of it. */
 static void entry_overlay_directory(struct fs *fs, struct node *node, const struct object *directory, struct stat *stat)
 {
-	struct node *file;
 	struct node_staging staging = node_staging(fs->nodes, node);
 	if (staging.revision == 0 || staging.revision < directory->directory.changed_revision ||
-	    staging.revision < directory->record.mod_revision || node_staged_in(fs->nodes, node, &file, 1) == 0)
+	    staging.revision < directory->record.mod_revision || node_staged_in(fs->nodes, node, NULL, 1) == 0)
 		return;
-	node_unpin(fs->nodes, file);
 	stat->st_mtim = stat->st_ctim = attr_stat(&(struct attr){.mtime_ns = staging.time_ns}, 0, 0).st_mtim;
 }
 

@@ -322,6 +322,7 @@ static enum verdict lock_look(struct call *call, struct kv_view *view)
 		return VERDICT_WAIT;
 	if (request->granted && request->action == LOCK_ACQUIRE) {
 		lock_holder_update(locks, request);
+		paged_give_way(node_get_stage(call->fs->nodes, call->nodes[0]));
 		pages_flush(call->fs->pages, call, lock_deliver);
 	} else if (lock_state_read(locks, view, request->place->object, request, &call->scratch, &state) != ERR_OK) {
 		call_finish(call, EIO);
@@ -439,8 +440,7 @@ void lock_call_run(struct fs *fs, fuse_req_t req, struct node *node, const struc
 /* Releases locks that canceled calls, and calls without an answer, left in the store. */
 void lock_call_sweep(struct fs *fs, int64_t lease)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct kv_key_list keys = {0};
 	struct kv_view *view = kv_view_open(fs->kv);
 	enum err err = kv_lease_keys(view, lease, &arena, &keys);

@@ -206,8 +206,7 @@ static const struct call_kind create_kind = {.need = CALL_WRITES_ON,
 void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
-	AUTO_ARENA struct arena names;
-	arena_init(&names);
+	AUTO_ARENA struct arena names = {0};
 	/* With an id from this node, a file has an identity before it is committed. A value next to a directory is
 	 * created at once: its name may be valid only while that directory exists. */
 	uint64_t id = replica_new_id(fs->replica);

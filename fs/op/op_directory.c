@@ -337,20 +337,6 @@ void op_readdir(fuse_req_t req, const struct op_readdir *asked, struct fuse_file
 	call_start(call, asked->id);
 }
 
-/* With --reads=local, the kernel may show its cached list again. Each change of the directory, also a replayed one,
- * makes the kernel check the times again and drop the list. Do not allow it while a file is staged there: if that
- * file is never saved, it disappears without a change. */
-static bool opendir_keeps_cache(struct fs *fs, struct node *node)
-{
-	struct node *staged;
-	if (!fs_is_local(fs))
-		return false;
-	bool has_staged = node_staged_in(fs->nodes, node, &staged, 1) != 0;
-	if (has_staged)
-		node_unpin(fs->nodes, staged);
-	return !has_staged;
-}
-
 void op_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
@@ -360,8 +346,12 @@ void op_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		return;
 	}
 	struct handle *handle = handle_new_directory(fs, node);
-	info->cache_readdir = opendir_keeps_cache(fs, node);
+	/* With --reads=local, the kernel may show its cached list again. Each change of the directory, also a replayed one,
+	 * makes the kernel check the times again and drop the list. Do not allow it while a file is staged there: if that
+	 * file is never saved, it disappears without a change. */
+	info->cache_readdir = fs_is_local(fs) && node_staged_in(fs->nodes, node, NULL, 1) == 0;
 	info->keep_cache = info->cache_readdir && handle_share_listing(fs, handle);
+	watchers_tell(fs->watchers, node, fuse_req_ctx(req)->pid);
 	info->fh = handle->number;
 	if (fuse_reply_open(req, info) != 0)
 		handle_free(fs, handle);

@@ -117,6 +117,8 @@ static void open_answer(struct call *call)
 	handle->opener = call->thread;
 	handle->paged.revision = call->found.revision;
 	call->handle = NULL;
+	last_nodes_forget(&call->fs->last_stale, call->thread);
+	watchers_tell(call->fs->watchers, handle->node, call->thread);
 	cache_opened(call->fs->cache, handle->node);
 	open_reply(call->fs, call->req, &call->info, handle, call->found.revision);
 }
@@ -147,12 +149,8 @@ static const struct call_kind open_to_write_kind = {
  * After ESTALE, the kernel looks them up again. */
 static bool open_may_be_old(struct call *call)
 {
-	if (call->begun_ns >= atomic_load(&call->fs->old_names_until_ns) || call->thread == 0)
-		return false;
-	if (call_gone(call, 0) == VERDICT_STALE)
-		return true;
-	last_nodes_forget(&call->fs->last_stale, call->thread);
-	return false;
+	return call->begun_ns < atomic_load(&call->fs->old_names_until_ns) && call->thread != 0 &&
+	       call_gone(call, 0) == VERDICT_STALE;
 }
 
 void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
@@ -180,9 +178,8 @@ struct read_call {
 };
 
 /* Small contents are read from the store for each request. The stage keeps larger ones. */
-static enum verdict read_committed(struct call *call, struct kv_view *view)
+static enum verdict read_committed(struct call *call, struct kv_view *view, size_t offset, size_t size)
 {
-	struct read_call *read = CALL_AS(read_call, call);
 	struct object object;
 	enum verdict verdict = fs_object(call->fs, view, call->stage->node, &call->scratch, &object);
 	if (verdict != VERDICT_GO)
@@ -195,53 +192,36 @@ static enum verdict read_committed(struct call *call, struct kv_view *view)
 	verdict = object_content(view, &object, &call->scratch, &value);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	read->data = bytes_part(value, read->offset, read->size);
+	CALL_AS(read_call, call)->data = bytes_part(value, offset, size);
 	stage_paged(call->stage, kv_content_revision(&object.record));
 	return VERDICT_GO;
 }
 
-static bool read_staged(struct call *call)
+static enum verdict read_now(struct call *call, struct kv_view *view, size_t offset, size_t size)
 {
-	struct read_call *read = CALL_AS(read_call, call);
-	return stage_read(call->stage, read->offset, read->size, &call->scratch, &read->data) == STAGE_DONE;
-}
-
-static enum verdict read_now(struct call *call, struct kv_view *view)
-{
-	if (read_staged(call))
+	struct bytes *data = &CALL_AS(read_call, call)->data;
+	if (stage_read(call->stage, offset, size, &call->scratch, data) == STAGE_DONE)
 		return VERDICT_GO;
-	enum verdict verdict = read_committed(call, view);
+	enum verdict verdict = read_committed(call, view, offset, size);
 	/* The object may have been deleted meanwhile, which moves its content into the stage. */
-	return verdict == VERDICT_STALE && read_staged(call) ? VERDICT_GO : verdict;
-}
-
-static enum verdict read_whole(struct call *call, struct kv_view *view, struct bytes *ret_content)
-{
-	struct read_call *read = CALL_AS(read_call, call);
-	size_t offset = read->offset, size = read->size;
-	read->offset = 0;
-	read->size = SIZE_MAX;
-	enum verdict verdict = read_now(call, view);
-	read->offset = offset;
-	read->size = size;
-	if (verdict == VERDICT_GO)
-		*ret_content = read->data;
-	return verdict;
+	bool is_staged =
+	    verdict == VERDICT_STALE && stage_read(call->stage, offset, size, &call->scratch, data) == STAGE_DONE;
+	return is_staged ? VERDICT_GO : verdict;
 }
 
 static enum verdict read_look(struct call *call, struct kv_view *view)
 {
 	struct read_call *read = CALL_AS(read_call, call);
 	struct reader *reader = &call->handle->reader;
-	struct bytes content;
 	if (paged_read(call->stage, read->offset, read->size, &call->scratch, &read->data))
 		return VERDICT_GO;
 	if (!call->handle->in_pieces)
-		return read_now(call, view);
+		return read_now(call, view, read->offset, read->size);
 	if (read->offset == 0 || reader_reach(reader, read->offset, read->size) == READER_BEYOND) {
-		enum verdict verdict = read_whole(call, view, &content);
+		enum verdict verdict = read_now(call, view, 0, SIZE_MAX);
 		if (verdict != VERDICT_GO)
 			return verdict;
+		const struct bytes content = read->data;
 		if (read->offset == 0) {
 			read->data = bytes_part(content, 0, read->size);
 			reader_begin(reader, content, read->data.size);
@@ -251,7 +231,7 @@ static enum verdict read_look(struct call *call, struct kv_view *view)
 	}
 	if (reader_continue(reader, read->offset, read->size, &call->scratch, &read->data))
 		return VERDICT_GO;
-	return read_now(call, view);
+	return read_now(call, view, read->offset, read->size);
 }
 
 static void read_answer(struct call *call)

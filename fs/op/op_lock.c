@@ -49,10 +49,8 @@ static void lock_ask(fuse_req_t req, const struct fuse_file_info *info, struct l
 	} else {
 		if (asked->lock.owner.kind == LOCK_RANGE)
 			stage_note_ranges(handle->stage);
-		if (asked->action == LOCK_ACQUIRE) {
+		if (asked->action == LOCK_ACQUIRE)
 			reader_stop(&handle->reader);
-			paged_leave(handle);
-		}
 		lock_name_command(&asked->lock);
 		lock_call_run(fs, req, node_pin(fs->nodes, handle->node), asked);
 	}

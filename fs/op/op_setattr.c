@@ -147,6 +147,8 @@ void op_setattr(fuse_req_t req, fuse_ino_t id, struct stat *asked, int to_set, s
 	if (info)
 		call->info = *info;
 	CALL_AS(setattr_call, call)->to_set = to_set;
+	if (node && to_set & (FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID))
+		atomic_store(&node_cached(node)->permissions, 0);
 	call_start(call, id);
 	node_unpin(fs->nodes, node);
 }

@@ -194,10 +194,10 @@ static bool pages_are_behind(struct call *call)
 }
 
 /* The request does not tell where the read begins. */
-static bool pages_read_goes_on(struct call *call, struct handle *reader)
+static bool pages_read_goes_on(struct call *call)
 {
-	const struct process_file file = {call->fs->device, node_record_id(call->fs->nodes, reader->node), 1};
-	return paged_has(reader) && process_has_file(call->thread, &file);
+	const struct process_file file = {call->fs->device, node_record_id(call->fs->nodes, call->nodes[0]), 1};
+	return process_has_file(call->thread, &file);
 }
 
 /* The kernel ignores attributes if it has taken others since it asked (attr_version in fuse_change_attributes()). So
@@ -206,14 +206,16 @@ enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle 
 {
 	struct handle *reader = handle && !handle->writable && !HAS_BUG(READERS_IGNORED) ? handle : NULL;
 	call->stage = fs_reads_pages(call->fs) ? node_get_stage(call->fs->nodes, call->nodes[0]) : NULL;
-	enum paged_answer answer = call->stage ? paged_admit(call->stage, reader, view, &call->scratch) : PAGED_SAME;
-	if ((answer == PAGED_SAME && !call->held.waits) || (HAS_BUG(NEW_SIZE_TRUSTED) && answer != PAGED_BEHIND))
+	enum paged_answer answer = call->stage ? paged_admit(call, reader, view) : PAGED_SAME;
+	bool is_behind = answer == PAGED_BEHIND || answer == PAGED_WITHIN;
+	if (answer == PAGED_AGAIN)
+		return VERDICT_AGAIN;
+	if ((answer == PAGED_SAME && !call->held.waits) || (HAS_BUG(NEW_SIZE_TRUSTED) && !is_behind))
 		return VERDICT_GO;
-	if (answer == PAGED_BEHIND && reader && pages_read_goes_on(call, reader))
+	if (answer == PAGED_WITHIN && pages_read_goes_on(call))
 		return VERDICT_GO;
-	if (handle) /* after EINTR, a program could close it */
-		call_move(call, CALL_WAITING, CALL_COMMITTED);
-	if (answer != PAGED_BEHIND) {
+	call_move(call, CALL_WAITING, CALL_COMMITTED); /* after EINTR, a program could close the handle */
+	if (!is_behind) {
 		call->held.waits = NULL;
 		pages_flush(call->fs->pages, call, cache_look_again);
 		return VERDICT_WAIT;
@@ -239,13 +241,14 @@ bool pages_stat_past(struct call *call, struct kv_view *view, struct stat *ret_s
 
 void pages_await_readers(void *argument, struct node *node)
 {
-	AUTO_ARENA struct arena arena = {0};
 	struct fs *fs = argument;
 	struct stage *stage = node_get_stage(fs->nodes, node);
 	if (!stage || !paged_is_behind(stage) || HAS_BUG(REPLAY_PASSES_READERS))
 		return;
 	struct kv_view *view = fs_view(fs);
-	paged_admit(stage, NULL, view, &arena); /* the file may only have grown */
+	struct call look = {.stage = stage};
+	paged_admit(&look, NULL, view); /* the file may only have grown */
+	arena_fini(&look.scratch);
 	kv_view_close(view);
 	while (paged_is_behind(stage))
 		poll(NULL, 0, 1);

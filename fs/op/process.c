@@ -47,7 +47,8 @@ bool process_has_file(int32_t thread, const struct process_file *file)
 	AUTO_DIRECTORY DIR *directory = thread > 0 ? opendir(path) : NULL;
 	bool found = false;
 	const char *name;
-	for (int i = 0; i < PROCESS_FDS_MAX && !found && (name = directory_next(directory)); i++)
+	for (int i = 0;
+	     (i < PROCESS_FDS_MAX || file->position_min != 0) && !found && (name = directory_next(directory)); i++)
 		found = fdinfo_is(thread, dirfd(directory), name, file);
 	return found;
 }

@@ -23,7 +23,7 @@
 #include "fs/replay/helper.h"
 #include "fs/replay/helper_process.h"
 
-enum { EXPIRER_AGAIN_MS = 10 /* after a call that did not reach its name */ };
+enum { EXPIRER_AGAIN_MS = 10 /* after a call that did not reach its name */, EXPIRER_LATELY_MS = 2000 };
 
 /* How far the helper's call has come. */
 enum expirer_step { EXPIRER_IDLE, EXPIRER_SENT, EXPIRER_WALKS, EXPIRER_REACHED };
@@ -34,7 +34,8 @@ struct expirer {
 	int stop;                     /* an eventfd */
 	struct thread thread;
 	atomic_bool works;
-	pthread_mutex_t mutex; /* protects the rest; a leaf, except for cached_names_done() */
+	_Atomic uint64_t directory_ms; /* steady clock: see expirer_has_ended_directory() */
+	pthread_mutex_t mutex;         /* protects the rest; a leaf, except for cached_names_done() */
 	enum expirer_step step;
 	struct cached_name name; /* of the call; its text is in the thread's arena */
 	bool is_done;            /* before the call has ended */
@@ -178,6 +179,8 @@ static enum err expirer_expire(struct expirer *expirer, const struct cached_name
 {
 	int error = 0;
 	expirer_move(expirer, EXPIRER_SENT, name);
+	if (name->type == S_IFDIR)
+		atomic_store(&expirer->directory_ms, clock_steady_ms() + EXPIRER_LATELY_MS);
 	bool is_done = expirer_is_forgotten(expirer, name->node);
 	if (!is_done)
 		expirer->options.begins(expirer->options.argument, name->directory);
@@ -262,6 +265,11 @@ static void *expirer_run(void *argument)
 	atomic_store(&expirer->works, false);
 	helper_process_end(&expirer->helper);
 	return NULL;
+}
+
+bool expirer_has_ended_directory(struct expirer *expirer)
+{
+	return clock_steady_ms() < atomic_load(&expirer->directory_ms);
 }
 
 bool expirer_works(struct expirer *expirer)

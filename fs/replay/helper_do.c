@@ -110,14 +110,19 @@ static int open_to_write(int directory, const struct helper_call *call)
 	return openat(directory, call->at.name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 }
 
+static int open_close(int fd)
+{
+	if (fd < 0)
+		return errno;
+	close(fd);
+	return 0;
+}
+
 /* A running program cannot be opened for writing. Then no close is reported. */
 static int do_close(int directory, const struct helper_call *call)
 {
-	int fd = open_to_write(directory, call);
-	if (fd < 0)
-		return errno == ETXTBSY ? 0 : errno;
-	close(fd);
-	return 0;
+	int error = open_close(open_to_write(directory, call));
+	return error == ETXTBSY ? 0 : error;
 }
 
 static int do_content(int directory, const struct helper_call *call)
@@ -153,11 +158,7 @@ static int do_pages(int object)
 	if (error != 0)
 		return error;
 	snprintf(path, sizeof path, "/proc/self/fd/%d", object);
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	if (fd < 0)
-		return errno;
-	close(fd);
-	return 0;
+	return open_close(open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC));
 }
 
 /* For each removed name, the kernel subtracts a link from its own count, which may be up to date already. At zero, it
@@ -234,11 +235,7 @@ static int do_revalidate(int directory, const struct helper_call *call)
 
 static int do_expire(int directory, const struct helper_call *call)
 {
-	int fd = openat(directory, call->at.name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0)
-		return errno;
-	close(fd);
-	return 0;
+	return open_close(openat(directory, call->at.name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
 }
 
 static int do_call(int directory, int to, const struct helper_call *call)

@@ -419,8 +419,7 @@ void replay_changed(struct replay *replay)
 
 void replay_closed(struct replay *replay, uint64_t record_id)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct node_table *nodes = replay->options.nodes;
 	struct file_event file_event = {.kind = HELPER_CLOSE, .record_id = record_id};
 	struct node *node = node_find_record(nodes, record_id);

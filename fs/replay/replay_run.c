@@ -194,8 +194,7 @@ static void helper_revalidate(struct replay *replay, enum helper_kind kind, cons
  * again. */
 static int step_tries(struct replay *replay, struct step *step, unsigned *deaths)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	int error = 0;
 	for (int tries = 0; tries < STEP_TRIES_MAX; tries++) {
 		enum err err = step_try(replay, step, error == ESTALE ? &arena : NULL, &error);
@@ -277,8 +276,7 @@ static struct step_object refresh_object_before(struct replay *replay, const str
 /* A lookup finds a value under its escaped name even if listings show the plain one. */
 static bool refresh_name_is_unlisted(struct replay *replay, const struct step *step, struct node *node)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct bytes key;
 	if (filename_parse(step->at.name, &arena).kind != FILENAME_SHADOWED ||
 	    node_key(replay->options.nodes, node, &arena, &key, NULL) != ERR_OK)

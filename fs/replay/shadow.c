@@ -224,8 +224,7 @@ static void shadow_tell_value(const struct shadow_change *of, struct file_events
 
 static void shadow_tell(const struct shadow_change *of, const struct suspect *suspect, struct file_events *events)
 {
-	AUTO_ARENA struct arena scratch;
-	arena_init(&scratch);
+	AUTO_ARENA struct arena scratch = {0};
 	struct shadow_state before, after;
 	if (suspect_is_cleared(of, suspect, &scratch) ||
 	    !shadow_read(of->view, suspect->prefix, of->change->revision - 1, &scratch, &before) ||

@@ -26,7 +26,7 @@ struct handle *handle_new_file(struct fs *fs, struct node *node, int flags)
 	handle->append = (flags & O_APPEND) != 0;
 	handle->past_cache = fs->init.direct_reads && (handle->writable || !fs_is_local(fs));
 	handle->in_pieces = handle->past_cache && !handle->writable;
-	reader_init(&handle->reader);
+	handle->reader = READER_INIT;
 	stage_open(handle->stage);
 	if (handle->writable)
 		stage_begin_writing(handle->stage);
@@ -77,7 +77,7 @@ void handle_free(struct fs *fs, struct handle *handle)
 			stage_end_writing(handle->stage);
 		paged_leave(handle);
 		stage_close(handle->stage, handle->number);
-		reader_fini(&handle->reader);
+		reader_stop(&handle->reader);
 	}
 	if (handle->kind == HANDLE_DIRECTORY && handle_shares_listing(handle))
 		listing_close(handle->listing);

@@ -39,22 +39,29 @@ static enum paged_answer paged_join(struct paged *paged, struct paged_reader *re
 	return is_same ? PAGED_SAME : PAGED_NEWER;
 }
 
-enum paged_answer paged_admit(struct stage *stage, struct handle *reader, struct kv_view *view, struct arena *arena)
+enum paged_answer paged_admit(struct call *call, struct handle *reader, struct kv_view *view)
 {
+	struct stage *stage = call->stage;
 	struct paged *paged = &stage->paged;
 	struct object file;
-	if (fs_object(stage->fs, view, stage->node, arena, &file) != VERDICT_GO || file.is_directory)
+	if (fs_object(stage->fs, view, stage->node, &call->scratch, &file) != VERDICT_GO || file.is_directory)
 		return PAGED_SAME;
 	int64_t revision = kv_content_revision(&file.record);
+	call->revision = call->revision != 0 ? call->revision : revision;
 	node_update_revision(stage->fs->nodes, stage->node, revision);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	if (stage->state >= STAGE_DIRTY || (reader == NULL && !paged_is_read(paged)))
+	bool is_read = paged_is_read(paged);
+	if (stage->state >= STAGE_DIRTY || (reader == NULL && !is_read))
 		return PAGED_SAME;
+	if (!is_read && revision < node_look(stage->fs->nodes, stage->node, NULL).revision)
+		return PAGED_AGAIN;
 	if (paged->revision < revision)
-		paged_follow(paged, view, &file, arena);
-	if (paged->revision < revision)
-		return paged_is_read(paged) ? PAGED_BEHIND : PAGED_SAME;
-	return reader != NULL ? paged_join(paged, &reader->paged) : PAGED_SAME;
+		paged_follow(paged, view, &file, &call->scratch);
+	if (paged->revision >= call->revision)
+		return reader != NULL ? paged_join(paged, &reader->paged) : PAGED_SAME;
+	if (!paged_is_read(paged))
+		return PAGED_SAME; /* it is too large */
+	return reader != NULL && reader->paged.number == paged->number ? PAGED_WITHIN : PAGED_BEHIND;
 }
 
 bool paged_is_behind(struct stage *stage)
@@ -64,10 +71,12 @@ bool paged_is_behind(struct stage *stage)
 	       stage->paged.revision < node_look(stage->fs->nodes, stage->node, NULL).revision;
 }
 
-bool paged_has(struct handle *handle)
+void paged_give_way(struct stage *stage)
 {
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&handle->stage->mutex);
-	return handle->paged.number != 0 && handle->paged.number == handle->stage->paged.number;
+	if (stage == NULL || !paged_is_behind(stage))
+		return;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	paged_end(&stage->paged);
 }
 
 void paged_leave(struct handle *handle)

@@ -15,6 +15,7 @@
 
 #include "base/arena.h"
 
+struct call;
 struct handle;
 struct kv_view;
 struct stage;
@@ -39,13 +40,17 @@ struct paged {
 enum paged_answer {
 	PAGED_SAME,
 	PAGED_NEWER,  /* the handle has had another content so far */
-	PAGED_BEHIND, /* the kernel cannot be shown the content of the view yet */
+	PAGED_BEHIND, /* the kernel cannot be shown the content yet */
+	PAGED_WITHIN, /* the same, and the handle is a reader of the older one */
+	PAGED_AGAIN,  /* the view is old */
 };
-/* The handle reads now. NULL: another call needs the content of the view. */
-enum paged_answer paged_admit(struct stage *stage, struct handle *reader, struct kv_view *view, struct arena *arena);
+/* The call needs the content of its first view, which it keeps in call->revision, or a newer one. `reader` reads now;
+ * may be NULL. */
+enum paged_answer paged_admit(struct call *call, struct handle *reader, struct kv_view *view);
+/* For the holder of a lock: the readers lose an older content at once. NULL is allowed. */
+void paged_give_way(struct stage *stage);
 /* True: the kernel is shown an older content than this node has applied. */
 bool paged_is_behind(struct stage *stage);
-bool paged_has(struct handle *handle);
 void paged_leave(struct handle *handle);
 /* The file is changed here. Call it with the mutex held. */
 void paged_end(struct paged *paged);

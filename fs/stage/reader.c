@@ -6,18 +6,6 @@
 #include "base/memory.h"
 #include "fs/options.h"
 
-void reader_init(struct reader *reader)
-{
-	*reader = (struct reader){0};
-	pthread_mutex_init(&reader->mutex, NULL);
-}
-
-void reader_fini(struct reader *reader)
-{
-	free(reader->content);
-	pthread_mutex_destroy(&reader->mutex);
-}
-
 static void reader_end(struct reader *reader)
 {
 	free(reader->content);

@@ -26,8 +26,7 @@ struct reader {
 	size_t size, next;
 };
 
-void reader_init(struct reader *reader);
-void reader_fini(struct reader *reader);
+#define READER_INIT ((struct reader){.mutex = PTHREAD_MUTEX_INITIALIZER})
 enum reader_reach {
 	READER_ELSEWHERE, /* the read does not continue the previous one */
 	READER_INSIDE,    /* the reader's content has all of its bytes */
@@ -40,5 +39,5 @@ void reader_grow(struct reader *reader, struct bytes current);
 bool reader_continue(struct reader *reader, size_t offset, size_t size, struct arena *arena, struct bytes *ret_data);
 /* The reader was at the start of the file: the first `served` bytes of the content were returned. */
 void reader_begin(struct reader *reader, struct bytes content, size_t served);
-/* The next read sees the current content. */
+/* The next read sees the current content. Also frees the memory. */
 void reader_stop(struct reader *reader);

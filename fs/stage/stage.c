@@ -73,7 +73,7 @@ void stage_move(struct stage *stage, enum stage_state to)
 	check(stage_may_move(stage->state, to));
 	stage->state = to;
 	stage->created_excl = stage->created_excl && to <= STAGE_DIRTY;
-	if (to == STAGE_DIRTY)
+	if (to >= STAGE_DIRTY)
 		paged_end(&stage->paged);
 	if (to == STAGE_EMPTY) {
 		working_copy_fini(&stage->copy);

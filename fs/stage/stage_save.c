@@ -61,8 +61,7 @@ static bool working_copy_load(struct working_copy *copy, struct cursor *cursor)
 
 static void stage_save_content(const struct stage *stage, struct buffer *buffer)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	buffer_put_sized(buffer, attr_encode(&stage->attr, &arena));
 	buffer_put_sized(buffer, stage->orphan.key);
 	buffer_put_varint(buffer, (uint64_t)stage->orphan.revision);

@@ -169,8 +169,7 @@ bool op_virtual_readdir(fuse_req_t req, const struct op_readdir *asked, struct f
 	}
 	if (!op_is_virtual(asked->id))
 		return false;
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	struct op_entries entries = op_entries_new(req, asked, &arena);
 	const char *name;
 	fuse_ino_t id;

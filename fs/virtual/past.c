@@ -226,8 +226,7 @@ static enum err past_object_permits(const struct past *past, struct bytes key, u
 
 enum err past_permits(const struct past *past, struct bytes key, unsigned want, const struct caller *caller)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
+	AUTO_ARENA struct arena arena = {0};
 	enum err err = ERR_OK;
 	if (caller->uid == 0)
 		return ERR_OK;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The threads that have ever got attributes from this mount. No other thread can have set a watch on it. All zero is
- * the empty set; memory is used only for the numbers that occur. ON_ANY_THREAD */
+/* The threads that have ever got attributes from this mount, or opened something. Others can set a watch only by what
+ * the kernel has just cached. All zero is the empty set; memory is used only for the numbers that occur. ON_ANY_THREAD */
 #pragma once
 
 #include <stdatomic.h>
@@ -10,7 +10,7 @@
 enum { ASKERS_THREADS = 1 << 22 /* Linux: PID_MAX_LIMIT */ };
 
 struct askers {
-	bool has_all; /* an earlier daemon has served the mount, or the kernel shares what it has got */
+	bool has_all; /* an earlier daemon has served the mount */
 	_Atomic uint8_t bits[ASKERS_THREADS / 8];
 };
 

@@ -37,7 +37,6 @@ struct watchers *watchers_new(uint64_t cached_ms)
 {
 	struct watchers *watchers = memory_new(sizeof *watchers);
 	watchers->margin_ns = (WATCHERS_MARGIN_MS + cached_ms) * CLOCK_NS_PER_MS;
-	watchers->askers.has_all = cached_ms != 0;
 	watchers->scans[0].all = watchers->scans[1].all = true;
 	pthread_mutex_init(&watchers->mutex, NULL);
 	wait_cond_init(&watchers->wake);

@@ -7,6 +7,7 @@ directory shortly before it changes.
 """
 
 import contextlib
+import errno
 import os
 import random
 import stat
@@ -99,6 +100,9 @@ class Eyes:
     def listing(self, name):
         return sorted(found for found in os.listdir(f"{self.folder}/{os.path.dirname(name)}") if found[0] != "~")
 
+    def open_listing(self, _):
+        return sorted(found for found in os.listdir(self.directory) if found[0] != "~")
+
     def rights(self, name):
         return os.getxattr(f"{self.folder}/{name}", LIST)
 
@@ -122,15 +126,16 @@ class Eyes:
 
 
 # The kernel keeps the attributes of files that were opened only briefly. So half of the directories get no `content`.
-WAYS = (Eyes.by_path, Eyes.by_descriptor, Eyes.open_objects, Eyes.listing, Eyes.rights, Eyes.by_nobody,
-        Eyes.by_nobody_after_stat, Eyes.content)
+WAYS = (Eyes.by_path, Eyes.by_descriptor, Eyes.open_objects, Eyes.listing, Eyes.open_listing, Eyes.rights,
+        Eyes.by_nobody, Eyes.by_nobody_after_stat, Eyes.content)
 
 
 class Talk:
-    """Names that begin with ~ are left to other programs."""
+    """Names that begin with ~ are left to other programs. `readers`: nodes that make no changes."""
 
-    def __init__(self, nodes, local, name, seed, count=12):
+    def __init__(self, nodes, local, name, seed, count=12, readers=()):
         self.chance, self.checks, self.turn, self.areas = random.Random(seed), 0, 0, []
+        self.writers, self.changed, nodes = len(nodes), None, [*nodes, *readers]
         for at in range(count):
             for top in (local, nodes[0].mount):
                 os.makedirs(top / name / str(at) / "d")
@@ -155,6 +160,13 @@ class Talk:
                 expect(found == wanted, f"{what}: {way.__name__} of {eyes.folder}/{name} gives {found}, not {wanted}")
                 self.checks += 1
 
+    def check_without_quorum(self, at):
+        """For `disturb`, after the change: this node shows it, or nothing."""
+        area, name, what = self.changed
+        found = area[1 + at].look(Eyes.by_path, name)
+        expect(found in (area[0].look(Eyes.by_path, name), os.strerror(errno.EIO)),
+               f"after {what}: node {at + 1} shows {found} for {name} without a quorum")
+
     def step(self, disturb=contextlib.nullcontext):
         """One change. `disturb` gets the number of a node that does not make it, and surrounds the change."""
         self.turn += 1
@@ -169,7 +181,8 @@ class Talk:
             with contextlib.suppress(OSError):
                 change(area[0].folder)
                 break
-        writer, other = self.chance.sample(range(len(area) - 1), 2)
+        writer, other = self.chance.sample(range(self.writers), 2)
+        self.changed = area, names[-1], what
         with disturb(other):
             change(area[1 + writer].folder)
         self._check(area, self.chance.sample(looks, min(len(looks), 8)), f"after {what} on node {writer + 1}")

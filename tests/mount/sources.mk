@@ -80,6 +80,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_linearizable.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
+	tests/mount/failures/test_reads_long.py \
 	tests/mount/failures/test_snapshot_faults.py \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \

@@ -99,7 +99,9 @@ def stat_needs_no_request_on_any_node(cluster):
 
 def a_save_ends_the_cached_attributes(cluster):
     n1, reader, _ = cluster
-    _make(n1, "size/file")
+    for name in ("size/other", "size/file"):
+        _make(n1, name)
+    _hold(reader, "size/other")
     _hold(reader, "size/file")
     with _without_steps(n1, reader, "size"):
         save(n1 / "size/file", "longer")
@@ -125,6 +127,18 @@ def a_walk_waits_until_a_removed_name_has_expired(cluster):
         with _late_expirer(reader, 0.5):
             os.rename(n1 / "walk/file", n1 / "walk/moved")
             expect(not os.path.exists(reader / "walk/file"), "the old name is gone")
+
+
+def a_listing_is_new_although_its_time_was_set_back(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "listed/held")
+    with _without_steps(n1, reader, "listed"), contextlib.closing(Eyes(reader / "listed")) as eyes:
+        _hold(reader, "listed/held")
+        os.listdir(eyes.directory)
+        before = os.stat(n1 / "listed")
+        save(n1 / "listed/new", "")
+        os.utime(n1 / "listed", ns=(before.st_atime_ns, before.st_mtime_ns))
+        expect("new" in os.listdir(eyes.directory), "the listing has the new name")
 
 
 def a_rename_here_leaves_no_cached_name_behind(cluster):
@@ -346,6 +360,7 @@ if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node, a_save_ends_the_cached_attributes,
                      a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease,
                      a_walk_waits_until_a_removed_name_has_expired, a_rename_here_leaves_no_cached_name_behind,
+                     a_listing_is_new_although_its_time_was_set_back,
                      a_repeated_rename_leaves_no_cached_name_behind, a_new_list_of_an_open_directory_counts_after_stat,
                      a_node_that_stops_or_restarts_in_place_holds_up_nobody,
                      mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,

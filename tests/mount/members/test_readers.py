@@ -16,6 +16,7 @@ import urllib.request
 from lib import certificates
 from lib.cluster import Cluster, Node
 from lib.harness import BUILDDIR, errno_of, expect, load, save, scaled, sh, until
+from lib.looks import Talk
 from lib.recorder import Recorder
 from lib.runner import after, run
 
@@ -83,6 +84,14 @@ def programs_there_see_every_change(site):
     expect(any("CLOSE_WRITE" in line for line in events), f"inotify tells: {events}")
     expect(load(n4 / "watched") == "2", "the new content is there")
     expect("/watched" in n4.etcfs("log", "/watched", "--limit", "1"), "and the history")
+
+
+@after(a_machine_is_added_that_only_reads)
+def the_kernel_there_answers_by_itself_and_shows_nothing_old(site):
+    until(lambda: site[4].requests_for(os.stat, site[4] / "motd", times=1000) < 0.1, SECONDS, "stat sends no request")
+    with Talk(site.nodes[:3], site.folder / "local", "talk", seed=1, readers=[site[4]]) as talk:
+        for _ in range(48):
+            talk.step()
 
 
 def _lock(path):
@@ -326,6 +335,7 @@ def without_tls_nobody_is_told_to_only_read(_):
 
 if __name__ == "__main__":
     run(Site(3, starts=False), a_machine_is_added_that_only_reads, programs_there_see_every_change,
+        the_kernel_there_answers_by_itself_and_shows_nothing_old,
         programs_there_change_nothing, it_neither_votes_nor_leads, root_there_changes_nothing_either,
         root_there_passes_for_no_user, it_does_not_lead_when_the_leader_is_gone, it_cannot_join_again_with_more_rights,
         a_shared_certificate_is_refused, an_administrator_lets_it_write_again,

@@ -8,7 +8,7 @@ enum { ME = 700, OTHER = 701, RIVAL = ME + LAST_LOOKUPS_THREADS, PARENT = 4096, 
 static void the_last_two_lookups_of_a_thread_are_known(void **state)
 {
 	struct last_lookups lookups;
-	last_lookups_init(&lookups);
+	lookups = LAST_LOOKUPS_INIT;
 	assert_int_equal(last_lookups_find(&lookups, ME, PARENT, "x"), 0);
 	last_lookups_set(&lookups, ME, PARENT, "x", X);
 	last_lookups_set(&lookups, ME, PARENT, "y", Y);
@@ -22,7 +22,6 @@ static void the_last_two_lookups_of_a_thread_are_known(void **state)
 	assert_int_equal(last_lookups_find(&lookups, ME, PARENT, "x"), 0);
 	last_lookups_set(&lookups, 0, PARENT, "x", X); /* a thread without a number in this pid namespace */
 	assert_int_equal(last_lookups_find(&lookups, 0, PARENT, "x"), 0);
-	last_lookups_fini(&lookups);
 }
 
 static void the_next_daemon_knows_the_lookups(void **state)
@@ -30,24 +29,21 @@ static void the_next_daemon_knows_the_lookups(void **state)
 	struct last_lookups lookups, next;
 	AUTO_BUFFER struct buffer buffer;
 	buffer_init(&buffer, SIZE_MAX);
-	last_lookups_init(&lookups);
+	lookups = LAST_LOOKUPS_INIT;
 	last_lookups_set(&lookups, ME, PARENT, "x", X);
 	last_lookups_set(&lookups, ME, X, "y", Y);
 	last_lookups_set(&lookups, OTHER, PARENT, "x", Y);
 	last_lookups_save(&lookups, &buffer);
-	last_lookups_fini(&lookups);
 	struct cursor cursor = cursor_over(buffer_bytes(&buffer));
-	last_lookups_init(&next);
+	next = LAST_LOOKUPS_INIT;
 	assert_int_equal(last_lookups_load(&next, &cursor), ERR_OK);
 	assert_true(cursor_is_done(&cursor));
 	assert_int_equal(last_lookups_find(&next, ME, PARENT, "x"), X);
 	assert_int_equal(last_lookups_find(&next, ME, X, "y"), Y);
 	assert_int_equal(last_lookups_find(&next, OTHER, PARENT, "x"), Y);
-	last_lookups_fini(&next);
 	cursor = cursor_over(bytes_of(buffer.data, buffer.size - 1));
-	last_lookups_init(&next);
+	next = LAST_LOOKUPS_INIT;
 	assert_int_equal(last_lookups_load(&next, &cursor), ERR_CORRUPT);
-	last_lookups_fini(&next);
 }
 
 int main(void)

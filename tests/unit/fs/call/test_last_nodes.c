@@ -9,13 +9,12 @@ static struct last_nodes last;
 
 static int setup(void **state)
 {
-	last_nodes_init(&last);
+	last = LAST_NODES_INIT;
 	return 0;
 }
 
 static int teardown(void **state)
 {
-	last_nodes_fini(&last);
 	return 0;
 }
 

@@ -9,7 +9,7 @@ enum { ME = 700, OTHER = 701, A_FILE = 4096, ANOTHER = A_FILE + 1, RIVAL = A_FIL
 static void a_file_is_listed_until_its_time_is_over(void **state)
 {
 	struct unlinking unlinking;
-	unlinking_init(&unlinking);
+	unlinking = UNLINKING_INIT;
 	uint64_t now_ns = clock_steady_ns(), later_ns = now_ns + 3600 * CLOCK_NS_PER_S;
 	assert_false(unlinking_has(&unlinking, A_FILE, OTHER));
 	unlinking_add(&unlinking, &(struct unlinking_file){A_FILE, ME, later_ns});
@@ -21,7 +21,6 @@ static void a_file_is_listed_until_its_time_is_over(void **state)
 	assert_true(unlinking_has(&unlinking, RIVAL, OTHER));
 	assert_false(unlinking_has(&unlinking, RIVAL, ME));
 	assert_false(unlinking_has(&unlinking, RIVAL, OTHER)); /* after that it is over for all threads */
-	unlinking_fini(&unlinking);
 }
 
 int main(void)

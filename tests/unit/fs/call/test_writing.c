@@ -11,7 +11,7 @@ static const uint64_t second = 1000 * CLOCK_NS_PER_MS;
 
 static int setup(void **state)
 {
-	writing_init(&writing);
+	writing = WRITING_INIT;
 	return 0;
 }
 

@@ -12,14 +12,14 @@ static struct world world;
 
 static int setup(void **state)
 {
-	reader_init(&world.reader);
+	world.reader = READER_INIT;
 	arena_init(&world.arena);
 	return 0;
 }
 
 static int teardown(void **state)
 {
-	reader_fini(&world.reader);
+	reader_stop(&world.reader);
 	arena_fini(&world.arena);
 	return 0;
 }
