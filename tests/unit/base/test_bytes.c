@@ -25,12 +25,22 @@ static void prefixes_are_found(void **state)
 	assert_true(bytes_equal(bytes_from(BYTES_LITERAL("/a/b"), 3), BYTES_LITERAL("b")));
 }
 
+static void a_part_ends_with_the_whole(void **state)
+{
+	const struct bytes whole = BYTES_LITERAL("abcd");
+	assert_true(bytes_equal(bytes_part(whole, 1, 2), BYTES_LITERAL("bc")));
+	assert_true(bytes_equal(bytes_part(whole, 1, SIZE_MAX), BYTES_LITERAL("bcd")));
+	assert_int_equal(bytes_part(whole, 4, 1).size, 0);
+	assert_int_equal(bytes_part(whole, SIZE_MAX, 1).size, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(order_is_by_unsigned_byte_and_a_prefix_is_first),
 	    cmocka_unit_test(equality_needs_equal_length),
 	    cmocka_unit_test(prefixes_are_found),
+	    cmocka_unit_test(a_part_ends_with_the_whole),
 	};
 	return UNIT_RUN(tests);
 }
