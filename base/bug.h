@@ -37,9 +37,6 @@ enum bug {
 	BUG_CLOCKS_NEVER_STOP,       /* the leader waits for a read lease only as long as a running clock needs */
 	BUG_GRANT_WITHOUT_LEASE,     /* a leader grants read leases although another member may lead */
 	BUG_TRANSFER_WITH_READ_LEASES, /* leadership is transferred while read leases run */
-	BUG_INDEX_OF_OLD_TERM,         /* a leader overlooks what other leaders have changed between its terms */
-	BUG_RETURN_OF_ANY_START,       /* a member that has restarted returns the read leases of its earlier start */
-	BUG_RETURN_OF_ANY_AGE,         /* a late return ends read leases that were granted after it */
 	BUG_RETURN_WITH_CACHES,        /* read leases are returned while caches rely on them */
 	BUG_GRANT_AFTER_RETURN,        /* a grant counts although a recall has overtaken it */
 	BUG_READ_LEASE_FROM_GRANT,     /* a read lease counts from the arrival of its grant */

@@ -84,11 +84,11 @@ static void grants_release(struct grants *grants, struct holder *holder, uint64_
 void grants_returned(struct grants *grants, uint64_t member, const struct read_lease_ask *ask, uint64_t now_ms)
 {
 	for (struct holder *holder = grants->holders; holder < grants->holders + grants->holder_count; holder++) {
-		if (holder->member != member || (holder->nonce != ask->nonce && !HAS_BUG(RETURN_OF_ANY_START)))
+		if (holder->member != member || holder->nonce != ask->nonce)
 			continue;
 		if (ask->number > holder->returned)
 			holder->returned = ask->number;
-		if (holder->until_ms != 0 && (ask->number >= holder->granted || HAS_BUG(RETURN_OF_ANY_AGE)))
+		if (holder->until_ms != 0 && ask->number >= holder->granted)
 			grants_release(grants, holder, now_ms);
 	}
 }
@@ -246,7 +246,7 @@ bool grants_follow(const struct grants *grants)
 void grants_begin(struct grants *grants, uint64_t last_index)
 {
 	footprints_clear(grants->footprints);
-	for (size_t i = 0; i < grants->followed.count && !HAS_BUG(INDEX_OF_OLD_TERM); i++)
+	for (size_t i = 0; i < grants->followed.count; i++)
 		((struct followed *)grants->followed.rows[i])->index = last_index;
 }
 

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "tests/sim/stack_checker.h"
 #include "tests/sim/stack_counters.h"
+#include "tests/sim/stack_history.h"
 #include "tests/sim/stack_machine.h"
 #include "tests/support/outline.h"
 
@@ -18,6 +19,9 @@ enum {
 	/* With clocks that run as differently as they may, the leader's wait covers a stop of this length. */
 	READS_STOP_US_MAX = 900 * WORLD_MS,
 	READS_STOP_PPM = 30000,
+	READS_TRANSFER_SEEDS_PPM = 300000,
+	READS_TRANSFER_PPM = 10000,
+	READS_CALLS_US = 100 * WORLD_MS,   /* after such a transfer */
 	READS_STOP_APART_US = 2 * WORLD_S, /* no lease lasts from one stop of a node to the next */
 };
 
@@ -38,7 +42,8 @@ struct reader {
 static struct {
 	struct reader readers[WORLD_NODES_MAX + 1];
 	uint64_t wanted; /* the directories that are read in this run, as bits */
-	bool stops_clocks, calm;
+	uint64_t calls_until_us;
+	bool stops_clocks, transfers, calm;
 } reads;
 
 static void reads_recalled(void *argument)
@@ -145,6 +150,22 @@ static void reads_stop(unsigned node)
 	world_stop(node, 1 + world_below(READS_STOP_US_MAX));
 }
 
+/* Clients make changes right after a transfer, while the leases of the former leader could still run. */
+static void reads_transfer(void)
+{
+	unsigned leader = checker_leader();
+	if (leader == 0 || !machine_is_up(leader))
+		return;
+	if (world_now_us() < reads.calls_until_us) {
+		history_call(leader);
+	} else if (world_chance(READS_TRANSFER_PPM)) {
+		reads.calls_until_us = world_now_us() + READS_CALLS_US;
+		world_enter(leader);
+		replica_transfer(machine_at(leader)->replica, 0);
+		world_leave();
+	}
+}
+
 static void reads_on_time(const struct event *event)
 {
 	(void)event;
@@ -157,6 +178,8 @@ static void reads_on_time(const struct event *event)
 	}
 	if (reads.stops_clocks && world_chance(READS_STOP_PPM))
 		reads_stop(1 + (unsigned)world_below(machine_count()));
+	if (reads.transfers)
+		reads_transfer();
 	world_plan(WORLD_READS, 0, world_below(READS_EVERY_US), 0, NULL);
 }
 
@@ -170,6 +193,7 @@ void reads_begin(void)
 		return;
 	reads.wanted = world_number();
 	reads.stops_clocks = world_chance(READS_STOP_SEEDS_PPM);
+	reads.transfers = world_chance(READS_TRANSFER_SEEDS_PPM);
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
 }
 
