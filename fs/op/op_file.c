@@ -67,7 +67,8 @@ enum verdict file_open(struct call *call, struct kv_view *view, struct node *nod
 static bool open_walks_again(struct call *call)
 {
 	const struct handle *handle = call->handle;
-	if (!handle->writable || (call->thread == 0 && !stage_look(handle->stage).is_lost))
+	bool may_be_old = call->begun_ns < atomic_load(&call->fs->old_names_until_ns);
+	if ((!handle->writable && !may_be_old) || (call->thread == 0 && !stage_look(handle->stage).is_lost))
 		return false;
 	return call_gone(call, 0) == VERDICT_STALE;
 }
@@ -117,7 +118,6 @@ static void open_answer(struct call *call)
 	handle->opener = call->thread;
 	handle->paged.revision = call->found.revision;
 	call->handle = NULL;
-	last_nodes_forget(&call->fs->last_stale, call->thread);
 	watchers_tell(call->fs->watchers, handle->node, call->thread);
 	cache_opened(call->fs->cache, handle->node);
 	open_reply(call->fs, call->req, &call->info, handle, call->found.revision);
@@ -145,14 +145,6 @@ static const struct call_kind open_kind = {
 static const struct call_kind open_to_write_kind = {
     .need = CALL_WRITES_ON, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
 
-/* The daemon before may have had the mode `open`: it let the kernel cache names for a second, and checked them here.
- * After ESTALE, the kernel looks them up again. */
-static bool open_may_be_old(struct call *call)
-{
-	return call->begun_ns < atomic_load(&call->fs->old_names_until_ns) && call->thread != 0 &&
-	       call_gone(call, 0) == VERDICT_STALE;
-}
-
 void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
@@ -161,12 +153,7 @@ void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	bool writes = (info->flags & O_ACCMODE) != O_RDONLY || info->flags & O_TRUNC;
 	struct call *call = call_new(fs, req, writes ? &open_to_write_kind : &open_kind);
 	call->info = *info;
-	if (!call_take_node(call, 0, id))
-		return;
-	if (open_may_be_old(call))
-		call_finish(call, ESTALE);
-	else
-		call_run(call);
+	call_start(call, id);
 }
 
 /* ---- read ---- */
