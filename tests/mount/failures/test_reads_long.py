@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
 """A million looks (lib/looks.py) show nothing old, while nodes are stopped, cut off, restarted in place, and catch up
-by snapshots. ETCFS_TEST_STEPS limits the number of changes."""
+by snapshots. TEST_STEPS limits the number of changes."""
 
 import contextlib
 import itertools
@@ -16,8 +16,8 @@ from lib.runner import Group, run_groups
 from networked import Networked
 
 CHECKS = 1_000_000
-STEPS = int(os.environ.get("ETCFS_TEST_STEPS", CHECKS))
-SEED = int(os.environ.get("ETCFS_TEST_SEED", "1"))
+STEPS = int(os.environ.get("TEST_STEPS", CHECKS))
+SEED = int(os.environ.get("TEST_SEED", "1"))
 CALM_STEPS = min(400, STEPS // 6)  # between two faults
 KEPT_SECONDS = 60  # the log is kept for a while for a member that was recently alive
 

@@ -18,8 +18,8 @@ from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.restarts import restart
 from lib.runner import Group, run_groups
 
-STEPS = int(os.environ.get("ETCFS_TEST_STEPS", "24" if IS_EMULATED else "150"))
-SEED = int(os.environ.get("ETCFS_TEST_SEED", "1"))
+STEPS = int(os.environ.get("TEST_STEPS", "24" if IS_EMULATED else "150"))
+SEED = int(os.environ.get("TEST_SEED", "1"))
 STEADY_WAIT_SECONDS = 6.25  # for a holder that does not answer, with the election timeout of a SteadyCluster
 
 # Locks the directories in the kernel again and again, with pauses in which their names are cached.
