@@ -35,8 +35,8 @@ enum err replica_start(struct replica *replica) MUST_USE;
 /* With `listens_late`, once after replica_start(). ERR_ADDRESS_IN_USE, ERR_ADDRESS_INVALID, ERR_PERMISSION; logged. */
 enum err replica_listen_late(struct replica *replica) MUST_USE;
 /* A leader first transfers leadership to the most up-to-date voter. It waits for that for at most 1.4 election
- * timeouts, and serves proposals and reads meanwhile. Then the node refuses new work, and answers waiting work with ERR_STOPPED.
- * ON_MAIN_THREAD */
+ * timeouts, and serves proposals and reads meanwhile. Then the node refuses new work, and answers waiting work
+ * with ERR_STOPPED. ON_MAIN_THREAD */
 void replica_stop(struct replica *replica);
 void replica_close(struct replica *replica); /* after replica_stop(), when no views are open */
 

@@ -346,9 +346,9 @@ void op_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		return;
 	}
 	struct handle *handle = handle_new_directory(fs, node);
-	/* With --reads=local, the kernel may show its cached list again. Each change of the directory, also a replayed one,
-	 * makes the kernel check the times again and drop the list. Do not allow it while a file is staged there: if that
-	 * file is never saved, it disappears without a change. */
+	/* With --reads=local, the kernel may show its cached list again. Each change of the directory, also a replayed
+	 * one, makes the kernel check the times again and drop the list. Do not allow it while a file is staged there:
+	 * if that file is never saved, it disappears without a change. */
 	info->cache_readdir = fs_is_local(fs) && node_staged_in(fs->nodes, node, NULL, 1) == 0;
 	info->keep_cache = info->cache_readdir && handle_share_listing(fs, handle);
 	watchers_tell(fs->watchers, node, fuse_req_ctx(req)->pid);

@@ -28,9 +28,9 @@ static bool lookup_needs_barrier(const struct call *call)
 	       call->found.stat.st_nlink > 1;
 }
 
-/* Before Linux 6.14, the request that checks a cached name has the name of the moment at which it is read. If the replay
- * has renamed the object since the thread passed the directory, the thread may want the old name. After an error, the
- * kernel asks for the name that it wants (fuse_dentry_revalidate()). */
+/* Before Linux 6.14, the request that checks a cached name has the name of the moment at which it is read. If the
+ * replay has renamed the object since the thread passed the directory, the thread may want the old name. After an
+ * error, the kernel asks for the name that it wants (fuse_dentry_revalidate()). */
 static bool lookup_may_be_misnamed(struct call *call)
 {
 	struct last_nodes *last = &call->fs->last_getattr;

@@ -29,8 +29,8 @@ bool pages_are_idle(struct pages *pages);
  * once if no program can have mapped the file. */
 void pages_flush(struct pages *pages, struct call *call, void (*then)(struct call *call));
 
-/* For a call that shows the file nodes[0] to the kernel, see fs/stage/paged.h. `handle`: through which a program is about
- * to read; may be NULL. GO, AGAIN, WAIT. */
+/* For a call that shows the file nodes[0] to the kernel, see fs/stage/paged.h. `handle`: through which a program is
+ * about to read; may be NULL. GO, AGAIN, WAIT. */
 enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle *handle);
 /* For GETATTR without a handle. True: the kernel will pass these attributes to the program, and keep the older ones. So
  * the call need not wait. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Whole files through the kernel's page cache, where reader.h cannot be used: before Linux 6.6. There all programs share
- * one size and one set of pages. So while programs are reading a content, the kernel is shown no other one. Those that
- * need a newer one wait until the readers have closed the file, or for PAGED_MS.
+ * Whole files through the kernel's page cache, where reader.h cannot be used: before Linux 6.6. There all programs
+ * share one size and one set of pages. So while programs are reading a content, the kernel is shown no other one. Those
+ * that need a newer one wait until the readers have closed the file, or for PAGED_MS.
  *
  * Each read(2) asks for the attributes with its handle, if they are not cached (Linux: fuse_cache_read_iter()). That
  * makes the handle a reader.

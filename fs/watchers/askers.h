@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The threads that have ever got attributes from this mount, or opened something. Others can set a watch only by what
- * the kernel has just cached. All zero is the empty set; memory is used only for the numbers that occur. ON_ANY_THREAD */
+ * the kernel has just cached. All zero is the empty set; memory is used only for the numbers that occur.
+ * ON_ANY_THREAD */
 #pragma once
 
 #include <stdatomic.h>
