@@ -370,6 +370,8 @@ if __name__ == "__main__":
                Group(Cluster(3), the_old_name_is_gone_after_each_rename, no_answer_is_old,
                      no_answer_is_old_beside_local_writers,
                      no_answer_is_old_after_restarts_in_place_and_changes_of_leader,
-                     without_a_quorum_nothing_is_shown_from_the_caches, no_answer_is_old_after_a_node_was_stopped,
+                     without_a_quorum_nothing_is_shown_from_the_caches,
                      a_node_stops_cleanly_while_its_root_waits_for_a_quorum),
+               # A node that was stopped gets no lease for a while.
+               Group(Cluster(3), no_answer_is_old_after_a_node_was_stopped),
                Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"])
