@@ -54,6 +54,7 @@ libstore_a_SOURCES = \
 	store/mvcc/keeper.c store/mvcc/keeper.h \
 	store/mvcc/link.c store/mvcc/link.h \
 	store/mvcc/list.c \
+	store/mvcc/read_rows.c store/mvcc/read_rows.h \
 	store/mvcc/scan.c store/mvcc/scan.h \
 	store/mvcc/stats.c \
 	store/mvcc/sum.c \

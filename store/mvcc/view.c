@@ -20,6 +20,7 @@ struct kv_view *view_new(struct database *database, const struct database_memory
 	view->reads = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_snapshot(view->reads, view->snapshot);
 	view->state = *state;
+	read_rows_init(&view->rows);
 	return view;
 }
 
@@ -39,6 +40,7 @@ static void view_unref(struct kv_view *view)
 {
 	if (atomic_fetch_sub(&view->refs, 1) != 1)
 		return;
+	read_rows_fini(&view->rows);
 	rocksdb_readoptions_destroy(view->reads);
 	rocksdb_release_snapshot(view->database->rocks, view->snapshot);
 	database_unref(view->database);
@@ -145,7 +147,7 @@ enum err view_check_as_etcd(const struct kv_view *view, int64_t revision)
 enum err view_get(struct kv_view *view, enum family family, struct bytes key, struct arena *arena,
                   struct bytes *ret_value)
 {
-	return database_get(view->database, view->reads, family, key, arena, ret_value);
+	return read_rows_get(&view->rows, view->database, view->reads, family, key, arena, ret_value);
 }
 
 void view_walk(struct kv_view *view, enum family family, struct bytes end, struct walk *ret_walk)

@@ -11,6 +11,7 @@
 
 #include "store/db/database.h"
 #include "store/db/row.h"
+#include "store/mvcc/read_rows.h"
 
 struct kv_view {
 	_Atomic unsigned refs;
@@ -20,6 +21,7 @@ struct kv_view {
 	rocksdb_readoptions_t *reads;
 	const struct kv_law *law; /* of the store; NULL: none */
 	struct state state;
+	struct read_rows rows;
 };
 
 struct kv {

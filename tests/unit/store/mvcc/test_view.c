@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "base/buffer.h"
+#include "store/mvcc/read_rows.h"
 #include "tests/unit/store/fixture.h"
 
 enum { WRITES = 1500, READERS = 2, BATCH = 8, PAYLOAD_MAX = 4096 };
@@ -89,8 +90,35 @@ static void no_view_is_torn_by_what_is_applied_meanwhile(void **state)
 	fixture_close(&fixture);
 }
 
+/* There are more keys than a view remembers. Each third one does not exist. */
+static void a_view_answers_the_same_each_time(void **state)
+{
+	enum { KEYS = 4 * READ_ROWS_PLACES };
+	struct fixture *f = *state;
+	const char *keys[KEYS];
+	for (size_t i = 0; i < KEYS; i++) {
+		keys[i] = arena_format(&f->arena, "/%03zu", i);
+		if (i % 3 != 0)
+			assert_int_equal(fixture_put(f, keys[i], keys[i]), ERR_OK);
+	}
+	struct kv_view *view = kv_view_open(f->kv);
+	for (size_t i = 0; i < KEYS; i++) {
+		for (int times = 0; times < 2; times++) {
+			struct kv_record record;
+			enum err err = kv_get(view, bytes_of_string(keys[i]), &f->arena, &record);
+			assert_int_equal(err, i % 3 != 0 ? ERR_OK : ERR_NOT_FOUND);
+			if (err == ERR_OK)
+				assert_bytes(record.value, keys[i]);
+			assert_int_equal(fixture_put(f, keys[i], "newer"), ERR_OK);
+			assert_bytes(fixture_get(f, keys[i]).value, "newer");
+		}
+	}
+	kv_view_close(view);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(no_view_is_torn_by_what_is_applied_meanwhile)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(no_view_is_torn_by_what_is_applied_meanwhile),
+	                                   FIXTURE_TEST(a_view_answers_the_same_each_time)};
 	return FIXTURE_RUN(tests);
 }
