@@ -50,6 +50,9 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
 		raft_term_adopt(raft, term);
 	else if (RAFT_HAS_BUG(VOTE_TWICE) && before != RAFT_FOLLOWER)
 		raft->vote = 0;
+	/* The leader was one of the quorum of its lease, and others may still rely on what it has promised them. */
+	if (raft->lease.until_ms > raft->loyal_until_ms)
+		raft->loyal_until_ms = raft->lease.until_ms;
 	if (before == RAFT_LEADER)
 		raft_timer_reset(raft);
 	if (before != RAFT_FOLLOWER)

@@ -102,7 +102,8 @@ static uint64_t raft_promised_ms(const struct raft *raft, const struct raft_star
 	return start->promised_ms > timeout_ms ? start->promised_ms : timeout_ms;
 }
 
-/* How long other members may still rely on what an earlier run of this node has promised them as their leader. */
+/* How long other members may still rely on what an earlier run of this node has promised them as their leader. The
+ * rest is a margin for a member that is stopped with its clock, as large as an election would leave it. */
 static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft_start *start)
 {
 	size_t others = 0;
@@ -110,7 +111,7 @@ static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft
 		others += raft->history.items[i].config.count > 1;
 	if (others == 0)
 		return 0;
-	return raft_promised_ms(raft, start) / RAFT_PROMISE_PART + 1;
+	return raft_promised_ms(raft, start) / RAFT_PROMISE_PART * (RAFT_PROMISE_PART - 1) + 1;
 }
 
 static void raft_begin(struct raft *raft, const struct raft_start *start)

@@ -17,6 +17,7 @@ SCENARIOS = \
 	tests/scenario/joint.txt \
 	tests/scenario/joint_leave.txt \
 	tests/scenario/leases.txt \
+	tests/scenario/leases_after_step_down.txt \
 	tests/scenario/membership.txt \
 	tests/scenario/missed_leader.txt \
 	tests/scenario/needed_voter.txt \
