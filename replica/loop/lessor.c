@@ -290,14 +290,15 @@ size_t lessor_next(struct lessor *lessor, uint64_t now_ns, struct lessor_step st
 	return count;
 }
 
-void lessor_refused(struct lessor *lessor, const struct lessor_step *steps, size_t count)
+void lessor_refused(struct lessor *lessor, const struct lessor_step *steps, size_t count, uint64_t again_ns)
 {
 	for (size_t i = 0; i < count; i++) {
 		struct lease *lease = lessor_find(lessor, steps[i].id);
 		check(lease != NULL && lease->doing != DOING_NOTHING);
 		lessor->ending -= lease->doing == DOING_END;
 		lease->doing = DOING_NOTHING;
-		heap_move(lessor, lease, lease_due_ns(lease));
+		uint64_t due_ns = lease_due_ns(lease);
+		heap_move(lessor, lease, due_ns > again_ns ? due_ns : again_ns);
 	}
 }
 

@@ -71,7 +71,8 @@ struct lessor_step {
 };
 /* Each step is under way from now on, until its event comes or it is refused. */
 size_t lessor_next(struct lessor *lessor, uint64_t now_ns, struct lessor_step steps[LESSOR_STEPS_MAX]);
-void lessor_refused(struct lessor *lessor, const struct lessor_step *steps, size_t count);
+/* The steps come again, but not before this time. */
+void lessor_refused(struct lessor *lessor, const struct lessor_step *steps, size_t count, uint64_t again_ns);
 /* Time of the next proposal; UINT64_MAX: none. */
 uint64_t lessor_wake_ns(const struct lessor *lessor);
 size_t lessor_count(const struct lessor *lessor);

@@ -215,10 +215,9 @@ static bool leases_prepare_end(struct loop *loop, const struct lessor_step *step
 	return false;
 }
 
-static void leases_put_off(struct loop *loop, const struct lessor_step *steps, size_t count)
+static uint64_t leases_again_ns(const struct loop *loop)
 {
-	lessor_refused(loop->leases.lessor, steps, count);
-	loop->leases.pause_until_ns = loop->now_ns + LOOP_REFUSED_PAUSE_MS * CLOCK_NS_PER_MS;
+	return loop->now_ns + LOOP_REFUSED_PAUSE_MS * CLOCK_NS_PER_MS;
 }
 
 /* One command for all checkpoints, and one for each lease that ends. Leaves the steps that they are made of. Returns
@@ -229,7 +228,7 @@ static size_t leases_prepare(struct loop *loop, struct lessor_step *steps, size_
 	size_t left_count = 0, count = 0;
 	for (size_t i = 0; i < *step_count; i++) {
 		if (steps[i].ends && !leases_prepare_end(loop, &steps[i], count)) {
-			leases_put_off(loop, &steps[i], 1);
+			lessor_refused(loop->leases.lessor, &steps[i], 1, leases_again_ns(loop));
 			continue;
 		}
 		steps[count + left_count] = steps[i];
@@ -258,8 +257,10 @@ static bool leases_propose_some(struct loop *loop)
 	enum err err = loop_append(loop, count, &index);
 	for (size_t i = 0; i < count; i++)
 		blob_unref(loop->tries[i].command);
-	if (err != ERR_OK)
-		leases_put_off(loop, steps, step_count);
+	if (err != ERR_OK) {
+		loop->leases.pause_until_ns = leases_again_ns(loop);
+		lessor_refused(loop->leases.lessor, steps, step_count, 0);
+	}
 	return err == ERR_OK && step_count == LESSOR_STEPS_MAX;
 }
 

@@ -255,6 +255,21 @@ static void adding_removals(struct adding *adding, const struct bytes *keys, siz
 		adding_note(adding, NOTE_REMOVAL, (struct kv_range){.start = keys[i]}, 0);
 }
 
+/* A run has the keys in the directory of its first one, and below it. A path to them passes that directory, which
+ * changes anyway. The last run takes all remaining keys. */
+static void adding_runs(struct adding *adding, const struct bytes *keys, size_t count)
+{
+	for (size_t first = 0, end = 0, runs = 1; first < count; first = end, runs++) {
+		struct bytes directory = keys[first];
+		while (directory.size != 0 && directory.data[directory.size - 1] != '/')
+			directory.size--;
+		while (end < count && (runs == FOOTPRINT_LEASE_KEYS_MAX || bytes_have_prefix(keys[end], directory)))
+			end++;
+		adding_note(adding, NOTE_REMOVAL,
+		            (struct kv_range){keys[first], key_successor(keys[end - 1], adding->arena)}, 0);
+	}
+}
+
 /* A put gives its lease to all names of the file. False: they are not known. */
 static bool adding_leased(struct adding *adding, struct bytes key, const struct footprint *arrivals)
 {
@@ -300,9 +315,7 @@ static void adding_lease_end(struct adding *adding, int64_t lease)
 	else if (list.count <= FOOTPRINT_LEASE_KEYS_MAX)
 		adding_removals(adding, list.keys, list.count);
 	else
-		adding_note(adding, NOTE_REMOVAL,
-		            (struct kv_range){list.keys[0], key_successor(list.keys[list.count - 1], adding->arena)},
-		            0);
+		adding_runs(adding, list.keys, list.count);
 }
 
 /* ---- commands ---- */

@@ -18,7 +18,8 @@
 enum {
 	/* Remembered operations of entries that are not applied. Beyond that, they count as a change of all keys. */
 	FOOTPRINT_NOTES_MAX = 16384,
-	FOOTPRINT_LEASE_KEYS_MAX = 256, /* more keys of one lease count as the range from its first to its last */
+	/* More keys of one lease count as ranges, one for each run of keys below a directory, and at most so many. */
+	FOOTPRINT_LEASE_KEYS_MAX = 256,
 	FOOTPRINT_WITNESSES_MAX = 32,
 	FOOTPRINT_PAGE_KEYS = 32, /* the search for a witness reads so many keys at once, */
 	FOOTPRINT_PAGES_MAX = 64, /* at most so many times */

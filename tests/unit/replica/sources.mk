@@ -16,6 +16,7 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/loop/test_loop \
 	tests/unit/replica/loop/test_loop_change \
 	tests/unit/replica/loop/test_loop_lease \
+	tests/unit/replica/loop/test_loop_reads \
 	tests/unit/replica/loop/test_pending \
 	tests/unit/replica/loop/test_roster \
 	tests/unit/replica/loop/test_wire \
@@ -70,6 +71,7 @@ tests_unit_replica_loop_test_lessor_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_loop_LDADD = libloopworld.a $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_loop_change_LDADD = libloopworld.a $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_loop_lease_LDADD = libloopworld.a $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
+tests_unit_replica_loop_test_loop_reads_LDADD = libloopworld.a $(REPLICA_LOOP_LIBS) $(STORE_TEST_LIBS)
 tests_unit_replica_loop_test_pending_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_roster_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)
 tests_unit_replica_loop_test_wire_LDADD = $(REPLICA_LOOP_LIBS) $(UNIT_LIBS)

@@ -87,6 +87,12 @@ static enum err world_leases(void *argument, int64_t after, size_t max, struct a
 	return ERR_OK;
 }
 
+static struct kv_view *world_view(void *argument)
+{
+	const struct world *world = argument;
+	return kv_view_open(world->kv);
+}
+
 void world_init_promised(struct world *world, size_t voters, uint32_t promised_ms)
 {
 	log_level_set(LOG_ERROR_LEVEL);
@@ -138,6 +144,7 @@ void world_init_promised(struct world *world, size_t voters, uint32_t promised_m
 	                                         .members = world_members,
 	                                         .unheld = world_unheld,
 	                                         .first_command = world_first_command,
+	                                         .view = world_view,
 	                                         .leases = world_leases}};
 	assert_int_equal(loop_new(&options, &world->loop), ERR_OK);
 }

@@ -29,6 +29,7 @@ struct world {
 	struct apply_jobs applies;
 	unsigned fetches;
 	uint64_t fetch_index;
+	struct kv *kv;                 /* the state; only for read leases */
 	struct kv_member_list members; /* from the state */
 	struct kv_lease_list leases;   /* from the state; ascending by id */
 };

@@ -180,7 +180,9 @@ static void what_is_refused_is_proposed_again(void **state)
 	add(6, 100, 50000);
 	now_ms += 20000;
 	assert_int_equal(next(), 2);
-	lessor_refused(lessor, steps, 2);
+	lessor_refused(lessor, steps, 2, (now_ms + 1) * CLOCK_NS_PER_MS);
+	assert_int_equal(next(), 0);
+	now_ms++;
 	assert_int_equal(next(), 2);
 	assert_int_equal(next(), 0);
 	assert_true(steps[0].ends != steps[1].ends);

@@ -155,18 +155,31 @@ static void the_end_of_a_lease_reaches_all_if_a_moved_file_has_got_it(void **sta
 	assert_int_equal(reached_by_end(*state, 7), ALL);
 }
 
-static void a_lease_with_many_keys_counts_as_their_range(void **state)
+/* The first key is `first`. The others have a number between `before` and `after`. */
+static uint64_t reached_by_end_of_many(struct fixture *fixture, const char *first, const char *before,
+                                       const char *after)
 {
-	struct fixture *fixture = *state;
-	struct kv_op *ops = arena_zero(&fixture->arena, FOOTPRINT_LEASE_KEYS_MAX + 1, sizeof *ops);
+	enum { COUNT = FOOTPRINT_LEASE_KEYS_MAX + 2 };
+	struct kv_op *ops = arena_zero(&fixture->arena, COUNT, sizeof *ops);
 	fill(fixture);
+	assert_int_equal(fixture_put(fixture, "/app/stays", "v"), ERR_OK);
 	assert_int_equal(fixture_grant(fixture, 7, 5), ERR_OK);
-	for (int i = 0; i <= FOOTPRINT_LEASE_KEYS_MAX; i++) {
-		const char *key = i == 0 ? "/registry/pods/a" : arena_format(&fixture->arena, "/registry/nodes/%d", i);
+	for (int i = 0; i < COUNT; i++) {
+		const char *key = i == 0 ? first : arena_format(&fixture->arena, "%s%d%s", before, i, after);
 		ops[i] = (struct kv_op)PUT(.key = bytes_of_string(key), .lease = 7);
 	}
-	assert_int_equal(fixture_ops(fixture, ops, FOOTPRINT_LEASE_KEYS_MAX + 1), ERR_OK);
-	assert_int_equal(reached_by_end(fixture, 7), PODS | REGISTRY);
+	assert_int_equal(fixture_ops(fixture, ops, COUNT), ERR_OK);
+	return reached_by_end(fixture, 7);
+}
+
+static void a_lease_with_many_keys_spares_the_directories_between_them(void **state)
+{
+	assert_int_equal(reached_by_end_of_many(*state, "/registry/pods/a", "/app/", ""), PODS);
+}
+
+static void a_lease_in_many_directories_reaches_its_last_key(void **state)
+{
+	assert_int_equal(reached_by_end_of_many(*state, "/registry/pods/a", "/app/", "/key"), ALL);
 }
 
 static void after_an_unknown_command_no_directory_is_sure_until_it_is_applied(void **state)
@@ -250,7 +263,8 @@ int main(void)
 	    TEST(the_end_of_a_lease_reaches_keys_that_get_it_from_waiting_entries),
 	    TEST(the_end_of_a_lease_reaches_keys_that_waiting_entries_move),
 	    TEST(the_end_of_a_lease_reaches_all_if_a_moved_file_has_got_it),
-	    TEST(a_lease_with_many_keys_counts_as_their_range),
+	    TEST(a_lease_with_many_keys_spares_the_directories_between_them),
+	    TEST(a_lease_in_many_directories_reaches_its_last_key),
 	    TEST(after_an_unknown_command_no_directory_is_sure_until_it_is_applied),
 	    TEST(no_random_command_changes_a_directory_that_it_does_not_reach),
 	};
