@@ -187,7 +187,7 @@ static bool fs_is_open(void *argument, struct node *node)
 {
 	struct fs *fs = argument;
 	struct stage *stage = node_get_stage(fs->nodes, node);
-	return stage && stage_look(stage).is_open;
+	return stage && (stage_look(stage).is_open || stage_look(stage).is_mapped);
 }
 
 /* ---- opening, starting, stopping ---- */

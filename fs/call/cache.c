@@ -264,9 +264,9 @@ static int cache_overdue(const struct call *call, uint64_t now_ms, uint64_t stuc
 {
 	if (now_ms < call->held.since_ms + CACHE_HELD_MS)
 		return 0;
-	return stuck != 0 && call->held.directory == stuck    ? ESTALE
-	       : now_ms > call->deadline_ns / CLOCK_NS_PER_MS ? EIO
-	                                                      : 0;
+	if (stuck != 0 && call->held.directory == stuck)
+		return ESTALE;
+	return now_ms > call->held.since_ms + call->fs->options.read_timeout_ms ? EIO : 0;
 }
 
 /* Continues the calls that wait no more, and ends those that are overdue at this time. */
@@ -396,7 +396,7 @@ void cache_review(struct cache *cache)
 	uint64_t now_ms = clock_steady_ms();
 	cache_drop_leased(cache, now_ms * CLOCK_NS_PER_MS);
 	cached_names_sweep(cache->fs->names, now_ms);
-	cache_release(cache, now_ms, expirer_review(cache->fs->expirer));
+	cache_release(cache, now_ms, expirer_review(cache->fs->expirer, now_ms - CACHE_HELD_MS / 2));
 }
 
 /* ---- start and end ---- */

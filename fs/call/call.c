@@ -360,7 +360,8 @@ void call_run(struct call *call)
 		return;
 	bool follows = call->kind->need == CALL_READS_ON || call->kind->need == CALL_WRITES_ON;
 	call->fresh |= cache_covers(call);
-	if (follows && !call->fresh && !fs_is_local(call->fs))
+	/* A file whose attributes are cached for long is opened without a GETATTR. */
+	if (follows && !call->fresh && !fs_is_local(call->fs) && !atomic_load(&node_cached(call->nodes[0])->is_long))
 		call->fresh = last_nodes_is(&call->fs->last_getattr, call->thread, node_id(call->nodes[0]));
 	call->is_own = !changes && !call->fresh && call_is_own(call);
 	if (call->kind->plan || call->fresh || call->is_own)

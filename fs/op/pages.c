@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/bug.h"
@@ -32,7 +31,6 @@ struct pages {
 	struct helper_process helper; /* used by the thread; all threads read its pid */
 	_Atomic bool was_asked;       /* the helper has sent a request, so the mount that it holds is ours */
 	uint64_t off_until_ns;        /* used by the thread; steady clock; UINT64_MAX: for ever */
-	int stop;                     /* an eventfd */
 	struct thread thread;
 };
 
@@ -47,9 +45,7 @@ struct pages *pages_new(struct fs *fs)
 	struct pages *pages = memory_new(sizeof *pages);
 	pages->fs = fs;
 	pages->mailbox = mailbox_new(PAGES_WAITING_MAX);
-	pages->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	check(pages->stop >= 0);
-	pages->helper = (struct helper_process){.socket = -1, .stop = pages->stop};
+	helper_process_init(&pages->helper);
 	return pages;
 }
 
@@ -57,7 +53,7 @@ void pages_free(struct pages *pages)
 {
 	check(!pages->thread.runs);
 	mailbox_free(pages->mailbox);
-	close(pages->stop);
+	helper_process_fini(&pages->helper);
 	free(pages);
 }
 
@@ -160,11 +156,10 @@ enum err pages_start(struct pages *pages)
 
 void pages_stop(struct pages *pages)
 {
-	const uint64_t one = 1;
 	if (!pages->thread.runs)
 		return;
 	mailbox_stop(pages->mailbox);
-	check(write(pages->stop, &one, sizeof one) == (ssize_t)sizeof one);
+	helper_process_stop(&pages->helper);
 	thread_join(&pages->thread);
 	pages_serve(pages, mailbox_drain(pages->mailbox, 0));
 }
@@ -206,7 +201,9 @@ enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle 
 {
 	struct handle *reader = handle && !handle->writable && !HAS_BUG(READERS_IGNORED) ? handle : NULL;
 	call->stage = fs_reads_pages(call->fs) ? node_get_stage(call->fs->nodes, call->nodes[0]) : NULL;
-	enum paged_answer answer = call->stage ? paged_admit(call, reader, view) : PAGED_SAME;
+	if (!call->stage)
+		return VERDICT_GO;
+	enum paged_answer answer = paged_admit(call, reader, view);
 	bool is_behind = answer == PAGED_BEHIND || answer == PAGED_WITHIN;
 	if (answer == PAGED_AGAIN)
 		return VERDICT_AGAIN;
@@ -262,8 +259,7 @@ bool pages_are_idle(struct pages *pages)
 
 bool pages_is_helper(struct pages *pages, fuse_req_t req)
 {
-	pid_t pid = atomic_load_explicit(&pages->helper.pid, memory_order_relaxed);
-	bool is_helper = pid != 0 && fuse_req_ctx(req)->pid == pid;
+	bool is_helper = helper_process_sent(&pages->helper, req);
 	if (is_helper)
 		atomic_store(&pages->was_asked, true);
 	return is_helper;

@@ -11,7 +11,8 @@
 #include "fs/call/call.h"
 
 enum {
-	PROCESS_FDS_MAX = 256,    /* to look at: a process with more of them is no shell */
+	PROCESS_FDS_MAX = 256, /* to look at: a process with more of them is no shell */
+	PROCESS_READER_FDS_MAX = 4096,
 	PROCESS_INFO_BYTES = 512, /* of fdinfo: pos, flags, mnt_id and ino come first */
 };
 
@@ -47,8 +48,8 @@ bool process_has_file(int32_t thread, const struct process_file *file)
 	AUTO_DIRECTORY DIR *directory = thread > 0 ? opendir(path) : NULL;
 	bool found = false;
 	const char *name;
-	for (int i = 0;
-	     (i < PROCESS_FDS_MAX || file->position_min != 0) && !found && (name = directory_next(directory)); i++)
+	int left = file->position_min != 0 ? PROCESS_READER_FDS_MAX : PROCESS_FDS_MAX;
+	while (!found && left-- > 0 && (name = directory_next(directory)))
 		found = fdinfo_is(thread, dirfd(directory), name, file);
 	return found;
 }

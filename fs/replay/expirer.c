@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -31,23 +30,17 @@ enum expirer_step { EXPIRER_IDLE, EXPIRER_SENT, EXPIRER_WALKS, EXPIRER_REACHED }
 struct expirer {
 	struct expirer_options options;
 	struct helper_process helper; /* for the thread; all threads read its pid */
-	int stop;                     /* an eventfd */
 	struct thread thread;
 	atomic_bool works;
 	_Atomic uint64_t directory_ms; /* steady clock: see expirer_has_ended_directory() */
 	pthread_mutex_t mutex;         /* protects the rest; a leaf, except for cached_names_done() */
 	enum expirer_step step;
 	struct cached_name name; /* of the call; its text is in the thread's arena */
-	bool is_done;            /* before the call has ended */
+	uint64_t sent_ms;
+	bool is_done; /* before the call has ended */
 };
 
 /* ---- the helper's requests ---- */
-
-static bool expirer_asks(struct expirer *expirer, fuse_req_t req)
-{
-	pid_t pid = atomic_load_explicit(&expirer->helper.pid, memory_order_relaxed);
-	return pid != 0 && fuse_req_ctx(req)->pid == pid;
-}
 
 /* The kernel ends the watches of an object without links when it drops the name. That is for the replay to do. */
 static struct stat expirer_stat(struct expirer *expirer, struct node *node, mode_t type)
@@ -73,7 +66,7 @@ static bool expirer_begins_walk(struct expirer *expirer)
 
 bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id)
 {
-	if (!expirer_asks(expirer, req))
+	if (!helper_process_sent(&expirer->helper, req))
 		return false;
 	struct node *node = expirer_begins_walk(expirer) ? NULL : node_find(expirer->options.nodes, id);
 	if (node == NULL) {
@@ -88,7 +81,7 @@ bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id)
 
 bool expirer_lookup(struct expirer *expirer, fuse_req_t req)
 {
-	if (!expirer_asks(expirer, req))
+	if (!helper_process_sent(&expirer->helper, req))
 		return false;
 	pthread_mutex_lock(&expirer->mutex);
 	const struct cached_name name = expirer->name;
@@ -111,7 +104,7 @@ bool expirer_lookup(struct expirer *expirer, fuse_req_t req)
 /* The kernel keeps an access control list for all users, so the helper gets the true one if the directory exists. */
 bool expirer_getxattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id)
 {
-	if (!expirer_asks(expirer, req))
+	if (!helper_process_sent(&expirer->helper, req))
 		return false;
 	struct stat stat;
 	struct node *node = node_find(expirer->options.nodes, id);
@@ -145,14 +138,15 @@ static void expirer_finish(struct expirer *expirer, uint64_t node)
 		expirer->options.ended(expirer->options.argument);
 }
 
-uint64_t expirer_review(struct expirer *expirer)
+uint64_t expirer_review(struct expirer *expirer, uint64_t since_ms)
 {
 	pthread_mutex_lock(&expirer->mutex);
 	const struct cached_name name = expirer->name;
+	bool is_stuck = expirer->sent_ms <= since_ms;
 	pthread_mutex_unlock(&expirer->mutex);
 	if (name.node != 0 && expirer_is_forgotten(expirer, name.node))
 		expirer_finish(expirer, name.node);
-	return name.directory;
+	return is_stuck ? name.directory : 0;
 }
 
 /* Returns the step before. */
@@ -163,6 +157,7 @@ static enum expirer_step expirer_move(struct expirer *expirer, enum expirer_step
 	expirer->step = step;
 	expirer->name = *name;
 	expirer->is_done &= step != EXPIRER_SENT;
+	expirer->sent_ms = clock_steady_ms();
 	return before;
 }
 
@@ -243,7 +238,7 @@ static bool expirer_serve(struct expirer *expirer)
 	}
 	enum err err = expirer_expire(expirer, &name);
 	if (err == ERR_BUSY)
-		return poll(&(struct pollfd){.fd = expirer->stop, .events = POLLIN}, 1, EXPIRER_AGAIN_MS) <= 0;
+		return poll(&(struct pollfd){.fd = expirer->helper.stop, .events = POLLIN}, 1, EXPIRER_AGAIN_MS) <= 0;
 	if (err != ERR_CLOSED)
 		return err == ERR_OK;
 	atomic_store(&expirer->works, false);
@@ -281,9 +276,7 @@ struct expirer *expirer_new(const struct expirer_options *options)
 {
 	struct expirer *expirer = memory_new(sizeof *expirer);
 	expirer->options = *options;
-	expirer->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	check(expirer->stop >= 0);
-	expirer->helper = (struct helper_process){.socket = -1, .stop = expirer->stop};
+	helper_process_init(&expirer->helper);
 	pthread_mutex_init(&expirer->mutex, NULL);
 	return expirer;
 }
@@ -295,16 +288,15 @@ enum err expirer_start(struct expirer *expirer)
 
 void expirer_stop(struct expirer *expirer)
 {
-	const uint64_t one = 1;
 	cached_names_stop(expirer->options.names);
-	check(write(expirer->stop, &one, sizeof one) == (ssize_t)sizeof one);
+	helper_process_stop(&expirer->helper);
 	thread_join(&expirer->thread);
 }
 
 void expirer_free(struct expirer *expirer)
 {
 	check(!expirer->thread.runs);
-	close(expirer->stop);
+	helper_process_fini(&expirer->helper);
 	pthread_mutex_destroy(&expirer->mutex);
 	free(expirer);
 }

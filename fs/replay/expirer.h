@@ -42,8 +42,8 @@ bool expirer_works(struct expirer *expirer);
 /* True: the name of a directory has expired in the last seconds. */
 bool expirer_has_ended_directory(struct expirer *expirer);
 /* Ends the helper's present name if the kernel has forgotten its node. Call it now and then. Returns the directory
- * that the helper is in; 0: none. */
-uint64_t expirer_review(struct expirer *expirer);
+ * of that name if the helper has been at it since this time; otherwise 0. */
+uint64_t expirer_review(struct expirer *expirer, uint64_t since_ms);
 
 /* Each handler calls its function first. True: the request came from this helper, and has been answered. */
 bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id);

@@ -7,14 +7,38 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "fs/replay/helper.h"
 
 extern char **environ;
+
+void helper_process_init(struct helper_process *helper)
+{
+	*helper = (struct helper_process){.socket = -1, .stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+	check(helper->stop >= 0);
+}
+
+void helper_process_fini(struct helper_process *helper)
+{
+	close(helper->stop);
+}
+
+void helper_process_stop(struct helper_process *helper)
+{
+	check(eventfd_write(helper->stop, 1) == 0);
+}
+
+bool helper_process_sent(struct helper_process *helper, fuse_req_t req)
+{
+	pid_t pid = atomic_load_explicit(&helper->pid, memory_order_relaxed);
+	return pid != 0 && fuse_req_ctx(req)->pid == pid;
+}
 
 /* Runs this program again: a process with threads must not fork without an exec. */
 static int spawn(const char *mount_point, int socket, pid_t *ret_pid)

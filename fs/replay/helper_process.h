@@ -8,16 +8,23 @@
 #include <sys/types.h>
 
 #include "base/err.h"
+#include "fs/replay/fuse.h"
 #include "fs/replay/helper_call.h"
 
 struct helper_process {
 	_Atomic pid_t pid; /* 0: none; handlers read it to recognise the helper's requests */
 	pid_t child;       /* the same, but also while its program is loaded */
 	int socket;        /* -1: none */
-	int stop;          /* readable: a waiting call gives up; lent by the owner */
+	int stop;          /* an eventfd; readable: a waiting call gives up */
 	uint32_t number;   /* of the last call */
 	bool gave_up;      /* an answer was left unread: it takes no more calls, or the socket would fill up */
 };
+
+void helper_process_init(struct helper_process *helper);
+void helper_process_fini(struct helper_process *helper);
+/* These two are for any thread. */
+void helper_process_stop(struct helper_process *helper);
+bool helper_process_sent(struct helper_process *helper, fuse_req_t req);
 
 /* Returns when the helper holds the mount. Meanwhile, other threads must serve a few requests of the kernel. ERR_MOUNT:
  * it failed; logged. ERR_STOPPED. */

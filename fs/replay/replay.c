@@ -4,9 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -26,9 +24,7 @@ struct replay *replay_new(const struct replay_options *options)
 	replay->options = *options;
 	replay->options.mount_point = memory_dup_string(options->mount_point);
 	replay->root = memory_format("%s/", options->root_key);
-	replay->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	check(replay->stop >= 0);
-	replay->helper = (struct helper_process){.socket = -1, .stop = replay->stop};
+	helper_process_init(&replay->helper);
 	pthread_mutex_init(&replay->stop_mutex, NULL);
 	pthread_mutex_init(&replay->mutex, NULL);
 	pthread_cond_init(&replay->wake, NULL);
@@ -47,7 +43,7 @@ void replay_free(struct replay *replay)
 	pthread_cond_destroy(&replay->idle);
 	pthread_mutex_destroy(&replay->mutex);
 	pthread_mutex_destroy(&replay->stop_mutex);
-	close(replay->stop);
+	helper_process_fini(&replay->helper);
 	free(replay->root);
 	free((char *)replay->options.mount_point);
 	free(replay);
@@ -71,8 +67,7 @@ static void replay_end(struct replay *replay, uint64_t until_ns)
 		while (!replay->is_idle && wait_until(&replay->idle, &replay->mutex, until_ns))
 			;
 		pthread_mutex_unlock(&replay->mutex);
-		const uint64_t one = 1;
-		check(write(replay->stop, &one, sizeof one) == (ssize_t)sizeof one);
+		helper_process_stop(&replay->helper);
 		thread_join(&replay->thread);
 	}
 	pthread_mutex_unlock(&replay->stop_mutex);

@@ -16,12 +16,6 @@ struct answer {
 	struct step_object object;
 };
 
-static bool is_helper(struct replay *replay, fuse_req_t req)
-{
-	pid_t pid = atomic_load_explicit(&replay->helper.pid, memory_order_relaxed);
-	return pid != 0 && fuse_req_ctx(req)->pid == pid;
-}
-
 static bool place_is(const struct step_place *place, fuse_ino_t parent, const char *name)
 {
 	return place->name != NULL && place->directory_id == parent && strcmp(place->name, name) == 0;
@@ -192,7 +186,7 @@ static void lookup_ordinary(struct replay *replay, fuse_req_t req, fuse_ino_t pa
 
 bool replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	struct answer answer = answer_at(replay, parent, name);
 	switch (answer.what) {
@@ -233,7 +227,7 @@ static void reply_attributes(struct replay *replay, fuse_req_t req, fuse_ino_t i
 
 bool replay_getattr(struct replay *replay, fuse_req_t req, fuse_ino_t node)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	if (node == NODE_ID_ROOT) {
 		AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
@@ -245,7 +239,7 @@ bool replay_getattr(struct replay *replay, fuse_req_t req, fuse_ino_t node)
 
 bool replay_getxattr(struct replay *replay, fuse_req_t req, fuse_ino_t id)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	struct node *node = node_find(replay->options.nodes, id);
 	bool is_there = node != NULL && node_look(replay->options.nodes, node, NULL).state != NODE_GONE;
@@ -257,7 +251,7 @@ bool replay_getxattr(struct replay *replay, fuse_req_t req, fuse_ino_t id)
 
 bool replay_setattr(struct replay *replay, fuse_req_t req, fuse_ino_t node)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	object_requested(replay, node);
 	reply_attributes(replay, req, node);
@@ -266,7 +260,7 @@ bool replay_setattr(struct replay *replay, fuse_req_t req, fuse_ino_t node)
 
 bool replay_make(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	struct step_object object;
 	if (step_requested(replay, parent, name, &object))
@@ -279,7 +273,7 @@ bool replay_make(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const
 bool replay_create(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const char *name,
                    struct fuse_file_info *info)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	struct step_object object;
 	if (step_requested(replay, parent, name, &object)) {
@@ -293,7 +287,7 @@ bool replay_create(struct replay *replay, fuse_req_t req, fuse_ino_t parent, con
 
 bool replay_remove(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	struct step_object object;
 	fuse_reply_err(req, step_requested(replay, parent, name, &object) ? 0 : EIO);
@@ -302,7 +296,7 @@ bool replay_remove(struct replay *replay, fuse_req_t req, fuse_ino_t parent, con
 
 bool replay_open(struct replay *replay, fuse_req_t req, fuse_ino_t node, struct fuse_file_info *info)
 {
-	if (!is_helper(replay, req))
+	if (!helper_process_sent(&replay->helper, req))
 		return false;
 	object_requested(replay, node);
 	replay_reply_open(req, info);

@@ -22,7 +22,6 @@ struct replay_counts {
 struct replay {
 	struct replay_options options;
 	char *root;                 /* the key of the root directory */
-	int stop;                   /* an eventfd */
 	pthread_mutex_t stop_mutex; /* held while the replay ends */
 	struct thread thread;
 	struct helper_process helper; /* for the notify role; all threads read its pid */

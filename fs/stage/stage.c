@@ -604,7 +604,7 @@ struct stage_look stage_look(struct stage *stage)
 	                           .is_cut_off = !is_orphan && stage->unsaved.cut_off,
 	                           .is_orphan = is_orphan,
 	                           .is_lost = is_orphan && stage->orphan.lost,
-	                           .is_open = stage->handles != 0 || stage->mapped,
+	                           .is_open = stage->handles != 0,
 	                           .is_mapped = stage->mapped,
 	                           .had_ranges = stage->had_ranges};
 }

@@ -227,8 +227,7 @@ struct stage_look {
 	bool is_cut_off;   /* an orphan needs no quorum */
 	bool is_orphan;
 	bool is_lost; /* an orphan whose content is not in memory, because no program had it open */
-	bool is_open; /* a program has the file open, or the kernel may still have mapped pages of it */
-	bool is_mapped, had_ranges;
+	bool is_open, is_mapped, had_ranges;
 };
 struct stage_look stage_look(struct stage *stage);
 /* The errno for a program that saves its open file. `error`: of the commit that it waited for. 0: returns the errno of

@@ -213,6 +213,7 @@ def mounts_and_working_directories_stay_when_names_expire(cluster):
     n1, reader, _ = cluster
     _make(n1, "stay/here/file")
     os.mkdir(n1 / "stay/point")
+    until(lambda: os.getxattr(reader / "stay/point", "user.etcfs.events_pending") == b"0", 10, "mkdir is repeated")
     sh(f"mount -t tmpfs tmpfs '{reader / 'stay/point'}'")
     try:
         save(reader / "stay/point/mark", "mounted")
@@ -262,6 +263,36 @@ def a_lookup_that_ends_its_call_holds_up_no_removal(cluster):
             sleeper.stdout.readline()
             seconds.append(_seconds(os.rmdir, reader / "lock/taken"))
     expect(min(seconds) < 0.5, f"rmdir takes {seconds} s")
+
+
+def a_helper_that_is_only_slow_causes_no_error(cluster):
+    """It takes longer for all names than a request waits for a helper that is stuck."""
+    def slowly():
+        for _ in range(12):
+            os.kill(helper, signal.SIGCONT)
+            time.sleep(0.001)
+            os.kill(helper, signal.SIGSTOP)
+            time.sleep(0.2)
+        os.kill(helper, signal.SIGCONT)
+
+    n1, reader, _ = cluster
+    tree = cluster.folder / "many"
+    tree.mkdir()
+    for number in range(100 if IS_EMULATED else 1000):
+        save(tree / f"f{number}", "")
+    n1.etcfs("apply", "--to", "/many", tree)
+    _make(n1, "many/held")
+    _hold(reader, "many/held")
+    sh(f"ls -l '{reader / 'many'}'")
+    helper, = reader.helpers("etcfs-names")
+    with contextlib.closing(Eyes(reader / "many")) as eyes, _without_steps(n1, reader, "many"):
+        os.kill(helper, signal.SIGSTOP)
+        etcdctl.run(n1, "del", "--prefix", "/many/f")
+        thread = threading.Thread(target=slowly)
+        thread.start()
+        error = errno_of(os.fstat, eyes.directory)
+        thread.join()
+    expect(error == 0, f"fstat of the directory fails with {os.strerror(error)}")
 
 
 def a_key_that_becomes_a_directory_is_seen_at_once(cluster):
@@ -339,6 +370,24 @@ def without_a_quorum_nothing_is_shown_from_the_caches(cluster):
     reader.wait_ready()
 
 
+def without_a_quorum_a_file_that_is_mounted_alone_is_not_opened(cluster):
+    """No directory is on the way, and the kernel has the attributes."""
+    n1, n2, reader = cluster
+    alone = cluster.folder / "alone"
+    _make(n1, "bound/file")
+    save(alone, "")
+    sh(f"mount --bind '{reader / 'bound/file'}' '{alone}'")
+    try:
+        until(lambda: reader.requests_for(os.stat, alone, times=1000) < 0.1, 20, "the kernel answers stat by itself")
+        with _stopped(n1), _stopped(n2):
+            time.sleep(1)  # the leases end
+            error = errno_of(os.open, alone, os.O_RDONLY)
+        expect(error == errno.EIO, f"open ends with {error}")
+    finally:
+        sh(f"umount -l '{alone}'")
+    reader.wait_ready()
+
+
 def a_node_stops_cleanly_while_its_root_waits_for_a_quorum(cluster):
     n1, n2, reader = cluster
     _make(n1, "last")
@@ -365,12 +414,13 @@ if __name__ == "__main__":
                      a_node_that_stops_or_restarts_in_place_holds_up_nobody,
                      mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,
                      a_name_in_a_removed_working_directory_expires, a_lookup_that_ends_its_call_holds_up_no_removal,
-                     a_key_that_becomes_a_directory_is_seen_at_once,
+                     a_helper_that_is_only_slow_causes_no_error, a_key_that_becomes_a_directory_is_seen_at_once,
                      only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
                Group(Cluster(3), the_old_name_is_gone_after_each_rename, no_answer_is_old,
                      no_answer_is_old_beside_local_writers,
                      no_answer_is_old_after_restarts_in_place_and_changes_of_leader,
                      without_a_quorum_nothing_is_shown_from_the_caches,
+                     without_a_quorum_a_file_that_is_mounted_alone_is_not_opened,
                      a_node_stops_cleanly_while_its_root_waits_for_a_quorum),
                # A node that was stopped gets no lease for a while.
                Group(Cluster(3), no_answer_is_old_after_a_node_was_stopped),

@@ -102,6 +102,13 @@ def a_mapping_follows_when_the_reader_is_done(cluster):
         until(lambda: mapping[:] == b"new text", 10, "the mapping has the new save")
 
 
+def the_attributes_of_a_file_are_cached_after_it_was_read(cluster):
+    node = cluster[2]
+    with _open(cluster, "read", "text") as file:
+        file.read()
+    until(lambda: node.requests_for(os.stat, node / "read", times=1000) < 0.1, 20, "the kernel answers stat by itself")
+
+
 def readers_beside_saves_get_whole_files(cluster):
     """Each save has its own letter and size."""
     def text(number):
@@ -131,7 +138,8 @@ def readers_beside_saves_get_whole_files(cluster):
 CASES = (a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
          a_reader_that_begins_again_gets_the_new_save, a_reader_that_takes_a_lock_gets_the_new_save,
          others_get_the_new_save_meanwhile, a_read_that_waited_for_a_reader_gets_the_new_size,
-         a_mapping_follows_when_the_reader_is_done, readers_beside_saves_get_whole_files)
+         a_mapping_follows_when_the_reader_is_done, the_attributes_of_a_file_are_cached_after_it_was_read,
+         readers_beside_saves_get_whole_files)
 
 if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), *CASES), Group(FaultyCluster(old_kernel=True), *CASES, label="page cache"))
