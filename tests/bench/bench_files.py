@@ -1,27 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the mount beside the local disk: saves, their events, reads in each mode, and whole trees."""
 
+import base64
 import contextlib
 import itertools
+import json
 import os
+import signal
 import statistics
 import time
+import urllib.request
 from functools import partial
 
 import events
+import gluster
 from etcd import Etcd
 from figures import (CACHE_SECONDS, LONG_SECONDS, OUTDATED_SECONDS, Table, by_turns, cpu_each, daemons, latency, load,
                      median, per_second, rate, seconds_of, short, tmpfs, wait_idle)
 from lib.cluster import Cluster
 from lib.harness import BUILDDIR, Worker, expect, save, sh
-from machine import GIT, follower_with, in_use, make_project, watching
+from machine import GIT, follower_with, in_use, make_project, reading, watching
 from sides import FOLLOWER, LEADER, TURN_SECONDS, Ours, fill, measured, saves, settle, turn
 
-WRITERS = (1, 64)
+WRITERS = (1, 16, 64)
 EVENTS = 300  # in each turn
 PROJECT_FILES, TREE_FILES = 1000, 300
 MODES = {"default": {}, "`--read-leases=false`": {"read_leases": "false"}, "`--reads=local`": {"reads": "local"}}
-READ_SECONDS, READER_PAUSE_SECONDS = 0.2, 0.01
+READ_SECONDS, LEASE_PAUSE_SECONDS = 0.2, 0.02
 LARGE_FILES, LARGE_BYTES = 4, 15 << 20
 _numbers = itertools.count()
 
@@ -41,7 +46,7 @@ def writes(options):
         fill(etcd)
         settle(ours, etcd)
         table = Table("Saves and puts", "", "one client, µs p50 / p99", f"{WRITERS[1]} clients, per s",
-                      "µs p50 / p99", "CPU µs")
+                      f"{WRITERS[2]} clients, per s", "µs p50 / p99", "CPU µs")
         _write_rows(options, table, {
             "local file with `fsync`": lambda writers: load("save-synced", disk, writers, TURN_SECONDS),
             "save at the leader": lambda writers: turn(partial(saves, LEADER, writers), ours),
@@ -59,8 +64,9 @@ def _puts(side, writers):
 
 def _write_rows(options, table, rows):
     results = [by_turns(options.rounds, *(partial(row, writers) for row in rows.values())) for writers in WRITERS]
-    for name, one, many in zip(rows, *results):
-        table.row(name, latency(one), per_second(many), latency(many), cpu_each(many) if "cpu" in many[0] else "")
+    for name, one, some, many in zip(rows, *results):
+        table.row(name, latency(one), per_second(some), per_second(many), latency(many),
+                  cpu_each(many) if "cpu" in many[0] else "")
 
 
 # ---- from a save to its event ----
@@ -88,59 +94,89 @@ def reads(options):
     files = PROJECT_FILES // options.divisor
     with contextlib.ExitStack() as stack:
         clusters = {name: stack.enter_context(in_use(**more)) for name, more in MODES.items()}
-        project = make_project(_on_disk(clusters["default"]), files)
-        rows = {name: follower_with(cluster, project) / "project" for name, cluster in clusters.items()}
-        rows = {"local disk": project, "default, at the leader": clusters["default"].leader() / "project", **rows}
+        project = make_project(stack.enter_context(tmpfs()) / "project", files)
+        rows = {name: (follower_with(cluster, project) / "project", ()) for name, cluster in clusters.items()}
+        rows = {"tmpfs": (project, ()), "default, at the leader": (clusters["default"].leader() / "project", ()),
+                **rows}
+        if gluster.version():
+            volume = stack.enter_context(gluster.Gluster())
+            seconds_of(f"cp -r {project} .", volume.mount, prefix=volume.prefix)
+            rows[f"{gluster.version()}, replica 3"] = volume.mount / "project", volume.prefix
         time.sleep(OUTDATED_SECONDS)  # and git distrusts an index of the same second as the files
-        for folder in rows.values():
-            changed = sh(f"{GIT} status --short", cwd=folder, seconds=LONG_SECONDS)
-            expect(not changed, f"{folder} is not as it was committed:\n{changed}")
-        table = Table("Reads", "at a follower", "`stat`, µs", "open, read, close, µs",
-                      f"`ls -lR` of {files:,} files, ms", "`git status`, ms")
-        results = by_turns(options.rounds, *(partial(_read, folder) for folder in rows.values()))
-        for name, rounds in zip(rows, results):
-            table.row(name, *(short(statistics.median(column)) for column in zip(*rounds)))
+        for folder, prefix in rows.values():
+            seconds_of(f'[ -z "$({GIT} status --short)" ] && mkdir -p ../saved', folder, prefix=prefix)
+        table = Table("Reads", "at a follower", "`stat`, µs", "open, fstat, read, close, µs",
+                      f"`ls -lR` of {files:,} files, ms", "`git status`, ms", "first `stat`, µs", "a save, µs")
+        results = by_turns(options.rounds, *(partial(_read, *place) for place in rows.values()))
+        medians = [[statistics.median(column) for column in zip(*rounds)] for rounds in results]
+        for name, (*times, first, saved) in zip(rows, medians):
+            table.row(name, *(f"{short(took)} ({short(took / least)})" for took, least in zip(times, medians[0])),
+                      short(first), short(saved))
+    if not gluster.version():
+        print("\nSKIPPED: the row for GlusterFS. Install glusterfs-server to get it.", flush=True)
 
 
-def _read(folder):
-    """The cells of a row. The commands begin when all read leases have ended."""
-    return [*(load(kind, folder / "d00/f0000.conf", 1, READ_SECONDS)["p50_us"] for kind in ("stat", "read")),
-            *(1000 * seconds_of(f"{command} > /dev/null", folder, CACHE_SECONDS)
-              for command in ("ls -lR", f"{GIT} status"))]
+def _read(folder, prefix):
+    """The cells of a row. The commands and the first stat begin when all read leases have ended."""
+    file = folder / "d00/f0000.conf"
+    cells = [load(kind, file, 1, READ_SECONDS, prefix)["p50_us"] for kind in ("stat", "read")]
+    time.sleep(CACHE_SECONDS)
+    first = load("stat", file, 1, 0, prefix)["p50_us"]
+    cells += [1000 * seconds_of(f"{command} > /dev/null", folder, CACHE_SECONDS, prefix)
+              for command in ("ls -lR", f"{GIT} status")]
+    return [*cells, first, load("save", folder.parent / "saved", 1, READ_SECONDS, prefix)["p50_us"]]
 
 
 def beside_readers(options):
-    """Programs on both followers read one file all the time, or none does."""
     with in_use() as cluster:
-        ours = Ours(cluster)
-        os.mkdir(cluster[1] / "nginx")
-        save(cluster[1] / "nginx/conf", "text")
-        table = Table("Beside readers", "", "alone", "while both followers read", "ratio")
-        for name, step in (("puts elsewhere, per s", lambda: rate(_puts(ours, WRITERS[1]))),
-                           ("saves of that file, per s", partial(_saves_per_second, cluster.leader() / "nginx/conf"))):
-            alone, beside = map(statistics.median, by_turns(options.rounds, step, partial(_while_read, cluster, step)))
+        ours, numbers = Ours(cluster), itertools.count(1)
+        file, leader = "nginx/w0", cluster.leader()
+        save(leader / file, "text")
+
+        def puts():
+            expiring = Worker(lambda: _put_with_lease(leader, next(numbers)))
+            try:
+                return measured("put", LEADER, (WRITERS[2], 1), ours, 3 * TURN_SECONDS)
+            finally:
+                expiring.stop()
+
+        def puts_beside_stopped():
+            stopped = ours.nodes()[FOLLOWER][0]
+            stopped.signal(signal.SIGSTOP)
+            try:
+                return puts()
+            finally:
+                stopped.signal(signal.SIGCONT)
+
+        def turn_of(step, read):
+            """The other side reads a local file, so that both have the same programs."""
+            with reading(*(node / file if read else __file__ for node in cluster.followers())):
+                time.sleep(READ_SECONDS)
+                one = step()
+            wait_idle(ours.pids())
+            return one
+
+        table = Table("Beside readers", "", "nobody reads", "both followers read", "ratio")
+        for name, step, figure in (
+                ("puts elsewhere, per s", puts, rate),
+                ("the slowest of them while a follower is stopped, ms", puts_beside_stopped, _slowest_ms),
+                ("saves of that file, per s", partial(load, "save", leader / "nginx", 1, TURN_SECONDS), rate)):
+            alone, beside = (median(rounds, figure) for rounds in
+                             by_turns(options.rounds, partial(turn_of, step, False), partial(turn_of, step, True)))
             table.row(name, short(alone), short(beside), f"{beside / alone:.2f}")
 
 
-def _saves_per_second(path, count=300):
-    began = time.monotonic()
-    for _ in range(count):
-        save(path, "text")
-    return count / (time.monotonic() - began)
+def _slowest_ms(one):
+    return one["max_us"] / 1000
 
 
-def _while_read(cluster, step):
-    """The readers pause for a moment, or they would take the processors."""
-    def read(node):
-        (node / "nginx/conf").read_bytes()
-        time.sleep(READER_PAUSE_SECONDS)
-
-    readers = [Worker(partial(read, node)) for node in cluster.followers()]
-    try:
-        return step()
-    finally:
-        for reader in readers:
-            reader.stop()
+def _put_with_lease(node, number):
+    """The lease is as short as the cluster allows. The key is beside those of rpcload."""
+    key = base64.b64encode(f"/d0000/leased{number}".encode()).decode()
+    for path, body in (("lease/grant", {"TTL": 1, "ID": number}), ("kv/put", {"key": key, "lease": number})):
+        with urllib.request.urlopen(f"{node.client_url}/v3/{path}", json.dumps(body).encode(), LONG_SECONDS):
+            pass
+    time.sleep(LEASE_PAUSE_SECONDS)
 
 
 # ---- whole trees ----

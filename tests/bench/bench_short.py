@@ -6,8 +6,8 @@ import itertools
 from functools import partial
 
 from figures import Table, load, median, seconds_of, short, tmpfs
-from lib.harness import BUILDDIR
-from machine import follower_with, in_use, make_project
+from lib.harness import BUILDDIR, save
+from machine import follower_with, in_use, make_project, reading
 from sides import ALL, FOLLOWER, LEADER, TURN_SECONDS, Ours, measured, saves, settle, turns
 
 PROJECT_FILES, NEW_FILES = 1000, 200
@@ -37,11 +37,18 @@ def _measures(project, files, new_files):
             "event of a watch, 100 watchers": partial(measured, "watch", ALL, (10, 10)),
             "save at a follower, one writer": partial(saves, FOLLOWER, 1),
             "save at the leader, 16 writers": partial(saves, LEADER, 16),
+            "save of a file that all nodes read": _saves_beside_readers,
             "new file at the leader": lambda side: load("fill", _new_folder(side), 1, new_files),
             "`stat` at the leader": partial(_on_file, "stat", LEADER),
-            "open, read, close at a follower": partial(_on_file, "read", FOLLOWER),
+            "open, fstat, read, close at a follower": partial(_on_file, "read", FOLLOWER),
             "file of `ls -lR` at the leader": partial(_listed, files),
             "file of `etcfs apply`": partial(_applied, project, files)}
+
+
+def _saves_beside_readers(side):
+    save(side.nodes()[0] / "saves/w0", "")
+    with reading(*(node / "saves/w0" for node in side.nodes())):
+        return saves(LEADER, 1, side)
 
 
 def _new_folder(side):

@@ -2,12 +2,12 @@
 /*
  * Repeats one kind of file operation on some threads. Prints count and times as one line of JSON.
  *
- *     load KIND PATH THREADS SECONDS
+ *     load KIND PATH THREADS SECONDS                              (0 seconds: once)
  *     load fill|fill-synced DIRECTORY THREADS COUNT
  *
  *     save         rewrite a file of 256 bytes, one per thread     (open O_TRUNC, write, close)
  *     save-synced  the same with fsync before close, which a local disk needs for a safe save
- *     stat, read   of PATH                                         (read: open, read, close)
+ *     stat, read   of PATH                                         (read: open, fstat, read, close)
  *     put          rewrite a key of 256 bytes through the control socket PATH: /puts/w0 ..., one for each thread
  *     fill         COUNT new files of 256 bytes in directories of 1,000
  *     fill-synced  the same with fsync before close
@@ -96,10 +96,11 @@ static void run_stat(struct load *load, int thread)
 static void run_read(struct load *load, int thread)
 {
 	char content[PATH_BYTES];
+	struct stat status;
 	int fd = open(load->path, O_RDONLY);
 	if (fd < 0)
 		load_fail("open", load->path);
-	if (read(fd, content, sizeof(content)) < 0)
+	if (fstat(fd, &status) != 0 || read(fd, content, sizeof(content)) < 0)
 		load_fail("read", load->path);
 	close(fd);
 }
@@ -181,7 +182,8 @@ static void *worker_run(void *argument)
 {
 	struct worker *worker = argument;
 	struct load *load = worker->load;
-	while (load_fills(load) ? atomic_load(&load->rest) > 0 : clock_steady_ns() < load->end_ns) {
+	while (load_fills(load) ? atomic_load(&load->rest) > 0
+	                        : worker->count == 0 || clock_steady_ns() < load->end_ns) {
 		uint64_t start_ns = clock_steady_ns();
 		load->run(load, worker->number);
 		uint64_t took_ns = clock_steady_ns() - start_ns;

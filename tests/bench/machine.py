@@ -4,17 +4,20 @@
 import contextlib
 import subprocess
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import events
 from figures import LONG_SECONDS
 from lib.cluster import Cluster
-from lib.harness import sh, until
+from lib.harness import Worker, sh, until
 from sides import Ours, fill
 
 WATCHED = ("nginx", "systemd", "cron.d")
 FOLDER_FILES = 100
+READER_PAUSE_SECONDS = 0.01
 GIT = "GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 git"
 
 
@@ -47,6 +50,19 @@ def watching(*folders):
         with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=output):
             until(lines, LONG_SECONDS, "the watches exist")
             yield lambda: lines() - 1
+
+
+@contextlib.contextmanager
+def reading(*files):
+    """A program for each file reads it again and again. They pause for a moment, or they would take the processors."""
+    def read(file):
+        Path(file).read_bytes()
+        time.sleep(READER_PAUSE_SECONDS)
+
+    with contextlib.ExitStack() as stack:
+        for file in files:
+            stack.callback(Worker(partial(read, file)).stop)
+        yield
 
 
 def make_project(folder, files):

@@ -20,7 +20,8 @@ from lib.runner import Group, run_groups
 
 STEPS = int(os.environ.get("TEST_STEPS", "24" if IS_EMULATED else "150"))
 SEED = int(os.environ.get("TEST_SEED", "1"))
-STEADY_WAIT_SECONDS = 6.25  # for a holder that does not answer, with the election timeout of a SteadyCluster
+# With the election timeout of a SteadyCluster: a lease, and the wait for a holder that does not answer.
+STEADY_LEASE_SECONDS, STEADY_WAIT_SECONDS = 1, 6.25
 
 # Locks the directories in the kernel again and again, with pauses in which their names are cached.
 WRITER = """
@@ -95,6 +96,17 @@ def stat_needs_no_request_on_any_node(cluster):
     _make(cluster[1], "deep/er/file")
     for node in cluster:
         _hold(node, "deep/er/file")
+
+
+def after_a_rest_one_round_trip_is_enough_for_a_path(cluster):
+    """The request for the root brings the leases of the directories below it, too."""
+    n1, reader, _ = cluster
+    _make(n1, "rest/a/b/file")
+    _hold(reader, "rest/a/b/file")
+    time.sleep(STEADY_LEASE_SECONDS * 1.2)
+    os.stat(reader.mount)
+    with _stopped(n1):
+        expect(os.path.exists(reader / "rest/a/b/file"), "stat does not need the leader")
 
 
 def a_save_ends_the_cached_attributes(cluster):
@@ -406,7 +418,8 @@ def with_leases_off_a_node_caches_nothing(cluster):
 
 
 if __name__ == "__main__":
-    run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node, a_save_ends_the_cached_attributes,
+    run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node,
+                     after_a_rest_one_round_trip_is_enough_for_a_path, a_save_ends_the_cached_attributes,
                      a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease,
                      a_walk_waits_until_a_removed_name_has_expired, a_rename_here_leaves_no_cached_name_behind,
                      a_listing_is_new_although_its_time_was_set_back,
