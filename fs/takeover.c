@@ -57,7 +57,9 @@ static const char *terms_differ(struct fs *fs, struct cursor *cursor)
 		return "another member left it";
 	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(fs->options.root_key)))
 		return "--root-key differs";
-	return cursor_u8(cursor) == fs->options.reads ? NULL : "--reads differs";
+	bool wants_local = fs_is_local(fs);
+	fs->options.reads = cursor_u8(cursor); /* the two linearizable modes differ only in flags, which have to stay */
+	return fs_is_local(fs) == wants_local ? NULL : "--reads differs";
 }
 
 /* ---- handing over ---- */
@@ -76,7 +78,7 @@ static void takeover_save(struct fs *fs, struct buffer *buffer)
 	replay_save(fs->replay, buffer);
 	last_lookups_save(&fs->last_lookups, buffer);
 	if (fs->options.reads == FS_READS_OPEN)
-		buffer_put_u32(buffer, 0); /* see walks_skip() */
+		buffer_put_u32(buffer, 0); /* see walks_load() */
 	stage_save_doubts(fs, buffer);
 }
 
@@ -145,12 +147,12 @@ static bool init_load(struct fs *fs, struct cursor *cursor)
 	return true;
 }
 
-/* Daemons that have the mode `open` leave a list of threads, which ends with 0. */
-static bool walks_skip(struct cursor *cursor)
+/* Daemons that have the mode `open` leave a list of the threads that have got ESTALE, which ends with 0. */
+static bool walks_load(struct fs *fs, struct cursor *cursor)
 {
 	enum { WALK_BYTES = 25 };
-	while (cursor_u32(cursor) != 0 && !cursor->bad)
-		cursor_bytes(cursor, WALK_BYTES);
+	for (int32_t thread; (thread = (int32_t)cursor_u32(cursor)) > 0; cursor_bytes(cursor, WALK_BYTES))
+		last_nodes_set(&fs->last_stale, thread, NODE_ID_ROOT);
 	return !cursor->bad;
 }
 
@@ -169,7 +171,7 @@ static const char *takeover_load(struct fs *fs, struct cursor *cursor, int64_t r
 	    handle_load_all(fs, cursor) == ERR_OK && lock_table_load(fs->locks, cursor) == ERR_OK &&
 	    history_load(fs->history, cursor) == ERR_OK && replay_load(fs->replay, cursor) == ERR_OK &&
 	    last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
-	    (fs->options.reads != FS_READS_OPEN || walks_skip(cursor)) && stage_load_doubts(fs, cursor) == ERR_OK;
+	    (fs->options.reads != FS_READS_OPEN || walks_load(fs, cursor)) && stage_load_doubts(fs, cursor) == ERR_OK;
 	nodes_unpin(fs, nodes, count);
 	if (!whole)
 		return "the saved state is damaged";

@@ -36,8 +36,9 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(REUSE_DIRECTORY_ATTRIBUTES, "reuse-directory-attributes", NULL, "false", FORMER, "No effect."),
     ROW(READ_LEASES, "read-leases", NULL, "true", MOUNT,
         "Answer linearizable reads from the kernel's caches, under leases from the leader.\n"
-        "Turn it off on a machine that can be stopped together with its clock for more than a second,\n"
-        "or if saves must never wait for this node. Reads are then much slower. See CLOCKS in etcfsd(8)."),
+        "It is on by default. Give --read-leases=false on a machine that can be stopped together with its\n"
+        "clock for more than a second, or if saves must never wait for this node. Reads are then much\n"
+        "slower. See CLOCKS in etcfsd(8)."),
     ROW(READ_TIMEOUT, "read-timeout", "TIME", "5s", MOUNT,
         "How long a read waits for a quorum before it fails with EIO."),
     ROW(WRITE_TIMEOUT, "write-timeout", "TIME", "10s", MOUNT,

@@ -8,11 +8,13 @@
  */
 #include "replica/loop/loop_private.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/memory.h"
 #include "base/proto.h"
 
@@ -226,6 +228,17 @@ static void reads_recall(struct loop *loop)
 	}
 }
 
+static void reads_log_late(struct loop *loop)
+{
+	for (struct grants_late late; (late = grants_next_late(loop->reads.grants)).member != 0;)
+		log_warn("read_lease_late",
+		         "member=%016" PRIx64 " waited_ms=%" PRIu64
+		         " consequence=\"saves of what it had read have waited, "
+		         "and it reads slowly for %" PRIu64 " s\" remedy=\"if this member often stalls, give it "
+		         "--read-leases=false\"",
+		         late.member, late.waited_ms, late.waited_ms * GRANTS_BAR / CLOCK_MS_PER_S);
+}
+
 void loop_review_read_leases(struct loop *loop)
 {
 	struct reads *reads = &loop->reads;
@@ -236,6 +249,7 @@ void loop_review_read_leases(struct loop *loop)
 	}
 	for (reads_recall(loop); reads->ended != grants_ended(reads->grants); reads_recall(loop)) {
 		reads->ended = grants_ended(reads->grants);
+		reads_log_late(loop);
 		reads_unpark(loop);
 		if (reads->transfer_to != 0)
 			loop_transfer(loop, reads->transfer_to);

@@ -17,6 +17,7 @@ struct holder {
 	bool is_recalled;
 	uint64_t recalled_ms, recall_at_ms; /* when the recall began, and when to send it next */
 	uint64_t barred_ms;                 /* it gets no lease before this time */
+	uint64_t waited_ms;                 /* for its last return, until grants_next_late() */
 };
 
 struct followed {
@@ -74,8 +75,10 @@ static void grants_release(struct grants *grants, struct holder *holder, uint64_
 			followed->until_ms[at] = 0;
 	}
 	uint64_t end_ms = now_ms < holder->until_ms ? now_ms : holder->until_ms;
-	if (holder->is_recalled && end_ms > holder->recalled_ms + grants->times.slow_ms)
-		holder->barred_ms = now_ms + (end_ms - holder->recalled_ms) * GRANTS_BAR;
+	if (holder->is_recalled && end_ms > holder->recalled_ms + grants->times.slow_ms) {
+		holder->waited_ms = end_ms - holder->recalled_ms;
+		holder->barred_ms = now_ms + holder->waited_ms * GRANTS_BAR;
+	}
 	grants->ended += holder->is_recalled;
 	holder->is_recalled = false;
 	holder->until_ms = 0;
@@ -271,6 +274,17 @@ uint64_t grants_next_recall(struct grants *grants, uint64_t now_ms)
 		}
 	}
 	return 0;
+}
+
+struct grants_late grants_next_late(struct grants *grants)
+{
+	for (struct holder *holder = grants->holders; holder < grants->holders + grants->holder_count; holder++) {
+		const struct grants_late late = {holder->member, holder->waited_ms};
+		holder->waited_ms = 0;
+		if (late.waited_ms > grants->times.pause_ms)
+			return late;
+	}
+	return (struct grants_late){0};
 }
 
 uint64_t grants_ended(const struct grants *grants)

@@ -59,6 +59,11 @@ bool grants_admit(struct grants *grants, struct kv_view *view, struct bytes comm
 bool grants_recall_all(struct grants *grants, uint64_t now_ms);
 /* Handles the time. Returns a member to which a recall must be sent now; 0: there is no further one. */
 uint64_t grants_next_recall(struct grants *grants, uint64_t now_ms);
+struct grants_late {
+	uint64_t member, waited_ms;
+};
+/* A member that has held up commands for longer than read_lease_times.pause_ms, once for each time; member 0: none. */
+struct grants_late grants_next_late(struct grants *grants);
 /* How many recalls have ended, by a return or by the time. */
 uint64_t grants_ended(const struct grants *grants);
 /* When to call grants_next_recall() again; UINT64_MAX: never. */

@@ -51,10 +51,11 @@ MOUNT_TESTS = \
 	tests/mount/files/test_other_keys.py \
 	tests/mount/files/test_permissions.py \
 	tests/mount/files/test_quota.py \
+	tests/mount/files/test_read_leases.py \
+	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/files/test_removed.py \
 	tests/mount/files/test_root_key.py \
 	tests/mount/files/test_semantics.py \
-	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_talk.py \
 	tests/mount/files/test_whole_files.py \
 	tests/mount/files/test_tools.py \

@@ -1,0 +1,84 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Reads while nodes of the second release, which know no read leases, are replaced in place."""
+
+import os
+import time
+
+from lib import former
+from lib.cluster import Cluster
+from lib.harness import BUILDDIR, Worker, errno_of, expect, load, save, until
+from lib.looks import Talk
+from lib.restarts import restart
+from lib.runner import Group, run_groups
+
+STEPS, UPGRADES, READERS = 24, 3, 3
+
+
+def _install(node, folder):
+    node.program = node.folder / "etcfsd"
+    node.program.unlink(missing_ok=True)
+    node.program.symlink_to(folder / "etcfsd")
+
+
+def _replace(node, folder):
+    _install(node, folder)
+    restart(node)
+    node.wait_ready()
+
+
+def _start_former(cluster):
+    for node in cluster:
+        _install(node, former.programs(former.SECOND))
+    cluster.start()
+
+
+def no_answer_is_old_under_old_and_new_leaders(cluster):
+    n1, n2, _ = cluster
+    _start_former(cluster)
+    with Talk(cluster.nodes, cluster.folder / "local", "talk", 1) as talk:
+        for upgraded, leader in ((n1, n2), (None, n1), (n2, n2), (cluster[3], n1)):
+            if upgraded:
+                _replace(upgraded, BUILDDIR)
+            if cluster.leader() is not leader:
+                n1.etcfs("leader", "move", leader.name)
+            for _ in range(STEPS):
+                talk.step()
+    for node in cluster:
+        until(lambda node=node: node.requests_for(os.stat, node / "talk/0/held", times=1000) < 0.1, 30,
+              f"the kernel of {node.name} answers stat by itself")
+
+
+def programs_do_not_notice_the_end_of_the_mode_open(cluster):
+    """The former daemon makes threads walk their path again, and the kernel does that only once."""
+    def swap():
+        save(writer / "next", "text")
+        os.rename(writer / "next", writer / "file")
+        time.sleep(0.005)
+
+    def read():
+        errors.add(errno_of(load, reader / "file"))
+        time.sleep(0.001)
+
+    writer, reader, _ = cluster
+    errors, reader.options["config_file"] = set(), reader.folder / "conf"
+    save(reader.folder / "conf", "reads = open\n")
+    _start_former(cluster)
+    save(writer / "held", "held")
+    swap()
+    with open(reader / "held", encoding="ascii") as held:
+        workers = [Worker(swap), *(Worker(read) for _ in range(READERS))]
+        for folder in [BUILDDIR, former.programs(former.SECOND)] * (UPGRADES - 1) + [BUILDDIR]:
+            _replace(reader, folder)
+        save(reader.folder / "conf", "")
+        restart(reader)
+        for worker in workers:
+            worker.stop()
+        expect(held.read() == "held", "the open file stays")
+    expect(errors == {0}, f"the readers got the errors {errors}")
+
+
+if __name__ == "__main__":
+    run_groups(Group(Cluster(3, starts=False), no_answer_is_old_under_old_and_new_leaders),
+               Group(Cluster(3, starts=False), programs_do_not_notice_the_end_of_the_mode_open),
+               prepare=lambda: former.programs(former.SECOND))
