@@ -82,8 +82,7 @@ void store_close(struct store *store)
 {
 	keeper_stop(&store->keeper);
 	reserve_give(store->directory);
-	if (database_has_room(store->batch.base->database, 0))
-		database_flush(store->batch.base->database);
+	database_flush(store->batch.base->database);
 	store_free(store);
 }
 

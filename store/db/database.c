@@ -182,6 +182,7 @@ static rocksdb_t *database_open_rocks(struct database *database, enum database_m
 static void database_free(struct database *database)
 {
 	pthread_mutex_destroy(&database->flushing);
+	pthread_mutex_destroy(&database->writing);
 	free(database->path);
 	free(database);
 }
@@ -193,6 +194,7 @@ enum err database_open(const char *path, enum database_mode mode, const struct d
 	database->path = memory_dup_string(path);
 	database->write_bytes = memory->write_bytes;
 	pthread_mutex_init(&database->flushing, NULL);
+	pthread_mutex_init(&database->writing, NULL);
 	atomic_init(&database->refs, 1);
 	char *error = NULL;
 	database->rocks = database_open_rocks(database, mode, memory, &error);
@@ -255,7 +257,7 @@ bool database_is_full(const struct database *database)
 
 /* Rows take less space in a table than in memory. RocksDB survives a compaction that fills the disk, but not a flush
  * beside it. */
-bool database_has_room(struct database *database, uint64_t more_bytes)
+static bool database_has_room(struct database *database, uint64_t more_bytes)
 {
 	if (database_sum(database, "rocksdb.num-running-compactions") +
 	        database_sum(database, "rocksdb.compaction-pending") !=
@@ -278,6 +280,26 @@ static bool database_is_overfull(struct database *database)
 {
 	return database_sum(database, "rocksdb.cur-size-all-mem-tables") >= database->write_bytes * MEMORY_RATIO_MAX &&
 	       (database->is_unfinished || database_has_room(database, 0));
+}
+
+/* True: the disk has room for a flush. Writers must not outgrow it before the flush has begun. With ample room they
+ * cannot, because they wait once memory is overfull. Otherwise they wait now. Call database_flush_end() in any case. */
+static bool database_flush_begin(struct database *database)
+{
+	pthread_mutex_lock(&database->flushing);
+	database->holds_writers =
+	    !database->is_unfinished && !database_has_room(database, database->write_bytes * MEMORY_RATIO_MAX * 2);
+	if (!database->holds_writers)
+		return true;
+	pthread_mutex_lock(&database->writing);
+	return database_has_room(database, 0);
+}
+
+static void database_flush_end(struct database *database)
+{
+	if (database->holds_writers)
+		pthread_mutex_unlock(&database->writing);
+	pthread_mutex_unlock(&database->flushing);
 }
 
 /* Measuring costs as much as a small write, so it is done only now and then. */
@@ -316,50 +338,50 @@ static void database_flush_now(struct database *database)
 	atomic_store(&database->full, false);
 }
 
-void database_flush(struct database *database)
+bool database_flush(struct database *database)
 {
-	pthread_mutex_lock(&database->flushing);
-	database_flush_now(database);
-	pthread_mutex_unlock(&database->flushing);
+	bool has_room = database_flush_begin(database);
+	if (has_room)
+		database_flush_now(database);
+	database_flush_end(database);
+	return has_room;
 }
 
 enum err database_write(struct database *database, rocksdb_writebatch_t *batch)
 {
 	size_t size = 0;
 	rocksdb_writebatch_data(batch, &size);
+	pthread_mutex_lock(&database->writing);
 	enum err err = database_write_now(database, batch);
+	pthread_mutex_unlock(&database->writing);
 	if (err != ERR_OK || !database_is_to_be_measured(database, size))
 		return err;
 	if (database_sum(database, "rocksdb.cur-size-active-mem-table") >= database->write_bytes)
 		atomic_store(&database->full, true);
 	if (!database_is_overfull(database))
 		return ERR_OK;
-	pthread_mutex_lock(&database->flushing);
-	if (database_is_overfull(database))
+	if (database_flush_begin(database) && database_is_overfull(database))
 		database_flush_now(database);
-	pthread_mutex_unlock(&database->flushing);
+	database_flush_end(database);
 	return ERR_OK;
 }
 
 enum err database_checkpoint(struct database *database, const char *directory)
 {
-	if (!database_has_room(database, 0)) {
-		log_error(
-		    "disk_full",
-		    "path=%s reason=\"a snapshot needs more\" remedy=\"free space on this disk: nothing is lost\"",
-		    database->path);
-		return ERR_NO_SPACE;
-	}
 	char *error = NULL;
 	rocksdb_checkpoint_t *checkpoint = rocksdb_checkpoint_object_create(database->rocks, &error);
 	if (error != NULL)
 		return database_err(database->path, error);
-	pthread_mutex_lock(&database->flushing);
-	enum err err = database_touch(database);
+	enum err err = database_flush_begin(database) ? database_touch(database) : ERR_NO_SPACE;
 	if (err == ERR_OK)
 		rocksdb_checkpoint_create(checkpoint, directory, 0, &error); /* flushes first */
-	pthread_mutex_unlock(&database->flushing);
+	database_flush_end(database);
 	rocksdb_checkpoint_object_destroy(checkpoint);
+	if (err == ERR_NO_SPACE)
+		log_error(
+		    "disk_full",
+		    "path=%s reason=\"a snapshot needs more\" remedy=\"free space on this disk: nothing is lost\"",
+		    database->path);
 	return err == ERR_OK ? database_err(directory, error) : err;
 }
 
@@ -406,17 +428,19 @@ struct database_tables database_tables(struct database *database, struct arena *
 	return tables;
 }
 
-/* It flushes first if the range has data in memory, so it needs the same care as any flush. */
-void database_rewrite(struct database *database, enum family family, struct bytes first, struct bytes last)
+/* It flushes first if the range has data in memory, so it needs the same care as any flush. RocksDB survives a rewrite
+ * that fails. */
+bool database_rewrite(struct database *database, enum family family, struct bytes first, struct bytes last)
 {
 	rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
 	rocksdb_compactoptions_set_bottommost_level_compaction(options, LAST_LEVEL_FORCED);
-	pthread_mutex_lock(&database->flushing);
-	if (database_touch(database) == ERR_OK)
+	bool has_room = database_flush_begin(database);
+	if (has_room && database_touch(database) == ERR_OK)
 		rocksdb_compact_range_cf_opt(database->rocks, database->families[family], options,
 		                             (const char *)first.data, first.size, (const char *)last.data, last.size);
-	pthread_mutex_unlock(&database->flushing);
+	database_flush_end(database);
 	rocksdb_compactoptions_destroy(options);
+	return has_room;
 }
 
 /* ---- reading ---- */

@@ -39,6 +39,8 @@ struct database {
 	_Atomic size_t unmeasured; /* bytes written since the memory was last measured */
 	_Atomic bool full;
 	pthread_mutex_t flushing; /* one flush or checkpoint at a time */
+	pthread_mutex_t writing;  /* taken after it, by a flush that has little room */
+	bool holds_writers;       /* that flush has both */
 	_Atomic unsigned refs;
 	_Atomic bool removed; /* delete the files with the last reference */
 	bool is_unfinished;   /* no store has it yet, so a failed write does not end the process */
@@ -59,14 +61,12 @@ void database_unref(struct database *database);
 enum err database_write(struct database *database, rocksdb_writebatch_t *batch) MUST_USE;
 /* Is a flush due? */
 bool database_is_full(const struct database *database);
-/* Has the disk room for a flush, and for `more_bytes`? A flush that fails ends the process, at each start again. One
- * that is left out loses nothing: the rows stay in memory, and their entries in the log. ON_ANY_THREAD */
-bool database_has_room(struct database *database, uint64_t more_bytes);
 /* The room for a flush, and then for rewriting one table. */
 uint64_t database_work_bytes(struct database *database);
 /* Flushes all families at one point in time, and returns when they are on disk, or when database_write() would return
- * ERR_CORRUPT. ON_ANY_THREAD */
-void database_flush(struct database *database);
+ * ERR_CORRUPT. False: the disk has no room for it. A flush that fails would end the process. One that is left out loses
+ * nothing: the rows stay in memory, and their entries in the log. ON_ANY_THREAD */
+bool database_flush(struct database *database);
 /* Copies the database by hard links into a directory that does not exist yet. The copy has the state of some moment
  * during the call. ERR_NO_SPACE: logged. ON_ANY_THREAD */
 enum err database_checkpoint(struct database *database, const char *directory) MUST_USE;
@@ -86,8 +86,8 @@ struct database_tables {
 };
 struct database_tables database_tables(struct database *database, struct arena *arena);
 /* Writes the tables with keys from `first` to `last` again, without the rows that no view can read. RocksDB reports no
- * failure. ON_ANY_THREAD */
-void database_rewrite(struct database *database, enum family family, struct bytes first, struct bytes last);
+ * failure. False: as for database_flush(). ON_ANY_THREAD */
+bool database_rewrite(struct database *database, enum family family, struct bytes first, struct bytes last);
 
 /* The value is in the arena. ERR_NOT_FOUND; ERR_CORRUPT, ERR_IO: logged. */
 enum err database_get(struct database *database, const rocksdb_readoptions_t *reads, enum family family,

@@ -53,9 +53,8 @@ static enum err erase_list(struct erase *erase)
 {
 	if (database_oldest_read(erase->database) < erase->sequence)
 		return ERR_OK;
-	if (!database_has_room(erase->database, 0))
+	if (!database_flush(erase->database))
 		return ERR_NO_SPACE;
-	database_flush(erase->database);
 	arena_reset(&erase->arena);
 	erase->tables = database_tables(erase->database, &erase->arena);
 	erase->at = 0;
@@ -72,10 +71,10 @@ static enum err erase_rewrite(struct erase *erase)
 		return ERR_OK;
 	}
 	const struct database_table *table = &erase->tables.list[erase->at];
-	if (!database_has_room(erase->database, 0)) /* for its flush: RocksDB survives a rewrite that fails */
-		return ERR_NO_SPACE;
 	bool is_first = erase->at == 0 || table[-1].family != table->family;
-	database_rewrite(erase->database, table->family, is_first ? BYTES_NONE : table[-1].last_key, table->last_key);
+	struct bytes first = is_first ? BYTES_NONE : table[-1].last_key;
+	if (!database_rewrite(erase->database, table->family, first, table->last_key))
+		return ERR_NO_SPACE;
 	erase->at++;
 	return ERR_OK;
 }

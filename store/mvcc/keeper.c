@@ -69,7 +69,7 @@ static uint64_t keeper_work(struct keeper *keeper, bool flush, bool *sweep)
 	struct kv_view *view = kv_view_open(keeper->kv);
 	uint64_t rest_ns = LOOK_MS * CLOCK_NS_PER_MS;
 	bool dirty = atomic_load(&keeper->flushed) < view->state.index;
-	if (((flush && dirty) || database_is_full(view->database)) && database_has_room(view->database, 0))
+	if ((flush && dirty) || database_is_full(view->database))
 		database_flush(view->database);
 	if (*sweep)
 		rest_ns = keeper_sweep_step(keeper, view, sweep);

@@ -123,3 +123,4 @@ tests_sim_engine_crash_SOURCES = tests/unit/store/test_crash.c $(ENGINE_SOURCES)
 tests_sim_engine_crash_LDADD = $(ENGINE_TEST_LIBS)
 tests_sim_engine_database_SOURCES = tests/unit/store/db/test_database.c $(ENGINE_SOURCES)
 tests_sim_engine_database_LDADD = $(ENGINE_TEST_LIBS)
+tests_sim_engine_database_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room

@@ -3,8 +3,10 @@
  * leaves out column families like RocksDB. */
 #include "store/db/database.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/file.h"
 #include "tests/sim/stack_engine.h"
@@ -19,7 +21,16 @@ static struct {
 	struct database_memory memory;
 	struct database *database;
 	struct arena arena;
+	uint64_t room_bytes;
+	pthread_t writer;
 } world;
+
+uint64_t __wrap_file_room(const char *directory);
+uint64_t __wrap_file_room(const char *directory)
+{
+	(void)directory;
+	return world.room_bytes;
+}
 
 static void write_rows(enum family family, struct bytes value, const char *state)
 {
@@ -122,6 +133,40 @@ static void what_is_in_memory_is_bounded(void **state)
 	assert_true(bytes_equal(row, B("2")));
 }
 
+static void *write_much(void *argument)
+{
+	write_rows(FAMILY_HEAD, bytes_of(arena_zero(&world.arena, 1, MUCH_BYTES), MUCH_BYTES), "2");
+	return argument;
+}
+
+static void let_a_writer_try(enum engine_moment moment)
+{
+	if (moment != ENGINE_BEFORE_CHOICE)
+		return;
+	assert_int_equal(pthread_create(&world.writer, NULL, write_much, NULL), 0);
+	struct timespec until;
+	clock_gettime(CLOCK_REALTIME, &until);
+	until.tv_sec++;
+	assert_int_equal(pthread_timedjoin_np(world.writer, NULL, &until), ETIMEDOUT);
+}
+
+static void a_flush_takes_no_more_than_the_disk_has_room_for(void **state)
+{
+	(void)state;
+	write_rows(FAMILY_HEAD, B("new"), "1");
+	world.room_bytes = MUCH_BYTES - 1;
+	engine_meet = let_a_writer_try;
+	assert_true(database_flush(world.database));
+	assert_int_equal(pthread_join(world.writer, NULL), 0);
+	assert_false(database_flush(world.database));
+	assert_false(database_rewrite(world.database, FAMILY_HEAD, BYTES_NONE, B("row")));
+	assert_int_equal(database_checkpoint(world.database, world.copy), ERR_NO_SPACE);
+	lose_memory();
+	struct bytes row;
+	assert_true(has_row(world.database, FAMILY_META, "state", &row));
+	assert_true(bytes_equal(row, B("1")));
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -130,6 +175,7 @@ static int setup(void **state)
 	snprintf(world.path, sizeof world.path, "%s/db-1", world.directory);
 	snprintf(world.copy, sizeof world.copy, "%s/copy", world.directory);
 	arena_init(&world.arena);
+	world.room_bytes = UINT64_MAX;
 	database_memory_init(&world.memory, 0);
 	assert_int_equal(database_open(world.path, DATABASE_CREATE, &world.memory, &world.database), ERR_OK);
 	return 0;
@@ -153,6 +199,7 @@ int main(void)
 	    TEST(a_save_while_a_checkpoint_begins_is_copied_whole_or_not_at_all),
 	    TEST(nothing_flushes_of_itself_in_between),
 	    TEST(what_is_in_memory_is_bounded),
+	    TEST(a_flush_takes_no_more_than_the_disk_has_room_for),
 	};
 	return UNIT_RUN(tests);
 }
