@@ -85,7 +85,7 @@ enum err replica_propose(struct replica *replica, const struct kv_command *comma
                          replica_proposed done, void *argument)
 {
 	enum err err = replica_add_proposal(replica, command, deadline_ns, done, argument);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !pending_is_awaited(replica->pending))
 		crew_want(replica->crew, CREW_RAFT);
 	return err;
 }

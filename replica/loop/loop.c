@@ -560,6 +560,8 @@ uint64_t loop_finish(struct loop *loop)
 		wake_ns = loop->review_at_ns;
 	if (loop->pause_until_ns > loop->now_ns && loop->pause_until_ns < wake_ns)
 		wake_ns = loop->pause_until_ns;
+	if (loop->gathers_until_ns != 0 && loop->gathers_until_ns < wake_ns)
+		wake_ns = loop->gathers_until_ns;
 	return wake_ns;
 }
 

@@ -105,7 +105,8 @@ static void loop_forward(struct loop *loop, uint64_t leader, const struct pendin
 bool loop_propose_some(struct loop *loop)
 {
 	uint64_t leader = atomic_load(&loop->shown->leader);
-	if (leader == 0 || loop->now_ns < loop->pause_until_ns)
+	loop->gathers_until_ns = pending_gathers_until(loop->pending, loop->now_ns);
+	if (leader == 0 || loop->now_ns < loop->pause_until_ns || loop->gathers_until_ns != 0)
 		return false;
 	size_t count = pending_take(loop->pending, loop->now_ns, loop->tries);
 	for (size_t i = 0; i < count; i++) {

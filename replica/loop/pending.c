@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/bug.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/limits.h"
 #include "base/map.h"
 #include "base/memory.h"
@@ -41,8 +42,10 @@ struct pending {
 	struct proposal_list queue;    /* those in PROPOSAL_QUEUED */
 	uint64_t last_sequence, session;
 	bool session_asked, stopped;
-	size_t size_bytes;
-	uint64_t failed; /* given up at their deadlines */
+	size_t size_bytes, queued_count;
+	uint64_t taken, taken_ns; /* the sequence that was taken last, and when */
+	bool is_awaited;          /* the raft role comes back for the queue by itself */
+	uint64_t failed;          /* given up at their deadlines */
 };
 
 struct pending *pending_new(uint64_t member)
@@ -77,13 +80,21 @@ static void pending_enqueue(struct pending *pending, struct proposal *proposal)
 	check(proposal->state != PROPOSAL_QUEUED);
 	proposal->state = PROPOSAL_QUEUED;
 	TAILQ_INSERT_TAIL(&pending->queue, proposal, in_queue);
+	pending->queued_count++;
+}
+
+/* The mutex is held. */
+static void pending_dequeue(struct pending *pending, struct proposal *proposal)
+{
+	TAILQ_REMOVE(&pending->queue, proposal, in_queue);
+	pending->queued_count--;
 }
 
 /* The mutex is held. After that only the caller uses the proposal. */
 static void pending_remove(struct pending *pending, struct proposal *proposal)
 {
 	if (proposal->state == PROPOSAL_QUEUED)
-		TAILQ_REMOVE(&pending->queue, proposal, in_queue);
+		pending_dequeue(pending, proposal);
 	TAILQ_REMOVE(&pending->in_order, proposal, in_order);
 	map_remove(&pending->by_sequence, proposal->sequence);
 	pending->size_bytes -= blob_bytes(proposal->command).size;
@@ -246,6 +257,31 @@ static struct blob *command_in_session(const struct blob *command, uint64_t sess
 
 /* ---- tries ---- */
 
+/* The mutex is held. */
+static bool pending_batch_is_small(const struct pending *pending)
+{
+	size_t under_way = pending->by_sequence.count - pending->queued_count;
+	return pending->queued_count != 0 && pending->queued_count < under_way && pending->taken != 0 &&
+	       map_find(&pending->by_sequence, pending->taken) != NULL;
+}
+
+uint64_t pending_gathers_until(struct pending *pending, uint64_t now_ns)
+{
+	pthread_mutex_lock(&pending->mutex);
+	uint64_t until_ns = pending->taken_ns + PENDING_GATHER_MS * CLOCK_NS_PER_MS;
+	bool gathers = pending->is_awaited = now_ns < until_ns && pending_batch_is_small(pending);
+	pthread_mutex_unlock(&pending->mutex);
+	return gathers ? until_ns : 0;
+}
+
+bool pending_is_awaited(struct pending *pending)
+{
+	pthread_mutex_lock(&pending->mutex);
+	bool is_awaited = pending->is_awaited && pending_batch_is_small(pending);
+	pthread_mutex_unlock(&pending->mutex);
+	return is_awaited;
+}
+
 /* The first proposal that can be tried now. The caller rebinds it if it has an old session. The mutex is held. */
 static struct proposal *pending_next(struct pending *pending)
 {
@@ -256,7 +292,7 @@ static struct proposal *pending_next(struct pending *pending)
 			break;
 	}
 	if (proposal != NULL)
-		TAILQ_REMOVE(&pending->queue, proposal, in_queue);
+		pending_dequeue(pending, proposal);
 	return proposal;
 }
 
@@ -286,7 +322,8 @@ size_t pending_take(struct pending *pending, uint64_t now_ns, struct pending_try
 			pending_rebind(pending, proposal);
 		proposal->state = PROPOSAL_TRIED;
 		proposal->tries++;
-		proposal->tried_at_ns = now_ns;
+		proposal->tried_at_ns = pending->taken_ns = now_ns;
+		pending->taken = proposal->sequence;
 		proposal->accepted = false;
 		tries[count++] = (struct pending_try){proposal_attempt(proposal), blob_ref(proposal->command)};
 		size_bytes += blob_bytes(proposal->command).size;

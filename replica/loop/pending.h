@@ -22,8 +22,9 @@
 #include "store/kv.h"
 
 enum {
-	PENDING_COUNT_MAX = 8192,        /* the state machine remembers more outcomes per session */
-	PENDING_BYTES_MAX = 512 << 20,   /* of commands; room for a few values of the maximum size */
+	PENDING_COUNT_MAX = 8192,      /* the state machine remembers more outcomes per session */
+	PENDING_BYTES_MAX = 512 << 20, /* of commands; room for a few values of the maximum size */
+	PENDING_GATHER_MS = 5,
 	PENDING_TAKE_MAX = 512,          /* proposals handed on at once */
 	PENDING_TAKE_BYTES_MAX = 1 << 20 /* one proposal always fits */
 };
@@ -52,6 +53,12 @@ struct pending_try {
 	uint64_t attempt;
 	struct blob *command; /* the caller gets a reference */
 };
+/* A batch costs each member a sync and some messages, whatever its size. So the queue waits while it is shorter than
+ * the proposals under way: until the last of them is answered, or PENDING_GATHER_MS after it was taken. One or two
+ * writers never wait. Returns that time, at which the caller must ask again; 0: the queue does not wait. */
+uint64_t pending_gathers_until(struct pending *pending, uint64_t now_ns);
+/* True: the queue still waits, so a new proposal need not wake the raft role. ON_ANY_THREAD */
+bool pending_is_awaited(struct pending *pending);
 /* Queued proposals that can be tried now, in order. */
 size_t pending_take(struct pending *pending, uint64_t now_ns, struct pending_try tries[PENDING_TAKE_MAX]);
 void pending_accepted(struct pending *pending, uint64_t attempt, uint64_t index, uint64_t term);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "tests/unit/unit.h"
 
@@ -289,6 +290,34 @@ static void a_snapshot_answers_what_it_skipped(void **state)
 	pending_free(pending);
 }
 
+static void many_writers_are_gathered_and_one_or_two_never_wait(void **state)
+{
+	const uint64_t until_ns = 1 + PENDING_GATHER_MS * CLOCK_NS_PER_MS;
+	struct pending *pending = pending_with_session();
+	struct answer answers[5];
+	for (int i = 0; i < 2; i++) {
+		add(pending, &answers[i], UINT64_MAX);
+		assert_int_equal(pending_gathers_until(pending, 1), 0);
+		assert_int_equal(take(pending, 1), 1);
+	}
+	add(pending, &answers[2], UINT64_MAX);
+	assert_false(pending_is_awaited(pending)); /* the raft role has not seen the queue yet */
+	assert_int_equal(pending_gathers_until(pending, 1), until_ns);
+	assert_true(pending_is_awaited(pending));
+	assert_int_equal(pending_gathers_until(pending, until_ns), 0);
+	assert_int_equal(pending_gathers_until(pending, 1), until_ns);
+	add(pending, &answers[3], UINT64_MAX);
+	assert_false(pending_is_awaited(pending)); /* as many wait as are under way */
+	assert_int_equal(pending_gathers_until(pending, 1), 0);
+	assert_int_equal(take(pending, 1), 2);
+	add(pending, &answers[4], UINT64_MAX);
+	assert_int_equal(pending_gathers_until(pending, 1), until_ns);
+	pending_finish(pending, 4, result_new(ERR_OK));
+	assert_int_equal(pending_gathers_until(pending, 1), 0); /* the others may be held up by a read lease */
+	pending_stop(pending);
+	pending_free(pending);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -303,6 +332,7 @@ int main(void)
 	    cmocka_unit_test(a_stale_session_is_replaced_and_the_proposal_made_again),
 	    cmocka_unit_test(their_number_is_bounded_and_done_below_follows),
 	    cmocka_unit_test(a_snapshot_answers_what_it_skipped),
+	    cmocka_unit_test(many_writers_are_gathered_and_one_or_two_never_wait),
 	};
 	return UNIT_RUN(tests);
 }
