@@ -178,7 +178,7 @@ double cache_name_s(struct call *call)
 }
 
 /* While the answer with a name is under way, its thread must find no attributes. Then it asks for them, which shows
- * that it has taken the name. */
+ * that it has taken the name. lookup_may_be_misnamed() must see the threads that pass before a replayed rename. */
 static bool cache_may_keep_attr(struct call *call)
 {
 	struct fs *fs = call->fs;
@@ -186,6 +186,7 @@ static bool cache_may_keep_attr(struct call *call)
 	const struct node_look look = node_look(fs->nodes, node, NULL);
 	return cache_may_keep(call, node, &look) &&
 	       atomic_load(&node_cached(node)->permissions) == call->cover.permissions &&
+	       (fs->init.has_stable_names || !replay_is_pending(fs->replay, look.id, NULL)) &&
 	       !cached_names_are_under_way(fs->names, look.id, clock_steady_ms());
 }
 
@@ -341,16 +342,15 @@ void cache_look_again(struct call *call)
 
 bool cache_holds(struct call *call, struct kv_view *view)
 {
-	uint64_t directory = node_id(call->nodes[0]);
 	if (!fs_has_leases(call->fs) || call->is_own)
 		return false;
+	call->held.directory = node_id(call->nodes[0]);
 	if (call->fresh) {
 		cache_judge_doubted(call, view);
 		cache_refresh_permissions(call);
 	} else { /* the root answers without a quorum, but its names must not */
-		cached_names_expire_in(call->fs->names, directory);
+		cached_names_expire_in(call->fs->names, call->held.directory);
 	}
-	call->held.directory = directory;
 	/* A helper that is just starting may need files of the mount. */
 	return cache_names_expire(call) && !own_thread(call->thread) && !HAS_BUG(DIRECTORY_NOT_HELD) &&
 	       cache_hold(call, cache_names_expire, cache_look_again);

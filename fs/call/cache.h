@@ -41,9 +41,8 @@ struct object;
 enum {
 	/* A file that was opened in this time gets attributes as an open one does: it is likely to be opened again. */
 	CACHE_OPENED_MS = 1000,
-	/* A request that has waited so long in the directory where the helper is stuck gets ESTALE. Its caller may hold the
-	 * lock that the helper waits for. It releases the lock then, and the kernel repeats the system call. Other
-	 * requests wait for the read timeout. */
+	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
+	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
 	CACHE_HELD_MS = 1500,
 };
 

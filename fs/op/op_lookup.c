@@ -14,7 +14,7 @@
 #define STATFS_QUOTA_DEFAULT (UINT64_C(2) << 30)
 
 enum {
-	LOOKUP_MOVED_MS = 100, /* a request is read within this time, and a changed directory has no lease in it */
+	LOOKUP_MOVED_MS = 100, /* a request is read within this time */
 	STATFS_BLOCK_BYTES = 4096,
 	STATFS_NAMES_FREE = 1 << 20, /* there is no limit for names, only the quota of bytes */
 };

@@ -125,7 +125,7 @@ void replay_park(struct replay *replay, fuse_ino_t directory);
 void replay_unpark(struct replay *replay, fuse_ino_t directory);
 
 /* True if a step for this name is queued or runs: answer other requests with entry_timeout 0, and do not let the kernel
- * cache that the name does not exist. */
+ * cache that the name does not exist. NULL: for any name in the directory. */
 bool replay_is_pending(struct replay *replay, fuse_ino_t parent, const char *name);
 /* The same for the name of a directory, and for those of all directories above it. A step that creates or moves one of
  * them makes the kernel drop that name, and with it every mount at or below it (d_invalidate() in Linux). */

@@ -92,7 +92,9 @@ static bool place_equals(const struct step_place *left, const struct step_place 
 
 bool step_queue_is_pending(const struct step_queue *queue, uint64_t directory, const char *name)
 {
-	return map_find(&queue->names, name_hash(directory, name)) != NULL;
+	const struct step_lane *lane = map_find(&queue->lanes, directory);
+	return lane != NULL &&
+	       (name != NULL ? map_find(&queue->names, name_hash(directory, name)) != NULL : lane->steps != 0);
 }
 
 static void place_enter(struct step_queue *queue, struct step *step, struct step_place *place)

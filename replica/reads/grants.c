@@ -24,9 +24,11 @@ struct followed {
 	struct bytes directory;
 	uint64_t index;    /* no later entry changes it */
 	uint64_t quiet_ms; /* it gets no lease before this time */
+	uint64_t often_ms; /* a change before this time shows that it is written often */
 	uint64_t asked_ms;
-	uint64_t command;   /* the number of the last command that reached it */
-	uint64_t *until_ms; /* of the leases, by the position of the holder */
+	struct followed *next_reached; /* by the same command */
+	uint64_t command;              /* the number of the last command that reached it */
+	uint64_t *until_ms;            /* of the leases, by the position of the holder */
 	size_t holder_count;
 };
 
@@ -189,6 +191,7 @@ struct admission {
 	struct grants *grants;
 	struct kv_view *view;
 	uint64_t index, now_ms;
+	struct followed *reached;
 	bool waits;
 };
 
@@ -199,7 +202,8 @@ static void admission_test(struct admission *admission, struct kv_range range, s
 	    !footprints_reach(grants->footprints, admission->view, range, followed->directory))
 		return;
 	followed->command = grants->commands;
-	followed->quiet_ms = admission->now_ms + grants->times.pause_ms;
+	followed->next_reached = admission->reached;
+	admission->reached = followed;
 	if (admission->index > followed->index)
 		followed->index = admission->index;
 	for (size_t i = 0; i < followed->holder_count; i++) {
@@ -228,6 +232,14 @@ static void admission_range(struct admission *admission, struct kv_range range)
 	}
 }
 
+/* After a single change the directory gets leases again at once: that is when programs read it. */
+static void followed_pause(struct followed *followed, uint64_t now_ms, uint64_t pause_ms, bool waits)
+{
+	followed->quiet_ms = waits || now_ms < followed->often_ms ? now_ms + pause_ms : 0;
+	if (!waits)
+		followed->often_ms = now_ms + pause_ms;
+}
+
 bool grants_admit(struct grants *grants, struct kv_view *view, struct bytes command, uint64_t index, uint64_t now_ms)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -236,6 +248,8 @@ bool grants_admit(struct grants *grants, struct kv_view *view, struct bytes comm
 	grants->commands++;
 	for (size_t i = 0; i < footprint.count; i++)
 		admission_range(&admission, footprint.ranges[i]);
+	for (struct followed *followed = admission.reached; followed != NULL; followed = followed->next_reached)
+		followed_pause(followed, now_ms, grants->times.pause_ms, admission.waits);
 	if (admission.waits)
 		footprints_take_back(grants->footprints);
 	return !admission.waits;

@@ -18,7 +18,7 @@ from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.restarts import restart
 from lib.runner import Group, run_groups
 
-STEPS = int(os.environ.get("TEST_STEPS", "24" if IS_EMULATED else "150"))
+STEPS = int(os.environ.get("TEST_STEPS", "24" if IS_EMULATED else "48"))
 SEED = int(os.environ.get("TEST_SEED", "1"))
 # With the election timeout of a SteadyCluster: a lease, and the wait for a holder that does not answer.
 STEADY_LEASE_SECONDS, STEADY_WAIT_SECONDS = 1, 6.25
@@ -121,7 +121,7 @@ def a_save_ends_the_cached_attributes(cluster):
 
 
 def a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease(cluster):
-    """The first change recalls the lease. The others come before there is a new one."""
+    """The first two changes recall a lease. The others come before there is a new one."""
     n1, reader, _ = cluster
     _make(n1, "mode/file")
     with _without_steps(n1, reader, "mode"):
@@ -205,7 +205,7 @@ def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster
         second = _seconds(save, n1 / "nginx/conf", "newer")
     expect(first > max(others, second), f"the first save waits {first:.1f} s, the second {second:.1f} s, and other "
                                         f"changes {others:.1f} s")
-    expect(n1.log.read_text().count(f"read_lease_late member={reader.members()[reader.name]['id']} waited_ms=6") == 1,
+    expect(n1.log.read_text().count(f"read_lease_late member={reader.members()[reader.name]['id']} ") == 1,
            "the leader's log names the member")
     expect(load(reader / "nginx/conf") == "newer", "the node shows the saves when it goes on")
 

@@ -134,7 +134,10 @@ static void a_running_step_does_not_absorb_an_equal_one(void **state)
 	step_queue_done(&queue, running);
 	step_drop(running);
 	assert_true(step_queue_is_pending(&queue, DIR_A, "one"));
+	assert_true(step_queue_is_pending(&queue, DIR_A, NULL));
 	take(&queue, DIR_A, "one");
+	step_queue_park(&queue, DIR_A);
+	assert_false(step_queue_is_pending(&queue, DIR_A, NULL));
 	assert_false(step_queue_is_pending(&queue, DIR_A, "one"));
 	step_queue_fini(&queue);
 }

@@ -135,13 +135,26 @@ static void a_directory_that_is_written_often_gets_no_lease(void **state)
 {
 	assert_int_equal(ask(2, "/registry/"), 10);
 	give_back(2, NONCE, asks);
-	for (int i = 0; i < 5; i++) {
+	assert_true(admits("/registry/b"));
+	for (int i = 0; i < 4; i++) {
 		assert_true(admits("/registry/b"));
 		now_ms += PAUSE_MS - 1;
 		assert_int_equal(ask(2, "/registry/"), REFUSED);
 	}
 	now_ms++;
 	assert_int_equal(ask(2, "/registry/"), 15);
+}
+
+static void after_a_single_change_there_are_leases_again_at_once(void **state)
+{
+	for (uint64_t index = 10; index < 13; index++, now_ms += PAUSE_MS) {
+		assert_int_equal(ask(2, "/nginx/"), index);
+		assert_false(admits("/nginx/conf"));
+		assert_int_equal(ask(3, "/nginx/"), REFUSED);
+		give_back(2, NONCE, asks);
+		assert_true(admits("/nginx/conf"));
+		assert_int_equal(ask(2, "/nginx/"), index + 1);
+	}
 }
 
 static void the_index_of_a_lease_is_that_of_the_last_change_in_this_term(void **state)
@@ -225,6 +238,7 @@ int main(void)
 	    TEST(a_holder_that_does_not_answer_is_waited_for_once),
 	    TEST(a_slow_holder_gets_no_lease_for_a_while_even_after_a_restart),
 	    TEST(a_directory_that_is_written_often_gets_no_lease),
+	    TEST(after_a_single_change_there_are_leases_again_at_once),
 	    TEST(the_index_of_a_lease_is_that_of_the_last_change_in_this_term),
 	    TEST(only_the_start_that_got_a_lease_can_return_it),
 	    TEST(late_messages_change_nothing),
