@@ -11,6 +11,7 @@ import statistics
 import time
 import urllib.request
 from functools import partial
+from types import SimpleNamespace
 
 import events
 import gluster
@@ -131,12 +132,13 @@ def beside_readers(options):
     with in_use() as cluster:
         ours, numbers = Ours(cluster), itertools.count(1)
         file, leader = "nginx/w0", cluster.leader()
+        side = SimpleNamespace(addresses=ours.addresses().copy)  # a stopped node cannot say who leads
         save(leader / file, "text")
 
         def puts():
             expiring = Worker(lambda: _put_with_lease(leader, next(numbers)))
             try:
-                return measured("put", LEADER, (WRITERS[2], 1), ours, 3 * TURN_SECONDS)
+                return measured("put", LEADER, (WRITERS[2], 1), side, 3 * TURN_SECONDS)
             finally:
                 expiring.stop()
 

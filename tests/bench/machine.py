@@ -33,6 +33,7 @@ def in_use(count=3, program=None, **options):
         sh(f"mkdir saves {' '.join(WATCHED)}", cwd=cluster[1].mount)
         with ThreadPoolExecutor() as pool:
             list(pool.map(lambda node: sh("find . -size +1M", cwd=node.mount, seconds=LONG_SECONDS), cluster))
+        fill(Ours(cluster))  # the first change of a file whose attributes were cached is always repeated
         for node in cluster:
             for name in WATCHED:
                 stack.enter_context(watching(node / name))
