@@ -9,8 +9,8 @@ from lib.harness import Failure, expect
 from lib.runner import Group, run_groups
 
 FAULTS = (
-    ("cached-without-lease", leases.a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease, "the mode"),
-    ("cached-after-recall", leases.a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease, "mode 750"),
+    ("cached-without-lease", leases.a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease, "the time"),
+    ("cached-after-recall", leases.a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease, "time 0"),
     ("attributes-kept", leases.a_save_ends_the_cached_attributes, "the new size"),
     ("names-not-doubted", leases.a_walk_waits_until_a_removed_name_has_expired, "the old name"),
     ("directory-not-held", leases.a_walk_waits_until_a_removed_name_has_expired, "the old name"),

@@ -12,7 +12,7 @@ import threading
 import time
 
 from lib import etcdctl
-from lib.cluster import Cluster, SteadyCluster
+from lib.cluster import Cluster, FaultyCluster, SteadyCluster
 from lib.harness import IS_EMULATED, errno_of, expect, load, save, sh, until
 from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.restarts import restart
@@ -86,9 +86,10 @@ def _late_expirer(node, seconds):
 @contextlib.contextmanager
 def _without_steps(writer, reader, folder):
     """The replay expires the name of each step before it calls its helper. So it is made to wait at an earlier step."""
-    os.stat(reader / folder)
+    os.mkdir(writer / f"{folder}-steps")
+    os.stat(reader / f"{folder}-steps")
     with reader.without_replay():
-        os.mkdir(writer / folder / "first")
+        os.mkdir(writer / f"{folder}-steps/first")
         yield
 
 
@@ -125,6 +126,10 @@ def a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease(cluste
     n1, reader, _ = cluster
     _make(n1, "mode/file")
     with _without_steps(n1, reader, "mode"):
+        _hold(reader, "mode/file")
+        for seconds in range(4):  # unlike a new mode, this leaves the name in the kernel
+            os.utime(n1 / "mode", (seconds, seconds))
+            expect(os.stat(reader / "mode").st_mtime == seconds, f"stat shows the time {seconds}")
         _hold(reader, "mode/file")
         for mode in (0o750, 0o751, 0o752, 0o753):
             os.chmod(n1 / "mode", mode)
@@ -412,6 +417,17 @@ def a_node_stops_cleanly_while_its_root_waits_for_a_quorum(cluster):
     reader.ensure_running()
 
 
+def an_old_kernel_caches_no_directory_in_which_a_rename_waits(cluster):
+    n1, reader, _ = cluster
+    _make(n1, "late/file")
+    _hold(reader, "late/file")
+    with reader.without_replay():
+        os.rename(n1 / "late/file", n1 / "late/moved")
+        time.sleep(STEADY_LEASE_SECONDS)  # the pause after the changes ends
+        expect(not any(_is_cached(reader, "late") for _ in range(3)), "the kernel asks for each stat")
+    _hold(reader, "late")
+
+
 def with_leases_off_a_node_caches_nothing(cluster):
     node = cluster[1]
     _make(node, "off/file")
@@ -439,4 +455,5 @@ if __name__ == "__main__":
                      a_node_stops_cleanly_while_its_root_waits_for_a_quorum),
                # A node that was stopped gets no lease for a while.
                Group(Cluster(3), no_answer_is_old_after_a_node_was_stopped),
+               Group(FaultyCluster(old_kernel=True), an_old_kernel_caches_no_directory_in_which_a_rename_waits),
                Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"])
