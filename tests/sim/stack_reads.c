@@ -9,6 +9,7 @@
 #include "tests/sim/stack_counters.h"
 #include "tests/sim/stack_history.h"
 #include "tests/sim/stack_machine.h"
+#include "tests/sim/stack_network.h"
 #include "tests/support/outline.h"
 
 enum {
@@ -21,6 +22,11 @@ enum {
 	READS_STOP_PPM = 30000,
 	READS_TRANSFER_SEEDS_PPM = 300000,
 	READS_TRANSFER_PPM = 10000,
+	READS_CUT_SEEDS_PPM = 300000,
+	READS_CUT_PPM = 50000,
+	READS_CUT_IN_US = 10 * WORLD_MS,      /* a round trip in calm weather */
+	READS_CUT_PAUSE_US = 1500 * WORLD_MS, /* the leader stops waiting for the node */
+	READS_CUT_US = 2 * WORLD_S,
 	READS_CALLS_US = 100 * WORLD_MS,   /* after such a transfer */
 	READS_STOP_APART_US = 2 * WORLD_S, /* no lease lasts from one stop of a node to the next */
 };
@@ -42,8 +48,8 @@ struct reader {
 static struct {
 	struct reader readers[WORLD_NODES_MAX + 1];
 	uint64_t wanted; /* the directories that are read in this run, as bits */
-	uint64_t calls_until_us;
-	bool stops_clocks, transfers, calm;
+	uint64_t calls_until_us, cut_until_us;
+	bool stops_clocks, transfers, cuts, calm;
 } reads;
 
 static void reads_recalled(void *argument)
@@ -116,6 +122,8 @@ static void reads_fill(unsigned node, size_t at)
 	else if (replica_barrier(replica, clock_steady_ns() + READS_BARRIER_MS * CLOCK_NS_PER_MS, reads_ready, NULL,
 	                         &pending) != ERR_OK)
 		world_say(node, "a barrier is refused");
+	else if (reads.cuts && world_chance(READS_CUT_PPM))
+		world_plan(WORLD_READS, 0, world_below(READS_CUT_IN_US), node, NULL);
 	kv_view_close(view);
 }
 
@@ -154,23 +162,41 @@ static void reads_stop(unsigned node)
 static void reads_transfer(void)
 {
 	unsigned leader = checker_leader();
-	if (leader == 0 || !machine_is_up(leader))
+	if (leader == 0 || !machine_is_up(leader) || !world_chance(READS_TRANSFER_PPM))
 		return;
-	if (world_now_us() < reads.calls_until_us) {
-		history_call(leader);
-	} else if (world_chance(READS_TRANSFER_PPM)) {
-		reads.calls_until_us = world_now_us() + READS_CALLS_US;
-		world_enter(leader);
-		replica_transfer(machine_at(leader)->replica, 0);
-		world_leave();
+	reads.calls_until_us = world_now_us() + READS_CALLS_US;
+	world_enter(leader);
+	replica_transfer(machine_at(leader)->replica, 0);
+	world_leave();
+}
+
+/* The node has just asked for leases. A follower gets its grant late, and no recall. A leader is replaced. */
+static void reads_cut_off(unsigned node)
+{
+	if (reads.cut_until_us != 0 || !machine_is_up(node))
+		return;
+	world_say(node, "cut off after it has asked for read leases");
+	for (unsigned other = 1; other <= machine_count(); other++) {
+		network_cut(node, other);
+		network_cut(other, node);
 	}
+	if (node != checker_leader())
+		world_pause(node, READS_CUT_PAUSE_US);
+	reads.calls_until_us = reads.cut_until_us = world_now_us() + READS_CUT_US;
 }
 
 static void reads_on_time(const struct event *event)
 {
-	(void)event;
 	if (reads.calm)
 		return;
+	if (event->number != 0) {
+		reads_cut_off((unsigned)event->number);
+		return;
+	}
+	if (reads.cut_until_us != 0 && world_now_us() >= reads.cut_until_us) {
+		reads.cut_until_us = 0;
+		network_heal();
+	}
 	for (unsigned node = 1; node <= machine_count(); node++) {
 		world_enter(node);
 		reads_do(node, (size_t)world_below(READS_DIRECTORIES));
@@ -178,7 +204,9 @@ static void reads_on_time(const struct event *event)
 	}
 	if (reads.stops_clocks && world_chance(READS_STOP_PPM))
 		reads_stop(1 + (unsigned)world_below(machine_count()));
-	if (reads.transfers)
+	if (world_now_us() < reads.calls_until_us && checker_leader() != 0)
+		history_call(checker_leader());
+	else if (reads.transfers)
 		reads_transfer();
 	world_plan(WORLD_READS, 0, world_below(READS_EVERY_US), 0, NULL);
 }
@@ -194,6 +222,7 @@ void reads_begin(void)
 	reads.wanted = world_number();
 	reads.stops_clocks = world_chance(READS_STOP_SEEDS_PPM);
 	reads.transfers = world_chance(READS_TRANSFER_SEEDS_PPM);
+	reads.cuts = world_chance(READS_CUT_SEEDS_PPM);
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
 }
 
