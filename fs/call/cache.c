@@ -118,8 +118,8 @@ uint64_t cache_permissions(const struct object *object)
 {
 	struct attr attr = {0};
 	enum err err = object_attr(object, &attr);
-	const uint32_t numbers[] = {attr.mode, attr.uid, attr.gid, (uint32_t)err};
-	return hash_bytes(hash_bytes(HASH_START, bytes_of(numbers, sizeof numbers)), attr.xattrs) | 1;
+	uint64_t owner = (uint64_t)attr.uid << 32 | attr.gid, mode = (uint64_t)attr.mode << 32 | (uint64_t)err << 1;
+	return hash_bytes(owner * HASH_START + mode, attr.xattrs) | 1;
 }
 
 static uint64_t cache_lease_ns(const struct call *call)
@@ -182,10 +182,9 @@ double cache_name_s(struct call *call)
 static bool cache_may_keep_attr(struct call *call)
 {
 	struct fs *fs = call->fs;
-	struct node *node = call->nodes[0];
-	const struct node_look look = node_look(fs->nodes, node, NULL);
-	return cache_may_keep(call, node, &look) &&
-	       atomic_load(&node_cached(node)->permissions) == call->cover.permissions &&
+	const struct node_look look = node_look(fs->nodes, call->nodes[0], NULL);
+	return cache_may_keep(call, call->nodes[0], &look) &&
+	       atomic_load(&node_cached(call->nodes[0])->permissions) == call->cover.permissions &&
 	       (fs->init.has_stable_names || !replay_is_pending(fs->replay, look.id, NULL)) &&
 	       !cached_names_are_under_way(fs->names, look.id, clock_steady_ms());
 }
@@ -325,13 +324,12 @@ static void cache_judge_doubted(struct call *call, struct kv_view *view)
  * makes the kernel take them, and forget the access control lists. */
 static void cache_refresh_permissions(struct call *call)
 {
-	struct fs *fs = call->fs;
+	uint64_t permissions = call->cover.permissions;
 	_Atomic uint64_t *known = &node_cached(call->nodes[0])->permissions;
-	if (call->cover.permissions == 0 || atomic_load(known) == call->cover.permissions ||
-	    !expirer_works(fs->expirer))
+	if (permissions == 0 || atomic_load(known) == permissions || !expirer_works(call->fs->expirer))
 		return;
-	cached_names_expire_self(fs->names, node_id(call->nodes[0]), clock_steady_ms());
-	atomic_store(known, call->cover.permissions);
+	cached_names_expire_self(call->fs->names, node_id(call->nodes[0]), clock_steady_ms());
+	atomic_store(known, permissions);
 }
 
 void cache_look_again(struct call *call)

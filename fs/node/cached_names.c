@@ -253,8 +253,10 @@ static bool name_is_over(const struct name *name, uint64_t now_ms)
 void cached_names_sweep(struct cached_names *names, uint64_t now_ms)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
-	while (!TAILQ_EMPTY(&names->valid) && name_is_over(TAILQ_FIRST(&names->valid), now_ms))
-		name_free(names, TAILQ_FIRST(&names->valid));
+	for (struct name *name = TAILQ_FIRST(&names->valid), *next; name && name_is_over(name, now_ms); name = next) {
+		next = TAILQ_NEXT(name, in_queue);
+		name_free(names, name);
+	}
 	for (struct name *name = TAILQ_FIRST(&names->expiring), *next; name != NULL; name = next) {
 		next = TAILQ_NEXT(name, in_queue);
 		if (name_is_over(name, now_ms))

@@ -35,12 +35,12 @@ __attribute__((constructor)) static void faulty_plant(void)
 	check(name == NULL || bug_planted != BUG_NONE);
 }
 
-void __real_init_asked(struct init *init, const void *request, size_t size);
-void __wrap_init_asked(struct init *init, const void *request, size_t size);
+void real_init_asked(struct init *init, const void *request, size_t size) __asm__("__real_init_asked");
+void faulty_init_asked(struct init *init, const void *request, size_t size) __asm__("__wrap_init_asked");
 
-void __wrap_init_asked(struct init *init, const void *request, size_t size)
+void faulty_init_asked(struct init *init, const void *request, size_t size)
 {
-	__real_init_asked(init, request, size);
+	real_init_asked(init, request, size);
 	if (getenv("FAULTY_OLD_KERNEL") != NULL)
 		init->direct_reads = init->has_stable_names = false;
 }

@@ -173,7 +173,7 @@ static void reads_transfer(void)
 /* The node has just asked for leases. A follower gets its grant late, and no recall. A leader is replaced. */
 static void reads_cut_off(unsigned node)
 {
-	if (reads.cut_until_us != 0 || !machine_is_up(node))
+	if (!reads.cuts || reads.cut_until_us != 0 || !machine_is_up(node))
 		return;
 	world_say(node, "cut off after it has asked for read leases");
 	for (unsigned other = 1; other <= machine_count(); other++) {
@@ -229,6 +229,11 @@ void reads_begin(void)
 bool reads_stop_clocks(void)
 {
 	return reads.stops_clocks;
+}
+
+void reads_end_cuts(void)
+{
+	reads.cuts = false;
 }
 
 void reads_calm(void)

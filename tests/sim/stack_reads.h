@@ -17,4 +17,5 @@ void reads_begin(void);
 bool reads_stop_clocks(void);
 void reads_opened(unsigned node, struct replica *replica); /* before the replica starts */
 void reads_machine_lost(unsigned node);                    /* its cache is gone */
+void reads_end_cuts(void);
 void reads_calm(void);

@@ -362,6 +362,7 @@ def no_program_waits_longer_than_the_takeover_timeout(cluster):
         expect(n3.process.wait(scaled(RESTART_SECONDS)) == status,
                f"the process ended with status {n3.process.returncode}, not {status}")
         expect(errno_of(os.pread, fd, 1, 0) in (errno.ENOTCONN, errno.ECONNABORTED), "the open file returns an error")
+        until(lambda: errno_of(os.stat, n3.mount) != 0, 1, "stat fails when the read lease has ended")
         expect(errno_of(os.stat, n3.mount) in (errno.ENOTCONN, errno.ECONNABORTED), "the mount returns an error")
         os.close(fd)
         n3.program.unlink()

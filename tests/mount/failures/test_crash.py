@@ -14,6 +14,7 @@ from lib.ledger import Ledger
 from lib.runner import run
 
 RESUME_SECONDS_MAX = 15  # 3 on an idle machine; the script prints the pause
+LEASE_SECONDS = 1  # the kernel answers for a fifth of that
 
 
 def the_leader_dies_during_saves_on_the_others(cluster):
@@ -48,6 +49,7 @@ def the_mount_of_a_dead_daemon_returns_errors(cluster):
     others = [other for other in cluster if other is not node]
     save(node / "before", "before")
     node.kill()
+    until(lambda: errno_of(os.stat, node.mount) != 0, LEASE_SECONDS, "stat fails when the read lease has ended")
     for call in (os.listdir, os.stat, lambda path: save(path / "x", "x")):
         expect(errno_of(call, node.mount) == errno.ENOTCONN, "a call on the dead mount fails with ENOTCONN")
     done = subprocess.run(["ls", node.mount], capture_output=True, text=True, check=False)
@@ -79,6 +81,8 @@ def a_file_that_was_open_when_its_daemon_died_returns_errors(cluster):
     save(node / "open", "x")
     with open(node / "open", encoding="ascii") as file:
         node.kill()
+        expect(errno_of(os.pread, file.fileno(), 1, 0) == errno.ENOTCONN, "a read fails at once")
+        until(lambda: errno_of(os.fstat, file.fileno()) != 0, LEASE_SECONDS, "fstat fails when the lease has ended")
         expect(errno_of(os.fstat, file.fileno()) == errno.ENOTCONN, "the old descriptor fails")
         node.start().wait_ready()
         expect(errno_of(os.fstat, file.fileno()) == errno.ENOTCONN, "the old descriptor still fails after the restart")

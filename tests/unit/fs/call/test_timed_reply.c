@@ -20,8 +20,8 @@ static void wait_past_the_end(void)
 		poll(NULL, 0, 1);
 }
 
-int __wrap_fuse_reply_attr(fuse_req_t req, const struct stat *stat, double seconds);
-int __wrap_fuse_reply_attr(fuse_req_t req, const struct stat *stat, double seconds)
+int fake_reply_attr(fuse_req_t req, const struct stat *stat, double seconds) __asm__("__wrap_fuse_reply_attr");
+int fake_reply_attr(fuse_req_t req, const struct stat *stat, double seconds)
 {
 	uint64_t ns = (uint64_t)(seconds * CLOCK_NS_PER_S);
 	struct fuse_attr_out out = {.attr_valid = ns / CLOCK_NS_PER_S,

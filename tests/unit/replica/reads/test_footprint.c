@@ -56,7 +56,7 @@ static uint64_t reached_by_end(struct fixture *fixture, int64_t lease)
 	                  some);
 }
 
-#define REACHED(fixture, op) reached_by_op(fixture, (struct kv_op)op)
+#define REACHED(fixture, ...) reached_by_op(fixture, (struct kv_op)__VA_ARGS__)
 
 static void fill(struct fixture *fixture)
 {
