@@ -14,7 +14,7 @@
 #include "base/cursor.h"
 #include "base/err.h"
 
-enum { LAST_LOOKUPS_THREADS = 256 /* at once; if two threads share a slot, one is forgotten */ };
+enum { LAST_LOOKUPS_THREADS = 4096 /* at once; if two threads share a slot, one is forgotten */ };
 
 struct last_lookups {
 	pthread_mutex_t mutex; /* protects the rest; a leaf */

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LAST_NODES_THREADS = 256 /* threads at once; if two share a slot, one asks again */ };
+enum { LAST_NODES_THREADS = 4096 /* threads at once; if two share a slot, one asks again */ };
 
 struct last_nodes {
 	pthread_mutex_t mutex; /* protects the rest; a leaf */

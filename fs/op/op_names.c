@@ -62,8 +62,8 @@ static enum verdict names_dentry_looked_up(struct call *call, struct kv_view *vi
 		return verdict;
 	uint64_t id = last_lookups_find(&fs->last_lookups, call->thread, node_id(call->nodes[parent]), name);
 	/* The kernel may have used the cached name of a directory, which has expired since. */
-	if (id == 0 && name == call->name && call->thread != 0 && expirer_has_ended_directory(fs->expirer) &&
-	    call_gone(call, parent) == VERDICT_STALE)
+	if (id == 0 && name == call->name && ret_dentry->kind == DENTRY_DIRECTORY && call->thread != 0 &&
+	    expirer_has_ended_directory(fs->expirer) && call_gone(call, parent) == VERDICT_STALE)
 		return VERDICT_STALE;
 	struct node *found = id != 0 ? node_find(fs->nodes, id) : NULL;
 	bool is_other = found && node_look(fs->nodes, found, &call->scratch).is_directory &&

@@ -22,6 +22,7 @@ STEPS = int(os.environ.get("TEST_STEPS", "24" if IS_EMULATED else "48"))
 SEED = int(os.environ.get("TEST_SEED", "1"))
 # With the election timeout of a SteadyCluster: a lease, and the wait for a holder that does not answer.
 STEADY_LEASE_SECONDS, STEADY_WAIT_SECONDS = 1, 6.25
+THREAD_SLOTS = 4096  # LAST_LOOKUPS_THREADS
 
 # Locks the directories in the kernel again and again, with pauses in which their names are cached.
 WRITER = """
@@ -284,6 +285,36 @@ def a_lookup_that_ends_its_call_holds_up_no_removal(cluster):
     expect(min(seconds) < 0.5, f"rmdir takes {seconds} s")
 
 
+def threads_that_share_a_slot_remove_files_without_errors(cluster):
+    """The daemon keeps some facts about threads in slots, by their numbers. It looks at them after a directory's name
+    has expired."""
+    def work(name):
+        if name != "first" and (threading.get_native_id() - first.native_id) % THREAD_SLOTS:
+            return
+        workers.append(threading.current_thread())
+        go.wait()
+        for _ in range(STEPS):
+            save(node / "slots" / name / "file", "")
+            errors.append(errno_of(os.rename, node / "slots" / name / "file", node / "slots" / name / "moved"))
+            errors.append(errno_of(os.unlink, node / "slots" / name / "moved"))
+
+    node, go, workers, errors = cluster[2], threading.Event(), [], []
+    for name in ("first", "second", "gone"):
+        os.makedirs(node / "slots" / name)
+    first = threading.Thread(target=work, args=("first",), daemon=True)
+    first.start()
+    while len(workers) < 2:
+        other = threading.Thread(target=work, args=("second",), daemon=True)
+        other.start()
+        other.join(0.01)
+    _hold(node, "slots/gone")
+    os.rmdir(node / "slots/gone")
+    go.set()
+    for worker in workers:
+        worker.join()
+    expect(len(errors) == len(workers) * 2 * STEPS and not any(errors), f"the calls end with {set(errors)}")
+
+
 def a_helper_that_is_only_slow_causes_no_error(cluster):
     """It takes longer for all names than a request waits for a helper that is stuck."""
     def slowly():
@@ -445,6 +476,7 @@ if __name__ == "__main__":
                      a_node_that_stops_or_restarts_in_place_holds_up_nobody,
                      mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,
                      a_name_in_a_removed_working_directory_expires, a_lookup_that_ends_its_call_holds_up_no_removal,
+                     threads_that_share_a_slot_remove_files_without_errors,
                      a_helper_that_is_only_slow_causes_no_error, a_key_that_becomes_a_directory_is_seen_at_once,
                      only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
                Group(Cluster(3), the_old_name_is_gone_after_each_rename, no_answer_is_old,
