@@ -35,7 +35,6 @@ enum bug {
 	BUG_ONE_BRANCH_TOUCHED,      /* only the first branch of a transaction recalls read leases */
 	BUG_LEASE_END_UNTOUCHED,     /* the end of one of etcd's leases recalls no read lease */
 	BUG_CLOCKS_NEVER_STOP,       /* the leader waits for a read lease only as long as a running clock needs */
-	BUG_GRANT_WITHOUT_LEASE,     /* a leader grants read leases although another member may lead */
 	BUG_TRANSFER_WITH_READ_LEASES, /* leadership is transferred while read leases run */
 	BUG_RETURN_WITH_CACHES,        /* read leases are returned while caches rely on them */
 	BUG_GRANT_AFTER_RETURN,        /* a grant counts although a recall has overtaken it */

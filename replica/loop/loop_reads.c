@@ -85,8 +85,7 @@ static bool reads_may_grant(struct loop *loop)
 	raft_status(loop->core, &status);
 	uint64_t needed_ms = 2 * read_lease_times(loop->election_timeout_ms).promise_ms;
 	bool lasts = loop_now_ms(loop) + needed_ms < atomic_load(&loop->shown->lease_until_ms);
-	return (lasts || (HAS_BUG(GRANT_WITHOUT_LEASE) && status.settled)) && !status.transfers &&
-	       loop->reads.transfer_to == 0;
+	return lasts && !status.transfers && loop->reads.transfer_to == 0;
 }
 
 /* Leaves the granted leases in the request. */

@@ -51,7 +51,6 @@ static const struct {
     {BUG_ONE_BRANCH_TOUCHED, "one-branch-touched"},
     {BUG_LEASE_END_UNTOUCHED, "lease-end-untouched"},
     {BUG_CLOCKS_NEVER_STOP, "clocks-never-stop"},
-    {BUG_GRANT_WITHOUT_LEASE, "grant-without-lease"},
     {BUG_TRANSFER_WITH_READ_LEASES, "transfer-with-read-leases"},
     {BUG_RETURN_WITH_CACHES, "return-with-caches"},
     {BUG_GRANT_AFTER_RETURN, "grant-after-return"},

@@ -406,6 +406,8 @@ uint64_t faults_run_stack(uint64_t seed)
 	leases_begin();
 	accounts_begin();
 	reads_begin();
+	if (reads_cut_nodes())
+		plan.client_us = 2 * WORLD_S; /* a directory that is written often gets no lease */
 	world_handle(WORLD_FAULT, faults_on_fault);
 	world_handle(WORLD_CLIENT, faults_on_client);
 	for (unsigned node = 1; node <= machine_count(); node++) {

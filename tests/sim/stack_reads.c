@@ -22,8 +22,8 @@ enum {
 	READS_STOP_PPM = 30000,
 	READS_TRANSFER_SEEDS_PPM = 300000,
 	READS_TRANSFER_PPM = 10000,
-	READS_CUT_SEEDS_PPM = 300000,
-	READS_CUT_PPM = 50000,
+	READS_CUT_SEEDS_PPM = 200000,
+	READS_LATELY_MS = 1000,
 	READS_CUT_IN_US = 10 * WORLD_MS,      /* a round trip in calm weather */
 	READS_CUT_PAUSE_US = 1500 * WORLD_MS, /* the leader stops waiting for the node */
 	READS_CUT_US = 2 * WORLD_S,
@@ -49,6 +49,7 @@ static struct {
 	struct reader readers[WORLD_NODES_MAX + 1];
 	uint64_t wanted; /* the directories that are read in this run, as bits */
 	uint64_t calls_until_us, cut_until_us;
+	unsigned cut_node;
 	bool stops_clocks, transfers, cuts, calm;
 } reads;
 
@@ -109,6 +110,14 @@ static void reads_ready(void *argument, enum err err)
 	(void)err;
 }
 
+/* True: the node asks for the directory that clients change, and is likely to get it. */
+static bool reads_renews_keys(unsigned node, size_t at)
+{
+	uint64_t until_ns = reads.readers[node].cache[at].until_ns;
+	return strcmp(directories[at], "/key/") == 0 && until_ns != 0 &&
+	       clock_steady_ns() < until_ns + READS_LATELY_MS * CLOCK_NS_PER_MS;
+}
+
 static void reads_fill(unsigned node, size_t at)
 {
 	struct replica *replica = machine_at(node)->replica;
@@ -122,7 +131,7 @@ static void reads_fill(unsigned node, size_t at)
 	else if (replica_barrier(replica, clock_steady_ns() + READS_BARRIER_MS * CLOCK_NS_PER_MS, reads_ready, NULL,
 	                         &pending) != ERR_OK)
 		world_say(node, "a barrier is refused");
-	else if (reads.cuts && world_chance(READS_CUT_PPM))
+	else if (reads.cuts && reads_renews_keys(node, at))
 		world_plan(WORLD_READS, 0, world_below(READS_CUT_IN_US), node, NULL);
 	kv_view_close(view);
 }
@@ -182,6 +191,7 @@ static void reads_cut_off(unsigned node)
 	}
 	if (node != checker_leader())
 		world_pause(node, READS_CUT_PAUSE_US);
+	reads.cut_node = node;
 	reads.calls_until_us = reads.cut_until_us = world_now_us() + READS_CUT_US;
 }
 
@@ -194,7 +204,7 @@ static void reads_on_time(const struct event *event)
 		return;
 	}
 	if (reads.cut_until_us != 0 && world_now_us() >= reads.cut_until_us) {
-		reads.cut_until_us = 0;
+		reads.cut_until_us = reads.cut_node = 0;
 		network_heal();
 	}
 	for (unsigned node = 1; node <= machine_count(); node++) {
@@ -204,7 +214,7 @@ static void reads_on_time(const struct event *event)
 	}
 	if (reads.stops_clocks && world_chance(READS_STOP_PPM))
 		reads_stop(1 + (unsigned)world_below(machine_count()));
-	if (world_now_us() < reads.calls_until_us && checker_leader() != 0)
+	if (world_now_us() < reads.calls_until_us && checker_leader() != 0 && checker_leader() != reads.cut_node)
 		history_call(checker_leader());
 	else if (reads.transfers)
 		reads_transfer();
@@ -223,12 +233,19 @@ void reads_begin(void)
 	reads.stops_clocks = world_chance(READS_STOP_SEEDS_PPM);
 	reads.transfers = world_chance(READS_TRANSFER_SEEDS_PPM);
 	reads.cuts = world_chance(READS_CUT_SEEDS_PPM);
+	if (reads.cuts)
+		reads.wanted = UINT64_MAX;
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
 }
 
 bool reads_stop_clocks(void)
 {
 	return reads.stops_clocks;
+}
+
+bool reads_cut_nodes(void)
+{
+	return reads.cuts;
 }
 
 void reads_end_cuts(void)

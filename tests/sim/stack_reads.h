@@ -17,5 +17,7 @@ void reads_begin(void);
 bool reads_stop_clocks(void);
 void reads_opened(unsigned node, struct replica *replica); /* before the replica starts */
 void reads_machine_lost(unsigned node);                    /* its cache is gone */
+/* True: in this run, nodes are cut off when they have asked for leases. */
+bool reads_cut_nodes(void);
 void reads_end_cuts(void);
 void reads_calm(void);

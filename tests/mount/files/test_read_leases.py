@@ -88,7 +88,7 @@ def _late_expirer(node, seconds):
 def _without_steps(writer, reader, folder):
     """The replay expires the name of each step before it calls its helper. So it is made to wait at an earlier step."""
     os.mkdir(writer / f"{folder}-steps")
-    os.stat(reader / f"{folder}-steps")
+    _hold(reader, f"{folder}-steps")  # an old kernel caches it only after the earlier steps
     with reader.without_replay():
         os.mkdir(writer / f"{folder}-steps/first")
         yield
@@ -131,6 +131,7 @@ def a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease(cluste
         for seconds in range(4):  # unlike a new mode, this leaves the name in the kernel
             os.utime(n1 / "mode", (seconds, seconds))
             expect(os.stat(reader / "mode").st_mtime == seconds, f"stat shows the time {seconds}")
+    with _without_steps(n1, reader, "modes"):
         _hold(reader, "mode/file")
         for mode in (0o750, 0o751, 0o752, 0o753):
             os.chmod(n1 / "mode", mode)
@@ -151,7 +152,7 @@ def a_listing_is_new_although_its_time_was_set_back(cluster):
     n1, reader, _ = cluster
     _make(n1, "listed/held")
     with _without_steps(n1, reader, "listed"), contextlib.closing(Eyes(reader / "listed")) as eyes:
-        _hold(reader, "listed/held")
+        _hold(reader, "listed")
         os.listdir(eyes.directory)
         before = os.stat(n1 / "listed")
         save(n1 / "listed/new", "")
