@@ -109,9 +109,11 @@ static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft
 	size_t others = 0;
 	for (size_t i = 0; i < raft->history.count; i++)
 		others += raft->history.items[i].config.count > 1;
-	if (others == 0)
-		return 0;
-	return raft_promised_ms(raft, start) / RAFT_PROMISE_PART * (RAFT_PROMISE_PART - 1) + 1;
+	uint64_t promise_ms = raft_promised_ms(raft, start) / RAFT_PROMISE_PART;
+	if (others != 0)
+		return promise_ms * (RAFT_PROMISE_PART - 1) + 1;
+	/* After a crash, the caches of this machine may still rely on it. */
+	return raft->options.leases && raft->term != 0 && start->absent_ms == 0 ? promise_ms + 1 : 0;
 }
 
 static void raft_begin(struct raft *raft, const struct raft_start *start)
