@@ -339,7 +339,7 @@ static bool faults_all_alike(void)
 	for (unsigned node = 1; node <= machine_count(); node++)
 		if (!machine_at(node)->gone && (!machine_is_up(node) || machine_applied(node) != checker_committed()))
 			return false;
-	return history_waiting() == 0;
+	return history_waiting() == 0 && checker_leader() != 0;
 }
 
 static void faults_check_calm(void)
