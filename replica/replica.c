@@ -183,16 +183,23 @@ void replica_stop(struct replica *replica)
 	barriers_stop(replica->barriers, ERR_STOPPED);
 }
 
+/* The next start goes on with a snapshot that was being installed, as after a crash. */
 static void replica_drop_work(struct replica *replica)
 {
 	struct write_job *write;
 	struct apply_job *apply;
 	while ((write = STAILQ_FIRST(&replica->writes)) != NULL) {
 		STAILQ_REMOVE_HEAD(&replica->writes, next);
+		if (write->reset_to != NULL)
+			letter_free(write->reset_to);
+		write->reset_to = NULL;
 		write_job_free(write);
 	}
 	while ((apply = STAILQ_FIRST(&replica->applies)) != NULL) {
 		STAILQ_REMOVE_HEAD(&replica->applies, next);
+		if (apply->install != NULL)
+			letter_free(apply->install);
+		apply->install = NULL;
 		apply_job_free(apply);
 	}
 	replica_drop_letters(mailbox_drain(replica->inbox, 0));

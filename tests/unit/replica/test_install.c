@@ -220,10 +220,29 @@ static void a_process_that_dies_while_it_installs_has_the_old_state_or_the_new_o
 	cluster_fini(&cluster);
 }
 
+static void a_stop_drops_the_steps_of_an_installation_that_still_wait(void **state)
+{
+	struct cluster cluster;
+	cluster_init(&cluster, 1);
+	cluster_start(&cluster, 0);
+	replica_stop(cluster.nodes[0]);
+	struct write_job *reset = write_job_new(0);
+	struct apply_job *install = apply_job_new(1, 1, 0);
+	reset->reset_to = letter_new((struct letter){.kind = LETTER_SNAPSHOT_INSTALLED});
+	install->install = letter_new((struct letter){.kind = LETTER_SNAPSHOT_INSTALLED});
+	replica_write(cluster.nodes[0], reset);
+	replica_apply_later(cluster.nodes[0], install);
+	cluster_stop(&cluster, 0);
+	cluster_start(&cluster, 0);
+	assert_int_equal(cluster_leader(&cluster), 0);
+	cluster_fini(&cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_process_that_dies_while_it_installs_has_the_old_state_or_the_new_one),
+	    cmocka_unit_test(a_stop_drops_the_steps_of_an_installation_that_still_wait),
 	};
 	return UNIT_RUN(tests);
 }
