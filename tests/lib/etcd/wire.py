@@ -8,6 +8,7 @@ that was not sent is not in the dict, so that "absent" and "zero" differ where t
 import os
 import subprocess
 import tempfile
+import threading
 from pathlib import Path
 
 from lib.debian import descriptor_pb2, descriptor_pool, grpc, message_factory
@@ -36,6 +37,7 @@ class Wire:
         """control: also the methods of etcfs, as the service Node."""
         self.pool = _pool("api/control/control.proto") if control else _pool()
         self._factory = message_factory.MessageFactory(self.pool)
+        self._making = threading.Lock()  # a class is known before the classes of its fields are made
         packages = {**dict.fromkeys(("KV", "Watch", "Lease", "Cluster", "Maintenance", "Auth"), "etcdserverpb"),
                     "Lock": "v3lockpb", "Election": "v3electionpb", "Health": "grpc.health.v1",
                     **({"Node": "etcfs.control"} if control else {})}
@@ -50,7 +52,8 @@ class Wire:
         return [f"{name}.{method.name}" for name, service in self.services.items() for method in service.methods]
 
     def type(self, descriptor):
-        return self._factory.GetPrototype(descriptor)
+        with self._making:
+            return self._factory.GetPrototype(descriptor)
 
     def make(self, descriptor, fields):
         message = self.type(descriptor)()
