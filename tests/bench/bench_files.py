@@ -106,8 +106,8 @@ def reads(options):
         time.sleep(OUTDATED_SECONDS)  # and git distrusts an index of the same second as the files
         for folder, prefix in rows.values():
             seconds_of(f'[ -z "$({GIT} status --short)" ] && mkdir -p ../saved', folder, prefix=prefix)
-        table = Table("Reads", "at a follower", "`stat`, µs", "open, fstat, read, close, µs",
-                      f"`ls -lR` of {files:,} files, ms", "`git status`, ms", "first `stat`, µs", "a save, µs")
+        table = Table("Reads", "at a follower", "`stat`, µs", "read, µs", "`ls -lR`, ms", "`git status`, ms",
+                      "first `stat`, µs", "save, µs")
         results = by_turns(options.rounds, *(partial(_read, *place) for place in rows.values()))
         medians = [[statistics.median(column) for column in zip(*rounds)] for rounds in results]
         for name, (*times, first, saved) in zip(rows, medians):
