@@ -5,6 +5,7 @@ libbase_a_SOURCES = \
 	base/base64.c base/base64.h \
 	base/bug.h \
 	base/buffer.c base/buffer.h \
+	base/busy_poll.c base/busy_poll.h \
 	base/calendar.c base/calendar.h \
 	base/caller.h \
 	base/bytes.c base/bytes.h \

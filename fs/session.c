@@ -12,6 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/busy_poll.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/role.h"
@@ -19,6 +20,8 @@
 #include "fs/backlog.h"
 #include "fs/call/call.h"
 #include "fs/op/op.h"
+
+static _Thread_local bool session_has_answered; /* since its last read: the program is likely to ask again at once */
 
 /*
  * The functions through which all data of the connection passes, except INIT (init.c).
@@ -39,6 +42,7 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 	timed_reply_guard(iov, count);
 	ssize_t written = syscall(SYS_writev, fd, iov, count);
 	timed_reply_written();
+	session_has_answered = true;
 	return written;
 }
 
@@ -46,6 +50,9 @@ static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)
 {
 	struct fs *fs = userdata;
 	size_t kept = backlog_take(fs->backlog, buffer, size);
+	if (kept == 0 && session_has_answered)
+		busy_poll(fd);
+	session_has_answered = false;
 	ssize_t got = kept != 0 ? (ssize_t)kept : read(fd, buffer, size);
 	if (got > 0 && !atomic_load(&fs->init_answered))
 		init_asked(&fs->init, buffer, (size_t)got);
