@@ -40,6 +40,8 @@ enum bug {
 	BUG_GRANT_AFTER_RETURN,        /* a grant counts although a recall has overtaken it */
 	BUG_READ_LEASE_FROM_GRANT,     /* a read lease counts from the arrival of its grant */
 	BUG_READ_LEASE_BEHIND,         /* a read lease is used before the state has caught up */
+	BUG_SHOWN_FOR_LATER_LEASES,    /* a late proposal spares leases that its proposer got after it had given up */
+	BUG_SHOWN_TOO_SHORTLY,         /* a proposal spares leases that outlast its deadline */
 	BUG_COUNT,                     /* of those above. The others are for tests/mount/faulty.c */
 
 	BUG_CACHED_WITHOUT_LEASE,  /* fs/call/cache.h: rule 1 */

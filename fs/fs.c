@@ -225,7 +225,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->last_stale = LAST_NODES_INIT;
 	fs->nodes = node_table_new(fs->options.root_key, stage_free);
 	fs->history = history_table_new();
-	inbox_init(&fs->inbox);
+	fs->inbox.mailbox = mailbox_new(INBOX_LETTERS_MAX);
 	fs->dirty_list = dirty_list_new(fs);
 	fs->background = background_new(fs);
 	fs->locks = lock_table_new(fs);
@@ -265,7 +265,7 @@ static void fs_free(struct fs *fs)
 	handle_free_all(fs);
 	background_free(fs->background);
 	dirty_list_free(fs->dirty_list);
-	inbox_fini(&fs->inbox);
+	mailbox_free(fs->inbox.mailbox);
 	lock_table_free(fs->locks);
 	pages_free(fs->pages);
 	replay_free(fs->replay);

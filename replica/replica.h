@@ -76,7 +76,10 @@ bool replica_reads_only(struct replica *replica);
  * session and sequence until deadline_ns (clock_steady_ns). A command that is committed by then is answered once it is
  * applied here, however long that takes. Refused at once (and done never runs): ERR_BUSY, ERR_STOPPED, ERR_DAMAGED (see
  * replica_status.differs), ERR_READS_ONLY, ERR_TOO_LARGE, ERR_QUOTA, ERR_INVALID, ERR_LIMIT, ERR_DUPLICATE_KEY,
- * ERR_UNSUPPORTED. ON_ANY_THREAD */
+ * ERR_UNSUPPORTED.
+ *
+ * command->is_shown: it only replaces the value of a key that exists, and until `done` runs, all who use this node's
+ * read leases show the new value. Then these leases need no recall. ON_ANY_THREAD */
 enum err replica_propose(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
                          replica_proposed done, void *argument) MUST_USE;
 /* As replica_propose(), but wakes no thread: call replica_flush() soon, once for all that were queued. ON_ANY_THREAD */

@@ -353,6 +353,7 @@ struct kv_command {
 	/* TXN, LEASE_REVOKE, COMPACT, ALARM, USERS: the caller. Each member judges a client when it applies the
 	 * command: see struct kv_law and store/users.h. */
 	struct caller caller;
+	bool is_shown; /* not encoded: see replica_propose() */
 	union {
 		struct kv_txn txn;
 		/* From KV_CLUSTER_KEPT on, the compaction of a caller other than etcfs itself is only for etcd's

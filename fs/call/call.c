@@ -85,7 +85,7 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory)
 	cached_names_pin(call->fs->names, directory);
 }
 
-static enum verdict call_stale_once(struct call *call, size_t at)
+enum verdict call_stale_once(struct call *call, size_t at)
 {
 	call->stale_node = node_id(call->nodes[at]);
 	return last_nodes_is(&call->fs->last_stale, call->thread, call->stale_node) ? VERDICT_ABSENT : VERDICT_STALE;
@@ -97,11 +97,6 @@ enum verdict call_gone(struct call *call, size_t at)
 	uint64_t since_ns = call->begun_ns > retry_ns ? call->begun_ns - retry_ns : 0;
 	return last_nodes_has_since(&call->fs->last_stale, call->thread, since_ns) ? VERDICT_ABSENT
 	                                                                           : call_stale_once(call, at);
-}
-
-enum verdict call_directory_replaced(struct call *call)
-{
-	return call_stale_once(call, 0);
 }
 
 /* A request that changes something is the last one of its system call, unless it says ESTALE. */
@@ -121,7 +116,6 @@ enum verdict call_directory(struct call *call, struct kv_view *view, size_t at, 
 
 /* ---- ending ---- */
 
-/* The call waits no longer. */
 static void call_unlist(struct call *call)
 {
 	if (timeouts_remove(&call->fs->timeouts, call))
@@ -417,8 +411,13 @@ static void call_propose(struct call *call)
 	call->plan->note.mount = call->fs->nonce;
 	call->plan->note.op = call->op;
 	enum err err = note_encode(&call->plan->note, &note);
-	struct kv_command command = {.kind = KV_COMMAND_TXN, .caller = call->caller, .txn = plan_txn(call->plan)};
+	struct kv_command command = {.kind = KV_COMMAND_TXN,
+	                             .caller = call->caller,
+	                             .is_shown = call->plan->is_shown,
+	                             .txn = plan_txn(call->plan)};
 	command.txn.note = buffer_bytes(&note);
+	if (command.is_shown) /* the kernel may have attributes from before the last write of a mapping */
+		reply_forget_attr(call->fs, node_id(call->nodes[0]));
 	call_arm(call);
 	if (err == ERR_OK)
 		err = replica_propose(call->fs->replica, &command, call->deadline_ns, call_proposed, call);

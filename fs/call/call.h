@@ -184,9 +184,9 @@ bool call_move(struct call *call, enum call_state from, enum call_state to);
  * ABSENT: this is the second try, so the call has to end as on a local filesystem on which the object was removed just
  * after the walk. */
 enum verdict call_gone(struct call *call, size_t at);
-/* The same for a LOOKUP in the directory nodes[0], which another one has replaced. ABSENT only if the
+/* The same for a LOOKUP in the directory nodes[at], which another one has replaced. ABSENT only if the
  * thread comes back to it: then its system call began there, at a descriptor or the working directory. */
-enum verdict call_directory_replaced(struct call *call);
+enum verdict call_stale_once(struct call *call, size_t at);
 /* The directory nodes[at], in which a name is looked up. */
 enum verdict call_directory(struct call *call, struct kv_view *view, size_t at, struct object *ret_directory);
 /* Call this if the kernel holds the directory's lock meanwhile: replays there have to wait. */

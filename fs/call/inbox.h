@@ -8,13 +8,13 @@
 
 #include "base/mailbox.h"
 
+enum { INBOX_LETTERS_MAX = 65536 /* interrupted calls; the kernel limits the number of its requests */ };
+
 struct inbox {
 	struct mailbox *mailbox; /* of interrupted calls, each with a reference, and `wake` */
 	struct mailbox_letter wake;
 	atomic_bool is_woken; /* `wake` is in the mailbox */
 };
 
-void inbox_init(struct inbox *inbox);
-void inbox_fini(struct inbox *inbox);
 /* Locks have changed, or other members have closed files: the thread looks soon. */
 void inbox_wake(struct inbox *inbox);

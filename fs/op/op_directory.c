@@ -194,6 +194,8 @@ static bool child_is_shadowed(struct readdir *readdir, const struct kv_child *ch
 
 static bool children_add(struct readdir *readdir, const struct kv_child *children, size_t count)
 {
+	/* A walk enters the subdirectories next: one barrier asks for the first ones. The root's are unrelated. */
+	bool leases_ahead = fs_has_leases(readdir->call->fs) && !readdir->object.is_root && readdir->after.size == 0;
 	for (size_t i = 0; i < count && bytes_have_prefix(children[i].name, readdir->beginning); i++) {
 		struct object object = {.is_directory = children[i].is_directory,
 		                        .has_record = !children[i].is_directory || children[i].directory.marker,
@@ -208,6 +210,8 @@ static bool children_add(struct readdir *readdir, const struct kv_child *childre
 			continue; /* unreadable: logged */
 		if (object.is_directory && object_is_hidden(readdir->view, &object))
 			continue;
+		if (object.is_directory && leases_ahead)
+			replica_read_lease(readdir->call->fs->replica, object.key, 0);
 		bool shadowed = child_is_shadowed(readdir, children, i, count);
 		enum filename_role role = children[i].is_directory ? FILENAME_OF_DIRECTORY
 		                          : shadowed               ? FILENAME_OF_SHADOWED_FILE

@@ -58,7 +58,7 @@ static enum verdict lookup_look(struct call *call, struct kv_view *view)
 		return verdict;
 	/* Say ESTALE only if it helps: the kernel does not try again for the new name of mkdir(2) or link(2). */
 	bool is_elsewhere = entry_is_in_successor(call->fs, view, call->nodes[0], call->name, &call->scratch);
-	return is_elsewhere ? call_directory_replaced(call) : VERDICT_ABSENT;
+	return is_elsewhere ? call_stale_once(call, 0) : VERDICT_ABSENT;
 }
 
 static void lookup_finish(struct call *call, int error)

@@ -129,6 +129,8 @@ static enum verdict commit_plan_content(struct call *call, struct kv_view *view,
 		commit->content = working_copy_merge(&stage->copy, newer, &call->scratch);
 	if (commit->content.size > stage->fs->options.file_bytes_max)
 		return VERDICT_TOO_LARGE;
+	/* The mount shows the stage until the commit ends, and requests for xattrs wait for that. */
+	plan->is_shown = !moved_on && attr_permits_same(&attr, &there) && fs_has_leases(call->fs);
 	struct plan_content content = {
 	    .kind = commit_kind(stage), .value = commit->content, .attr = attr_encode(&attr, &call->scratch)};
 	return plan_content(plan, object, &content);

@@ -209,7 +209,7 @@ static bool leases_prepare_end(struct loop *loop, const struct lessor_step *step
 {
 	struct kv_command command = {.kind = KV_COMMAND_LEASE_EXPIRE, .lease_expire = {step->id, loop->leases.term}};
 	struct blob *blob = loop->tries[position].command = leases_encode(loop, &command);
-	if (loop_admits(loop, blob, position))
+	if (loop_admits(loop, blob, &(struct forwarded){.from = loop->member}, position))
 		return true;
 	blob_unref(blob);
 	return false;

@@ -27,6 +27,7 @@ STAILQ_HEAD(held_list, held);
 /* The origin of a proposal, which may be this node. It is appended together with the others of the same run. */
 struct forwarded {
 	uint64_t from, nonce;
+	struct read_lease_ask shown; /* see grants_command */
 };
 
 /* A proposal that waits for the recall of a read lease. */
@@ -180,7 +181,9 @@ void loop_on_read_lease_grant(struct loop *loop, uint64_t from, const Peer__Read
 void loop_on_read_lease_return(struct loop *loop, uint64_t from, const Peer__ReadLeases *returned);
 /* True: the command may be at this position of the next loop_append(), and no message may be handled before that.
  * False: read leases are in its way, and are being recalled. */
-bool loop_admits(struct loop *loop, const struct blob *command, size_t position);
+bool loop_admits(struct loop *loop, const struct blob *command, const struct forwarded *origin, size_t position);
+/* For grants_command.shown. */
+struct read_lease_ask loop_shown(struct loop *loop, const struct pending_try *try);
 /* Takes the command, and offers it again when a recall has ended. False: there is no room. */
 bool loop_park(struct loop *loop, const struct forwarded *forwarded, const struct pending_try *try);
 /* True: loop_transfer() is called again when a recall has ended. */

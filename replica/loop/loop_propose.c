@@ -42,7 +42,7 @@ static size_t loop_admit_offered(struct loop *loop)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < loop->forwarded_count; i++) {
-		if (loop_admits(loop, loop->tries[i].command, count)) {
+		if (loop_admits(loop, loop->tries[i].command, &loop->forwarded[i], count)) {
 			loop->forwarded[count] = loop->forwarded[i];
 			loop->tries[count++] = loop->tries[i];
 		} else if (!loop_park(loop, &loop->forwarded[i], &loop->tries[i])) {
@@ -76,23 +76,30 @@ void loop_offer(struct loop *loop, const struct forwarded *forwarded, const stru
 
 void loop_on_forward(struct loop *loop, uint64_t from, const Peer__Forward *forward)
 {
-	const struct forwarded forwarded = {.from = from, .nonce = forward->nonce};
+	struct forwarded forwarded = {.from = from, .nonce = forward->nonce};
+	if (forward->shown != NULL)
+		forwarded.shown =
+		    (struct read_lease_ask){.nonce = forward->shown->nonce, .number = forward->shown->number};
 	if (forward->command.len == 0 || forward->command.len > LIMIT_ENTRY_BYTES)
 		loop_answer(loop, &forwarded, forward->attempt, ERR_INVALID, 0);
 	else
 		loop_offer(loop, &forwarded,
-		           &(struct pending_try){forward->attempt, blob_new(proto_bytes(forward->command))});
+		           &(struct pending_try){.attempt = forward->attempt,
+		                                 .command = blob_new(proto_bytes(forward->command))});
 }
 
 /* ---- the proposer ---- */
 
 static void loop_forward(struct loop *loop, uint64_t leader, const struct pending_try *try)
 {
+	const struct read_lease_ask ask = loop_shown(loop, try);
+	Peer__ReadLeases shown = {.base = PROTO_BASE(peer__read_leases), .nonce = ask.nonce, .number = ask.number};
 	Peer__Forward forward = {
 	    .base = PROTO_BASE(peer__forward),
 	    .attempt = try->attempt,
 	    .nonce = loop->nonce,
 	    .command = proto_data(blob_bytes(try->command)),
+	    .shown = ask.number != 0 ? &shown : NULL,
 	};
 	Peer__Envelope envelope = {
 	    .base = PROTO_BASE(peer__envelope), .body_case = PEER__ENVELOPE__BODY_FORWARD, .forward = &forward};
@@ -111,7 +118,8 @@ bool loop_propose_some(struct loop *loop)
 	size_t count = pending_take(loop->pending, loop->now_ns, loop->tries);
 	for (size_t i = 0; i < count; i++) {
 		if (leader == loop->member) {
-			loop->forwarded[loop->forwarded_count++] = (struct forwarded){leader, loop->nonce};
+			loop->forwarded[loop->forwarded_count++] =
+			    (struct forwarded){leader, loop->nonce, loop_shown(loop, &loop->tries[i])};
 			continue;
 		}
 		loop_forward(loop, leader, &loop->tries[i]);

@@ -106,6 +106,7 @@ void loop_on_read_lease_ask(struct loop *loop, uint64_t from, const Peer__ReadLe
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct holding_request request = reads_unpack(ask, &arena);
+	loop_append_offered(loop); /* a grant that overtakes the member's own proposals would have to be recalled */
 	reads_grant(loop, from, &request);
 	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
 	                           .body_case = PEER__ENVELOPE__BODY_READ_LEASE_GRANT,
@@ -119,14 +120,16 @@ void loop_on_read_lease_return(struct loop *loop, uint64_t from, const Peer__Rea
 	grants_returned(loop->reads.grants, from, &ask, loop_now_ms(loop));
 }
 
-bool loop_admits(struct loop *loop, const struct blob *command, size_t position)
+bool loop_admits(struct loop *loop, const struct blob *command, const struct forwarded *origin, size_t position)
 {
 	struct grants *grants = loop->reads.grants;
 	if (!grants_follow(grants) || atomic_load(&loop->shown->role) != RAFT_LEADER)
 		return true;
 	struct kv_view *view = loop->world.view(loop->world.argument);
 	reads_catch_up(loop, view);
-	bool admits = grants_admit(grants, view, blob_bytes(command), loop->window.next + position, loop_now_ms(loop));
+	const struct grants_command offered = {blob_bytes(command), loop->window.next + position, origin->from,
+	                                       origin->shown};
+	bool admits = grants_admit(grants, view, &offered, loop_now_ms(loop));
 	kv_view_close(view);
 	return admits;
 }
@@ -177,6 +180,14 @@ Peer__ReadLeases *loop_read_lease_ask(struct loop *loop)
 		return NULL;
 	const struct holding_request request = holding_ask(loop->reads.holding, loop_now_ms(loop), &loop->arena);
 	return reads_pack(&request, &loop->arena);
+}
+
+/* The proposer shows the change until the deadline. So the leases that it has asked for by now must end before that. */
+struct read_lease_ask loop_shown(struct loop *loop, const struct pending_try *try)
+{
+	uint64_t lease_ns = read_lease_times(loop->election_timeout_ms).promise_ms * CLOCK_NS_PER_MS;
+	bool outlasts = try->shown_until_ns > (HAS_BUG(SHOWN_TOO_SHORTLY) ? 0 : loop->now_ns + lease_ns);
+	return outlasts ? holding_last_ask(loop->reads.holding) : (struct read_lease_ask){0};
 }
 
 void loop_on_read_lease_grant(struct loop *loop, uint64_t from, const Peer__ReadLeases *grant)

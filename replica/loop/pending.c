@@ -24,7 +24,7 @@ struct proposal {
 	bool opens_session;
 	uint64_t sequence, session; /* session: as encoded in the command */
 	struct blob *command;
-	uint64_t deadline_ns;
+	uint64_t deadline_ns, shown_until_ns;
 	replica_proposed done;
 	void *argument;
 	uint64_t tries, tried_at_ns;
@@ -176,7 +176,10 @@ static enum err pending_queue(struct pending *pending, struct proposal *proposal
 enum err pending_add(struct pending *pending, const struct kv_command *command, uint64_t deadline_ns,
                      replica_proposed done, void *argument)
 {
-	const struct proposal from = {.deadline_ns = deadline_ns, .done = done, .argument = argument};
+	const struct proposal from = {.deadline_ns = deadline_ns,
+	                              .shown_until_ns = command->is_shown ? deadline_ns : 0,
+	                              .done = done,
+	                              .argument = argument};
 	struct kv_command filled = *command;
 	struct proposal *proposal = NULL;
 	enum err err = ERR_OK;
@@ -325,7 +328,8 @@ size_t pending_take(struct pending *pending, uint64_t now_ns, struct pending_try
 		proposal->tried_at_ns = pending->taken_ns = now_ns;
 		pending->taken = proposal->sequence;
 		proposal->accepted = false;
-		tries[count++] = (struct pending_try){proposal_attempt(proposal), blob_ref(proposal->command)};
+		tries[count++] = (struct pending_try){proposal_attempt(proposal), blob_ref(proposal->command),
+		                                      proposal->shown_until_ns};
 		size_bytes += blob_bytes(proposal->command).size;
 	}
 	pthread_mutex_unlock(&pending->mutex);

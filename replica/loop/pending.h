@@ -51,7 +51,8 @@ void pending_session_opened(struct pending *pending, uint64_t session);
 
 struct pending_try {
 	uint64_t attempt;
-	struct blob *command; /* the caller gets a reference */
+	struct blob *command;    /* the caller gets a reference */
+	uint64_t shown_until_ns; /* with kv_command.is_shown: the deadline; otherwise 0 */
 };
 /* A batch costs each member a sync and some messages, whatever its size. So the queue waits while it is shorter than
  * the proposals under way: until the last of them is answered, or PENDING_GATHER_MS after it was taken. One or two

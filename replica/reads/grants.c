@@ -24,11 +24,13 @@ struct followed {
 	struct bytes directory;
 	uint64_t index;    /* no later entry changes it */
 	uint64_t quiet_ms; /* it gets no lease before this time */
-	uint64_t often_ms; /* a change before this time shows that it is written often */
+	uint64_t row_ms;   /* a change before this time continues the row */
+	uint64_t row;      /* of changes that came soon after each other */
 	uint64_t asked_ms;
-	struct followed *next_reached; /* by the same command */
-	uint64_t command;              /* the number of the last command that reached it */
-	uint64_t *until_ms;            /* of the leases, by the position of the holder */
+	uint64_t writer, writer_quiet_ms; /* the member that has shown the last changes, or 0; its own quiet_ms */
+	struct followed *next_reached;    /* by the same command */
+	uint64_t command;                 /* the number of the last command that reached it */
+	uint64_t *until_ms;               /* of the leases, by the position of the holder */
 	size_t holder_count;
 };
 
@@ -171,7 +173,7 @@ void grants_give(struct grants *grants, struct grants_request *request, uint64_t
 		if (followed == NULL)
 			continue;
 		followed->asked_ms = now_ms;
-		if (now_ms < followed->quiet_ms)
+		if (now_ms < (followed->writer == request->member ? followed->writer_quiet_ms : followed->quiet_ms))
 			continue;
 		/* the current millisecond has already begun */
 		holder->until_ms =
@@ -190,10 +192,18 @@ void grants_give(struct grants *grants, struct grants_request *request, uint64_t
 struct admission {
 	struct grants *grants;
 	struct kv_view *view;
-	uint64_t index, now_ms;
+	const struct grants_command *command;
+	uint64_t now_ms;
 	struct followed *reached;
 	bool waits;
 };
+
+static bool command_is_shown_by(const struct grants_command *command, const struct holder *holder)
+{
+	bool covers = holder->nonce == command->shown.nonce && holder->granted <= command->shown.number;
+	return holder->member == command->proposer && command->shown.number != 0 &&
+	       (covers || HAS_BUG(SHOWN_FOR_LATER_LEASES));
+}
 
 static void admission_test(struct admission *admission, struct kv_range range, struct followed *followed)
 {
@@ -204,10 +214,11 @@ static void admission_test(struct admission *admission, struct kv_range range, s
 	followed->command = grants->commands;
 	followed->next_reached = admission->reached;
 	admission->reached = followed;
-	if (admission->index > followed->index)
-		followed->index = admission->index;
+	if (admission->command->index > followed->index)
+		followed->index = admission->command->index;
 	for (size_t i = 0; i < followed->holder_count; i++) {
-		if (admission->now_ms >= followed->until_ms[i])
+		if (admission->now_ms >= followed->until_ms[i] ||
+		    command_is_shown_by(admission->command, &grants->holders[i]))
 			continue;
 		holder_recall(&grants->holders[i], admission->now_ms);
 		admission->waits = true;
@@ -232,24 +243,32 @@ static void admission_range(struct admission *admission, struct kv_range range)
 	}
 }
 
-/* After a single change the directory gets leases again at once: that is when programs read it. */
-static void followed_pause(struct followed *followed, uint64_t now_ms, uint64_t pause_ms, bool waits)
+static void followed_pause(struct followed *followed, const struct admission *admission)
 {
-	followed->quiet_ms = waits || now_ms < followed->often_ms ? now_ms + pause_ms : 0;
-	if (!waits)
-		followed->often_ms = now_ms + pause_ms;
+	const struct grants_command *command = admission->command;
+	uint64_t until_ms = admission->now_ms + admission->grants->times.pause_ms;
+	uint64_t writer = !admission->waits && command->shown.number != 0 ? command->proposer : 0;
+	if (!admission->waits) {
+		followed->row = admission->now_ms < followed->row_ms ? followed->row + 1 : 1;
+		followed->row_ms = until_ms;
+	}
+	followed->quiet_ms = admission->waits || followed->row >= GRANTS_OFTEN ? until_ms : 0;
+	if (writer != followed->writer)
+		followed->writer_quiet_ms = followed->quiet_ms;
+	followed->writer = writer;
 }
 
-bool grants_admit(struct grants *grants, struct kv_view *view, struct bytes command, uint64_t index, uint64_t now_ms)
+bool grants_admit(struct grants *grants, struct kv_view *view, const struct grants_command *command, uint64_t now_ms)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct admission admission = {.grants = grants, .view = view, .index = index, .now_ms = now_ms};
-	const struct footprint footprint = footprints_add(grants->footprints, view, command, index, &arena);
+	struct admission admission = {.grants = grants, .view = view, .command = command, .now_ms = now_ms};
+	const struct footprint footprint =
+	    footprints_add(grants->footprints, view, command->encoded, command->index, &arena);
 	grants->commands++;
 	for (size_t i = 0; i < footprint.count; i++)
 		admission_range(&admission, footprint.ranges[i]);
 	for (struct followed *followed = admission.reached; followed != NULL; followed = followed->next_reached)
-		followed_pause(followed, now_ms, grants->times.pause_ms, admission.waits);
+		followed_pause(followed, &admission);
 	if (admission.waits)
 		footprints_take_back(grants->footprints);
 	return !admission.waits;

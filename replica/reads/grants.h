@@ -4,11 +4,13 @@
  *
  * Invariants:
  *  1. No command that may change a directory is admitted from the grant of a lease on it until that lease is returned,
- *     or until read_lease_times.wait_ms has passed. This outlasts the role and the term.
- *  2. No entry after the index of a grant changes its directory.
+ *     or until read_lease_times.wait_ms has passed. This outlasts the role and the term. The one exception is a
+ *     change that the holder itself already shows: grants_command.shown.
+ *  2. No other entry after the index of a grant changes its directory.
  *  3. Only the start of a member that got a lease can return it. The kernel may still answer from its caches for an
  *     earlier start.
- *  4. A directory gets no lease while it is written often, and a member gets none while its leases are recalled.
+ *  4. A directory gets no lease while it is written often, except for a member that shows all these changes. A member
+ *     gets none while its leases are recalled.
  *  5. A member that holds up a command for more than a moment gets no lease for GRANTS_BAR times as long. So it costs
  *     the writers of its directories at most that part of their time, whatever it sends.
  */
@@ -27,6 +29,9 @@ enum {
 	 * new lease is of use at once, even if the holder has not applied the newest entries. */
 	GRANTS_FOLLOW_TIMEOUTS = 60,
 	GRANTS_BAR = 20,
+	/* After fewer changes in a row, a directory gets leases again at once: that is when programs read it. A lock
+	 * file that comes and goes is two. */
+	GRANTS_OFTEN = 3,
 };
 
 struct grants;
@@ -52,9 +57,16 @@ void grants_give(struct grants *grants, struct grants_request *request, uint64_t
 /* The member uses no lease from the requests up to this one any more. */
 void grants_returned(struct grants *grants, uint64_t member, const struct read_lease_ask *ask, uint64_t now_ms);
 
-/* True: the command may be appended now, at this index. False: the leases in its way are being recalled. Try again when
+struct grants_command {
+	struct bytes encoded;
+	uint64_t index, proposer;
+	/* The proposer shows the change for as long as it uses leases from the requests up to this one. Number 0: it
+	 * does not. */
+	struct read_lease_ask shown;
+};
+/* True: the command may be appended now, at its index. False: the leases in its way are being recalled. Try again when
  * grants_ended() has changed. */
-bool grants_admit(struct grants *grants, struct kv_view *view, struct bytes command, uint64_t index, uint64_t now_ms);
+bool grants_admit(struct grants *grants, struct kv_view *view, const struct grants_command *command, uint64_t now_ms);
 /* Recalls all leases. True: there are none. */
 bool grants_recall_all(struct grants *grants, uint64_t now_ms);
 /* Handles the time. Returns a member to which a recall must be sent now; 0: there is no further one. */

@@ -14,7 +14,8 @@ struct held_lease {
 	struct bytes directory;
 	uint64_t index, until_ms;
 	uint64_t ask_at_ms; /* a request is under way, or was refused, before this time */
-	unsigned unused;    /* requests since its last read */
+	unsigned unused;    /* requests since its last read, */
+	uint64_t counts_ms; /* but none before this time: a request after a recall only continues the lease */
 	bool is_missed;
 };
 
@@ -59,7 +60,7 @@ uint64_t holding_find(struct holding *holding, struct bytes directory, uint64_t 
 	}
 	if (lease == NULL)
 		lease = directory_table_add(&holding->leases, directory, sizeof *lease);
-	lease->unused = 0;
+	lease->unused = lease->counts_ms = 0;
 	if (now_ms < lease->until_ms)
 		return index >= lease->index || HAS_BUG(READ_LEASE_BEHIND) ? lease->until_ms : 0;
 	if (now_ms >= lease->ask_at_ms) {
@@ -89,7 +90,10 @@ static void asking_add(struct asking *asking, struct held_lease *lease)
 	struct holding_request *request = &asking->request;
 	bool fits = request->count < READ_LEASE_ASK_MAX &&
 	            asking->size_bytes + lease->directory.size <= READ_LEASE_ASK_BYTES_MAX;
-	lease->unused++;
+	if (asking->now_ms >= lease->counts_ms) {
+		lease->unused++;
+		lease->counts_ms = asking->now_ms + asking->holding->times.use_ms;
+	}
 	lease->is_missed = false;
 	if (!fits)
 		return;
@@ -129,6 +133,12 @@ struct holding_request holding_ask(struct holding *holding, uint64_t now_ms, str
 	}
 	directory_table_sweep(&holding->leases, asking_renews_or_ends, &asking);
 	return asking.request;
+}
+
+struct read_lease_ask holding_last_ask(struct holding *holding)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	return (struct read_lease_ask){.nonce = holding->nonce, .number = holding->asked};
 }
 
 void holding_granted(struct holding *holding, const struct holding_request *answer, uint64_t now_ms)

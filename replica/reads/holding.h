@@ -43,6 +43,8 @@ struct holding_request {
 };
 /* The next request to the leader, in the arena. */
 struct holding_request holding_ask(struct holding *holding, uint64_t now_ms, struct arena *arena);
+/* Its number is 0 before the first request. */
+struct read_lease_ask holding_last_ask(struct holding *holding);
 /* The answer, with the leases that were granted. */
 void holding_granted(struct holding *holding, const struct holding_request *answer, uint64_t now_ms);
 /* Ends all leases. Returns what to tell the leader, once nothing relies on them any more. */

@@ -23,8 +23,8 @@ struct read_lease_times {
 	/* How long the leader waits for a holder that does not answer: an election timeout longer, for a machine that
 	 * is stopped together with its clock. */
 	uint64_t wait_ms;
-	/* A directory that changes twice in this time gets no lease for as long. A request or a recall is repeated
-	 * after it. */
+	/* A directory whose changes keep coming within this time gets no lease for as long. A request or a recall is
+	 * repeated after it. */
 	uint64_t pause_ms;
 	/* A member whose answers take longer is slow or far. */
 	uint64_t slow_ms;

@@ -24,6 +24,7 @@ struct plan {
 	struct kv_compare compares[PLAN_COMPARES_MAX];
 	struct kv_op ops[PLAN_OPS_MAX];
 	size_t compare_count, op_count;
+	bool is_shown;    /* for kv_command; set by the caller */
 	struct note note; /* the proposer fills in mount and op */
 };
 

@@ -56,6 +56,8 @@ static const struct {
     {BUG_GRANT_AFTER_RETURN, "grant-after-return"},
     {BUG_READ_LEASE_FROM_GRANT, "read-lease-from-grant"},
     {BUG_READ_LEASE_BEHIND, "read-lease-behind"},
+    {BUG_SHOWN_FOR_LATER_LEASES, "shown-for-later-leases"},
+    {BUG_SHOWN_TOO_SHORTLY, "shown-too-shortly"},
 };
 
 static bool bugs_is_found(size_t at)

@@ -17,6 +17,7 @@
 #include "tests/sim/stack_leases.h"
 #include "tests/sim/stack_machine.h"
 #include "tests/sim/stack_model.h"
+#include "tests/sim/stack_reads.h"
 #include "tests/sim/stack_network.h"
 
 enum {
@@ -110,7 +111,7 @@ static void history_first(unsigned node, const struct kv_change *change)
 static void history_changed(void *argument, const struct kv_change *change)
 {
 	unsigned node = (unsigned)(uintptr_t)argument;
-	if (leases_are_changed(change))
+	if (leases_are_changed(change) || reads_is_save(change))
 		return;
 	size_t at = history.seen[node]++;
 	if (at == history.effect_count)

@@ -23,6 +23,9 @@ enum {
 	READS_TRANSFER_SEEDS_PPM = 300000,
 	READS_TRANSFER_PPM = 10000,
 	READS_CUT_SEEDS_PPM = 200000,
+	READS_SAVE_SEEDS_PPM = 300000,
+	READS_SAVE_PPM = 100000,
+	READS_SAVE_MS_MAX = 500, /* its deadline comes before or after the end of a lease */
 	READS_LATELY_MS = 1000,
 	READS_CUT_IN_US = 10 * WORLD_MS,      /* a round trip in calm weather */
 	READS_CUT_PAUSE_US = 1500 * WORLD_MS, /* the leader stops waiting for the node */
@@ -31,9 +34,9 @@ enum {
 	READS_STOP_APART_US = 2 * WORLD_S, /* no lease lasts from one stop of a node to the next */
 };
 
-static const char *const directories[] = {"/",       "/key/",     "/mark/",    "/failed/",
-                                          "/lease/", "/lease/1/", "/lease/2/", "/lease/3/"};
-enum { READS_DIRECTORIES = sizeof directories / sizeof *directories };
+static const char *const directories[] = {"/",         "/key/",     "/mark/",    "/failed/", "/lease/",
+                                          "/lease/1/", "/lease/2/", "/lease/3/", "/saved/"};
+enum { READS_DIRECTORIES = sizeof directories / sizeof *directories, READS_SAVED = READS_DIRECTORIES - 1 };
 
 struct cached {
 	uint64_t until_ns, index, outline;
@@ -43,13 +46,14 @@ struct reader {
 	struct cached cache[READS_DIRECTORIES];
 	struct cached orphans[READS_DIRECTORIES]; /* of the daemon before: no recall reaches them */
 	uint64_t stopped_us, stopped_term;        /* when its clock last stopped */
+	bool saves;                               /* it shows a change of READS_SAVED that is under way */
 };
 
 static struct {
 	struct reader readers[WORLD_NODES_MAX + 1];
 	uint64_t wanted; /* the directories that are read in this run, as bits */
 	uint64_t calls_until_us, cut_until_us;
-	unsigned cut_node;
+	unsigned cut_node, savers; /* the nodes up to this one save */
 	bool stops_clocks, transfers, cuts, calm;
 } reads;
 
@@ -65,6 +69,9 @@ void reads_opened(unsigned node, struct replica *replica)
 	struct reader *reader = &reads.readers[node];
 	memcpy(reader->orphans, reader->cache, sizeof reader->cache);
 	memset(reader->cache, 0, sizeof reader->cache);
+	if (reader->saves) /* the kernel has no attributes of that file */
+		reader->orphans[READS_SAVED] = (struct cached){0};
+	reader->saves = false;
 	replica_set_cache(replica, &(struct replica_cache){.recalled = reads_recalled, .argument = reader});
 }
 
@@ -88,7 +95,7 @@ static void reads_judge(unsigned node, size_t at, const struct cached *cached)
 {
 	const struct reader *reader = &reads.readers[node];
 	unsigned best = reads_most_advanced();
-	if (best == 0 || machine_applied(best) < cached->index)
+	if (best == 0 || machine_applied(best) < cached->index || (at == READS_SAVED && reader->saves))
 		return;
 	struct replica *replica = machine_at(best)->replica;
 	bool has_stopped = reader->stopped_us != 0 && world_now_us() < reader->stopped_us + READS_STOP_APART_US;
@@ -148,6 +155,60 @@ static void reads_do(unsigned node, size_t wanted)
 			reads_judge(node, at, &reader->orphans[at]);
 	}
 }
+
+/* ---- saving ---- */
+
+bool reads_is_save(const struct kv_change *change)
+{
+	return change->event_count != 0 &&
+	       bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_SAVED]));
+}
+
+/* After an error, the cache shows the old value again. */
+static void reads_saved(void *argument, enum err err, struct kv_result *result)
+{
+	struct reader *reader = argument;
+	struct cached *cached = &reader->cache[READS_SAVED];
+	reader->saves = false;
+	kv_result_free(result);
+	if (err != ERR_OK || clock_steady_ns() >= cached->until_ns)
+		return;
+	struct kv_view *view = kv_view_open(replica_kv(machine_at((unsigned)(reader - reads.readers))->replica));
+	*cached = (struct cached){cached->until_ns, kv_view_index(view),
+	                          outline_of(view, bytes_of_string(directories[READS_SAVED]))};
+	kv_view_close(view);
+	counters_add(COUNTER_READ_LEASE_KEPT);
+}
+
+static void reads_created(void *argument, enum err err, struct kv_result *result)
+{
+	(void)argument;
+	(void)err;
+	kv_result_free(result);
+}
+
+/* Each node has one key, which is never removed. */
+static void reads_save(unsigned node)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct reader *reader = &reads.readers[node];
+	struct kv_record record;
+	if (!machine_is_up(node) || reader->saves)
+		return;
+	struct replica *replica = machine_at(node)->replica;
+	const struct kv_op op = {
+	    .kind = KV_PUT, .put.key = bytes_of_string(arena_format(&arena, "%s%u", directories[READS_SAVED], node))};
+	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	reader->saves = command.is_shown = kv_get(view, op.put.key, &arena, &record) == ERR_OK;
+	kv_view_close(view);
+	uint64_t deadline_ns = clock_steady_ns() + world_below(READS_SAVE_MS_MAX) * CLOCK_NS_PER_MS;
+	if (replica_propose(replica, &command, deadline_ns, command.is_shown ? reads_saved : reads_created, reader) !=
+	    ERR_OK)
+		reader->saves = false;
+}
+
+/* ---- faults ---- */
 
 /* A leader must not be stopped with its clock: it would trust its own lease for too long. */
 static void reads_stop(unsigned node)
@@ -209,7 +270,9 @@ static void reads_on_time(const struct event *event)
 	}
 	for (unsigned node = 1; node <= machine_count(); node++) {
 		world_enter(node);
-		reads_do(node, (size_t)world_below(READS_DIRECTORIES));
+		reads_do(node, node <= reads.savers ? READS_SAVED : (size_t)world_below(READS_DIRECTORIES));
+		if (node <= reads.savers && world_chance(READS_SAVE_PPM))
+			reads_save(node);
 		world_leave();
 	}
 	if (reads.stops_clocks && world_chance(READS_STOP_PPM))
@@ -233,7 +296,8 @@ void reads_begin(void)
 	reads.stops_clocks = world_chance(READS_STOP_SEEDS_PPM);
 	reads.transfers = world_chance(READS_TRANSFER_SEEDS_PPM);
 	reads.cuts = world_chance(READS_CUT_SEEDS_PPM);
-	if (reads.cuts)
+	reads.savers = world_chance(READS_SAVE_SEEDS_PPM) ? 1 + (unsigned)world_below(2) : 0;
+	if (reads.cuts || reads.savers != 0)
 		reads.wanted = UINT64_MAX;
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
 }

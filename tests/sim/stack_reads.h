@@ -5,6 +5,7 @@
  *
  *  1. A read under a lease shows the directory as the most advanced node has applied it.
  *  2. The one exception is the documented one: the reader's clock has stopped, and another member leads by now.
+ *  3. A node that saves a key shows the new value until it has the answer (kv_command.is_shown), and no longer.
  */
 #pragma once
 
@@ -20,4 +21,5 @@ void reads_machine_lost(unsigned node);                    /* its cache is gone 
 /* True: in this run, nodes are cut off when they have asked for leases. */
 bool reads_cut_nodes(void);
 void reads_end_cuts(void);
+bool reads_is_save(const struct kv_change *change);
 void reads_calm(void);

@@ -122,18 +122,42 @@ def a_save_ends_the_cached_attributes(cluster):
         expect(os.stat(reader / "size/file").st_size == len("longer"), "stat shows the new size")
 
 
+def a_node_keeps_its_leases_while_it_saves(cluster):
+    n1, saver, other = cluster
+    _make(n1, "kept/file")
+    _hold(other, "kept/file")
+    _hold(saver, "kept/file")
+    for text in ("one", "three", "", "eleven"):
+        save(saver / "kept/file", text)
+        with _stopped(n1):
+            expect(os.stat(saver / "kept/file").st_size == len(text), "stat shows the save without the leader")
+        expect(load(other / "kept/file") == text, "the other node shows it, too")
+
+
+def a_listing_brings_the_leases_of_its_subdirectories(cluster):
+    n1, reader, _ = cluster
+    for name in ("first", "second"):
+        _make(n1, f"ahead/{name}/file")
+    _hold(reader, "ahead")
+    with reader.without_replay():
+        os.listdir(reader / "ahead")
+        os.stat(reader / "ahead/first")
+        with _stopped(n1):
+            expect(os.path.exists(reader / "ahead/second/file"), "stat does not need the leader")
+
+
 def a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease(cluster):
-    """The first two changes recall a lease. The others come before there is a new one."""
+    """The first three changes recall a lease. The others come before there is a new one."""
     n1, reader, _ = cluster
     _make(n1, "mode/file")
     with _without_steps(n1, reader, "mode"):
         _hold(reader, "mode/file")
-        for seconds in range(4):  # unlike a new mode, this leaves the name in the kernel
+        for seconds in range(5):  # unlike a new mode, this leaves the name in the kernel
             os.utime(n1 / "mode", (seconds, seconds))
             expect(os.stat(reader / "mode").st_mtime == seconds, f"stat shows the time {seconds}")
     with _without_steps(n1, reader, "modes"):
         _hold(reader, "mode/file")
-        for mode in (0o750, 0o751, 0o752, 0o753):
+        for mode in (0o750, 0o751, 0o752, 0o753, 0o754):
             os.chmod(n1 / "mode", mode)
             expect(os.stat(reader / "mode").st_mode & 0o777 == mode, f"stat shows the mode {mode:o}")
 
@@ -379,6 +403,21 @@ def no_answer_is_old(cluster):
     print(f"{talk.checks} checks")
 
 
+def no_answer_is_old_while_one_node_saves_again_and_again(cluster):
+    """That node keeps its leases. Now and then another one saves, which must end them."""
+    def look(node):
+        found = os.stat(node / "again/file")
+        return found.st_size, found.st_mtime_ns, os.getxattr(node / "again/file", "user.etcfs.revision")
+
+    _make(cluster[1], "again/file")
+    for saver in cluster:
+        others = [node for node in cluster if node is not saver]
+        for size in range(1, 4 * STEPS):
+            save((saver if size % 60 else others[0]) / "again/file", "x" * size)
+            seen = {look(node) for node in (saver, *others)}
+            expect(len(seen) == 1 and min(seen)[0] == size, f"after a save of {size} bytes, the nodes show {seen}")
+
+
 def no_answer_is_old_beside_local_writers(cluster):
     with _talk(cluster, "busy") as talk:
         writers = [subprocess.Popen([sys.executable, "-c", WRITER, node / "busy"]) for node in [*cluster, *cluster]]
@@ -470,6 +509,7 @@ def with_leases_off_a_node_caches_nothing(cluster):
 if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node,
                      after_a_rest_one_round_trip_is_enough_for_a_path, a_save_ends_the_cached_attributes,
+                     a_node_keeps_its_leases_while_it_saves, a_listing_brings_the_leases_of_its_subdirectories,
                      a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease,
                      a_walk_waits_until_a_removed_name_has_expired, a_rename_here_leaves_no_cached_name_behind,
                      a_listing_is_new_although_its_time_was_set_back,
@@ -481,7 +521,7 @@ if __name__ == "__main__":
                      a_helper_that_is_only_slow_causes_no_error, a_key_that_becomes_a_directory_is_seen_at_once,
                      only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
                Group(Cluster(3), the_old_name_is_gone_after_each_rename, no_answer_is_old,
-                     no_answer_is_old_beside_local_writers,
+                     no_answer_is_old_while_one_node_saves_again_and_again, no_answer_is_old_beside_local_writers,
                      no_answer_is_old_after_restarts_in_place_and_changes_of_leader,
                      without_a_quorum_nothing_is_shown_from_the_caches,
                      without_a_quorum_a_file_that_is_mounted_alone_is_not_opened,

@@ -49,17 +49,29 @@ static void give_back(uint64_t member, uint64_t nonce, uint64_t number)
 	grants_returned(grants, member, &(struct read_lease_ask){.nonce = nonce, .number = number}, now_ms);
 }
 
-static bool admits_op(struct kv_op op)
+static bool admits_from(uint64_t proposer, struct read_lease_ask shown, struct kv_op op)
 {
 	AUTO_BUFFER struct buffer buffer;
 	const struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
 	buffer_init(&buffer, LIMIT_ENTRY_BYTES);
 	assert_int_equal(kv_command_encode(&command, &buffer), ERR_OK);
 	struct kv_view *view = kv_view_open(fixture->kv);
-	bool admitted = grants_admit(grants, view, buffer_bytes(&buffer), last_index + 1, now_ms);
+	const struct grants_command offered = {buffer_bytes(&buffer), last_index + 1, proposer, shown};
+	bool admitted = grants_admit(grants, view, &offered, now_ms);
 	kv_view_close(view);
 	last_index += admitted;
 	return admitted;
+}
+
+static bool admits_op(struct kv_op op)
+{
+	return admits_from(2, (struct read_lease_ask){0}, op);
+}
+
+static bool admits_save(uint64_t proposer, uint64_t nonce, uint64_t number)
+{
+	return admits_from(proposer, (struct read_lease_ask){.nonce = nonce, .number = number},
+	                   (struct kv_op)PUT(.key = B("/nginx/conf")));
 }
 
 static bool admits(const char *key)
@@ -136,7 +148,8 @@ static void a_directory_that_is_written_often_gets_no_lease(void **state)
 	assert_int_equal(ask(2, "/registry/"), 10);
 	give_back(2, NONCE, asks);
 	assert_true(admits("/registry/b"));
-	for (int i = 0; i < 4; i++) {
+	assert_true(admits("/registry/b"));
+	for (int i = 0; i < 3; i++) {
 		assert_true(admits("/registry/b"));
 		now_ms += PAUSE_MS - 1;
 		assert_int_equal(ask(2, "/registry/"), REFUSED);
@@ -155,6 +168,49 @@ static void after_a_single_change_there_are_leases_again_at_once(void **state)
 		assert_true(admits("/nginx/conf"));
 		assert_int_equal(ask(2, "/nginx/"), index + 1);
 	}
+}
+
+static void after_a_lock_file_has_come_and_gone_there_are_leases_again_at_once(void **state)
+{
+	for (uint64_t index = 10; index < 12; index++) {
+		assert_int_equal(ask(2, "/nginx/"), index);
+		give_back(2, NONCE, asks);
+		assert_true(admits("/nginx/lock"));
+	}
+	assert_int_equal(ask(2, "/nginx/"), 12);
+}
+
+static void a_save_that_its_proposer_shows_recalls_only_the_others(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask(3, "/nginx/"), 10);
+	assert_false(admits_save(2, NONCE, asks));
+	assert_int_equal(grants_next_recall(grants, now_ms), 3);
+	assert_int_equal(grants_next_recall(grants, now_ms), 0);
+	give_back(3, NONCE, asks);
+	assert_true(admits_save(2, NONCE, asks));
+	assert_false(admits("/nginx/conf"));
+}
+
+static void a_late_save_recalls_the_newer_leases_of_its_proposer(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	assert_false(admits_save(2, NONCE, asks - 1));
+	assert_false(admits_save(2, NONCE - 1, asks));
+}
+
+static void only_the_one_member_that_saves_often_gets_leases(void **state)
+{
+	assert_int_equal(ask(2, "/nginx/"), 10);
+	for (int i = 0; i < 2 * GRANTS_OFTEN; i++)
+		assert_true(admits_save(2, NONCE, asks));
+	assert_int_equal(ask(3, "/nginx/"), REFUSED);
+	assert_int_equal(ask(2, "/nginx/"), last_index);
+	give_back(2, NONCE, asks);
+	assert_true(admits_save(3, NONCE, asks));
+	assert_int_equal(ask(2, "/nginx/"), REFUSED);
+	assert_int_equal(ask(3, "/nginx/"), REFUSED);
 }
 
 static void the_index_of_a_lease_is_that_of_the_last_change_in_this_term(void **state)
@@ -239,6 +295,10 @@ int main(void)
 	    TEST(a_slow_holder_gets_no_lease_for_a_while_even_after_a_restart),
 	    TEST(a_directory_that_is_written_often_gets_no_lease),
 	    TEST(after_a_single_change_there_are_leases_again_at_once),
+	    TEST(after_a_lock_file_has_come_and_gone_there_are_leases_again_at_once),
+	    TEST(a_save_that_its_proposer_shows_recalls_only_the_others),
+	    TEST(a_late_save_recalls_the_newer_leases_of_its_proposer),
+	    TEST(only_the_one_member_that_saves_often_gets_leases),
 	    TEST(the_index_of_a_lease_is_that_of_the_last_change_in_this_term),
 	    TEST(only_the_start_that_got_a_lease_can_return_it),
 	    TEST(late_messages_change_nothing),

@@ -94,6 +94,15 @@ static void a_directory_that_is_not_read_any_more_is_left_out(void **state)
 	assert_int_equal(miss("/nginx/", 0), 1);
 }
 
+static void recalls_in_a_row_do_not_make_a_directory_unused(void **state)
+{
+	assert_int_equal(miss("/tree/", 0), 1);
+	for (int i = 0; i < 2 * HOLDING_UNUSED_MAX; i++) {
+		holding_give_up(holding);
+		assert_int_equal(miss("/.git/", 1), 2);
+	}
+}
+
 static void a_grant_that_a_recall_has_overtaken_does_not_count(void **state)
 {
 	assert_int_equal(miss("/a/", 0), 1);
@@ -161,6 +170,7 @@ int main(void)
 	    TEST(a_refused_directory_is_asked_for_only_now_and_then),
 	    TEST(after_a_rest_one_request_serves_the_whole_path),
 	    TEST(a_directory_that_is_not_read_any_more_is_left_out),
+	    TEST(recalls_in_a_row_do_not_make_a_directory_unused),
 	    TEST(a_grant_that_a_recall_has_overtaken_does_not_count),
 	    TEST(a_grant_for_an_earlier_start_does_not_count),
 	    TEST(a_member_that_is_far_away_asks_for_nothing_until_it_is_near),
