@@ -34,6 +34,13 @@ static void replica_snapshot_damaged(void *argument)
 	replica_transfer(argument, 0);
 }
 
+/* A member that was greeted before the cluster had a version, and has missed the first entries, learns it only here. */
+static void replica_snapshot_too_new(void *argument)
+{
+	struct replica *replica = argument;
+	atomic_store(&replica->told, ERR_FORMAT_NEWER);
+}
+
 struct snapshots *replica_snapshots_new(struct replica *replica)
 {
 	const struct snapshots_options options = {
@@ -47,6 +54,7 @@ struct snapshots *replica_snapshots_new(struct replica *replica)
 	    .failed = replica_snapshot_failed,
 	    .fetched = replica_snapshot_fetched,
 	    .damaged = replica_snapshot_damaged,
+	    .too_new = replica_snapshot_too_new,
 	};
 	return snapshots_new(&options);
 }

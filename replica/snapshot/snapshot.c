@@ -358,6 +358,8 @@ static bool snapshots_check(struct snapshots *snapshots)
 	                                           .give_up = snapshots_is_stopping,
 	                                           .argument = snapshots};
 	enum err err = store_snapshot_check(snapshots->options.store, &claim);
+	if (err == ERR_FORMAT_NEWER)
+		snapshots->options.too_new(snapshots->options.argument);
 	if (err != ERR_OK && err != ERR_CANCELED)
 		fetch_refute(fetch);
 	return err == ERR_OK;

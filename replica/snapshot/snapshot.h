@@ -56,6 +56,8 @@ struct snapshots_options {
 	void (*fetched)(void *argument, const struct snapshots_state *state);
 	/* This node's state cannot be read, so another member must make the snapshots. */
 	void (*damaged)(void *argument);
+	/* Another member's state has a version of the cluster that this program does not know. */
+	void (*too_new)(void *argument);
 };
 
 struct snapshots;
