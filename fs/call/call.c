@@ -416,7 +416,7 @@ static void call_propose(struct call *call)
 	                             .is_shown = call->plan->is_shown,
 	                             .txn = plan_txn(call->plan)};
 	command.txn.note = buffer_bytes(&note);
-	if (command.is_shown) /* the kernel may have attributes from before the last write of a mapping */
+	if (command.is_shown && !fs_reads_pages(call->fs)) /* a write of a mapping voids no answer that is under way */
 		reply_forget_attr(call->fs, node_id(call->nodes[0]));
 	call_arm(call);
 	if (err == ERR_OK)

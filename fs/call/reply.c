@@ -82,12 +82,11 @@ void reply_attr(struct call *call, const struct stat *stat)
 
 void reply_getattr(struct call *call, const struct stat *stat, enum cache_file file)
 {
-	if (!fs_has_leases(call->fs)) {
-		reply_attr(call, stat);
-		return;
-	}
 	reply_prepare(call, call->nodes[0]);
-	cache_reply_attr(call, stat, file);
+	if (fs_has_leases(call->fs))
+		cache_reply_attr(call, stat, file);
+	else
+		fuse_reply_attr(call->req, stat, reply_local_s(call->fs, call->nodes[0]));
 }
 
 void reply_xattr(fuse_req_t req, struct bytes data, size_t size, int error)

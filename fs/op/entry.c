@@ -176,7 +176,8 @@ enum verdict entry_stat(struct fs *fs, struct kv_view *view, struct node *node, 
 	remains_remember(fs, view, node, &object);
 	entry_overlay(fs, node, &object, &stat);
 	*ret_stat = stat;
-	return VERDICT_GO;
+	/* The stage shows a save only until it ends. That may have been after the view was opened. */
+	return node_look(fs->nodes, node, NULL).revision > kv_view_revision(view) ? VERDICT_AGAIN : VERDICT_GO;
 }
 
 enum verdict entry_stat_now(struct fs *fs, struct node *node, struct arena *arena, struct stat *ret_stat)

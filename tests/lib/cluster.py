@@ -383,9 +383,10 @@ class SteadyCluster(Cluster):
 class FaultyCluster(SteadyCluster):
     """Three daemons of tests/mount/faulty.c."""
 
-    def __init__(self, bug=None, old_kernel=False):
+    def __init__(self, bug=None, old_kernel=False, slow_stat=False):
         super().__init__(3)
         self.variables = [f"FAULTY_BUG={bug}"] * bool(bug) + ["FAULTY_OLD_KERNEL=yes"] * old_kernel
+        self.variables += ["FAULTY_SLOW_STAT=yes"] * slow_stat
 
     def start(self):
         for node in self.nodes:

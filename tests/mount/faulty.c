@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Turns etcfsd into one for the tests of the kernel's caches. FAULTY_BUG plants a fault of base/bug.h, by its name
- * below. With FAULTY_OLD_KERNEL, the daemon treats any kernel like Linux 6.1.
+ * below. With FAULTY_OLD_KERNEL, the daemon treats any kernel like Linux 6.1. With FAULTY_SLOW_STAT, it
+ * pauses between its look at the store and its look at the stage.
  */
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/bug.h"
 #include "base/check.h"
 #include "fs/call/init.h"
+#include "store/object/object.h"
+
+enum { FAULTY_PAUSE_MS = 20 /* longer than a save takes */ };
 
 enum bug bug_planted;
 
@@ -43,4 +48,14 @@ void faulty_init_asked(struct init *init, const void *request, size_t size)
 	real_init_asked(init, request, size);
 	if (getenv("FAULTY_OLD_KERNEL") != NULL)
 		init->direct_reads = init->has_stable_names = false;
+}
+
+enum err real_object_stat(const struct object *object, struct stat *ret_stat) __asm__("__real_object_stat");
+enum err faulty_object_stat(const struct object *object, struct stat *ret_stat) __asm__("__wrap_object_stat");
+
+enum err faulty_object_stat(const struct object *object, struct stat *ret_stat)
+{
+	if (getenv("FAULTY_SLOW_STAT") != NULL)
+		poll(NULL, 0, FAULTY_PAUSE_MS);
+	return real_object_stat(object, ret_stat);
 }

@@ -102,7 +102,7 @@ check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
 	fs/call/cache.c fs/call/reply.c fs/op/pages.c fs/replay/replay_run.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
-tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked
+tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked,--wrap=object_stat
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

@@ -13,7 +13,7 @@ import time
 
 from lib import etcdctl
 from lib.cluster import Cluster, FaultyCluster, SteadyCluster
-from lib.harness import IS_EMULATED, errno_of, expect, load, save, sh, until
+from lib.harness import IS_EMULATED, Worker, errno_of, expect, load, save, sh, until
 from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.restarts import restart
 from lib.runner import Group, run_groups
@@ -499,6 +499,22 @@ def an_old_kernel_caches_no_directory_in_which_a_rename_waits(cluster):
     _hold(reader, "late")
 
 
+def a_stat_that_outlasts_a_save_caches_nothing_old(cluster):
+    node = cluster[1]
+    _make(node, "outlasted/file")
+    with open(node / "outlasted/file", "wb", buffering=0) as file:
+        _hold(node, "outlasted/file")
+        poller = Worker(lambda: os.fstat(file.fileno()))
+        try:
+            for size in range(1, STEPS):
+                file.write(b"x")
+                os.fsync(file.fileno())
+                time.sleep(0.05)  # the poller gets its answer
+                expect(os.fstat(file.fileno()).st_size == size, f"stat shows the size {size}")
+        finally:
+            poller.stop()
+
+
 def with_leases_off_a_node_caches_nothing(cluster):
     node = cluster[1]
     _make(node, "off/file")
@@ -529,4 +545,5 @@ if __name__ == "__main__":
                # A node that was stopped gets no lease for a while.
                Group(Cluster(3), no_answer_is_old_after_a_node_was_stopped),
                Group(FaultyCluster(old_kernel=True), an_old_kernel_caches_no_directory_in_which_a_rename_waits),
+               Group(FaultyCluster(slow_stat=True), a_stat_that_outlasts_a_save_caches_nothing_old),
                Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"])
