@@ -32,6 +32,7 @@ struct fs_options {
 	enum fs_reads reads;
 	uint64_t read_lease_ms; /* the longest time of a read lease; 0: linearizable reads use none */
 	uint64_t read_timeout_ms, write_timeout_ms;
+	uint64_t uninterruptible_ms;  /* a call ignores signals for so long: shells do not report EINTR of close(2) */
 	uint64_t takeover_timeout_ms; /* how long programs wait for a daemon that took over the mount to catch up */
 	uint64_t lock_ttl_s;          /* after this time, a silent node loses its locks; 0: the default, 10 */
 	size_t file_bytes_max;

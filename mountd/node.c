@@ -166,6 +166,13 @@ static enum err node_open_api(const struct config *config, struct node *node)
 	return api_open(&options, node->replica, &node->api);
 }
 
+/* Longer than an election, and than the wait for a dead holder of a read lease. */
+static uint64_t node_uninterruptible_ms(const struct config *config)
+{
+	enum { AT_LEAST_MS = 2000 };
+	return 2 * config->election_timeout_ms > AT_LEAST_MS ? 2 * config->election_timeout_ms : AT_LEAST_MS;
+}
+
 static enum err node_open_fs(const struct config *config, struct fs_takeover *takeover, struct node *node)
 {
 	if (config->mount_point == NULL)
@@ -177,6 +184,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .control_path = config->control_path,
 	    .reads = config->reads,
 	    .read_lease_ms = config->has_read_leases ? config->election_timeout_ms / RAFT_PROMISE_PART : 0,
+	    .uninterruptible_ms = node_uninterruptible_ms(config),
 	    .read_timeout_ms = config->read_timeout_ms,
 	    .write_timeout_ms = config->write_timeout_ms,
 	    .takeover_timeout_ms = config->takeover_timeout_ms,

@@ -210,7 +210,7 @@ void call_arm(struct call *call)
 bool call_ignores_interrupt(struct call *call, uint64_t now_ns)
 {
 	return !call->kind->canceled && atomic_load(&call->state) == CALL_WAITING &&
-	       now_ns < call->begun_ns + CALL_UNINTERRUPTIBLE_MS * CLOCK_NS_PER_MS;
+	       now_ns < call->begun_ns + call->fs->options.uninterruptible_ms * CLOCK_NS_PER_MS;
 }
 
 void call_cancel(struct call *call)

@@ -43,8 +43,7 @@ enum {
 	 * timeout once. */
 	CALL_FAILED_MS = 1000,
 	CALL_FAILED_WAIT_MS = 100,
-	CALL_RETRY_MS = 1000,           /* after ESTALE, the kernel's second try begins within this time */
-	CALL_UNINTERRUPTIBLE_MS = 2000, /* longer than an election takes */
+	CALL_RETRY_MS = 1000, /* after ESTALE, the kernel's second try begins within this time */
 };
 
 enum call_need {

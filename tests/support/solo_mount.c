@@ -25,7 +25,7 @@
 #include "replica/replica.h"
 #include "tests/support/solo.h"
 
-enum { LINE_BYTES = 4096, GONE_POLL_MS = 100, MEMORY_BYTES = 32 << 20 };
+enum { LINE_BYTES = 4096, UNINTERRUPTIBLE_MS = 2000, GONE_POLL_MS = 100, MEMORY_BYTES = 32 << 20 };
 
 struct arguments {
 	const char *data, *mount;
@@ -102,6 +102,7 @@ static enum err mount_run(const struct arguments *arguments, int signal_fd)
 	    .reads = arguments->reads,
 	    .read_timeout_ms = arguments->timeout_ms,
 	    .write_timeout_ms = arguments->timeout_ms,
+	    .uninterruptible_ms = UNINTERRUPTIBLE_MS,
 	    .file_bytes_max = LIMIT_VALUE_BYTES_DEFAULT,
 	};
 	struct replica *replica;

@@ -225,6 +225,7 @@ def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster
         etcdctl.put(n1, key, b"v")
     lease = etcdctl.ask(n1, "lease", "grant", "60")["ID"]
     _hold(reader, "nginx/conf")
+    logged = len(n1.log.read_text())
     with _stopped(reader):
         began = time.monotonic()
         etcdctl.put(n1, "/registry/pods/new/b", b"v")
@@ -232,11 +233,12 @@ def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster
         etcdctl.run(n1, "lease", "revoke", f"{lease:x}")
         etcdctl.run(n1, "del", "--prefix", "/registry/pods/")
         others = time.monotonic() - began
-        first = _seconds(save, n1 / "nginx/conf", "new")
+        first = _seconds(sh, f"sleep 0.3 & echo new > '{n1 / 'nginx/conf'}'")  # SIGCHLD must not end the wait
+        expect(etcdctl.run(n1, "get", "--print-value-only", "/nginx/conf").split() == ["new"], "the save has ended")
         second = _seconds(save, n1 / "nginx/conf", "newer")
     expect(first > max(others, second), f"the first save waits {first:.1f} s, the second {second:.1f} s, and other "
                                         f"changes {others:.1f} s")
-    expect(n1.log.read_text().count(f"read_lease_late member={reader.members()[reader.name]['id']} ") == 1,
+    expect(n1.log.read_text()[logged:].count(f"read_lease_late member={reader.members()[reader.name]['id']} ") == 1,
            "the leader's log names the member")
     expect(load(reader / "nginx/conf") == "newer", "the node shows the saves when it goes on")
 
@@ -502,8 +504,8 @@ def an_old_kernel_caches_no_directory_in_which_a_rename_waits(cluster):
 def a_stat_that_outlasts_a_save_caches_nothing_old(cluster):
     node = cluster[1]
     _make(node, "outlasted/file")
+    _hold(node, "outlasted/file")
     with open(node / "outlasted/file", "wb", buffering=0) as file:
-        _hold(node, "outlasted/file")
         poller = Worker(lambda: os.fstat(file.fileno()))
         try:
             for size in range(1, STEPS):
