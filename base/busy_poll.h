@@ -3,8 +3,8 @@
  * to answer, above all in a virtual machine. Compare SO_BUSY_POLL in socket(7). */
 #pragma once
 
-/* About the time that a program needs to wake, and to make its next system call. */
-enum { BUSY_POLL_NS = 40000 };
+/* Longer than a program on an idle core needs to wake, and to make its next system call. */
+enum { BUSY_POLL_NS = 100000 };
 
 /* Returns when the descriptor is readable, or after BUSY_POLL_NS. Other threads of the core run first. Returns at once
  * while another thread of the process polls. ON_ANY_THREAD */
