@@ -118,8 +118,10 @@ def reads(options):
 
 
 def _read(folder, prefix):
-    """The cells of a row. The commands and the first stat begin when all read leases have ended."""
+    """The cells of a row. The commands and the first stat begin when all read leases have ended. The kernel keeps
+    names for a minute, and the other rows can take longer, so each turn walks the tree first."""
     file = folder / "d00/f0000.conf"
+    seconds_of(f"ls -lR > /dev/null; {GIT} status > /dev/null", folder, prefix=prefix)
     cells = [load(kind, file, 1, READ_SECONDS, prefix)["p50_us"] for kind in ("stat", "read")]
     time.sleep(CACHE_SECONDS)
     first = load("stat", file, 1, 0, prefix)["p50_us"]
