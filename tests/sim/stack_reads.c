@@ -164,20 +164,24 @@ bool reads_is_save(const struct kv_change *change)
 	       bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_SAVED]));
 }
 
-/* After an error, the cache shows the old value again. */
+static void reads_keep(struct reader *reader)
+{
+	struct cached *cached = &reader->cache[READS_SAVED];
+	struct kv_view *view = kv_view_open(replica_kv(machine_at((unsigned)(reader - reads.readers))->replica));
+	cached->index = kv_view_index(view);
+	cached->outline = outline_of(view, bytes_of_string(directories[READS_SAVED]));
+	kv_view_close(view);
+	counters_add(COUNTER_READ_LEASE_KEPT);
+}
+
+/* After an error, the cache shows the old value again. Reads can come between the steps, so `saves` ends last. */
 static void reads_saved(void *argument, enum err err, struct kv_result *result)
 {
 	struct reader *reader = argument;
-	struct cached *cached = &reader->cache[READS_SAVED];
-	reader->saves = false;
 	kv_result_free(result);
-	if (err != ERR_OK || clock_steady_ns() >= cached->until_ns)
-		return;
-	struct kv_view *view = kv_view_open(replica_kv(machine_at((unsigned)(reader - reads.readers))->replica));
-	*cached = (struct cached){cached->until_ns, kv_view_index(view),
-	                          outline_of(view, bytes_of_string(directories[READS_SAVED]))};
-	kv_view_close(view);
-	counters_add(COUNTER_READ_LEASE_KEPT);
+	if (err == ERR_OK && clock_steady_ns() < reader->cache[READS_SAVED].until_ns)
+		reads_keep(reader);
+	reader->saves = false;
 }
 
 static void reads_created(void *argument, enum err err, struct kv_result *result)
