@@ -101,7 +101,8 @@ void faults_moment(unsigned node)
 static void faults_flip(unsigned node)
 {
 	for (unsigned other = 1; other <= machine_count(); other++)
-		if (checker_is_damaged(other) || (!machine_is_up(other) && checker_is_member(other)))
+		if (checker_is_damaged(other) ||
+		    (checker_is_member(other) && (!machine_is_up(other) || members_is_stranded(other))))
 			return;
 	if (!machine_is_up(node) || !checker_is_member(node))
 		return;

@@ -217,9 +217,7 @@ void members_change(void)
 
 /* ---- removed members ---- */
 
-/* An initial member that has never taken part, and has lost those who could confirm that (replica/member/standing.h).
- * It waits until an administrator replaces it. */
-static bool members_is_stranded(unsigned node)
+bool members_is_stranded(unsigned node)
 {
 	const struct replica *replica = machine_at(node)->replica;
 	if (!machine_is_up(node) || atomic_load(&replica->confirmed))

@@ -19,5 +19,8 @@ void members_change(void);                     /* one more, if there is room */
 void members_crashed(unsigned node);           /* its requests get no answer */
 void members_retire(void);                     /* stops removed members for good, now or later */
 bool members_may_shrink(void);                 /* a request under way may take a vote away */
+/* An initial member that has never taken part, and has lost those who could confirm that (replica/member/standing.h).
+ * It waits until an administrator replaces it. */
+bool members_is_stranded(unsigned node);
 void members_check_urls(struct kv_view *view); /* for a node that is up to date */
 bool members_settled(void);                    /* nothing is under way */
