@@ -23,7 +23,6 @@ struct prepared {
 		struct bytes key;  /* where the object is; empty: it needs no node */
 		bool is_directory; /* does not follow from the key, which may be that of an exchanged object */
 		uint64_t record_id;
-		int64_t revision; /* of its content; 0: the change gave it a name, and its content is older */
 	} object, other;
 };
 
@@ -222,10 +221,8 @@ static void objects_complete(struct preparation *preparation, const struct file_
 	else if (step->object.node == NULL)
 		prepared->object = object_arrived(preparation, moves ? file_event->to : file_event->key,
 		                                  file_event->key, file_event->record_id);
-	if (!moves) {
-		prepared->object.revision = preparation->revision;
+	if (!moves)
 		return;
-	}
 	bool other_is_directory = object_key_is_directory(file_event->to);
 	step->other = object_of(step->other.node, other_is_directory);
 	if (step->other.node == NULL && step->kind == HELPER_EXCHANGE)
@@ -360,7 +357,6 @@ static struct node *object_bind(struct replay *replay, const struct prepared_obj
 	                                                .segment = node_key_segment(object->key),
 	                                                .is_directory = object->is_directory,
 	                                                .record_id = object->record_id,
-	                                                .revision = object->revision,
 	                                                .view_revision = replay->prepared_revision,
 	                                            });
 	node_unpin(nodes, parent);

@@ -53,7 +53,7 @@ enum paged_answer paged_admit(struct call *call, struct handle *reader, struct k
 	bool is_read = paged_is_read(paged);
 	if (stage->state >= STAGE_DIRTY || (reader == NULL && !is_read))
 		return PAGED_SAME;
-	if (!is_read && revision < node_look(stage->fs->nodes, stage->node, NULL).revision)
+	if (!is_read && kv_view_revision(view) < node_look(stage->fs->nodes, stage->node, NULL).revision)
 		return PAGED_AGAIN;
 	if (paged->revision < revision)
 		paged_follow(paged, view, &file, &call->scratch);

@@ -13,6 +13,7 @@ from functools import partial
 
 from lib.cluster import FaultyCluster, SteadyCluster
 from lib.harness import IS_EMULATED, Worker, expect, load, save, until
+from lib.recorder import Recorder
 from lib.runner import Group, run_groups
 
 SAVES = 30 if IS_EMULATED else 200
@@ -109,6 +110,17 @@ def the_attributes_of_a_file_are_cached_after_it_was_read(cluster):
     until(lambda: node.requests_for(os.stat, node / "read", times=1000) < 0.1, 20, "the kernel answers stat by itself")
 
 
+def a_file_that_got_a_name_on_another_node_can_be_read(cluster):
+    """Unlike link(2), together does not write the file. So the event has a later revision than the content."""
+    (cluster[1] / "links").mkdir()
+    save(cluster[1] / "links/first", "text")
+    recorder = Recorder({}, cluster[2] / "links")
+    cluster[1].etcfs("together", ".", "ln", "first", "second", cwd=cluster[1] / "links")
+    recorder.end(cluster[1] / "links")
+    for name in ("first", "second"):
+        expect((cluster[2] / "links" / name).read_text() == "text", f"{name} has the content")
+
+
 def readers_beside_saves_get_whole_files(cluster):
     """Each save has its own letter and size."""
     def text(number):
@@ -139,7 +151,7 @@ CASES = (a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
          a_reader_that_begins_again_gets_the_new_save, a_reader_that_takes_a_lock_gets_the_new_save,
          others_get_the_new_save_meanwhile, a_read_that_waited_for_a_reader_gets_the_new_size,
          a_mapping_follows_when_the_reader_is_done, the_attributes_of_a_file_are_cached_after_it_was_read,
-         readers_beside_saves_get_whole_files)
+         a_file_that_got_a_name_on_another_node_can_be_read, readers_beside_saves_get_whole_files)
 
 if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), *CASES), Group(FaultyCluster(old_kernel=True), *CASES, label="page cache"))
