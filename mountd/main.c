@@ -412,6 +412,8 @@ static int main_prepare(struct option_set *options, const struct fs_takeover *ta
 		    "the last reload has failed, and this node runs with its former program and options: "
 		    "see its log, and reload again",
 		    &options->arena);
+	if (reliance_covers_etc(config) && reliance_check(options, config, problem) != ERR_OK)
+		return EXIT_IN_THE_WAY;
 	if (takeover->connection >= 0) /* the mount point exists, and programs that look at it wait for this process */
 		return EXIT_SUCCESS;
 	err = config_check_machine(config, &options->arena, problem);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/node.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/api.h"
@@ -30,7 +31,8 @@ struct node {
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
 	const struct config *config;
-	bool shows_copy;     /* at the mount point, until the node is ready */
+	bool covers_etc;     /* see reliance_covers_etc() */
+	bool shows_copy;     /* at the mount point, until the node is ready; or the machine's own /etc */
 	enum err mount_err;  /* of the mount that replaces the copy */
 	bool serves_at_once; /* --reads=local, and a state to read: no other node is needed */
 	bool listens_late;   /* see reliance_delays_listening() */
@@ -104,6 +106,20 @@ static bool node_knows_something(struct node *node)
 	bool knows = kv_view_index(view) != 0;
 	kv_view_close(view);
 	return knows;
+}
+
+/* See SHOWN_ETC_NEEDS. */
+static bool node_lacks_etc(struct node *node)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_record record;
+	if (!node->covers_etc || !node->shows_copy)
+		return false;
+	const char *key = arena_format(&arena, "%s/" SHOWN_ETC_NEEDS, node->config->root_key);
+	struct kv_view *view = kv_view_open(replica_kv(node->replica));
+	enum err err = kv_get(view, bytes_of_string(key), &arena, &record);
+	kv_view_close(view);
+	return err != ERR_OK;
 }
 
 enum { NODE_ADDRESSES_MAX = CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX };
@@ -213,6 +229,18 @@ static void node_open_schedule(const struct config *config, struct node *node)
 		node->schedule = schedule_new(&options, node->replica);
 }
 
+static enum err node_prepare_mount_point(const struct config *config, struct fs_takeover *takeover, struct node *node)
+{
+	node->covers_etc = reliance_covers_etc(config);
+	if (node->covers_etc) /* it is of the former --mount */
+		fs_takeover_end(takeover);
+	node->shows_copy = config->copy_directory != NULL && takeover->connection < 0 && shown_begin(config);
+	enum err err = node->shows_copy ? ERR_OK : fs_mount_point_prepare(config->mount_point, takeover);
+	if (err == ERR_EXISTS && reliance_is_on_etc(config) && !node->covers_etc)
+		log_error("etc_not_covered", "remedy=\"%s\"", RELIANCE_ETC_REMEDY);
+	return err;
+}
+
 enum err node_open(const struct config *config, const struct node_patience *patience, struct fs_takeover *takeover,
                    struct node **ret_node)
 {
@@ -220,12 +248,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 	    .path = config->audit_log, .journal = config->audit_journal, .node = config->name};
 	const struct copy_options copy = {.directory = config->copy_directory, .root_key = config->root_key};
 	struct node *node = memory_new(sizeof *node);
-	enum err err = ERR_OK;
 	node->config = config;
-	node->shows_copy = config->mount_point != NULL && config->copy_directory != NULL && takeover->connection < 0 &&
-	                   shown_begin(config);
-	if (config->mount_point != NULL && !node->shows_copy)
-		err = fs_mount_point_prepare(config->mount_point, takeover);
+	enum err err = config->mount_point != NULL ? node_prepare_mount_point(config, takeover, node) : ERR_OK;
 	node->listens_late = err == ERR_OK && reliance_delays_listening(config);
 	if (err == ERR_OK && config->peer_tls.cert_file != NULL)
 		err = peers_open_certificate(config, &node->peer_certificate);
@@ -270,6 +294,20 @@ static enum err node_listen_late(struct node *node)
 	return err == ERR_OK ? node_start_api(node) : err;
 }
 
+/* Somebody may have unmounted the copy in the meantime. */
+static enum err node_replace_copy(struct node *node)
+{
+	bool is_shown = shown_is_there(node->config);
+	enum err err = is_shown || node->covers_etc ? ERR_OK : fs_mount_point_prepare(node->config->mount_point, NULL);
+	if (err == ERR_OK)
+		err = is_shown ? fs_start_instead(node->fs) : fs_start(node->fs);
+	node->shows_copy = false;
+	node->fs_started = err == ERR_OK;
+	if (err == ERR_OK)
+		copy_start(node->copy);
+	return err;
+}
+
 enum err node_start(struct node *node)
 {
 	if (node->fs != NULL && !fs_is_taken_over(node->fs))
@@ -293,26 +331,17 @@ enum err node_start(struct node *node)
 		schedule_start(node->schedule);
 	if (err == ERR_OK && node->copy != NULL && !node->shows_copy) /* it would change the tree that is shown */
 		copy_start(node->copy);
-	return err;
-}
-
-/* Somebody may have unmounted the copy in the meantime. */
-static enum err node_replace_copy(struct node *node)
-{
-	bool is_shown = shown_is_there(node->config);
-	enum err err = is_shown ? fs_start_instead(node->fs) : fs_mount_point_prepare(node->config->mount_point, NULL);
-	if (err == ERR_OK && !is_shown)
-		err = fs_start(node->fs);
-	node->shows_copy = false;
-	node->fs_started = err == ERR_OK;
-	if (err == ERR_OK)
-		copy_start(node->copy);
+	/* A reload is answered next, and whoever asked for it may write to /etc at once. */
+	if (err == ERR_OK && node->covers_etc && node->shows_copy && node->serves_at_once && !node_lacks_etc(node))
+		err = node_replace_copy(node);
 	return err;
 }
 
 bool node_is_ready(struct node *node)
 {
 	bool has_quorum = trial_passed(&node->trial);
+	if (node_lacks_etc(node))
+		return false;
 	if (node->shows_copy && (has_quorum || node->serves_at_once))
 		node->mount_err = node_replace_copy(node);
 	return node->mount_err == ERR_OK && ((has_quorum && root_key_settle(&node->root_key)) || node->serves_at_once);
@@ -325,7 +354,11 @@ int node_bell(struct node *node)
 
 void node_explain(struct node *node, char *text, size_t size)
 {
-	trial_explain(&node->trial, text, size);
+	if (replica_trouble(node->replica) == NULL && node_lacks_etc(node))
+		snprintf(text, size, "waits for the file %s in the cluster: import an /etc, as docs/mount-etc.md does",
+		         SHOWN_ETC_NEEDS);
+	else
+		trial_explain(&node->trial, text, size);
 }
 
 enum err node_verdict(struct node *node)
@@ -396,10 +429,14 @@ static void node_close(struct node *node)
 void node_free(struct node *node)
 {
 	node_stop_schedule(node);
-	/* Under a service manager, the copy follows the mount. Otherwise the directory comes back as it was. */
-	if (node->fs_started && node->copy != NULL && readiness_is_awaited())
+	/* Under a service manager, the copy follows the mount. Otherwise the directory comes back as it was. But the
+	 * machine's own /etc may have accounts that were removed long ago. */
+	bool keeps_copy = readiness_is_awaited() || node->covers_etc;
+	if (node->fs_started && node->covers_etc)
+		shown_leave_etc(node->config);
+	else if (node->fs_started && node->copy != NULL && keeps_copy)
 		shown_put_beneath(node->config);
-	if (node->replica_started && node->shows_copy && !readiness_is_awaited() && shown_is_there(node->config))
+	if (node->replica_started && node->shows_copy && !keeps_copy && shown_is_there(node->config))
 		copy_hide(node->config->copy_directory, node->config->mount_point);
 	if (node->fs_started)
 		fs_stop(node->fs);
@@ -415,8 +452,13 @@ struct fs_takeover node_leave(struct node *node)
 	node_stop_api(node, true);
 	if (node->copy != NULL)
 		copy_stop(node->copy); /* this may take a moment, too */
-	if (node->fs_started)
+	if (node->fs_started && node->covers_etc) {
+		/* The loader of the next daemon reads /etc, and would wait for ever. */
+		shown_leave_etc(node->config);
+		fs_stop(node->fs);
+	} else if (node->fs_started) {
 		fs_pause(node->fs);
+	}
 	node_stop_others(node);
 	if (node->fs_started && fs_hand_over(node->fs, &takeover) != ERR_OK)
 		log_info("mount_anew", "reason=\"the mount does not stay\"");

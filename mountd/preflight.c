@@ -18,6 +18,7 @@
 
 #include "base/directory.h"
 #include "base/memory.h"
+#include "mountd/config/reliance.h"
 #include "mountd/copy/copy.h"
 #include "mountd/running.h"
 
@@ -295,10 +296,11 @@ static enum err preflight_empty(const struct preflight *preflight, const char *p
 	if (directory == NULL)
 		return problem_set(preflight->problem, "--mount: %s cannot be opened (%s): name an empty directory",
 		                   path, strerror(errno));
-	return directory_next(directory) == NULL
-	           ? ERR_OK
-	           : problem_set(preflight->problem,
-	                         "--mount: %s is not empty: move its files away, or choose an empty directory", path);
+	if (directory_next(directory) == NULL)
+		return ERR_OK;
+	return problem_set(preflight->problem, "--mount: %s is not empty: %s", path,
+	                   reliance_is_on_etc(preflight->config) ? RELIANCE_ETC_REMEDY
+	                                                         : "move its files away, or choose an empty directory");
 }
 
 static enum err preflight_mount(const struct preflight *preflight)
@@ -320,7 +322,7 @@ static enum err preflight_mount(const struct preflight *preflight)
 		                   "--mount: %s is inside a mount of etcfs: choose a directory outside it", path);
 	if (access("/dev/fuse", F_OK) != 0)
 		return problem_set(preflight->problem, "--mount: this machine has no /dev/fuse: run modprobe fuse");
-	return preflight_empty(preflight, path);
+	return reliance_covers_etc(config) ? ERR_OK : preflight_empty(preflight, path);
 }
 
 enum err preflight_check(const struct config *config, pid_t daemon, struct problem *ret_problem)

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/shown.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -11,9 +15,13 @@
 #include "base/log.h"
 #include "base/wait.h"
 #include "fs/fs.h"
+#include "mountd/config/reliance.h"
 #include "mountd/copy/copy.h"
 
-enum { SHOWN_ANSWER_MS = 1000 /* a daemon that serves its mount answers sooner */ };
+enum {
+	SHOWN_ANSWER_MS = 1000, /* a daemon that serves its mount answers sooner */
+	SHOWN_READERS_MS = 500, /* most programs have closed a file of /etc by then */
+};
 
 struct shown_question {
 	const char *mount_point;
@@ -67,6 +75,17 @@ bool shown_is_there(const struct config *config)
 	       copy_is_shown(config->copy_directory, config->mount_point);
 }
 
+static enum err shown_cover(const struct config *config, int tree)
+{
+	if (!reliance_covers_etc(config))
+		return fs_mount_point_cover(config->mount_point, tree);
+	if (move_mount(tree, "", AT_FDCWD, config->mount_point, MOVE_MOUNT_F_EMPTY_PATH) == 0)
+		return ERR_OK;
+	log_error("mount_failed", "mount=%s error=\"%s\" remedy=\"check that mounting is allowed here\"",
+	          config->mount_point, strerror(errno));
+	return ERR_MOUNT;
+}
+
 /* The mount point has a stale mount, an older copy, or nothing. */
 static enum err shown_replace(const struct config *config)
 {
@@ -76,11 +95,27 @@ static enum err shown_replace(const struct config *config)
 	if (err != ERR_OK)
 		return err;
 	bool is_covered = fs_mount_point_is_mounted(point) || shown_is_there(config);
-	err = is_covered ? fs_mount_point_swap(point, tree) : fs_mount_point_cover(point, tree);
+	err = is_covered ? fs_mount_point_swap(point, tree) : shown_cover(config, tree);
 	close(tree);
 	if (err == ERR_OK)
 		log_info("copy_shown", "directory=%s mount=%s", config->copy_directory, point);
 	return err;
+}
+
+/* The same for /etc. Without a copy, the machine's own files are better than a mount without a daemon. */
+static enum err shown_replace_etc(const struct config *config)
+{
+	const char *point = config->mount_point;
+	if (copy_has(config->copy_directory, SHOWN_ETC_NEEDS) && shown_replace(config) == ERR_OK)
+		return ERR_OK;
+	if (fs_mount_point_is_mounted(point) && umount2(point, MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
+		log_error("mount_not_removed", "mount=%s error=\"%s\" remedy=\"unmount it by hand: umount -l\"", point,
+		          strerror(errno));
+		return ERR_MOUNT;
+	}
+	copy_hide(config->copy_directory, point);
+	log_info("own_etc_shown", "reason=\"no copy with a file %s can be shown\"", SHOWN_ETC_NEEDS);
+	return ERR_OK;
 }
 
 enum err shown_put(const struct config *config)
@@ -92,7 +127,9 @@ enum err shown_put(const struct config *config)
 		log_info("copy_not_needed", "mount=%s reason=\"a daemon serves the mount\"", config->mount_point);
 		return ERR_OK;
 	}
-	return err == ERR_OK ? shown_replace(config) : err;
+	if (err != ERR_OK)
+		return err;
+	return reliance_covers_etc(config) ? shown_replace_etc(config) : shown_replace(config);
 }
 
 bool shown_begin(const struct config *config)
@@ -100,6 +137,8 @@ bool shown_begin(const struct config *config)
 	const char *point = config->mount_point;
 	if (fs_mount_point_is_mounted(point) && fs_mount_point_probe(point) != ERR_OK)
 		return false;
+	if (reliance_covers_etc(config))
+		return shown_replace_etc(config) == ERR_OK;
 	if (copy_exists(config->copy_directory) && shown_replace(config) == ERR_OK)
 		return true;
 	copy_hide(config->copy_directory, point);
@@ -114,4 +153,10 @@ void shown_put_beneath(const struct config *config)
 		return;
 	fs_mount_point_underlay(config->mount_point, tree);
 	close(tree);
+}
+
+void shown_leave_etc(const struct config *config)
+{
+	if (fs_mount_point_is_mounted(config->mount_point) && shown_replace_etc(config) == ERR_OK)
+		poll(NULL, 0, SHOWN_READERS_MS);
 }

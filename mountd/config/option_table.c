@@ -21,6 +21,10 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "the extended attribute trusted.etcfs.mode of the directory. If a crash or a restart in place\n"
         "has lost the mode, because the filesystem has no such attributes, it becomes 0755.\n"
         "\n"
+        "With --copy-to and --reads=local, DIR can be /etc with the machine's own files, which stay as\n"
+        "they are. The mount hides them once the cluster has a file passwd. A reload or a restart then\n"
+        "mounts again, and shows the copy meanwhile. docs/mount-etc.md has the steps.\n"
+        "\n"
         "`mount -o remount,ro DIR` makes the mount read-only until `remount,rw` or the next stop."),
     ROW(ROOT_KEY, "root-key", "KEY", "", MOUNT,
         "Show only the keys below KEY, such as /site, as the root of the mount.\n"

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <netdb.h>
+#include <string.h>
 
 #include "fs/fs.h"
 
@@ -15,14 +16,27 @@ static const char *reliance_find(const struct config *config, const char *const 
 	return NULL;
 }
 
+bool reliance_is_on_etc(const struct config *config)
+{
+	const char *point = config->mount_point;
+	return point != NULL && (strcmp(point, "/etc") == 0 || strcmp(point, "/etc/") == 0);
+}
+
+bool reliance_covers_etc(const struct config *config)
+{
+	return reliance_is_on_etc(config) && config->copy_directory != NULL && config->reads == FS_READS_LOCAL;
+}
+
 enum err reliance_check(const struct option_set *set, const struct config *config, struct problem *ret_problem)
 {
 	const char *group = option_text(set, OPTION_CLIENT_SOCKET_GROUP);
-	const char *const paths[] = {
+	const char *const of_system[] = {
 	    "/etc/ld.so.cache", /* ld.so(8) reads these two before the program runs */
 	    "/etc/ld.so.preload",
-	    option_text(set, OPTION_CONFIG_FILE),
 	    group != NULL && !isdigit((unsigned char)group[0]) ? "/etc/group" : NULL,
+	};
+	const char *const of_node[] = {
+	    option_text(set, OPTION_CONFIG_FILE),
 	    config->backup_passphrase_file,
 	    config->token_key.public_file,
 	    config->token_key.private_file,
@@ -35,7 +49,15 @@ enum err reliance_check(const struct option_set *set, const struct config *confi
 	    config->peer_tls.ca_file,
 	    config->peer_tls.crl_file,
 	};
-	const char *path = reliance_find(config, paths, sizeof paths / sizeof *paths);
+	const char *path = reliance_find(config, of_node, sizeof of_node / sizeof *of_node);
+	if (reliance_covers_etc(config))
+		return path == NULL ? ERR_OK
+		                    : problem_set(ret_problem,
+		                                  "%s leads into --mount /etc, where nobody can read it after a crash: "
+		                                  "name a file outside /etc, as docs/mount-etc.md does",
+		                                  path);
+	if (path == NULL)
+		path = reliance_find(config, of_system, sizeof of_system / sizeof *of_system);
 	if (path == NULL || !fs_mount_point_is_mounted(config->mount_point))
 		return ERR_OK;
 	return problem_set(ret_problem,

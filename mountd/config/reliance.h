@@ -8,8 +8,15 @@
 #include "mountd/config/config.h"
 
 /* Whether the next daemon can start while this node's mount waits for it. ERR_INVALID with the problem. ERR_OK also if
- * nothing is mounted. Does not ask the mount. */
+ * nothing is mounted. A node that covers /etc must be able to start after a crash, whatever is mounted now. Does not
+ * ask the mount. */
 enum err reliance_check(const struct option_set *set, const struct config *config,
                         struct problem *ret_problem) MUST_USE;
+#define RELIANCE_ETC_REMEDY "leave the files there, and give --copy-to and --reads=local: see docs/mount-etc.md"
+/* Whether the mount point is /etc itself. */
+bool reliance_is_on_etc(const struct config *config);
+/* The same, with --copy-to and --reads=local: the mount hides the machine's own /etc, and the copy takes its place
+ * between two daemons (mountd/shown.h). */
+bool reliance_covers_etc(const struct config *config);
 /* True: a name that the node is to listen at has no address now, and may get one from a file of the mount. */
 bool reliance_delays_listening(const struct config *config);

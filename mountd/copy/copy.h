@@ -45,6 +45,8 @@ bool copy_exists(const char *directory);
 /* DIRECTORY/files as a detached, read-only mount (open_tree(2)), which the caller closes. ERR_NOT_FOUND: there is no
  * copy yet; ERR_MOUNT; logged. */
 enum err copy_open_tree(const char *directory, int *ret_tree) MUST_USE;
+/* Does DIRECTORY/files have this name? */
+bool copy_has(const char *directory, const char *name);
 /* Is a copy of this directory shown at the mount point? Do not ask while a mount there waits for its next daemon. */
 bool copy_is_shown(const char *directory, const char *mount_point);
 /* Removes it. Programs that use it can continue, but they may see parts of two revisions from then on. */

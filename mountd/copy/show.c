@@ -30,6 +30,13 @@ bool copy_exists(const char *directory)
 	return target_has_copy(directory);
 }
 
+bool copy_has(const char *directory, const char *name)
+{
+	struct stat status;
+	AUTO_FREE char *path = memory_format("%s/" TARGET_FILES "/%s", directory, name);
+	return lstat(path, &status) == 0;
+}
+
 /* The mount is read-only before it becomes visible. It is private, or else what is mounted on it would also appear in
  * the directory of the copy. */
 enum err copy_open_tree(const char *directory, int *ret_tree)
