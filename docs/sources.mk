@@ -16,6 +16,7 @@ EXTRA_DIST += \
 	docs/inotify.md \
 	docs/install.md \
 	docs/monitoring.md \
+	docs/mount-etc.md \
 	docs/performance.md \
 	docs/permissions.md \
 	docs/picture.svg \

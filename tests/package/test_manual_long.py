@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
 """The commands of README.md and of the pages in docs/ work as they stand there. test_manual.py has those of
-docs/recovery.md, and test_recipes.py the recipes of docs/software.md."""
+docs/recovery.md, test_recipes.py the recipes of docs/software.md, and test_mount_etc_long.py docs/mount-etc.md."""
 
 import contextlib
 import re
@@ -228,7 +228,7 @@ def users_have_roles(site):
 
 def every_command_was_run(_):
     pages = {page.name: page for page in (*all_pages(), *PAGES, *MANUAL)}
-    del pages["docs/recovery.md"], pages["docs/software.md"]
+    del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"]
     expect_all_run(pages.values(), {
         " mountd/   config": "a drawing",
         "./bootstrap": "installs packages and builds",
