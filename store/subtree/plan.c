@@ -220,10 +220,10 @@ static bool plan_is_shared(struct tree_plan *plan, const struct kv_record *now)
 }
 
 /* Does the put set other permissions? */
-static bool plan_closes(const struct kv_record *now, const struct kv_record *wanted)
+static bool plan_closes(const struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted)
 {
 	struct attr attr_now, attr_wanted;
-	return tree_attr(now, &attr_now) == ERR_OK && tree_attr(wanted, &attr_wanted) == ERR_OK &&
+	return plan_attr(plan, now, &attr_now) == ERR_OK && tree_attr(wanted, &attr_wanted) == ERR_OK &&
 	       !attr_permits_same(&attr_now, &attr_wanted);
 }
 
@@ -261,7 +261,7 @@ enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, co
 		tree_plan_guard(plan, key, KV_ID, (int64_t)directory.id);
 	bool is_other = now && object != TREE_OBJECT_SAME &&
 	                (object == TREE_OBJECT_NEW || plan_is_other(now, wanted) || plan_is_shared(plan, now));
-	bool closes = (now || is_bare) && plan_closes(now ? now : &bare, wanted);
+	bool closes = (now || is_bare) && plan_closes(plan, now ? now : &bare, wanted);
 	uint64_t id = is_other ? plan->new_id(plan->argument) : directory.id;
 	plan_op(plan, KV_PUT)->put = (struct kv_put){.key = key,
 	                                             .value = arena_dup(plan->arena, wanted->value),
