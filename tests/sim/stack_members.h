@@ -15,10 +15,10 @@
 #include "store/kv.h"
 
 void members_begin(void);
-void members_change(void);                     /* one more, if there is room */
-void members_crashed(unsigned node);           /* its requests get no answer */
-void members_retire(void);                     /* stops removed members for good, now or later */
-bool members_may_shrink(void);                 /* a request under way may take a vote away */
+void members_change(void);           /* one more, if there is room */
+void members_crashed(unsigned node); /* its requests get no answer */
+void members_retire(void);           /* stops removed members for good, now or later */
+bool members_may_shrink(void);       /* a request under way may take a vote away */
 /* An initial member that has never taken part, and has lost those who could confirm that (replica/member/standing.h).
  * It waits until an administrator replaces it. */
 bool members_is_stranded(unsigned node);
