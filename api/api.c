@@ -47,6 +47,7 @@ struct api {
 	struct service monitoring; /* of the metrics port: it has nothing that a call needs */
 	size_t bodies_bytes, answers_bytes, deliveries;
 	size_t monitoring_bodies_bytes, monitoring_answers_bytes;
+	_Atomic uint32_t sync_held;
 	struct grpc_load grpc;
 	struct rpc_led led;
 	struct rpc_large large;
@@ -183,6 +184,8 @@ static void api_attach(struct api *api)
 	replica_add_metrics(replica,
 	                    &(struct metrics_source){connection_set_metrics, api_connections(api, API_CLIENTS)});
 	replica_add_metrics(replica, &(struct metrics_source){process_metrics, NULL});
+	replica_add_metrics(replica, &(struct metrics_source){control_sync_metrics, &api->service});
+	replica_add_status(replica, &(struct replica_status_source){control_sync_add_status, &api->service});
 	if (api->certificate == NULL)
 		return;
 	replica_add_metrics(replica, &(struct metrics_source){certificate_metrics, api->certificate});
@@ -243,6 +246,9 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	    .access = {.origins = options->origins != NULL ? options->origins : api_no_origin,
 	               .hosts = options->hosts != NULL ? options->hosts : api_any_host},
 	    .warnings = options->warnings,
+	    .mount_point = options->mount_point,
+	    .mount_key = options->mount_key,
+	    .sync_held = &api->sync_held,
 	    .version = options->version,
 	};
 	api->service.request_bytes_max = api->service.proposal_bytes_max + API_AROUND_BYTES_MAX;

@@ -55,6 +55,7 @@ struct api_options {
 	const char
 	    *warnings; /* about this machine, for the status, one on each line; NULL: none; must outlive the api */
 	const char *version;
+	const char *mount_point, *mount_key; /* for the status; NULL: there is no mount; must outlive the api */
 	/* Gets each refusal of a client: a key, or with the deed "call" a method. The deed is static. Runs on the api
 	 * role, and must be short. May be NULL. */
 	void (*refused)(void *argument, const struct caller *caller, const char *deed, struct bytes what);

@@ -125,6 +125,7 @@ libapi_control_a_SOURCES = \
 	api/control/scope.h \
 	api/control/shape.c api/control/shape.h \
 	api/control/status.c \
+	api/control/sync.c \
 	api/control/trees.c api/control/trees.h \
 	api/control/watch.c
 API_CONTROL_LIBS = libapi-control.a libcontrol.a $(API_GRPC_LIBS)

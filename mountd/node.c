@@ -174,6 +174,8 @@ static enum err node_open_api(const struct config *config, struct node *node)
 	    .origins = config->origins,
 	    .hosts = config->hosts,
 	    .warnings = config->warnings,
+	    .mount_point = config->mount_point,
+	    .mount_key = config->root_key,
 	    .refused = node->audit != NULL ? audit_refused : NULL,
 	    .called = node->audit != NULL ? audit_called : NULL,
 	    .refused_argument = node->audit,

@@ -61,6 +61,10 @@ enum err control_listen(const char *path, const struct control_access *access, i
 
 /* For the daemon: api/control/door.c. The context of its connections is the service. */
 extern const struct connection_protocol control_protocol;
+/* For replica_add_status() and replica_add_metrics(): the holds of etcfs sync. ON_ANY_THREAD */
+struct replica_status;
+void control_sync_add_status(void *service, struct arena *arena, struct replica_status *status);
+enum err control_sync_metrics(void *service, struct buffer *buffer) MUST_USE;
 
 enum control_layout { CONTROL_INDENTED, CONTROL_ONE_LINE };
 /* Prints the message as proto_json_write_plain() writes it, with all control characters escaped. */

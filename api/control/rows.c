@@ -36,6 +36,8 @@ const struct rpc_method control_methods[] = {
     {CHANGE(import, ROOT), LONG},
     {CHANGE(compact, ROOT)},
     {READ(export, RIGHTS), LONG},
+    {READ(sync_list, ROOT), LONG},
+    {ROW(sync_report, ROOT, .begin = control_sync_report)},
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
     {CHANGE(lease_keep, USER), LONG},

@@ -166,6 +166,8 @@ void control_status(struct rpc_call *call)
 	    .remedy = shape_string(status.trouble != NULL ? status.trouble->remedy : "", arena),
 	    .has_quorum = status.has_quorum,
 	    .kept_mount = !call->service->has_new_mount,
+	    .mount = shape_string(call->service->mount_point, arena),
+	    .mount_key = shape_string(call->service->mount_key, arena),
 	    .reads_only = status.reads_only,
 	    .damaged = status.damaged,
 	    .differs = status.differs,

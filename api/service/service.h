@@ -63,6 +63,8 @@ struct service {
 	struct upgrade upgrade;               /* of HTTP connections to our own protocol; name NULL: none */
 	struct access access;                 /* of HTTP requests */
 	const char *warnings;                 /* about this machine, one on each line; or NULL */
+	const char *mount_point, *mount_key;  /* NULL: there is no mount */
+	_Atomic uint32_t *sync_held;          /* files, as etcfs sync has reported */
 	bool has_new_mount;                   /* programs have lost their files since the daemon before */
 	int64_t certificate_expiry_s;         /* of the client port, since 1970; 0: it has no certificate */
 	int64_t crl_due_s;                    /* of its list of revoked certificates; 0: there is no list, or no date */

@@ -100,6 +100,8 @@ FILES = [
     Attempt("Node.locks", ALL_FILES, REST, shows="hidden-name"),
     _change("Node.restore", ALL_FILES, REST, _changed_file),
     _change("Node.apply", ALL_FILES, REST, _new_file),
+    Attempt("Node.sync_list", ALL_FILES, REST, {"path": "/closed"}),
+    Attempt("Node.sync_report", ALL_FILES, REST, {"held": 0}),
     _change("Node.import", ALL_FILES, REST, _new_file),
     _change("Node.amend", ALL_FILES, REST,
             lambda site: {**_new_file(site), "base_revision": site.admin("KV.Range", key="none").header.revision}),
