@@ -110,7 +110,13 @@ static enum cli_exit command_set_option(struct command_words *words, const struc
 	if (value == NULL && words->at == words->argc)
 		return command_fail(EXIT_USAGE, "%s needs a value: %s %s", option->name, option->name,
 		                    option->argument);
-	*(const char **)field = value != NULL ? value : words->argv[words->at++];
+	const char **place = field;
+	while (field == invocation->except && *place != NULL)
+		place++;
+	if (place == &invocation->except[COMMAND_ARGUMENTS_MAX])
+		return command_fail(EXIT_USAGE, "%s can be given at most %d times", option->name,
+		                    COMMAND_ARGUMENTS_MAX);
+	*place = value != NULL ? value : words->argv[words->at++];
 	return EXIT_OK;
 }
 

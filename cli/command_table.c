@@ -48,7 +48,7 @@ const struct command commands[] = {
      "  etcfs ls --long /\n"
      "  etcfs ls --at yesterday /nginx\n",
      command_ls},
-    {"Files", "edit", "PATH", 1, 1, "t", "edit a file or a directory in one revision",
+    {"Files", "edit", "PATH", 1, 1, "Ct", "edit a file or a directory in one revision",
      "Copies a file, or a directory with everything below it, to a new directory in TMPDIR or\n"
      "/tmp, and starts VISUAL, EDITOR or vi on the copy. Then saves the edited copy in one\n"
      "revision. If somebody else has changed any of these files in the meantime, or the editor\n"
@@ -58,6 +58,7 @@ const struct command commands[] = {
      "\n"
      "Examples\n"
      "  etcfs edit /nginx/site.conf\n"
+     "  etcfs edit --check 'nginx -t' /nginx/site.conf\n"
      "  EDITOR='code --wait' etcfs edit /nginx\n",
      command_edit},
     {"Files", "watch", "[KEY]", 0, 1, "Lv", "print changes as they happen, or run a command",
@@ -139,6 +140,80 @@ const struct command commands[] = {
      "  etcfs lease list\n",
      command_lease_list},
 
+    {"Your /etc", "sync", "", 0, 0, "t", "keep files of /etc the same on all machines",
+     "Shows each path of etcfs sync add: the same as in the cluster, waiting, or held, and why.\n"
+     "A file is held if it has changed on both sides, fails a check, or may do harm. Neither side\n"
+     "is changed then, and the file misses later changes until the hold ends. The exit status is\n"
+     "1 if something is held, or if etcfs sync serve does not run. See SYNCED FILES in etcfs(1).\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync\n"
+     "  etcfs sync --json | jq -r '.paths[].files[].path'\n",
+     command_sync},
+    {"Your /etc", "sync add", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "SCuty",
+     "keep a file or a directory of /etc the same as in the cluster",
+     "The files stay on the local disk, so programs need neither daemon nor quorum. A save here\n"
+     "is sent, and a change in the cluster is taken. /etc/nginx has the key /nginx. Run the\n"
+     "command on each machine. Repeat it to change the options: all of them are replaced.\n"
+     "\n"
+     "If the cluster lacks the path, it is sent; that needs a yes if not all users may read a\n"
+     "file. If both sides have it, the command shows the difference, and asks whether to take the\n"
+     "cluster's files. The old ones are kept. Without a yes, the differences are held.\n"
+     "\n"
+     "--check runs before a change is sent, and on each machine before it is taken. visudo and\n"
+     "sshd check their files anyway. --reload names a unit of systemd, or a command if it has a\n"
+     "space or a slash. --except can be repeated; a pattern with a slash is for paths from FILE.\n"
+     "\n"
+     "--users syncs people's accounts, passwords and groups: ids 1000 to 59999. Their seats in\n"
+     "other groups are synced only for --groups. --except then names accounts.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync add /etc/hosts\n"
+     "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
+     "  etcfs sync add /etc/nginx --as /staging/nginx --except 'conf.d/local*'\n"
+     "  etcfs sync add --users --groups sudo\n",
+     command_sync_add},
+    {"Your /etc", "sync diff", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "ut",
+     "show how files here differ from the cluster's",
+     "Without FILE, for all synced paths. With --users, for all accounts, or for those that are\n"
+     "named. Exit status, as of diff(1): 0 no differences; 1 differences; 2 error.\n"
+     "\n"
+     "Example\n"
+     "  etcfs sync diff /etc/nginx\n",
+     command_sync_diff},
+    {"Your /etc", "sync push", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uty", "end holds: this machine is right",
+     "Makes the cluster's files at and below FILE the same as here, also by removing them. The\n"
+     "checks still run. The history has the old files. With --users, for all accounts, or for\n"
+     "those that are named.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync push /etc/nginx/nginx.conf\n"
+     "  etcfs sync push --users alice\n",
+     command_sync_push},
+    {"Your /etc", "sync pull", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "ut", "end holds: the cluster is right",
+     "Makes the files at and below FILE the same as in the cluster, also by removing them. The\n"
+     "checks still run. The old files are kept in /etc/etcfs-sync/.kept. With --users, for all\n"
+     "accounts, or for those that are named; that can remove the last administrator.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync pull /etc/nginx\n"
+     "  etcfs sync pull --users alice\n",
+     command_sync_pull},
+    {"Your /etc", "sync remove", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "u", "stop syncing a path on this machine",
+     "The files stay, here and in the cluster. Needs no daemon.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync remove /etc/nginx\n"
+     "  etcfs sync remove --users\n",
+     command_sync_remove},
+    {"Your /etc", "sync serve", "", 0, 0, "t", "send and take the changes, until it is stopped",
+     "etcfs-sync.service runs this, and etcfs sync add starts that unit. It waits for a daemon\n"
+     "and a quorum, and logs on standard error. It may be killed at any moment.\n"
+     "\n"
+     "Example\n"
+     "  etcfs sync serve\n",
+     command_sync_serve},
+
     {"History", "log", "[KEY]", 0, 1, "Lnt", "show who changed what, newest first",
      "Prints the last 20 changes of KEY and everything below it, or of all keys. --limit sets\n"
      "another number. Each line ends with the user who made the change, if it is known: on a\n"
@@ -204,7 +279,7 @@ const struct command commands[] = {
      "  etcfs compact --dry-run -1h\n",
      command_compact},
 
-    {"Many files", "together", "DIR CMD [ARG...]", 2, 2, "dt",
+    {"Many files", "together", "DIR CMD [ARG...]", 2, 2, "Cdt",
      "run a command, and save all its changes in one revision",
      "Runs the command with a private copy of DIR, a directory on a mount, at its usual path.\n"
      "If the command ends with status 0, everything that it has changed there is saved in one\n"
@@ -226,10 +301,10 @@ const struct command commands[] = {
      "Examples\n"
      "  etcfs together /etc.d/nginx tar -xf sites.tar -C /etc.d/nginx\n"
      "  etcfs together /etc.d/app git clone https://git.example/app.git /etc.d/app\n"
-     "  etcfs together . sh -c 'sed -i s/8080/8443/ *.conf && nginx -t'\n"
+     "  etcfs together --check 'nginx -t' . sed -i s/8080/8443/ site.conf\n"
      "  etcfs together --dry-run . git pull\n",
      command_together},
-    {"Many files", "apply", "DIR", 1, 1, "TXAdty", "copy a local directory to the cluster in one revision",
+    {"Many files", "apply", "DIR", 1, 1, "TXACdty", "copy a local directory to the cluster in one revision",
      "Copies the files, directories and symbolic links of a local directory to PATH in the\n"
      "cluster (--to, default /), in one revision or not at all. Writes only differences. If\n"
      "DIR is a file, it becomes the file at PATH.\n"
@@ -603,6 +678,14 @@ const struct command_option command_options[] = {
     {"--bare", NULL, 'b', 0, offsetof(struct invocation, bare), "with --etcd: leave out the attributes of files"},
     {"--passphrase-file", "FILE", 'p', 0, offsetof(struct invocation, passphrase_file),
      "the passphrase of an encrypted backup"},
+    {"--as", "KEY", 'S', 0, offsetof(struct invocation, as), "another key than the usual one, such as that of a role"},
+    {"--except", "PATTERN", 'S', 0, offsetof(struct invocation, except), "these files stay this machine's own"},
+    {"--reload", "UNIT", 'S', 0, offsetof(struct invocation, reload), "reload this after each change"},
+    {"--groups", "NAMES", 'S', 0, offsetof(struct invocation, groups),
+     "with --users: also the seats in these groups: sudo,adm"},
+    {"--check", "COMMAND", 'C', 0, offsetof(struct invocation, check),
+     "change nothing unless this passes with the new files"},
+    {"--users", NULL, 'u', 0, offsetof(struct invocation, users), "people's accounts instead of files"},
     {"--dry-run", NULL, 'd', 'n', offsetof(struct invocation, dry_run), "only show what would be changed"},
     {"--yes", NULL, 'y', 'y', offsetof(struct invocation, yes), "do not ask for confirmation"},
     {"--limit", "N", 'n', 'n', offsetof(struct invocation, limit), "the maximum number of changes to show"},

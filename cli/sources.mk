@@ -28,6 +28,7 @@ libcli_a_SOURCES = \
 	cli/common/tree_client.c cli/common/tree_client.h \
 	cli/files/backup.c \
 	cli/files/change_trees.c \
+	cli/files/checked.c cli/files/checked.h \
 	cli/files/compact.c \
 	cli/files/difference.c cli/files/difference.h \
 	cli/files/edit.c \
@@ -55,11 +56,37 @@ libcli_a_SOURCES = \
 	cli/local/links.c cli/local/links.h \
 	cli/local/local.c cli/local/local.h \
 	cli/local/local_archive.c \
+	cli/local/namespace.c cli/local/namespace.h \
+	cli/local/preview.c cli/local/preview.h \
 	cli/local/saved.c cli/local/saved.h \
 	cli/local/secrets.c cli/local/secrets.h \
+	cli/local/shell.c cli/local/shell.h \
+	cli/local/synced.c cli/local/synced.h \
 	cli/local/walk.c cli/local/walk.h \
 	cli/local/writer.c cli/local/writer.h \
-	cli/local/writer_file.c cli/local/writer_file.h
+	cli/local/writer_file.c cli/local/writer_file.h \
+	cli/sync/accounts.c cli/sync/accounts.h \
+	cli/sync/accounts_guard.c \
+	cli/sync/accounts_table.c cli/sync/accounts_table.h \
+	cli/sync/change.c \
+	cli/sync/cluster.c cli/sync/cluster.h \
+	cli/sync/disk.c cli/sync/disk.h \
+	cli/sync/hosts.c cli/sync/hosts.h \
+	cli/sync/install.c cli/sync/install.h \
+	cli/sync/names.c cli/sync/names.h \
+	cli/sync/round.c cli/sync/round.h \
+	cli/sync/rule.c cli/sync/rule.h \
+	cli/sync/serve.c cli/sync/serve.h \
+	cli/sync/session.c cli/sync/session.h \
+	cli/sync/show.c cli/sync/show.h \
+	cli/sync/state.c cli/sync/state.h \
+	cli/sync/steps.c cli/sync/steps.h \
+	cli/sync/watches.c cli/sync/watches.h
+nodist_libcli_a_SOURCES = cli/sync/state.pb-c.c cli/sync/state.pb-c.h
+BUILT_SOURCES += cli/sync/state.pb-c.c cli/sync/state.pb-c.h
+EXTRA_DIST += cli/sync/state.proto
+cli/sync/state.pb-c.h: cli/sync/state.pb-c.c
+cli/sync/state.$(OBJEXT): cli/sync/state.pb-c.h
 
 bin_PROGRAMS += etcfs
 etcfs_SOURCES = cli/main.c

@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	docs/recovery.md \
 	docs/security.md \
 	docs/software.md \
+	docs/sync.md \
 	docs/upgrade.md \
 	docs/internals/architecture.md \
 	docs/internals/backup-format.md \

@@ -46,6 +46,7 @@ include tests/fuzz/sources.mk
 include tests/sim/sources.mk
 include tests/lib/sources.mk
 include tests/mount/sources.mk
+include tests/sync/sources.mk
 include tests/posix/sources.mk
 include tests/kernel/sources.mk
 include tests/conformance/sources.mk

@@ -213,17 +213,21 @@ enum cli_exit client_timeout(const char *text, uint32_t *ret_ms)
 	return EXIT_OK;
 }
 
-static enum cli_exit client_begin(const struct invocation *invocation, bool patient, struct arena *arena,
+enum client_wait { CLIENT_WAITS_NOT, CLIENT_WAITS_BRIEFLY, CLIENT_WAITS_FOR_EVER };
+
+static enum cli_exit client_begin(const struct invocation *invocation, enum client_wait wait, struct arena *arena,
                                   struct client *ret_client)
 {
-	struct client client = {.stream.fd = -1, .token = "", .patient = patient, .arena = arena};
+	struct client client = {.stream.fd = -1, .token = "", .patient = wait == CLIENT_WAITS_FOR_EVER, .arena = arena};
 	enum cli_exit status = client_timeout(invocation->timeout, &client.timeout_ms);
 	if (status == EXIT_OK)
 		status = client_find(invocation, arena, &client);
 	if (status != EXIT_OK)
 		return status;
 	/* On this machine, the file of the socket tells that there was a daemon. */
-	client.until_ms = clock_steady_ms() + (client.remote.endpoint != NULL ? CLIENT_REMOTE_MS : CLIENT_IMPATIENT_MS);
+	if (wait != CLIENT_WAITS_NOT)
+		client.until_ms =
+		    clock_steady_ms() + (client.remote.endpoint != NULL ? CLIENT_REMOTE_MS : CLIENT_IMPATIENT_MS);
 	status = client_connect(&client);
 	if (status == EXIT_OK && client.remote.endpoint != NULL)
 		status = login_token(invocation, &client.remote, &client.token);
@@ -240,12 +244,17 @@ static enum cli_exit client_begin(const struct invocation *invocation, bool pati
 
 enum cli_exit client_open(const struct invocation *invocation, struct arena *arena, struct client *ret_client)
 {
-	return client_begin(invocation, false, arena, ret_client);
+	return client_begin(invocation, CLIENT_WAITS_BRIEFLY, arena, ret_client);
 }
 
 enum cli_exit client_open_patiently(const struct invocation *invocation, struct arena *arena, struct client *ret_client)
 {
-	return client_begin(invocation, true, arena, ret_client);
+	return client_begin(invocation, CLIENT_WAITS_FOR_EVER, arena, ret_client);
+}
+
+enum cli_exit client_open_at_once(const struct invocation *invocation, struct arena *arena, struct client *ret_client)
+{
+	return client_begin(invocation, CLIENT_WAITS_NOT, arena, ret_client);
 }
 
 void client_close(struct client *client)
@@ -418,7 +427,7 @@ enum cli_exit client_receive(struct client *client, int patience_ms, struct aren
 	if (status != EXIT_OK)
 		return status;
 	client->ended = answer->last;
-	enum err err = control_err_of_name(answer->error);
+	enum err err = client->error = control_err_of_name(answer->error);
 	client->lacked_quorum = client->awaits_quorum && (err == ERR_TIMEOUT || err == ERR_NO_LEADER);
 	if (client->lacked_quorum || (client->accepts_gaps && err == ERR_COMPACTED)) {
 		client->lost = true;

@@ -22,6 +22,7 @@ struct client {
 	bool ended;         /* the last answer of a stream: it has no content */
 	bool patient;       /* waits for a daemon that is not there yet */
 	enum err *refusal;  /* gets the error that the daemon answers, which is then not printed; may be NULL */
+	enum err error;     /* the last one that the daemon has answered */
 	struct arena *arena;
 };
 
@@ -34,6 +35,9 @@ enum cli_exit client_open(const struct invocation *invocation, struct arena *are
 /* The same, but waits for the daemon as long as it takes. */
 enum cli_exit client_open_patiently(const struct invocation *invocation, struct arena *arena,
                                     struct client *ret_client) MUST_USE;
+/* The same, but does not wait for a daemon that restarts. */
+enum cli_exit client_open_at_once(const struct invocation *invocation, struct arena *arena,
+                                  struct client *ret_client) MUST_USE;
 void client_close(struct client *client);
 
 /* Calls a method of the service Node in api/control/control.proto. If the daemon ends before it has read the call, the

@@ -11,14 +11,25 @@
 #include "base/visible.h"
 #include "cli/common/terminal.h"
 
+static struct problem *command_diverted;
+
+void command_divert_errors(struct problem *problem)
+{
+	command_diverted = problem;
+}
+
 enum cli_exit command_fail(enum cli_exit status, const char *format, ...)
 {
 	va_list arguments;
 	AUTO_ARENA struct arena arena = {0};
 	terminal_spin_end();
 	va_start(arguments, format);
-	fprintf(stderr, "etcfs: %s\n", visible_string(arena_format_list(&arena, format, arguments), &arena));
+	const char *text = visible_string(arena_format_list(&arena, format, arguments), &arena);
 	va_end(arguments);
+	if (command_diverted != NULL)
+		snprintf(command_diverted->text, sizeof command_diverted->text, "%s", text);
+	else
+		fprintf(stderr, "etcfs: %s\n", text);
 	return status;
 }
 

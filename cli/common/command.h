@@ -8,13 +8,14 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/problem.h"
 
 /* The exit status: documented in etcfs(1). */
 enum cli_exit { EXIT_OK, EXIT_FAILED, EXIT_USAGE, EXIT_NOT_FOUND, EXIT_NO_CONNECTION };
 
 enum {
 	COMMAND_ARGUMENTS_MAX = 20, /* a node and its hosts */
-	COMMANDS_MAX = 64,          /* rows of each table */
+	COMMANDS_MAX = 80,          /* rows of each table */
 };
 
 struct invocation {
@@ -26,7 +27,9 @@ struct invocation {
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
 	const char *name, *mount, *join, *replace, *root;
 	const char *passphrase_file, *from, *with;
-	bool with_secrets;
+	const char *as, *check, *reload, *groups;
+	const char *except[COMMAND_ARGUMENTS_MAX + 1]; /* the option can be repeated; up to a NULL */
+	bool with_secrets, users;
 	bool history, etcd, bare;
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
@@ -59,11 +62,15 @@ command_run command_setup;
 command_run command_together, command_edit, command_restore, command_apply, command_import, command_export;
 command_run command_backup, command_backup_check, command_backup_ls, command_backup_cat, command_backup_diff,
     command_backup_extract;
+command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
+    command_sync_pull, command_sync_serve;
 command_run command_cert_init, command_cert_node, command_cert_user;
 command_run command_help, command_version;
 
 /* Prints "etcfs: …" on standard error. Returns the status. */
 enum cli_exit command_fail(enum cli_exit status, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* From now on, command_fail() sets this problem, and prints nothing. NULL: it prints again. */
+void command_divert_errors(struct problem *problem);
 /* Flushes standard output. Prints an error if something could not be written. */
 enum cli_exit command_flush(void);
 /* Whether the word is a path of a file, and not a key: it begins with a dot or with the mount point. */

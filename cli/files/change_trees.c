@@ -11,6 +11,7 @@
 #include "cli/common/table.h"
 #include "cli/common/terminal.h"
 #include "cli/files/trees.h"
+#include "cli/files/checked.h"
 #include "cli/local/local.h"
 
 static const struct {
@@ -215,7 +216,9 @@ static enum cli_exit apply_send(const struct invocation *invocation, Etcfs__Cont
 	const Etcfs__Control__ApplyResponse *response;
 	request->uid = geteuid();
 	request->gid = getegid();
-	enum cli_exit status = client_ask(invocation, "apply", &request->base, arena, &response);
+	enum cli_exit status = checked_apply(invocation, request, arena);
+	if (status == EXIT_OK)
+		status = client_ask(invocation, "apply", &request->base, arena, &response);
 	if (status != EXIT_OK)
 		return status;
 	Etcfs__Control__ApplyResponse shown = *response;

@@ -26,6 +26,7 @@
 #include "base/proto.h"
 #include "cli/common/client.h"
 #include "cli/common/table.h"
+#include "cli/files/checked.h"
 #include "cli/files/together_kept.h"
 #include "cli/files/together_room.h"
 #include "cli/files/trees.h"
@@ -229,6 +230,8 @@ static enum cli_exit together_send(struct together *together)
 	                                    *response = &none;
 	enum cli_exit status = work_request(&together->work, request);
 	request->dry_run = together->invocation.dry_run;
+	if (status == EXIT_OK)
+		status = checked_amend(&together->invocation, request, together->arena);
 	if (status == EXIT_OK && request->n_files + request->n_removed != 0)
 		status = client_ask(&together->invocation, "amend", &request->base, together->arena, &response);
 	if (status == EXIT_OK)

@@ -17,6 +17,7 @@
 
 #include "cli/common/signals.h"
 #include "cli/files/together_ssh.h"
+#include "cli/local/namespace.h"
 
 #define ROOM_SOURCE "etcfs-together" /* of the tmpfs, in the list of mounts */
 #define ROOM_MOUNTS "/proc/self/mounts"
@@ -87,28 +88,6 @@ enum cli_exit room_find(const char *directory, struct arena *arena, struct room 
 
 /* ---- the namespace ---- */
 
-static bool room_set(const char *path, const char *text)
-{
-	int fd = open(path, O_WRONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	bool is_set = write(fd, text, strlen(text)) >= 0;
-	int error = errno;
-	close(fd);
-	errno = error;
-	return is_set;
-}
-
-/* user_namespaces(7): without privileges, a process can map only its own ids. It keeps them, so the command loses the
- * capabilities of the namespace when it starts. */
-static bool room_unshare_user(struct arena *arena)
-{
-	unsigned uid = geteuid(), gid = getegid();
-	return unshare(CLONE_NEWUSER | CLONE_NEWNS) == 0 && room_set("/proc/self/setgroups", "deny") &&
-	       room_set("/proc/self/uid_map", arena_format(arena, "%u %u 1", uid, uid)) &&
-	       room_set("/proc/self/gid_map", arena_format(arena, "%u %u 1", gid, gid));
-}
-
 /* Without atime, each change of a time is the command's. */
 static bool room_mount(const struct room *room, const struct ssh_files *of_ssh, struct arena *arena)
 {
@@ -123,7 +102,7 @@ enum cli_exit room_enter(struct room *room, struct arena *arena)
 {
 	room->has_one_user = unshare(CLONE_NEWNS) != 0;
 	const struct ssh_files of_ssh = room->has_one_user ? ssh_files_read(arena) : (struct ssh_files){0};
-	if ((room->has_one_user && !room_unshare_user(arena)) || !room_mount(room, &of_ssh, arena))
+	if ((room->has_one_user && !namespace_unshare_user()) || !room_mount(room, &of_ssh, arena))
 		return command_fail(EXIT_FAILED, "no private copy can be mounted at %s: %s%s", room->directory,
 		                    room->has_one_user && errno == ENOSPC ? "too many namespaces" : strerror(errno),
 		                    room->has_one_user

@@ -118,15 +118,28 @@ static void secrets_learn_options(struct secrets *secrets, const char *data_dire
 	}
 }
 
+static struct secrets secrets_of_node(const struct invocation *invocation, struct arena *arena)
+{
+	struct secrets secrets = {.arena = arena};
+	secrets_learn_options(&secrets, client_data_directory(invocation, arena));
+	secrets_learn_matches(&secrets, CERT_SITE_DIRECTORY "/*/*.crt");
+	return secrets;
+}
+
+struct secrets secrets_of_machine(const struct invocation *invocation, struct arena *arena)
+{
+	struct secrets secrets = secrets_of_node(invocation, arena);
+	secrets_learn_matches(&secrets, "/etc/ssh/" SECRETS_HOST_KEYS);
+	return secrets;
+}
+
 enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *arena, struct secrets *ret_secrets)
 {
 	struct walk_file top = {.path = invocation->arguments[0]};
 	*ret_secrets = (struct secrets){0};
 	if (invocation->with_secrets || stat(top.path, &top.stat) != 0)
 		return EXIT_OK; /* the command says why */
-	ret_secrets->arena = arena;
-	secrets_learn_options(ret_secrets, client_data_directory(invocation, arena));
-	secrets_learn_matches(ret_secrets, CERT_SITE_DIRECTORY "/*/*.crt");
+	*ret_secrets = secrets_of_node(invocation, arena);
 	if (!S_ISDIR(top.stat.st_mode))
 		secrets_learn_matches(ret_secrets,
 		                      arena_format(arena, "%s/*.crt", dirname(arena_format(arena, "%s", top.path))));

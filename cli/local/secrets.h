@@ -34,6 +34,8 @@ struct secrets {
  * tree as a whole is a secret. Prints errors. */
 enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *arena,
                             struct secrets *ret_secrets) MUST_USE;
+/* Without a tree: the secrets that this machine keeps in their usual places. */
+struct secrets secrets_of_machine(const struct invocation *invocation, struct arena *arena);
 /* Why the file is left out. NULL: it is not; "": its directory is. In the order of a walk. */
 const char *secrets_find(struct secrets *secrets, const struct walk_file *file);
 /* For --json. Without that, prints a line. */

@@ -19,6 +19,7 @@ EXTRA_DIST += \
 	tests/bench/bench_memory.py \
 	tests/bench/bench_quorum.py \
 	tests/bench/bench_short.py \
+	tests/bench/bench_sync.py \
 	tests/bench/bench_tls.py \
 	tests/bench/etcd.py \
 	tests/bench/events.py \

@@ -26,5 +26,6 @@ EXTRA_DIST += \
 	tests/lib/recorder.py \
 	tests/lib/restarts.py \
 	tests/lib/runner.py \
+	tests/lib/synced.py \
 	tests/lib/users.py \
 	tests/lib/watched.py

@@ -32,7 +32,8 @@ PARTS = {
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
             "store/object/lock_record.h", "store/backup/backup.h"],
     "cli": ["base/", "base/tls/issue.h", "base/tls/pem.h", "base/tls/tls.h", "base/http_client/", "store/kv.h",
-            "store/object/attr.h", "store/backup/backup.h", "store/backup/source/seal.h", "api/control/control.h"],
+            "store/object/attr.h", "store/backup/backup.h", "store/backup/source/seal.h", "api/control/control.h",
+            "api/control/scope.h"],
     "mountd/audit": ["base/", "replica/replica.h", "store/kv.h"],
     "mountd/backups": ["base/", "store/backup/backup.h", "store/backup/source/seal.h", "replica/replica.h",
                        "store/kv.h"],
@@ -50,7 +51,7 @@ LAYERS = {
     "replica": ["peer", "member", "reads", "loop", "snapshot"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "gateway", "grpc", "control"],
-    "cli": ["common", "local", "keys", "files", "cluster"],
+    "cli": ["common", "local", "keys", "files", "sync", "cluster"],
     "mountd": ["config"],
 }
 

@@ -235,7 +235,7 @@ static void the_overview_has_each_group_once_and_fits_a_screen(void **state)
 			snprintf(margin + used, sizeof margin - used, "%.*s ", (int)strcspn(line, " \n"), line);
 	}
 	assert_in_range(count, 1, 40);
-	assert_string_equal(margin, "Usage: Files History Many Backups Cluster Setup Options etcfs ");
+	assert_string_equal(margin, "Usage: Files Your History Many Backups Cluster Setup Options etcfs ");
 }
 
 static void rm_is_del_and_cat_is_get(void **state)

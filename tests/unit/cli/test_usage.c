@@ -16,7 +16,7 @@
 #include "cli/command_table.h"
 #include "cli/common/terminal.h"
 
-enum { WORDS_MAX = 32, SECONDS_MAX = 30 };
+enum { WORDS_MAX = 32, SECONDS_MAX = 30, NOBODY = 65534 };
 
 static char directory[] = "/tmp/etcfs-usage.XXXXXX";
 static struct arena arena;
@@ -34,6 +34,8 @@ static const struct {
     {"HOST", "localhost", NULL}, {"A", "1", "nonsense"},
     {"B", "now", "nonsense"},    {"WHEN", "1", "nonsense"},
     {"N", "1", "many"},          {"CMD", "true", NULL},
+    {"PATTERN", "*", NULL},      {"UNIT", "nginx", NULL},
+    {"NAMES", "sudo", NULL},
 };
 
 /* Options that a command needs besides its arguments, or that keep it from changing this machine. */
@@ -44,6 +46,10 @@ static const struct {
     {"setup", {"--dry-run", "--root", "folder", "--name=n1"}},
     {"cert node", {"--dir", "folder"}},
     {"cert user", {"--dir", "folder"}},
+    {"sync add", {"--users"}},
+    {"sync push", {"--users"}},
+    {"sync pull", {"--users"}},
+    {"sync remove", {"--users"}},
     {"cert init", {"--dir", "folder/ca"}},
 };
 
@@ -108,6 +114,8 @@ static void line_run(const struct line *line)
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		dup2(nowhere, fd);
 	alarm((unsigned)slow_scaled(SECONDS_MAX));
+	if (strcmp(line->words[1], "sync") == 0 && geteuid() == 0 && setuid(NOBODY) != 0) /* root would change /etc */
+		_exit(EXIT_FAILURE);
 	terminal_init();
 	enum cli_exit status = command_parse((int)line->count, (char *const *)line->words, &invocation, &command);
 	if (status == EXIT_OK && !invocation.help)

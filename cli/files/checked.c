@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/files/checked.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "api/control/scope.h"
+#include "base/filename.h"
+#include "base/proto.h"
+#include "cli/common/client.h"
+#include "cli/local/shell.h"
+#include "cli/local/synced.h"
+
+/* The files of a request, and what it changes. */
+struct checked {
+	const struct invocation *invocation;
+	struct arena *arena;
+	const char *top; /* the key of the request, without a '/' at its end */
+	Etcfs__Control__ApplyFile *const *files;
+	size_t file_count;
+	struct checked_change {
+		const char *key;                       /* without a '/' at its end */
+		const Etcfs__Control__ApplyFile *file; /* NULL: it is removed */
+	} * changes;
+	size_t change_count;
+};
+
+static const char *checked_key(const struct checked *checked, struct bytes name)
+{
+	name = scope_trim(name);
+	return arena_format(checked->arena, "%s%s%s", checked->top, name.size != 0 ? "/" : "",
+	                    arena_dup_string(checked->arena, name));
+}
+
+static void checked_add(struct checked *checked, struct bytes name, const Etcfs__Control__ApplyFile *file)
+{
+	checked->changes =
+	    arena_more(checked->arena, checked->changes, checked->change_count, sizeof *checked->changes);
+	checked->changes[checked->change_count++] = (struct checked_change){checked_key(checked, name), file};
+}
+
+static int checked_order(const void *name, const void *file)
+{
+	return bytes_compare(*(const struct bytes *)name,
+	                     proto_bytes((*(Etcfs__Control__ApplyFile *const *)file)->name));
+}
+
+/* The top comes first, whatever its name. NULL: the request does not have the name. */
+static const Etcfs__Control__ApplyFile *checked_find(const struct checked *checked, struct bytes name)
+{
+	size_t has_top = checked->file_count != 0 && scope_trim(proto_bytes(checked->files[0]->name)).size == 0;
+	if (scope_trim(name).size == 0)
+		return has_top ? checked->files[0] : NULL;
+	Etcfs__Control__ApplyFile *const *found =
+	    bsearch(&name, checked->files + has_top, checked->file_count - has_top, sizeof *found, checked_order);
+	return found != NULL ? *found : NULL;
+}
+
+/* Where the files at and below a key are on this machine. */
+struct checked_place {
+	const char *key, *path;
+	const struct synced *synced; /* NULL: the mount */
+};
+
+/* NULL: the place does not show the key. */
+static const char *checked_path(const struct checked *checked, const struct checked_place *place, const char *key)
+{
+	const char *rest = synced_rest(place->key, key);
+	if (rest == NULL || (rest[0] == '\0' && place->synced == NULL))
+		return NULL;
+	const char *names = rest[0] != '\0' ? filename_path_of_key(bytes_of_string(rest + 1), checked->arena) : NULL;
+	char *path =
+	    arena_format(checked->arena, "%s%s%s", place->path, names != NULL ? "/" : "", names != NULL ? names : "");
+	for (char *above = arena_format(checked->arena, "%s", path);
+	     place->synced != NULL && strlen(above) > strlen(place->path); *strrchr(above, '/') = '\0')
+		if (synced_skips(place->synced, above))
+			return NULL;
+	return path;
+}
+
+static struct preview checked_preview(const struct checked *checked, const struct checked_place *place)
+{
+	struct preview preview = {0};
+	for (const struct checked_change *change = checked->changes; change < checked->changes + checked->change_count;
+	     change++) {
+		const Etcfs__Control__ApplyFile *file = change->file;
+		struct preview_file shown = {.path = checked_path(checked, place, change->key),
+		                             .mode = file != NULL ? file->mode : 0};
+		if (file != NULL && file->link_to.len != 0 &&
+		    (file = checked_find(checked, proto_bytes(file->link_to))) == NULL)
+			shown.source =
+			    checked_path(checked, place, checked_key(checked, proto_bytes(change->file->link_to)));
+		shown.content = file != NULL ? proto_bytes(file->value) : BYTES_NONE;
+		if (shown.path != NULL &&
+		    (shown.mode == 0 || S_ISREG(shown.mode) || S_ISDIR(shown.mode) || S_ISLNK(shown.mode)))
+			preview_add(&preview, &shown, checked->arena);
+	}
+	return preview;
+}
+
+static enum cli_exit checked_run(const struct checked *checked)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *node;
+	struct synced_list list;
+	struct problem problem;
+	enum cli_exit status = client_ask(checked->invocation, "status", &request.base, checked->arena, &node);
+	if (status != EXIT_OK)
+		return status;
+	if (synced_read(checked->arena, &list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	struct preview *previews = arena_zero(checked->arena, list.count + 1, sizeof *previews);
+	if (command_is_path(node->mount))
+		previews[list.count] =
+		    checked_preview(checked, &(struct checked_place){node->mount_key, node->mount, NULL});
+	size_t shown = previews[list.count].count;
+	for (size_t at = 0; at < list.count; at++) {
+		const struct synced *synced = &list.all[at];
+		if (synced->mistake == NULL && !synced_is_users(synced))
+			previews[at] =
+			    checked_preview(checked, &(struct checked_place){synced->key, synced->path, synced});
+		shown += previews[at].count;
+	}
+	if (shown == 0 && checked->change_count != 0)
+		return command_fail(EXIT_FAILED,
+		                    "--check: this machine has these files neither on a mount nor by etcfs sync, so "
+		                    "the check could not see them; run the command on a machine that has them");
+	const struct shell_job job = {checked->invocation->check, previews, list.count + 1, true};
+	const char *failure = shell_run(&job, checked->arena);
+	return failure == NULL
+	           ? EXIT_OK
+	           : command_fail(EXIT_FAILED, "the check '%s' %s: nothing was changed", job.command, failure);
+}
+
+static struct checked checked_of(const struct invocation *invocation, ProtobufCBinaryData path, struct arena *arena)
+{
+	return (struct checked){
+	    .invocation = invocation, .arena = arena, .top = arena_dup_string(arena, scope_trim(proto_bytes(path)))};
+}
+
+enum cli_exit checked_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+                            struct arena *arena)
+{
+	struct checked checked = checked_of(invocation, request->path, arena);
+	Etcfs__Control__ApplyRequest dry = *request;
+	const Etcfs__Control__ApplyResponse *plan;
+	if (invocation->check == NULL)
+		return EXIT_OK;
+	dry.dry_run = true;
+	enum cli_exit status = client_ask(invocation, "apply", &dry.base, arena, &plan);
+	if (status != EXIT_OK)
+		return status;
+	checked.files = request->files;
+	checked.file_count = request->n_files;
+	for (size_t at = 0; at < plan->n_changes; at++) {
+		struct bytes key = proto_bytes(plan->changes[at]->key);
+		struct bytes name = bytes_part(key, strlen(checked.top) + 1, key.size);
+		bool is_removed = plan->changes[at]->kind == ETCFS__CONTROL__PLANNED_KIND__removed;
+		const Etcfs__Control__ApplyFile *file = is_removed ? NULL : checked_find(&checked, name);
+		if (key.size >= strlen(checked.top) && (is_removed || file != NULL))
+			checked_add(&checked, name, file);
+	}
+	request->base_revision = request->base_revision != 0 ? request->base_revision : plan->at_revision;
+	return checked_run(&checked);
+}
+
+enum cli_exit checked_amend(const struct invocation *invocation, const Etcfs__Control__AmendRequest *request,
+                            struct arena *arena)
+{
+	struct checked checked = checked_of(invocation, request->path, arena);
+	if (invocation->check == NULL)
+		return EXIT_OK;
+	checked.files = request->files;
+	checked.file_count = request->n_files;
+	for (size_t at = 0; at < request->n_files; at++)
+		checked_add(&checked, proto_bytes(request->files[at]->name), request->files[at]);
+	for (size_t at = 0; at < request->n_removed; at++)
+		checked_add(&checked, proto_bytes(request->removed[at]), NULL);
+	return checked_run(&checked);
+}

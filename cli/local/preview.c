@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/local/preview.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/metadata.h"
+#include "base/proto.h"
+#include "cli/local/namespace.h"
+#include "cli/local/writer_file.h"
+
+/* The working directory is the top of the layer. */
+struct layer {
+	const char *top;
+	int below; /* the real directory */
+	struct arena arena;
+};
+
+void preview_add(struct preview *preview, const struct preview_file *file, struct arena *arena)
+{
+	preview->files = arena_more(arena, preview->files, preview->count, sizeof *file);
+	preview->files[preview->count++] = *file;
+}
+
+/* The path from the directory. NULL: it is not below it. */
+static const char *preview_rest(const char *directory, const char *path)
+{
+	size_t size = strlen(directory);
+	return strncmp(path, directory, size) == 0 && path[size] == '/' ? path + size + 1 : NULL;
+}
+
+/* The deepest existing directory above all changes. */
+static const char *preview_top(const struct preview *preview, struct arena *arena)
+{
+	struct stat facts;
+	char *top = dirname(arena_format(arena, "%s", preview->files[0].path));
+	for (size_t at = 0; at < preview->count; at++)
+		while (top[1] != '\0' && preview_rest(top, preview->files[at].path) == NULL)
+			top = dirname(top);
+	while (top[1] != '\0' && (lstat(top, &facts) != 0 || !S_ISDIR(facts.st_mode)))
+		top = dirname(top);
+	return top;
+}
+
+/* A user namespace has only one user, so another owner can fail. The check then sees this user's file. */
+static bool layer_set_attributes(const struct layer *layer, const char *name, const struct preview_file *file)
+{
+	struct stat old = {.st_uid = geteuid(), .st_gid = getegid()};
+	if (fstatat(layer->below, name, &old, AT_SYMLINK_NOFOLLOW) != 0 && errno != ENOENT && errno != ENOTDIR)
+		return false;
+	if (lchown(name, file->has_owner ? file->uid : old.st_uid, file->has_owner ? file->gid : old.st_gid) != 0 &&
+	    errno != EINVAL && errno != EPERM)
+		return false;
+	return S_ISLNK(file->mode) || chmod(name, file->mode & ALLPERMS) == 0;
+}
+
+/* A directory of the layer gives its attributes to the one that is shown. */
+static bool layer_copy_attributes(const struct layer *layer, const char *name)
+{
+	struct stat old;
+	bool exists = fstatat(layer->below, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(old.st_mode);
+	return layer_set_attributes(layer, name, &(struct preview_file){.mode = exists ? old.st_mode : S_IFDIR | 0755});
+}
+
+/* ENOTDIR: something above the name is no directory in the layer. */
+static bool layer_make_parents(struct layer *layer, const char *name)
+{
+	struct stat facts;
+	for (const char *slash = name; (slash = strchr(slash + 1, '/')) != NULL;) {
+		const char *above = arena_dup_string(&layer->arena, bytes_of(name, (size_t)(slash - name)));
+		if (lstat(above, &facts) != 0) {
+			if (mkdir(above, 0700) != 0 || !layer_copy_attributes(layer, above))
+				return false;
+		} else if (!S_ISDIR(facts.st_mode)) {
+			errno = ENOTDIR;
+			return false;
+		}
+	}
+	return true;
+}
+
+static bool layer_make(struct layer *layer, const char *name, const struct preview_file *file)
+{
+	const Etcfs__Control__ApplyFile made = {.mode = file->mode, .value = proto_data(file->content)};
+	if (S_ISDIR(file->mode))
+		return mkdir(name, 0700) == 0 || errno == EEXIST;
+	if (file->source == NULL || !S_ISREG(file->mode))
+		return writer_file_make(AT_FDCWD, name, &made);
+	const char *covered = preview_rest(layer->top, file->source);
+	return writer_file_copy(AT_FDCWD, name,
+	                        covered != NULL ? metadata_path(layer->below, covered, &layer->arena) : file->source);
+}
+
+/* Removals come last: a new file may have taken the name. A device with the number 0 is a whiteout. */
+static bool layer_fill(struct layer *layer, const struct preview *preview)
+{
+	for (const struct preview_file *file = preview->files; file < preview->files + preview->count; file++) {
+		const char *name = preview_rest(layer->top, file->path);
+		if (file->mode != 0 && !(layer_make_parents(layer, name) && layer_make(layer, name, file) &&
+		                         layer_set_attributes(layer, name, file)))
+			return false;
+	}
+	for (const struct preview_file *file = preview->files; file < preview->files + preview->count; file++) {
+		const char *name = preview_rest(layer->top, file->path);
+		if (file->mode == 0 && !(layer_make_parents(layer, name) && mknod(name, S_IFCHR, 0) == 0) &&
+		    errno != EEXIST && errno != ENOTDIR)
+			return false;
+	}
+	return true;
+}
+
+static bool preview_show(const struct preview *preview)
+{
+	struct layer layer = {0};
+	layer.top = preview_top(preview, &layer.arena);
+	errno = EINVAL; /* the root cannot be covered */
+	layer.below = layer.top[1] != '\0' ? open(layer.top, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+	bool is_shown = layer.below >= 0 && mount("etcfs-check", layer.top, "tmpfs", 0, NULL) == 0 &&
+	                chdir(layer.top) == 0 && layer_copy_attributes(&layer, ".") && layer_fill(&layer, preview) &&
+	                mount("etcfs-check", layer.top, "overlay", MS_RDONLY,
+	                      arena_format(&layer.arena, "lowerdir=.:/proc/self/fd/%d", layer.below)) == 0;
+	arena_fini(&layer.arena);
+	return is_shown;
+}
+
+/* The working directory is entered again, because it may be covered now. */
+bool preview_enter(const struct preview *previews, size_t count)
+{
+	char here[PATH_MAX];
+	bool has_here = getcwd(here, sizeof here) != NULL;
+	if ((unshare(CLONE_NEWNS) != 0 && (geteuid() == 0 || !namespace_unshare_user())) ||
+	    mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
+		return false;
+	for (size_t at = 0; at < count; at++)
+		if (previews[at].count != 0 && !preview_show(&previews[at]))
+			return false;
+	return (has_here && chdir(here) == 0) || chdir("/") == 0;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Shows changes of files to one process, under their usual names, before they are made. So `nginx -t` checks the new
+ * files while every other program still has the old ones, and a crash leaves nothing to undo.
+ *
+ * The changes are a layer in memory above the real directory, read-only, in a mount namespace of the process (Linux:
+ * Documentation/filesystems/overlayfs.rst, "Multiple lower layers").
+ */
+#pragma once
+
+#include <sys/types.h>
+
+#include "base/arena.h"
+#include "base/bytes.h"
+
+struct preview_file {
+	const char *path;     /* absolute, without a '/' at its end */
+	mode_t mode;          /* of a file, a directory or a symbolic link; 0: it is removed */
+	struct bytes content; /* or the target of the link */
+	const char *source;   /* a file that has the content instead; may be NULL */
+	bool has_owner;       /* false: that of the file which it replaces, or this user */
+	uid_t uid;
+	gid_t gid;
+};
+
+/* Changes in one filesystem. A directory comes before its files. */
+struct preview {
+	struct preview_file *files;
+	size_t count;
+};
+
+void preview_add(struct preview *preview, const struct preview_file *file, struct arena *arena);
+/* For a child process, which cannot go back. False: see errno. */
+bool preview_enter(const struct preview *previews, size_t count);

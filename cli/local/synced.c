@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/local/synced.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/directory.h"
+#include "base/file.h"
+#include "base/visible.h"
+
+enum {
+	SYNCED_FILE_BYTES_MAX = 64 << 10,
+	SYNCED_PATH_BYTES_MAX = 200, /* of a path's file in the list, and of its key: others get a suffix */
+};
+
+/* ---- files that stay ---- */
+
+/* A pattern without a '/' at its beginning is for names at any depth. The others are for paths from /etc. */
+static const struct {
+	const char *reason, *patterns;
+} synced_own[] = {
+    {"it has secrets of one machine", "/ssh/ssh_host_* /etcfs-ca /etcfs-certificates /krb5.keytab /credstore*"},
+    {"it tells machines apart", "/hostname /machine-id /etcfsd.conf /etcfs-sync /iscsi/initiatorname.iscsi"},
+    {"the machine needs its own to boot, or to reach the network",
+     "/fstab /mtab /crypttab /mdadm /lvm /adjtime /network /netplan /systemd/network /NetworkManager /resolv.conf"},
+    {"it is made from the machine's packages",
+     "/ld.so.* /alternatives /rc?.d /init.d /systemd/*/*.wants /systemd/*/*.requires /ssl/certs /pam.d /nsswitch.conf"},
+    {"it has the accounts of root and of packages (etcfs sync add --users syncs those of people)",
+     "/passwd* /shadow* /group* /gshadow* /subuid* /subgid* /.pwd.lock"},
+    {"editors, git or dpkg make such files for themselves",
+     ".git *~ .*.sw? 4913 .#* #*# *.dpkg-* *.ucf-* /sudoers.tmp /sudoers.d/*.tmp"},
+};
+
+static bool synced_matches(const char *pattern, const char *path)
+{
+	const char *last = strrchr(path, '/');
+	return last != NULL && fnmatch(pattern, pattern[0] == '/' ? path : last + 1, FNM_PATHNAME) == 0;
+}
+
+static const char *synced_own_reason(const char *path)
+{
+	char pattern[NAME_MAX];
+	for (size_t at = 0; at < sizeof synced_own / sizeof *synced_own; at++) {
+		for (const char *rest = synced_own[at].patterns; *rest != '\0'; rest += *rest == ' ') {
+			size_t size = strcspn(rest, " ");
+			*(char *)mempcpy(pattern, rest, size) = '\0';
+			if (synced_matches(pattern, path + strlen("/etc")))
+				return synced_own[at].reason;
+			rest += size;
+		}
+	}
+	return NULL;
+}
+
+const char *synced_never(const char *path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *reason = NULL;
+	for (char *above = arena_format(&arena, "%s", path); reason == NULL && strlen(above) > strlen("/etc");) {
+		reason = synced_own_reason(above);
+		*strrchr(above, '/') = '\0';
+	}
+	return reason;
+}
+
+/* As in .gitignore, a pattern with a '/' is for paths from the top. */
+bool synced_skips(const struct synced *synced, const char *path)
+{
+	const char *rest = synced_rest(synced->path, path);
+	for (size_t at = 0; at < synced->except_count && rest[0] != '\0'; at++) {
+		const char *pattern = synced->except[at];
+		if (strchr(pattern, '/') != NULL && pattern[0] != '/' ? fnmatch(pattern, rest + 1, FNM_PATHNAME) == 0
+		                                                      : synced_matches(pattern, path))
+			return true;
+	}
+	return synced_own_reason(path) != NULL;
+}
+
+/* ---- one path ---- */
+
+bool synced_is_users(const struct synced *synced)
+{
+	return strcmp(synced->path, SYNCED_USERS) == 0;
+}
+
+const char *synced_rest(const char *top, const char *path)
+{
+	size_t size = strlen(top);
+	return strncmp(path, top, size) == 0 && (path[size] == '/' || path[size] == '\0') ? path + size : NULL;
+}
+
+static bool synced_is_plain_path(const char *path, struct arena *arena)
+{
+	const char *ended = arena_format(arena, "%s/", path);
+	return path[0] == '/' && strlen(path) <= SYNCED_PATH_BYTES_MAX && strstr(ended, "//") == NULL &&
+	       strstr(ended, "/./") == NULL && strstr(ended, "/../") == NULL && strstr(ended, "/.etcfs/") == NULL;
+}
+
+static enum err synced_check_path(const struct synced *synced, struct arena *arena, struct problem *problem)
+{
+	const char *path = synced->path;
+	if (strcmp(path, "/etc") == 0)
+		return problem_set(problem, "much of /etc belongs to each machine: name a file or a directory in it");
+	if (synced_rest("/etc", path) == NULL || !synced_is_plain_path(path, arena))
+		return problem_set(problem, "%s: give a path below /etc, of at most %d bytes", path,
+		                   SYNCED_PATH_BYTES_MAX);
+	const char *reason = synced_never(path);
+	if (reason != NULL)
+		return problem_set(problem, "%s is never synced: %s", path, reason);
+	return synced->groups != NULL ? problem_set(problem, "--groups is only for --users") : ERR_OK;
+}
+
+static enum err synced_check_value(const char *value, struct problem *problem)
+{
+	struct bytes text = bytes_of_string(value != NULL ? value : "-");
+	if (text.size == 0 || !visible_is_plain(text) || setting_trim(text).size != text.size)
+		return problem_set(problem, "'%s': a value is one line, not empty, and has no space at its ends",
+		                   value);
+	return ERR_OK;
+}
+
+enum err synced_complete(struct synced *synced, struct arena *arena, struct problem *ret_problem)
+{
+	bool is_users = synced_is_users(synced);
+	if (!is_users)
+		TRY(synced_check_path(synced, arena, ret_problem));
+	if (is_users && synced->check != NULL)
+		return problem_set(ret_problem, "--users takes no --check: each account is checked anyway");
+	if (synced->key == NULL)
+		synced->key = is_users ? "/etcfs-users" : synced->path + strlen("/etc");
+	if (!synced_is_plain_path(synced->key, arena))
+		return problem_set(ret_problem, "%s: give a key such as /staging/nginx, of at most %d bytes",
+		                   synced->key, SYNCED_PATH_BYTES_MAX);
+	const char *const values[] = {synced->path, synced->key, synced->check, synced->reload, synced->groups};
+	for (size_t at = 0; at < sizeof values / sizeof *values; at++)
+		TRY(synced_check_value(values[at], ret_problem));
+	for (size_t at = 0; at < synced->except_count; at++)
+		TRY(synced_check_value(synced->except[at], ret_problem));
+	char *file = arena_format(arena, "%s", is_users ? "users" : synced->path + 1);
+	for (char *slash = file; (slash = strchr(slash, '/')) != NULL;)
+		*slash = ':';
+	synced->file = file;
+	return ERR_OK;
+}
+
+/* ---- its file ---- */
+
+/* A value is the rest of its line: quotes and '#' belong to a command. */
+static enum err synced_parse(struct bytes text, struct arena *arena, struct synced *synced, struct problem *problem)
+{
+	const struct {
+		const char *name, **value;
+	} fields[] = {{"path", &synced->path},
+	              {"as", &synced->key},
+	              {"check", &synced->check},
+	              {"reload", &synced->reload},
+	              {"groups", &synced->groups}};
+	for (struct setting_line line = {0}; setting_next_line(&text, &line);) {
+		const char **place = NULL;
+		for (size_t at = 0; at < sizeof fields / sizeof *fields; at++)
+			place = bytes_equal(line.name, bytes_of_string(fields[at].name)) ? fields[at].value : place;
+		if (bytes_equal(line.name, BYTES_LITERAL("except"))) {
+			synced->except =
+			    arena_more(arena, synced->except, synced->except_count, sizeof *synced->except);
+			place = &synced->except[synced->except_count++];
+		}
+		if (place == NULL || !line.has_value)
+			return problem_set(problem, "line %zu sets none of path, as, except, check, reload and groups",
+			                   line.number);
+		*place = arena_dup_string(arena, setting_trim(line.written));
+	}
+	return synced->path != NULL ? synced_complete(synced, arena, problem) : problem_set(problem, "it has no path");
+}
+
+static bool synced_is_roots(const char *path)
+{
+	struct stat facts;
+	return stat(path, &facts) == 0 && facts.st_uid == 0 && (facts.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+/* One with a mistake has the path of its file, so that `etcfs sync` shows it. */
+static struct synced synced_read_one(const char *file, struct arena *arena)
+{
+	const char *path = arena_format(arena, SYNCED_DIRECTORY "/%s", file);
+	struct synced synced = {0};
+	struct problem problem = {"only root may be able to write this file and its directory"};
+	struct bytes text = BYTES_NONE;
+	enum err err = synced_is_roots(path) && synced_is_roots(SYNCED_DIRECTORY) ? ERR_OK : ERR_PERMISSION;
+	if (err == ERR_OK && file_read(path, SYNCED_FILE_BYTES_MAX, arena, &text) != ERR_OK)
+		err = problem_set(&problem, "it cannot be read");
+	if (err == ERR_OK)
+		err = synced_parse(text, arena, &synced, &problem);
+	if (err == ERR_OK && strcmp(synced.file, file) != 0)
+		err = problem_set(&problem, "the file for %s must have the name %s", synced.path, synced.file);
+	if (err == ERR_OK)
+		return synced;
+	return (struct synced){.file = arena_format(arena, "%s", file),
+	                       .path = path,
+	                       .key = "",
+	                       .mistake = arena_format(arena, "%s: correct the file, or remove it", problem.text)};
+}
+
+static int synced_order(const void *left, const void *right)
+{
+	return strcmp(((const struct synced *)left)->path, ((const struct synced *)right)->path);
+}
+
+static void synced_find_overlaps(struct synced_list *list, struct arena *arena)
+{
+	for (size_t at = 0; at < list->count; at++) {
+		struct synced *one = &list->all[at];
+		if (at >= SYNCED_MAX)
+			one->mistake = arena_format(arena, "a machine syncs at most %d paths: remove one", SYNCED_MAX);
+		for (const struct synced *other = list->all; other < one && one->mistake == NULL; other++)
+			if (synced_rest(other->path, one->path) != NULL)
+				one->mistake =
+				    arena_format(arena, "it is a part of %s: remove one of them", other->path);
+	}
+}
+
+/* Other names are those of editors' files, and of etcfs sync's own directories. */
+enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
+{
+	struct synced_list list = {0};
+	AUTO_DIRECTORY DIR *directory = opendir(SYNCED_DIRECTORY);
+	for (const char *name; (name = directory_next(directory)) != NULL;) {
+		if ((strncmp(name, "etc:", strlen("etc:")) != 0 && strcmp(name, "users") != 0) ||
+		    name[strlen(name) - 1] == '~')
+			continue;
+		list.all = arena_more(arena, list.all, list.count, sizeof *list.all);
+		list.all[list.count++] = synced_read_one(name, arena);
+	}
+	if (errno != 0 && errno != ENOENT)
+		return problem_set(ret_problem, SYNCED_DIRECTORY ": %s", strerror(errno));
+	if (list.count > 1)
+		qsort(list.all, list.count, sizeof *list.all, synced_order);
+	synced_find_overlaps(&list, arena);
+	*ret_list = list;
+	return ERR_OK;
+}
+
+static const char *synced_line(const char *text, const char *name, const char *value, struct arena *arena)
+{
+	return value != NULL ? arena_format(arena, "%s%s = %s\n", text, name, value) : text;
+}
+
+enum err synced_write(const struct synced *synced, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = arena_format(&arena, SYNCED_DIRECTORY "/%s", synced->file);
+	const char *draft = arena_format(&arena, "%s~", path);
+	const char *text = synced_line("# Written by etcfs sync add.\n", "path", synced->path, &arena);
+	text = synced_line(text, "as", synced->key, &arena);
+	for (size_t at = 0; at < synced->except_count; at++)
+		text = synced_line(text, "except", synced->except[at], &arena);
+	text = synced_line(text, "check", synced->check, &arena);
+	text = synced_line(text, "reload", synced->reload, &arena);
+	text = synced_line(text, "groups", synced->groups, &arena);
+	int error = file_create(draft, bytes_of_string(text), 0644);
+	if (error == 0)
+		error = rename(draft, path) == 0 ? file_sync_directory_if_possible(AT_FDCWD, SYNCED_DIRECTORY) : errno;
+	return error == 0 ? ERR_OK : problem_set(ret_problem, "%s: %s", path, strerror(error));
+}

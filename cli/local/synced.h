@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * This machine's list of the paths that etcfs sync keeps the same as their keys: a file for each in SYNCED_DIRECTORY,
+ * with lines `name = value`. Only root can write there, so the cluster decides neither paths nor commands.
+ */
+#pragma once
+
+#include "api/control/control.h"
+#include "base/problem.h"
+#include "base/setting.h"
+
+#define SYNCED_DIRECTORY "/etc/etcfs-sync"
+#define SYNCED_USERS "--users" /* in place of a path: people's accounts */
+
+enum { SYNCED_MAX = CONTROL_WITHIN_MAX /* paths of a machine: one watch has all their keys */ };
+
+struct synced {
+	const char *file;           /* the name of its file in the list */
+	const char *path;           /* "/etc/nginx", or SYNCED_USERS */
+	const char *key;            /* without a '/' at its end */
+	const char *check, *reload; /* NULL: none */
+	const char *groups;         /* of the system, whose members are synced; with commas between them. NULL: none */
+	const char **except;
+	size_t except_count;
+	const char *mistake; /* in its file, with the remedy; NULL: there is none */
+};
+
+struct synced_list {
+	struct synced *all; /* in the order of their paths */
+	size_t count;
+};
+
+/* Everything is in the arena. Fails only if the directory cannot be read. */
+enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem) MUST_USE;
+/* Whether its values can be saved and used. Sets `file`, and `key` if that is NULL. */
+enum err synced_complete(struct synced *synced, struct arena *arena, struct problem *ret_problem) MUST_USE;
+enum err synced_write(const struct synced *synced, struct problem *ret_problem) MUST_USE;
+
+bool synced_is_users(const struct synced *synced);
+/* The rest after `top` of a path or key that is at or below it: "" or "/a/b". NULL: it is elsewhere. */
+const char *synced_rest(const char *top, const char *path);
+/* Why no machine syncs this path, which is below /etc. NULL: there is no such reason. */
+const char *synced_never(const char *path);
+/* Whether the path, which is at or below synced->path, stays this machine's own. Those above it do not count. */
+bool synced_skips(const struct synced *synced, const char *path);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The local side of `etcfs sync add --users`. Each line of a person's account is one name for the rule, and one key:
+ *
+ *     /alice:passwd  /alice:shadow      her lines
+ *     /staff:group   /staff:gshadow     those of a group, without its members
+ *     /alice:member:staff               empty: she has a seat in that group
+ *
+ * So changes of different people, or of the members of one group, do not conflict. People and their groups have the ids
+ * of adduser (Debian Policy §9.2.2). All other lines stay local, as do seats in other groups that are not listed.
+ */
+#pragma once
+
+#include "cli/local/synced.h"
+#include "cli/sync/accounts_table.h"
+#include "cli/sync/names.h"
+
+enum { ACCOUNTS_ID_MIN = 1000, ACCOUNTS_ID_MAX = 59999 };
+
+struct accounts {
+	const struct synced *synced;
+	struct accounts_table tables[TABLES];
+	struct setting_list listed; /* synced->groups */
+	struct arena *arena;
+};
+
+/* The meaning of a name. */
+struct account_part {
+	const char *account;  /* a user or a group; NULL: the name is no such part */
+	enum table_kind kind; /* TABLE_GROUP for a seat */
+	const char *seat;     /* the group; NULL: it is a line */
+};
+struct account_part accounts_part(const char *name, struct arena *arena);
+
+/* Reads the four files, under their lock, into the arena of the names. ERR_BUSY: somebody else has the lock. */
+enum err accounts_list(const struct synced *synced, struct names *names, struct accounts **ret_accounts,
+                       struct problem *ret_problem) MUST_USE;
+/* For the cluster's listing. */
+bool accounts_allow(const struct synced *synced, const char *name);
+/* After both listings: forgets the seats in groups that are this machine's own, and lines of files that it lacks. */
+void accounts_drop_local_seats(const struct accounts *accounts, struct names *names);
+struct bytes accounts_content(const struct accounts *accounts, const struct name *name, struct arena *arena);
+const char *accounts_show(const struct name *name, struct arena *arena);
+/* Makes the steps STEP_TAKE, under the lock. ERR_BUSY: the files have changed since they were read. */
+enum err accounts_write(struct accounts *accounts, struct names *names, struct problem *ret_problem) MUST_USE;
+
+/* The line of a user (TABLE_PASSWD) or group (TABLE_GROUP) of this machine, if it is synced. */
+const struct row *accounts_find_synced(const struct accounts *accounts, enum table_kind kind, const char *name);
+bool accounts_lists(const struct accounts *accounts, const char *group);
+/* The cluster's line. NULL: it is not one for this name. */
+struct row *accounts_parse(const struct name *name, const struct account_part *part, struct arena *arena);
+
+/* After the rule: holds the steps that would harm a machine. Pure. In cli/sync/accounts_guard.c. */
+void accounts_guard(const struct accounts *accounts, struct names *names);

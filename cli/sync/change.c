@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs sync add, remove, push and pull. */
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/local/shell.h"
+#include "cli/sync/serve.h"
+#include "cli/sync/show.h"
+
+/* Runs a round that changes files, and prints its steps. */
+static enum cli_exit change_run(struct session *session, const struct synced *synced, const struct round_choice *choice,
+                                Etcfs__Control__SyncSummary *summary)
+{
+	struct round round;
+	session_run(session, synced, ROUND_WHOLE, choice, &round);
+	show_steps(&round);
+	enum cli_exit status = session_check(&round);
+	if (status == EXIT_OK)
+		show_add(summary, &round, session->arena);
+	if (status == EXIT_OK && round.waits != NULL)
+		status = command_fail(EXIT_FAILED, "%s: %s", synced->path, round.waits);
+	round_fini(&round);
+	return status;
+}
+
+/* ---- add ---- */
+
+/* After the recipes with a link into the mount, the files are the cluster's already. */
+static enum cli_exit add_check_place(const struct session *session, const struct synced *synced)
+{
+	char real[PATH_MAX];
+	if (!synced_is_users(synced) && realpath(synced->path, real) != NULL && command_is_path(real))
+		return command_fail(
+		    EXIT_FAILED, "%s leads to a mount of etcfs: if it is a link, remove that, and repeat the command",
+		    synced->path);
+	if (synced_is_users(synced) && command_is_path("/etc"))
+		return command_fail(EXIT_FAILED, "/etc is a mount of etcfs, so the accounts are shared already");
+	for (const struct synced *other = session->list.all; other < session->list.all + session->list.count; other++) {
+		bool overlaps =
+		    synced_rest(other->path, synced->path) != NULL || synced_rest(synced->path, other->path) != NULL;
+		if (other->mistake == NULL && strcmp(other->path, synced->path) != 0 &&
+		    (overlaps || strcmp(other->file, synced->file) == 0))
+			return command_fail(EXIT_FAILED, "%s is synced, so %s cannot be: etcfs sync remove %s",
+			                    other->path, synced->path, other->path);
+		if (strcmp(other->file, synced->file) == 0)
+			return EXIT_OK;
+	}
+	if (session->list.count >= SYNCED_MAX)
+		return command_fail(EXIT_FAILED, "a machine syncs at most %d paths: sync their directories",
+		                    SYNCED_MAX);
+	return EXIT_OK;
+}
+
+static enum cli_exit add_describe(const struct session *session, const char *word, struct synced *synced)
+{
+	const struct invocation *invocation = session->invocation;
+	struct problem problem;
+	*synced = (struct synced){.path = word != NULL ? session_path(session, word) : SYNCED_USERS,
+	                          .key = invocation->as,
+	                          .check = invocation->check,
+	                          .reload = invocation->reload,
+	                          .groups = invocation->groups,
+	                          .except = (const char **)invocation->except};
+	while (synced->except[synced->except_count] != NULL)
+		synced->except_count++;
+	if (synced->key != NULL && synced->key[0] == '/')
+		synced->key = session_path(session, synced->key);
+	if (synced_complete(synced, session->arena, &problem) != ERR_OK)
+		return command_fail(EXIT_USAGE, "%s", problem.text);
+	return EXIT_OK;
+}
+
+static bool add_has(const struct round *look, bool (*is)(const struct name *name))
+{
+	for (size_t at = 0; at < look->state.names.count; at++)
+		if (is(look->state.names.all[at]))
+			return true;
+	return false;
+}
+
+static bool add_exists(const struct name *name)
+{
+	return name_exists(name, SIDE_LOCAL) || name_exists(name, SIDE_CLUSTER) || name->is_busy;
+}
+
+static bool add_differs(const struct name *name)
+{
+	return name->step == STEP_HOLD && name->at[SIDE_CLUSTER].refusal == NULL &&
+	       (name->mark == MARK_ADDED || (name_exists(name, SIDE_LOCAL) && name_exists(name, SIDE_CLUSTER)));
+}
+
+/* Accounts are joined, and none is replaced. *ret_pulls: the cluster's files are to replace those here. */
+static enum cli_exit add_ask(struct session *session, struct round *look, bool *ret_pulls)
+{
+	const char *path = look->synced->path;
+	bool differs = false;
+	enum cli_exit status = session_check(look);
+	if (status == EXIT_OK && !add_has(look, add_exists))
+		return command_fail(EXIT_NOT_FOUND, "there is no %s here, and no %s in the cluster", path,
+		                    look->synced->key);
+	if (status == EXIT_OK && look->accounts != NULL && !session->invocation->yes)
+		show_steps(look);
+	if (status == EXIT_OK)
+		status = session_confirm_private(session, look);
+	if (status != EXIT_OK || !look->is_first || look->accounts != NULL || !add_has(look, add_differs))
+		return status;
+	status = session->invocation->json ? EXIT_OK : show_differences(look, "", &differs);
+	*ret_pulls =
+	    status == EXIT_OK &&
+	    session_confirms(
+	        session, arena_format(session->arena, "Replace %s by the cluster's? The old files are kept.", path));
+	return status;
+}
+
+/* The first round comes before the file in the list, so etcfs sync serve does not run it. */
+static enum cli_exit add_one(struct session *session, const struct synced *synced, Etcfs__Control__SyncSummary *summary)
+{
+	const struct round_choice pull = {.winner = SIDE_CLUSTER, .below = ""};
+	struct problem problem;
+	struct round look;
+	bool pulls = false;
+	if (synced_read(session->arena, &session->list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	enum cli_exit status = add_check_place(session, synced);
+	if (status != EXIT_OK)
+		return status;
+	session_run(session, synced, ROUND_LOOK, NULL, &look);
+	status = add_ask(session, &look, &pulls);
+	bool is_first = look.is_first;
+	round_fini(&look);
+	if (status == EXIT_OK && is_first)
+		status = change_run(session, synced, pulls ? &pull : NULL, summary);
+	if (status == EXIT_OK && synced_write(synced, &problem) != ERR_OK)
+		status = command_fail(EXIT_FAILED, "%s", problem.text);
+	return status == EXIT_OK && !is_first ? change_run(session, synced, NULL, summary) : status;
+}
+
+static enum cli_exit add_start_unit(struct arena *arena)
+{
+	const struct shell_job job = {.command = "exec systemctl --quiet enable --now etcfs-sync.service",
+	                              .is_attended = true};
+	if (access("/run/systemd/system", F_OK) != 0) /* sd_booted(3) */
+		return serve_is_running()
+		           ? EXIT_OK
+		           : command_fail(EXIT_OK, "without systemd, let your init system run: etcfs sync serve");
+	const char *failure = shell_run(&job, arena);
+	return failure == NULL ? EXIT_OK
+	                       : command_fail(EXIT_FAILED,
+	                                      "systemctl enable --now etcfs-sync %s, so later changes do not pass: "
+	                                      "install that unit, or run etcfs sync serve",
+	                                      failure);
+}
+
+static enum cli_exit add_check_usage(const struct invocation *invocation)
+{
+	if ((invocation->argument_count != 0) == invocation->users)
+		return command_fail(EXIT_USAGE, "give paths below /etc, or --users; see etcfs sync add --help");
+	if (invocation->argument_count > 1 && invocation->as != NULL)
+		return command_fail(EXIT_USAGE, "--as is for one path");
+	return EXIT_OK;
+}
+
+enum cli_exit command_sync_add(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__SyncSummary summary = ETCFS__CONTROL__SYNC_SUMMARY__INIT;
+	struct synced all[COMMAND_ARGUMENTS_MAX];
+	struct session session = {0};
+	size_t count = invocation->users ? 1 : invocation->argument_count;
+	enum cli_exit status = add_check_usage(invocation);
+	if (status == EXIT_OK)
+		status = session_open(invocation, arena, &session);
+	for (size_t at = 0; at < count && status == EXIT_OK; at++)
+		status = add_describe(&session, invocation->arguments[at], &all[at]);
+	for (size_t at = 0; at < count && status == EXIT_OK; at++)
+		status = add_one(&session, &all[at], &summary);
+	enum cli_exit started = summary.n_paths != 0 ? add_start_unit(arena) : EXIT_OK;
+	enum cli_exit shown = summary.n_paths != 0 ? show_summary(invocation, &summary) : EXIT_OK;
+	session_close(&session);
+	return status != EXIT_OK ? status : started != EXIT_OK ? started : shown;
+}
+
+/* ---- remove, push, pull ---- */
+
+static enum cli_exit change_select(const struct invocation *invocation, struct arena *arena, struct session *session,
+                                   struct selection **ret_all, size_t *ret_count)
+{
+	if (invocation->argument_count == 0 && !invocation->users)
+		return command_fail(EXIT_USAGE, "give a path below /etc, or --users");
+	enum cli_exit status = session_open(invocation, arena, session);
+	return status == EXIT_OK ? session_select(session, ret_all, ret_count) : status;
+}
+
+static enum cli_exit remove_one(const struct selection *selection, struct arena *arena)
+{
+	const struct synced *synced = selection->synced;
+	const char *file = arena_format(arena, SYNCED_DIRECTORY "/%s", synced->file);
+	struct problem problem;
+	if (selection->below[0] != '\0')
+		return command_fail(EXIT_FAILED, "that is a part of %s: repeat etcfs sync add %s with --except",
+		                    synced->path, synced->path);
+	if (unlink(file) != 0 && errno != ENOENT)
+		return command_fail(EXIT_FAILED, "%s: %s", file, strerror(errno));
+	return round_forget(synced, &problem) == ERR_OK ? EXIT_OK : command_fail(EXIT_FAILED, "%s", problem.text);
+}
+
+enum cli_exit command_sync_remove(const struct invocation *invocation, struct arena *arena)
+{
+	struct session session = {0};
+	struct selection *selections;
+	size_t count = 0;
+	enum cli_exit status = change_select(invocation, arena, &session, &selections, &count);
+	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
+		status = remove_one(&selections[at], arena);
+		if (status == EXIT_OK && !invocation->json)
+			printf("%s is not synced any more; its files stay, here and in the cluster\n",
+			       selections[at].synced->path);
+	}
+	session_close(&session);
+	return status;
+}
+
+static bool choose_is_chosen(const struct name *name)
+{
+	return name->is_chosen;
+}
+
+/* A look comes first, so that a typo or a no changes nothing. */
+static enum cli_exit choose_one(struct session *session, const struct selection *selection, enum side winner,
+                                Etcfs__Control__SyncSummary *summary)
+{
+	const struct round_choice choice = {.winner = winner, .below = selection->below};
+	struct round look;
+	session_run(session, selection->synced, ROUND_LOOK, &choice, &look);
+	enum cli_exit status = session_check(&look);
+	if (status == EXIT_OK && !add_has(&look, choose_is_chosen))
+		status =
+		    command_fail(EXIT_NOT_FOUND, "%s has no %s that is synced, here or in the cluster",
+		                 selection->synced->path, selection->below[0] != '\0' ? selection->below + 1 : "file");
+	if (status == EXIT_OK && winner == SIDE_LOCAL)
+		status = session_confirm_private(session, &look);
+	round_fini(&look);
+	return status == EXIT_OK ? change_run(session, selection->synced, &choice, summary) : status;
+}
+
+static enum cli_exit choose_all(const struct invocation *invocation, struct arena *arena, enum side winner)
+{
+	Etcfs__Control__SyncSummary summary = ETCFS__CONTROL__SYNC_SUMMARY__INIT;
+	struct session session = {0};
+	struct selection *selections;
+	size_t count = 0;
+	enum cli_exit status = change_select(invocation, arena, &session, &selections, &count);
+	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
+		if (at != 0 && selections[at].synced == selections[at - 1].synced)
+			summary.n_paths--; /* the later state counts */
+		status = choose_one(&session, &selections[at], winner, &summary);
+	}
+	enum cli_exit shown = summary.n_paths != 0 ? show_summary(invocation, &summary) : EXIT_OK;
+	session_close(&session);
+	return status != EXIT_OK ? status : shown;
+}
+
+enum cli_exit command_sync_push(const struct invocation *invocation, struct arena *arena)
+{
+	return choose_all(invocation, arena, SIDE_LOCAL);
+}
+
+enum cli_exit command_sync_pull(const struct invocation *invocation, struct arena *arena)
+{
+	return choose_all(invocation, arena, SIDE_CLUSTER);
+}

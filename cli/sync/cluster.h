@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The cluster's side of a synced path, through one connection to this machine's node. Nothing is printed.
+ *
+ * In the cluster, every synced file belongs to root, because an id can be another user on each machine. The names of
+ * its owner and group are in an attribute that only root can set. So a key of any other owner is not from etcfs sync,
+ * or from root, and is never taken.
+ */
+#pragma once
+
+#include "cli/common/client.h"
+#include "cli/sync/disk.h"
+
+struct cluster {
+	struct client client;
+	const Etcfs__Control__StatusResponse *status;
+	/* Of the last listing: */
+	int64_t revision;
+	uint64_t file_bytes_max;
+	bool is_reachable; /* all users may pass the directories above the key */
+};
+
+/* After each error here, the problem is set. True: trying again later can help. */
+bool cluster_error_passes(enum err err);
+
+/* Also asks for the status, which is in the arena. */
+enum err cluster_open(const struct invocation *invocation, struct arena *arena, struct cluster *ret_cluster,
+                      struct problem *ret_problem) MUST_USE;
+void cluster_close(struct cluster *cluster);
+enum err cluster_report(struct cluster *cluster, uint32_t held, struct problem *ret_problem) MUST_USE;
+
+struct cluster_listing {
+	const struct synced *synced;
+	struct names *names; /* with the local side */
+	struct owners *owners;
+	bool (*allows)(const struct synced *synced, const char *name);
+	struct bytes (*filter)(struct bytes content, struct arena *arena); /* as in disk_listing */
+};
+/* Reads only contents whose revision is new. */
+enum err cluster_list(struct cluster *cluster, const struct cluster_listing *listing,
+                      struct problem *ret_problem) MUST_USE;
+/* As it was at the last listing. */
+enum err cluster_read(struct cluster *cluster, const char *key, struct arena *arena, struct bytes *ret_content,
+                      struct problem *ret_problem) MUST_USE;
+
+/* Names to send in one revision, ascending. */
+struct cluster_change {
+	const struct synced *synced;
+	const struct names *names;
+	struct name **sent;
+	struct bytes *contents;
+	size_t count;
+	bool guards_all; /* it also fails if another name has changed */
+};
+/* Sets the cluster's side of the names. ERR_CONFLICT: one of them has changed since the listing. */
+enum err cluster_send(struct cluster *cluster, const struct cluster_change *change,
+                      struct problem *ret_problem) MUST_USE;

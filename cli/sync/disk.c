@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/disk.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <libgen.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/crc32c.h"
+#include "base/directory.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/metadata.h"
+
+enum {
+	DISK_DEPTH_MAX = 64,
+	DISK_NAME_BYTES_MAX = 2048,
+	DISK_OWNERS_MAX = 64,
+	/* A second change within one tick of the file's clock leaves its times as they are. */
+	DISK_TICK_MS = 20,
+	DISK_COARSE_TICK_MS = 2000, /* of a filesystem that has only seconds */
+};
+
+static int64_t disk_ns(struct timespec time)
+{
+	return time.tv_sec * (int64_t)CLOCK_NS_PER_S + time.tv_nsec;
+}
+
+/* ---- owners ---- */
+
+static const struct owner *owners_add(struct owners *owners, const char *text, uid_t uid, gid_t gid)
+{
+	if (owners->all == NULL)
+		owners->all = arena_zero(owners->arena, DISK_OWNERS_MAX, sizeof *owners->all);
+	struct owner *owner = &owners->all[owners->count++ % DISK_OWNERS_MAX];
+	*owner = (struct owner){text, uid, gid};
+	return owner;
+}
+
+const struct owner *owners_find(struct owners *owners, const char *text)
+{
+	for (size_t at = 0; at < owners->count && at < DISK_OWNERS_MAX; at++)
+		if (strcmp(owners->all[at].text, text) == 0)
+			return &owners->all[at];
+	char *group_name = arena_format(owners->arena, "%s", text);
+	const struct passwd *user = getpwnam(strsep(&group_name, ":"));
+	const struct group *group = user != NULL && group_name != NULL ? getgrnam(group_name) : NULL;
+	return group != NULL ? owners_add(owners, arena_format(owners->arena, "%s", text), user->pw_uid, group->gr_gid)
+	                     : NULL;
+}
+
+/* NULL: one of them has no name. */
+static const char *owners_name(struct owners *owners, uid_t uid, gid_t gid)
+{
+	for (size_t at = 0; at < owners->count && at < DISK_OWNERS_MAX; at++)
+		if (owners->all[at].uid == uid && owners->all[at].gid == gid)
+			return owners->all[at].text;
+	const struct passwd *user = getpwuid(uid);
+	const struct group *group = user != NULL ? getgrgid(gid) : NULL;
+	if (group == NULL)
+		return NULL;
+	return owners_add(owners, arena_format(owners->arena, "%s:%s", user->pw_name, group->gr_name), uid, gid)->text;
+}
+
+/* ---- one file ---- */
+
+uint64_t disk_stamp(const struct stat *facts)
+{
+	const uint64_t parts[] = {facts->st_ino, (uint64_t)facts->st_size, facts->st_mode,
+	                          (uint64_t)disk_ns(facts->st_mtim)};
+	return ((uint64_t)disk_ns(facts->st_ctim) ^ (uint64_t)crc32c(0, bytes_of(parts, sizeof parts)) << 32) | 1;
+}
+
+const char *disk_refuse_mode(uint32_t mode)
+{
+	if (!S_ISREG(mode) && !S_ISDIR(mode) && !S_ISLNK(mode))
+		return "it is neither a file, a directory nor a symbolic link";
+	return S_ISREG(mode) && (mode & (S_ISUID | S_ISGID)) != 0 ? "it has a set-user-ID or set-group-ID bit" : NULL;
+}
+
+/* fcntl(2): a read lease is refused while the file is open for writing. It is returned at once, as it stops writers. */
+static bool disk_is_written(int fd)
+{
+	if (fcntl(fd, F_SETLEASE, F_RDLCK) != 0)
+		return errno == EAGAIN;
+	fcntl(fd, F_SETLEASE, F_UNLCK);
+	return false;
+}
+
+static int disk_read_open(int fd, struct arena *arena, struct disk_file *file)
+{
+	struct stat after;
+	size_t size = (size_t)file->stat.st_size;
+	if (size > LIMIT_VALUE_BYTES) {
+		file->refusal = "it is larger than a file of the cluster can be";
+		size = 0;
+	}
+	uint8_t *data = arena_take(arena, size + 1);
+	if (file_read_some(fd, data, size, &size) != ERR_OK)
+		return errno;
+	file->content = bytes_of(data, size);
+	file->is_busy = disk_is_written(fd);
+	if (fstat(fd, &after) != 0)
+		return errno;
+	file->is_busy |= disk_stamp(&after) != file->stamp;
+	return 0;
+}
+
+static int disk_read_content(int directory, const char *leaf, struct arena *arena, struct disk_file *file)
+{
+	if (S_ISLNK(file->stat.st_mode)) {
+		char *target = arena_take(arena, PATH_MAX);
+		ssize_t size = readlinkat(directory, leaf, target, PATH_MAX);
+		file->content = bytes_of(target, size > 0 ? (size_t)size : 0);
+		return size < 0 ? errno : 0;
+	}
+	if (!S_ISREG(file->stat.st_mode))
+		return 0;
+	int fd = openat(directory, leaf, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (fd < 0)
+		return errno;
+	int error = disk_read_open(fd, arena, file);
+	close(fd);
+	return error;
+}
+
+/* With a list, the mode alone would give the group what only the named users have: acl(5). */
+static bool disk_has_list(int directory, const char *leaf, struct arena *arena)
+{
+	return lgetxattr(metadata_path(directory, leaf, arena), METADATA_ACL_ACCESS, NULL, 0) > 0;
+}
+
+int disk_read(int directory, const char *leaf, struct owners *owners, struct arena *arena, struct disk_file *ret_file)
+{
+	struct disk_file *file = ret_file;
+	*file = (struct disk_file){0};
+	if (fstatat(directory, leaf, &file->stat, AT_SYMLINK_NOFOLLOW) != 0)
+		return errno == ENOENT ? 0 : errno;
+	file->stamp = disk_stamp(&file->stat);
+	file->refusal = disk_refuse_mode(file->stat.st_mode);
+	file->version = (struct version){.mode = file->stat.st_mode,
+	                                 .owner = owners_name(owners, file->stat.st_uid, file->stat.st_gid)};
+	if (file->version.owner == NULL) {
+		file->version.owner = arena_format(owners->arena, "#%u:#%u", file->stat.st_uid, file->stat.st_gid);
+		file->refusal = "its owner or its group has no name on this machine: chown it";
+	}
+	if (disk_has_list(directory, leaf, arena))
+		file->refusal = "it has an access control list, which is not synced: remove that, or give --except";
+	int error = disk_read_content(directory, leaf, arena, file);
+	if (file->refusal != NULL) /* then it equals no base, so it is not replaced */
+		file->version.owner = arena_format(owners->arena, "%s:refused", file->version.owner);
+	version_set_content(&file->version, file->content);
+	bool is_replaced = error == ENOENT || error == ELOOP || error == EINVAL || error == EAGAIN;
+	file->is_busy |= is_replaced;
+	return is_replaced ? 0 : error;
+}
+
+int disk_open_parent(const char *path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct open_how how = {.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+	return (int)syscall(SYS_openat2, AT_FDCWD, dirname(arena_format(&arena, "%s", path)), &how, sizeof how);
+}
+
+int disk_read_path(const char *path, struct owners *owners, struct arena *arena, struct disk_file *ret_file)
+{
+	*ret_file = (struct disk_file){0};
+	int directory = disk_open_parent(path);
+	if (directory < 0)
+		return errno == ENOENT ? 0 : errno;
+	int error = disk_read(directory, strrchr(path, '/') + 1, owners, arena, ret_file);
+	close(directory);
+	return error;
+}
+
+bool disk_is_reachable(const char *path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct stat facts;
+	for (char *above = arena_format(&arena, "%s", path); strcmp(above = dirname(above), "/") != 0;)
+		if (stat(above, &facts) == 0 && (facts.st_mode & S_IXOTH) == 0)
+			return false;
+	return true;
+}
+
+/* ---- all files ---- */
+
+bool disk_allows(const struct synced *synced, const char *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	size_t size = strlen(name) - (name[0] != '\0' && name[strlen(name) - 1] == '/'), depth = 0;
+	const char *path = arena_format(&arena, "%s%.*s", synced->path, (int)size, name),
+	           *leaf = strrchr(path, '/') + 1;
+	for (size_t at = 0; at < size; at++)
+		depth += name[at] == '/';
+	return depth <= DISK_DEPTH_MAX && size <= DISK_NAME_BYTES_MAX && leaf[0] != '\0' && strlen(leaf) <= NAME_MAX &&
+	       strcmp(leaf, ".") != 0 && strcmp(leaf, "..") != 0 && !synced_skips(synced, path);
+}
+
+static bool disk_is_fresh(const struct stat *facts)
+{
+	int64_t tick_ms = facts->st_ctim.tv_nsec != 0 ? DISK_TICK_MS : DISK_COARSE_TICK_MS;
+	return clock_wall_ns() - disk_ns(facts->st_ctim) < tick_ms * (int64_t)CLOCK_NS_PER_MS;
+}
+
+/* A busy file keeps the version that it had. */
+static int disk_list_file(const struct disk_listing *listing, int directory, const char *leaf, struct name *name,
+                          const struct stat *facts)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct copy *copy = &name->at[SIDE_LOCAL];
+	struct disk_file file = {.version = copy->version, .stat = *facts, .stamp = disk_stamp(facts)};
+	int error = file.stamp != copy->stamp ? disk_read(directory, leaf, listing->owners, &arena, &file) : 0;
+	name->is_busy = file.is_busy || file.version.mode == 0 || S_ISDIR(file.version.mode) != name_is_directory(name);
+	name->changed_ns = disk_ns(file.stat.st_ctim);
+	name->size = (uint64_t)file.stat.st_size;
+	if (listing->filter != NULL && !name->is_busy && file.stamp != copy->stamp && S_ISREG(file.version.mode))
+		version_set_content(&file.version, listing->filter(file.content, &arena));
+	bool is_lasting = !name->is_busy && file.refusal == NULL && !disk_is_fresh(&file.stat);
+	name_list(name, SIDE_LOCAL, name->is_busy ? &copy->version : &file.version, is_lasting ? file.stamp : 0);
+	copy->refusal = file.refusal;
+	return error;
+}
+
+static enum err disk_list_name(const struct disk_listing *listing, int directory, const char *leaf, struct name *parent,
+                               struct problem *problem);
+
+static enum err disk_list_directory(const struct disk_listing *listing, int above, const char *leaf, struct name *name,
+                                    struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = name_path(name, listing->synced->path, &arena);
+	if (listing->enters != NULL)
+		listing->enters(listing->argument, path);
+	int fd = openat(above, leaf, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	AUTO_DIRECTORY DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
+	for (const char *child; (child = directory_next(directory)) != NULL;)
+		TRY(disk_list_name(listing, fd, child, name, problem));
+	if (errno == ENOENT || errno == ENOTDIR)
+		return problem_of(ERR_BUSY, problem, "%s is changing", path);
+	return errno != 0 ? problem_set(problem, "%s: %s", path, strerror(errno)) : ERR_OK;
+}
+
+/* Sockets, pipes and devices are no configuration. */
+static enum err disk_list_name(const struct disk_listing *listing, int directory, const char *leaf, struct name *parent,
+                               struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *top = listing->synced->path,
+	           *text = parent != NULL ? arena_format(&arena, "%s%s", parent->text, leaf) : "";
+	struct stat facts;
+	if (fstatat(directory, leaf, &facts, AT_SYMLINK_NOFOLLOW) != 0)
+		return errno == ENOENT ? ERR_OK : problem_set(problem, "%s%s: %s", top, text, strerror(errno));
+	if (parent != NULL &&
+	    (disk_refuse_mode(facts.st_mode & S_IFMT) != NULL || !disk_allows(listing->synced, text))) {
+		parent->at[SIDE_LOCAL].has_skipped = true;
+		return ERR_OK;
+	}
+	if (listing->names->count > NAMES_MAX)
+		return problem_set(problem, "it has more than %d files: sync smaller directories", NAMES_MAX);
+	struct name *name =
+	    names_get(listing->names, S_ISDIR(facts.st_mode) ? arena_format(&arena, "%s/", text) : text);
+	int error = disk_list_file(listing, directory, leaf, name, &facts);
+	if (error != 0)
+		return problem_set(problem, "%s%s: %s", top, text, strerror(error));
+	return S_ISDIR(facts.st_mode) ? disk_list_directory(listing, directory, leaf, name, problem) : ERR_OK;
+}
+
+enum err disk_list(const struct disk_listing *listing, struct problem *ret_problem)
+{
+	const char *path = listing->synced->path;
+	int directory = disk_open_parent(path);
+	if (directory < 0 && errno == ELOOP)
+		return problem_set(ret_problem, "a symbolic link is on the way to it: sync the path that it leads to");
+	if (directory < 0 && errno != ENOENT)
+		return problem_set(ret_problem, "its directory cannot be opened: %s", strerror(errno));
+	enum err err =
+	    directory >= 0 ? disk_list_name(listing, directory, strrchr(path, '/') + 1, NULL, ret_problem) : ERR_OK;
+	if (directory >= 0)
+		close(directory);
+	if (err == ERR_OK)
+		names_end_listing(listing->names, SIDE_LOCAL);
+	return err;
+}
+
+/* ---- dpkg ---- */
+
+/* dpkg has a write lock on this file while it changes packages (dpkg: lib/dpkg/dbmodify.c). */
+bool disk_dpkg_runs(void)
+{
+	struct flock lock = {.l_type = F_RDLCK};
+	int fd = open(DISK_DPKG_DIRECTORY "/lock", O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	bool runs = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+	close(fd);
+	return runs;
+}
+
+/* A dpkg that was killed has only added to the journal in updates/. */
+int64_t disk_dpkg_ended_ns(void)
+{
+	struct stat status = {0}, updates = {0};
+	stat(DISK_DPKG_DIRECTORY "/status", &status);
+	stat(DISK_DPKG_DIRECTORY "/updates", &updates);
+	return disk_ns(status.st_ctim) > disk_ns(updates.st_ctim) ? disk_ns(status.st_ctim) : disk_ns(updates.st_ctim);
+}

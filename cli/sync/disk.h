@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the local side of a synced path. No symbolic link is followed, neither below the path nor above it. */
+#pragma once
+
+#include <sys/stat.h>
+
+#include "cli/local/synced.h"
+#include "cli/sync/names.h"
+
+/* Converts between the ids of this machine and "user:group". It remembers the last answers. {.arena} is enough. */
+struct owners {
+	struct arena *arena;
+	struct owner {
+		const char *text;
+		uid_t uid;
+		gid_t gid;
+	} * all;
+	size_t count;
+};
+/* NULL: the user or the group does not exist here. */
+const struct owner *owners_find(struct owners *owners, const char *text);
+
+struct disk_file {
+	struct version version;
+	struct stat stat;
+	uint64_t stamp;       /* as in struct copy */
+	struct bytes content; /* or the target of a link */
+	const char *refusal;
+	bool is_busy; /* a program has it open to write, or has changed it meanwhile: the rest means nothing */
+};
+
+/* Reads a name in an open directory. The content is in the arena. A missing file has no version. The process must
+ * ignore SIGIO. Returns 0 or an errno. */
+int disk_read(int directory, const char *leaf, struct owners *owners, struct arena *arena,
+              struct disk_file *ret_file) MUST_USE;
+/* The same for a path. */
+int disk_read_path(const char *path, struct owners *owners, struct arena *arena, struct disk_file *ret_file) MUST_USE;
+/* Opens the directory in which the path is. -1: see errno, which is ELOOP for a link. */
+int disk_open_parent(const char *path);
+uint64_t disk_stamp(const struct stat *facts);
+/* Whether a file with this name could be listed here. */
+bool disk_allows(const struct synced *synced, const char *name);
+/* Whether all users may pass the existing directories above the path. */
+bool disk_is_reachable(const char *path);
+/* Why a file of this mode is not copied; NULL: it is. */
+const char *disk_refuse_mode(uint32_t mode);
+
+struct disk_listing {
+	const struct synced *synced;
+	struct names *names;
+	struct owners *owners;
+	struct bytes (*filter)(struct bytes content, struct arena *arena); /* the part that is synced; may be NULL */
+	void (*enters)(void *argument, const char *directory);             /* before a directory is read; may be NULL */
+	void *argument;
+};
+enum err disk_list(const struct disk_listing *listing, struct problem *ret_problem) MUST_USE;
+
+/* ---- dpkg ---- */
+
+#define DISK_DPKG_DIRECTORY "/var/lib/dpkg"
+
+bool disk_dpkg_runs(void);
+/* When it last wrote its status; 0: never. */
+int64_t disk_dpkg_ended_ns(void);

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/install.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/proto.h"
+#include "cli/local/writer_file.h"
+
+#define INSTALL_WORK SYNCED_DIRECTORY "/.work"
+
+/* One name at its place. */
+struct place {
+	struct install *install;
+	struct name *name;
+	int directory, slots;
+	const char *path, *leaf, *slot;
+	struct arena arena;
+};
+
+static const char *install_slots(const struct install *install, struct arena *arena)
+{
+	return arena_format(arena, INSTALL_WORK "/%s", install->synced->file);
+}
+
+const char *install_slot(const struct install *install, const struct name *name, struct arena *arena)
+{
+	return arena_format(arena, "%s/%u", install_slots(install, arena), name->taking.slot);
+}
+
+/* The missing directories above the path. */
+static bool install_make_parents(const char *path, mode_t mode)
+{
+	AUTO_ARENA struct arena arena = {0};
+	for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;) {
+		const char *above = arena_format(&arena, "%.*s", (int)(slash - path), path);
+		if (mkdir(above, mode) == 0 ? chmod(above, mode) != 0 : errno != EEXIST)
+			return false;
+	}
+	return true;
+}
+
+/* ---- staging ---- */
+
+void install_clear(const struct install *install)
+{
+	AUTO_ARENA struct arena arena = {0};
+	enum err err = file_remove_tree(install_slots(install, &arena));
+	(void)err; /* logged; install_begin() fails then */
+}
+
+enum err install_begin(const struct install *install, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *slots = install_slots(install, &arena);
+	install_clear(install);
+	if (!install_make_parents(slots, 0700) || mkdir(slots, 0700) != 0)
+		return problem_set(ret_problem, "%s: %s", slots, strerror(errno));
+	return ERR_OK;
+}
+
+static bool install_sync(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	bool is_synced = fd >= 0 && fsync(fd) == 0;
+	int error = errno;
+	if (fd >= 0)
+		close(fd);
+	errno = error;
+	return is_synced;
+}
+
+/* The file gets the present time, so that programs which compare times notice it. */
+enum err install_stage(const struct install *install, struct name *name, const struct version *old,
+                       struct bytes content, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct stat facts;
+	static uint32_t slot_count;
+	name->taking.slot = ++slot_count;
+	name->taking.old = *old;
+	name->taking.new = name->at[SIDE_CLUSTER].version;
+	name->taking.inode = 0;
+	version_set_content(&name->taking.new, content);
+	if (name->taking.new.mode == 0 || (name_is_directory(name) && old->mode != 0))
+		return ERR_OK;
+	const struct owner *owner = owners_find(install->owners, name->taking.new.owner);
+	if (owner == NULL)
+		return problem_of(ERR_BUSY, ret_problem, "%s has just been removed", name->taking.new.owner);
+	const Etcfs__Control__ApplyFile file = {.mode = name->taking.new.mode,
+	                                        .value = proto_data(content),
+	                                        .uid = owner->uid,
+	                                        .gid = owner->gid,
+	                                        .accessed_ns = clock_wall_ns(),
+	                                        .modified_ns = clock_wall_ns()};
+	const char *slot = install_slot(install, name, &arena);
+	int slots = open(install_slots(install, &arena), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	const char *leaf = strrchr(slot, '/') + 1;
+	bool is_made = (S_ISDIR(file.mode) ? mkdirat(slots, leaf, 0700) == 0 : writer_file_make(slots, leaf, &file)) &&
+	               writer_file_attributes(slots, leaf, &file) && lstat(slot, &facts) == 0 &&
+	               (S_ISLNK(file.mode) || install_sync(slot));
+	enum err err =
+	    is_made ? ERR_OK : problem_set(ret_problem, "its new version cannot be written: %s", strerror(errno));
+	close(slots);
+	name->taking.inode = is_made ? facts.st_ino : 0;
+	return err;
+}
+
+enum err install_end_staging(const struct install *install, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (install_sync(install_slots(install, &arena)) && install_sync(INSTALL_WORK) &&
+	    install_sync(SYNCED_DIRECTORY))
+		return ERR_OK;
+	return problem_set(ret_problem, INSTALL_WORK ": %s", strerror(errno));
+}
+
+/* ---- one name. These return 0 if it is done, EAGAIN if it has changed, or an errno ---- */
+
+static bool place_has(struct place *place, int directory, const char *leaf, const struct version *version)
+{
+	struct disk_file file;
+	return disk_read(directory, leaf, place->install->owners, &place->arena, &file) == 0 && !file.is_busy &&
+	       version_equal(&file.version, version);
+}
+
+/* The inode in the slot; 0: it is empty. */
+static uint64_t place_slot_inode(const struct place *place)
+{
+	struct stat facts;
+	return fstatat(place->slots, place->slot, &facts, AT_SYMLINK_NOFOLLOW) == 0 ? facts.st_ino : 0;
+}
+
+static int place_move_in(const struct place *place)
+{
+	if (renameat2(place->slots, place->slot, place->directory, place->leaf, RENAME_NOREPLACE) == 0)
+		return 0;
+	return errno == ENOENT || errno == EEXIST ? EAGAIN : errno;
+}
+
+/* In this order, watchers get IN_MOVED_FROM, and then IN_MOVED_TO. The reverse would say that the file is gone. */
+static int place_exchange(const struct place *place)
+{
+	if (renameat2(place->directory, place->leaf, place->slots, place->slot, RENAME_EXCHANGE) == 0)
+		return 0;
+	return errno == ENOENT ? EAGAIN : errno;
+}
+
+static int place_create(struct place *place)
+{
+	return place_slot_inode(place) != 0 ? place_move_in(place) : 0;
+}
+
+/* The file that was saved meanwhile goes back, unless the new one has changed, too. */
+static int place_replace(struct place *place)
+{
+	const struct name *name = place->name;
+	int error = 0;
+	if (place_slot_inode(place) == name->taking.inode)
+		error =
+		    place_has(place, place->directory, place->leaf, &name->taking.old) ? place_exchange(place) : EAGAIN;
+	if (error != 0 || place_has(place, place->slots, place->slot, &name->taking.old) ||
+	    !place_has(place, place->directory, place->leaf, &name->taking.new))
+		return error;
+	return place_exchange(place) == 0 ? EAGAIN : 0;
+}
+
+static int place_remove(struct place *place)
+{
+	const struct version *old = &place->name->taking.old;
+	if (place_slot_inode(place) == 0) {
+		if (!place_has(place, place->directory, place->leaf, old))
+			return EAGAIN;
+		if (renameat2(place->directory, place->leaf, place->slots, place->slot, RENAME_NOREPLACE) != 0)
+			return errno == ENOENT ? EAGAIN : errno;
+	}
+	return !place_has(place, place->slots, place->slot, old) && place_move_in(place) == 0 ? EAGAIN : 0;
+}
+
+static int place_remove_directory(const struct place *place)
+{
+	if (unlinkat(place->directory, place->leaf, AT_REMOVEDIR) == 0 || errno == ENOENT)
+		return 0;
+	return errno == ENOTEMPTY || errno == ENOTDIR ? EAGAIN : errno;
+}
+
+/* While the owner changes, the directory has only what both modes allow. A crash can leave it so. */
+static int place_change_directory(struct place *place)
+{
+	const struct version *old = &place->name->taking.old, *new = &place->name->taking.new;
+	const struct owner *owner = owners_find(place->install->owners, new->owner);
+	uint32_t both = old->mode & new->mode;
+	bool is_expected = place_has(place, place->directory, place->leaf, old);
+	for (size_t step = 0; step < 3 && !is_expected; step++) {
+		struct version then = step == 0 ? *old : *new;
+		then.mode = step < 2 ? both : new->mode;
+		is_expected = place_has(place, place->directory, place->leaf, &then);
+	}
+	int fd = is_expected && owner != NULL
+	             ? openat(place->directory, place->leaf, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+	             : -1;
+	if (fd < 0)
+		return EAGAIN;
+	bool is_owned = strcmp(old->owner, new->owner) == 0 ||
+	                (fchmod(fd, both & ALLPERMS) == 0 && fchown(fd, owner->uid, owner->gid) == 0);
+	int error = is_owned && fchmod(fd, new->mode &ALLPERMS) == 0 && fsync(fd) == 0 ? 0 : errno;
+	close(fd);
+	return error;
+}
+
+static int place_install(struct place *place)
+{
+	const struct name *name = place->name;
+	bool was_there = name->taking.old.mode != 0, stays = name->taking.new.mode != 0;
+	if (place->directory < 0) /* only the slot can tell */
+		return stays && place_slot_inode(place) == name->taking.inode ? EAGAIN : 0;
+	if (!was_there)
+		return stays ? place_create(place) : 0;
+	if (name_is_directory(name))
+		return stays ? place_change_directory(place) : place_remove_directory(place);
+	return stays ? place_replace(place) : place_remove(place);
+}
+
+/* ---- all names ---- */
+
+static struct place place_of(struct install *install, struct name *name, int slots)
+{
+	struct place place = {.install = install, .name = name, .directory = -1, .slots = slots};
+	place.path = name_path(name, install->synced->path, &place.arena);
+	place.leaf = strrchr(place.path, '/') + 1;
+	place.slot = arena_format(&place.arena, "%u", name->taking.slot);
+	return place;
+}
+
+static const char *install_explain(int error, struct arena *arena)
+{
+	if (error == EXDEV || error == EBUSY)
+		return "it is on another filesystem than " SYNCED_DIRECTORY
+		       ", or is a mount point, so it cannot be replaced at once";
+	return arena_format(arena, "it cannot be replaced: %s", strerror(error));
+}
+
+static void install_one(struct install *install, struct name *name, int slots)
+{
+	struct place place = place_of(install, name, slots);
+	if (name->parent == NULL && name->taking.new.mode != 0)
+		install_make_parents(place.path, 0755);
+	place.directory = disk_open_parent(place.path);
+	int error = place_install(&place);
+	name->is_overtaken = error == EAGAIN;
+	name->is_held_by_step = error != 0 && error != EAGAIN;
+	if (error == 0)
+		name_finish(name, SIDE_CLUSTER);
+	else if (error == EAGAIN)
+		name->step = STEP_WAIT;
+	else
+		name_hold(name, install_explain(error, install->names->arena));
+	if (place.directory >= 0)
+		close(place.directory);
+	arena_fini(&place.arena);
+}
+
+/* A second name, so the slot still tells what has happened. */
+static bool place_keep(struct place *place)
+{
+	struct install *install = place->install;
+	if (install->kept == NULL) {
+		char when[sizeof "2026-12-01T13:00:00"];
+		int64_t now_ns = clock_wall_ns();
+		strftime(when, sizeof when, "%FT%T", gmtime(&(time_t){now_ns / (int64_t)CLOCK_NS_PER_S}));
+		install->kept = arena_format(install->names->arena, INSTALL_KEPT "/%s.%09dZ", when,
+		                             (int)(now_ns % (int64_t)CLOCK_NS_PER_S));
+	}
+	char *path = arena_format(&place->arena, "%s%s", install->kept, place->path);
+	return install_make_parents(path, 0700) && linkat(place->slots, place->slot, AT_FDCWD, path, 0) == 0 &&
+	       install_sync(dirname(path));
+}
+
+/* A program may have opened the file just before the exchange. So the slot is read once more, as late as possible.
+ * False: it has a file that could not be kept. */
+static bool install_sweep(struct install *install, struct name *name, int slots)
+{
+	struct place place = place_of(install, name, slots);
+	uint64_t inode = name_is_directory(name) ? 0 : place_slot_inode(&place);
+	bool is_staged = inode == name->taking.inode;
+	bool is_displaced =
+	    inode != 0 && !place_has(&place, slots, place.slot, is_staged ? &name->taking.new : &name->taking.old);
+	bool is_safe = !(is_displaced || (inode != 0 && !is_staged && name->taking.keeps_old)) || place_keep(&place);
+	if (!is_safe)
+		name_hold(name,
+		          arena_format(install->names->arena, "its old version cannot be kept in " INSTALL_KEPT ": %s",
+		                       strerror(errno)));
+	if (is_displaced)
+		name->mark = MARK_DISPLACED;
+	if (is_displaced && is_safe)
+		name->step = STEP_WAIT;
+	arena_fini(&place.arena);
+	return is_safe;
+}
+
+/* The names are sorted, so most directories are synced once. */
+static void install_sync_directories(const struct install *install)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct name *synced = NULL;
+	for (size_t at = 0; at < install->names->count; at++) {
+		const struct name *name = install->names->all[at];
+		if (name->taking.slot == 0 || (name->parent != NULL && name->parent == synced))
+			continue;
+		synced = name->parent;
+		install_sync(dirname(arena_format(&arena, "%s", name_path(name, install->synced->path, &arena))));
+	}
+}
+
+/* Removals come first, from the deepest names on. Without the slots, nothing is known, so nothing is done. */
+void install_finish(struct install *install)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct name **all = install->names->all;
+	size_t count = install->names->count;
+	int slots = open(install_slots(install, &arena), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	for (size_t at = count; at-- > 0 && slots >= 0;)
+		if (all[at]->taking.slot != 0 && all[at]->taking.new.mode == 0)
+			install_one(install, all[at], slots);
+	for (size_t at = 0; at < count && slots >= 0; at++)
+		if (all[at]->taking.slot != 0 && all[at]->taking.new.mode != 0)
+			install_one(install, all[at], slots);
+	install_sync_directories(install);
+	for (size_t at = 0; at < count; at++)
+		if (all[at]->taking.slot != 0 && (slots < 0 || install_sweep(install, all[at], slots)))
+			memset(&all[at]->taking, 0, sizeof all[at]->taking);
+	if (slots >= 0)
+		close(slots);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The rule of etcfs sync. It is pure: it reads the versions of the names, and sets their steps, marks and bases.
+ *
+ *   local file              cluster        step
+ *   equals the cluster's                   none; this is the new base, and a hold ends
+ *   is the base             has changed    take
+ *   has changed             is the base    send
+ *   has changed             has changed    hold
+ *
+ * Invariants, unless push or pull has chosen a side:
+ *  1. A step replaces only the base. So no change is overwritten.
+ *  2. A name with a mark or a refusal is not copied.
+ * And always:
+ *  3. After the steps, each side is a tree: a name has its directory, and no file has the name of a directory.
+ *  4. Nothing is copied into a directory whose permissions are held, unless that very name was chosen.
+ */
+#pragma once
+
+#include "cli/sync/names.h"
+
+/* Call these after a listing of one side. The names are sorted. */
+
+/* dpkg has run since the listing before, and has ended at this time. */
+void rule_mark_dpkg(struct names *names, int64_t ended_ns);
+/* The side has lost the path, or all its files. */
+void rule_mark_removal(struct names *names, enum side side);
+
+/* After a listing of both. */
+
+/* The bases are not from this cluster: MARK_ADDED or MARK_OTHER_CLUSTER. */
+void rule_mark_differences(struct names *names, enum mark mark);
+/* `winner` counts for the chosen names. */
+void rule_decide(struct names *names, enum side winner);
+
+/* Without the cluster's listing: marks are holds, other holds stay, and changes wait. */
+void rule_decide_alone(struct names *names);

@@ -1,0 +1,8 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs sync serve. */
+#pragma once
+
+#include <stdbool.h>
+
+/* Whether it runs on this machine. */
+bool serve_is_running(void);

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/session.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/terminal.h"
+
+enum { SESSION_TRIES = 10, SESSION_AGAIN_MS = 100 };
+
+static void session_connect(struct session *session)
+{
+	if (session->has_cluster)
+		cluster_close(&session->cluster);
+	session->has_cluster =
+	    cluster_open(session->invocation, session->arena, &session->cluster, &session->absence) == ERR_OK;
+}
+
+enum cli_exit session_prepare(const struct invocation *invocation)
+{
+	uint32_t timeout_ms;
+	signal(SIGIO, SIG_IGN);
+	if (client_timeout(invocation->timeout, &timeout_ms) != EXIT_OK)
+		return EXIT_USAGE;
+	return geteuid() == 0 ? EXIT_OK : command_fail(EXIT_FAILED, "only root may use etcfs sync (try sudo)");
+}
+
+enum cli_exit session_open(const struct invocation *invocation, struct arena *arena, struct session *ret_session)
+{
+	struct problem problem;
+	*ret_session = (struct session){.invocation = invocation, .arena = arena};
+	enum cli_exit status = session_prepare(invocation);
+	if (status != EXIT_OK)
+		return status;
+	if (synced_read(arena, &ret_session->list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	session_connect(ret_session);
+	return EXIT_OK;
+}
+
+void session_close(struct session *session)
+{
+	struct problem problem;
+	if (!session->has_cluster)
+		return;
+	enum err err = synced_read(session->arena, &session->list, &problem);
+	if (err == ERR_OK)
+		err = round_report(&session->list, &session->cluster, &problem);
+	(void)err; /* etcfs sync serve reports it, too */
+	cluster_close(&session->cluster);
+}
+
+/* ---- arguments ---- */
+
+const char *session_path(const struct session *session, const char *word)
+{
+	char here[PATH_MAX];
+	char *rest = arena_format(session->arena, "%s/%s",
+	                          word[0] != '/' && getcwd(here, sizeof here) != NULL ? here : "", word);
+	char *path = arena_zero(session->arena, strlen(rest) + 2, 1), *end = path;
+	for (const char *name; (name = strsep(&rest, "/")) != NULL;) {
+		if (strcmp(name, "..") == 0 && end != path)
+			*(end = strrchr(path, '/')) = '\0';
+		else if (name[0] != '\0' && strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+			end = stpcpy(stpcpy(end, "/"), name);
+	}
+	return path[0] != '\0' ? path : "/";
+}
+
+static enum cli_exit session_find(const struct session *session, const char *word, struct selection *selection)
+{
+	bool is_account = session->invocation->users;
+	const char *path = is_account ? SYNCED_USERS : session_path(session, word);
+	for (size_t at = session->list.count; at-- > 0;) {
+		*selection = (struct selection){&session->list.all[at], synced_rest(session->list.all[at].path, path)};
+		if (selection->below != NULL && is_account && word != NULL)
+			selection->below = arena_format(session->arena, "/%s", word);
+		if (selection->below != NULL)
+			return EXIT_OK;
+	}
+	return command_fail(EXIT_NOT_FOUND, "%s not synced on this machine: etcfs sync shows what is",
+	                    is_account ? "the accounts are" : arena_format(session->arena, "%s is", path));
+}
+
+enum cli_exit session_select(struct session *session, struct selection **ret_all, size_t *ret_count)
+{
+	const struct invocation *invocation = session->invocation;
+	bool is_all = invocation->argument_count == 0 && !invocation->users;
+	size_t count = is_all ? session->list.count : invocation->argument_count != 0 ? invocation->argument_count : 1;
+	struct selection *all = arena_zero(session->arena, count + 1, sizeof *all);
+	enum cli_exit status = EXIT_OK;
+	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
+		if (is_all)
+			all[at] = (struct selection){&session->list.all[at], ""};
+		else
+			status = session_find(session, invocation->arguments[at], &all[at]);
+	}
+	*ret_all = all;
+	*ret_count = count;
+	return status;
+}
+
+/* ---- rounds ---- */
+
+static bool session_has_done(const struct round *round)
+{
+	for (size_t at = 0; at < round->state.names.count; at++)
+		if (round->state.names.all[at]->is_done)
+			return true;
+	return false;
+}
+
+/* The status may be old after a question. */
+void session_run(struct session *session, const struct synced *synced, enum round_kind kind,
+                 const struct round_choice *choice, struct round *ret_round)
+{
+	for (int tries = 1;; tries++) {
+		session_connect(session);
+		*ret_round = (struct round){.invocation = session->invocation,
+		                            .synced = synced,
+		                            .kind = kind,
+		                            .choice = choice,
+		                            .cluster = session->has_cluster ? &session->cluster : NULL,
+		                            .waits = session->absence.text};
+		round_run(ret_round);
+		if (!ret_round->is_disturbed || session_has_done(ret_round) || tries == SESSION_TRIES)
+			return;
+		round_fini(ret_round);
+		poll(NULL, 0, SESSION_AGAIN_MS);
+	}
+}
+
+enum cli_exit session_check(const struct round *round)
+{
+	if (round->has_cluster)
+		return EXIT_OK;
+	return command_fail(round->lacks_node ? EXIT_NO_CONNECTION : EXIT_FAILED, "%s: %s", round->synced->path,
+	                    round->waits != NULL ? round->waits : round->state.trouble);
+}
+
+bool session_confirms(const struct session *session, const char *question)
+{
+	fflush(stdout);
+	return session->invocation->yes || (terminal_has_person() && terminal_confirm(question));
+}
+
+static bool session_is_private(const struct name *name)
+{
+	bool is_private = (name->at[SIDE_LOCAL].version.mode & S_IROTH) == 0;
+	while ((name = name->parent) != NULL)
+		is_private |= (name->at[SIDE_LOCAL].version.mode & S_IXOTH) == 0;
+	return is_private;
+}
+
+enum cli_exit session_confirm_private(const struct session *session, const struct round *look)
+{
+	const struct names *names = &look->state.names;
+	bool is_reachable = look->accounts != NULL || disk_is_reachable(look->synced->path);
+	const struct name *first = NULL;
+	size_t count = 0;
+	for (size_t at = 0; at < names->count; at++) {
+		const struct name *name = names->all[at];
+		if (name->step == STEP_SEND && S_ISREG(name->at[SIDE_LOCAL].version.mode) &&
+		    (!is_reachable || session_is_private(name)) && count++ == 0)
+			first = name;
+	}
+	if (count == 0 || session->invocation->yes)
+		return EXIT_OK;
+	const char *what =
+	    look->accounts != NULL
+	        ? "the hashes of the passwords"
+	        : arena_format(session->arena, "%s%s", round_show(look, first, session->arena),
+	                       count > 1 ? arena_format(session->arena, " and %zu more", count - 1) : "");
+	command_fail(EXIT_FAILED, "not all users may read %s, but root on every member could", what);
+	if (session_confirms(session, "Send anyway?"))
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED, "nothing was changed: give --yes to send that, or --except to keep it here");
+}

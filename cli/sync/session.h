@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shared by the commands of etcfs sync: the list, the node, the arguments, rounds, and questions. */
+#pragma once
+
+#include "cli/sync/round.h"
+
+struct session {
+	const struct invocation *invocation;
+	struct arena *arena;
+	struct synced_list list;
+	struct problem absence; /* why the node could not be asked */
+	struct cluster cluster;
+	bool has_cluster;
+};
+
+/* These print their errors. The session needs session_close() even then. */
+
+/* Checks the options and the user, and lets the process ignore SIGIO. */
+enum cli_exit session_prepare(const struct invocation *invocation) MUST_USE;
+/* It is no error if the node cannot be asked. */
+enum cli_exit session_open(const struct invocation *invocation, struct arena *arena,
+                           struct session *ret_session) MUST_USE;
+/* Tells the node the number of holds. */
+void session_close(struct session *session);
+/* The absolute path for a word, without following links. */
+const char *session_path(const struct session *session, const char *word);
+
+/* A synced path, or a part of one. */
+struct selection {
+	const struct synced *synced;
+	const char *below; /* as in round_choice */
+};
+/* One for each argument, or that of --users. Without any: all paths. */
+enum cli_exit session_select(struct session *session, struct selection **ret_all, size_t *ret_count) MUST_USE;
+
+/* Runs a round, again for a moment if files are changing. The round needs round_fini(). `choice` may be NULL. */
+void session_run(struct session *session, const struct synced *synced, enum round_kind kind,
+                 const struct round_choice *choice, struct round *ret_round);
+/* Prints why a round has not seen both sides, if so. */
+enum cli_exit session_check(const struct round *round) MUST_USE;
+/* Asks if the round would send files that not all users may read. */
+enum cli_exit session_confirm_private(const struct session *session, const struct round *look) MUST_USE;
+/* --yes, or a person's answer. */
+bool session_confirms(const struct session *session, const char *question);

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/show.h"
+
+#include <string.h>
+
+#include "base/proto.h"
+#include "base/visible.h"
+#include "cli/common/table.h"
+#include "cli/files/difference.h"
+#include "cli/files/lines.h"
+#include "cli/sync/serve.h"
+
+enum { SHOW_FILES_MAX = 20 /* of one path; --json has all */ };
+
+static const char *show_name(const struct round *round, const struct name *name, struct arena *arena)
+{
+	return visible_string(round_show(round, name, arena), arena);
+}
+
+void show_steps(const struct round *round)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct names *names = &round->state.names;
+	size_t count = 0;
+	for (size_t at = 0; at < names->count && !round->invocation->json; at++) {
+		const struct name *name = names->all[at];
+		bool is_sent = name->step == STEP_SEND, stays = name_exists(name, is_sent ? SIDE_LOCAL : SIDE_CLUSTER);
+		const char *verb = name->is_done ? (is_sent ? "sent" : "taken") : is_sent ? "to send" : "to take";
+		if ((round->kind == ROUND_LOOK ? name_is_copied(name) : name->is_done) && ++count <= SHOW_FILES_MAX)
+			printf("%-8s %s%s\n", verb, show_name(round, name, &arena), stays ? "" : " (removed)");
+	}
+	if (count > SHOW_FILES_MAX)
+		printf("and %zu more\n", count - SHOW_FILES_MAX);
+	if (round->kept != NULL && !round->invocation->json)
+		printf("the files that were here before are in %s\n", round->kept);
+}
+
+/* ---- the state of paths ---- */
+
+static Etcfs__Control__SyncFile *show_file(const struct round *round, const struct name *name, struct arena *arena)
+{
+	Etcfs__Control__SyncFile *file = arena_take(arena, sizeof *file);
+	const char *why = name->step == STEP_TAKE ? "it has changed in the cluster"
+	                  : name->is_busy         ? "a program is writing it"
+	                                          : "it has changed here";
+	*file = (Etcfs__Control__SyncFile){.base = PROTO_BASE(etcfs__control__sync_file),
+	                                   .path = proto_data(bytes_of_string(round_show(round, name, arena))),
+	                                   .state = (char *)(name->hold != NULL ? "held" : "waiting"),
+	                                   .reason = arena_format(arena, "%s", name->hold != NULL ? name->hold : why)};
+	return file;
+}
+
+void show_add(Etcfs__Control__SyncSummary *summary, const struct round *round, struct arena *arena)
+{
+	const struct state *state = &round->state;
+	Etcfs__Control__SyncPath *path = arena_take(arena, sizeof *path);
+	bool is_held = state_count_holds(state) != 0;
+	*path = (Etcfs__Control__SyncPath){
+	    .base = PROTO_BASE(etcfs__control__sync_path),
+	    .path = proto_data(bytes_of_string(round->synced->path)),
+	    .key = proto_data(bytes_of_string(round->synced->key)),
+	    .reason = arena_format(arena, "%s",
+	                           state->trouble != NULL ? state->trouble
+	                           : round->waits != NULL ? round->waits
+	                                                  : ""),
+	    .output = arena_format(arena, "%s", is_held && state->output != NULL ? state->output : "")};
+	for (size_t at = 0; at < state->names.count; at++) {
+		const struct name *name = state->names.all[at];
+		if (name->hold == NULL && (name->step == STEP_NONE || (name->is_done && name->step != STEP_WAIT)))
+			continue;
+		path->files = arena_more(arena, path->files, path->n_files, sizeof *path->files);
+		path->files[path->n_files++] = show_file(round, name, arena);
+	}
+	path->state = (char *)(is_held ? "held" : path->n_files != 0 || round->waits != NULL ? "waiting" : "same");
+	summary->paths = arena_more(arena, summary->paths, summary->n_paths, sizeof path);
+	summary->paths[summary->n_paths++] = path;
+}
+
+static void show_path(const Etcfs__Control__SyncPath *path, struct arena *arena)
+{
+	enum colour colour = strcmp(path->state, "held") == 0   ? COLOUR_BAD
+	                     : strcmp(path->state, "same") == 0 ? COLOUR_GOOD
+	                                                        : COLOUR_NONE;
+	const char *shown = table_escape(proto_bytes(path->path), 0, arena),
+	           *key = table_escape(proto_bytes(path->key), 0, arena);
+	bool is_usual = key[0] == '\0' || strcmp(shown, arena_format(arena, "/etc%s", key)) == 0;
+	printf("%s%-8s%s %s%s%s%s%s\n", terminal_begin(colour), path->state, terminal_end(colour), shown,
+	       is_usual ? "" : " as ", is_usual ? "" : key, path->reason[0] != '\0' ? ": " : "",
+	       visible_string(path->reason, arena));
+	for (size_t at = 0; at < path->n_files && at < SHOW_FILES_MAX; at++)
+		printf("  %-8s %s: %s\n", path->files[at]->state,
+		       table_escape(proto_bytes(path->files[at]->path), 0, arena),
+		       visible_string(path->files[at]->reason, arena));
+	if (path->n_files > SHOW_FILES_MAX)
+		printf("  and %zu more\n", path->n_files - SHOW_FILES_MAX);
+	char *rest = arena_format(arena, "%s", path->output);
+	for (const char *line; path->output[0] != '\0' && (line = strsep(&rest, "\n")) != NULL;)
+		printf("  | %s\n", visible_string(line, arena));
+}
+
+enum cli_exit show_summary(const struct invocation *invocation, Etcfs__Control__SyncSummary *summary)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *example = NULL;
+	enum cli_exit status = EXIT_OK;
+	summary->serves = serve_is_running();
+	if (invocation->json)
+		control_print_json(stdout, &summary->base, CONTROL_INDENTED);
+	for (size_t at = 0; at < summary->n_paths; at++) {
+		const Etcfs__Control__SyncPath *path = summary->paths[at];
+		if (!invocation->json)
+			show_path(path, &arena);
+		if (strcmp(path->state, "held") == 0)
+			status = EXIT_FAILED;
+		if (strcmp(path->state, "held") == 0 && path->n_files != 0 && example == NULL)
+			example = table_escape(proto_bytes(path->path), 0, &arena);
+	}
+	fflush(stdout);
+	if (example != NULL && !invocation->json)
+		fprintf(stderr,
+		        "A hold ends with its cause, or when you choose a side, also for single files:\n"
+		        "  etcfs sync diff %s    shows the difference\n"
+		        "  etcfs sync push %s    this machine is right\n"
+		        "  etcfs sync pull %s    the cluster is right\n",
+		        example, example, example);
+	return status;
+}
+
+enum cli_exit command_sync(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__SyncSummary summary = ETCFS__CONTROL__SYNC_SUMMARY__INIT;
+	struct session session;
+	enum cli_exit status = session_open(invocation, arena, &session);
+	for (size_t at = 0; at < session.list.count && status == EXIT_OK; at++) {
+		struct round look;
+		session_run(&session, &session.list.all[at], ROUND_LOOK, NULL, &look);
+		show_add(&summary, &look, arena);
+		round_fini(&look);
+	}
+	if (status == EXIT_OK)
+		status = show_summary(invocation, &summary);
+	if (status == EXIT_OK && summary.n_paths == 0 && !invocation->json)
+		printf("nothing is synced on this machine; see etcfs sync add --help\n");
+	if (summary.n_paths != 0 && !summary.serves)
+		status = command_fail(
+		    EXIT_FAILED,
+		    "etcfs sync serve does not run, so no change passes: systemctl enable --now etcfs-sync");
+	session_close(&session);
+	return status;
+}
+
+/* ---- differences ---- */
+
+static const char *show_version(const struct version *version, struct arena *arena)
+{
+	if (version->mode == 0)
+		return "missing";
+	const char *type = S_ISDIR(version->mode) ? "directory" : S_ISLNK(version->mode) ? "link" : "file";
+	return arena_format(arena, "%s %04o %s", type, version->mode & ALLPERMS, visible_string(version->owner, arena));
+}
+
+static enum cli_exit show_difference(struct round *look, const struct name *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *shown = show_name(look, name, &arena), *versions[SIDES];
+	struct lines sides[SIDES];
+	struct problem problem;
+	for (enum side side = 0; side < SIDES; side++) {
+		versions[side] = show_version(&name->at[side].version, &arena);
+		sides[side].label =
+		    arena_format(&arena, "%s (%s)", shown, side == SIDE_LOCAL ? "here" : "in the cluster");
+		if (round_read(look, name, side, &arena, &sides[side].content, &problem) != ERR_OK)
+			return command_fail(EXIT_FAILED, "%s", problem.text);
+	}
+	if (strcmp(versions[SIDE_LOCAL], versions[SIDE_CLUSTER]) != 0)
+		printf("%s: %s in the cluster, %s here\n", shown, versions[SIDE_CLUSTER], versions[SIDE_LOCAL]);
+	if (bytes_equal(sides[SIDE_LOCAL].content, sides[SIDE_CLUSTER].content))
+		return EXIT_OK;
+	if (lines_are_text(sides[SIDE_LOCAL].content) && lines_are_text(sides[SIDE_CLUSTER].content))
+		return lines_print_difference(&sides[SIDE_CLUSTER], &sides[SIDE_LOCAL], &arena);
+	printf("%s: the binary contents differ\n", shown);
+	return EXIT_OK;
+}
+
+enum cli_exit show_differences(struct round *look, const char *below, bool *ret_differs)
+{
+	enum cli_exit status = EXIT_OK;
+	for (size_t at = 0; at < look->state.names.count && status == EXIT_OK; at++) {
+		const struct name *name = look->state.names.all[at];
+		if (name->step == STEP_NONE || name->is_busy || !round_is_below(look, name, below) ||
+		    version_equal(&name->at[SIDE_LOCAL].version, &name->at[SIDE_CLUSTER].version))
+			continue;
+		*ret_differs = true;
+		status = show_difference(look, name);
+	}
+	return status;
+}
+
+enum cli_exit command_sync_diff(const struct invocation *invocation, struct arena *arena)
+{
+	struct session session;
+	struct selection *selections;
+	size_t count = 0;
+	bool differs = false;
+	if (invocation->json)
+		return command_fail(EXIT_USAGE, "etcfs sync --json lists the files that differ");
+	enum cli_exit status = session_open(invocation, arena, &session);
+	if (status == EXIT_OK)
+		status = session_select(&session, &selections, &count);
+	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
+		struct round look;
+		session_run(&session, selections[at].synced, ROUND_LOOK, NULL, &look);
+		status = session_check(&look);
+		if (status == EXIT_OK)
+			status = show_differences(&look, selections[at].below, &differs);
+		round_fini(&look);
+	}
+	session_close(&session);
+	return status != EXIT_OK ? difference_trouble() : differs ? EXIT_FAILED : EXIT_OK;
+}

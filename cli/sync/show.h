@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Prints what rounds have found and done. */
+#pragma once
+
+#include "cli/sync/session.h"
+
+/* The steps that were made, or those of a look, and where old files were kept. Nothing with --json. */
+void show_steps(const struct round *round);
+/* How the cluster's files differ from those here, at and below a name. *ret_differs is only ever set. */
+enum cli_exit show_differences(struct round *look, const char *below, bool *ret_differs) MUST_USE;
+
+/* The state of paths, for etcfs sync and the end of other commands. */
+void show_add(Etcfs__Control__SyncSummary *summary, const struct round *round, struct arena *arena);
+/* Prints it, with remedies. EXIT_FAILED: something is held. */
+enum cli_exit show_summary(const struct invocation *invocation, Etcfs__Control__SyncSummary *summary) MUST_USE;

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/crc32c.h"
+#include "base/cursor.h"
+#include "base/file.h"
+#include "base/proto.h"
+#include "cli/sync/state.pb-c.h"
+
+enum { STATE_FORMAT = 1, STATE_BYTES_MAX = 1 << 30, STATE_CHECKSUM_BYTES = 4 };
+
+static const char *state_path(const struct synced *synced, struct arena *arena)
+{
+	return arena_format(arena, STATE_DIRECTORY "/%s.state", synced->file);
+}
+
+/* Everybody may read the list, for the --check of other commands. */
+int state_open_lock(const char *name, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = SYNCED_DIRECTORY;
+	int fd = -1;
+	if ((mkdir(path, 0755) == 0 ? chmod(path, 0755) == 0 : errno == EEXIST) &&
+	    (mkdir(path = STATE_DIRECTORY, 0700) == 0 || errno == EEXIST))
+		fd = open(path = arena_format(&arena, STATE_DIRECTORY "/%s.lock", name), O_RDWR | O_CREAT | O_CLOEXEC,
+		          0600);
+	if (fd < 0)
+		snprintf(ret_problem->text, sizeof ret_problem->text, "%s: %s", path, strerror(errno));
+	return fd;
+}
+
+/* ---- loading ---- */
+
+static const char *state_text(const char *text, struct arena *arena)
+{
+	return text[0] != '\0' ? arena_dup_string(arena, bytes_of_string(text)) : NULL;
+}
+
+static struct version state_version(const Sync__Version *stored, const struct version *usual, struct arena *arena)
+{
+	if (stored == NULL)
+		return *usual;
+	struct version version = {.mode = stored->mode,
+	                          .owner = arena_dup_string(arena, bytes_of_string(stored->owner))};
+	if (stored->digest.len == sizeof version.digest)
+		memcpy(version.digest, stored->digest.data, sizeof version.digest);
+	return version;
+}
+
+static void state_add(struct names *names, const Sync__Name *stored, struct arena *scratch)
+{
+	struct arena *arena = names->arena;
+	struct name *name = names_get(names, arena_dup_string(scratch, proto_bytes(stored->text)));
+	name->base = state_version(stored->common, &(struct version){0}, arena);
+	name->at[SIDE_LOCAL] =
+	    (struct copy){.version = state_version(stored->local, &name->base, arena), .stamp = stored->local_stamp};
+	name->at[SIDE_CLUSTER] = (struct copy){.version = state_version(stored->cluster, &name->base, arena),
+	                                       .stamp = stored->cluster_stamp};
+	name->mark = stored->mark < MARKS ? (enum mark)stored->mark : MARK_ADDED;
+	name->hold = name->hold_before = state_text(stored->hold, arena);
+	name->is_held_by_step = stored->is_held_by_step && name->hold != NULL;
+	name->sending.is_open = stored->sending != NULL;
+	name->sending.version = state_version(stored->sending, &name->base, arena);
+	name->sending.stamp = stored->sending_stamp;
+	name->taking.slot = stored->slot;
+	name->taking.inode = stored->inode;
+	name->taking.keeps_old = stored->keeps_old;
+	name->taking.old = state_version(stored->taking_old, &(struct version){0}, arena);
+	name->taking.new = state_version(stored->taking_new, &(struct version){0}, arena);
+}
+
+static enum err state_decode(struct bytes content, struct arena *scratch, struct state *state)
+{
+	struct arena *arena = state->names.arena;
+	ProtobufCMessage *message;
+	if (content.size < STATE_CHECKSUM_BYTES)
+		return ERR_CORRUPT;
+	struct cursor head = cursor_over(content);
+	state->checksum = cursor_u32(&head);
+	if (state->checksum != crc32c(0, head.rest) ||
+	    control_unpack(&sync__state__descriptor, head.rest, scratch, &message) != ERR_OK)
+		return ERR_CORRUPT;
+	const Sync__State *stored = (const Sync__State *)message;
+	if (stored->format != STATE_FORMAT)
+		return ERR_FORMAT_NEWER;
+	state->key = arena_format(arena, "%s", stored->key);
+	state->cluster_id = arena_format(arena, "%s", stored->cluster_id);
+	state->revision = stored->revision;
+	state->dpkg_ended_ns = stored->dpkg_ended_ns;
+	state->reload_is_due = stored->reload_is_due;
+	state->trouble = state_text(stored->trouble, arena);
+	state->output = state_text(stored->output, arena);
+	for (size_t at = 0; at < stored->n_names; at++)
+		state_add(&state->names, stored->names[at], scratch);
+	return ERR_OK;
+}
+
+enum err state_load(const struct synced *synced, struct arena *arena, struct state *ret_state,
+                    struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena scratch = {0};
+	const char *path = state_path(synced, &scratch);
+	struct bytes content;
+	*ret_state = (struct state){.names.arena = arena, .key = "", .cluster_id = ""};
+	enum err err = file_read(path, STATE_BYTES_MAX, &scratch, &content);
+	if (err == ERR_OK)
+		err = state_decode(content, &scratch, ret_state);
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		return ERR_OK;
+	return problem_of(err, ret_problem, "%s %s: remove this file; all differences are held then", path,
+	                  err == ERR_FORMAT_NEWER ? "is of a newer etcfs" : "is damaged, or cannot be read");
+}
+
+/* ---- saving ---- */
+
+/* NULL if it is the usual one. */
+static Sync__Version *state_store_version(const struct version *version, const struct version *usual,
+                                          struct arena *arena)
+{
+	if (usual != NULL && version_equal(version, usual))
+		return NULL;
+	Sync__Version *stored = arena_take(arena, sizeof *stored);
+	*stored = (Sync__Version){.base = PROTO_BASE(sync__version),
+	                          .mode = version->mode,
+	                          .owner = (char *)version->owner,
+	                          .digest = proto_data(bytes_of(version->digest, sizeof version->digest))};
+	return stored;
+}
+
+static Sync__Name *state_store_name(const struct name *name, struct arena *arena)
+{
+	Sync__Name *stored = arena_take(arena, sizeof *stored);
+	*stored = (Sync__Name){
+	    .base = PROTO_BASE(sync__name),
+	    .text = proto_data(bytes_of_string(name->text)),
+	    .common = state_store_version(&name->base, &(struct version){0}, arena),
+	    .local = state_store_version(&name->at[SIDE_LOCAL].version, &name->base, arena),
+	    .cluster = state_store_version(&name->at[SIDE_CLUSTER].version, &name->base, arena),
+	    .local_stamp = name->at[SIDE_LOCAL].stamp,
+	    .cluster_stamp = name->at[SIDE_CLUSTER].stamp,
+	    .mark = name->mark,
+	    .hold = (char *)name->hold,
+	    .is_held_by_step = name->is_held_by_step,
+	    .sending = name->sending.is_open ? state_store_version(&name->sending.version, NULL, arena) : NULL,
+	    .sending_stamp = name->sending.is_open ? name->sending.stamp : 0,
+	    .slot = name->taking.slot,
+	    .inode = name->taking.inode,
+	    .keeps_old = name->taking.keeps_old,
+	    .taking_old = state_store_version(&name->taking.old, &(struct version){0}, arena),
+	    .taking_new = state_store_version(&name->taking.new, &(struct version){0}, arena),
+	};
+	return stored;
+}
+
+static bool state_needs(const struct name *name)
+{
+	return name->base.mode != 0 || name_exists(name, SIDE_LOCAL) || name_exists(name, SIDE_CLUSTER) ||
+	       name->mark != MARK_NONE || name->hold != NULL || name->sending.is_open || name->taking.slot != 0;
+}
+
+enum err state_save(const struct synced *synced, struct state *state, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	AUTO_BUFFER struct buffer content;
+	Sync__State stored = {.base = PROTO_BASE(sync__state),
+	                      .format = STATE_FORMAT,
+	                      .key = (char *)state->key,
+	                      .cluster_id = (char *)state->cluster_id,
+	                      .revision = state->revision,
+	                      .dpkg_ended_ns = state->dpkg_ended_ns,
+	                      .reload_is_due = state->reload_is_due,
+	                      .trouble = (char *)state->trouble,
+	                      .output = (char *)state->output,
+	                      .names = arena_zero(&arena, state->names.count + 1, sizeof *stored.names)};
+	for (size_t at = 0; at < state->names.count; at++)
+		if (state_needs(state->names.all[at]))
+			stored.names[stored.n_names++] = state_store_name(state->names.all[at], &arena);
+	struct bytes packed = control_pack(&stored.base, &arena);
+	uint32_t checksum = crc32c(0, packed);
+	buffer_init(&content, STATE_CHECKSUM_BYTES + packed.size);
+	buffer_put_u32(&content, checksum);
+	buffer_put(&content, packed);
+	const char *path = state_path(synced, &arena);
+	enum err err = checksum != state->checksum ? file_replace(path, buffer_bytes(&content), 0600) : ERR_OK;
+	state->checksum = err == ERR_OK ? checksum : 0;
+	return err == ERR_OK ? ERR_OK : problem_of(err, ret_problem, "%s cannot be written: %s", path, err_text(err));
+}
+
+enum err state_save_trouble(const struct synced *synced, const char *trouble, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct state state;
+	enum err err = state_load(synced, &arena, &state, ret_problem);
+	state.trouble = trouble;
+	if (err == ERR_OK)
+		err = state_save(synced, &state, ret_problem);
+	names_fini(&state.names);
+	return err;
+}
+
+void state_remove(const struct synced *synced)
+{
+	AUTO_ARENA struct arena arena = {0};
+	unlink(state_path(synced, &arena));
+}
+
+uint32_t state_count_holds(const struct state *state)
+{
+	uint32_t count = state->trouble != NULL;
+	for (size_t at = 0; at < state->names.count; at++)
+		count += state->names.all[at]->hold != NULL;
+	return count;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The saved state of one synced path on this machine. A save replaces the file at once, and is durable. */
+#pragma once
+
+#include "cli/local/synced.h"
+#include "cli/sync/names.h"
+
+#define STATE_DIRECTORY "/var/lib/etcfs-sync"
+
+struct state {
+	struct names names;
+	const char *key, *cluster_id; /* to which the bases belong; "": the cluster was never listed */
+	int64_t revision;             /* of the last listing */
+	int64_t dpkg_ended_ns;        /* as of the last local listing */
+	bool reload_is_due;
+	const char *trouble; /* a hold of the whole path; NULL: none */
+	const char *output;  /* of a check or reload that has failed; NULL: none */
+	uint32_t checksum;   /* of the file */
+};
+
+/* Makes both directories of etcfs sync, and opens a file that only serves for locks. Returns -1 with the problem. */
+int state_open_lock(const char *name, struct problem *ret_problem);
+
+/* A path without a file has an empty state. The state needs names_fini() even after an error. */
+enum err state_load(const struct synced *synced, struct arena *arena, struct state *ret_state,
+                    struct problem *ret_problem) MUST_USE;
+/* Writes nothing if the file is the same. */
+enum err state_save(const struct synced *synced, struct state *state, struct problem *ret_problem) MUST_USE;
+/* Changes only that in the file. */
+enum err state_save_trouble(const struct synced *synced, const char *trouble, struct problem *ret_problem) MUST_USE;
+void state_remove(const struct synced *synced);
+
+/* Names, and 1 for the whole path. */
+uint32_t state_count_holds(const struct state *state);

@@ -1,0 +1,153 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Machines for etcfs sync: each has its own /etc, /var/lib and /run in a mount namespace, and a node of the cluster."""
+
+import contextlib
+import json
+import os
+import shlex
+import shutil
+import stat
+import subprocess
+from pathlib import Path
+
+from lib.cluster import SteadyCluster
+from lib.harness import BUILDDIR, expect, scaled, sh, spawn, until
+
+ARRIVAL_SECONDS = 20
+# A long-lived namespace must not keep the mounts of other tests alive.
+ENTER = """for place in etc var/lib run; do mount --bind "$0/$place" /$place || exit; done
+[ -z "$DROPS_MOUNTS" ] || findmnt -rn -t fuse.etcfs -o TARGET | xargs -r umount -lc 2>/dev/null
+exec "$@"
+"""
+GROUPS = {"root": 0, "adm": 4, "sudo": 27, "shadow": 42, "users": 100, "nogroup": 65534}
+
+
+class Machine:
+    def __init__(self, root, node, number):
+        self.root, self.node, self.name, self.server = root, node, f"m{number}", None
+        self.etc, self.log = root / "etc", root / "log"
+        for place in ("etc/ssh", "var/lib/dpkg/updates", "run", "bin"):
+            (root / place).mkdir(parents=True)
+        (root / "bin/etcfs").symlink_to(BUILDDIR / "etcfs")
+        groups = {**GROUPS, "redis": 110 + number}
+        users = {"root": (0, 0), "sshd": (101, 65534), "redis": (110 + number, 110 + number), "nobody": (65534, 65534)}
+        for name, text in {
+                "passwd": "".join(f"{name}:x:{uid}:{gid}::/:/bin/sh\n" for name, (uid, gid) in users.items()),
+                "shadow": "".join(f"{name}:{self.name}:20000:0:99999:7:::\n" for name in users),
+                "group": "".join(f"{name}:x:{gid}:\n" for name, gid in groups.items()),
+                "gshadow": "".join(f"{name}:*::\n" for name in groups),
+                "nsswitch.conf": "passwd: files\ngroup: files\nshadow: files\ngshadow: files\nhosts: files\n",
+                "login.defs": "UID_MIN 1000\nGID_MIN 1000\nUSERGROUPS_ENAB yes\n",
+                "hosts": f"127.0.0.1 localhost {os.uname().nodename}\n127.0.1.1 {self.name}\n::1 localhost\n"}.items():
+            (self.etc / name).write_text(text)
+        for name in ("shadow", "gshadow"):
+            os.chown(self.etc / name, 0, GROUPS["shadow"])
+            os.chmod(self.etc / name, 0o640)
+        (root / "var/lib/dpkg/status").touch()
+        (root / "var/lib/dpkg/lock").touch()
+
+    def __truediv__(self, name):
+        return self.etc / name
+
+    def _environment(self):
+        return {"PATH": f"{self.root}/bin:/usr/sbin:/usr/bin:/sbin:/bin", "ETCFS_DATA_DIR": str(self.node.data),
+                "ROOT": str(self.root)}
+
+    def enter(self, *words):
+        return ["unshare", "--mount", "sh", "-c", ENTER, str(self.root), *map(str, words)]
+
+    def sh(self, script, status=0):
+        """Runs in /etc. $ROOT is a directory for the test's own files."""
+        return sh(shlex.join(self.enter("sh", "-ec", f"cd /etc; umask 022; {script}")), status=status,
+                  env=self._environment())
+
+    def begin(self, script, **options):
+        return subprocess.Popen(self.enter("sh", "-ec", f"cd /etc; umask 022; {script}"), text=True,
+                                env={**os.environ, **self._environment()}, **options)
+
+    def sync(self, words, status=0):
+        return self.sh(f"etcfs sync {words}", status=status)
+
+    def serve(self, *prefix):
+        with open(self.log, "a", encoding="utf-8") as log:
+            self.server = spawn(self.enter(*prefix, "etcfs", "sync", "serve"), log,
+                                env={**os.environ, **self._environment(), "DROPS_MOUNTS": "yes"})
+        return self
+
+    def kill(self):
+        if self.server:
+            self.server.kill()
+            self.server.wait(scaled(10))
+        self.server = None
+
+    def paths(self):
+        """The output of etcfs sync, by path."""
+        said = self.sh("etcfs sync --json 2>/dev/null", status=None)
+        return {path["path"]: path for path in json.loads(said)["paths"]}
+
+    def holds(self):
+        """The reasons, by file, or by path if the whole is held."""
+        paths = [path for path in self.paths().values() if path["state"] == "held"]
+        return {**{path["path"]: path["reason"] for path in paths if not path["files"]},
+                **{file["path"]: file["reason"] for path in paths for file in path["files"] if file["state"] == "held"}}
+
+    def wait_held(self, name, reason):
+        until(lambda: reason in self.holds().get(name, ""), ARRIVAL_SECONDS, f"{self.name} holds {name}: {reason}")
+
+    def wait_same(self):
+        until(lambda: all(path["state"] == "same" for path in self.paths().values()), ARRIVAL_SECONDS,
+              f"all paths of {self.name} are the same as in the cluster")
+
+    def text(self, name):
+        """None: there is no such file."""
+        try:
+            return (self.etc / name).read_text()
+        except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+            return None
+
+    def wait_for(self, name, text):
+        until(lambda: self.text(name) == text, ARRIVAL_SECONDS, f"/etc/{name} of {self.name} has {text!r}")
+
+
+def tree(top):
+    """Type, mode and content of everything below a directory."""
+    found = {}
+    for path in Path(top).rglob("*"):
+        mode = path.lstat().st_mode
+        content = os.readlink(path) if stat.S_ISLNK(mode) else path.read_text() if stat.S_ISREG(mode) else ""
+        found[str(path.relative_to(top))] = stat.filemode(mode), content
+    return found
+
+
+class Site(SteadyCluster):
+    @contextlib.contextmanager
+    def machines(self, count):
+        """New machines, and an empty cluster."""
+        self[1].etcfs("del", "--recursive", "/", status=None)
+        machines = [Machine(self.folder / f"m{number}", self.nodes[(number - 1) % len(self.nodes)], number)
+                    for number in range(1, count + 1)]
+        try:
+            yield machines
+            for machine in machines:
+                expect(not machine.server or machine.server.poll() is None, f"{machine.name} still serves")
+        except BaseException:
+            for machine in machines:
+                lines = machine.log.read_text(errors="replace").splitlines() if machine.log.exists() else []
+                print(*(f"{machine.name}| {line}" for line in lines[-15:]), machine.sync("", status=None), sep="\n")
+            raise
+        finally:
+            for machine in machines:
+                machine.kill()
+                shutil.rmtree(machine.root)
+
+    @contextlib.contextmanager
+    def syncing(self, count, script, options="", path="/etc/app"):
+        """Machines that serve a path, which the script has made on the first one."""
+        with self.machines(count) as machines:
+            machines[0].sh(script)
+            for machine in machines:
+                machine.sync(f"add --yes {path} {options}")
+                machine.serve()
+            for machine in machines:
+                until(lambda: "sync_serves" in machine.log.read_text(), ARRIVAL_SECONDS, "it serves")
+            yield machines

@@ -1,0 +1,13 @@
+# The tests of etcfs sync, with real daemons. Each machine is a mount namespace: tests/lib/synced.py.
+SYNC_TESTS = \
+	tests/sync/test_checks.py \
+	tests/sync/test_crash.py \
+	tests/sync/test_files.py \
+	tests/sync/test_random.py \
+	tests/sync/test_users.py
+SYNC_TESTS_LONG = \
+	tests/sync/test_crash_long.sh \
+	tests/sync/test_random_long.sh
+TESTS += $(SYNC_TESTS)
+LONG_TESTS += $(SYNC_TESTS_LONG)
+EXTRA_DIST += $(SYNC_TESTS) $(SYNC_TESTS_LONG)

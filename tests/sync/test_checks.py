@@ -1,0 +1,149 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Checks see the new files before anybody else does, and reloads come once, after all of them."""
+
+import os
+import sys
+
+from lib.harness import expect, save, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site, tree
+
+APP = "mkdir app; echo good >app/main; echo good >app/other"
+CHECK = "--check 'if grep -r bad /etc/app; then exit 3; fi'"
+RELOAD = "--reload 'cat /etc/app/* | xargs >>$ROOT/reloads'"
+
+
+def _reloads(machine):
+    path = machine.root / "reloads"
+    return path.read_text().splitlines() if path.exists() else []
+
+
+def _wait_reloads(machine, lines):
+    until(lambda: _reloads(machine) == lines, ARRIVAL_SECONDS, f"{machine.name} has reloaded with {lines}")
+
+
+def a_bad_file_does_not_leave_its_machine(site):
+    with site.syncing(2, APP, f"{CHECK} {RELOAD}") as (a, b):
+        a.sh("echo bad >app/main")
+        a.wait_held("/etc/app/main", "ended with status 3")
+        expect("  | /etc/app/main:bad\n" in a.sync("", status=1), "the output of the check is shown")
+        a.sync("push /etc/app", status=1)
+        expect(site[1].etcfs("get", "/app/main") == "good\n", "push does not pass the check either")
+        a.sh("echo better >app/main")
+        for machine in (a, b):
+            _wait_reloads(machine, ["good good", "better good"])
+        expect("  | " not in a.sync(""), "the output is gone")
+
+
+def a_receiver_keeps_its_files_and_nobody_sees_the_bad_ones(site):
+    with site.syncing(1, APP, f"{CHECK} {RELOAD}") as (a,):
+        before = os.stat(a / "app/main")
+        sh(f"{a.root}/bin/etcfs together . sh -c 'echo bad >main; echo new >other'", cwd=site[1] / "app")
+        a.wait_held("/etc/app/other", "with the cluster's files")
+        expect(os.stat(a / "app/main").st_ctime_ns == before.st_ctime_ns, "the file was never moved")
+        expect(a.text("app/other") == "good\n", "no file of the revision is taken")
+        save(site[1] / "app/main", "mended\n")
+        _wait_reloads(a, ["good good", "mended new"])
+
+
+def the_check_sees_exactly_what_will_be_there(site):
+    listing = "cd /etc/app; find . -printf \"%p %M %u:%g %l\\n\" | sort; cat main"
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; mkdir -p app/d/e app/gone; echo x >app/d/e/f; echo x >app/gone/f; echo x >app/file")
+        for script in ("true", "echo 2 >main; chown redis main; rm -r gone other; ln -s main link; chmod 750 . d",
+                       "rm -r d file; echo x >d; mkdir -p file/new; echo x >file/new/x"):
+            a.sh(f"cd app; {script}")
+            a.sync("add --yes /etc/app")
+            b.sync(f"add /etc/app --check '({listing}) >$ROOT/seen'")
+            expect((b.root / "seen").read_text() == b.sh(listing) == a.sh(listing), f"after {script}")
+
+
+def a_file_that_changes_during_its_check_is_checked_again(site):
+    check = "--check '! grep bad /etc/app/main && { ! grep two /etc/app/main || echo bad >/etc/app/main; }'"
+    with site.syncing(1, APP, check) as (a,):
+        a.sh("echo two >app/main")
+        a.wait_held("/etc/app/main", "the check")
+        expect(site[1].etcfs("get", "/app/main") == "good\n", "the unchecked version was not sent")
+
+
+def sudo_checks_its_files(site):
+    with site.machines(2) as (a, b):
+        for machine in (a, b):
+            machine.sh("mkdir sudoers.d; echo '@includedir /etc/sudoers.d' >sudoers; chmod 440 sudoers")
+            machine.sync("add /etc/sudoers.d")
+            machine.serve()
+        a.sh("umask 337; echo 'alice ALL=(ALL' >sudoers.d/ops")
+        a.wait_held("/etc/sudoers.d/ops", "visudo -c")
+        a.sh("echo 'alice ALL=(ALL) ALL' >sudoers.d/ops")
+        b.wait_for("sudoers.d/ops", "alice ALL=(ALL) ALL\n")
+        save(site[1] / "sudoers.d/ops", "broken(\n")
+        b.wait_held("/etc/sudoers.d/ops", "visudo -c")
+        expect("syntax error" in b.sync("", status=1) and "ALL" in b.text("sudoers.d/ops"), "the rule stays")
+
+
+def sshd_checks_its_files(site):
+    with site.machines(1) as (a,):
+        a.sh("ssh-keygen -qt ed25519 -N '' -f ssh/ssh_host_ed25519_key; echo 'Port 22' >ssh/sshd_config")
+        a.sync("add /etc/ssh/sshd_config")
+        save(site[1] / "ssh/sshd_config", "Prot 22\n")
+        expect("Bad configuration option" in a.sync("add /etc/ssh/sshd_config", status=1), "sshd says why")
+        save(site[1] / "ssh/sshd_config", "Port 23\n")
+        a.sync("add /etc/ssh/sshd_config")
+        expect(a.text("ssh/sshd_config") == "Port 23\n", "a good file passes")
+
+
+def a_failed_reload_is_held_and_repeated(site):
+    with site.machines(1) as (a,):
+        a.sh(APP + "; printf '#!/bin/sh\\necho \"$*\" >>$ROOT/reloads; [ $1 != is-failed ] && [ -e $ROOT/works ]' "
+             ">$ROOT/bin/systemctl; chmod +x $ROOT/bin/systemctl")
+        expect("the reload 'app' ended with status 1" in a.sync("add /etc/app --reload app", status=1), "it says so")
+        a.serve().wait_held("/etc/app", "the reload")
+        a.sh("touch $ROOT/works app")
+        a.wait_same()
+        expect(_reloads(a)[-1] == "try-reload-or-restart -- app", "a word is a unit")
+
+
+def edit_apply_and_together_check_on_the_mount_and_in_etc(site):
+    mount = site[1] / "app"
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; cp -r app $ROOT/source")
+        a.sync("add /etc/app")
+        for number, place in enumerate((mount, "/etc/app")):
+            check = f"--check '! grep -r bad {place} && grep -q $WORD {place}/main'"
+            for command in (f"EDITOR='sed -i s/^/$WORD/' etcfs edit {check} /app/main",
+                            f"echo $WORD >$ROOT/source/main; etcfs apply {check} --to /app $ROOT/source",
+                            f"etcfs together {check} {mount} sh -c 'echo $WORD >{mount}/main'"):
+                before, word = tree(mount), f"good{number}{len(command)}"
+                said = a.sh(f"export TMPDIR=$ROOT WORD=bad; {command}", status=1)
+                expect("nothing was changed" in said and tree(mount) == before, f"{command} has said:\n{said}")
+                a.sh(f"export WORD={word}; {command}")
+                expect(word in (mount / "main").read_text(), f"{command} passes")
+                a.sync("add /etc/app")
+        a.sh(f"rm $ROOT/source/other; etcfs apply --delete --check '! ls /etc/app/other && ! ls {mount}/other' "
+             "--to /app $ROOT/source")
+        a.sh("echo again >$ROOT/source/main")
+        said = a.sh("etcfs apply --check 'etcfs put /app/x y' --to /app $ROOT/source", status=1)
+        expect("again" not in (mount / "main").read_text(), f"a change during the check is a conflict:\n{said}")
+
+
+def a_user_can_check_too(site):
+    with site.machines(1) as (a,):
+        site.folder.chmod(0o755)
+        folder = site[1] / "home"
+        sh(f"mkdir {folder}; chown 5:60 {folder}; cp {a.root}/bin/etcfs {a.root}/copy")
+        command = (f"cd {folder}; setpriv --reuid 5 --regid 60 --clear-groups env -u ETCFS_DATA_DIR "
+                   "$ROOT/copy together --check 'grep good file' . sh -c 'echo WORD >file'")
+        a.sh(command.replace("WORD", "good"))
+        said = a.sh("export TMPDIR=$ROOT/run; chmod 777 $TMPDIR; " + command.replace("WORD", "bad"), status=1)
+        expect("the check" in said and (folder / "file").read_text() == "good\n", f"only the good one is saved: {said}")
+
+
+def a_check_that_could_not_see_the_files_is_refused(site):
+    with site.machines(1) as (a,):
+        said = a.sh(f"umount -l {site[1].mount}; echo x >$ROOT/file; etcfs apply --check true --to /x $ROOT/file", 1)
+        expect("could not see them" in said, said)
+
+
+if __name__ == "__main__":
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["visudo", "sshd", "ssh-keygen"])

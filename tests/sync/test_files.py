@@ -1,0 +1,355 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""etcfs sync keeps files of /etc the same on all machines, and holds what would lose a change."""
+
+import fcntl
+import json
+import os
+import re
+import subprocess
+import sys
+import urllib.request
+
+from lib.harness import expect, save, sh, until
+from lib.recorder import Recorder
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site, tree
+
+APP = "mkdir -p app/conf.d; echo one >app/main; echo site >app/conf.d/site"
+
+
+def _alike(first, *others, name="app"):
+    def are_alike():
+        try:
+            return all(tree(first / name) == tree(other / name) for other in others)
+        except FileNotFoundError:
+            return False
+    until(are_alike, ARRIVAL_SECONDS, f"all machines have the same {name}")
+
+
+def _passes(sender, receiver, text):
+    """A later change has arrived, so earlier ones would have."""
+    sender.sh(f"echo {text} >app/later")
+    receiver.wait_for("app/later", f"{text}\n")
+
+
+def every_kind_of_change_arrives_in_both_directions(site):
+    with site.syncing(3, APP) as (a, b, c):
+        for number, script in enumerate((
+                "echo more >>main", "sed -i s/one/two/ main", "chmod 600 main", "ln -s ../main conf.d/link",
+                "ln -sfn /nowhere conf.d/link", "mkdir -p x/y; mkdir -m 2750 empty; echo z >x/y/z", "mv x moved",
+                "chmod 700 moved", "rm -r moved; echo file >moved", "rm moved; mkdir moved; : >moved/empty",
+                "printf 'odd' >'a b\"c\\d'; ln main hard", "rm -r moved empty hard")):
+            machine = (a, b, c)[number % 3]
+            machine.sh(f"cd app; {script}")
+            _alike(a, b, c)
+        expect(tree(site[1] / "app") == tree(a / "app"), "the mount has the same files")
+        save(site[2] / "app/main", "on the mount\n")
+        c.wait_for("app/main", "on the mount\n")
+        c.wait_same()
+
+
+def the_last_event_at_a_receiver_says_that_the_file_is_there(site):
+    with site.syncing(2, APP) as (a, b):
+        marks = b.root / "marks"
+        marks.mkdir()
+        recorder = Recorder({"app": b / "app"}, marks)
+        a.sh("echo two >app/main")
+        b.wait_for("app/main", "two\n")
+        events = [line.split()[1:3] for line in recorder.end(marks)]
+        changes = [event for event in events if not re.search("OPEN|ACCESS|NOWRITE", event[0])]
+        expect(changes == [["MOVED_FROM", "main"], ["MOVED_TO", "main"]], f"the events are {events}")
+
+
+def a_file_that_is_open_for_writing_waits_alone(site):
+    with site.syncing(2, APP) as (a, b), open(a / "app/main", "w", encoding="ascii") as file:
+        file.write("half")
+        file.flush()
+        _passes(a, b, "1")
+        expect(b.text("app/main") == "one\n" and "a program is writing it" in a.sync(""), "the half stays here")
+        file.write(" and half\n")
+        file.close()
+        b.wait_for("app/main", "half and half\n")
+
+
+def the_own_line_of_hosts_stays(site):
+    with site.syncing(2, "true", path="/etc/hosts") as (a, b):
+        before = b.text("hosts")
+        a.sh("echo 10.0.0.9 db >>hosts")
+        b.wait_for("hosts", before + "10.0.0.9 db\n")
+        expect("127.0.1.1" not in site[1].etcfs("get", "/hosts"), "the cluster has no such line")
+        b.sh("sed -i -e 's/m2/renamed/' -e s/db/database/ hosts")
+        a.wait_for("hosts", before.replace("m2", "m1") + "10.0.0.9 database\n")
+
+
+def add_asks_before_it_replaces_and_keeps_the_old_files(site):
+    with site.machines(2) as (a, b):
+        a.sh(APP)
+        expect("sent     /etc/app/main" in a.sync("add /etc/app/"), "add names what it sends")
+        b.sh("mkdir app; echo mine >app/main; echo extra >app/extra")
+        said = b.sync("add app", status=1)
+        expect("-one\n+mine\n" in said and "etcfs sync pull /etc/app" in said, f"it shows the difference:\n{said}")
+        expect(b.text("app/main") == "mine\n" and not (site[1] / "app/extra").exists(), "nothing has changed")
+        b.sync("remove /etc/app")
+        kept = b.sync("add --yes /etc/app").split("were here before are in /etc/")[1].split()[0]
+        expect(tree(b / "app") == tree(a / "app"), "the files are the cluster's")
+        expect((b.text(f"{kept}/etc/app/main"), b.text(f"{kept}/etc/app/extra")) == ("mine\n", "extra\n"), "kept")
+
+
+def private_files_need_a_yes_and_stay_private(site):
+    with site.machines(1) as (a,):
+        a.sh("mkdir app; mkdir -m 700 closed; echo secret >app/key; chmod 600 app/key; echo x >closed/file")
+        expect("--yes" in a.sync("add /etc/app", status=1) and not a.paths(), "nothing is added")
+        expect(not (site[1] / "app").exists(), "nothing is sent")
+        a.sync("add --yes /etc/app")
+        expect(os.stat(site[1] / "app/key").st_mode & 0o777 == 0o600, "the key has the mode")
+        expect("closed to other users" in a.sync("add --yes /etc/closed/file", status=1), "an open key is held")
+        os.mkdir(site[1] / "closed", 0o700)
+        a.sync("add --yes /etc/closed/file")
+        expect(site[1].etcfs("get", "/closed/file") == "x\n", "the remedy helps")
+
+
+def a_change_on_both_sides_is_held_and_shown_everywhere(site):
+    def metrics():
+        with urllib.request.urlopen(f"{b.node.client_url}/metrics") as answer:
+            return answer.read().decode()
+
+    with site.syncing(2, APP) as (a, b):
+        for ending, result in (("push", "b\n"), ("pull", "a\n")):
+            b.kill()
+            a.sh("echo a >app/main")
+            until(lambda: site[1].etcfs("get", "/app/main") == "a\n", ARRIVAL_SECONDS, "it is sent")
+            b.sh(f"echo {result if ending == 'push' else 'lost'} >app/main".replace("\n", ""))
+            b.serve()
+            until(lambda: "etcfs_sync_held_files 1\n" in metrics(), ARRIVAL_SECONDS, "the metric counts it")
+            expect("both here and in the cluster" in b.sync("", status=1), "etcfs sync says why")
+            expect("sync holds 1 file" in b.node.etcfs("status"), "the status has it")
+            expect("sync holds 1 file" in (b.node / ".etcfs/health").read_text(), "so has the health")
+            expect('sync_held file="/etc/app/main"' in b.log.read_text(), "and the log")
+            _passes(a, b, ending)
+            expect("-a\n+" in b.sync("diff /etc/app/main", status=1), "diff shows it")
+            b.sync(f"{ending} /etc/app/main")
+            for machine in (a, b):
+                machine.wait_for("app/main", result)
+            expect(b.sync("diff") == "" and "etcfs_sync_held_files 0\n" in metrics(), "the hold has ended")
+
+
+def the_removal_of_everything_is_held(site):
+    with site.syncing(2, APP) as (a, b):
+        for count, script in enumerate(("rm -r app", "find app -type f -delete"), 1):
+            a.sh(script)
+            until(lambda: a.log.read_text().count('main" reason="the path, or all') == count, ARRIVAL_SECONDS, "a hold")
+            a.sh("mkdir -p app; echo new >app/later")
+            b.wait_for("app/later", "new\n")
+            expect(b.text("app/main") == "one\n", "a new file does not end the hold")
+            a.sync("pull /etc/app")
+            a.sh("rm app/later")
+            _alike(a, b)
+        a.sh("rm -r app")
+        a.sync("push /etc/app")
+        b.wait_held("/etc/app/main", "were removed in the cluster")
+        b.sync("pull /etc/app")
+        expect(not (b / "app").exists() and not (site[1] / "app").exists(), "everybody has chosen that")
+
+
+def what_dpkg_changes_is_held(site):
+    def dpkg(machine, script):
+        with open(machine.root / "var/lib/dpkg/lock", "w", encoding="ascii") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            machine.sh(script)
+            expect("dpkg runs" in machine.sync("", status=None), "everything waits")
+            machine.sh("cd /var/lib/dpkg; echo x >status-new; mv status-new status")
+
+    with site.syncing(2, APP) as (a, b):
+        dpkg(a, "echo upgraded >app/main; echo old >app/main.dpkg-old; rm app/conf.d/site")
+        _passes(a, b, "1")
+        expect(set(a.holds()) == {"/etc/app/main", "/etc/app/conf.d/site"}, f"{a.holds()} are held")
+        expect((b.text("app/main"), b.text("app/conf.d/site")) == ("one\n", "site\n"), "the other keeps its files")
+        b.kill()
+        dpkg(b, "echo upgraded >app/main; rm app/conf.d/site")
+        b.serve().wait_held("/etc/app/main", "while dpkg ran")
+        a.sync("push /etc/app")
+        b.wait_same()
+        expect(b.text("app/main.dpkg-old") is None, "its litter stays")
+
+
+def owners_travel_by_name(site):
+    with site.syncing(2, f"{APP}; chown redis:redis app/main; chmod 640 app/main") as (a, b):
+        expect(b.sh("stat -c %U:%G:%u app/main") == "redis:redis:112\n", "the receiver has its own id")
+        expect(os.stat(site[1] / "app/main").st_uid == 0, "the id of one machine opens no key")
+        sh(f"sed -i s/one/two/ {site[1] / 'app/main'}")
+        b.wait_for("app/main", "two\n")
+        expect(b.sh("stat -c %U:%G app/main") == "redis:redis\n", "a save by rename on a mount keeps the owner")
+        a.sh("groupadd -r extra; chgrp extra app/conf.d/site")
+        b.wait_held("/etc/app/conf.d/site", "lacks that user or group")
+        b.sh("groupadd -r extra; touch app")
+        b.wait_same()
+        expect(b.sh("stat -c %G app/conf.d/site") == "extra\n", "the remedy helps")
+
+
+def keys_of_users_and_clients_are_never_taken(site):
+    def as_user(key):
+        sh(f"setpriv --reuid 5 --regid 60 --clear-groups etcdctl --endpoints {site[1].client_url} put {key} bad")
+
+    with site.machines(1) as (a,):
+        as_user("/haproxy/haproxy.cfg")
+        expect("another user" in a.sync("add --yes /etc/haproxy", status=1), "the directory is held")
+        a.sync("pull /etc/haproxy", status=1)
+        a.sync("remove /etc/haproxy")
+        expect("on the way" in a.sync("add --yes /etc/haproxy/haproxy.cfg", status=1), "so is a file in it")
+        expect(not (a / "haproxy").exists(), "nothing was taken")
+        a.sh("mkdir haproxy; echo good >haproxy/haproxy.cfg")
+        a.sync("add /etc/haproxy", status=1)
+        a.sync("push /etc/haproxy")
+        expect("denied" in sh(f"setpriv --reuid 5 --regid 60 --clear-groups etcdctl --endpoints "
+                              f"{site[1].client_url} put /haproxy/new bad", status=1), "push has closed it")
+        a.serve()
+        site[1].etcfs("put", "/haproxy/bare", "shared")
+        sh("echo x >setuid; chmod 4755 setuid; mkfifo pipe; echo x >list; setfacl -m u:5:r list",
+           cwd=site[1] / "haproxy")
+        for name, reason in (("bare", "clients may change"), ("setuid", "set-user-ID"), ("pipe", "neither a file"),
+                             ("list", "access control list")):
+            a.wait_held(f"/etc/haproxy/{name}", reason)
+        expect(os.listdir(a / "haproxy") == ["haproxy.cfg"], "none was taken")
+        sh("rm bare; printf shared >bare", cwd=site[1] / "haproxy")
+        a.wait_for("haproxy/bare", "shared")
+
+
+def local_files_that_cannot_travel_are_held(site):
+    with site.syncing(2, APP) as (a, b):
+        a.sh("ssh-keygen -qt ed25519 -N '' -f ssh/ssh_host_ed25519_key; cp ssh/ssh_host_ed25519_key app/copy; cd app; "
+             "head -c 1100000 /dev/zero >large; : >setuid; chmod 4755 setuid; : >list; setfacl -m u:5:r list; "
+             ": >nameless; chown 4711 nameless; mkfifo pipe")
+        for name, reason in (("large", "--max-file-size"), ("setuid", "set-user-ID"), ("list", "access control list"),
+                             ("nameless", "has no name"), ("copy", "SSH host key")):
+            a.wait_held(f"/etc/app/{name}", reason)
+        _passes(a, b, "1")
+        expect(sorted(os.listdir(site[1] / "app")) == ["conf.d", "later", "main"], "none was sent")
+
+
+def the_files_of_one_machine_are_refused_and_skipped(site):
+    with site.machines(2) as (a, b):
+        for path in ("/etc", "/etc/passwd", "/etc/fstab", "/etc/pam.d/sshd", "/etc/ssh/ssh_host_rsa_key", "/var/lib",
+                     "/etc/../root", "/etc/etcfs-sync", "/etc/app --as /", "/etc/a /etc/b --as /c", "",
+                     "--groups a /etc/a"):
+            a.sync(f"add --yes {path}", status=2)
+        a.sync("add /etc/typo", status=3)
+        a.sh("echo key >ssh/ssh_host_rsa_key; echo Host x >ssh/ssh_config; : >ssh/ssh_config~")
+        a.sync("add /etc/ssh")
+        expect("is synced" in a.sync("add /etc/ssh/ssh_config", status=1), "paths do not overlap")
+        expect(os.listdir(site[1] / "ssh") == ["ssh_config"], "the key has stayed")
+        save(site[1] / "ssh/ssh_host_rsa_key", "planted")
+        for key in ("/ssh/../passwd", "/ssh/./x", "/ssh//y", "/ssh/" + "long" * 100):
+            sh(f"etcdctl --endpoints {site[1].client_url} put {key} planted")
+        b.sync("add /etc/ssh")
+        expect(os.listdir(b / "ssh") == ["ssh_config"] and "root" in b.text("passwd"), "only that is taken")
+
+
+def no_link_leads_out_of_the_path(site):
+    with site.syncing(2, APP) as (a, b):
+        b.kill()
+        b.sh("mkdir outside; rm -r app/conf.d; ln -s ../outside app/conf.d")
+        a.sh("echo new >app/conf.d/new")
+        until((site[1] / "app/conf.d/new").exists, ARRIVAL_SECONDS, "it is sent")
+        b.serve().wait_held("/etc/app/conf.d/new", "its directory is held")
+        expect(os.listdir(b / "outside") == [], "nothing was written through the link")
+        b.sh("ln -s outside way")
+        expect("symbolic link is on the way" in b.sync("add /etc/way/file --as /app/main", status=1), "nor above it")
+        b.sh(f"ln -s {b.node / 'app'} linked")
+        expect("leads to a mount" in b.sync("add /etc/linked", status=1), "a link into the mount is refused")
+
+
+def roles_and_own_files(site):
+    with site.syncing(2, f"{APP}; echo a >app/conf.d/local-a; echo a >app/x.own",
+                      "--as /staging/app --except 'conf.d/local*' --except '*.own'") as (a, b):
+        expect(sorted(tree(site[1] / "staging/app")) == ["conf.d", "conf.d/site", "main"], "the key has the rest")
+        expect("same     /etc/app as /staging/app\n" == a.sync(""), "etcfs sync names the key")
+        b.sh("rm -r app/conf.d")
+        a.wait_for("app/conf.d/site", None)
+        _passes(a, b, "1")
+        expect(a.text("app/conf.d/local-a") == "a\n" and not (b / "app/conf.d").exists(), "own files stay, alone")
+        a.wait_same()
+        a.sh("echo again >app/conf.d/site")
+        b.wait_for("app/conf.d/site", "again\n")
+
+
+def remove_leaves_the_files(site):
+    with site.syncing(2, APP) as (a, b):
+        b.sh("ETCFS_DATA_DIR=/nowhere etcfs sync remove /etc/app")
+        until(lambda: "paths=0" in b.log.read_text(), ARRIVAL_SECONDS, "serve has noticed it")
+        a.sh("echo two >app/main")
+        until(lambda: site[1].etcfs("get", "/app/main") == "two\n", ARRIVAL_SECONDS, "it is sent")
+        expect(b.text("app/main") == "one\n" and "nothing is synced" in b.sync(""), "the files stay as they were")
+        b.sync("pull /etc/app", status=3)
+
+
+def mistakes_in_the_list_and_the_state_are_named(site):
+    with site.syncing(2, APP) as (a, b):
+        b.sh("echo 'chek = true' >>etcfs-sync/etc:app")
+        b.wait_held("/etc/etcfs-sync/etc:app", "line 4")
+        b.sh("sed -i /chek/d etcfs-sync/etc:app; chmod 666 etcfs-sync/etc:app")
+        b.wait_held("/etc/etcfs-sync/etc:app", "only root")
+        b.sh("echo x >>/var/lib/etcfs-sync/etc:app.state; echo mine >app/main; chmod 644 etcfs-sync/etc:app")
+        b.wait_held("/etc/app", "is damaged")
+        b.sh("rm /var/lib/etcfs-sync/etc:app.state; touch app")
+        b.wait_held("/etc/app/main", "differed")
+        expect(a.text("app/main") == "one\n", "nothing has spread")
+        expect("runs already" in b.sync("serve", status=1), "one serves")
+        b.kill()
+        expect("does not run" in b.sync("", status=1), "etcfs sync says that none does")
+        expect(json.loads(b.sh("etcfs sync --json 2>/dev/null", status=1))["serves"] is False, "also in JSON")
+        expect("only root" in sh("setpriv --reuid 5 --regid 60 --clear-groups /proc/self/fd/0 sync <"
+                                 f"{b.root}/bin/etcfs", status=1), "users are told")
+
+
+def edits_without_the_node_are_sent_later(site):
+    with site.syncing(2, APP) as (a, b):
+        b.node.kill()
+        b.node.clean()
+        b.sh("echo alone >app/main")
+        a.sh("echo meanwhile >app/conf.d/site")
+        said = b.sync("")
+        expect("waiting  /etc/app: " in said and "waiting  /etc/app/main" in said, f"it waits:\n{said}")
+        b.node.start().wait_ready()
+        a.wait_for("app/main", "alone\n")
+        b.wait_for("app/conf.d/site", "meanwhile\n")
+
+
+def another_cluster_changes_nothing(site):
+    with site.machines(1) as (a,), Site(1) as other:
+        a.sh(APP)
+        a.sync("add /etc/app")
+        sh("mkdir app; echo other >app/main; echo new >app/new", cwd=other[1].mount)
+        a.node = other[1]
+        a.serve()
+        for name in ("main", "new", "conf.d/site"):
+            a.wait_held(f"/etc/app/{name}", "another one than before")
+        expect(a.text("app/main") == "one\n" and not (other[1] / "app/conf.d").exists(), "both sides are as before")
+        a.sync("push /etc/app")
+        expect(tree(other[1] / "app") == tree(a / "app"), "push restores the cluster from the machine")
+
+
+def _save_during(machine, call, script):
+    """Stops a round before its first call of this kind, and runs the script then."""
+    process = machine.begin(f"strace -qq -e trace={call} -e inject={call}:delay_enter=700ms:when=1 "
+                            "etcfs sync add /etc/app", stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+    expect(process.stderr.read(len(call)) == call, f"the round calls {call}")
+    machine.sh(script)
+    process.communicate()
+
+
+def a_save_at_the_moment_of_the_exchange_wins(site):
+    for change, script, text in (("echo two >main", "echo mine >>app/main", "one\nmine\n"),
+                                 ("echo two >main", "sed -i s/one/mine/ app/main", "mine\n"),
+                                 ("rm main", "echo mine >app/main", "mine\n")):
+        with site.machines(1) as (a,):
+            a.sh(APP)
+            a.sync("add /etc/app")
+            sh(change, cwd=site[1] / "app")
+            _save_during(a, "renameat2", script)
+            expect(a.text("app/main") == text, f"after {script}, the file has {a.text('app/main')!r}")
+            expect("both here" in a.holds()["/etc/app/main"], "it is held")
+
+
+if __name__ == "__main__":
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["etcdctl", "strace", "setfacl", "ssh-keygen"])
