@@ -44,12 +44,14 @@ static bool synced_matches(const char *pattern, const char *path)
 
 static const char *synced_own_reason(const char *path)
 {
-	char pattern[NAME_MAX];
+	const char *below = path + strlen("/etc");
+	char pattern[NAME_MAX], first = strrchr(path, '/')[1]; /* each listing asks for each file */
 	for (size_t at = 0; at < sizeof synced_own / sizeof *synced_own; at++) {
 		for (const char *rest = synced_own[at].patterns; *rest != '\0'; rest += *rest == ' ') {
 			size_t size = strcspn(rest, " ");
+			bool may_match = rest[0] == '/' ? rest[1] == below[1] : rest[0] == '*' || rest[0] == first;
 			*(char *)mempcpy(pattern, rest, size) = '\0';
-			if (synced_matches(pattern, path + strlen("/etc")))
+			if (may_match && synced_matches(pattern, below))
 				return synced_own[at].reason;
 			rest += size;
 		}

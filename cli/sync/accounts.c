@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/sync/install.h"
+
 #define ACCOUNTS_LOCK "/etc/.pwd.lock"
 #define ACCOUNTS_SEAT "member:"
 
@@ -175,19 +177,12 @@ void accounts_drop_local_seats(const struct accounts *accounts, struct names *na
 
 /* ---- writing ---- */
 
-static void accounts_set_members(struct accounts_table *table, struct row *group, const char *members)
-{
-	table->is_changed |= strcmp(group->fields[ROW_MEMBERS], members) != 0;
-	group->fields[ROW_MEMBERS] = members;
-}
-
 /* A later user of the same name must not inherit a seat. */
 static void accounts_remove_seats(struct accounts *accounts, const char *user)
 {
 	for (struct accounts_table *table = &accounts->tables[TABLE_GSHADOW]; table->kind <= TABLE_GROUP; table++)
 		for (size_t at = 0; at < table->sorted_count; at++)
-			accounts_set_members(table, table->sorted[at],
-			                     row_members_without(table->sorted[at], user, accounts->arena));
+			table->is_changed |= row_remove_member(table->sorted[at], user);
 }
 
 /* A group keeps its members. */
@@ -212,13 +207,14 @@ static void accounts_take_seat(struct accounts *accounts, const struct name *nam
 	for (struct accounts_table *table = &accounts->tables[TABLE_GSHADOW]; table->kind <= TABLE_GROUP; table++) {
 		struct row *group = table_find(table, part->seat);
 		if (group != NULL)
-			accounts_set_members(table, group,
-			                     (name_exists(name, SIDE_CLUSTER) ? row_members_with : row_members_without)(
-			                         group, part->account, accounts->arena));
+			table->is_changed |= name_exists(name, SIDE_CLUSTER)
+			                         ? row_add_member(group, part->account, accounts->arena)
+			                         : row_remove_member(group, part->account);
 	}
 }
 
-static enum err accounts_write_locked(struct accounts *accounts, const struct names *names, struct problem *problem)
+static enum err accounts_write_locked(struct accounts *accounts, const struct names *names, const char **kept,
+                                      struct problem *problem)
 {
 	for (enum table_kind kind = 0; kind < TABLES; kind++)
 		if (!table_is_current(&accounts->tables[kind]))
@@ -235,16 +231,21 @@ static enum err accounts_write_locked(struct accounts *accounts, const struct na
 		if (names->all[at]->step == STEP_TAKE && part.seat != NULL)
 			accounts_take_seat(accounts, names->all[at], &part);
 	}
-	for (enum table_kind kind = 0; kind < TABLES; kind++)
+	for (enum table_kind kind = 0; kind < TABLES; kind++) {
+		const char *path = arena_format(accounts->arena, "/etc/%s", table_name(kind));
+		if (kept != NULL && accounts->tables[kind].is_changed &&
+		    !install_keep(kept, path, path, accounts->arena))
+			return problem_set(problem, "%s cannot be kept in " INSTALL_KEPT ": %s", path, strerror(errno));
 		TRY(table_write(&accounts->tables[kind], problem));
+	}
 	return ERR_OK;
 }
 
-enum err accounts_write(struct accounts *accounts, struct names *names, struct problem *ret_problem)
+enum err accounts_write(struct accounts *accounts, struct names *names, const char **kept, struct problem *ret_problem)
 {
 	int lock;
 	TRY(accounts_lock(F_WRLCK, &lock, ret_problem));
-	enum err err = accounts_write_locked(accounts, names, ret_problem);
+	enum err err = accounts_write_locked(accounts, names, kept, ret_problem);
 	close(lock);
 	for (size_t at = 0; at < names->count && err == ERR_OK; at++)
 		if (names->all[at]->step == STEP_TAKE)

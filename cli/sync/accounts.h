@@ -41,8 +41,10 @@ bool accounts_allow(const struct synced *synced, const char *name);
 void accounts_drop_local_seats(const struct accounts *accounts, struct names *names);
 struct bytes accounts_content(const struct accounts *accounts, const struct name *name, struct arena *arena);
 const char *accounts_show(const struct name *name, struct arena *arena);
-/* Makes the steps STEP_TAKE, under the lock. ERR_BUSY: the files have changed since they were read. */
-enum err accounts_write(struct accounts *accounts, struct names *names, struct problem *ret_problem) MUST_USE;
+/* Makes the steps STEP_TAKE, under the lock. ERR_BUSY: the files have changed since they were read.
+ * `kept` is as for install_keep(); NULL: the old files are not kept. */
+enum err accounts_write(struct accounts *accounts, struct names *names, const char **kept,
+                        struct problem *ret_problem) MUST_USE;
 
 /* The line of a user (TABLE_PASSWD) or group (TABLE_GROUP) of this machine, if it is synced. */
 const struct row *accounts_find_synced(const struct accounts *accounts, enum table_kind kind, const char *name);

@@ -86,8 +86,7 @@ static const char *guard_refuse_line(const struct guard *guard, const struct nam
 		return NULL;
 	if (row == NULL)
 		return "the cluster's line is damaged";
-	if (accounts->tables[part->kind].stat.st_mode == 0)
-		return "this machine lacks that file: pwconv makes it";
+
 	if ((part->kind == TABLE_PASSWD || part->kind == TABLE_GROUP) && !guard_is_of_person(row_id(row, ROW_ID)))
 		return "its id is not from 1000 to 59999";
 	if (part->kind == TABLE_PASSWD && !guard_allows_primary(accounts, row_id(row, ROW_GID)))
@@ -136,14 +135,16 @@ static void guard_ids(struct guard *guard, enum table_kind kind, enum side side)
 
 /* ---- 4 ---- */
 
+/* An expiry counts at once: nobody is there when its day comes. */
 static bool guard_is_locked(const struct row *row, enum table_kind kind)
 {
 	enum { SHADOW_EXPIRY = 7 };
 	if (kind == TABLE_PASSWD)
 		return strstr(row->fields[ROW_SHELL], "/nologin") != NULL ||
 		       strstr(row->fields[ROW_SHELL], "/false") != NULL;
-	const char *password = row->fields[ROW_PASSWORD], *expiry = row->fields[SHADOW_EXPIRY];
-	return password[0] == '!' || password[0] == '*' || strcmp(expiry, "0") == 0 || strcmp(expiry, "1") == 0;
+	const char *password = row->fields[ROW_PASSWORD];
+	return kind == TABLE_SHADOW &&
+	       (password[0] == '!' || password[0] == '*' || row_id(row, SHADOW_EXPIRY) != ROW_NO_ID);
 }
 
 /* Whether the step would remove the line or the seat, lock the account, or give it another id. */
@@ -158,40 +159,57 @@ static bool guard_ends(const struct guard *guard, const struct name *name, enum 
 	       (guard_is_locked(new, kind) && !guard_is_locked(old, kind));
 }
 
-enum guard_pass { GUARD_COUNTS, GUARD_HOLDS };
+enum { GUARD_PARTS = 4 };
 
-/* True: one of those who have a seat in the group stays. */
-static bool guard_administrators_of(struct guard *guard, const char *group, enum guard_pass pass)
+/* One who has a seat in a group of administrators. */
+struct administrator {
+	struct name *ends[GUARD_PARTS]; /* the steps that would end that; NULL for the other parts */
+	int rank;                       /* 0: no login; 1: only by a key; 2: by a password */
+	bool stays;
+};
+
+static struct administrator guard_administrator(const struct guard *guard, const char *user, const char *group)
 {
-	const struct row *row = table_find(&guard->accounts->tables[TABLE_GROUP], group);
-	struct setting_list users = setting_list(row != NULL ? row->fields[ROW_MEMBERS] : "", guard->arena);
-	for (size_t at = 0; at < users.count; at++) {
-		const struct row *user = table_find(&guard->accounts->tables[TABLE_PASSWD], users.words[at]);
-		struct name *parts[] = {
-		    guard_find(guard, users.words[at], "passwd"), guard_find(guard, users.words[at], "shadow"),
-		    guard_find(guard, users.words[at], arena_format(guard->arena, "member:%s", group))};
-		const enum table_kind kinds[] = {TABLE_PASSWD, TABLE_SHADOW, TABLE_GROUP};
-		bool stays = user != NULL && !guard_is_locked(user, TABLE_PASSWD);
-		for (size_t part = 0; part < sizeof parts / sizeof *parts; part++) {
-			bool ends = guard_ends(guard, parts[part], kinds[part]);
-			stays &= !ends;
-			if (ends && pass == GUARD_HOLDS && !parts[part]->is_chosen)
-				guard_hold(guard, parts[part],
-				           "this machine would lose its last administrator: add another one, or pull");
-		}
-		if (stays && pass == GUARD_COUNTS)
-			return true;
+	static const enum table_kind kinds[GUARD_PARTS] = {TABLE_PASSWD, TABLE_SHADOW, TABLE_GROUP, TABLE_GROUP};
+	const struct row *login = table_find(&guard->accounts->tables[TABLE_PASSWD], user);
+	const struct row *password = table_find(&guard->accounts->tables[TABLE_SHADOW], user);
+	struct administrator one = {.ends = {guard_find(guard, user, "passwd"), guard_find(guard, user, "shadow"),
+	                                     guard_find(guard, user, arena_format(guard->arena, "member:%s", group)),
+	                                     guard_find(guard, group, "group")},
+	                            .stays = true};
+	if (login != NULL && !guard_is_locked(login, TABLE_PASSWD))
+		one.rank = password != NULL && !guard_is_locked(password, TABLE_SHADOW) ? 2 : 1;
+	for (size_t part = 0; part < GUARD_PARTS; part++) {
+		one.ends[part] = guard_ends(guard, one.ends[part], kinds[part]) ? one.ends[part] : NULL;
+		one.stays &= one.ends[part] == NULL;
 	}
-	return false;
+	return one;
 }
 
+/* One of the highest rank has to stay. */
 static void guard_administrators(struct guard *guard)
 {
 	static const char *const groups[] = {"sudo", "admin", "wheel"};
-	for (enum guard_pass pass = GUARD_COUNTS; pass <= GUARD_HOLDS; pass++)
-		for (size_t at = 0; at < sizeof groups / sizeof *groups; at++)
-			if (guard_administrators_of(guard, groups[at], pass))
-				return;
+	struct administrator *all = NULL;
+	size_t count = 0;
+	int best = 0, best_that_stays = 0;
+	for (size_t group = 0; group < sizeof groups / sizeof *groups; group++) {
+		const struct row *row = table_find(&guard->accounts->tables[TABLE_GROUP], groups[group]);
+		struct setting_list users = setting_list(row != NULL ? row->fields[ROW_MEMBERS] : "", guard->arena);
+		for (size_t at = 0; at < users.count; at++) {
+			all = arena_more(guard->arena, all, count, sizeof *all);
+			const struct administrator one = all[count++] =
+			    guard_administrator(guard, users.words[at], groups[group]);
+			best = one.rank > best ? one.rank : best;
+			best_that_stays = one.stays && one.rank > best_that_stays ? one.rank : best_that_stays;
+		}
+	}
+	for (size_t at = 0; at < count * GUARD_PARTS && best_that_stays < best; at++) {
+		struct name *name = all[at / GUARD_PARTS].ends[at % GUARD_PARTS];
+		if (name != NULL && !name->is_chosen && all[at / GUARD_PARTS].rank == best)
+			guard_hold(guard, name,
+			           "this machine would lose its last administrator: add another one, or pull");
+	}
 }
 
 /* ---- 5 ---- */

@@ -77,28 +77,28 @@ static const char *row_find_member(const char *members, const char *user)
 	return NULL;
 }
 
-bool row_has_member(const struct row *group, const char *user)
-{
-	return row_find_member(group->fields[ROW_MEMBERS], user) != NULL;
-}
-
-const char *row_members_with(const struct row *group, const char *user, struct arena *arena)
+bool row_add_member(struct row *group, const char *user, struct arena *arena)
 {
 	const char *members = group->fields[ROW_MEMBERS];
-	return row_has_member(group, user)
-	           ? members
-	           : arena_format(arena, "%s%s%s", members, members[0] != '\0' ? "," : "", user);
+	size_t size = strlen(members), needed = size + strlen(user) + sizeof ",";
+	if (row_find_member(members, user) != NULL)
+		return false;
+	if (group->members_room < needed)
+		members = memcpy(arena_take(arena, group->members_room = 2 * needed), members, size);
+	snprintf((char *)members + size, needed - size, "%s%s", size != 0 ? "," : "", user);
+	group->fields[ROW_MEMBERS] = members;
+	return true;
 }
 
-const char *row_members_without(const struct row *group, const char *user, struct arena *arena)
+bool row_remove_member(struct row *group, const char *user)
 {
-	const char *members = group->fields[ROW_MEMBERS];
-	for (const char *found; (found = row_find_member(members, user)) != NULL;) {
-		const char *after = found + strlen(user);
-		int before = (int)(found - members) - (*after == '\0' && found != members);
-		members = arena_format(arena, "%.*s%s", before, members, after + (*after == ','));
+	bool has_changed = false;
+	for (char *found; (found = (char *)row_find_member(group->fields[ROW_MEMBERS], user)) != NULL;
+	     has_changed = true) {
+		const char *rest = found + strlen(user) + (found[strlen(user)] == ',');
+		memmove(found - (*rest == '\0' && found != group->fields[ROW_MEMBERS]), rest, strlen(rest) + 1);
 	}
-	return members;
+	return has_changed;
 }
 
 /* ---- tables ---- */
@@ -163,7 +163,12 @@ enum err table_read(enum table_kind kind, struct arena *arena, struct accounts_t
 		                   error != 0             ? strerror(error)
 		                   : file.refusal != NULL ? file.refusal
 		                                          : "it is no text file");
-	return table_parse(ret_table, text, arena, ret_problem);
+	TRY(table_parse(ret_table, text, arena, ret_problem));
+	/* Otherwise all its lines would count as removed. */
+	if (table_find(ret_table, "root") == NULL && (kind != TABLE_GSHADOW || file.version.mode != 0))
+		return problem_set(
+		    ret_problem, "%s has no line for root: restore the file; pwconv makes a missing /etc/shadow", path);
+	return ERR_OK;
 }
 
 struct row *table_find(const struct accounts_table *table, const char *name)

@@ -15,6 +15,7 @@ enum { ROW_NAME, ROW_PASSWORD, ROW_ID, ROW_GID, ROW_MEMBERS = 3, ROW_SHELL = 6, 
 struct row {
 	const char *fields[ROW_FIELDS_MAX]; /* of a line that is no account, only the first: all of it */
 	size_t field_count;
+	size_t members_room; /* the bytes at that field; 0: as many as it has */
 	bool is_removed;
 };
 
@@ -45,9 +46,8 @@ struct row *row_parse(enum table_kind kind, struct bytes line, struct arena *are
 /* With the end of the line. */
 const char *row_format(const struct row *row, struct arena *arena);
 uint32_t row_id(const struct row *row, size_t field);
-bool row_has_member(const struct row *group, const char *user);
-/* The members with this user, or without. */
-const char *row_members_with(const struct row *group, const char *user, struct arena *arena);
-const char *row_members_without(const struct row *group, const char *user, struct arena *arena);
+/* False: nothing has changed. */
+bool row_add_member(struct row *group, const char *user, struct arena *arena);
+bool row_remove_member(struct row *group, const char *user);
 /* Whether tools would read it as the name of one account. */
 bool row_name_is_plain(const char *name);

@@ -73,14 +73,6 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	return EXIT_OK;
 }
 
-static bool add_has(const struct round *look, bool (*is)(const struct name *name))
-{
-	for (size_t at = 0; at < look->state.names.count; at++)
-		if (is(look->state.names.all[at]))
-			return true;
-	return false;
-}
-
 static bool add_exists(const struct name *name)
 {
 	return name_exists(name, SIDE_LOCAL) || name_exists(name, SIDE_CLUSTER) || name->is_busy;
@@ -98,14 +90,15 @@ static enum cli_exit add_ask(struct session *session, struct round *look, bool *
 	const char *path = look->synced->path;
 	bool differs = false;
 	enum cli_exit status = session_check(look);
-	if (status == EXIT_OK && !add_has(look, add_exists))
+	if (status == EXIT_OK && !names_have(&look->state.names, add_exists))
 		return command_fail(EXIT_NOT_FOUND, "there is no %s here, and no %s in the cluster", path,
 		                    look->synced->key);
 	if (status == EXIT_OK && look->accounts != NULL && !session->invocation->yes)
 		show_steps(look);
 	if (status == EXIT_OK)
 		status = session_confirm_private(session, look);
-	if (status != EXIT_OK || !look->is_first || look->accounts != NULL || !add_has(look, add_differs))
+	if (status != EXIT_OK || !look->is_first || look->accounts != NULL ||
+	    !names_have(&look->state.names, add_differs))
 		return status;
 	status = session->invocation->json ? EXIT_OK : show_differences(look, "", &differs);
 	*ret_pulls =
@@ -127,6 +120,9 @@ static enum cli_exit add_one(struct session *session, const struct synced *synce
 	enum cli_exit status = add_check_place(session, synced);
 	if (status != EXIT_OK)
 		return status;
+	bool is_listed = access(arena_format(session->arena, SYNCED_DIRECTORY "/%s", synced->file), F_OK) == 0;
+	if (!is_listed && round_forget(synced, &problem) != ERR_OK) /* of an add that has failed */
+		return command_fail(EXIT_FAILED, "%s", problem.text);
 	session_run(session, synced, ROUND_LOOK, NULL, &look);
 	status = add_ask(session, &look, &pulls);
 	bool is_first = look.is_first;
@@ -235,7 +231,7 @@ static enum cli_exit choose_one(struct session *session, const struct selection 
 	struct round look;
 	session_run(session, selection->synced, ROUND_LOOK, &choice, &look);
 	enum cli_exit status = session_check(&look);
-	if (status == EXIT_OK && !add_has(&look, choose_is_chosen))
+	if (status == EXIT_OK && !names_have(&look.state.names, choose_is_chosen))
 		status =
 		    command_fail(EXIT_NOT_FOUND, "%s has no %s that is synced, here or in the cluster",
 		                 selection->synced->path, selection->below[0] != '\0' ? selection->below + 1 : "file");

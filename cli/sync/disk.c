@@ -220,7 +220,7 @@ static int disk_list_file(const struct disk_listing *listing, int directory, con
 	struct disk_file file = {.version = copy->version, .stat = *facts, .stamp = disk_stamp(facts)};
 	int error = file.stamp != copy->stamp ? disk_read(directory, leaf, listing->owners, &arena, &file) : 0;
 	name->is_busy = file.is_busy || file.version.mode == 0 || S_ISDIR(file.version.mode) != name_is_directory(name);
-	name->changed_ns = disk_ns(file.stat.st_ctim);
+
 	name->size = (uint64_t)file.stat.st_size;
 	if (listing->filter != NULL && !name->is_busy && file.stamp != copy->stamp && S_ISREG(file.version.mode))
 		version_set_content(&file.version, listing->filter(file.content, &arena));

@@ -67,7 +67,7 @@ enum err install_begin(const struct install *install, struct problem *ret_proble
 
 static bool install_sync(const char *path)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC); /* its owner may have replaced it */
 	bool is_synced = fd >= 0 && fsync(fd) == 0;
 	int error = errno;
 	if (fd >= 0)
@@ -253,7 +253,7 @@ static void install_one(struct install *install, struct name *name, int slots)
 		install_make_parents(place.path, 0755);
 	place.directory = disk_open_parent(place.path);
 	int error = place_install(&place);
-	name->is_overtaken = error == EAGAIN;
+
 	name->is_held_by_step = error != 0 && error != EAGAIN;
 	if (error == 0)
 		name_finish(name, SIDE_CLUSTER);
@@ -266,20 +266,17 @@ static void install_one(struct install *install, struct name *name, int slots)
 	arena_fini(&place.arena);
 }
 
-/* A second name, so the slot still tells what has happened. */
-static bool place_keep(struct place *place)
+bool install_keep(const char **kept, const char *file, const char *path, struct arena *arena)
 {
-	struct install *install = place->install;
-	if (install->kept == NULL) {
+	AUTO_ARENA struct arena scratch = {0};
+	if (*kept == NULL) {
 		char when[sizeof "2026-12-01T13:00:00"];
 		int64_t now_ns = clock_wall_ns();
 		strftime(when, sizeof when, "%FT%T", gmtime(&(time_t){now_ns / (int64_t)CLOCK_NS_PER_S}));
-		install->kept = arena_format(install->names->arena, INSTALL_KEPT "/%s.%09dZ", when,
-		                             (int)(now_ns % (int64_t)CLOCK_NS_PER_S));
+		*kept = arena_format(arena, INSTALL_KEPT "/%s.%09dZ", when, (int)(now_ns % (int64_t)CLOCK_NS_PER_S));
 	}
-	char *path = arena_format(&place->arena, "%s%s", install->kept, place->path);
-	return install_make_parents(path, 0700) && linkat(place->slots, place->slot, AT_FDCWD, path, 0) == 0 &&
-	       install_sync(dirname(path));
+	char *copy = arena_format(&scratch, "%s%s", *kept, path);
+	return install_make_parents(copy, 0700) && link(file, copy) == 0 && install_sync(dirname(copy));
 }
 
 /* A program may have opened the file just before the exchange. So the slot is read once more, as late as possible.
@@ -291,7 +288,9 @@ static bool install_sweep(struct install *install, struct name *name, int slots)
 	bool is_staged = inode == name->taking.inode;
 	bool is_displaced =
 	    inode != 0 && !place_has(&place, slots, place.slot, is_staged ? &name->taking.new : &name->taking.old);
-	bool is_safe = !(is_displaced || (inode != 0 && !is_staged && name->taking.keeps_old)) || place_keep(&place);
+	bool is_safe =
+	    !(is_displaced || (inode != 0 && !is_staged && name->taking.keeps_old)) ||
+	    install_keep(&install->kept, install_slot(install, name, &place.arena), place.path, install->names->arena);
 	if (!is_safe)
 		name_hold(name,
 		          arena_format(install->names->arena, "its old version cannot be kept in " INSTALL_KEPT ": %s",

@@ -32,3 +32,5 @@ const char *install_slot(const struct install *install, const struct name *name,
 enum err install_end_staging(const struct install *install, struct problem *ret_problem) MUST_USE;
 /* For all staged names: each is done then, or held, or waits because it has changed. */
 void install_finish(struct install *install);
+/* Gives the file a second name, as `path` below the directory *kept. If that is NULL, it is set. False: see errno. */
+bool install_keep(const char **kept, const char *file, const char *path, struct arena *arena);

@@ -60,6 +60,14 @@ void names_sort(struct names *names)
 		qsort(names->all, names->count, sizeof *names->all, names_order);
 }
 
+bool names_have(const struct names *names, bool (*is)(const struct name *name))
+{
+	for (size_t at = 0; at < names->count; at++)
+		if (is(names->all[at]))
+			return true;
+	return false;
+}
+
 void name_list(struct name *name, enum side side, const struct version *version, uint64_t stamp)
 {
 	struct copy *copy = &name->at[side];

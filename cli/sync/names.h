@@ -59,11 +59,12 @@ struct name {
 	const char *hold_before;
 	bool is_held_by_step; /* not by the rule: by a check, or an error */
 	enum step step;
-	bool is_done;              /* the step was made */
-	bool is_overtaken;         /* it was to be taken, but the local file has changed */
-	bool is_busy;              /* a program writes the local file */
-	bool is_chosen;            /* by push or pull */
-	int64_t changed_ns;        /* the local file's ctime */
+	bool is_done; /* the step was made */
+
+	bool has_met;   /* both sides have made the same change */
+	bool is_busy;   /* a program writes the local file */
+	bool is_chosen; /* by push or pull */
+
 	uint64_t size;             /* of the local file */
 	struct bytes account_line; /* the cluster's content, if the name is of an account and has a step */
 	struct {
@@ -92,6 +93,7 @@ struct name *names_find(const struct names *names, const char *text);
 /* Finds the name, or adds it, and the directories above it, without versions. */
 struct name *names_get(struct names *names, const char *text);
 void names_sort(struct names *names);
+bool names_have(const struct names *names, bool (*is)(const struct name *name));
 /* A listing of one side has found this. */
 void name_list(struct name *name, enum side side, const struct version *version, uint64_t stamp);
 /* The listing is complete: that side lacks all other names. */
@@ -120,6 +122,16 @@ static inline enum step step_from(enum side side)
 static inline bool name_exists(const struct name *name, enum side side)
 {
 	return name->at[side].version.mode != 0;
+}
+
+static inline bool name_is_staged(const struct name *name)
+{
+	return name->taking.slot != 0;
+}
+
+static inline bool name_is_done(const struct name *name)
+{
+	return name->is_done;
 }
 
 static inline bool name_is_copied(const struct name *name)

@@ -62,10 +62,7 @@ enum err round_read(struct round *round, const struct name *name, enum side side
 
 static enum err round_complete_crashed(struct round *round, struct problem *problem)
 {
-	for (size_t at = 0; at < round->state.names.count; at++)
-		if (round->state.names.all[at]->taking.slot != 0)
-			return steps_install(round, problem);
-	return ERR_OK;
+	return names_have(&round->state.names, name_is_staged) ? steps_install(round, problem) : ERR_OK;
 }
 
 /* dpkg may begin or end during the listing. */
@@ -85,7 +82,7 @@ static enum err round_list_files(struct round *round, struct problem *problem)
 	if (runs || disk_dpkg_runs() || disk_dpkg_ended_ns() != ended_ns)
 		return problem_of(ERR_BUSY, problem, "dpkg runs");
 	if (ended_ns != state->dpkg_ended_ns && state->cluster_id[0] != '\0')
-		rule_mark_dpkg(&state->names, ended_ns);
+		rule_mark_dpkg(&state->names);
 	state->dpkg_ended_ns = ended_ns;
 	return ERR_OK;
 }
@@ -115,6 +112,16 @@ static bool round_needs_cluster(const struct round *round)
 }
 
 /* ---- both sides ---- */
+
+static bool round_is_newly_removed(const struct name *name)
+{
+	return name->at[SIDE_CLUSTER].has_changed && !name_exists(name, SIDE_CLUSTER) && name_exists(name, SIDE_LOCAL);
+}
+
+static bool round_has_met(const struct name *name)
+{
+	return name->has_met;
+}
 
 static bool round_has_files(const struct names *names, enum side side)
 {
@@ -223,7 +230,11 @@ static enum err round_with_cluster(struct round *round, struct problem *problem)
 	if (!round->cluster->status->has_quorum)
 		return problem_of(ERR_NO_LEADER, problem, "%s", round->cluster->status->trouble);
 	TRY(round_list_cluster(round, problem));
+	if (round->awaits_removals != NULL &&
+	    round->awaits_removals(round->argument, names_have(&round->state.names, round_is_newly_removed)))
+		return problem_of(ERR_BUSY, problem, "files are being removed in the cluster");
 	TRY(round_decide(round, problem));
+	round->state.reload_is_due |= !round->is_first && names_have(&round->state.names, round_has_met);
 	if (round->kind == ROUND_LOOK) {
 		round_recall_holds(&round->state.names);
 		return ERR_OK;
@@ -236,12 +247,26 @@ static enum err round_with_cluster(struct round *round, struct problem *problem)
 
 /* ---- the whole round ---- */
 
+static bool round_waits_for(const struct name *name)
+{
+	return name->step == STEP_WAIT;
+}
+
 bool round_is_unfinished(const struct round *round)
 {
-	bool is_unfinished = round->waits != NULL;
-	for (size_t at = 0; at < round->state.names.count && !is_unfinished; at++)
-		is_unfinished = round->state.names.all[at]->step == STEP_WAIT;
-	return is_unfinished;
+	return round->waits != NULL || names_have(&round->state.names, round_waits_for);
+}
+
+/* Such a file misses the cluster's changes, so somebody has to learn of it. */
+static void round_hold_open_files(struct round *round)
+{
+	static const char reason[] = "a program has kept it open for writing for over a minute: give --except";
+	for (size_t at = 0; at < round->state.names.count; at++) {
+		struct name *name = round->state.names.all[at];
+		bool was_held = name->hold_before != NULL && strcmp(name->hold_before, reason) == 0;
+		if (name->is_busy && name->hold == NULL && (round->has_waited_long || was_held))
+			name_hold(name, reason);
+	}
 }
 
 static void round_fail(struct round *round, enum err err, const struct problem *problem)
@@ -268,6 +293,7 @@ static void round_work(struct round *round)
 	state->trouble = NULL;
 	if (err != ERR_OK)
 		round_fail(round, err, &problem);
+	round_hold_open_files(round);
 	if (!changes && state->reload_is_due && state->trouble == NULL)
 		state->trouble = round->trouble_before;
 	if (changes && is_listed)
@@ -340,8 +366,10 @@ enum err round_forget(const struct synced *synced, struct problem *ret_problem)
 	int lock = -1;
 	enum err err =
 	    round_begin(&round, &lock, ret_problem) == ERR_OK ? round_complete_crashed(&round, ret_problem) : ERR_OK;
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
+		steps_reload(&round);
 		state_remove(synced);
+	}
 	if (lock >= 0)
 		close(lock);
 	round_fini(&round);

@@ -18,8 +18,8 @@ enum round_kind {
 
 struct round_choice {
 	enum side winner;
-	const char
-	    *below; /* a name without a '/' at its end, with all below it; for accounts: "/NAME", or "" for all */
+	/* A name without a '/' at its end, with all below it. For accounts: "/NAME", or "" for all. */
+	const char *below;
 };
 
 struct accounts;
@@ -33,7 +33,10 @@ struct round {
 	/* For a caller that watches the files. is_calm(): nothing has happened to them since the round began. */
 	void (*enters)(void *argument, const char *directory);
 	bool (*is_calm)(void *argument);
+	/* `rm -r` on a mount takes a revision for each file. True: more removals may follow. */
+	bool (*awaits_removals)(void *argument, bool has_new_ones);
 	void *argument;
+	bool has_waited_long; /* the rounds of the last minute were unfinished */
 
 	/* The outcome: */
 	struct state state;
@@ -41,6 +44,7 @@ struct round {
 	const char *kept;  /* the directory with replaced files; NULL: none were kept */
 	bool has_cluster;  /* both sides were listed */
 	bool is_first;     /* and for the first time */
+	bool is_checked;   /* the local files have passed the checks as they are now */
 	bool has_reloaded;
 	bool is_disturbed; /* it waits because somebody else was changing the files */
 	bool lacks_node;   /* it waits only for that */

@@ -26,19 +26,14 @@ static bool rule_is_same(const struct name *name)
 
 /* ---- marks ---- */
 
-static void rule_mark(struct name *name, enum mark mark)
-{
-	if (name->mark == MARK_NONE)
-		name->mark = mark;
-}
-
-/* A removal has no time. */
-void rule_mark_dpkg(struct names *names, int64_t ended_ns)
+/* The other marks could end while the file is still dpkg's. */
+void rule_mark_dpkg(struct names *names)
 {
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
-		if ((name->at[SIDE_LOCAL].has_changed || name->is_busy) && name->changed_ns <= ended_ns)
-			rule_mark(name, MARK_DPKG);
+		bool is_removal = name->mark == MARK_REMOVED_LOCAL || name->mark == MARK_REMOVED_CLUSTER;
+		if ((name->at[SIDE_LOCAL].has_changed || name->is_busy) && (name->mark == MARK_NONE || is_removal))
+			name->mark = MARK_DPKG;
 	}
 }
 
@@ -53,8 +48,9 @@ void rule_mark_removal(struct names *names, enum side side)
 		has_lost_top |= name->parent == NULL && name->base.mode != 0 && !name_exists(name, side);
 	}
 	for (size_t at = 0; at < names->count && (has_lost_top || (had_files && !has_files)); at++)
-		if (names->all[at]->base.mode != 0 && !name_exists(names->all[at], side))
-			rule_mark(names->all[at], side == SIDE_LOCAL ? MARK_REMOVED_LOCAL : MARK_REMOVED_CLUSTER);
+		if (names->all[at]->base.mode != 0 && !name_exists(names->all[at], side) &&
+		    names->all[at]->mark == MARK_NONE)
+			names->all[at]->mark = side == SIDE_LOCAL ? MARK_REMOVED_LOCAL : MARK_REMOVED_CLUSTER;
 }
 
 void rule_mark_differences(struct names *names, enum mark mark)
@@ -108,6 +104,7 @@ static void rule_decide_name(struct name *name, enum side winner)
 		name->step = STEP_WAIT;
 		name->hold = rule_marks[name->mark];
 	} else if (rule_is_same(name) && distrust == NULL && (name->mark != MARK_DISPLACED || name->is_chosen)) {
+		name->has_met = !rule_is_base(name, SIDE_LOCAL);
 		name->base = name->at[SIDE_LOCAL].version;
 		name->mark = MARK_NONE;
 	} else if (name->is_chosen) {
@@ -161,9 +158,10 @@ static const struct name *rule_find_twin(const struct names *names, const struct
 
 static bool rule_directory_is_in_doubt(const struct name *name)
 {
-	const struct name *parent = name->parent;
-	return parent != NULL && parent->step == STEP_HOLD &&
-	       (!name->is_chosen || parent->at[SIDE_CLUSTER].refusal != NULL);
+	for (const struct name *above = name->parent; above != NULL; above = above->parent)
+		if (above->step == STEP_HOLD && (!name->is_chosen || above->at[SIDE_CLUSTER].refusal != NULL))
+			return true;
+	return false;
 }
 
 /* True: it holds the name. */

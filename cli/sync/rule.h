@@ -13,7 +13,7 @@
  *  2. A name with a mark or a refusal is not copied.
  * And always:
  *  3. After the steps, each side is a tree: a name has its directory, and no file has the name of a directory.
- *  4. Nothing is copied into a directory whose permissions are held, unless that very name was chosen.
+ *  4. Nothing is copied below a directory that is held, unless that very name was chosen.
  */
 #pragma once
 
@@ -21,8 +21,8 @@
 
 /* Call these after a listing of one side. The names are sorted. */
 
-/* dpkg has run since the listing before, and has ended at this time. */
-void rule_mark_dpkg(struct names *names, int64_t ended_ns);
+/* dpkg has run since the listing before. */
+void rule_mark_dpkg(struct names *names);
 /* The side has lost the path, or all its files. */
 void rule_mark_removal(struct names *names, enum side side);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs the rounds of all synced paths: after local events, after changes in the cluster, and once a minute. Events only
- * say when to look, so none is needed for correctness. It may be killed at any moment.
+ * say when to look. The watch of the cluster misses none, and local ones may be missed. It may be killed at any moment.
  */
 #include "cli/sync/serve.h"
 
@@ -25,6 +25,7 @@
 enum {
 	SERVE_QUIET_MS = 100,      /* a save can be several calls, and a change several saves */
 	SERVE_QUIET_MAX_MS = 5000, /* for files that do not stop changing */
+	SERVE_REMOVALS_MS = 500,   /* without a further removal in the cluster */
 	SERVE_AGAIN_MS = 1000,
 	SERVE_ALL_MS = 60 * 1000,
 	SERVE_LOGGED_MAX = 20, /* lines about the files of one round */
@@ -32,7 +33,9 @@ enum {
 
 struct serve_path {
 	uint64_t due_ms;
-	uint64_t first_event_ms, last_event_ms; /* of the local events that no round has seen; 0: there are none */
+	uint64_t first_event_ms, last_event_ms;     /* of the local events that no round has seen; 0: there are none */
+	uint64_t first_removal_ms, last_removal_ms; /* in the cluster, of those that are awaited; 0: none are */
+	uint64_t unfinished_ms;                     /* since when; 0: the last round has finished */
 	bool cluster_has_changed;
 	uint32_t held;
 	uint32_t said_waits, said_trouble; /* hashes of the last reasons in the log */
@@ -47,6 +50,7 @@ struct serve {
 	struct watches watches;
 	bool has_new_watch; /* during the present round */
 	struct client watch;
+	struct arena watch_arena;
 	enum { WATCH_CLOSED, WATCH_ASKED, WATCH_BEGUN } watch_state;
 	uint64_t watch_due_ms;
 	struct problem watch_problem; /* why it has not begun */
@@ -103,13 +107,28 @@ static bool serve_is_calm(void *argument)
 
 /* ---- the cluster's events ---- */
 
+static bool serve_awaits_removals(void *argument, bool has_new_ones)
+{
+	struct serve *serve = argument;
+	struct serve_path *path = &serve->paths[serve->current];
+	uint64_t now_ms = clock_steady_ms();
+	if (has_new_ones) {
+		path->first_removal_ms = path->first_removal_ms != 0 ? path->first_removal_ms : now_ms;
+		path->last_removal_ms = now_ms;
+	}
+	if (now_ms >= path->last_removal_ms + SERVE_REMOVALS_MS || now_ms >= path->first_removal_ms + SERVE_ALL_MS)
+		path->first_removal_ms = path->last_removal_ms = 0;
+	return path->last_removal_ms != 0;
+}
+
 static void serve_note_key(struct serve *serve, const struct bytes *key)
 {
 	for (size_t at = 0; at < serve->count; at++) {
 		if (key != NULL && !scope_holds(bytes_of_string(serve->list.all[at].key), *key))
 			continue;
 		serve->paths[at].cluster_has_changed = true;
-		serve->paths[at].due_ms = 0;
+		if (serve->paths[at].due_ms > clock_steady_ms())
+			serve->paths[at].due_ms = clock_steady_ms();
 	}
 }
 
@@ -123,19 +142,20 @@ static void serve_end_watch(struct serve *serve)
 
 static void serve_begin_watch(struct serve *serve)
 {
-	AUTO_ARENA struct arena arena = {0};
+	struct arena *arena = &serve->watch_arena;
+	arena_reset(arena);
 	Etcfs__Control__WatchRequest request = ETCFS__CONTROL__WATCH_REQUEST__INIT;
 	request.path = proto_data(BYTES_LITERAL("/"));
-	request.within = arena_zero(&arena, serve->count, sizeof *request.within);
+	request.within = arena_zero(arena, serve->count, sizeof *request.within);
 	for (size_t at = 0; at < serve->count; at++)
 		if (serve->list.all[at].mistake == NULL)
 			request.within[request.n_within++] = proto_data(bytes_of_string(serve->list.all[at].key));
 	if (request.n_within == 0) /* it only tells when the node has restarted */
 		request.path = proto_data(BYTES_LITERAL("/.etcfs"));
 	command_divert_errors(&serve->watch_problem);
-	if (client_open_at_once(serve->invocation, &serve->arena, &serve->watch) == EXIT_OK)
+	if (client_open_at_once(serve->invocation, arena, &serve->watch) == EXIT_OK)
 		serve->watch_state = WATCH_ASKED;
-	serve->watch.arena = &arena;
+
 	if (serve->watch_state == WATCH_CLOSED || client_send(&serve->watch, "watch", false, &request.base) != EXIT_OK)
 		serve_end_watch(serve);
 	command_divert_errors(NULL);
@@ -205,7 +225,7 @@ static void serve_log(struct serve_path *path, const struct round *round)
 	if (round->has_reloaded)
 		log_info("sync_reloaded", "path=%s reload=\"%s\"", top, round->synced->reload);
 	uint32_t waits = round->waits != NULL ? crc32c(0, bytes_of_string(round->waits)) : 0;
-	if (waits != 0 && waits != path->said_waits && path->last_event_ms == 0)
+	if (waits != 0 && waits != path->said_waits && path->last_event_ms == 0 && path->last_removal_ms == 0)
 		log_info("sync_waits", "path=%s reason=\"%s\"", top, round->waits);
 	path->said_waits = waits;
 }
@@ -220,18 +240,25 @@ static void serve_round(struct serve *serve, struct cluster *cluster, const char
 	                      .waits = absence,
 	                      .enters = serve_enters,
 	                      .is_calm = serve_is_calm,
+	                      .awaits_removals = serve_awaits_removals,
 	                      .argument = serve};
-	if (clock_steady_ms() >= path->last_event_ms + SERVE_QUIET_MS)
-		path->first_event_ms = path->last_event_ms = 0;
+	uint64_t now_ms = clock_steady_ms();
+	if (now_ms >= path->last_event_ms + SERVE_QUIET_MS)
+		path->last_event_ms = 0;
+	round.has_waited_long = path->unfinished_ms != 0 && now_ms >= path->unfinished_ms + SERVE_ALL_MS;
 	serve->has_new_watch = watches_add_above(&serve->watches, serve->current);
-	uint64_t first_ms = path->first_event_ms;
 	round_run(&round);
-	if (first_ms != 0)
-		path->first_event_ms = clock_steady_ms();
+	now_ms = clock_steady_ms();
+	/* Events that disturb each round, as those of its own check, must become overdue. */
+	if (path->last_event_ms == 0 || !round.is_disturbed || now_ms >= path->first_event_ms + 2 * SERVE_QUIET_MAX_MS)
+		path->first_event_ms = path->last_event_ms != 0 ? now_ms : 0;
 	serve_log(path, &round);
 	path->cluster_has_changed &= !round.has_cluster || round.waits != NULL;
-	path->due_ms =
-	    clock_steady_ms() + (round_is_unfinished(&round) && !round.lacks_node ? SERVE_AGAIN_MS : SERVE_ALL_MS);
+	bool is_unfinished = round_is_unfinished(&round) && !round.lacks_node;
+	path->unfinished_ms = !is_unfinished ? 0 : path->unfinished_ms != 0 ? path->unfinished_ms : now_ms;
+	path->due_ms = now_ms + (!is_unfinished               ? SERVE_ALL_MS
+	                         : path->last_removal_ms != 0 ? SERVE_REMOVALS_MS
+	                                                      : SERVE_AGAIN_MS);
 	uint32_t held = state_count_holds(&round.state);
 	serve->report_is_due |= held != path->held;
 	path->held = held;
@@ -330,6 +357,7 @@ enum cli_exit command_sync_serve(const struct invocation *invocation, struct are
 			serve_list(&serve);
 		watches_close(&serve.watches);
 		arena_fini(&serve.arena);
+		arena_fini(&serve.watch_arena);
 		if (err != ERR_OK)
 			return command_fail(EXIT_FAILED, "%s", problem.text);
 		poll(NULL, 0, SERVE_QUIET_MS); /* an editor may be saving a file of the list */

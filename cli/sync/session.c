@@ -105,14 +105,6 @@ enum cli_exit session_select(struct session *session, struct selection **ret_all
 
 /* ---- rounds ---- */
 
-static bool session_has_done(const struct round *round)
-{
-	for (size_t at = 0; at < round->state.names.count; at++)
-		if (round->state.names.all[at]->is_done)
-			return true;
-	return false;
-}
-
 /* The status may be old after a question. */
 void session_run(struct session *session, const struct synced *synced, enum round_kind kind,
                  const struct round_choice *choice, struct round *ret_round)
@@ -126,7 +118,8 @@ void session_run(struct session *session, const struct synced *synced, enum roun
 		                            .cluster = session->has_cluster ? &session->cluster : NULL,
 		                            .waits = session->absence.text};
 		round_run(ret_round);
-		if (!ret_round->is_disturbed || session_has_done(ret_round) || tries == SESSION_TRIES)
+		if (!ret_round->is_disturbed || names_have(&ret_round->state.names, name_is_done) ||
+		    tries == SESSION_TRIES)
 			return;
 		round_fini(ret_round);
 		poll(NULL, 0, SESSION_AGAIN_MS);

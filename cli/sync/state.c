@@ -113,8 +113,8 @@ enum err state_load(const struct synced *synced, struct arena *arena, struct sta
 		err = state_decode(content, &scratch, ret_state);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		return ERR_OK;
-	return problem_of(err, ret_problem, "%s %s: remove this file; all differences are held then", path,
-	                  err == ERR_FORMAT_NEWER ? "is of a newer etcfs" : "is damaged, or cannot be read");
+	return problem_of(err, ret_problem, "%s %s: remove this file; the path then begins as if it was just added",
+	                  path, err == ERR_FORMAT_NEWER ? "is of a newer etcfs" : "is damaged, or cannot be read");
 }
 
 /* ---- saving ---- */

@@ -48,13 +48,12 @@ static void steps_hold_all(struct round *round, enum step step, const char *reas
 
 /* ---- checks ---- */
 
-static bool steps_touch(const struct round *round, enum step step, const char *pattern)
+static bool steps_have_path(const struct round *round, const char *pattern)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const struct names *names = &round->state.names;
 	for (size_t at = 0; at < names->count; at++)
-		if (names->all[at]->step == step &&
-		    fnmatch(pattern, name_path(names->all[at], round->synced->path, &arena), 0) == 0)
+		if (fnmatch(pattern, name_path(names->all[at], round->synced->path, &arena), 0) == 0)
 			return true;
 	return false;
 }
@@ -71,27 +70,27 @@ static const char *steps_run(struct round *round, const char *command, const str
 	return output != NULL ? arena_format(&round->arena, "%.*s", (int)(output - failure), failure) : failure;
 }
 
-static bool steps_pass(struct round *round, enum step step, const char *name, const char *command,
-                       const struct preview *preview)
+/* Without a preview, it checks the files as they are. Returns how a check has failed, or NULL. */
+static const char *steps_check(struct round *round, const struct preview *preview)
 {
-	const char *failure = steps_run(round, command, preview);
-	if (failure != NULL)
-		steps_hold_all(round, step,
-		               arena_format(&round->arena, "%s the check %s %s",
-		                            step == STEP_SEND ? "with the files here," : "with the cluster's files,",
-		                            name, failure));
-	return failure == NULL;
+	const char *own = round->synced->check, *failure;
+	for (size_t at = 0; at < sizeof steps_checks / sizeof *steps_checks; at++)
+		if (steps_have_path(round, steps_checks[at].pattern) &&
+		    (failure = steps_run(round, steps_checks[at].command, preview)) != NULL)
+			return arena_format(&round->arena, "the check %s %s", steps_checks[at].name, failure);
+	failure = own != NULL ? steps_run(round, own, preview) : NULL;
+	return failure != NULL ? arena_format(&round->arena, "the check '%s' %s", own, failure) : NULL;
 }
 
-/* Without a preview, it checks the files as they are. False: all names of the step are held. */
-static bool steps_check(struct round *round, enum step step, const struct preview *preview)
+/* False: all names of the step are held. */
+static bool steps_pass(struct round *round, enum step step, const struct preview *preview)
 {
-	const char *own = round->synced->check;
-	for (size_t at = 0; at < sizeof steps_checks / sizeof *steps_checks; at++)
-		if (steps_touch(round, step, steps_checks[at].pattern) &&
-		    !steps_pass(round, step, steps_checks[at].name, steps_checks[at].command, preview))
-			return false;
-	return own == NULL || steps_pass(round, step, arena_format(&round->arena, "'%s'", own), own, preview);
+	const char *failure = steps_check(round, preview),
+	           *files = step == STEP_SEND ? "the files here" : "the cluster's changes";
+	if (failure != NULL)
+		steps_hold_all(round, step, arena_format(&round->arena, "with %s, %s", files, failure));
+	round->is_checked |= failure == NULL;
+	return failure == NULL;
 }
 
 /* ---- sending ---- */
@@ -109,7 +108,8 @@ static void steps_hold_secrets(struct round *round)
 		                               .stat.st_mode = name->at[SIDE_LOCAL].version.mode};
 		const char *reason = secrets_find(&secrets, &file);
 		if (reason != NULL)
-			steps_hold(name, arena_format(&round->arena, "%s, which every member could read: give --except",
+			steps_hold(name, arena_format(&round->arena,
+			                              "%s, which every member could read: sync only other files",
 			                              reason[0] != '\0' ? reason : "its directory has secrets"));
 	}
 }
@@ -160,7 +160,7 @@ static enum err steps_send_part(struct round *round, struct problem *problem)
 	                                .contents = arena_zero(&arena, count, sizeof *change.contents),
 	                                .guards_all = round->accounts != NULL};
 	enum err err = steps_gather(round, &change, &arena, problem);
-	round->state.reload_is_due = round->synced->reload != NULL;
+	round->state.reload_is_due = true;
 	if (err == ERR_OK)
 		err = round_save(round, problem);
 	bool is_tried = err == ERR_OK;
@@ -184,9 +184,10 @@ enum err steps_send(struct round *round, struct problem *ret_problem)
 		names->all[at]->is_held_by_step = false;
 	if (steps_count(names, STEP_SEND) != 0 && round->accounts == NULL)
 		steps_hold_secrets(round);
-	if (steps_count(names, STEP_SEND) == 0 || !steps_check(round, STEP_SEND, NULL))
+	if (steps_count(names, STEP_SEND) == 0 || !steps_pass(round, STEP_SEND, NULL))
 		return ERR_OK;
-	if (round->is_calm != NULL && !round->is_calm(round->argument))
+	round->is_checked = round->is_calm == NULL || round->is_calm(round->argument);
+	if (!round->is_checked)
 		return problem_of(ERR_BUSY, ret_problem, "its files are changing");
 	while (steps_count(names, STEP_SEND) != 0)
 		TRY(steps_send_part(round, ret_problem));
@@ -264,9 +265,26 @@ enum err steps_install(struct round *round, struct problem *ret_problem)
 
 static enum err steps_take_accounts(struct round *round, struct problem *problem)
 {
-	round->state.reload_is_due = round->synced->reload != NULL;
+	round->state.reload_is_due = true;
 	TRY(round_save(round, problem));
-	return accounts_write(round->accounts, &round->state.names, problem);
+	return accounts_write(round->accounts, &round->state.names, round->choice != NULL ? &round->kept : NULL,
+	                      problem);
+}
+
+/* If only a part gets in place, that is a state which no check has seen. */
+static enum err steps_take_checked(struct round *round, size_t count, struct problem *problem)
+{
+	const struct names *names = &round->state.names;
+	bool was_due = round->state.reload_is_due;
+	size_t done = 0;
+	round->state.reload_is_due = true;
+	TRY(round_save(round, problem));
+	enum err err = steps_install(round, problem);
+	for (size_t at = 0; at < names->count; at++)
+		done += names->all[at]->is_done && names->all[at]->step != STEP_SEND;
+	round->is_checked = done == count;
+	round->state.reload_is_due = was_due || done != 0;
+	return err;
 }
 
 enum err steps_take(struct round *round, struct problem *ret_problem)
@@ -278,11 +296,8 @@ enum err steps_take(struct round *round, struct problem *ret_problem)
 	if (round->accounts != NULL)
 		return steps_take_accounts(round, ret_problem);
 	enum err err = steps_stage_all(round, &preview, ret_problem);
-	if (err == ERR_OK && steps_check(round, STEP_TAKE, &preview)) {
-		round->state.reload_is_due = round->synced->reload != NULL;
-		TRY(round_save(round, ret_problem));
-		return steps_install(round, ret_problem);
-	}
+	if (err == ERR_OK && steps_pass(round, STEP_TAKE, &preview))
+		return steps_take_checked(round, preview.count, ret_problem);
 	for (size_t at = 0; at < install.names->count; at++)
 		memset(&install.names->all[at]->taking, 0, sizeof install.names->all[at]->taking);
 	install_clear(&install);
@@ -291,30 +306,26 @@ enum err steps_take(struct round *round, struct problem *ret_problem)
 
 /* ---- reloading ---- */
 
-static bool steps_are_incomplete(const struct names *names)
-{
-	for (size_t at = 0; at < names->count; at++) {
-		const struct name *name = names->all[at];
-		if (name->taking.slot != 0 || name->is_overtaken)
-			return true;
-	}
-	return false;
-}
-
 /* As etcfs-reload@.service, it starts a unit again that has failed, and leaves one that was stopped. */
 void steps_reload(struct round *round)
 {
 	struct state *state = &round->state;
 	const char *reload = round->synced->reload, *command = reload;
 	state->reload_is_due &= reload != NULL;
-	if (!state->reload_is_due || steps_are_incomplete(&state->names))
+	if (!state->reload_is_due || names_have(&state->names, name_is_staged))
 		return;
+	const char *failure = round->is_checked ? NULL : steps_check(round, NULL);
+	if (failure != NULL) {
+		state->trouble =
+		    arena_format(&round->arena, "the reload '%s' waits: with the files here, %s", reload, failure);
+		return;
+	}
 	if (reload[strspn(reload, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@-")] == '\0')
 		command = arena_format(&round->arena,
 		                       "! systemctl is-failed --quiet -- %s || exec systemctl restart -- %s\n"
 		                       "exec systemctl try-reload-or-restart -- %s",
 		                       reload, reload, reload);
-	const char *failure = steps_run(round, command, NULL);
+	failure = steps_run(round, command, NULL);
 	round->has_reloaded = failure == NULL;
 	state->reload_is_due = failure != NULL;
 	if (failure != NULL)

@@ -12,5 +12,5 @@ enum err steps_send(struct round *round, struct problem *ret_problem) MUST_USE;
 enum err steps_take(struct round *round, struct problem *ret_problem) MUST_USE;
 /* The end of steps_take(): puts the staged files in place. */
 enum err steps_install(struct round *round, struct problem *ret_problem) MUST_USE;
-/* If one is due, and no file of the change is missing. A failure is the state's trouble. */
+/* If one is due, and the files pass their checks. A failure is the state's trouble. */
 void steps_reload(struct round *round);

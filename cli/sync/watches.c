@@ -21,6 +21,7 @@ enum {
 struct watched {
 	uint64_t inside, above; /* sets of paths */
 	bool is_list, is_dpkg;
+	char path[];
 };
 
 /* NULL: the directory is not watched. */
@@ -36,9 +37,13 @@ static struct watched *watches_add(struct watches *watches, const char *director
 	}
 	if (descriptor < 0)
 		return NULL;
-	struct watched *watched = map_find(&watches->directories, (uint64_t)descriptor);
-	if (watched == NULL)
-		map_set(&watches->directories, (uint64_t)descriptor, watched = memory_new(sizeof *watched));
+	struct watched *old = map_find(&watches->directories, (uint64_t)descriptor);
+	if (old != NULL && strcmp(old->path, directory) == 0)
+		return old;
+	free(old); /* it was moved */
+	struct watched *watched = memory_new(sizeof *watched + strlen(directory) + 1);
+	memcpy(watched->path, directory, strlen(directory));
+	map_set(&watches->directories, (uint64_t)descriptor, watched);
 	return watched;
 }
 
@@ -102,17 +107,21 @@ static bool watches_leads_to(const struct synced *synced, const char *name)
 
 static uint64_t watches_take(struct watches *watches, const struct inotify_event *event)
 {
+	AUTO_ARENA struct arena arena = {0};
 	struct watched *watched = event->wd > 0 ? map_find(&watches->directories, (uint64_t)event->wd) : NULL;
 	const char *name = event->len != 0 ? event->name : "";
 	watches->has_new_list |=
 	    (event->mask & IN_Q_OVERFLOW) != 0 || (watched != NULL && watched->is_list && name[0] != '.');
 	if (watched == NULL)
 		return 0;
-	uint64_t paths = watched->is_dpkg && strcmp(name, "status") == 0 ? UINT64_MAX : watched->inside;
-	for (size_t at = 0; at < watches->list->count && at < SYNCED_MAX; at++)
-		if ((watched->above >> at & 1) != 0 &&
-		    (name[0] == '\0' || watches_leads_to(&watches->list->all[at], name)))
+	uint64_t paths = watched->is_dpkg && strcmp(name, "status") == 0 ? UINT64_MAX : 0;
+	for (size_t at = 0; at < watches->list->count && at < SYNCED_MAX; at++) {
+		const struct synced *synced = &watches->list->all[at];
+		if (((watched->above >> at & 1) != 0 && (name[0] == '\0' || watches_leads_to(synced, name))) ||
+		    ((watched->inside >> at & 1) != 0 &&
+		     !synced_skips(synced, arena_format(&arena, "%s/%s", watched->path, name))))
 			paths |= UINT64_C(1) << at;
+	}
 	if (event->mask & IN_IGNORED)
 		free(map_remove(&watches->directories, (uint64_t)event->wd));
 	return paths;

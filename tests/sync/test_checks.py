@@ -40,7 +40,7 @@ def a_receiver_keeps_its_files_and_nobody_sees_the_bad_ones(site):
     with site.syncing(1, APP, f"{CHECK} {RELOAD}") as (a,):
         before = os.stat(a / "app/main")
         sh(f"{a.root}/bin/etcfs together . sh -c 'echo bad >main; echo new >other'", cwd=site[1] / "app")
-        a.wait_held("/etc/app/other", "with the cluster's files")
+        a.wait_held("/etc/app/other", "with the cluster's changes")
         expect(os.stat(a / "app/main").st_ctime_ns == before.st_ctime_ns, "the file was never moved")
         expect(a.text("app/other") == "good\n", "no file of the revision is taken")
         save(site[1] / "app/main", "mended\n")
@@ -102,6 +102,42 @@ def a_failed_reload_is_held_and_repeated(site):
         a.sh("touch $ROOT/works app")
         a.wait_same()
         expect(_reloads(a)[-1] == "try-reload-or-restart -- app", "a word is a unit")
+
+
+def the_same_change_on_both_sides_is_reloaded_too(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync(f"add /etc/app {RELOAD}")
+        save(site[1] / "app/main", "both\n")
+        a.sh("echo both >app/main")
+        a.sync(f"add /etc/app {RELOAD}")
+        expect(_reloads(a) == ["good good", "both good"], f"the reloads are {_reloads(a)}")
+
+
+def a_late_reload_brings_no_bad_file_into_force(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync(f"add /etc/app {CHECK} --reload 'exit 1'", status=1)
+        a.sh("echo bad >app/main")
+        expect("the reload 'cat" in a.sync(f"add /etc/app {CHECK} {RELOAD}", status=1) and not _reloads(a), "it waits")
+        a.sh("echo good >app/main")
+        a.sync(f"add /etc/app {CHECK} {RELOAD}")
+        expect(_reloads(a) == ["good good"], "and is not lost")
+
+
+def a_file_that_cannot_be_replaced_causes_no_reload(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync(f"add /etc/app {RELOAD}")
+        save(site[1] / "app/main", "new\n")
+        said = a.sh(f"mount --bind app/main app/main; etcfs sync add /etc/app {RELOAD}", status=1)
+        expect("is a mount point" in said and _reloads(a) == ["good good"], f"{_reloads(a)}:\n{said}")
+
+
+def a_check_may_write_beside_the_files(site):
+    with site.syncing(1, APP, "--check 'touch /etc/app; date >/etc/app/log' --except log") as (a,):
+        a.sh("echo new >app/main")
+        until(lambda: site[1].etcfs("get", "/app/main") == "new\n", ARRIVAL_SECONDS, "it is sent")
 
 
 def edit_apply_and_together_check_on_the_mount_and_in_etc(site):

@@ -162,6 +162,7 @@ def what_dpkg_changes_is_held(site):
 
     with site.syncing(2, APP) as (a, b):
         dpkg(a, "echo upgraded >app/main; echo old >app/main.dpkg-old; rm app/conf.d/site")
+        until(lambda: "while dpkg ran" in a.log.read_text(), ARRIVAL_SECONDS, "the service has seen it")
         _passes(a, b, "1")
         expect(set(a.holds()) == {"/etc/app/main", "/etc/app/conf.d/site"}, f"{a.holds()} are held")
         expect((b.text("app/main"), b.text("app/conf.d/site")) == ("one\n", "site\n"), "the other keeps its files")
@@ -171,6 +172,34 @@ def what_dpkg_changes_is_held(site):
         a.sync("push /etc/app")
         b.wait_same()
         expect(b.text("app/main.dpkg-old") is None, "its litter stays")
+
+
+def a_package_that_fills_a_removed_path_is_held_too(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync("add /etc/app")
+        a.sh("rm -r app")
+        a.sync("add /etc/app", status=1)
+        a.sh("mkdir app; echo default >app/main; touch /var/lib/dpkg/status; chmod 644 app/main")
+        expect("main: it changed here while dpkg ran" in a.sync("add /etc/app", status=1), "the default stays here")
+
+
+def a_removal_on_a_mount_is_held_as_a_whole(site):
+    with site.syncing(1, "mkdir app; for n in $(seq 20); do echo $n >app/$n; done") as (a,):
+        a.wait_same()
+        before = tree(a / "app")
+        sh("for file in *; do rm $file; sleep 0.01; done", cwd=site[1] / "app")
+        until(lambda: "removed in the cluster" in a.log.read_text(), ARRIVAL_SECONDS, "it is held")
+        expect(tree(a / "app") == before, "no file was removed")
+
+
+def nothing_passes_below_a_directory_that_is_held(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync("add /etc/app")
+        os.chmod(site[1] / "app", 0o775)
+        a.sh("chmod 700 app; echo secret >app/conf.d/new")
+        expect("new: its directory is held" in a.sync("add --yes /etc/app", status=1), "others could have read it")
 
 
 def owners_travel_by_name(site):

@@ -65,6 +65,7 @@ def add_joins_the_accounts_and_replaces_none(site):
         expect("+alice:other:" in b.sync("diff --users alice", status=1), "diff shows the line")
         b.sync("pull --users alice")
         expect("alice:secret:" in b.text("shadow"), "pull ends it")
+        b.sh("grep -q alice:other etcfs-sync/.kept/*/etc/shadow")
 
 
 def one_id_for_two_people_is_held(site):
@@ -123,9 +124,9 @@ def a_line_of_a_group_brings_no_members(site):
 
 def the_last_administrator_stays(site):
     for script in ("userdel alice", "gpasswd -d alice sudo", "usermod -L alice", "usermod -u 1500 alice",
-                   "usermod -s /usr/sbin/nologin alice", "usermod -l alicia alice"):
+                   "usermod -s /usr/sbin/nologin alice", "usermod -l alicia alice", "chage -E 2020-01-01 alice"):
         with site.machines(2) as (a, b):
-            a.sh(f"{ALICE}; useradd -u 1001 bob")
+            a.sh(f"{ALICE}; useradd -u 1001 -p secret bob; useradd -u 1002 -G sudo locked")
             for machine in (a, b):
                 _round(machine)
             before = _id(b, "alice"), b.sh("grep ^alice: passwd shadow")
@@ -149,6 +150,8 @@ def the_removal_of_everybody_is_held(site):
         b.wait_same()
         a.sh("echo damaged >>passwd")
         a.wait_held("--users", "pwck")
+        b.sh(": >shadow")
+        b.wait_held("--users", "no line for root")
 
 
 def an_excepted_account_stays_local(site):
