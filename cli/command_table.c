@@ -190,7 +190,7 @@ const struct command commands[] = {
      "  etcfs sync push /etc/nginx/nginx.conf\n"
      "  etcfs sync push --users alice\n",
      command_sync_push},
-    {"Your /etc", "sync pull", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "ut", "end holds: the cluster is right",
+    {"Your /etc", "sync pull", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uty", "end holds: the cluster is right",
      "Makes the files at and below FILE the same as in the cluster, also by removing them. The\n"
      "checks still run. The old files are kept in /etc/etcfs-sync/.kept. With --users, for all\n"
      "accounts, or for those that are named; that can remove the last administrator.\n"

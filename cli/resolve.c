@@ -11,6 +11,7 @@
 #include "base/filename.h"
 #include "base/limits.h"
 #include "cli/command_table.h"
+#include "cli/local/synced.h"
 
 #define RESOLVE_ATTRIBUTE "user.etcfs.key"
 
@@ -81,14 +82,29 @@ static const char *resolve_slash(const char *word, const char *key, struct arena
 	return wants_slash ? arena_format(arena, "%s/", key) : key;
 }
 
+/* A path that this machine syncs stands for its key. */
+static const char *resolve_synced(const char *word, struct arena *arena)
+{
+	struct synced_list list = {0};
+	struct problem problem;
+	if (synced_rest("/etc", word) == NULL || synced_read(arena, &list, &problem) != ERR_OK)
+		return word;
+	for (const struct synced *synced = list.all; synced < list.all + list.count; synced++)
+		if (synced->mistake == NULL && synced_rest(synced->path, word) != NULL)
+			return arena_format(arena, "%s%s", synced->key, synced_rest(synced->path, word));
+	return word;
+}
+
 static enum cli_exit resolve_word(struct arena *arena, const char **word)
 {
 	if (*word == NULL)
 		return EXIT_OK;
 	if (**word == '\0') /* an unset variable of a script must not mean everything */
 		return command_fail(EXIT_USAGE, "a key or path is empty; to name everything, use /");
-	if (!command_is_path(*word))
+	if (!command_is_path(*word)) {
+		*word = resolve_synced(*word, arena);
 		return EXIT_OK;
+	}
 	if (resolve_is_folder(*word, arena))
 		return command_fail(EXIT_USAGE, "%s is only a part of longer names, and has no key: name a file in it",
 		                    *word);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "api/control/scope.h"
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/visible.h"
@@ -141,8 +142,15 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 	const char *const values[] = {synced->path, synced->key, synced->check, synced->reload, synced->groups};
 	for (size_t at = 0; at < sizeof values / sizeof *values; at++)
 		TRY(synced_check_value(values[at], ret_problem));
-	for (size_t at = 0; at < synced->except_count; at++)
-		TRY(synced_check_value(synced->except[at], ret_problem));
+	const char **except = arena_zero(arena, synced->except_count + 1, sizeof *except);
+	for (size_t at = 0; at < synced->except_count; at++) { /* "./name" and "name/" as in a shell */
+		struct bytes pattern = scope_trim(bytes_of_string(synced->except[at]));
+		bool is_at_top = bytes_have_prefix(pattern, BYTES_LITERAL("./"));
+		except[at] = arena_format(arena, "%s%s", is_at_top ? synced->path : "",
+		                          arena_dup_string(arena, bytes_from(pattern, is_at_top)));
+		TRY(synced_check_value(except[at], ret_problem));
+	}
+	synced->except = except;
 	char *file = arena_format(arena, "%s", is_users ? "users" : synced->path + 1);
 	for (char *slash = file; (slash = strchr(slash, '/')) != NULL;)
 		*slash = ':';

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs sync add, remove, push and pull. */
 #include <errno.h>
+#include <grp.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/files/trees.h"
 #include "cli/local/shell.h"
 #include "cli/sync/serve.h"
 #include "cli/sync/show.h"
@@ -17,7 +19,7 @@ static enum cli_exit change_run(struct session *session, const struct synced *sy
 	struct round round;
 	session_run(session, synced, ROUND_WHOLE, choice, &round);
 	show_steps(&round);
-	enum cli_exit status = session_check(&round);
+	enum cli_exit status = session_check(&round, "");
 	if (status == EXIT_OK)
 		show_add(summary, &round, session->arena);
 	if (status == EXIT_OK && round.waits != NULL)
@@ -27,6 +29,36 @@ static enum cli_exit change_run(struct session *session, const struct synced *sy
 }
 
 /* ---- add ---- */
+
+/* A forgotten --except would send files that were to stay. */
+static enum cli_exit add_confirm_options(const struct session *session, const struct synced *old,
+                                         const struct synced *new)
+{
+	for (size_t at = 0; at < old->except_count; at++) {
+		bool stays = false;
+		for (size_t other = 0; other < new->except_count; other++)
+			stays |= strcmp(old->except[at], new->except[other]) == 0;
+		if (!stays &&
+		    !session_confirms(session, arena_format(session->arena, "Sync '%s' from now on?", old->except[at])))
+			return command_fail(EXIT_FAILED, "nothing was changed: repeat --except '%s', or give --yes",
+			                    old->except[at]);
+	}
+	return EXIT_OK;
+}
+
+/* A typo would otherwise show only at the next change. */
+static void add_warn(const struct synced *synced, struct arena *arena)
+{
+	const struct setting_list groups = setting_list(synced->groups != NULL ? synced->groups : "", arena);
+	const char *failure =
+	    synced->check != NULL ? shell_run(&(struct shell_job){.command = synced->check}, arena) : NULL;
+	if (failure != NULL)
+		command_fail(EXIT_OK, "warning: the check '%s' %.*s now; no change passes while it fails",
+		             synced->check, (int)strcspn(failure, "\n"), failure);
+	for (size_t at = 0; at < groups.count; at++)
+		if (getgrnam(groups.words[at]) == NULL)
+			command_fail(EXIT_OK, "warning: this machine has no group %s", groups.words[at]);
+}
 
 /* After the recipes with a link into the mount, the files are the cluster's already. */
 static enum cli_exit add_check_place(const struct session *session, const struct synced *synced)
@@ -46,7 +78,7 @@ static enum cli_exit add_check_place(const struct session *session, const struct
 			return command_fail(EXIT_FAILED, "%s is synced, so %s cannot be: etcfs sync remove %s",
 			                    other->path, synced->path, other->path);
 		if (strcmp(other->file, synced->file) == 0)
-			return EXIT_OK;
+			return add_confirm_options(session, other, synced);
 	}
 	if (session->list.count >= SYNCED_MAX)
 		return command_fail(EXIT_FAILED, "a machine syncs at most %d paths: sync their directories",
@@ -84,12 +116,17 @@ static bool add_differs(const struct name *name)
 	       (name->mark == MARK_ADDED || (name_exists(name, SIDE_LOCAL) && name_exists(name, SIDE_CLUSTER)));
 }
 
+static bool add_has_differed(const struct name *name)
+{
+	return name->mark == MARK_ADDED && add_differs(name);
+}
+
 /* Accounts are joined, and none is replaced. *ret_pulls: the cluster's files are to replace those here. */
 static enum cli_exit add_ask(struct session *session, struct round *look, bool *ret_pulls)
 {
 	const char *path = look->synced->path;
 	bool differs = false;
-	enum cli_exit status = session_check(look);
+	enum cli_exit status = session_check(look, "");
 	if (status == EXIT_OK && !names_have(&look->state.names, add_exists))
 		return command_fail(EXIT_NOT_FOUND, "there is no %s here, and no %s in the cluster", path,
 		                    look->synced->key);
@@ -97,8 +134,8 @@ static enum cli_exit add_ask(struct session *session, struct round *look, bool *
 		show_steps(look);
 	if (status == EXIT_OK)
 		status = session_confirm_private(session, look);
-	if (status != EXIT_OK || !look->is_first || look->accounts != NULL ||
-	    !names_have(&look->state.names, add_differs))
+	if (status != EXIT_OK || look->accounts != NULL ||
+	    !names_have(&look->state.names, look->is_first ? add_differs : add_has_differed))
 		return status;
 	status = session->invocation->json ? EXIT_OK : show_differences(look, "", &differs);
 	*ret_pulls =
@@ -131,14 +168,14 @@ static enum cli_exit add_one(struct session *session, const struct synced *synce
 		status = change_run(session, synced, pulls ? &pull : NULL, summary);
 	if (status == EXIT_OK && synced_write(synced, &problem) != ERR_OK)
 		status = command_fail(EXIT_FAILED, "%s", problem.text);
-	return status == EXIT_OK && !is_first ? change_run(session, synced, NULL, summary) : status;
+	return status == EXIT_OK && !is_first ? change_run(session, synced, pulls ? &pull : NULL, summary) : status;
 }
 
 static enum cli_exit add_start_unit(struct arena *arena)
 {
 	const struct shell_job job = {.command = "exec systemctl --quiet enable --now etcfs-sync.service",
 	                              .is_attended = true};
-	if (access("/run/systemd/system", F_OK) != 0) /* sd_booted(3) */
+	if (!serve_has_systemd())
 		return serve_is_running()
 		           ? EXIT_OK
 		           : command_fail(EXIT_OK, "without systemd, let your init system run: etcfs sync serve");
@@ -170,8 +207,11 @@ enum cli_exit command_sync_add(const struct invocation *invocation, struct arena
 		status = session_open(invocation, arena, &session);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++)
 		status = add_describe(&session, invocation->arguments[at], &all[at]);
-	for (size_t at = 0; at < count && status == EXIT_OK; at++)
+	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = add_one(&session, &all[at], &summary);
+		if (status == EXIT_OK && summary.paths[summary.n_paths - 1]->n_files == 0)
+			add_warn(&all[at], arena);
+	}
 	enum cli_exit started = summary.n_paths != 0 ? add_start_unit(arena) : EXIT_OK;
 	enum cli_exit shown = summary.n_paths != 0 ? show_summary(invocation, &summary) : EXIT_OK;
 	session_close(&session);
@@ -218,9 +258,10 @@ enum cli_exit command_sync_remove(const struct invocation *invocation, struct ar
 	return status;
 }
 
-static bool choose_is_chosen(const struct name *name)
+static bool choose_removes(const struct name *name)
 {
-	return name->is_chosen;
+	return name->is_chosen && name_is_copied(name) &&
+	       !name_exists(name, name->step == STEP_SEND ? SIDE_LOCAL : SIDE_CLUSTER);
 }
 
 /* A look comes first, so that a typo or a no changes nothing. */
@@ -230,11 +271,12 @@ static enum cli_exit choose_one(struct session *session, const struct selection 
 	const struct round_choice choice = {.winner = winner, .below = selection->below};
 	struct round look;
 	session_run(session, selection->synced, ROUND_LOOK, &choice, &look);
-	enum cli_exit status = session_check(&look);
-	if (status == EXIT_OK && !names_have(&look.state.names, choose_is_chosen))
-		status =
-		    command_fail(EXIT_NOT_FOUND, "%s has no %s that is synced, here or in the cluster",
-		                 selection->synced->path, selection->below[0] != '\0' ? selection->below + 1 : "file");
+	enum cli_exit status = session_check(&look, selection->below);
+	if (status == EXIT_OK && trees_asks_first(session->invocation) &&
+	    names_have(&look.state.names, choose_removes)) {
+		show_steps(&look);
+		status = session_confirms(session, "This removes files. Go on?") ? EXIT_OK : trees_declined();
+	}
 	if (status == EXIT_OK && winner == SIDE_LOCAL)
 		status = session_confirm_private(session, &look);
 	round_fini(&look);

@@ -43,6 +43,8 @@ static enum err cluster_ask(struct cluster *cluster, const struct cluster_call *
 	command_divert_errors(NULL);
 	if (status == EXIT_OK)
 		return ERR_OK;
+	if (client->error == ERR_UNSUPPORTED && strstr(problem->text, call->method) != NULL)
+		return problem_of(ERR_UNREACHABLE, problem, "etcfsd is older than etcfs: systemctl reload etcfsd");
 	if (client->error == ERR_TIMEOUT || client->error == ERR_NO_LEADER)
 		return problem_of(client->error, problem, "no quorum was reached; see etcfs status");
 	return client->error != ERR_OK ? client->error : ERR_UNREACHABLE;
@@ -107,8 +109,8 @@ static const char *cluster_xattr(const Etcfs__Control__SyncEntry *entry, const c
 static const char *cluster_distrust(const Etcfs__Control__SyncEntry *entry, struct arena *arena)
 {
 	if (entry->uid != 0 || entry->gid != 0)
-		return "its key belongs to another user or group than root: remove the key, or chown it to root:root "
-		       "on a mount";
+		return "its key belongs to another user or group than root: push this machine's file, or remove the "
+		       "key";
 	if (entry->shared)
 		return "etcd's clients may change its key: remove the key, and make it again on a mount";
 	if (cluster_xattr(entry, METADATA_ACL_ACCESS, arena) != NULL)
@@ -135,16 +137,6 @@ static enum err cluster_check_way(struct cluster *cluster, const Etcfs__Control_
 	                        : ERR_OK;
 }
 
-/* A save by rename on a mount drops the attribute. That is no change of the owner. */
-static const char *cluster_usual_owner(const struct name *name)
-{
-	if (name->base.mode != 0 && name->base.owner[0] != '\0')
-		return name->base.owner;
-	return name_exists(name, SIDE_LOCAL) && name->at[SIDE_LOCAL].refusal == NULL
-	           ? name->at[SIDE_LOCAL].version.owner
-	           : CLUSTER_ROOT;
-}
-
 static enum err cluster_add(struct cluster *cluster, const struct cluster_listing *listing, struct name *name,
                             const Etcfs__Control__SyncEntry *entry, struct problem *problem)
 {
@@ -153,7 +145,8 @@ static enum err cluster_add(struct cluster *cluster, const struct cluster_listin
 	struct version version = copy->version;
 	struct bytes content = BYTES_NONE;
 	const char *stated = cluster_xattr(entry, CLUSTER_OWNER, &arena),
-	           *text = stated != NULL ? stated : cluster_usual_owner(name);
+	           *text = stated != NULL ? stated : CLUSTER_ROOT;
+	copy->lacks_owner = stated == NULL;
 	const struct owner *owner = owners_find(listing->owners, text);
 	version.mode = S_ISLNK(entry->mode) ? S_IFLNK | ACCESSPERMS : entry->mode;
 	version.owner = owner != NULL ? owner->text : arena_format(listing->names->arena, "%s", text);

@@ -32,6 +32,7 @@ struct copy {
 	const char *refusal; /* why it must not get to the other side; NULL: it may */
 	bool is_listed;      /* by the present round */
 	bool has_changed;    /* since the round before */
+	bool lacks_owner;    /* its key names none, so it counts as root's */
 	bool has_skipped;    /* a directory with files in it that are not synced */
 };
 

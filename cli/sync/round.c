@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "cli/sync/accounts.h"
 #include "cli/sync/hosts.h"
 #include "cli/sync/install.h"
@@ -170,7 +171,7 @@ static const char *round_refuse(struct round *round, const struct name *name, en
 		           ? "a directory above its key is closed to other users, but none above its path is: close one"
 		           : NULL;
 	if (cluster->status->reads_only)
-		return "it has changed here, but this member only reads";
+		return "it has changed here, but this member only reads: make the change on another one, or pull";
 	if (name_exists(name, side) && !is_reachable_here && cluster->is_reachable)
 		return "a directory above its path is closed to other users, but none above its key is: make that "
 		       "directory on a mount with mode 700, or sync the closed one";
@@ -272,6 +273,7 @@ static void round_hold_open_files(struct round *round)
 static void round_fail(struct round *round, enum err err, const struct problem *problem)
 {
 	const char *text = arena_format(&round->arena, "%s", problem->text);
+	round->has_failed = !cluster_error_passes(err);
 	round->is_disturbed = err == ERR_BUSY || err == ERR_CONFLICT;
 	round->waits = cluster_error_passes(err) ? text : NULL;
 	round->state.trouble = round->waits != NULL ? round->trouble_before : text;
@@ -294,8 +296,9 @@ static void round_work(struct round *round)
 	if (err != ERR_OK)
 		round_fail(round, err, &problem);
 	round_hold_open_files(round);
-	if (!changes && state->reload_is_due && state->trouble == NULL)
-		state->trouble = round->trouble_before;
+	if (!changes && err == ERR_OK && (state->reload_is_due || names_have(&state->names, name_is_copied)))
+		state->trouble = file_room(STATE_DIRECTORY) == 0 ? "the disk of " STATE_DIRECTORY " is full: free space"
+		                                                 : round->trouble_before;
 	if (changes && is_listed)
 		steps_reload(round);
 	err = !changes    ? ERR_OK
@@ -374,17 +377,4 @@ enum err round_forget(const struct synced *synced, struct problem *ret_problem)
 		close(lock);
 	round_fini(&round);
 	return err;
-}
-
-enum err round_report(const struct synced_list *list, struct cluster *cluster, struct problem *ret_problem)
-{
-	uint32_t held = 0;
-	for (size_t at = 0; at < list->count; at++) {
-		AUTO_ARENA struct arena arena = {0};
-		struct state state;
-		bool is_loaded = state_load(&list->all[at], &arena, &state, ret_problem) == ERR_OK;
-		held += is_loaded && list->all[at].mistake == NULL ? state_count_holds(&state) : 1;
-		names_fini(&state.names);
-	}
-	return cluster_report(cluster, held, ret_problem);
 }

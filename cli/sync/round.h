@@ -46,6 +46,7 @@ struct round {
 	bool is_first;     /* and for the first time */
 	bool is_checked;   /* the local files have passed the checks as they are now */
 	bool has_reloaded;
+	bool has_failed;   /* the state has the trouble */
 	bool is_disturbed; /* it waits because somebody else was changing the files */
 	bool lacks_node;   /* it waits only for that */
 	const char *trouble_before;
@@ -69,8 +70,6 @@ bool round_is_below(const struct round *round, const struct name *name, const ch
 const char *round_show(const struct round *round, const struct name *name, struct arena *arena);
 /* Completes a crashed round, and forgets the path. */
 enum err round_forget(const struct synced *synced, struct problem *ret_problem) MUST_USE;
-/* Tells the node how many files of all paths are held. */
-enum err round_report(const struct synced_list *list, struct cluster *cluster, struct problem *ret_problem) MUST_USE;
 
 /* ---- for cli/sync/steps.c ---- */
 

@@ -27,6 +27,7 @@ enum {
 	SERVE_QUIET_MAX_MS = 5000, /* for files that do not stop changing */
 	SERVE_REMOVALS_MS = 500,   /* without a further removal in the cluster */
 	SERVE_AGAIN_MS = 1000,
+	SERVE_TROUBLE_MS = 10 * 1000,
 	SERVE_ALL_MS = 60 * 1000,
 	SERVE_LOGGED_MAX = 20, /* lines about the files of one round */
 };
@@ -66,6 +67,12 @@ bool serve_is_running(void)
 	bool runs = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 	close(fd);
 	return runs;
+}
+
+/* As sd_booted(3). */
+bool serve_has_systemd(void)
+{
+	return access("/run/systemd/system", F_OK) == 0;
 }
 
 /* ---- local events ---- */
@@ -256,7 +263,8 @@ static void serve_round(struct serve *serve, struct cluster *cluster, const char
 	path->cluster_has_changed &= !round.has_cluster || round.waits != NULL;
 	bool is_unfinished = round_is_unfinished(&round) && !round.lacks_node;
 	path->unfinished_ms = !is_unfinished ? 0 : path->unfinished_ms != 0 ? path->unfinished_ms : now_ms;
-	path->due_ms = now_ms + (!is_unfinished               ? SERVE_ALL_MS
+	path->due_ms = now_ms + (round.has_failed             ? SERVE_TROUBLE_MS
+	                         : !is_unfinished             ? SERVE_ALL_MS
 	                         : path->last_removal_ms != 0 ? SERVE_REMOVALS_MS
 	                                                      : SERVE_AGAIN_MS);
 	uint32_t held = state_count_holds(&round.state);
@@ -270,7 +278,8 @@ static void serve_work(struct serve *serve)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct cluster cluster;
-	struct problem problem, ignored;
+	struct problem problem;
+	uint32_t held = 0;
 	bool is_open = cluster_open(serve->invocation, &arena, &cluster, &problem) == ERR_OK;
 	bool serves = is_open && serve->watch_state == WATCH_BEGUN;
 	if (serve->current < serve->count)
@@ -278,8 +287,10 @@ static void serve_work(struct serve *serve)
 		            serves    ? NULL
 		            : is_open ? "the node has no quorum yet"
 		                      : problem.text);
+	for (size_t at = 0; at < serve->count; at++)
+		held += serve->paths[at].held;
 	if (is_open && serve->report_is_due)
-		serve->report_is_due = round_report(&serve->list, &cluster, &ignored) != ERR_OK;
+		serve->report_is_due = cluster_report(&cluster, held, &problem) != ERR_OK;
 	if (is_open)
 		cluster_close(&cluster);
 	malloc_trim(0);

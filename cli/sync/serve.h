@@ -6,3 +6,4 @@
 
 /* Whether it runs on this machine. */
 bool serve_is_running(void);
+bool serve_has_systemd(void);

@@ -13,8 +13,7 @@ enum { SESSION_TRIES = 10, SESSION_AGAIN_MS = 100 };
 
 static void session_connect(struct session *session)
 {
-	if (session->has_cluster)
-		cluster_close(&session->cluster);
+	session_close(session);
 	session->has_cluster =
 	    cluster_open(session->invocation, session->arena, &session->cluster, &session->absence) == ERR_OK;
 }
@@ -43,14 +42,8 @@ enum cli_exit session_open(const struct invocation *invocation, struct arena *ar
 
 void session_close(struct session *session)
 {
-	struct problem problem;
-	if (!session->has_cluster)
-		return;
-	enum err err = synced_read(session->arena, &session->list, &problem);
-	if (err == ERR_OK)
-		err = round_report(&session->list, &session->cluster, &problem);
-	(void)err; /* etcfs sync serve reports it, too */
-	cluster_close(&session->cluster);
+	if (session->has_cluster)
+		cluster_close(&session->cluster);
 }
 
 /* ---- arguments ---- */
@@ -126,8 +119,15 @@ void session_run(struct session *session, const struct synced *synced, enum roun
 	}
 }
 
-enum cli_exit session_check(const struct round *round)
+enum cli_exit session_check(const struct round *round, const char *below)
 {
+	bool exists = below[0] == '\0';
+	for (size_t at = 0; at < round->state.names.count && !exists; at++)
+		exists = round_is_below(round, round->state.names.all[at], below);
+	if (round->has_cluster && !exists)
+		return command_fail(EXIT_NOT_FOUND, "%s%s is neither here nor in the cluster, or is not synced",
+		                    round->accounts != NULL ? "the account " : round->synced->path,
+		                    below + (round->accounts != NULL));
 	if (round->has_cluster)
 		return EXIT_OK;
 	return command_fail(round->lacks_node ? EXIT_NO_CONNECTION : EXIT_FAILED, "%s: %s", round->synced->path,

@@ -20,7 +20,7 @@ enum cli_exit session_prepare(const struct invocation *invocation) MUST_USE;
 /* It is no error if the node cannot be asked. */
 enum cli_exit session_open(const struct invocation *invocation, struct arena *arena,
                            struct session *ret_session) MUST_USE;
-/* Tells the node the number of holds. */
+
 void session_close(struct session *session);
 /* The absolute path for a word, without following links. */
 const char *session_path(const struct session *session, const char *word);
@@ -36,8 +36,8 @@ enum cli_exit session_select(struct session *session, struct selection **ret_all
 /* Runs a round, again for a moment if files are changing. The round needs round_fini(). `choice` may be NULL. */
 void session_run(struct session *session, const struct synced *synced, enum round_kind kind,
                  const struct round_choice *choice, struct round *ret_round);
-/* Prints why a round has not seen both sides, if so. */
-enum cli_exit session_check(const struct round *round) MUST_USE;
+/* Prints why a round has not seen both sides, or no name at or below this one. */
+enum cli_exit session_check(const struct round *round, const char *below) MUST_USE;
 /* Asks if the round would send files that not all users may read. */
 enum cli_exit session_confirm_private(const struct session *session, const struct round *look) MUST_USE;
 /* --yes, or a person's answer. */

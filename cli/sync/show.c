@@ -142,9 +142,9 @@ enum cli_exit command_sync(const struct invocation *invocation, struct arena *ar
 	if (status == EXIT_OK && summary.n_paths == 0 && !invocation->json)
 		printf("nothing is synced on this machine; see etcfs sync add --help\n");
 	if (summary.n_paths != 0 && !summary.serves)
-		status = command_fail(
-		    EXIT_FAILED,
-		    "etcfs sync serve does not run, so no change passes: systemctl enable --now etcfs-sync");
+		status = command_fail(EXIT_FAILED, "etcfs sync serve does not run, so no change passes: %s",
+		                      serve_has_systemd() ? "systemctl enable --now etcfs-sync"
+		                                          : "let your init system run it");
 	session_close(&session);
 	return status;
 }
@@ -210,7 +210,7 @@ enum cli_exit command_sync_diff(const struct invocation *invocation, struct aren
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		struct round look;
 		session_run(&session, selections[at].synced, ROUND_LOOK, NULL, &look);
-		status = session_check(&look);
+		status = session_check(&look, selections[at].below);
 		if (status == EXIT_OK)
 			status = show_differences(&look, selections[at].below, &differs);
 		round_fini(&look);

@@ -17,7 +17,8 @@ enum { STEPS_NAMES_MAX = 5000, STEPS_BYTES_MAX = 8 << 20 };
 static const struct {
 	const char *pattern, *name, *command;
 } steps_checks[] = {
-    {"/etc/sudoers*", "visudo -c", "! command -v visudo >/dev/null || visudo -c >/dev/null"},
+    /* Without -f, it also demands the mode 0440, which neither sudo needs nor `visudo -f` gives a new file. */
+    {"/etc/sudoers*", "visudo -c", "! command -v visudo >/dev/null || visudo -c -f /etc/sudoers >/dev/null"},
     {"/etc/ssh/sshd_config*", "sshd -t", "! sshd=$(command -v sshd) || { mkdir -p -m 755 /run/sshd && \"$sshd\" -t; }"},
 };
 
@@ -229,7 +230,7 @@ static enum err steps_stage(struct round *round, struct name *name, struct previ
 		TRY(steps_merge_hosts(round, &old, &content, &arena, problem));
 	TRY(install_stage(&install, name, &old, content, problem));
 	name->taking.keeps_old = name->is_chosen;
-	const struct owner *owner = new->mode != 0 ? owners_find(&round->owners, new->owner) : NULL;
+	const struct owner *owner = new->mode != 0 ? owners_find(&round->owners, name->taking.new.owner) : NULL;
 	file.has_owner = owner != NULL;
 	file.uid = owner != NULL ? owner->uid : 0;
 	file.gid = owner != NULL ? owner->gid : 0;

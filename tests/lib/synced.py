@@ -88,7 +88,7 @@ class Machine:
     def holds(self):
         """The reasons, by file, or by path if the whole is held."""
         paths = [path for path in self.paths().values() if path["state"] == "held"]
-        return {**{path["path"]: path["reason"] for path in paths if not path["files"]},
+        return {**{path["path"]: path["reason"] for path in paths if path["reason"]},
                 **{file["path"]: file["reason"] for path in paths for file in path["files"] if file["state"] == "held"}}
 
     def wait_held(self, name, reason):

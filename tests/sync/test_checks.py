@@ -73,7 +73,7 @@ def sudo_checks_its_files(site):
             machine.sh("mkdir sudoers.d; echo '@includedir /etc/sudoers.d' >sudoers; chmod 440 sudoers")
             machine.sync("add /etc/sudoers.d")
             machine.serve()
-        a.sh("umask 337; echo 'alice ALL=(ALL' >sudoers.d/ops")
+        a.sh("echo 'alice ALL=(ALL' >sudoers.d/ops")
         a.wait_held("/etc/sudoers.d/ops", "visudo -c")
         a.sh("echo 'alice ALL=(ALL) ALL' >sudoers.d/ops")
         b.wait_for("sudoers.d/ops", "alice ALL=(ALL) ALL\n")

@@ -90,7 +90,6 @@ def add_asks_before_it_replaces_and_keeps_the_old_files(site):
         said = b.sync("add app", status=1)
         expect("-one\n+mine\n" in said and "etcfs sync pull /etc/app" in said, f"it shows the difference:\n{said}")
         expect(b.text("app/main") == "mine\n" and not (site[1] / "app/extra").exists(), "nothing has changed")
-        b.sync("remove /etc/app")
         kept = b.sync("add --yes /etc/app").split("were here before are in /etc/")[1].split()[0]
         expect(tree(b / "app") == tree(a / "app"), "the files are the cluster's")
         expect((b.text(f"{kept}/etc/app/main"), b.text(f"{kept}/etc/app/extra")) == ("mine\n", "extra\n"), "kept")
@@ -131,7 +130,8 @@ def a_change_on_both_sides_is_held_and_shown_everywhere(site):
             b.sync(f"{ending} /etc/app/main")
             for machine in (a, b):
                 machine.wait_for("app/main", result)
-            expect(b.sync("diff") == "" and "etcfs_sync_held_files 0\n" in metrics(), "the hold has ended")
+            expect(b.sync("diff") == "", "the hold has ended")
+            until(lambda: "etcfs_sync_held_files 0\n" in metrics(), ARRIVAL_SECONDS, "the metric says so")
 
 
 def the_removal_of_everything_is_held(site):
@@ -209,11 +209,56 @@ def owners_travel_by_name(site):
         sh(f"sed -i s/one/two/ {site[1] / 'app/main'}")
         b.wait_for("app/main", "two\n")
         expect(b.sh("stat -c %U:%G app/main") == "redis:redis\n", "a save by rename on a mount keeps the owner")
+        until(lambda: "trusted.etcfs.owner" in os.listxattr(site[1] / "app/main"), ARRIVAL_SECONDS, "it is sent")
         a.sh("groupadd -r extra; chgrp extra app/conf.d/site")
         b.wait_held("/etc/app/conf.d/site", "lacks that user or group")
         b.sh("groupadd -r extra; touch app")
         b.wait_same()
         expect(b.sh("stat -c %G app/conf.d/site") == "extra\n", "the remedy helps")
+
+
+def imported_files_keep_their_owners(site):
+    for remedy in ("etcfs sync push --yes /etc/app", f"chown -R 0:0 {site[1] / 'app'}; etcfs sync add --yes /etc/app"):
+        with site.machines(2) as (a, b):
+            a.sh(f"{APP}; chown redis:redis app/main app/conf.d; etcfs import /etc/app --to /app")
+            expect("push this machine's file" in a.sync("add --yes /etc/app", status=1), "the reason has a remedy")
+            a.sh(remedy)
+            for machine in (a, b):
+                machine.sync("add /etc/app")
+                expect(machine.sh("stat -c %U:%G app/main app/conf.d") == "redis:redis\n" * 2, f"after {remedy}")
+
+
+def other_commands_take_a_synced_path_for_its_key(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync("add /etc/app --as /role/app")
+        a.sh("EDITOR='sed -i s/one/two/' etcfs edit /etc/app/main; etcfs put /etc/application other")
+        expect(site[1].etcfs("get", "/role/app/main") == "two\n", "edit has changed the key")
+        expect(site[1].etcfs("get", "/etc/application") == "other", "other paths are keys as they are")
+        a.sync("diff /etc/app/typo", status=2)
+        a.sync("pull /etc/app/typo", status=3)
+        expect("warning: the check" in a.sync("add /etc/app --as /role/app --check ngnix"), "a typo is told at once")
+
+
+def a_full_disk_is_named_and_loses_nothing(site):
+    with site.machines(1) as (a,):
+        for place in ("etc", "var/lib"):
+            sh(f"cp -a {place} copy && mount -t tmpfs -o size=1m,mode=755 small {place} && cp -a copy/. {place} && "
+               "rm -r copy", cwd=a.root)
+        try:
+            a.sh(APP)
+            a.sync("add /etc/app")
+            for place in ("etc", "var/lib"):
+                before = a.text("app/main")
+                sh(f"cat /dev/zero >{place}/fill", cwd=a.root, status=1)
+                save(site[1] / "app/main", place)
+                a.sync("pull /etc/app", status=1)
+                expect("space" in a.holds()["/etc/app"] and a.text("app/main") == before, f"{place} is full")
+                os.unlink(a.root / place / "fill")
+                a.sync("add /etc/app")
+                expect(a.text("app/main") == place, "then it arrives")
+        finally:
+            sh("umount etc var/lib", cwd=a.root)
 
 
 def keys_of_users_and_clients_are_never_taken(site):
@@ -289,8 +334,10 @@ def no_link_leads_out_of_the_path(site):
 
 
 def roles_and_own_files(site):
-    with site.syncing(2, f"{APP}; echo a >app/conf.d/local-a; echo a >app/x.own",
-                      "--as /staging/app --except 'conf.d/local*' --except '*.own'") as (a, b):
+    with site.syncing(2, f"{APP}; cd app; mkdir d; echo a | tee conf.d/local-a x.own d/f top",
+                      "--as /staging/app --except 'conf.d/local*' --except '*.own' --except d/ "
+                      "--except ./top") as (a, b):
+        expect("repeat --except" in a.sync("add /etc/app --as /staging/app", status=1), "none is dropped in silence")
         expect(sorted(tree(site[1] / "staging/app")) == ["conf.d", "conf.d/site", "main"], "the key has the rest")
         expect("same     /etc/app as /staging/app\n" == a.sync(""), "etcfs sync names the key")
         b.sh("rm -r app/conf.d")
