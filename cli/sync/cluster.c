@@ -10,7 +10,10 @@
 #define CLUSTER_OWNER "trusted.etcfs.owner"
 #define CLUSTER_ROOT "root:root"
 
-enum { CLUSTER_PATIENCE_MS = 60 * 1000 /* the node's own timeouts end a call first */ };
+enum {
+	CLUSTER_TIMEOUT_MS = 60 * 1000,      /* the node's own timeouts end a call first */
+	CLUSTER_FIRST_TIMEOUT_MS = 5 * 1000, /* the status needs no other node */
+};
 
 bool cluster_error_passes(enum err err)
 {
@@ -39,7 +42,8 @@ static enum err cluster_ask(struct cluster *cluster, const struct cluster_call *
 	command_divert_errors(problem);
 	enum cli_exit status = client_send(client, call->method, call->is_local, call->request);
 	if (status == EXIT_OK)
-		status = client_receive(client, CLUSTER_PATIENCE_MS, call->arena, ret_response);
+		status = client_receive(client, cluster->status != NULL ? CLUSTER_TIMEOUT_MS : CLUSTER_FIRST_TIMEOUT_MS,
+		                        call->arena, ret_response);
 	command_divert_errors(NULL);
 	if (status == EXIT_OK)
 		return ERR_OK;

@@ -10,7 +10,7 @@
 #include "base/file.h"
 #include "cli/sync/accounts.h"
 #include "cli/sync/hosts.h"
-#include "cli/sync/install.h"
+
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
 
@@ -19,44 +19,11 @@ static bool round_has_hosts(const struct round *round)
 	return strcmp(round->synced->path, HOSTS_PATH) == 0;
 }
 
-enum err round_save(struct round *round, struct problem *ret_problem)
-{
-	return state_save(round->synced, &round->state, ret_problem);
-}
-
 const char *round_show(const struct round *round, const struct name *name, struct arena *arena)
 {
 	if (synced_is_users(round->synced))
 		return accounts_show(name, arena);
 	return arena_format(arena, "%s%s", round->synced->path, name->text);
-}
-
-enum err round_read(struct round *round, const struct name *name, enum side side, struct arena *arena,
-                    struct bytes *ret_content, struct problem *ret_problem)
-{
-	struct disk_file file;
-	*ret_content = BYTES_NONE;
-	if (!name_exists(name, side) || name_is_directory(name))
-		return ERR_OK;
-	if (side == SIDE_CLUSTER)
-		return cluster_read(round->cluster, name_path(name, round->synced->key, arena), arena, ret_content,
-		                    ret_problem);
-	if (round->accounts != NULL) {
-		*ret_content = accounts_content(round->accounts, name, arena);
-		return ERR_OK;
-	}
-	const char *path = name_path(name, round->synced->path, arena);
-	int error = disk_read_path(path, &round->owners, arena, &file);
-	if (error != 0)
-		return problem_set(ret_problem, "%s: %s", path, strerror(error));
-	*ret_content =
-	    round_has_hosts(round) && S_ISREG(file.version.mode) ? hosts_shared(file.content, arena) : file.content;
-	version_set_content(&file.version, *ret_content);
-	uint64_t stamp = name->at[SIDE_LOCAL].stamp;
-	if (file.is_busy || !version_equal(&file.version, &name->at[SIDE_LOCAL].version) ||
-	    (stamp != 0 && stamp != file.stamp))
-		return problem_of(ERR_BUSY, ret_problem, "%s is changing", path);
-	return ERR_OK;
 }
 
 /* ---- this side ---- */
@@ -206,7 +173,7 @@ static enum err round_decide(struct round *round, struct problem *problem)
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
 		if (name->step != STEP_NONE)
-			TRY(round_read(round, name, SIDE_CLUSTER, &round->arena, &name->account_line, problem));
+			TRY(steps_read(round, name, SIDE_CLUSTER, &round->arena, &name->account_line, problem));
 	}
 	accounts_guard(round->accounts, names);
 	return ERR_OK;
@@ -302,7 +269,7 @@ static void round_work(struct round *round)
 	if (changes && is_listed)
 		steps_reload(round);
 	err = !changes    ? ERR_OK
-	      : is_listed ? round_save(round, &problem)
+	      : is_listed ? state_save(round->synced, &round->state, &problem)
 	                  : state_save_trouble(round->synced, state->trouble, &problem);
 	if (err != ERR_OK)
 		round_fail(round, err, &problem);

@@ -61,16 +61,9 @@ void round_run(struct round *round);
 void round_fini(struct round *round);
 /* Whether it has left something that time alone resolves. */
 bool round_is_unfinished(const struct round *round);
-/* The content that the listing has found. ERR_BUSY: it has changed since. */
-enum err round_read(struct round *round, const struct name *name, enum side side, struct arena *arena,
-                    struct bytes *ret_content, struct problem *ret_problem) MUST_USE;
 /* `below` as in round_choice. */
 bool round_is_below(const struct round *round, const struct name *name, const char *below);
 /* For messages: the path of a file, or a line of an account. */
 const char *round_show(const struct round *round, const struct name *name, struct arena *arena);
 /* Completes a crashed round, and forgets the path. */
 enum err round_forget(const struct synced *synced, struct problem *ret_problem) MUST_USE;
-
-/* ---- for cli/sync/steps.c ---- */
-
-enum err round_save(struct round *round, struct problem *ret_problem) MUST_USE;

@@ -9,6 +9,7 @@
 #include "cli/files/difference.h"
 #include "cli/files/lines.h"
 #include "cli/sync/serve.h"
+#include "cli/sync/steps.h"
 
 enum { SHOW_FILES_MAX = 20 /* of one path; --json has all */ };
 
@@ -169,7 +170,7 @@ static enum cli_exit show_difference(struct round *look, const struct name *name
 		versions[side] = show_version(&name->at[side].version, &arena);
 		sides[side].label =
 		    arena_format(&arena, "%s (%s)", shown, side == SIDE_LOCAL ? "here" : "in the cluster");
-		if (round_read(look, name, side, &arena, &sides[side].content, &problem) != ERR_OK)
+		if (steps_read(look, name, side, &arena, &sides[side].content, &problem) != ERR_OK)
 			return command_fail(EXIT_FAILED, "%s", problem.text);
 	}
 	if (strcmp(versions[SIDE_LOCAL], versions[SIDE_CLUSTER]) != 0)

@@ -47,6 +47,34 @@ static void steps_hold_all(struct round *round, enum step step, const char *reas
 			steps_hold(names->all[at], reason);
 }
 
+enum err steps_read(struct round *round, const struct name *name, enum side side, struct arena *arena,
+                    struct bytes *ret_content, struct problem *ret_problem)
+{
+	struct disk_file file;
+	*ret_content = BYTES_NONE;
+	if (!name_exists(name, side) || name_is_directory(name))
+		return ERR_OK;
+	if (side == SIDE_CLUSTER)
+		return cluster_read(round->cluster, name_path(name, round->synced->key, arena), arena, ret_content,
+		                    ret_problem);
+	if (round->accounts != NULL) {
+		*ret_content = accounts_content(round->accounts, name, arena);
+		return ERR_OK;
+	}
+	const char *path = name_path(name, round->synced->path, arena);
+	int error = disk_read_path(path, &round->owners, arena, &file);
+	if (error != 0)
+		return problem_set(ret_problem, "%s: %s", path, strerror(error));
+	*ret_content = strcmp(path, HOSTS_PATH) == 0 && S_ISREG(file.version.mode) ? hosts_shared(file.content, arena)
+	                                                                           : file.content;
+	version_set_content(&file.version, *ret_content);
+	uint64_t stamp = name->at[SIDE_LOCAL].stamp;
+	if (file.is_busy || !version_equal(&file.version, &name->at[SIDE_LOCAL].version) ||
+	    (stamp != 0 && stamp != file.stamp))
+		return problem_of(ERR_BUSY, ret_problem, "%s is changing", path);
+	return ERR_OK;
+}
+
 /* ---- checks ---- */
 
 static bool steps_have_path(const struct round *round, const char *pattern)
@@ -141,7 +169,7 @@ static enum err steps_gather(struct round *round, struct cluster_change *change,
 			files = STEPS_NAMES_MAX;
 			continue;
 		}
-		TRY(round_read(round, name, SIDE_LOCAL, arena, &content, problem));
+		TRY(steps_read(round, name, SIDE_LOCAL, arena, &content, problem));
 		steps_add(change, name, content);
 		bytes += content.size;
 		files += name_exists(name, SIDE_LOCAL);
@@ -163,7 +191,7 @@ static enum err steps_send_part(struct round *round, struct problem *problem)
 	enum err err = steps_gather(round, &change, &arena, problem);
 	round->state.reload_is_due = true;
 	if (err == ERR_OK)
-		err = round_save(round, problem);
+		err = state_save(round->synced, &round->state, problem);
 	bool is_tried = err == ERR_OK;
 	if (is_tried)
 		err = cluster_send(round->cluster, &change, problem);
@@ -225,7 +253,7 @@ static enum err steps_stage(struct round *round, struct name *name, struct previ
 	struct version old = name->at[SIDE_LOCAL].version;
 	struct preview_file file = {.path = name_path(name, round->synced->path, &round->arena), .mode = new->mode};
 	struct bytes content;
-	TRY(round_read(round, name, SIDE_CLUSTER, &arena, &content, problem));
+	TRY(steps_read(round, name, SIDE_CLUSTER, &arena, &content, problem));
 	if (strcmp(file.path, HOSTS_PATH) == 0 && !name_is_directory(name) && !S_ISLNK(new->mode))
 		TRY(steps_merge_hosts(round, &old, &content, &arena, problem));
 	TRY(install_stage(&install, name, &old, content, problem));
@@ -256,7 +284,7 @@ enum err steps_install(struct round *round, struct problem *ret_problem)
 	struct install install = steps_install_of(round);
 	install_finish(&install);
 	round->kept = install.kept != NULL ? install.kept : round->kept;
-	TRY(round_save(round, ret_problem));
+	TRY(state_save(round->synced, &round->state, ret_problem));
 	for (size_t at = 0; at < install.names->count; at++)
 		if (install.names->all[at]->taking.slot != 0)
 			return problem_set(ret_problem, "%s", install.names->all[at]->hold);
@@ -267,7 +295,7 @@ enum err steps_install(struct round *round, struct problem *ret_problem)
 static enum err steps_take_accounts(struct round *round, struct problem *problem)
 {
 	round->state.reload_is_due = true;
-	TRY(round_save(round, problem));
+	TRY(state_save(round->synced, &round->state, problem));
 	return accounts_write(round->accounts, &round->state.names, round->choice != NULL ? &round->kept : NULL,
 	                      problem);
 }
@@ -279,7 +307,7 @@ static enum err steps_take_checked(struct round *round, size_t count, struct pro
 	bool was_due = round->state.reload_is_due;
 	size_t done = 0;
 	round->state.reload_is_due = true;
-	TRY(round_save(round, problem));
+	TRY(state_save(round->synced, &round->state, problem));
 	enum err err = steps_install(round, problem);
 	for (size_t at = 0; at < names->count; at++)
 		done += names->all[at]->is_done && names->all[at]->step != STEP_SEND;

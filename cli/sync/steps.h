@@ -8,6 +8,10 @@
 
 #include "cli/sync/round.h"
 
+/* The content that the listing has found. ERR_BUSY: it has changed since. */
+enum err steps_read(struct round *round, const struct name *name, enum side side, struct arena *arena,
+                    struct bytes *ret_content, struct problem *ret_problem) MUST_USE;
+
 enum err steps_send(struct round *round, struct problem *ret_problem) MUST_USE;
 enum err steps_take(struct round *round, struct problem *ret_problem) MUST_USE;
 /* The end of steps_take(): puts the staged files in place. */

@@ -64,7 +64,8 @@ struct replica {
 	uint64_t quota_bytes;
 	struct replica_writers writers;
 	struct metrics_sources metrics;
-	struct replica_status_source status_source; /* at most one */
+	struct replica_status_source status_sources[REPLICA_STATUS_SOURCES_MAX];
+	size_t status_source_count; /* at most one */
 	struct store *store;
 	struct mailbox *mailbox;
 	pthread_t thread;
@@ -609,14 +610,14 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	};
 	check(kv_alarms(view, arena, &ret_status->alarms) == ERR_OK);
 	kv_view_close(view);
-	if (replica->status_source.add != NULL)
-		replica->status_source.add(replica->status_source.argument, arena, ret_status);
+	for (size_t at = 0; at < replica->status_source_count; at++)
+		replica->status_sources[at].add(replica->status_sources[at].argument, arena, ret_status);
 }
 
 void replica_add_status(struct replica *replica, const struct replica_status_source *source)
 {
-	check(replica->status_source.add == NULL);
-	replica->status_source = *source;
+	check(replica->status_source_count < REPLICA_STATUS_SOURCES_MAX);
+	replica->status_sources[replica->status_source_count++] = *source;
 }
 
 enum err replica_metrics(struct replica *replica, struct buffer *buffer)

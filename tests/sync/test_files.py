@@ -237,6 +237,7 @@ def other_commands_take_a_synced_path_for_its_key(site):
         expect(site[1].etcfs("get", "/etc/application") == "other", "other paths are keys as they are")
         a.sync("diff /etc/app/typo", status=2)
         a.sync("pull /etc/app/typo", status=3)
+        a.sync("pull /etc/app/main")
         expect("warning: the check" in a.sync("add /etc/app --as /role/app --check ngnix"), "a typo is told at once")
 
 
