@@ -32,7 +32,7 @@ static enum err sync_add(struct sync_page *page, const struct kv_record *record,
 	                                .gid = attr->gid,
 	                                .revision = record->mod_revision,
 	                                .shared = record->is_open || (record->attr.size == 0 && !S_ISDIR(attr->mode))};
-	response->entries = arena_more(arena, response->entries, response->n_entries, sizeof entry);
+	response->entries = arena_more(arena, response->entries, response->n_entries, sizeof(void *));
 	response->entries[response->n_entries++] = entry;
 	return tree_shape_xattrs(page->call, page->view, attr->xattrs, &entry->n_xattrs, &entry->xattrs);
 }

@@ -53,7 +53,7 @@ static const Etcfs__Control__ApplyFile *checked_find(const struct checked *check
 	if (scope_trim(name).size == 0)
 		return has_top ? checked->files[0] : NULL;
 	Etcfs__Control__ApplyFile *const *found =
-	    bsearch(&name, checked->files + has_top, checked->file_count - has_top, sizeof *found, checked_order);
+	    bsearch(&name, checked->files + has_top, checked->file_count - has_top, sizeof(void *), checked_order);
 	return found != NULL ? *found : NULL;
 }
 

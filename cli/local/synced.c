@@ -205,7 +205,7 @@ static struct synced synced_read_one(const char *file, struct arena *arena)
 		err = problem_set(&problem, "it cannot be read");
 	if (err == ERR_OK)
 		err = synced_parse(text, arena, &synced, &problem);
-	if (err == ERR_OK && strcmp(synced.file, file) != 0)
+	if (err == ERR_OK && synced.file != NULL && strcmp(synced.file, file) != 0)
 		err = problem_set(&problem, "the file for %s must have the name %s", synced.path, synced.file);
 	if (err == ERR_OK)
 		return synced;

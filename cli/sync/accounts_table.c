@@ -105,7 +105,7 @@ bool row_remove_member(struct row *group, const char *user)
 
 static void table_append(struct accounts_table *table, struct row *row, struct arena *arena)
 {
-	table->rows = arena_more(arena, table->rows, table->count, sizeof row);
+	table->rows = arena_more(arena, table->rows, table->count, sizeof(void *));
 	table->rows[table->count++] = row;
 }
 
@@ -117,11 +117,11 @@ static int table_order(const void *left, const void *right)
 /* With two lines of one name, a change of one would bring the other into force. */
 static enum err table_sort(struct accounts_table *table, struct arena *arena, struct problem *problem)
 {
-	table->sorted = arena_zero(arena, table->count + 1, sizeof *table->sorted);
+	table->sorted = arena_zero(arena, table->count + 1, sizeof(void *));
 	for (size_t at = 0; at < table->count; at++)
 		if (table->rows[at]->field_count > 1)
 			table->sorted[table->sorted_count++] = table->rows[at];
-	qsort(table->sorted, table->sorted_count, sizeof *table->sorted, table_order);
+	qsort(table->sorted, table->sorted_count, sizeof(void *), table_order);
 	for (size_t at = 1; at < table->sorted_count; at++)
 		if (table_order(&table->sorted[at - 1], &table->sorted[at]) == 0 &&
 		    row_name_is_plain(table->sorted[at]->fields[ROW_NAME]))
@@ -174,7 +174,7 @@ enum err table_read(enum table_kind kind, struct arena *arena, struct accounts_t
 struct row *table_find(const struct accounts_table *table, const char *name)
 {
 	const struct row *key = &(struct row){.fields = {name}};
-	struct row **found = bsearch(&key, table->sorted, table->sorted_count, sizeof key, table_order);
+	struct row **found = bsearch(&key, table->sorted, table->sorted_count, sizeof(void *), table_order);
 	return found != NULL ? *found : NULL;
 }
 

@@ -209,7 +209,7 @@ enum cli_exit command_sync_add(const struct invocation *invocation, struct arena
 		status = add_describe(&session, invocation->arguments[at], &all[at]);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = add_one(&session, &all[at], &summary);
-		if (status == EXIT_OK && summary.paths[summary.n_paths - 1]->n_files == 0)
+		if (status == EXIT_OK && summary.n_paths != 0 && summary.paths[summary.n_paths - 1]->n_files == 0)
 			add_warn(&all[at], arena);
 	}
 	enum cli_exit started = summary.n_paths != 0 ? add_start_unit(arena) : EXIT_OK;

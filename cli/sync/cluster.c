@@ -244,7 +244,7 @@ static Etcfs__Control__ApplyFile *cluster_file(const struct name *name, struct b
 {
 	const struct version *version = &name->at[SIDE_LOCAL].version;
 	int64_t now_ns = clock_wall_ns();
-	Etcfs__Control__Xattr *owner = arena_take(arena, sizeof *owner), **xattrs = arena_take(arena, sizeof owner);
+	Etcfs__Control__Xattr *owner = arena_take(arena, sizeof *owner), **xattrs = arena_take(arena, sizeof(void *));
 	Etcfs__Control__ApplyFile *file = arena_take(arena, sizeof *file);
 	*owner = (Etcfs__Control__Xattr){.base = PROTO_BASE(etcfs__control__xattr),
 	                                 .name = proto_data(BYTES_LITERAL(CLUSTER_OWNER)),
@@ -265,7 +265,7 @@ static Etcfs__Control__ApplyFile *cluster_file(const struct name *name, struct b
 static void cluster_fill(const struct cluster_change *change, struct arena *arena,
                          Etcfs__Control__AmendRequest *request)
 {
-	request->files = arena_zero(arena, change->count, sizeof *request->files);
+	request->files = arena_zero(arena, change->count, sizeof(void *));
 	request->removed = arena_zero(arena, change->count, sizeof *request->removed);
 	for (size_t at = 0; at < change->count; at++) {
 		const struct name *name = change->sent[at];
@@ -281,7 +281,7 @@ static void cluster_fill(const struct cluster_change *change, struct arena *aren
 enum err cluster_send(struct cluster *cluster, const struct cluster_change *change, struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const Etcfs__Control__ApplyResponse *response;
+	const Etcfs__Control__ApplyResponse *response = &(Etcfs__Control__ApplyResponse){0};
 	const struct name *top = names_find(change->names, "/");
 	Etcfs__Control__AmendRequest amend = {.base = PROTO_BASE(etcfs__control__amend_request),
 	                                      .path = proto_data(bytes_of_string(change->synced->key)),

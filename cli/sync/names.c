@@ -44,7 +44,7 @@ struct name *names_get(struct names *names, const char *text)
 	name->parent = names_get_parent(names, text);
 	name->next = map_find(&names->index, names_hash(text));
 	map_set(&names->index, names_hash(text), name);
-	names->all = arena_more(names->arena, names->all, names->count, sizeof name);
+	names->all = arena_more(names->arena, names->all, names->count, sizeof(void *));
 	names->all[names->count++] = name;
 	return name;
 }
@@ -57,7 +57,7 @@ static int names_order(const void *left, const void *right)
 void names_sort(struct names *names)
 {
 	if (names->count > 1)
-		qsort(names->all, names->count, sizeof *names->all, names_order);
+		qsort(names->all, names->count, sizeof(void *), names_order);
 }
 
 bool names_have(const struct names *names, bool (*is)(const struct name *name))

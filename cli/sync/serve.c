@@ -257,7 +257,8 @@ static void serve_round(struct serve *serve, struct cluster *cluster, const char
 	round_run(&round);
 	now_ms = clock_steady_ms();
 	/* Events that disturb each round, as those of its own check, must become overdue. */
-	if (path->last_event_ms == 0 || !round.is_disturbed || now_ms >= path->first_event_ms + 2 * SERVE_QUIET_MAX_MS)
+	if (path->last_event_ms == 0 || !round.is_disturbed ||
+	    now_ms >= path->first_event_ms + UINT64_C(2) * SERVE_QUIET_MAX_MS)
 		path->first_event_ms = path->last_event_ms != 0 ? now_ms : 0;
 	serve_log(path, &round);
 	path->cluster_has_changed &= !round.has_cluster || round.waits != NULL;

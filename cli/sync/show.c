@@ -69,11 +69,11 @@ void show_add(Etcfs__Control__SyncSummary *summary, const struct round *round, s
 		const struct name *name = state->names.all[at];
 		if (name->hold == NULL && (name->step == STEP_NONE || (name->is_done && name->step != STEP_WAIT)))
 			continue;
-		path->files = arena_more(arena, path->files, path->n_files, sizeof *path->files);
+		path->files = arena_more(arena, path->files, path->n_files, sizeof(void *));
 		path->files[path->n_files++] = show_file(round, name, arena);
 	}
 	path->state = (char *)(is_held ? "held" : path->n_files != 0 || round->waits != NULL ? "waiting" : "same");
-	summary->paths = arena_more(arena, summary->paths, summary->n_paths, sizeof path);
+	summary->paths = arena_more(arena, summary->paths, summary->n_paths, sizeof(void *));
 	summary->paths[summary->n_paths++] = path;
 }
 

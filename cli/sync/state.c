@@ -177,7 +177,7 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	                      .reload_is_due = state->reload_is_due,
 	                      .trouble = (char *)state->trouble,
 	                      .output = (char *)state->output,
-	                      .names = arena_zero(&arena, state->names.count + 1, sizeof *stored.names)};
+	                      .names = arena_zero(&arena, state->names.count + 1, sizeof(void *))};
 	for (size_t at = 0; at < state->names.count; at++)
 		if (state_needs(state->names.all[at]))
 			stored.names[stored.n_names++] = state_store_name(state->names.all[at], &arena);

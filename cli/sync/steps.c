@@ -185,7 +185,7 @@ static enum err steps_send_part(struct round *round, struct problem *problem)
 	bool was_due = round->state.reload_is_due;
 	struct cluster_change change = {.synced = round->synced,
 	                                .names = &round->state.names,
-	                                .sent = arena_zero(&arena, count, sizeof *change.sent),
+	                                .sent = arena_zero(&arena, count, sizeof(void *)),
 	                                .contents = arena_zero(&arena, count, sizeof *change.contents),
 	                                .guards_all = round->accounts != NULL};
 	enum err err = steps_gather(round, &change, &arena, problem);
