@@ -160,6 +160,8 @@ static void context_add_crl(struct tls_context *context, X509_CRL *crl)
 
 static enum err context_load_crl(struct tls_context *context, struct problem *problem)
 {
+	if (context->options->crl_is_optional && crl_is_absent(context->options->crl_file))
+		return ERR_OK;
 	STACK_OF(X509_CRL) *lists = sk_X509_CRL_new_null();
 	check(lists != NULL);
 	enum err err = crl_read_file(context->options->crl_file, lists, problem);

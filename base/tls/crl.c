@@ -5,9 +5,11 @@
  * A list that is skipped lets revoked clients in. So every byte must be accounted for. Besides lists, the file may have
  * only certificates as PEM, text before a PEM block (`openssl crl -text`), and blank lines and # comments.
  */
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/tls/private.h"
@@ -96,6 +98,12 @@ static size_t crl_read_next(struct bytes rest, STACK_OF(X509_CRL) * lists)
 		size = crl_read_pem(rest, lists);
 	ERR_clear_error();
 	return size;
+}
+
+bool crl_is_absent(const char *path)
+{
+	struct stat status;
+	return lstat(path, &status) != 0 && errno == ENOENT;
 }
 
 enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem)

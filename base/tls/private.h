@@ -33,6 +33,8 @@ int chain_add_namesake(int is_good, X509_STORE_CTX *judge);
 /* ---- crl.c ---- */
 /* Appends all lists of the file, and on failure perhaps some. ERR_INVALID with the problem. */
 enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem) MUST_USE;
+/* False for a link that leads nowhere, and for a file that cannot be looked at: a list may be meant there. */
+bool crl_is_absent(const char *path);
 /* ---- expiry.c ---- */
 /* As tls_other_expiry_s(), once the other side's certificate is verified. */
 int64_t expiry_of_other(SSL *ssl);

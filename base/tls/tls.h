@@ -34,6 +34,7 @@ enum {
 };
 
 #define TLS_NO_EXPIRY INT64_MAX
+#define TLS_CRL_NAME "crl.pem" /* of the list of revoked certificates, in the directory of a CA or of a node */
 
 enum tls_version { TLS_VERSION_ANY, TLS_VERSION_1_2, TLS_VERSION_1_3 };
 
@@ -41,6 +42,7 @@ struct tls_options {
 	const char *cert_file, *key_file; /* PEM; the certificate is followed by its intermediates */
 	const char *ca_file;              /* of clients, PEM; NULL: the CAs of the system */
 	const char *crl_file;             /* lists as PEM or DER; NULL: none */
+	bool crl_is_optional;             /* while there is no such file, nothing is revoked */
 	bool wants_certificate;           /* clients without one are refused */
 	const char *ciphers;              /* names of IANA or Go, comma-separated; NULL: the default */
 	enum tls_version version_min, version_max;

@@ -414,6 +414,9 @@ static void config_use_certificates(struct option_set *set, const char *director
 		config->client_cert_auth = true;
 	if (tls->ca_file == NULL && config->client_cert_auth)
 		tls->ca_file = arena_format(&set->arena, "%s/ca.crt", directory);
+	tls->crl_is_optional = tls->crl_file == NULL && tls->ca_file != NULL;
+	if (tls->crl_is_optional)
+		tls->crl_file = arena_format(&set->arena, "%s/" TLS_CRL_NAME, directory);
 	if (has_pair)
 		return;
 	tls->cert_file = arena_format(&set->arena, "%s/node.crt", directory);

@@ -220,7 +220,7 @@ static bool machine_lacks(const char *file)
 static bool machine_lacks_certificate(const struct tls_options *tls)
 {
 	return machine_lacks(tls->cert_file) || machine_lacks(tls->key_file) || machine_lacks(tls->ca_file) ||
-	       machine_lacks(tls->crl_file);
+	       (!tls->crl_is_optional && machine_lacks(tls->crl_file));
 }
 
 bool config_lacks_file(const struct config *config)

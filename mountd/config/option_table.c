@@ -193,7 +193,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Its files are the defaults of --cert-file, --key-file and --trusted-ca-file, and with an https\n"
         "peer URL also of --peer-cert-file, --peer-key-file and --peer-trusted-ca-file. Clients on\n"
         "https URLs then need a certificate, too (`etcfs cert user`), unless you give\n"
-        "--client-cert-auth=false."),
+        "--client-cert-auth=false. As soon as it has a crl.pem (`etcfs cert revoke`), that is the\n"
+        "default of --client-crl-file and --peer-crl-file."),
     ROW(LISTEN_CLIENT_URLS, "listen-client-urls", "URL,...", "http://127.0.0.1:2379", CLIENTS,
         "Where this node serves etcd's API.\n"
         "It serves gRPC, JSON below /v3/, and /health, /livez, /readyz, /version and /metrics, over\n"

@@ -93,6 +93,9 @@ static void peers_use_certificates(struct option_set *set, const struct config *
 		return;
 	if (tls->ca_file == NULL)
 		tls->ca_file = arena_format(&set->arena, "%s/ca.crt", directory);
+	tls->crl_is_optional = tls->crl_file == NULL;
+	if (tls->crl_is_optional)
+		tls->crl_file = arena_format(&set->arena, "%s/" TLS_CRL_NAME, directory);
 	if (tls->cert_file != NULL || tls->key_file != NULL)
 		return;
 	tls->cert_file = arena_format(&set->arena, "%s/node.crt", directory);
