@@ -525,10 +525,10 @@ const struct command commands[] = {
      "  etcfs leader move n2\n",
      command_leader_move},
 
-    {"Setup", "setup", "[NAME=ADDRESS... | FILE]", 0, COMMAND_ARGUMENTS_MAX, "sd", "make machines nodes of a cluster",
+    {"Setup", "setup", "[NAME=ADDRESS... | FILE]", 0, COMMAND_ARGUMENTS_MAX, "sdo", "make machines nodes of a cluster",
      "Prepares this machine to run etcfsd: makes its options file, its certificate and the\n"
      "directory for the mount, and for each other machine one file with all that it needs.\n"
-     "Asks nothing, talks to no daemon, and replaces nothing that exists.\n"
+     "Asks nothing, and replaces nothing that exists.\n"
      "\n"
      "Three machines: run the first command on one of them, and the second on each other one,\n"
      "with its file. The first command finds out which machine it runs on, and prints the\n"
@@ -541,6 +541,9 @@ const struct command commands[] = {
      "now or in years, run this command again on the machine that ran it first:\n"
      "  etcfs setup n4=10.0.0.4\n"
      "\n"
+     "To add a member that only reads, while the cluster runs (see etcfs member read-only --help):\n"
+     "  etcfs setup --read-only web7=10.0.0.17\n"
+     "\n"
      "To replace a machine that is lost, or has lost its disk:\n"
      "  etcfs setup --replace n2 n2=10.0.0.2\n"
      "If that is the machine which had the CA, run this there, with the old CA in /etc/etcfs-ca:\n"
@@ -549,7 +552,7 @@ const struct command commands[] = {
      "ADDRESS is an address or a host name, with a port if it is not 2380: 10.0.0.1:2390. See\n"
      "NEW MACHINES in etcfs(1).\n",
      command_setup},
-    {"Setup", "cert", "COMMAND", 0, 0, "", "make certificates, if you have no CA",
+    {"Setup", "cert", "COMMAND", 0, 0, "", "make, list, renew and revoke certificates",
      "Makes a certificate for each node and user, from a CA of your own. The directory of the CA\n"
      "(--dir, by default ./certificates) is only needed for this. Keep it on one machine: with\n"
      "its ca.key, anybody can make certificates. These commands talk to no daemon, and etcfs\n"
@@ -568,21 +571,21 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs cert init\n",
      command_cert_init},
-    {"Setup", "cert node", "NAME [HOST...]", 1, COMMAND_ARGUMENTS_MAX, "D", "make or renew the certificate of a node",
+    {"Setup", "cert node", "NAME [HOST...]", 1, COMMAND_ARGUMENTS_MAX, "D", "make the certificate of a node",
      "Makes the directory NAME below that of the CA, with node.crt, node.key and ca.crt. Copy it\n"
      "to the node, and give it to etcfsd --certificates.\n"
      "\n"
      "HOST is a name or an address by which nodes and clients reach this one. The certificate is\n"
-     "always for NAME, localhost, 127.0.0.1 and ::1, too. It is valid for 5 years. To renew it,\n"
-     "repeat the command, and copy the files again: the daemon uses them within seconds. A\n"
-     "renewal keeps the former hosts, and adds the given ones. To drop hosts, first remove\n"
+     "always for NAME, localhost, 127.0.0.1 and ::1, too. It is valid for 5 years. To add hosts,\n"
+     "repeat the command, and copy the files again: the daemon uses them within seconds. That\n"
+     "keeps the former hosts, and adds the given ones. To drop hosts, first remove\n"
      "node.crt from the directory.\n"
      "\n"
      "Examples\n"
      "  etcfs cert node n1 10.0.0.1\n"
      "  etcfs cert node n2 10.0.0.2 n2.example.com\n",
      command_cert_node},
-    {"Setup", "cert user", "NAME", 1, 1, "DU", "make or renew the certificate of a client",
+    {"Setup", "cert user", "NAME", 1, 1, "DU", "make the certificate of a client",
      "Makes the directory NAME below that of the CA, with user.crt, user.key and ca.crt. Clients\n"
      "on other machines need them. If users are enabled, NAME is the user that the client is.\n"
      "\n"
@@ -595,6 +598,35 @@ const struct command commands[] = {
      "  etcfs cert user --admin bob\n"
      "  etcfs --endpoint https://10.0.0.1:2379 --certificates certificates/alice status\n",
      command_cert_user},
+    {"Setup", "cert list", "", 0, 0, "D", "list the certificates, and when they expire",
+     "Shows the CA and each certificate in its directory, with kind, expiry, state and hosts.\n"
+     "The state is valid, expires soon (within 90 days), expired, revoked, or other CA. A former\n"
+     "certificate was replaced or removed here, but works until it expires or is revoked.\n"
+     "\n"
+     "Example\n"
+     "  etcfs cert list\n",
+     command_cert_list},
+    {"Setup", "cert renew", "[NAME...]", 0, COMMAND_ARGUMENTS_MAX, "D", "renew certificates before they expire",
+     "Makes new keys and certificates for these names, or else for all that expire within 90\n"
+     "days, and says where to copy them. Hosts and rights stay the same. Daemons need no restart.\n"
+     "It revokes nothing, and renews nothing that is revoked. No certificate outlasts its CA, so\n"
+     "the command fails if that expires within 90 days.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs cert renew\n"
+     "  etcfs cert renew n1 alice\n",
+     command_cert_renew},
+    {"Setup", "cert revoke", "NAME...", 1, COMMAND_ARGUMENTS_MAX, "D", "revoke all certificates of a node or a user",
+     "Adds all certificates of these names to crl.pem in the directory of the CA, also those from\n"
+     "before a renewal. Copy this file into the directory of --certificates on every node: the\n"
+     "daemon then refuses them within seconds. The list needs no renewal.\n"
+     "\n"
+     "This cannot be undone, but etcfs cert node and etcfs cert user make a new certificate for\n"
+     "the same name.\n"
+     "\n"
+     "Example\n"
+     "  etcfs cert revoke bob\n",
+     command_cert_revoke},
 
     {NULL, "members", "", 0, 0, "", "list the members and their addresses",
      "The same as etcfs member list. Works without a quorum.\n"

@@ -8,12 +8,14 @@ libcli_a_SOURCES = \
 	cli/remount.c cli/remount.h \
 	cli/resolve.c \
 	cli/cluster/cert.c cli/cluster/cert.h \
+	cli/cluster/cert_issued.c \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/setup.c \
 	cli/cluster/setup_address.c cli/cluster/setup_address.h \
 	cli/cluster/setup_file.c cli/cluster/setup_file.h \
 	cli/cluster/setup_machine.c cli/cluster/setup_machine.h \
+	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
 	cli/cluster/show_status.c \
 	cli/common/client.c cli/common/client.h \
 	cli/common/command.c cli/common/command.h \

@@ -155,7 +155,8 @@ static bool asker_turn_away(struct replica *replica, uint64_t ticket, const Peer
 	    replica, ticket, join->name,
 	    arena_format(&arena,
 	                 "the data directory is empty, and the cluster expects no new member at %.256s: run "
-	                 "`etcfs member add` or `etcdctl member add` first. If this node was a member, put its "
+	                 "`etcfs member add` or `etcdctl member add` first, or `etcfs member add --read-only` if "
+	                 "it shall only read. If this node was a member, put its "
 	                 "data directory back, or give --join and --replace",
 	                 address_of(join->peer_urls)));
 	return true;

@@ -11,19 +11,22 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/arena.h"
 #include "base/check.h"
+#include "base/directory.h"
 #include "base/file.h"
 #include "base/tls/private.h"
 
 enum {
 	ISSUE_SERIAL_BITS = 127, /* RFC 5280 §4.1.2.2: positive, at most 20 bytes */
 	ISSUE_HOST_BYTES_MAX = 253,
-	ISSUE_FILES_MAX = 3,
+	ISSUE_FILES_MAX = 6, /* a pair, the CA, its list, and two copies */
+	ISSUE_CRL_BYTES_MAX = 256 << 20,
 };
 
 /* ---- files ---- */
@@ -247,18 +250,14 @@ enum err issue_ca(const char *directory, unsigned days, int64_t *ret_expiry_s, s
 	return err;
 }
 
-struct ca {
-	X509 *certificate;
-	EVP_PKEY *key;
-};
-
-static void ca_fini(struct ca *ca)
+void issue_ca_close(struct issue_ca *ca)
 {
 	X509_free(ca->certificate);
 	EVP_PKEY_free(ca->key);
+	directory_close_pointer(&ca->lock);
 }
 
-static enum err ca_open(const char *path, BIO **ret_file, struct problem *problem)
+static enum err ca_open_file(const char *path, BIO **ret_file, struct problem *problem)
 {
 	errno = 0;
 	*ret_file = BIO_new_file(path, "re");
@@ -279,27 +278,28 @@ static enum err ca_refuse(const char *path, enum mistake_wanted wanted, struct p
 	return problem_set(problem, "%s has no %s", path, wanted == MISTAKE_KEY ? "key" : "certificate");
 }
 
-static enum err ca_read(const char *directory, struct arena *arena, struct ca *ca, struct problem *problem)
+enum err issue_ca_read(const char *directory, struct issue_ca *ca, struct problem *ret_problem)
 {
-	const char *path = arena_format(arena, "%s/" ISSUE_CA_CERT, directory);
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = arena_format(&arena, "%s/" ISSUE_CA_CERT, directory);
 	BIO *file;
-	enum err err = ca_open(path, &file, problem);
-	if (err != ERR_OK)
-		return err;
+	TRY(ca_open_file(path, &file, ret_problem));
 	ca->certificate = PEM_read_bio_X509(file, NULL, mistake_no_password, NULL);
 	BIO_free(file);
-	if (ca->certificate == NULL)
-		return ca_refuse(path, MISTAKE_CERTIFICATE, problem);
-	path = arena_format(arena, "%s/" ISSUE_CA_KEY, directory);
-	err = ca_open(path, &file, problem);
-	if (err != ERR_OK)
-		return err;
+	return ca->certificate != NULL ? ERR_OK : ca_refuse(path, MISTAKE_CERTIFICATE, ret_problem);
+}
+
+static enum err ca_read_key(const char *directory, struct arena *arena, struct issue_ca *ca, struct problem *problem)
+{
+	const char *path = arena_format(arena, "%s/" ISSUE_CA_KEY, directory);
+	BIO *file;
+	TRY(ca_open_file(path, &file, problem));
 	ca->key = PEM_read_bio_PrivateKey(file, NULL, mistake_no_password, NULL);
 	BIO_free(file);
 	return ca->key != NULL ? ERR_OK : ca_refuse(path, MISTAKE_KEY, problem);
 }
 
-static enum err ca_check(const struct ca *ca, const char *directory, struct arena *arena, struct problem *problem)
+static enum err ca_check(const struct issue_ca *ca, const char *directory, struct arena *arena, struct problem *problem)
 {
 	const ASN1_TIME *expiry = X509_get0_notAfter(ca->certificate);
 	bool fits = X509_check_private_key(ca->certificate, ca->key) == 1;
@@ -315,6 +315,48 @@ static enum err ca_check(const struct ca *ca, const char *directory, struct aren
 	    "the CA in %s expired on %s: make a new one in another directory (`etcfs cert init --dir`), and "
 	    "a new certificate for each node",
 	    directory, time_text(expiry, arena));
+}
+
+enum err issue_ca_open(const char *directory, struct issue_ca *ca, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	ca->lock = opendir(directory);
+	if (ca->lock != NULL)
+		flock(dirfd(ca->lock), LOCK_EX); /* a filesystem without locks is no reason to refuse */
+	TRY(issue_ca_read(directory, ca, ret_problem));
+	TRY(ca_read_key(directory, &arena, ca, ret_problem));
+	return ca_check(ca, directory, &arena, ret_problem);
+}
+
+/* ---- the list of revoked certificates ---- */
+
+static void files_add_crl(struct issue_files *files, const char *directory, struct bytes text)
+{
+	int size = BIO_write(files_add(files, directory, TLS_CRL_NAME, 0644), text.data, (int)text.size);
+	check(size == (int)text.size);
+}
+
+enum err issue_write_crl(const char *directory, struct bytes text, struct problem *ret_problem)
+{
+	struct issue_files files = {0};
+	files_add_crl(&files, directory, text);
+	enum err err = files_write(&files, directory, ret_problem);
+	files_fini(&files);
+	return err;
+}
+
+/* A new node without the list would let in those whom the others refuse. */
+static enum err files_pass_crl(struct issue_files *files, const struct issue_request *request, struct problem *problem)
+{
+	const char *path = arena_format(&files->arena, "%s/" TLS_CRL_NAME, request->ca_directory);
+	struct bytes text;
+	if (request->host_count == 0 || crl_is_absent(path))
+		return ERR_OK;
+	if (file_read(path, ISSUE_CRL_BYTES_MAX, &files->arena, &text) != ERR_OK || text.size == 0)
+		return problem_set(problem, "%s cannot be read, or is empty: put it back from a node, which has a copy",
+		                   path);
+	files_add_crl(files, request->directory, text);
+	return ERR_OK;
 }
 
 /* ---- a pair ---- */
@@ -377,7 +419,7 @@ static enum err pair_mark_admin(X509 *certificate, const struct issue_request *r
 }
 
 /* ERR_INVALID: the name or a host is not valid. */
-static enum err pair_sign(const struct issue_request *request, const struct ca *ca, EVP_PKEY *key,
+static enum err pair_sign(const struct issue_request *request, const struct issue_ca *ca, EVP_PKEY *key,
                           X509 **ret_certificate, struct problem *problem)
 {
 	X509 *certificate = certificate_new(request->name, key, request->days);
@@ -408,31 +450,50 @@ static enum err pair_sign(const struct issue_request *request, const struct ca *
 	return err;
 }
 
-static enum err pair_write(const struct issue_request *request, const struct ca *ca, X509 *certificate, EVP_PKEY *key,
-                           struct problem *problem)
+/* NULL: there is none. */
+static X509 *former_read(const struct issue_request *request)
+{
+	AUTO_ARENA struct arena arena = {0};
+	return issue_read_certificate(arena_format(&arena, "%s/%s.crt", request->directory, request->stem));
+}
+
+static void files_add_copy(struct issue_files *files, const char *directory, const X509 *certificate)
+{
+	const char *name = arena_format(&files->arena, "%s.crt", issue_serial(certificate, &files->arena));
+	int good = PEM_write_bio_X509(files_add(files, directory, name, 0644), certificate);
+	check(good == 1);
+}
+
+/* The copies come first, so that no certificate exists that cannot be revoked. */
+static enum err pair_write(const struct issue_request *request, const struct issue_ca *ca, X509 *certificate,
+                           EVP_PKEY *key, struct problem *problem)
 {
 	struct issue_files files = {0};
-	enum err err = issue_make_directory(request->directory, problem);
-	if (err != ERR_OK)
-		return err;
-	arena_init(&files.arena);
+	AUTO_ARENA struct arena arena = {0};
+	const char *copies = arena_format(&arena, "%s/" ISSUE_COPIES, request->ca_directory);
+	TRY(issue_make_directory(request->directory, problem));
+	TRY(issue_make_directory(copies, problem));
+	X509 *former = former_read(request);
+	if (former != NULL)
+		files_add_copy(&files, copies, former);
+	X509_free(former);
+	files_add_copy(&files, copies, certificate);
 	files_add_pair(&files, request->directory, request->stem, certificate, key);
 	int good = PEM_write_bio_X509(files_add(&files, request->directory, ISSUE_CA_CERT, 0644), ca->certificate);
 	check(good == 1);
-	err = files_write(&files, request->directory, problem);
+	enum err err = files_pass_crl(&files, request, problem);
+	if (err == ERR_OK)
+		err = files_write(&files, request->directory, problem);
 	files_fini(&files);
-	return err;
+	int error = err == ERR_OK ? file_sync_directory_if_possible(AT_FDCWD, copies) : 0;
+	return error == 0 ? err : files_problem(copies, error, problem);
 }
 
 enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, struct problem *ret_problem)
 {
-	AUTO_ARENA struct arena arena;
-	struct ca ca = {0};
+	struct issue_ca ca = {0};
 	X509 *certificate = NULL;
-	arena_init(&arena);
-	enum err err = ca_read(request->ca_directory, &arena, &ca, ret_problem);
-	if (err == ERR_OK)
-		err = ca_check(&ca, request->ca_directory, &arena, ret_problem);
+	enum err err = issue_ca_open(request->ca_directory, &ca, ret_problem);
 	EVP_PKEY *key = err == ERR_OK ? key_new() : NULL;
 	if (err == ERR_OK)
 		err = pair_sign(request, &ca, key, &certificate, ret_problem);
@@ -443,18 +504,26 @@ enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, 
 	ERR_clear_error();
 	X509_free(certificate);
 	EVP_PKEY_free(key);
-	ca_fini(&ca);
+	issue_ca_close(&ca);
 	return err;
 }
 
-/* ---- the certificate that is replaced ---- */
+/* ---- certificates that exist ---- */
 
-/* NULL: there is none. */
-static X509 *former_read(const struct issue_request *request)
+const char *issue_serial(const X509 *certificate, struct arena *arena)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
-	BIO *file = BIO_new_file(arena_format(&arena, "%s/%s.crt", request->directory, request->stem), "re");
+	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), NULL);
+	char *digits = number != NULL ? BN_bn2hex(number) : NULL;
+	check(digits != NULL);
+	const char *serial = arena_dup_string(arena, bytes_of_string(digits));
+	OPENSSL_free(digits);
+	BN_free(number);
+	return serial;
+}
+
+X509 *issue_read_certificate(const char *path)
+{
+	BIO *file = BIO_new_file(path, "re");
 	X509 *certificate = file != NULL ? PEM_read_bio_X509(file, NULL, mistake_no_password, NULL) : NULL;
 	ERR_clear_error();
 	BIO_free(file);
@@ -485,17 +554,22 @@ static const char *former_host(const GENERAL_NAME *name, struct arena *arena)
 	return arena_dup_string(arena, bytes_of_string(text));
 }
 
-size_t issue_former_hosts(const struct issue_request *request, struct arena *arena, const char *hosts[ISSUE_HOSTS_MAX])
+size_t issue_hosts(const X509 *certificate, struct arena *arena, const char *hosts[ISSUE_HOSTS_MAX])
 {
 	size_t count = 0;
-	X509 *certificate = former_read(request);
-	GENERAL_NAMES *names =
-	    certificate != NULL ? X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL) : NULL;
+	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	for (int at = 0; at < sk_GENERAL_NAME_num(names) && count < ISSUE_HOSTS_MAX; at++) {
 		hosts[count] = former_host(sk_GENERAL_NAME_value(names, at), arena);
 		count += hosts[count] != NULL;
 	}
 	GENERAL_NAMES_free(names);
+	return count;
+}
+
+size_t issue_former_hosts(const struct issue_request *request, struct arena *arena, const char *hosts[ISSUE_HOSTS_MAX])
+{
+	X509 *certificate = former_read(request);
+	size_t count = certificate != NULL ? issue_hosts(certificate, arena, hosts) : 0;
 	X509_free(certificate);
 	return count;
 }

@@ -19,6 +19,7 @@
 
 #define ISSUE_CA_CERT "ca.crt"
 #define ISSUE_CA_KEY "ca.key"
+#define ISSUE_COPIES "issued" /* the directory with a copy of each certificate */
 
 enum {
 	ISSUE_NAME_CHARACTERS_MAX = 64, /* RFC 5280 A.1: ub-common-name */
@@ -40,7 +41,8 @@ struct issue_request {
 	bool is_admin;            /* see TLS_KIND_ADMIN; refused if the CA is a foreign one */
 };
 
-/* Makes a new pair, or replaces it. ERR_INVALID with the problem. */
+/* Makes a new pair, or replaces it. The CA keeps a copy of the new certificate and of the former one. A node also gets
+ * the CA's list of revoked certificates. ERR_INVALID with the problem. */
 enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, struct problem *ret_problem) MUST_USE;
 /* Whether the certificate that this request would replace is an administrator's. */
 bool issue_replaces_admin(const struct issue_request *request);

@@ -2,8 +2,10 @@
 /* Shared by the files of this folder. */
 #pragma once
 
+#include <dirent.h>
 #include <openssl/ssl.h>
 
+#include "base/tls/issue.h"
 #include "base/tls/tls.h"
 
 SSL_CTX *tls_context_ssl(const struct tls_context *context);
@@ -40,6 +42,23 @@ bool crl_is_absent(const char *path);
 int64_t expiry_of_other(SSL *ssl);
 /* No session is resumed after that time. */
 void expiry_limit_tickets(SSL_CTX *context);
+/* ---- issue.c: ERR_INVALID with the problem ---- */
+/* Begins as all zero, and is closed after a failure, too. */
+struct issue_ca {
+	X509 *certificate;
+	EVP_PKEY *key;
+	DIR *lock;
+};
+/* Only the certificate. */
+enum err issue_ca_read(const char *directory, struct issue_ca *ca, struct problem *ret_problem) MUST_USE;
+/* To sign with it. Waits while another process has it open: two new lists would each lack the other's entries. */
+enum err issue_ca_open(const char *directory, struct issue_ca *ca, struct problem *ret_problem) MUST_USE;
+void issue_ca_close(struct issue_ca *ca);
+enum err issue_write_crl(const char *directory, struct bytes text, struct problem *ret_problem) MUST_USE;
+X509 *issue_read_certificate(const char *path);                         /* NULL: there is none */
+const char *issue_serial(const X509 *certificate, struct arena *arena); /* hexadecimal */
+/* Its host names and addresses, in the arena. Returns their number. */
+size_t issue_hosts(const X509 *certificate, struct arena *arena, const char *hosts[ISSUE_HOSTS_MAX]);
 /* ---- mistake.c ---- */
 enum mistake_wanted { MISTAKE_CERTIFICATE, MISTAKE_KEY };
 /* Why OpenSSL has refused a file, and the remedy: a static text. NULL: the cause is not known. */

@@ -9,6 +9,7 @@ libtls_a_SOURCES = \
 	base/tls/fault.c \
 	base/tls/files.c \
 	base/tls/issue.c base/tls/issue.h \
+	base/tls/issued.c base/tls/issued.h \
 	base/tls/mistake.c \
 	base/tls/names.c \
 	base/tls/pem.c base/tls/pem.h \

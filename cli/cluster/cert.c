@@ -15,28 +15,20 @@
 
 #define CERT_DIRECTORY "certificates"
 
-enum {
-	CERT_NODE_DAYS = 1825,
-	CERT_USER_DAYS = 1825,
-	CERT_DAY_S = 24 * 3600,
-};
-
 /* Where a new CA goes. */
 static const char *cert_new_directory(const struct invocation *invocation)
 {
 	return invocation->directory != NULL ? invocation->directory : CERT_DIRECTORY;
 }
 
-/* Where the CA is. */
-static const char *cert_directory(const struct invocation *invocation)
+const char *cert_directory(const struct invocation *invocation)
 {
 	bool is_of_setup = invocation->directory == NULL && access(CERT_DIRECTORY "/" ISSUE_CA_CERT, F_OK) != 0 &&
 	                   access(CERT_SITE_DIRECTORY "/" ISSUE_CA_CERT, F_OK) == 0;
 	return is_of_setup ? CERT_SITE_DIRECTORY : cert_new_directory(invocation);
 }
 
-/* The words to add to the next commands. */
-static const char *cert_option(const struct invocation *invocation, struct arena *arena)
+const char *cert_option(const struct invocation *invocation, struct arena *arena)
 {
 	return invocation->directory != NULL ? arena_format(arena, " --dir %s", invocation->directory) : "";
 }

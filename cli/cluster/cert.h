@@ -7,6 +7,9 @@
 
 enum {
 	CERT_CA_DAYS = 7300,
+	CERT_NODE_DAYS = 1825,
+	CERT_USER_DAYS = 1825,
+	CERT_DAY_S = 24 * 3600,
 	CERT_USUAL_HOSTS = 4,
 	CERT_HOSTS_MAX = COMMAND_ARGUMENTS_MAX + CERT_USUAL_HOSTS + ISSUE_HOSTS_MAX, /* with those of a former one */
 };
@@ -29,5 +32,9 @@ enum err cert_check_address(const char *host, struct problem *ret_problem) MUST_
 /* Makes or renews it, and fills in the rest. ERR_INVALID with the problem. */
 enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct problem *ret_problem) MUST_USE;
 
+/* Where the CA is. */
+const char *cert_directory(const struct invocation *invocation);
+/* The words to add to the next commands: " --dir DIR", or "". */
+const char *cert_option(const struct invocation *invocation, struct arena *arena);
 /* "2031-12-21" */
 const char *cert_day(int64_t time_s, struct arena *arena);

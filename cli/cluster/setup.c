@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `etcfs setup` makes machines nodes of a cluster, without a daemon. Whatever it writes can also be made by hand: the
+ * `etcfs setup` makes machines nodes of a cluster. Whatever it writes can also be made by hand: the
  * options file of etcfsd, the certificates of `etcfs cert`, and the directory for the mount.
  *
  * A new cluster begins on one of its machines, which gets the CA. Each other machine gets a file from there.
@@ -20,6 +20,7 @@
 #include "cli/cluster/cert.h"
 #include "cli/cluster/setup_address.h"
 #include "cli/cluster/setup_machine.h"
+#include "cli/cluster/setup_reader.h"
 #include "cli/common/terminal.h"
 
 #define SETUP_PORT "2380"
@@ -419,6 +420,12 @@ static enum err add_check(struct setup *setup, const struct setup_node *own)
 		                   "again, first %s",
 		                   setup->self->name, setup->machine.config_file,
 		                   setup_machine_way_back(&setup->machine, setup->arena));
+	if (setup->invocation->read_only && setup->self != NULL)
+		return problem_set(
+		    &setup->problem,
+		    "--read-only: %s is this machine, and with the CA its root could pass for any member: "
+		    "keep the CA on another machine, and run this there",
+		    setup->self->name);
 	if (setup->invocation->replace != NULL && setup->count != 1)
 		return setup_misused(setup, problem_set(&setup->problem,
 		                                        "--replace: give one machine, which takes the place of %s",
@@ -447,6 +454,8 @@ static struct setup_node add_node(const struct setup *setup, const struct setup_
 	node.replace = setup->invocation->replace;
 	if (setup->invocation->mount == NULL && own->mount != NULL)
 		node.mount = own->mount;
+	if (setup->invocation->read_only)
+		setup_reader_restrict(&node, member_url(member, setup->arena), setup->arena);
 	return node;
 }
 
@@ -487,6 +496,32 @@ static void add_mark_existing(struct setup *setup, const struct setup_node *own)
 		             problem.text);
 }
 
+/* With --join, this machine has no daemon to ask: add_tell_readers() leaves this step to the operator. */
+static enum err add_reader(struct setup *setup, const struct setup_node *own, const struct setup_member *member)
+{
+	const char *data = own->data_directory != NULL ? own->data_directory : SETUP_DATA_DIRECTORY;
+	if (!setup->invocation->read_only || setup->invocation->join != NULL)
+		return ERR_OK;
+	return setup_reader_add(setup_path(&setup->machine, data, setup->arena), member->name,
+	                        member_url(member, setup->arena), setup->arena, &setup->problem);
+}
+
+static void add_tell_readers(const struct setup *setup)
+{
+	if (setup->invocation->join != NULL)
+		terminal_print("Before you copy a file, run this as root on a member that may write:\n");
+	for (size_t at = 0; at < setup->count; at++) {
+		const struct setup_member *member = &setup->members[at];
+		if (setup->invocation->join != NULL)
+			terminal_print("  etcfs member add --read-only %s %s\n", member->name,
+			               member_url(member, setup->arena));
+		else
+			terminal_print("%s is a member that only reads.\n", member->name);
+	}
+	terminal_print("\nFrom then on, all machines that join only read. Before one joins that shall write, run:\n"
+	               "  etcfs member add NAME https://ADDRESS:" SETUP_PORT "\n");
+}
+
 /* Other machines get files. */
 static enum err add_others(struct setup *setup, const struct setup_node *own, const struct url *join)
 {
@@ -501,12 +536,16 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 			tell_options(&node, setup->arena);
 			continue;
 		}
+		TRY(add_reader(setup, own, &setup->members[at]));
 		TRY(setup_write_file(setup, &setup->members[at], &node));
 	}
 	if (setup->invocation->dry_run || added == 0)
 		return ERR_OK;
-	terminal_print("%s%zu machine%s can join the cluster now.\n", setup->self != NULL ? "\n" : "", added,
-	               added > 1 ? "s" : "");
+	if (setup->invocation->read_only)
+		add_tell_readers(setup);
+	else
+		terminal_print("%s%zu machine%s can join the cluster now.\n", setup->self != NULL ? "\n" : "", added,
+		               added > 1 ? "s" : "");
 	tell_copies(setup);
 	tell_start(setup, " there", false);
 	add_mark_existing(setup, own);
@@ -612,13 +651,24 @@ static enum err setup_run(struct setup *setup)
 	setup->status = EXIT_USAGE;
 	if (mount != NULL && (mount[0] != '/' || strpbrk(mount, "\"\n") != NULL))
 		return problem_set(&setup->problem, "--mount: '%s' is not a path that begins with '/'", mount);
+	bool has_file = invocation->argument_count == 1 && strchr(invocation->arguments[0], '=') == NULL;
+	bool has_cluster = invocation->join != NULL || setup_machine_is_set_up(&setup->machine);
+	if (invocation->read_only && invocation->replace != NULL)
+		return problem_set(&setup->problem,
+		                   "--replace gives a machine the rights of the member that it replaces: "
+		                   "leave out --read-only");
+	if (invocation->read_only && (has_file || !has_cluster))
+		return problem_set(
+		    &setup->problem,
+		    "--read-only adds machines to a cluster that runs: set that up without it, and then run "
+		    "there: etcfs setup --read-only NAME=ADDRESS");
 	setup->status = EXIT_FAILED;
-	if (invocation->argument_count == 1 && strchr(invocation->arguments[0], '=') == NULL)
+	if (has_file)
 		return setup_use(setup);
 	setup->status = EXIT_USAGE;
 	TRY(members_read(setup));
 	setup->status = EXIT_FAILED;
-	if (invocation->join != NULL || setup_machine_is_set_up(&setup->machine))
+	if (has_cluster)
 		return setup_add(setup);
 	if (invocation->replace != NULL)
 		return problem_set(&setup->problem,

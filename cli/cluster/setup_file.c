@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/setting.h"
 #include "base/tls/issue.h"
+#include "base/tls/tls.h"
 #include "cli/common/command.h"
 
 enum { SETUP_FILE_BYTES_MAX = 256 << 10 };
@@ -22,6 +23,7 @@ static const struct {
     [SETUP_PART_CA] = {ISSUE_CA_CERT, "-----END"},
     [SETUP_PART_CERT] = {"node.crt", "-----END"},
     [SETUP_PART_KEY] = {"node.key", "-----END"},
+    [SETUP_PART_CRL] = {TLS_CRL_NAME, "-----END X509 CRL-----"},
 };
 
 const char *setup_part_name(enum setup_part part)
@@ -66,6 +68,8 @@ enum err setup_file_make(const struct setup_node *node, const char *certificate,
 	file.parts[SETUP_PART_OPTIONS] = bytes_of_string(setup_node_text(node, arena));
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS; part++) {
 		const char *path = arena_format(arena, "%s/%s", certificate, setup_parts[part].name);
+		if (part == SETUP_PART_CRL && access(path, F_OK) != 0)
+			continue;
 		enum err err = setup_read(path, arena, &file.parts[part], ret_problem);
 		if (err != ERR_OK)
 			return err;
@@ -91,8 +95,9 @@ enum err setup_file_write(const struct setup_file *file, const char *path, struc
 	                                "# Then delete this file, because it has a secret key.\n",
 	                                file->node.name, path);
 	for (enum setup_part part = 0; part < SETUP_PARTS; part++)
-		text = arena_format(arena, "%s[%s]\n%.*s", text, setup_parts[part].name, (int)file->parts[part].size,
-		                    (const char *)file->parts[part].data);
+		if (file->parts[part].size > 0)
+			text = arena_format(arena, "%s[%s]\n%.*s", text, setup_parts[part].name,
+			                    (int)file->parts[part].size, (const char *)file->parts[part].data);
 	enum err err = setup_write(path, bytes_of_string(text), 0600, ret_problem);
 	if (err == ERR_OK)
 		setup_file_give(path);
@@ -112,7 +117,7 @@ static enum err setup_part_read(const char *text, enum setup_part part, struct a
 {
 	const char *title = setup_part_find(text, part, arena);
 	if (title == NULL)
-		return ERR_INVALID;
+		return part == SETUP_PART_CRL ? ERR_OK : ERR_INVALID;
 	const char *begin = strchr(title, '\n') + 1, *end = strstr(begin, "\n[");
 	struct bytes content = bytes_of(begin, end != NULL ? (size_t)(end - begin) + 1 : strlen(begin));
 	*ret_part = content;

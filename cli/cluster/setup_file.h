@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The file with everything that one machine needs to become a node: its options, and its certificate with the key.
+ * The file with everything that one machine needs to become a node: its options, its certificate with the key, and the
+ * list of revoked certificates.
  *
  * It is text: each part follows a line with its name in brackets, and is what a file on that machine will contain.
  */
@@ -8,11 +9,12 @@
 
 #include "cli/common/setup_node.h"
 
-enum setup_part { SETUP_PART_OPTIONS, SETUP_PART_CA, SETUP_PART_CERT, SETUP_PART_KEY, SETUP_PARTS };
+/* The list may be missing, so it is not the last part: a file that was cut there would seem whole. */
+enum setup_part { SETUP_PART_OPTIONS, SETUP_PART_CA, SETUP_PART_CRL, SETUP_PART_CERT, SETUP_PART_KEY, SETUP_PARTS };
 
 struct setup_file {
 	struct setup_node node;
-	struct bytes parts[SETUP_PARTS];
+	struct bytes parts[SETUP_PARTS]; /* the list is empty while the CA has revoked nothing */
 };
 
 /* "node.key" */

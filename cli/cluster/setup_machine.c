@@ -99,7 +99,8 @@ static enum err machine_write_certificates(const char *directory, const struct s
 	enum err err = setup_make_directory(directory, 0700, problem);
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS && err == ERR_OK; part++) {
 		const char *path = arena_format(arena, "%s/%s", directory, setup_part_name(part));
-		err = setup_write(path, file->parts[part], part == SETUP_PART_KEY ? 0600 : 0644, problem);
+		if (file->parts[part].size > 0)
+			err = setup_write(path, file->parts[part], part == SETUP_PART_KEY ? 0600 : 0644, problem);
 	}
 	return err;
 }

@@ -64,7 +64,8 @@ command_run command_backup, command_backup_check, command_backup_ls, command_bac
     command_backup_extract;
 command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
     command_sync_pull, command_sync_serve;
-command_run command_cert_init, command_cert_node, command_cert_user;
+command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,
+    command_cert_revoke;
 command_run command_help, command_version;
 
 /* Prints "etcfs: …" on standard error. Returns the status. */

@@ -66,7 +66,8 @@ MOUNT_TESTS = \
 	tests/mount/members/test_peer_tls.py \
 	tests/mount/members/test_readers.py \
 	tests/mount/members/test_renewal.py \
-	tests/mount/members/test_restore_cluster.py
+	tests/mount/members/test_restore_cluster.py \
+	tests/mount/members/test_revocation.py
 # Tests that measure a documented timeout.
 MOUNT_TESTS_ALONE = \
 	tests/mount/failures/test_no_quorum.py \

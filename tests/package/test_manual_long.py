@@ -178,8 +178,8 @@ def a_site_makes_its_own_certificates(site):
     for item in make:
         paste(site[8], item.text)
     site[8].run("ls certificates/n1/node.key certificates/alice/user.key")
-    revoke = "\n".join(item.text for item in SECURITY.take("Revoking a certificate"))
-    paste(site[8], f"cd certificates\n{revoke}")
+    for section in ("Listing and renewing", "Revoking a certificate"):
+        follow(site, SECURITY, section, machine=8)
     said = site[8].run("cd certificates && openssl verify -crl_check -CAfile ca.crt -CRLfile crl.pem */user.crt", 2)
     expect("alice/user.crt: OK" in said and "certificate revoked" in said, said)
     with by_hand(site[1], options):

@@ -42,15 +42,12 @@ static const struct {
 static const struct {
 	const char *command, *words[4];
 } needs[] = {
-    {"restore", {"--at", "1"}},
-    {"setup", {"--dry-run", "--root", "folder", "--name=n1"}},
-    {"cert node", {"--dir", "folder"}},
-    {"cert user", {"--dir", "folder"}},
-    {"sync add", {"--users"}},
-    {"sync push", {"--users"}},
-    {"sync pull", {"--users"}},
-    {"sync remove", {"--users"}},
-    {"cert init", {"--dir", "folder/ca"}},
+    {"restore", {"--at", "1"}},           {"setup", {"--dry-run", "--root", "folder", "--name=n1"}},
+    {"cert node", {"--dir", "folder"}},   {"cert user", {"--dir", "folder"}},
+    {"cert list", {"--dir", "folder"}},   {"cert renew", {"--dir", "folder"}},
+    {"cert revoke", {"--dir", "folder"}}, {"sync add", {"--users"}},
+    {"sync push", {"--users"}},           {"sync pull", {"--users"}},
+    {"sync remove", {"--users"}},         {"cert init", {"--dir", "folder/ca"}},
 };
 
 struct line {

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The certificates that a CA of issue.h has made, and their revocation. The CA's directory is the only record:
+ *
+ *     NAME/node.crt, NAME/user.crt   the current certificates
+ *     issued/SERIAL.crt              a copy of each, so that it can be revoked after it was replaced
+ *     crl.pem, NAME/crl.pem          the list of revoked certificates, and a copy for each node
+ *
+ * Any other file *.crt at these two levels counts, too. Release 0.2.0 kept no copies, and openssl(1) made its lists.
+ *
+ * Invariants:
+ *  1. A new list has all entries of the former one, and the lists of other CAs stay in the file.
+ *  2. A list is due when its CA expires: nobody has to renew it.
+ *
+ * Source: RFC 5280 §5.
+ */
+#pragma once
+
+#include "base/tls/issue.h"
+
+enum issued_kind { ISSUED_CA, ISSUED_NODE, ISSUED_USER, ISSUED_ADMIN };
+
+struct issued {
+	const char *name, *file;
+	const char *serial; /* hexadecimal */
+	enum issued_kind kind;
+	const char *hosts[ISSUE_HOSTS_MAX];
+	size_t host_count;
+	int64_t expiry_s;
+	bool is_current; /* it is the CA, NAME/node.crt or NAME/user.crt */
+	bool is_revoked;
+	bool has_other_ca;
+};
+
+struct issued_list {
+	struct issued *items; /* the CA, then by name, and of each name the current ones first */
+	size_t count;
+	const char *unread; /* a file or a directory that was skipped because it cannot be read; NULL: none */
+};
+
+/* In the arena. It needs no key. ERR_INVALID with the problem. */
+enum err issued_read(const char *directory, struct arena *arena, struct issued_list *ret_list,
+                     struct problem *ret_problem) MUST_USE;
+/* Revokes all certificates of this CA that have one of the names, and writes the list and its copies, also if nothing
+ * is new. *ret_list: as issued_read() after that. ERR_INVALID with the problem, also if a name has no certificate. */
+enum err issued_revoke(const char *directory, const char *const *names, size_t name_count, struct arena *arena,
+                       struct issued_list *ret_list, struct problem *ret_problem) MUST_USE;

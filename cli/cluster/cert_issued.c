@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs cert list, renew and revoke: the commands for certificates that exist. They talk to no daemon. */
+#include <string.h>
+
+#include "api/control/control.h"
+#include "base/calendar.h"
+#include "base/clock.h"
+#include "base/proto.h"
+#include "base/tls/issued.h"
+#include "base/tls/tls.h"
+#include "base/visible.h"
+#include "cli/cluster/cert.h"
+#include "cli/common/setup_node.h"
+#include "cli/common/table.h"
+
+/* Long before the daemons warn, at 30 days, so that a renewal each month is in time. */
+enum { CERT_SOON_DAYS = 90 };
+
+static const char *const cert_kinds[] = {
+    [ISSUED_CA] = "ca", [ISSUED_NODE] = "node", [ISSUED_USER] = "user", [ISSUED_ADMIN] = "admin"};
+
+static int64_t cert_left_s(const struct issued *item)
+{
+	return item->expiry_s - clock_wall_ns() / (int64_t)CLOCK_NS_PER_S;
+}
+
+static bool cert_ends_soon(const struct issued *item)
+{
+	return cert_left_s(item) < (int64_t)CERT_SOON_DAYS * CERT_DAY_S;
+}
+
+static bool cert_is_named(const struct issued *item, const struct invocation *invocation)
+{
+	for (size_t at = 0; at < invocation->argument_count; at++)
+		if (strcmp(invocation->arguments[at], item->name) == 0)
+			return true;
+	return false;
+}
+
+/* As scp(1) wants it: the first host that the operator gave, or else the name. */
+static const char *cert_machine(const struct issued *node, struct arena *arena)
+{
+	const char *host = node->host_count > CERT_USUAL_HOSTS ? node->hosts[CERT_USUAL_HOSTS] : node->name;
+	return strchr(host, ':') != NULL ? arena_format(arena, "[%s]", host) : host;
+}
+
+/* One damaged file does not hold up the work on the others, but the command fails after it. */
+static enum cli_exit cert_report_unread(const struct issued_list *list)
+{
+	if (list->unread == NULL)
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "%s was left out, because it cannot be read or has no certificate: use sudo, or restore or "
+	                    "remove it, and repeat this command",
+	                    list->unread);
+}
+
+static enum cli_exit cert_report_ca(const struct issued *ca, enum cli_exit status, struct arena *arena)
+{
+	return command_fail(status,
+	                    "the CA %s is valid until %s, and no certificate for longer: change to a new CA, as "
+	                    "\"Another CA\" in docs/security.md says",
+	                    ca->file, cert_day(ca->expiry_s, arena));
+}
+
+/* ---- list ---- */
+
+static const char *cert_state(const struct issued *item)
+{
+	if (item->is_revoked)
+		return "revoked";
+	if (cert_left_s(item) <= 0)
+		return "expired";
+	if (item->has_other_ca)
+		return "other CA";
+	return item->is_current && cert_ends_soon(item) ? "expires soon" : "valid";
+}
+
+static void list_print_json(const struct issued_list *list, struct arena *arena)
+{
+	Etcfs__Control__CertificateList all = {.base = PROTO_BASE(etcfs__control__certificate_list),
+	                                       .n_certificates = list->count,
+	                                       .certificates = arena_zero(arena, list->count, sizeof(void *))};
+	for (size_t at = 0; at < list->count; at++) {
+		const struct issued *item = &list->items[at];
+		all.certificates[at] = arena_take(arena, sizeof **all.certificates);
+		*all.certificates[at] = (Etcfs__Control__Certificate){
+		    .base = PROTO_BASE(etcfs__control__certificate),
+		    .name = (char *)item->name,
+		    .kind = (char *)cert_kinds[item->kind],
+		    .n_hosts = item->host_count,
+		    .hosts = (char **)item->hosts,
+		    .expires = arena_format(arena, "%s", calendar_utc("%Y-%m-%dT%H:%M:%SZ", item->expiry_s).text),
+		    .state = (char *)cert_state(item),
+		    .revoked = item->is_revoked,
+		    .current = item->is_current,
+		    .serial = (char *)item->serial,
+		    .file = (char *)item->file,
+		};
+	}
+	control_print_json(stdout, &all.base, CONTROL_INDENTED);
+}
+
+static void list_print(const struct issued_list *list, struct arena *arena)
+{
+	static const struct table_column columns[] = {{"NAME", TABLE_LEFT},
+	                                              {"KIND", TABLE_LEFT},
+	                                              {"EXPIRES", TABLE_LEFT},
+	                                              {"STATE", TABLE_LEFT},
+	                                              {"HOSTS", TABLE_LEFT}};
+	struct table table;
+	table_init(&table, columns, sizeof columns / sizeof *columns, arena);
+	for (size_t at = 0; at < list->count; at++) {
+		const struct issued *item = &list->items[at];
+		const char *hosts = "";
+		bool is_due = item->is_current && !item->is_revoked && cert_ends_soon(item);
+		for (size_t host = 0; host < item->host_count; host++)
+			hosts = arena_format(arena, "%s%s%s", hosts, host > 0 ? "," : "", item->hosts[host]);
+		table_add(&table, item->name);
+		table_add(&table, cert_kinds[item->kind]);
+		table_add(&table, cert_day(item->expiry_s, arena));
+		table_add_coloured(&table,
+		                   arena_format(arena, "%s%s", cert_state(item), item->is_current ? "" : ", former"),
+		                   is_due ? COLOUR_BAD : COLOUR_NONE);
+		table_add(&table, hosts);
+	}
+	table_print(&table, stdout);
+}
+
+enum cli_exit command_cert_list(const struct invocation *invocation, struct arena *arena)
+{
+	struct issued_list list;
+	struct problem problem;
+	if (issued_read(cert_directory(invocation), arena, &list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	if (invocation->json)
+		list_print_json(&list, arena);
+	else
+		list_print(&list, arena);
+	if (cert_ends_soon(&list.items[0]))
+		cert_report_ca(&list.items[0], EXIT_OK, arena);
+	return cert_report_unread(&list);
+}
+
+/* ---- renew ---- */
+
+static enum cli_exit renew_check_name(const struct invocation *invocation, const struct issued_list *list,
+                                      const char *name, struct arena *arena)
+{
+	const struct issued *revoked = NULL;
+	for (size_t at = 1; at < list->count; at++) {
+		const struct issued *item = &list->items[at];
+		if (!item->is_current || strcmp(item->name, name) != 0)
+			continue;
+		if (!item->is_revoked)
+			return EXIT_OK;
+		revoked = item;
+	}
+	if (revoked != NULL)
+		return command_fail(
+		    EXIT_FAILED,
+		    "the certificate of %s is revoked. To let it in again, with a new key: etcfs cert %s%s %s", name,
+		    revoked->kind == ISSUED_NODE ? "node" : "user", cert_option(invocation, arena), name);
+	return command_fail(EXIT_FAILED,
+	                    "%s has no current certificate of '%.80s': etcfs cert list shows the names, and etcfs cert "
+	                    "node or etcfs cert user makes one",
+	                    cert_directory(invocation), name);
+}
+
+/* Without names, one that ends with its CA is left alone: a new one would end on the same day. */
+static bool renew_is_wanted(const struct invocation *invocation, const struct issued *item, const struct issued *ca)
+{
+	if (!item->is_current || item->is_revoked)
+		return false;
+	if (invocation->argument_count > 0)
+		return cert_is_named(item, invocation);
+	return cert_ends_soon(item) && item->expiry_s < ca->expiry_s;
+}
+
+/* Only the pair is copied: during a change of CAs, the ca.crt of a machine has both. */
+static enum cli_exit renew_one(const char *ca_directory, const struct issued *item, struct arena *arena)
+{
+	bool is_node = item->kind == ISSUED_NODE;
+	const struct issue_request request = {.ca_directory = ca_directory,
+	                                      .directory = arena_format(arena, "%s/%s", ca_directory, item->name),
+	                                      .stem = is_node ? "node" : "user",
+	                                      .name = item->name,
+	                                      .hosts = item->hosts,
+	                                      .host_count = item->host_count,
+	                                      .days = is_node ? CERT_NODE_DAYS : CERT_USER_DAYS,
+	                                      .is_admin = item->kind == ISSUED_ADMIN};
+	struct problem problem;
+	int64_t expiry_s;
+	if (issue_pair(&request, &expiry_s, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	const char *directory = visible_string(request.directory, arena);
+	terminal_print("The %s %s has a new certificate, valid until %s. ", cert_kinds[item->kind],
+	               visible_string(item->name, arena), cert_day(expiry_s, arena));
+	if (is_node)
+		terminal_print("Copy it to the node:\n  scp %s/node.* %s:" SETUP_CERTIFICATES "/\n", directory,
+		               cert_machine(item, arena));
+	else
+		terminal_print("Give its clients these files:\n  %s/user.crt %s/user.key\n", directory, directory);
+	return EXIT_OK;
+}
+
+enum cli_exit command_cert_renew(const struct invocation *invocation, struct arena *arena)
+{
+	const char *directory = cert_directory(invocation);
+	struct issued_list list;
+	struct problem problem;
+	enum cli_exit status = EXIT_OK;
+	size_t renewed = 0;
+	if (issued_read(directory, arena, &list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	const struct issued *ca = &list.items[0];
+	for (size_t at = 0; at < invocation->argument_count && status == EXIT_OK; at++)
+		status = renew_check_name(invocation, &list, invocation->arguments[at], arena);
+	for (size_t at = 1; at < list.count && status == EXIT_OK; at++) {
+		if (!renew_is_wanted(invocation, &list.items[at], ca))
+			continue;
+		status = renew_one(directory, &list.items[at], arena);
+		renewed++;
+	}
+	if (status == EXIT_OK && renewed > 0)
+		terminal_print(
+		    "\nA running daemon uses new files within seconds. The former certificates stay valid.\n");
+	if (status == EXIT_OK && cert_ends_soon(ca))
+		status = cert_report_ca(ca, EXIT_FAILED, arena);
+	if (status == EXIT_OK && renewed == 0)
+		terminal_print("No certificate needs a renewal within %d days. To renew one anyway, give its name.\n",
+		               CERT_SOON_DAYS);
+	return cert_report_unread(&list) != EXIT_OK ? EXIT_FAILED : status;
+}
+
+/* ---- revoke ---- */
+
+static void revoke_tell_name(const struct invocation *invocation, const struct issued_list *list, const char *name,
+                             struct arena *arena)
+{
+	size_t count = 0;
+	bool is_node = false;
+	for (size_t at = 1; at < list->count; at++) {
+		const struct issued *item = &list->items[at];
+		if (strcmp(item->name, name) != 0)
+			continue;
+		if (!item->is_revoked)
+			terminal_print("%s stays valid: only its own CA can revoke it.\n",
+			               visible_string(item->file, arena));
+		count += !item->has_other_ca;
+		is_node = is_node || item->kind == ISSUED_NODE;
+	}
+	terminal_print("%zu certificate%s of %s %s revoked.\n", count, count > 1 ? "s" : "", name,
+	               count > 1 ? "are" : "is");
+	if (is_node)
+		terminal_print("  If %s is a member and shall leave, first run on a node: etcfs member remove %s\n"
+		               "  If it shall stay, first give it a new certificate: etcfs cert node%s %s\n",
+		               name, name, cert_option(invocation, arena), name);
+}
+
+static void revoke_tell_copies(const char *directory, const struct issued_list *list, struct arena *arena)
+{
+	terminal_print("\nNothing is refused until the nodes have the list. Copy %s/" TLS_CRL_NAME " to every node:\n",
+	               directory);
+	for (size_t at = 1; at < list->count; at++) {
+		const struct issued *item = &list->items[at];
+		if (item->kind == ISSUED_NODE && item->is_current && !item->is_revoked)
+			terminal_print("  scp %s/" TLS_CRL_NAME " %s:" SETUP_CERTIFICATES "/\n", directory,
+			               cert_machine(item, arena));
+	}
+	terminal_print("A running daemon with --certificates uses it within seconds. If it has --client-crl-file or\n"
+	               "--peer-crl-file, replace those files. Version 0.2.0 needs these options.\n");
+}
+
+enum cli_exit command_cert_revoke(const struct invocation *invocation, struct arena *arena)
+{
+	const char *directory = cert_directory(invocation);
+	struct issued_list list;
+	struct problem problem;
+	if (issued_revoke(directory, invocation->arguments, invocation->argument_count, arena, &list, &problem) !=
+	    ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	for (size_t at = 0; at < invocation->argument_count; at++)
+		revoke_tell_name(invocation, &list, invocation->arguments[at], arena);
+	revoke_tell_copies(directory, &list, arena);
+	return cert_report_unread(&list);
+}

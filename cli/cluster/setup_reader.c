@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cluster/setup_reader.h"
+
+#include <string.h>
+
+#include "base/proto.h"
+#include "cli/common/client.h"
+
+/* As after `etcdctl member add`. Of the other member only the URL counts, and its name is not known. */
+void setup_reader_restrict(struct setup_node *node, const char *url, struct arena *arena)
+{
+	const char *other = strcmp(node->name, "member") != 0 ? "member" : "other";
+	node->initial_cluster = arena_format(arena, "%s=%s,%s=%s", other, node->join, node->name, url);
+	node->initial_cluster_state = "existing";
+	node->join = NULL;
+}
+
+static bool reader_is_among(const Etcfs__Control__MembersResponse *list, const char *name, const char *url)
+{
+	for (size_t at = 0; at < list->n_members; at++) {
+		const Etcfs__Control__MemberAddress *member = list->members[at];
+		if (member->reads_only && strcmp(member->name, name) == 0 && member->n_peer_urls > 0 &&
+		    strcmp(member->peer_urls[0], url) == 0)
+			return true;
+	}
+	return false;
+}
+
+enum err setup_reader_add(const char *data_directory, const char *name, const char *url, struct arena *arena,
+                          struct problem *ret_problem)
+{
+	const struct invocation node = {.data_directory = data_directory};
+	const Etcfs__Control__MembersRequest ask = ETCFS__CONTROL__MEMBERS_REQUEST__INIT;
+	const Etcfs__Control__MemberChangeRequest add = {.base = PROTO_BASE(etcfs__control__member_change_request),
+	                                                 .kind = ETCFS__CONTROL__MEMBER_CHANGE_KIND__add,
+	                                                 .member = (char *)name,
+	                                                 .peer_url = (char *)url,
+	                                                 .reads_only = true};
+	const Etcfs__Control__MembersResponse *list;
+	const Etcfs__Control__MemberResponse *added;
+	struct problem cause = {""};
+	command_divert_errors(&cause);
+	enum cli_exit status = client_ask(&node, "members", &ask.base, arena, &list);
+	if (status == EXIT_OK && !reader_is_among(list, name, url))
+		status = client_ask(&node, "member_change", &add.base, arena, &added);
+	command_divert_errors(NULL);
+	if (status == EXIT_NO_CONNECTION)
+		return problem_set(
+		    ret_problem,
+		    "--read-only adds %s through this node, whose daemon does not answer in %s: start it, "
+		    "or give --join the peer URL of another member",
+		    name, data_directory);
+	return status == EXIT_OK ? ERR_OK : problem_set(ret_problem, "%s cannot be added: %s", name, cause.text);
+}
