@@ -3,6 +3,7 @@
 unshare(1) and mmdebstrap(1), and change nothing of this machine."""
 
 import contextlib
+import itertools
 import os
 import re
 import subprocess
@@ -11,10 +12,14 @@ import zlib
 from pathlib import Path
 
 from lib.harness import BUILDDIR, Skip, children, expect, scaled, sh, until
+from machines import on_terminal
 
 BOOT = Path(__file__).resolve().parent / "boot.sh"
 TOOLS = ("systemd", "systemd-sysv", "dbus", "iproute2", "inotify-tools", "cron", "curl", "logrotate",
          "nginx-light", "openssh-server", "sudo")
+SPARES = "/opt/spares"
+DOWNLOAD = ('mkdir -p "$1{place}/partial" && chroot "$1" apt-get --quiet=2 --download-only --no-install-recommends '
+            '--option Dir::Cache::archives={place} reinstall {name}')
 BOOT_SECONDS, STOP_SECONDS, COMMAND_SECONDS = 60, 120, 120
 
 
@@ -31,14 +36,16 @@ def need_control_groups():
         raise Skip("no control groups of version 2")
 
 
-def make_root(suite, package):
-    """An archive with a minimal system of this release of Debian that has what the package depends on. It is kept for
-    the next run."""
+def make_root(suite, package, tools, spares):
+    """An archive with a minimal system of this release of Debian that has the tools, and what the package depends on.
+    The spares are packages that a machine can install later, from SPARES/NAME. The archive is kept for the next run."""
     depends = sh(f"dpkg-deb --field {package} Depends").replace("|", ",")
-    names = [*TOOLS, *(re.split(r"[ (]", word.strip())[0] for word in depends.split(","))]
-    archive = BUILDDIR / "deb" / f"{suite}-{zlib.crc32(' '.join(names).encode()):08x}.tar"
+    names = [*tools, *(re.split(r"[ (]", word.strip())[0] for word in depends.split(","))]
+    archive = BUILDDIR / "deb" / f"{suite}-{zlib.crc32(' '.join([*names, *spares]).encode()):08x}.tar"
     if not archive.exists():
-        sh(f"mmdebstrap --quiet --format=tar --variant=minbase --dpkgopt=force-unsafe-io "
+        downloads = (DOWNLOAD.format(place=f"{SPARES}/{name}", name=name) for name in spares)
+        hooks = " ".join(f"--customize-hook='{download}'" for download in downloads)
+        sh(f"mmdebstrap --quiet --format=tar --variant=minbase --dpkgopt=force-unsafe-io {hooks} "
            f"--include={','.join(names)} {suite} {archive}.new && mv {archive}.new {archive}", seconds=900)
     return archive
 
@@ -87,6 +94,10 @@ class Machine:
                f"{self.name}$ {command}\n{done.stdout}(exit status {done.returncode}, not {status})")
         return done.stdout
 
+    def answer(self, command, words, prompt=": "):
+        """Runs commands on a terminal, and types these words at the prompts. Each command must succeed."""
+        return on_terminal(self.inside("sh", "-ec", command), words, prompt, f"{self.name}$ {command}")
+
     def start(self, command, log):
         """A program that runs in the container until its standard input ends, or it is stopped."""
         return subprocess.Popen(self.inside("sh", "-c", command), stdin=subprocess.PIPE, text=True,
@@ -119,8 +130,10 @@ def _remove_group(folder):
 class Site:
     """Machines of one release, connected by a switch."""
 
+    tools, spares, units = TOOLS, (), ("etcfsd",)  # a failure shows the logs of the units
+
     def __init__(self, suite, package, count):
-        self.archive, self.switch = make_root(suite, package), f"etcfs-{os.getpid()}"
+        self.archive, self.switch = make_root(suite, package, self.tools, self.spares), f"etcfs-{os.getpid()}"
         self.count, self.machines = count, []
 
     def __enter__(self):
@@ -140,8 +153,8 @@ class Site:
 
     def __exit__(self, kind, *_):
         if kind:
-            for machine in self.machines:
-                print(f"--- {machine.name}\n{machine.run('journalctl --no-pager -u etcfsd | tail -n 40', None)}")
+            for machine, unit in itertools.product(self.machines, self.units):
+                print(f"--- {machine.name}\n{machine.run(f'journalctl --no-pager -u {unit} | tail -n 40', None)}")
         self._clean()
 
     def kill_all(self):

@@ -34,6 +34,22 @@ def in_network(pid, command):
     return sh(f"nsenter --net=/proc/{pid}/ns/net sh -ec '{command}'")
 
 
+def on_terminal(command, words, prompt, title):
+    """Runs a program, and types the next word whenever its output ends with the prompt. Returns the output."""
+    here, there = pty.openpty()
+    process = subprocess.Popen(command, stdin=there, stdout=there, stderr=there)
+    os.close(there)
+    shown, words = "", list(words)
+    with contextlib.suppress(OSError):  # EIO: the other end is closed
+        while more := os.read(here, 4096).decode():
+            shown += more
+            if shown.endswith(prompt) and words:
+                os.write(here, f"{words.pop(0)}\n".encode())
+    os.close(here)
+    expect(process.wait(scaled(COMMAND_SECONDS)) == 0 and not words, f"{title}\n{shown}")
+    return shown
+
+
 def config_folder():
     """Where this build has the file of options."""
     words = load(BUILDDIR / "mountd/systemd/etcfsd.service").split("ExecStart=")[1].split()
@@ -78,18 +94,7 @@ class Machine:
 
     def answer(self, command, words):
         """Runs a command on a terminal, and types these words when it asks: when its output ends with ': '."""
-        here, there = pty.openpty()
-        process = subprocess.Popen(self._inside(command), stdin=there, stdout=there, stderr=there)
-        os.close(there)
-        shown, words = "", list(words)
-        with contextlib.suppress(OSError):  # EIO: the other end is closed
-            while more := os.read(here, 4096).decode():
-                shown += more
-                if shown.endswith(": ") and words:
-                    os.write(here, f"{words.pop(0)}\n".encode())
-        os.close(here)
-        expect(process.wait(scaled(COMMAND_SECONDS)) == 0 and not words, f"{self.name}# {command}\n{shown}")
-        return shown
+        return on_terminal(self._inside(command), words, ": ", f"{self.name}# {command}")
 
     def start(self, command):
         """Starts a command that runs until the machine is off. It has a session of its own, as in another terminal, so

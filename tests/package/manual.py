@@ -15,7 +15,7 @@ TOP = Path(__file__).resolve().parents[2]
 MARK = re.compile(r"^(?:n(\d+)# |\$ )")
 PASTED = "all-lines-were-read"
 
-CALL = re.compile(r"(?m)(?:^|[;&|(] *|build/|root +)(etcfsd?\s[^|;&#()]*)")
+CALL = re.compile(r"(?m)(?:^|[;&|(] *|build/|root +)(etcfsd? [^|;&#()\n]*)")
 
 
 @dataclass
@@ -87,7 +87,8 @@ def all_pages():
 
 def calls(page):
     """Each call of etcfs or etcfsd on a page, also within a sentence, as its words without quotes."""
-    code = [item.text for item in page.items] + re.findall(r"`([^`\n]+(?:\n[^`\n]+)?)`", page.text)
+    in_sentences = re.findall(r"`([^`\n]+(?:\n[^`\n]+)?)`", page.text)
+    code = [item.text for item in page.items] + [text.replace("\n", " ") for text in in_sentences]
     for text in code:
         for call in CALL.findall(text.replace("\\\n", " ")):
             yield call.replace("'", " ").replace('"', " ").split()

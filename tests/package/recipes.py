@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The recipes for other programs, from docs/install.md and docs/software.md. Each is pasted from its page. Then
-another machine changes a file, and the program must follow.
+"""The recipes for other programs, from docs/software.md. Each is pasted from its page. Then another machine changes a
+file, and the program must follow. The page only names the way for sudo, SSH keys and cron through the local copy, so
+those commands are here.
 
 The cases need a cluster of site[1] and site[2], with the files that Debian's packages of these programs have. They run
 on small machines (test_recipes.py), and with systemd and the package (test_packages_long.py).
@@ -11,10 +12,28 @@ import shlex
 from lib.harness import expect, until
 from manual import Page, paste
 
-INSTALL, SOFTWARE = Page("docs/install.md"), Page("docs/software.md")
-ALWAYS, SECONDS = "Files that a machine always needs", 60
+SOFTWARE, SECONDS = Page("docs/software.md"), 60
 LOGIN = "ssh -F none -i /root/anna -o BatchMode=yes -o StrictHostKeyChecking=no anna@127.0.0.1 echo logged in"
 RULES = "/usr/bin/sudo --list --other-user anna"
+
+MAKE_COPY = """echo 'copy-to = /var/lib/etcfs-copy' >> /etc/etcfsd.conf
+systemctl reload etcfsd"""
+SUDO_READS_COPY = """mkdir -p /etc.d/sudoers.d
+echo '@includedir /var/lib/etcfs-copy/files/sudoers.d' > /etc/sudoers.d/etcfs
+chmod 440 /etc/sudoers.d/etcfs"""
+SSH_READS_COPY = """mkdir -p /etc.d/ssh/keys
+cat > /etc/ssh/sshd_config.d/etcfs.conf <<'END'
+AuthorizedKeysCommand /bin/cat /var/lib/etcfs-copy/files/ssh/keys/%u
+AuthorizedKeysCommandUser root
+END
+systemctl reload ssh"""
+CRON_READS_COPY = """mkdir -p /etc.d/cron.d
+timeout 60 sh -c 'until [ -d /var/lib/etcfs-copy/files/cron.d ]; do sleep 1; done'
+echo '/var/lib/etcfs-copy/files/cron.d /etc/cron.d none bind,nofail' >> /etc/fstab
+mount /etc/cron.d"""
+ADMIT_ANNA = """cat anna.pub >> /etc.d/ssh/keys/anna
+echo 'anna ALL=(ALL) ALL' > anna.sudo
+visudo -c -f anna.sudo && install -m 440 anna.sudo /etc.d/sudoers.d/anna"""
 
 
 def block(page, section, begin):
@@ -33,11 +52,10 @@ def expect_served(site, text, path="/etc.d/nginx/conf.d/test.conf"):
 
 def nginx_follows_the_files_of_another_machine(site):
     site[2].run("systemctl start nginx")
-    paste(site[1], block(INSTALL, "The first files", "etcfs import"))
-    paste(site[2], block(INSTALL, "The first files", "mv"))
+    paste(site[1], block(SOFTWARE, "Reloading a service", "etcfs import"))
+    paste(site[2], block(SOFTWARE, "Reloading a service", "mv"))
     expect_served(site, "by-the-link")
-    site[2].run("systemctl stop etcfs-reload@nginx")
-    paste(site[2], block(SOFTWARE, "Reloading a service", "systemctl enable"))
+    site[2].run("systemctl stop etcfs-reload@nginx && systemctl enable --now etcfs-reload@nginx")
     expect_served(site, "by-the-unit")
 
 
@@ -62,13 +80,13 @@ def a_command_reloads_nginx(site):
 def a_user_logs_in_and_has_sudo_also_without_the_daemon(site):
     machine = site[2]
     machine.run("useradd --password '*' anna && ssh-keygen -q -t ed25519 -N '' -f /root/anna && systemctl start ssh")
-    for begin in ("echo 'copy-to", "mkdir -p /etc.d/sudoers.d", "mkdir -p /etc.d/ssh"):
-        paste(machine, block(SOFTWARE, ALWAYS, begin))
+    for commands in (MAKE_COPY, SUDO_READS_COPY, SSH_READS_COPY):
+        paste(machine, commands)
     machine.run("visudo --check")
     wait_for(machine, LOGIN, "Permission denied")
     expect("not allowed" in machine.run(RULES, None), "anna has no rule yet")
     site[1].run(f"echo '{machine.run('cat /root/anna.pub').strip()}' >anna.pub")
-    paste(site[1], block(SOFTWARE, ALWAYS, "cat anna.pub"))
+    paste(site[1], ADMIT_ANNA)
     for then in ("systemctl stop etcfsd", "systemctl start etcfsd"):
         wait_for(machine, LOGIN, "logged in")
         wait_for(machine, RULES, "(ALL) ALL")
@@ -77,10 +95,11 @@ def a_user_logs_in_and_has_sudo_also_without_the_daemon(site):
 
 def a_job_of_cron_runs_on_one_machine(site):
     """This calls the job as cron does, which would take a minute. tests/mount/files/test_software.py waits for cron."""
-    paste(site[1], block(SOFTWARE, ALWAYS, "echo 'copy-to"))
+    paste(site[1], MAKE_COPY)
     for number in (1, 2):
-        paste(site[number], block(SOFTWARE, ALWAYS, "mkdir -p /etc.d/cron.d"))
-    paste(site[1], block(SOFTWARE, "Jobs that run once for all machines", "mkdir"))
+        paste(site[number], CRON_READS_COPY)
+    for_synced = block(SOFTWARE, "Jobs that run once for all machines", "mkdir")  # as it is: test_sync_long.py
+    paste(site[1], for_synced.replace("/etc/cron.d/", "/etc.d/cron.d/"))
     for machine in (site[1], site[2]):
         wait_for(machine, "cat /etc/cron.d/report", "make-report")
         path, job = machine.run("cat /etc/cron.d/report").splitlines()

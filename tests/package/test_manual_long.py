@@ -1,7 +1,8 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
 """The commands of README.md and of the pages in docs/ work as they stand there. test_manual.py has those of
-docs/recovery.md, test_recipes.py the recipes of docs/software.md, and test_mount_etc_long.py docs/mount-etc.md."""
+docs/recovery.md, test_recipes.py the recipes of docs/software.md, test_mount_etc_long.py docs/mount-etc.md, and
+test_sync_long.py docs/sync.md."""
 
 import contextlib
 import re
@@ -50,7 +51,7 @@ def small_node(machine, number, options):
 def the_demo_agrees_with_the_readme(site):
     machine = site[6]
     small_nodes(machine, 3)
-    said = follow(site, README, "Try it", machine=6)
+    said = follow(site, README, "Try it", last="etcfs --data-dir n1/data status", machine=6)
     expect("hello from n1\ngood evening from n1\n" in said and "/nginx/greeting" in said, said)
 
 
@@ -228,12 +229,11 @@ def users_have_roles(site):
 
 def every_command_was_run(_):
     pages = {page.name: page for page in (*all_pages(), *PAGES, *MANUAL)}
-    del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"]
+    del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"], pages["docs/sync.md"]
     expect_all_run(pages.values(), {
         " mountd/   config": "a drawing",
         "./bootstrap": "installs packages and builds",
-        "etcfs import /etc/nginx": "test_recipes.py",
-        "mv -T /etc/nginx": "test_recipes.py",
+        "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
         "{": "an example of a log",
         "/var/log/etcfs-audit.log {": "a file for logrotate: test_packages_long.py",
         "journalctl": "needs systemd: test_packages_long.py"})
