@@ -12,6 +12,11 @@
 #include "cli/sync/serve.h"
 #include "cli/sync/show.h"
 
+static bool change_is_missed(const struct name *name)
+{
+	return name->is_chosen && (name->step == STEP_HOLD || name->step == STEP_WAIT);
+}
+
 /* Runs a round that changes files, and prints its steps. */
 static enum cli_exit change_run(struct session *session, const struct synced *synced, const struct round_choice *choice,
                                 Etcfs__Control__SyncSummary *summary)
@@ -24,6 +29,7 @@ static enum cli_exit change_run(struct session *session, const struct synced *sy
 		show_add(summary, &round, session->arena);
 	if (status == EXIT_OK && round.waits != NULL)
 		status = command_fail(EXIT_FAILED, "%s: %s", synced->path, round.waits);
+	session->has_missed_choice |= round.state.trouble != NULL || names_have(&round.state.names, change_is_missed);
 	round_fini(&round);
 	return status;
 }
@@ -296,8 +302,9 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 		status = choose_one(&session, &selections[at], winner, &summary);
 	}
 	enum cli_exit shown = summary.n_paths != 0 ? show_summary(invocation, &summary) : EXIT_OK;
+	(void)shown; /* holds of other files are no failure of this command */
 	session_close(&session);
-	return status != EXIT_OK ? status : shown;
+	return status == EXIT_OK && session.has_missed_choice ? EXIT_FAILED : status;
 }
 
 enum cli_exit command_sync_push(const struct invocation *invocation, struct arena *arena)

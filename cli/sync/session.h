@@ -11,6 +11,7 @@ struct session {
 	struct problem absence; /* why the node could not be asked */
 	struct cluster cluster;
 	bool has_cluster;
+	bool has_missed_choice; /* a file of push or pull is still held, or waits */
 };
 
 /* These print their errors. The session needs session_close() even then. */

@@ -134,6 +134,17 @@ def a_change_on_both_sides_is_held_and_shown_everywhere(site):
             until(lambda: "etcfs_sync_held_files 0\n" in metrics(), ARRIVAL_SECONDS, "the metric says so")
 
 
+def push_fails_only_for_its_own_files(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        a.sync("add /etc/app")
+        sh("echo there | tee main conf.d/site", cwd=site[1] / "app")
+        a.sh("echo here | tee app/main app/conf.d/site")
+        expect("held     /etc/app/conf.d/site" in a.sync("push /etc/app/main"), "the other hold is shown")
+        with open(a / "app/conf.d/site", "a", encoding="ascii"):
+            a.sync("pull /etc/app/conf.d", status=1)
+
+
 def the_removal_of_everything_is_held(site):
     with site.syncing(2, APP) as (a, b):
         for count, script in enumerate(("rm -r app", "find app -type f -delete"), 1):
