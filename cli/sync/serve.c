@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs the rounds of all synced paths: after local events, after changes in the cluster, and once a minute. Events only
+ * Runs the rounds of all synced paths: after local events, after changes in the cluster, and after a rest. Events only
  * say when to look. The watch of the cluster misses none, and local ones may be missed. It may be killed at any moment.
  */
 #include "cli/sync/serve.h"
@@ -29,6 +29,8 @@ enum {
 	SERVE_AGAIN_MS = 1000,
 	SERVE_TROUBLE_MS = 10 * 1000,
 	SERVE_ALL_MS = 60 * 1000,
+	SERVE_REST_MS_PER_FILE =
+	    24,                /* a round costs some microseconds for each, so an idle path costs 0.05 % of a core */
 	SERVE_LOGGED_MAX = 20, /* lines about the files of one round */
 };
 
@@ -237,6 +239,18 @@ static void serve_log(struct serve_path *path, const struct round *round)
 	path->said_waits = waits;
 }
 
+/* Until the next round, if no event comes. */
+static uint64_t serve_rest_ms(const struct serve_path *path, const struct round *round)
+{
+	uint64_t idle_ms =
+	    state_count_holds(&round->state) == 0 ? round->state.names.count * SERVE_REST_MS_PER_FILE : 0;
+	if (round->has_failed)
+		return SERVE_TROUBLE_MS;
+	if (path->unfinished_ms != 0)
+		return path->last_removal_ms != 0 ? SERVE_REMOVALS_MS : SERVE_AGAIN_MS;
+	return idle_ms > SERVE_ALL_MS ? idle_ms : SERVE_ALL_MS;
+}
+
 static void serve_round(struct serve *serve, struct cluster *cluster, const char *absence)
 {
 	struct serve_path *path = &serve->paths[serve->current];
@@ -264,10 +278,7 @@ static void serve_round(struct serve *serve, struct cluster *cluster, const char
 	path->cluster_has_changed &= !round.has_cluster || round.waits != NULL;
 	bool is_unfinished = round_is_unfinished(&round) && !round.lacks_node;
 	path->unfinished_ms = !is_unfinished ? 0 : path->unfinished_ms != 0 ? path->unfinished_ms : now_ms;
-	path->due_ms = now_ms + (round.has_failed             ? SERVE_TROUBLE_MS
-	                         : !is_unfinished             ? SERVE_ALL_MS
-	                         : path->last_removal_ms != 0 ? SERVE_REMOVALS_MS
-	                                                      : SERVE_AGAIN_MS);
+	path->due_ms = now_ms + serve_rest_ms(path, &round);
 	uint32_t held = state_count_holds(&round.state);
 	serve->report_is_due |= held != path->held;
 	path->held = held;

@@ -31,7 +31,7 @@ static struct watched *watches_add(struct watches *watches, const char *director
 	if (descriptor < 0 && errno != ENOENT && errno != ENOTDIR && !watches->has_failed) {
 		watches->has_failed = true;
 		log_warn("sync_unwatched",
-		         "path=%s error=\"%s\" reason=\"changes there are found only once a minute\" "
+		         "path=%s error=\"%s\" reason=\"changes there are found only after minutes\" "
 		         "remedy=\"raise fs.inotify.max_user_watches\"",
 		         directory, strerror(errno));
 	}

@@ -11,7 +11,7 @@ from lib.synced import Site
 
 FEW, MANY, FILE_BYTES = 10, 10000, 1024
 SAVES, PAUSE_SECONDS = 30, 0.5  # after a change, each side reads its files once more
-IDLE_SECONDS = 120  # two of the comparisons that come once a minute
+IDLE_SECONDS = 245  # with one of the comparisons that need no event
 
 
 def _seconds_until(condition):

@@ -7,7 +7,8 @@ KERNEL_TESTS = \
 	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_whole_files.py \
 	tests/mount/commands/test_takeover.py \
-	tests/mount/commands/test_together.py
+	tests/mount/commands/test_together.py \
+	tests/sync/test_checks.py
 EXTRA_DIST += tests/kernel/check.py tests/kernel/guest.sh tests/kernel/image.py tests/kernel/init
 
 # make check-kernel KERNEL_TESTS='tests/mount/failures/test_crash.py tests/unit/mountd/copy/test_crash' runs others.
