@@ -82,6 +82,7 @@ static int client_on_close(nghttp2_session *session, int32_t id, uint32_t code, 
 	struct client_call *call = nghttp2_session_get_stream_user_data(session, id);
 	if (call != NULL) {
 		call->closed = true;
+		call->closed_as = ++call->client->closed_count;
 		call->error_code = code;
 	}
 	return 0;
@@ -134,6 +135,16 @@ void client_close(struct client *client)
 }
 
 /* Sends unsent data, and waits for input. */
+void client_send_at_once(struct client *client)
+{
+	AUTO_BUFFER struct buffer frames;
+	const uint8_t *data;
+	buffer_init(&frames, 64 << 10);
+	for (ssize_t size; (size = nghttp2_session_mem_send(client->session, &data)) > 0;)
+		buffer_put(&frames, bytes_of(data, (size_t)size));
+	assert_int_equal(send(client->fd, frames.data, frames.size, MSG_NOSIGNAL), frames.size);
+}
+
 bool client_turn(struct client *client)
 {
 	uint8_t read[16 << 10];

@@ -14,8 +14,9 @@ struct client {
 	nghttp2_session *session;
 	struct arena arena;
 	struct client_call *newest;
-	bool closed;     /* by the server */
-	uint32_t goaway; /* its error code; UINT32_MAX: none received */
+	bool closed;         /* by the server */
+	size_t closed_count; /* calls */
+	uint32_t goaway;     /* its error code; UINT32_MAX: none received */
 	unsigned settings;
 };
 
@@ -34,6 +35,7 @@ struct client_call {
 	const char *readers; /* access-control-allow-origin */
 	const char *text;    /* set when the stream is closed */
 	bool closed;
+	size_t closed_as;    /* 1: the first call of its client that has ended */
 	uint32_t error_code; /* of the stream */
 };
 
@@ -46,6 +48,8 @@ void client_send_raw(struct client_call *call, struct bytes bytes);
 void client_end(struct client_call *call);
 void client_reset(struct client_call *call);
 void client_ping(struct client *client);
+/* Sends small unsent requests by one system call, so that the server gets none long before the others. */
+void client_send_at_once(struct client *client);
 /* Sends unsent data, and receives once. False: the server has disconnected. */
 bool client_turn(struct client *client);
 /* Sends and receives until the condition is true. Fails the test if the server disconnects before, or is silent for

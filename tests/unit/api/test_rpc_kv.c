@@ -496,10 +496,11 @@ static void one_that_reads_much_holds_nobody_up(void **state)
 	little.serializable = true;
 	struct client_call *much = begin_to_ask(KV "Txn", &question.txn.base);
 	struct client_call *behind = begin_to_ask(KV "Range", &little.base);
+	client_send_at_once(&rpc_client);
 	client_until_closed(behind);
-	assert_false(much->closed);
 	assert_int_equal(behind->code, RPC_OK);
 	client_until_closed(much);
+	assert_true(behind->closed_as < much->closed_as); /* a late client reads both answers at once */
 	const Etcdserverpb__TxnResponse *answer = client_message(much, 0, &etcdserverpb__txn_response__descriptor);
 	assert_int_equal(answer->n_responses, question.txn.n_success);
 	assert_int_equal(answer->responses[63]->response_range->count, KEYS);
