@@ -204,6 +204,16 @@ static void api_init_monitoring(struct api *api)
 	                                   .version = api->service.version};
 }
 
+static enum err api_open_gate(struct api *api, const struct api_options *options)
+{
+	const struct gate_options gate = {.token_ttl_s = options->token_ttl_s,
+	                                  .token_key = options->token_key,
+	                                  .password_cost = options->password_cost,
+	                                  .tokens_path = options->tokens_path,
+	                                  .key_path = options->key_path};
+	return gate_new(&api->service, &gate, &api->service.gate);
+}
+
 enum err api_open(const struct api_options *options, struct replica *replica, struct api **ret_api)
 {
 	struct reactor *reactor;
@@ -254,14 +264,9 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	api->service.request_bytes_max = api->service.proposal_bytes_max + API_AROUND_BYTES_MAX;
 	api_init_monitoring(api);
 	sem_init(&api->left, 0, 0);
-	const struct gate_options gate = {.token_ttl_s = options->token_ttl_s,
-	                                  .token_key = options->token_key,
-	                                  .password_cost = options->password_cost,
-	                                  .tokens_path = options->tokens_path,
-	                                  .key_path = options->key_path};
 	err = ticks_new(reactor, &api->service.ticks);
 	if (err == ERR_OK)
-		err = gate_new(&api->service, &gate, &api->service.gate);
+		err = api_open_gate(api, options);
 	if (err == ERR_OK)
 		err = api_open_sets(api, options);
 	const struct certificate_ports ports = {api_connections(api, API_CLIENTS), api_connections(api, API_METRICS)};
