@@ -238,7 +238,8 @@ def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster
         second = _seconds(save, n1 / "nginx/conf", "newer")
     expect(first > max(others, second), f"the first save waits {first:.1f} s, the second {second:.1f} s, and other "
                                         f"changes {others:.1f} s")
-    expect(n1.log.read_text()[logged:].count(f"read_lease_late member={reader.members()[reader.name]['id']} ") == 1,
+    member = reader.members()[reader.name]["id"].zfill(16)  # as the log writes it
+    expect(n1.log.read_text()[logged:].count(f"read_lease_late member={member} ") == 1,
            "the leader's log names the member")
     expect(load(reader / "nginx/conf") == "newer", "the node shows the saves when it goes on")
 
