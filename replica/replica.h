@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/tls/tls.h"
+#include "replica/finding.h"
 #include "replica/types.h"
 #include "store/kv.h"
 
@@ -197,6 +198,13 @@ struct replica_place {
 };
 struct replica_place replica_place(struct replica *replica);
 
+/* What a member reports of itself for the findings (replica/finding.h). Status sources fill in their parts. */
+struct replica_vitals {
+	uint32_t held_files;                    /* by etcfs sync */
+	uint32_t failed_checks, failed_reloads; /* paths whose last check or reload has failed */
+	bool sync_is_stopped;                   /* the machine has synced paths, but nothing serves them */
+};
+
 struct replica_member_status {
 	uint64_t id;
 	const char *name, *role; /* "leader", "follower", "candidate", "learner", "unreachable" */
@@ -266,6 +274,7 @@ struct replica_status {
 	const char *warnings;
 	const char *version_warning;           /* the one of them about permissions that wait for an upgrade; or NULL */
 	const struct replica_backups *backups; /* NULL: it makes none */
+	struct replica_vitals vitals;          /* of this node */
 	struct replica_member_status *members;
 	size_t member_count;
 };

@@ -74,6 +74,7 @@ libreplica_a_SOURCES = \
 	replica/compactor.c replica/compactor.h \
 	replica/crew.c replica/crew.h \
 	replica/internal_proposal.c \
+	replica/finding.h \
 	replica/health.c replica/health.h \
 	replica/installing.c replica/installing.h \
 	replica/metrics.c \
