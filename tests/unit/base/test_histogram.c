@@ -38,10 +38,30 @@ static void what_is_as_long_as_a_bound_counts_below_it(void **state)
 	assert_string_equal((const char *)text.data, expected);
 }
 
+static void short_durations_have_bounds_of_their_own_if_asked(void **state)
+{
+	static const char expected[] = "a_bucket{to=\"b\",le=\"0.000015625\"} 1\n"
+	                               "a_bucket{to=\"b\",le=\"0.00003125\"} 2\n"
+	                               "a_bucket{to=\"b\",le=\"0.0000625\"} 2\n"
+	                               "a_bucket{to=\"b\",le=\"0.000125\"} 3\n";
+	struct histogram histogram = {0};
+	histogram_add(&histogram, 15625);
+	histogram_add(&histogram, 15626);
+	histogram_add(&histogram, 125000);
+	AUTO_BUFFER struct buffer text;
+	buffer_init(&text, 4096);
+	struct metric_writer writer = {.buffer = &text, .name = "a"};
+	histogram_sample(&writer, METRIC_LABELS({"to", "b"}), &histogram, HISTOGRAM_FROM_16_US);
+	buffer_put_u8(&text, '\0');
+	assert_memory_equal(text.data, expected, sizeof expected - 1);
+	assert_non_null(strstr((const char *)text.data, "\na_sum{to=\"b\"} 0.000156251\na_count{to=\"b\"} 3\n"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(what_is_as_long_as_a_bound_counts_below_it),
+	    cmocka_unit_test(short_durations_have_bounds_of_their_own_if_asked),
 	};
 	return UNIT_RUN(tests);
 }
