@@ -397,6 +397,7 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	replica_set_cache(replica, &(struct replica_cache){.recalled = cache_recalled, .argument = fs->cache});
 	replica_share_writing(
 	    replica, &(struct replica_writers){.tell = fs_report_writing, .heard = fs_receive_writing, .argument = fs});
+	replica_add_metrics(replica, &(struct metrics_source){.write = counts_metrics, .argument = &fs->counts});
 	replica_add_metrics(replica, &(struct metrics_source){.write = replay_metrics, .argument = fs->replay});
 	*ret_fs = fs;
 	return ERR_OK;

@@ -40,6 +40,7 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 		return (ssize_t)(iov[0].iov_len + iov[1].iov_len);
 	atomic_fetch_add_explicit(&fs->answers, 1, memory_order_release);
 	timed_reply_guard(iov, count);
+	counts_answer(&fs->counts, iov);
 	ssize_t written = syscall(SYS_writev, fd, iov, count);
 	timed_reply_written();
 	session_has_answered = true;
@@ -56,6 +57,8 @@ static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)
 	ssize_t got = kept != 0 ? (ssize_t)kept : read(fd, buffer, size);
 	if (got > 0 && !atomic_load(&fs->init_answered))
 		init_asked(&fs->init, buffer, (size_t)got);
+	if (got > 0)
+		counts_request(&fs->counts, bytes_of(buffer, (size_t)got));
 	(void)atomic_load_explicit(&fs->answers, memory_order_acquire);
 	return got;
 }

@@ -44,6 +44,7 @@ libfs_call_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_call_a_SOURCES = \
 	fs/call/cache.c fs/call/cache.h \
 	fs/call/call.c fs/call/call.h \
+	fs/call/counts.c fs/call/counts.h \
 	fs/call/errno.c fs/call/errno.h \
 	fs/call/folder.c fs/call/folder.h \
 	fs/call/inbox.c fs/call/inbox.h \

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/metric.h"
+#include "replica/member_metrics.h"
 #include "replica/private.h"
 
 enum { METRICS_LINE_BYTES_MAX = 512 };
@@ -88,8 +89,6 @@ static enum err metrics_of_peers(struct replica *replica, struct buffer *buffer)
 	    {"etcfs_peer_frames_sent_total", "counter", "Messages sent.", stats.frames_sent},
 	    {"etcfs_peer_frames_received_total", "counter", "Messages received.", stats.frames_received},
 	    {"etcfs_peer_frames_dropped_total", "counter", "Messages dropped.", stats.frames_dropped},
-	    {"etcd_network_peer_sent_bytes_total", "counter", "Bytes sent to members.", stats.bytes_sent},
-	    {"etcd_network_peer_received_bytes_total", "counter", "Bytes received from members.", stats.bytes_received},
 	};
 	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
 }
@@ -119,6 +118,8 @@ static enum err metrics_of_certificate(struct replica *replica, struct buffer *b
 enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 {
 	AUTO_ARENA struct arena arena = {0};
+	struct replica_status status;
+	replica_status(replica, &arena, &status);
 	enum err err = metrics_identity(replica, buffer);
 	if (err == ERR_OK)
 		err = metrics_of_raft(replica, replica_own_status(replica, &arena), buffer);
@@ -132,6 +133,8 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 		err = metrics_of_certificate(replica, buffer);
 	if (err == ERR_OK)
 		err = metrics_sources_write(&replica->metrics, buffer);
+	if (err == ERR_OK)
+		err = member_metrics_write(replica, &status, buffer);
 	return err;
 }
 

@@ -216,7 +216,8 @@ struct replica_member_status {
 	uint64_t replaces;  /* the member that it replaces once it has caught up; 0: none */
 	uint64_t term, commit, applied, first_index, last_index;
 	int64_t revision;
-	uint64_t lag; /* entries behind the highest commit index that this node knows */
+	uint64_t lag;           /* entries behind the highest commit index that this node knows */
+	uint64_t round_trip_ns; /* the latest; 0: it is this node, is unreachable, or its program is too old to tell */
 	uint64_t store_bytes, log_bytes, keys, memory_bytes;
 	/* Of a snapshot on its way to this member; 0 of 0: there is none. */
 	uint64_t snapshot_done_bytes, snapshot_total_bytes;

@@ -63,6 +63,7 @@ void replica_broadcast_status(struct replica *replica)
 		if (ids[i] == replica->identity.member)
 			continue;
 		envelope.to = ids[i];
+		reports_stamp(replica->reports, ids[i], envelope.status);
 		buffer_clear(&frame);
 		enum err err = frame_pack(&envelope, &frame);
 		check(err == ERR_OK);

@@ -55,6 +55,16 @@ Peer__Mark **report_marks_pack(const struct report_marks *marks, struct arena *a
 	return packed;
 }
 
+/* The time since this node sent the status that came back, less the time that it spent at the member. As two clocks
+ * measure these, the difference can be a little below zero. */
+static uint64_t report_round_trip_ns(const Peer__Status *status, uint64_t now_ns)
+{
+	if (status->echo_ns == 0 || status->echo_ns > now_ns)
+		return 0;
+	uint64_t away_ns = now_ns - status->echo_ns;
+	return away_ns > status->echo_age_ns ? away_ns - status->echo_age_ns : 1;
+}
+
 struct report report_of(uint64_t member, const Peer__Status *status, uint64_t commit)
 {
 	struct report report = {
@@ -79,7 +89,9 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	    .role = (int)status->role,
 	    .knows = status->knows != 0 ? status->knows : KV_CLUSTER_LINKS,
 	    .disk_full = status->disk_full,
+	    .sent_ns = status->sent_ns,
 	};
+	report.round_trip_ns = report_round_trip_ns(status, report.heard_ns);
 	snprintf(report.version, sizeof report.version, "%s", status->version);
 	for (size_t i = 0; i < status->n_marks && i < REPORT_MARKS; i++)
 		report.marks.all[report.marks.count++] =
@@ -107,10 +119,24 @@ void reports_heard(struct reports *reports, uint64_t member, const Peer__Status 
 	pthread_mutex_lock(&reports->mutex);
 	struct report *known = reports_entry(reports, member);
 	if (known != NULL)
+		report.round_trips = known->round_trips;
+	if (report.round_trip_ns != 0)
+		histogram_add(&report.round_trips, report.round_trip_ns);
+	if (known != NULL)
 		*known = report;
 	else if (reports->count < LIMIT_MEMBERS)
 		reports->reports[reports->count++] = report;
 	pthread_mutex_unlock(&reports->mutex);
+}
+
+/* An old report is not echoed: its machine may have been started again since, with another clock. */
+void reports_stamp(struct reports *reports, uint64_t member, Peer__Status *status)
+{
+	struct report report = {0};
+	bool echoes = reports_find(reports, member, &report) && report_is_fresh(&report);
+	status->sent_ns = clock_steady_ns();
+	status->echo_ns = echoes ? report.sent_ns : 0;
+	status->echo_age_ns = echoes ? status->sent_ns - report.heard_ns : 0;
 }
 
 static bool report_is_of(const struct report *report, const uint64_t *members, size_t count)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "base/histogram.h"
 #include "replica/peer/peer.h"
 
 enum {
@@ -40,6 +41,9 @@ struct report {
 	bool disk_full;
 	char version[REPORT_VERSION_BYTES_MAX];
 	struct report_marks marks;
+	uint64_t sent_ns;             /* by the member's steady clock; 0: its program does not tell */
+	uint64_t round_trip_ns;       /* that ended with this report; 0: unknown */
+	struct histogram round_trips; /* all since this node has started */
 };
 
 struct reports;
@@ -48,6 +52,8 @@ void reports_free(struct reports *reports);
 /* commit: the index that this node knows to be committed. ON_ANY_THREAD */
 void reports_heard(struct reports *reports, uint64_t member, const Peer__Status *status, uint64_t commit);
 struct report report_of(uint64_t member, const Peer__Status *status, uint64_t commit);
+/* Sets the times in a status for this member, from which it learns the round trip. ON_ANY_THREAD */
+void reports_stamp(struct reports *reports, uint64_t member, Peer__Status *status);
 /* True if the report is recent: the member is reachable. */
 bool report_is_fresh(const struct report *report);
 /* Forgets the reports of all members except these. ON_ANY_THREAD */

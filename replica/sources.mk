@@ -77,6 +77,7 @@ libreplica_a_SOURCES = \
 	replica/finding.h \
 	replica/health.c replica/health.h \
 	replica/installing.c replica/installing.h \
+	replica/member_metrics.c replica/member_metrics.h \
 	replica/metrics.c \
 	replica/dialled.c replica/dialled.h \
 	replica/private.h \

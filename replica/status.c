@@ -65,6 +65,7 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    .last_index = report.last_index,
 	    .revision = report.revision,
 	    .lag = lag,
+	    .round_trip_ns = reachable ? report.round_trip_ns : 0,
 	    .store_bytes = report.store_bytes,
 	    .log_bytes = report.log_bytes,
 	    .keys = report.keys,

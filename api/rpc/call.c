@@ -143,7 +143,7 @@ static void rpc_end(struct rpc_call *call, enum rpc_code code)
 {
 	check(!call->ended);
 	if (call->count != NULL)
-		rpc_count_ended(call->count, code);
+		rpc_count_ended(call->count, code, clock_steady_ns() - call->counted_ns);
 	const struct refusals *refusals = call->service->refusals;
 	if (code == RPC_OK && call->note != NULL && refusals->called != NULL)
 		refusals->called(refusals->argument, call->caller, call->method->name, bytes_of_string(call->note));
@@ -158,8 +158,10 @@ static void rpc_end(struct rpc_call *call, enum rpc_code code)
 
 void rpc_begin(struct rpc_call *call)
 {
-	if (call->transport->counts)
+	if (call->transport->counts) {
 		call->count = rpc_counts_begun(call->service->rpc_counts, call->method);
+		call->counted_ns = clock_steady_ns();
+	}
 	if (call->require_leader && replica_place(call->service->replica).leader_id == 0) {
 		rpc_fail(call, ERR_NO_LEADER);
 		return;

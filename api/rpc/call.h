@@ -166,6 +166,7 @@ struct rpc_call {
 	bool begun;
 	atomic_bool ended;       /* work on another thread reads it, too */
 	struct rpc_count *count; /* of its method; NULL: not begun */
+	uint64_t counted_ns;     /* when it began */
 	bool held;               /* the row accepts no message for now */
 	bool waits;              /* for room: the transport then calls rpc_drained() */
 	LIST_ENTRY(rpc_call) led;

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/rpc/counts.h"
 
-#include <inttypes.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/histogram.h"
 #include "base/memory.h"
 
-enum { RPC_COUNTS_LINE_BYTES_MAX = 512, RPC_COUNTS_MAX = 64 /* more than the number of methods */ };
+enum { RPC_COUNTS_MAX = 64 /* more than the number of methods */ };
 
 /* The names that grpc-go uses. */
 static const char *const rpc_code_names[] = {
@@ -45,6 +44,7 @@ static const char *const rpc_kind_names[] = {
 struct rpc_count {
 	const struct rpc_method *method;
 	_Atomic uint64_t begun, ended[RPC_CODES];
+	struct histogram took;
 };
 
 /* The methods that were called, in the order of their first calls. An element is complete before `count` includes
@@ -84,52 +84,45 @@ struct rpc_count *rpc_counts_begun(struct rpc_counts *counts, const struct rpc_m
 	return &counts->methods[at];
 }
 
-void rpc_count_ended(struct rpc_count *count, enum rpc_code code)
+void rpc_count_ended(struct rpc_count *count, enum rpc_code code, uint64_t took_ns)
 {
 	rpc_count_one(&count->ended[code]);
+	histogram_add(&count->took, took_ns);
 }
 
 /* ---- output ---- */
 
-/* code: the label with its comma, or "". */
-static enum err rpc_count_line(const struct rpc_count *count, const char *name, const char *code, uint64_t value,
-                               struct buffer *buffer)
-{
-	char text[RPC_COUNTS_LINE_BYTES_MAX];
-	const struct rpc_method *method = count->method;
-	int size =
-	    snprintf(text, sizeof text, "%s{%sgrpc_method=\"%s\",grpc_service=\"%s\",grpc_type=\"%s\"} %" PRIu64 "\n",
-	             name, code, method->name, method->service->name, rpc_kind_names[method->kind], value);
-	return buffer_append(buffer, bytes_of(text, (size_t)size));
-}
-
-static enum err rpc_count_write_ended(const struct rpc_count *count, struct buffer *buffer)
-{
-	char label[64];
-	enum err err = ERR_OK;
-	for (size_t code = 0; code < RPC_CODES && err == ERR_OK; code++) {
-		if (count->ended[code] == 0)
-			continue;
-		snprintf(label, sizeof label, "grpc_code=\"%s\",", rpc_code_names[code]);
-		err = rpc_count_line(count, "grpc_server_handled_total", label, count->ended[code], buffer);
+#define RPC_METHOD_LABELS(method)                                                                                      \
+	{"grpc_method", (method)->name}, {"grpc_service", (method)->service->name},                                    \
+	{                                                                                                              \
+		"grpc_type", rpc_kind_names[(method)->kind]                                                            \
 	}
-	return err;
+
+/* Also the codes that have not occurred: etcd's dashboard subtracts the ended streams from the begun ones, and shows
+ * nothing if a counter is absent. */
+static void rpc_count_write_ended(const struct rpc_count *count, struct metric_writer *writer)
+{
+	for (size_t code = 0; code < RPC_CODES; code++)
+		metric_sample(writer,
+		              METRIC_LABELS({"grpc_code", rpc_code_names[code]}, RPC_METHOD_LABELS(count->method)),
+		              count->ended[code]);
 }
 
 enum err rpc_counts_write(void *argument, struct buffer *buffer)
 {
 	const struct rpc_counts *counts = argument;
-	size_t count = atomic_load_explicit(&counts->count, memory_order_acquire);
-	enum err err = buffer_append(buffer, BYTES_LITERAL("# HELP grpc_server_started_total Calls that began.\n"
-	                                                   "# TYPE grpc_server_started_total counter\n"));
-	for (size_t at = 0; at < count && err == ERR_OK; at++)
-		err = rpc_count_line(&counts->methods[at], "grpc_server_started_total", "", counts->methods[at].begun,
-		                     buffer);
-	if (err == ERR_OK)
-		err =
-		    buffer_append(buffer, BYTES_LITERAL("# HELP grpc_server_handled_total Calls that ended, by code.\n"
-		                                        "# TYPE grpc_server_handled_total counter\n"));
-	for (size_t at = 0; at < count && err == ERR_OK; at++)
-		err = rpc_count_write_ended(&counts->methods[at], buffer);
-	return err;
+	const struct rpc_count *end = counts->methods + atomic_load_explicit(&counts->count, memory_order_acquire);
+	struct metric_writer writer = {.buffer = buffer};
+	metric_begin(&writer, "grpc_server_started_total", "counter", "Calls that began.");
+	for (const struct rpc_count *count = counts->methods; count < end; count++)
+		metric_sample(&writer, METRIC_LABELS(RPC_METHOD_LABELS(count->method)), count->begun);
+	metric_begin(&writer, "grpc_server_handled_total", "counter", "Calls that ended, by code.");
+	for (const struct rpc_count *count = counts->methods; count < end; count++)
+		rpc_count_write_ended(count, &writer);
+	metric_begin(&writer, "grpc_server_handling_seconds", "histogram",
+	             "Time from the request to the end of a call.");
+	for (const struct rpc_count *count = counts->methods; count < end; count++)
+		histogram_sample(&writer, METRIC_LABELS(RPC_METHOD_LABELS(count->method)), &count->took,
+		                 HISTOGRAM_FROM_125_US);
+	return writer.err;
 }

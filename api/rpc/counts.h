@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts of calls that began and ended, per method, under the names that go-grpc-prometheus uses in etcd. On the api
- * role. */
+/* Counts and durations of calls, per method, under the names that go-grpc-prometheus uses in etcd. On the api role. */
 #pragma once
 
 #include "api/rpc/call.h"
@@ -14,9 +13,9 @@ void rpc_counts_free(struct rpc_counts *counts);
 struct rpc_count;
 /* Counts the beginning of a call. */
 struct rpc_count *rpc_counts_begun(struct rpc_counts *counts, const struct rpc_method *method);
-void rpc_count_ended(struct rpc_count *count, enum rpc_code code);
+void rpc_count_ended(struct rpc_count *count, enum rpc_code code, uint64_t took_ns);
 
-/* In the text format of Prometheus, without zero counts; for replica_add_metrics(). ON_ANY_THREAD */
+/* In the text format of Prometheus, of the methods that were called; for replica_add_metrics(). ON_ANY_THREAD */
 enum err rpc_counts_write(void *counts, struct buffer *buffer) MUST_USE;
 
 /* "PermissionDenied": as grpc-go prints it. */

@@ -122,8 +122,26 @@ static void call_unlist(struct call *call)
 		call_unref(call);
 }
 
+static bool call_is_read(const struct call *call)
+{
+	enum call_need need = call->kind->need;
+	return need == CALL_READS || need == CALL_READS_ON || need == CALL_READS_ROOT || call->kind->is_read;
+}
+
+/* A change that its plan has refused, such as the mkdir of a name that exists, is no save. */
+static void call_count(struct call *call, int error)
+{
+	struct counts *counts = &call->fs->counts;
+	bool changes = call->kind->plan != NULL;
+	if (changes ? call->op != 0 : call_is_read(call))
+		histogram_add(changes ? &counts->saves : &counts->reads, clock_steady_ns() - call->begun_ns);
+	if (changes && (error == EIO || error == ENOSPC || (error == EROFS && !replica_reads_only(call->fs->replica))))
+		atomic_fetch_add(&counts->failed_saves, 1);
+}
+
 void call_finish(struct call *call, int error)
 {
+	call_count(call, error);
 	call_unlist(call);
 	bool answers = call_move(call, CALL_WAITING, CALL_ANSWERED) || call_move(call, CALL_COMMITTED, CALL_ANSWERED);
 	if (answers) {

@@ -63,6 +63,7 @@ enum call_need {
 struct call_kind {
 	enum call_need need;
 	bool is_leased; /* it reads only what a read lease covers of nodes[0], so that one replaces the barrier */
+	bool is_read;   /* with CALL_READS_HERE: the metrics count it as a read, like the other CALL_READS… */
 	/* An operation with arguments or findings of its own keeps them in a struct that begins with the call: this is
 	 * its size. 0: `struct call` is enough. */
 	size_t size;

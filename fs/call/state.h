@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "base/caller.h"
+#include "fs/call/counts.h"
 #include "fs/call/inbox.h"
 #include "fs/call/inflight.h"
 #include "fs/call/init.h"
@@ -82,6 +83,7 @@ struct fs {
 	uint32_t owner_uid, owner_gid; /* of `.etcfs/` */
 	int64_t started_ns;
 	_Atomic bool is_paused; /* for the daemon that follows */
+	struct counts counts;
 };
 
 /* Opens a view, once the node table has followed to its revision. */

@@ -41,8 +41,11 @@ static enum verdict acl_get_look(struct call *call, struct kv_view *view)
 	return err == ERR_OK ? VERDICT_GO : err == ERR_NOT_FOUND ? VERDICT_NO_ATTRIBUTE : VERDICT_UNREADABLE;
 }
 
-static const struct call_kind acl_get_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct xattr_call), .look = acl_get_look, .finish = reply_found_xattr};
+static const struct call_kind acl_get_kind = {.need = CALL_READS_HERE,
+                                              .is_read = true,
+                                              .size = sizeof(struct xattr_call),
+                                              .look = acl_get_look,
+                                              .finish = reply_found_xattr};
 
 bool op_acl_get(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 {

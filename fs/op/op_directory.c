@@ -325,6 +325,7 @@ static const struct call_kind readdir_start_kind = {.need = CALL_READS,
                                                     .reply = readdir_answer,
                                                     .end = readdir_end};
 static const struct call_kind readdir_kind = {.need = CALL_READS_HERE,
+                                              .is_read = true,
                                               .size = sizeof(struct readdir_call),
                                               .look = readdir_look,
                                               .reply = readdir_answer,

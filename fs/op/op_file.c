@@ -232,8 +232,11 @@ static void read_answer(struct call *call)
 /* A read shows every save that ended before it, unless it continues in the content of earlier reads (reader.h). */
 static const struct call_kind read_fresh_kind = {
     .need = CALL_READS, .is_leased = true, .size = sizeof(struct read_call), .look = read_look, .reply = read_answer};
-static const struct call_kind read_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct read_call), .look = read_look, .reply = read_answer};
+static const struct call_kind read_kind = {.need = CALL_READS_HERE,
+                                           .is_read = true,
+                                           .size = sizeof(struct read_call),
+                                           .look = read_look,
+                                           .reply = read_answer};
 
 /* Reads for mappings and sendfile(2) come here, too, but without a lock owner: Linux sets one only for read(2). They
  * must not wait for a cluster without a quorum, because that would kill the program that has mapped the file. When

@@ -159,8 +159,11 @@ static const struct call_kind getattr_root_kind = {.need = CALL_READS_ROOT,
                                                    .look = getattr_look,
                                                    .finish = getattr_finish};
 
-static const struct call_kind getattr_here_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct getattr_call), .look = getattr_look, .finish = getattr_finish};
+static const struct call_kind getattr_here_kind = {.need = CALL_READS_HERE,
+                                                   .is_read = true,
+                                                   .size = sizeof(struct getattr_call),
+                                                   .look = getattr_look,
+                                                   .finish = getattr_finish};
 
 void op_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
@@ -201,8 +204,11 @@ static void readlink_answer(struct call *call)
 }
 
 /* The walk has just passed the directory of the link. */
-static const struct call_kind readlink_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct readlink_call), .look = readlink_look, .reply = readlink_answer};
+static const struct call_kind readlink_kind = {.need = CALL_READS_HERE,
+                                               .is_read = true,
+                                               .size = sizeof(struct readlink_call),
+                                               .look = readlink_look,
+                                               .reply = readlink_answer};
 
 void op_readlink(fuse_req_t req, fuse_ino_t id)
 {

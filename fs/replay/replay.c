@@ -166,7 +166,19 @@ enum err replay_metrics(void *argument, struct buffer *buffer)
 	    {"etcfs_replay_failed_total", "counter", "Changes that could not be shown.", counts.failed},
 	    {"etcfs_replay_helper_starts_total", "counter", "Starts of the helper process.", counts.helper_starts},
 	};
-	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
+	struct metric_writer writer = {.buffer = buffer};
+	writer.err = metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
+	metric_begin(&writer, "etcfs_replay_delay_seconds", "histogram",
+	             "Time from applying a change of another node until local watchers had its events.");
+	histogram_sample(&writer, NULL, &replay->delays, HISTOGRAM_FROM_16_US);
+	return writer.err;
+}
+
+struct step *step_make(void)
+{
+	struct step *step = memory_new(sizeof *step);
+	step->made_ns = clock_steady_ns();
+	return step;
 }
 
 void step_free(struct replay *replay, struct step *step)

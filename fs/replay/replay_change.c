@@ -234,7 +234,7 @@ static void objects_complete(struct preparation *preparation, const struct file_
 static struct prepared *prepare(struct preparation *preparation, const struct file_event *file_event)
 {
 	struct replay *replay = preparation->replay;
-	struct step *step = memory_new(sizeof *step);
+	struct step *step = step_make();
 	step_find(preparation, file_event, step);
 	bool moves = file_event->to.size != 0, is_seen = step_is_seen(replay, file_event, step);
 	atomic_fetch_add(&replay->unseen, !is_seen);

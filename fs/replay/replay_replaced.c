@@ -181,8 +181,10 @@ static struct step_object object_new(struct replay *replay, struct node *node)
 
 static struct step *step_new(enum helper_kind kind, struct step_place at, struct step_object object)
 {
-	struct step *step = memory_new(sizeof *step);
-	*step = (struct step){.kind = kind, .at = at, .object = object};
+	struct step *step = step_make();
+	step->kind = kind;
+	step->at = at;
+	step->object = object;
 	return step;
 }
 

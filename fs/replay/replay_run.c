@@ -428,6 +428,8 @@ void *replay_run(void *argument)
 			step_refresh(replay, work.step, &deaths);
 		else if (does)
 			step_do(replay, work.step, &deaths);
+		if (does)
+			histogram_add(&replay->delays, clock_steady_ns() - work.step->made_ns);
 		work_end(replay, &work);
 	} while (go_on);
 	pthread_mutex_lock(&replay->mutex);

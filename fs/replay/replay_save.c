@@ -67,7 +67,7 @@ static struct step_object object_load(struct replay *replay, struct cursor *curs
 
 static void step_load(struct replay *replay, struct cursor *cursor)
 {
-	struct step *step = memory_new(sizeof *step);
+	struct step *step = step_make();
 	step->kind = cursor_u8(cursor);
 	step->is_refresh = cursor_u8(cursor) != 0;
 	place_load(replay, cursor, &step->at);

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "base/arena.h"
+#include "base/histogram.h"
 #include "base/map.h"
 #include "fs/replay/helper_process.h"
 #include "base/thread.h"
@@ -28,6 +29,7 @@ struct replay {
 	uint64_t refused_ns;     /* for the notify role: when the log last said that the helper is refused something */
 	_Atomic size_t pending;  /* steps that wait or run */
 	_Atomic uint64_t unseen; /* changes that were not repeated */
+	struct histogram delays; /* from the making of a step to its end */
 	_Atomic uint64_t phantoms; /* number of phantoms that got an id */
 
 	pthread_mutex_t mutex; /* a leaf; protects the members up to the blank line */
@@ -74,6 +76,7 @@ void replay_queue(struct replay *replay, struct step *step);
 void replay_count_pending(struct replay *replay);
 /* If the step renames objects: sets their node_cached.moved_ns. */
 void step_set_moved(const struct step *step, uint64_t moved_ns);
+struct step *step_make(void); /* an empty one; freed with step_free() */
 void step_free(struct replay *replay, struct step *step);
 /* Frees a list of steps. */
 void step_free_all(struct replay *replay, struct step *first);

@@ -29,8 +29,9 @@ struct step_object {
 struct step {
 	struct step *next;
 	enum helper_kind kind;
-	bool is_refresh; /* ignore the kind: `object` was at the name; report what is there now */
-	bool is_linked;  /* the link that it removes is still counted, see step_queue_links() */
+	bool is_refresh;  /* ignore the kind: `object` was at the name; report what is there now */
+	bool is_linked;   /* the link that it removes is still counted, see step_queue_links() */
+	uint64_t made_ns; /* steady clock */
 	struct step_place at, to;
 	struct step_object object; /* RENAME, EXCHANGE: at `at` before */
 	struct step_object other;  /* at `to` before */

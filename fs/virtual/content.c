@@ -14,7 +14,7 @@
 #include "store/object/object.h"
 
 enum {
-	VIRTUAL_BYTES_MAX = 1 << 20,
+	VIRTUAL_BYTES_MAX = 2 << 20,   /* the metrics of 256 members with the longest names take half of it */
 	VIRTUAL_LOG_CHANGES_MAX = 256, /* the newest; `etcfs log` shows more */
 	VIRTUAL_LOG_LOOKED_AT_MAX = 1024,
 	VIRTUAL_LOG_EVENTS_MAX = 16, /* of one change */

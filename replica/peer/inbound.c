@@ -79,7 +79,8 @@ static void inbound_unref(struct inbound *inbound)
 	nng_aio_reap(inbound->hearing);
 	nng_aio_reap(inbound->answering);
 	uint64_t lost = inbound->carried ? inbound->receiver.peer : 0;
-	atomic_fetch_add(&transport->frames_dropped, inbound->outbox.queue_frames + inbound->outbox.out_frames);
+	transport_count(transport, lost, TRANSPORT_FRAMES_DROPPED,
+	                inbound->outbox.queue_frames + inbound->outbox.out_frames);
 	receiver_fini(&inbound->receiver);
 	outbox_fini(&inbound->outbox);
 	peer_channel_fini(&inbound->channel);
@@ -153,7 +154,9 @@ static void inbound_answered(void *argument)
 	stream_take(&inbound->turn);
 	bool sent = nng_aio_result(inbound->answering) == 0;
 	size_t size = sent ? nng_aio_count(inbound->answering) : 0;
-	atomic_fetch_add(&inbound->transport->bytes_sent, size);
+	pthread_mutex_lock(&inbound->transport->mutex); /* for the peer */
+	transport_count(inbound->transport, inbound->receiver.peer, TRANSPORT_BYTES_SENT, size);
+	pthread_mutex_unlock(&inbound->transport->mutex);
 	if (sent && peer_channel_sent(&inbound->channel, outbox, size)) {
 		inbound_send_rest(inbound);
 		return;

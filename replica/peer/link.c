@@ -221,7 +221,8 @@ static void link_operation_ended(struct link *link, bool report)
 		link->failed = link->busy = false;
 		if (link->until_ns == 0) /* it was up */
 			link->down_since_ns = clock_steady_ns();
-		atomic_fetch_add(&transport->frames_dropped, link->outbox.queue_frames + link->outbox.out_frames);
+		transport_count(transport, peer, TRANSPORT_FRAMES_DROPPED,
+		                link->outbox.queue_frames + link->outbox.out_frames);
 		outbox_fini(&link->outbox);
 		outbox_init(&link->outbox);
 		link_wait_and_dial(link);
@@ -292,7 +293,7 @@ static void link_send_ended(struct link *link, int error, size_t size)
 		link_operation_ended(link, report);
 		return;
 	}
-	atomic_fetch_add(&link->transport->bytes_sent, size);
+	transport_count(link->transport, link->peer, TRANSPORT_BYTES_SENT, size);
 	bool more = peer_channel_sent(&link->channel, &link->outbox, size);
 	if (!more) {
 		if (outbox_is_sent(&link->outbox)) {

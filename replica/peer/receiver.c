@@ -46,7 +46,7 @@ enum err receiver_filled(struct receiver *receiver, size_t size)
 {
 	_Static_assert((int)TLS_READ_BYTES_MAX <= (int)TRANSPORT_READ_BYTES, "the buffer has room for all clear text");
 	struct peer_channel *channel = receiver->channel;
-	atomic_fetch_add(&receiver->transport->bytes_received, size);
+	transport_count(receiver->transport, receiver->peer, TRANSPORT_BYTES_RECEIVED, size);
 	if (channel->tls != NULL)
 		return peer_channel_receive(channel, bytes_of(channel->in, size), &receiver->in);
 	receiver->in.size += size;

@@ -93,7 +93,8 @@ struct transport {
 	struct link *links[TRANSPORT_LINKS_MAX]; /* the first link_count are set, and never change */
 	atomic_size_t link_count;
 	atomic_bool started, stopping;
-	atomic_uint_fast64_t frames_sent, bytes_sent, frames_received, bytes_received, frames_dropped, connections_made;
+	atomic_uint_fast64_t frames_sent, frames_received, frames_dropped, connections_made;
+	atomic_uint_fast64_t traffic[TRANSPORT_LINKS_MAX][TRANSPORT_COUNTERS]; /* in the order of `links` */
 };
 
 /* Frames on their way to a peer: more are queued while the output is being sent. */
@@ -142,6 +143,8 @@ static inline bool stream_is_overdue(uint64_t until_ns, uint64_t now_ns)
 
 /* NULL: the peer was never dialled. */
 struct link *transport_link(struct transport *transport, uint64_t peer);
+/* Adds to a counter of the peer, if it has a link. Takes no lock. */
+void transport_count(struct transport *transport, uint64_t peer, enum transport_counter counter, uint64_t more);
 
 /* The library calls back on different threads, but each call happens after the previous one. These two functions
  * express that order in terms of the C memory model: call one at the end of each callback, the other at the beginning

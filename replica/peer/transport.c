@@ -121,13 +121,38 @@ enum err transport_open(const struct transport_options *options, struct transpor
 	return ERR_OK;
 }
 
-struct link *transport_link(struct transport *transport, uint64_t peer)
+/* TRANSPORT_LINKS_MAX: the peer has no link. */
+static size_t transport_link_at(struct transport *transport, uint64_t peer)
 {
 	size_t count = atomic_load(&transport->link_count);
 	for (size_t i = 0; i < count; i++)
 		if (link_peer(transport->links[i]) == peer)
-			return transport->links[i];
-	return NULL;
+			return i;
+	return TRANSPORT_LINKS_MAX;
+}
+
+struct link *transport_link(struct transport *transport, uint64_t peer)
+{
+	size_t at = transport_link_at(transport, peer);
+	return at < TRANSPORT_LINKS_MAX ? transport->links[at] : NULL;
+}
+
+void transport_count(struct transport *transport, uint64_t peer, enum transport_counter counter, uint64_t more)
+{
+	size_t at = transport_link_at(transport, peer);
+	if (at < TRANSPORT_LINKS_MAX)
+		atomic_fetch_add(&transport->traffic[at][counter], more);
+	if (counter == TRANSPORT_FRAMES_DROPPED)
+		atomic_fetch_add(&transport->frames_dropped, more);
+}
+
+struct transport_traffic transport_traffic(struct transport *transport, uint64_t peer)
+{
+	struct transport_traffic traffic = {0};
+	size_t at = transport_link_at(transport, peer);
+	for (size_t counter = 0; at < TRANSPORT_LINKS_MAX && counter < TRANSPORT_COUNTERS; counter++)
+		traffic.counts[counter] = atomic_load(&transport->traffic[at][counter]);
+	return traffic;
 }
 
 enum err transport_peer(struct transport *transport, uint64_t peer, const char *name, const char *urls)
@@ -268,7 +293,7 @@ enum err transport_send(struct transport *transport, uint64_t peer, struct bytes
 	if (err == ERR_UNREACHABLE && link != NULL && link_is_lost(link, clock_steady_ns()))
 		err = inbound_send(transport, peer, frame);
 	if (err != ERR_OK)
-		atomic_fetch_add(&transport->frames_dropped, 1);
+		transport_count(transport, peer, TRANSPORT_FRAMES_DROPPED, 1);
 	return err;
 }
 
@@ -361,9 +386,7 @@ void transport_stats(struct transport *transport, struct transport_stats *ret_st
 {
 	*ret_stats = (struct transport_stats){
 	    .frames_sent = atomic_load(&transport->frames_sent),
-	    .bytes_sent = atomic_load(&transport->bytes_sent),
 	    .frames_received = atomic_load(&transport->frames_received),
-	    .bytes_received = atomic_load(&transport->bytes_received),
 	    .frames_dropped = atomic_load(&transport->frames_dropped),
 	    .connections_made = atomic_load(&transport->connections_made),
 	};

@@ -147,6 +147,14 @@ bool transport_is_proven(struct transport *transport, uint64_t peer);
 void transport_restrict(struct transport *transport, const uint64_t *members, size_t count);
 
 struct transport_stats {
-	uint64_t frames_sent, bytes_sent, frames_received, bytes_received, frames_dropped, connections_made;
+	uint64_t frames_sent, frames_received, frames_dropped, connections_made;
 };
 void transport_stats(struct transport *transport, struct transport_stats *ret_stats);
+
+/* The traffic between this node and one peer, on the connections of both directions. */
+enum transport_counter { TRANSPORT_BYTES_SENT, TRANSPORT_BYTES_RECEIVED, TRANSPORT_FRAMES_DROPPED, TRANSPORT_COUNTERS };
+struct transport_traffic {
+	uint64_t counts[TRANSPORT_COUNTERS];
+};
+/* Since transport_peer() first named the peer; before that all is 0. ON_ANY_THREAD */
+struct transport_traffic transport_traffic(struct transport *transport, uint64_t peer);

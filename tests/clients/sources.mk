@@ -5,6 +5,7 @@ CLIENTS_TESTS = \
 	tests/clients/test_expiry.py \
 	tests/clients/test_kubeadm.py \
 	tests/clients/test_lock.py \
+	tests/clients/test_metrics.py \
 	tests/clients/test_metrics_port.py \
 	tests/clients/test_python_etcd3.py \
 	tests/clients/test_stop.py \

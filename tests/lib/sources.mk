@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	tests/lib/harness.py \
 	tests/lib/ledger.py \
 	tests/lib/looks.py \
+	tests/lib/metrics.py \
 	tests/lib/recorder.py \
 	tests/lib/restarts.py \
 	tests/lib/runner.py \

@@ -412,6 +412,13 @@ void transport_stats(struct transport *transport, struct transport_stats *ret_st
 	*ret_stats = (struct transport_stats){0};
 }
 
+struct transport_traffic transport_traffic(struct transport *transport, uint64_t peer)
+{
+	(void)transport;
+	(void)peer;
+	return (struct transport_traffic){0};
+}
+
 /* ---- in place of replica/peer/peer_client.h: no node joins by asking ---- */
 
 struct peer_client *peer_client_new(const struct peer_client_options *options)

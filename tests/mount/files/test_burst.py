@@ -57,7 +57,7 @@ def holding(folder, count, content):
 
 def metric(node, name):
     with urllib.request.urlopen(f"{node.client_url}/metrics", timeout=scaled(SECONDS)) as answer:
-        return int(re.search(rf"(?m)^{name} (\d+)$", answer.read().decode())[1])
+        return sum(map(int, re.findall(rf"(?m)^{name}{{.*}} (\d+)$", answer.read().decode())))
 
 
 def the_end_of_the_program_holds_up_nobody(cluster):

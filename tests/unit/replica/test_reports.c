@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/limits.h"
 #include "tests/unit/unit.h"
 
@@ -147,6 +148,39 @@ static void those_of_members_that_are_gone_make_room(void **state)
 	arena_fini(&arena);
 }
 
+static struct report hear_echo(struct reports *reports, uint64_t echo_ns, uint64_t echo_age_ns)
+{
+	struct report report;
+	Peer__Status status = PEER__STATUS__INIT;
+	status.sent_ns = 77;
+	status.echo_ns = echo_ns;
+	status.echo_age_ns = echo_age_ns;
+	reports_heard(reports, 2, &status, 0);
+	assert_true(reports_find(reports, 2, &report));
+	return report;
+}
+
+static void a_round_trip_lacks_the_time_at_the_member(void **state)
+{
+	struct reports *reports = reports_new();
+	Peer__Status own = PEER__STATUS__INIT;
+	reports_stamp(reports, 2, &own);
+	assert_int_equal(own.echo_ns, 0);
+	uint64_t sent_ns = own.sent_ns - CLOCK_NS_PER_S;
+	struct report report = hear_echo(reports, sent_ns, 900 * CLOCK_NS_PER_MS);
+	uint64_t first_ns = report.round_trip_ns;
+	assert_int_equal(first_ns, report.heard_ns - sent_ns - 900 * CLOCK_NS_PER_MS);
+	assert_int_equal(hear_echo(reports, sent_ns, UINT64_MAX).round_trip_ns, 1); /* its clock is faster */
+	assert_int_equal(hear_echo(reports, UINT64_MAX, 0).round_trip_ns, 0);       /* from before a reboot */
+	report = hear_echo(reports, 0, 0);                                          /* from an older program */
+	assert_int_equal(report.round_trip_ns, 0);
+	assert_int_equal(report.round_trips.sum_ns, first_ns + 1);
+	reports_stamp(reports, 2, &own);
+	assert_int_equal(own.echo_ns, 77);
+	assert_int_equal(own.echo_age_ns, own.sent_ns - report.heard_ns);
+	reports_free(reports);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -157,6 +191,7 @@ int main(void)
 	    cmocka_unit_test(a_snapshot_on_its_way_is_told_of),
 	    cmocka_unit_test(the_newest_report_of_each_is_kept),
 	    cmocka_unit_test(those_of_members_that_are_gone_make_room),
+	    cmocka_unit_test(a_round_trip_lacks_the_time_at_the_member),
 	};
 	return UNIT_RUN(tests);
 }
