@@ -104,13 +104,10 @@ enum err certificate_open(struct service *service, const struct certificate_port
 	return ERR_OK;
 }
 
-/* The certificate for other nodes is often the same, and then the status has these warnings already. */
 void certificate_add_status(void *argument, struct arena *arena, struct replica_status *status)
 {
-	struct certificate *certificate = argument;
-	const char *warnings = tls_files_warnings(certificate->files, arena);
-	if (warnings != NULL && (status->warnings == NULL || strstr(status->warnings, warnings) == NULL))
-		replica_status_warn(status, warnings, arena);
+	const struct tls_files_state files = tls_files_state(((struct certificate *)argument)->files, arena);
+	replica_status_add_certificate(status, &files, arena);
 }
 
 const struct tls_context *certificate_context(const struct certificate *certificate)

@@ -237,7 +237,8 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
 	while (words.at < argc) {
 		enum cli_exit status = command_read_word(&words, &invocation);
 		if (status != EXIT_OK)
-			return status;
+			return words.command != NULL && words.command->run == command_health ? EXIT_HEALTH_UNKNOWN
+			                                                                     : status;
 	}
 	const struct command *command = words.command;
 	if (command == NULL && !invocation.help && !invocation.version) {

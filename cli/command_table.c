@@ -410,10 +410,23 @@ const struct command commands[] = {
      "  etcfs backup extract monday.etcfs / /tmp/everything\n",
      command_backup_extract},
 
+    {"Cluster", "health", "", 0, 0, "Ht", "say OK, WARN or ERROR for the whole cluster, and what helps",
+     "Shows each thing that is wrong on any member, with its name and its remedy. Any node can\n"
+     "answer, also without a quorum. ERROR means that something fails now, and WARN that it will,\n"
+     "or that a second fault would be serious.\n"
+     "\n"
+     "Exits as a monitoring plug-in does: with 0 for OK, 1 for WARN, 2 for ERROR, and 3 if it\n"
+     "cannot tell. --exclude can be repeated.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs health\n"
+     "  etcfs health --exclude plain_port\n"
+     "  etcfs health --json | jq -r '.findings[].member'\n",
+     command_health},
     {"Cluster", "status", "", 0, 0, "", "show the state of the cluster and of each node",
      "Shows the role of each member, how far it has caught up, how large its store is, and since\n"
-     "when it runs. A star marks the node that answered. Works without a quorum, but then exits\n"
-     "with status 1.\n"
+     "when it runs. A star marks the node that answered. On a terminal, begins with the verdict\n"
+     "of etcfs health, and shows the quota. Works without a quorum, but then exits with status 1.\n"
      "\n"
      "For a member that does not vote or cannot be reached, shows why. The lag of a member that\n"
      "cannot be reached counts from its last report, or from 0 without one. After an upgrade,\n"
@@ -712,6 +725,7 @@ const struct command_option command_options[] = {
      "the passphrase of an encrypted backup"},
     {"--as", "KEY", 'S', 0, offsetof(struct invocation, as), "another key than the usual one, such as that of a role"},
     {"--except", "PATTERN", 'S', 0, offsetof(struct invocation, except), "these files stay this machine's own"},
+    {"--exclude", "FINDING", 'H', 0, offsetof(struct invocation, except), "ignore the findings with this name"},
     {"--reload", "UNIT", 'S', 0, offsetof(struct invocation, reload), "reload this after each change"},
     {"--groups", "NAMES", 'S', 0, offsetof(struct invocation, groups),
      "with --users: also the seats in these groups: sudo,adm"},

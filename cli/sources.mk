@@ -16,6 +16,7 @@ libcli_a_SOURCES = \
 	cli/cluster/setup_file.c cli/cluster/setup_file.h \
 	cli/cluster/setup_machine.c cli/cluster/setup_machine.h \
 	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
+	cli/cluster/show_health.c cli/cluster/show_health.h \
 	cli/cluster/show_status.c \
 	cli/common/client.c cli/common/client.h \
 	cli/common/command.c cli/common/command.h \

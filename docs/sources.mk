@@ -12,6 +12,7 @@ EXTRA_DIST += \
 	docs/comparison.md \
 	docs/etcd.md \
 	docs/files.md \
+	docs/health.md \
 	docs/history.md \
 	docs/inotify.md \
 	docs/install.md \

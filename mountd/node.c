@@ -67,6 +67,8 @@ static struct replica_options node_replica_options(const struct config *config)
 	    .compaction_retention = config->compaction_retention,
 	    .memory_bytes = config->memory_bytes,
 	    .snapshot_catchup_entries = config->snapshot_count,
+	    .has_plain_port = config->has_plain_port,
+	    .has_doubtful_options = config->has_doubtful_options,
 	    .law = &object_law,
 	    .version = ETCFS_VERSION,
 	};

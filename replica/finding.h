@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What is wrong in the cluster, where, and what helps. One table serves `etcfs health`, `etcfs status`, the metrics and
- * the page. The findings are a pure function of a node's status, which has the latest report of each member.
+ * The faults of the cluster, each with its place and its remedy. One table serves `etcfs health`, `etcfs status`,
+ * the metrics and the page. The findings are a pure function of a node's status, with the last report of each member.
  *
  * Their texts consist of fixed words, numbers and names of members. They name no file, so everybody may read them, and
  * no member can put words of its own into them.
  *
- * To add one, add it to the list, its row to finding.c, and its condition to diagnosis.c.
+ * To add one, add its row and its condition to finding.c, and explain it in docs/health.md.
  */
 #pragma once
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/arena.h"
 
@@ -30,6 +31,11 @@ struct findings {
 	const char *summary;      /* such as "3 of 3 voters answer" */
 	struct finding *all;      /* the worst first */
 	size_t count;
+	/* Of all members. Times are since 1970, and 0 means that there is none. */
+	int64_t backup_s;            /* the newest backup */
+	int64_t first_expiry_s;      /* of a certificate or its CA */
+	const char *first_to_expire; /* the name of that member */
+	uint64_t quota_bytes;        /* the smallest */
 };
 
 struct replica_status;

@@ -4,7 +4,7 @@
  * `.etcfs/health`, HTTP, the log and the program all use this one judgement. It depends on what a reader would
  * experience: the node continuously requests a read barrier of its own.
  *
- * To add a reason, add it to the list, its sentence to health.c, and its condition to health_of().
+ * To add a reason, add it to the end of the list, its sentence to health.c, and its condition to health_of().
  */
 #pragma once
 
@@ -19,7 +19,7 @@ enum {
 	HEALTH_ASK_MS = 1000, /* between two reads of the node's own, while they are answered */
 };
 
-/* The first one that is true is reported. */
+/* Members send these numbers to each other. */
 enum health {
 	HEALTH_WELL,
 	HEALTH_REMOVED,

@@ -115,6 +115,27 @@ static enum err metrics_of_certificate(struct replica *replica, struct buffer *b
 	return metrics_write(&expiry, 1, buffer);
 }
 
+/* A member that replaces another one may have its name, but no two samples may have the same labels. */
+static enum err metrics_of_findings(struct replica *replica, struct arena *arena, struct buffer *buffer)
+{
+	struct replica_status status;
+	replica_status(replica, arena, &status);
+	const struct findings findings = findings_of(&status, arena);
+	struct metric_writer writer = {.buffer = buffer};
+	metric_begin(&writer, "etcfs_health", "gauge",
+	             "The verdict of etcfs health on the cluster: 0 OK, 1 WARN, 2 ERROR.");
+	metric_sample(&writer, NULL, findings.level);
+	metric_begin(&writer, "etcfs_finding", "gauge", "A finding of etcfs health, while it lasts.");
+	for (const struct finding *at = findings.all, *before = NULL; at < findings.all + findings.count; before = at++)
+		if (before == NULL || before->name != at->name || before->level != at->level ||
+		    strcmp(before->member, at->member) != 0)
+			metric_sample(&writer,
+			              METRIC_LABELS({"finding", at->name}, {"level", finding_level_name(at->level)},
+			                            {"member", at->member}),
+			              1);
+	return writer.err;
+}
+
 enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -131,6 +152,8 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 		err = metrics_of_disk(replica, buffer);
 	if (err == ERR_OK)
 		err = metrics_of_certificate(replica, buffer);
+	if (err == ERR_OK)
+		err = metrics_of_findings(replica, &arena, buffer);
 	if (err == ERR_OK)
 		err = metrics_sources_write(&replica->metrics, buffer);
 	if (err == ERR_OK)

@@ -19,6 +19,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "replica/readers.h"
 #include "replica/reports.h"
+#include "replica/vitals.h"
 #include "replica/peer/peer.h"
 #include "store/raftlog/raftlog.h"
 #include "store/store.h"
@@ -131,6 +132,7 @@ struct replica {
 	struct replica_writers writers;
 	struct twin twin;
 	struct audit audit;
+	struct vitals vitals;
 	struct {
 		uint64_t asked, asked_ns, done_ns, disputed_ns; /* used by the keeper alone */
 		atomic_bool disputed;

@@ -60,6 +60,7 @@ static struct replica *replica_new(const struct replica_options *options)
 	replica->reports = reports_new();
 	replica->readers = readers_new();
 	audit_init(&replica->audit);
+	vitals_init(&replica->vitals);
 	return replica;
 }
 
@@ -105,6 +106,7 @@ static enum err replica_recover(struct replica *replica)
 		return err;
 	readers_name(replica->readers, replica->identity.contacts, replica->identity.contact_count);
 	replica_follow_readers(replica);
+	vitals_load(replica, &arena);
 	/* Observers see only changes from now on. */
 	struct kv_observer leases = replica_lease_observer(replica);
 	store_observe(replica->store, &leases);
@@ -221,6 +223,7 @@ void replica_close(struct replica *replica)
 	reports_free(replica->reports);
 	readers_free(replica->readers);
 	audit_fini(&replica->audit);
+	vitals_fini(&replica->vitals);
 	dialled_fini(&replica->dialled);
 	crew_free(replica->crew);
 	recovery_close(replica);

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/arena.h"
 #include "base/bytes.h"
@@ -198,12 +199,24 @@ struct replica_place {
 };
 struct replica_place replica_place(struct replica *replica);
 
-/* What a member reports of itself for the findings (replica/finding.h). Status sources fill in their parts. */
+/* The facts that a member reports for the findings (replica/finding.h). Status sources fill in their parts. */
 struct replica_vitals {
+	bool is_known;   /* false: it has not reported, or its program is older */
+	unsigned health; /* enum health, or a later one */
+	uint64_t quota_bytes;
+	uint32_t write_ms;            /* the mean of its recent writes to the Raft log; 0 if they have held nobody up */
+	int64_t clock_behind_ms;      /* it is at least this far behind the clock of another member */
+	int64_t certificate_expiry_s; /* the first of its certificates and their CAs, since 1970; 0: it has none */
+	bool certificate_expires_soon, certificate_is_unfit, crl_is_overdue;
+	int64_t backup_s; /* when its newest backup began, since 1970; 0: it has made none */
+	bool makes_backups, backup_fails, copy_fails;
+	bool has_plain_port, has_doubtful_options;
 	uint32_t held_files;                    /* by etcfs sync */
 	uint32_t failed_checks, failed_reloads; /* paths whose last check or reload has failed */
 	bool sync_is_stopped;                   /* the machine has synced paths, but nothing serves them */
 };
+
+enum { REPLICA_LATE_S = 5 };
 
 struct replica_member_status {
 	uint64_t id;
@@ -229,6 +242,9 @@ struct replica_member_status {
 	const char *trouble;
 	/* The cluster's version cannot be raised until this member is updated, answers, or is removed. */
 	bool holds_version;
+	bool is_late;                 /* reachable, but it has not applied what was committed REPLICA_LATE_S ago */
+	int64_t clock_ahead_ms;       /* of this node's, less the time that its last report was under way */
+	struct replica_vitals vitals; /* by its last report */
 };
 
 /* Why this node cannot serve reads and writes now, or soon. All strings are static. */
@@ -267,6 +283,8 @@ struct replica_status {
 	/* The cluster knows this member's name and client URLs as the member itself reports them below. */
 	bool published;
 	uint64_t quota_bytes; /* limit for kv_stats.value_bytes; 0: no limit */
+	uint64_t used_bytes;  /* kv_stats.value_bytes */
+	int64_t now_ns;       /* wall clock */
 	struct kv_alarm_list alarms;
 	bool snapshot_busy;
 	uint64_t snapshot_done_bytes, snapshot_total_bytes;
@@ -297,6 +315,23 @@ static inline void replica_status_warn(struct replica_status *status, const char
 	status->warnings =
 	    arena_format(arena, "%s%s%s", is_first ? "" : status->warnings, is_first ? "" : "\n", warning);
 }
+
+static inline void replica_status_add_certificate(struct replica_status *status, const struct tls_files_state *files,
+                                                  struct arena *arena)
+{
+	struct replica_vitals *vitals = &status->vitals;
+	if (vitals->certificate_expiry_s == 0 || files->expiry_s < vitals->certificate_expiry_s)
+		vitals->certificate_expiry_s = files->expiry_s;
+	vitals->certificate_expires_soon |= files->expires_soon;
+	vitals->certificate_is_unfit |= files->is_unfit;
+	vitals->crl_is_overdue |= files->crl_is_overdue;
+	/* Both ports often have the same certificate. */
+	if (files->warnings != NULL && (status->warnings == NULL || strstr(status->warnings, files->warnings) == NULL))
+		replica_status_warn(status, files->warnings, arena);
+}
+
+/* A client has fetched a whole backup that began at this time (wall clock). ON_ANY_THREAD */
+void replica_note_backup(struct replica *replica, int64_t made_ns);
 
 /* Appends all counters of the node in the Prometheus text format. ON_ANY_THREAD */
 struct buffer;

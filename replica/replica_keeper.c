@@ -280,7 +280,9 @@ static void keeper_round(struct replica *replica)
 {
 	AUTO_ARENA struct arena arena = {0};
 	uint64_t now_ns = clock_steady_ns();
+	vitals_review(replica, now_ns, &arena);
 	keeper_report(replica, now_ns);
+	vitals_save(replica, &arena);
 	keeper_forget_reports(replica, &arena);
 	keeper_flush(replica, now_ns);
 	keeper_trim(replica, now_ns, &arena);
@@ -343,6 +345,8 @@ void replica_keeper_stop(struct replica *replica)
 	if (replica->keeper_started) {
 		mailbox_stop(replica->keeper_bell);
 		pthread_join(replica->keeper, NULL);
+		AUTO_ARENA struct arena arena = {0};
+		vitals_save(replica, &arena);
 	}
 	replica->keeper_started = false;
 	keeper_hear(replica, 0);

@@ -65,6 +65,27 @@ static uint64_t report_round_trip_ns(const Peer__Status *status, uint64_t now_ns
 	return away_ns > status->echo_age_ns ? away_ns - status->echo_age_ns : 1;
 }
 
+/* Whatever the member has sent, the time fits into nanoseconds. */
+static int64_t report_time_s(int64_t time_s)
+{
+	const int64_t max_s = INT64_MAX / (int64_t)CLOCK_NS_PER_S;
+	return time_s < 0 ? 0 : time_s < max_s ? time_s : max_s;
+}
+
+static void report_read_vitals(struct report *report, const Peer__Vitals *sent)
+{
+	report->vitals = (struct replica_vitals){.is_known = true,
+	                                         .health = sent->health,
+#define COPY(field) .field = sent->field,
+	                                         REPORT_VITALS(COPY)
+#undef COPY
+	};
+	report->vitals.certificate_expiry_s = report_time_s(sent->certificate_expiry_s);
+	report->vitals.backup_s = report_time_s(sent->backup_s);
+	report->clock_ahead_ms =
+	    sent->time_ns / (int64_t)CLOCK_NS_PER_MS - report->heard_wall_ns / (int64_t)CLOCK_NS_PER_MS;
+}
+
 struct report report_of(uint64_t member, const Peer__Status *status, uint64_t commit)
 {
 	struct report report = {
@@ -92,6 +113,8 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	    .sent_ns = status->sent_ns,
 	};
 	report.round_trip_ns = report_round_trip_ns(status, report.heard_ns);
+	if (status->vitals != NULL)
+		report_read_vitals(&report, status->vitals);
 	snprintf(report.version, sizeof report.version, "%s", status->version);
 	for (size_t i = 0; i < status->n_marks && i < REPORT_MARKS; i++)
 		report.marks.all[report.marks.count++] =

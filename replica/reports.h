@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/histogram.h"
 #include "replica/peer/peer.h"
+#include "replica/replica.h"
 
 enum {
 	REPORT_FRESH_MS = 3000, /* three statuses of a second each */
@@ -15,6 +16,16 @@ enum {
 	REPORT_VERSION_BYTES_MAX = 64,
 	REPORT_WITNESSES_MIN = 2, /* needed against a member: one against one proves nothing */
 };
+
+/* The fields that struct replica_vitals and Peer__Vitals share. */
+// clang-format off
+#define REPORT_VITALS(EACH) \
+	EACH(quota_bytes) EACH(write_ms) EACH(clock_behind_ms) EACH(certificate_expiry_s) \
+	EACH(certificate_expires_soon) EACH(certificate_is_unfit) EACH(crl_is_overdue) EACH(backup_s) \
+	EACH(makes_backups) EACH(backup_fails) EACH(copy_fails) EACH(has_plain_port) \
+	EACH(has_doubtful_options) EACH(held_files) EACH(failed_checks) EACH(failed_reloads) \
+	EACH(sync_is_stopped)
+// clang-format on
 
 struct report_mark {
 	uint64_t index, checksum;
@@ -44,6 +55,8 @@ struct report {
 	uint64_t sent_ns;             /* by the member's steady clock; 0: its program does not tell */
 	uint64_t round_trip_ns;       /* that ended with this report; 0: unknown */
 	struct histogram round_trips; /* all since this node has started */
+	int64_t clock_ahead_ms;       /* as in replica_member_status */
+	struct replica_vitals vitals;
 };
 
 struct reports;

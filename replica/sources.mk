@@ -74,7 +74,7 @@ libreplica_a_SOURCES = \
 	replica/compactor.c replica/compactor.h \
 	replica/crew.c replica/crew.h \
 	replica/internal_proposal.c \
-	replica/finding.h \
+	replica/finding.c replica/finding.h \
 	replica/health.c replica/health.h \
 	replica/installing.c replica/installing.h \
 	replica/member_metrics.c replica/member_metrics.h \
@@ -110,7 +110,8 @@ libreplica_a_SOURCES = \
 	replica/serve.c \
 	replica/stall.h \
 	replica/status.c \
-	replica/types.h
+	replica/types.h \
+	replica/vitals.c replica/vitals.h
 
 $(libreplica_a_OBJECTS) $(libreplica_snapshot_a_OBJECTS) $(libreplica_loop_a_OBJECTS) \
 	$(libreplica_member_a_OBJECTS) $(libreplica_peer_a_OBJECTS): replica/peer/peer.pb-c.h

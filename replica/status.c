@@ -78,6 +78,9 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    .checksum = mark.checksum,
 	    .checksum_index = mark.index,
 	    .knows = report.knows,
+	    .is_late = reachable && report.applied < vitals_old_commit(&replica->vitals),
+	    .clock_ahead_ms = self ? 0 : report.clock_ahead_ms,
+	    .vitals = report.vitals,
 	    .trouble = self ? NULL : status_trouble(replica, known->id),
 	};
 }
@@ -131,14 +134,6 @@ static void status_warn_of_version(struct replica_status *status, struct arena *
 	status->version_warning = arena_format(arena, "while the cluster's version is %u, %s; %s",
 	                                       status->cluster_version, open, status_awaited(status, arena));
 	replica_status_warn(status, status->version_warning, arena);
-}
-
-static void status_warn_of_certificate(struct replica *replica, struct replica_status *status, struct arena *arena)
-{
-	struct tls_files *files = replica->options.peer_certificate;
-	const char *warnings = files != NULL ? tls_files_warnings(files, arena) : NULL;
-	if (warnings != NULL)
-		replica_status_warn(status, warnings, arena);
 }
 
 static void status_members(struct replica *replica, struct kv_view *view, struct arena *arena,
@@ -226,6 +221,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .damaged = atomic_load(&replica->shown.damaged),
 	    .differs = atomic_load(&replica->differs),
 	    .quota_bytes = replica->options.quota_bytes,
+	    .now_ns = clock_wall_ns(),
 	    .snapshot_busy = progress.busy,
 	    .snapshot_done_bytes = progress.done_bytes,
 	    .snapshot_total_bytes = progress.total_bytes,
@@ -234,11 +230,14 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	};
 	status_members(replica, view, arena, &status);
 	status_warn_of_version(&status, arena);
-	status_warn_of_certificate(replica, &status, arena);
+	struct kv_stats stats = {0};
+	status.used_bytes = kv_stats(view, &stats) == ERR_OK ? (uint64_t)stats.value_bytes : 0;
 	enum err err = kv_alarms(view, arena, &status.alarms);
 	(void)err; /* logged; the list stays empty */
 	kv_view_close(view);
-	for (size_t at = 0; at < replica->status_source_count; at++)
-		replica->status_sources[at].add(replica->status_sources[at].argument, arena, &status);
+	vitals_gather(replica, arena, &status);
+	for (size_t at = 0; at < status.member_count; at++)
+		if (status.members[at].self)
+			status.members[at].vitals = status.vitals;
 	*ret_status = status;
 }

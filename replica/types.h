@@ -73,7 +73,8 @@ struct replica_options {
 	size_t memory_bytes; /* of the store */
 	/* Entries of the log, kept for members that are behind; 0: the default, 100000. */
 	uint64_t snapshot_catchup_entries;
-	const char *version; /* of the program, for status */
+	const char *version;                       /* of the program, for status */
+	bool has_plain_port, has_doubtful_options; /* for the findings */
 	/* The newest enum kv_cluster_version that this node admits to know; 0: all; see store/store.h. */
 	unsigned version_max;
 	const struct kv_law *law; /* the permissions of clients: see store/store.h */

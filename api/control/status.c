@@ -151,6 +151,40 @@ static Etcfs__Control__BackupStatus *status_backup(const struct replica_backups 
 	return message;
 }
 
+static Etcfs__Control__Finding *status_finding(const struct finding *finding, struct arena *arena)
+{
+	Etcfs__Control__Finding *message = arena_take(arena, sizeof *message);
+	*message = (Etcfs__Control__Finding){
+	    .base = PROTO_BASE(etcfs__control__finding),
+	    .name = shape_string(finding->name, arena),
+	    .level = shape_string(finding_level_name(finding->level), arena),
+	    .member = shape_string(finding->member, arena),
+	    .text = shape_string(finding->text, arena),
+	    .remedy = shape_string(finding->remedy, arena),
+	};
+	return message;
+}
+
+static Etcfs__Control__Health *status_health(const struct replica_status *status, struct arena *arena)
+{
+	const struct findings findings = findings_of(status, arena);
+	Etcfs__Control__Health *message = arena_take(arena, sizeof *message);
+	*message = (Etcfs__Control__Health){
+	    .base = PROTO_BASE(etcfs__control__health),
+	    .verdict = shape_string(finding_level_name(findings.level), arena),
+	    .summary = shape_string(findings.summary, arena),
+	    .findings = arena_take(arena, findings.count * sizeof(Etcfs__Control__Finding *)),
+	    .newest_backup = shape_time(findings.backup_s * (int64_t)CLOCK_NS_PER_S, arena),
+	    .first_expiry = shape_time(findings.first_expiry_s * (int64_t)CLOCK_NS_PER_S, arena),
+	    .first_to_expire = shape_string(findings.first_to_expire, arena),
+	    .used_bytes = status->used_bytes,
+	    .quota_bytes = findings.quota_bytes,
+	};
+	for (size_t at = 0; at < findings.count; at++)
+		message->findings[message->n_findings++] = status_finding(&findings.all[at], arena);
+	return message;
+}
+
 void control_status(struct rpc_call *call)
 {
 	struct arena *arena = &call->arena;
@@ -186,6 +220,7 @@ void control_status(struct rpc_call *call)
 	    .peer_certificate_expiry = shape_time(status.certificate_expiry_s * (int64_t)CLOCK_NS_PER_S, arena),
 	    .cluster_version = status.cluster_version,
 	    .backup = status_backup(status.backups, arena),
+	    .health = status_health(&status, arena),
 	    .members = arena_take(arena, status.member_count * sizeof(Etcfs__Control__Member *)),
 	};
 	for (size_t at = 0; at < status.member_count; at++)

@@ -181,10 +181,12 @@ static void delivery_go_on(struct delivery *delivery)
 			return;
 		}
 	}
-	if (delivery->is_whole)
-		rpc_finish(call, RPC_OK, "");
-	else
+	if (!delivery->is_whole) {
 		delivery_rest(delivery);
+		return;
+	}
+	replica_note_backup(call->service->replica, delivery->wish.made_ns);
+	rpc_finish(call, RPC_OK, "");
 }
 
 static void delivery_is_made(struct reactor_task *task)

@@ -106,20 +106,29 @@ static const char *files_add_line(const char *lines, const char *line, struct ar
 	return arena_format(arena, "%s%s%s", lines != NULL ? lines : "", lines != NULL ? "\n" : "", line);
 }
 
-const char *tls_files_warnings(struct tls_files *files, struct arena *arena)
+struct tls_files_state tls_files_state(struct tls_files *files, struct arena *arena)
 {
 	struct tls_context *context = tls_files_context(files);
-	const char *lines = files_expire_soon(context) ? files_expiry_warning(context, arena) : NULL;
+	int64_t crl_due_s = tls_context_crl_due_s(context);
+	struct tls_files_state state = {.expiry_s = tls_context_expiry_s(context),
+	                                .expires_soon = files_expire_soon(context),
+	                                .crl_is_overdue =
+	                                    crl_due_s != 0 && crl_due_s <= clock_wall_ns() / (int64_t)CLOCK_NS_PER_S};
 	struct problem problem;
-	if (tls_context_check_hosts(context, files_hosts(files, arena), &problem) != ERR_OK)
-		lines = files_add_line(lines, problem.text, arena);
+	state.warnings = state.expires_soon ? files_expiry_warning(context, arena) : NULL;
+	state.is_unfit = tls_context_check_hosts(context, files_hosts(files, arena), &problem) != ERR_OK;
+	if (state.is_unfit)
+		state.warnings = files_add_line(state.warnings, problem.text, arena);
 	tls_context_unref(context);
 	pthread_mutex_lock(&files->mutex);
 	problem = files->refusal;
 	pthread_mutex_unlock(&files->mutex);
 	if (problem.text[0] == '\0')
-		return lines;
-	return files_add_line(lines, arena_format(arena, "%s; the former files stay in use", problem.text), arena);
+		return state;
+	state.is_unfit = true;
+	state.warnings = files_add_line(state.warnings,
+	                                arena_format(arena, "%s; the former files stay in use", problem.text), arena);
+	return state;
 }
 
 static void files_warn_crl(struct tls_files *files)

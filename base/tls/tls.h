@@ -97,8 +97,14 @@ void tls_files_require(struct tls_files *files, const char *hosts);
 /* If both have the same certificate file, the hosts that `peers` requires count here, too. Call it before the first
  * look. `peers` may be NULL, and must outlive the files. */
 void tls_files_follow(struct tls_files *files, struct tls_files *peers);
-/* Warnings for the status, each on its line with the remedy. NULL: there are none. On any thread. */
-const char *tls_files_warnings(struct tls_files *files, struct arena *arena);
+struct tls_files_state {
+	int64_t expiry_s; /* of the certificate or one of its CAs, since 1970 */
+	bool expires_soon, crl_is_overdue;
+	bool is_unfit;        /* it lacks a host, or the new files were refused */
+	const char *warnings; /* about the certificate, each on its line with the remedy; NULL: there are none */
+};
+/* On any thread. */
+struct tls_files_state tls_files_state(struct tls_files *files, struct arena *arena);
 
 /* ---- sessions ---- */
 

@@ -2,9 +2,11 @@
 /* etcfs status, etcfs members. */
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/visible.h"
 #include "cli/cluster/member_note.h"
+#include "cli/cluster/show_health.h"
 #include "cli/common/client.h"
 #include "cli/common/table.h"
 #include "cli/common/terminal.h"
@@ -14,14 +16,6 @@ static enum colour status_role_colour(const Etcfs__Control__Member *member)
 	if (!member->reachable && !member->self)
 		return COLOUR_BAD;
 	return strcmp(member->role, "leader") == 0 ? COLOUR_GOOD : COLOUR_NONE;
-}
-
-/* Turns RFC 3339's "2026-01-31T12:00:00.123456789Z" into "2026-01-31 12:00:00Z". */
-static const char *status_time(const char *time, struct arena *arena)
-{
-	if (strlen(time) < 19)
-		return "-";
-	return arena_format(arena, "%.10s %.8sZ", time, time + 11);
 }
 
 static void status_add_member(struct table *table, const Etcfs__Control__Member *member)
@@ -36,7 +30,7 @@ static void status_add_member(struct table *table, const Etcfs__Control__Member 
 	table_add_number(table, (long long)member->keys);
 	table_add_size(table, member->store_bytes);
 	table_add_size(table, member->log_bytes);
-	table_add(table, status_time(member->up_since, table->arena));
+	table_add(table, table_time(member->up_since, table->arena));
 }
 
 static void status_say(enum colour colour, const char *text)
@@ -55,7 +49,7 @@ static const char *status_backups(const Etcfs__Control__BackupStatus *backup, st
 	const char *revision =
 	    backup->revision != 0 ? arena_format(arena, ", revision %" PRId64, backup->revision) : "";
 	return arena_format(arena, "%" PRIu32 " in %s, the newest from %s (%s%s)", backup->count, backup->directory,
-	                    status_time(backup->newest, arena), table_size(backup->bytes, arena), revision);
+	                    table_time(backup->newest, arena), table_size(backup->bytes, arena), revision);
 }
 
 static void status_print_head(const Etcfs__Control__StatusResponse *status, struct arena *arena)
@@ -91,7 +85,7 @@ static void status_print_head(const Etcfs__Control__StatusResponse *status, stru
 		       terminal_end(COLOUR_BAD));
 	if (status->backup != NULL)
 		terminal_print("backups of this node: %s; the next one is due at %s\n",
-		               status_backups(status->backup, arena), status_time(status->backup->next, arena));
+		               status_backups(status->backup, arena), table_time(status->backup->next, arena));
 	if (status->converting)
 		printf("older records are being converted: %" PRId64 " so far\n", status->converted_records);
 	if (status->snapshot_busy)
@@ -124,10 +118,87 @@ static void status_print_members(const Etcfs__Control__StatusResponse *status, s
 	table_print(&table, stdout);
 }
 
+/* ---- on a terminal ---- */
+
+enum { STATUS_NAME_COLUMNS = 18, STATUS_VERSION_COLUMNS = 8 };
+
+static void status_show(const char *label, enum colour colour, const char *text, struct arena *arena)
+{
+	if (text[0] != '\0')
+		table_print_paragraph(&(struct table_cell){label, colour}, HEALTH_INDENT, text, arena);
+}
+
+static void status_show_node(const Etcfs__Control__StatusResponse *status, struct arena *arena)
+{
+	status_show("cluster", COLOUR_NONE,
+	            arena_format(arena, "%s, version %" PRIu32 ", revision %" PRId64 ", term %" PRIu64 "%s",
+	                         status->cluster_id, status->cluster_version, status->revision, status->term,
+	                         status->users_enabled ? "; users are enabled" : ""),
+	            arena);
+	if (status->backup != NULL)
+		status_show("backups", COLOUR_NONE,
+		            arena_format(arena, "of this node: %s; the next one is due at %s",
+		                         status_backups(status->backup, arena),
+		                         table_time(status->backup->next, arena)),
+		            arena);
+	for (size_t at = 0; at < status->n_alarms; at++)
+		status_show("alarm", COLOUR_BAD, status->alarms[at], arena);
+	if (status->reads_only)
+		status_show("here", COLOUR_NONE,
+		            arena_format(arena,
+		                         "%s only reads. To permit changes and locks here, run this on "
+		                         "another member: etcfs member read-write %s",
+		                         status->name, status->name),
+		            arena);
+	if (status->converting)
+		status_show("here", COLOUR_NONE,
+		            arena_format(arena, "older records are being converted: %" PRId64 " so far",
+		                         status->converted_records),
+		            arena);
+	for (char *rest = arena_format(arena, "%s", status->warning), *line; (line = strsep(&rest, "\n")) != NULL;)
+		status_show("here", COLOUR_WARN, line, arena);
+}
+
+static void status_show_members(const Etcfs__Control__StatusResponse *status, struct arena *arena)
+{
+	static const struct table_column columns[] = {
+	    {"NAME", TABLE_LEFT},   {"ROLE", TABLE_LEFT},    {"LAG", TABLE_RIGHT},
+	    {"STORE", TABLE_RIGHT}, {"VERSION", TABLE_LEFT}, {"UP SINCE", TABLE_LEFT},
+	};
+	struct table table;
+	table_init(&table, columns, sizeof columns / sizeof *columns, arena);
+	for (size_t at = 0; at < status->n_members; at++) {
+		const Etcfs__Control__Member *member = status->members[at];
+		table_add(&table, arena_format(arena, "%s%s",
+		                               table_escape(bytes_of_string(member->name), STATUS_NAME_COLUMNS, arena),
+		                               member->self ? " *" : ""));
+		table_add_coloured(&table, member->role, status_role_colour(member));
+		table_add(&table, member->lag < 10000 ? arena_format(arena, "%" PRIu64, member->lag) : ">9999");
+		table_add_size(&table, member->store_bytes);
+		table_add(&table, table_escape(bytes_of_string(member->version), STATUS_VERSION_COLUMNS, arena));
+		table_add(&table, arena_format(arena, "%.16s", table_time(member->up_since, arena)));
+	}
+	table_print(&table, stdout);
+	for (size_t at = 0; at < status->n_members; at++) {
+		const char *note = member_note(status, status->members[at], arena);
+		if (note[0] != '\0')
+			status_show("note", COLOUR_NONE, arena_format(arena, "%s: %s", status->members[at]->name, note),
+			            arena);
+	}
+}
+
+/* A pipe gets what scripts have always read. */
 static void status_print(const Etcfs__Control__StatusResponse *status, struct arena *arena)
 {
-	status_print_head(status, arena);
-	status_print_members(status, arena);
+	if (isatty(STDOUT_FILENO) != 1 || status->health == NULL) {
+		status_print_head(status, arena);
+		status_print_members(status, arena);
+		return;
+	}
+	health_print(status->health, arena);
+	status_show_node(status, arena);
+	putchar('\n');
+	status_show_members(status, arena);
 }
 
 enum cli_exit command_status(const struct invocation *invocation, struct arena *arena)

@@ -12,6 +12,10 @@
 
 /* The exit status: documented in etcfs(1). */
 enum cli_exit { EXIT_OK, EXIT_FAILED, EXIT_USAGE, EXIT_NOT_FOUND, EXIT_NO_CONNECTION };
+/* etcfs health has those of monitoring plug-ins instead. */
+#define EXIT_HEALTH_WARN EXIT_FAILED
+#define EXIT_HEALTH_ERROR EXIT_USAGE
+#define EXIT_HEALTH_UNKNOWN EXIT_NOT_FOUND
 
 enum {
 	COMMAND_ARGUMENTS_MAX = 20, /* a node and its hosts */
@@ -50,7 +54,7 @@ struct command {
 	command_run *run;
 };
 
-command_run command_status, command_members;
+command_run command_health, command_status, command_members;
 command_run command_member_add, command_member_remove, command_member_promote, command_member_demote,
     command_member_update, command_member_read_only, command_member_read_write;
 command_run command_leader, command_leader_move;

@@ -2,6 +2,7 @@
 #include "cli/common/table.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/visible.h"
@@ -45,6 +46,11 @@ const char *table_size(unsigned long long bytes, struct arena *arena)
 void table_add_size(struct table *table, unsigned long long bytes)
 {
 	table_add(table, table_size(bytes, table->arena));
+}
+
+const char *table_time(const char *time, struct arena *arena)
+{
+	return strlen(time) < 19 ? "-" : arena_format(arena, "%.10s %.8sZ", time, time + 11);
 }
 
 /* ---- width ---- */
@@ -107,4 +113,28 @@ void table_print(const struct table *table, FILE *file)
 	}
 	for (size_t at = 0; at < table->cell_count; at += table->column_count)
 		table_print_row(table, &table->cells[at], widths, file);
+}
+
+/* The bytes of the words that fit into the columns; of a longer word, as many characters as fit. */
+static size_t table_fitting(const char *text, size_t columns)
+{
+	size_t size = 0, word_end = 0;
+	for (size_t used = 0; text[size] != '\0'; size++) {
+		word_end = text[size] == ' ' ? size : word_end;
+		if (((unsigned char)text[size] & 0xc0) != 0x80 && used++ == columns)
+			return word_end != 0 ? word_end : size;
+	}
+	return size;
+}
+
+void table_print_paragraph(const struct table_cell *label, size_t indent, const char *text, struct arena *arena)
+{
+	size_t columns = isatty(STDOUT_FILENO) == 1 ? TABLE_COLUMNS - indent : SIZE_MAX;
+	table_print_cell(label, TABLE_LEFT, indent, stdout);
+	for (text = visible_string(text, arena); text[0] != '\0';) {
+		size_t size = table_fitting(text, columns);
+		printf("%.*s\n", (int)size, text);
+		text += size + strspn(text + size, " ");
+		printf("%*s", text[0] != '\0' ? (int)indent : 0, "");
+	}
 }

@@ -29,7 +29,7 @@ const char *terminal_begin(enum colour colour)
 	static const char *const sequences[] = {
 	    [COLOUR_NONE] = "",          [COLOUR_GOOD] = "\x1b[32m",      [COLOUR_BAD] = "\x1b[31m",
 	    [COLOUR_FAINT] = "\x1b[2m",  [COLOUR_DIRECTORY] = "\x1b[34m", [COLOUR_TITLE] = "\x1b[1m",
-	    [COLOUR_PLACE] = "\x1b[36m",
+	    [COLOUR_PLACE] = "\x1b[36m", [COLOUR_WARN] = "\x1b[33m",
 	};
 	return terminal_has_colours ? sequences[colour] : "";
 }

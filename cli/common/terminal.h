@@ -7,7 +7,16 @@
 
 #include "base/bytes.h"
 
-enum colour { COLOUR_NONE, COLOUR_GOOD, COLOUR_BAD, COLOUR_FAINT, COLOUR_DIRECTORY, COLOUR_TITLE, COLOUR_PLACE };
+enum colour {
+	COLOUR_NONE,
+	COLOUR_GOOD,
+	COLOUR_BAD,
+	COLOUR_FAINT,
+	COLOUR_DIRECTORY,
+	COLOUR_TITLE,
+	COLOUR_PLACE,
+	COLOUR_WARN
+};
 
 /* Call this once at the start. Respects NO_COLOR and TERM=dumb. */
 void terminal_init(void);

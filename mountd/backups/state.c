@@ -52,6 +52,10 @@ void schedule_state_show(const struct schedule_state *state, const char *directo
 	                                    .failed_ns = state->timing.failures != 0 ? state->failed_ns : 0,
 	                                    .reason = problem != NULL ? problem : ""};
 	status->backups = backups;
+	status->vitals.makes_backups = true;
+	status->vitals.backup_fails = problem != NULL;
+	if (state->found.newest_s > status->vitals.backup_s)
+		status->vitals.backup_s = state->found.newest_s;
 	if (problem == NULL)
 		return;
 	const char *newest = state->found.newest_s != 0 ? arena_format(arena, "the newest backup is from %s",

@@ -87,6 +87,7 @@ struct config {
 
 	/* About this machine and the settings, for the status: each on its line, with the remedy. NULL: none. */
 	const char *warnings;
+	bool has_plain_port, has_doubtful_options; /* their kinds */
 };
 
 /* The memory belongs to the set. ERR_INVALID with the problem, which names the option and its source. ERR_NOT_FOUND

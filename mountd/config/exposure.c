@@ -6,18 +6,25 @@
 
 #include "base/log.h"
 
-void config_add_warning(struct config *config, const char *warning, struct arena *arena)
+static void exposure_add_line(struct config *config, const char *warning, struct arena *arena)
 {
 	bool is_first = config->warnings == NULL;
 	config->warnings =
 	    arena_format(arena, "%s%s%s", is_first ? "" : config->warnings, is_first ? "" : "\n", warning);
 }
 
+void config_add_warning(struct config *config, const char *warning, struct arena *arena)
+{
+	config->has_doubtful_options = true;
+	exposure_add_line(config, warning, arena);
+}
+
 static void exposure_warn(struct config *config, const char *url, const char *consequence, const char *remedy,
                           struct arena *arena)
 {
 	log_warn("port_exposed", "url=%s consequence=\"%s\" remedy=\"%s\"", url, consequence, remedy);
-	config_add_warning(
+	config->has_plain_port = true;
+	exposure_add_line(
 	    config, arena_format(arena, "%s accepts connections without TLS: %s; %s", url, consequence, remedy), arena);
 }
 

@@ -119,7 +119,8 @@ static void copy_add_status(void *argument, struct arena *arena, struct replica_
 {
 	struct copy *copy = argument;
 	struct trouble trouble;
-	if (copy_is_failing(copy, &trouble))
+	status->vitals.copy_fails = copy_is_failing(copy, &trouble);
+	if (status->vitals.copy_fails)
 		replica_status_warn(
 		    status,
 		    arena_format(arena, "the copy on the local disk stays at revision %" PRId64 ": %s; %s",

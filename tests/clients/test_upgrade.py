@@ -16,6 +16,7 @@ from exercise import NOTICES, Exercise
 from lib import former
 from lib.cluster import Cluster, expect_same_text, listing
 from lib.debian import grpc
+from lib.faults import findings, wait_ended
 from lib.harness import BUILDDIR, Failure, expect, load, scaled, sh, until
 from lib.ledger import Ledger
 from lib.recorder import Recorder
@@ -125,6 +126,7 @@ class Upgrade(Exercise):
                   f"{each.name} has version {newest}")
             until(lambda each=each: " records_converted " in each.log.read_text(errors="replace"), PATIENCE,
                   f"{each.name} has converted the older records")
+            wait_ended(each, "versions")
         self.expect_alike()
 
     def _finish(self, streams):
@@ -164,6 +166,7 @@ class Upgrade(Exercise):
         formers = {each.name for each in self.cluster if is_former(each)}
         until(lambda: _holders(node) == formers, PATIENCE,
               f"{node.name} shows that {formers} hold back the cluster version")
+        until(lambda: set(findings(node, "versions")) == formers, PATIENCE, f"{formers} are found to be older")
         expect(node.status()["cluster_version"] == self.cluster.version,
                f"{node.name} must keep the cluster version of the others")
         for each in self.cluster:

@@ -19,6 +19,7 @@ EXTRA_DIST += \
 	tests/lib/etcd/websocket_client.py \
 	tests/lib/etcd/wire.py \
 	tests/lib/etcdctl.py \
+	tests/lib/faults.py \
 	tests/lib/former.py \
 	tests/lib/harness.py \
 	tests/lib/ledger.py \

@@ -2,11 +2,14 @@
 /*
  * Turns etcfsd into one for the tests of the kernel's caches. FAULTY_BUG plants a fault of base/bug.h, by its name
  * below. With FAULTY_OLD_KERNEL, the daemon treats any kernel like Linux 6.1. With FAULTY_SLOW_STAT, it
- * pauses between its look at the store and its look at the stage.
+ * pauses between its look at the store and its look at the stage. FAULTY_CLOCK names a file with the nanoseconds, as
+ * an int64_t, that its wall clock is ahead; the file may change.
  */
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/bug.h"
 #include "base/check.h"
@@ -58,4 +61,19 @@ enum err faulty_object_stat(const struct object *object, struct stat *ret_stat)
 	if (getenv("FAULTY_SLOW_STAT") != NULL)
 		poll(NULL, 0, FAULTY_PAUSE_MS);
 	return real_object_stat(object, ret_stat);
+}
+
+int64_t real_clock_wall_ns(void) __asm__("__real_clock_wall_ns");
+int64_t faulty_clock_wall_ns(void) __asm__("__wrap_clock_wall_ns");
+
+int64_t faulty_clock_wall_ns(void)
+{
+	int64_t ahead_ns = 0;
+	const char *path = getenv("FAULTY_CLOCK");
+	int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	if (fd >= 0) {
+		check(read(fd, &ahead_ns, sizeof ahead_ns) == sizeof ahead_ns);
+		close(fd);
+	}
+	return real_clock_wall_ns() + ahead_ns;
 }

@@ -60,6 +60,9 @@ MOUNT_TESTS = \
 	tests/mount/files/test_talk.py \
 	tests/mount/files/test_whole_files.py \
 	tests/mount/files/test_tools.py \
+	tests/mount/health/test_cluster_findings.py \
+	tests/mount/health/test_health_command.py \
+	tests/mount/health/test_machine_findings.py \
 	tests/mount/members/test_join.py \
 	tests/mount/members/test_member_calls.py \
 	tests/mount/members/test_members.py \
@@ -104,7 +107,7 @@ check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
 	fs/call/cache.c fs/call/reply.c fs/op/pages.c fs/replay/replay_run.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
-tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked,--wrap=object_stat
+tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked,--wrap=object_stat,--wrap=clock_wall_ns
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

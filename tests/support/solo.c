@@ -590,6 +590,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .last_index = applied,
 	    .revision = kv_view_revision(view),
 	    .heard_ns = clock_wall_ns(),
+	    .vitals.is_known = true,
 	};
 	*ret_status = (struct replica_status){
 	    .cluster_id = 1,
@@ -607,11 +608,16 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .members = self,
 	    .member_count = 1,
 	    .quota_bytes = replica->quota_bytes,
+	    .now_ns = clock_wall_ns(),
 	};
 	check(kv_alarms(view, arena, &ret_status->alarms) == ERR_OK);
 	kv_view_close(view);
 	for (size_t at = 0; at < replica->status_source_count; at++)
 		replica->status_sources[at].add(replica->status_sources[at].argument, arena, ret_status);
+}
+
+void replica_note_backup(struct replica *replica, int64_t made_ns)
+{
 }
 
 void replica_add_status(struct replica *replica, const struct replica_status_source *source)

@@ -8,43 +8,14 @@ import fcntl
 import http.client
 import json
 import signal
-import subprocess
-import tempfile
 import time
 
 from lib.cluster import STOP_SECONDS, Cluster, is_mounted
+from lib.faults import stalled
 from lib.harness import Worker, errno_of, expect, load, save, scaled, until
 from lib.runner import run
 
-STALL = "3600s"  # for each sync: until the case ends the stall
 ELECTION_SECONDS = 4  # twice the longest time after which a node without a leader campaigns
-
-
-@contextlib.contextmanager
-def stalled(node, stall=STALL):
-    """From now on, each sync of the node's files takes `stall`. At the end, running syncs continue at once. Yields a
-    function that says whether the node has noticed."""
-    before = _stalls(node)
-    with tempfile.TemporaryFile("w+") as said:
-        strace = subprocess.Popen(["strace", "-f", "-o", "/dev/null", "-p", str(node.process.pid),
-                                   "-e", "trace=fdatasync,fsync",
-                                   "-e", f"inject=fdatasync,fsync:delay_enter={stall}"], stderr=said)
-        try:
-            until(lambda: "attached" in _said(said) or strace.poll() is not None, 20, "strace is attached")
-            expect(strace.poll() is None, f"strace ended: {_said(said)}")
-            yield lambda: _stalls(node) > before
-        finally:
-            strace.terminate()
-            strace.wait(scaled(30))
-
-
-def _stalls(node):
-    return node.log.read_text(errors="replace").count(" disk_stalled ")
-
-
-def _said(file):
-    file.seek(0)
-    return file.read()
 
 
 def _begin_put(node, key):

@@ -140,7 +140,8 @@ static void expect_usage(struct line line)
 	int status = status_of(line);
 	for (size_t at = 0; at < line.count; at++)
 		text = arena_format(&arena, "%s '%s'", text, line.words[at]);
-	if (status != EXIT_USAGE)
+	bool is_plug_in = line.count > 1 && strcmp(line.words[1], "health") == 0;
+	if (status != (is_plug_in ? EXIT_HEALTH_UNKNOWN : EXIT_USAGE))
 		fail_msg("%s ended with status %d", text, status);
 }
 

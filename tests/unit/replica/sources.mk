@@ -35,6 +35,7 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/snapshot/test_offers \
 	tests/unit/replica/test_compactor \
 	tests/unit/replica/test_crew \
+	tests/unit/replica/test_finding \
 	tests/unit/replica/test_health \
 	tests/unit/replica/test_replaced \
 	tests/unit/replica/test_readers \
@@ -95,6 +96,7 @@ tests_unit_replica_snapshot_test_offers_LDADD = $(REPLICA_SNAPSHOT_LIBS) $(UNIT_
 tests_unit_replica_test_cluster_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_compactor_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_crew_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_test_finding_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_health_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 REPLICA_STEPS = tests/unit/replica/steps.c tests/unit/replica/steps.h
 tests_unit_replica_test_install_SOURCES = tests/unit/replica/test_install.c $(REPLICA_STEPS)

@@ -222,7 +222,7 @@ static void the_first_expiry_in_the_chain_counts(void **state)
 		struct tls_files *files;
 		assert_int_equal(tls_files_open(&options, "the test", &files), ERR_OK);
 		assert_int_equal((tls_files_expiry_s(files) - time(NULL) + DAY_S / 2) / DAY_S, cases[at].days);
-		const char *warnings = tls_files_warnings(files, &arena);
+		const char *warnings = tls_files_state(files, &arena).warnings;
 		if (cases[at].warning == NULL)
 			assert_null(warnings);
 		else

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cluster/show_health.h"
+
+#include <string.h>
+
+#include "cli/common/client.h"
+#include "cli/common/table.h"
+
+enum { HEALTH_ALIKE_MAX = 5 }; /* findings with one name that are shown */
+
+static enum cli_exit health_exit(const char *level)
+{
+	return strcmp(level, "OK") == 0 ? EXIT_OK : strcmp(level, "WARN") == 0 ? EXIT_HEALTH_WARN : EXIT_HEALTH_ERROR;
+}
+
+static void health_print_level(const char *level, const char *text, struct arena *arena)
+{
+	static const enum colour colours[] = {
+	    [EXIT_OK] = COLOUR_GOOD, [EXIT_HEALTH_WARN] = COLOUR_WARN, [EXIT_HEALTH_ERROR] = COLOUR_BAD};
+	table_print_paragraph(&(struct table_cell){level, colours[health_exit(level)]}, HEALTH_INDENT, text, arena);
+}
+
+static void health_print_fact(const char *label, const char *text, struct arena *arena)
+{
+	table_print_paragraph(&(struct table_cell){label, COLOUR_NONE}, HEALTH_INDENT, text, arena);
+}
+
+/* Prints the findings with the same remedy as the first one. Returns their number. */
+static size_t health_print_alike(Etcfs__Control__Finding *const *findings, size_t count, struct arena *arena)
+{
+	const Etcfs__Control__Finding *first = findings[0];
+	size_t alike = 0;
+	for (; alike < count && strcmp(findings[alike]->name, first->name) == 0 &&
+	       strcmp(findings[alike]->remedy, first->remedy) == 0;
+	     alike++)
+		if (alike < HEALTH_ALIKE_MAX)
+			health_print_level(findings[alike]->level,
+			                   arena_format(arena, "%s: %s", first->name, findings[alike]->text), arena);
+	if (alike > HEALTH_ALIKE_MAX)
+		health_print_fact("", arena_format(arena, "and %zu more: see --json", alike - HEALTH_ALIKE_MAX), arena);
+	health_print_fact("  remedy", first->remedy, arena);
+	return alike;
+}
+
+/* Monitoring systems show the first line alone. */
+static const char *health_headline(const Etcfs__Control__Health *health, struct arena *arena)
+{
+	const char *line = health->summary;
+	for (size_t at = 0; at < health->n_findings; at++)
+		if (at == 0 || strcmp(health->findings[at]->name, health->findings[at - 1]->name) != 0)
+			line = arena_format(arena, "%s%s %s", line, at == 0 ? ";" : ",", health->findings[at]->name);
+	return line;
+}
+
+void health_print(const Etcfs__Control__Health *health, struct arena *arena)
+{
+	health_print_level(health->verdict, health_headline(health, arena), arena);
+	putchar('\n');
+	for (size_t at = 0; at < health->n_findings;)
+		at += health_print_alike(health->findings + at, health->n_findings - at, arena);
+	if (health->n_findings != 0)
+		putchar('\n');
+	const char *used = table_size(health->used_bytes, arena);
+	health_print_fact("quota",
+	                  health->quota_bytes == 0
+	                      ? arena_format(arena, "none; %s are used", used)
+	                      : arena_format(arena, "%s of %s are used (%.0f %%)", used,
+	                                     table_size(health->quota_bytes, arena),
+	                                     100.0 * (double)health->used_bytes / (double)health->quota_bytes),
+	                  arena);
+	if (health->newest_backup[0] != '\0')
+		health_print_fact(
+		    "backup", arena_format(arena, "the newest is from %s", table_time(health->newest_backup, arena)),
+		    arena);
+	if (health->first_expiry[0] != '\0')
+		health_print_fact("TLS",
+		                  arena_format(arena, "the first certificate expires at %s, on %s",
+		                               table_time(health->first_expiry, arena), health->first_to_expire),
+		                  arena);
+}
+
+/* The worst finding is the first one. */
+static void health_exclude(Etcfs__Control__Health *health, const char *const *names)
+{
+	size_t count = 0;
+	for (size_t at = 0; at < health->n_findings; at++) {
+		const char *const *name = names;
+		while (*name != NULL && strcmp(*name, health->findings[at]->name) != 0)
+			name++;
+		if (*name == NULL)
+			health->findings[count++] = health->findings[at];
+	}
+	health->n_findings = count;
+	health->verdict = count != 0 ? health->findings[0]->level : (char *)"OK";
+}
+
+static enum cli_exit health_ask(const struct invocation *invocation, struct arena *arena,
+                                Etcfs__Control__Health *ret_health)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *response;
+	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &response);
+	if (status != EXIT_OK)
+		return status;
+	if (response->health == NULL)
+		return command_fail(EXIT_FAILED, "this etcfsd is too old to tell: upgrade it, or ask another node");
+	*ret_health = *response->health;
+	health_exclude(ret_health, invocation->except);
+	return EXIT_OK;
+}
+
+/* As a monitoring plug-in, it also says on standard output why it cannot tell. */
+enum cli_exit command_health(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__Health health = ETCFS__CONTROL__HEALTH__INIT;
+	struct problem problem = {0};
+	command_divert_errors(&problem);
+	bool is_known = health_ask(invocation, arena, &health) == EXIT_OK;
+	command_divert_errors(NULL);
+	if (!is_known) {
+		health.verdict = (char *)"UNKNOWN";
+		health.summary = problem.text;
+	}
+	if (invocation->json)
+		control_print_json(stdout, &health.base, CONTROL_INDENTED);
+	else if (is_known)
+		health_print(&health, arena);
+	else
+		health_print_level(health.verdict, health.summary, arena);
+	return command_flush() == EXIT_OK && is_known ? health_exit(health.verdict) : EXIT_HEALTH_UNKNOWN;
+}

@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/finding.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "replica/health.h"
+
+enum {
+	FINDING_MINUTE_S = 60,
+	FINDING_HOUR_S = 60 * FINDING_MINUTE_S,
+	FINDING_DAY_S = 24 * FINDING_HOUR_S,
+	FINDING_BACKUP_S = 8 * FINDING_DAY_S, /* a weekly job may be a day late */
+	FINDING_QUOTA_PERCENT = 80,
+	FINDING_WRITE_MS = 200, /* two heartbeats; a disk with a moving head needs a tenth of that */
+	FINDING_CLOCK_MS = 1000,
+};
+
+enum finding_kind {
+	FINDING_NO_QUORUM,
+	FINDING_MEMBER_UNHEALTHY,
+	FINDING_ALARM,
+	FINDING_VOTER_DOWN,
+	FINDING_QUORUM_AT_RISK,
+	FINDING_FEW_VOTERS,
+	FINDING_MEMBER_DOWN,
+	FINDING_QUOTA,
+	FINDING_CERTIFICATE_EXPIRY,
+	FINDING_CERTIFICATE_UNFIT,
+	FINDING_CRL_OVERDUE,
+	FINDING_RELOAD_FAILED,
+	FINDING_CHECK_FAILED,
+	FINDING_HELD_FILES,
+	FINDING_SYNC_STOPPED,
+	FINDING_LAG,
+	FINDING_SLOW_DISK,
+	FINDING_CLOCK_SKEW,
+	FINDING_BACKUP_FAILING,
+	FINDING_BACKUP_OLD,
+	FINDING_NO_BACKUP,
+	FINDING_COPY_FAILING,
+	FINDING_VERSIONS,
+	FINDING_PLAIN_PORT,
+	FINDING_OPTIONS,
+	FINDING_KINDS,
+};
+
+#define FINDING_MAKE_BACKUPS "set backup-dir in /etc/etcfsd.conf of one member and reload it, or run etcfs backup FILE"
+#define FINDING_ASK_THERE "etcfs status on that machine says why, and what helps"
+#define FINDING_ASK_ROLLOUT "etcfs rollout shows the path and the output; correct the files, or restore them"
+
+/* docs/health.md explains each. Without a remedy, it is that of the member's trouble (replica/health.c). */
+static const struct {
+	const char *name, *remedy;
+} finding_rows[FINDING_KINDS] = {
+    [FINDING_NO_QUORUM] = {"no_quorum", NULL},
+    [FINDING_MEMBER_UNHEALTHY] = {"member_unhealthy", NULL},
+    [FINDING_ALARM] = {"alarm", "once its cause is gone, run etcdctl alarm disarm"},
+    [FINDING_VOTER_DOWN] = {"voter_down", "start etcfsd on that machine, or check the network to its peer port; "
+                                          "if it is lost, replace it: docs/cluster.md"},
+    [FINDING_QUORUM_AT_RISK] = {"quorum_at_risk", "bring the missing voters back before you stop any other"},
+    [FINDING_FEW_VOTERS] = {"few_voters", "add members that may vote until there are three, or promote demoted ones"},
+    [FINDING_MEMBER_DOWN] = {"member_down", "start etcfsd on that machine, or check the network to its peer port; "
+                                            "if it is gone, run etcfs member remove NAME"},
+    [FINDING_QUOTA] = {"quota", "remove files, or raise quota-backend-bytes on all members and reload them"},
+    [FINDING_CERTIFICATE_EXPIRY] = {"certificate_expiry",
+                                    "run etcfs cert renew where the CA is, and copy the new files to that machine; "
+                                    "etcfs status there names the file"},
+    [FINDING_CERTIFICATE_UNFIT] = {"certificate_unfit", FINDING_ASK_THERE},
+    [FINDING_CRL_OVERDUE] = {"crl_overdue", "replace the list on that machine by a newer one"},
+    [FINDING_RELOAD_FAILED] = {"reload_failed", FINDING_ASK_ROLLOUT},
+    [FINDING_CHECK_FAILED] = {"check_failed", FINDING_ASK_ROLLOUT},
+    [FINDING_HELD_FILES] = {"held_files", "etcfs sync on that machine says why; choose a side with push or pull"},
+    [FINDING_SYNC_STOPPED] = {"sync_stopped", "etcfs rollout shows what has stopped, and what helps"},
+    [FINDING_LAG] = {"lag", "check the disk, the load and the network of that machine; after an absence, wait"},
+    [FINDING_SLOW_DISK] = {"slow_disk", "take other work off that disk, or move the data directory to a faster one"},
+    [FINDING_CLOCK_SKEW] = {"clock_skew", "let NTP set the clocks: timedatectl set-ntp true"},
+    [FINDING_BACKUP_FAILING] = {"backup_failing", FINDING_ASK_THERE},
+    [FINDING_BACKUP_OLD] = {"backup_old", FINDING_MAKE_BACKUPS},
+    [FINDING_NO_BACKUP] = {"no_backup", FINDING_MAKE_BACKUPS},
+    [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
+    [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine: docs/upgrade.md"},
+    [FINDING_PLAIN_PORT] = {"plain_port", "etcfs status on that machine names the port: give it TLS, or let it "
+                                          "listen on 127.0.0.1"},
+    [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
+};
+
+const char *finding_level_name(enum finding_level level)
+{
+	static const char *const names[] = {[FINDING_OK] = "OK", [FINDING_WARN] = "WARN", [FINDING_ERROR] = "ERROR"};
+	return names[level];
+}
+
+/* ---- the list ---- */
+
+struct diagnosis {
+	const struct replica_status *status;
+	struct arena *arena;
+	struct findings findings;
+	bool has_quorum;
+	size_t voters, voters_heard, voters_sound;
+};
+
+static const char *member_word(const struct replica_member_status *member, struct arena *arena)
+{
+	return member->name[0] != '\0' ? member->name : arena_format(arena, "%" PRIx64, member->id);
+}
+
+/* The text follows the name of the member, unless that is NULL. The result is valid until the next call. */
+__attribute__((format(printf, 4, 5))) static struct finding *diagnosis_add(struct diagnosis *diagnosis,
+                                                                           enum finding_kind kind,
+                                                                           const struct replica_member_status *member,
+                                                                           const char *format, ...)
+{
+	struct arena *arena = diagnosis->arena;
+	struct findings *findings = &diagnosis->findings;
+	va_list arguments;
+	va_start(arguments, format);
+	const char *text = arena_format_list(arena, format, arguments);
+	va_end(arguments);
+	const char *name = member != NULL ? member_word(member, arena) : "";
+	findings->all = arena_more(arena, findings->all, findings->count, sizeof *findings->all);
+	findings->all[findings->count] =
+	    (struct finding){.name = finding_rows[kind].name,
+	                     .level = FINDING_WARN,
+	                     .member = name,
+	                     .text = member != NULL ? arena_format(arena, "%s %s", name, text) : text,
+	                     .remedy = finding_rows[kind].remedy};
+	return &findings->all[findings->count++];
+}
+
+static size_t finding_rank(const struct finding *finding)
+{
+	size_t kind = 0;
+	while (finding_rows[kind].name != finding->name)
+		kind++;
+	return (size_t)(FINDING_ERROR - finding->level) * FINDING_KINDS + kind;
+}
+
+static int finding_compare(const void *left, const void *right)
+{
+	const struct finding *one = left, *other = right;
+	size_t rank = finding_rank(one), other_rank = finding_rank(other);
+	return rank != other_rank ? (rank > other_rank) - (rank < other_rank) : strverscmp(one->member, other->member);
+}
+
+/* "45 s", "12 min", "30 h", "9 days" */
+static const char *diagnosis_span(const struct diagnosis *diagnosis, int64_t span_s)
+{
+	static const struct {
+		int64_t unit_s;
+		const char *name;
+	} units[] = {{FINDING_DAY_S, "days"}, {FINDING_HOUR_S, "h"}, {FINDING_MINUTE_S, "min"}, {1, "s"}};
+	size_t at = 0;
+	while (units[at].unit_s != 1 && span_s < 2 * units[at].unit_s)
+		at++;
+	return arena_format(diagnosis->arena, "%" PRId64 " %s", span_s / units[at].unit_s, units[at].name);
+}
+
+static int64_t diagnosis_now_s(const struct diagnosis *diagnosis)
+{
+	return diagnosis->status->now_ns / (int64_t)CLOCK_NS_PER_S;
+}
+
+/* ---- the quorum ---- */
+
+static bool health_lacks_quorum(unsigned health)
+{
+	return health >= HEALTH_FIRST_START && health <= HEALTH_UNANSWERED && health != HEALTH_STARTING;
+}
+
+/* Whether it can help to commit a change. */
+static bool member_is_sound(const struct replica_member_status *member)
+{
+	unsigned health = member->vitals.health;
+	return member->reachable &&
+	       (health == HEALTH_WELL || (health >= HEALTH_FIRST_START && health != HEALTH_DISK_FULL));
+}
+
+static void diagnosis_of_quorum(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	unsigned health = status->vitals.health;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		diagnosis->voters += member->is_voter;
+		diagnosis->voters_heard += member->is_voter && member->reachable;
+		diagnosis->voters_sound += member->is_voter && member_is_sound(member);
+	}
+	diagnosis->has_quorum = status->has_quorum && !health_lacks_quorum(health);
+	if (!diagnosis->has_quorum) {
+		const struct replica_trouble *trouble =
+		    health_trouble(health_lacks_quorum(health) ? (enum health)health : HEALTH_NO_LEADER);
+		struct finding *finding =
+		    diagnosis_add(diagnosis, FINDING_NO_QUORUM, NULL, "%s has %s", status->name, trouble->reason);
+		finding->level = FINDING_ERROR;
+		finding->remedy = trouble->remedy;
+	} else if (diagnosis->voters < 3 && status->member_count > 1) {
+		diagnosis_add(diagnosis, FINDING_FEW_VOTERS, NULL, "%s: if one fails, all saves stop",
+		              diagnosis->voters == 2 ? "only two members vote" : "only one member votes");
+	} else if (diagnosis->voters > 1 && diagnosis->voters_sound <= diagnosis->voters / 2 + 1) {
+		diagnosis_add(diagnosis, FINDING_QUORUM_AT_RISK, NULL,
+		              "only %zu of %zu voters work: if one more fails, all saves stop", diagnosis->voters_sound,
+		              diagnosis->voters);
+	}
+}
+
+/* ---- each member ---- */
+
+static void diagnosis_of_silence(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	int64_t silent_s = (diagnosis->status->now_ns - member->heard_ns) / (int64_t)CLOCK_NS_PER_S;
+	const char *since =
+	    member->heard_ns == 0 || silent_s <= 0
+	        ? arena_format(diagnosis->arena, "does not answer %s", diagnosis->status->name)
+	        : arena_format(diagnosis->arena, "has not answered for %s", diagnosis_span(diagnosis, silent_s));
+	diagnosis_add(diagnosis, member->is_voter ? FINDING_VOTER_DOWN : FINDING_MEMBER_DOWN, member, "%s%s%s%s", since,
+	              member->holds_version ? ", and the cluster's version waits for it" : "",
+	              member->trouble != NULL ? ": " : "", member->trouble != NULL ? member->trouble : "");
+}
+
+static void diagnosis_of_trouble(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	static const struct replica_trouble unknown = {"", "its program is newer, and knows why", FINDING_ASK_THERE};
+	unsigned health = member->vitals.health;
+	if (health == HEALTH_WELL || health == HEALTH_STARTING ||
+	    (health_lacks_quorum(health) && !diagnosis->has_quorum))
+		return;
+	const struct replica_trouble *trouble = health < HEALTH_KINDS ? health_trouble((enum health)health) : &unknown;
+	struct finding *finding =
+	    diagnosis_add(diagnosis, FINDING_MEMBER_UNHEALTHY, member, "is unhealthy: %s", trouble->reason);
+	finding->level = member->is_voter ? FINDING_ERROR : FINDING_WARN;
+	finding->remedy = trouble->remedy;
+}
+
+static void diagnosis_of_count(struct diagnosis *diagnosis, enum finding_kind kind,
+                               const struct replica_member_status *member, const char *thing, uint32_t count)
+{
+	if (count != 0)
+		diagnosis_add(diagnosis, kind, member, "has %" PRIu32 " %s%s", count, thing, count == 1 ? "" : "s");
+}
+
+static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	const struct replica_vitals *vitals = &member->vitals;
+	const struct {
+		bool holds;
+		enum finding_kind kind;
+		const char *text;
+	} flags[] = {
+	    {vitals->certificate_is_unfit, FINDING_CERTIFICATE_UNFIT, "has files of certificates that do not fit"},
+	    {vitals->crl_is_overdue, FINDING_CRL_OVERDUE, "has an overdue list of revoked certificates"},
+	    {vitals->sync_is_stopped, FINDING_SYNC_STOPPED, "follows files, but the program for that does not run"},
+	    {vitals->backup_fails, FINDING_BACKUP_FAILING, "has missed its last automatic backup"},
+	    {vitals->copy_fails, FINDING_COPY_FAILING, "cannot update its copy on the local disk"},
+	    {vitals->has_plain_port, FINDING_PLAIN_PORT, "accepts connections from the network without TLS"},
+	    {vitals->has_doubtful_options, FINDING_OPTIONS, "has warnings about its options, or failed to reload them"},
+	};
+	for (size_t at = 0; at < sizeof flags / sizeof *flags; at++)
+		if (flags[at].holds)
+			diagnosis_add(diagnosis, flags[at].kind, member, "%s", flags[at].text);
+	diagnosis_of_trouble(diagnosis, member);
+	diagnosis_of_count(diagnosis, FINDING_RELOAD_FAILED, member, "failed reload", vitals->failed_reloads);
+	diagnosis_of_count(diagnosis, FINDING_CHECK_FAILED, member, "failed check", vitals->failed_checks);
+	diagnosis_of_count(diagnosis, FINDING_HELD_FILES, member, "held file", vitals->held_files);
+	if (member->is_late)
+		diagnosis_add(diagnosis, FINDING_LAG, member, "has not applied changes that are %d s old",
+		              REPLICA_LATE_S);
+	if (vitals->write_ms >= FINDING_WRITE_MS)
+		diagnosis_add(diagnosis, FINDING_SLOW_DISK, member, "needs %" PRIu32 " ms for a write to its disk",
+		              vitals->write_ms);
+}
+
+/* Also by its last report: an expired certificate can be the reason why there is no newer one. */
+static void diagnosis_of_certificate(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	struct findings *findings = &diagnosis->findings;
+	int64_t expiry_s = member->vitals.certificate_expiry_s, left_s = expiry_s - diagnosis_now_s(diagnosis);
+	if (expiry_s == 0)
+		return;
+	if (findings->first_expiry_s == 0 || expiry_s < findings->first_expiry_s) {
+		findings->first_expiry_s = expiry_s;
+		findings->first_to_expire = member_word(member, diagnosis->arena);
+	}
+	if (left_s <= 0)
+		diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRY, member, "has an expired certificate or CA")
+		    ->level = member->is_voter ? FINDING_ERROR : FINDING_WARN;
+	else if (member->vitals.certificate_expires_soon)
+		diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRY, member,
+		              "has a certificate or CA that expires in %s", diagnosis_span(diagnosis, left_s));
+}
+
+/* ---- all members ---- */
+
+static bool member_is_older(const struct replica_member_status *member, const struct replica_member_status *other)
+{
+	if (member->knows != other->knows)
+		return member->knows < other->knows;
+	return strverscmp(member->version, other->version) < 0;
+}
+
+static void diagnosis_of_versions(struct diagnosis *diagnosis)
+{
+	const struct replica_member_status *first = diagnosis->status->members, *newest = NULL,
+	                                   *end = first + diagnosis->status->member_count;
+	for (const struct replica_member_status *member = first; member < end; member++)
+		if (member->reachable && (newest == NULL || member_is_older(newest, member)))
+			newest = member;
+	for (const struct replica_member_status *member = first; member < end && newest != NULL; member++)
+		if (member->reachable && (!member->vitals.is_known || member_is_older(member, newest)))
+			diagnosis_add(diagnosis, FINDING_VERSIONS, member, "runs an older etcfs%s",
+			              member->vitals.is_known ? " than others" : ", which reports little of itself");
+}
+
+/* How far its clock is ahead of this node's. A slow message makes its sender seem behind, but never ahead. So a member
+ * counts as behind only if it has seen that itself. */
+static int64_t member_ahead_ms(const struct replica_member_status *member)
+{
+	bool is_sure = member->clock_ahead_ms > 0 || member->vitals.clock_behind_ms >= FINDING_CLOCK_MS / 2;
+	return is_sure ? member->clock_ahead_ms : 0;
+}
+
+static int number_compare(const void *left, const void *right)
+{
+	int64_t one = *(const int64_t *)left, other = *(const int64_t *)right;
+	return (one > other) - (one < other);
+}
+
+/* The clock in the middle counts as right; of two there, the one nearer to this node's. */
+static void diagnosis_of_clocks(struct diagnosis *diagnosis)
+{
+	const struct replica_member_status *first = diagnosis->status->members,
+	                                   *end = first + diagnosis->status->member_count;
+	int64_t *all = arena_zero(diagnosis->arena, diagnosis->status->member_count + 1, sizeof *all);
+	size_t count = 0;
+	for (const struct replica_member_status *member = first; member < end; member++)
+		if (member->reachable && member->vitals.is_known)
+			all[count++] = member_ahead_ms(member);
+	if (count == 0)
+		return;
+	qsort(all, count, sizeof *all, number_compare);
+	int64_t low_ms = all[(count - 1) / 2], high_ms = all[count / 2];
+	int64_t middle_ms = llabs(low_ms) < llabs(high_ms) ? low_ms : high_ms;
+	for (const struct replica_member_status *member = first; member < end; member++) {
+		int64_t off_ms = member_ahead_ms(member) - middle_ms;
+		if (member->reachable && member->vitals.is_known && llabs(off_ms) >= FINDING_CLOCK_MS)
+			diagnosis_add(diagnosis, FINDING_CLOCK_SKEW, member, "has a clock that is %s %s the others'",
+			              diagnosis_span(diagnosis, (llabs(off_ms) + CLOCK_MS_PER_S / 2) / CLOCK_MS_PER_S),
+			              off_ms > 0 ? "ahead of" : "behind");
+	}
+}
+
+/* A schedule reports by itself that it is late. */
+static void diagnosis_of_backups(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	int64_t now_s = diagnosis_now_s(diagnosis), newest_s = 0;
+	bool has_schedule = false, are_all_known = true;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (member->vitals.backup_s > newest_s && member->vitals.backup_s < now_s + FINDING_DAY_S)
+			newest_s = member->vitals.backup_s;
+		has_schedule |= member->reachable && member->vitals.makes_backups && !member->vitals.backup_fails;
+		are_all_known &= member->vitals.is_known;
+	}
+	diagnosis->findings.backup_s = newest_s;
+	if (newest_s == 0)
+		diagnosis_add(diagnosis, FINDING_NO_BACKUP, NULL, "no member has %s a backup",
+		              are_all_known ? "made" : "reported");
+	else if (!has_schedule && now_s - newest_s > FINDING_BACKUP_S)
+		diagnosis_add(diagnosis, FINDING_BACKUP_OLD, NULL, "the newest backup is %s old",
+		              diagnosis_span(diagnosis, now_s - newest_s));
+}
+
+/* Each member that may write has its own quota for the same data. */
+static void diagnosis_of_room(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	uint64_t quota_bytes = 0;
+	bool is_full = false, is_stopped = false;
+	for (size_t at = 0; at < status->alarms.count; at++) {
+		is_stopped |= !status->alarms.alarms[at].by_itself;
+		is_full |= status->alarms.alarms[at].by_itself && status->alarms.alarms[at].kind == KV_ALARM_NOSPACE;
+	}
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++)
+		if (member->reachable && !member->reads_only && member->vitals.quota_bytes != 0 &&
+		    (quota_bytes == 0 || member->vitals.quota_bytes < quota_bytes))
+			quota_bytes = member->vitals.quota_bytes;
+	diagnosis->findings.quota_bytes = quota_bytes;
+	double percent = quota_bytes != 0 ? 100.0 * (double)status->used_bytes / (double)quota_bytes : 0;
+	if (is_stopped)
+		diagnosis_add(diagnosis, FINDING_ALARM, NULL, "an alarm that was raised by hand stops changes")->level =
+		    FINDING_ERROR;
+	if (is_full)
+		diagnosis_add(diagnosis, FINDING_QUOTA, NULL, "the quota is reached: changes that add data are refused")
+		    ->level = FINDING_ERROR;
+	else if (percent >= FINDING_QUOTA_PERCENT)
+		diagnosis_add(diagnosis, FINDING_QUOTA, NULL, "%.0f %% of the quota are used", percent);
+}
+
+struct findings findings_of(const struct replica_status *status, struct arena *arena)
+{
+	struct diagnosis diagnosis = {.status = status, .arena = arena, .findings.first_to_expire = ""};
+	struct findings *findings = &diagnosis.findings;
+	diagnosis_of_quorum(&diagnosis);
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (member->reachable)
+			diagnosis_of_report(&diagnosis, member);
+		else
+			diagnosis_of_silence(&diagnosis, member);
+		diagnosis_of_certificate(&diagnosis, member);
+	}
+	diagnosis_of_versions(&diagnosis);
+	diagnosis_of_clocks(&diagnosis);
+	diagnosis_of_backups(&diagnosis);
+	diagnosis_of_room(&diagnosis);
+	if (findings->count != 0) {
+		qsort(findings->all, findings->count, sizeof *findings->all, finding_compare);
+		findings->level = findings->all[0].level;
+	}
+	findings->summary = arena_format(arena, "%zu of %zu %s", diagnosis.voters_heard, diagnosis.voters,
+	                                 diagnosis.voters == 1 ? "voter answers" : "voters answer");
+	return *findings;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Measures this node for the findings (replica/finding.h), and reports it to the other members. */
+#pragma once
+
+#include <pthread.h>
+
+#include "replica/peer/peer.h"
+#include "replica/replica.h"
+
+enum {
+	VITALS_EVERY_MS = 1000,
+	VITALS_SAMPLES = 15,         /* the time over which the disk is judged */
+	VITALS_WRITING_MS_MIN = 1000 /* if all writes of that time took less, the disk has held nobody up */
+};
+
+struct vitals_sample {
+	uint64_t commit; /* the highest that a member had reported */
+	uint64_t writes, writing_ns;
+};
+
+struct vitals {
+	pthread_mutex_t mutex;                        /* protects the next two; a leaf */
+	struct vitals_sample samples[VITALS_SAMPLES]; /* the newest first */
+	struct replica_vitals told;                   /* as of the newest sample */
+	_Atomic int64_t backup_s;                     /* see replica_note_backup() */
+	int64_t saved_backup_s;                       /* used by the keeper alone */
+	uint64_t sampled_ns;                          /* the same */
+};
+
+struct replica;
+void vitals_init(struct vitals *vitals);
+void vitals_fini(struct vitals *vitals);
+/* The time of the last backup, in the data directory. By the keeper, or while it does not run. */
+void vitals_load(struct replica *replica, struct arena *arena);
+void vitals_save(struct replica *replica, struct arena *arena);
+/* By the keeper, before it sends a status. */
+void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena);
+/* Fills in the vitals, the warnings and the backups of the status. ON_ANY_THREAD */
+void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status);
+/* An index that was committed REPLICA_LATE_S ago. ON_ANY_THREAD */
+uint64_t vitals_old_commit(struct vitals *vitals);
+
+/* For this node's status; in the arena. ON_ANY_THREAD */
+Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena);
