@@ -13,6 +13,7 @@
 #include "api/gateway/gateway.h"
 #include "api/grpc/grpc.h"
 #include "api/listener.h"
+#include "api/page/page.h"
 #include "api/process.h"
 #include "api/rpc/rpc.h"
 #include "api/service/service.h"
@@ -116,6 +117,8 @@ enum err api_listen(struct api *api, const struct api_address *addresses, size_t
 			return err;
 		api->http[at].certificate = address->tls ? api->certificate : NULL;
 		api->http_count++;
+		if (port == API_METRICS && api->monitoring.sampler == NULL)
+			api->monitoring.sampler = sampler_new(api->service.replica, api->service.ticks);
 		bool asks_kernel = address->path == NULL && port == API_CLIENTS;
 		if (asks_kernel && !is_checked)
 			clients_check(api->service.clients, api->http[at].source.fd);
@@ -157,6 +160,7 @@ void api_close(struct api *api)
 	clients_stop(api->service.clients);
 	reactor_settle(api->service.reactor); /* frees closed connections and their ticks */
 	clients_free(api->service.clients);
+	sampler_free(api->monitoring.sampler);
 	if (api->service.ticks != NULL)
 		ticks_free(api->service.ticks);
 	aside_free(api->service.aside);

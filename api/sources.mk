@@ -1,6 +1,6 @@
 # The files of api/. Each layer links only those above it in this file.
 noinst_LIBRARIES += libapi-proto.a libapi-service.a libapi-events.a libapi-json.a libapi-http.a libapi-rpc.a \
-	libapi-gateway.a libapi-grpc.a libcontrol.a libapi-control.a libapi.a
+	libapi-page.a libapi-gateway.a libapi-grpc.a libcontrol.a libapi-control.a libapi.a
 
 # The protocol of etcd's clients.
 ETCD_PROTOS = api/proto/auth.proto api/proto/health.proto api/proto/kv.proto api/proto/rpc.proto \
@@ -86,11 +86,20 @@ libapi_rpc_a_SOURCES = \
 	api/rpc/unpack.c api/rpc/unpack.h
 API_RPC_LIBS = libapi-rpc.a $(BACKUP_LIBS) $(API_HTTP_LIBS) $(CRYPT_LIBS) $(JANSSON_LIBS)
 
+libapi_page_a_SOURCES = \
+	api/page/graph.c api/page/graph.h \
+	api/page/hour.c api/page/hour.h \
+	api/page/html.c api/page/html.h \
+	api/page/page.c api/page/page.h \
+	api/page/sampler.c \
+	api/page/style.c api/page/style.h
+API_PAGE_LIBS = libapi-page.a $(API_RPC_LIBS)
+
 libapi_gateway_a_SOURCES = \
 	api/gateway/endpoint.c api/gateway/endpoint.h \
 	api/gateway/gateway.c api/gateway/gateway.h \
 	api/gateway/health.c
-API_GATEWAY_LIBS = libapi-gateway.a $(API_RPC_LIBS)
+API_GATEWAY_LIBS = libapi-gateway.a $(API_PAGE_LIBS)
 
 libapi_grpc_a_SOURCES = \
 	api/grpc/frames.c api/grpc/frames.h \

@@ -286,6 +286,7 @@ struct replica_status {
 	uint64_t used_bytes;  /* kv_stats.value_bytes */
 	int64_t now_ns;       /* wall clock */
 	struct kv_alarm_list alarms;
+	struct replica_latency latency;
 	bool snapshot_busy;
 	uint64_t snapshot_done_bytes, snapshot_total_bytes;
 	int64_t certificate_expiry_s; /* of the peer certificate, since 1970; 0: there is none */

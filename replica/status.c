@@ -222,6 +222,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .differs = atomic_load(&replica->differs),
 	    .quota_bytes = replica->options.quota_bytes,
 	    .now_ns = clock_wall_ns(),
+	    .latency = pending_latency(replica->pending),
 	    .snapshot_busy = progress.busy,
 	    .snapshot_done_bytes = progress.done_bytes,
 	    .snapshot_total_bytes = progress.total_bytes,

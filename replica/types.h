@@ -92,6 +92,11 @@ typedef void (*replica_proposed)(void *argument, enum err err, struct kv_result 
 /* The read may go on, or err says why it may not. */
 typedef void (*replica_ready)(void *argument, enum err err);
 
+/* This node's transactions that have ended since its start, with any outcome, and the time from proposal to end. */
+struct replica_latency {
+	uint64_t count, sum_ns;
+};
+
 /* ---- leases ---- */
 
 struct replica_lease_outcome {

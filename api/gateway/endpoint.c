@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/gateway/gateway.h"
+#include "api/page/page.h"
 #include "api/rpc/rpc.h"
 #include "base/check.h"
 
@@ -41,6 +42,24 @@ static void endpoint_metrics(struct exchange *exchange)
 	exchange_answer(exchange);
 }
 
+/* Its status is 200 whatever the verdict: the health checks are for programs. */
+static void endpoint_page(struct exchange *exchange)
+{
+	AUTO_BUFFER struct buffer page;
+	buffer_init(&page, PAGE_BYTES_MAX);
+	enum err err = sampler_write_page(exchange->service->sampler, &page);
+	if (err != ERR_OK) {
+		exchange_text(exchange, 503,
+		              arena_format(&exchange->arena, "no page: %s; run etcfs health\n", err_text(err)));
+		return;
+	}
+	exchange->response = (struct http_response){.status = 200,
+	                                            .content_type = "text/html; charset=utf-8",
+	                                            .headers = page_headers(&exchange->arena),
+	                                            .body = arena_dup(&exchange->arena, buffer_bytes(&page))};
+	exchange_answer(exchange);
+}
+
 /* ---- the table ---- */
 
 static const struct {
@@ -53,8 +72,10 @@ static const struct {
 };
 
 /* NULL: there is no such path. */
-static void (*endpoint_find(const char *path))(struct exchange *exchange)
+static void (*endpoint_find(const struct service *service, const char *path))(struct exchange *exchange)
 {
+	if (service->sampler != NULL && strcmp(path, "/") == 0)
+		return endpoint_page;
 	for (size_t at = 0; at < sizeof endpoints / sizeof *endpoints; at++)
 		if (strcmp(endpoints[at].path, path) == 0)
 			return endpoints[at].run;
@@ -64,14 +85,14 @@ static void (*endpoint_find(const char *path))(struct exchange *exchange)
 static const char *endpoint_absent(const struct exchange *exchange)
 {
 	if (exchange->service->routes == &gateway_metrics_routes)
-		return "no such path: this port serves only /health, /livez, /readyz, /version and /metrics\n";
+		return "no such path: this port serves only /, /health, /livez, /readyz, /version and /metrics\n";
 	return "no such path: this port serves /health, /livez, /readyz, /version, /metrics, and etcd's API below "
 	       "/v3/\n";
 }
 
 static void endpoint_whole(struct exchange *exchange)
 {
-	void (*run)(struct exchange * exchange) = endpoint_find(exchange->request.path);
+	void (*run)(struct exchange * exchange) = endpoint_find(exchange->service, exchange->request.path);
 	if (strcmp(exchange->request.method, "OPTIONS") == 0) {
 		exchange_text(exchange, 200, "");
 	} else if (run == NULL) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The paths of the client port outside etcd's API. The metrics port has only these. */
+/* The paths of the client port outside etcd's API. The metrics port has only these, and the page. */
 #pragma once
 
 #include <jansson.h>

@@ -29,5 +29,5 @@ const struct exchange_handler *gateway_handler_of(struct exchange *exchange);
 
 /* All paths of the client port: for struct service. */
 extern const struct exchange_routes gateway_routes;
-/* Those of the metrics port: metrics, health and version. */
+/* Those of the metrics port: metrics, health, version and the page. */
 extern const struct exchange_routes gateway_metrics_routes;

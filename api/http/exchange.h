@@ -58,6 +58,7 @@ struct http_response {
 	int status;
 	const char *content_type; /* NULL: text/plain */
 	const char *allow;        /* for a 405; or NULL */
+	const char *headers;      /* more of them, each with CR LF, only over HTTP/1.1; or NULL */
 	const char *readers;      /* from access_readers(); set by exchange_answer() and exchange_begin() */
 	struct bytes body;
 };

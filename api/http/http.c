@@ -84,6 +84,8 @@ static void http_put_head(struct connection *connection, const struct http_respo
 	                    response->allow != NULL ? response->allow : "", response->allow != NULL ? "\r\n" : "");
 	check(size > 0 && (size_t)size < sizeof head);
 	http_put(connection, bytes_of(head, (size_t)size));
+	if (response->headers != NULL)
+		http_put(connection, bytes_of_string(response->headers));
 	if (response->readers != NULL)
 		http_put_readers(connection, response->readers);
 	http_put(connection, BYTES_LITERAL("\r\n"));

@@ -23,6 +23,7 @@ struct refusals;
 struct rpc_counts;
 struct rpc_large;
 struct rpc_led;
+struct sampler;
 
 /* A GET of this path, with this name in its Upgrade header, changes the protocol of the connection. At most
  * protocol->connections_max connections of the port may have it. */
@@ -44,6 +45,7 @@ struct service {
 	struct rpc_large *large;
 	struct refusals *refusals;
 	struct ticks *ticks;
+	struct sampler *sampler;                    /* for the page; NULL: this is not the metrics port */
 	uint64_t read_timeout_ms, write_timeout_ms; /* of calls on the control socket */
 	uint64_t request_timeout_ms;                /* of etcd's clients: 5 s and two election timeouts */
 	uint64_t election_timeout_ms;

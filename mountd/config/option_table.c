@@ -205,8 +205,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "\n"
         "Beyond loopback, use https and demand certificates: see CLIENTS in etcfsd(8)."),
     ROW(LISTEN_METRICS_URLS, "listen-metrics-urls", "URL,...", NULL, CLIENTS,
-        "Where this node serves only /health, /livez, /readyz, /version and /metrics.\n"
-        "This is for probes and Prometheus, over HTTP/1.1. A URL is http://HOST:PORT, or\n"
+        "Where this node serves only /health, /livez, /readyz, /version, /metrics and a status page.\n"
+        "This is for probes, Prometheus and browsers, over HTTP/1.1. A URL is http://HOST:PORT, or\n"
         "https://HOST:PORT with the certificate and the rules for clients of --listen-client-urls. This\n"
         "port gives access to no key, and its connections do not count against those of clients."),
     ROW(CERT_FILE, "cert-file", "FILE", NULL, CLIENTS,

@@ -25,6 +25,7 @@ struct proposal {
 	uint64_t sequence, session; /* session: as encoded in the command */
 	struct blob *command;
 	uint64_t deadline_ns, shown_until_ns;
+	uint64_t added_ns; /* of a transaction; otherwise 0 */
 	replica_proposed done;
 	void *argument;
 	uint64_t tries, tried_at_ns;
@@ -46,6 +47,7 @@ struct pending {
 	uint64_t taken, taken_ns; /* the sequence that was taken last, and when */
 	bool is_awaited;          /* the raft role comes back for the queue by itself */
 	uint64_t failed;          /* given up at their deadlines */
+	struct replica_latency latency;
 };
 
 struct pending *pending_new(uint64_t member)
@@ -98,6 +100,15 @@ static void pending_remove(struct pending *pending, struct proposal *proposal)
 	TAILQ_REMOVE(&pending->in_order, proposal, in_order);
 	map_remove(&pending->by_sequence, proposal->sequence);
 	pending->size_bytes -= blob_bytes(proposal->command).size;
+}
+
+/* The mutex is held. */
+static void pending_measure(struct pending *pending, const struct proposal *proposal, uint64_t now_ns)
+{
+	if (proposal->added_ns == 0)
+		return;
+	pending->latency.count++;
+	pending->latency.sum_ns += now_ns > proposal->added_ns ? now_ns - proposal->added_ns : 0;
 }
 
 static void proposal_free(struct proposal *proposal)
@@ -178,6 +189,7 @@ enum err pending_add(struct pending *pending, const struct kv_command *command, 
 {
 	const struct proposal from = {.deadline_ns = deadline_ns,
 	                              .shown_until_ns = command->is_shown ? deadline_ns : 0,
+	                              .added_ns = command->kind == KV_COMMAND_TXN ? clock_steady_ns() : 0,
 	                              .done = done,
 	                              .argument = argument};
 	struct kv_command filled = *command;
@@ -419,6 +431,7 @@ uint64_t pending_review(struct pending *pending, uint64_t now_ns, uint64_t unans
 		pending_review_one(pending, proposal, unanswered_since_ns, progress->applied);
 		if (proposal_is_over(proposal, now_ns, progress)) {
 			pending->failed++;
+			pending_measure(pending, proposal, now_ns);
 			pending_remove(pending, proposal);
 			TAILQ_INSERT_TAIL(&over, proposal, in_order);
 		} else if (proposal->deadline_ns > now_ns && proposal->deadline_ns < next_ns) {
@@ -470,6 +483,14 @@ uint64_t pending_failed(struct pending *pending)
 	return failed;
 }
 
+struct replica_latency pending_latency(struct pending *pending)
+{
+	pthread_mutex_lock(&pending->mutex);
+	struct replica_latency latency = pending->latency;
+	pthread_mutex_unlock(&pending->mutex);
+	return latency;
+}
+
 static uint64_t pending_match_as(struct pending *pending, bool opens_session, uint64_t session, uint64_t sequence)
 {
 	if (sequence == 0)
@@ -507,11 +528,14 @@ static bool pending_again(struct pending *pending, struct proposal *proposal, co
 
 void pending_finish(struct pending *pending, uint64_t sequence, struct kv_result *result)
 {
+	uint64_t now_ns = clock_steady_ns();
 	pthread_mutex_lock(&pending->mutex);
 	struct proposal *proposal = map_find(&pending->by_sequence, sequence);
 	bool answered = proposal != NULL && !pending_again(pending, proposal, result);
-	if (answered)
+	if (answered) {
+		pending_measure(pending, proposal, now_ns);
 		pending_remove(pending, proposal);
+	}
 	pthread_mutex_unlock(&pending->mutex);
 	if (!answered) {
 		kv_result_free(result);

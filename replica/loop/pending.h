@@ -99,3 +99,5 @@ void pending_skipped(struct pending *pending, pending_outcome fn, void *argument
 size_t pending_count(struct pending *pending);
 /* The number of proposals that were given up at their deadline since the start. */
 uint64_t pending_failed(struct pending *pending);
+/* Of the transactions that were applied, or given up at their deadline. */
+struct replica_latency pending_latency(struct pending *pending);

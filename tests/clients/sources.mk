@@ -7,6 +7,7 @@ CLIENTS_TESTS = \
 	tests/clients/test_lock.py \
 	tests/clients/test_metrics.py \
 	tests/clients/test_metrics_port.py \
+	tests/clients/test_page.py \
 	tests/clients/test_python_etcd3.py \
 	tests/clients/test_stop.py \
 	tests/clients/test_tls.py \
@@ -22,6 +23,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_founding.py \
 	tests/clients/test_mirror.py \
 	tests/clients/test_npm_etcd3.py \
+	tests/clients/test_page_long.py \
 	tests/clients/test_upgrade.py \
 	tests/clients/test_upgrade_many_long.py \
 	tests/clients/test_upgrade_second.py \

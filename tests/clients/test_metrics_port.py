@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""The port of --listen-metrics-urls serves metrics, health and version, and nothing else, even to root. It shares no
-limit with the client port."""
+"""The port of --listen-metrics-urls serves metrics, health, version and the page, and nothing else, even to root. It
+shares no limit with the client port."""
 
 import contextlib
 import http.client
@@ -19,7 +19,7 @@ from lib.runner import run
 SECONDS = 20
 DESCRIPTORS = 512
 CLIENTS_MAX, MONITORS_MAX = DESCRIPTORS // 2, DESCRIPTORS // 16
-PATHS = ("/metrics", "/version", "/health", "/health?serializable=true", "/livez", "/livez/serializable_read",
+PATHS = ("/", "/metrics", "/version", "/health", "/health?serializable=true", "/livez", "/livez/serializable_read",
          "/readyz", "/readyz?verbose", "/readyz/linearizable_read", "/readyz/data_corruption", "/readyz/non_learner")
 UPGRADES = {"/etcfs/control": {"Upgrade": "etcfs-control"},
             "/v3/watch": {"Upgrade": "websocket", "Sec-WebSocket-Version": "13",
@@ -100,7 +100,7 @@ def nothing_else_is_served(monitored):
         expect(ask(connect(clients), path, headers=headers)[0] == 101, f"the client port upgrades {path}")
         for connection in monitored.both():
             expect(ask(connection, path, headers=headers)[0] == 404, f"{path} is not upgraded")
-    for path in ("/", "/debug/vars", "/debug/pprof/", "/members", "/metrics/../v3/kv/range"):
+    for path in ("/index.html", "/debug/vars", "/debug/pprof/", "/members", "/metrics/../v3/kv/range"):
         expect(ask(connect(monitored.plain), path)[0] == 404, f"there is no {path}")
     sh(f"curl -sS --http2-prior-knowledge {monitored[1].client_url}/version")
     said = sh(f"curl -sS --http2-prior-knowledge http://127.0.0.1:{monitored.plain}/version", status=None)

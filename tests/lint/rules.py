@@ -51,7 +51,7 @@ LAYERS = {
     "store/backup": ["source", "archive", "etcd"],
     "replica": ["peer", "member", "reads", "loop", "snapshot"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
-    "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "gateway", "grpc", "control"],
+    "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc", "control"],
     "cli": ["common", "local", "keys", "files", "sync", "cluster"],
     "mountd": ["config"],
 }

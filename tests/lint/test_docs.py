@@ -110,10 +110,14 @@ def complaints_of(root, page, names):
         yield from ((number, text) for text in found)
 
 
+def is_text(page):
+    return page.is_file() and page.suffix != ".png"
+
+
 def main():
     root = Path(os.environ.get("SRCDIR") or Path(__file__).resolve().parents[2])
     names, complaints = Names(sources(root)), missing_rows((root / MAP).read_text())
-    for page in sorted({page for pattern in PAGES for page in root.glob(pattern) if page.is_file()}):
+    for page in sorted({page for pattern in PAGES for page in root.glob(pattern) if is_text(page)}):
         complaints += [f"{page.relative_to(root)}:{line}: {text}" for line, text in complaints_of(root, page, names)]
     print("\n".join(complaints) if complaints else "nothing to say")
     return 1 if complaints else 0

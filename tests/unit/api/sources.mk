@@ -8,6 +8,9 @@ API_FLOOR_QUICK_TESTS = \
 	tests/unit/api/grpc/test_frames \
 	tests/unit/api/http/test_websocket_frame \
 	tests/unit/api/json/test_json \
+	tests/unit/api/page/test_hour \
+	tests/unit/api/page/test_page \
+	tests/unit/api/page/test_sampler \
 	tests/unit/api/proto/test_proto \
 	tests/unit/api/rpc/test_call \
 	tests/unit/api/auth/test_password \
@@ -51,6 +54,10 @@ tests_unit_api_etcd_test_watch_turns_SOURCES = tests/unit/api/etcd/test_watch_tu
 tests_unit_api_etcd_test_watch_turns_LDADD = $(API_RPC_LIBS) libsolo.a libstore.a libbase.a $(HTTP_PARSER_LIBS) \
 	$(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS) $(UNIT_LIBS)
 tests_unit_api_http_test_websocket_frame_LDADD = $(API_HTTP_LIBS) libbase.a $(UNIT_LIBS)
+tests_unit_api_page_test_hour_LDADD = $(API_PAGE_LIBS) libbase.a $(UNIT_LIBS)
+tests_unit_api_page_test_page_LDADD = $(API_PAGE_LIBS) libsolo.a libbase.a $(UNIT_LIBS)
+tests_unit_api_page_test_sampler_LDADD = $(API_PAGE_LIBS) libsolo.a libbase.a $(UNIT_LIBS)
+tests_unit_api_page_test_sampler_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_steady_ns
 tests_unit_api_grpc_test_frames_LDADD = $(API_GRPC_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_api_control_test_control_LDADD = $(CONTROL_LIBS) $(UNIT_LIBS)
 tests_unit_api_control_test_json_LDADD = $(CONTROL_LIBS) $(UNIT_LIBS)

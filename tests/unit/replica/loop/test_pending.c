@@ -318,6 +318,27 @@ static void many_writers_are_gathered_and_one_or_two_never_wait(void **state)
 	pending_free(pending);
 }
 
+static void transactions_are_timed_until_their_answer_or_their_deadline(void **state)
+{
+	struct pending *pending = pending_with_session();
+	struct answer answer;
+	uint64_t began_ns = clock_steady_ns();
+	add(pending, &answer, UINT64_MAX);
+	assert_int_equal(
+	    pending_add(pending, &(struct kv_command){.kind = KV_COMMAND_COMPACT}, UINT64_MAX, answered, &answer),
+	    ERR_OK);
+	assert_int_equal(take(pending, 1), 2);
+	pending_finish(pending, 1, result_new(ERR_OK));
+	pending_finish(pending, 2, result_new(ERR_OK));
+	assert_int_equal(pending_latency(pending).count, 1);
+	assert_in_range(pending_latency(pending).sum_ns, 0, clock_steady_ns() - began_ns);
+	add(pending, &answer, 10);
+	review(pending, clock_steady_ns() + CLOCK_NS_PER_S, 0, 0, ERR_TIMEOUT);
+	assert_int_equal(pending_latency(pending).count, 2);
+	assert_in_range(pending_latency(pending).sum_ns, CLOCK_NS_PER_S, CLOCK_NS_PER_S + clock_steady_ns() - began_ns);
+	pending_free(pending);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -333,6 +354,7 @@ int main(void)
 	    cmocka_unit_test(their_number_is_bounded_and_done_below_follows),
 	    cmocka_unit_test(a_snapshot_answers_what_it_skipped),
 	    cmocka_unit_test(many_writers_are_gathered_and_one_or_two_never_wait),
+	    cmocka_unit_test(transactions_are_timed_until_their_answer_or_their_deadline),
 	};
 	return UNIT_RUN(tests);
 }
