@@ -38,3 +38,6 @@ $(systemdsystemunit_DATA): %: %.in places
 		-e 's|@sysconfdir[@]|$(sysconfdir)|g' $<) && \
 		{ test "$$unit" = "$$(cat $@ 2>/dev/null)" || printf '%s\n' "$$unit" >$@; }
 EXTRA_DIST += $(systemdsystemunit_DATA:=.in)
+
+# Alert rules for Prometheus, and a dashboard for Grafana.
+dist_pkgdata_DATA = mountd/prometheus/alerts.yml mountd/prometheus/dashboard.json

@@ -116,11 +116,9 @@ static enum err metrics_of_certificate(struct replica *replica, struct buffer *b
 }
 
 /* A member that replaces another one may have its name, but no two samples may have the same labels. */
-static enum err metrics_of_findings(struct replica *replica, struct arena *arena, struct buffer *buffer)
+static enum err metrics_of_findings(const struct replica_status *status, struct arena *arena, struct buffer *buffer)
 {
-	struct replica_status status;
-	replica_status(replica, arena, &status);
-	const struct findings findings = findings_of(&status, arena);
+	const struct findings findings = findings_of(status, arena);
 	struct metric_writer writer = {.buffer = buffer};
 	metric_begin(&writer, "etcfs_health", "gauge",
 	             "The verdict of etcfs health on the cluster: 0 OK, 1 WARN, 2 ERROR.");
@@ -153,7 +151,7 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 	if (err == ERR_OK)
 		err = metrics_of_certificate(replica, buffer);
 	if (err == ERR_OK)
-		err = metrics_of_findings(replica, &arena, buffer);
+		err = metrics_of_findings(&status, &arena, buffer);
 	if (err == ERR_OK)
 		err = metrics_sources_write(&replica->metrics, buffer);
 	if (err == ERR_OK)

@@ -24,6 +24,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_mirror.py \
 	tests/clients/test_npm_etcd3.py \
 	tests/clients/test_page_long.py \
+	tests/clients/test_prometheus_long.py \
 	tests/clients/test_upgrade.py \
 	tests/clients/test_upgrade_many_long.py \
 	tests/clients/test_upgrade_second.py \
@@ -35,6 +36,7 @@ CLIENTS_TESTS_LONG = \
 TESTS += $(CLIENTS_TESTS)
 EXTRA_DIST += $(CLIENTS_TESTS) $(CLIENTS_TESTS_LONG)
 EXTRA_DIST += \
+	tests/clients/alert_cases.yml \
 	tests/clients/callers.py \
 	tests/clients/cases_certificates.py \
 	tests/clients/cases_gateway_users.py \
@@ -52,6 +54,7 @@ EXTRA_DIST += \
 	tests/clients/happened.py \
 	tests/clients/moves.py \
 	tests/clients/npm_etcd3.js \
+	tests/clients/prometheus.py \
 	tests/clients/user_suite.py \
 	tests/clients/watchers.py \
 	tests/clients/who_attempts.py \

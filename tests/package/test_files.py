@@ -55,6 +55,8 @@ def a_user_can_install_into_a_directory(place):
     prefix = sh(f"{MAKE} -s --eval='say: ; @echo $(prefix)' say").strip()  # distcheck has it in the sources
     units = [path.read_text().replace(f"{prefix}/", "/") for path in place.rglob("*.service")]
     expect(units and not any("@sbindir@" in unit or str(TOP) in unit for unit in units), "the units name the programs")
+    for name in ("alerts.yml", "dashboard.json"):
+        expect(list(place.rglob(f"share/etcfs/{name}")), f"{name} is where docs/monitoring.md says")
     sh(f"{MAKE} uninstall DESTDIR={place}")
     expect(not [path for path in place.rglob("*") if not path.is_dir()], "uninstall removes all files")
 

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+# Alert rules of etcfs for Prometheus. Give each cluster a job of its own, whose name begins with etcfs.
+groups:
+  - name: etcfs
+    rules:
+      # Each node reports the findings of `etcfs health` about the whole cluster. These rules make one alert of each.
+      - alert: EtcfsError
+        expr: max by (job, finding, member) (etcfs_finding{level="ERROR"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }}: {{ $labels.finding }}{{ with $labels.member }} on {{ . }}{{ end }}'
+          description: Run `etcfs health` on a node. It explains the finding, and names the remedy.
+
+      - alert: EtcfsWarning
+        expr: max by (job, finding, member) (etcfs_finding{level="WARN"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: {{ $labels.finding }}{{ with $labels.member }} on {{ . }}{{ end }}'
+          description: Run `etcfs health` on a node. It explains the finding, and names the remedy.
+
+      - alert: EtcfsClusterDown
+        expr: max by (job) (up{job=~"etcfs.*"}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }}: no node answers Prometheus'
+          description: Check `systemctl status etcfsd` on the nodes, and the network from Prometheus to them.
+
+      - alert: EtcfsNodeDown
+        expr: up{job=~"etcfs.*"} == 0 and on (job) max by (job) (up{job=~"etcfs.*"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: {{ $labels.instance }} does not answer Prometheus'
+          description: Check `systemctl status etcfsd` and the option listen-metrics-urls on that machine.
+
+      # Restarting five voters in turn can move the leader five times, and a node that starts counts one more.
+      - alert: EtcfsFrequentElections
+        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~"etcfs.*"}[15m])) > 7
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: the leader keeps changing'
+          description: Check the network, the disks and the load of the voters, or raise election-timeout.
+
+      - alert: EtcfsMountErrors
+        expr: increase(etcfs_mount_errors_total{error="EIO"}[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: programs on {{ $labels.instance }} got I/O errors from the mount'
+          description: Usually the node reached no quorum. `journalctl -u etcfsd` on that machine says why.
+
+      - alert: EtcfsSavesFailed
+        expr: increase(etcfs_mount_save_failures_total[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: saves on {{ $labels.instance }} have failed'
+          description: The quorum or space was lacking. Run `etcfs health`, and check the files that were to change.
+
+      - alert: EtcfsSavesSlow
+        expr: histogram_quantile(0.9, rate(etcfs_mount_save_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: a tenth of the saves on {{ $labels.instance }} take more than half a second'
+          description: Compare the times of the disks and the round trips on the dashboard.
+
+      - alert: EtcfsEventsMissed
+        expr: increase(etcfs_replay_dropped_total[5m]) + increase(etcfs_replay_failed_total[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }}: watchers on {{ $labels.instance }} have missed changes'
+          description: Reload the services that watch files there. Look for replay_ in `journalctl -u etcfsd`.
