@@ -48,7 +48,6 @@ struct api {
 	struct service monitoring; /* of the metrics port: it has nothing that a call needs */
 	size_t bodies_bytes, answers_bytes, deliveries;
 	size_t monitoring_bodies_bytes, monitoring_answers_bytes;
-	_Atomic uint32_t sync_held;
 	struct grpc_load grpc;
 	struct rpc_led led;
 	struct rpc_large large;
@@ -169,6 +168,8 @@ void api_close(struct api *api)
 		gate_free(api->service.gate);
 	certificate_free(api->certificate);
 	sem_destroy(&api->left);
+	rollouts_free(api->service.rollouts);
+	followers_free(api->service.followers);
 	events_free(api->service.events);
 	range_counts_free(api->service.range_counts);
 	rpc_counts_free(api->service.rpc_counts);
@@ -188,8 +189,9 @@ static void api_attach(struct api *api)
 	replica_add_metrics(replica,
 	                    &(struct metrics_source){connection_set_metrics, api_connections(api, API_CLIENTS)});
 	replica_add_metrics(replica, &(struct metrics_source){process_metrics, NULL});
-	replica_add_metrics(replica, &(struct metrics_source){control_sync_metrics, &api->service});
-	replica_add_status(replica, &(struct replica_status_source){control_sync_add_status, &api->service});
+	replica_add_metrics(replica, &(struct metrics_source){followers_metrics, api->service.followers});
+	replica_add_status(replica, &(struct replica_status_source){followers_add_status, api->service.followers});
+	replica_hear_inquiries(replica, &(struct replica_inquiries){rollouts_heard, api->service.rollouts});
 	if (api->certificate == NULL)
 		return;
 	replica_add_metrics(replica, &(struct metrics_source){certificate_metrics, api->certificate});
@@ -262,7 +264,8 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	    .warnings = options->warnings,
 	    .mount_point = options->mount_point,
 	    .mount_key = options->mount_key,
-	    .sync_held = &api->sync_held,
+	    .followers = followers_new(options->followers_path),
+	    .rollouts = rollouts_new(&api->service),
 	    .version = options->version,
 	};
 	api->service.request_bytes_max = api->service.proposal_bytes_max + API_AROUND_BYTES_MAX;

@@ -124,12 +124,14 @@ libapi_control_a_SOURCES = \
 	api/control/compact.c \
 	api/control/door.c \
 	api/control/export.c \
+	api/control/followers.c api/control/followers.h \
 	api/control/keys.c \
 	api/control/leases.c \
 	api/control/locks.c \
 	api/control/log.c \
 	api/control/member.c api/control/member.h \
 	api/control/members.c \
+	api/control/rollout.c \
 	api/control/rows.c api/control/rows.h \
 	api/control/scope.h \
 	api/control/shape.c api/control/shape.h \

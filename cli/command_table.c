@@ -213,6 +213,16 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync serve\n",
      command_sync_serve},
+    {"Your /etc", "rollout", "[PATH]", 0, 1, "wut", "show which machines have the newest change",
+     "Shows for each member which revision of PATH it has, and where a check or a reload has\n"
+     "failed, with its output. It asks etcfs sync, root's etcfs watch --exec, and else the store.\n"
+     "Without PATH, shows all that they follow. The exit status is 0 only if all are done; a\n"
+     "machine that says nothing is not. --wait waits up to 3m, but not after a failure.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs rollout\n"
+     "  etcfs rollout --wait --timeout 30s /etc/nginx\n",
+     command_rollout},
 
     {"History", "log", "[KEY]", 0, 1, "Lnt", "show who changed what, newest first",
      "Prints the last 20 changes of KEY and everything below it, or of all keys. --limit sets\n"
@@ -732,6 +742,9 @@ const struct command_option command_options[] = {
     {"--check", "COMMAND", 'C', 0, offsetof(struct invocation, check),
      "change nothing unless this passes with the new files"},
     {"--users", NULL, 'u', 0, offsetof(struct invocation, users), "people's accounts instead of files"},
+    {"--wait", NULL, 'w', 0, offsetof(struct invocation, wait), "wait until all machines are done, or one has failed"},
+    {"--forget", NULL, 'w', 0, offsetof(struct invocation, forget),
+     "stop counting this machine's silent followers of PATH"},
     {"--dry-run", NULL, 'd', 'n', offsetof(struct invocation, dry_run), "only show what would be changed"},
     {"--yes", NULL, 'y', 'y', offsetof(struct invocation, yes), "do not ask for confirmation"},
     {"--limit", "N", 'n', 'n', offsetof(struct invocation, limit), "the maximum number of changes to show"},

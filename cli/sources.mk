@@ -53,9 +53,11 @@ libcli_a_SOURCES = \
 	cli/keys/listing.c cli/keys/listing.h \
 	cli/keys/lock.c \
 	cli/keys/reload.c cli/keys/reload.h \
+	cli/keys/reload_report.c cli/keys/reload_report.h \
 	cli/keys/show_changes.c \
 	cli/keys/show_keys.c \
 	cli/keys/show_locks.c \
+	cli/keys/tee.c cli/keys/tee.h \
 	cli/local/links.c cli/local/links.h \
 	cli/local/local.c cli/local/local.h \
 	cli/local/local_archive.c \
@@ -74,9 +76,12 @@ libcli_a_SOURCES = \
 	cli/sync/change.c \
 	cli/sync/cluster.c cli/sync/cluster.h \
 	cli/sync/disk.c cli/sync/disk.h \
+	cli/sync/history.c cli/sync/history.h \
 	cli/sync/hosts.c cli/sync/hosts.h \
 	cli/sync/install.c cli/sync/install.h \
 	cli/sync/names.c cli/sync/names.h \
+	cli/sync/report.c cli/sync/report.h \
+	cli/sync/rollout.c \
 	cli/sync/round.c cli/sync/round.h \
 	cli/sync/rule.c cli/sync/rule.h \
 	cli/sync/serve.c cli/sync/serve.h \
@@ -84,6 +89,7 @@ libcli_a_SOURCES = \
 	cli/sync/show.c cli/sync/show.h \
 	cli/sync/state.c cli/sync/state.h \
 	cli/sync/steps.c cli/sync/steps.h \
+	cli/sync/verdict.c cli/sync/verdict.h \
 	cli/sync/watches.c cli/sync/watches.h
 nodist_libcli_a_SOURCES = cli/sync/state.pb-c.c cli/sync/state.pb-c.h
 BUILT_SOURCES += cli/sync/state.pb-c.c cli/sync/state.pb-c.h

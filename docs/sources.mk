@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	docs/permissions.md \
 	docs/picture.svg \
 	docs/recovery.md \
+	docs/rollout.md \
 	docs/security.md \
 	docs/software.md \
 	docs/sync.md \

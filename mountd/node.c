@@ -172,6 +172,7 @@ static enum err node_open_api(const struct config *config, struct node *node)
 	    .token_key = config->has_token_key ? &config->token_key : NULL,
 	    .password_cost = config->password_cost,
 	    .tokens_path = config->tokens_path,
+	    .followers_path = config->followers_path,
 	    .key_path = config->key_path,
 	    .origins = config->origins,
 	    .hosts = config->hosts,

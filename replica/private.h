@@ -130,6 +130,7 @@ struct replica {
 	struct report_marks marks; /* of this node */
 	struct standing standing;
 	struct replica_writers writers;
+	struct replica_inquiries inquiries;
 	struct twin twin;
 	struct audit audit;
 	struct vitals vitals;
@@ -261,6 +262,9 @@ void replica_forget_removed(struct replica *replica, const struct kv_member_list
 /* In the arena. NULL: nobody has called replica_share_writing(). */
 Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena);
 void replica_heard_writing(struct replica *replica, uint64_t member, const Peer__Writing *writing);
+
+/* ---- replica_inquiry.c ---- */
+void replica_heard_inquiry(struct replica *replica, uint64_t member, const Peer__Inquiry *message);
 
 /* ---- replica_read_leases.c ---- */
 void replica_world_recalled(void *argument); /* as loop_world.recalled */

@@ -212,6 +212,7 @@ bool reader_may_send(const Peer__Envelope *envelope, uint64_t term)
 		return envelope->forward->command.len <= READERS_MESSAGE_BYTES_MAX;
 	case PEER__ENVELOPE__BODY_READ_LEASE_RETURN:
 	case PEER__ENVELOPE__BODY_STATUS:
+	case PEER__ENVELOPE__BODY_INQUIRY:
 	case PEER__ENVELOPE__BODY_SNAPSHOT_ASK:
 	case PEER__ENVELOPE__BODY_CHUNK_ASK:
 		return true;
@@ -229,6 +230,8 @@ uint64_t reader_message_cost_ms(const Peer__Envelope *envelope)
 		return envelope->snapshot_ask->make || envelope->snapshot_ask->broken ? READERS_SNAPSHOT_MS : 0;
 	case PEER__ENVELOPE__BODY_FORWARD:
 		return READERS_ENTRY_MS;
+	case PEER__ENVELOPE__BODY_INQUIRY:
+		return READERS_INQUIRY_MS;
 	default:
 		return 0;
 	}

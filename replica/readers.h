@@ -34,6 +34,7 @@ enum {
 	READERS_ENTRY_MS = 250,
 	READERS_SNAPSHOT_MS = 5000,
 	READERS_AHEAD_MS = 10000,
+	READERS_INQUIRY_MS = 20, /* the same for a question or a reply of etcfs rollout */
 };
 
 #define READERS_NAMED UINT64_MAX /* stands for an index beyond every log */

@@ -191,6 +191,27 @@ void replica_share_writing(struct replica *replica, const struct replica_writers
 /* Sends a status now, instead of within a second. ON_ANY_THREAD */
 void replica_send_status(struct replica *replica);
 
+/* ---- inquiries ---- */
+
+enum { REPLICA_INQUIRY_BYTES_MAX = 128 << 10 }; /* the replies of all members fit into one answer to a client */
+
+/* A question to another member about its machine, or the reply. It may be lost. */
+struct replica_inquiry {
+	uint64_t member; /* the other one */
+	uint64_t ticket; /* a reply has that of its question */
+	bool is_reply;
+	struct bytes body; /* if it was heard: anything that the member has chosen, even one that only reads */
+};
+struct replica_inquiries {
+	/* Called on a thread of the transport, so it must be short. */
+	void (*heard)(void *argument, const struct replica_inquiry *inquiry);
+	void *argument;
+};
+/* Call it before replica_start(). The function is called until replica_stop(). */
+void replica_hear_inquiries(struct replica *replica, const struct replica_inquiries *inquiries);
+/* ERR_UNSUPPORTED: the member's program is too old. ERR_UNREACHABLE, ERR_BUSY, ERR_STOPPED. ON_ANY_THREAD */
+enum err replica_send_inquiry(struct replica *replica, const struct replica_inquiry *inquiry) MUST_USE;
+
 /* ---- status ---- */
 
 /* The ids that each answer of this node to a client includes. ON_ANY_THREAD */
@@ -213,7 +234,7 @@ struct replica_vitals {
 	bool has_plain_port, has_doubtful_options;
 	uint32_t held_files;                    /* by etcfs sync */
 	uint32_t failed_checks, failed_reloads; /* paths whose last check or reload has failed */
-	bool sync_is_stopped;                   /* the machine has synced paths, but nothing serves them */
+	bool sync_is_stopped;                   /* etcfs sync serve or a watcher is known, but does not run */
 };
 
 enum { REPLICA_LATE_S = 5 };

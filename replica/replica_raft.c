@@ -71,6 +71,9 @@ bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envel
 		audit_heard(replica, envelope->from, envelope->status);
 		replica_heard_writing(replica, envelope->from, envelope->status->writing);
 		return false;
+	case PEER__ENVELOPE__BODY_INQUIRY:
+		replica_heard_inquiry(replica, envelope->from, envelope->inquiry);
+		return false;
 	case PEER__ENVELOPE__BODY_SNAPSHOT_ASK:
 	case PEER__ENVELOPE__BODY_SNAPSHOT_OFFER:
 	case PEER__ENVELOPE__BODY_CHUNK_ASK:

@@ -31,6 +31,7 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	    .started_ns = replica->started_ns,
 	    .version = (char *)replica->options.version,
 	    .knows = replica_knows(replica),
+	    .hears_inquiries = replica->inquiries.heard != NULL,
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .snapshot_done_bytes = progress.busy ? progress.done_bytes : 0,
 	    .snapshot_total_bytes = progress.busy ? progress.total_bytes : 0,

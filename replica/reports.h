@@ -47,6 +47,7 @@ struct report {
 	uint64_t commit_here; /* the commit index that this node knew when the report came */
 	uint64_t store_bytes, log_bytes, keys, memory_bytes;
 	uint64_t snapshot_done_bytes, snapshot_total_bytes; /* of a snapshot that the member is fetching */
+	bool hears_inquiries;
 	int role;
 	unsigned knows; /* newest enum kv_cluster_version */
 	bool disk_full;

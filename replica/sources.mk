@@ -85,6 +85,7 @@ libreplica_a_SOURCES = \
 	replica/replica_apply.c \
 	replica/replica_facts.c \
 	replica/replica_health.c \
+	replica/replica_inquiry.c \
 	replica/replica_join.c \
 	replica/replica_keeper.c \
 	replica/replica_lease.c \

@@ -77,6 +77,18 @@ enum err control_err_of_name(const char *name)
 	return ERR_PROTOCOL;
 }
 
+bool control_follows(const Etcfs__Control__Followed *followed, struct bytes path, struct bytes *ret_scope)
+{
+	for (size_t at = 0; at <= followed->n_linked; at++) {
+		struct bytes key = proto_bytes(at == 0 ? followed->key : followed->linked[at - 1]);
+		if (scope_overlaps(key, path)) {
+			*ret_scope = scope_trim(scope_holds(path, key) ? key : path);
+			return true;
+		}
+	}
+	return false;
+}
+
 void control_print_json(FILE *file, const ProtobufCMessage *message, enum control_layout layout)
 {
 	AUTO_BUFFER struct buffer text;

@@ -55,16 +55,30 @@ struct control_access {
 /* Replaces the socket at this path: the caller knows that its daemon has ended. */
 enum err control_listen(const char *path, const struct control_access *access, int *ret_fd) MUST_USE;
 
+#define CONTROL_SYNC_NAME "sync" /* of etcfs sync serve as a follower */
+
 /* On the client port, a GET of this path with this Upgrade header begins the protocol. */
 #define CONTROL_PATH "/etcfs/control"
 #define CONTROL_UPGRADE "etcfs-control"
 
 /* For the daemon: api/control/door.c. The context of its connections is the service. */
 extern const struct connection_protocol control_protocol;
-/* For replica_add_status() and replica_add_metrics(): the holds of etcfs sync. ON_ANY_THREAD */
+/* The parts of its service for etcfs sync and etcfs rollout: api/control/followers.h, api/control/rollout.c. */
+struct replica_inquiry;
 struct replica_status;
-void control_sync_add_status(void *service, struct arena *arena, struct replica_status *status);
-enum err control_sync_metrics(void *service, struct buffer *buffer) MUST_USE;
+struct service;
+/* `path` names their file, and is lent until followers_free(); NULL: there is none. */
+struct followers *followers_new(const char *path);
+void followers_free(struct followers *followers);
+struct rollouts *rollouts_new(const struct service *service);
+void rollouts_free(struct rollouts *rollouts);
+/* For replica_add_status(), replica_add_metrics() and replica_hear_inquiries(). ON_ANY_THREAD */
+void followers_add_status(void *followers, struct arena *arena, struct replica_status *status);
+enum err followers_metrics(void *followers, struct buffer *buffer) MUST_USE;
+void rollouts_heard(void *rollouts, const struct replica_inquiry *inquiry);
+
+/* Whether it follows keys at or below the path. *ret_scope is the top of those. */
+bool control_follows(const Etcfs__Control__Followed *followed, struct bytes path, struct bytes *ret_scope);
 
 enum control_layout { CONTROL_INDENTED, CONTROL_ONE_LINE };
 /* Prints the message as proto_json_write_plain() writes it, with all control characters escaped. */

@@ -38,6 +38,8 @@ const struct rpc_method control_methods[] = {
     {READ(export, RIGHTS), LONG},
     {READ(sync_list, ROOT), LONG},
     {ROW(sync_report, ROOT, .begin = control_sync_report)},
+    {ROW(rollout, ROOT, .begin = control_rollout, .ended = control_rollout_ended)},
+    {ROW(rollout_forget, ROOT, .begin = control_rollout_forget)},
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
     {CHANGE(lease_keep, USER), LONG},

@@ -23,3 +23,9 @@ static inline bool scope_holds(struct bytes path, struct bytes key)
 		return !bytes_have_prefix(key, SCOPE_OWN);
 	return key.size == path.size || key.data[path.size] == '/';
 }
+
+/* Whether some key is at or below both paths. */
+static inline bool scope_overlaps(struct bytes one, struct bytes other)
+{
+	return scope_holds(one, other) || scope_holds(other, one);
+}

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -37,15 +38,15 @@ static enum err control_address(const char *path, struct sockaddr_un *ret_addres
 	int directory = -1;
 	int length = snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
 	if (length >= (int)sizeof address.sun_path) {
-		struct arena arena;
-		arena_init(&arena);
-		directory =
-		    open(dirname(arena_dup_string(&arena, bytes_of_string(path))), O_PATH | O_DIRECTORY | O_CLOEXEC);
+		char copy[PATH_MAX]; /* no allocation: signal handlers connect, too */
+		if (snprintf(copy, sizeof copy, "%s", path) >= (int)sizeof copy)
+			return ERR_ADDRESS_INVALID;
+		const char *slash = strrchr(path, '/');
+		directory = open(dirname(copy), O_PATH | O_DIRECTORY | O_CLOEXEC);
 		int error = errno;
 		if (directory >= 0)
 			length = snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", directory,
-			                  basename(arena_dup_string(&arena, bytes_of_string(path))));
-		arena_fini(&arena);
+			                  slash != NULL ? slash + 1 : path);
 		if (directory < 0)
 			return control_err_of_errno(error);
 	}

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The node's part of etcfs sync: it lists keys with all that tells who could have made them, and shows the holds. */
-#include <inttypes.h>
-#include <stdatomic.h>
-
+/* The node's part of etcfs sync: it lists keys with all that tells who could have made them, and takes the reports. */
+#include "api/control/followers.h"
 #include "api/control/rows.h"
 #include "api/control/scope.h"
 #include "api/control/trees.h"
 #include "api/rpc/rpc.h"
-#include "base/metric.h"
 #include "base/proto.h"
 #include "store/subtree/tree.h"
 
@@ -126,31 +123,23 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 	return err;
 }
 
-/* ---- holds ---- */
+/* ---- reports ---- */
 
+/* An older etcfs sync serve does not say which keys it follows, so it counts for all. */
 void control_sync_report(struct rpc_call *call)
 {
-	const Etcfs__Control__SyncReportResponse response = ETCFS__CONTROL__SYNC_REPORT_RESPONSE__INIT;
-	atomic_store(call->service->sync_held, ((const Etcfs__Control__SyncReportRequest *)call->request)->held);
-	rpc_reply(call, &response.base);
-}
-
-/* All users of the machine can read the status, so it names no file. */
-void control_sync_add_status(void *service, struct arena *arena, struct replica_status *status)
-{
-	uint32_t held = atomic_load(((const struct service *)service)->sync_held);
-	if (held != 0)
-		replica_status_warn(status,
-		                    arena_format(arena,
-		                                 "etcfs sync holds %" PRIu32 " %s of this machine, so later changes do "
-		                                 "not pass: run etcfs sync as root to see why",
-		                                 held, held == 1 ? "file" : "files"),
-		                    arena);
-}
-
-enum err control_sync_metrics(void *service, struct buffer *buffer)
-{
-	const struct metric held = {"etcfs_sync_held_files", "gauge", "Files of this machine that etcfs sync holds.",
-	                            atomic_load(((const struct service *)service)->sync_held)};
-	return metrics_write(&held, 1, buffer);
+	const Etcfs__Control__SyncReportRequest *request = (const Etcfs__Control__SyncReportRequest *)call->request;
+	Etcfs__Control__Followed all = {.base = PROTO_BASE(etcfs__control__followed),
+	                                .state = ETCFS__CONTROL__FOLLOWED_STATE__waiting,
+	                                .held = request->held};
+	const Etcfs__Control__Follower old = {.base = PROTO_BASE(etcfs__control__follower),
+	                                      .name = (char *)CONTROL_SYNC_NAME,
+	                                      .n_paths = 1,
+	                                      .paths = (Etcfs__Control__Followed *[]){&all},
+	                                      .is_old = true};
+	enum err err = followers_report(call->service->followers, request->follower != NULL ? request->follower : &old);
+	if (err == ERR_OK)
+		rpc_reply(call, rpc_answer_bare(call));
+	else
+		rpc_fail(call, err);
 }

@@ -3,11 +3,13 @@
  * (api/events/events.h) gives it large changes in pieces. */
 #include <stdlib.h>
 
+#include "api/control/followers.h"
 #include "api/control/rows.h"
 #include "api/control/scope.h"
 #include "api/control/shape.h"
 #include "api/events/events.h"
 #include "api/rpc/rpc.h"
+#include "base/clock.h"
 #include "base/container.h"
 #include "base/memory.h"
 #include "base/proto.h"
@@ -19,9 +21,11 @@ struct watch {
 	struct events_watch events;
 	struct guarded guarded;
 	struct rpc_call *call;
-	struct bytes path;        /* in the call's arena */
-	bool is_lost;             /* the change log has removed it */
-	struct kv_reader *reader; /* for the events of a batch; NULL: the caller sees everything */
+	struct bytes path;         /* in the call's arena */
+	struct follower_line line; /* its name is NULL unless the watch is a follower's */
+	bool has_begun;            /* the barrier has passed */
+	bool is_lost;              /* the change log has removed it */
+	struct kv_reader *reader;  /* for the events of a batch; NULL: the caller sees everything */
 };
 
 /* ---- answers ---- */
@@ -119,6 +123,23 @@ static void watch_repaired(struct events_watch *events)
 		rpc_fail(watch->call, err);
 }
 
+/* The first answer of a watch that has not begun will have a question. */
+static void watch_ask(struct follower_line *line, const Etcfs__Control__Question *question)
+{
+	struct watch *watch = CONTAINER_OF(line, struct watch, line);
+	const struct events *events = watch->call->service->events;
+	if (!watch->has_begun)
+		return;
+	Etcfs__Control__WatchResponse response = {.base = PROTO_BASE(etcfs__control__watch_response),
+	                                          .revision = watch->events.next_revision - 1,
+	                                          .question = (Etcfs__Control__Question *)question};
+	if (events_is_current(events, &watch->events) && events_revision(events) > response.revision)
+		response.revision = events_revision(events);
+	enum err err = rpc_send_anyway(watch->call, &response.base);
+	if (err != ERR_OK)
+		rpc_fail(watch->call, err);
+}
+
 /* ---- life ---- */
 
 /* Each event is judged for itself. But a watch ends with its user. */
@@ -145,16 +166,44 @@ static struct kv_range watch_range(struct bytes path, struct arena *arena)
 static void watch_begin(struct rpc_call *call)
 {
 	const Etcfs__Control__WatchRequest *request = (const Etcfs__Control__WatchRequest *)call->request;
-	enum err err = control_check_size(call, request->path.len);
-	for (size_t at = 0; at < request->n_within && err == ERR_OK; at++)
-		err = control_check_size(call, request->within[at].len);
-	if (err == ERR_OK && request->n_within > CONTROL_WITHIN_MAX)
-		err = rpc_explain(call, ERR_INVALID, "a watch can have at most %d paths", CONTROL_WITHIN_MAX);
+	struct watch *watch = call->state;
+	const struct kv_range range = watch_range(watch->path, &call->arena);
+	watch->has_begun = true;
+	events_add(call->service->events, &watch->events, &range, request->start_revision);
+	gate_guard(call->service->gate, &watch->guarded);
+	Etcfs__Control__Question question = {.base = PROTO_BASE(etcfs__control__question), .number = clock_steady_ns()};
+	const Etcfs__Control__WatchResponse begun = {
+	    .base = PROTO_BASE(etcfs__control__watch_response),
+	    .revision = watch->events.next_revision - 1,
+	    .question = request->follower != NULL ? &question : NULL,
+	};
+	enum err err = rpc_send_anyway(call, &begun.base);
+	if (err != ERR_OK)
+		rpc_fail(call, err);
+}
+
+static enum err watch_check(struct rpc_call *call, const Etcfs__Control__WatchRequest *request)
+{
+	TRY(control_check_size(call, request->path.len));
+	for (size_t at = 0; at < request->n_within; at++)
+		TRY(control_check_size(call, request->within[at].len));
+	if (request->n_within > CONTROL_WITHIN_MAX)
+		return rpc_explain(call, ERR_INVALID, "a watch can have at most %d paths", CONTROL_WITHIN_MAX);
+	return request->follower != NULL ? rank_check(call, RPC_NEEDS_ROOT) : ERR_OK;
+}
+
+/* A follower is connected before the barrier: it is not stopped while it waits for a quorum. */
+void control_watch(struct rpc_call *call)
+{
+	const Etcfs__Control__WatchRequest *request = (const Etcfs__Control__WatchRequest *)call->request;
+	enum err err = watch_check(call, request);
+	if (err == ERR_OK && request->follower != NULL)
+		err = followers_report(call->service->followers, request->follower);
 	if (err != ERR_OK) {
 		rpc_fail(call, err);
 		return;
 	}
-	struct watch *watch = memory_new(sizeof *watch);
+	struct watch *watch = call->state = memory_new(sizeof *watch);
 	*watch = (struct watch){
 	    .events = {.changed = watch_changed,
 	               .repaired = watch_repaired,
@@ -164,38 +213,30 @@ static void watch_begin(struct rpc_call *call)
 	    .guarded.judge = watch_judge,
 	    .call = call,
 	    .path = proto_bytes(request->path),
+	    .line = {.name = request->follower != NULL ? request->follower->name : NULL, .ask = watch_ask},
 	};
-	const struct kv_range range = watch_range(watch->path, &call->arena);
-	call->state = watch;
-	events_add(call->service->events, &watch->events, &range, request->start_revision);
-	gate_guard(call->service->gate, &watch->guarded);
-	const Etcfs__Control__WatchResponse begun = {
-	    .base = PROTO_BASE(etcfs__control__watch_response),
-	    .revision = watch->events.next_revision - 1,
-	};
-	err = rpc_send_anyway(call, &begun.base);
-	if (err != ERR_OK)
-		rpc_fail(call, err);
-}
-
-void control_watch(struct rpc_call *call)
-{
+	if (watch->line.name != NULL)
+		followers_connect(call->service->followers, &watch->line);
 	rpc_barrier(call, watch_begin);
 }
 
 void control_watch_drained(struct rpc_call *call)
 {
 	struct watch *watch = call->state;
-	if (watch != NULL)
+	if (watch != NULL && watch->has_begun)
 		events_resume(call->service->events, &watch->events);
 }
 
 void control_watch_ended(struct rpc_call *call)
 {
 	struct watch *watch = call->state;
-	if (watch != NULL)
+	if (watch == NULL)
+		return;
+	if (watch->line.name != NULL)
+		followers_disconnect(call->service->followers, &watch->line);
+	if (watch->has_begun)
 		gate_unguard(call->service->gate, &watch->guarded);
-	if (watch != NULL && !watch->is_lost)
+	if (watch->has_begun && !watch->is_lost)
 		events_remove(call->service->events, &watch->events);
 	free(watch);
 }

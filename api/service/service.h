@@ -15,11 +15,13 @@
 
 struct events;
 struct exchange_routes;
+struct followers;
 struct gate;
 struct gatherings;
 struct grpc_load;
 struct range_counts;
 struct refusals;
+struct rollouts;
 struct rpc_counts;
 struct rpc_large;
 struct rpc_led;
@@ -66,9 +68,10 @@ struct service {
 	struct access access;                 /* of HTTP requests */
 	const char *warnings;                 /* about this machine, one on each line; or NULL */
 	const char *mount_point, *mount_key;  /* NULL: there is no mount */
-	_Atomic uint32_t *sync_held;          /* files, as etcfs sync has reported */
-	bool has_new_mount;                   /* programs have lost their files since the daemon before */
-	int64_t certificate_expiry_s;         /* of the client port, since 1970; 0: it has no certificate */
-	int64_t crl_due_s;                    /* of its list of revoked certificates; 0: there is no list, or no date */
+	struct followers *followers;
+	struct rollouts *rollouts;
+	bool has_new_mount;           /* programs have lost their files since the daemon before */
+	int64_t certificate_expiry_s; /* of the client port, since 1970; 0: it has no certificate */
+	int64_t crl_due_s;            /* of its list of revoked certificates; 0: there is no list, or no date */
 	const char *version;
 };

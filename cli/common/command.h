@@ -33,7 +33,7 @@ struct invocation {
 	const char *passphrase_file, *from, *with;
 	const char *as, *check, *reload, *groups;
 	const char *except[COMMAND_ARGUMENTS_MAX + 1]; /* the option can be repeated; up to a NULL */
-	bool with_secrets, users;
+	bool with_secrets, users, wait, forget;
 	bool history, etcd, bare;
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
@@ -67,7 +67,7 @@ command_run command_together, command_edit, command_restore, command_apply, comm
 command_run command_backup, command_backup_check, command_backup_ls, command_backup_cat, command_backup_diff,
     command_backup_extract;
 command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
-    command_sync_pull, command_sync_serve;
+    command_sync_pull, command_sync_serve, command_rollout;
 command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,
     command_cert_revoke;
 command_run command_help, command_version;

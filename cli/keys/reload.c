@@ -27,6 +27,8 @@
 #include "cli/common/signals.h"
 #include "cli/common/table.h"
 #include "cli/keys/followed.h"
+#include "cli/keys/reload_report.h"
+#include "cli/keys/tee.h"
 
 enum {
 	RELOAD_SETTLE_MS = 500,      /* editors and deployments change several files */
@@ -47,7 +49,29 @@ struct reload {
 	uint32_t checksum;           /* of the files before the last run */
 	uint64_t first_ms, delay_ms; /* of the changes that the command has not seen */
 	uint64_t due_ms;             /* by clock_steady_ms() */
+	struct reload_report report;
+	struct problem failure; /* of the last run */
+	struct tee output;      /* the same */
 };
+
+static void reload_set_state(struct reload *reload)
+{
+	Etcfs__Control__Followed *state = &reload->report.state;
+	bool shows_failure = reload->has_failed && !reload->is_due;
+	state->state = shows_failure    ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
+	               : reload->is_due ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
+	                                : ETCFS__CONTROL__FOLLOWED_STATE__done;
+	state->reason = (char *)(shows_failure    ? reload->failure.text
+	                         : reload->is_due ? "the command is due, or runs"
+	                                          : "");
+	state->output = (char *)(shows_failure ? reload->output.kept : "");
+}
+
+static void reload_tell(struct reload *reload)
+{
+	reload_set_state(reload);
+	reload_report_send(&reload->report, &reload->followed);
+}
 
 static void reload_note_change(struct reload *reload)
 {
@@ -87,6 +111,7 @@ static void reload_end(int number)
 {
 	if (reload_group != 0)
 		kill(-reload_group, number);
+	reload_report_leave();
 	signals_end_by(number);
 }
 
@@ -109,29 +134,31 @@ static pid_t reload_fork(void)
 	return child;
 }
 
-/* False: it has failed. As process 1, this also reaps the processes that earlier commands have left. */
-static bool reload_run(const char *command)
+/* As process 1, this also reaps the processes that earlier commands have left. */
+static enum err reload_run(const char *command, struct tee *output, struct problem *problem)
 {
 	int status = 0;
+	tee_open(output);
 	pid_t child = reload_fork();
+	int error = errno;
 	if (child == 0) {
+		tee_enter(output);
 		execl("/bin/sh", "sh", "-c", command, (char *)NULL);
 		_exit(127);
 	}
-	if (child < 0) {
-		command_fail(EXIT_FAILED, "the command cannot be started: %s", strerror(errno));
-		return false;
-	}
+	tee_follow(output, child);
+	if (child < 0)
+		return problem_set(problem, "the command cannot be started: %s", strerror(error));
 	for (pid_t ended = 0; ended != child && (ended >= 0 || errno == EINTR);)
 		ended = wait(&status);
 	reload_group = 0;
 	if (WIFSIGNALED(status))
-		command_fail(EXIT_FAILED, "the command was ended by signal %d (%s)", WTERMSIG(status),
-		             strsignal(WTERMSIG(status)));
-	else if (WEXITSTATUS(status) != 0)
-		command_fail(EXIT_FAILED, "the command failed with status %d; it runs again after the next change",
-		             WEXITSTATUS(status));
-	return status == 0;
+		return problem_set(problem, "the command was ended by signal %d (%s)", WTERMSIG(status),
+		                   strsignal(WTERMSIG(status)));
+	if (WEXITSTATUS(status) != 0)
+		return problem_set(problem, "the command failed with status %d; it runs again after the next change",
+		                   WEXITSTATUS(status));
+	return ERR_OK;
 }
 
 /* ---- changes ---- */
@@ -166,11 +193,16 @@ static bool reload_run_if_served(struct reload *reload)
 		return false;
 	if (!reload->has_run)
 		reload_warn(reload);
-	if (reload->must_run || now.refusal != ERR_OK || now.checksum != reload->checksum)
-		reload->has_failed = !reload_run(reload->invocation->exec);
+	if (reload->must_run || now.refusal != ERR_OK || now.checksum != reload->checksum) {
+		reload_tell(reload);
+		reload->has_failed = reload_run(reload->invocation->exec, &reload->output, &reload->failure) != ERR_OK;
+		if (reload->has_failed)
+			command_fail(EXIT_FAILED, "%s", reload->failure.text);
+	}
 	reload->checksum = now.checksum;
 	reload->has_run = true;
 	reload->is_due = reload->must_run = reload->was_cut_off = false;
+	reload_tell(reload);
 	return true;
 }
 
@@ -204,6 +236,11 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 		reload->must_run |= cares;
 		if (cares || (!has_begun && (reload->was_cut_off || !reload->is_due)))
 			reload_note_change(reload);
+		reload->report.state.seen = answer->revision;
+		if (answer->question != NULL) {
+			reload->report.state.question = answer->question->number;
+			reload_tell(reload);
+		}
 	}
 }
 
@@ -212,12 +249,14 @@ static enum cli_exit reload_watch(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	const Etcfs__Control__WatchRequest request = followed_request(&reload->followed, &arena);
+	Etcfs__Control__WatchRequest request = followed_request(&reload->followed, &arena);
 	struct client client;
 	enum cli_exit status = client_open_patiently(reload->invocation, &arena, &client);
 	if (status != EXIT_OK)
 		return status;
 	client.resumes = client.accepts_gaps = client.awaits_quorum = true;
+	reload_set_state(reload);
+	request.follower = reload_report_begin(&reload->report, &client, &reload->followed);
 	status = client_send(&client, "watch", reload->invocation->local, &request.base);
 	if (status == EXIT_OK)
 		status = reload_listen(reload, &client);
@@ -231,7 +270,7 @@ static enum cli_exit reload_watch(struct reload *reload)
 	return EXIT_OK;
 }
 
-enum cli_exit reload_follow(const struct invocation *invocation, struct bytes path)
+enum cli_exit reload_follow(const struct invocation *invocation, struct bytes path, struct arena *arena)
 {
 	struct reload reload = {.invocation = invocation, .path = scope_trim(path), .must_run = true};
 	enum cli_exit status = EXIT_OK;
@@ -239,6 +278,7 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 		return command_fail(EXIT_USAGE, "--spread: '%s' is not a time such as 10s or 2m, at most a day",
 		                    invocation->spread);
 	random_init(&reload.random, random_from_system());
+	reload_report_init(&reload.report, invocation, reload.path, arena);
 	reload_end_by_signals();
 	reload.followed = followed_of_path(reload.path);
 	while (status == EXIT_OK)

@@ -151,7 +151,7 @@ enum cli_exit command_watch(const struct invocation *invocation, struct arena *a
 		return command_fail(EXIT_USAGE, "--exec prints no changes: leave out --revision and --json");
 	if (invocation->spread != NULL && invocation->exec == NULL)
 		return command_fail(EXIT_USAGE, "--spread needs --exec");
-	return invocation->exec != NULL ? reload_follow(invocation, proto_bytes(request.path))
+	return invocation->exec != NULL ? reload_follow(invocation, proto_bytes(request.path), arena)
 	                                : watch_run(invocation, &request, arena);
 }
 

@@ -135,7 +135,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 	if (is_users && synced->check != NULL)
 		return problem_set(ret_problem, "--users takes no --check: each account is checked anyway");
 	if (synced->key == NULL)
-		synced->key = is_users ? "/etcfs-users" : synced->path + strlen("/etc");
+		synced->key = is_users ? SYNCED_USERS_KEY : synced->path + strlen("/etc");
 	if (!synced_is_plain_path(synced->key, arena))
 		return problem_set(ret_problem, "%s: give a key such as /staging/nginx, of at most %d bytes",
 		                   synced->key, SYNCED_PATH_BYTES_MAX);

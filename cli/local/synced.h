@@ -11,6 +11,7 @@
 
 #define SYNCED_DIRECTORY "/etc/etcfs-sync"
 #define SYNCED_USERS "--users" /* in place of a path: people's accounts */
+#define SYNCED_USERS_KEY "/etcfs-users"
 
 enum { SYNCED_MAX = CONTROL_WITHIN_MAX /* paths of a machine: one watch has all their keys */ };
 

@@ -9,8 +9,10 @@
 
 #include "cli/files/trees.h"
 #include "cli/local/shell.h"
+#include "cli/sync/report.h"
 #include "cli/sync/serve.h"
 #include "cli/sync/show.h"
+#include "cli/sync/steps.h"
 
 static bool change_is_missed(const struct name *name)
 {
@@ -34,6 +36,20 @@ static enum cli_exit change_run(struct session *session, const struct synced *sy
 	return status;
 }
 
+/* etcfs rollout must know the list even if etcfs sync serve does not run. That tells it again, so errors are none. */
+static void change_report_list(struct session *session)
+{
+	struct synced_list list;
+	struct problem problem;
+	struct report report;
+	if (!session->has_cluster || synced_read(session->arena, &list, &problem) != ERR_OK)
+		return;
+	report_init(&report, &list);
+	enum err err = report_send(&report, &session->cluster, &problem);
+	(void)err;
+	report_fini(&report);
+}
+
 /* ---- add ---- */
 
 /* A forgotten --except would send files that were to stay. */
@@ -50,6 +66,25 @@ static enum cli_exit add_confirm_options(const struct session *session, const st
 			                    old->except[at]);
 	}
 	return EXIT_OK;
+}
+
+/* Of a command, it looks up the first word, unless the shell would have to interpret that. */
+static void add_warn_of_reload(const char *reload, struct arena *arena)
+{
+	bool is_unit = steps_reload_is_unit(reload);
+	const char *name = arena_dup_string(arena, bytes_of(reload, strcspn(reload, " ;&|<>")));
+	const char *command = is_unit
+	                          ? arena_format(arena, "test \"$(systemctl show -P LoadState -- %s)\" = loaded", name)
+	                          : arena_format(arena,
+	                                         "PATH=$PATH:/usr/sbin:/sbin; found=$(command -v -- '%s') && "
+	                                         "case $found in /*) test -x \"$found\"; esac",
+	                                         name);
+	if (name[0] != '\0' && strpbrk(name, "'\"\\$`=(~*?[") == NULL &&
+	    shell_run(&(struct shell_job){.command = command}, arena) != NULL)
+		command_fail(EXIT_OK,
+		             "warning: this machine has no %s %s, so each reload will fail: install it, or repeat "
+		             "etcfs sync add with another --reload",
+		             is_unit ? "unit" : "command", name);
 }
 
 /* A typo would otherwise show only at the next change. */
@@ -217,9 +252,13 @@ enum cli_exit command_sync_add(const struct invocation *invocation, struct arena
 		status = add_one(&session, &all[at], &summary);
 		if (status == EXIT_OK && summary.n_paths != 0 && summary.paths[summary.n_paths - 1]->n_files == 0)
 			add_warn(&all[at], arena);
+		if (status == EXIT_OK && all[at].reload != NULL)
+			add_warn_of_reload(all[at].reload, arena);
 	}
+	if (summary.n_paths != 0)
+		change_report_list(&session);
 	enum cli_exit started = summary.n_paths != 0 ? add_start_unit(arena) : EXIT_OK;
-	enum cli_exit shown = summary.n_paths != 0 ? show_summary(invocation, &summary) : EXIT_OK;
+	enum cli_exit shown = summary.n_paths != 0 ? show_summary(&session, &summary) : EXIT_OK;
 	session_close(&session);
 	return status != EXIT_OK ? status : started != EXIT_OK ? started : shown;
 }
@@ -260,6 +299,7 @@ enum cli_exit command_sync_remove(const struct invocation *invocation, struct ar
 			printf("%s is not synced any more; its files stay, here and in the cluster\n",
 			       selections[at].synced->path);
 	}
+	change_report_list(&session);
 	session_close(&session);
 	return status;
 }
@@ -301,7 +341,7 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 			summary.n_paths--; /* the later state counts */
 		status = choose_one(&session, &selections[at], winner, &summary);
 	}
-	enum cli_exit shown = summary.n_paths != 0 ? show_summary(invocation, &summary) : EXIT_OK;
+	enum cli_exit shown = summary.n_paths != 0 ? show_summary(&session, &summary) : EXIT_OK;
 	(void)shown; /* holds of other files are no failure of this command */
 	session_close(&session);
 	return status == EXIT_OK && session.has_missed_choice ? EXIT_FAILED : status;

@@ -76,13 +76,12 @@ void cluster_close(struct cluster *cluster)
 	client_close(&cluster->client);
 }
 
-enum err cluster_report(struct cluster *cluster, uint32_t held, struct problem *ret_problem)
+enum err cluster_report(struct cluster *cluster, const Etcfs__Control__SyncReportRequest *request,
+                        struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const Etcfs__Control__SyncReportRequest request = {.base = PROTO_BASE(etcfs__control__sync_report_request),
-	                                                   .held = held};
 	const Etcfs__Control__SyncReportResponse *response;
-	return cluster_ask(cluster, &(struct cluster_call){"sync_report", &request.base, false, &arena}, &response,
+	return cluster_ask(cluster, &(struct cluster_call){"sync_report", &request->base, false, &arena}, &response,
 	                   ret_problem);
 }
 

@@ -27,7 +27,8 @@ bool cluster_error_passes(enum err err);
 enum err cluster_open(const struct invocation *invocation, struct arena *arena, struct cluster *ret_cluster,
                       struct problem *ret_problem) MUST_USE;
 void cluster_close(struct cluster *cluster);
-enum err cluster_report(struct cluster *cluster, uint32_t held, struct problem *ret_problem) MUST_USE;
+enum err cluster_report(struct cluster *cluster, const Etcfs__Control__SyncReportRequest *request,
+                        struct problem *ret_problem) MUST_USE;
 
 struct cluster_listing {
 	const struct synced *synced;

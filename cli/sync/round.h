@@ -46,6 +46,7 @@ struct round {
 	bool is_first;     /* and for the first time */
 	bool is_checked;   /* the local files have passed the checks as they are now */
 	bool has_reloaded;
+	bool has_failed_check, has_failed_reload;
 	bool has_failed;   /* the state has the trouble */
 	bool is_disturbed; /* it waits because somebody else was changing the files */
 	bool lacks_node;   /* it waits only for that */

@@ -17,6 +17,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/proto.h"
+#include "cli/sync/report.h"
 #include "cli/sync/session.h"
 #include "cli/sync/watches.h"
 
@@ -40,7 +41,7 @@ struct serve_path {
 	uint64_t first_removal_ms, last_removal_ms; /* in the cluster, of those that are awaited; 0: none are */
 	uint64_t unfinished_ms;                     /* since when; 0: the last round has finished */
 	bool cluster_has_changed;
-	uint32_t held;
+	uint64_t question;                 /* the node's last one about this path */
 	uint32_t said_waits, said_trouble; /* hashes of the last reasons in the log */
 };
 
@@ -57,7 +58,8 @@ struct serve {
 	enum { WATCH_CLOSED, WATCH_ASKED, WATCH_BEGUN } watch_state;
 	uint64_t watch_due_ms;
 	struct problem watch_problem; /* why it has not begun */
-	bool report_is_due;
+	int64_t revision;             /* the watch has brought all changes up to it */
+	struct report report;
 };
 
 bool serve_is_running(void)
@@ -130,14 +132,28 @@ static bool serve_awaits_removals(void *argument, bool has_new_ones)
 	return path->last_removal_ms != 0;
 }
 
+static void serve_hurry(struct serve_path *path)
+{
+	path->cluster_has_changed = true;
+	if (path->due_ms > clock_steady_ms())
+		path->due_ms = clock_steady_ms();
+}
+
 static void serve_note_key(struct serve *serve, const struct bytes *key)
 {
+	for (size_t at = 0; at < serve->count; at++)
+		if (key == NULL || scope_holds(bytes_of_string(serve->list.all[at].key), *key))
+			serve_hurry(&serve->paths[at]);
+}
+
+/* The answer is a whole round. It finds a save whose event is not due yet, and repeats what has failed. */
+static void serve_note_question(struct serve *serve, const Etcfs__Control__Question *question)
+{
 	for (size_t at = 0; at < serve->count; at++) {
-		if (key != NULL && !scope_holds(bytes_of_string(serve->list.all[at].key), *key))
+		if (!scope_overlaps(bytes_of_string(serve->list.all[at].key), proto_bytes(question->path)))
 			continue;
-		serve->paths[at].cluster_has_changed = true;
-		if (serve->paths[at].due_ms > clock_steady_ms())
-			serve->paths[at].due_ms = clock_steady_ms();
+		serve->paths[at].question = question->number;
+		serve_hurry(&serve->paths[at]);
 	}
 }
 
@@ -162,9 +178,10 @@ static void serve_begin_watch(struct serve *serve)
 	if (request.n_within == 0) /* it only tells when the node has restarted */
 		request.path = proto_data(BYTES_LITERAL("/.etcfs"));
 	command_divert_errors(&serve->watch_problem);
-	if (client_open_at_once(serve->invocation, arena, &serve->watch) == EXIT_OK)
+	if (client_open_at_once(serve->invocation, arena, &serve->watch) == EXIT_OK) {
 		serve->watch_state = WATCH_ASKED;
-
+		request.follower = report_follower(&serve->report, &serve->watch, arena);
+	}
 	if (serve->watch_state == WATCH_CLOSED || client_send(&serve->watch, "watch", false, &request.base) != EXIT_OK)
 		serve_end_watch(serve);
 	command_divert_errors(NULL);
@@ -182,9 +199,11 @@ static void serve_read_watch(struct serve *serve)
 		serve_end_watch(serve);
 		return;
 	}
-	serve->report_is_due |= serve->watch_state != WATCH_BEGUN;
 	serve->watch_state = WATCH_BEGUN;
-	if (answer->change == NULL)
+	serve->revision = answer->revision;
+	if (answer->question != NULL)
+		serve_note_question(serve, answer->question);
+	else if (answer->change == NULL)
 		serve_note_key(serve, NULL);
 	for (size_t at = 0; answer->change != NULL && at < answer->change->n_events; at++)
 		serve_note_key(serve, &(struct bytes){answer->change->events[at]->record->key.data,
@@ -279,9 +298,7 @@ static void serve_round(struct serve *serve, struct cluster *cluster, const char
 	bool is_unfinished = round_is_unfinished(&round) && !round.lacks_node;
 	path->unfinished_ms = !is_unfinished ? 0 : path->unfinished_ms != 0 ? path->unfinished_ms : now_ms;
 	path->due_ms = now_ms + serve_rest_ms(path, &round);
-	uint32_t held = state_count_holds(&round.state);
-	serve->report_is_due |= held != path->held;
-	path->held = held;
+	report_note(&serve->report, serve->current, &round, (struct report_moment){serve->revision, path->question});
 	round_fini(&round);
 }
 
@@ -291,18 +308,14 @@ static void serve_work(struct serve *serve)
 	AUTO_ARENA struct arena arena = {0};
 	struct cluster cluster;
 	struct problem problem;
-	uint32_t held = 0;
 	bool is_open = cluster_open(serve->invocation, &arena, &cluster, &problem) == ERR_OK;
 	bool serves = is_open && serve->watch_state == WATCH_BEGUN;
-	if (serve->current < serve->count)
-		serve_round(serve, serves ? &cluster : NULL,
-		            serves    ? NULL
-		            : is_open ? "the node has no quorum yet"
-		                      : problem.text);
-	for (size_t at = 0; at < serve->count; at++)
-		held += serve->paths[at].held;
-	if (is_open && serve->report_is_due)
-		serve->report_is_due = cluster_report(&cluster, held, &problem) != ERR_OK;
+	serve_round(serve, serves ? &cluster : NULL,
+	            serves    ? NULL
+	            : is_open ? "the node has no quorum yet"
+	                      : problem.text);
+	if (is_open && !serve->watches.has_new_list && report_send(&serve->report, &cluster, &problem) != ERR_OK)
+		serve->paths[serve->current].due_ms = clock_steady_ms() + SERVE_AGAIN_MS;
 	if (is_open)
 		cluster_close(&cluster);
 	malloc_trim(0);
@@ -346,17 +359,16 @@ static void serve_list(struct serve *serve)
 	serve->count = serve->list.count < SYNCED_MAX ? serve->list.count : SYNCED_MAX;
 	log_info("sync_serves", "paths=%zu", serve->count);
 	serve_note_key(serve, NULL);
-	for (bool was_begun = false; !serve->watches.has_new_list; was_begun = serve->watch_state == WATCH_BEGUN) {
+	report_init(&serve->report, &serve->list);
+	while (!serve->watches.has_new_list) {
 		if (serve->watch_state == WATCH_CLOSED && clock_steady_ms() >= serve->watch_due_ms)
 			serve_begin_watch(serve);
 		serve_wait(serve, serve_choose(serve));
-		bool is_due = serve_choose(serve) <= clock_steady_ms();
-		if (!is_due)
-			serve->current = serve->count;
-		if (is_due || (serve->report_is_due && !was_begun && serve->watch_state == WATCH_BEGUN))
+		if (serve_choose(serve) <= clock_steady_ms())
 			serve_work(serve);
 	}
 	serve_end_watch(serve);
+	report_fini(&serve->report);
 }
 
 enum cli_exit command_sync_serve(const struct invocation *invocation, struct arena *arena)
@@ -372,7 +384,7 @@ enum cli_exit command_sync_serve(const struct invocation *invocation, struct are
 	if (fcntl(fd, F_SETLK, &lock) != 0)
 		return command_fail(EXIT_FAILED, "etcfs sync serve runs already on this machine");
 	for (;;) {
-		struct serve serve = {.invocation = invocation, .report_is_due = true};
+		struct serve serve = {.invocation = invocation};
 		if (!watches_open(&serve.watches, &serve.list))
 			return command_fail(EXIT_FAILED, SYNCED_DIRECTORY " cannot be watched: %s", strerror(errno));
 		enum err err = synced_read(&serve.arena, &serve.list, &problem);

@@ -99,8 +99,18 @@ static void show_path(const Etcfs__Control__SyncPath *path, struct arena *arena)
 		printf("  | %s\n", visible_string(line, arena));
 }
 
-enum cli_exit show_summary(const struct invocation *invocation, Etcfs__Control__SyncSummary *summary)
+static void show_choices(const struct session *session, const char *path)
 {
+	fprintf(stderr, "A hold ends with its cause, or when you choose a side, also for single files:\n");
+	fprintf(stderr, "  etcfs sync diff %s    shows the difference\n", path);
+	if (!session->has_cluster || !session->cluster.status->reads_only)
+		fprintf(stderr, "  etcfs sync push %s    this machine is right\n", path);
+	fprintf(stderr, "  etcfs sync pull %s    the cluster is right\n", path);
+}
+
+enum cli_exit show_summary(const struct session *session, Etcfs__Control__SyncSummary *summary)
+{
+	const struct invocation *invocation = session->invocation;
 	AUTO_ARENA struct arena arena = {0};
 	const char *example = NULL;
 	enum cli_exit status = EXIT_OK;
@@ -118,12 +128,7 @@ enum cli_exit show_summary(const struct invocation *invocation, Etcfs__Control__
 	}
 	fflush(stdout);
 	if (example != NULL && !invocation->json)
-		fprintf(stderr,
-		        "A hold ends with its cause, or when you choose a side, also for single files:\n"
-		        "  etcfs sync diff %s    shows the difference\n"
-		        "  etcfs sync push %s    this machine is right\n"
-		        "  etcfs sync pull %s    the cluster is right\n",
-		        example, example, example);
+		show_choices(session, example);
 	return status;
 }
 
@@ -139,7 +144,7 @@ enum cli_exit command_sync(const struct invocation *invocation, struct arena *ar
 		round_fini(&look);
 	}
 	if (status == EXIT_OK)
-		status = show_summary(invocation, &summary);
+		status = show_summary(&session, &summary);
 	if (status == EXIT_OK && summary.n_paths == 0 && !invocation->json)
 		printf("nothing is synced on this machine; see etcfs sync add --help\n");
 	if (summary.n_paths != 0 && !summary.serves)

@@ -12,4 +12,4 @@ enum cli_exit show_differences(struct round *look, const char *below, bool *ret_
 /* The state of paths, for etcfs sync and the end of other commands. */
 void show_add(Etcfs__Control__SyncSummary *summary, const struct round *round, struct arena *arena);
 /* Prints it, with remedies. EXIT_FAILED: something is held. */
-enum cli_exit show_summary(const struct invocation *invocation, Etcfs__Control__SyncSummary *summary) MUST_USE;
+enum cli_exit show_summary(const struct session *session, Etcfs__Control__SyncSummary *summary) MUST_USE;

@@ -119,6 +119,7 @@ static bool steps_pass(struct round *round, enum step step, const struct preview
 	if (failure != NULL)
 		steps_hold_all(round, step, arena_format(&round->arena, "with %s, %s", files, failure));
 	round->is_checked |= failure == NULL;
+	round->has_failed_check |= failure != NULL;
 	return failure == NULL;
 }
 
@@ -335,6 +336,11 @@ enum err steps_take(struct round *round, struct problem *ret_problem)
 
 /* ---- reloading ---- */
 
+bool steps_reload_is_unit(const char *reload)
+{
+	return reload[strspn(reload, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@-")] == '\0';
+}
+
 /* As etcfs-reload@.service, it starts a unit again that has failed, and leaves one that was stopped. */
 void steps_reload(struct round *round)
 {
@@ -345,18 +351,19 @@ void steps_reload(struct round *round)
 		return;
 	const char *failure = round->is_checked ? NULL : steps_check(round, NULL);
 	if (failure != NULL) {
+		round->has_failed_check = true;
 		state->trouble =
 		    arena_format(&round->arena, "the reload '%s' waits: with the files here, %s", reload, failure);
 		return;
 	}
-	if (reload[strspn(reload, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@-")] == '\0')
+	if (steps_reload_is_unit(reload))
 		command = arena_format(&round->arena,
 		                       "! systemctl is-failed --quiet -- %s || exec systemctl restart -- %s\n"
 		                       "exec systemctl try-reload-or-restart -- %s",
 		                       reload, reload, reload);
 	failure = steps_run(round, command, NULL);
 	round->has_reloaded = failure == NULL;
-	state->reload_is_due = failure != NULL;
+	state->reload_is_due = round->has_failed_reload = failure != NULL;
 	if (failure != NULL)
 		state->trouble =
 		    arena_format(&round->arena, "its files are in place, but the reload '%s' %s", reload, failure);

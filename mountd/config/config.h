@@ -63,7 +63,7 @@ struct config {
 	uint64_t token_ttl_s;                               /* as in struct api_options */
 	unsigned password_cost;                             /* as in struct api_options */
 	const char *key_path;                               /* as in struct api_options */
-	const char *tokens_path;                            /* as in struct api_options */
+	const char *tokens_path, *followers_path;           /* as in struct api_options */
 	const char *client_sockets[CONFIG_CLIENT_URLS_MAX]; /* the paths of unix:// URLs */
 	size_t client_socket_count;
 	uint32_t client_socket_mode, client_socket_group; /* group UINT32_MAX: the one of this process */

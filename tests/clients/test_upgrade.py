@@ -169,6 +169,8 @@ class Upgrade(Exercise):
         until(lambda: set(findings(node, "versions")) == formers, PATIENCE, f"{formers} are found to be older")
         expect(node.status()["cluster_version"] == self.cluster.version,
                f"{node.name} must keep the cluster version of the others")
+        until(lambda: node.etcfs("rollout", "--timeout", "1ms", status=1).count("too old to report") == len(formers),
+              PATIENCE, f"a rollout names {formers}, and does not ask them")
         for each in self.cluster:
             self.picture.expect_hash_at(each)
         self.expect_alike()

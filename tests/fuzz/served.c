@@ -40,7 +40,6 @@ static struct {
 	struct connection_set clients;
 	char directory[32];
 	size_t bodies_bytes, answers_bytes, deliveries;
-	_Atomic uint32_t sync_held;
 	struct grpc_load grpc;
 	struct rpc_led led;
 	struct rpc_large large;
@@ -96,7 +95,8 @@ static void served_begin(void)
 	service->answers_bytes_max = SERVED_ANSWERS_BYTES_MAX;
 	service->version = "1.2.3";
 	service->spool = served.directory;
-	service->sync_held = &served.sync_held;
+	service->followers = followers_new(NULL);
+	service->rollouts = rollouts_new(service);
 	service->deliveries = &served.deliveries;
 	static const char *const origins[] = {"https://app.example", NULL}, *const hosts[] = {"*", NULL};
 	service->access = (struct access){.origins = origins, .hosts = hosts};

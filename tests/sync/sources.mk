@@ -4,6 +4,7 @@ SYNC_TESTS = \
 	tests/sync/test_crash.py \
 	tests/sync/test_files.py \
 	tests/sync/test_random.py \
+	tests/sync/test_rollout.py \
 	tests/sync/test_users.py
 SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \

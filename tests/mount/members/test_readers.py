@@ -10,15 +10,17 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 import urllib.error
 import urllib.request
 
 from lib import certificates
 from lib.cluster import Cluster, Node
-from lib.harness import BUILDDIR, errno_of, expect, load, save, scaled, sh, until
+from lib.harness import BUILDDIR, errno_of, expect, load, save, scaled, sh, spawn, until
 from lib.looks import Talk
 from lib.recorder import Recorder
 from lib.runner import after, run
+from lib.synced import Machine
 
 SECONDS = 30
 FAILED = 1
@@ -92,6 +94,35 @@ def the_kernel_there_answers_by_itself_and_shows_nothing_old(site):
     with Talk(site.nodes[:3], site.folder / "local", "talk", seed=1, readers=[site[4]]) as talk:
         for _ in range(48):
             talk.step()
+
+
+@after(a_machine_is_added_that_only_reads)
+def it_takes_part_in_a_rollout(site):
+    n1, n4 = site[1], site[4]
+    save(n1 / "rolled", "out")
+    revision = n1.status()["revision"]
+    watchers = [spawn([BUILDDIR / "etcfs", "--data-dir", node.data, "watch", "--exec",
+                       f"echo secret of $(echo {node.name}) >&2; false", "/rolled"], subprocess.DEVNULL)
+                for node in (n1, n4)]
+    try:
+        until(lambda: n1.etcfs("rollout", "/rolled", status=None).count("| secret of") == 2, SECONDS, "both report")
+        until(lambda: n4.etcfs("rollout", "/rolled", status=None).count("reload_failed") == 2, SECONDS, "it asks, too")
+        said = n4.etcfs("rollout", "/rolled", status=FAILED)
+        expect("secret of n4" in said and "secret of n1" not in said, f"it gets only its own output: {said}")
+        expect(n1.status()["revision"] == revision, "reports change nothing")
+    finally:
+        for watcher in watchers:
+            watcher.terminate()
+            watcher.wait(scaled(SECONDS))
+
+
+@after(a_machine_is_added_that_only_reads)
+def a_hold_there_offers_no_push(site):
+    machine = Machine(site.folder / "m4", site[4], 4)
+    machine.sync("add /etc/motd")
+    said = machine.sh("echo mine >motd; etcfs sync add /etc/motd", status=FAILED)
+    expect("sync pull /etc/motd" in said and "sync push" not in said, said)
+    machine.sync("remove /etc/motd")
 
 
 def _lock(path):
@@ -335,8 +366,9 @@ def without_tls_nobody_is_told_to_only_read(_):
 
 if __name__ == "__main__":
     run(Site(3, starts=False), a_machine_is_added_that_only_reads, programs_there_see_every_change,
-        the_kernel_there_answers_by_itself_and_shows_nothing_old,
-        programs_there_change_nothing, it_neither_votes_nor_leads, root_there_changes_nothing_either,
+        the_kernel_there_answers_by_itself_and_shows_nothing_old, it_takes_part_in_a_rollout,
+        a_hold_there_offers_no_push, programs_there_change_nothing, it_neither_votes_nor_leads,
+        root_there_changes_nothing_either,
         root_there_passes_for_no_user, it_does_not_lead_when_the_leader_is_gone, it_cannot_join_again_with_more_rights,
         a_shared_certificate_is_refused, an_administrator_lets_it_write_again,
         a_node_that_has_missed_it_follows_the_former_reader,

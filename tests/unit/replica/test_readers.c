@@ -183,7 +183,7 @@ static void it_gives_neither_answers_nor_states(void **state)
 	                              PEER__ENVELOPE__BODY_CHUNK,         PEER__ENVELOPE__BODY_JOIN,
 	                              PEER__ENVELOPE__BODY_JOIN_ANSWER,   1000};
 	static const int taken[] = {PEER__ENVELOPE__BODY_STATUS, PEER__ENVELOPE__BODY_SNAPSHOT_ASK,
-	                            PEER__ENVELOPE__BODY_CHUNK_ASK};
+	                            PEER__ENVELOPE__BODY_CHUNK_ASK, PEER__ENVELOPE__BODY_INQUIRY};
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
 		assert_false(may_send((Peer__Envelope){.body_case = (Peer__Envelope__BodyCase)refused[i]}));
 	for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)

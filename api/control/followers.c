@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/control/followers.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/metric.h"
+#include "base/proto.h"
+#include "replica/replica.h"
+
+enum { FOLLOWERS_FILE_BYTES_MAX = FOLLOWERS_MAX * FOLLOWER_BYTES_MAX };
+
+struct follower {
+	struct arena arena; /* of the report */
+	Etcfs__Control__Follower *report;
+	uint64_t heard_ms; /* its last report, or the end of its watch */
+};
+
+struct followers {
+	const char *path; /* of the file; NULL: there is none */
+	struct follower all[FOLLOWERS_MAX];
+	size_t count;
+	LIST_HEAD(, follower_line) lines;
+	struct arena saved_arena;
+	struct bytes saved; /* the content of the file */
+
+	/* For other threads: */
+	_Atomic uint32_t held_files, failed_checks, failed_reloads;
+	_Atomic uint32_t sync_holds; /* as etcfs sync counts them: also its failed reloads */
+	_Atomic uint64_t stopped_ms; /* from when on one counts as stopped; UINT64_MAX: all run */
+};
+
+/* A copy shares nothing with the original, and none of its strings is NULL. */
+static void *followers_copy(const ProtobufCMessage *message, struct arena *arena)
+{
+	AUTO_ARENA struct arena scratch = {0};
+	ProtobufCMessage *copy;
+	enum err err = control_unpack(message->descriptor, control_pack(message, &scratch), arena, &copy);
+	check(err == ERR_OK);
+	return copy;
+}
+
+/* The same command may run twice. */
+static size_t followers_lines(const struct followers *followers, const char *name)
+{
+	size_t count = 0;
+	for (struct follower_line *line = LIST_FIRST(&followers->lines); line != NULL; line = LIST_NEXT(line, next))
+		count += strcmp(line->name, name) == 0;
+	return count;
+}
+
+static bool followers_hear(const struct followers *followers, const struct follower *follower)
+{
+	return followers_lines(followers, follower->report->name) != 0;
+}
+
+static struct follower *followers_find(struct followers *followers, const char *name)
+{
+	for (size_t at = 0; at < followers->count; at++)
+		if (strcmp(followers->all[at].report->name, name) == 0)
+			return &followers->all[at];
+	return NULL;
+}
+
+/* ---- after each change ---- */
+
+/* Only who follows what: the states are reported again. */
+static Etcfs__Control__Follower *follower_outline(const Etcfs__Control__Follower *report, struct arena *arena)
+{
+	Etcfs__Control__Follower *outline = arena_take(arena, sizeof *outline);
+	Etcfs__Control__Followed *paths = arena_zero(arena, report->n_paths, sizeof *paths);
+	*outline = (Etcfs__Control__Follower){.base = PROTO_BASE(etcfs__control__follower),
+	                                      .name = report->name,
+	                                      .n_paths = report->n_paths,
+	                                      .paths = arena_zero(arena, report->n_paths, sizeof(void *))};
+	for (size_t at = 0; at < report->n_paths; at++) {
+		const Etcfs__Control__Followed *path = report->paths[at];
+		paths[at] = (Etcfs__Control__Followed){.base = PROTO_BASE(etcfs__control__followed),
+		                                       .by = path->by,
+		                                       .path = path->path,
+		                                       .key = path->key,
+		                                       .n_linked = path->n_linked,
+		                                       .linked = path->linked};
+		outline->paths[at] = &paths[at];
+	}
+	return outline;
+}
+
+/* Writes only if a follower or one of its keys has come or gone. A failure is logged, and the next report retries. */
+static void followers_save(struct followers *followers)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Etcfs__Control__Follower *outlines[FOLLOWERS_MAX];
+	Etcfs__Control__FollowerList list = {.base = PROTO_BASE(etcfs__control__follower_list), .followers = outlines};
+	for (size_t at = 0; at < followers->count; at++)
+		if (!followers->all[at].report->is_old)
+			outlines[list.n_followers++] = follower_outline(followers->all[at].report, &arena);
+	struct bytes content = control_pack(&list.base, &arena);
+	if (followers->path == NULL || bytes_equal(content, followers->saved) ||
+	    file_replace(followers->path, content, 0600) != ERR_OK)
+		return;
+	arena_reset(&followers->saved_arena);
+	followers->saved = arena_dup(&followers->saved_arena, content);
+}
+
+static void followers_count(struct followers *followers)
+{
+	uint32_t held = 0, checks = 0, reloads = 0, sync_reloads = 0;
+	uint64_t stopped_ms = UINT64_MAX;
+	for (const struct follower *one = followers->all; one < followers->all + followers->count; one++) {
+		bool is_away = !one->report->is_old && !followers_hear(followers, one);
+		for (size_t at = 0; at < one->report->n_paths; at++) {
+			const Etcfs__Control__Followed *path = one->report->paths[at];
+			bool syncs = path->by == ETCFS__CONTROL__FOLLOWED_BY__sync;
+			held += path->held;
+			checks += path->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed;
+			reloads += path->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+			sync_reloads += syncs && path->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+			if (is_away && one->heard_ms + FOLLOWER_AWAY_MS < stopped_ms)
+				stopped_ms = one->heard_ms + FOLLOWER_AWAY_MS;
+		}
+	}
+	atomic_store(&followers->held_files, held);
+	atomic_store(&followers->failed_checks, checks);
+	atomic_store(&followers->failed_reloads, reloads);
+	atomic_store(&followers->sync_holds, held + sync_reloads);
+	atomic_store(&followers->stopped_ms, stopped_ms);
+}
+
+static void followers_remove(struct followers *followers, struct follower *follower)
+{
+	arena_fini(&follower->arena);
+	*follower = followers->all[--followers->count];
+}
+
+static void followers_changed(struct followers *followers)
+{
+	for (size_t at = followers->count; at-- > 0;)
+		if (followers->all[at].report->n_paths == 0)
+			followers_remove(followers, &followers->all[at]);
+	followers_count(followers);
+	followers_save(followers);
+}
+
+/* ---- reports ---- */
+
+/* A path without a state only tells that it is followed. */
+static void follower_replace(struct follower *follower, const Etcfs__Control__Follower *report)
+{
+	struct arena arena = {0};
+	const Etcfs__Control__Follower *old = follower->report;
+	Etcfs__Control__Follower *new = followers_copy(&report->base, &arena);
+	for (size_t at = 0; at < new->n_paths &&old != NULL; at++) {
+		const Etcfs__Control__Followed *path = new->paths[at];
+		for (size_t other = 0; other < old->n_paths && path->state == ETCFS__CONTROL__FOLLOWED_STATE__unknown;
+		     other++)
+			if (bytes_equal(proto_bytes(path->path), proto_bytes(old->paths[other]->path)) &&
+			    bytes_equal(proto_bytes(path->key), proto_bytes(old->paths[other]->key)))
+				new->paths[at] = followers_copy(&old->paths[other]->base, &arena);
+	}
+	arena_fini(&follower->arena);
+	*follower = (struct follower){.arena = arena, .report = new, .heard_ms = clock_steady_ms()};
+}
+
+/* If there are too many, the one that has been away longest makes room. NULL: none is away. */
+static struct follower *followers_add(struct followers *followers)
+{
+	struct follower *oldest = NULL;
+	for (struct follower *one = followers->all; one < followers->all + followers->count; one++)
+		if (!followers_hear(followers, one) && (oldest == NULL || one->heard_ms < oldest->heard_ms))
+			oldest = one;
+	if (followers->count == FOLLOWERS_MAX && oldest == NULL)
+		return NULL;
+	if (followers->count == FOLLOWERS_MAX)
+		followers_remove(followers, oldest);
+	followers->all[followers->count] = (struct follower){0};
+	return &followers->all[followers->count++];
+}
+
+static enum err followers_put(struct followers *followers, const Etcfs__Control__Follower *report)
+{
+	if (report->n_paths > CONTROL_WITHIN_MAX ||
+	    protobuf_c_message_get_packed_size(&report->base) > FOLLOWER_BYTES_MAX)
+		return ERR_TOO_LARGE;
+	struct follower *follower = followers_find(followers, report->name);
+	if (follower == NULL && (follower = followers_add(followers)) == NULL)
+		return ERR_LIMIT;
+	follower_replace(follower, report);
+	return ERR_OK;
+}
+
+enum err followers_report(struct followers *followers, const Etcfs__Control__Follower *report)
+{
+	if (report->n_paths == 0 && followers_lines(followers, report->name) > 1)
+		return ERR_OK; /* one of them stays */
+	TRY(followers_put(followers, report));
+	followers_changed(followers);
+	return ERR_OK;
+}
+
+void followers_connect(struct followers *followers, struct follower_line *line)
+{
+	LIST_INSERT_HEAD(&followers->lines, line, next);
+	followers_count(followers);
+}
+
+void followers_disconnect(struct followers *followers, struct follower_line *line)
+{
+	struct follower *follower = followers_find(followers, line->name);
+	LIST_REMOVE(line, next);
+	if (follower != NULL)
+		follower->heard_ms = clock_steady_ms();
+	followers_count(followers);
+}
+
+/* ---- questions ---- */
+
+uint64_t followers_ask(struct followers *followers, struct bytes path)
+{
+	const Etcfs__Control__Question question = {
+	    .base = PROTO_BASE(etcfs__control__question), .number = clock_steady_ns(), .path = proto_data(path)};
+	for (struct follower_line *line = LIST_FIRST(&followers->lines), *next; line != NULL; line = next) {
+		next = LIST_NEXT(line, next);
+		line->ask(line, &question);
+	}
+	return question.number;
+}
+
+void followers_describe(struct followers *followers, struct bytes path, uint64_t question, struct arena *arena,
+                        Etcfs__Control__MachineReport *report)
+{
+	struct bytes scope;
+	for (const struct follower *one = followers->all; one < followers->all + followers->count; one++) {
+		for (size_t at = 0; at < one->report->n_paths; at++) {
+			if (!control_follows(one->report->paths[at], path, &scope))
+				continue;
+			Etcfs__Control__Followed *copy = followers_copy(&one->report->paths[at]->base, arena);
+			copy->is_old = one->report->is_old;
+			copy->is_connected = followers_hear(followers, one);
+			copy->has_answered = copy->question >= question;
+			report->paths = arena_more(arena, report->paths, report->n_paths, sizeof(void *));
+			report->paths[report->n_paths++] = copy;
+		}
+	}
+}
+
+uint32_t followers_forget(struct followers *followers, struct bytes path)
+{
+	struct bytes scope;
+	uint32_t count = 0;
+	for (struct follower *one = followers->all; one < followers->all + followers->count; one++) {
+		Etcfs__Control__Follower *report = one->report;
+		for (size_t at = followers_hear(followers, one) ? 0 : report->n_paths; at-- > 0;) {
+			if (!control_follows(report->paths[at], path, &scope))
+				continue;
+			report->paths[at] = report->paths[--report->n_paths];
+			count++;
+		}
+	}
+	followers_changed(followers);
+	return count;
+}
+
+/* ---- life ---- */
+
+static enum err followers_load(struct followers *followers)
+{
+	ProtobufCMessage *message;
+	TRY(file_read(followers->path, FOLLOWERS_FILE_BYTES_MAX, &followers->saved_arena, &followers->saved));
+	TRY(control_unpack(&etcfs__control__follower_list__descriptor, followers->saved, &followers->saved_arena,
+	                   &message));
+	const Etcfs__Control__FollowerList *list = (const Etcfs__Control__FollowerList *)message;
+	for (size_t at = 0; at < list->n_followers; at++)
+		TRY(followers_put(followers, list->followers[at]));
+	return ERR_OK;
+}
+
+struct followers *followers_new(const char *path)
+{
+	struct followers *followers = memory_new(sizeof *followers);
+	followers->path = path;
+	enum err err = path != NULL ? followers_load(followers) : ERR_OK;
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		log_warn("followers_unreadable",
+		         "path=%s reason=\"etcfs rollout misses those syncs and watchers that do not run now\"", path);
+	followers_count(followers);
+	return followers;
+}
+
+void followers_free(struct followers *followers)
+{
+	while (followers->count != 0)
+		followers_remove(followers, &followers->all[0]);
+	arena_fini(&followers->saved_arena);
+	free(followers);
+}
+
+/* ---- for other threads ---- */
+
+/* All users of the machine can read the status, so it names no file. */
+void followers_add_status(void *argument, struct arena *arena, struct replica_status *status)
+{
+	struct followers *followers = argument;
+	uint32_t held = atomic_load(&followers->sync_holds);
+	status->vitals.held_files = atomic_load(&followers->held_files);
+	status->vitals.failed_checks = atomic_load(&followers->failed_checks);
+	status->vitals.failed_reloads = atomic_load(&followers->failed_reloads);
+	status->vitals.sync_is_stopped = clock_steady_ms() >= atomic_load(&followers->stopped_ms);
+	if (held != 0)
+		replica_status_warn(status,
+		                    arena_format(arena,
+		                                 "etcfs sync holds %" PRIu32 " %s of this machine, so later changes do "
+		                                 "not pass: run etcfs sync as root to see why",
+		                                 held, held == 1 ? "file" : "files"),
+		                    arena);
+}
+
+enum err followers_metrics(void *argument, struct buffer *buffer)
+{
+	struct followers *followers = argument;
+	const struct metric held = {"etcfs_sync_held_files", "gauge", "Files of this machine that etcfs sync holds.",
+	                            atomic_load(&followers->sync_holds)};
+	return metrics_write(&held, 1, buffer);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The programs of this machine that act on changes: `etcfs sync serve`, and root's `etcfs watch --exec`. Each of these
+ * followers keeps a watch open, and reports what it has done. A report does not prove that its sender still works. So
+ * the node puts a numbered question into the watch, and the follower's later reports repeat the number.
+ *
+ * Invariants:
+ *  1. A follower stays known until it says that it leaves, or is forgotten by hand. A file keeps the names and keys
+ *     over restarts, so a dead follower is never taken for none.
+ *  2. The number of a question is the steady clock when it was asked. So no daemon takes an answer to an earlier one
+ *     for an answer to its own.
+ *
+ * On the api role, unless noted.
+ */
+#pragma once
+
+#include <sys/queue.h>
+
+#include "api/control/control.h"
+
+enum {
+	FOLLOWERS_MAX = 128,          /* twice the connections of the control socket */
+	FOLLOWER_BYTES_MAX = 2 << 20, /* of a report: 64 paths, each with its held files and the output of a check */
+	FOLLOWER_AWAY_MS = 5000,      /* without a watch, before it counts as stopped */
+};
+
+/* The watch of a follower. Embedded in its owner. */
+struct follower_line {
+	LIST_ENTRY(follower_line) next;
+	const char *name;
+	void (*ask)(struct follower_line *line, const Etcfs__Control__Question *question); /* may end this watch */
+};
+
+/* Replaces the follower's last report. ERR_TOO_LARGE, ERR_LIMIT. */
+enum err followers_report(struct followers *followers, const Etcfs__Control__Follower *report) MUST_USE;
+/* The line is lent until followers_disconnect(). */
+void followers_connect(struct followers *followers, struct follower_line *line);
+void followers_disconnect(struct followers *followers, struct follower_line *line);
+
+/* Asks all followers about the path. Returns the number of the question. */
+uint64_t followers_ask(struct followers *followers, struct bytes path);
+/* Adds copies of the reports about keys at, below or above the path. */
+void followers_describe(struct followers *followers, struct bytes path, uint64_t question, struct arena *arena,
+                        Etcfs__Control__MachineReport *report);
+/* Forgets those of them whose follower has no watch. Returns their number. */
+uint32_t followers_forget(struct followers *followers, struct bytes path);

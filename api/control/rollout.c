@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The node's part of etcfs rollout: it asks each member what its followers have of a path, and passes the reports on.
+ * The command judges them. A reply is only ever kept as the report of the member that has sent it.
+ *
+ * The command repeats its call until it knows enough. Its random id lets each member ask its followers only once.
+ */
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/control/followers.h"
+#include "api/control/rows.h"
+#include "api/events/events.h"
+#include "base/clock.h"
+#include "base/container.h"
+#include "base/memory.h"
+#include "base/proto.h"
+#include "base/random.h"
+
+enum {
+	ROLLOUT_REPLIES_MS = 1000,             /* that a call waits for the members */
+	ROLLOUT_ASKED_MAX = 256,               /* commands whose questions a member remembers */
+	ROLLOUT_INBOX_MAX = 4 * LIMIT_MEMBERS, /* messages of other members that wait for the api role */
+	ROLLOUT_READERS_MS = 1000, /* between two questions for members that only read: each makes followers work */
+};
+
+_Static_assert((REPLICA_INQUIRY_BYTES_MAX + 1024) * LIMIT_MEMBERS <= CONTROL_FRAME_BYTES_MAX,
+               "all replies fit an answer");
+
+/* A call that waits for replies. In its arena. */
+struct gather {
+	LIST_ENTRY(gather) next;
+	struct rpc_call *call;
+	struct tick timeout;
+	uint64_t ticket;
+	Etcfs__Control__RolloutResponse *response;
+	uint64_t awaited[LIMIT_MEMBERS]; /* the id of each machine of the response; 0: nothing more comes of it */
+};
+
+struct rollouts {
+	const struct service *service;
+	LIST_HEAD(, gather) gathers;
+	struct {
+		uint64_t id, question;
+	} asked[ROLLOUT_ASKED_MAX];
+	size_t asked_count; /* of all times */
+	uint64_t reader_asked_ms;
+	atomic_size_t inbox_count;
+};
+
+/* ---- this machine's report ---- */
+
+/* UINT64_MAX: the followers were not asked yet. They must have got the command's revision before. */
+static uint64_t rollouts_question(struct rollouts *rollouts, const Etcfs__Control__RolloutRequest *request,
+                                  uint64_t asker)
+{
+	const struct service *service = rollouts->service;
+	bool is_reader = replica_is_reader(service->replica, asker);
+	for (size_t at = 0; at < ROLLOUT_ASKED_MAX && at < rollouts->asked_count; at++)
+		if (rollouts->asked[at].id == request->id)
+			return rollouts->asked[at].question;
+	if (events_revision(service->events) < request->revision ||
+	    (is_reader && clock_steady_ms() < rollouts->reader_asked_ms + ROLLOUT_READERS_MS))
+		return UINT64_MAX;
+	if (is_reader)
+		rollouts->reader_asked_ms = clock_steady_ms();
+	size_t at = rollouts->asked_count++ % ROLLOUT_ASKED_MAX;
+	rollouts->asked[at].id = request->id;
+	return rollouts->asked[at].question = followers_ask(service->followers, proto_bytes(request->path));
+}
+
+static int64_t rollouts_revision(const struct rollouts *rollouts)
+{
+	struct kv_view *view = kv_view_open(replica_kv(rollouts->service->replica));
+	int64_t revision = kv_view_revision(view);
+	kv_view_close(view);
+	return revision;
+}
+
+static bool report_fits(const Etcfs__Control__MachineReport *report)
+{
+	return protobuf_c_message_get_packed_size(&report->base) <= REPLICA_INQUIRY_BYTES_MAX;
+}
+
+static void report_drop_outputs(Etcfs__Control__MachineReport *report, const char *note)
+{
+	for (size_t at = 0; at < report->n_paths; at++)
+		if (report->paths[at]->output[0] != '\0')
+			report->paths[at]->output = (char *)note;
+}
+
+/* A check can print files of its machine that are not in the cluster. Those are not for members that only read. */
+static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
+                                                      const Etcfs__Control__RolloutRequest *request, uint64_t asker,
+                                                      struct arena *arena)
+{
+	struct replica *replica = rollouts->service->replica;
+	Etcfs__Control__MachineReport *report = arena_take(arena, sizeof *report);
+	etcfs__control__machine_report__init(report);
+	report->revision = rollouts_revision(rollouts);
+	followers_describe(rollouts->service->followers, proto_bytes(request->path),
+	                   rollouts_question(rollouts, request, asker), arena, report);
+	if (asker != replica_place(replica).member_id && replica_is_reader(replica, asker))
+		report_drop_outputs(report, "(a member that only reads does not get the output: ask another one)");
+	if (!report_fits(report))
+		report_drop_outputs(report, "(too much output: name a longer path)");
+	if (!report_fits(report)) {
+		report->n_paths = 0;
+		report->trouble = (char *)"it follows too much to report it at once: name a longer path";
+	}
+	if (!replica_serves(replica))
+		report->trouble = (char *)"its etcfsd does not serve its files: see etcfs status there";
+	return report;
+}
+
+static void rollouts_reply(struct rollouts *rollouts, const struct replica_inquiry *inquiry)
+{
+	AUTO_ARENA struct arena arena = {0};
+	ProtobufCMessage *message;
+	if (control_unpack(&etcfs__control__rollout_request__descriptor, inquiry->body, &arena, &message) != ERR_OK)
+		return;
+	const Etcfs__Control__RolloutRequest *request = (const Etcfs__Control__RolloutRequest *)message;
+	if (request->path.len > LIMIT_KEY_BYTES)
+		return;
+	struct replica_inquiry reply = {.member = inquiry->member, .ticket = inquiry->ticket, .is_reply = true};
+	reply.body = control_pack(&rollouts_report(rollouts, request, inquiry->member, &arena)->base, &arena);
+	enum err err = replica_send_inquiry(rollouts->service->replica, &reply);
+	(void)err; /* the command asks again */
+}
+
+/* ---- the reports of all ---- */
+
+/* Read last, the revision includes all that this machine's followers have reported as sent. */
+static void gather_finish(struct gather *gather)
+{
+	struct kv_view *view = kv_view_open(replica_kv(gather->call->service->replica));
+	gather->response->revision = kv_view_revision(view);
+	gather->response->compacted_revision = kv_view_compacted(view);
+	kv_view_close(view);
+	rpc_reply(gather->call, &gather->response->base);
+}
+
+static void gather_finish_if_whole(struct gather *gather)
+{
+	for (size_t at = 0; at < gather->response->n_machines; at++)
+		if (gather->awaited[at] != 0)
+			return;
+	gather_finish(gather);
+}
+
+static void gather_time_out(struct tick *tick, uint64_t now_ns)
+{
+	tick->run = NULL;
+	gather_finish(CONTAINER_OF(tick, struct gather, timeout));
+}
+
+static void gather_take(struct gather *gather, const struct replica_inquiry *reply)
+{
+	ProtobufCMessage *report;
+	for (size_t at = 0; at < gather->response->n_machines; at++) {
+		if (gather->awaited[at] != reply->member)
+			continue;
+		gather->awaited[at] = 0;
+		if (control_unpack(&etcfs__control__machine_report__descriptor, reply->body, &gather->call->arena,
+		                   &report) == ERR_OK)
+			gather->response->machines[at]->report = (Etcfs__Control__MachineReport *)report;
+	}
+	gather_finish_if_whole(gather);
+}
+
+static void gather_ask(struct gather *gather, const struct replica_member_status *member)
+{
+	struct rpc_call *call = gather->call;
+	Etcfs__Control__Machine *machine = arena_take(&call->arena, sizeof *machine);
+	etcfs__control__machine__init(machine);
+	machine->name = member->name[0] != '\0' ? (char *)member->name
+	                                        : arena_format(&call->arena, "%016llx", (unsigned long long)member->id);
+	machine->self = member->self;
+	size_t at = gather->response->n_machines++;
+	gather->response->machines[at] = machine;
+	if (member->self) {
+		machine->report =
+		    rollouts_report(call->service->rollouts, (const Etcfs__Control__RolloutRequest *)call->request,
+		                    member->id, &call->arena);
+		return;
+	}
+	const struct replica_inquiry inquiry = {
+	    .member = member->id, .ticket = gather->ticket, .body = control_pack(call->request, &call->scratch)};
+	enum err err = replica_send_inquiry(call->service->replica, &inquiry);
+	machine->is_old = err == ERR_UNSUPPORTED;
+	gather->awaited[at] = err == ERR_OK ? member->id : 0;
+}
+
+static void gather_begin(struct rpc_call *call)
+{
+	Etcfs__Control__RolloutRequest *request = (Etcfs__Control__RolloutRequest *)call->request;
+	struct replica_status status;
+	replica_status(call->service->replica, &call->arena, &status);
+	if (status.member_count == 0 || status.member_count > LIMIT_MEMBERS) {
+		rpc_fail(call, ERR_IO); /* they could not be read */
+		return;
+	}
+	if (request->revision == 0)
+		request->revision = status.revision;
+	struct gather *gather = call->state = arena_zero(&call->arena, 1, sizeof *gather);
+	*gather = (struct gather){.call = call,
+	                          .timeout.run = gather_time_out,
+	                          .ticket = random_from_system(),
+	                          .response = rpc_answer_bare(call)};
+	gather->response->machines = arena_zero(&call->arena, status.member_count, sizeof(void *));
+	LIST_INSERT_HEAD(&call->service->rollouts->gathers, gather, next);
+	ticks_add_at(call->service->ticks, &gather->timeout, clock_steady_ns() + ROLLOUT_REPLIES_MS * CLOCK_NS_PER_MS);
+	for (size_t at = 0; at < status.member_count; at++)
+		gather_ask(gather, &status.members[at]);
+	gather_finish_if_whole(gather);
+}
+
+void control_rollout(struct rpc_call *call)
+{
+	Etcfs__Control__RolloutRequest *request = (Etcfs__Control__RolloutRequest *)call->request;
+	enum err err = control_check_size(call, request->path.len);
+	request->base.n_unknown_fields = 0; /* it is passed on, and must stay small */
+	if (err == ERR_OK)
+		rpc_barrier(call, gather_begin);
+	else
+		rpc_fail(call, err);
+}
+
+void control_rollout_ended(struct rpc_call *call)
+{
+	struct gather *gather = call->state;
+	if (gather == NULL)
+		return;
+	LIST_REMOVE(gather, next);
+	if (gather->timeout.run != NULL)
+		ticks_remove(call->service->ticks, &gather->timeout);
+}
+
+void control_rollout_forget(struct rpc_call *call)
+{
+	const Etcfs__Control__RolloutForgetRequest *request =
+	    (const Etcfs__Control__RolloutForgetRequest *)call->request;
+	Etcfs__Control__RolloutForgetResponse *response = rpc_answer_bare(call);
+	response->forgotten = followers_forget(call->service->followers, proto_bytes(request->path));
+	rpc_reply(call, &response->base);
+}
+
+/* ---- messages of other members ---- */
+
+struct rollout_message {
+	struct reactor_task task;
+	struct rollouts *rollouts;
+	struct replica_inquiry inquiry;
+	struct arena arena; /* of its body */
+};
+
+static void rollouts_open(struct reactor_task *task)
+{
+	struct rollout_message *message = CONTAINER_OF(task, struct rollout_message, task);
+	struct rollouts *rollouts = message->rollouts;
+	struct gather *gather = LIST_FIRST(&rollouts->gathers);
+	while (gather != NULL && gather->ticket != message->inquiry.ticket)
+		gather = LIST_NEXT(gather, next);
+	if (!message->inquiry.is_reply)
+		rollouts_reply(rollouts, &message->inquiry);
+	else if (gather != NULL)
+		gather_take(gather, &message->inquiry);
+	atomic_fetch_sub(&rollouts->inbox_count, 1);
+	arena_fini(&message->arena);
+	free(message);
+}
+
+void rollouts_heard(void *argument, const struct replica_inquiry *inquiry)
+{
+	struct rollouts *rollouts = argument;
+	if (atomic_fetch_add(&rollouts->inbox_count, 1) >= ROLLOUT_INBOX_MAX) {
+		atomic_fetch_sub(&rollouts->inbox_count, 1);
+		return;
+	}
+	struct rollout_message *message = memory_new(sizeof *message);
+	*message = (struct rollout_message){.task.run = rollouts_open, .rollouts = rollouts, .inquiry = *inquiry};
+	message->inquiry.body = arena_dup(&message->arena, inquiry->body);
+	reactor_post(rollouts->service->reactor, &message->task);
+}
+
+struct rollouts *rollouts_new(const struct service *service)
+{
+	struct rollouts *rollouts = memory_new(sizeof *rollouts);
+	rollouts->service = service;
+	return rollouts;
+}
+
+void rollouts_free(struct rollouts *rollouts)
+{
+	free(rollouts);
+}

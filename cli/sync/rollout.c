@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * etcfs rollout: asks the node for the reports of all members, again and again, until they decide or the time is over.
+ *
+ * The target is the newest change when the command begins. But a save on this machine may still be on its way. So the
+ * target moves with the cluster until this machine's etcfs sync has answered, and no failure is final before that.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/proto.h"
+#include "base/random.h"
+#include "base/visible.h"
+#include "cli/common/table.h"
+#include "cli/local/synced.h"
+#include "cli/sync/history.h"
+#include "cli/sync/verdict.h"
+
+enum {
+	ROLLOUT_WAIT_MS = 3 * 60 * 1000, /* a check and a reload have a minute each, and the check runs twice */
+	ROLLOUT_LOOK_MS = 3000,          /* for the answers of followers that have nothing to do */
+	ROLLOUT_CALL_MS = 5000,          /* for a quorum, in each call */
+	ROLLOUT_AGAIN_MIN_MS = 20,
+	ROLLOUT_AGAIN_MAX_MS = 250,
+	ROLLOUT_COMMAND_COLUMNS = 30,
+};
+
+struct rollout {
+	struct invocation invocation; /* with the timeout of one call */
+	Etcfs__Control__RolloutRequest request;
+	struct history history;
+	struct verdict_goal goal;
+	bool is_aimed;      /* the goal's revision stays */
+	struct arena arena; /* of the summary */
+	Etcfs__Control__RolloutSummary summary;
+};
+
+static size_t rollout_count(const struct rollout *rollout, bool (*is)(const Etcfs__Control__RolloutRow *row))
+{
+	size_t count = 0;
+	for (size_t at = 0; at < rollout->summary.n_rows; at++)
+		count += is(rollout->summary.rows[at]);
+	return count;
+}
+
+/* ---- asking ---- */
+
+static void rollout_aim(struct rollout *rollout, const Etcfs__Control__RolloutResponse *response)
+{
+	rollout->history.compacted = response->compacted_revision;
+	if (rollout->request.revision == 0)
+		rollout->request.revision = response->revision;
+	if (rollout->is_aimed)
+		return;
+	rollout->goal.revision = response->revision;
+	rollout->is_aimed = true;
+	for (size_t at = 0; at < response->n_machines; at++)
+		rollout->is_aimed &= !response->machines[at]->self || verdict_has_sent(response->machines[at]);
+}
+
+static int rollout_order(const void *left, const void *right)
+{
+	return strverscmp((*(Etcfs__Control__Machine *const *)left)->name,
+	                  (*(Etcfs__Control__Machine *const *)right)->name);
+}
+
+/* Replaces the summary, unless it fails. */
+static enum cli_exit rollout_ask(struct rollout *rollout)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__RolloutResponse *response;
+	Etcfs__Control__RolloutSummary summary = ETCFS__CONTROL__ROLLOUT_SUMMARY__INIT;
+	enum cli_exit status = client_ask(&rollout->invocation, "rollout", &rollout->request.base, &arena, &response);
+	if (status != EXIT_OK)
+		return status;
+	qsort(response->machines, response->n_machines, sizeof(void *), rollout_order);
+	rollout_aim(rollout, response);
+	rollout->history.status = EXIT_OK;
+	summary.key = rollout->request.path;
+	summary.target = history_newest(&rollout->history, rollout->goal.path, rollout->goal.revision);
+	for (size_t at = 0; at < response->n_machines; at++)
+		verdict_add(&summary, response->machines[at], &rollout->goal, &arena);
+	if (rollout->history.status != EXIT_OK)
+		return rollout->history.status;
+	struct arena before = rollout->arena;
+	rollout->arena = arena;
+	arena = before;
+	rollout->summary = summary;
+	rollout->summary.done =
+	    rollout->is_aimed && summary.target != 0 && rollout_count(rollout, verdict_is_done) == summary.n_rows;
+	return EXIT_OK;
+}
+
+static bool rollout_lacks_path(const struct rollout *rollout)
+{
+	return rollout->is_aimed && rollout->summary.target == 0 && rollout_count(rollout, verdict_is_failure) == 0;
+}
+
+/* After a failure, the other machines have a moment, so that theirs are named, too. */
+static bool rollout_is_decided(const struct rollout *rollout, uint64_t waited_ms)
+{
+	size_t failures = rollout_count(rollout, verdict_is_failure);
+	bool all_have_ended = failures + rollout_count(rollout, verdict_is_done) == rollout->summary.n_rows;
+	return rollout_lacks_path(rollout) ||
+	       (rollout->is_aimed && (all_have_ended || (failures != 0 && waited_ms >= ROLLOUT_LOOK_MS)));
+}
+
+/* After the first answer, it outlasts a restart of the daemon and an election. */
+static enum cli_exit rollout_follow(struct rollout *rollout, uint64_t timeout_ms, struct arena *arena)
+{
+	uint64_t begun_ms = clock_steady_ms(), again_ms = ROLLOUT_AGAIN_MIN_MS;
+	struct problem problem;
+	rollout->invocation.timeout =
+	    arena_format(arena, "%" PRIu64 "ms", timeout_ms > ROLLOUT_CALL_MS ? timeout_ms : ROLLOUT_CALL_MS);
+	enum cli_exit status = rollout_ask(rollout);
+	if (status != EXIT_OK)
+		return status;
+	rollout->invocation.timeout = arena_format(arena, "%dms", ROLLOUT_CALL_MS);
+	for (uint64_t waited_ms; (waited_ms = clock_steady_ms() - begun_ms) < timeout_ms;) {
+		if (status == EXIT_OK && rollout_is_decided(rollout, waited_ms))
+			break;
+		if (waited_ms >= ROLLOUT_AGAIN_MAX_MS)
+			terminal_spin("waiting for the machines");
+		poll(NULL, 0, (int)again_ms);
+		again_ms = again_ms * 2 < ROLLOUT_AGAIN_MAX_MS ? again_ms * 2 : ROLLOUT_AGAIN_MAX_MS;
+		command_divert_errors(&problem);
+		status = rollout_ask(rollout);
+		command_divert_errors(NULL);
+	}
+	terminal_spin_end();
+	return status == EXIT_OK ? EXIT_OK : command_fail(status, "%s", problem.text);
+}
+
+/* ---- showing ---- */
+
+static const char *rollout_text(ProtobufCBinaryData text, struct arena *arena)
+{
+	return table_escape(proto_bytes(text), 0, arena);
+}
+
+static const char *rollout_revision(int64_t revision, struct arena *arena)
+{
+	return revision != 0 ? arena_format(arena, "%" PRId64, revision) : "-";
+}
+
+static void rollout_print_table(const Etcfs__Control__RolloutSummary *summary, struct arena *arena)
+{
+	static const struct table_column columns[] = {{"MEMBER", TABLE_LEFT},  {"BY", TABLE_LEFT},
+	                                              {"KEY", TABLE_LEFT},     {"HAS", TABLE_RIGHT},
+	                                              {"TARGET", TABLE_RIGHT}, {"STATE", TABLE_LEFT}};
+	struct table table;
+	table_init(&table, columns, sizeof columns / sizeof *columns, arena);
+	for (size_t at = 0; at < summary->n_rows; at++) {
+		const Etcfs__Control__RolloutRow *row = summary->rows[at];
+		table_add(&table, row->member);
+		table_add(&table, row->by[0] != '\0' ? row->by : "-");
+		table_add(&table, rollout_text(row->key.len != 0 ? row->key : summary->key, arena));
+		table_add(&table, rollout_revision(row->revision, arena));
+		table_add(&table, rollout_revision(row->target, arena));
+		table_add_coloured(&table, row->state,
+		                   verdict_is_done(row)      ? COLOUR_GOOD
+		                   : verdict_is_failure(row) ? COLOUR_BAD
+		                                             : COLOUR_NONE);
+	}
+	table_print(&table, stdout);
+}
+
+/* All but the member's name is that member's text. No line of it can pass for one about another member. */
+static void rollout_print_reason(const Etcfs__Control__RolloutRow *row, struct arena *arena)
+{
+	const char *what = strcmp(row->by, "watch") == 0
+	                       ? arena_format(arena, "watch --exec '%s'",
+	                                      table_escape(proto_bytes(row->path), ROLLOUT_COMMAND_COLUMNS, arena))
+	                       : rollout_text(row->path, arena);
+	fprintf(stderr, "etcfs: %s: %s%s%s\n", visible_string(row->member, arena), what, what[0] != '\0' ? ": " : "",
+	        visible_string(row->reason, arena));
+	for (size_t at = 0; at < row->n_files; at++)
+		fprintf(stderr, "  %s: %s\n", rollout_text(row->files[at]->path, arena),
+		        visible_string(row->files[at]->reason, arena));
+	char *rest = arena_format(arena, "%s", row->output);
+	for (const char *line; row->output[0] != '\0' && (line = strsep(&rest, "\n")) != NULL;)
+		fprintf(stderr, "  | %s\n", visible_string(line, arena));
+}
+
+static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *arena)
+{
+	const Etcfs__Control__RolloutSummary *summary = &rollout->summary;
+	if (rollout_lacks_path(rollout))
+		return command_fail(EXIT_NOT_FOUND,
+		                    "the cluster has no %s: give a key, or a path that this machine syncs",
+		                    rollout_text(summary->key, arena));
+	if (rollout->invocation.json)
+		control_print_json(stdout, &summary->base, CONTROL_INDENTED);
+	else
+		rollout_print_table(summary, arena);
+	fflush(stdout);
+	for (size_t at = 0; at < summary->n_rows; at++)
+		if (!verdict_is_done(summary->rows[at]))
+			rollout_print_reason(summary->rows[at], arena);
+	return summary->done ? EXIT_OK : EXIT_FAILED;
+}
+
+/* ---- the command ---- */
+
+static enum cli_exit rollout_forget(const struct invocation *invocation, const char *key, struct arena *arena)
+{
+	const Etcfs__Control__RolloutForgetRequest request = {
+	    .base = PROTO_BASE(etcfs__control__rollout_forget_request), .path = proto_data(bytes_of_string(key))};
+	const Etcfs__Control__RolloutForgetResponse *response;
+	if (invocation->wait || (invocation->argument_count == 0 && !invocation->users))
+		return command_fail(EXIT_USAGE, "--forget takes a path or --users, and no --wait");
+	enum cli_exit status = client_ask(invocation, "rollout_forget", &request.base, arena, &response);
+	if (status == EXIT_OK && response->forgotten == 0)
+		return command_fail(EXIT_NOT_FOUND, "no sync or watcher of %s is silent on this machine",
+		                    visible_string(key, arena));
+	if (status == EXIT_OK && invocation->json)
+		control_print_json(stdout, &response->base, CONTROL_INDENTED);
+	return status;
+}
+
+static const char *rollout_key(const struct invocation *invocation, struct arena *arena)
+{
+	struct synced_list list = {0};
+	struct problem problem;
+	if (!invocation->users)
+		return invocation->argument_count != 0 ? invocation->arguments[0] : "/";
+	if (synced_read(arena, &list, &problem) == ERR_OK)
+		for (size_t at = 0; at < list.count; at++)
+			if (synced_is_users(&list.all[at]))
+				return list.all[at].key;
+	return SYNCED_USERS_KEY;
+}
+
+enum cli_exit command_rollout(const struct invocation *invocation, struct arena *arena)
+{
+	struct bytes key = bytes_of_string(rollout_key(invocation, arena));
+	uint32_t timeout_ms;
+	if (invocation->users && invocation->argument_count != 0)
+		return command_fail(EXIT_USAGE, "give a path or --users, not both");
+	if (client_timeout(invocation->timeout, &timeout_ms) != EXIT_OK)
+		return EXIT_USAGE;
+	if (invocation->forget)
+		return rollout_forget(invocation, (const char *)key.data, arena);
+	struct rollout rollout = {
+	    .invocation = *invocation,
+	    .request = {.base = PROTO_BASE(etcfs__control__rollout_request),
+	                .path = proto_data(key),
+	                .id = random_from_system()},
+	    .history.invocation = &rollout.invocation,
+	    .goal = {.path = scope_trim(key), .newest = history_newest, .argument = &rollout.history}};
+	enum cli_exit status = rollout_follow(&rollout,
+	                                      timeout_ms != 0    ? timeout_ms
+	                                      : invocation->wait ? ROLLOUT_WAIT_MS
+	                                                         : ROLLOUT_LOOK_MS,
+	                                      arena);
+	if (status == EXIT_OK)
+		status = rollout_print(&rollout, arena);
+	arena_fini(&rollout.arena);
+	arena_fini(&rollout.history.arena);
+	return status;
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/verdict.h"
+
+#include <string.h>
+
+#include "base/proto.h"
+#include "cli/local/synced.h"
+
+#define VERDICT_DONE "done"
+#define VERDICT_WAITING "waiting"
+#define VERDICT_SILENT "silent"
+
+bool verdict_is_done(const Etcfs__Control__RolloutRow *row)
+{
+	return strcmp(row->state, VERDICT_DONE) == 0;
+}
+
+bool verdict_is_failure(const Etcfs__Control__RolloutRow *row)
+{
+	return !verdict_is_done(row) && strcmp(row->state, VERDICT_WAITING) != 0 &&
+	       strcmp(row->state, VERDICT_SILENT) != 0;
+}
+
+static bool followed_syncs(const Etcfs__Control__Followed *followed)
+{
+	return followed->by == ETCFS__CONTROL__FOLLOWED_BY__sync;
+}
+
+/* NULL: its state is none, also if it is one of a later version. */
+static const char *followed_failure(const Etcfs__Control__Followed *followed)
+{
+	switch ((int)followed->state) {
+	case ETCFS__CONTROL__FOLLOWED_STATE__held:
+		return "held";
+	case ETCFS__CONTROL__FOLLOWED_STATE__check_failed:
+		return "check_failed";
+	case ETCFS__CONTROL__FOLLOWED_STATE__reload_failed:
+		return "reload_failed";
+	default:
+		return NULL;
+	}
+}
+
+bool verdict_has_sent(const Etcfs__Control__Machine *machine)
+{
+	for (size_t at = 0; machine->report != NULL && at < machine->report->n_paths; at++) {
+		const Etcfs__Control__Followed *followed = machine->report->paths[at];
+		bool has_outcome =
+		    followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done || followed_failure(followed) != NULL;
+		if (followed_syncs(followed) && !(followed->has_answered && has_outcome))
+			return false;
+	}
+	return true;
+}
+
+/* ---- a part of a synced path ---- */
+
+/* Whether the machine keeps its own files there. */
+static bool followed_skips(const Etcfs__Control__Followed *followed, struct bytes scope, struct arena *arena)
+{
+	const struct synced synced = {.path = arena_dup_string(arena, proto_bytes(followed->path)),
+	                              .except = (const char **)followed->except,
+	                              .except_count = followed->n_except};
+	if (!followed_syncs(followed) || followed->key.len == 0 || synced_rest("/etc", synced.path) == NULL ||
+	    !bytes_have_prefix(scope, proto_bytes(followed->key)))
+		return false;
+	char *path =
+	    arena_format(arena, "%s%s", synced.path, arena_dup_string(arena, bytes_from(scope, followed->key.len)));
+	for (; synced_rest(synced.path, path) != NULL && strlen(path) > strlen(synced.path); *strrchr(path, '/') = '\0')
+		if (synced_skips(&synced, path))
+			return true;
+	return false;
+}
+
+/* Whether all that is wrong is known to be outside the scope. */
+static bool followed_holds_elsewhere(const Etcfs__Control__Followed *followed, struct bytes scope)
+{
+	bool is_elsewhere = followed->held != 0 && followed->held == followed->n_files && followed->reason[0] == '\0';
+	for (size_t at = 0; at < followed->n_files; at++)
+		is_elsewhere &= !scope_overlaps(scope, proto_bytes(followed->files[at]->key));
+	return is_elsewhere;
+}
+
+/* ---- rows ---- */
+
+static Etcfs__Control__RolloutRow *verdict_row(Etcfs__Control__RolloutSummary *summary,
+                                               const Etcfs__Control__Machine *machine, struct arena *arena)
+{
+	Etcfs__Control__RolloutRow *row = arena_take(arena, sizeof *row);
+	etcfs__control__rollout_row__init(row);
+	row->member = machine->name;
+	summary->rows = arena_more(arena, summary->rows, summary->n_rows, sizeof(void *));
+	return summary->rows[summary->n_rows++] = row;
+}
+
+static void row_set(Etcfs__Control__RolloutRow *row, const char *state, const char *reason)
+{
+	row->state = (char *)state;
+	row->reason = (char *)reason;
+}
+
+static int64_t goal_newest(const struct verdict_goal *goal, struct bytes scope, int64_t until)
+{
+	return until > 0 ? goal->newest(goal->argument, scope, until < goal->revision ? until : goal->revision) : 0;
+}
+
+static const char *row_silence(const Etcfs__Control__RolloutRow *row, const Etcfs__Control__Followed *followed,
+                               struct arena *arena)
+{
+	const char *key = row->key.len != 0 ? arena_dup_string(arena, proto_bytes(row->key)) : "/";
+	if (followed->is_old)
+		return "its etcfs sync serve is too old to report: upgrade it, and run systemctl restart etcfs-sync "
+		       "there";
+	return arena_format(arena, "%s; if it is to stay off, run etcfs rollout --forget %s there",
+	                    followed_syncs(followed)
+	                        ? "etcfs sync serve does not run: run systemctl start etcfs-sync there"
+	                        : "the watcher does not run: start it, or its etcfs-reload@ unit",
+	                    key);
+}
+
+static const char *row_delay(const Etcfs__Control__Followed *followed)
+{
+	if (followed->state == ETCFS__CONTROL__FOLLOWED_STATE__waiting && followed->reason[0] != '\0')
+		return followed->reason;
+	if (followed->has_answered)
+		return "it has not come to the change yet";
+	return followed_syncs(followed) ? "etcfs sync serve has not answered: it runs a check or a reload, or hangs"
+	                                : "the watcher has not answered: it may hang";
+}
+
+static const char *row_failure(const Etcfs__Control__Followed *followed, struct arena *arena)
+{
+	if (followed->reason[0] != '\0')
+		return followed->reason;
+	return arena_format(arena, "it holds %u %s: see etcfs sync there", followed->held,
+	                    followed->held == 1 ? "file" : "files");
+}
+
+static void row_judge(Etcfs__Control__RolloutRow *row, const Etcfs__Control__Followed *followed, struct bytes scope,
+                      struct arena *arena)
+{
+	bool is_elsewhere = followed_holds_elsewhere(followed, scope);
+	bool is_current = followed->is_connected && followed->has_answered && followed->seen >= row->target;
+	const char *failure = is_elsewhere ? NULL : followed_failure(followed);
+	if (!followed->is_connected || followed->is_old)
+		row_set(row, VERDICT_SILENT, row_silence(row, followed, arena));
+	else if (is_current && failure != NULL)
+		row_set(row, failure, row_failure(followed, arena));
+	else if (is_current && (is_elsewhere || followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done))
+		row_set(row, VERDICT_DONE, "");
+	else
+		row_set(row, VERDICT_WAITING, row_delay(followed));
+	if (failure == NULL)
+		return;
+	if (!verdict_is_failure(row))
+		row->reason = arena_format(arena, "%s. Its last report: %s", row->reason, row_failure(followed, arena));
+	row->output = followed->output;
+	row->files = followed->files;
+	row->n_files = followed->n_files;
+}
+
+static void verdict_add_follower(Etcfs__Control__RolloutRow *row, const Etcfs__Control__Followed *followed,
+                                 const struct verdict_goal *goal, struct bytes scope, struct arena *arena)
+{
+	row->by = (char *)(followed_syncs(followed) ? "sync" : "watch");
+	row->key = followed->key;
+	row->path = followed->path;
+	row->target = goal_newest(goal, scope, goal->revision);
+	row_judge(row, followed, scope, arena);
+	row->revision = verdict_is_done(row) ? row->target : goal_newest(goal, scope, followed->revision);
+}
+
+static void verdict_add_store(Etcfs__Control__RolloutRow *row, const Etcfs__Control__MachineReport *report,
+                              const struct verdict_goal *goal)
+{
+	row->by = (char *)"store";
+	row->target = goal_newest(goal, goal->path, goal->revision);
+	row->revision = goal_newest(goal, goal->path, report->revision);
+	if (report->revision >= row->target)
+		row_set(row, VERDICT_DONE, "");
+	else
+		row_set(row, VERDICT_WAITING, "its etcfsd has not applied the change yet: see etcfs status");
+}
+
+/* NULL: its report counts. */
+static const char *machine_silence(const Etcfs__Control__Machine *machine)
+{
+	if (machine->is_old)
+		return "its etcfsd is too old to report: upgrade it";
+	if (machine->report == NULL)
+		return "its etcfsd does not answer: start it, or remove the member with etcfs member remove";
+	return machine->report->trouble[0] != '\0' ? machine->report->trouble : NULL;
+}
+
+void verdict_add(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__Machine *machine,
+                 const struct verdict_goal *goal, struct arena *arena)
+{
+	size_t before = summary->n_rows;
+	struct bytes scope;
+	if (machine_silence(machine) != NULL) {
+		Etcfs__Control__RolloutRow *row = verdict_row(summary, machine, arena);
+		row->target = goal_newest(goal, goal->path, goal->revision);
+		row_set(row, VERDICT_SILENT, machine_silence(machine));
+		return;
+	}
+	for (size_t at = 0; at < machine->report->n_paths; at++) {
+		const Etcfs__Control__Followed *followed = machine->report->paths[at];
+		if (control_follows(followed, goal->path, &scope) && !followed_skips(followed, scope, arena))
+			verdict_add_follower(verdict_row(summary, machine, arena), followed, goal, scope, arena);
+	}
+	if (summary->n_rows == before)
+		verdict_add_store(verdict_row(summary, machine, arena), machine->report, goal);
+}
