@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "base/login_user.h"
 
 enum caller_kind {
 	CALLER_ETCFS,    /* etcfs itself, for nobody in particular; it has no uid */
@@ -26,6 +27,7 @@ struct caller {
 	bool is_certified; /* the client has a certificate of the clients' CA */
 	/* The client uses etcd's API. If users are enabled, its roles count, and not the permissions of files. */
 	bool obeys_roles;
+	struct login_user login; /* only of root on this machine, and only for the history: it gives no rights */
 };
 
 /* The permissions of files count for these callers. */

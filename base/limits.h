@@ -15,6 +15,8 @@ enum {
 	LIMIT_ENTRY_BYTES = LIMIT_VALUE_BYTES + (1 << 20),
 	/* The note of a filesystem operation: its kind and two paths. */
 	LIMIT_NOTE_BYTES = 2 * LIMIT_KEY_BYTES + 256,
+	/* The message of a change: some paragraphs. */
+	LIMIT_MESSAGE_BYTES = 4096,
 	/* Keys that one transaction may move or delete as a range (a rename of a directory). */
 	LIMIT_TXN_KEYS = 100000,
 	/* Names of one object (hard links). Each save writes all of them. Programs may rely on 127, which pathconf(3)

@@ -24,6 +24,7 @@ libbase_a_SOURCES = \
 	base/interface.c base/interface.h \
 	base/limits.h \
 	base/log.c base/log.h \
+	base/login_user.c base/login_user.h \
 	base/mailbox.c base/mailbox.h \
 	base/map.c base/map.h \
 	base/memory.c base/memory.h \

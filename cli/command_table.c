@@ -48,7 +48,7 @@ const struct command commands[] = {
      "  etcfs ls --long /\n"
      "  etcfs ls --at yesterday /nginx\n",
      command_ls},
-    {"Files", "edit", "PATH", 1, 1, "Ct", "edit a file or a directory in one revision",
+    {"Files", "edit", "PATH", 1, 1, "Cmt", "edit a file or a directory in one revision",
      "Copies a file, or a directory with everything below it, to a new directory in TMPDIR or\n"
      "/tmp, and starts VISUAL, EDITOR or vi on the copy. Then saves the edited copy in one\n"
      "revision. If somebody else has changed any of these files in the meantime, or the editor\n"
@@ -57,7 +57,7 @@ const struct command commands[] = {
      "directory, they are saved too. See PRIVATE COPIES in etcfs(1).\n"
      "\n"
      "Examples\n"
-     "  etcfs edit /nginx/site.conf\n"
+     "  etcfs edit -m 'More workers' /nginx/site.conf\n"
      "  etcfs edit --check 'nginx -t' /nginx/site.conf\n"
      "  EDITOR='code --wait' etcfs edit /nginx\n",
      command_edit},
@@ -181,7 +181,7 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync diff /etc/nginx\n",
      command_sync_diff},
-    {"Your /etc", "sync push", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uty", "end holds: this machine is right",
+    {"Your /etc", "sync push", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "umty", "end holds: this machine is right",
      "Makes the cluster's files at and below FILE the same as here, also by removing them. The\n"
      "checks still run. The history has the old files. With --users, for all accounts, or for\n"
      "those that are named.\n"
@@ -224,15 +224,18 @@ const struct command commands[] = {
      "  etcfs rollout --wait --timeout 30s /etc/nginx\n",
      command_rollout},
 
-    {"History", "log", "[KEY]", 0, 1, "Lnt", "show who changed what, newest first",
+    {"History", "log", "[KEY]", 0, 1, "LnPt", "show who changed what, newest first",
      "Prints the last 20 changes of KEY and everything below it, or of all keys. --limit sets\n"
      "another number. Each line ends with the user who made the change, if it is known: on a\n"
      "mount, and for etcfs and the clients of etcd's API. A client on another machine is nobody.\n"
      "Like every command, this one also accepts the path of a file on a mount.\n"
      "\n"
+     "On a terminal, with --patch and with --json, it also shows who had logged in before sudo,\n"
+     "and the --message of the change. --patch adds the differences, as etcfs diff shows them.\n"
+     "\n"
      "Examples\n"
      "  etcfs log\n"
-     "  etcfs log ./site.conf\n"
+     "  etcfs log -p ./site.conf\n"
      "  etcfs log --limit 100 /nginx\n",
      command_log},
     {"History", "diff", "A B [PATH]", 2, 3, "Lt", "compare two points of the history",
@@ -248,7 +251,7 @@ const struct command commands[] = {
      "  etcfs diff -10m now /nginx\n"
      "  etcfs diff 4711 4712\n",
      command_diff},
-    {"History", "restore", "PATH", 1, 1, "aMpdty", "restore a file or a directory from the history or a backup",
+    {"History", "restore", "PATH", 1, 1, "aMpmdty", "restore a file or a directory from the history or a backup",
      "Restores a file, or a directory with everything below it, to an earlier state: contents,\n"
      "modes, owners, links and extended attributes. Files that were removed since then return,\n"
      "and files that were added since then are removed. All of it is one revision, or nothing is\n"
@@ -289,7 +292,7 @@ const struct command commands[] = {
      "  etcfs compact --dry-run -1h\n",
      command_compact},
 
-    {"Many files", "together", "DIR CMD [ARG...]", 2, 2, "Cdt",
+    {"Many files", "together", "DIR CMD [ARG...]", 2, 2, "Cmdt",
      "run a command, and save all its changes in one revision",
      "Runs the command with a private copy of DIR, a directory on a mount, at its usual path.\n"
      "If the command ends with status 0, everything that it has changed there is saved in one\n"
@@ -314,7 +317,7 @@ const struct command commands[] = {
      "  etcfs together --check 'nginx -t' . sed -i s/8080/8443/ site.conf\n"
      "  etcfs together --dry-run . git pull\n",
      command_together},
-    {"Many files", "apply", "DIR", 1, 1, "TXACdty", "copy a local directory to the cluster in one revision",
+    {"Many files", "apply", "DIR", 1, 1, "TXACmdty", "copy a local directory to the cluster in one revision",
      "Copies the files, directories and symbolic links of a local directory to PATH in the\n"
      "cluster (--to, default /), in one revision or not at all. Writes only differences. If\n"
      "DIR is a file, it becomes the file at PATH.\n"
@@ -745,6 +748,8 @@ const struct command_option command_options[] = {
     {"--wait", NULL, 'w', 0, offsetof(struct invocation, wait), "wait until all machines are done, or one has failed"},
     {"--forget", NULL, 'w', 0, offsetof(struct invocation, forget),
      "stop counting this machine's silent followers of PATH"},
+    {"--message", "TEXT", 'm', 'm', offsetof(struct invocation, message), "say why, for etcfs log: up to 4096 bytes"},
+    {"--patch", NULL, 'P', 'p', offsetof(struct invocation, patch), "also show the differences of each change"},
     {"--dry-run", NULL, 'd', 'n', offsetof(struct invocation, dry_run), "only show what would be changed"},
     {"--yes", NULL, 'y', 'y', offsetof(struct invocation, yes), "do not ask for confirmation"},
     {"--limit", "N", 'n', 'n', offsetof(struct invocation, limit), "the maximum number of changes to show"},

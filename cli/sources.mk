@@ -22,6 +22,7 @@ libcli_a_SOURCES = \
 	cli/common/command.c cli/common/command.h \
 	cli/common/endpoint.c cli/common/endpoint.h \
 	cli/common/login.c cli/common/login.h \
+	cli/common/message.c cli/common/message.h \
 	cli/common/moment.c cli/common/moment.h \
 	cli/common/progress.c cli/common/progress.h \
 	cli/common/setup_node.c cli/common/setup_node.h \
@@ -39,6 +40,8 @@ libcli_a_SOURCES = \
 	cli/files/extraction.c cli/files/extraction.h \
 	cli/files/import.c \
 	cli/files/lines.c cli/files/lines.h \
+	cli/files/log.c \
+	cli/files/patch.c cli/files/patch.h \
 	cli/files/restore_backup.c \
 	cli/files/show_backup.c \
 	cli/files/together.c \
@@ -54,7 +57,7 @@ libcli_a_SOURCES = \
 	cli/keys/lock.c \
 	cli/keys/reload.c cli/keys/reload.h \
 	cli/keys/reload_report.c cli/keys/reload_report.h \
-	cli/keys/show_changes.c \
+	cli/keys/show_changes.c cli/keys/show_changes.h \
 	cli/keys/show_keys.c \
 	cli/keys/show_locks.c \
 	cli/keys/tee.c cli/keys/tee.h \

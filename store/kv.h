@@ -31,6 +31,7 @@
 #include "base/bytes.h"
 #include "base/caller.h"
 #include "base/err.h"
+#include "store/cluster_version.h"
 #include "store/users.h"
 
 #define KV_ID_OWN (UINT64_C(1) << 63)
@@ -40,31 +41,6 @@ uint64_t kv_id_own(uint64_t session, uint64_t count);
 /* The inode number that programs see for an object, the same on every node. It is below 2^53, because many programs
  * store it in a double. */
 uint64_t kv_id_inode(uint64_t id);
-
-/* ---- the cluster's version ---- */
-
-/*
- * The version that all members understand. The format of entries, rows, checksums and frames depends on it. A log entry
- * raises it (KV_COMMAND_RAISE) after all members have reported that they know the next version. So it is part of the
- * state, and the same on every member. A new cluster has that command as its first entry: replica/replica_version.c.
- *
- * If an older member would not understand something, or would apply it differently, do it only from its version on: ask
- * kv_cluster_version() before proposing or sending, and state.version when applying. The version is also the format of
- * the rows on disk, so older programs refuse newer rows.
- *
- * To add a version, add a line at the end of this list, and one to the table in docs/upgrade.md.
- */
-enum kv_cluster_version {
-	KV_CLUSTER_LINKS = 5, /* objects with several keys; members that report no version know this one */
-	KV_CLUSTER_RAISED,    /* the version itself: KV_COMMAND_RAISE */
-	KV_CLUSTER_BRIEF,     /* a key that is put and deleted in one revision has two events */
-	KV_CLUSTER_FOLDERS,   /* folders are no keys; records have authors; large contents in rows of their own */
-	KV_CLUSTER_USERS,     /* users and roles; changes name the user; members that may change nothing */
-	/* Also: enum kv_top; backups name readers; old ranges have directories; no guess in convert.c; move times. */
-	KV_CLUSTER_KEPT, /* files keep their history if a client compacts; a certificate counts everywhere */
-	KV_CLUSTER_END,
-	KV_CLUSTER_NEWEST = KV_CLUSTER_END - 1, /* the newest version that this program knows */
-};
 
 /* The user behind a change, as far as the node knew that took the request. */
 struct kv_author {
@@ -353,7 +329,8 @@ struct kv_command {
 	/* TXN, LEASE_REVOKE, COMPACT, ALARM, USERS: the caller. Each member judges a client when it applies the
 	 * command: see struct kv_law and store/users.h. */
 	struct caller caller;
-	bool is_shown; /* not encoded: see replica_propose() */
+	struct bytes message; /* TXN: why the caller makes the change; at most LIMIT_MESSAGE_BYTES count */
+	bool is_shown;        /* not encoded: see replica_propose() */
 	union {
 		struct kv_txn txn;
 		/* From KV_CLUSTER_KEPT on, the compaction of a caller other than etcfs itself is only for etcd's
@@ -445,6 +422,8 @@ struct kv_change {
 	uint64_t proposer; /* member id */
 	uint64_t session, sequence;
 	struct kv_author author;
+	struct login_user login; /* these two: from KV_CLUSTER_WHY on */
+	struct bytes message;    /* it can have any bytes */
 	struct bytes note;
 	const struct kv_event *events;
 	size_t event_count;

@@ -20,6 +20,7 @@ libstore_raftlog_a_SOURCES = \
 
 # The applied state.
 libstore_a_SOURCES = \
+	store/cluster_version.h \
 	store/kv.h \
 	store/snapshot.c \
 	store/store.c store/store.h \
@@ -35,7 +36,7 @@ libstore_a_SOURCES = \
 	store/db/place.c store/db/place.h \
 	store/db/prefix.c \
 	store/db/reserve.c store/db/reserve.h \
-	store/db/row.c store/db/row.h \
+	store/db/row.c store/db/row.h store/db/row_users.c \
 	store/db/row_cache.c store/db/row_cache.h \
 	store/db/table.c store/db/table.h \
 	store/dump/dump.c store/dump/dump.h \

@@ -117,6 +117,9 @@ static enum err door_read(struct rpc_call *call)
 		return rpc_explain(call, ERR_UNSUPPORTED,
 		                   "this daemon does not support '%.64s': it may be older than etcfs",
 		                   letter->call->method);
+	if (letter->call->message.len > LIMIT_MESSAGE_BYTES)
+		return rpc_explain(call, ERR_TOO_LARGE, "a message has at most %d bytes", LIMIT_MESSAGE_BYTES);
+	call->message = arena_dup(&call->arena, proto_bytes(letter->call->message));
 	return control_unpack(rpc_input(letter->method), proto_bytes(letter->call->request), &call->arena,
 	                      &call->request);
 }

@@ -8,7 +8,6 @@
 enum {
 	LOG_SCANNED_MAX = 2000,          /* in one call, so that it ends soon even if the path changes rarely */
 	LOG_NAMES_SCANNED_MAX = 1 << 20, /* the same for names, or one larger change */
-	LOG_EVENTS_MAX = 100,            /* of one change */
 };
 
 struct log_reading {
@@ -17,13 +16,15 @@ struct log_reading {
 	struct kv_changes *log;
 	struct kv_reader *reader; /* NULL: the caller sees everything */
 	struct bytes path;
-	size_t names; /* read so far */
+	struct bytes after; /* the events up to this key are left out; empty: none, or they have passed */
+	size_t names;       /* read so far */
 };
 
 /* The permissions of the record count, or of the one that was deleted. */
 static enum err log_sees(struct log_reading *reading, struct kv_event *event, bool *ret_sees)
 {
-	*ret_sees = control_hears(reading->reader, reading->path, event);
+	struct bytes named = scope_holds(reading->path, event->record.key) ? reading->path : BYTES_NONE;
+	*ret_sees = control_hears(reading->reader, named, event);
 	if (!*ret_sees || reading->reader == NULL || event->type == KV_EVENT_PUT)
 		return ERR_OK;
 	enum err err = kv_changes_prev(reading->log, &reading->call->scratch, event);
@@ -47,6 +48,44 @@ static enum err log_event(struct log_reading *reading, struct kv_event *event, E
 	return err;
 }
 
+/* The same for any event of a change. A hidden key does not match `after`, or it could be guessed. */
+static enum err log_wanted_event(struct log_reading *reading, struct kv_event *event,
+                                 Etcfs__Control__Event **ret_message)
+{
+	Etcfs__Control__Event *last = NULL;
+	if (!scope_holds(reading->path, event->record.key))
+		return ERR_OK;
+	if (reading->after.size == 0)
+		return log_event(reading, event, ret_message);
+	enum err err = bytes_equal(event->record.key, reading->after) ? log_event(reading, event, &last) : ERR_OK;
+	if (last != NULL)
+		reading->after = BYTES_NONE;
+	return err;
+}
+
+/* A message can tell of each file of its change, also of those outside the path. So the caller must see them all. */
+static enum err log_add_message(struct log_reading *reading, Etcfs__Control__Change *message)
+{
+	struct arena *scratch = &reading->call->scratch;
+	struct kv_change change;
+	bool sees = true;
+	enum err err = kv_changes_until(reading->log, message->revision, &change);
+	struct bytes text = err == ERR_OK ? arena_dup(&reading->call->arena, change.message) : BYTES_NONE;
+	for (size_t at = 0; err == ERR_OK && sees && reading->reader != NULL && at < change.event_count; at++) {
+		struct kv_event event;
+		arena_reset(scratch);
+		reading->names++;
+		err = rpc_is_over(reading->call) ? ERR_CANCELED : kv_changes_event(reading->log, &event);
+		if (err == ERR_OK)
+			err = kv_changes_record(reading->log, scratch, &event);
+		if (err == ERR_OK)
+			err = log_sees(reading, &event, &sees);
+	}
+	if (err == ERR_OK && sees)
+		message->message = proto_data(text);
+	return err == ERR_NOT_FOUND || err == ERR_COMPACTED ? ERR_OK : err; /* in doubt it is hidden */
+}
+
 /* Reads the first events of a change that are at or below the path. *ret_message is NULL if there are none. */
 static enum err log_change(struct log_reading *reading, const struct kv_change *change,
                            Etcfs__Control__Change **ret_message)
@@ -55,12 +94,12 @@ static enum err log_change(struct log_reading *reading, const struct kv_change *
 	Etcfs__Control__Change *message = NULL;
 	struct kv_event event;
 	enum err err = ERR_OK;
-	while (err == ERR_OK && (message == NULL || message->n_events < LOG_EVENTS_MAX)) {
+	while (err == ERR_OK && (message == NULL || message->n_events < CONTROL_LOG_EVENTS_MAX)) {
 		Etcfs__Control__Event *shown = NULL;
 		err = rpc_is_over(reading->call) ? ERR_CANCELED : kv_changes_event(reading->log, &event);
 		reading->names++;
-		if (err == ERR_OK && scope_holds(reading->path, event.record.key))
-			err = log_event(reading, &event, &shown);
+		if (err == ERR_OK)
+			err = log_wanted_event(reading, &event, &shown);
 		if (shown == NULL)
 			continue;
 		if (message == NULL)
@@ -71,7 +110,9 @@ static enum err log_change(struct log_reading *reading, const struct kv_change *
 	if (message != NULL && reading->reader != NULL)
 		message->event_count = message->n_events; /* the number would tell of hidden events */
 	*ret_message = message;
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return err;
+	return message != NULL && change->message.size != 0 ? log_add_message(reading, message) : ERR_OK;
 }
 
 /* Reads backwards from the revision. The next call continues at response->next. */
@@ -79,8 +120,9 @@ static enum err log_gather(struct log_reading *reading, int64_t revision, size_t
                            Etcfs__Control__LogResponse *response)
 {
 	enum err err = ERR_OK;
-	for (int turn = 0; turn < LOG_SCANNED_MAX && reading->names < LOG_NAMES_SCANNED_MAX &&
-	                   response->n_changes < max && err == ERR_OK;
+	int turns = reading->after.size != 0 ? 1 : LOG_SCANNED_MAX;
+	for (int turn = 0;
+	     turn < turns && reading->names < LOG_NAMES_SCANNED_MAX && response->n_changes < max && err == ERR_OK;
 	     turn++) {
 		struct kv_change change;
 		Etcfs__Control__Change *message = NULL;
@@ -112,7 +154,8 @@ enum err control_log(struct rpc_call *call, struct kv_view *view, void *answer)
 	                              .view = view,
 	                              .log = kv_changes_open(view),
 	                              .reader = control_reader(view, call->caller),
-	                              .path = proto_bytes(request->path)};
+	                              .path = proto_bytes(request->path),
+	                              .after = proto_bytes(request->after)};
 	err = log_gather(&reading, from, max, response);
 	kv_reader_free(reading.reader);
 	kv_changes_close(reading.log);

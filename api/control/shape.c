@@ -78,6 +78,8 @@ static Etcfs__Control__Author *shape_author(const struct kv_author *author, stru
 
 Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_change *change, struct arena *arena)
 {
+	const struct kv_author login = {
+	    .is_known = change->login.uid != 0, .uid = change->login.uid, .name = bytes_of_string(change->login.name)};
 	Etcfs__Control__Change *message = arena_take(arena, sizeof *message);
 	*message = (Etcfs__Control__Change){
 	    .base = PROTO_BASE(etcfs__control__change),
@@ -86,6 +88,7 @@ Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_chang
 	    .node = shape_member(view, change->proposer, arena),
 	    .event_count = change->event_count,
 	    .author = shape_author(&change->author, arena),
+	    .login = shape_author(&login, arena),
 	};
 	return message;
 }

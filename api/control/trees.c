@@ -149,8 +149,10 @@ static enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, co
 static enum err tree_list(struct rpc_call *call, struct kv_view *view, Etcfs__Control__TreeResponse *response)
 {
 	const Etcfs__Control__TreeRequest *request = (const Etcfs__Control__TreeRequest *)call->request;
-	struct tree_range range = {
-	    .path = tree_path(request->path), .after = proto_bytes(request->after), .max = CONTROL_PAGE_MAX};
+	struct tree_range range = {.path = tree_path(request->path),
+	                           .after = proto_bytes(request->after),
+	                           .until = proto_bytes(request->until),
+	                           .max = CONTROL_PAGE_MAX};
 	struct tree_records found = {0};
 	enum err err = control_check_list(call, view, tree_with(range.path, '/', &call->arena));
 	if (err == ERR_OK)
@@ -184,6 +186,8 @@ enum err control_tree(struct rpc_call *call, struct kv_view *view, void *answer)
 	enum err err = tree_check_path(call, request->path);
 	if (err == ERR_OK)
 		err = control_check_size(call, request->after.len);
+	if (err == ERR_OK)
+		err = control_check_size(call, request->until.len);
 	return err == ERR_OK ? tree_list(call, view, answer) : err;
 }
 

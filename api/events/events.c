@@ -24,7 +24,7 @@ enum {
 	EVENTS_TURN_RECORDS = 256, /* looked up */
 };
 
-/* A copy of an applied change, without its note and its author's name, in one block of memory. */
+/* A copy of an applied change, without its note, message and author's name, in one block of memory. */
 struct events_change {
 	STAILQ_ENTRY(events_change) next;
 	struct kv_change change;
@@ -139,7 +139,7 @@ static struct events_change *events_change_copy(const struct kv_change *change, 
 	uint8_t *end = (uint8_t *)&copy->events[change->event_count];
 	copy->change = *change;
 	copy->change.events = copy->events;
-	copy->change.note = copy->change.author.name = BYTES_NONE;
+	copy->change.note = copy->change.message = copy->change.author.name = BYTES_NONE;
 	copy->bytes = bytes;
 	for (size_t at = 0; at < change->event_count; at++) {
 		struct kv_event *event = &copy->events[at];
@@ -446,7 +446,7 @@ static enum err events_window_enter(struct events_window *window)
 	}
 	if (err != ERR_OK)
 		return err;
-	change->note = change->author.name = BYTES_NONE;
+	change->note = change->message = change->author.name = BYTES_NONE;
 	window->count++;
 	window->is_inside = true;
 	window->at = 0;

@@ -517,16 +517,28 @@ static void rpc_flush_proposals(void *replica)
 	replica_flush(replica);
 }
 
+/* An older cluster would make the change, and drop its message. */
+static enum err rpc_check_message(struct rpc_call *call)
+{
+	if (call->message.size == 0 || kv_cluster_version(replica_kv(call->service->replica)) >= KV_CLUSTER_WHY)
+		return ERR_OK;
+	return rpc_explain(call, ERR_UNSUPPORTED,
+	                   "changes have no message until all members are upgraded: see etcfs status");
+}
+
 void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_proposed *then)
 {
 	struct kv_command own = *command;
 	struct rpc_wait *wait = rpc_wait_new(call);
 	own.caller = *call->caller;
+	own.message = call->message;
 	wait->proposed = then;
 	wait->deed = rpc_deed(command);
 	if (command->kind == KV_COMMAND_TXN)
 		forecast_txn(call, &command->txn);
 	enum err err = rank_check_write(call);
+	if (err == ERR_OK)
+		err = rpc_check_message(call);
 	if (err == ERR_OK)
 		err = replica_queue(call->service->replica, &own, rpc_deadline_ns(call), rpc_is_proposed, wait);
 	if (err == ERR_OK)

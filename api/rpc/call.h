@@ -149,6 +149,7 @@ struct rpc_call {
 	struct arena arena;              /* for the request and the answer */
 	struct arena scratch;            /* the row may reset it, for example for each answer of a stream */
 	ProtobufCMessage *request;
+	struct bytes message; /* for its changes; in the arena */
 	bool local;           /* the client accepts the state of this node as it is: rpc_barrier() does not wait */
 	uint64_t wait_ms;     /* the time limit of each request to the replica: etcd's ReqTimeout, or the client's */
 	uint64_t deadline_ns; /* the client's deadline; UINT64_MAX: none */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <grp.h>
+#include <poll.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include "api/service/aside.h"
+#include "api/service/holder.h"
 #include "api/service/owner.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -22,6 +24,7 @@ enum {
 	CLIENT_GROUPS_USUAL = 64,         /* most users have fewer */
 	CLIENT_ENTRY_BYTES = 4096,        /* for a line of the user database */
 	CLIENT_ENTRY_BYTES_MAX = 1 << 20, /* beyond any line that makes sense */
+	CLIENT_HOLDER_THREADS_MAX = 4,
 };
 
 TAILQ_HEAD(client_list, credentials);
@@ -34,15 +37,18 @@ struct clients {
 	struct client_list known; /* local users whose groups are kept; the oldest first */
 	size_t known_count;
 	LIST_HEAD(, client_search) searches;
+	size_t search_count;
+	struct aside *roots; /* for the login users of root's connections, which must not wait for a user database */
+	struct holders holders;
 };
 
-/* The look-up of a user's groups. */
+/* The look-up of a user's groups, or of the login user of one connection of root. */
 struct client_search {
 	struct aside_work work;
 	struct reactor_task done;
 	LIST_ENTRY(client_search) next;
 	struct clients *clients;
-	uint32_t uid;
+	struct owner owner;
 	struct credentials *credentials; /* the result */
 	bool is_certain;                 /* the databases have answered */
 	LIST_HEAD(, client_wait) waiting;
@@ -56,6 +62,14 @@ static enum caller_kind client_kind(uint32_t uid)
 	return uid != 0 && uid == geteuid() ? CALLER_PROGRAM : CALLER_CLIENT;
 }
 
+/* The id is that of the process that has connected. If it has hung up, another one may have the id by now. */
+static struct login_user client_login(int fd, pid_t process)
+{
+	struct login_user login = login_user_of(process);
+	bool has_hung_up = login.uid != 0 && poll(&(struct pollfd){.fd = fd}, 1, 0) != 0;
+	return has_hung_up ? (struct login_user){0} : login;
+}
+
 static struct credentials *client_of_credentials(int fd)
 {
 	struct ucred user;
@@ -63,6 +77,8 @@ static struct credentials *client_of_credentials(int fd)
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &size) != 0 || user.uid == (uid_t)-1)
 		return NULL;
 	struct caller caller = {.kind = client_kind(user.uid), .uid = user.uid, .gid = user.gid};
+	if (user.uid == 0)
+		caller.login = client_login(fd, user.pid);
 	/* unix(7) does not mention it: without room it fails with ERANGE, and tells the size */
 	if (user.uid == 0 || getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, NULL, &groups_size) == 0)
 		return credentials_new(&caller);
@@ -118,21 +134,29 @@ static int client_find_groups(const struct passwd *user, gid_t **ret_groups, int
 static void client_search_run(struct aside_work *work)
 {
 	struct client_search *search = (struct client_search *)work;
-	struct caller caller = {.kind = client_kind(search->uid), .uid = search->uid, .gid = CALLER_NOBODY};
+	struct caller caller = {.kind = client_kind(search->owner.uid), .uid = search->owner.uid, .gid = CALLER_NOBODY};
 	struct passwd user;
 	AUTO_FREE char *memory = NULL;
 	AUTO_FREE gid_t *groups = NULL;
-	int count = 0, error = client_find_user(search->uid, &user, &memory);
+	int count = 0, error = client_find_user(search->owner.uid, &user, &memory);
 	if (error == 0)
 		error = client_find_groups(&user, &groups, &count);
 	if (error == 0)
 		caller.gid = user.pw_gid;
 	else
-		log_info("client_groups_unknown", "user=%u reason=\"%s\"", search->uid, strerror(error));
+		log_info("client_groups_unknown", "user=%u reason=\"%s\"", search->owner.uid, strerror(error));
 	caller.groups = groups;
 	caller.group_count = (size_t)count;
 	search->is_certain = error == 0 || error == ENOENT;
 	search->credentials = credentials_new(&caller);
+}
+
+/* Root needs no groups. */
+static void client_search_run_root(struct aside_work *work)
+{
+	struct client_search *search = (struct client_search *)work;
+	struct login_user login = holders_find_login(&search->clients->holders, search->owner.inode);
+	search->credentials = credentials_new(&(struct caller){.kind = CALLER_CLIENT, .login = login});
 }
 
 static bool client_is_known(const struct credentials *credentials, uint64_t now_ns)
@@ -165,6 +189,7 @@ static void client_search_end(struct client_search *search)
 {
 	struct client_wait *wait;
 	LIST_REMOVE(search, next);
+	search->clients->search_count--;
 	if (search->is_certain)
 		clients_keep(search->clients, search->credentials);
 	while ((wait = LIST_FIRST(&search->waiting)) != NULL) {
@@ -180,43 +205,58 @@ static void client_search_done(struct reactor_task *task)
 	client_search_end(CONTAINER_OF(task, struct client_search, done));
 }
 
-/* NULL: no thread can look for them. */
-static struct client_search *clients_search(struct clients *clients, uint32_t uid)
+/* NULL: no thread can do it. */
+static struct client_search *clients_begin_search(struct clients *clients, struct owner owner)
 {
-	struct client_search *search;
-	LIST_FOREACH(search, &clients->searches, next)
-	{
-		if (search->uid == uid)
-			return search;
-	}
-	search = memory_new(sizeof *search);
-	*search = (struct client_search){.work.run = client_search_run,
+	struct client_search *search = memory_new(sizeof *search);
+	*search = (struct client_search){.work.run = owner.uid == 0 ? client_search_run_root : client_search_run,
 	                                 .work.then = &search->done,
 	                                 .done.run = client_search_done,
 	                                 .clients = clients,
-	                                 .uid = uid};
-	if (aside_begin(clients->aside, &search->work) != ERR_OK) {
+	                                 .owner = owner};
+	if (aside_begin(owner.uid == 0 ? clients->roots : clients->aside, &search->work) != ERR_OK) {
 		free(search);
 		return NULL;
 	}
 	LIST_INSERT_HEAD(&clients->searches, search, next);
+	clients->search_count++;
 	return search;
+}
+
+/* Connections of the same user share a search. */
+static struct client_search *clients_search(struct clients *clients, struct owner owner)
+{
+	struct client_search *search;
+	LIST_FOREACH(search, &clients->searches, next)
+	{
+		if (search->owner.uid == owner.uid)
+			return search;
+	}
+	return clients_begin_search(clients, owner);
 }
 
 /* ---- all clients ---- */
 
-static struct credentials *clients_find_user(struct clients *clients, uint32_t uid, struct client_wait *wait)
+static struct credentials *clients_find_root(struct clients *clients, struct owner owner, struct client_wait *wait)
+{
+	struct client_search *search =
+	    clients->search_count < CLIENT_SEARCHES_MAX ? clients_begin_search(clients, owner) : NULL;
+	if (search == NULL)
+		return credentials_new(&(struct caller){.kind = CALLER_CLIENT});
+	LIST_INSERT_HEAD(&search->waiting, wait, next);
+	return NULL;
+}
+
+static struct credentials *clients_find_user(struct clients *clients, struct owner owner, struct client_wait *wait)
 {
 	struct credentials *credentials;
 	clients_trim(clients, clock_steady_ns(), CLIENT_USERS_MAX);
 	TAILQ_FOREACH(credentials, &clients->known, next)
 	{
-		if (credentials->caller.uid == uid)
+		if (credentials->caller.uid == owner.uid)
 			return credentials_ref(credentials);
 	}
-	if (uid == 0) /* needs no groups */
-		return credentials_new(&(struct caller){.kind = CALLER_CLIENT});
-	struct client_search *search = clients_search(clients, uid);
+	struct client_search *search = clients_search(clients, owner);
 	if (search == NULL)
 		return credentials_ref(clients->stranger);
 	LIST_INSERT_HEAD(&search->waiting, wait, next);
@@ -228,11 +268,11 @@ struct credentials *clients_find(struct clients *clients, int fd, struct client_
 	struct sockaddr_storage address = {0};
 	socklen_t size = sizeof address;
 	struct credentials *credentials = NULL;
-	uint32_t uid;
+	struct owner owner;
 	if (getsockname(fd, (struct sockaddr *)&address, &size) == 0 && address.ss_family == AF_UNIX)
 		credentials = client_of_credentials(fd);
-	else if (clients->questions >= 0 && owner_find(clients->questions, fd, &uid) == ERR_OK)
-		return clients_find_user(clients, uid, wait);
+	else if (clients->questions >= 0 && owner_find(clients->questions, fd, &owner) == ERR_OK)
+		return (owner.uid == 0 ? clients_find_root : clients_find_user)(clients, owner, wait);
 	return credentials != NULL ? credentials : credentials_ref(clients->stranger);
 }
 
@@ -252,6 +292,7 @@ struct clients *clients_new(struct reactor *reactor)
 	struct clients *clients = memory_new(sizeof *clients);
 	*clients = (struct clients){.reactor = reactor,
 	                            .aside = aside_new(reactor, ASIDE_THREADS_MAX),
+	                            .roots = aside_new(reactor, CLIENT_HOLDER_THREADS_MAX),
 	                            .questions = -1,
 	                            .stranger = credentials_new(&stranger)};
 	TAILQ_INIT(&clients->known);
@@ -273,9 +314,11 @@ void clients_check(const struct clients *clients, int listener)
 
 void clients_stop(struct clients *clients)
 {
-	if (clients->aside != NULL)
-		aside_free(clients->aside);
-	clients->aside = NULL;
+	if (clients->aside == NULL)
+		return;
+	aside_free(clients->aside);
+	aside_free(clients->roots);
+	clients->aside = clients->roots = NULL;
 }
 
 void clients_free(struct clients *clients)

@@ -4,7 +4,8 @@
  * (api/service/owner.h). Everybody else is a stranger, also if something fails, and never root.
  *
  * The kernel does not know the groups of a TCP client. So they are those that the system's databases give the user. The
- * databases may ask a network, so another thread asks them, and the result is kept for a minute. All on the api role.
+ * databases may ask a network, so another thread asks them, and the result is kept for a minute. Another
+ * thread also finds the login user of each TCP connection of root (api/service/holder.h). All on the api role.
  */
 #pragma once
 
@@ -14,6 +15,7 @@
 enum {
 	CLIENT_KNOWN_MS = 60 * 1000, /* for new connections; an open one keeps its groups, as a process does */
 	CLIENT_USERS_MAX = 256,      /* whose groups are kept */
+	CLIENT_SEARCHES_MAX = 1024,  /* beyond it, a new connection of root has no login user */
 };
 
 /* Embedded in a connection that waits for its client. */

@@ -517,6 +517,17 @@ static void connection_ready(struct reactor_source *source, uint32_t events)
 
 /* ---- opening ---- */
 
+/* A connection that waits for its user was not read yet. It leaves after that, so that its request is answered. */
+static void connection_leave(struct connection *connection)
+{
+	if (connection->closed || connection_lingers(connection) || connection->credentials == NULL)
+		return;
+	if (connection->protocol->leaving != NULL)
+		connection->protocol->leaving(connection);
+	else
+		connection_close(connection);
+}
+
 static void connection_is_known(struct client_wait *wait, struct credentials *credentials)
 {
 	struct connection *connection = CONTAINER_OF(wait, struct connection, client_wait);
@@ -524,6 +535,11 @@ static void connection_is_known(struct client_wait *wait, struct credentials *cr
 	if (!connection->shaking)
 		connection_identify(connection);
 	connection_watch(connection);
+	if (connection->set->left == NULL)
+		return;
+	if (!connection->shaking)
+		connection_receive(connection);
+	connection_leave(connection);
 }
 
 static void connection_set_close_oldest(struct connection_set *set)
@@ -677,16 +693,6 @@ enum err connection_set_metrics(void *argument, struct buffer *buffer)
 	    {"etcd_network_client_grpc_sent_bytes_total", "counter", "Bytes sent to clients.", set->sent_bytes},
 	};
 	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
-}
-
-static void connection_leave(struct connection *connection)
-{
-	if (connection_lingers(connection))
-		return;
-	if (connection->protocol->leaving != NULL)
-		connection->protocol->leaving(connection);
-	else
-		connection_close(connection);
 }
 
 void connection_set_leave(struct connection_set *set, void (*left)(struct connection_set *set))

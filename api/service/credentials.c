@@ -38,7 +38,8 @@ struct credentials *credentials_new_client(struct credentials *user, const struc
 	struct credentials *credentials = memory_new(sizeof *credentials);
 	credentials->certificate = credentials_kind(tls, rules->admin_names);
 	bool is_admin = credentials->certificate == TLS_KIND_ADMIN;
-	credentials->caller = is_admin ? (struct caller){.kind = CALLER_CLIENT} : user->caller;
+	credentials->caller =
+	    is_admin ? (struct caller){.kind = CALLER_CLIENT, .login = user->caller.login} : user->caller;
 	credentials->caller.obeys_roles = !is_admin;
 	credentials->user = user;
 	credentials->references = 1;

@@ -152,7 +152,7 @@ static bool owner_is_between(const struct inet_diag_msg *answer, const struct in
 	return owner_is_end(&client, &source) && owner_is_end(&server, &target);
 }
 
-enum err owner_find(int questions, int fd, uint32_t *ret_uid)
+enum err owner_find(int questions, int fd, struct owner *ret_owner)
 {
 	struct sockaddr_storage client = {0}, server = {0}, still;
 	socklen_t client_size = sizeof client, server_size = sizeof server, still_size = sizeof still;
@@ -167,6 +167,6 @@ enum err owner_find(int questions, int fd, uint32_t *ret_uid)
 	/* It fails after a reset. Before that, no other client can have connected with the same addresses and ports. */
 	if (getpeername(fd, (struct sockaddr *)&still, &still_size) != 0)
 		return ERR_NOT_FOUND;
-	*ret_uid = answer.idiag_uid;
+	*ret_owner = (struct owner){.uid = answer.idiag_uid, .inode = answer.idiag_inode};
 	return ERR_OK;
 }

@@ -16,10 +16,15 @@
 
 #include "base/err.h"
 
+struct owner {
+	uint32_t uid;
+	uint32_t inode; /* of the client's socket */
+};
+
 /* Opens the socket for the questions. ERR_UNSUPPORTED: the kernel or a sandbox refuses it. */
 enum err owner_open(int *ret_questions) MUST_USE;
 /* Whether the kernel answers, shown by this TCP listener of ours. */
 bool owner_is_told(int questions, int listener);
 /* Call it at once after accept(2), before anything is read. ERR_NOT_FOUND: the client is on another machine, or has
  * disconnected, or the answer is not certain. Does not block. */
-enum err owner_find(int questions, int fd, uint32_t *ret_uid) MUST_USE;
+enum err owner_find(int questions, int fd, struct owner *ret_owner) MUST_USE;

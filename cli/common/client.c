@@ -219,6 +219,8 @@ static enum cli_exit client_begin(const struct invocation *invocation, enum clie
                                   struct client *ret_client)
 {
 	struct client client = {.stream.fd = -1, .token = "", .patient = wait == CLIENT_WAITS_FOR_EVER, .arena = arena};
+	if (invocation->message != NULL)
+		client.message = bytes_of_string(invocation->message);
 	enum cli_exit status = client_timeout(invocation->timeout, &client.timeout_ms);
 	if (status == EXIT_OK)
 		status = client_find(invocation, arena, &client);
@@ -298,6 +300,7 @@ enum cli_exit client_send(struct client *client, const char *method, bool local,
 	    .local = local,
 	    .timeout_ms = client->timeout_ms,
 	    .token = (char *)client->token,
+	    .message = proto_data(client->message),
 	    .request = proto_data(control_pack(request, client->arena)),
 	};
 	client->method = protobuf_c_service_descriptor_get_method_by_name(&etcfs__control__node__descriptor, method);

@@ -9,6 +9,7 @@ struct client {
 	struct stream stream;
 	const char *path;     /* of the socket, or the URL */
 	const char *token;    /* see login_token() */
+	struct bytes message; /* of --message */
 	struct remote remote; /* without an endpoint: the node is on this machine */
 	uint32_t timeout_ms;  /* how long the daemon waits for the other nodes; 0: as configured */
 	uint64_t until_ms;    /* until when to wait for the next daemon during a restart, by clock_steady_ms() */

@@ -32,9 +32,10 @@ struct invocation {
 	const char *name, *mount, *join, *replace, *root;
 	const char *passphrase_file, *from, *with;
 	const char *as, *check, *reload, *groups;
+	const char *message;
 	const char *except[COMMAND_ARGUMENTS_MAX + 1]; /* the option can be repeated; up to a NULL */
 	bool with_secrets, users, wait, forget;
-	bool history, etcd, bare;
+	bool history, etcd, bare, patch;
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
 

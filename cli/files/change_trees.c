@@ -8,6 +8,7 @@
 #include "base/proto.h"
 #include "base/when.h"
 #include "cli/common/client.h"
+#include "cli/common/message.h"
 #include "cli/common/table.h"
 #include "cli/common/terminal.h"
 #include "cli/files/trees.h"
@@ -158,16 +159,17 @@ enum cli_exit command_restore(const struct invocation *invocation, struct arena 
 {
 	if (invocation->at != NULL && invocation->from != NULL)
 		return command_fail(EXIT_USAGE, "--at is for the history, and --from for a backup: give only one");
-	if (invocation->from != NULL)
-		return restore_from_backup(invocation, arena);
-	if (invocation->to != NULL)
+	if (invocation->from == NULL && invocation->to != NULL)
 		return command_fail(EXIT_USAGE, "--to needs --from");
-	if (invocation->at == NULL)
+	if (invocation->from == NULL && invocation->at == NULL)
 		return command_fail(EXIT_USAGE,
 		                    "--at is missing: etcfs restore --at WHEN %s, with a revision, a time or an age "
 		                    "(-10m); or --from a backup",
 		                    invocation->arguments[0]);
-	return restore_from_history(invocation, arena);
+	enum cli_exit status = message_check(invocation, arena);
+	if (status != EXIT_OK)
+		return status;
+	return (invocation->from != NULL ? restore_from_backup : restore_from_history)(invocation, arena);
 }
 
 /* ---- apply ---- */
@@ -256,7 +258,9 @@ enum cli_exit command_apply(const struct invocation *invocation, struct arena *a
 	Etcfs__Control__ApplyRequest request = ETCFS__CONTROL__APPLY_REQUEST__INIT;
 	request.archive = invocation->archive;
 	Etcfs__Control__ApplyResponse report = ETCFS__CONTROL__APPLY_RESPONSE__INIT;
-	enum cli_exit status = local_read_without(invocation, arena, &request, &report);
+	enum cli_exit status = message_check(invocation, arena);
+	if (status == EXIT_OK)
+		status = local_read_without(invocation, arena, &request, &report);
 	request.path = trees_path(invocation->to != NULL ? invocation->to : "/");
 	request.remove = invocation->remove;
 	request.dry_run = invocation->dry_run;

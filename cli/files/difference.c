@@ -103,6 +103,8 @@ static const char *difference_type(uint32_t mode)
 static struct lines difference_lines(const struct difference *difference, const Etcfs__Control__TreeEntry *entry,
                                      struct bytes content)
 {
+	if (entry == NULL)
+		return (struct lines){.label = "/dev/null"};
 	const char *label = arena_format(difference->piece, "%s\t%s (revision %" PRId64 ")",
 	                                 difference_name(difference, entry), entry->time, entry->revision);
 	return (struct lines){.content = content, .label = label};
@@ -179,6 +181,33 @@ static enum cli_exit difference_both(struct difference *difference, const Etcfs_
 	return status;
 }
 
+/* One of the two is NULL. */
+static void difference_say_alone(struct difference *difference, const Etcfs__Control__TreeEntry *before,
+                                 const Etcfs__Control__TreeEntry *after)
+{
+	if (before != NULL)
+		difference_say(difference, COLOUR_BAD, "removed", before);
+	else
+		difference_say(difference, COLOUR_GOOD, "added", after);
+	putchar('\n');
+}
+
+/* The same with the content, if it is a text. */
+static enum cli_exit difference_alone(struct difference *difference, const Etcfs__Control__TreeEntry *before,
+                                      const Etcfs__Control__TreeEntry *after)
+{
+	const Etcfs__Control__TreeEntry *entry = before != NULL ? before : after;
+	const struct difference_side *side = before != NULL ? difference->before : difference->after;
+	struct bytes contents[2] = {0}, *content = &contents[before == NULL];
+	difference_say_alone(difference, before, after);
+	if (!S_ISREG(entry->mode) || entry->too_old)
+		return EXIT_OK;
+	enum cli_exit status = side->content(side, entry, difference->piece, content);
+	if (status != EXIT_OK || content->size == 0 || !lines_are_text(*content))
+		return status;
+	return difference_print_text(difference, before, after, contents);
+}
+
 /* ---- all files ---- */
 
 static enum cli_exit difference_one(struct difference *difference, size_t *before, size_t *after)
@@ -197,9 +226,7 @@ static enum cli_exit difference_one(struct difference *difference, size_t *befor
 		                order < 0 ? l : r);
 		return EXIT_OK;
 	}
-	difference_say(difference, order < 0 ? COLOUR_BAD : COLOUR_GOOD, order < 0 ? "removed" : "added",
-	               order < 0 ? l : r);
-	putchar('\n');
+	difference_say_alone(difference, order < 0 ? l : NULL, order < 0 ? NULL : r);
 	return EXIT_OK;
 }
 
@@ -257,6 +284,20 @@ enum cli_exit difference_of_cluster(const struct invocation *invocation, const c
 		status = tree_list(invocation, path, moment.when, arena, &side.listing);
 	*ret_side = side;
 	return status;
+}
+
+enum cli_exit difference_show_file(const struct invocation *invocation, int64_t revision,
+                                   const Etcfs__Control__TreeEntry *before, const Etcfs__Control__TreeEntry *after,
+                                   struct arena *arena)
+{
+	const struct difference_side left = {
+	    .listing.revision = revision - 1, .source = invocation, .content = difference_content};
+	const struct difference_side right = {
+	    .listing.revision = revision, .source = invocation, .content = difference_content};
+	struct difference difference = {.invocation = invocation, .before = &left, .after = &right, .piece = arena};
+	if (before == NULL && after == NULL)
+		return EXIT_OK;
+	return (before != NULL && after != NULL ? difference_both : difference_alone)(&difference, before, after);
 }
 
 enum cli_exit command_diff(const struct invocation *invocation, struct arena *arena)

@@ -20,6 +20,7 @@
 #include "base/filename.h"
 #include "base/proto.h"
 #include "cli/common/client.h"
+#include "cli/common/message.h"
 #include "cli/common/table.h"
 #include "cli/common/tree_client.h"
 #include "cli/files/trees.h"
@@ -282,7 +283,9 @@ enum cli_exit command_edit(const struct invocation *invocation, struct arena *ar
 {
 	struct edit edit = {.invocation = invocation, .arena = arena};
 	edit.path = bytes_of_string(invocation->arguments[0]);
-	enum cli_exit status = tree_list(invocation, invocation->arguments[0], NULL, arena, &edit.listing);
+	enum cli_exit status = message_check(invocation, arena);
+	if (status == EXIT_OK)
+		status = tree_list(invocation, invocation->arguments[0], NULL, arena, &edit.listing);
 	if (status != EXIT_OK)
 		return status;
 	if (edit.path.data[edit.path.size - 1] == '/')

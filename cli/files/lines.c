@@ -2,6 +2,7 @@
 #include "cli/files/lines.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
@@ -114,6 +115,8 @@ enum cli_exit lines_print_difference(const struct lines *before, const struct li
 			close(files[at]);
 	if (error != 0)
 		return command_fail(EXIT_FAILED, "cannot run diff of the package diffutils: %s", strerror(error));
+	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPIPE)
+		raise(SIGPIPE); /* the reader has gone, as if we had written it */
 	if (!WIFEXITED(status) || WEXITSTATUS(status) > DIFF_FOUND)
 		return command_fail(EXIT_FAILED, "diff failed, so the difference is not shown whole");
 	return EXIT_OK;

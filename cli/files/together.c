@@ -25,6 +25,7 @@
 #include "base/limits.h"
 #include "base/proto.h"
 #include "cli/common/client.h"
+#include "cli/common/message.h"
 #include "cli/common/table.h"
 #include "cli/files/checked.h"
 #include "cli/files/together_kept.h"
@@ -282,6 +283,8 @@ enum cli_exit command_together(const struct invocation *invocation, struct arena
 		status = together_find_directory(&together);
 	if (status == EXIT_OK)
 		status = together_find_node(&together);
+	if (status == EXIT_OK)
+		status = message_check(&together.invocation, arena);
 	if (status == EXIT_OK)
 		status = together_prepare(&together);
 	if (status != EXIT_OK)

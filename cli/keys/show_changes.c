@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcfs watch, etcfs log: a line for each event, or a line of JSON for each change. */
+/* The lines of changes, and etcfs watch. */
+#include "cli/keys/show_changes.h"
+
 #include <inttypes.h>
 #include <poll.h>
 #include <pwd.h>
@@ -16,7 +18,6 @@
 #include "cli/keys/reload.h"
 
 enum {
-	CHANGES_LOG_DEFAULT = 20,
 	CHANGES_VALUE_COLUMNS = 60, /* enough to recognise a value */
 	WATCH_BEGIN_MS = 5 * 1000,  /* a daemon that restarts can end the connection before the watch has begun */
 	WATCH_AGAIN_MS = 20,
@@ -29,24 +30,27 @@ static const char *changes_verb(const Etcfs__Control__Event *event)
 	return event->created ? "create" : "put";
 }
 
-/* Older daemons send no author. */
-static void changes_name_author(const Etcfs__Control__Change *change, struct arena *arena)
+static void changes_name_user(Etcfs__Control__Author *author, struct arena *arena)
 {
-	Etcfs__Control__Author *author = change->author;
 	const struct passwd *user = author != NULL && author->name[0] == '\0' ? getpwuid(author->uid) : NULL;
 	if (user != NULL)
 		author->name = arena_dup_string(arena, bytes_of_string(user->pw_name));
 }
 
-static void changes_print_author(const Etcfs__Control__Author *author, struct arena *arena)
+void changes_name_users(const Etcfs__Control__Change *change, struct arena *arena)
 {
-	if (author != NULL && author->name[0] != '\0')
-		printf("  by %s (%" PRIu32 ")", table_escape(bytes_of_string(author->name), 0, arena), author->uid);
-	else if (author != NULL)
-		printf("  by %" PRIu32, author->uid);
+	changes_name_user(change->author, arena);
+	changes_name_user(change->login, arena);
 }
 
-/* `left_out` stands for a value that the node has left out. */
+static void changes_print_user(const char *before, const Etcfs__Control__Author *user, struct arena *arena)
+{
+	if (user != NULL && user->name[0] != '\0')
+		printf("%s %s (%" PRIu32 ")", before, table_escape(bytes_of_string(user->name), 0, arena), user->uid);
+	else if (user != NULL)
+		printf("%s %" PRIu32, before, user->uid);
+}
+
 static void changes_print_event(const Etcfs__Control__Change *change, const Etcfs__Control__Event *event,
                                 const char *left_out, struct arena *arena)
 {
@@ -60,11 +64,12 @@ static void changes_print_event(const Etcfs__Control__Change *change, const Etcf
 		printf("  %s", table_escape(proto_bytes(record->value), CHANGES_VALUE_COLUMNS, arena));
 	if (record->value_left_out)
 		fputs(left_out, stdout);
-	changes_print_author(change->author, arena);
+	changes_print_user("  by", change->author, arena);
+	changes_print_user(" for", change->login, arena);
 	putchar('\n');
 }
 
-static void changes_print(const Etcfs__Control__Change *change, const char *left_out, struct arena *arena)
+void changes_print(const Etcfs__Control__Change *change, const char *left_out, struct arena *arena)
 {
 	for (size_t at = 0; at < change->n_events; at++)
 		changes_print_event(change, change->events[at], left_out, arena);
@@ -99,9 +104,10 @@ static enum cli_exit watch_follow(const struct invocation *invocation, struct cl
 		client->resumes = true;
 		if (answer->change == NULL) /* the watch has begun */
 			continue;
+		/* Scripts take the rest of the line for the value. */
 		if (!invocation->json && isatty(STDOUT_FILENO) != 1)
-			answer->change->author = NULL; /* scripts take the rest of the line for the value */
-		changes_name_author(answer->change, &arena);
+			answer->change->author = answer->change->login = NULL;
+		changes_name_users(answer->change, &arena);
 		if (invocation->json)
 			control_print_json(stdout, &answer->base, CONTROL_ONE_LINE);
 		else
@@ -153,45 +159,4 @@ enum cli_exit command_watch(const struct invocation *invocation, struct arena *a
 		return command_fail(EXIT_USAGE, "--spread needs --exec");
 	return invocation->exec != NULL ? reload_follow(invocation, proto_bytes(request.path), arena)
 	                                : watch_run(invocation, &request, arena);
-}
-
-/* ---- log ---- */
-
-static void log_print(const struct invocation *invocation, const Etcfs__Control__LogResponse *page, struct arena *arena)
-{
-	for (size_t at = 0; at < page->n_changes; at++) {
-		changes_name_author(page->changes[at], arena);
-		if (invocation->json)
-			control_print_json(stdout, &page->changes[at]->base, CONTROL_ONE_LINE);
-		else
-			changes_print(page->changes[at], "", arena);
-	}
-}
-
-/* Reads pages until there are enough changes or no older ones. */
-enum cli_exit command_log(const struct invocation *invocation, struct arena *arena)
-{
-	Etcfs__Control__LogRequest request = ETCFS__CONTROL__LOG_REQUEST__INIT;
-	int64_t wanted = CHANGES_LOG_DEFAULT;
-	size_t shown = 0;
-	enum cli_exit status =
-	    invocation->limit != NULL ? command_number("--limit", invocation->limit, &wanted) : EXIT_OK;
-	if (invocation->argument_count > 0)
-		request.path = proto_data(bytes_of_string(invocation->arguments[0]));
-	while (status == EXIT_OK && wanted > 0) {
-		const Etcfs__Control__LogResponse *page;
-		request.limit = wanted < CONTROL_PAGE_MAX ? (uint32_t)wanted : CONTROL_PAGE_MAX;
-		status = client_ask(invocation, "log", &request.base, arena, &page);
-		if (status != EXIT_OK)
-			break;
-		log_print(invocation, page, arena);
-		wanted -= (int64_t)page->n_changes;
-		shown += page->n_changes;
-		if (page->next == 0)
-			break;
-		request.before = page->next;
-	}
-	if (status == EXIT_OK && shown == 0 && invocation->argument_count > 0)
-		return command_fail(EXIT_NOT_FOUND, "the history has no change of %s", invocation->arguments[0]);
-	return status;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/common/message.h"
 #include "cli/files/trees.h"
 #include "cli/local/shell.h"
 #include "cli/sync/report.h"
@@ -336,6 +337,8 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 	struct selection *selections;
 	size_t count = 0;
 	enum cli_exit status = change_select(invocation, arena, &session, &selections, &count);
+	if (status == EXIT_OK)
+		status = message_check(invocation, arena);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		if (at != 0 && selections[at].synced == selections[at - 1].synced)
 			summary.n_paths--; /* the later state counts */

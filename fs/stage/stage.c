@@ -204,13 +204,24 @@ enum verdict stage_ask_for(struct call *call, struct kv_view *view, enum stage_a
 	return answer == STAGE_TOO_LARGE ? VERDICT_TOO_LARGE : VERDICT_GO;
 }
 
+/* The thread may be gone when the content is saved, so its login user is looked up now: once for all its writes. */
+static void stage_set_caller(struct stage *stage, struct caller caller, int32_t thread)
+{
+	struct unsaved *unsaved = &stage->unsaved;
+	bool is_same = unsaved->thread == thread && unsaved->caller.uid == caller.uid;
+	if (caller.uid == 0)
+		caller.login = is_same ? unsaved->caller.login : login_user_of(thread);
+	unsaved->caller = caller;
+	unsaved->thread = thread;
+}
+
 void stage_create(struct stage *stage, const struct attr *attr, int32_t writer, int flags)
 {
 	pthread_mutex_lock(&stage->mutex);
 	check(stage->state == STAGE_EMPTY);
 	stage_set_attributes(stage, attr);
 	stage->unsaved.created = true;
-	stage->unsaved.caller = (struct caller){.kind = CALLER_PROGRAM, .uid = attr->uid, .gid = attr->gid};
+	stage_set_caller(stage, (struct caller){.kind = CALLER_PROGRAM, .uid = attr->uid, .gid = attr->gid}, writer);
 	if (flags & O_TRUNC)
 		working_copy_resize(&stage->copy, 0);
 	stage->writer = writer;
@@ -277,7 +288,7 @@ static enum stage_answer stage_ask(struct stage *stage, struct call *call)
 static void stage_mark_dirty(struct stage *stage, const struct call *call)
 {
 	if (call && !call->info.writepage) /* the kernel writes pages for nobody in particular */
-		stage->unsaved.caller = call->caller;
+		stage_set_caller(stage, call->caller, call->thread);
 	stage->unsaved.reported = false;
 	stage->written_ns = clock_steady_ns();
 	if (stage->state == STAGE_LOADED)

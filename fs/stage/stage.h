@@ -66,8 +66,9 @@ struct unsaved {
 	/* The user who changed the file last, without groups. Unknown (CALLER_ETCFS): only pages of mappings were
 	 * written, or another daemon staged the content. */
 	struct caller caller;
-	bool cut_off;  /* the last commit found no quorum, or had no answer */
-	bool reported; /* a caller knows that the content is not saved: commit it only on request */
+	int32_t thread; /* of that caller */
+	bool cut_off;   /* the last commit found no quorum, or had no answer */
+	bool reported;  /* a caller knows that the content is not saved: commit it only on request */
 	/* From a refused write until the next accepted one: TOO_LARGE or NO_SPACE. Otherwise GO. */
 	enum verdict refused;
 	struct doubt doubt; /* a commit without an answer */

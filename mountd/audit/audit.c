@@ -25,6 +25,7 @@ struct audit_refusal {
 	int64_t time_ns;
 	enum caller_kind kind;
 	uint32_t uid;
+	struct login_user login;
 	const char *deed; /* or the method of a call */
 	bool is_call;     /* nothing was refused: see audit_called() */
 	size_t name_size, size;
@@ -89,6 +90,7 @@ static void audit_keep(struct audit *audit, const struct caller *caller, const c
 	refusal->time_ns = clock_wall_ns();
 	refusal->kind = caller->kind;
 	refusal->uid = caller->uid;
+	refusal->login = caller->login;
 	refusal->deed = deed;
 	refusal->is_call = is_call;
 	refusal->name_size = caller->name.size;
@@ -126,6 +128,15 @@ void audit_called(void *argument, const struct caller *caller, const char *metho
 static bool audit_has_journal(const struct audit *audit)
 {
 	return audit->options.journal != NULL;
+}
+
+/* If the machine of the change has not named the user, this one may know the name. */
+static struct line_login audit_login(struct audit *audit, const struct login_user *login, struct arena *arena)
+{
+	if (login->uid == 0)
+		return (struct line_login){0};
+	const char *name = login->name[0] != '\0' ? login->name : users_name(&audit->users, login->uid);
+	return (struct line_login){.name = arena_dup_string(arena, bytes_of_string(name)), .uid = login->uid};
 }
 
 static void audit_put(struct audit *audit, const struct line *line)
@@ -178,11 +189,13 @@ static enum err audit_add(struct audit *audit, struct kv_view *view, struct kv_c
 	if (err != ERR_OK)
 		return err;
 	change->events = events;
+	const struct line_login login = audit_login(audit, &change->login, &arena);
 	audit_put(audit, &(struct line){.mark = {change->revision, audit->cluster},
 	                                .time_ns = change->time_ns,
 	                                .node = audit_member(view, change->proposer, &arena),
 	                                .user = audit_author(audit, change, &arena),
 	                                .uid = change->author.uid,
+	                                .login = login,
 	                                .change = change});
 	return ERR_OK;
 }
@@ -239,6 +252,7 @@ static enum err audit_write_refusal(struct audit *audit, const struct audit_refu
 {
 	AUTO_ARENA struct arena arena = {0};
 	const struct bytes what = bytes_from(bytes_of(refusal->text, refusal->size), refusal->name_size);
+	const struct line_login login = audit_login(audit, &refusal->login, &arena);
 	const struct line_call call = {.method = refusal->deed, .what = what};
 	const struct line_refusal refused = {
 	    .deed = refusal->deed, .what = what, .is_method = strcmp(refusal->deed, "call") == 0};
@@ -247,6 +261,7 @@ static enum err audit_write_refusal(struct audit *audit, const struct audit_refu
 	                                .node = audit->options.node,
 	                                .user = audit_refused_user(audit, refusal, &arena),
 	                                .uid = refusal->uid,
+	                                .login = login,
 	                                .refusal = refusal->is_call ? NULL : &refused,
 	                                .call = refusal->is_call ? &call : NULL});
 	return audit_flush(audit, audit->revision);

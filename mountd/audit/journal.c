@@ -209,6 +209,12 @@ void journal_write(const struct line *line, struct buffer *buffer)
 		journal_put_text(buffer, "ETCFS_USER", line->user);
 		journal_put_number(buffer, "ETCFS_UID", line->uid);
 	}
+	if (line->login.name != NULL) {
+		journal_put_text(buffer, "ETCFS_LOGIN", line->login.name);
+		journal_put_number(buffer, "ETCFS_LOGIN_UID", line->login.uid);
+	}
+	if (line->change != NULL && line->change->message.size != 0)
+		journal_put(buffer, "ETCFS_MESSAGE", line->change->message);
 	if (line->call != NULL) {
 		journal_put_text(buffer, "ETCFS_CALLED", line->call->method);
 		journal_put_path(buffer, "ETCFS_CHANGED", line->call->what);

@@ -85,6 +85,20 @@ static void line_write_call(const struct line_call *call, struct buffer *buffer)
 	line_put_string(buffer, call->what);
 }
 
+/* These come last, so that the other fields are where they are in lines without them. */
+static void line_write_tail(const struct line *line, struct buffer *buffer)
+{
+	if (line->login.name != NULL) {
+		line_put(buffer, ",\"login\":");
+		line_put_string(buffer, bytes_of_string(line->login.name));
+		line_put(buffer, ",\"login_uid\":%" PRIu32, line->login.uid);
+	}
+	if (line->change != NULL && line->change->message.size != 0) {
+		line_put(buffer, ",\"message\":");
+		line_put_string(buffer, line->change->message);
+	}
+}
+
 void line_write(const struct line *line, struct buffer *buffer)
 {
 	line_write_head(line, buffer);
@@ -98,6 +112,7 @@ void line_write(const struct line *line, struct buffer *buffer)
 		line_put(buffer, ",\"compacted_from\":%" PRId64, line->compacted_from);
 	else
 		line_put(buffer, ",\"refusals_lost\":%" PRIu64, line->refusals_lost);
+	line_write_tail(line, buffer);
 	line_put(buffer, "}\n");
 }
 

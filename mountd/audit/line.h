@@ -16,8 +16,8 @@
 
 enum {
 	LINE_EVENTS_MAX = 100, /* of a change; the line has the number of all */
-	/* An escaped byte has six, and a line has a few names besides its paths. */
-	LINE_BYTES_MAX = (LINE_EVENTS_MAX + 4) * (6 * LIMIT_KEY_BYTES + 64),
+	/* An escaped byte has six, and a line has a few names and a message besides its paths. */
+	LINE_BYTES_MAX = (LINE_EVENTS_MAX + 5) * (6 * LIMIT_KEY_BYTES + 64),
 };
 
 struct line_mark {
@@ -37,12 +37,19 @@ struct line_call {
 	struct bytes what;
 };
 
+/* See base/login_user.h. */
+struct line_login {
+	const char *name; /* NULL: none */
+	uint32_t uid;
+};
+
 struct line {
 	struct line_mark mark;
 	int64_t time_ns;
 	const char *node;
 	const char *user; /* NULL: none, such as for the end of a lease */
 	uint32_t uid;
+	struct line_login login;
 	/* One of the following: */
 	const struct kv_change *change; /* with the number of its events, and the first LINE_EVENTS_MAX of them */
 	const struct line_refusal *refusal;

@@ -314,6 +314,8 @@ static Store__Caller *caller_pack(const struct caller *caller, struct arena *are
 	message->name = proto_data(caller->name);
 	message->is_certified = caller->is_certified;
 	message->obeys_roles = caller->obeys_roles;
+	message->login_uid = caller->login.uid;
+	message->login_name = proto_data(bytes_of_string(caller->login.name));
 	return message;
 }
 
@@ -384,6 +386,7 @@ enum err kv_command_encode(const struct kv_command *command, struct buffer *buff
 	message.proposer = command->proposer;
 	message.from_reader = command->from_reader;
 	message.quota = command->quota_bytes;
+	message.message = proto_data(command->message);
 	message.caller = caller_pack(&command->caller, &arena);
 	enum err err = body_pack(command, &arena, &message);
 	if (err != ERR_OK)
@@ -660,6 +663,7 @@ static enum err caller_unpack(const Store__Caller *message, struct caller *ret_c
 	    .name = proto_bytes(message->name),
 	    .is_certified = message->is_certified,
 	    .obeys_roles = message->obeys_roles,
+	    .login = login_user_named(message->login_uid, proto_bytes(message->login_name)),
 	};
 	return ERR_OK;
 }
@@ -677,6 +681,7 @@ enum err kv_command_decode(struct bytes encoded, struct arena *arena, struct kv_
 	    .proposer = message->proposer,
 	    .from_reader = message->from_reader,
 	    .quota_bytes = message->quota,
+	    .message = proto_bytes(message->message),
 	};
 	enum err err = caller_unpack(message->caller, &command.caller);
 	if (err == ERR_OK)

@@ -8,8 +8,6 @@
 
 enum { MEMBER_WANTS_NO_VOTE = 1, MEMBER_READS_ONLY = 2, MEMBER_HAS_SEAL_KEY = 4, MEMBER_ALL = 7 };
 enum { ALARM_BY_ITSELF = 1 };
-enum { USER_HAS_NO_PASSWORD = 1 };
-enum { GRANT_BYTES_MIN = 3 /* in a row: its right, and two sizes */ };
 enum { ROW_FORMAT_ALARMS = 4 };
 /* The kinds of records are odd. */
 enum {
@@ -42,6 +40,8 @@ enum {
 	DIRECTORY_MOVED = 16,
 	DIRECTORY_ALL = 31,
 };
+/* Of a change's row: which fields follow. */
+enum { CHANGE_AUTHOR = 1, CHANGE_LOGIN = 2, CHANGE_MESSAGE = 4, CHANGE_ALL = 7 };
 /* Smaller ids are left for objects outside the store, such as a filesystem's own root. */
 #define FIRST_ID UINT64_C(4096)
 /* The type of an event in a row: enum kv_event_type, and these. */
@@ -339,16 +339,25 @@ static void row_brief_decode(struct cursor *cursor, struct kv_record *record)
 	record->value = cursor_sized(cursor);
 }
 
-/* From KV_CLUSTER_FOLDERS on, a row can begin with the complement of the time. Then it has two more fields. */
+/* From KV_CLUSTER_FOLDERS on, a row can begin with the complement of the time. Then it has more fields. */
 static void row_change_begin(const struct kv_change *change, struct bytes drops, struct buffer *buffer)
 {
-	bool more = change->author.is_known || drops.size != 0;
+	unsigned fields = change->author.is_known ? CHANGE_AUTHOR : 0;
+	fields |= change->login.uid != 0 ? CHANGE_LOGIN : 0;
+	fields |= change->message.size != 0 ? CHANGE_MESSAGE : 0;
+	bool more = fields != 0 || drops.size != 0;
 	row_put_signed(buffer, more ? ~change->time_ns : change->time_ns);
 	if (!more)
 		return;
-	buffer_put_u8(buffer, change->author.is_known ? 1 : 0);
+	buffer_put_u8(buffer, (uint8_t)fields);
 	if (change->author.is_known)
 		row_put_author(buffer, &change->author);
+	if ((fields & CHANGE_LOGIN) != 0) {
+		buffer_put_varint(buffer, change->login.uid);
+		buffer_put_sized(buffer, bytes_of_string(change->login.name));
+	}
+	if ((fields & CHANGE_MESSAGE) != 0)
+		buffer_put_sized(buffer, change->message);
 	buffer_put_sized(buffer, drops);
 }
 
@@ -359,9 +368,18 @@ static enum err row_change_begun(struct cursor *cursor, struct kv_change *change
 	if (change->time_ns >= 0)
 		return ERR_OK;
 	change->time_ns = ~change->time_ns;
-	if (cursor_u8(cursor) != 0)
+	uint8_t fields = cursor_u8(cursor);
+	if ((fields & CHANGE_AUTHOR) != 0)
 		change->author = row_author(cursor);
+	if ((fields & CHANGE_LOGIN) != 0) {
+		uint32_t uid = (uint32_t)cursor_varint(cursor);
+		change->login = login_user_named(uid, cursor_sized(cursor));
+	}
+	if ((fields & CHANGE_MESSAGE) != 0)
+		change->message = cursor_sized(cursor);
 	*ret_drops = cursor_sized(cursor);
+	if (fields > CHANGE_ALL || change->message.size > LIMIT_MESSAGE_BYTES)
+		return ERR_CORRUPT;
 	return cursor->bad || ret_drops->size % ROW_DROP_BYTES != 0 ? ERR_CORRUPT : ERR_OK;
 }
 
@@ -696,85 +714,7 @@ enum err row_alarm_decode(struct bytes row, struct kv_alarm *ret_alarm)
 	return ERR_OK;
 }
 
-/* ---- users ---- */
-
-void row_user_encode(const struct kv_user *user, struct buffer *buffer)
-{
-	buffer_put_u8(buffer, user->has_no_password ? USER_HAS_NO_PASSWORD : 0);
-	buffer_put_varint(buffer, user->generation);
-	buffer_put_sized(buffer, user->password);
-	buffer_put_varint(buffer, user->role_count);
-	for (size_t i = 0; i < user->role_count; i++)
-		buffer_put_sized(buffer, user->roles[i]);
-}
-
-enum err row_user_decode(struct bytes row, struct arena *arena, struct kv_user *ret_user)
-{
-	struct cursor cursor = cursor_over(row);
-	uint8_t flags = cursor_u8(&cursor);
-	struct kv_user user = {.has_no_password = flags == USER_HAS_NO_PASSWORD};
-	user.generation = cursor_varint(&cursor);
-	user.password = cursor_sized(&cursor);
-	user.role_count = (size_t)cursor_varint(&cursor);
-	if (cursor.bad || flags > USER_HAS_NO_PASSWORD || user.role_count > cursor.rest.size)
-		return ERR_CORRUPT;
-	struct bytes *roles = arena_take(arena, user.role_count * sizeof *roles);
-	for (size_t i = 0; i < user.role_count; i++)
-		roles[i] = cursor_sized(&cursor);
-	user.roles = roles;
-	if (row_end(&cursor) != ERR_OK)
-		return ERR_CORRUPT;
-	*ret_user = user;
-	return ERR_OK;
-}
-
-void row_role_encode(const struct kv_role *role, struct buffer *buffer)
-{
-	buffer_put_varint(buffer, role->grant_count);
-	for (size_t i = 0; i < role->grant_count; i++) {
-		buffer_put_u8(buffer, (uint8_t)role->grants[i].right);
-		buffer_put_sized(buffer, role->grants[i].start);
-		buffer_put_sized(buffer, role->grants[i].end);
-	}
-}
-
-enum err row_role_decode(struct bytes row, struct arena *arena, struct kv_role *ret_role)
-{
-	struct cursor cursor = cursor_over(row);
-	struct kv_role role = {.grant_count = (size_t)cursor_varint(&cursor)};
-	if (cursor.bad || role.grant_count > cursor.rest.size / GRANT_BYTES_MIN)
-		return ERR_CORRUPT;
-	struct kv_grant *grants = arena_take(arena, role.grant_count * sizeof *grants);
-	for (size_t i = 0; i < role.grant_count; i++) {
-		uint8_t right = cursor_u8(&cursor);
-		cursor.bad |= right < KV_RIGHT_READ || right > KV_RIGHT_BOTH;
-		grants[i].right = (enum kv_right)right;
-		grants[i].start = cursor_sized(&cursor);
-		grants[i].end = cursor_sized(&cursor);
-	}
-	role.grants = grants;
-	if (row_end(&cursor) != ERR_OK)
-		return ERR_CORRUPT;
-	*ret_role = role;
-	return ERR_OK;
-}
-
-void row_secret_encode(const struct row_secret *secret, struct buffer *buffer)
-{
-	buffer_put_sized(buffer, secret->secret);
-	buffer_put_varint(buffer, secret->accounts);
-}
-
-enum err row_secret_decode(struct bytes row, struct row_secret *ret_secret)
-{
-	struct cursor cursor = cursor_over(row);
-	struct row_secret secret = {.secret = cursor_sized(&cursor)};
-	secret.accounts = cursor_varint(&cursor);
-	if (row_end(&cursor) != ERR_OK)
-		return ERR_CORRUPT;
-	*ret_secret = secret;
-	return ERR_OK;
-}
+/* ---- numbers ---- */
 
 void row_number_encode(int64_t number, struct buffer *buffer)
 {

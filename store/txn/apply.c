@@ -208,13 +208,20 @@ static struct kv_author author_of(const struct store *store, const struct kv_com
 
 static struct kv_change change_of(const struct store *store, const struct kv_command *command)
 {
-	return (struct kv_change){
+	struct kv_change change = {
 	    .index = store->batch.state.index,
 	    .proposer = command->proposer,
 	    .session = command->session,
 	    .sequence = command->sequence,
 	    .author = author_of(store, command),
 	};
+	if (store->batch.state.version < KV_CLUSTER_WHY) /* older members would write another row */
+		return change;
+	change.login = command->caller.login;
+	change.message = command->message;
+	if (change.message.size > LIMIT_MESSAGE_BYTES)
+		change.message.size = LIMIT_MESSAGE_BYTES;
+	return change;
 }
 
 static enum err apply_txn(struct store *store, const struct kv_command *command, struct kv_result *result)

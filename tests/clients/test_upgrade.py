@@ -21,6 +21,7 @@ from lib.harness import BUILDDIR, Failure, expect, load, scaled, sh, until
 from lib.ledger import Ledger
 from lib.recorder import Recorder
 from lib.runner import run
+from lib.users import UID, logged_in
 
 PATIENCE = 60
 FORMER_VERSION = 5  # The cluster version that the earlier programs begin with.
@@ -173,6 +174,9 @@ class Upgrade(Exercise):
               PATIENCE, f"a rollout names {formers}, and does not ask them")
         for each in self.cluster:
             self.picture.expect_hash_at(each)
+            said = each.etcfs("restore", "-m", "why", "--at", 2, "/set", status=1)
+            expect("--message needs cluster version" in said, f"{each.name} must not lose a message: {said}")
+        sh(logged_in(UID, f"echo mixed >{node / 'by-sudo'}"))  # the former members drop her, and so must this one
         self.expect_alike()
 
     def expect_alike(self):
@@ -288,6 +292,10 @@ def the_former_command_line_goes_on_working(cluster):
     expect(etcfs("get", "/by-hand").strip() == "text" and load(cluster[2] / "by-hand") == "text", "put and get")
     expect(json.loads(etcfs("status", "--json"))["has_quorum"] and "n3" in etcfs("status"), "status")
     expect("/by-hand" in etcfs("log", "--limit", "1", "/by-hand"), "log")
+    sh(logged_in(UID, f"{BUILDDIR / 'etcfs'} together -m why {cluster[1] / 'set'} touch {cluster[1] / 'set/why'}"))
+    expect("why" not in (said := etcfs("log", "--limit", "1", "/set")).replace("/why", ""), f"log says {said}")
+    if cluster.commit == former.SECOND:
+        expect(said == cluster[1].etcfs("log", "--limit", "1", "/set"), "in a pipe, log prints what it did")
     expect("n2" in etcfs("members"), "members")
     etcfs("del", "/by-hand")
 

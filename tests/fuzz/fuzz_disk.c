@@ -107,9 +107,11 @@ static void change_read(struct bytes row)
 {
 	struct kv_change change;
 	struct bytes drops;
-	if (row_change_decode(row, &fuzz_arena, &change, &drops) == ERR_OK)
-		for (size_t at = 0; at < change.event_count; at++)
-			check(change.events[at].record.key.size <= row.size);
+	if (row_change_decode(row, &fuzz_arena, &change, &drops) != ERR_OK)
+		return;
+	check(change.message.size <= row.size && strlen(change.login.name) <= LOGIN_USER_NAME_BYTES_MAX);
+	for (size_t at = 0; at < change.event_count; at++)
+		check(change.events[at].record.key.size <= row.size);
 }
 
 static void change_seed(struct random *random, struct buffer *buffer)
@@ -126,6 +128,9 @@ static void change_seed(struct random *random, struct buffer *buffer)
 	};
 	const struct kv_change change = {.index = random_next(random),
 	                                 .author = {.is_known = random_below(random, 2) == 0, .uid = 5},
+	                                 .login =
+	                                     login_user_named((uint32_t)random_below(random, 2), some_bytes(random)),
+	                                 .message = some_bytes(random),
 	                                 .note = some_bytes(random),
 	                                 .events = events,
 	                                 .event_count = 3};

@@ -115,6 +115,8 @@ static void command_seed(struct random *random, struct buffer *buffer)
 	const struct kv_lease_left left = {.id = 3, .left_ms = 100};
 	struct kv_command commands[] = {
 	    {.kind = KV_COMMAND_TXN,
+	     .caller = {.kind = CALLER_CLIENT, .login = {1000, "alice"}},
+	     .message = BYTES_LITERAL("why"),
 	     .txn = {.compares = &compare,
 	             .compare_count = 1,
 	             .success = ops,

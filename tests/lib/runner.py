@@ -32,6 +32,7 @@ from lib.harness import BUILDDIR, IS_EMULATED, Failure, Skip, expect, need, scal
 SKIPPED = 77  # automake reads this status as "skipped"
 # For a sanitizer on a busy machine; usually a script takes a tenth of this.
 SCRIPT_SECONDS_MAX = 600 if IS_EMULATED else 240
+NO_LOGIN = 2**32 - 1
 CAUSE_LINES = 6  # from each end of a long message
 
 
@@ -86,6 +87,7 @@ def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=SCRIPT_SECO
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     # Processes that a shell starts in the background ignore SIGINT, and so would our child processes.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    _leave_login()
     report = _Report()
     with report.covering(chosen):
         _check_machine(needs, mounts)
@@ -94,6 +96,12 @@ def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=SCRIPT_SECO
         for group in groups:
             _run_group(group, group.needed_for(chosen), report, seconds)
     _end(report.close())
+
+
+def _leave_login():
+    """Under sudo, each change of a test would name the person who runs it."""
+    with contextlib.suppress(OSError), open("/proc/self/loginuid", "w", encoding="ascii") as file:
+        file.write(str(NO_LOGIN))
 
 
 def _end(status):

@@ -3,13 +3,23 @@
 
 import os
 import pwd
+import shlex
 import shutil
 import subprocess
 
-from lib.harness import BUILDDIR, expect, scaled
+from lib.harness import BUILDDIR, Skip, expect, scaled
 
 UID, GID = pwd.getpwnam("games")[2:4]
 SECONDS_MAX = 60
+
+
+def logged_in(uid, script):
+    """A shell command that runs the script as root after this user's login, as sudo would. Skips the case if the kernel
+    does not allow that."""
+    login = f"echo {uid} >/proc/self/loginuid"
+    if subprocess.run(["sh", "-c", login], check=False, stderr=subprocess.DEVNULL).returncode:
+        raise Skip("the loginuid of a process cannot be set")
+    return shlex.join(["sh", "-ec", f"{login}; {script}"])
 
 
 class User:

@@ -61,8 +61,8 @@ OPEN_LAYERS = ("store/db/", "store/mvcc/", "store/auth/", "store/txn/", "store/d
                "cli/", "mountd/config/")
 
 # Headers at the top of a part that all of its layers may include.
-SHARED_HEADERS = ("store/kv.h", "store/users.h", "store/store.h", "store/backup/types.h", "replica/types.h",
-                  "fs/options.h")
+SHARED_HEADERS = ("store/kv.h", "store/cluster_version.h", "store/users.h", "store/store.h", "store/backup/types.h",
+                  "replica/types.h", "fs/options.h")
 
 # Libraries, and the parts that use each of them. The HTTP parser also reads URLs.
 LIBRARIES = {"rocksdb/": ("store",), "nng/": ("replica",), "fuse": ("fs",), "linux/fuse": ("fs",),

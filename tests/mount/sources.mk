@@ -12,6 +12,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_follow.py \
 	tests/mount/commands/test_get_and_ls.py \
 	tests/mount/commands/test_import.py \
+	tests/mount/commands/test_log.py \
 	tests/mount/commands/test_mount_etc.py \
 	tests/mount/commands/test_new_options.py \
 	tests/mount/commands/test_own_mount.py \

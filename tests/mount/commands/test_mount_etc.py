@@ -5,6 +5,7 @@
 n1 has a mount namespace that outlasts its daemons, with a directory of the test at /etc. Only the cluster knows anna.
 """
 
+import json
 import os
 import shlex
 import subprocess
@@ -13,6 +14,7 @@ import time
 from lib.cluster import READY_SECONDS, STOP_SECONDS, Cluster
 from lib.harness import Worker, expect, load, save, scaled, sh, until
 from lib.runner import after, run
+from lib.users import logged_in
 
 ROOT, ANNA = "root:x:0:0::/root:/bin/sh\n", "anna:x:1000:1000::/:/bin/sh\n"
 OWN = {"passwd": ROOT, "nsswitch.conf": "passwd: files\n", "own": ""}
@@ -119,6 +121,15 @@ def the_mount_comes_with_passwd(machines):
 
 
 @after(the_mount_comes_with_passwd)
+def the_daemon_does_not_ask_its_mount_for_a_login_user(machines):
+    """So the change has only her uid, and each reader names her."""
+    machines.run(logged_in(1000, "echo by anna >/etc/motd"))
+    expect(machines.run("cat /etc/.etcfs/log").endswith("/motd by root (0) for anna (1000)\n"), "the log names her")
+    login = json.loads(machines[2].etcfs("log", "--json", "--limit", 1, "/motd"))["login"]
+    expect(login["uid"] == 1000 and login["name"] != "anna", f"outside this /etc she is {login}")
+
+
+@after(the_mount_comes_with_passwd)
 def a_reload_fails_no_reader(machines):
     """The next daemon is loaded while /etc is the copy."""
     machines.run("touch /etc/ld.so.cache /etc/ld.so.preload")
@@ -181,6 +192,6 @@ def without_a_usable_copy_a_crash_uncovers_the_own_files(machines):
 
 if __name__ == "__main__":
     run(Machines(), options_that_would_lock_the_machine_out_are_refused, an_empty_cluster_does_not_hide_etc,
-        the_mount_comes_with_passwd, a_reload_fails_no_reader, a_stop_leaves_the_copy,
-        after_a_crash_come_the_copy_and_the_mount, without_a_quorum_a_machine_boots_and_reads,
+        the_mount_comes_with_passwd, the_daemon_does_not_ask_its_mount_for_a_login_user, a_reload_fails_no_reader,
+        a_stop_leaves_the_copy, after_a_crash_come_the_copy_and_the_mount, without_a_quorum_a_machine_boots_and_reads,
         without_a_usable_copy_a_crash_uncovers_the_own_files, needs=["unshare", "nsenter", "setpriv"])

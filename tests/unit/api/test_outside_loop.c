@@ -38,11 +38,12 @@ static struct {
 
 /* ---- replaces api/service/aside.c ---- */
 
+/* The smaller pools are for new connections: their work is not held. */
 struct aside *aside_new(struct reactor *reactor, size_t threads_max)
 {
 	it.reactor = reactor;
 	it.work = NULL;
-	return (struct aside *)&it;
+	return threads_max == ASIDE_THREADS_MAX ? (struct aside *)&it : (struct aside *)&it.reactor;
 }
 
 void aside_free(struct aside *aside)
@@ -58,6 +59,10 @@ static void work_do(struct aside_work *work)
 
 enum err aside_begin(struct aside *aside, struct aside_work *work)
 {
+	if (aside != (struct aside *)&it) {
+		work_do(work);
+		return ERR_OK;
+	}
 	pthread_mutex_lock(&it.mutex);
 	it.work = work;
 	pthread_cond_signal(&it.came);

@@ -148,6 +148,7 @@ static void open_slow_client(struct fixture *fixture, struct client *slow)
 	const nghttp2_settings_entry shut = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, 0};
 	client_open(slow, fixture_connect_http(fixture));
 	assert_int_equal(nghttp2_submit_settings(slow->session, NGHTTP2_FLAG_NONE, &shut, 1), 0);
+	assert_true(client_turn(slow)); /* the server reads a connection only once it knows its user */
 }
 
 /* Asks, and waits for the headers of the answer. */

@@ -35,7 +35,8 @@ static const struct {
     {"B", "now", "nonsense"},    {"WHEN", "1", "nonsense"},
     {"N", "1", "many"},          {"CMD", "true", NULL},
     {"PATTERN", "*", NULL},      {"UNIT", "nginx", NULL},
-    {"NAMES", "sudo", NULL},     {"FINDING", "lag", NULL},
+    {"NAMES", "sudo", NULL},     {"TEXT", "why", NULL},
+    {"FINDING", "lag", NULL},
 };
 
 /* Options that a command needs besides its arguments, or that keep it from changing this machine. */

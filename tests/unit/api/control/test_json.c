@@ -39,12 +39,12 @@ static void sixty_four_bits_stay_exact(void **state)
 	Etcfs__Control__LogRequest request = ETCFS__CONTROL__LOG_REQUEST__INIT;
 	request.before = INT64_MIN;
 	request.limit = UINT32_MAX;
-	json_is(&request, "{\"path\":\"\",\"before\":-9223372036854775808,\"limit\":4294967295}\n");
+	json_is(&request, "{\"path\":\"\",\"before\":-9223372036854775808,\"limit\":4294967295,\"after\":\"\"}\n");
 	Etcfs__Control__Change change = ETCFS__CONTROL__CHANGE__INIT;
 	change.event_count = UINT64_MAX;
-	json_is(
-	    &change,
-	    "{\"revision\":0,\"time\":\"\",\"node\":\"\",\"events\":[],\"event_count\":\"18446744073709551615\"}\n");
+	json_is(&change,
+	        "{\"revision\":0,\"time\":\"\",\"node\":\"\",\"events\":[],\"event_count\":\"18446744073709551615\","
+	        "\"message\":\"\"}\n");
 }
 
 static void bytes_are_text_when_they_are_utf8(void **state)
@@ -88,7 +88,7 @@ static void lists_and_enumerations_have_names(void **state)
 	change.events = events;
 	json_is(&change,
 	        "{\"revision\":0,\"time\":\"\",\"node\":\"\",\"events\":[{\"type\":\"delete\",\"created\":false},"
-	        "{\"type\":\"delete\",\"created\":false}],\"event_count\":0}\n");
+	        "{\"type\":\"delete\",\"created\":false}],\"event_count\":0,\"message\":\"\"}\n");
 	char first[] = "http://a", second[] = "http://b", *urls[] = {first, second};
 	Etcfs__Control__MemberAddress member = ETCFS__CONTROL__MEMBER_ADDRESS__INIT;
 	member.n_peer_urls = 2;

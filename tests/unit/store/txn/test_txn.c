@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/limits.h"
 #include "tests/unit/store/fixture.h"
 
 /* ---- revisions ---- */
@@ -369,6 +370,31 @@ static void the_change_log_tells_the_same_later(void **state)
 
 /* ---- views ---- */
 
+/* Older members ignore both, and must write the same row. */
+static void a_change_has_login_user_and_message_from_their_version_on(void **state)
+{
+	static const uint8_t text[LIMIT_MESSAGE_BYTES + 1] = "why";
+	struct fixture *f = *state;
+	const struct kv_op op = PUT(.key = B("a"));
+	struct kv_command command = {.kind = KV_COMMAND_TXN,
+	                             .txn = {.success = &op, .success_count = 1},
+	                             .caller = {.kind = CALLER_CLIENT, .login = {1000, "alice"}},
+	                             .message = bytes_of(text, sizeof text)};
+	struct kv_change change;
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	kv_result_free(fixture_apply(f, &command));
+	fixture_reopen(f);
+	bool has_both = kv_cluster_version(f->kv) >= KV_CLUSTER_WHY;
+	struct kv_view *view = kv_view_open(f->kv);
+	struct kv_changes *log = kv_changes_open(view);
+	assert_int_equal(kv_changes_from(log, 2, &change), ERR_OK);
+	assert_int_equal(change.login.uid, has_both ? 1000 : 0);
+	assert_string_equal(change.login.name, has_both ? "alice" : "");
+	assert_true(bytes_equal(change.message, bytes_of(text, has_both ? LIMIT_MESSAGE_BYTES : 0)));
+	kv_changes_close(log);
+	kv_view_close(view);
+}
+
 static void a_view_stays_as_it_was(void **state)
 {
 	struct fixture *f = *state;
@@ -686,6 +712,7 @@ int main(void)
 	    FIXTURE_TEST(previous_records_come_when_they_are_wanted),
 	    FIXTURE_TEST(the_observer_sees_each_revision_with_what_was_before),
 	    FIXTURE_TEST(the_change_log_tells_the_same_later),
+	    FIXTURE_TEST(a_change_has_login_user_and_message_from_their_version_on),
 	    FIXTURE_TEST(a_view_stays_as_it_was),
 	    FIXTURE_TEST(a_key_can_be_read_as_it_was_at_each_revision),
 	    FIXTURE_TEST(the_state_is_there_after_a_restart),

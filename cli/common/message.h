@@ -1,0 +1,8 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* --message: why a change is made. The client sends it with each call. */
+#pragma once
+
+#include "cli/common/command.h"
+
+/* Fails if the message is too long, or if the node would not keep it. Call it before any work that would be in vain. */
+enum cli_exit message_check(const struct invocation *invocation, struct arena *arena) MUST_USE;

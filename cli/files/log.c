@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs log: a line for each event, or a line of JSON for each change. */
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/proto.h"
+#include "base/visible.h"
+#include "cli/common/client.h"
+#include "cli/files/patch.h"
+#include "cli/keys/show_changes.h"
+
+enum { LOG_CHANGES_DEFAULT = 20 };
+
+/* The bar keeps people and patch(1) from taking a line of the message for an event or a difference. */
+static void log_print_message(struct bytes rest, struct arena *arena)
+{
+	while (rest.size != 0) {
+		const uint8_t *end = memchr(rest.data, '\n', rest.size);
+		size_t size = end != NULL ? (size_t)(end - rest.data) : rest.size;
+		printf("%10s|%s%s\n", "", size != 0 ? " " : "", visible_line(bytes_of(rest.data, size), arena));
+		rest = bytes_from(rest, size + (end != NULL));
+	}
+}
+
+static void log_print_lines(const Etcfs__Control__Change *change, struct arena *arena)
+{
+	changes_print(change, "", arena);
+	log_print_message(proto_bytes(change->message), arena);
+}
+
+/* An answer has only some events of a large change. This adds the others, in the arena. */
+static enum cli_exit log_complete(const struct invocation *invocation, Etcfs__Control__LogRequest request,
+                                  Etcfs__Control__Change *change, struct arena *arena)
+{
+	const Etcfs__Control__Change *part = change;
+	Etcfs__Control__Event **events = NULL;
+	size_t count = 0;
+	request.before = change->revision + 1;
+	request.limit = 1;
+	while (part != NULL) {
+		const Etcfs__Control__LogResponse *page;
+		for (size_t at = 0; at < part->n_events; at++) {
+			events = arena_more(arena, events, count, sizeof(Etcfs__Control__Event *));
+			events[count++] = part->events[at];
+		}
+		if (part->n_events < CONTROL_LOG_EVENTS_MAX)
+			break;
+		request.after = events[count - 1]->record->key;
+		enum cli_exit status = client_ask(invocation, "log", &request.base, arena, &page);
+		if (status != EXIT_OK)
+			return status;
+		part = page->n_changes != 0 ? page->changes[0] : NULL;
+		if (part != NULL &&
+		    bytes_equal(proto_bytes(part->events[0]->record->key), proto_bytes(events[0]->record->key)))
+			return command_fail(
+			    EXIT_FAILED,
+			    "revision %" PRId64
+			    " is too large for --patch, because etcfsd is older than etcfs: use etcfs diff",
+			    change->revision);
+	}
+	change->events = events;
+	change->n_events = count;
+	return EXIT_OK;
+}
+
+static enum cli_exit log_print_patch(const struct invocation *invocation, const Etcfs__Control__LogRequest *request,
+                                     Etcfs__Control__Change *change, struct arena *arena)
+{
+	enum cli_exit status = log_complete(invocation, *request, change, arena);
+	if (status != EXIT_OK)
+		return status;
+	log_print_lines(change, arena);
+	status = patch_print(invocation, change, arena);
+	putchar('\n');
+	return status == EXIT_OK ? command_flush() : status;
+}
+
+static enum cli_exit log_print(const struct invocation *invocation, const Etcfs__Control__LogRequest *request,
+                               Etcfs__Control__Change change)
+{
+	AUTO_ARENA struct arena arena = {0};
+	changes_name_users(&change, &arena);
+	if (invocation->patch)
+		return log_print_patch(invocation, request, &change, &arena);
+	if (invocation->json) {
+		control_print_json(stdout, &change.base, CONTROL_ONE_LINE);
+	} else if (isatty(STDOUT_FILENO) == 1) {
+		log_print_lines(&change, &arena);
+	} else { /* for scripts, each line is an event, and ends with its author */
+		change.login = NULL;
+		changes_print(&change, "", &arena);
+	}
+	return EXIT_OK;
+}
+
+/* Reads pages until there are enough changes or no older ones. */
+enum cli_exit command_log(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__LogRequest request = ETCFS__CONTROL__LOG_REQUEST__INIT;
+	int64_t wanted = LOG_CHANGES_DEFAULT;
+	size_t shown = 0;
+	if (invocation->patch && invocation->json)
+		return command_fail(EXIT_USAGE, "--patch prints no JSON: give only one of --patch and --json");
+	enum cli_exit status =
+	    invocation->limit != NULL ? command_number("--limit", invocation->limit, &wanted) : EXIT_OK;
+	if (invocation->argument_count > 0)
+		request.path = proto_data(bytes_of_string(invocation->arguments[0]));
+	while (status == EXIT_OK && wanted > 0) {
+		AUTO_ARENA struct arena page_arena = {0};
+		const Etcfs__Control__LogResponse *page;
+		request.limit = wanted < CONTROL_PAGE_MAX ? (uint32_t)wanted : CONTROL_PAGE_MAX;
+		status = client_ask(invocation, "log", &request.base, &page_arena, &page);
+		if (status != EXIT_OK)
+			break;
+		for (size_t at = 0; at < page->n_changes && status == EXIT_OK; at++)
+			status = log_print(invocation, &request, *page->changes[at]);
+		wanted -= (int64_t)page->n_changes;
+		shown += page->n_changes;
+		if (page->next == 0)
+			break;
+		request.before = page->next;
+	}
+	if (status == EXIT_OK && shown == 0 && invocation->argument_count > 0)
+		return command_fail(EXIT_NOT_FOUND, "the history has no change of %s", invocation->arguments[0]);
+	return status;
+}

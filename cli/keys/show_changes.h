@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The lines of changes, for etcfs watch and etcfs log. */
+#pragma once
+
+#include "api/control/control.h"
+
+/* Gives the users of the change the names that they have on this machine, unless they have one. */
+void changes_name_users(const Etcfs__Control__Change *change, struct arena *arena);
+/* Prints a line for each event. `left_out` stands for a value that the node has left out. */
+void changes_print(const Etcfs__Control__Change *change, const char *left_out, struct arena *arena);
