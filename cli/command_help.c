@@ -51,7 +51,7 @@ void command_print_help(const struct command *command, FILE *file)
 void command_print_overview(FILE *file)
 {
 	const char *group = "";
-	fputs("Usage: etcfs [OPTIONS] COMMAND …\n\n", file);
+	fputs("Usage: etcfs [OPTIONS] COMMAND …\n", file);
 	for (const struct command *command = commands; command < commands + command_count; command++) {
 		if (command->group == NULL || !command_is_below(command, NULL))
 			continue;
@@ -60,7 +60,7 @@ void command_print_overview(FILE *file)
 		group = command->group;
 	}
 	command_print_options(NULL, file);
-	fputs("\netcfs COMMAND --help explains a command, with examples. See also etcfs(1).\n", file);
+	fputs("etcfs COMMAND --help explains a command, with examples. See also etcfs(1).\n", file);
 }
 
 enum cli_exit command_help(const struct invocation *invocation, struct arena *arena)

@@ -21,6 +21,11 @@ bool command_takes_program(const struct command *command)
 	return command != NULL && strstr(command->arguments, "CMD") != NULL;
 }
 
+enum cli_exit command_line_failure(const struct command *command, enum cli_exit status)
+{
+	return command != NULL && command->run == command_health ? EXIT_HEALTH_UNKNOWN : status;
+}
+
 bool command_is_below(const struct command *command, const struct command *parent)
 {
 	size_t size = parent != NULL ? strlen(parent->name) : 0;
@@ -237,8 +242,7 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
 	while (words.at < argc) {
 		enum cli_exit status = command_read_word(&words, &invocation);
 		if (status != EXIT_OK)
-			return words.command != NULL && words.command->run == command_health ? EXIT_HEALTH_UNKNOWN
-			                                                                     : status;
+			return command_line_failure(words.command, status);
 	}
 	const struct command *command = words.command;
 	if (command == NULL && !invocation.help && !invocation.version) {

@@ -423,7 +423,7 @@ const struct command commands[] = {
      "  etcfs backup extract monday.etcfs / /tmp/everything\n",
      command_backup_extract},
 
-    {"Cluster", "health", "", 0, 0, "Ht", "say OK, WARN or ERROR for the whole cluster, and what helps",
+    {"Cluster", "health", "", 0, 0, "Ht", "say OK, WARN or ERROR for the cluster, and what helps",
      "Shows each thing that is wrong on any member, with its name and its remedy. Any node can\n"
      "answer, also without a quorum. ERROR means that something fails now, and WARN that it will,\n"
      "or that a second fault would be serious.\n"

@@ -26,6 +26,8 @@ extern const size_t command_option_count;
 bool command_takes(const struct command *command, const struct command_option *option);
 /* Whether its last argument is CMD: a program, to which all further words belong, also options. */
 bool command_takes_program(const struct command *command);
+/* The exit status of the command after this failure on its command line. */
+enum cli_exit command_line_failure(const struct command *command, enum cli_exit status);
 /* Whether the command is one word below the parent: "member add" below "member", "member" below NULL. */
 bool command_is_below(const struct command *command, const struct command *parent);
 bool command_has_below(const struct command *command);

@@ -210,7 +210,7 @@ enum cli_exit command_resolve(const struct command *command, struct arena *arena
 		argument += strspn(argument, " ");
 	}
 	if (status != EXIT_OK)
-		return status;
+		return command_line_failure(command, status);
 	if (follows)
 		invocation->arguments[0] = arena_format(arena, "%s%s", invocation->arguments[0], rest);
 	status = resolve_check_past(command, invocation->to, arena);

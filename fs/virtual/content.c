@@ -170,19 +170,6 @@ static const char *virtual_author(struct virtual_page *page, struct kv_view *vie
 	return page->user.text;
 }
 
-/* The author, and after it " for NAME (UID)" if the change has a login user. */
-static const char *virtual_users(struct virtual_page *page, struct kv_view *view, const struct kv_change *change)
-{
-	const struct login_user *login = &change->login;
-	const char *author = virtual_author(page, view, &change->author), *name = login->name;
-	if (login->uid == 0)
-		return author;
-	if (name[0] == '\0')
-		name = page->reader->user(page->reader, view, login->uid, page->arena);
-	return name ? arena_format(page->arena, "%s for %s (%u)", author, name, login->uid)
-	            : arena_format(page->arena, "%s for %u", author, login->uid);
-}
-
 static bool virtual_shows(const struct virtual_page *page, struct kv_view *view, struct bytes key, int64_t revision)
 {
 	return page->reader->sees(page->reader, view, key, revision);
@@ -196,7 +183,7 @@ static void virtual_log_move(struct virtual_page *page, struct kv_view *view, co
 	if (virtual_shows(page, view, note->path, change->revision - 1) &&
 	    virtual_shows(page, view, note->to, change->revision))
 		virtual_print(page, "%s %s %s -> %s%s\n", head, moves[note->kind], virtual_key(page, note->path),
-		              virtual_key(page, note->to), virtual_users(page, view, change));
+		              virtual_key(page, note->to), virtual_author(page, view, &change->author));
 }
 
 static void virtual_log_change(struct virtual_page *page, struct kv_view *view, const struct kv_change *change)
@@ -210,7 +197,6 @@ static void virtual_log_change(struct virtual_page *page, struct kv_view *view, 
 		virtual_log_move(page, view, change, &note, head);
 		return;
 	}
-	const char *users = virtual_users(page, view, change);
 	for (size_t i = 0; i < change->event_count && i < VIRTUAL_LOG_EVENTS_MAX; i++) {
 		const struct kv_event *event = &change->events[i];
 		bool is_put = event->type == KV_EVENT_PUT;
@@ -218,7 +204,7 @@ static void virtual_log_change(struct virtual_page *page, struct kv_view *view, 
 			continue;
 		shown++;
 		virtual_print(page, "%s %s %s%s\n", head, is_put ? "put" : "delete",
-		              virtual_key(page, event->record.key), users);
+		              virtual_key(page, event->record.key), virtual_author(page, view, &change->author));
 	}
 	if (shown == 0 || change->event_count <= VIRTUAL_LOG_EVENTS_MAX)
 		return;
@@ -244,7 +230,6 @@ static bool virtual_log_take(struct virtual_page *page, struct kv_changes *log, 
 	}
 	change->events = events;
 	change->note = arena_dup(page->arena, change->note);
-	change->message = BYTES_NONE;
 	change->author.name = arena_dup(page->arena, change->author.name);
 	return !is_own;
 }
