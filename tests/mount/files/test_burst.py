@@ -57,7 +57,9 @@ def holding(folder, count, content):
 
 def metric(node, name):
     with urllib.request.urlopen(f"{node.client_url}/metrics", timeout=scaled(SECONDS)) as answer:
-        return sum(map(int, re.findall(rf"(?m)^{name}{{.*}} (\d+)$", answer.read().decode())))
+        values = re.findall(rf"(?m)^{name}(?:{{.*}})? (\d+)$", answer.read().decode())
+    expect(values, f"there is a metric {name}")
+    return sum(map(int, values))
 
 
 def the_end_of_the_program_holds_up_nobody(cluster):
