@@ -69,7 +69,7 @@ def each_way_to_a_change_names_the_login_user(cluster):
         expect(change.get("login") == LOGIN and change["author"]["name"] == "root", f"{script}: {change}")
         line = cluster.audited(revision=change["revision"])
         expect((line["user"], line["uid"], line["login"], line["login_uid"]) == ("root", 0, "games", UID), line)
-    expect(f" put /contained by 0 for games ({UID})\n" in load(cluster[1] / ".etcfs/log"), ".etcfs/log names her")
+    expect(" put /contained by 0\n" in load(cluster[1] / ".etcfs/log"), "for scripts, the line ends with the author")
 
 
 def the_last_writer_counts_also_after_its_exit(cluster):

@@ -12,7 +12,7 @@ import subprocess
 import time
 
 from lib.cluster import READY_SECONDS, STOP_SECONDS, Cluster
-from lib.harness import Worker, expect, load, save, scaled, sh, until
+from lib.harness import BUILDDIR, Worker, expect, load, save, scaled, sh, until
 from lib.runner import after, run
 from lib.users import logged_in
 
@@ -124,7 +124,8 @@ def the_mount_comes_with_passwd(machines):
 def the_daemon_does_not_ask_its_mount_for_a_login_user(machines):
     """So the change has only her uid, and each reader names her."""
     machines.run(logged_in(1000, "echo by anna >/etc/motd"))
-    expect(machines.run("cat /etc/.etcfs/log").endswith("/motd by root (0) for anna (1000)\n"), "the log names her")
+    etcfs = shlex.join([str(BUILDDIR / "etcfs"), "--data-dir", str(machines[1].data)])
+    expect("by root (0) for anna (1000)\n" in machines.run(f"{etcfs} log -p --limit 1 /motd"), "the log names her")
     login = json.loads(machines[2].etcfs("log", "--json", "--limit", 1, "/motd"))["login"]
     expect(login["uid"] == 1000 and login["name"] != "anna", f"outside this /etc she is {login}")
 
