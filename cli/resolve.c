@@ -95,6 +95,19 @@ static const char *resolve_synced(const char *word, struct arena *arena)
 	return word;
 }
 
+/* The key for a relative path that is not on a mount. NULL: this machine does not sync it. */
+static const char *resolve_synced_relative(const char *word, struct arena *arena)
+{
+	char real[PATH_MAX];
+	const char *last = resolve_last(word, arena);
+	bool has_name = strcmp(last, ".") != 0 && strcmp(last, "..") != 0; /* the file may be a link, or be removed */
+	if (realpath(has_name ? resolve_directory(word, arena) : word, real) == NULL)
+		return NULL;
+	const char *path = arena_format(arena, "%s%s%s", real, has_name ? "/" : "", has_name ? last : "");
+	const char *key = resolve_synced(path, arena);
+	return key != path ? key : NULL;
+}
+
 static enum cli_exit resolve_word(struct arena *arena, const char **word)
 {
 	if (*word == NULL)
@@ -112,7 +125,8 @@ static enum cli_exit resolve_word(struct arena *arena, const char **word)
 	if (key == NULL &&
 	    (errno == ENOENT || errno == ENODATA)) /* xattr(7): links, pipes and sockets have no user attributes */
 		key = resolve_name(*word, arena);
-	if (key == NULL && (errno == ENODATA || errno == EOPNOTSUPP))
+	bool is_elsewhere = key == NULL && (errno == ENODATA || errno == EOPNOTSUPP);
+	if (is_elsewhere && (key = resolve_synced_relative(*word, arena)) == NULL)
 		return command_fail(EXIT_USAGE, "%s is not on a mount of etcfs: give a key, such as /nginx/site.conf",
 		                    *word);
 	if (key == NULL && errno == EILSEQ)
@@ -202,6 +216,7 @@ enum cli_exit command_resolve(const struct command *command, struct arena *arena
 {
 	const char *argument = command->arguments;
 	enum cli_exit status = resolve_check_options(command, invocation);
+	invocation->takes_local = strchr(command->options, 'L') != NULL;
 	bool follows = invocation->exec != NULL && invocation->argument_count > 0;
 	const char *rest = follows ? resolve_cut_at_link(arena, &invocation->arguments[0]) : "";
 	for (size_t i = 0; i < invocation->argument_count && status == EXIT_OK; i++) {

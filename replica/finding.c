@@ -50,7 +50,7 @@ enum finding_kind {
 
 #define FINDING_MAKE_BACKUPS "set backup-dir in /etc/etcfsd.conf of one member and reload it, or run etcfs backup FILE"
 #define FINDING_ASK_THERE "etcfs status on that machine says why, and what helps"
-#define FINDING_ASK_ROLLOUT "etcfs rollout shows the path and the output; correct the files, or restore them"
+#define FINDING_ASK_ROLLOUT "etcfs rollout shows the path and the output; correct the files, "
 
 /* docs/health.md explains each. Without a remedy, it is that of the member's trouble (replica/health.c). */
 static const struct {
@@ -71,9 +71,10 @@ static const struct {
                                     "etcfs status there names the file"},
     [FINDING_CERTIFICATE_UNFIT] = {"certificate_unfit", FINDING_ASK_THERE},
     [FINDING_CRL_OVERDUE] = {"crl_overdue", "replace the list on that machine by a newer one"},
-    [FINDING_RELOAD_FAILED] = {"reload_failed", FINDING_ASK_ROLLOUT},
-    [FINDING_CHECK_FAILED] = {"check_failed", FINDING_ASK_ROLLOUT},
-    [FINDING_HELD_FILES] = {"held_files", "etcfs sync on that machine says why; choose a side with push or pull"},
+    [FINDING_RELOAD_FAILED] = {"reload_failed",
+                               FINDING_ASK_ROLLOUT "or repair the service and restart its watcher, if any"},
+    [FINDING_CHECK_FAILED] = {"check_failed", FINDING_ASK_ROLLOUT "or restore them"},
+    [FINDING_HELD_FILES] = {"held_files", "etcfs sync on that machine says why, and what helps"},
     [FINDING_SYNC_STOPPED] = {"sync_stopped", "etcfs rollout shows what has stopped, and what helps"},
     [FINDING_LAG] = {"lag", "check the disk, the load and the network of that machine; after an absence, wait"},
     [FINDING_SLOW_DISK] = {"slow_disk", "take other work off that disk, or move the data directory to a faster one"},
@@ -375,27 +376,37 @@ static void diagnosis_of_backups(struct diagnosis *diagnosis)
 		              diagnosis_span(diagnosis, now_s - newest_s));
 }
 
-/* Each member that may write has its own quota for the same data. */
+/* Each member that may write has its own quota for the same data. A node that hears none of them tells its own. */
+static uint64_t quota_smallest_bytes(const struct replica_status *status)
+{
+	uint64_t quota_bytes = 0;
+	bool hears_writer = false;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (!member->reachable || member->reads_only || !member->vitals.is_known)
+			continue;
+		hears_writer = true;
+		if (member->vitals.quota_bytes != 0 && (quota_bytes == 0 || member->vitals.quota_bytes < quota_bytes))
+			quota_bytes = member->vitals.quota_bytes;
+	}
+	return hears_writer ? quota_bytes : status->quota_bytes;
+}
+
 static void diagnosis_of_room(struct diagnosis *diagnosis)
 {
 	const struct replica_status *status = diagnosis->status;
-	uint64_t quota_bytes = 0;
+	uint64_t quota_bytes = quota_smallest_bytes(status);
 	bool is_full = false, is_stopped = false;
 	for (size_t at = 0; at < status->alarms.count; at++) {
 		is_stopped |= !status->alarms.alarms[at].by_itself;
 		is_full |= status->alarms.alarms[at].by_itself && status->alarms.alarms[at].kind == KV_ALARM_NOSPACE;
 	}
-	for (const struct replica_member_status *member = status->members;
-	     member < status->members + status->member_count; member++)
-		if (member->reachable && !member->reads_only && member->vitals.quota_bytes != 0 &&
-		    (quota_bytes == 0 || member->vitals.quota_bytes < quota_bytes))
-			quota_bytes = member->vitals.quota_bytes;
 	diagnosis->findings.quota_bytes = quota_bytes;
 	double percent = quota_bytes != 0 ? 100.0 * (double)status->used_bytes / (double)quota_bytes : 0;
 	if (is_stopped)
 		diagnosis_add(diagnosis, FINDING_ALARM, NULL, "an alarm that was raised by hand stops changes")->level =
 		    FINDING_ERROR;
-	if (is_full)
+	if (is_full || percent >= 100) /* no alarm comes before the first refusal */
 		diagnosis_add(diagnosis, FINDING_QUOTA, NULL, "the quota is reached: changes that add data are refused")
 		    ->level = FINDING_ERROR;
 	else if (percent >= FINDING_QUOTA_PERCENT)

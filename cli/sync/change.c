@@ -311,6 +311,11 @@ static bool choose_removes(const struct name *name)
 	       !name_exists(name, name->step == STEP_SEND ? SIDE_LOCAL : SIDE_CLUSTER);
 }
 
+static bool choose_sends(const struct name *name)
+{
+	return name->step == STEP_SEND;
+}
+
 /* A look comes first, so that a typo or a no changes nothing. */
 static enum cli_exit choose_one(struct session *session, const struct selection *selection, enum side winner,
                                 Etcfs__Control__SyncSummary *summary)
@@ -326,6 +331,7 @@ static enum cli_exit choose_one(struct session *session, const struct selection 
 	}
 	if (status == EXIT_OK && winner == SIDE_LOCAL)
 		status = session_confirm_private(session, &look);
+	session->has_sent_choice |= status == EXIT_OK && names_have(&look.state.names, choose_sends);
 	round_fini(&look);
 	return status == EXIT_OK ? change_run(session, selection->synced, &choice, summary) : status;
 }
@@ -346,6 +352,10 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 	}
 	enum cli_exit shown = summary.n_paths != 0 ? show_summary(&session, &summary) : EXIT_OK;
 	(void)shown; /* holds of other files are no failure of this command */
+	if (status == EXIT_OK && invocation->message != NULL && !session.has_sent_choice)
+		command_fail(EXIT_OK,
+		             "warning: nothing was sent, so the message is not kept; etcfs sync serve sends each "
+		             "save at once: next time, use etcfs edit -m TEXT PATH");
 	session_close(&session);
 	return status == EXIT_OK && session.has_missed_choice ? EXIT_FAILED : status;
 }

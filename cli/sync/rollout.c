@@ -188,6 +188,8 @@ static void rollout_print_reason(const Etcfs__Control__RolloutRow *row, struct a
 static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *arena)
 {
 	const Etcfs__Control__RolloutSummary *summary = &rollout->summary;
+	if (rollout_lacks_path(rollout) && rollout->invocation.users)
+		return command_fail(EXIT_NOT_FOUND, "the cluster has no accounts: etcfs sync add --users sends them");
 	if (rollout_lacks_path(rollout))
 		return command_fail(EXIT_NOT_FOUND,
 		                    "the cluster has no %s: give a key, or a path that this machine syncs",

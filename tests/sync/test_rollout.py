@@ -186,6 +186,7 @@ def a_program_that_the_command_has_started_can_still_write(site):
 
 def paths_are_those_of_other_commands(site):
     with _following(site, 2) as (a, b):
+        expect("sync add --users" in _rollout(site[1], f"{WAIT} --users", 3), "nobody syncs accounts yet")
         a.sh(f"{APP}; useradd anna")
         a.sync("add --yes /etc/app --as /web/app")
         b.sync("add --yes /etc/app --as /web/app --except other")
@@ -195,6 +196,11 @@ def paths_are_those_of_other_commands(site):
         expect("/etcfs-users" in a.sh(f"etcfs rollout {WAIT} --users"), "the accounts")
         expect(_states(site[3], f"{WAIT} /web", 0) == ["n1 sync done", "n2 sync done", "n3 store done"], "above")
         expect(_states(site[3], f"{WAIT} /web/app/other", 0)[1] == "n2 store done", "a file that n2 does not take")
+        a.sh("ln -s ../passwd app/link")
+        for place, word, key in (("app", ".", "/web/app"), ("app", "./main", "/web/app/main"),
+                                 ("ssh", "../app/", "/web/app/"), ("app", "./link", "/web/app/link")):
+            expect(json.loads(a.sh(f"cd {place}; etcfs rollout --json {WAIT} {word}"))["key"] == key, f"{word}")
+        expect("not on a mount" in a.sh("cd app; etcfs rollout ../ssh", status=2), "a path that is not synced")
         for typo in ("/wep", "/web/app/mian", "/etc/app"):
             expect(f"the cluster has no {typo}" in _rollout(site[1], f"{WAIT} {typo}", 3), "a typo")
         site[1].etcfs("put", "/unrelated", "1")
@@ -249,10 +255,12 @@ def other_nodes_have_a_finding_until_its_remedy_is_followed(site):
 
         save(site[2] / "app/main", "bad\n")
         _wait_findings(site[2], ["n1 check_failed", "n1 held_files"])
+        expect("push" not in (said := site[2].etcfs("health", status=None)), f"no push passes a check: {said}")
         expect("| /etc/app/main:bad" in _rollout(site[2], "", 1), "it has the words of the check")
         (a.root / "broken").write_text("no such service")
         save(site[2] / "app/main", "good\n")
         _wait_findings(site[2], ["n1 reload_failed"])
+        expect("repair the service" in (said := site[2].etcfs("health", status=None)), f"the files are right: {said}")
         restart(site[1])
         expect("| no such service" in _rollout(site[2], WAIT, 1), "it has the words of the reload, after a restart")
         (a.root / "broken").unlink()
@@ -281,12 +289,16 @@ def the_page_brings_a_change_to_a_few_machines_first(site):
         a.sh(wait.text)
         expect(b.text("nginx/conf.d/quiet.conf") and not c.text("nginx/conf.d/quiet.conf"), "only the first have it")
         (b.root / "broken").touch()
-        said = a.sh(change.text, status=1)
+        a.sh(f"{stage.text.strip()} --except own; touch nginx/own; install -m 640 -g redis /dev/null nginx/key")
+        script = change.text.replace("/etc.d/", f"{site[1].mount}/")
+        said = a.sh(script, status=1)
         expect("etcfs: n2: /etc/nginx: its files are in place" in said and "| invalid PID number" in said, said)
         expect(not (site[3] / "nginx/conf.d/uploads.conf").exists(), "the others get nothing")
         (b.root / "broken").unlink()
-        a.sh(change.text)
+        a.sh(script)
         expect(c.text("nginx/conf.d/uploads.conf"), "now all have it")
+        expect(c.sh("stat -c '%a %G' nginx/key") == "640 redis\n", "they have the owners that were tried")
+        expect(c.text("nginx/own") is None, "and not the files of one machine")
         c.kill()
         _wait_states(site[1], "/nginx", ["n1 store done", "n2 store done", "n3 sync silent"])
         c.sh(forget.text)

@@ -148,6 +148,30 @@ static void a_working_schedule_may_be_slower_than_weekly(void **state)
 	assert_findings(&site, "WARN backup_failing n2, WARN backup_old");
 }
 
+static void a_quota_that_is_exceeded_is_an_error_before_any_alarm(void **state)
+{
+	struct site site;
+	site_init(&site, 3);
+	site.members[1].vitals.quota_bytes = 1000;
+	site.status.used_bytes = 999;
+	assert_findings(&site, "WARN quota");
+	site.status.used_bytes = 1150;
+	assert_findings(&site, "ERROR quota");
+}
+
+static void a_reader_that_is_cut_off_tells_its_own_quota(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct site site;
+	site_init(&site, 0);
+	site.status.member_count = 2;
+	site.status.quota_bytes = site.members[0].vitals.quota_bytes = 1000;
+	site.members[0].reads_only = site.members[1].is_voter = true;
+	assert_int_equal(findings_of(&site.status, &arena).quota_bytes, 0);
+	site.members[1].reachable = false;
+	assert_int_equal(findings_of(&site.status, &arena).quota_bytes, 1000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -160,6 +184,8 @@ int main(void)
 	    cmocka_unit_test(the_clock_that_differs_from_most_is_wrong),
 	    cmocka_unit_test(older_programs_are_named_in_the_order_of_people),
 	    cmocka_unit_test(a_working_schedule_may_be_slower_than_weekly),
+	    cmocka_unit_test(a_quota_that_is_exceeded_is_an_error_before_any_alarm),
+	    cmocka_unit_test(a_reader_that_is_cut_off_tells_its_own_quota),
 	};
 	return UNIT_RUN(tests);
 }
