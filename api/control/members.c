@@ -37,6 +37,18 @@ static enum err members_kind(struct rpc_call *call, Etcfs__Control__MemberChange
 	return ERR_OK;
 }
 
+static enum err members_refuse_https(struct rpc_call *call, const char *url)
+{
+	struct replica_status status;
+	replica_status(call->service->replica, &call->arena, &status);
+	if (status.cluster_version == 0)
+		return rpc_explain(call, ERR_NO_LEADER,
+		                   "the cluster is new, and has had no leader yet: start a majority of its members");
+	return rpc_explain(
+	    call, ERR_INVALID,
+	    "%s: the cluster's version is too old for https; etcfs status shows which member holds it back", url);
+}
+
 /* All nodes will connect to this URL, so it is checked first. */
 static enum err members_url(struct rpc_call *call, const char *text, const char **ret_url)
 {
@@ -49,10 +61,7 @@ static enum err members_url(struct rpc_call *call, const char *text, const char 
 		return rpc_explain(call, ERR_INVALID,
 		                   "no other node can reach %s: give an address of the member's machine", text);
 	if (url.tls && !replica_knows_https(call->service->replica))
-		return rpc_explain(
-		    call, ERR_INVALID,
-		    "%s: the cluster's version is too old for https; etcfs status shows which member holds it back",
-		    text);
+		return members_refuse_https(call, text);
 	*ret_url = url_format(&url, url.tls ? "https" : "tcp", &call->arena);
 	return ERR_OK;
 }

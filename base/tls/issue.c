@@ -263,11 +263,12 @@ static enum err ca_open_file(const char *path, BIO **ret_file, struct problem *p
 	*ret_file = BIO_new_file(path, "re");
 	int error = errno;
 	ERR_clear_error();
-	return *ret_file != NULL ? ERR_OK
-	                         : problem_set(problem,
-	                                       "%s cannot be read: %s; make a CA with `etcfs cert init`, or give its "
-	                                       "directory with --dir",
-	                                       path, strerror(error));
+	return *ret_file != NULL
+	           ? ERR_OK
+	           : problem_set(problem,
+	                         "%s cannot be read: %s; run this where the CA is, or give its "
+	                         "directory with --dir; if you have none yet, make a CA with `etcfs cert init`",
+	                         path, strerror(error));
 }
 
 static enum err ca_refuse(const char *path, enum mistake_wanted wanted, struct problem *problem)

@@ -496,14 +496,32 @@ static void add_mark_existing(struct setup *setup, const struct setup_node *own)
 		             problem.text);
 }
 
+static const char *add_data_directory(const struct setup *setup, const struct setup_node *own)
+{
+	return setup_path(&setup->machine, own->data_directory != NULL ? own->data_directory : SETUP_DATA_DIRECTORY,
+	                  setup->arena);
+}
+
 /* With --join, this machine has no daemon to ask: add_tell_readers() leaves this step to the operator. */
 static enum err add_reader(struct setup *setup, const struct setup_node *own, const struct setup_member *member)
 {
-	const char *data = own->data_directory != NULL ? own->data_directory : SETUP_DATA_DIRECTORY;
 	if (!setup->invocation->read_only || setup->invocation->join != NULL)
 		return ERR_OK;
-	return setup_reader_add(setup_path(&setup->machine, data, setup->arena), member->name,
-	                        member_url(member, setup->arena), setup->arena, &setup->problem);
+	return setup_reader_add(add_data_directory(setup, own), member->name, member_url(member, setup->arena),
+	                        setup->arena, &setup->problem);
+}
+
+/* A machine that replaces another gets the rights of that one. */
+static void add_warn_of_readers(const struct setup *setup, const struct setup_node *own)
+{
+	for (size_t at = 0; at < setup->count && setup->invocation->replace == NULL; at++) {
+		const struct setup_member *member = &setup->members[at];
+		if (setup_reader_is_forced(add_data_directory(setup, own), member->name, setup->arena))
+			terminal_print(
+			    "\nThe cluster has members that only read, so %s will only read, too. If it shall "
+			    "write, first run:\n  etcfs member add %s %s\n",
+			    member->name, member->name, member_url(member, setup->arena));
+	}
 }
 
 static void add_tell_readers(const struct setup *setup)
@@ -541,11 +559,13 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 	}
 	if (setup->invocation->dry_run || added == 0)
 		return ERR_OK;
-	if (setup->invocation->read_only)
+	if (setup->invocation->read_only) {
 		add_tell_readers(setup);
-	else
+	} else {
 		terminal_print("%s%zu machine%s can join the cluster now.\n", setup->self != NULL ? "\n" : "", added,
 		               added > 1 ? "s" : "");
+		add_warn_of_readers(setup, own);
+	}
 	tell_copies(setup);
 	tell_start(setup, " there", false);
 	add_mark_existing(setup, own);

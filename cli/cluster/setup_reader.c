@@ -26,6 +26,24 @@ static bool reader_is_among(const Etcfs__Control__MembersResponse *list, const c
 	return false;
 }
 
+bool setup_reader_is_forced(const char *data_directory, const char *name, struct arena *arena)
+{
+	const struct invocation node = {.data_directory = data_directory};
+	const Etcfs__Control__MembersRequest ask = ETCFS__CONTROL__MEMBERS_REQUEST__INIT;
+	const Etcfs__Control__MembersResponse *list;
+	struct problem ignored;
+	bool has_reader = false;
+	command_divert_errors(&ignored);
+	enum cli_exit status = client_ask(&node, "members", &ask.base, arena, &list);
+	command_divert_errors(NULL);
+	for (size_t at = 0; status == EXIT_OK && at < list->n_members; at++) {
+		if (strcmp(list->members[at]->name, name) == 0)
+			return false; /* it has the rights that it was added with */
+		has_reader |= list->members[at]->reads_only;
+	}
+	return has_reader;
+}
+
 enum err setup_reader_add(const char *data_directory, const char *name, const char *url, struct arena *arena,
                           struct problem *ret_problem)
 {

@@ -130,10 +130,12 @@ static void status_show(const char *label, enum colour colour, const char *text,
 
 static void status_show_node(const Etcfs__Control__StatusResponse *status, struct arena *arena)
 {
+	const char *version = status->cluster_version != 0
+	                          ? arena_format(arena, "version %" PRIu32, status->cluster_version)
+	                          : "no version yet";
 	status_show("cluster", COLOUR_NONE,
-	            arena_format(arena, "%s, version %" PRIu32 ", revision %" PRId64 ", term %" PRIu64 "%s",
-	                         status->cluster_id, status->cluster_version, status->revision, status->term,
-	                         status->users_enabled ? "; users are enabled" : ""),
+	            arena_format(arena, "%s, %s, revision %" PRId64 ", term %" PRIu64 "%s", status->cluster_id, version,
+	                         status->revision, status->term, status->users_enabled ? "; users are enabled" : ""),
 	            arena);
 	if (status->backup != NULL)
 		status_show("backups", COLOUR_NONE,

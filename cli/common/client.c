@@ -219,6 +219,7 @@ static enum cli_exit client_begin(const struct invocation *invocation, enum clie
                                   struct client *ret_client)
 {
 	struct client client = {.stream.fd = -1, .token = "", .patient = wait == CLIENT_WAITS_FOR_EVER, .arena = arena};
+	client.takes_local = invocation->takes_local;
 	if (invocation->message != NULL)
 		client.message = bytes_of_string(invocation->message);
 	enum cli_exit status = client_timeout(invocation->timeout, &client.timeout_ms);
@@ -394,8 +395,8 @@ static enum cli_exit client_refused(const struct client *client, const Etcfs__Co
 	else if (err == ERR_READS_ONLY)
 		text = "this member only reads: make the change on another member";
 	else if (err == ERR_TIMEOUT || err == ERR_NO_LEADER)
-		return command_fail(EXIT_FAILED, "%s: no quorum was reached; see etcfs status, or read with --local",
-		                    text);
+		return command_fail(EXIT_FAILED, "%s: no quorum was reached; see etcfs status%s", text,
+		                    client->takes_local ? ", or read with --local" : "");
 	return command_fail(client_exit_of(err, client->method->name), "%s", text);
 }
 

@@ -15,6 +15,7 @@ struct client {
 	uint64_t until_ms;    /* until when to wait for the next daemon during a restart, by clock_steady_ms() */
 	struct buffer call, input;
 	const ProtobufCMethodDescriptor *method; /* of the call */
+	bool takes_local;                        /* the command has --local, so that is a remedy */
 	bool resumes;       /* the caller continues with the next daemon if this one ends, so print no error */
 	bool lost;          /* the daemon closed the connection */
 	bool accepts_gaps;  /* changes that were compacted before they were sent count as a lost connection */

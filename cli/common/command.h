@@ -36,6 +36,7 @@ struct invocation {
 	const char *except[COMMAND_ARGUMENTS_MAX + 1]; /* the option can be repeated; up to a NULL */
 	bool with_secrets, users, wait, forget;
 	bool history, etcd, bare, patch;
+	bool takes_local; /* the command has --local */
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
 

@@ -6,7 +6,7 @@ import re
 import signal
 from pathlib import Path
 
-from lib.cluster import SteadyCluster
+from lib.cluster import Cluster, SteadyCluster
 from lib.faults import FINDING_SECONDS, health, wait_finding
 from lib.harness import BUILDDIR, expect, sh, until
 from lib.runner import after, run
@@ -73,6 +73,19 @@ def status_fits_a_terminal_and_stays_the_same_in_a_pipe(cluster):
            f"{piped}")
 
 
+def the_first_node_of_a_new_cluster_gives_remedies_that_exist(_):
+    with Cluster(3, starts=False) as cluster:
+        node = cluster[1].start()
+        until(lambda: "no_quorum" in node.etcfs("health", status=None), FINDING_SECONDS, "it answers")
+        expect(", no version yet, " in (said := typed(node, "status", status=1)), said)
+        said = node.etcfs("member", "add", "--read-only", "n4", "https://127.0.0.14:2380", status=1)
+        expect("start a majority" in said and "too old" not in said, said)
+        for words, has_local in ((["get", "/a"], True), (["put", "/a", "1"], False), (["del", "/a"], False)):
+            said = node.etcfs(*words, "--timeout", "100ms", status=1)
+            expect("no quorum" in said and ("--local" in said) == has_local, f"{words}: {said}")
+
+
 if __name__ == "__main__":
     run(SteadyCluster(3), the_manual_explains_each_finding, a_sound_cluster_is_ok_once_it_has_a_backup,
-        it_exits_with_3_if_it_cannot_tell, status_fits_a_terminal_and_stays_the_same_in_a_pipe)
+        it_exits_with_3_if_it_cannot_tell, status_fits_a_terminal_and_stays_the_same_in_a_pipe,
+        the_first_node_of_a_new_cluster_gives_remedies_that_exist)

@@ -159,6 +159,17 @@ def a_machine_of_setup_read_only_cannot_save(site):
     expect(not node.status()["warning"], node.status()["warning"])
 
 
+@after(a_machine_of_setup_read_only_cannot_save)
+def a_later_machine_is_told_how_it_may_write(site):
+    node = site.machine()
+    remedy = re.search(r"will only read.*\n  etcfs (member add .*)", said := site.setup(node.peer))
+    expect(remedy, said)
+    site[1].etcfs(*remedy[1].split())
+    expect("only read" not in site.setup(node.peer), "now it has its place")
+    site.install(node).wait_ready()
+    save(node / "motd", "mine")
+
+
 def without_a_daemon_the_operator_adds_the_member(site):
     node = site.machine()
     said = site.etcfs(f"setup --root safe --dir ca --join {site[2].peer_url} --read-only {node.peer}")
@@ -184,6 +195,11 @@ def wrong_uses_of_read_only_are_explained(site):
         expect(text in said, f"{words}: {said}")
     site.setup("--read-only --dry-run n9=127.0.0.19")
     expect(not list(site.folder.glob("**/*n9*")) and "n9" not in site[1].members(), "nothing was made")
+
+
+def a_machine_without_the_ca_is_sent_to_it(site):
+    for words in ("list", "renew", "revoke n2", "node n2 127.0.0.12"):
+        expect("run this where the CA is" in (said := site.cert(words, FAILED, "nowhere")), said)
 
 
 def without_names_those_that_expire_soon_are_renewed(site):
@@ -258,6 +274,7 @@ def revocations_at_the_same_time_all_count(site):
 if __name__ == "__main__":
     run(Site(), a_renewed_certificate_is_used_without_a_restart, a_revoked_user_is_refused_with_all_its_certificates,
         a_revoked_node_is_cut_off_until_it_has_a_new_certificate, a_machine_of_setup_read_only_cannot_save,
-        without_a_daemon_the_operator_adds_the_member, wrong_uses_of_read_only_are_explained,
+        a_later_machine_is_told_how_it_may_write, without_a_daemon_the_operator_adds_the_member,
+        wrong_uses_of_read_only_are_explained, a_machine_without_the_ca_is_sent_to_it,
         without_names_those_that_expire_soon_are_renewed, the_end_of_the_ca_is_announced,
         a_list_of_openssl_is_continued, revocations_at_the_same_time_all_count, needs=["openssl"])
