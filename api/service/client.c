@@ -24,7 +24,7 @@ enum {
 	CLIENT_GROUPS_USUAL = 64,         /* most users have fewer */
 	CLIENT_ENTRY_BYTES = 4096,        /* for a line of the user database */
 	CLIENT_ENTRY_BYTES_MAX = 1 << 20, /* beyond any line that makes sense */
-	CLIENT_HOLDER_THREADS_MAX = 4,
+	CLIENT_HOLDER_THREADS_MAX = 4,    /* a search that has to wait for one hurries */
 };
 
 TAILQ_HEAD(client_list, credentials);
@@ -49,6 +49,7 @@ struct client_search {
 	LIST_ENTRY(client_search) next;
 	struct clients *clients;
 	struct owner owner;
+	enum holder_pace pace;
 	struct credentials *credentials; /* the result */
 	bool is_certain;                 /* the databases have answered */
 	LIST_HEAD(, client_wait) waiting;
@@ -155,7 +156,7 @@ static void client_search_run(struct aside_work *work)
 static void client_search_run_root(struct aside_work *work)
 {
 	struct client_search *search = (struct client_search *)work;
-	struct login_user login = holders_find_login(&search->clients->holders, search->owner.inode);
+	struct login_user login = holders_find_login(&search->clients->holders, search->owner.inode, search->pace);
 	search->credentials = credentials_new(&(struct caller){.kind = CALLER_CLIENT, .login = login});
 }
 
@@ -213,7 +214,9 @@ static struct client_search *clients_begin_search(struct clients *clients, struc
 	                                 .work.then = &search->done,
 	                                 .done.run = client_search_done,
 	                                 .clients = clients,
-	                                 .owner = owner};
+	                                 .owner = owner,
+	                                 .pace = clients->search_count < CLIENT_HOLDER_THREADS_MAX ? HOLDER_THOROUGH
+	                                                                                           : HOLDER_HURRIED};
 	if (aside_begin(owner.uid == 0 ? clients->roots : clients->aside, &search->work) != ERR_OK) {
 		free(search);
 		return NULL;

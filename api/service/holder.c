@@ -83,15 +83,16 @@ static int32_t holder_among_all(struct holder_search *search)
 	return 0;
 }
 
-struct login_user holders_find_login(struct holders *holders, uint32_t inode)
+struct login_user holders_find_login(struct holders *holders, uint32_t inode, enum holder_pace pace)
 {
-	struct holder_search search = {.links_left = HOLDER_LINKS_MAX};
+	struct holder_search search = {.links_left =
+	                                   pace == HOLDER_HURRIED ? HOLDER_HURRIED_LINKS_MAX : HOLDER_LINKS_MAX};
 	snprintf(search.link, sizeof search.link, "socket:[%" PRIu32 "]", inode);
 	for (size_t at = 0; at < HOLDERS_RECENT_MAX; at++)
 		if (holder_try(&search, atomic_load(&holders->recent[at])))
 			return search.login;
 	int32_t found = holder_among_newest(&search);
-	if (found == 0)
+	if (found == 0 && pace == HOLDER_THOROUGH)
 		found = holder_among_all(&search);
 	if (found != 0)
 		atomic_store(&holders->recent[atomic_fetch_add(&holders->next, 1) % HOLDERS_RECENT_MAX], found);

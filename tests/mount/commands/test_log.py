@@ -2,10 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Login users, messages and differences, in etcfs log, .etcfs/log and the audit log."""
 
+import contextlib
 import json
 import os
 import re
+import resource
 import shlex
+import signal
 import socket
 
 from lib.cluster import READY_SECONDS, Node, SteadyCluster
@@ -85,6 +88,31 @@ def an_old_process_is_found_behind_its_connection(cluster):
               """port.request('POST', '/v3/kv/put', '{"key": "L29sZA=="}'); port.getresponse().read()""")
     cluster.sh(shlex.join(["python3", "-c", script]), login=UID)
     expect(cluster.last("/old").get("login") == LOGIN, cluster.last("/old"))
+
+
+def a_burst_of_connections_costs_few_searches(cluster):
+    """A thorough search for each would look at 5 million descriptors, and hold up the last one for seconds."""
+    node = cluster[1]
+
+    def ticks():
+        return sum(map(int, load(f"/proc/{node.process.pid}/stat").rpartition(")")[2].split()[11:13]))
+
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    with contextlib.ExitStack() as stack:
+        for _ in range(min(most - 1000, 12000)):
+            stack.callback(os.close, os.dup(0))
+        before = ticks()
+        node.signal(signal.SIGSTOP)
+        try:
+            clients = [stack.enter_context(socket.create_connection(("127.0.0.1", node.client_port)))
+                       for _ in range(400)]
+        finally:
+            node.signal(signal.SIGCONT)
+        clients[-1].sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        expect(clients[-1].recv(12) == b"HTTP/1.1 200", "the last one is served")
+        seconds = (ticks() - before) / os.sysconf("SC_CLK_TCK")
+    expect(seconds < scaled(2), f"the daemon has worked for {seconds} s")
 
 
 def nothing_is_invented(cluster):
@@ -228,7 +256,8 @@ def a_backup_with_history_keeps_both(cluster):
 
 if __name__ == "__main__":
     run(Audited(), each_way_to_a_change_names_the_login_user, the_last_writer_counts_also_after_its_exit,
-        an_old_process_is_found_behind_its_connection, nothing_is_invented, calls_and_refusals_name_the_login_user,
+        an_old_process_is_found_behind_its_connection, a_burst_of_connections_costs_few_searches,
+        nothing_is_invented, calls_and_refusals_name_the_login_user,
         each_command_keeps_its_message, a_long_message_is_refused_before_the_work,
         a_message_is_for_those_who_see_the_whole_change, the_patch_has_each_kind_of_change,
         the_patch_of_a_large_change_is_whole, a_closed_pipe_ends_the_patch_in_silence,
