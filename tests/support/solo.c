@@ -602,6 +602,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .revision = self->revision,
 	    .compacted = kv_view_compacted(view),
 	    .name = self->name,
+	    .cluster_version = kv_cluster_version(store_kv(replica->store)),
 	    .has_quorum = atomic_load(&replica->weather_now) == SOLO_FAIR,
 	    .trouble = replica_trouble(replica),
 	    .published = !atomic_load(&replica->unpublished),
