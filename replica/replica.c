@@ -243,6 +243,11 @@ enum err replica_verdict(struct replica *replica)
 	return (enum err)atomic_load(&replica->verdict);
 }
 
+bool replica_is_observer(const struct replica *replica)
+{
+	return replica->options.feed.upstream_count != 0;
+}
+
 struct kv *replica_kv(struct replica *replica)
 {
 	return store_kv(replica->store);

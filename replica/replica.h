@@ -60,6 +60,11 @@ bool replica_wants_restart(struct replica *replica);
 
 struct kv *replica_kv(struct replica *replica);
 
+/* An observer has only the files of its profile, and only the revisions that change them: a kv_observer gets a change
+ * without events when the revision has moved on otherwise. It only reads. Its barrier passes as soon as it has any
+ * files, however old; replica_serves() is false until then. ON_ANY_THREAD */
+bool replica_is_observer(const struct replica *replica);
+
 /* If this node leads: transfers leadership to that member, or for 0 to the most up-to-date voter. The status shows
  * whether it succeeded. ON_ANY_THREAD */
 void replica_transfer(struct replica *replica, uint64_t member);
@@ -290,7 +295,19 @@ struct replica_backups {
 	const char *reason;          /* why, with the remedy; or "" */
 };
 
+/* An observer's own state. */
+struct replica_observing {
+	const char *profile, *zone; /* zone "": none */
+	bool is_relay;
+	const struct bytes *paths; /* of the profile, as far as it knows them */
+	size_t path_count;
+	const char *upstream, *upstream_zone; /* NULL: it follows none */
+	const char *reason, *remedy;          /* why not; may be NULL */
+	uint64_t age_ms; /* so long ago, it had all that was committed; UINT64_MAX: it has never had any files */
+};
+
 struct replica_status {
+	const struct replica_observing *observing; /* NULL: it is a member. An observer knows no members */
 	uint64_t cluster_id, member_id, leader_id, term, commit, applied;
 	int64_t revision, compacted;
 	const char *name;

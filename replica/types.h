@@ -10,6 +10,7 @@
 
 struct backup_server; /* store/backup/backup.h */
 struct tls_files;     /* base/tls/tls.h */
+struct url;           /* base/url.h */
 
 /* ---- options ---- */
 
@@ -31,6 +32,18 @@ struct replica_restore {
 	const struct backup_server *server; /* gives a snapshot instead of the file; NULL: none */
 	const char *passphrase_file; /* has the passphrase of the file, or the password for the server; NULL: none */
 	bool keeps_revisions;        /* a planned move: see enum load_revisions */
+};
+
+/* The stream of changes to observers. All of it is lent until the close. */
+struct replica_feed {
+	/* With upstreams, the node is an observer: the options about members and the log do not count. */
+	const struct url *upstreams;
+	size_t upstream_count;
+	const struct url *listen; /* for observers; an observer that listens is a relay */
+	size_t listen_count;
+	struct tls_files *certificate; /* made with tls_options.for_feed; NULL: there are no URLs */
+	const char *zone;              /* NULL: none */
+	uint64_t forget_s;             /* an observer that is gone for so long is not counted; 0: the default, 1 h */
 };
 
 struct replica_options {
@@ -78,6 +91,7 @@ struct replica_options {
 	/* The newest enum kv_cluster_version that this node admits to know; 0: all; see store/store.h. */
 	unsigned version_max;
 	const struct kv_law *law; /* the permissions of clients: see store/store.h */
+	struct replica_feed feed;
 };
 
 /* ---- proposing and reading ---- */

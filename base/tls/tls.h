@@ -20,6 +20,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/err.h"
+#include "base/name.h"
 #include "base/problem.h"
 #include "base/tls/sign.h"
 
@@ -49,6 +50,9 @@ struct tls_options {
 	const char *protocols; /* for ALPN, best first, each after its length: "\2h2"; NULL: no ALPN */
 	/* Between equals: this side accepts and dials with the same certificate, and no session is resumed. */
 	bool for_peers;
+	/* For the stream of changes to observers, on both sides. It accepts only observers and relays, and dials only
+	 * members and relays. No other context takes the certificate of an observer or a relay. */
+	bool for_feed;
 	bool only_dials; /* for tls_connect() alone: the certificate may be missing (NULL) */
 	/* The other side's certificate must have one of these names. Lists end with NULL; NULL: any name will do. */
 	const char *const *allowed_common_names, *const *allowed_hosts;
@@ -187,6 +191,15 @@ enum tls_kind {
 	TLS_KIND_FOREIGN, /* of any other CA */
 };
 enum tls_kind tls_kind(const struct tls *tls);
+
+/* The certificate of an observer or a relay. */
+struct tls_observer {
+	char profile[NAME_PLAIN_BYTES_MAX + 1];
+	bool is_relay;
+};
+/* Of the other side of an open session, and of this side. False: it is another kind of certificate. */
+bool tls_other_observer(const struct tls *tls, struct tls_observer *ret_observer);
+bool tls_context_observer(const struct tls_context *context, struct tls_observer *ret_observer);
 
 /* The hosts that the other side's certificate covers. They outlive the session. NULL: it names none. */
 struct tls_hosts;

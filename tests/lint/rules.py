@@ -30,7 +30,7 @@ PARTS = {
                 "store/backup/backup.h"],
     "fs": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
-            "store/object/lock_record.h", "store/backup/backup.h"],
+            "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h"],
     "cli": ["base/", "base/tls/issue.h", "base/tls/issued.h", "base/tls/pem.h", "base/tls/tls.h",
             "base/http_client/", "store/kv.h",
             "store/object/attr.h", "store/backup/backup.h", "store/backup/source/seal.h", "api/control/control.h",
@@ -49,7 +49,7 @@ PARTS = {
 LAYERS = {
     "store": ["raftlog", "db", "mvcc", "auth", "txn", "dump"],
     "store/backup": ["source", "archive", "etcd"],
-    "replica": ["peer", "member", "reads", "loop", "snapshot"],
+    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc", "control"],
     "cli": ["common", "local", "keys", "files", "sync", "cluster"],

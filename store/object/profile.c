@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "store/object/profile.h"
+
+#include <stdlib.h>
+
+#include "base/buffer.h"
+#include "base/check.h"
+#include "base/cursor.h"
+#include "base/name.h"
+#include "base/problem.h"
+#include "store/object/object.h"
+#include "store/object/xattr.h"
+
+#define PROFILE_XATTR BYTES_LITERAL("trusted.etcfs.paths") /* each path after its size */
+
+/* ---- paths ---- */
+
+static bool path_includes(struct bytes path, struct bytes key)
+{
+	return bytes_have_prefix(key, path) && (path.size == 1 || key.size == path.size || key.data[path.size] == '/');
+}
+
+bool profile_includes(const struct profile *profile, struct bytes key)
+{
+	for (size_t at = 0; at < profile->path_count; at++)
+		if (path_includes(profile->paths[at], key))
+			return true;
+	return false;
+}
+
+bool profile_is_below(const struct profile *profile, struct bytes prefix)
+{
+	for (size_t at = 0; at < profile->path_count && object_key_is_directory(prefix); at++)
+		if (profile->paths[at].size > prefix.size && bytes_have_prefix(profile->paths[at], prefix))
+			return true;
+	return false;
+}
+
+bool profile_covers(const struct profile *profile, const struct profile *other)
+{
+	for (size_t at = 0; at < other->path_count; at++)
+		if (!profile_includes(profile, other->paths[at]))
+			return false;
+	return true;
+}
+
+static int path_order(const void *left, const void *right)
+{
+	return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
+}
+
+static enum err path_trim(struct bytes path, struct bytes *ret_path)
+{
+	if (path.size == 0 || path.data[0] != '/' || memmem(path.data, path.size, "//", 2) != NULL)
+		return ERR_INVALID;
+	if (path.size >= LIMIT_KEY_BYTES)
+		return ERR_TOO_LARGE;
+	*ret_path = bytes_of(path.data, path.size - (path.size > 1 && object_key_is_directory(path)));
+	return ERR_OK;
+}
+
+enum err profile_normalize(struct profile *profile, struct arena *arena)
+{
+	struct bytes *paths = arena_zero(arena, profile->path_count + 1, sizeof *paths);
+	struct profile kept = {.name = profile->name, .paths = paths, .revision = profile->revision};
+	size_t size_bytes = 0;
+	if (!name_is_plain(profile->name))
+		return ERR_INVALID;
+	for (size_t at = 0; at < profile->path_count; at++)
+		TRY(path_trim(profile->paths[at], &paths[at]));
+	qsort(paths, profile->path_count, sizeof *paths, path_order);
+	for (size_t at = 0; at < profile->path_count; at++) {
+		if (profile_includes(&kept, paths[at]))
+			continue;
+		if (kept.path_count == PROFILE_PATHS_MAX)
+			return ERR_LIMIT;
+		size_bytes += paths[at].size;
+		paths[kept.path_count++] = paths[at];
+	}
+	if (size_bytes > PROFILE_BYTES_MAX)
+		return ERR_TOO_LARGE;
+	*profile = kept;
+	return ERR_OK;
+}
+
+/* ---- reading ---- */
+
+static struct bytes profile_key(const char *name, struct arena *arena)
+{
+	return object_key_in(BYTES_LITERAL(PROFILE_PREFIX), bytes_of_string(name), true, arena);
+}
+
+enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile)
+{
+	const struct bytes prefix = BYTES_LITERAL(PROFILE_PREFIX);
+	struct attr attr;
+	struct bytes list, *paths = NULL;
+	if (!bytes_have_prefix(record->key, prefix) || record->key.size == prefix.size || !record->is_folder ||
+	    attr_decode(record->attr, &attr) != ERR_OK || xattr_find(attr.xattrs, PROFILE_XATTR, &list) != ERR_OK)
+		return ERR_NOT_FOUND;
+	struct bytes name = bytes_part(record->key, prefix.size, record->key.size - prefix.size - 1);
+	struct profile profile = {.name = arena_dup_string(arena, name), .revision = record->mod_revision};
+	for (struct cursor cursor = cursor_over(list); !cursor_is_done(&cursor);) {
+		paths = arena_more(arena, paths, profile.path_count, sizeof *paths);
+		if (profile.path_count == PROFILE_PATHS_MAX ||
+		    path_trim(cursor_sized(&cursor), &paths[profile.path_count++]) != ERR_OK)
+			return ERR_NOT_FOUND;
+	}
+	profile.paths = paths;
+	*ret_profile = profile;
+	return ERR_OK;
+}
+
+enum err profile_find(struct kv_view *view, const char *name, struct arena *arena, struct profile *ret_profile)
+{
+	struct kv_record record;
+	TRY(kv_look(view, profile_key(name, arena), arena, &record));
+	return profile_of_record(&record, arena, ret_profile);
+}
+
+enum err profile_list(struct kv_view *view, struct arena *arena, struct profile **ret_profiles, size_t *ret_count)
+{
+	const struct kv_range_request request = {.range = kv_prefix(BYTES_LITERAL(PROFILE_PREFIX), arena),
+	                                         .keys_only = true};
+	struct kv_response found;
+	TRY(kv_range(view, &request, arena, &found));
+	*ret_profiles = arena_zero(arena, found.record_count, sizeof **ret_profiles);
+	*ret_count = 0;
+	for (size_t at = 0; at < found.record_count; at++)
+		*ret_count += profile_of_record(&found.records[at], arena, &(*ret_profiles)[*ret_count]) == ERR_OK;
+	return ERR_OK;
+}
+
+/* ---- changing ---- */
+
+static struct kv_txn profile_plan(const struct profile *profile, struct kv_op change, struct arena *arena)
+{
+	struct kv_compare *guard = arena_take(arena, sizeof *guard);
+	struct kv_op *op = arena_take(arena, sizeof *op);
+	*guard = (struct kv_compare){.target = KV_MOD,
+	                             .result = KV_EQUAL,
+	                             .range.start = profile_key(profile->name, arena),
+	                             .number = profile->revision};
+	*op = change;
+	return (struct kv_txn){.compares = guard, .compare_count = 1, .success = op, .success_count = 1};
+}
+
+struct kv_txn profile_plan_put(const struct profile *profile, struct arena *arena)
+{
+	AUTO_BUFFER struct buffer list;
+	struct attr attr = {.mode = ATTR_MODE_PRIVATE};
+	buffer_init(&list, XATTR_BYTES_MAX);
+	for (size_t at = 0; at < profile->path_count; at++)
+		buffer_put_sized(&list, profile->paths[at]);
+	enum err err = xattr_edit(BYTES_NONE, PROFILE_XATTR, buffer_bytes(&list), XATTR_SET, arena, &attr.xattrs);
+	check(err == ERR_OK);
+	const struct kv_put put = {
+	    .key = profile_key(profile->name, arena), .attr = attr_encode(&attr, arena), .closes = true};
+	return profile_plan(profile, (struct kv_op){.kind = KV_PUT, .put = put}, arena);
+}
+
+struct kv_txn profile_plan_remove(const struct profile *profile, struct arena *arena)
+{
+	const struct kv_op op = {.kind = KV_DELETE, .del.range.start = profile_key(profile->name, arena)};
+	return profile_plan(profile, op, arena);
+}
