@@ -55,6 +55,20 @@ enum bug {
 	BUG_READERS_IGNORED,       /* the page cache is shown a new content at once */
 	BUG_NEW_SIZE_TRUSTED,      /* the kernel is trusted to take the attributes of a read that has waited */
 	BUG_REPLAY_PASSES_READERS, /* the replay drops the pages while they are still read from the old content */
+
+	/* For tests/sim/feed.c. */
+	BUG_FEED_POSITION_OF_HELLO, /* the stream begins where the observer was when it dialled */
+	BUG_FEED_TRANSFER_KEPT,     /* an unfinished transfer outlasts its connection */
+	BUG_FEED_SHARED_BY_ALL,     /* a piece is shared with observers of other profiles */
+	BUG_FEED_OUTDATED_SHARED,   /* the result for a position is kept when the store changes */
+	BUG_FEED_EMPTY_SKIPPED,     /* an empty transfer counts as sent while it waits for the heartbeat */
+	BUG_FEED_LOOP_ALLOWED,      /* a relay may follow one below it */
+	BUG_FEED_AGE_FROM_ARRIVAL,  /* the age in a heartbeat counts from its arrival */
+	BUG_FEED_DIALS_IN_TURN,     /* an upstream is dialled only when the one before has failed */
+	BUG_FEED_STALE_KEPT,        /* an upstream that is cut off is as good as any */
+	BUG_FEED_ZONE_IGNORED,      /* so is one of another zone */
+	BUG_FEED_FIRST_LISTED,      /* of equal upstreams, all observers take the first */
+	BUG_FEED_LOAD_IGNORED,      /* an upstream that returns gets no observers of its equals */
 };
 
 #ifdef PLANT_BUGS

@@ -1,6 +1,6 @@
 # The files of replica/, layer by layer.
-REPLICA_ALL = libreplica.a libreplica-snapshot.a libreplica-loop.a libreplica-reads.a libreplica-member.a \
-	libreplica-peer.a
+REPLICA_ALL = libreplica.a libreplica-feed.a libreplica-snapshot.a libreplica-loop.a libreplica-reads.a \
+	libreplica-member.a libreplica-peer.a
 noinst_LIBRARIES += $(REPLICA_ALL)
 
 # Other members, and the connections to them.
@@ -68,6 +68,25 @@ libreplica_snapshot_a_SOURCES = \
 	replica/snapshot/offers.c replica/snapshot/offers.h \
 	replica/snapshot/snapshot.c replica/snapshot/snapshot.h
 
+# The stream of changes to observers. The first files have no socket, clock or thread.
+FEED_PURE_SOURCES = \
+	replica/feed/message.c replica/feed/message.h \
+	replica/feed/pieces.c replica/feed/pieces.h \
+	replica/feed/publisher.c replica/feed/publisher.h \
+	replica/feed/reason.c replica/feed/reason.h \
+	replica/feed/subscriber.c replica/feed/subscriber.h
+libreplica_feed_a_SOURCES = $(FEED_PURE_SOURCES) \
+	replica/feed/client.c replica/feed/client.h \
+	replica/feed/feed.h \
+	replica/feed/port.c replica/feed/port.h \
+	replica/feed/server.c \
+	replica/feed/socket.c replica/feed/socket.h
+nodist_libreplica_feed_a_SOURCES = replica/feed/feed.pb-c.c replica/feed/feed.pb-c.h
+BUILT_SOURCES += replica/feed/feed.pb-c.c replica/feed/feed.pb-c.h
+EXTRA_DIST += replica/feed/feed.proto
+replica/feed/feed.pb-c.h: replica/feed/feed.pb-c.c
+$(libreplica_feed_a_OBJECTS): replica/feed/feed.pb-c.h replica/peer/peer.pb-c.h
+
 # The driver.
 libreplica_a_SOURCES = \
 	replica/audit.c replica/audit.h \
@@ -124,5 +143,6 @@ REPLICA_READS_LIBS = libreplica-reads.a $(STORE_LIBS) libtls.a libbase.a $(ROCKS
 REPLICA_LOOP_LIBS = libreplica-loop.a libreplica-peer.a libraft.a $(REPLICA_READS_LIBS)
 REPLICA_SNAPSHOT_LIBS = libreplica-snapshot.a libreplica-peer.a $(STORE_LIBS) libtls.a libbase.a $(ROCKSDB_LIBS) \
 	$(NNG_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)
+REPLICA_FEED_LIBS = libreplica-feed.a libreplica-peer.a libtls.a libbase.a $(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)
 REPLICA_LIBS = $(REPLICA_ALL) $(BACKUP_LIBS) libraft.a $(STORE_LIBS) libtls.a libbase.a $(ROCKSDB_LIBS) $(NNG_LIBS) \
 	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)

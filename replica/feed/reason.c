@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/feed/reason.h"
+
+#include "base/check.h"
+
+enum { REASON_LOG_PAUSE_MS = 60000 };
+
+static const struct feed_explanation explanations[FEED_REASONS] = {
+    [FEED_REASON_NOT_READY] = {FEED_SEVERITY_TRANSIENT, "the upstream has nothing to serve yet",
+                               "see `etcfs health` on the upstream"},
+    [FEED_REASON_LOOP] = {FEED_SEVERITY_NETWORK, "the upstream is the relay itself, or gets its changes from it",
+                          "add a member to --observe of the relay"},
+    [FEED_REASON_TOO_DEEP] = {FEED_SEVERITY_TRANSIENT, "there would be more than 4 relays in a row",
+                              "add a member, or a relay nearer to one, to --observe of the relay"},
+    [FEED_REASON_FULL] = {FEED_SEVERITY_TRANSIENT, "the upstream serves as many observers as it can",
+                          "add a relay, or raise the upstream's limit of open files"},
+    [FEED_REASON_DISK] = {FEED_SEVERITY_TRANSIENT, "the upstream cannot read its store", "see the log of the upstream"},
+    [FEED_REASON_AHEAD] = {FEED_SEVERITY_TRANSIENT, "the observer has a later revision than the upstream",
+                           "let the upstream catch up; if this is a new cluster, empty the observer's data directory"},
+    [FEED_REASON_NO_PROFILE] =
+        {FEED_SEVERITY_PERMANENT, "the upstream does not have the observer's profile",
+         "create it with `etcfs profile add`; the profile of a relay must include all its paths"},
+    [FEED_REASON_PROFILE_CHANGED] = {FEED_SEVERITY_NETWORK, "the profile changed during a transfer",
+                                     "wait: the observer connects again"},
+    [FEED_REASON_UNKNOWN] = {FEED_SEVERITY_TRANSIENT,
+                             "the upstream refuses for a reason that this version does not know",
+                             "see the log of the upstream"},
+    [FEED_REASON_CLOSED] = {FEED_SEVERITY_NETWORK, "the other side closed the connection",
+                            "check that it runs, and see its log"},
+    [FEED_REASON_SILENT] = {FEED_SEVERITY_NETWORK, "the upstream does not answer",
+                            "check that it runs, and the network to it"},
+    [FEED_REASON_UNREACHABLE] = {FEED_SEVERITY_NETWORK, "the upstream cannot be reached",
+                                 "check that it runs, and that --observe has a URL of its --listen-observer-urls"},
+    [FEED_REASON_NO_ADDRESS] = {FEED_SEVERITY_TRANSIENT, "the upstream's name has no address",
+                                "check the name in --observe, and the name server"},
+    [FEED_REASON_STALLED] = {FEED_SEVERITY_TRANSIENT, "the observer takes nothing, or too little",
+                             "check that it runs, its disk, and the network to it"},
+    [FEED_REASON_PROTOCOL] = {FEED_SEVERITY_PERMANENT, "the other side does not speak the protocol for observers",
+                              "check that --observe has a URL of --listen-observer-urls"},
+    [FEED_REASON_SINK] = {FEED_SEVERITY_PERMANENT, "the observer cannot store the changes",
+                          "see the lines before in its log"},
+    [FEED_REASON_NEW_SUBJECT] = {FEED_SEVERITY_NETWORK, "the observer has a certificate for another profile now",
+                                 "wait: the observer connects again"},
+    [FEED_REASON_HANDSHAKE] =
+        {FEED_SEVERITY_TRANSIENT, "the TLS connection failed",
+         "check that --observe has a URL of --listen-observer-urls, and see the other side's log"},
+    [FEED_REASON_CA] = {FEED_SEVERITY_PERMANENT, "the other side's certificate is from an unknown CA",
+                        "give both sides certificates of this cluster's CA"},
+    [FEED_REASON_DATES] = {FEED_SEVERITY_PERMANENT, "the other side's certificate has expired, or is not valid yet",
+                           "renew it, or correct the clocks"},
+    [FEED_REASON_REVOKED] = {FEED_SEVERITY_PERMANENT, "the other side's certificate was revoked",
+                             "give it a new certificate"},
+    [FEED_REASON_DISTRUSTED] = {FEED_SEVERITY_PERMANENT,
+                                "the other side's certificate was revoked, or its CA is not trusted any more",
+                                "give it a new certificate"},
+    [FEED_REASON_HOST] = {FEED_SEVERITY_PERMANENT, "the upstream's certificate does not cover the host in --observe",
+                          "use a host of that certificate, or give the upstream one with this host"},
+    [FEED_REASON_KIND] = {FEED_SEVERITY_PERMANENT, "the other side's certificate is missing, or of the wrong kind",
+                          "an observer needs one of `etcfs cert observer`, an upstream that of a member or a relay"},
+    [FEED_REASON_OWN_CA] = {FEED_SEVERITY_PERMANENT, "the other side does not know the CA of this node's certificate",
+                            "give both sides certificates of this cluster's CA"},
+    [FEED_REASON_OWN_DATES] = {FEED_SEVERITY_PERMANENT,
+                               "the other side says that this node's certificate has expired, or is not valid yet",
+                               "renew it, or correct the clocks"},
+    [FEED_REASON_OWN_REVOKED] = {FEED_SEVERITY_PERMANENT,
+                                 "the other side says that this node's certificate was revoked",
+                                 "give this node a new certificate"},
+    [FEED_REASON_OWN_KIND] = {FEED_SEVERITY_PERMANENT, "the other side refuses this node's certificate",
+                              "check that --observe has a URL of --listen-observer-urls, and see the other side's log"},
+};
+
+const struct feed_explanation *feed_explain(enum feed_reason reason)
+{
+	check(reason < FEED_REASONS);
+	return &explanations[reason];
+}
+
+enum feed_reason feed_reason_of_tls(const struct tls *tls)
+{
+	static const enum feed_reason reasons[TLS_FAULTS][2] = {
+	    [TLS_FAULT_NO_CERTIFICATE] = {FEED_REASON_KIND, FEED_REASON_OWN_KIND},
+	    [TLS_FAULT_CA] = {FEED_REASON_CA, FEED_REASON_OWN_CA},
+	    [TLS_FAULT_EXPIRED] = {FEED_REASON_DATES, FEED_REASON_OWN_DATES},
+	    [TLS_FAULT_NOT_YET_VALID] = {FEED_REASON_DATES, FEED_REASON_OWN_DATES},
+	    [TLS_FAULT_REVOKED] = {FEED_REASON_REVOKED, FEED_REASON_OWN_REVOKED},
+	    [TLS_FAULT_HOST] = {FEED_REASON_HOST, FEED_REASON_OWN_KIND},
+	    [TLS_FAULT_NOT_ALLOWED] = {FEED_REASON_KIND, FEED_REASON_OWN_KIND},
+	    [TLS_FAULT_USE] = {FEED_REASON_KIND, FEED_REASON_OWN_KIND},
+	    [TLS_FAULT_BAD_CERTIFICATE] = {FEED_REASON_KIND, FEED_REASON_OWN_KIND},
+	};
+	bool by_other;
+	enum tls_fault fault = tls_fault(tls, &by_other);
+	return reasons[fault][by_other] != FEED_REASON_NONE ? reasons[fault][by_other] : FEED_REASON_HANDSHAKE;
+}
+
+bool feed_log_limit_passes(struct feed_log_limit *limit, enum feed_reason reason, uint64_t now_ms)
+{
+	if (now_ms < limit->next_ms[reason])
+		return false;
+	limit->next_ms[reason] = now_ms + REASON_LOG_PAUSE_MS;
+	return true;
+}
