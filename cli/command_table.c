@@ -624,6 +624,23 @@ const struct command commands[] = {
      "  etcfs cert user --admin bob\n"
      "  etcfs --endpoint https://10.0.0.1:2379 --certificates certificates/alice status\n",
      command_cert_user},
+    {"Setup", "cert observer", "PROFILE", 1, 1, "D", "make the certificate for the observers of a profile",
+     "Makes the directory PROFILE below that of the CA, with node.crt, node.key and ca.crt, for\n"
+     "etcfsd --observe URL --certificates DIR. It names no machine, so all observers of the profile\n"
+     "share it, and it can go into an image. It opens the files of the profile, and nothing else.\n"
+     "No node, relay or user can have the same name.\n"
+     "\n"
+     "Example\n"
+     "  etcfs cert observer web\n",
+     command_cert_observer},
+    {"Setup", "cert relay", "NAME HOST...", 2, COMMAND_ARGUMENTS_MAX, "DI", "make the certificate of a relay",
+     "A relay is an observer that serves other observers. It gets the files of --profile, and serves\n"
+     "the profiles whose paths are all among them. Root on a relay can give these observers any\n"
+     "file. NAME and HOST are as for etcfs cert node.\n"
+     "\n"
+     "Example\n"
+     "  etcfs cert relay r1 --profile rack 10.0.1.1\n",
+     command_cert_relay},
     {"Setup", "cert list", "", 0, 0, "D", "list the certificates, and when they expire",
      "Shows the CA and each certificate in its directory, with kind, expiry, state and hosts.\n"
      "The state is valid, expires soon (within 90 days), expired, revoked, or other CA. A former\n"
@@ -645,7 +662,8 @@ const struct command commands[] = {
     {"Setup", "cert revoke", "NAME...", 1, COMMAND_ARGUMENTS_MAX, "D", "revoke all certificates of a node or a user",
      "Adds all certificates of these names to crl.pem in the directory of the CA, also those from\n"
      "before a renewal. Copy this file into the directory of --certificates on every node: the\n"
-     "daemon then refuses them within seconds. The list needs no renewal.\n"
+     "daemon then refuses them within seconds. The list needs no renewal. Observers need it,\n"
+     "too, to refuse a relay or a member. The name of a profile revokes all its observers.\n"
      "\n"
      "This cannot be undone, but etcfs cert node and etcfs cert user make a new certificate for\n"
      "the same name.\n"
@@ -672,87 +690,3 @@ const struct command commands[] = {
 };
 
 const size_t command_count = sizeof commands / sizeof *commands;
-
-const struct command_option command_options[] = {
-    {"--data-dir", "DIR", 0, 0, offsetof(struct invocation, data_directory), "the data directory of the node to ask"},
-    {"--endpoint", "URL", 0, 0, offsetof(struct invocation, endpoint),
-     "a node's URL: https://HOST:PORT, unix:///DIR/control.sock"},
-    {"--endpoints", "URL", COMMAND_REMOTE, 0, offsetof(struct invocation, endpoint), NULL},
-    {"--cacert", "FILE", COMMAND_REMOTE, 0, offsetof(struct invocation, cacert),
-     "for https: the CA of the node's certificate"},
-    {"--cert", "FILE", COMMAND_REMOTE, 0, offsetof(struct invocation, cert), "for https: your certificate"},
-    {"--key", "FILE", COMMAND_REMOTE, 0, offsetof(struct invocation, key), "for https: the key of your certificate"},
-    {"--certificates", "DIR", COMMAND_REMOTE, 0, offsetof(struct invocation, certificates),
-     "for https: all three, from etcfs cert user"},
-    {"--user", "NAME", COMMAND_REMOTE, 0, offsetof(struct invocation, user),
-     "log in as this user, if users are enabled"},
-    {"--json", NULL, 0, 0, offsetof(struct invocation, json), "print JSON, for programs"},
-    {"--help", NULL, 0, 'h', offsetof(struct invocation, help), "show how to use etcfs, or a command"},
-    {"--version", NULL, 0, 0, offsetof(struct invocation, version), "print the version of this program"},
-    {"--timeout", "TIME", 't', 0, offsetof(struct invocation, timeout),
-     "how long to wait for the other nodes: 500ms, 10s, 2m"},
-    {"--local", NULL, 'L', 0, offsetof(struct invocation, local), "read what the node knows, even without a quorum"},
-    {"--revision", "N", 'r', 0, offsetof(struct invocation, revision), "as it was at this revision"},
-    {"--revision", "N", 'v', 0, offsetof(struct invocation, revision), "begin with this revision"},
-    {"--recursive", NULL, 'R', 'r', offsetof(struct invocation, recursive), "also remove everything below the key"},
-    {"--recursive", NULL, 'l', 'r', offsetof(struct invocation, recursive), "list all keys below, with full names"},
-    {"--long", NULL, 'l', 'l', offsetof(struct invocation, long_form), "also show size, revision and time"},
-    {"--at", "WHEN", 'a', 0, offsetof(struct invocation, at),
-     "a revision, a time or an age: 4711, 2026-12-01T13:00, -10m"},
-    {"--to", "PATH", 'T', 0, offsetof(struct invocation, to), "the path in the cluster"},
-    {"--delete", NULL, 'X', 0, offsetof(struct invocation, remove), "remove files that are not in DIR"},
-    {"--with-secrets", NULL, 'X', 0, offsetof(struct invocation, with_secrets),
-     "also copy the cluster's keys and SSH host keys"},
-    {"--archive", NULL, 'A', 'a', offsetof(struct invocation, archive),
-     "preserve owners, times, attributes and hard links"},
-    {"--ttl", "TIME", 'e', 0, offsetof(struct invocation, ttl), "remove the key after this time: 30s, 5m, 1h30m"},
-    {"--lease", "ID", 'e', 0, offsetof(struct invocation, lease), "remove the key with this lease"},
-    {"--read-only", NULL, 'o', 0, offsetof(struct invocation, read_only), "the member may change nothing"},
-    {"--admin", NULL, 'U', 0, offsetof(struct invocation, admin), "for an administrator: root of all files"},
-    {"--force", NULL, 'f', 0, offsetof(struct invocation, force), "revoke even if programs lose locks"},
-    {"--force", NULL, 'F', 0, offsetof(struct invocation, force), "replace existing files"},
-    {"--dir", "DIR", 'D', 0, offsetof(struct invocation, directory),
-     "the directory of the CA (default ./certificates, or else that of etcfs setup)"},
-    {"--dir", "DIR", 's', 0, offsetof(struct invocation, directory), "the directory of the CA (default /etc/etcfs-ca)"},
-    {"--mount", "DIR", 's', 0, offsetof(struct invocation, mount), "the directory for the mount (default /etc.d)"},
-    {"--name", "NAME", 's', 0, offsetof(struct invocation, name),
-     "which node this machine is, if its addresses do not say it"},
-    {"--join", "URL", 's', 0, offsetof(struct invocation, join),
-     "add machines to the cluster with this member: https://10.0.0.1:2380"},
-    {"--replace", "NAME", 's', 0, offsetof(struct invocation, replace),
-     "the new machine takes the place of this member"},
-    {"--root", "DIR", 's', 0, offsetof(struct invocation, root),
-     "set up the image in this directory, not this machine"},
-    {"--exec", "COMMAND", 'v', 0, offsetof(struct invocation, exec), "run this command after changes"},
-    {"--spread", "TIME", 'v', 0, offsetof(struct invocation, spread),
-     "wait for a random part of this time before the command: 60s"},
-    {"--once", "TIME", 'O', 0, offsetof(struct invocation, once),
-     "only if no node has begun the command within this time: 30m"},
-    {"--from", "FILE", 'M', 0, offsetof(struct invocation, from), "a backup instead of the history"},
-    {"--to", "PATH", 'M', 0, offsetof(struct invocation, to), "with --from: the path in the cluster"},
-    {"--with", "FILE", 'W', 0, offsetof(struct invocation, with), "another backup instead of the cluster"},
-    {"--history", NULL, 'b', 0, offsetof(struct invocation, history), "also save older revisions"},
-    {"--etcd", NULL, 'b', 0, offsetof(struct invocation, etcd), "make a snapshot of etcd, for etcdutl"},
-    {"--bare", NULL, 'b', 0, offsetof(struct invocation, bare), "with --etcd: leave out the attributes of files"},
-    {"--passphrase-file", "FILE", 'p', 0, offsetof(struct invocation, passphrase_file),
-     "the passphrase of an encrypted backup"},
-    {"--as", "KEY", 'S', 0, offsetof(struct invocation, as), "another key than the usual one, such as that of a role"},
-    {"--except", "PATTERN", 'S', 0, offsetof(struct invocation, except), "these files stay this machine's own"},
-    {"--exclude", "FINDING", 'H', 0, offsetof(struct invocation, except), "ignore the findings with this name"},
-    {"--reload", "UNIT", 'S', 0, offsetof(struct invocation, reload), "reload this after each change"},
-    {"--groups", "NAMES", 'S', 0, offsetof(struct invocation, groups),
-     "with --users: also the seats in these groups: sudo,adm"},
-    {"--check", "COMMAND", 'C', 0, offsetof(struct invocation, check),
-     "change nothing unless this passes with the new files"},
-    {"--users", NULL, 'u', 0, offsetof(struct invocation, users), "people's accounts instead of files"},
-    {"--wait", NULL, 'w', 0, offsetof(struct invocation, wait), "wait until all machines are done, or one has failed"},
-    {"--forget", NULL, 'w', 0, offsetof(struct invocation, forget),
-     "stop counting this machine's silent followers of PATH"},
-    {"--message", "TEXT", 'm', 'm', offsetof(struct invocation, message), "say why, for etcfs log: up to 4096 bytes"},
-    {"--patch", NULL, 'P', 'p', offsetof(struct invocation, patch), "also show the differences of each change"},
-    {"--dry-run", NULL, 'd', 'n', offsetof(struct invocation, dry_run), "only show what would be changed"},
-    {"--yes", NULL, 'y', 'y', offsetof(struct invocation, yes), "do not ask for confirmation"},
-    {"--limit", "N", 'n', 'n', offsetof(struct invocation, limit), "the maximum number of changes to show"},
-};
-
-const size_t command_option_count = sizeof command_options / sizeof *command_options;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The tables of commands and options (names, arguments, help), and the parser that uses them. docs/manual.awk copies
- * both tables from cli/command_table.c into etcfs(1). */
+ * both tables from cli/command_table.c and cli/command_options.c into etcfs(1). */
 #pragma once
 
 #include "cli/common/command.h"

@@ -3,12 +3,14 @@ noinst_LIBRARIES += libcli.a
 libcli_a_SOURCES = \
 	cli/command_help.c \
 	cli/command_line.c \
+	cli/command_options.c \
 	cli/command_table.c cli/command_table.h \
 	cli/complete.c cli/complete.h \
 	cli/remount.c cli/remount.h \
 	cli/resolve.c \
 	cli/cluster/cert.c cli/cluster/cert.h \
 	cli/cluster/cert_issued.c \
+	cli/cluster/cert_observer.c \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/setup.c \

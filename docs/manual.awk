@@ -4,7 +4,7 @@
 # It copies the page, and replaces each of these lines by a list that it makes from the tables:
 #   .\" table: flags SECTION     the rows of mountd/config/option_table.c in this section
 #   .\" table: commands GROUP    the commands of cli/command_table.c in this group
-#   .\" table: options           the options of cli/command_table.c
+#   .\" table: options           the options of cli/command_options.c
 # It reads the source instead of running the program, so that a build for another architecture works.
 #
 # In a help text, an empty line begins a paragraph, an indented line is an example, and `this` is bold. "`this`:"
@@ -112,7 +112,7 @@ function sentence(words) {
 	return toupper(substr(words, 1, 1)) substr(words, 2) "."
 }
 
-NR == FNR {
+FILENAME ~ /\.c$/ {
 	if (source != "" && /^(    (ROW\(|\{)|\};)/) {
 		table[++rows] = kind
 		read_row(source)

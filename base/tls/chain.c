@@ -51,7 +51,7 @@ struct chain_expiry chain_find_expiry(SSL_CTX *ssl, const struct tls_options *op
 	STACK_OF(X509) *shown = NULL, *trusted = NULL;
 	struct chain_expiry expiry = {.end_s = chain_end_s(certificate), .file = options->cert_file};
 	SSL_CTX_get0_chain_certs(ssl, &shown);
-	if (options->wants_certificate && options->ca_file != NULL)
+	if (SSL_CTX_get_verify_mode(ssl) != SSL_VERIFY_NONE && options->ca_file != NULL)
 		trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ssl));
 	for (int depth = 0; depth <= sk_X509_num(shown) + 1 && certificate != NULL && anchor == NULL; depth++) {
 		anchor = chain_find_ca(trusted, certificate);

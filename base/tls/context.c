@@ -105,18 +105,34 @@ static enum err context_refuse_key(const struct tls_options *options, struct pro
 static bool context_fits_peers(X509 *certificate)
 {
 	return X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) > 0 &&
-	       X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) > 0;
+	       X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) > 0 && !observer_is_meant(certificate);
 }
 
 /* Others would refuse it only later, and each in its own words. */
 static enum err context_check_uses(const struct tls_context *context, struct problem *problem)
 {
-	if (!context->options->for_peers || context_fits_peers(SSL_CTX_get0_certificate(context->ssl)))
+	const struct tls_options *options = context->options;
+	X509 *certificate = SSL_CTX_get0_certificate(context->ssl);
+	struct tls_observer observer;
+	if (options->for_feed && (observer_read(certificate, &observer) || context_fits_peers(certificate)))
+		return ERR_OK;
+	if (options->for_feed)
+		return problem_set(problem,
+		                   "%s: it is not the certificate of an observer, a relay or a member: make one with "
+		                   "`etcfs cert observer PROFILE`, or see docs/security.md for another CA",
+		                   options->cert_file);
+	if (observer_is_meant(certificate))
+		return problem_set(
+		    problem,
+		    "%s: the certificate of an observer or a relay is only for etcfsd --observe: members, "
+		    "https ports and clients need one of `etcfs cert node` or `etcfs cert user`",
+		    options->cert_file);
+	if (!options->for_peers || context_fits_peers(certificate))
 		return ERR_OK;
 	return problem_set(problem,
 	                   "%s: a member is server and client: make a certificate for both (extendedKeyUsage "
 	                   "serverAuth and clientAuth)",
-	                   context->options->cert_file);
+	                   options->cert_file);
 }
 
 static enum err context_load_pair(struct tls_context *context, struct problem *problem)
@@ -203,12 +219,37 @@ bool tls_context_trusts(const struct tls_context *context, X509 *certificate, ST
 	return is_good;
 }
 
+/* Whether the other side's certificate is of a kind that this side talks to. */
+static bool context_fits_other(SSL *ssl, X509 *certificate)
+{
+	const struct tls_options *options = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
+	struct tls_observer observer;
+	if (!options->for_feed)
+		return options->for_peers ? context_fits_peers(certificate) : !observer_is_meant(certificate);
+	if (observer_read(certificate, &observer))
+		return SSL_is_server(ssl) || observer.is_relay;
+	return !SSL_is_server(ssl) && context_fits_peers(certificate);
+}
+
+/* OpenSSL misses clientAuth or serverAuth in the certificate of an observer (check_purpose() in x509_vfy.c). Only this
+ * finding is dropped: it goes on to check the purposes of the CAs, the host, the signatures and the dates. */
+static bool context_excuse_purpose(X509_STORE_CTX *judge, SSL *ssl)
+{
+	X509 *certificate = X509_STORE_CTX_get0_cert(judge);
+	if (X509_STORE_CTX_get_error(judge) != X509_V_ERR_INVALID_PURPOSE ||
+	    X509_STORE_CTX_get_error_depth(judge) != 0 || !observer_is_meant(certificate) ||
+	    !context_fits_other(ssl, certificate) || (X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE) == 0)
+		return false;
+	X509_STORE_CTX_set_error(judge, X509_V_OK);
+	return true;
+}
+
 /* The certificate of the other side itself. */
 static int context_judge_owner(X509_STORE_CTX *judge, SSL *ssl)
 {
 	const struct tls_options *options = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
 	X509 *certificate = X509_STORE_CTX_get_current_cert(judge);
-	if (options->for_peers && !context_fits_peers(certificate))
+	if (!context_fits_other(ssl, certificate))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_INVALID_PURPOSE);
 	else if (!names_are_allowed(certificate, options))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_CERT_REJECTED);
@@ -222,7 +263,7 @@ static int context_judge(int is_good, X509_STORE_CTX *judge)
 	SSL *ssl = X509_STORE_CTX_get_ex_data(judge, SSL_get_ex_data_X509_STORE_CTX_idx());
 	tls_note_names(SSL_get_app_data(ssl), X509_STORE_CTX_get0_cert(judge));
 	if (is_good != 1)
-		return chain_add_namesake(is_good, judge);
+		return context_excuse_purpose(judge, ssl) || chain_add_namesake(is_good, judge);
 	if (context_is_revoked(judge, X509_STORE_CTX_get_current_cert(judge))) {
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_CERT_REVOKED);
 		return 0;
@@ -233,7 +274,12 @@ static int context_judge(int is_good, X509_STORE_CTX *judge)
 static enum err context_load_judge(struct tls_context *context, struct problem *problem)
 {
 	const struct tls_options *options = context->options;
-	if (!options->wants_certificate)
+	if (options->for_feed && options->ca_file == NULL) /* the system's CAs would let strangers feed this machine */
+		return problem_set(
+		    problem,
+		    "%s: observers and their upstreams need its CA: give --certificates, or --peer-trusted-ca-file",
+		    options->cert_file);
+	if (!options->wants_certificate && !options->for_feed)
 		return ERR_OK;
 	SSL_CTX_set_verify(context->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, context_judge);
 	SSL_CTX_set_verify_depth(context->ssl, CONTEXT_CHAIN_MAX);
@@ -279,7 +325,7 @@ static enum err context_set_protocol(struct tls_context *context, struct problem
 	SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF); /* clients keep their tickets */
 	SSL_CTX_set_timeout(ssl, CONTEXT_RESUME_S);
 	expiry_limit_tickets(ssl);
-	if (options->for_peers) {
+	if (options->for_peers || options->for_feed) {
 		SSL_CTX_set_num_tickets(ssl, 0);
 		SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET);
 	}
@@ -300,7 +346,8 @@ enum err tls_context_new(const struct tls_options *options, struct tls_context *
 	struct tls_context *context = memory_new(sizeof *context);
 	atomic_init(&context->references, 1);
 	context->options = options;
-	context->ssl = SSL_CTX_new(options->for_peers || options->only_dials ? TLS_method() : TLS_server_method());
+	bool dials = options->for_peers || options->for_feed || options->only_dials;
+	context->ssl = SSL_CTX_new(dials ? TLS_method() : TLS_server_method());
 	check(context->ssl != NULL);
 	SSL_CTX_set_app_data(context->ssl, (void *)options);
 	context_stamp(options, context->stamps); /* before reading: a later change is then seen */

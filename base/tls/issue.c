@@ -351,7 +351,7 @@ static enum err files_pass_crl(struct issue_files *files, const struct issue_req
 {
 	const char *path = arena_format(&files->arena, "%s/" TLS_CRL_NAME, request->ca_directory);
 	struct bytes text;
-	if (request->host_count == 0 || crl_is_absent(path))
+	if ((request->host_count == 0 && request->profile == NULL) || crl_is_absent(path))
 		return ERR_OK;
 	if (file_read(path, ISSUE_CRL_BYTES_MAX, &files->arena, &text) != ERR_OK || text.size == 0)
 		return problem_set(problem, "%s cannot be read, or is empty: put it back from a node, which has a copy",
@@ -406,11 +406,23 @@ static enum err pair_set_hosts(X509 *certificate, const struct issue_request *re
 	return err;
 }
 
-static enum err pair_mark_admin(X509 *certificate, const struct issue_request *request, struct problem *problem)
+static const char *pair_uses(const struct issue_request *request)
+{
+	if (request->profile != NULL)
+		return request->host_count > 0 ? OBSERVER_RELAY_USE : OBSERVER_USE;
+	return request->host_count > 0 ? "serverAuth,clientAuth" : "clientAuth";
+}
+
+static void pair_set_unit(X509 *certificate, const char *unit)
 {
 	int good = X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_organizationalUnitName,
-	                                      MBSTRING_UTF8, (const unsigned char *)CERTIFICATE_ADMIN_UNIT, -1, 0, 0);
+	                                      MBSTRING_UTF8, (const unsigned char *)unit, -1, 0, 0);
 	check(good == 1);
+}
+
+static enum err pair_mark_admin(X509 *certificate, const struct issue_request *request, struct problem *problem)
+{
+	pair_set_unit(certificate, CERTIFICATE_ADMIN_UNIT);
 	if (certificate_kind(certificate) == TLS_KIND_ADMIN)
 		return ERR_OK;
 	return problem_set(problem,
@@ -433,11 +445,12 @@ static enum err pair_sign(const struct issue_request *request, const struct issu
 	X509_set_issuer_name(certificate, X509_get_subject_name(ca->certificate));
 	certificate_set_extension(certificate, ca->certificate, NID_basic_constraints, "critical,CA:FALSE");
 	certificate_set_extension(certificate, ca->certificate, NID_key_usage, "critical,digitalSignature");
-	certificate_set_extension(certificate, ca->certificate, NID_ext_key_usage,
-	                          request->host_count > 0 ? "serverAuth,clientAuth" : "clientAuth");
+	certificate_set_extension(certificate, ca->certificate, NID_ext_key_usage, pair_uses(request));
 	certificate_set_extension(certificate, ca->certificate, NID_subject_key_identifier, "hash");
 	if (X509_get0_subject_key_id(ca->certificate) != NULL) /* a CA that etcfs has not made may have none */
 		certificate_set_extension(certificate, ca->certificate, NID_authority_key_identifier, "keyid");
+	if (request->profile != NULL)
+		pair_set_unit(certificate, request->profile);
 	enum err err = pair_set_hosts(certificate, request, problem);
 	if (err == ERR_OK && request->is_admin)
 		err = pair_mark_admin(certificate, request, problem);

@@ -39,6 +39,7 @@ struct issue_request {
 	size_t host_count;        /* 0: the certificate is only for a client; else for servers and clients */
 	unsigned days;            /* but not longer than the CA */
 	bool is_admin;            /* see TLS_KIND_ADMIN; refused if the CA is a foreign one */
+	const char *profile; /* not NULL: it is only for the observers of this profile, or with hosts for a relay */
 };
 
 /* Makes a new pair, or replaces it. The CA keeps a copy of the new certificate and of the former one. A node also gets

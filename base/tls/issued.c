@@ -62,8 +62,14 @@ static void survey_add(struct survey *survey, X509 *certificate, const char *fil
 	free(name);
 	item.host_count = issue_hosts(certificate, arena, item.hosts);
 	item.kind = survey_kind(survey, certificate, item.host_count);
+	struct tls_observer observer;
+	if (observer_read(certificate, &observer)) {
+		item.kind = observer.is_relay ? ISSUED_RELAY : ISSUED_OBSERVER;
+		item.profile = arena_format(arena, "%s", observer.profile);
+		item.host_count = observer.is_relay ? item.host_count : 0; /* or a renewal would make it a relay */
+	}
 	const char *place = arena_format(arena, "%s/%s/%s.crt", survey->directory, item.name,
-	                                 item.kind == ISSUED_NODE ? "node" : "user");
+	                                 issued_is_for_daemon(item.kind) ? "node" : "user");
 	item.is_current = item.kind == ISSUED_CA || strcmp(file, place) == 0;
 	item.has_other_ca =
 	    item.kind != ISSUED_CA && X509_check_issued(survey->ca.certificate, certificate) != X509_V_OK;
@@ -294,7 +300,7 @@ static enum err revocation_write(const struct survey *survey, struct bytes text,
 	TRY(issue_write_crl(survey->directory, text, problem));
 	for (size_t at = 1; at < survey->list.count; at++) {
 		const struct issued *item = &survey->list.items[at];
-		if (item->is_current && item->kind == ISSUED_NODE)
+		if (item->is_current && issued_is_for_daemon(item->kind))
 			TRY(issue_write_crl(arena_format(survey->arena, "%s/%s", survey->directory, item->name), text,
 			                    problem));
 	}

@@ -18,12 +18,24 @@
 
 #include "base/tls/issue.h"
 
-enum issued_kind { ISSUED_CA, ISSUED_NODE, ISSUED_USER, ISSUED_ADMIN };
+enum issued_kind { ISSUED_CA, ISSUED_NODE, ISSUED_USER, ISSUED_ADMIN, ISSUED_OBSERVER, ISSUED_RELAY };
+
+static inline bool issued_observes(enum issued_kind kind)
+{
+	return kind == ISSUED_OBSERVER || kind == ISSUED_RELAY;
+}
+
+/* Then its files are node.crt and node.key, and it needs the list. */
+static inline bool issued_is_for_daemon(enum issued_kind kind)
+{
+	return kind == ISSUED_NODE || issued_observes(kind);
+}
 
 struct issued {
 	const char *name, *file;
 	const char *serial; /* hexadecimal */
 	enum issued_kind kind;
+	const char *profile; /* of an observer or a relay; else NULL */
 	const char *hosts[ISSUE_HOSTS_MAX];
 	size_t host_count;
 	int64_t expiry_s;

@@ -67,6 +67,13 @@ const char *mistake_find(const char *file, enum mistake_wanted wanted);
 bool mistake_is_reversed(const char *cert_file, const char *key_file);
 /* The callback for passwords. Without it, OpenSSL would ask on the terminal. */
 int mistake_no_password(char *room, int size, int writes, void *argument);
+/* ---- observer.c ---- */
+#define OBSERVER_ARC "2.25.32655828367674187322145046389673562979" /* a random UUID, which needs no registration */
+#define OBSERVER_USE OBSERVER_ARC ".1"
+#define OBSERVER_RELAY_USE OBSERVER_ARC ".2"
+/* Whether it has one of these uses, even if observer_read() refuses it. */
+bool observer_is_meant(const X509 *certificate);
+bool observer_read(const X509 *certificate, struct tls_observer *ret_observer);
 /* ---- suites.c: ERR_INVALID with the problem ---- */
 /* Call it after the versions are set: suites of TLS 1.3 alone turn off TLS 1.2. */
 enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;

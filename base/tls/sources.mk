@@ -12,6 +12,7 @@ libtls_a_SOURCES = \
 	base/tls/issued.c base/tls/issued.h \
 	base/tls/mistake.c \
 	base/tls/names.c \
+	base/tls/observer.c \
 	base/tls/pem.c base/tls/pem.h \
 	base/tls/private.h \
 	base/tls/sign.c base/tls/sign.h \

@@ -131,7 +131,11 @@ enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct pro
 	                                      .name = node->name,
 	                                      .hosts = node->hosts,
 	                                      .host_count = node->host_count,
-	                                      .days = CERT_NODE_DAYS};
+	                                      .days = CERT_NODE_DAYS,
+	                                      .profile = node->profile};
+	enum issued_kind observing = node->host_count > 0 ? ISSUED_RELAY : ISSUED_OBSERVER;
+	TRY(cert_check_name(node->ca_directory, node->name, node->profile != NULL ? observing : ISSUED_NODE,
+	                    ret_problem));
 	if (issue_replaces_admin(&(struct issue_request){.directory = node->directory, .stem = "user"}))
 		return cert_refuse_shared(node->directory, ret_problem);
 	return issue_pair(&request, &node->expiry_s, ret_problem);
@@ -139,13 +143,18 @@ enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct pro
 
 static void cert_tell_node(const struct cert_node *node, bool is_new, const char *address)
 {
+	if (node->profile != NULL)
+		terminal_print(
+		    "\nIt is for a relay with the profile %s. Root there is root of all observers that follow it.",
+		    node->profile);
 	if (is_new)
 		terminal_print("\n"
 		               "\n"
 		               "Copy this directory to the node, and start the daemon there with --certificates:\n"
 		               "  scp -r %s %s:/etc/etcfs-certificates\n"
-		               "  etcfsd --name %s --certificates /etc/etcfs-certificates ...\n",
-		               node->directory, address, node->name);
+		               "  etcfsd --name %s --certificates /etc/etcfs-certificates%s ...\n",
+		               node->directory, address, node->name,
+		               node->profile != NULL ? " --observe URL --listen-observer-urls URL" : "");
 	else
 		terminal_print("\n"
 		               "\n"
@@ -159,6 +168,7 @@ enum cli_exit command_cert_node(const struct invocation *invocation, struct aren
 	const char *name = invocation->arguments[0], *address = name;
 	struct cert_node node = cert_node_of(name, cert_directory(invocation));
 	struct problem problem;
+	node.profile = invocation->profile; /* see command_cert_relay() */
 	if (!name_is_plain(name))
 		return command_fail(EXIT_USAGE, "'%.80s' is not a valid name of a node: " NAME_PLAIN_RULE, name);
 	for (size_t at = 1; at < invocation->argument_count; at++) {
@@ -198,6 +208,8 @@ enum cli_exit command_cert_node(const struct invocation *invocation, struct aren
 		    "  etcfs cert node %s 10.0.0.1",
 		    name, name);
 	cert_tell_node(&node, is_new, address);
+	if (node.profile != NULL)
+		cert_warn_of_former_profile(&node, arena);
 	return EXIT_OK;
 }
 
@@ -224,6 +236,8 @@ enum cli_exit command_cert_user(const struct invocation *invocation, struct aren
 		                    "'%.80s' is not a valid name of a user: it has no '/', and does not begin "
 		                    "with '.' or '-'",
 		                    name);
+	if (cert_check_name(request.ca_directory, name, ISSUED_USER, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
 	request.directory = arena_format(arena, "%s/%s", request.ca_directory, name);
 	request.is_admin = invocation->admin || issue_replaces_admin(&request);
 	bool is_shared = request.is_admin && access(arena_format(arena, "%s/node.crt", request.directory), F_OK) == 0;

@@ -2,7 +2,7 @@
 /* Certificates of a CA of the site's own, as `etcfs cert` and `etcfs setup` make them. */
 #pragma once
 
-#include "base/tls/issue.h"
+#include "base/tls/issued.h"
 #include "cli/common/command.h"
 
 enum {
@@ -17,6 +17,7 @@ enum {
 /* The certificate of a node. */
 struct cert_node {
 	const char *name, *ca_directory;
+	const char *profile; /* of observers, which have no hosts, or of a relay; NULL: it is a member */
 	const char *hosts[CERT_HOSTS_MAX];
 	size_t host_count;
 	const char *directory; /* has the files: CA_DIRECTORY/NAME */
@@ -31,6 +32,14 @@ void cert_node_add(struct cert_node *node, const char *host, struct arena *arena
 enum err cert_check_address(const char *host, struct problem *ret_problem) MUST_USE;
 /* Makes or renews it, and fills in the rest. ERR_INVALID with the problem. */
 enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct problem *ret_problem) MUST_USE;
+/* Says so if another certificate of this relay is valid for another profile. */
+void cert_warn_of_former_profile(const struct cert_node *relay, struct arena *arena);
+/* ERR_INVALID with the problem: no profile can have this name. */
+enum err cert_check_profile(const char *profile, struct problem *ret_problem) MUST_USE;
+/* A name has one directory, and is revoked as a whole. So observers and relays share theirs with no other kind.
+ * ERR_INVALID with the problem. */
+enum err cert_check_name(const char *ca_directory, const char *name, enum issued_kind kind,
+                         struct problem *ret_problem) MUST_USE;
 
 /* Where the CA is. */
 const char *cert_directory(const struct invocation *invocation);

@@ -17,7 +17,8 @@
 enum { CERT_SOON_DAYS = 90 };
 
 static const char *const cert_kinds[] = {
-    [ISSUED_CA] = "ca", [ISSUED_NODE] = "node", [ISSUED_USER] = "user", [ISSUED_ADMIN] = "admin"};
+    [ISSUED_CA] = "ca",       [ISSUED_NODE] = "node",         [ISSUED_USER] = "user",
+    [ISSUED_ADMIN] = "admin", [ISSUED_OBSERVER] = "observer", [ISSUED_RELAY] = "relay"};
 
 static int64_t cert_left_s(const struct issued *item)
 {
@@ -61,6 +62,37 @@ static enum cli_exit cert_report_ca(const struct issued *ca, enum cli_exit statu
 	                    "the CA %s is valid until %s, and no certificate for longer: change to a new CA, as "
 	                    "\"Another CA\" in docs/security.md says",
 	                    ca->file, cert_day(ca->expiry_s, arena));
+}
+
+enum err cert_check_name(const char *ca_directory, const char *name, enum issued_kind kind, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct issued_list list;
+	if (issued_observes(kind) && (strcmp(name, ISSUE_COPIES) == 0 || strcmp(name, TLS_CRL_NAME) == 0))
+		return problem_set(ret_problem, "the CA needs %s/%s for itself: choose another name", ca_directory,
+		                   name);
+	TRY(issued_read(ca_directory, &arena, &list, ret_problem));
+	for (size_t at = 1; at < list.count; at++) {
+		const struct issued *item = &list.items[at];
+		if (strcmp(item->name, name) == 0 && !item->is_revoked && item->kind != kind &&
+		    (issued_observes(kind) || issued_observes(item->kind)))
+			return problem_set(
+			    ret_problem,
+			    "the %s %s has a certificate (%s), so no %s can have this name: choose another one. "
+			    "If that certificate is not needed any more, first run: etcfs cert revoke %s",
+			    cert_kinds[item->kind], name, item->file, cert_kinds[kind], name);
+	}
+	return ERR_OK;
+}
+
+/* The command that makes a certificate like this one. */
+static const char *cert_command(const struct invocation *invocation, const struct issued *item, struct arena *arena)
+{
+	const char *command =
+	    arena_format(arena, "etcfs cert %s%s %s", item->kind == ISSUED_ADMIN ? "user" : cert_kinds[item->kind],
+	                 cert_option(invocation, arena), item->name);
+	return item->kind == ISSUED_RELAY ? arena_format(arena, "%s --profile %s HOST", command, item->profile)
+	                                  : command;
 }
 
 /* ---- list ---- */
@@ -117,7 +149,8 @@ static void list_print(const struct issued_list *list, struct arena *arena)
 		for (size_t host = 0; host < item->host_count; host++)
 			hosts = arena_format(arena, "%s%s%s", hosts, host > 0 ? "," : "", item->hosts[host]);
 		table_add(&table, item->name);
-		table_add(&table, cert_kinds[item->kind]);
+		table_add(&table, item->kind == ISSUED_RELAY ? arena_format(arena, "relay:%s", item->profile)
+		                                             : cert_kinds[item->kind]);
 		table_add(&table, cert_day(item->expiry_s, arena));
 		table_add_coloured(&table,
 		                   arena_format(arena, "%s%s", cert_state(item), item->is_current ? "" : ", former"),
@@ -157,10 +190,9 @@ static enum cli_exit renew_check_name(const struct invocation *invocation, const
 		revoked = item;
 	}
 	if (revoked != NULL)
-		return command_fail(
-		    EXIT_FAILED,
-		    "the certificate of %s is revoked. To let it in again, with a new key: etcfs cert %s%s %s", name,
-		    revoked->kind == ISSUED_NODE ? "node" : "user", cert_option(invocation, arena), name);
+		return command_fail(EXIT_FAILED,
+		                    "the certificate of %s is revoked. To let it in again, with a new key: %s", name,
+		                    cert_command(invocation, revoked, arena));
 	return command_fail(EXIT_FAILED,
 	                    "%s has no current certificate of '%.80s': etcfs cert list shows the names, and etcfs cert "
 	                    "node or etcfs cert user makes one",
@@ -180,7 +212,7 @@ static bool renew_is_wanted(const struct invocation *invocation, const struct is
 /* Only the pair is copied: during a change of CAs, the ca.crt of a machine has both. */
 static enum cli_exit renew_one(const char *ca_directory, const struct issued *item, struct arena *arena)
 {
-	bool is_node = item->kind == ISSUED_NODE;
+	bool is_node = issued_is_for_daemon(item->kind);
 	const struct issue_request request = {.ca_directory = ca_directory,
 	                                      .directory = arena_format(arena, "%s/%s", ca_directory, item->name),
 	                                      .stem = is_node ? "node" : "user",
@@ -188,7 +220,8 @@ static enum cli_exit renew_one(const char *ca_directory, const struct issued *it
 	                                      .hosts = item->hosts,
 	                                      .host_count = item->host_count,
 	                                      .days = is_node ? CERT_NODE_DAYS : CERT_USER_DAYS,
-	                                      .is_admin = item->kind == ISSUED_ADMIN};
+	                                      .is_admin = item->kind == ISSUED_ADMIN,
+	                                      .profile = item->profile};
 	struct problem problem;
 	int64_t expiry_s;
 	if (issue_pair(&request, &expiry_s, &problem) != ERR_OK)
@@ -196,7 +229,12 @@ static enum cli_exit renew_one(const char *ca_directory, const struct issued *it
 	const char *directory = visible_string(request.directory, arena);
 	terminal_print("The %s %s has a new certificate, valid until %s. ", cert_kinds[item->kind],
 	               visible_string(item->name, arena), cert_day(expiry_s, arena));
-	if (is_node)
+	if (item->kind == ISSUED_OBSERVER)
+		terminal_print(
+		    "Copy it to each observer, and into their image:\n  scp %s/node.* OBSERVER:" SETUP_CERTIFICATES
+		    "/\n",
+		    directory);
+	else if (is_node)
 		terminal_print("Copy it to the node:\n  scp %s/node.* %s:" SETUP_CERTIFICATES "/\n", directory,
 		               cert_machine(item, arena));
 	else
@@ -239,7 +277,7 @@ static void revoke_tell_name(const struct invocation *invocation, const struct i
                              struct arena *arena)
 {
 	size_t count = 0;
-	bool is_node = false;
+	const struct issued *daemon = NULL;
 	for (size_t at = 1; at < list->count; at++) {
 		const struct issued *item = &list->items[at];
 		if (strcmp(item->name, name) != 0)
@@ -248,11 +286,16 @@ static void revoke_tell_name(const struct invocation *invocation, const struct i
 			terminal_print("%s stays valid: only its own CA can revoke it.\n",
 			               visible_string(item->file, arena));
 		count += !item->has_other_ca;
-		is_node = is_node || item->kind == ISSUED_NODE;
+		if (daemon == NULL && issued_is_for_daemon(item->kind))
+			daemon = item;
 	}
 	terminal_print("%zu certificate%s of %s %s revoked.\n", count, count > 1 ? "s" : "", name,
 	               count > 1 ? "are" : "is");
-	if (is_node)
+	if (daemon != NULL && daemon->kind == ISSUED_OBSERVER)
+		terminal_print("  This cuts off all observers of the profile. They keep the files that they have.\n"
+		               "  If some shall stay, first give them a new certificate: %s\n",
+		               cert_command(invocation, daemon, arena));
+	if (daemon != NULL && daemon->kind == ISSUED_NODE)
 		terminal_print("  If %s is a member and shall leave, first run on a node: etcfs member remove %s\n"
 		               "  If it shall stay, first give it a new certificate: etcfs cert node%s %s\n",
 		               name, name, cert_option(invocation, arena), name);
@@ -264,12 +307,26 @@ static void revoke_tell_copies(const char *directory, const struct issued_list *
 	               directory);
 	for (size_t at = 1; at < list->count; at++) {
 		const struct issued *item = &list->items[at];
-		if (item->kind == ISSUED_NODE && item->is_current && !item->is_revoked)
+		if ((item->kind == ISSUED_NODE || item->kind == ISSUED_RELAY) && item->is_current && !item->is_revoked)
 			terminal_print("  scp %s/" TLS_CRL_NAME " %s:" SETUP_CERTIFICATES "/\n", directory,
 			               cert_machine(item, arena));
 	}
 	terminal_print("A running daemon with --certificates uses it within seconds. If it has --client-crl-file or\n"
 	               "--peer-crl-file, replace those files. Version 0.2.0 needs these options.\n");
+}
+
+static void revoke_tell_observers(const struct invocation *invocation, const struct issued_list *list)
+{
+	bool has_observers = false, can_feed = false;
+	for (size_t at = 1; at < list->count; at++) {
+		const struct issued *item = &list->items[at];
+		has_observers |= issued_observes(item->kind);
+		can_feed |= item->host_count > 0 && cert_is_named(item, invocation);
+	}
+	if (has_observers && can_feed)
+		terminal_print(
+		    "\nCopy the list to every observer, too, and into their images. Until an observer has it, it\n"
+		    "accepts any file from a revoked relay or member that its --observe names.\n");
 }
 
 enum cli_exit command_cert_revoke(const struct invocation *invocation, struct arena *arena)
@@ -283,5 +340,6 @@ enum cli_exit command_cert_revoke(const struct invocation *invocation, struct ar
 	for (size_t at = 0; at < invocation->argument_count; at++)
 		revoke_tell_name(invocation, &list, invocation->arguments[at], arena);
 	revoke_tell_copies(directory, &list, arena);
+	revoke_tell_observers(invocation, &list);
 	return cert_report_unread(&list);
 }

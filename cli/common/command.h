@@ -19,7 +19,7 @@ enum cli_exit { EXIT_OK, EXIT_FAILED, EXIT_USAGE, EXIT_NOT_FOUND, EXIT_NO_CONNEC
 
 enum {
 	COMMAND_ARGUMENTS_MAX = 20, /* a node and its hosts */
-	COMMANDS_MAX = 80,          /* rows of each table */
+	COMMANDS_MAX = 96,          /* rows of each table */
 };
 
 struct invocation {
@@ -30,6 +30,7 @@ struct invocation {
 	const char *certificates, *cacert, *cert, *key, *user;
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
 	const char *name, *mount, *join, *replace, *root;
+	const char *profile, *observer, *relay, *observe, *zone;
 	const char *passphrase_file, *from, *with;
 	const char *as, *check, *reload, *groups;
 	const char *message;
@@ -48,7 +49,7 @@ struct command {
 	const char *name;      /* of one or more words: "member add" is found below "member" */
 	const char *arguments; /* as the help shows them */
 	size_t arguments_min, arguments_max;
-	const char *options; /* the letters of its options: see cli/command_table.c */
+	const char *options; /* the letters of its options: see cli/command_options.c */
 	const char *summary; /* one line */
 	const char *help;    /* a description, and examples; etcfs(1) has it, too */
 	/* NULL: this command only has subcommands. If it has both, an argument that could be a subcommand needs a path:
@@ -71,7 +72,8 @@ command_run command_backup, command_backup_check, command_backup_ls, command_bac
 command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
     command_sync_pull, command_sync_serve, command_rollout;
 command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,
-    command_cert_revoke;
+    command_cert_revoke, command_cert_observer, command_cert_relay;
+command_run command_profile_add, command_profile_remove, command_profile_list;
 command_run command_help, command_version;
 
 /* Prints "etcfs: …" on standard error. Returns the status. */

@@ -12,6 +12,8 @@
 #define SETUP_CERTIFICATES "/etc/etcfs-certificates"
 #define CERT_SITE_DIRECTORY "/etc/etcfs-ca" /* where `etcfs setup` keeps the CA */
 
+#define SETUP_OBSERVER_PORT "2382"
+
 enum { SETUP_CONFIG_BYTES_MAX = 256 << 10 };
 
 /* Each member is the option with its name. NULL: not given. */

@@ -5,6 +5,7 @@ TLS_TESTS = \
 	tests/unit/base/tls/test_brought \
 	tests/unit/base/tls/test_files \
 	tests/unit/base/tls/test_issue \
+	tests/unit/base/tls/test_observer \
 	tests/unit/base/tls/test_peers \
 	tests/unit/base/tls/test_sign \
 	tests/unit/base/tls/test_tls
@@ -15,6 +16,7 @@ EXTRA_DIST += tests/support/certificates.sh
 tests_unit_base_tls_test_brought_LDADD = libcertificates.a $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_files_LDADD = libcertificates.a $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_issue_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
+tests_unit_base_tls_test_observer_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_peers_LDADD = libcertificates.a $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_sign_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_tls_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)

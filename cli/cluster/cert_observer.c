@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs cert observer and etcfs cert relay. They talk to no daemon, so they do not know which profiles exist. */
+#include <string.h>
+
+#include "base/name.h"
+#include "cli/cluster/cert.h"
+#include "cli/common/setup_node.h"
+#include "cli/common/terminal.h"
+
+enum err cert_check_profile(const char *profile, struct problem *ret_problem)
+{
+	if (name_is_plain(profile))
+		return ERR_OK;
+	return problem_set(ret_problem, "'%.80s' is not a valid name of a profile: " NAME_PLAIN_RULE, profile);
+}
+
+enum cli_exit command_cert_observer(const struct invocation *invocation, struct arena *arena)
+{
+	const char *profile = invocation->arguments[0];
+	struct cert_node node = {.name = profile, .profile = profile, .ca_directory = cert_directory(invocation)};
+	struct problem problem;
+	if (cert_check_profile(profile, &problem) != ERR_OK)
+		return command_fail(EXIT_USAGE, "%s", problem.text);
+	if (cert_node_issue(&node, arena, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	terminal_print("%s has the certificate for all observers of the profile %s, valid until %s.\n"
+	               "With its key, anybody can read the files of this profile.\n"
+	               "\n"
+	               "If the profile does not exist yet, run this on a member:\n"
+	               "  etcfs profile add %s PATH...\n"
+	               "Copy the directory to each observer or into their image, and start the daemon there:\n"
+	               "  etcfsd --observe https://10.0.0.1:" SETUP_OBSERVER_PORT " --certificates " SETUP_CERTIFICATES
+	               " --mount " SETUP_MOUNT "\n",
+	               node.directory, profile, cert_day(node.expiry_s, arena), profile);
+	return EXIT_OK;
+}
+
+void cert_warn_of_former_profile(const struct cert_node *relay, struct arena *arena)
+{
+	struct issued_list list = {0};
+	struct problem ignored;
+	if (issued_read(relay->ca_directory, arena, &list, &ignored) != ERR_OK)
+		return;
+	for (size_t at = 1; at < list.count; at++) {
+		const struct issued *item = &list.items[at];
+		if (item->kind != ISSUED_RELAY || item->is_revoked || strcmp(item->name, relay->name) != 0 ||
+		    strcmp(item->profile, relay->profile) == 0)
+			continue;
+		command_fail(
+		    EXIT_OK,
+		    "a former certificate of %s still reads the profile %s. To end that, run etcfs cert revoke "
+		    "%s, and repeat this command",
+		    relay->name, item->profile, relay->name);
+		return;
+	}
+}
+
+enum cli_exit command_cert_relay(const struct invocation *invocation, struct arena *arena)
+{
+	struct problem problem;
+	if (invocation->profile == NULL)
+		return command_fail(
+		    EXIT_USAGE, "a relay needs --profile: one that has all paths of the profiles that it shall serve");
+	if (cert_check_profile(invocation->profile, &problem) != ERR_OK)
+		return command_fail(EXIT_USAGE, "%s", problem.text);
+	return command_cert_node(invocation, arena);
+}
