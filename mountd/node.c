@@ -24,6 +24,7 @@
 struct node {
 	struct replica *replica;            /* these are NULL until they are open */
 	struct tls_files *peer_certificate; /* also NULL without --peer-cert-file */
+	struct tls_files *feed_certificate; /* also NULL without a feed */
 	struct audit *audit;                /* also NULL without --audit-log */
 	struct schedule *schedule;          /* also NULL without --backup-dir */
 	struct copy *copy;                  /* also NULL without --copy-to */
@@ -69,6 +70,7 @@ static struct replica_options node_replica_options(const struct config *config)
 	    .snapshot_catchup_entries = config->snapshot_count,
 	    .has_plain_port = config->has_plain_port,
 	    .has_doubtful_options = config->has_doubtful_options,
+	    .feed = config->feed,
 	    .law = &object_law,
 	    .version = ETCFS_VERSION,
 	};
@@ -80,10 +82,19 @@ enum err node_check_identity(const struct config *config)
 	return replica_check_identity(&options);
 }
 
+static enum err node_open_feed_certificate(const struct config *config, struct node *node)
+{
+	TRY(tls_files_open(&config->feed_tls, config->is_observer ? "upstreams" : "observers",
+	                   &node->feed_certificate));
+	tls_files_follow(node->feed_certificate, node->peer_certificate);
+	return ERR_OK;
+}
+
 static enum err node_open_replica(const struct config *config, const struct node_patience *patience, struct node *node)
 {
 	struct replica_options options = node_replica_options(config);
 	options.peer_certificate = node->peer_certificate;
+	options.feed.certificate = node->feed_certificate;
 	options.give_up = patience->is_over;
 	options.replaying = patience->replaying;
 	options.restoring = patience->restoring;
@@ -258,6 +269,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 	node->listens_late = err == ERR_OK && reliance_delays_listening(config);
 	if (err == ERR_OK && config->peer_tls.cert_file != NULL)
 		err = peers_open_certificate(config, &node->peer_certificate);
+	if (err == ERR_OK && config->has_feed)
+		err = node_open_feed_certificate(config, node);
 	if (err == ERR_OK)
 		err = node_open_replica(config, patience, node);
 	if (err == ERR_OK)
@@ -427,6 +440,7 @@ static void node_close(struct node *node)
 		trial_fini(&node->trial);
 		replica_close(node->replica);
 	}
+	tls_files_close(node->feed_certificate);
 	tls_files_close(node->peer_certificate);
 	free(node);
 }

@@ -23,7 +23,7 @@
 #include "mountd/running.h"
 
 enum {
-	PREFLIGHT_PORTS_MAX = 1 + CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX,
+	PREFLIGHT_PORTS_MAX = 1 + CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX + CONFIG_OBSERVER_URLS_MAX,
 	PREFLIGHT_BACKUPS_MS = 2000, /* a disk that works answers sooner */
 };
 
@@ -136,15 +136,20 @@ static enum err preflight_ports(const struct preflight *preflight)
 {
 	const struct config *config = preflight->config;
 	struct preflight_port ports[PREFLIGHT_PORTS_MAX] = {{.flag = "--listen-peer-urls", .is_dual = true}};
-	size_t count = 1;
-	enum err err =
-	    url_parse(config->listen_peer_url, ports[0].flag, preflight->arena, &ports[0].url, preflight->problem);
+	size_t count = 0;
+	enum err err = ERR_OK;
+	if (!config->is_observer)
+		err = url_parse(config->listen_peer_url, ports[0].flag, preflight->arena, &ports[count++].url,
+		                preflight->problem);
 	for (size_t at = 0; at < config->listen_client_count; at++)
 		ports[count++] =
 		    (struct preflight_port){.flag = "--listen-client-urls", .url = config->listen_clients[at]};
 	for (size_t at = 0; at < config->listen_metrics_count; at++)
 		ports[count++] =
 		    (struct preflight_port){.flag = "--listen-metrics-urls", .url = config->listen_metrics[at]};
+	for (size_t at = 0; at < config->feed.listen_count; at++)
+		ports[count++] =
+		    (struct preflight_port){.flag = "--listen-observer-urls", .url = config->feed.listen[at]};
 	for (size_t at = 0; at < count && err == ERR_OK; at++) {
 		for (size_t other = 0; other < at; other++)
 			if (preflight_ports_collide(&ports[at].url, &ports[other].url))

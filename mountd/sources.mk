@@ -12,6 +12,7 @@ libmountd_a_SOURCES = \
 	mountd/config/foreign.c mountd/config/foreign.h \
 	mountd/config/hosts.c mountd/config/hosts.h \
 	mountd/config/machine.c \
+	mountd/config/observers.c mountd/config/observers.h \
 	mountd/config/option.c mountd/config/option.h \
 	mountd/config/option_table.c mountd/config/option_table.h \
 	mountd/config/peers.c mountd/config/peers.h \

@@ -19,6 +19,7 @@
 #include "mountd/config/backups.h"
 #include "mountd/config/cluster.h"
 #include "mountd/config/hosts.h"
+#include "mountd/config/observers.h"
 #include "mountd/config/peers.h"
 #include "mountd/config/restore.h"
 #include "mountd/config/site.h"
@@ -77,12 +78,12 @@ static enum err config_choice(struct option_set *set, enum option option, const 
 	return problem_set(problem, "%s: '%s' is not one of %s", option_origin(set, option), text, all);
 }
 
-/* A joining node is one of several, which need different names. */
+/* A joining node or an observer is one of several, which need different names. */
 static enum err config_default_name(struct option_set *set, struct config *config, struct problem *problem)
 {
 	char host[HOST_NAME_MAX + 1] = "";
 	config->name = CONFIG_NAME_DEFAULT;
-	if (!option_is_given(set, OPTION_JOIN))
+	if (!option_is_given(set, OPTION_JOIN) && !config->is_observer)
 		return ERR_OK;
 	if (gethostname(host, sizeof host) != 0 || !name_is_valid(host))
 		return problem_set(problem, "this machine's name, '%.80s', is not a valid node name: give --name",
@@ -434,6 +435,11 @@ static enum err config_tls(struct option_set *set, struct config *config, struct
 	                            .ciphers = option_text(set, OPTION_CIPHER_SUITES),
 	                            .protocols = "\x02h2\x08http/1.1"};
 	config->client_cert_auth = option_is_true(set, OPTION_CLIENT_CERT_AUTH);
+	if (config->has_tls_port && config->is_observer && tls->cert_file == NULL)
+		return problem_set(problem,
+		                   "%s: the certificate of an observer or a relay serves no clients: use "
+		                   "http://127.0.0.1:PORT, or give --cert-file and --key-file",
+		                   option_origin(set, config_tls_option(config)));
 	if (config->has_tls_port && option_text(set, OPTION_CERTIFICATES) != NULL)
 		config_use_certificates(set, option_text(set, OPTION_CERTIFICATES), config);
 	tls->wants_certificate = tls->ca_file != NULL || config->client_cert_auth;
@@ -545,6 +551,7 @@ enum err config_check_certificate(const struct config *config, struct problem *r
 {
 	const struct tls_options *const all[] = {config->has_tls_port ? &config->tls : NULL,
 	                                         config->peer_tls.cert_file != NULL ? &config->peer_tls : NULL};
+	TRY(observers_check_certificate(config, ret_problem));
 	for (size_t at = 0; at < sizeof all / sizeof *all; at++) {
 		struct tls_context *context = NULL;
 		if (all[at] != NULL)
@@ -610,8 +617,9 @@ static enum err config_audit(struct option_set *set, struct config *config, stru
 enum err config_make(struct option_set *set, struct config *ret_config, struct problem *ret_problem)
 {
 	static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
-	struct config config = {0};
+	struct config config = {.is_observer = option_is_given(set, OPTION_OBSERVE), .listen_peer_url = ""};
 	size_t level;
+	TRY(observers_prepare(set, ret_problem));
 	TRY(config_choice(set, OPTION_LOG_LEVEL, levels, &level, ret_problem));
 	config.log_level = (enum log_level)level; /* in the same order */
 	TRY(config_mount(set, &config, ret_problem));
@@ -620,13 +628,16 @@ enum err config_make(struct option_set *set, struct config *ret_config, struct p
 	TRY(backups_make(set, &config, ret_problem));
 	TRY(config_compaction(set, &config, ret_problem));
 	TRY(config_times(set, &config, ret_problem));
-	TRY(cluster_make(set, &config, ret_problem));
+	if (!config.is_observer)
+		TRY(cluster_make(set, &config, ret_problem));
 	TRY(restore_make(set, &config, ret_problem));
 	TRY(config_clients(set, &config, ret_problem));
 	TRY(config_metrics(set, &config, ret_problem));
 	TRY(config_tls(set, &config, ret_problem));
 	TRY(config_users(set, &config, ret_problem));
-	TRY(peers_make(set, &config, ret_problem));
+	if (!config.is_observer)
+		TRY(peers_make(set, &config, ret_problem));
+	TRY(observers_make(set, &config, ret_problem));
 	TRY(config_socket_access(set, &config, ret_problem));
 	TRY(hosts_make(set, &config, ret_problem));
 	TRY(config_watches(set, &config, ret_problem));

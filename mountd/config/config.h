@@ -16,6 +16,8 @@
 enum {
 	CONFIG_CLIENT_URLS_MAX = 8, /* of both kinds together */
 	CONFIG_METRICS_URLS_MAX = 8,
+	CONFIG_OBSERVER_URLS_MAX = 8,
+	CONFIG_UPSTREAMS_MAX = 64, /* as FEED_UPSTREAMS_MAX */
 };
 
 struct config {
@@ -40,7 +42,7 @@ struct config {
 	struct replica_restore restore; /* file NULL: none */
 	uint32_t voters_max;
 	bool shares_lease;
-	const char *listen_peer_url;
+	const char *listen_peer_url; /* of an observer: "" */
 	struct tls_options peer_tls; /* without a cert_file, this node speaks no TLS to others */
 	bool allows_plain_peers;     /* other nodes may connect without TLS */
 	uint32_t heartbeat_interval_ms, election_timeout_ms;
@@ -49,6 +51,11 @@ struct config {
 	enum replica_compaction compaction;
 	uint64_t compaction_retention; /* milliseconds, or revisions */
 	size_t memory_bytes;
+
+	bool is_observer;
+	bool has_feed;               /* it is an observer, or serves some */
+	struct replica_feed feed;    /* without the certificate */
+	struct tls_options feed_tls; /* in use only with has_feed */
 
 	struct url listen_clients[CONFIG_CLIENT_URLS_MAX];
 	size_t listen_client_count;

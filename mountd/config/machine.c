@@ -97,7 +97,8 @@ void config_find_data(struct config *config, struct arena *arena)
 bool config_holds_node(const char *data_directory)
 {
 	AUTO_ARENA struct arena arena = {0};
-	return access(arena_format(&arena, "%s/identity", data_directory), F_OK) == 0;
+	return access(arena_format(&arena, "%s/identity", data_directory), F_OK) == 0 ||
+	       access(arena_format(&arena, "%s/observer", data_directory), F_OK) == 0;
 }
 
 /* 0: the limit is not set, or this kernel does not have the setting (before Linux 6.15). */
@@ -226,6 +227,7 @@ static bool machine_lacks_certificate(const struct tls_options *tls)
 bool config_lacks_file(const struct config *config)
 {
 	return (config->has_tls_port && machine_lacks_certificate(&config->tls)) ||
+	       (config->has_feed && machine_lacks_certificate(&config->feed_tls)) ||
 	       machine_lacks_certificate(&config->peer_tls) || machine_lacks(config->token_key.public_file) ||
 	       machine_lacks(config->token_key.private_file) || machine_lacks(config->backup_passphrase_file);
 }
@@ -237,7 +239,7 @@ static enum err machine_check_etcd_data(const struct config *config, struct aren
 	    (access(arena_format(arena, "%s/member/snap", config->data_directory), F_OK) != 0 &&
 	     access(arena_format(arena, "%s/member/wal", config->data_directory), F_OK) != 0))
 		return ERR_OK;
-	if (config->join_url != NULL || config->cluster_exists)
+	if (config->join_url != NULL || config->cluster_exists || config->is_observer)
 		return problem_set(
 		    problem,
 		    "--data-dir %s has the data of an etcd, and this node would not use it: begin the cluster "
@@ -269,6 +271,8 @@ enum err config_check_machine(const struct config *config, struct arena *arena, 
 		err = machine_check_certificates(config, &config->tls, arena, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_certificates(config, &config->peer_tls, arena, ret_problem);
+	if (err == ERR_OK && config->has_feed)
+		err = machine_check_certificates(config, &config->feed_tls, arena, ret_problem);
 	if (err != ERR_OK || !config->must_exist || config->cluster_exists ||
 	    machine_directory_has_entries(config->data_directory))
 		return err;

@@ -36,7 +36,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(READS, "reads", "KIND", "linearizable", MOUNT,
         "Read mode: linearizable or local.\n"
         "`linearizable`: a read sees every write that finished before it began, on any node.\n"
-        "`local`: a read returns what this node knows. It works without a quorum, and may be old."),
+        "`local`: a read returns what this node knows. It works without a quorum, and may be old.\n"
+        "An observer has only this mode."),
     ROW(REUSE_DIRECTORY_ATTRIBUTES, "reuse-directory-attributes", NULL, "false", FORMER, "No effect."),
     ROW(READ_LEASES, "read-leases", NULL, "true", MOUNT,
         "Answer linearizable reads from the kernel's caches, under leases from the leader.\n"
@@ -63,7 +64,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
 
     ROW(NAME, "name", "NAME", NULL, NODE,
         "This node's name, unique in the cluster.\n"
-        "It must stay the same. The default is `default`, or with --join the name of this machine. It\n"
+        "It must stay the same. The default is `default`, or with --join or --observe the host name. It\n"
         "has at most 255 bytes of UTF-8, and no comma, equals sign or control character. In names of\n"
         "files, a name with more than 64 bytes, or with other characters than A-Z, a-z, 0-9, dot,\n"
         "underscore and dash, is replaced by its beginning and a checksum."),
@@ -95,7 +96,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "If history takes more than twice the quota on the leader's disk, the leader removes the older\n"
         "half of it, once a minute, unless the quota is 0. A retention of 0 keeps all history: then the\n"
         "leader shortens only the part before a client's compaction."),
-    ROW(MEMORY, "memory", "SIZE", "64MiB", NODE, "Memory for the store's caches, at least 8MiB."),
+    ROW(MEMORY, "memory", "SIZE", "64MiB", NODE,
+        "Memory for the store's caches, at least 8MiB, an observer's default."),
     ROW(COPY_TO, "copy-to", "DIR", NULL, NODE,
         "Keep a plain local copy of the files.\n"
         "It is for programs that need the mount's files when this daemon does not run: see --show-copy.\n"
@@ -188,8 +190,26 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "How many log entries to keep for nodes that were away; 0 means 100000.\n"
         "A node that missed more gets a snapshot. A cluster of one node keeps at most 100."),
 
+    ROW(OBSERVE, "observe", "URL,...", NULL, OBSERVERS,
+        "Be an observer of these members or relays.\n"
+        "An observer is no member. It only reads, and has only the files of the profile in its\n"
+        "certificate (`etcfs cert observer`). It follows one of at most 64 upstreams, named by their\n"
+        "--listen-observer-urls. Its reads are local, and work without an upstream once it has had one.\n"
+        "Options for joining, restoring and backups are refused. Those for elections and saves have no\n"
+        "effect."),
+    ROW(LISTEN_OBSERVER_URLS, "listen-observer-urls", "URL,...", NULL, OBSERVERS,
+        "Where this node serves observers, such as https://0.0.0.0:2382.\n"
+        "It uses the files of --certificates, or of --peer-cert-file and its companions. The lists of\n"
+        "allowed names do not apply. With --observe, the node is a relay, and needs a certificate of\n"
+        "`etcfs cert relay`."),
+    ROW(ZONE, "zone", "NAME", NULL, OBSERVERS,
+        "The rack or site of this node.\n"
+        "An observer prefers the upstreams of its zone, and `etcfs status` counts observers by zone."),
+    ROW(OBSERVER_TTL, "observer-ttl", "TIME", "1h", OBSERVERS,
+        "How long this node reports an observer that is gone, at least 1s."),
+
     ROW(CERTIFICATES, "certificates", "DIR", NULL, CLIENTS,
-        "The directory that `etcfs cert node` has made.\n"
+        "The directory that `etcfs cert` has made.\n"
         "Its files are the defaults of --cert-file, --key-file and --trusted-ca-file, and with an https\n"
         "peer URL also of --peer-cert-file, --peer-key-file and --peer-trusted-ca-file. Clients on\n"
         "https URLs then need a certificate, too (`etcfs cert user`), unless you give\n"
@@ -351,28 +371,17 @@ const struct option_row option_rows[OPTION_COUNT] = {
 };
 
 static const char *const section_titles[SECTION_COUNT] = {
-    [SECTION_MOUNT] = "The filesystem",      [SECTION_NODE] = "This node",
-    [SECTION_CLUSTER] = "The cluster",       [SECTION_CLIENTS] = "Client requests",
-    [SECTION_BACKUPS] = "Automatic backups", [SECTION_PROGRAM] = "The program",
+    [SECTION_MOUNT] = "The filesystem", [SECTION_NODE] = "This node",          [SECTION_CLUSTER] = "The cluster",
+    [SECTION_OBSERVERS] = "Observers",  [SECTION_CLIENTS] = "Client requests", [SECTION_BACKUPS] = "Automatic backups",
+    [SECTION_PROGRAM] = "The program",
 };
 
 /* The options of --help. The first line of their help must fit beside the flag. */
 static const enum option common_options[] = {
-    OPTION_MOUNT,
-    OPTION_NAME,
-    OPTION_DATA_DIR,
-    OPTION_READS,
-    OPTION_MAX_FILE_SIZE,
-    OPTION_COPY_TO,
-    OPTION_INITIAL_CLUSTER,
-    OPTION_JOIN,
-    OPTION_REPLACE,
-    OPTION_LISTEN_PEER_URLS,
-    OPTION_LISTEN_CLIENT_URLS,
-    OPTION_CERTIFICATES,
-    OPTION_BACKUP_DIR,
-    OPTION_RESTORE,
-    OPTION_CONFIG_FILE,
+    OPTION_MOUNT,         OPTION_NAME,       OPTION_DATA_DIR,         OPTION_READS,
+    OPTION_MAX_FILE_SIZE, OPTION_COPY_TO,    OPTION_INITIAL_CLUSTER,  OPTION_JOIN,
+    OPTION_REPLACE,       OPTION_OBSERVE,    OPTION_LISTEN_PEER_URLS, OPTION_LISTEN_CLIENT_URLS,
+    OPTION_CERTIFICATES,  OPTION_BACKUP_DIR, OPTION_RESTORE,          OPTION_CONFIG_FILE,
     OPTION_CHECK,
 };
 enum { HELP_FLAG_COLUMNS = 30 };

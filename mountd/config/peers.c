@@ -59,7 +59,7 @@ static enum err peers_names(struct option_set *set, enum option option, const ch
 	return ERR_OK;
 }
 
-static enum err peers_check_files(struct option_set *set, const struct tls_options *tls, struct problem *problem)
+enum err peers_check_files(struct option_set *set, const struct tls_options *tls, struct problem *problem)
 {
 	static const enum option others[] = {OPTION_PEER_TRUSTED_CA_FILE, OPTION_PEER_CRL_FILE,
 	                                     OPTION_PEER_CERT_ALLOWED_CN, OPTION_PEER_CERT_ALLOWED_HOSTNAME};
@@ -86,11 +86,8 @@ static enum err peers_check_files(struct option_set *set, const struct tls_optio
 }
 
 /* The files of `etcfs cert node` take the place of options that are not given. */
-static void peers_use_certificates(struct option_set *set, const struct config *config, struct tls_options *tls)
+static void peers_use_certificates(struct option_set *set, const char *directory, struct tls_options *tls)
 {
-	const char *directory = option_text(set, OPTION_CERTIFICATES);
-	if (directory == NULL || strncmp(config->listen_peer_url, "https:", 6) != 0)
-		return;
 	if (tls->ca_file == NULL)
 		tls->ca_file = arena_format(&set->arena, "%s/ca.crt", directory);
 	tls->crl_is_optional = tls->crl_file == NULL;
@@ -102,19 +99,27 @@ static void peers_use_certificates(struct option_set *set, const struct config *
 	tls->key_file = arena_format(&set->arena, "%s/node.key", directory);
 }
 
+struct tls_options peers_tls_options(struct option_set *set, const struct config *config, const char *directory)
+{
+	struct tls_options tls = {.cert_file = option_text(set, OPTION_PEER_CERT_FILE),
+	                          .key_file = option_text(set, OPTION_PEER_KEY_FILE),
+	                          .ca_file = option_text(set, OPTION_PEER_TRUSTED_CA_FILE),
+	                          .crl_file = option_text(set, OPTION_PEER_CRL_FILE),
+	                          .ciphers = config->tls.ciphers,
+	                          .version_min = config->tls.version_min,
+	                          .version_max = config->tls.version_max,
+	                          .wants_certificate = true};
+	if (directory != NULL)
+		peers_use_certificates(set, directory, &tls);
+	return tls;
+}
+
 enum err peers_make(struct option_set *set, struct config *config, struct problem *problem)
 {
 	struct tls_options *tls = &config->peer_tls;
-	*tls = (struct tls_options){.cert_file = option_text(set, OPTION_PEER_CERT_FILE),
-	                            .key_file = option_text(set, OPTION_PEER_KEY_FILE),
-	                            .ca_file = option_text(set, OPTION_PEER_TRUSTED_CA_FILE),
-	                            .crl_file = option_text(set, OPTION_PEER_CRL_FILE),
-	                            .ciphers = config->tls.ciphers,
-	                            .version_min = config->tls.version_min,
-	                            .version_max = config->tls.version_max,
-	                            .wants_certificate = true,
-	                            .for_peers = true};
-	peers_use_certificates(set, config, tls);
+	bool is_https = strncmp(config->listen_peer_url, "https:", 6) == 0;
+	*tls = peers_tls_options(set, config, is_https ? option_text(set, OPTION_CERTIFICATES) : NULL);
+	tls->for_peers = true;
 	enum err err = peers_check_files(set, tls, problem);
 	if (err == ERR_OK)
 		err = peers_names(set, OPTION_PEER_CERT_ALLOWED_CN, &tls->allowed_common_names, problem);

@@ -14,5 +14,9 @@ enum err peers_check_host(const struct config *config, const struct tls_context 
                           struct problem *ret_problem) MUST_USE;
 /* tls_files_open(). The host of peers_check_host() is required at once: the replica names its own only later. */
 enum err peers_open_certificate(const struct config *config, struct tls_files **ret_files) MUST_USE;
+/* The --peer-*-file options, with defaults from the directory unless it is NULL. Call it when config->tls is set. */
+struct tls_options peers_tls_options(struct option_set *set, const struct config *config, const char *directory);
+/* ERR_INVALID with the problem: one of these options lacks another. */
+enum err peers_check_files(struct option_set *set, const struct tls_options *tls, struct problem *problem) MUST_USE;
 /* Sets config->peer_tls. Call it when config->tls is set. ERR_INVALID with the problem. */
 enum err peers_make(struct option_set *set, struct config *config, struct problem *ret_problem) MUST_USE;

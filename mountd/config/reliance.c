@@ -30,6 +30,7 @@ bool reliance_covers_etc(const struct config *config)
 enum err reliance_check(const struct option_set *set, const struct config *config, struct problem *ret_problem)
 {
 	const char *group = option_text(set, OPTION_CLIENT_SOCKET_GROUP);
+	const struct tls_options *peers = config->has_feed ? &config->feed_tls : &config->peer_tls;
 	const char *const of_system[] = {
 	    "/etc/ld.so.cache", /* ld.so(8) reads these two before the program runs */
 	    "/etc/ld.so.preload",
@@ -44,10 +45,10 @@ enum err reliance_check(const struct option_set *set, const struct config *confi
 	    config->tls.key_file,
 	    config->tls.ca_file,
 	    config->tls.crl_file,
-	    config->peer_tls.cert_file,
-	    config->peer_tls.key_file,
-	    config->peer_tls.ca_file,
-	    config->peer_tls.crl_file,
+	    peers->cert_file,
+	    peers->key_file,
+	    peers->ca_file,
+	    peers->crl_file,
 	};
 	const char *path = reliance_find(config, of_node, sizeof of_node / sizeof *of_node);
 	if (reliance_covers_etc(config))
@@ -90,5 +91,7 @@ bool reliance_delays_listening(const struct config *config)
 		delays = reliance_is_unknown(&config->listen_clients[at]);
 	for (size_t at = 0; at < config->listen_metrics_count && !delays; at++)
 		delays = reliance_is_unknown(&config->listen_metrics[at]);
+	for (size_t at = 0; at < config->feed.listen_count && !delays; at++)
+		delays = reliance_is_unknown(&config->feed.listen[at]);
 	return delays;
 }

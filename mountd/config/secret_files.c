@@ -10,13 +10,14 @@
 void secret_files_write(const struct config *config)
 {
 	AUTO_ARENA struct arena arena = {0};
+	const struct tls_options *peers = config->has_feed ? &config->feed_tls : &config->peer_tls;
 	const struct {
 		const char *option, *path;
 	} files[] = {
 	    {"--key-file", config->tls.key_file},
 	    {"--trusted-ca-file", config->tls.ca_file},
-	    {"--peer-key-file", config->peer_tls.key_file},
-	    {"--peer-trusted-ca-file", config->peer_tls.ca_file},
+	    {"--peer-key-file", peers->key_file},
+	    {"--peer-trusted-ca-file", peers->ca_file},
 	    {"--auth-token", config->token_key.private_file},
 	    {"--backup-passphrase-file", config->backup_passphrase_file},
 	    {"--restore-passphrase-file", config->restore.passphrase_file},

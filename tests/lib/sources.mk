@@ -25,6 +25,7 @@ EXTRA_DIST += \
 	tests/lib/ledger.py \
 	tests/lib/looks.py \
 	tests/lib/metrics.py \
+	tests/lib/observers.py \
 	tests/lib/recorder.py \
 	tests/lib/restarts.py \
 	tests/lib/runner.py \
