@@ -22,6 +22,7 @@ libstore_raftlog_a_SOURCES = \
 libstore_a_SOURCES = \
 	store/cluster_version.h \
 	store/kv.h \
+	store/mirror.c store/mirror.h \
 	store/snapshot.c \
 	store/store.c store/store.h \
 	store/users.h \

@@ -56,13 +56,17 @@ enum err store_open(const struct store_options *options, struct store **ret_stor
 	store->give_up = options->give_up;
 	store->give_up_argument = options->argument;
 	database_memory_init(&store->memory, options->memory_bytes);
+	store->memory.is_mirror = options->is_mirror;
 	kv_init(&store->kv);
 	store->kv.law = options->law;
 	batch_init(&store->batch);
 	sessions_init(&store->sessions);
 	struct database *database = NULL;
 	reserve_give(options->directory);
-	enum err err = reserve_check(options->directory);
+	AUTO_FREE char *refill = memory_format("%s/" STORE_REFILL, options->directory);
+	enum err err = options->is_mirror ? file_remove_tree(refill) : ERR_OK;
+	if (err == ERR_OK)
+		err = reserve_check(options->directory);
 	if (err == ERR_OK)
 		err = place_open(options->directory, &store->memory, &database);
 	if (err == ERR_OK)

@@ -32,6 +32,7 @@ struct store_options {
 	unsigned version_first;
 	/* The permissions of clients. The same on each member, and valid as long as the store. NULL: everything. */
 	const struct kv_law *law;
+	bool is_mirror; /* of an observer: see store/mirror.h */
 	/* Called after each applied entry; true: store_apply() ends. May be NULL. */
 	bool (*give_up)(void *argument);
 	void *argument;

@@ -91,7 +91,7 @@ enum err database_err(const char *path, char *text)
 void database_memory_init(struct database_memory *memory, size_t memory_bytes)
 {
 	size_t total = memory_bytes > MEMORY_BYTES_MIN ? memory_bytes : MEMORY_BYTES_MIN;
-	memory->write_bytes = total / 4; /* during a flush, memory has twice as much */
+	*memory = (struct database_memory){.write_bytes = total / 4}; /* during a flush, memory has twice as much */
 	rocksdb_lru_cache_options_t *options = rocksdb_lru_cache_options_create();
 	rocksdb_lru_cache_options_set_capacity(options, total / 2);
 	rocksdb_lru_cache_options_set_num_shard_bits(options, CACHE_SHARD_BITS);
@@ -141,6 +141,9 @@ static rocksdb_options_t *database_options(enum family family, enum database_mod
 	rocksdb_options_set_max_background_jobs(options, 2);
 	rocksdb_options_set_stats_dump_period_sec(options, 0);
 	rocksdb_options_set_write_buffer_size(options, MEMTABLE_BYTES_MAX);
+	/* Otherwise a file of the log is preallocated with that size (DBImpl::GetWalPreallocateBlockSize). */
+	if (memory->is_mirror)
+		rocksdb_options_set_max_total_wal_size(options, memory->write_bytes);
 	rocksdb_options_set_max_write_buffer_number(options, MEMTABLES_MAX);
 	rocksdb_options_set_arena_block_size(options, 256 << 10); /* each family has at least one */
 	rocksdb_options_set_target_file_size_base(options, FILE_BYTES);
@@ -203,7 +206,7 @@ enum err database_open(const char *path, enum database_mode mode, const struct d
 		return database_err(path, error);
 	}
 	database->writes = rocksdb_writeoptions_create();
-	rocksdb_writeoptions_disable_WAL(database->writes, 1);
+	rocksdb_writeoptions_disable_WAL(database->writes, !memory->is_mirror);
 	*ret_database = database;
 	return ERR_OK;
 }
@@ -236,16 +239,28 @@ static void database_count_nothing(void)
 
 /* ---- writing ---- */
 
-static enum err database_write_now(struct database *database, rocksdb_writebatch_t *batch)
+static enum err database_written(const struct database *database, char *error)
 {
-	char *error = NULL;
-	database_count_nothing();
-	rocksdb_write(database->rocks, database->writes, batch, &error);
 	enum err err = database_err(database->path, error);
 	if (err != ERR_OK && err != ERR_CORRUPT && !database->is_unfinished)
 		log_fatal("store_write_failed", "path=%s condition=%s remedy=\"%s\"", database->path, err_name(err),
 		          database_remedy(err));
 	return err;
+}
+
+static enum err database_write_now(struct database *database, rocksdb_writebatch_t *batch)
+{
+	char *error = NULL;
+	database_count_nothing();
+	rocksdb_write(database->rocks, database->writes, batch, &error);
+	return database_written(database, error);
+}
+
+enum err database_sync(struct database *database)
+{
+	char *error = NULL;
+	rocksdb_flush_wal(database->rocks, 1, &error);
+	return database_written(database, error);
 }
 
 /* ---- flushing ---- */

@@ -26,6 +26,7 @@
 struct database_memory {
 	rocksdb_cache_t *cache;
 	size_t write_bytes; /* for the memtables of all families together */
+	bool is_mirror;     /* there is no Raft log, so the write-ahead log is on */
 };
 void database_memory_init(struct database_memory *memory, size_t memory_bytes);
 void database_memory_fini(struct database_memory *memory);
@@ -59,6 +60,8 @@ void database_unref(struct database *database);
  * failure ends the process, unless the database is unfinished: ERR_NO_SPACE, ERR_IO. Waits for a flush only if memory
  * has several times more data than it should. ON_ANY_THREAD */
 enum err database_write(struct database *database, rocksdb_writebatch_t *batch) MUST_USE;
+/* Of a mirror: makes the writes so far durable. Fails as database_write(). */
+enum err database_sync(struct database *database) MUST_USE;
 /* Is a flush due? */
 bool database_is_full(const struct database *database);
 /* The room for a flush, and then for rewriting one table. */

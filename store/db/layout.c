@@ -375,3 +375,14 @@ struct bytes layout_parent(struct bytes prefix)
 	check(layout_is_directory(prefix));
 	return layout_up_to_slash(prefix, prefix.size - 1);
 }
+
+struct bytes layout_moved(struct bytes name, struct bytes from, struct bytes to, struct arena *arena)
+{
+	check(bytes_have_prefix(name, from));
+	struct bytes rest = bytes_from(name, from.size);
+	uint8_t *moved = arena_take(arena, to.size + rest.size);
+	memcpy(moved, to.data, to.size);
+	if (rest.size != 0)
+		memcpy(moved + to.size, rest.data, rest.size);
+	return bytes_of(moved, to.size + rest.size);
+}

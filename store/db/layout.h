@@ -94,3 +94,5 @@ struct bytes layout_home(struct bytes key);
 /* The directory that a directory is in; empty: none. */
 struct bytes layout_parent(struct bytes prefix);
 bool layout_is_directory(struct bytes key); /* ends in '/' */
+/* The name with `to` instead of its beginning `from`. */
+struct bytes layout_moved(struct bytes name, struct bytes from, struct bytes to, struct arena *arena);

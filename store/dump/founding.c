@@ -134,34 +134,44 @@ enum err founding_put(struct founding *founding, enum family family, struct byte
 	return size < WRITE_BYTES ? ERR_OK : founding_write(founding);
 }
 
-enum err founding_settle(struct founding *founding)
+enum err founding_write_batch(struct batch *batch)
 {
-	struct batch *batch = &founding->batch;
+	struct database *database = batch->base->database;
 	batch_write(batch);
 	if (batch->unreadable)
 		return batch->cause;
-	batch_reset(batch, view_new(founding->database, &founding->memory, &batch->state));
-	if (database_is_full(founding->database))
-		database_flush(founding->database);
+	batch_reset(batch, view_new(database, batch->base->memory, &batch->state));
+	if (database_is_full(database))
+		database_flush(database);
 	return ERR_OK;
 }
 
-/* Readers rely on an event in each change. This one deletes a key that does not exist. */
-void founding_put_change(struct founding *founding, int64_t revision)
+enum err founding_settle(struct founding *founding)
 {
-	struct batch *batch = &founding->batch;
+	return founding_write_batch(&founding->batch);
+}
+
+/* Readers rely on an event in each change. This one deletes a key that does not exist. */
+void founding_put_nothing(struct batch *batch, struct kv_change change)
+{
 	const struct kv_event event = {
 	    .type = KV_EVENT_DELETE,
 	    .record = {.key = FOUNDING_NOTHING},
 	    .told = batch->state.version >= KV_CLUSTER_FOLDERS ? KV_TOLD_NOTHING : KV_TOLD_ALL,
 	};
-	const struct kv_change change = {.time_ns = batch->state.time_ns,
-	                                 .index = batch->state.index,
-	                                 .proposer = founding->member.id,
-	                                 .events = &event,
-	                                 .event_count = 1};
+	change.events = &event;
+	change.event_count = 1;
 	row_change_encode(&change, BYTES_NONE, &batch->scratch);
-	batch_put_row(batch, FAMILY_CHANGES, layout_change(revision, &batch->arena));
+	batch_put_row(batch, FAMILY_CHANGES, layout_change(change.revision, &batch->arena));
+}
+
+void founding_put_change(struct founding *founding, int64_t revision)
+{
+	const struct state *state = &founding->batch.state;
+	founding_put_nothing(&founding->batch, (struct kv_change){.revision = revision,
+	                                                          .time_ns = state->time_ns,
+	                                                          .index = state->index,
+	                                                          .proposer = founding->member.id});
 }
 
 void founding_raise(struct founding *founding, int64_t revision)

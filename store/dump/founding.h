@@ -39,6 +39,9 @@ enum err founding_put(struct founding *founding, enum family family, struct byte
 enum err founding_settle(struct founding *founding) MUST_USE;
 /* Adds the change of a revision that changes nothing, and gives it the time of the state. */
 void founding_put_change(struct founding *founding, int64_t revision);
+/* The same two for any batch. */
+enum err founding_write_batch(struct batch *batch) MUST_USE;
+void founding_put_nothing(struct batch *batch, struct kv_change change);
 /* Raises the state's revision. Everything up to there counts as compacted. */
 void founding_raise(struct founding *founding, int64_t revision);
 /* Is this record a lock of one of the old cluster's nodes? Then its lease ends with founding_finish(). */

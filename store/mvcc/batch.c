@@ -277,6 +277,9 @@ void batch_write(struct batch *batch)
 		batch_put_row(batch, FAMILY_META, layout_state());
 	}
 	enum err err = database_write(batch->base->database, batch->writes);
+	if (err == ERR_OK && batch->syncs)
+		err = database_sync(batch->base->database);
+	batch->syncs = false;
 	if (err != ERR_OK)
 		batch_fail(batch, err);
 }

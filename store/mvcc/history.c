@@ -191,6 +191,18 @@ enum err kv_changes_prev(struct kv_changes *changes, struct arena *arena, struct
 
 /* ---- by time ---- */
 
+/* In a gap of a mirror's change log, the files are those of the change before. */
+static enum err revision_time_in_gap(struct kv_view *view, int64_t revision, int64_t *ret_time_ns)
+{
+	struct kv_change change;
+	struct kv_changes *changes = kv_changes_open(view);
+	enum err err = kv_changes_until(changes, revision, &change);
+	if (err == ERR_OK)
+		*ret_time_ns = change.time_ns;
+	kv_changes_close(changes);
+	return err;
+}
+
 /* A store begins with revision 1, which no change has made. */
 enum err kv_revision_time(struct kv_view *view, int64_t revision, int64_t *ret_time_ns)
 {
@@ -205,6 +217,8 @@ enum err kv_revision_time(struct kv_view *view, int64_t revision, int64_t *ret_t
 	int64_t time_ns = 0;
 	if (err == ERR_OK)
 		err = row_change_time(row, &time_ns);
+	else if (err == ERR_NOT_FOUND && view->memory->is_mirror)
+		err = revision_time_in_gap(view, revision, &time_ns);
 	if (err == ERR_NOT_FOUND || err == ERR_CORRUPT) {
 		log_error("change_unreadable", "path=%s revision=%lld condition=%s", view->database->path,
 		          (long long)revision, err_name(ERR_CORRUPT));

@@ -64,7 +64,7 @@ struct kv_result *result_of_outcome(const struct row_outcome *outcome)
 
 /* ---- writing ---- */
 
-static void store_keep_change(struct store *store, const struct kv_change *change)
+void store_keep_change(struct store *store, const struct kv_change *change)
 {
 	if (store->change_count == store->change_capacity) {
 		store->change_capacity = store->change_capacity != 0 ? store->change_capacity * 2 : 64;

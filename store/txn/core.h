@@ -12,6 +12,7 @@
 #include "store/txn/session.h"
 
 enum { OBSERVERS_MAX = 8 };
+#define STORE_REFILL "refill" /* the directory of a database that store/mirror.c is filling */
 
 struct store {
 	struct kv kv;
@@ -39,6 +40,8 @@ struct store {
 /* Freed with kv_result_free(). */
 struct kv_result *result_of_outcome(const struct row_outcome *outcome);
 
+/* For the observers of the next write. Its bytes are in the arena of the batch. */
+void store_keep_change(struct store *store, const struct kv_change *change);
 /* Writes the pending changes, makes them visible, and calls the observers. ON_APPLY_THREAD */
 void store_write(struct store *store);
 /* ERR_FORMAT_NEWER: this member does not know the version. ERR_CORRUPT. */

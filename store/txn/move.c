@@ -6,7 +6,6 @@
  */
 #include "store/txn/txn.h"
 
-#include "base/check.h"
 #include "base/limits.h"
 #include "store/mvcc/link.h"
 #include "store/txn/convert.h"
@@ -32,17 +31,6 @@ static enum err end_gather(struct edit *edit, struct end *end)
 	return edit_gather(edit, &range, false, &end->slots, &end->count);
 }
 
-static struct bytes moved_name(struct bytes name, struct bytes from, struct bytes to, struct arena *arena)
-{
-	check(bytes_have_prefix(name, from));
-	struct bytes rest = bytes_from(name, from.size);
-	uint8_t *moved = arena_take(arena, to.size + rest.size);
-	memcpy(moved, to.data, to.size);
-	if (rest.size != 0)
-		memcpy(moved + to.size, rest.data, rest.size);
-	return bytes_of(moved, to.size + rest.size);
-}
-
 /* A key that is moved into a directory of the mount is not shared by clients any more. */
 static bool move_keeps_open(struct batch *batch, struct bytes to)
 {
@@ -57,7 +45,7 @@ static enum err end_assign(struct batch *batch, const struct end *from, struct b
 	if (layout_is_directory(from->prefix))
 		converter_init(&converter, batch);
 	for (size_t i = 0; i < from->count; i++) {
-		struct bytes name = moved_name(from->slots[i]->node.key, from->prefix, to, &batch->arena);
+		struct bytes name = layout_moved(from->slots[i]->node.key, from->prefix, to, &batch->arena);
 		if (name.size > LIMIT_KEY_BYTES)
 			return ERR_TOO_LARGE;
 		assignments[i] = (struct assignment){.to = name, .record = from->slots[i]->record};
@@ -86,7 +74,7 @@ static void end_carry(struct edit *edit, const struct end *from, struct bytes to
 				continue;
 			struct carried *carried = arena_take(arena, sizeof *carried);
 			*carried = (struct carried){.next = edit->carried,
-			                            .to = moved_name(prefix, from->prefix, to, arena),
+			                            .to = layout_moved(prefix, from->prefix, to, arena),
 			                            .was = branch->directory};
 			carried->was.is_open = carried->was.is_open && keeps_open;
 			if (size == from->prefix.size && edit->batch->state.version >= KV_CLUSTER_KEPT)

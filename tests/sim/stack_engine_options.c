@@ -78,6 +78,12 @@ void rocksdb_writeoptions_disable_WAL(rocksdb_writeoptions_t *options, int disab
 	options->wal_off = disable;
 }
 
+/* Only observers have this log, and they are not simulated here. */
+void rocksdb_flush_wal(rocksdb_t *db, unsigned char sync, char **errptr)
+{
+	abort();
+}
+
 void rocksdb_set_perf_level(int level)
 {
 	(void)level;
@@ -161,6 +167,7 @@ ENGINE_IGNORES(rocksdb_options_set_max_log_file_size, rocksdb_options_t, size_t)
 ENGINE_IGNORES(rocksdb_options_set_info_log_level, rocksdb_options_t, int)
 ENGINE_IGNORES(rocksdb_options_set_max_background_jobs, rocksdb_options_t, int)
 ENGINE_IGNORES(rocksdb_options_set_manifest_preallocation_size, rocksdb_options_t, size_t)
+ENGINE_IGNORES(rocksdb_options_set_max_total_wal_size, rocksdb_options_t, uint64_t)
 ENGINE_IGNORES(rocksdb_options_set_stats_dump_period_sec, rocksdb_options_t, unsigned int)
 ENGINE_IGNORES(rocksdb_options_set_max_write_buffer_number, rocksdb_options_t, int)
 ENGINE_IGNORES(rocksdb_options_set_arena_block_size, rocksdb_options_t, size_t)

@@ -63,6 +63,7 @@ void fixture_start(struct fixture *fixture)
 	    .version_max = fixture->version_max,
 	    .version_first = fixture_version,
 	    .law = fixture->law,
+	    .is_mirror = fixture->is_mirror,
 	};
 	assert_int_equal(store_open(&options, &fixture->store), ERR_OK);
 	fixture->kv = store_kv(fixture->store);

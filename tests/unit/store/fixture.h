@@ -19,6 +19,7 @@ struct fixture {
 	uint64_t proposer;                      /* of the commands; 0: 7 */
 	unsigned version_max;                   /* the newest that the member knows; 0: all */
 	const struct kv_law *law;
+	bool is_mirror;
 	/* The changes that the observer was told, the newest last. Bytes are in the arena. */
 	struct kv_change changes[64];
 	size_t change_count;
