@@ -36,6 +36,12 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
     [HEALTH_UNAUDITED] = {"audit_log_unwritten", "the audit log cannot be written",
                           "free space, or check its directory: reads and writes are served, and the log continues "
                           "where it was"},
+    [HEALTH_NO_FILES] = {"no_files", "this observer has not got its files yet",
+                         "if this lasts, etcfs status and the log say why no upstream serves it"},
+    [HEALTH_NO_UPSTREAM] = {"no_upstream", "this observer has no upstream, so its files may be outdated",
+                            "etcfs status and the log say why no upstream serves it"},
+    [HEALTH_OUTDATED] = {"outdated", "this observer is catching up, or its upstream is cut off from the quorum",
+                         "if this lasts, run etcfs health on the upstream that etcfs status names"},
 };
 
 static bool health_is_unanswered(const struct health_facts *facts)

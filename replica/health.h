@@ -16,7 +16,8 @@
 enum {
 	/* A read may take this long before reads count as unanswered. A leader on a busy machine takes less. */
 	HEALTH_PATIENCE_MS = 3000,
-	HEALTH_ASK_MS = 1000, /* between two reads of the node's own, while they are answered */
+	HEALTH_ASK_MS = 1000,  /* between two reads of the node's own, while they are answered */
+	HEALTH_AGE_MS = 10000, /* of an observer's files; an election and a change of the upstream take less */
 };
 
 /* Members send these numbers to each other. */
@@ -35,6 +36,9 @@ enum health {
 	HEALTH_DISPUTED,
 	HEALTH_DISK_FULL,
 	HEALTH_UNAUDITED,
+	HEALTH_NO_FILES, /* these three are of observers */
+	HEALTH_NO_UPSTREAM,
+	HEALTH_OUTDATED,
 	HEALTH_KINDS,
 };
 

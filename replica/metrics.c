@@ -105,7 +105,7 @@ static enum err metrics_of_disk(struct replica *replica, struct buffer *buffer)
 
 static enum err metrics_of_certificate(struct replica *replica, struct buffer *buffer)
 {
-	struct tls_files *files = replica->options.peer_certificate;
+	struct tls_files *files = replica_certificate(replica);
 	if (files == NULL)
 		return ERR_OK;
 	const struct metric expiry = {
@@ -134,27 +134,32 @@ static enum err metrics_of_findings(const struct replica_status *status, struct 
 	return writer.err;
 }
 
+static enum err metrics_of_member(struct replica *replica, struct arena *arena, struct buffer *buffer)
+{
+	TRY(metrics_identity(replica, buffer));
+	TRY(metrics_of_raft(replica, replica_own_status(replica, arena), buffer));
+	TRY(metrics_of_peers(replica, buffer));
+	return metrics_of_disk(replica, buffer);
+}
+
 enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct replica_status status;
 	replica_status(replica, &arena, &status);
-	enum err err = metrics_identity(replica, buffer);
-	if (err == ERR_OK)
-		err = metrics_of_raft(replica, replica_own_status(replica, &arena), buffer);
+	enum err err =
+	    status.observing != NULL ? observer_metrics(replica, buffer) : metrics_of_member(replica, &arena, buffer);
 	if (err == ERR_OK)
 		err = metrics_of_store(replica, buffer);
 	if (err == ERR_OK)
-		err = metrics_of_peers(replica, buffer);
-	if (err == ERR_OK)
-		err = metrics_of_disk(replica, buffer);
+		err = upstream_metrics(replica, buffer);
 	if (err == ERR_OK)
 		err = metrics_of_certificate(replica, buffer);
 	if (err == ERR_OK)
 		err = metrics_of_findings(&status, &arena, buffer);
 	if (err == ERR_OK)
 		err = metrics_sources_write(&replica->metrics, buffer);
-	if (err == ERR_OK)
+	if (err == ERR_OK && status.observing == NULL)
 		err = member_metrics_write(replica, &status, buffer);
 	return err;
 }

@@ -15,10 +15,13 @@
 #include "replica/dialled.h"
 #include "replica/health.h"
 #include "replica/member/member.h"
+#include "replica/observer.h"
+#include "replica/open_files.h"
 #include "replica/replica.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/readers.h"
 #include "replica/reports.h"
+#include "replica/upstream.h"
 #include "replica/vitals.h"
 #include "replica/peer/peer.h"
 #include "store/raftlog/raftlog.h"
@@ -159,6 +162,12 @@ struct replica {
 	int reported_role;
 	struct dialled dialled;
 
+	struct observer observer;
+	struct feed_client *feed_client; /* NULL: it is a member */
+	struct feed_server *feed_server; /* NULL: it serves no observers */
+	struct open_files *open_files;   /* NULL: the same, or it is a relay */
+	uint64_t feed_looked_ns;         /* at the files of their certificate */
+
 	/* The node's own reads; its health depends on them. */
 	atomic_bool reads; /* one is under way */
 	atomic_uint_fast64_t read_asked_ns, read_answered_ns;
@@ -171,6 +180,12 @@ struct replica {
 static inline bool replica_promises(struct replica *replica)
 {
 	return atomic_load(&replica->confirmed) && !atomic_load(&replica->has_twin);
+}
+
+/* The one that it shows to other nodes. NULL: none. */
+static inline struct tls_files *replica_certificate(const struct replica *replica)
+{
+	return replica_is_observer(replica) ? replica->options.feed.certificate : replica->options.peer_certificate;
 }
 
 /* ---- post.c ---- */
@@ -334,6 +349,7 @@ enum health replica_health(struct replica *replica);
 
 /* ---- replica_health.c: by the keeper ---- */
 void replica_health_review(struct replica *replica, uint64_t now_ns);
+void replica_health_tell(struct replica *replica, uint64_t now_ns); /* only the log lines */
 
 /* ---- replica_join.c ---- */
 void replica_asked(void *argument, uint64_t ticket, const Peer__Join *join);

@@ -85,6 +85,10 @@ enum err replica_check_identity(const struct replica_options *options)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct identity derived = {0}, stored = {0};
+	if (options->feed.upstream_count != 0) {
+		enum err err = observer_file_load(options->data_directory, &(struct observer_file){0});
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	}
 	enum err err = identity_derive(options, &arena, &derived);
 	if (err == ERR_OK)
 		err = identity_load(options->data_directory, &arena, &stored);

@@ -130,14 +130,16 @@ enum err replica_open(const struct replica_options *options, struct replica **re
 {
 	check(options->election_timeout_ms > options->heartbeat_interval_ms && options->heartbeat_interval_ms > 0);
 	struct replica *replica = replica_new(options);
-	enum err err = replica_recover(replica);
+	enum err err = replica_is_observer(replica) ? observer_open(replica) : replica_recover(replica);
+	if (err == ERR_OK)
+		err = upstream_open(replica);
 	if (err != ERR_OK) {
 		replica_close(replica);
 		return err;
 	}
 	log_info("opened", "name=%s member=%016" PRIx64 " cluster=%016" PRIx64 " boot=%" PRIu64 " applied=%" PRIu64,
-	         replica->identity.name, replica->identity.member, replica->identity.cluster, replica->identity.boot,
-	         store_applied(replica->store));
+	         replica->identity.name, replica->identity.member, replica_place(replica).cluster_id,
+	         replica->identity.boot, store_applied(replica->store));
 	*ret_replica = replica;
 	return ERR_OK;
 }
@@ -148,26 +150,45 @@ void replica_observe(struct replica *replica, const struct kv_observer *observer
 	store_observe(replica->store, observer);
 }
 
-enum err replica_start(struct replica *replica)
+static void replica_start_member(struct replica *replica)
 {
-	atomic_store(&replica->running, true);
 	crew_start(replica->crew);
 	replica_peers_refresh(replica);
 	transport_start(replica->transport);
 	snapshots_start(replica->snapshots);
 	replica_keeper_start(replica);
 	crew_want(replica->crew, CREW_RAFT);
-	return ERR_OK;
+}
+
+enum err replica_start(struct replica *replica)
+{
+	enum err err = ERR_OK;
+	atomic_store(&replica->running, true);
+	if (replica_is_observer(replica))
+		err = feed_client_start(replica->feed_client);
+	else
+		replica_start_member(replica);
+	if (err == ERR_OK)
+		err = upstream_start(replica);
+	if (err != ERR_OK)
+		replica_stop(replica);
+	return err;
 }
 
 enum err replica_listen_late(struct replica *replica)
 {
-	return transport_listen_late(replica->transport);
+	TRY(upstream_listen_late(replica));
+	return replica_is_observer(replica) ? ERR_OK : transport_listen_late(replica->transport);
 }
 
 /* Refuses new work first. Then stops each part before the parts that it gives work to. */
 void replica_stop(struct replica *replica)
 {
+	upstream_stop(replica);
+	if (replica_is_observer(replica)) {
+		observer_stop(replica);
+		return;
+	}
 	if (atomic_load(&replica->running)) {
 		replica_return_read_leases(replica);
 		replica_hand_over(replica);
@@ -215,6 +236,8 @@ void replica_close(struct replica *replica)
 	replica_drop_work(replica);
 	if (replica->transport != NULL)
 		transport_close(replica->transport);
+	upstream_close(replica);
+	observer_close(replica);
 	snapshots_free(replica->snapshots);
 	loop_free(replica->loop);
 	pending_free(replica->pending);

@@ -36,6 +36,11 @@ static void replica_read(struct replica *replica, uint64_t now_ns)
 void replica_health_review(struct replica *replica, uint64_t now_ns)
 {
 	replica_read(replica, now_ns);
+	replica_health_tell(replica, now_ns);
+}
+
+void replica_health_tell(struct replica *replica, uint64_t now_ns)
+{
 	enum health health = replica_health(replica);
 	if (health != replica->health_seen) {
 		replica->health_seen = health;
@@ -49,6 +54,7 @@ void replica_health_review(struct replica *replica, uint64_t now_ns)
 	if (trouble != NULL)
 		log_warn("unhealthy", "reason=\"%s\" remedy=\"%s\"", trouble->reason, trouble->remedy);
 	else
-		log_info("healthy", "reason=\"reads and writes are served\"");
+		log_info("healthy", "reason=\"%s\"",
+		         replica_is_observer(replica) ? "the files are up to date" : "reads and writes are served");
 	replica->health_told = health;
 }

@@ -300,6 +300,7 @@ static void keeper_round(struct replica *replica)
 	replica_mend_review(replica, now_ns, &arena);
 	replica_room_review(replica, now_ns, &arena);
 	replica_health_review(replica, now_ns);
+	upstream_review(replica, now_ns, &arena);
 }
 
 /* The mailbox is the timer. A letter only wakes the thread. */

@@ -13,7 +13,7 @@
 
 bool replica_reads_only(struct replica *replica)
 {
-	return replica_is_reader(replica, replica->identity.member);
+	return replica_is_observer(replica) || replica_is_reader(replica, replica->identity.member);
 }
 
 bool replica_is_reader(struct replica *replica, uint64_t member)

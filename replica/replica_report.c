@@ -77,6 +77,6 @@ void replica_broadcast_status(struct replica *replica)
 
 void replica_send_status(struct replica *replica)
 {
-	if (atomic_load(&replica->running))
+	if (atomic_load(&replica->running) && !replica_is_observer(replica))
 		replica_broadcast_status(replica);
 }

@@ -20,10 +20,14 @@ Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena)
 	uint64_t applied = atomic_load(&replica->applied);
 	struct replica_writing own = replica->writers.tell(replica->writers.argument, arena);
 	check(own.count <= REPLICA_WRITING_MAX);
+	own.member = replica->identity.member;
+	own.applied = own.applied > applied ? own.applied : applied;
+	if (replica->open_files != NULL)
+		open_files_hear(replica->open_files, &own);
 	Peer__Writing *writing = arena_take(arena, sizeof *writing);
 	*writing = (Peer__Writing){
 	    .base = PROTO_BASE(peer__writing),
-	    .applied = own.applied > applied ? own.applied : applied,
+	    .applied = own.applied,
 	    .n_files = own.count,
 	    .files = (uint64_t *)own.files,
 	};
@@ -32,9 +36,12 @@ Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena)
 
 void replica_heard_writing(struct replica *replica, uint64_t member, const Peer__Writing *writing)
 {
-	if (writing == NULL || replica->writers.heard == NULL || writing->n_files > REPLICA_WRITING_MAX)
+	if (writing == NULL || writing->n_files > REPLICA_WRITING_MAX)
 		return;
 	const struct replica_writing heard = {
 	    .member = member, .applied = writing->applied, .files = writing->files, .count = writing->n_files};
-	replica->writers.heard(replica->writers.argument, &heard);
+	if (replica->open_files != NULL && !replica_is_reader(replica, member))
+		open_files_hear(replica->open_files, &heard);
+	if (replica->writers.heard != NULL)
+		replica->writers.heard(replica->writers.argument, &heard);
 }

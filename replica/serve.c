@@ -65,7 +65,7 @@ static enum err replica_refuses_changes(struct replica *replica)
 
 bool replica_serves(struct replica *replica)
 {
-	return !atomic_load(&replica->differs);
+	return replica_is_observer(replica) ? store_applied(replica->store) != 0 : !atomic_load(&replica->differs);
 }
 
 static enum err replica_add_proposal(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
@@ -105,7 +105,8 @@ void replica_flush(struct replica *replica)
 	enum { CATCHING_UP_MS = 1000 };
 	uint64_t read_ns = atomic_load(&replica->log_read_ns);
 	bool reads_log = read_ns != 0 && clock_steady_ns() - read_ns < CATCHING_UP_MS * CLOCK_NS_PER_MS;
-	crew_help(replica->crew, reads_log ? CREW_REACH_NONE : CREW_REACH_RAFT);
+	if (!replica_is_observer(replica))
+		crew_help(replica->crew, reads_log ? CREW_REACH_NONE : CREW_REACH_RAFT);
 }
 
 enum err replica_foresee(struct replica *replica, const struct kv_command *command)
@@ -150,7 +151,8 @@ uint64_t replica_new_id(struct replica *replica)
 enum err replica_lease(struct replica *replica, enum replica_lease_ask ask, int64_t id, uint64_t deadline_ns,
                        replica_leased done, void *argument)
 {
-	enum err err = ask == REPLICA_LEASE_LOOK ? replica_refuses(replica) : replica_refuses_changes(replica);
+	bool may_look = ask == REPLICA_LEASE_LOOK && !replica_is_observer(replica);
+	enum err err = may_look ? replica_refuses(replica) : replica_refuses_changes(replica);
 	if (err != ERR_OK)
 		return err;
 	struct letter *letter = letter_new((struct letter){
@@ -288,6 +290,8 @@ enum err replica_barrier(struct replica *replica, uint64_t deadline_ns, replica_
 	enum err err = replica_refuses(replica);
 	if (err != ERR_OK)
 		return err;
+	if (replica_is_observer(replica))
+		return observer_barrier(replica, &waiter, ret_pending);
 	bool leased = replica_lease_index(replica, &index);
 	if (leased ? store_applied(replica->store) >= index : replica_shares_lease(replica)) {
 		*ret_pending = false;

@@ -1,6 +1,6 @@
 # The files of replica/, layer by layer.
-REPLICA_ALL = libreplica.a libreplica-feed.a libreplica-snapshot.a libreplica-loop.a libreplica-reads.a \
-	libreplica-member.a libreplica-peer.a
+REPLICA_ALL = libreplica.a libreplica-mirror.a libreplica-feed.a libreplica-snapshot.a libreplica-loop.a \
+	libreplica-reads.a libreplica-member.a libreplica-peer.a
 noinst_LIBRARIES += $(REPLICA_ALL)
 
 # Other members, and the connections to them.
@@ -31,6 +31,7 @@ libreplica_member_a_SOURCES = \
 	replica/member/join.c replica/member/join.h \
 	replica/member/member.h \
 	replica/member/known_peers.c replica/member/known_peers.h \
+	replica/member/observer_file.c replica/member/observer_file.h \
 	replica/member/standing.c replica/member/standing.h \
 	replica/member/twin.c replica/member/twin.h
 
@@ -87,6 +88,19 @@ EXTRA_DIST += replica/feed/feed.proto
 replica/feed/feed.pb-c.h: replica/feed/feed.pb-c.c
 $(libreplica_feed_a_OBJECTS): replica/feed/feed.pb-c.h replica/peer/peer.pb-c.h
 
+# The part of a store that an observer gets.
+libreplica_mirror_a_SOURCES = \
+	replica/mirror/filter.c replica/mirror/filter.h \
+	replica/mirror/mirror.c replica/mirror/mirror.h \
+	replica/mirror/piece.c replica/mirror/piece.h \
+	replica/mirror/transfer.c
+nodist_libreplica_mirror_a_SOURCES = replica/mirror/piece.pb-c.c replica/mirror/piece.pb-c.h
+BUILT_SOURCES += replica/mirror/piece.pb-c.c replica/mirror/piece.pb-c.h
+EXTRA_DIST += replica/mirror/piece.proto
+replica/mirror/piece.pb-c.h: replica/mirror/piece.pb-c.c
+$(libreplica_mirror_a_OBJECTS): replica/mirror/piece.pb-c.h
+REPLICA_MIRROR_LIBS = libreplica-mirror.a libobject.a $(STORE_LIBS) libbase.a $(ROCKSDB_LIBS) $(PROTOBUF_C_LIBS)
+
 # The driver.
 libreplica_a_SOURCES = \
 	replica/audit.c replica/audit.h \
@@ -99,6 +113,8 @@ libreplica_a_SOURCES = \
 	replica/member_metrics.c replica/member_metrics.h \
 	replica/metrics.c \
 	replica/dialled.c replica/dialled.h \
+	replica/observer.c replica/observer.h \
+	replica/open_files.c replica/open_files.h \
 	replica/private.h \
 	replica/replica_alarms.c \
 	replica/replica_apply.c \
@@ -131,6 +147,7 @@ libreplica_a_SOURCES = \
 	replica/stall.h \
 	replica/status.c \
 	replica/types.h \
+	replica/upstream.c replica/upstream.h \
 	replica/vitals.c replica/vitals.h
 
 $(libreplica_a_OBJECTS) $(libreplica_snapshot_a_OBJECTS) $(libreplica_loop_a_OBJECTS) \

@@ -155,6 +155,8 @@ static void status_members(struct replica *replica, struct kv_view *view, struct
 
 enum health replica_health(struct replica *replica)
 {
+	if (replica_is_observer(replica))
+		return observer_health(replica);
 	struct health_facts facts = {
 	    .verdict = (enum err)atomic_load(&replica->verdict),
 	    .differs = atomic_load(&replica->differs),
@@ -187,7 +189,8 @@ const struct replica_trouble *replica_trouble(struct replica *replica)
 struct replica_place replica_place(struct replica *replica)
 {
 	return (struct replica_place){
-	    .cluster_id = replica->identity.cluster,
+	    .cluster_id =
+	        replica_is_observer(replica) ? atomic_load(&replica->observer.cluster) : replica->identity.cluster,
 	    .member_id = replica->identity.member,
 	    .leader_id = atomic_load(&replica->shown.leader),
 	    .term = atomic_load(&replica->shown.term),
@@ -202,10 +205,12 @@ void replica_add_status(struct replica *replica, const struct replica_status_sou
 
 void replica_status(struct replica *replica, struct arena *arena, struct replica_status *ret_status)
 {
-	const struct snapshots_progress progress = snapshots_progress(replica->snapshots);
+	const struct snapshots_progress progress =
+	    replica_is_observer(replica) ? (struct snapshots_progress){0} : snapshots_progress(replica->snapshots);
+	struct tls_files *certificate = replica_certificate(replica);
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
 	struct replica_status status = {
-	    .cluster_id = replica->identity.cluster,
+	    .cluster_id = replica_place(replica).cluster_id,
 	    .member_id = replica->identity.member,
 	    .leader_id = atomic_load(&replica->shown.leader),
 	    .term = atomic_load(&replica->shown.term),
@@ -226,10 +231,12 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .snapshot_busy = progress.busy,
 	    .snapshot_done_bytes = progress.done_bytes,
 	    .snapshot_total_bytes = progress.total_bytes,
-	    .certificate_expiry_s =
-	        replica->options.peer_certificate != NULL ? tls_files_expiry_s(replica->options.peer_certificate) : 0,
+	    .certificate_expiry_s = certificate != NULL ? tls_files_expiry_s(certificate) : 0,
 	};
-	status_members(replica, view, arena, &status);
+	if (replica_is_observer(replica))
+		status.observing = observer_status(replica, view, arena);
+	else
+		status_members(replica, view, arena, &status);
 	status_warn_of_version(&status, arena);
 	struct kv_stats stats = {0};
 	status.used_bytes = kv_stats(view, &stats) == ERR_OK ? (uint64_t)stats.value_bytes : 0;

@@ -109,8 +109,8 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
 		if (reports[at].clock_ahead_ms > vitals->clock_behind_ms)
 			vitals->clock_behind_ms = reports[at].clock_ahead_ms;
-	if (replica->options.peer_certificate != NULL) {
-		const struct tls_files_state files = tls_files_state(replica->options.peer_certificate, arena);
+	if (replica_certificate(replica) != NULL) {
+		const struct tls_files_state files = tls_files_state(replica_certificate(replica), arena);
 		replica_status_add_certificate(status, &files, arena);
 	}
 	for (size_t at = 0; at < replica->status_source_count; at++)

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/random.h"
+#include "replica/member/observer_file.h"
 #include "replica/peer/peer.h"
 
 enum {
@@ -258,6 +259,12 @@ enum err identity_load(const char *data_directory, struct arena *arena, struct i
 	AUTO_FREE char *path = memory_format("%s/identity", data_directory);
 	struct bytes content = BYTES_NONE;
 	enum err err = file_read(path, IDENTITY_BYTES_MAX, arena, &content);
+	if (err == ERR_NOT_FOUND && identity_path_exists(data_directory, OBSERVER_FILE)) {
+		log_error("data_directory_of_observer",
+		          "path=%s remedy=\"add --observe; to make this machine a member, empty the directory\"",
+		          data_directory);
+		return ERR_WRONG_MEMBER;
+	}
 	if (err == ERR_NOT_FOUND) {
 		if (identity_path_exists(data_directory, "log") || identity_path_exists(data_directory, "store"))
 			return identity_broken(ERR_DAMAGED, path, "it is missing, but there is data");

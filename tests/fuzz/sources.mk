@@ -5,6 +5,7 @@ FUZZ_TARGETS = \
 	tests/fuzz/fuzz_certificate \
 	tests/fuzz/fuzz_disk \
 	tests/fuzz/fuzz_json \
+	tests/fuzz/fuzz_mirror \
 	tests/fuzz/fuzz_node \
 	tests/fuzz/fuzz_port \
 	tests/fuzz/fuzz_rpc \
@@ -36,6 +37,9 @@ tests_fuzz_fuzz_disk_LDADD = $(FUZZ_MAIN) $(FS_LIBS) $(STORE_LIBS) libbase.a $(P
 tests_fuzz_fuzz_json_SOURCES = tests/fuzz/fuzz_json.c tests/fuzz/fuzz.h
 tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_json_LDADD = $(FUZZ_MAIN) $(API_JSON_LIBS) libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)
+tests_fuzz_fuzz_mirror_SOURCES = tests/fuzz/fuzz_mirror.c $(FUZZ_ROWS)
+tests_fuzz_fuzz_mirror_LDFLAGS = $(FUZZ_LINK)
+tests_fuzz_fuzz_mirror_LDADD = $(FUZZ_MAIN) libreplica.a $(REPLICA_MIRROR_LIBS)
 tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c $(FUZZ_ROWS)
 tests_fuzz_fuzz_node_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_node_LDADD = $(FUZZ_MAIN) $(REPLICA_ALL) libraft.a $(STORE_LIBS) libtls.a libbase.a \

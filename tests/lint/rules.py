@@ -27,7 +27,7 @@ PARTS = {
     "store/backup": ["base/", "base/tls/tls.h", "base/http_client/remote.h", "store/kv.h", "store/dump/dump.h",
                      "store/dump/load.h", "store/dump/fill.h", "store/object/attr.h", "store/object/lock_record.h"],
     "replica": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
-                "store/backup/backup.h"],
+                "store/mirror.h", "store/object/", "store/backup/backup.h"],
     "fs": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
             "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h"],
@@ -49,7 +49,7 @@ PARTS = {
 LAYERS = {
     "store": ["raftlog", "db", "mvcc", "auth", "txn", "dump"],
     "store/backup": ["source", "archive", "etcd"],
-    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed"],
+    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc", "control"],
     "cli": ["common", "local", "keys", "files", "sync", "cluster"],

@@ -37,11 +37,13 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/test_crew \
 	tests/unit/replica/test_finding \
 	tests/unit/replica/test_health \
+	tests/unit/replica/test_open_files \
 	tests/unit/replica/test_replaced \
 	tests/unit/replica/test_readers \
 	tests/unit/replica/test_reports \
 	tests/unit/replica/test_stall
 REPLICA_TESTS = \
+	tests/unit/replica/mirror/test_mirror \
 	tests/unit/replica/peer/test_transport \
 	tests/unit/replica/test_cluster \
 	tests/unit/replica/test_install \
@@ -107,6 +109,9 @@ tests_unit_replica_test_lease_cluster_LDADD = libcluster.a $(REPLICA_LIBS) $(UNI
 tests_unit_replica_test_membership_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_mend_LDADD = libcluster.a tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_mend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=raftlog_write,--wrap=audit_go_on
+tests_unit_replica_mirror_test_mirror_SOURCES = tests/unit/replica/mirror/test_mirror.c $(STORE_CHANCE)
+tests_unit_replica_mirror_test_mirror_LDADD = tests/unit/store/libfixture.a $(REPLICA_MIRROR_LIBS) $(UNIT_LIBS)
+tests_unit_replica_test_open_files_LDADD = libreplica.a libbase.a $(UNIT_LIBS)
 tests_unit_replica_test_replaced_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_replaced_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
 tests_unit_replica_test_replica_standing_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)

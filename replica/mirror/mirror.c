@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/mirror/mirror.h"
+
+#include <stdlib.h>
+
+#include "base/cursor.h"
+#include "base/memory.h"
+#include "base/proto.h"
+#include "replica/mirror/piece.h"
+#include "store/mirror.h"
+#include "store/object/note.h"
+#include "store/object/object.h"
+
+enum {
+	MIRROR_CHANGE_BYTES_MAX = 1 << 30, /* four times the limit of a transaction; the end of a lease has none */
+	MIRROR_LABEL_BYTES = 16,           /* the cluster and the tag */
+};
+
+struct mirror {
+	struct store *store;
+	uint64_t cluster, tag;
+	/* Of the transfer under way: */
+	uint64_t pieces;
+	struct store_refill *refill; /* NULL: it is no snapshot */
+	struct kv_event *events;     /* of the unfinished change; in the arena */
+	size_t event_count, event_bytes;
+	struct arena arena;
+};
+
+/* Without a readable label, the first transfer is a snapshot. */
+struct mirror *mirror_open(struct store *store)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes label;
+	struct mirror *mirror = memory_new(sizeof *mirror);
+	struct cursor cursor = cursor_over(store_config(store, &arena, &label) == ERR_OK ? label : BYTES_NONE);
+	mirror->store = store;
+	mirror->cluster = cursor_u64(&cursor);
+	mirror->tag = cursor_u64(&cursor);
+	return mirror;
+}
+
+static void mirror_forget_events(struct mirror *mirror)
+{
+	arena_fini(&mirror->arena);
+	mirror->events = NULL;
+	mirror->event_count = mirror->event_bytes = 0;
+}
+
+void mirror_forget_transfer(struct mirror *mirror)
+{
+	mirror_forget_events(mirror);
+	store_refill_abort(mirror->refill);
+	mirror->refill = NULL;
+	mirror->pieces = 0;
+}
+
+void mirror_close(struct mirror *mirror)
+{
+	if (mirror != NULL)
+		mirror_forget_transfer(mirror);
+	free(mirror);
+}
+
+struct feed_position mirror_position(const struct mirror *mirror)
+{
+	struct kv_view *view = kv_view_open(store_kv(mirror->store));
+	int64_t revision = kv_view_index(view) != 0 ? kv_view_revision(view) : 0;
+	kv_view_close(view);
+	return (struct feed_position){mirror->cluster, revision, mirror->tag};
+}
+
+size_t mirror_pending_bytes(const struct mirror *mirror)
+{
+	return mirror->event_bytes;
+}
+
+/* ---- items ---- */
+
+static enum err mirror_take_event(struct mirror *mirror, const Mirror__Event *message)
+{
+	if (message->record == NULL || message->told > KV_TOLD_NOTHING || mirror->event_bytes > MIRROR_CHANGE_BYTES_MAX)
+		return ERR_PROTOCOL;
+	struct kv_record record = piece_record(message->record);
+	record.key = arena_dup(&mirror->arena, record.key);
+	record.value = arena_dup(&mirror->arena, record.value);
+	record.attr = arena_dup(&mirror->arena, record.attr);
+	mirror->event_bytes += sizeof *mirror->events + record.key.size + record.value.size + record.attr.size;
+	mirror->events = arena_more(&mirror->arena, mirror->events, mirror->event_count, sizeof *mirror->events);
+	mirror->events[mirror->event_count++] = (struct kv_event){
+	    .type = message->is_delete ? KV_EVENT_DELETE : KV_EVENT_PUT, .record = record, .told = message->told};
+	return ERR_OK;
+}
+
+/* A directory can change places with a file. Returns the number of moves. */
+static size_t move_of(struct bytes from, struct bytes to, struct arena *arena, struct store_move *ret_move)
+{
+	*ret_move =
+	    (struct store_move){from, object_key_is_directory(to) ? to : object_key_in(to, BYTES_NONE, true, arena)};
+	return object_key_is_directory(from);
+}
+
+static enum err mirror_take_change(struct mirror *mirror, const Mirror__Change *message)
+{
+	struct kv_change change = piece_change(message);
+	struct store_move moves[2];
+	struct note note;
+	size_t count = 0;
+	change.events = mirror->events;
+	change.event_count = mirror->event_count;
+	if (note_decode(change.note, &note) == ERR_OK && (note.kind == NOTE_RENAME || note.kind == NOTE_EXCHANGE)) {
+		count = move_of(note.path, note.to, &mirror->arena, moves);
+		if (note.kind == NOTE_EXCHANGE)
+			count += move_of(note.to, note.path, &mirror->arena, moves + count);
+	}
+	enum err err = mirror->refill != NULL ? store_refill_change(mirror->refill, &change)
+	                                      : store_mirror_change(mirror->store, &change, moves, count);
+	mirror_forget_events(mirror);
+	return err;
+}
+
+static enum err mirror_take_item(struct mirror *mirror, const Mirror__Item *item)
+{
+	if (item->kind_case == MIRROR__ITEM__KIND_EVENT)
+		return mirror_take_event(mirror, item->event);
+	if (item->kind_case == MIRROR__ITEM__KIND_CHANGE)
+		return mirror_take_change(mirror, item->change);
+	if (item->kind_case == MIRROR__ITEM__KIND_RECORD && mirror->refill != NULL) {
+		const struct kv_record record = piece_record(item->record);
+		return store_refill_record(mirror->refill, &record);
+	}
+	if (item->kind_case == MIRROR__ITEM__KIND_DIRECTORY && mirror->refill != NULL) {
+		const struct kv_directory directory = piece_directory(item->directory);
+		return store_refill_directory(mirror->refill, proto_bytes(item->directory->prefix), &directory);
+	}
+	return ERR_PROTOCOL;
+}
+
+/* ---- pieces ---- */
+
+static enum err mirror_begin_piece(struct mirror *mirror, const Mirror__Piece *piece)
+{
+	if (piece->number == 0 && piece->is_snapshot) {
+		mirror_forget_transfer(mirror);
+		TRY(store_refill_begin(mirror->store, piece->compacted, &mirror->refill));
+	} else if (piece->number == 0 && (piece->after == 0 || piece->after != mirror_position(mirror).revision)) {
+		return ERR_PROTOCOL;
+	}
+	return piece->number == mirror->pieces++ && (bool)piece->is_snapshot == (mirror->refill != NULL) ? ERR_OK
+	                                                                                                 : ERR_PROTOCOL;
+}
+
+/* `reached` NULL: the transfer is not complete. Its whole changes count all the same. */
+static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *piece, const Mirror__Position *reached)
+{
+	AUTO_BUFFER struct buffer label;
+	struct store_refill *refill = mirror->refill;
+	struct store_progress progress = {
+	    .marks = {piece->compacted, piece->compacted_time_ns, piece->erase_index, piece->users}};
+	buffer_init(&label, MIRROR_LABEL_BYTES);
+	if (reached == NULL)
+		return refill != NULL ? ERR_OK : store_mirror_commit(mirror->store, &progress);
+	buffer_put_u64(&label, reached->cluster);
+	buffer_put_u64(&label, reached->tag);
+	progress.revision = reached->revision;
+	progress.label = buffer_bytes(&label);
+	mirror->refill = NULL;
+	mirror->pieces = 0;
+	TRY(refill != NULL ? store_refill_finish(refill, &progress) : store_mirror_commit(mirror->store, &progress));
+	mirror->cluster = reached->cluster;
+	mirror->tag = reached->tag;
+	return ERR_OK;
+}
+
+static enum err mirror_take_piece(struct mirror *mirror, const Mirror__Piece *piece)
+{
+	enum err err = ERR_OK;
+	TRY(mirror_begin_piece(mirror, piece));
+	for (size_t at = 0; at < piece->n_items && err == ERR_OK; at++)
+		err = mirror_take_item(mirror, piece->items[at]);
+	if (err == ERR_OK && piece->reached != NULL && mirror->event_count != 0)
+		err = ERR_PROTOCOL;
+	enum err ended = mirror_end_piece(mirror, piece, err == ERR_OK ? piece->reached : NULL);
+	if (!piece->is_snapshot && (err != ERR_OK || ended != ERR_OK))
+		mirror->tag = 0; /* the changes do not fit this store, and never will */
+	return ended != ERR_OK ? ended : err;
+}
+
+enum err mirror_take(struct mirror *mirror, struct bytes packed)
+{
+	AUTO_ARENA struct arena arena = {0};
+	ProtobufCAllocator allocator = proto_allocator(&arena);
+	const Mirror__Piece *piece = mirror__piece__unpack(&allocator, packed.size, packed.data);
+	enum err err = piece != NULL ? mirror_take_piece(mirror, piece) : ERR_PROTOCOL;
+	if (err != ERR_OK)
+		mirror_forget_transfer(mirror);
+	return err;
+}

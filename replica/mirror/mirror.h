@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The two ends of the feed. A transfer reads the part of a store that an observer may have (replica/mirror/filter.h),
+ * and a mirror writes it into the observer's store. A relay has both.
+ *
+ * A transfer has the changes after the observer's revision. It is a snapshot instead if they are compacted, if the
+ * profile has changed since, or if the observer's files are of another profile or cluster. So an observer that lies
+ * about its position gets no history from before its present profile.
+ */
+#pragma once
+
+#include "replica/feed/feed.h"
+#include "store/store.h"
+
+/* ---- as in struct feed_source ---- */
+
+struct transfer_request {
+	struct kv *kv;
+	uint64_t cluster;
+	struct feed_subject subject;
+	struct feed_position from;
+};
+enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;
+enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece) MUST_USE;
+void transfer_close(void *transfer);
+
+/* ---- as in struct feed_sink; on the apply role ---- */
+
+struct mirror;
+/* The store is lent until mirror_close(). */
+struct mirror *mirror_open(struct store *store);
+void mirror_close(struct mirror *mirror); /* may be NULL */
+struct feed_position mirror_position(const struct mirror *mirror);
+/* ERR_PROTOCOL, or an error of the disk. The transfer is forgotten then, and after damage the next one is a
+ * snapshot. */
+enum err mirror_take(struct mirror *mirror, struct bytes piece) MUST_USE;
+void mirror_forget_transfer(struct mirror *mirror);
+/* The size of the unfinished change, which is not on disk yet. */
+size_t mirror_pending_bytes(const struct mirror *mirror);

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A member or a relay as the source of the feed. Without URLs for observers, it has no server. */
+#pragma once
+
+#include "replica/feed/feed.h"
+#include "replica/replica.h"
+
+/* This node, by its present certificate. */
+struct feed_peer upstream_self(struct replica *replica);
+
+/* As the functions of replica/replica.h. */
+enum err upstream_open(struct replica *replica) MUST_USE;
+enum err upstream_start(struct replica *replica) MUST_USE;
+enum err upstream_listen_late(struct replica *replica) MUST_USE;
+void upstream_stop(struct replica *replica);
+void upstream_close(struct replica *replica);
+enum err upstream_metrics(struct replica *replica, struct buffer *buffer) MUST_USE;
+
+/* By a member's keeper. */
+void upstream_review(struct replica *replica, uint64_t now_ns, struct arena *arena);
+/* The part of that which observers need, too. */
+void upstream_look_at_certificate(struct replica *replica, uint64_t now_ns);
