@@ -18,6 +18,7 @@ EXTRA_DIST += \
 	docs/install.md \
 	docs/monitoring.md \
 	docs/mount-etc.md \
+	docs/observers.md \
 	docs/page.png \
 	docs/performance.md \
 	docs/permissions.md \
