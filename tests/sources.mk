@@ -42,6 +42,7 @@ include tests/checker/sources.mk
 include tests/unit/checker/sources.mk
 include tests/unit/support/sources.mk
 include tests/scenario/sources.mk
+include tests/feed/sources.mk
 include tests/fuzz/sources.mk
 include tests/sim/sources.mk
 include tests/lib/sources.mk

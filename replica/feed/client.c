@@ -312,8 +312,11 @@ struct feed_client *feed_client_new(const struct feed_client_options *options)
 	client->dials = arena_zero(&client->arena, client->dial_count, sizeof *client->dials);
 	for (size_t at = 0; at < client->dial_count; at++) {
 		struct dial *dial = &client->dials[at];
-		dial->url = url_format(&options->upstreams[at], "https", &client->arena);
-		dial->host = arena_dup_string(&client->arena, bytes_of_string(options->upstreams[at].host));
+		const struct url *url = &options->upstreams[at];
+		dial->url =
+		    arena_format(&client->arena, strchr(url->host, ':') != NULL ? "https://[%s]:%s" : "https://%s:%s",
+		                 url->host, url->port);
+		dial->host = arena_dup_string(&client->arena, bytes_of_string(url->host));
 		dial->route = route_new(dial->url);
 		check(dial->route != NULL);
 		dial->socket.fd = -1;

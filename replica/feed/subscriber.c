@@ -181,7 +181,7 @@ static void search_end(struct subscriber *subscriber, uint64_t now_ms)
 			candidate_close(subscriber, at, FEED_REASON_NONE);
 }
 
-/* It asks those that may be better. Rarely, it also asks one other for its load. */
+/* It asks those that may be better. Rarely, it also compares loads: with the equals that were gone, and one other. */
 static void probe_begin(struct subscriber *subscriber, uint64_t now_ms)
 {
 	bool balances = now_ms >= subscriber->balance_ms;
@@ -194,6 +194,8 @@ static void probe_begin(struct subscriber *subscriber, uint64_t now_ms)
 			continue;
 		if (at->rank < score)
 			at->is_wanted = balances || feed_explain(at->reason)->severity != FEED_SEVERITY_PERMANENT;
+		else if (at->rank == score && feed_explain(at->reason)->severity == FEED_SEVERITY_NETWORK)
+			at->is_wanted = balances;
 		else if (balances && (at->rank == score || takes_any) && (other == NULL || at->lot < other->lot))
 			other = at;
 	}
