@@ -111,10 +111,12 @@ libapi_grpc_a_SOURCES = \
 API_GRPC_LIBS = libapi-grpc.a $(API_GATEWAY_LIBS)
 
 # The control protocol: first the part that client and daemon share, then the daemon's part.
-CONTROL_PROTO = api/control/control.pb-c.c api/control/control.pb-c.h
+CONTROL_PROTO = api/control/control.pb-c.c api/control/control.pb-c.h \
+	api/control/output.pb-c.c api/control/output.pb-c.h
 BUILT_SOURCES += $(CONTROL_PROTO)
 api/control/control.pb-c.h: api/control/control.pb-c.c
-EXTRA_DIST += api/control/control.proto
+api/control/output.pb-c.h: api/control/output.pb-c.c
+EXTRA_DIST += api/control/control.proto api/control/output.proto
 libcontrol_a_SOURCES = \
 	api/control/control.c api/control/control.h \
 	api/control/socket.c
@@ -132,6 +134,7 @@ libapi_control_a_SOURCES = \
 	api/control/log.c \
 	api/control/member.c api/control/member.h \
 	api/control/members.c \
+	api/control/profiles.c \
 	api/control/rollout.c \
 	api/control/rows.c api/control/rows.h \
 	api/control/scope.h \

@@ -171,6 +171,10 @@ enum cli_exit command_descend(const char *word, const struct command **command)
 {
 	const char *nearest = NULL;
 	const struct command *below = command_find(*command, word, &nearest);
+	if (below == NULL && *command == NULL && strcmp(word, "role") == 0)
+		return command_fail(EXIT_USAGE,
+		                    "role: there is no such command; etcfs profile chooses the files of observers, "
+		                    "and etcdctl role the rights of users");
 	if (below == NULL && nearest != NULL)
 		return command_fail(EXIT_USAGE, "%s: there is no such command; did you mean %s?", word, nearest);
 	if (below == NULL)

@@ -550,6 +550,38 @@ const struct command commands[] = {
      "  etcfs leader move\n"
      "  etcfs leader move n2\n",
      command_leader_move},
+    {"Cluster", "profile", "COMMAND", 0, 0, "", "choose the files that observers get",
+     "An observer (etcfsd --observe) only reads, and is no member. Its certificate names a profile:\n"
+     "a list of files and directories. It gets these, and nothing else. These commands are for\n"
+     "administrators. etcfs log without KEY shows their changes.\n",
+     NULL},
+    {"Cluster", "profile add", "PROFILE PATH...", 2, COMMAND_ARGUMENTS_MAX, "mt",
+     "create a profile, or add paths to it",
+     "Observers get each PATH with everything below it, whatever its permissions are. Symbolic\n"
+     "links are not followed. After a change, they fetch all their files again.\n"
+     "\n"
+     "Add new paths to the profiles of relays first: a relay serves a profile only while its own\n"
+     "has all the paths.\n"
+     "\n"
+     "Example\n"
+     "  etcfs profile add web /nginx /ssh/keys\n",
+     command_profile_add},
+    {"Cluster", "profile remove", "PROFILE [PATH...]", 1, COMMAND_ARGUMENTS_MAX, "mt",
+     "remove paths from a profile, or the profile",
+     "Removes the profile's paths at and below PATH: its observers delete these files. Without\n"
+     "PATH, removes the profile: its observers are refused, and keep the files that they have.\n"
+     "To make them delete everything, remove the path / instead.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs profile remove web /ssh/keys\n"
+     "  etcfs profile remove web\n",
+     command_profile_remove},
+    {"Cluster", "profile list", "", 0, 0, "Lt", "list the profiles and their paths",
+     "REVISION is that of the profile's last change. With --json, prints a line for each profile.\n"
+     "\n"
+     "Example\n"
+     "  etcfs profile list\n",
+     command_profile_list},
 
     {"Setup", "setup", "[NAME=ADDRESS... | FILE]", 0, COMMAND_ARGUMENTS_MAX, "sdo", "make machines nodes of a cluster",
      "Prepares this machine to run etcfsd: makes its options file, its certificate and the\n"

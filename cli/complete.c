@@ -106,6 +106,16 @@ static void complete_leases(struct completion *completion)
 		completion_offer(completion, response->leases[at]->id, "");
 }
 
+static void complete_profiles(struct completion *completion)
+{
+	Etcfs__Control__ProfilesRequest request = ETCFS__CONTROL__PROFILES_REQUEST__INIT;
+	const Etcfs__Control__ProfilesResponse *response;
+	if (client_ask(&completion->invocation, "profiles", &request.base, completion->arena, &response) != EXIT_OK)
+		return;
+	for (size_t at = 0; at < response->n_profiles; at++)
+		completion_offer(completion, response->profiles[at]->name, "");
+}
+
 /* ---- values that this machine knows ---- */
 
 static void complete_files(struct completion *completion)
@@ -147,7 +157,7 @@ static const struct {
     {"NAME", complete_members},    {"ID", complete_leases},          {"N", complete_revisions},
     {"WHEN", complete_revisions},  {"A", complete_revisions},        {"B", complete_revisions},
     {"FILE", complete_files},      {"NAME=ADDRESS", complete_files}, /* of etcfs setup, which also takes a file */
-    {"DIR", complete_directories}, {"CMD", complete_programs},
+    {"DIR", complete_directories}, {"CMD", complete_programs},       {"PROFILE", complete_profiles},
 };
 
 static void complete_value(struct completion *completion, struct bytes name)

@@ -221,8 +221,8 @@ enum cli_exit command_resolve(const struct command *command, struct arena *arena
 	const char *rest = follows ? resolve_cut_at_link(arena, &invocation->arguments[0]) : "";
 	for (size_t i = 0; i < invocation->argument_count && status == EXIT_OK; i++) {
 		status = resolve_argument(command, argument, arena, &invocation->arguments[i]);
-		argument += strcspn(argument, " ");
-		argument += strspn(argument, " ");
+		if (strchr(argument, ' ') != NULL) /* the last one may be repeated */
+			argument = strchr(argument, ' ') + 1;
 	}
 	if (status != EXIT_OK)
 		return command_line_failure(command, status);

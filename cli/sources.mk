@@ -13,6 +13,7 @@ libcli_a_SOURCES = \
 	cli/cluster/cert_observer.c \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
+	cli/cluster/profiles.c \
 	cli/cluster/setup.c \
 	cli/cluster/setup_address.c cli/cluster/setup_address.h \
 	cli/cluster/setup_file.c cli/cluster/setup_file.h \

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "api/control/control.pb-c.h"
+#include "api/control/output.pb-c.h"
 #include "api/control/scope.h"
 #include "base/arena.h"
 #include "base/buffer.h"

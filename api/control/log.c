@@ -16,6 +16,7 @@ struct log_reading {
 	struct kv_changes *log;
 	struct kv_reader *reader; /* NULL: the caller sees everything */
 	struct bytes path;
+	bool with_profiles;
 	struct bytes after; /* the events up to this key are left out; empty: none, or they have passed */
 	size_t names;       /* read so far */
 };
@@ -33,6 +34,17 @@ static enum err log_sees(struct log_reading *reading, struct kv_event *event, bo
 	return err;
 }
 
+/* NULL: it is the event of another key. */
+static Etcfs__Control__Profile *log_profile(struct rpc_call *call, const struct kv_event *event)
+{
+	struct profile profile = {.name = profile_name_of_key(event->record.key, &call->scratch),
+	                          .revision = event->record.mod_revision};
+	if (profile.name == NULL ||
+	    (event->type == KV_EVENT_PUT && profile_of_record(&event->record, &call->scratch, &profile) != ERR_OK))
+		return NULL;
+	return shape_profile(&profile, &call->arena);
+}
+
 /* *ret_message is NULL if the caller may not see the event. */
 static enum err log_event(struct log_reading *reading, struct kv_event *event, Etcfs__Control__Event **ret_message)
 {
@@ -45,6 +57,8 @@ static enum err log_event(struct log_reading *reading, struct kv_event *event, E
 	if (err == ERR_OK)
 		err = log_sees(reading, event, &sees);
 	*ret_message = sees ? shape_event(event, SHAPE_WITHOUT_VALUES, arena) : NULL;
+	if (sees && reading->with_profiles)
+		(*ret_message)->profile = log_profile(reading->call, event);
 	return err;
 }
 
@@ -53,7 +67,8 @@ static enum err log_wanted_event(struct log_reading *reading, struct kv_event *e
                                  Etcfs__Control__Event **ret_message)
 {
 	Etcfs__Control__Event *last = NULL;
-	if (!scope_holds(reading->path, event->record.key))
+	if (!scope_holds(reading->path, event->record.key) &&
+	    !(reading->with_profiles && bytes_have_prefix(event->record.key, BYTES_LITERAL(PROFILE_PREFIX))))
 		return ERR_OK;
 	if (reading->after.size == 0)
 		return log_event(reading, event, ret_message);
@@ -156,6 +171,9 @@ enum err control_log(struct rpc_call *call, struct kv_view *view, void *answer)
 	                              .reader = control_reader(view, call->caller),
 	                              .path = proto_bytes(request->path),
 	                              .after = proto_bytes(request->after)};
+	reading.with_profiles =
+	    request->profiles && (kv_obeys_roles(view, call->caller) ? kv_may_administer(view, call->caller) == ERR_OK
+	                                                             : !caller_is_judged(call->caller));
 	err = log_gather(&reading, from, max, response);
 	kv_reader_free(reading.reader);
 	kv_changes_close(reading.log);

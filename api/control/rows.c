@@ -43,6 +43,8 @@ const struct rpc_method control_methods[] = {
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
     {CHANGE(lease_keep, USER), LONG},
+    {READ(profiles, ROOT), LONG},
+    {CHANGE(profile_change, ROOT), LONG},
     {CHANGE(member_change, OPERATOR)},
     {CHANGE(leader_move, OPERATOR)},
 };

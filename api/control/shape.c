@@ -92,3 +92,18 @@ Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_chang
 	};
 	return message;
 }
+
+Etcfs__Control__Profile *shape_profile(const struct profile *profile, struct arena *arena)
+{
+	Etcfs__Control__Profile *message = arena_take(arena, sizeof *message);
+	*message = (Etcfs__Control__Profile){
+	    .base = PROTO_BASE(etcfs__control__profile),
+	    .name = shape_string(profile->name, arena),
+	    .paths = arena_zero(arena, profile->path_count + 1, sizeof *message->paths),
+	    .n_paths = profile->path_count,
+	    .revision = profile->revision,
+	};
+	for (size_t at = 0; at < profile->path_count; at++)
+		message->paths[at] = proto_data(arena_dup(arena, profile->paths[at]));
+	return message;
+}

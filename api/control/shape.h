@@ -4,6 +4,7 @@
 
 #include "api/control/control.h"
 #include "store/kv.h"
+#include "store/object/profile.h"
 
 char *shape_id(uint64_t id, struct arena *arena);          /* hexadecimal; "" for 0 */
 char *shape_time(int64_t time_ns, struct arena *arena);    /* RFC 3339, UTC; "" for 0 */
@@ -20,3 +21,5 @@ Etcfs__Control__Record *shape_record(const struct kv_record *record, enum shape_
 Etcfs__Control__Event *shape_event(const struct kv_event *event, enum shape_values values, struct arena *arena);
 /* Without events. The view gives the name of the proposer. */
 Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_change *change, struct arena *arena);
+/* With copies of its name and paths. */
+Etcfs__Control__Profile *shape_profile(const struct profile *profile, struct arena *arena);

@@ -128,6 +128,7 @@ static void list_print_json(const struct issued_list *list, struct arena *arena)
 		    .current = item->is_current,
 		    .serial = (char *)item->serial,
 		    .file = (char *)item->file,
+		    .profile = (char *)(item->profile != NULL ? item->profile : ""),
 		};
 	}
 	control_print_json(stdout, &all.base, CONTROL_INDENTED);

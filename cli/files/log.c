@@ -71,7 +71,8 @@ static enum cli_exit log_print_patch(const struct invocation *invocation, const 
 	if (status != EXIT_OK)
 		return status;
 	log_print_lines(change, arena);
-	status = patch_print(invocation, change, arena);
+	if (change->n_events != 1 || change->events[0]->profile == NULL)
+		status = patch_print(invocation, change, arena);
 	putchar('\n');
 	return status == EXIT_OK ? command_flush() : status;
 }
@@ -106,6 +107,7 @@ enum cli_exit command_log(const struct invocation *invocation, struct arena *are
 	    invocation->limit != NULL ? command_number("--limit", invocation->limit, &wanted) : EXIT_OK;
 	if (invocation->argument_count > 0)
 		request.path = proto_data(bytes_of_string(invocation->arguments[0]));
+	request.profiles = invocation->argument_count == 0;
 	while (status == EXIT_OK && wanted > 0) {
 		AUTO_ARENA struct arena page_arena = {0};
 		const Etcfs__Control__LogResponse *page;

@@ -51,6 +51,26 @@ static void changes_print_user(const char *before, const Etcfs__Control__Author 
 		printf("%s %" PRIu32, before, user->uid);
 }
 
+const char *changes_profile_paths(const Etcfs__Control__Profile *profile, struct arena *arena)
+{
+	AUTO_ARENA struct arena scratch = {0};
+	const char *text = "";
+	for (size_t at = 0; at < profile->n_paths; at++)
+		text =
+		    arena_format(&scratch, "%s %s", text, table_escape(proto_bytes(profile->paths[at]), 0, &scratch));
+	return profile->n_paths > 0 ? arena_format(arena, "%s", text + 1) : "no paths";
+}
+
+static const char *changes_subject(const Etcfs__Control__Event *event, struct arena *arena)
+{
+	if (event->profile == NULL)
+		return table_escape(proto_bytes(event->record->key), 0, arena);
+	const char *name = arena_format(arena, "profile %s", visible_string(event->profile->name, arena));
+	if (event->type == ETCFS__CONTROL__EVENT_TYPE__delete)
+		return name;
+	return arena_format(arena, "%s: %s", name, changes_profile_paths(event->profile, arena));
+}
+
 static void changes_print_event(const Etcfs__Control__Change *change, const Etcfs__Control__Event *event,
                                 const char *left_out, struct arena *arena)
 {
@@ -59,7 +79,7 @@ static void changes_print_event(const Etcfs__Control__Change *change, const Etcf
 	enum colour colour = deleted ? COLOUR_BAD : event->created ? COLOUR_GOOD : COLOUR_NONE;
 	printf("%8" PRId64 "  %s%.19sZ%s  %-8s  %s%-6s%s  %s", change->revision, terminal_begin(COLOUR_FAINT),
 	       change->time, terminal_end(COLOUR_FAINT), visible_string(change->node, arena), terminal_begin(colour),
-	       changes_verb(event), terminal_end(colour), table_escape(proto_bytes(record->key), 0, arena));
+	       changes_verb(event), terminal_end(colour), changes_subject(event, arena));
 	if (record->value.len > 0)
 		printf("  %s", table_escape(proto_bytes(record->value), CHANGES_VALUE_COLUMNS, arena));
 	if (record->value_left_out)

@@ -49,9 +49,20 @@ static int path_order(const void *left, const void *right)
 	return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
 }
 
+bool profile_path_is_valid(struct bytes path)
+{
+	for (size_t begin = 1, end; begin < path.size; begin = end + 1) {
+		const uint8_t *slash = memchr(path.data + begin, '/', path.size - begin);
+		end = slash != NULL ? (size_t)(slash - path.data) : path.size;
+		if (bytes_have_prefix(BYTES_LITERAL(".."), bytes_part(path, begin, end - begin)))
+			return false;
+	}
+	return path.size > 0 && path.data[0] == '/';
+}
+
 static enum err path_trim(struct bytes path, struct bytes *ret_path)
 {
-	if (path.size == 0 || path.data[0] != '/' || memmem(path.data, path.size, "//", 2) != NULL)
+	if (!profile_path_is_valid(path))
 		return ERR_INVALID;
 	if (path.size >= LIMIT_KEY_BYTES)
 		return ERR_TOO_LARGE;
@@ -90,16 +101,24 @@ static struct bytes profile_key(const char *name, struct arena *arena)
 	return object_key_in(BYTES_LITERAL(PROFILE_PREFIX), bytes_of_string(name), true, arena);
 }
 
-enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile)
+const char *profile_name_of_key(struct bytes key, struct arena *arena)
 {
 	const struct bytes prefix = BYTES_LITERAL(PROFILE_PREFIX);
+	if (!bytes_have_prefix(key, prefix) || key.size == prefix.size || !object_key_is_directory(key))
+		return NULL;
+	size_t size = key.size - prefix.size - 1;
+	const char *name = arena_dup_string(arena, bytes_part(key, prefix.size, size));
+	return strlen(name) == size && name_is_plain(name) ? name : NULL;
+}
+
+enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile)
+{
+	struct profile profile = {.name = profile_name_of_key(record->key, arena), .revision = record->mod_revision};
 	struct attr attr;
 	struct bytes list, *paths = NULL;
-	if (!bytes_have_prefix(record->key, prefix) || record->key.size == prefix.size || !record->is_folder ||
-	    attr_decode(record->attr, &attr) != ERR_OK || xattr_find(attr.xattrs, PROFILE_XATTR, &list) != ERR_OK)
+	if (profile.name == NULL || !record->is_folder || attr_decode(record->attr, &attr) != ERR_OK ||
+	    xattr_find(attr.xattrs, PROFILE_XATTR, &list) != ERR_OK)
 		return ERR_NOT_FOUND;
-	struct bytes name = bytes_part(record->key, prefix.size, record->key.size - prefix.size - 1);
-	struct profile profile = {.name = arena_dup_string(arena, name), .revision = record->mod_revision};
 	for (struct cursor cursor = cursor_over(list); !cursor_is_done(&cursor);) {
 		paths = arena_more(arena, paths, profile.path_count, sizeof *paths);
 		if (profile.path_count == PROFILE_PATHS_MAX ||
@@ -118,16 +137,22 @@ enum err profile_find(struct kv_view *view, const char *name, struct arena *aren
 	return profile_of_record(&record, arena, ret_profile);
 }
 
+static int profile_order(const void *left, const void *right)
+{
+	return strcmp(((const struct profile *)left)->name, ((const struct profile *)right)->name);
+}
+
 enum err profile_list(struct kv_view *view, struct arena *arena, struct profile **ret_profiles, size_t *ret_count)
 {
 	const struct kv_range_request request = {.range = kv_prefix(BYTES_LITERAL(PROFILE_PREFIX), arena),
 	                                         .keys_only = true};
 	struct kv_response found;
 	TRY(kv_range(view, &request, arena, &found));
-	*ret_profiles = arena_zero(arena, found.record_count, sizeof **ret_profiles);
+	*ret_profiles = arena_zero(arena, found.record_count + 1, sizeof **ret_profiles);
 	*ret_count = 0;
 	for (size_t at = 0; at < found.record_count; at++)
 		*ret_count += profile_of_record(&found.records[at], arena, &(*ret_profiles)[*ret_count]) == ERR_OK;
+	qsort(*ret_profiles, *ret_count, sizeof **ret_profiles, profile_order);
 	return ERR_OK;
 }
 
@@ -163,4 +188,53 @@ struct kv_txn profile_plan_remove(const struct profile *profile, struct arena *a
 {
 	const struct kv_op op = {.kind = KV_DELETE, .del.range.start = profile_key(profile->name, arena)};
 	return profile_plan(profile, op, arena);
+}
+
+/* ---- other transactions ---- */
+
+static bool key_is_among_profiles(struct bytes key)
+{
+	return bytes_have_prefix(key, BYTES_LITERAL(PROFILE_PREFIX));
+}
+
+static bool range_spans_profiles(const struct kv_range *range)
+{
+	const struct bytes prefix = BYTES_LITERAL(PROFILE_PREFIX);
+	return bytes_compare(range->start, prefix) < 0 &&
+	       (bytes_equal(range->end, BYTES_LITERAL("\0")) || bytes_compare(range->end, prefix) > 0);
+}
+
+/* etcd's deletion of all keys skips profiles, like all folders. */
+static bool op_touches_profiles(const struct kv_txn *txn, const struct kv_op *op)
+{
+	switch (op->kind) {
+	case KV_PUT:
+		return key_is_among_profiles(op->put.key);
+	case KV_DELETE:
+		return key_is_among_profiles(op->del.range.start) ||
+		       (!txn->as_etcd && range_spans_profiles(&op->del.range));
+	case KV_MOVE:
+	case KV_EXCHANGE:
+		return key_is_among_profiles(op->move.from) || key_is_among_profiles(op->move.to);
+	case KV_LINK:
+		return key_is_among_profiles(op->link.from) || key_is_among_profiles(op->link.to);
+	case KV_TXN: {
+		struct kv_txn inner = *op->txn;
+		inner.as_etcd = txn->as_etcd;
+		return profile_is_touched(&inner);
+	}
+	case KV_RANGE:
+		break;
+	}
+	return false;
+}
+
+bool profile_is_touched(const struct kv_txn *txn)
+{
+	bool is_touched = false;
+	for (size_t at = 0; at < txn->success_count && !is_touched; at++)
+		is_touched = op_touches_profiles(txn, &txn->success[at]);
+	for (size_t at = 0; at < txn->failure_count && !is_touched; at++)
+		is_touched = op_touches_profiles(txn, &txn->failure[at]);
+	return is_touched;
 }

@@ -3,7 +3,7 @@
  * Profiles: the named sets of paths that observers get. A path stands for the key itself and all keys below it.
  *
  * A profile is a directory of etcfs's own, \0etcfs.profile/NAME/, with its paths in an extended attribute. So its
- * changes have revisions and are in backups, and etcd's clients can neither see nor change it.
+ * changes have revisions and are in backups, and etcd's clients do not see it.
  */
 #pragma once
 
@@ -31,17 +31,23 @@ enum err profile_find(struct kv_view *view, const char *name, struct arena *aren
                       struct profile *ret_profile) MUST_USE;
 /* ERR_NOT_FOUND: the record is no profile. */
 enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile) MUST_USE;
-/* In the order of their keys. */
+/* NULL: it is not the key of a profile. */
+const char *profile_name_of_key(struct bytes key, struct arena *arena);
+/* In the order of their names. */
 enum err profile_list(struct kv_view *view, struct arena *arena, struct profile **ret_profiles,
                       size_t *ret_count) MUST_USE;
 
+/* Whether it begins with '/', and none of its names is empty, "." or "..". It may end with '/'. */
+bool profile_path_is_valid(struct bytes path);
 /* Sorts the paths, and drops a final '/' and the paths that others include. ERR_INVALID: the name is not plain, or a
- * path does not begin with '/' or has an empty name. ERR_LIMIT, ERR_TOO_LARGE. */
+ * path is not valid. ERR_LIMIT, ERR_TOO_LARGE. */
 enum err profile_normalize(struct profile *profile, struct arena *arena) MUST_USE;
 /* The transaction that stores a normalized profile, or removes one. Its guard is profile->revision. Needs
  * KV_CLUSTER_KEPT. */
 struct kv_txn profile_plan_put(const struct profile *profile, struct arena *arena);
 struct kv_txn profile_plan_remove(const struct profile *profile, struct arena *arena);
+/* Whether any branch of the transaction could create, change or remove a profile. */
+bool profile_is_touched(const struct kv_txn *txn);
 
 /* Whether the key is one of the paths, or below one. */
 bool profile_includes(const struct profile *profile, struct bytes key);

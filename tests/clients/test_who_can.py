@@ -16,7 +16,7 @@ from lib.etcd.wire import SRCDIR, Wire
 from lib.harness import BUILDDIR, expect, sh, until
 from lib.runner import Group, run_groups
 from who_attempts import CONNECT
-from who_site import DAEMON, SECONDS, SECRET, USER, Caller, Site, enter_own_network
+from who_site import DAEMON, PASSWORD, SECONDS, SECRET, USER, Caller, Site, enter_own_network
 from who_transports import NOT_SERVED, Gateway
 
 REFUSALS = re.compile("permission denied|user name is empty|user name not found|"
@@ -235,6 +235,26 @@ def a_refusal_names_the_certificate_of_a_reader(site):
         expect("a member that only reads" in control.call(*call).error, control.call(*call).error)
 
 
+def a_role_for_all_keys_changes_no_profile(site):
+    site.admin("Auth.RoleAdd", name="all")
+    site.admin("Auth.RoleGrantPermission", name="all", perm={"permType": "READWRITE", "key": "\0", "range_end": "\0"})
+    site.admin("Auth.UserAdd", name="all", password=PASSWORD)
+    site.admin("Auth.UserGrantRole", user="all", role="all")
+    site.control("delete", key="\0etcfs.profile", recursive=True)
+    key, session = who_attempts.new_profile(site), site.session(Caller("", "n1", "unix", USER, login="all"))
+    before, revision = site[1].etcfs("profile", "list"), site.admin("KV.Range", key="none").header.revision
+    for method, fields in (
+            ("KV.Put", {"key": key}), ("KV.Txn", {"success": [{"request_put": {"key": key}}]}),
+            ("Node.put", {"key": key, "lease": f"{site.lease():x}"}), ("Node.delete", {"key": key}),
+            ("Node.delete", {"key": "\0etcfs.profile", "recursive": True}),
+            ("Node.amend", {"path": "\0etcfs.profile", "base_revision": revision,
+                            "files": [{"name": "mine", "mode": 0o40700}]})):
+        error = session["etcfs" if method.startswith("Node") else "gRPC"].call(method, fields).error
+        expect(REFUSALS.search(error), f"{method} {fields}: {error}")
+    error = session["gRPC"].call("KV.DeleteRange", {"key": "\0", "range_end": "\1"}).error
+    expect(not error and site[1].etcfs("profile", "list") == before, f"a range around them skips them: {error}")
+
+
 def a_foreign_ca_makes_no_administrator(site):
     sh("mkdir other && cp foreign.crt other/ca.crt && cp foreign.key other/ca.key", site.made)
     said = sh(f"'{BUILDDIR}/etcfs' cert user --dir other --admin bob", site.made, status=1)
@@ -263,6 +283,7 @@ def try_everything(site, begin):
         trial.run(WITH_USERS + SHUT_OUT, attempts)
     if begin is new:
         a_refusal_names_the_certificate_of_a_reader(site)
+        a_role_for_all_keys_changes_no_profile(site)
         a_client_with_a_password_is_told_to_log_in(site)
         a_foreign_ca_makes_no_administrator(site)
     site.hang_up()

@@ -222,4 +222,21 @@ USERS = [
     Attempt("Auth.RoleList", ADMIN, REST),
 ]
 
-ALL = FILES + LEASES + STATE + MEMBERSHIP + USERS
+
+def new_profile(site):
+    """Returns its key."""
+    name = site.unique("spare")
+    site.control("profile_change", name=name, paths=["/closed/hidden-name"])
+    return f"\0etcfs.profile/{name}/"
+
+
+PROFILES = [
+    _change("Node.profile_change", ADMIN, REST, lambda site: {"name": site.unique("new"), "paths": ["/shadow"]}),
+    Attempt("Node.profiles", ADMIN, REST, lambda site: new_profile(site) and {}, shows="hidden-name"),
+    Attempt("Node.log", ADMIN, REST, lambda site: new_profile(site) and {"profiles": True, "limit": 1},
+            shows="hidden-name", what="of profiles"),
+    *(_change(method, ADMIN, REST, lambda site: {"key": new_profile(site)}, what="of a profile")
+      for method in ("KV.Put", "Node.put", "Node.delete")),
+]
+
+ALL = FILES + LEASES + STATE + MEMBERSHIP + USERS + PROFILES

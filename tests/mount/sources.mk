@@ -16,6 +16,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_mount_etc.py \
 	tests/mount/commands/test_new_options.py \
 	tests/mount/commands/test_own_mount.py \
+	tests/mount/commands/test_profile.py \
 	tests/mount/commands/test_restore.py \
 	tests/mount/commands/test_sandbox.py \
 	tests/mount/commands/test_service.py \

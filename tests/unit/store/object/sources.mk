@@ -7,6 +7,7 @@ OBJECT_QUICK_TESTS = \
 	tests/unit/store/object/test_lock_set \
 	tests/unit/store/object/test_note \
 	tests/unit/store/object/test_plan \
+	tests/unit/store/object/test_profile \
 	tests/unit/store/object/test_xattr
 OBJECT_TESTS = tests/unit/store/object/test_law
 check_PROGRAMS += $(OBJECT_QUICK_TESTS) $(OBJECT_TESTS)
@@ -22,5 +23,7 @@ tests_unit_store_object_test_lock_record_LDADD = libobject.a libstore.a libbase.
 tests_unit_store_object_test_lock_set_LDADD = libobject.a libbase.a $(UNIT_LIBS)
 tests_unit_store_object_test_note_LDADD = libobject.a libbase.a $(UNIT_LIBS)
 tests_unit_store_object_test_plan_LDADD = libobject.a libsolo.a libstore.a libbase.a \
+	$(UNIT_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
+tests_unit_store_object_test_profile_LDADD = libobject.a libstore.a libbase.a \
 	$(UNIT_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 tests_unit_store_object_test_xattr_LDADD = libobject.a libbase.a $(UNIT_LIBS)

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The methods that list and change the profiles of observers. */
+#include <string.h>
+
+#include "api/control/rows.h"
+#include "api/control/scope.h"
+#include "api/control/shape.h"
+#include "base/name.h"
+#include "base/proto.h"
+#include "base/visible.h"
+#include "store/subtree/tree.h"
+
+enum { PROFILES_PAGE = 256 };
+
+enum err control_profiles(struct rpc_call *call, struct kv_view *view, void *answer)
+{
+	const char *after = ((const Etcfs__Control__ProfilesRequest *)call->request)->after;
+	Etcfs__Control__ProfilesResponse *response = answer;
+	struct profile *all;
+	size_t count, at = 0;
+	TRY(profile_list(view, &call->arena, &all, &count));
+	response->profiles = arena_zero(&call->arena, PROFILES_PAGE, sizeof(void *));
+	for (; at < count && response->n_profiles < PROFILES_PAGE; at++)
+		if (strcmp(all[at].name, after) > 0)
+			response->profiles[response->n_profiles++] = shape_profile(&all[at], &call->arena);
+	response->more = at < count;
+	return ERR_OK;
+}
+
+/* ---- changes ---- */
+
+struct profile_change {
+	struct rpc_plan plan;
+	struct profile given;                           /* the name and the paths of the request */
+	Etcfs__Control__ProfileChangeResponse response; /* in call->scratch */
+};
+
+static enum err change_normalize(struct rpc_call *call, struct profile *profile, struct arena *arena)
+{
+	enum err err = profile_normalize(profile, arena);
+	if (err == ERR_OK)
+		return ERR_OK;
+	return rpc_explain(call, ERR_TOO_LARGE,
+	                   "a profile has at most %d paths of %d bytes together, each shorter than %d: name the "
+	                   "directories above them",
+	                   PROFILE_PATHS_MAX, PROFILE_BYTES_MAX, LIMIT_KEY_BYTES);
+}
+
+static enum err change_read(struct rpc_call *call, struct profile *ret_given)
+{
+	const Etcfs__Control__ProfileChangeRequest *request = (const void *)call->request;
+	struct bytes *paths = arena_zero(&call->arena, request->n_paths + 1, sizeof *paths);
+	if (!name_is_plain(request->name))
+		return rpc_explain(call, ERR_INVALID, "'%.80s' is not a valid name of a profile: " NAME_PLAIN_RULE,
+		                   visible_string(request->name, &call->arena));
+	for (size_t at = 0; at < request->n_paths; at++) {
+		paths[at] = proto_bytes(request->paths[at]);
+		if (!profile_path_is_valid(paths[at]))
+			return rpc_explain(
+			    call, ERR_INVALID,
+			    "'%.200s' cannot be in a profile: give a key that begins with '/', without '.', "
+			    "'..' or '//', such as /nginx",
+			    visible_line(paths[at], &call->arena));
+	}
+	*ret_given = (struct profile){.name = request->name, .paths = paths, .path_count = request->n_paths};
+	return change_normalize(call, ret_given, &call->arena);
+}
+
+static enum err change_check_room(struct rpc_call *call, struct kv_view *view)
+{
+	struct kv_directory all = {0};
+	enum err err = kv_directory(view, BYTES_LITERAL(PROFILE_PREFIX), &all);
+	if (err == ERR_OK && all.children >= PROFILES_MAX)
+		return rpc_explain(call, ERR_LIMIT, "a cluster has at most %d profiles: remove one", PROFILES_MAX);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static bool path_is_missing(struct kv_view *view, struct bytes path, struct arena *arena)
+{
+	return path.size > 1 && kv_look(view, path, arena, &(struct kv_record){0}) == ERR_NOT_FOUND &&
+	       kv_directory(view, tree_with(path, '/', arena), &(struct kv_directory){0}) == ERR_NOT_FOUND;
+}
+
+static enum err change_add(struct rpc_call *call, struct kv_view *view, struct profile *profile)
+{
+	struct profile_change *change = call->state;
+	const struct profile *given = &change->given;
+	struct bytes *paths = arena_zero(&call->scratch, profile->path_count + given->path_count + 1, sizeof *paths);
+	if (profile->revision == 0)
+		TRY(change_check_room(call, view));
+	change->response.created = profile->revision == 0;
+	change->response.changed = profile->revision == 0 || !profile_covers(profile, given);
+	change->response.missing = arena_zero(&call->scratch, given->path_count + 1, sizeof(ProtobufCBinaryData));
+	for (size_t at = 0; at < profile->path_count; at++)
+		paths[at] = profile->paths[at];
+	for (size_t at = 0; at < given->path_count; at++) {
+		paths[profile->path_count++] = given->paths[at];
+		if (path_is_missing(view, given->paths[at], &call->scratch))
+			change->response.missing[change->response.n_missing++] = proto_data(given->paths[at]);
+	}
+	profile->paths = paths;
+	return change_normalize(call, profile, &call->scratch);
+}
+
+/* A removal without effect is an error: the administrator believes that observers no longer get the path. */
+static enum err change_remove_path(struct rpc_call *call, struct profile *profile, struct bytes path)
+{
+	struct bytes *kept = arena_zero(&call->scratch, profile->path_count + 1, sizeof *kept);
+	const char *shown = visible_line(path, &call->scratch);
+	size_t count = 0;
+	for (size_t at = 0; at < profile->path_count; at++) {
+		if (scope_holds(path, profile->paths[at]))
+			continue;
+		if (scope_holds(profile->paths[at], path))
+			return rpc_explain(call, ERR_INVALID,
+			                   "the profile %s has all of %.200s, and cannot leave out %.200s: move that "
+			                   "elsewhere, or remove the whole path and add its other parts",
+			                   profile->name, visible_line(profile->paths[at], &call->scratch), shown);
+		kept[count++] = profile->paths[at];
+	}
+	if (count == profile->path_count)
+		return rpc_explain(call, ERR_NOT_FOUND, "the profile %s has no path %.200s: see etcfs profile list",
+		                   profile->name, shown);
+	profile->paths = kept;
+	profile->path_count = count;
+	return ERR_OK;
+}
+
+static enum err change_remove(struct rpc_call *call, struct profile *profile)
+{
+	struct profile_change *change = call->state;
+	if (profile->revision == 0)
+		return rpc_explain(call, ERR_NOT_FOUND, "there is no profile %s: see etcfs profile list",
+		                   profile->name);
+	for (size_t at = 0; at < change->given.path_count; at++)
+		TRY(change_remove_path(call, profile, change->given.paths[at]));
+	change->response.changed = true;
+	return ERR_OK;
+}
+
+static enum err change_plan(struct rpc_call *call, struct kv_view *view, struct kv_command *ret_command)
+{
+	struct profile_change *change = call->state;
+	struct profile profile = {.name = change->given.name};
+	bool removes = ((const Etcfs__Control__ProfileChangeRequest *)call->request)->remove;
+	etcfs__control__profile_change_response__init(&change->response);
+	enum err err = profile_find(view, profile.name, &call->scratch, &profile);
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return err;
+	TRY(removes ? change_remove(call, &profile) : change_add(call, view, &profile));
+	change->response.profile = shape_profile(&profile, &call->scratch);
+	if (!change->response.changed) /* each change makes the observers fetch a snapshot */
+		return ERR_OK;
+	ret_command->kind = KV_COMMAND_TXN;
+	ret_command->txn = removes && change->given.path_count == 0 ? profile_plan_remove(&profile, &call->scratch)
+	                                                            : profile_plan_put(&profile, &call->scratch);
+	return ERR_OK;
+}
+
+static enum err change_make(struct rpc_call *call, struct kv_command *ret_command)
+{
+	struct kv *kv = replica_kv(call->service->replica);
+	if (kv_cluster_version(kv) < KV_CLUSTER_KEPT)
+		return rpc_explain(call, ERR_UNSUPPORTED,
+		                   "there are no profiles until all members are upgraded: see etcfs status");
+	struct kv_view *view = kv_view_open(kv);
+	enum err err = change_plan(call, view, ret_command);
+	kv_view_close(view);
+	return err;
+}
+
+/* The line of the revision in the audit log has the profile's key, but not its paths. */
+static void change_note(struct rpc_call *call, const struct profile *given)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *paths = "";
+	for (size_t at = 0; at < given->path_count; at++)
+		paths = arena_format(&arena, "%s %s", paths, visible_line(given->paths[at], &arena));
+	rpc_note(call, "%s %s%s",
+	         ((const Etcfs__Control__ProfileChangeRequest *)call->request)->remove ? "remove" : "add", given->name,
+	         paths);
+}
+
+static void change_done(struct rpc_call *call, const struct kv_result *result)
+{
+	struct profile_change *change = call->state;
+	if (result != NULL) {
+		change->response.profile->revision = result->revision;
+		change_note(call, &change->given);
+	}
+	rpc_reply(call, &change->response.base);
+}
+
+void control_profile_change(struct rpc_call *call)
+{
+	struct profile_change *change = arena_zero(&call->arena, 1, sizeof *change);
+	change->plan = (struct rpc_plan){.make = change_make, .done = change_done};
+	enum err err = change_read(call, &change->given);
+	if (err == ERR_OK)
+		rpc_plan_begin(call, &change->plan);
+	else
+		rpc_fail(call, err);
+}

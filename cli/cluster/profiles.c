@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs profile add, remove and list. */
+#include <inttypes.h>
+
+#include "base/proto.h"
+#include "cli/cluster/cert.h"
+#include "cli/common/client.h"
+#include "cli/common/table.h"
+#include "cli/common/terminal.h"
+#include "cli/keys/show_changes.h"
+
+static void profile_tell(const Etcfs__Control__ProfileChangeRequest *request,
+                         const Etcfs__Control__ProfileChangeResponse *response, struct arena *arena)
+{
+	const char *name = request->name, *paths = changes_profile_paths(response->profile, arena);
+	if (request->remove && request->n_paths == 0)
+		terminal_print("The profile %s is removed. It had: %s\n"
+		               "Its observers and relays are refused, and keep the files that they have.\n"
+		               "Their certificates would work for a new profile of this name: see etcfs cert revoke.\n",
+		               name, paths);
+	else if (request->remove)
+		terminal_print(
+		    "The profile %s now has: %s\n"
+		    "Its observers delete their other files. Its relays stop serving profiles that need them.\n",
+		    name, paths);
+	else if (response->created)
+		terminal_print("The new profile %s has: %s\n"
+		               "To make observers with it, run this where the CA is: etcfs setup --observer %s\n",
+		               name, paths, name);
+	else if (response->changed)
+		terminal_print("The profile %s now has: %s\n"
+		               "A relay serves it only while the relay's own profile has all these paths.\n",
+		               name, paths);
+	else
+		terminal_print("Nothing is changed. The profile %s already has: %s\n", name, paths);
+}
+
+static enum cli_exit profile_change(const struct invocation *invocation, Etcfs__Control__ProfileChangeRequest request,
+                                    struct arena *arena)
+{
+	ProtobufCBinaryData paths[COMMAND_ARGUMENTS_MAX];
+	const Etcfs__Control__ProfileChangeResponse *response;
+	struct problem problem;
+	request.name = (char *)invocation->arguments[0];
+	request.paths = paths;
+	if (cert_check_profile(request.name, &problem) != ERR_OK)
+		return command_fail(EXIT_USAGE, "%s", problem.text);
+	for (size_t at = 1; at < invocation->argument_count; at++)
+		paths[request.n_paths++] = proto_data(bytes_of_string(invocation->arguments[at]));
+	enum cli_exit status = client_ask(invocation, "profile_change", &request.base, arena, &response);
+	if (status != EXIT_OK)
+		return status;
+	for (size_t at = 0; at < response->n_missing; at++)
+		command_fail(EXIT_OK, "warning: there is no file or directory %s yet; observers get it once it exists",
+		             table_escape(proto_bytes(response->missing[at]), 0, arena));
+	if (invocation->json)
+		control_print_json(stdout, &response->base, CONTROL_INDENTED);
+	else
+		profile_tell(&request, response, arena);
+	return EXIT_OK;
+}
+
+enum cli_exit command_profile_add(const struct invocation *invocation, struct arena *arena)
+{
+	const Etcfs__Control__ProfileChangeRequest request = ETCFS__CONTROL__PROFILE_CHANGE_REQUEST__INIT;
+	return profile_change(invocation, request, arena);
+}
+
+enum cli_exit command_profile_remove(const struct invocation *invocation, struct arena *arena)
+{
+	const Etcfs__Control__ProfileChangeRequest request = {
+	    .base = PROTO_BASE(etcfs__control__profile_change_request), .remove = true};
+	return profile_change(invocation, request, arena);
+}
+
+enum cli_exit command_profile_list(const struct invocation *invocation, struct arena *arena)
+{
+	static const struct table_column columns[] = {
+	    {"PROFILE", TABLE_LEFT}, {"REVISION", TABLE_RIGHT}, {"PATHS", TABLE_LEFT}};
+	Etcfs__Control__ProfilesRequest request = ETCFS__CONTROL__PROFILES_REQUEST__INIT;
+	const Etcfs__Control__ProfilesResponse *page;
+	struct table table;
+	table_init(&table, columns, sizeof columns / sizeof *columns, arena);
+	do {
+		enum cli_exit status = client_ask(invocation, "profiles", &request.base, arena, &page);
+		if (status != EXIT_OK)
+			return status;
+		for (size_t at = 0; at < page->n_profiles; at++) {
+			const Etcfs__Control__Profile *profile = page->profiles[at];
+			if (invocation->json)
+				control_print_json(stdout, &profile->base, CONTROL_ONE_LINE);
+			table_add(&table, profile->name);
+			table_add(&table, arena_format(arena, "%" PRId64, profile->revision));
+			table_add(&table, changes_profile_paths(profile, arena));
+			request.after = profile->name;
+		}
+	} while (page->more && page->n_profiles > 0);
+	if (!invocation->json)
+		table_print(&table, stdout);
+	return EXIT_OK;
+}
