@@ -72,6 +72,7 @@ MOUNT_TESTS = \
 	tests/mount/members/test_readers.py \
 	tests/mount/members/test_renewal.py \
 	tests/mount/members/test_restore_cluster.py \
+	tests/mount/observers/test_border.py \
 	tests/mount/members/test_revocation.py
 # Tests that measure a documented timeout.
 MOUNT_TESTS_ALONE = \

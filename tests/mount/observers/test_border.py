@@ -1,0 +1,227 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""The border of a profile: nothing from outside is in any byte that an observer receives or stores, and the files
+inside are right whatever crosses it."""
+
+import contextlib
+import ctypes
+import os
+import random
+import secrets
+import select
+import shutil
+import socket
+import ssl
+import stat
+import threading
+
+from lib.harness import append, expect, load, save, sh, until
+from lib.observers import ObservedCluster, revision_of
+from lib.runner import run
+
+LIBC = ctypes.CDLL(None)
+AT_FDCWD, RENAME_EXCHANGE = -100, 2
+ROUNDS, STEPS = 40, 25
+
+
+def mark():
+    """Random, so that compression does not hide it."""
+    return secrets.token_urlsafe(12).replace("-", "x")
+
+
+class Tap:
+    """Passes the connections of an observer on to an upstream, and keeps the clear text that comes back."""
+
+    def __init__(self, cluster, upstream, profile):
+        cluster.cert("observer", profile)
+        self.front = self._context(ssl.PROTOCOL_TLS_SERVER, upstream.certificates)
+        self.back = self._context(ssl.PROTOCOL_TLS_CLIENT, cluster.certificates / profile)
+        self.listener, self.port, self.heard = socket.create_server(("127.0.0.1", 0)), upstream.observer_port, b""
+        self.observer_url = f"https://127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self._serve, daemon=True).start()
+
+    @staticmethod
+    def _context(side, folder):
+        context = ssl.SSLContext(side)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.maximum_version = ssl.TLSVersion.TLSv1_2  # it has no records without data after the handshake
+        context.load_cert_chain(folder / "node.crt", folder / "node.key")
+        return context
+
+    def _serve(self):
+        while True:
+            with (contextlib.suppress(OSError), self.front.wrap_socket(self.listener.accept()[0], True) as below,
+                  self.back.wrap_socket(socket.create_connection(("127.0.0.1", self.port))) as above):
+                while data := (source := select.select([below, above], [], [])[0][0]).recv(1 << 16):
+                    self.heard += data if source is above else b""
+                    (below if source is above else above).sendall(data)
+
+
+def stored(node):
+    """The names and bytes of all that a node has written: data directory, local copy and log."""
+    found = b""
+    for path in [node.log, *node.data.rglob("*"), *(node.folder / "copy").rglob("*")]:
+        with contextlib.suppress(FileNotFoundError):
+            found += bytes(path) + (path.read_bytes() if path.is_file() else b"")
+    return found
+
+
+def tapped_observer(cluster, profile, upstream):
+    tap = Tap(cluster, upstream, profile)
+    node = cluster.add_observer(profile, upstreams=[tap], starts=False)
+    node.options["copy_to"], node.tap = node.folder / "copy", tap
+    return node.ensure_running()
+
+
+def cross_the_border(member, secret, public):
+    """Leaves `public` in three files of /site/web."""
+    inside, outside = member / "site/web", member / f"site/web{secret}"
+    os.makedirs(outside / "directory")
+    os.setxattr(member / "site", f"user.{secret}", secret.encode())
+    for name in "moved", "linked", "directory/file":
+        save(outside / name, secret)
+        save(outside / name, public)
+    os.rename(outside / "moved", inside / f"{public}.moved")
+    os.rename(outside / "directory", inside / public)
+    os.link(outside / "linked", inside / f"{public}.linked")
+    append(outside / "linked", "")
+    save(inside / "leaves", "")
+    os.link(inside / "leaves", outside / secret)
+    os.rename(inside / "leaves", outside / "left")
+    save(outside / "left", secret * 1000)
+    sh(f"flock '{outside / secret}' true")
+    member.etcfs("together", "-m", secret, member / "site", "sh", "-c",
+                 f"echo {public} | tee {inside}/both > {outside}/both")
+    member.etcfs("profile", "add", secret, f"/site/web{secret}")
+    member.etcfs("rollout", f"/site/web{secret}", status=None)
+
+
+def a_secret_is_in_no_byte_of_an_observer(cluster):
+    member = cluster[1]
+    os.makedirs(member / "site/web")
+    cluster.add_profile("web", "/site/web")
+    cluster.add_profile("all", "/")
+    observers = [tapped_observer(cluster, "web", upstream) for upstream in (member, cluster.add_relay("all"))]
+    for way in "live", "changes", "snapshot":
+        secret, public = mark(), mark()
+        for node in observers if way != "live" else ():
+            node.stop()
+        cross_the_border(member, secret, public)
+        if way == "snapshot":
+            member.etcfs("compact", "--yes", revision_of(member))
+            cluster.settle()
+        for node in observers:
+            cluster.settle(node.ensure_running())
+            for name in f"{public}.moved", f"{public}.linked", f"{public}/file":
+                until(lambda: (node / "site/web" / name).exists(), 10, f"{way}: {name} is there")
+                expect(load(node / "site/web" / name) == public, f"{way}: the content of {name}")
+            for place, found in ("wire", node.tap.heard), ("disk", stored(node)):
+                expect(public.encode() in found, f"{way}: the test can read the {place} of {node.name}")
+                expect(secret.encode() not in found, f"{way}: the secret is on the {place} of {node.name}")
+
+
+def a_path_that_leaves_the_profile_leaves_the_disk(cluster):
+    member, old, present, name, newer = cluster[1], mark(), mark(), mark(), mark()
+    sh("mkdir stays goes; echo kept > stays/file", cwd=member.mount)
+    cluster.add_profile("shrinks", "/stays", "/goes")
+    node = tapped_observer(cluster, "shrinks", member)
+    for text in old, present:
+        save(member / "goes" / name, text)
+        until(lambda: text.encode() in stored(node), 10, "the file is on the disk")
+    until(lambda: load(node / "goes" / name) == present, 10, "the kernel has the file")
+    member.etcfs("profile", "remove", "shrinks", "/goes")
+    save(member / "goes" / name, newer)
+    until(lambda: not (node / "goes" / name).exists() and not (node / "goes").exists(), 5, "the mount has lost it")
+    until(lambda: not any(text.encode() in stored(node) for text in (old, present, name)), 10, "the disk has lost it")
+    cluster.settle(node)
+    expect(newer.encode() not in node.tap.heard and load(node / "stays/file") == "kept\n", "only /stays arrives")
+
+
+def an_erased_history_is_erased_behind_a_relay(cluster):
+    member, leaked = cluster[1], mark()
+    save(member / "motd", "")
+    cluster.add_profile("motd", "/motd")
+    node = cluster.add_observer("motd", upstreams=[cluster.add_relay("motd")])
+    save(member / "motd", leaked)
+    save(member / "motd", "harmless")
+    cluster.settle(node)
+    expect(leaked.encode() in stored(node), "the history is on the disk")
+    member.etcfs("compact", "--yes", revision_of(member))
+    until(lambda: leaked.encode() not in stored(node), 20, "the disk has lost it")
+
+
+def the_directories_above_a_path_protect_it(cluster):
+    member = cluster[1]
+    sh("mkdir -p closed/open; echo text > closed/open/file; chmod 700 closed", cwd=member.mount)
+    cluster.add_profile("closed", "/closed/open")
+    node = cluster.add_observer("closed")
+    attempt = "setpriv --reuid 4711 --regid 4711 --clear-groups cat closed/open/file; true"
+    for change, said in ("true", "denied"), ("setfacl -m u:4711:x closed", "text"), ("setfacl -b closed", "denied"):
+        sh(change, cwd=member.mount)
+        until(lambda: said in sh(attempt, cwd=node.mount), 5, f"after {change}: {said}")
+
+
+def tree(root, paths):
+    """The mode of each object, and the inode number, time and content of each file."""
+    found = {}
+    for path in (below for top in paths for below in (root / top, *(root / top).rglob("*"))):
+        with contextlib.suppress(OSError):
+            status = path.lstat()
+            is_file = stat.S_ISREG(status.st_mode)
+            found[str(path.relative_to(root))] = status.st_mode, is_file and (status.st_ino, status.st_mtime_ns,
+                                                                              path.read_bytes())
+    return found
+
+
+def change_by_chance(root, chance):
+    one, other = (root.joinpath(*chance.choices("abc", k=chance.randint(1, 3))) for _ in range(2))
+    actions = (lambda: save(one, str(chance.random()) * chance.choice((1, 500))), lambda: os.makedirs(one),
+               lambda: os.rename(one, other), lambda: os.link(one, other), lambda: os.unlink(one),
+               lambda: LIBC.renameat2(AT_FDCWD, bytes(one), AT_FDCWD, bytes(other), RENAME_EXCHANGE),
+               lambda: os.chmod(one, 0o700 | chance.randrange(0o100)), lambda: shutil.rmtree(one))
+    with contextlib.suppress(OSError):
+        chance.choices(actions, (6, 3, 8, 8, 2, 4, 1, 1))[0]()
+
+
+def the_mount_is_right_whatever_crosses_the_border(cluster):
+    seed, paths = random.randrange(1 << 32), ("chance/a", "chance/b/b", "chance/c/a/b")
+    member, chance = cluster[1], random.Random(seed)
+    os.mkdir(member / "chance")
+    cluster.add_profile("chance", *(f"/{path}" for path in paths))
+    node = cluster.add_observer("chance")
+    for number in range(ROUNDS):
+        for _ in range(STEPS):
+            change_by_chance(member / "chance", chance)
+        wanted = tree(member.mount, paths)
+        with contextlib.suppress(AssertionError):
+            until(lambda: tree(node.mount, paths) == wanted, 5, "both mounts are alike")
+            continue
+        differences = sorted(str(item)[:100] for item in tree(node.mount, paths).items() ^ wanted.items())
+        expect(False, f"seed {seed}, round {number}: {differences}")
+
+
+def an_observer_follows_a_restored_cluster_but_never_goes_back(_):
+    with ObservedCluster(1) as cluster:
+        member, backup = cluster[1], cluster.folder / "backup"
+        save(member / "file", "in the backup")
+        cluster.add_profile("web", "/file")
+        member.etcfs("backup", backup)
+        save(member / "file", "lost")
+        node = cluster.add_observer("web")
+        for keeps in True, None:
+            member.stop()
+            member.forget()
+            member.options.update(initial_cluster=None, listen_peer_urls=member.peer_url, restore=backup,
+                                  keep_revisions=keeps)
+            member.ensure_running()
+            if keeps:
+                until(lambda: "data directory" in node.log_tail(), 20, "it says what helps")
+                expect(load(node / "file") == "lost", "it keeps the newer revision")
+        until(lambda: load(node / "file") == "in the backup", 20, "it has the files of the new cluster")
+
+
+if __name__ == "__main__":
+    run(ObservedCluster(1), a_secret_is_in_no_byte_of_an_observer, a_path_that_leaves_the_profile_leaves_the_disk,
+        an_erased_history_is_erased_behind_a_relay, the_directories_above_a_path_protect_it,
+        the_mount_is_right_whatever_crosses_the_border, an_observer_follows_a_restored_cluster_but_never_goes_back,
+        needs=["setfacl"])
