@@ -22,6 +22,7 @@ enum {
 enum finding_kind {
 	FINDING_NO_QUORUM,
 	FINDING_MEMBER_UNHEALTHY,
+	FINDING_OBSERVER_TROUBLE,
 	FINDING_ALARM,
 	FINDING_VOTER_DOWN,
 	FINDING_QUORUM_AT_RISK,
@@ -58,6 +59,7 @@ static const struct {
 } finding_rows[FINDING_KINDS] = {
     [FINDING_NO_QUORUM] = {"no_quorum", NULL},
     [FINDING_MEMBER_UNHEALTHY] = {"member_unhealthy", NULL},
+    [FINDING_OBSERVER_TROUBLE] = {"observer_trouble", NULL},
     [FINDING_ALARM] = {"alarm", "once its cause is gone, run etcdctl alarm disarm"},
     [FINDING_VOTER_DOWN] = {"voter_down", "start etcfsd on that machine, or check the network to its peer port; "
                                           "if it is lost, replace it: docs/cluster.md"},
@@ -146,6 +148,14 @@ static int finding_compare(const void *left, const void *right)
 	const struct finding *one = left, *other = right;
 	size_t rank = finding_rank(one), other_rank = finding_rank(other);
 	return rank != other_rank ? (rank > other_rank) - (rank < other_rank) : strverscmp(one->member, other->member);
+}
+
+static void findings_sort(struct findings *findings)
+{
+	if (findings->count != 0) {
+		qsort(findings->all, findings->count, sizeof *findings->all, finding_compare);
+		findings->level = findings->all[0].level;
+	}
 }
 
 /* "45 s", "12 min", "30 h", "9 days" */
@@ -294,6 +304,41 @@ static void diagnosis_of_certificate(struct diagnosis *diagnosis, const struct r
 		              "has a certificate or CA that expires in %s", diagnosis_span(diagnosis, left_s));
 }
 
+/* ---- an observer, about itself ---- */
+
+static void diagnosis_of_own_trouble(struct diagnosis *diagnosis, const struct replica_trouble *trouble)
+{
+	const struct replica_observing *observing = diagnosis->status->observing;
+	unsigned health = diagnosis->status->vitals.health;
+	bool knows_why = (health == HEALTH_NO_FILES || health == HEALTH_NO_UPSTREAM) && observing->reason != NULL;
+	struct finding *finding = diagnosis_add(diagnosis, FINDING_OBSERVER_TROUBLE, NULL, "%s%s%s", trouble->reason,
+	                                        knows_why ? ": " : "", knows_why ? observing->reason : "");
+	finding->level = observing->age_ms == UINT64_MAX ? FINDING_ERROR : FINDING_WARN;
+	finding->member = diagnosis->status->name;
+	finding->remedy = knows_why && observing->remedy != NULL ? observing->remedy : trouble->remedy;
+}
+
+static struct findings diagnosis_of_self(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	const struct replica_observing *observing = status->observing;
+	struct replica_member_status self = {.name = status->name, .vitals = status->vitals};
+	const char *files = "it has no files yet";
+	self.vitals.health = HEALTH_WELL;
+	if (status->trouble != NULL)
+		diagnosis_of_own_trouble(diagnosis, status->trouble);
+	diagnosis_of_report(diagnosis, &self);
+	diagnosis_of_certificate(diagnosis, &self);
+	findings_sort(&diagnosis->findings);
+	if (observing->age_ms != UINT64_MAX)
+		files = arena_format(diagnosis->arena, "it was up to date %s ago",
+		                     diagnosis_span(diagnosis, (int64_t)(observing->age_ms / CLOCK_MS_PER_S)));
+	diagnosis->findings.summary =
+	    arena_format(diagnosis->arena, "this %s of %s follows %s; %s", observing->is_relay ? "relay" : "observer",
+	                 observing->profile, observing->upstream != NULL ? observing->upstream : "no upstream", files);
+	return diagnosis->findings;
+}
+
 /* ---- all members ---- */
 
 static bool member_is_older(const struct replica_member_status *member, const struct replica_member_status *other)
@@ -417,6 +462,8 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 {
 	struct diagnosis diagnosis = {.status = status, .arena = arena, .findings.first_to_expire = ""};
 	struct findings *findings = &diagnosis.findings;
+	if (status->observing != NULL)
+		return diagnosis_of_self(&diagnosis);
 	diagnosis_of_quorum(&diagnosis);
 	for (const struct replica_member_status *member = status->members;
 	     member < status->members + status->member_count; member++) {
@@ -430,10 +477,7 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 	diagnosis_of_clocks(&diagnosis);
 	diagnosis_of_backups(&diagnosis);
 	diagnosis_of_room(&diagnosis);
-	if (findings->count != 0) {
-		qsort(findings->all, findings->count, sizeof *findings->all, finding_compare);
-		findings->level = findings->all[0].level;
-	}
+	findings_sort(findings);
 	findings->summary = arena_format(arena, "%zu of %zu %s", diagnosis.voters_heard, diagnosis.voters,
 	                                 diagnosis.voters == 1 ? "voter answers" : "voters answer");
 	return *findings;

@@ -64,6 +64,8 @@ struct kv *replica_kv(struct replica *replica);
  * without events when the revision has moved on otherwise. It only reads. Its barrier passes as soon as it has any
  * files, however old; replica_serves() is false until then. ON_ANY_THREAD */
 bool replica_is_observer(const struct replica *replica);
+/* Of an observer: it had all changes a few seconds ago. For its clients, that stands for a leader. ON_ANY_THREAD */
+bool replica_is_up_to_date(struct replica *replica);
 
 /* If this node leads: transfers leadership to that member, or for 0 to the most up-to-date voter. The status shows
  * whether it succeeded. ON_ANY_THREAD */

@@ -181,6 +181,12 @@ void replica_set_unaudited(struct replica *replica, bool unaudited)
 	atomic_store(&replica->unaudited, unaudited);
 }
 
+bool replica_is_up_to_date(struct replica *replica)
+{
+	enum health health = replica_health(replica);
+	return health == HEALTH_WELL || health == HEALTH_UNAUDITED;
+}
+
 const struct replica_trouble *replica_trouble(struct replica *replica)
 {
 	return health_trouble(replica_health(replica));
@@ -222,7 +228,8 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .cluster_version = replica_version_shown(replica),
 	    .trouble = replica_trouble(replica),
 	    .reads_only = replica_reads_only(replica),
-	    .has_quorum = atomic_load(&replica->shown.leader) != 0,
+	    .has_quorum = replica_is_observer(replica) ? replica_is_up_to_date(replica)
+	                                               : atomic_load(&replica->shown.leader) != 0,
 	    .damaged = atomic_load(&replica->shown.damaged),
 	    .differs = atomic_load(&replica->differs),
 	    .quota_bytes = replica->options.quota_bytes,

@@ -26,14 +26,21 @@ static enum err keys_check(struct rpc_call *call, struct bytes key)
 	return key.size == 0 ? rpc_explain(call, ERR_INVALID, "the key is empty") : control_check_size(call, key.size);
 }
 
+static enum err keys_absent(struct rpc_call *call, struct kv_view *view, const char *thing, struct bytes key)
+{
+	if (bytes_have_prefix(key, BYTES_LITERAL("/")))
+		TRY(control_check_profile(call, view, key));
+	return rpc_explain(call, ERR_NOT_FOUND, "there is no %s %s", thing, keys_printable(call, key));
+}
+
 /* The name of a directory is no key, but people type it. Only who may read the directory's key learns of it. */
 static enum err keys_missing(struct rpc_call *call, struct kv_view *view, struct bytes key, const char *remedy)
 {
 	struct bytes prefix = tree_with(scope_trim(key), '/', &call->arena);
-	return kv_may_read(view, call->caller, prefix, NULL) &&
-	               kv_directory(view, prefix, &(struct kv_directory){0}) == ERR_OK
-	           ? rpc_explain(call, ERR_NOT_FOUND, "%s is a directory: %s", keys_printable(call, key), remedy)
-	           : rpc_explain(call, ERR_NOT_FOUND, "there is no key %s", keys_printable(call, key));
+	if (kv_may_read(view, call->caller, prefix, NULL) &&
+	    kv_directory(view, prefix, &(struct kv_directory){0}) == ERR_OK)
+		return rpc_explain(call, ERR_NOT_FOUND, "%s is a directory: %s", keys_printable(call, key), remedy);
+	return keys_absent(call, view, "key", key);
 }
 
 /* ---- get ---- */
@@ -360,7 +367,7 @@ static enum err keys_list_directory(struct rpc_call *call, struct kv_view *view,
 	if (err == ERR_NOT_FOUND && trimmed.size == 0)
 		return ERR_OK; /* an empty store has a root, too */
 	if (err == ERR_NOT_FOUND)
-		return rpc_explain(call, err, "there is no directory %s", keys_printable(call, trimmed));
+		return keys_absent(call, view, "directory", trimmed);
 	if (err != ERR_OK)
 		return err;
 	response->entries = arena_take(&call->arena, count * sizeof *response->entries);
@@ -410,7 +417,7 @@ static enum err keys_list_below(struct rpc_call *call, struct kv_view *view, siz
 	if (err != ERR_OK)
 		return err;
 	if (found.record_count == 0 && after.size == 0 && trimmed.size > 0)
-		return rpc_explain(call, ERR_NOT_FOUND, "there is no key below %s", keys_printable(call, trimmed));
+		return keys_absent(call, view, "key below", trimmed);
 	response->entries = arena_take(&call->arena, found.record_count * sizeof *response->entries);
 	for (size_t at = 0; at < found.record_count; at++)
 		response->entries[response->n_entries++] = keys_entry_of_record(&found.records[at], &call->arena);

@@ -5,6 +5,8 @@
 
 #include "api/control/scope.h"
 #include "api/rpc/rpc.h"
+#include "base/visible.h"
+#include "store/object/profile.h"
 #include "store/subtree/tree.h"
 
 /* The second argument says what the method needs of clients of the client port (enum rpc_need). Only the user that runs
@@ -14,18 +16,20 @@
 #define READ(name_, needs_) ROW(name_, needs_, .begin = rpc_read_begin, .read = control_##name_)
 #define CHANGE(name_, needs_) ROW(name_, needs_, .begin = control_##name_, .changes = true)
 #define LONG .is_long = true
+#define OBSERVER .on_observer = true
 
 const struct rpc_method control_methods[] = {
-    {ROW(status, NEIGHBOUR, .begin = control_status)},
+    {ROW(status, NEIGHBOUR, .begin = control_status), OBSERVER},
     {ROW(members, NEIGHBOUR, .begin = control_members)},
-    {READ(get, RIGHTS)},
-    {READ(list, RIGHTS), LONG},
-    {READ(log, RIGHTS), LONG},
+    {READ(get, RIGHTS), OBSERVER},
+    {READ(list, RIGHTS), LONG, OBSERVER},
+    {READ(log, RIGHTS), LONG, OBSERVER},
     {READ(locks, RIGHTS), LONG},
     {READ(leases, USER), LONG},
-    {READ(tree, RIGHTS), LONG},
+    {READ(tree, RIGHTS), LONG, OBSERVER},
     {ROW(watch, RIGHTS, .kind = RPC_SERVER_STREAM, .endless = true, .begin = control_watch,
-         .drained = control_watch_drained, .ended = control_watch_ended)},
+         .drained = control_watch_drained, .ended = control_watch_ended),
+     OBSERVER},
     {ROW(backup, ROOT, .kind = RPC_SERVER_STREAM, .begin = control_backup, .drained = delivery_drained,
          .ended = delivery_ended)},
     {CHANGE(put, RIGHTS)},
@@ -35,11 +39,11 @@ const struct rpc_method control_methods[] = {
     {CHANGE(amend, NEIGHBOUR), LONG}, /* it asks for more itself */
     {CHANGE(import, ROOT), LONG},
     {CHANGE(compact, ROOT)},
-    {READ(export, RIGHTS), LONG},
-    {READ(sync_list, ROOT), LONG},
-    {ROW(sync_report, ROOT, .begin = control_sync_report)},
-    {ROW(rollout, ROOT, .begin = control_rollout, .ended = control_rollout_ended)},
-    {ROW(rollout_forget, ROOT, .begin = control_rollout_forget)},
+    {READ(export, RIGHTS), LONG, OBSERVER},
+    {READ(sync_list, ROOT), LONG, OBSERVER},
+    {ROW(sync_report, ROOT, .begin = control_sync_report), OBSERVER},
+    {ROW(rollout, ROOT, .begin = control_rollout, .ended = control_rollout_ended), OBSERVER},
+    {ROW(rollout_forget, ROOT, .begin = control_rollout_forget), OBSERVER},
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
     {CHANGE(lease_keep, USER), LONG},
@@ -88,6 +92,22 @@ enum err control_check_list(struct rpc_call *call, struct kv_view *view, struct 
 	return kv_may_list(view, call->caller, directory, tree_with(directory, '-', &call->arena))
 	           ? ERR_OK
 	           : rpc_refuse(call, "list", directory);
+}
+
+enum err control_check_profile(struct rpc_call *call, struct kv_view *view, struct bytes path)
+{
+	struct replica_status status;
+	struct profile profile;
+	if (!replica_is_observer(call->service->replica))
+		return ERR_OK;
+	replica_status(call->service->replica, &call->arena, &status);
+	const char *name = status.observing->profile;
+	if (profile_find(view, name, &call->arena, &profile) == ERR_OK && profile_includes(&profile, path))
+		return ERR_OK;
+	const char *shown = visible_line(path, &call->arena);
+	return rpc_explain(call, ERR_NOT_FOUND,
+	                   "the profile of this observer does not include %s: on a member, run etcfs profile add %s %s",
+	                   shown, name, shown);
 }
 
 enum err control_check_size(struct rpc_call *call, size_t key_bytes)

@@ -10,6 +10,7 @@
 #include "api/rpc/rpc.h"
 #include "base/clock.h"
 #include "base/proto.h"
+#include "base/visible.h"
 
 static Etcfs__Control__Member *status_member(const struct replica_member_status *member, struct arena *arena)
 {
@@ -151,6 +152,30 @@ static Etcfs__Control__BackupStatus *status_backup(const struct replica_backups 
 	return message;
 }
 
+static Etcfs__Control__Observing *status_observing(struct rpc_call *call, const struct replica_observing *observing)
+{
+	struct arena *arena = &call->arena;
+	if (observing == NULL)
+		return NULL;
+	Etcfs__Control__Observing *message = arena_take(arena, sizeof *message);
+	*message = (Etcfs__Control__Observing){
+	    .base = PROTO_BASE(etcfs__control__observing),
+	    .profile = shape_string(observing->profile, arena),
+	    .paths = arena_zero(arena, observing->path_count + 1, sizeof(char *)),
+	    .zone = shape_string(observing->zone, arena),
+	    .relay = observing->is_relay,
+	    .upstream = shape_string(observing->upstream, arena),
+	    .upstream_zone = shape_string(observing->upstream_zone, arena),
+	    .reason = shape_string(observing->reason, arena),
+	    .remedy = shape_string(observing->remedy, arena),
+	    .has_files = observing->age_ms != UINT64_MAX,
+	    .age_ms = observing->age_ms != UINT64_MAX ? observing->age_ms : 0,
+	};
+	for (size_t at = 0; at < observing->path_count && !caller_is_judged(call->caller); at++)
+		message->paths[message->n_paths++] = shape_string(visible_line(observing->paths[at], arena), arena);
+	return message;
+}
+
 static Etcfs__Control__Finding *status_finding(const struct finding *finding, struct arena *arena)
 {
 	Etcfs__Control__Finding *message = arena_take(arena, sizeof *message);
@@ -203,6 +228,7 @@ void control_status(struct rpc_call *call)
 	    .mount = shape_string(call->service->mount_point, arena),
 	    .mount_key = shape_string(call->service->mount_key, arena),
 	    .reads_only = status.reads_only,
+	    .observing = status_observing(call, status.observing),
 	    .damaged = status.damaged,
 	    .differs = status.differs,
 	    .term = status.term,

@@ -113,6 +113,8 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 	enum err err = tree_check_path(call, request->path);
 	if (err == ERR_OK)
 		err = control_check_size(call, request->after.len);
+	if (err == ERR_OK) /* the machine would take the missing files for removed ones */
+		err = control_check_profile(call, view, range.path);
 	if (err == ERR_OK)
 		err = tree_read(view, &range, &call->arena, &found);
 	if (err == ERR_OK && range.after.size == 0)

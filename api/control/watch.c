@@ -105,8 +105,11 @@ static void watch_lost(struct events_watch *events, enum err err, int64_t compac
 	struct watch *watch = (struct watch *)events;
 	watch->is_lost = true;
 	if (err == ERR_COMPACTED)
-		rpc_explain(watch->call, err, "the changes from revision %lld on have been compacted",
-		            (long long)events->next_revision);
+		rpc_explain(watch->call, err, "the changes from revision %lld on have been compacted%s",
+		            (long long)events->next_revision,
+		            replica_is_observer(watch->call->service->replica)
+		                ? ", or this observer's profile has changed"
+		                : "");
 	rpc_fail(watch->call, err);
 }
 

@@ -574,7 +574,7 @@ const struct rpc_method rpc_auth_methods[] = {
     AUTH_CHANGE("AuthEnable", "/v3/auth/enable", auth_enable),
     AUTH_CHANGE("AuthDisable", "/v3/auth/disable", auth_disable),
     AUTH_READ("AuthStatus", "/v3/auth/status", RIGHTS, auth_status), /* of nothing, but a bad token is refused */
-    AUTH_ROW("Authenticate", "/v3/auth/authenticate", NOTHING, .begin = auth_login, HASHES),
+    AUTH_ROW("Authenticate", "/v3/auth/authenticate", NOTHING, .begin = auth_login, HASHES, .on_observer = true),
     AUTH_ROW("UserAdd", "/v3/auth/user/add", ROOT, .begin = auth_user_add, .ended = auth_ended, HASHES),
     AUTH_READ("UserGet", "/v3/auth/user/get", RIGHTS, auth_user_get),
     AUTH_READ("UserList", "/v3/auth/user/list", ROOT, auth_user_list),

@@ -52,11 +52,13 @@ static void health_watch_begin(struct rpc_call *call)
 const struct rpc_method rpc_health_methods[] = {
     {.service = &grpc__health__v1__health__descriptor,
      .name = "Check",
+     .on_observer = true,
      .needs = RPC_NEEDS_NOTHING,
      .kind = RPC_UNARY,
      .begin = health_check_begin},
     {.service = &grpc__health__v1__health__descriptor,
      .name = "List",
+     .on_observer = true,
      .needs = RPC_NEEDS_NOTHING,
      .kind = RPC_UNARY,
      .begin = health_list_begin},
@@ -64,6 +66,7 @@ const struct rpc_method rpc_health_methods[] = {
      .name = "Watch",
      .kind = RPC_SERVER_STREAM,
      .endless = true,
+     .on_observer = true,
      .needs = RPC_NEEDS_NOTHING,
      .begin = health_watch_begin},
 };

@@ -300,9 +300,11 @@ static void kv_compact_begin(struct rpc_call *call)
 	}
 
 const struct rpc_method rpc_kv_methods[] = {
-    KV_ROW("Range", "/v3/kv/range", RIGHTS, range_begin, .drained = range_drained, .ended = range_ended),
+    KV_ROW("Range", "/v3/kv/range", RIGHTS, range_begin, .drained = range_drained, .ended = range_ended,
+           .on_observer = true),
     {.service = &etcdserverpb__kv__descriptor,
      .name = "RangeStream",
+     .on_observer = true,
      .kind = RPC_SERVER_STREAM,
      .needs = RPC_NEEDS_RIGHTS,
      .begin = range_stream_begin,
@@ -310,7 +312,7 @@ const struct rpc_method rpc_kv_methods[] = {
      .ended = range_ended},
     KV_ROW("Put", "/v3/kv/put", RIGHTS, kv_put_begin),
     KV_ROW("DeleteRange", "/v3/kv/deleterange", RIGHTS, kv_delete_begin, .fail = delete_fail),
-    KV_ROW("Txn", "/v3/kv/txn", RIGHTS, kv_txn_begin, .ended = txn_ended),
+    KV_ROW("Txn", "/v3/kv/txn", RIGHTS, kv_txn_begin, .ended = txn_ended, .on_observer = true),
     KV_ROW("Compact", "/v3/kv/compaction", CERTIFICATE, kv_compact_begin, .ended = compact_ended),
 };
 const size_t rpc_kv_count = sizeof rpc_kv_methods / sizeof *rpc_kv_methods;

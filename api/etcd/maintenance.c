@@ -28,7 +28,7 @@ static void status_errors(struct rpc_call *call, const struct replica_status *st
                           Etcdserverpb__StatusResponse *answer)
 {
 	answer->errors = arena_take(&call->arena, (status->alarms.count + 2) * sizeof *answer->errors);
-	if (status->leader_id == 0)
+	if (!status->has_quorum)
 		answer->errors[answer->n_errors++] =
 		    arena_dup_string(&call->arena, bytes_of_string("etcdserver: no leader"));
 	for (size_t at = 0; at < status->alarms.count; at++)
@@ -64,7 +64,7 @@ static void maintenance_status(struct rpc_call *call)
 	    .raftindex = status.commit,
 	    .raftterm = status.term,
 	    .raftappliedindex = status.applied,
-	    .islearner = self != NULL && !self->is_voter,
+	    .islearner = self != NULL ? !self->is_voter : status.observing != NULL,
 	    .dbsizequota = (int64_t)status.quota_bytes,
 	    .downgradeinfo = &none,
 	};
@@ -284,8 +284,9 @@ static void maintenance_downgrade(struct rpc_call *call)
 	}
 
 const struct rpc_method rpc_maintenance_methods[] = {
-    MAINTENANCE_ROW("Alarm", "/v3/maintenance/alarm", USER, .begin = maintenance_alarm, .fail = alarm_fail),
-    MAINTENANCE_ROW("Status", "/v3/maintenance/status", USER, .begin = maintenance_status),
+    MAINTENANCE_ROW("Alarm", "/v3/maintenance/alarm", USER, .begin = maintenance_alarm, .fail = alarm_fail,
+                    .on_observer = true),
+    MAINTENANCE_ROW("Status", "/v3/maintenance/status", USER, .begin = maintenance_status, .on_observer = true),
     MAINTENANCE_ROW("Defragment", "/v3/maintenance/defragment", OPERATOR, .begin = maintenance_defragment),
     MAINTENANCE_ROW("Hash", "/v3/maintenance/hash", OPERATOR, .begin = maintenance_hash),
     MAINTENANCE_ROW("HashKV", "/v3/maintenance/hashkv", OPERATOR, .begin = hash_kv_begin, .ended = hash_kv_ended),

@@ -743,6 +743,7 @@ const struct rpc_method rpc_watch_methods[] = {
         .kind = RPC_BIDI,
         .gateway = "/v3/watch",
         .endless = true,
+        .on_observer = true,
         .needs = RPC_NEEDS_RIGHTS,
         .begin = watch_begin,
         .received = watch_received,

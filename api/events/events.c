@@ -56,6 +56,7 @@ struct events {
 	atomic_bool posted;      /* the task is queued */
 	atomic_size_t count;     /* number of watches; at 0, no change is copied */
 	atomic_bool is_repaired; /* and the watches have not been told */
+	atomic_bool is_refilled; /* the same, for the store of an observer */
 	int64_t revision;        /* all changes up to it were offered */
 	struct events_index index;
 	TAILQ_HEAD(events_list, events_watch) in[EVENTS_STATES], hit[EVENTS_STATES];
@@ -188,11 +189,13 @@ static void events_changed(void *argument, const struct kv_change *change)
 static void events_replaced(void *argument, struct kv_view *before)
 {
 	struct events *events = argument;
+	if (replica_is_observer(events->replica))
+		atomic_store(&events->is_refilled, kv_view_index(before) != 0);
+	else if (!replica_serves(events->replica))
+		atomic_store(&events->is_repaired, true);
 	pthread_mutex_lock(&events->lock);
 	events->dropped = true;
 	pthread_mutex_unlock(&events->lock);
-	if (!replica_serves(events->replica))
-		atomic_store(&events->is_repaired, true);
 	events_wake(events);
 }
 
@@ -563,6 +566,17 @@ static void events_report_repair(struct events *events)
 	}
 }
 
+/* With another profile, keys have come and gone without events, also if no revision is missing. */
+static void events_lose_all(struct events *events)
+{
+	struct kv_view *view = kv_view_open(replica_kv(events->replica));
+	int64_t compacted = kv_view_compacted(view);
+	kv_view_close(view);
+	for (int state = 0; state < EVENTS_STATES; state++)
+		while (!TAILQ_EMPTY(&events->in[state]))
+			events_lose(events, TAILQ_FIRST(&events->in[state]), ERR_COMPACTED, compacted);
+}
+
 static void events_run(struct reactor_task *task)
 {
 	struct events *events = (struct events *)task;
@@ -570,6 +584,8 @@ static void events_run(struct reactor_task *task)
 	if (atomic_exchange(&events->is_repaired, false))
 		events_report_repair(events);
 	events_take(events);
+	if (atomic_exchange(&events->is_refilled, false))
+		events_lose_all(events);
 	events_offer_new(events);
 	events_read(events);
 	if (!STAILQ_EMPTY(&events->turn) || events->window != NULL || !TAILQ_EMPTY(&events->in[EVENTS_BEHIND]))

@@ -34,8 +34,9 @@ static bool health_asks(const struct exchange *exchange, const char *name, const
 
 struct health {
 	bool corrupt, no_space; /* from the node's own status, or from alarms that concern it */
-	bool reads, has_leader, published, voter;
-	const char *unread; /* why a linearizable read failed; NULL: it succeeded, or was not made */
+	bool reads, has_leader, published, voter, is_observer;
+	const char *leaderless; /* the reason without has_leader */
+	const char *unread;     /* why a linearizable read failed; NULL: it succeeded, or was not made */
 };
 
 /* A member that differs does not affect the others: an alarm that the cluster raised for it concerns only that
@@ -66,7 +67,10 @@ static struct health health_look(struct exchange *exchange)
 	struct health health = {
 	    .corrupt = status.damaged || status.differs,
 	    .has_leader = status.has_quorum,
-	    .published = status.published,
+	    .published = status.published || status.observing != NULL,
+	    .is_observer = status.observing != NULL,
+	    .leaderless =
+	        status.observing != NULL && status.trouble != NULL ? status.trouble->reason : "RAFT NO LEADER",
 	    .unread = health_unread(exchange, status.trouble),
 	};
 	for (size_t at = 0; at < status.alarms.count; at++)
@@ -101,7 +105,7 @@ static const char *health_linearizable_read(const struct health *health)
 
 static const char *health_non_learner(const struct health *health)
 {
-	return health->voter ? NULL : "not supported for learner";
+	return health->voter || health->is_observer ? NULL : "not supported for learner";
 }
 
 struct health_check {
@@ -278,7 +282,7 @@ void health_run_etcd(struct exchange *exchange)
 	else if (health.corrupt && !health_asks(exchange, "exclude", "CORRUPT"))
 		health_answer_etcd(exchange, "ALARM CORRUPT");
 	else if (!local && !health.has_leader)
-		health_answer_etcd(exchange, "RAFT NO LEADER");
+		health_answer_etcd(exchange, health.leaderless);
 	else if (local)
 		health_answer_etcd(exchange, health_of_read(exchange, health_serializable_read(&health)));
 	else

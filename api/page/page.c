@@ -176,8 +176,10 @@ enum err page_write(const struct replica_status *status, const struct findings *
 	page_put_head(&html, status, findings);
 	page_put_verdict(&html, findings);
 	page_put_findings(&html, findings);
-	graphs_put(&html, hour);
-	page_put_quota(&html, status, findings);
+	if (status->observing == NULL) {
+		graphs_put(&html, hour);
+		page_put_quota(&html, status, findings);
+	}
 	page_put_members(&html, status);
 	page_put_foot(&html, status);
 	return html.err;

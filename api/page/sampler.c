@@ -37,7 +37,8 @@ struct sampler *sampler_new(struct replica *replica, struct ticks *ticks)
 {
 	struct sampler *sampler = memory_new(sizeof *sampler);
 	*sampler = (struct sampler){.replica = replica, .ticks = ticks, .tick.run = sampler_tick};
-	ticks_add_at(ticks, &sampler->tick, clock_steady_ns());
+	if (!replica_is_observer(replica)) /* its page has no graphs */
+		ticks_add_at(ticks, &sampler->tick, clock_steady_ns());
 	return sampler;
 }
 
@@ -45,7 +46,8 @@ void sampler_free(struct sampler *sampler)
 {
 	if (sampler == NULL)
 		return;
-	ticks_remove(sampler->ticks, &sampler->tick);
+	if (!replica_is_observer(sampler->replica))
+		ticks_remove(sampler->ticks, &sampler->tick);
 	free(sampler);
 }
 

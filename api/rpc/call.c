@@ -108,12 +108,17 @@ static void rpc_unref(struct rpc_call *call)
 	}
 }
 
+static bool rpc_has_leader(struct replica *replica)
+{
+	return replica_is_observer(replica) ? replica_is_up_to_date(replica) : replica_place(replica).leader_id != 0;
+}
+
 /* As etcd's interceptor of streams: a client that requires a leader prefers to try another member. */
 static void rpc_led_run(struct tick *tick, uint64_t now_ns)
 {
 	struct rpc_led *led = (struct rpc_led *)tick;
 	uint64_t allowed_ns = RPC_LEADERLESS_TIMEOUTS * led->service->election_timeout_ms * CLOCK_NS_PER_MS;
-	if (replica_place(led->service->replica).leader_id != 0)
+	if (rpc_has_leader(led->service->replica))
 		led->leaderless_ns = 0;
 	else if (led->leaderless_ns == 0)
 		led->leaderless_ns = now_ns;
@@ -163,7 +168,7 @@ void rpc_begin(struct rpc_call *call)
 		call->count = rpc_counts_begun(call->service->rpc_counts, call->method);
 		call->counted_ns = clock_steady_ns();
 	}
-	if (call->require_leader && replica_place(call->service->replica).leader_id == 0) {
+	if (call->require_leader && !rpc_has_leader(call->service->replica)) {
 		rpc_fail(call, ERR_NO_LEADER);
 		return;
 	}
@@ -312,11 +317,27 @@ bool rpc_send_asked(struct rpc_call *call, const ProtobufCMessage *message)
 
 /* ---- errors, as etcd's clients know them ---- */
 
+struct rpc_status rpc_status_for(struct rpc_call *call, enum err err)
+{
+	struct replica *replica = call->service->replica;
+	if (!replica_is_observer(replica))
+		return rpc_status_of(err);
+	if ((err == ERR_TIMEOUT || err == ERR_NO_LEADER) && !replica_serves(replica))
+		call->detail = "this observer has not got its files yet: see etcfs status";
+	if (err != ERR_READS_ONLY && err != ERR_NO_USER)
+		return rpc_status_of(err);
+	call->detail = err == ERR_NO_USER ? "etcdserver: permission denied: users are enabled, and this observer has "
+	                                    "none: use its mount, or a member"
+	                                  : "etcdserver: permission denied: this observer only reads the files of its "
+	                                    "profile: do this on a member";
+	return (struct rpc_status){RPC_PERMISSION_DENIED, call->detail};
+}
+
 void rpc_fail(struct rpc_call *call, enum err err)
 {
 	bool by_roles = gate_roles_count(call);
 	call->err = err = by_roles ? gate_report(call, err) : err;
-	struct rpc_status status = rpc_status_of(err);
+	struct rpc_status status = rpc_status_for(call, err);
 	if (!by_roles && err == ERR_PERMISSION && call->refusal.deed != NULL)
 		call->detail = status.message = refusal_tell(&call->refusal, call->service->refusals, &call->arena);
 	if (err == ERR_TIMEOUT && clock_steady_ns() >= call->deadline_ns)

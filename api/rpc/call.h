@@ -94,9 +94,10 @@ struct rpc_method {
 	enum rpc_kind kind;
 	const char *gateway, *gateway_also; /* paths of the JSON gateway, or NULL */
 	bool endless;                       /* may last as long as its client wants */
-	bool is_long; /* it reads more than a key or two: rpc_work() and rpc_read_begin() do so on another thread */
-	bool hashes;  /* passwords, so few of its calls work at once. With is_long */
-	bool changes; /* its usual time limit on the control socket is --write-timeout, not --read-timeout */
+	bool is_long;     /* it reads more than a key or two: rpc_work() and rpc_read_begin() do so on another thread */
+	bool hashes;      /* passwords, so few of its calls work at once. With is_long */
+	bool changes;     /* its usual time limit on the control socket is --write-timeout, not --read-timeout */
+	bool on_observer; /* an observer serves it, too */
 	enum rpc_need needs;
 	/* UNARY and SERVER_STREAM: call->request is set. BIDI: no message has arrived yet. */
 	rpc_handler *begin;
@@ -250,6 +251,8 @@ bool rpc_has_room(struct rpc_call *call);
 void rpc_finish(struct rpc_call *call, enum rpc_code code, const char *message);
 void rpc_fail(struct rpc_call *call, enum err err);
 struct rpc_status rpc_status_of(enum err err);
+/* The same, in the words of an observer if this node is one. These are also the detail for etcfs. */
+struct rpc_status rpc_status_for(struct rpc_call *call, enum err err);
 /* Adds a sentence for people to an error, and returns the error. Clients of etcd do not see it: they match etcd's own
  * texts. Work on another thread may call it. */
 enum err rpc_explain(struct rpc_call *call, enum err err, const char *format, ...)

@@ -70,6 +70,23 @@ bool gate_roles_count(const struct rpc_call *call)
 	return call->caller->obeys_roles && gate_has_users(call->service->gate);
 }
 
+/* ---- on an observer ---- */
+
+/* It knows that users are enabled, but has neither them nor their roles. */
+static enum err gate_check_observer(const struct rpc_call *call)
+{
+	return gate_roles_count(call) && call->method->needs != RPC_NEEDS_NEIGHBOUR ? ERR_NO_USER : ERR_OK;
+}
+
+static enum err gate_check_method(const struct rpc_call *call)
+{
+	if (!replica_is_observer(call->service->replica))
+		return ERR_OK;
+	if (!call->method->on_observer)
+		return ERR_READS_ONLY;
+	return call->method->hashes && gate_has_users(call->service->gate) ? ERR_NO_USER : ERR_OK;
+}
+
 /* ---- who asks ---- */
 
 /* Takes the reference. Later requests of a stream have the same token, so the caller stays. */
@@ -91,6 +108,8 @@ static enum err gate_read_token(struct rpc_call *call)
 	struct logins *logins = &call->service->gate->logins;
 	struct login *login = NULL;
 	enum err err = ERR_OK;
+	if (replica_is_observer(call->service->replica))
+		return gate_check_observer(call);
 	if (call->token.size == 0 || !call->caller->obeys_roles)
 		return ERR_OK;
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
@@ -115,6 +134,8 @@ enum err gate_identify(struct rpc_call *call)
 
 enum err gate_look_again(const struct rpc_call *call)
 {
+	if (replica_is_observer(call->service->replica))
+		return gate_check_observer(call);
 	if (call->login == NULL || !gate_roles_count(call))
 		return ERR_OK;
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
@@ -187,8 +208,11 @@ static bool gate_is_too_early(struct rpc_call *call)
 	struct gate *gate = call->service->gate;
 	enum rpc_need need = call->method->needs;
 	struct kv_member own;
-	if (need == RPC_NEEDS_NOTHING || need == RPC_NEEDS_NEIGHBOUR || gate->is_admitted ||
-	    !(caller_is_judged(call->caller) || call->caller->obeys_roles))
+	if (need == RPC_NEEDS_NOTHING || need == RPC_NEEDS_NEIGHBOUR)
+		return false;
+	if (replica_is_observer(gate->service->replica)) /* its empty store is not even an old state */
+		return !replica_serves(gate->service->replica);
+	if (gate->is_admitted || !(caller_is_judged(call->caller) || call->caller->obeys_roles))
 		return false;
 	struct kv_view *view = kv_view_open(replica_kv(gate->service->replica));
 	enum err err = kv_member(view, replica_place(gate->service->replica).member_id, &call->arena, &own);
@@ -228,6 +252,11 @@ static void gate_begin_stream(struct rpc_call *call)
 
 void gate_begin(struct rpc_call *call)
 {
+	enum err err = gate_check_method(call);
+	if (err != ERR_OK) {
+		rpc_fail(call, err);
+		return;
+	}
 	if (call->method->kind == RPC_BIDI) {
 		gate_begin_stream(call);
 		return;
@@ -237,7 +266,7 @@ void gate_begin(struct rpc_call *call)
 		rpc_barrier(call, gate_is_current);
 		return;
 	}
-	enum err err = call->method->needs != RPC_NEEDS_NOTHING ? gate_read_token(call) : ERR_OK;
+	err = call->method->needs != RPC_NEEDS_NOTHING ? gate_read_token(call) : ERR_OK;
 	if (err == ERR_FUTURE)
 		rpc_barrier(call, gate_is_current);
 	else
@@ -280,6 +309,8 @@ enum err gate_report(struct rpc_call *call, enum err err)
 	if ((err == ERR_PERMISSION || err == ERR_USER_NOT_FOUND) && gate_lacks_user(call, &arena))
 		err = ERR_NO_USER;
 	refusal.is_by_roles = true;
+	if (err == ERR_NO_USER && replica_is_observer(call->service->replica))
+		refusal.remedy = "an observer has no users: use its mount, or a member";
 	if (refusal.remedy == NULL)
 		refusal.remedy = gate_remedy(err);
 	if (refusal.remedy != NULL)
@@ -289,7 +320,7 @@ enum err gate_report(struct rpc_call *call, enum err err)
 
 const char *gate_reason(struct rpc_call *call, enum err err, struct arena *arena)
 {
-	struct rpc_status status = rpc_status_of(gate_report(call, err));
+	struct rpc_status status = rpc_status_for(call, gate_report(call, err));
 	return arena_format(arena, "rpc error: code = %s desc = %s", rpc_code_name(status.code), status.message);
 }
 

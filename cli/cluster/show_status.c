@@ -128,6 +128,43 @@ static void status_show(const char *label, enum colour colour, const char *text,
 		table_print_paragraph(&(struct table_cell){label, colour}, HEALTH_INDENT, text, arena);
 }
 
+static void status_show_warnings(const Etcfs__Control__StatusResponse *status, struct arena *arena)
+{
+	for (char *rest = arena_format(arena, "%s", status->warning), *line; (line = strsep(&rest, "\n")) != NULL;)
+		status_show("here", COLOUR_WARN, line, arena);
+}
+
+static const char *status_in_zone(const char *name, const char *zone, struct arena *arena)
+{
+	return zone[0] != '\0' ? arena_format(arena, "%s in the zone %s", name, zone) : name;
+}
+
+/* Also in a pipe. */
+static void status_show_observer(const Etcfs__Control__StatusResponse *status, struct arena *arena)
+{
+	const Etcfs__Control__Observing *observing = status->observing;
+	const char *profile = observing->profile, *upstream = observing->reason[0] != '\0'
+	                                                          ? arena_format(arena, "none: %s", observing->reason)
+	                                                          : "none";
+	for (size_t at = 0; at < observing->n_paths; at++)
+		profile = arena_format(arena, "%s%s %s", profile, at == 0 ? ":" : "", observing->paths[at]);
+	if (observing->upstream[0] != '\0')
+		upstream = status_in_zone(observing->upstream, observing->upstream_zone, arena);
+	health_print(status->health, arena);
+	status_show(
+	    observing->relay ? "relay" : "observer", COLOUR_NONE,
+	    arena_format(arena, "%s, etcfsd %s", status_in_zone(status->name, observing->zone, arena), status->version),
+	    arena);
+	status_show("profile", COLOUR_NONE, profile, arena);
+	status_show("upstream", COLOUR_NONE, upstream, arena);
+	if (observing->has_files)
+		status_show("cluster", COLOUR_NONE,
+		            arena_format(arena, "%s, revision %" PRId64 "%s", status->cluster_id, status->revision,
+		                         status->users_enabled ? "; users are enabled" : ""),
+		            arena);
+	status_show_warnings(status, arena);
+}
+
 static void status_show_node(const Etcfs__Control__StatusResponse *status, struct arena *arena)
 {
 	const char *version = status->cluster_version != 0
@@ -157,8 +194,7 @@ static void status_show_node(const Etcfs__Control__StatusResponse *status, struc
 		            arena_format(arena, "older records are being converted: %" PRId64 " so far",
 		                         status->converted_records),
 		            arena);
-	for (char *rest = arena_format(arena, "%s", status->warning), *line; (line = strsep(&rest, "\n")) != NULL;)
-		status_show("here", COLOUR_WARN, line, arena);
+	status_show_warnings(status, arena);
 }
 
 static void status_show_members(const Etcfs__Control__StatusResponse *status, struct arena *arena)
@@ -212,6 +248,8 @@ enum cli_exit command_status(const struct invocation *invocation, struct arena *
 		return status;
 	if (invocation->json)
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
+	else if (response->observing != NULL && response->health != NULL)
+		status_show_observer(response, arena);
 	else
 		status_print(response, arena);
 	return response->has_quorum ? EXIT_OK : EXIT_FAILED;

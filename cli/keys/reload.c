@@ -94,11 +94,12 @@ static bool reload_is_served(struct reload *reload)
 	const Etcfs__Control__StatusResponse *status;
 	if (client_ask(reload->invocation, "status", &request.base, &arena, &status) != EXIT_OK)
 		return false;
-	if (status->trouble[0] != '\0' && !reload->said_why)
+	bool serves = status->observing != NULL ? status->observing->has_files : status->trouble[0] == '\0';
+	if (!serves && !reload->said_why)
 		command_fail(EXIT_FAILED, "the command waits until the node serves: %s", status->trouble);
-	reload->said_why = status->trouble[0] != '\0';
+	reload->said_why = !serves;
 	reload->must_run |= reload->was_cut_off && (!status->kept_mount || reload->has_failed);
-	return status->trouble[0] == '\0';
+	return serves;
 }
 
 /* ---- the command ---- */

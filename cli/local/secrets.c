@@ -157,7 +157,9 @@ enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *a
 static bool secrets_is_data_directory(const char *path, struct arena *arena)
 {
 	struct bytes identity = secrets_read(arena_format(arena, "%s/identity", path), SECRETS_SOURCE_BYTES_MAX, arena);
-	return bytes_have_prefix(identity, BYTES_LITERAL("EEId"));
+	struct bytes observer = secrets_read(arena_format(arena, "%s/observer", path), SECRETS_SOURCE_BYTES_MAX, arena);
+	return bytes_have_prefix(identity, BYTES_LITERAL("EEId")) ||
+	       bytes_have_prefix(observer, BYTES_LITERAL("etcfs observer\n"));
 }
 
 static const char *secrets_find_key(const struct secret_list *keys, const struct pem_item *item)

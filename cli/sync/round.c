@@ -137,6 +137,8 @@ static const char *round_refuse(struct round *round, const struct name *name, en
 		return name_exists(name, side) && is_reachable_here && !cluster->is_reachable && round->accounts == NULL
 		           ? "a directory above its key is closed to other users, but none above its path is: close one"
 		           : NULL;
+	if (cluster->status->observing != NULL)
+		return "it has changed here, but an observer only reads: make the change on a member, or pull";
 	if (cluster->status->reads_only)
 		return "it has changed here, but this member only reads: make the change on another one, or pull";
 	if (name_exists(name, side) && !is_reachable_here && cluster->is_reachable)
@@ -195,7 +197,8 @@ static enum err round_with_cluster(struct round *round, struct problem *problem)
 	round->lacks_node = round->cluster == NULL;
 	if (round->lacks_node)
 		return problem_of(ERR_UNREACHABLE, problem, "%s", round->waits);
-	if (!round->cluster->status->has_quorum)
+	const Etcfs__Control__Observing *observing = round->cluster->status->observing;
+	if (observing != NULL ? !observing->has_files : !round->cluster->status->has_quorum)
 		return problem_of(ERR_NO_LEADER, problem, "%s", round->cluster->status->trouble);
 	TRY(round_list_cluster(round, problem));
 	if (round->awaits_removals != NULL &&

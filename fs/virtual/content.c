@@ -85,6 +85,18 @@ static void virtual_warnings(struct virtual_page *page, const char *name)
 	}
 }
 
+static void virtual_observing(struct virtual_page *page, const struct replica_observing *observing)
+{
+	virtual_print(page, "profile    %s\n", observing->profile);
+	virtual_print(page, "zone       %s\n", observing->zone[0] != '\0' ? observing->zone : "-");
+	virtual_print(page, "upstream   %s\n", observing->upstream != NULL ? observing->upstream : "-");
+	if (observing->age_ms != UINT64_MAX)
+		virtual_print(page, "age        %" PRIu64 " ms\n", observing->age_ms);
+	virtual_print(page, "revision   %" PRId64 "\n", page->status.revision);
+	virtual_print(page, "compacted  %" PRId64 "\n", page->status.compacted);
+	virtual_print(page, "changes    none: an observer only reads\n");
+}
+
 static void virtual_status(struct virtual_page *page)
 {
 	const struct replica_status *status = &page->status;
@@ -92,6 +104,10 @@ static void virtual_status(struct virtual_page *page)
 	virtual_print(page, "health     %s\n", virtual_health(page));
 	virtual_warnings(page, "warning    ");
 	virtual_print(page, "cluster    %016" PRIx64 "\n", status->cluster_id);
+	if (status->observing != NULL) {
+		virtual_observing(page, status->observing);
+		return;
+	}
 	virtual_print(page, "member     %016" PRIx64 "\n", status->member_id);
 	virtual_print(page, "leader     %s\n", virtual_member_name(page, status->leader_id));
 	virtual_print(page, "term       %" PRIu64 "\n", status->term);

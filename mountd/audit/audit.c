@@ -226,7 +226,11 @@ static enum err audit_write_changes(struct audit *audit, struct kv_view *view, s
 		buffer_clear(&audit->lines);
 		return err;
 	}
-	return audit->lines.size != 0 ? audit_flush(audit, last) : ERR_OK;
+	err = audit->lines.size != 0 ? audit_flush(audit, last) : ERR_OK;
+	/* An observer has no change for the revisions since, so their compaction is no loss. */
+	if (err == ERR_OK && !*ret_more && kv_view_revision(view) > last)
+		audit->revision = kv_view_revision(view);
+	return err;
 }
 
 static enum err audit_turn_changes(struct audit *audit, bool *ret_more)
@@ -336,9 +340,25 @@ static void audit_close(struct audit *audit)
 	journal_close(&audit->journal);
 }
 
+/* An observer learns its cluster with its first files, and another one after a restore. False: it knows none. */
+static bool audit_find_cluster(struct audit *audit)
+{
+	uint64_t cluster = replica_place(audit->replica).cluster_id;
+	if (cluster != audit->cluster) {
+		audit_close(audit);
+		audit->cluster = audit->journal.cluster = cluster;
+		audit->revision = -1;
+	}
+	return cluster != 0 || !replica_is_observer(audit->replica);
+}
+
 static enum err audit_turn(struct audit *audit, bool *ret_more)
 {
 	*ret_more = false;
+	if (!audit_find_cluster(audit)) {
+		*ret_more = replica_serves(audit->replica); /* the id follows the files at once */
+		return ERR_OK;
+	}
 	enum err err = audit_open(audit);
 	if (err == ERR_OK)
 		err = audit_turn_changes(audit, ret_more);
@@ -403,14 +423,6 @@ static void *audit_run(void *argument)
 	return NULL;
 }
 
-static uint64_t audit_cluster(struct replica *replica)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct replica_status status;
-	replica_status(replica, &arena, &status);
-	return status.cluster_id;
-}
-
 struct audit *audit_new(const struct audit_options *options, struct replica *replica)
 {
 	struct audit *audit = memory_new(sizeof *audit);
@@ -418,12 +430,8 @@ struct audit *audit_new(const struct audit_options *options, struct replica *rep
 	audit->replica = replica;
 	audit->fd = -1;
 	audit->revision = -1;
-	audit->cluster = audit_cluster(replica);
-	audit->journal = (struct journal){.socket_path = options->journal,
-	                                  .place_path = options->path,
-	                                  .cluster = audit->cluster,
-	                                  .fd = -1,
-	                                  .place = -1};
+	audit->journal =
+	    (struct journal){.socket_path = options->journal, .place_path = options->path, .fd = -1, .place = -1};
 	audit->has_work = true; /* changes since the last start */
 	buffer_init(&audit->lines, AUDIT_TURN_BYTES + JOURNAL_BYTES_MAX);
 	pthread_mutex_init(&audit->lock, NULL);

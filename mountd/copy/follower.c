@@ -183,13 +183,23 @@ static enum err follower_check_age(struct follower *follower)
 	return replica_barrier_wait(follower->replica, until_ns) == ERR_OK ? ERR_OK : ERR_NO_LEADER;
 }
 
+/* The history of an observer may begin with another profile, whose paths have come and gone without events. */
+static bool follower_may_miss_paths(struct follower *follower, int64_t revision)
+{
+	struct kv_view *view = kv_view_open(replica_kv(follower->replica));
+	bool is_early = revision <= kv_view_compacted(view);
+	kv_view_close(view);
+	return is_early && replica_is_observer(follower->replica);
+}
+
 /* Continues with the trees of an earlier process, if it is known which changes they lack. */
 static enum err follower_recall(struct follower *follower)
 {
 	const struct target_mark mark = follower->target.mark,
 	                         expected = follower_mark(follower, mark.revision, mark.other_revision);
 	atomic_store(&follower->shown_revision, mark.revision);
-	if (mark.other_revision < 0 || mark.cluster != expected.cluster || mark.root != expected.root)
+	if (mark.other_revision < 0 || mark.cluster != expected.cluster || mark.root != expected.root ||
+	    follower_may_miss_paths(follower, mark.other_revision))
 		return ERR_OK;
 	follower->revision = mark.revision;
 	follower->other_revision = mark.other_revision;

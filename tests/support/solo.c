@@ -414,6 +414,16 @@ struct kv *replica_kv(struct replica *replica)
 	return store_kv(replica->store);
 }
 
+bool replica_is_observer(const struct replica *replica)
+{
+	return false;
+}
+
+bool replica_is_up_to_date(struct replica *replica)
+{
+	return true;
+}
+
 bool replica_serves(struct replica *replica)
 {
 	return atomic_load(&replica->weather_now) != SOLO_DIFFERS;
