@@ -11,10 +11,11 @@
 Observers and relays are Nodes called o1, r2, ... They are in cluster.observers, and not among the cluster's members.
 """
 
+import contextlib
 import shutil
 
 from lib.cluster import READY_SECONDS, STEADY_ELECTION_TIMEOUT, Node, Ports, SteadyCluster
-from lib.harness import BUILDDIR, sh, until
+from lib.harness import BUILDDIR, save, sh, until
 
 
 class ManyPorts:
@@ -121,3 +122,16 @@ class ObservedCluster(SteadyCluster):
         revision = max(revision_of(node) for node in self.running)
         for node in observers or [node for node in self.observers if node.is_running]:
             until(lambda node=node: revision_of(node) >= revision, seconds, f"{node.name} has revision {revision}")
+
+    @contextlib.contextmanager
+    def observing(self, name, /, starts=True, **options):
+        """An observer of a new profile with /NAME/a and /NAME/b. These and /NAME/other each have a `file` with "1"."""
+        self.start()
+        for folder in ("a", "b", "other"):
+            (self[1] / name / folder).mkdir(parents=True)
+            save(self[1] / name / folder / "file", "1")
+        self.add_profile(name, f"/{name}/a", f"/{name}/b")
+        observer = self.add_observer(name, starts=starts, **options)
+        yield observer
+        observer.ensure_stopped()
+        self.observers.remove(observer)

@@ -73,6 +73,9 @@ MOUNT_TESTS = \
 	tests/mount/members/test_renewal.py \
 	tests/mount/members/test_restore_cluster.py \
 	tests/mount/observers/test_border.py \
+	tests/mount/observers/test_clients.py \
+	tests/mount/observers/test_daemon.py \
+	tests/mount/observers/test_events.py \
 	tests/mount/members/test_revocation.py
 # Tests that measure a documented timeout.
 MOUNT_TESTS_ALONE = \

@@ -253,6 +253,7 @@ def a_local_change_raises_its_events_once(cluster):
 def a_read_after_the_event_returns_the_new_content(cluster):
     prepare(cluster[1] / "fresh")
     here = cluster[2] / "fresh"
+    until(lambda: os.path.exists(here / "d/file"), 10, "n2 sees the tree")
     load(here / "d/file")  # loads the file into the page cache
     for turn in range(30):
         content = f"turn {turn}" + "x" * turn
