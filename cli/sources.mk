@@ -14,10 +14,11 @@ libcli_a_SOURCES = \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/profiles.c \
-	cli/cluster/setup.c \
+	cli/cluster/setup.c cli/cluster/setup.h \
 	cli/cluster/setup_address.c cli/cluster/setup_address.h \
 	cli/cluster/setup_file.c cli/cluster/setup_file.h \
 	cli/cluster/setup_machine.c cli/cluster/setup_machine.h \
+	cli/cluster/setup_observer.c \
 	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
 	cli/cluster/show_health.c cli/cluster/show_health.h \
 	cli/cluster/show_status.c \

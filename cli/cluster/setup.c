@@ -5,6 +5,8 @@
  *
  * A new cluster begins on one of its machines, which gets the CA. Each other machine gets a file from there.
  */
+#include "cli/cluster/setup.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,8 +20,6 @@
 #include "base/places.h"
 #include "base/setting.h"
 #include "cli/cluster/cert.h"
-#include "cli/cluster/setup_address.h"
-#include "cli/cluster/setup_machine.h"
 #include "cli/cluster/setup_reader.h"
 #include "cli/common/terminal.h"
 
@@ -27,25 +27,6 @@
 #define SETUP_CLIENT_PORT "2379"
 
 enum { SETUP_MEMBERS_MAX = 9 /* of a new cluster: all of them vote */ };
-
-struct setup_member {
-	const char *name;
-	struct url url;
-	enum setup_place place;
-	const char *file; /* for its machine, unless it is this one */
-};
-
-struct setup {
-	const struct invocation *invocation;
-	struct arena *arena;
-	struct problem problem;
-	enum cli_exit status; /* of a problem */
-	struct setup_machine machine;
-	const char *ca_directory;
-	struct setup_member members[COMMAND_ARGUMENTS_MAX];
-	size_t count;
-	struct setup_member *self; /* NULL: no member is this machine */
-};
 
 static const char *member_url(const struct setup_member *member, struct arena *arena)
 {
@@ -62,14 +43,30 @@ static enum err setup_misused(struct setup *setup, enum err err)
 /* ---- NAME=ADDRESS ---- */
 
 /* "10.0.0.1", "10.0.0.1:2390", "fd00::1", "[fd00::1]:2390", "n1.example.com" or a URL as in --initial-cluster. */
-static const char *member_complete_url(const char *address, struct arena *arena)
+static const char *member_complete_url(const char *address, const char *port, struct arena *arena)
 {
 	const char *last = strrchr(address, ']') != NULL ? strrchr(address, ']') : address, *colon = strchr(last, ':');
 	if (strstr(address, "://") != NULL)
 		return address;
 	if (address[0] != '[' && colon != NULL && strchr(colon + 1, ':') != NULL)
-		return arena_format(arena, "https://[%s]:" SETUP_PORT, address);
-	return arena_format(arena, "https://%s%s", address, colon != NULL ? "" : ":" SETUP_PORT);
+		return arena_format(arena, "https://[%s]:%s", address, port);
+	return colon != NULL ? arena_format(arena, "https://%s", address)
+	                     : arena_format(arena, "https://%s:%s", address, port);
+}
+
+enum err setup_read_address(struct setup *setup, const char *address, const char *port, const char *origin,
+                            struct url *ret_url)
+{
+	TRY(cert_check_address(address, &setup->problem));
+	TRY(url_parse(member_complete_url(address, port, setup->arena), origin, setup->arena, ret_url,
+	              &setup->problem));
+	TRY(cert_check_address(ret_url->host, &setup->problem));
+	if (!ret_url->tls)
+		return problem_set(&setup->problem, "%s: etcfs setup uses TLS: leave out the scheme", origin);
+	if (url_is_any(ret_url))
+		return problem_set(&setup->problem, "%s: other machines cannot reach %s: give an address of this one",
+		                   origin, ret_url->host);
+	return ERR_OK;
 }
 
 static enum err member_parse(struct setup *setup, const char *word, struct setup_member *ret_member)
@@ -87,14 +84,8 @@ static enum err member_parse(struct setup *setup, const char *word, struct setup
 	if (equals[1] == '\0')
 		return problem_set(&setup->problem, "'%s' has no address: write it without spaces, such as %s10.0.0.1",
 		                   word, word);
-	TRY(cert_check_address(equals + 1, &setup->problem));
-	TRY(url_parse(member_complete_url(equals + 1, setup->arena), word, setup->arena, &member.url, &setup->problem));
-	TRY(cert_check_address(member.url.host, &setup->problem));
-	if (!member.url.tls)
-		return problem_set(&setup->problem, "%s: etcfs setup uses TLS: leave out the scheme", word);
-	if (url_is_any(&member.url))
-		return problem_set(&setup->problem, "%s: other machines cannot reach %s: give an address of this one",
-		                   word, member.url.host);
+	TRY(setup_read_address(setup, equals + 1, setup->profile != NULL ? SETUP_OBSERVER_PORT : SETUP_PORT, word,
+	                       &member.url));
 	for (size_t at = 0; at < setup->count; at++) {
 		const struct setup_member *other = &setup->members[at];
 		if (strcmp(other->name, member.name) == 0 || url_equal(&other->url, &member.url))
@@ -139,7 +130,7 @@ static enum err members_read(struct setup *setup)
 		                   words.count, COMMAND_ARGUMENTS_MAX);
 	for (; setup->count < words.count; setup->count++)
 		TRY(member_parse(setup, words.words[setup->count], &setup->members[setup->count]));
-	return members_locate(setup);
+	return setup->profile == NULL ? members_locate(setup) : ERR_OK;
 }
 
 /* A cluster of one node has the name and the address of this machine. */
@@ -172,14 +163,22 @@ static const char *members_list(const struct setup *setup)
 	return list;
 }
 
+/* At the same host as for peers, unless they have this port. */
+static void node_listen_for_observers(struct setup_node *node, const struct url *peers, struct arena *arena)
+{
+	const struct url url = {.tls = true, .host = peers->host, .port = SETUP_OBSERVER_PORT};
+	node->listen_observer_url = url_equal(&url, peers) ? NULL : url_format(&url, "https", arena);
+}
+
 /* Listens at all addresses, because the URL that others use is not one of them (NAT), may belong to loopback (host
- * names), or may change (a node that is alone). A name may have addresses of both families, which [::] takes. */
+ * names), or may change (a node that is alone). */
 static void node_listen_everywhere(struct setup_node *node, const struct url *url, struct arena *arena)
 {
-	bool is_ipv4 = setup_address_is_number(url->host) && strchr(url->host, ':') == NULL;
-	const struct url all = {.tls = true, .host = is_ipv4 ? "0.0.0.0" : "::", .port = url->port};
+	const struct url all = setup_address_any(url);
 	node->advertise_peer_url = url_format(url, "https", arena);
 	node->listen_peer_url = url_format(&all, "https", arena);
+	if (node->listen_observer_url != NULL)
+		node_listen_for_observers(node, &all, arena);
 }
 
 static struct setup_node setup_node_of(const struct setup *setup, const struct setup_member *member)
@@ -189,7 +188,10 @@ static struct setup_node setup_node_of(const struct setup *setup, const struct s
 	                          .data_directory = SETUP_DATA_DIRECTORY,
 	                          .mount = mount != NULL ? mount : SETUP_MOUNT,
 	                          .certificates = SETUP_CERTIFICATES,
-	                          .listen_peer_url = member_url(member, setup->arena)};
+	                          .listen_peer_url = member_url(member, setup->arena),
+	                          .zone = setup->invocation->zone};
+	if (!setup->invocation->read_only)
+		node_listen_for_observers(&node, &member->url, setup->arena);
 	bool is_missing = member == setup->self && member->place == SETUP_PLACE_ELSEWHERE &&
 	                  setup->machine.root[0] == '\0' && setup->invocation->argument_count > 0;
 	if (is_missing || !setup_address_is_number(member->url.host) || setup->invocation->argument_count == 0)
@@ -210,12 +212,18 @@ static enum err setup_make_file(struct setup *setup, const struct setup_member *
                                 struct setup_file *ret_file)
 {
 	struct cert_node certificate = cert_node_of(member->name, setup->ca_directory);
-	cert_node_add(&certificate, member->url.host, setup->arena);
+	certificate.profile = setup->profile;
+	if (member->url.host != NULL)
+		cert_node_add(&certificate, member->url.host, setup->arena);
+	else
+		certificate.host_count = 0;
 	TRY(cert_node_issue(&certificate, setup->arena, &setup->problem));
+	if (setup->invocation->relay != NULL)
+		cert_warn_of_former_profile(&certificate, setup->arena);
 	return setup_file_make(node, certificate.directory, setup->arena, ret_file, &setup->problem);
 }
 
-static enum err setup_write_file(struct setup *setup, struct setup_member *member, const struct setup_node *node)
+enum err setup_write_file(struct setup *setup, struct setup_member *member, const struct setup_node *node)
 {
 	struct setup_file file;
 	TRY(setup_make_file(setup, member, node, &file));
@@ -235,6 +243,12 @@ static void tell_options(const struct setup_node *node, struct arena *arena)
 	}
 }
 
+void setup_tell_dry_file(const struct setup_member *member, const struct setup_node *node, struct arena *arena)
+{
+	terminal_print("etcfs-%s.setup would have a certificate, and these options:\n", member->name);
+	tell_options(node, arena);
+}
+
 static void tell_file(const char *path, const char *purpose)
 {
 	terminal_print("  %-27s %s\n", path, purpose);
@@ -243,15 +257,18 @@ static void tell_file(const char *path, const char *purpose)
 static void tell_machine(const struct setup *setup, const struct setup_node *node)
 {
 	const char *root = setup->machine.root;
-	terminal_print("%s%s %s the node %s:\n", root[0] != '\0' ? "The image in " : "This machine", root,
-	               setup->invocation->dry_run ? "would become" : "is now", node->name);
+	const char *kind = node->observe == NULL ? "node" : node->listen_observer_url != NULL ? "relay" : "observer";
+	const char *what =
+	    node->name != NULL ? arena_format(setup->arena, "the %s %s", kind, node->name) : "an observer";
+	terminal_print("%s%s %s %s:\n", root[0] != '\0' ? "The image in " : "This machine", root,
+	               setup->invocation->dry_run ? "would become" : "is now", what);
 	tell_file(setup->machine.config_file, "the options of its daemon");
 	tell_file(node->certificates, "its certificate");
 	tell_file(node->mount, "the directory for the mount");
 }
 
 /* The commands for the other machines. sudo(8) may ask for a password, for which ssh(1) needs -t. */
-static void tell_copies(const struct setup *setup)
+void setup_tell_copies(const struct setup *setup)
 {
 	const char *options = getenv("SUDO_UID") != NULL ? "-t " : "", *sudo = options[0] != '\0' ? "sudo " : "";
 	terminal_print("\nCopy each file to its machine, where etcfs is installed, too, and use it there:\n");
@@ -277,13 +294,22 @@ static void tell_start(const struct setup *setup, const char *where, bool waits)
 		               setup->machine.config_file);
 }
 
-static void tell_busy_port(const struct setup *setup)
+static bool setup_is_in_use(const struct setup *setup, const char *text)
 {
-	const struct url clients = {.host = "127.0.0.1", .port = SETUP_CLIENT_PORT};
+	struct url url;
 	enum setup_place place;
 	struct problem problem;
-	if (setup->machine.root[0] == '\0' && setup_address_find(&clients, &place, &problem) == ERR_OK &&
-	    place == SETUP_PLACE_IN_USE)
+	return setup->machine.root[0] == '\0' && text != NULL &&
+	       url_parse(text, "", setup->arena, &url, &problem) == ERR_OK &&
+	       setup_address_find(&url, &place, &problem) == ERR_OK && place == SETUP_PLACE_IN_USE;
+}
+
+static void tell_busy_port(const struct setup *setup, const struct setup_node *node)
+{
+	if (setup_is_in_use(setup, node->listen_observer_url))
+		terminal_print("\n%s is in use. Stop that program, or change listen-observer-urls in %s.\n",
+		               node->listen_observer_url, setup->machine.config_file);
+	if (setup_is_in_use(setup, "http://127.0.0.1:" SETUP_CLIENT_PORT))
 		terminal_print("\nPort " SETUP_CLIENT_PORT
 		               " is in use, perhaps by etcd. Stop that program, or add a line to %s:\n"
 		               "  listen-client-urls = http://127.0.0.1:2389\n",
@@ -340,9 +366,9 @@ static void begin_tell(const struct setup *setup, const struct setup_node *node)
 	tell_machine(setup, node);
 	tell_file(setup->ca_directory, "the CA, which makes certificates for more machines: keep it secret");
 	if (!is_alone)
-		tell_copies(setup);
+		setup_tell_copies(setup);
 	tell_start(setup, is_alone ? "" : " on every machine", !is_alone);
-	tell_busy_port(setup);
+	tell_busy_port(setup, node);
 	if (is_alone)
 		terminal_print("\nTo add a machine later, run here: etcfs setup NAME=ADDRESS\n");
 	else
@@ -382,17 +408,33 @@ static enum err setup_begin(struct setup *setup)
 
 /* ---- one more machine ---- */
 
+enum err setup_check_ca(struct setup *setup)
+{
+	if (access(arena_format(setup->arena, "%s/" ISSUE_CA_KEY, setup->ca_directory), F_OK) != 0)
+		return problem_set(
+		    &setup->problem,
+		    "there is no CA in %s: run this where the cluster was set up, or give the directory of its "
+		    "CA with --dir",
+		    setup->ca_directory);
+	return ERR_OK;
+}
+
+enum err setup_read_own(struct setup *setup, const char *remedy, struct setup_node *ret_own)
+{
+	const char *config = setup_path(&setup->machine, setup->machine.config_file, setup->arena);
+	struct bytes text;
+	if (file_read(config, SETUP_CONFIG_BYTES_MAX, setup->arena, &text) != ERR_OK)
+		return problem_set(&setup->problem, "%s cannot be read: %s", config, remedy);
+	return setup_node_read(text, config, setup->arena, ret_own, &setup->problem);
+}
+
 /* Without --join, the new machine asks the node of this one. */
 static enum err add_find_member(struct setup *setup, struct setup_node *own, struct url *ret_url)
 {
 	const char *config = setup_path(&setup->machine, setup->machine.config_file, setup->arena);
 	const char *join = setup->invocation->join;
-	struct bytes text;
 	if (join == NULL) {
-		if (file_read(config, SETUP_CONFIG_BYTES_MAX, setup->arena, &text) != ERR_OK)
-			return problem_set(&setup->problem, "%s cannot be read: give --join the URL of a member",
-			                   config);
-		TRY(setup_node_read(text, config, setup->arena, own, &setup->problem));
+		TRY(setup_read_own(setup, "give --join the URL of a member", own));
 		join = setup_node_url(own, setup->arena);
 	}
 	if (join == NULL)
@@ -475,7 +517,7 @@ static enum err add_self(struct setup *setup, const struct setup_node *node)
 	TRY(setup_machine_install(&setup->machine, &file, setup->arena, &setup->problem));
 	tell_machine(setup, node);
 	tell_start(setup, "", false);
-	tell_busy_port(setup);
+	tell_busy_port(setup, node);
 	return ERR_OK;
 }
 
@@ -496,7 +538,7 @@ static void add_mark_existing(struct setup *setup, const struct setup_node *own)
 		             problem.text);
 }
 
-static const char *add_data_directory(const struct setup *setup, const struct setup_node *own)
+const char *setup_data_directory(const struct setup *setup, const struct setup_node *own)
 {
 	return setup_path(&setup->machine, own->data_directory != NULL ? own->data_directory : SETUP_DATA_DIRECTORY,
 	                  setup->arena);
@@ -507,7 +549,7 @@ static enum err add_reader(struct setup *setup, const struct setup_node *own, co
 {
 	if (!setup->invocation->read_only || setup->invocation->join != NULL)
 		return ERR_OK;
-	return setup_reader_add(add_data_directory(setup, own), member->name, member_url(member, setup->arena),
+	return setup_reader_add(setup_data_directory(setup, own), member->name, member_url(member, setup->arena),
 	                        setup->arena, &setup->problem);
 }
 
@@ -516,7 +558,7 @@ static void add_warn_of_readers(const struct setup *setup, const struct setup_no
 {
 	for (size_t at = 0; at < setup->count && setup->invocation->replace == NULL; at++) {
 		const struct setup_member *member = &setup->members[at];
-		if (setup_reader_is_forced(add_data_directory(setup, own), member->name, setup->arena))
+		if (setup_reader_is_forced(setup_data_directory(setup, own), member->name, setup->arena))
 			terminal_print(
 			    "\nThe cluster has members that only read, so %s will only read, too. If it shall "
 			    "write, first run:\n  etcfs member add %s %s\n",
@@ -550,8 +592,7 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 			continue;
 		added++;
 		if (setup->invocation->dry_run) {
-			terminal_print("etcfs-%s.setup would have a certificate, and these options:\n", node.name);
-			tell_options(&node, setup->arena);
+			setup_tell_dry_file(&setup->members[at], &node, setup->arena);
 			continue;
 		}
 		TRY(add_reader(setup, own, &setup->members[at]));
@@ -566,7 +607,7 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 		               added > 1 ? "s" : "");
 		add_warn_of_readers(setup, own);
 	}
-	tell_copies(setup);
+	setup_tell_copies(setup);
 	tell_start(setup, " there", false);
 	add_mark_existing(setup, own);
 	return ERR_OK;
@@ -588,12 +629,7 @@ static enum err setup_add(struct setup *setup)
 		                   setup_path(&setup->machine, setup->machine.config_file, setup->arena));
 	TRY(add_find_member(setup, &own, &member));
 	TRY(add_check(setup, &own));
-	if (access(arena_format(setup->arena, "%s/" ISSUE_CA_KEY, setup->ca_directory), F_OK) != 0)
-		return problem_set(
-		    &setup->problem,
-		    "there is no CA in %s: run this where the cluster was set up, or give the directory of its "
-		    "CA with --dir",
-		    setup->ca_directory);
+	TRY(setup_check_ca(setup));
 	if (setup->self != NULL) {
 		struct setup_node node = add_node(setup, setup->self, &own, &member);
 		TRY(add_self(setup, &node));
@@ -603,16 +639,14 @@ static enum err setup_add(struct setup *setup)
 
 /* ---- the machine that got a file ---- */
 
-static enum err use_check(struct setup *setup, struct setup_node *node)
+static enum err use_adapt_member(struct setup *setup, struct setup_node *node)
 {
 	struct url url;
 	enum setup_place place = SETUP_PLACE_HERE;
 	const char *name = setup->invocation->name;
-	if (name != NULL && strcmp(name, node->name) != 0)
-		return setup_misused(setup, problem_set(&setup->problem, "%s is for %s, not for %s",
-		                                        setup->invocation->arguments[0], node->name, name));
-	if (setup_machine_is_set_up(&setup->machine)) /* its own daemon may use the port */
-		return setup_machine_check(&setup->machine, node, setup->arena, &setup->problem);
+	if (setup->upstreams != NULL)
+		return setup_misused(setup, problem_set(&setup->problem, "%s is for a member: leave out --observe",
+		                                        setup->invocation->arguments[0]));
 	TRY(url_parse(node->listen_peer_url, "listen-peer-urls", setup->arena, &url, &setup->problem));
 	if (setup->machine.root[0] == '\0')
 		TRY(setup_address_find(&url, &place, &setup->problem));
@@ -629,6 +663,20 @@ static enum err use_check(struct setup *setup, struct setup_node *node)
 		    node->name, url.host, node->name);
 	if (place == SETUP_PLACE_ELSEWHERE)
 		node_listen_everywhere(node, &url, setup->arena);
+	return ERR_OK;
+}
+
+static enum err use_check(struct setup *setup, struct setup_node *node)
+{
+	const char *name = setup->invocation->name;
+	if (name != NULL && node->name != NULL && strcmp(name, node->name) != 0)
+		return setup_misused(setup, problem_set(&setup->problem, "%s is for %s, not for %s",
+		                                        setup->invocation->arguments[0], node->name, name));
+	if (setup_machine_is_set_up(&setup->machine)) /* its own daemon may use the port */
+		return setup_machine_check(&setup->machine, node, setup->arena, &setup->problem);
+	TRY(node->observe != NULL ? setup_adapt_observer(setup, node) : use_adapt_member(setup, node));
+	if (setup->invocation->zone != NULL)
+		node->zone = setup->invocation->zone;
 	if (setup->invocation->mount != NULL)
 		node->mount = setup->invocation->mount;
 	return setup_machine_check(&setup->machine, node, setup->arena, &setup->problem);
@@ -657,8 +705,11 @@ static enum err setup_use(struct setup *setup)
 	if (setup->invocation->dry_run)
 		return ERR_OK;
 	terminal_print("\n%s has a secret key, and is not needed any more: rm %s\n", path, path);
+	if (file.node.name == NULL)
+		terminal_print("In an image, leave %s empty: it tells one observer from another.\n",
+		               file.node.data_directory);
 	tell_start(setup, "", file.node.initial_cluster != NULL);
-	tell_busy_port(setup);
+	tell_busy_port(setup, &file.node);
 	return ERR_OK;
 }
 
@@ -671,7 +722,9 @@ static enum err setup_run(struct setup *setup)
 	setup->status = EXIT_USAGE;
 	if (mount != NULL && (mount[0] != '/' || strpbrk(mount, "\"\n") != NULL))
 		return problem_set(&setup->problem, "--mount: '%s' is not a path that begins with '/'", mount);
-	bool has_file = invocation->argument_count == 1 && strchr(invocation->arguments[0], '=') == NULL;
+	TRY(setup_read_observer_options(setup));
+	bool has_file =
+	    setup->profile == NULL && invocation->argument_count == 1 && strchr(invocation->arguments[0], '=') == NULL;
 	bool has_cluster = invocation->join != NULL || setup_machine_is_set_up(&setup->machine);
 	if (invocation->read_only && invocation->replace != NULL)
 		return problem_set(&setup->problem,
@@ -686,8 +739,14 @@ static enum err setup_run(struct setup *setup)
 	if (has_file)
 		return setup_use(setup);
 	setup->status = EXIT_USAGE;
+	if (setup->upstreams != NULL && setup->profile == NULL)
+		return problem_set(
+		    &setup->problem,
+		    "--observe needs --observer PROFILE, --relay PROFILE, or a file that one of them has made");
 	TRY(members_read(setup));
 	setup->status = EXIT_FAILED;
+	if (setup->profile != NULL)
+		return setup_add_observers(setup);
 	if (has_cluster)
 		return setup_add(setup);
 	if (invocation->replace != NULL)

@@ -43,3 +43,9 @@ bool setup_address_is_number(const char *host)
 	struct in6_addr address;
 	return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
 }
+
+struct url setup_address_any(const struct url *url)
+{
+	bool is_ipv4 = setup_address_is_number(url->host) && strchr(url->host, ':') == NULL;
+	return (struct url){.tls = true, .host = is_ipv4 ? "0.0.0.0" : "::", .port = url->port};
+}

@@ -19,7 +19,7 @@ enum { SETUP_FILE_BYTES_MAX = 256 << 10 };
 static const struct {
 	const char *name, *end; /* a whole part has this text */
 } setup_parts[SETUP_PARTS] = {
-    [SETUP_PART_OPTIONS] = {"etcfsd.conf", "name"},
+    [SETUP_PART_OPTIONS] = {"etcfsd.conf", " = "},
     [SETUP_PART_CA] = {ISSUE_CA_CERT, "-----END"},
     [SETUP_PART_CERT] = {"node.crt", "-----END"},
     [SETUP_PART_KEY] = {"node.key", "-----END"},
@@ -93,7 +93,7 @@ enum err setup_file_write(const struct setup_file *file, const char *path, struc
 	const char *text = arena_format(arena,
 	                                "# For the machine of %s. There, run as root: etcfs setup %s\n"
 	                                "# Then delete this file, because it has a secret key.\n",
-	                                file->node.name, path);
+	                                file->node.name != NULL ? file->node.name : "any observer", path);
 	for (enum setup_part part = 0; part < SETUP_PARTS; part++)
 		if (file->parts[part].size > 0)
 			text = arena_format(arena, "%s[%s]\n%.*s", text, setup_parts[part].name,
@@ -167,8 +167,8 @@ enum err setup_file_read(const char *path, struct arena *arena, struct setup_fil
 	if (err != ERR_OK)
 		return err;
 	const struct setup_node *node = &file.node;
-	if (node->name == NULL || node->mount == NULL || node->data_directory == NULL || node->certificates == NULL ||
-	    node->listen_peer_url == NULL)
+	bool has_cluster = node->observe != NULL || (node->name != NULL && node->listen_peer_url != NULL);
+	if (!has_cluster || node->mount == NULL || node->data_directory == NULL || node->certificates == NULL)
 		return problem_set(ret_problem, "%s is incomplete: copy it again", path);
 	if (file.node.other != NULL)
 		return problem_set(ret_problem,

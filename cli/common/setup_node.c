@@ -20,6 +20,9 @@ static const struct setup_row {
     {"initial-cluster-state", offsetof(struct setup_node, initial_cluster_state)},
     {"join", offsetof(struct setup_node, join)},
     {"replace", offsetof(struct setup_node, replace)},
+    {"observe", offsetof(struct setup_node, observe)},
+    {"listen-observer-urls", offsetof(struct setup_node, listen_observer_url)},
+    {"zone", offsetof(struct setup_node, zone)},
 };
 
 enum { SETUP_ROWS = sizeof setup_rows / sizeof *setup_rows };

@@ -28,6 +28,7 @@ class Machine:
     def __init__(self, site, name, address=None):
         self.site, self.name, self.root = site, name, site.folder / name
         self.address, self.process = address or f"127.0.0.1:{site.ports.take()}", None
+        self.observer_address = None
 
     def setup(self, words, status=0):
         return self.site.setup(f"--root {self.root} {words}", status)
@@ -42,6 +43,9 @@ class Machine:
     def command(self):
         """The daemon reads the options, but its directories are below those of the machine."""
         places = [f"--{name}={self.root}{self.options()[name]}" for name in ("data-dir", "mount", "certificates")]
+        if self.options().get("listen-observer-urls", "").endswith(":2382"):  # all machines would take this port
+            self.observer_address = f"127.0.0.1:{self.site.ports.take()}"
+            places.append(f"--listen-observer-urls=https://{self.observer_address}")
         return [str(BUILDDIR / "etcfsd"), "--config-file", str(self.config), *places,
                 f"--listen-client-urls=unix://{self.root}/client.sock"]
 
@@ -152,6 +156,12 @@ def bad_words_are_explained(site):
             ("n1=010.0.0.1", USAGE, "leading zeros"), ("n1= 10.0.0.1", USAGE, "without spaces"),
             ("--join https://10.0.0.256:2380 n1=10.0.0.1", USAGE, "0 to 255"),
             (",".join(f"n{number}=10.0.0.{number}" for number in range(30)), USAGE, "30 machines"),
+            ("--observer web w1=10.0.0.7", USAGE, "one file for all"), ("--observer a/b", USAGE, "name of a profile"),
+            ("--relay r1=10.0.0.5", USAGE, "PROFILE NAME=ADDRESS"), ("--observer web --read-only", USAGE, "no members"),
+            ("--observe 10.0.0.1", USAGE, "--observer PROFILE"), ("--zone a/b", USAGE, "not a valid zone"),
+            ("--observer web --observe http://10.0.0.1:2382", USAGE, "TLS"), ("--observer web", FAILED, "no CA"),
+            ("--observe 10.0.0.1 etcfs-n2.setup", USAGE, "is for a member"),
+            ("--observer web --dir n1/etc/etcfs-ca", FAILED, "with --observe"),
             ("n1=10.0.0.1 n2=10.0.0.2", USAGE, "--name")):
         said = site.setup(f"--root {site.folder}/nowhere {words}", status)
         expect(text in said, f"{words}: {said}")
@@ -196,6 +206,8 @@ def this_machine_is_found_by_its_addresses(site):
     said = site.setup(f"{words} --name n1 n1=192.0.2.77")
     expect("0.0.0.0:2380" in said and "initial-advertise-peer-urls = https://192.0.2.77:2380" in said,
            f"others may reach this machine by an address that it does not have:\n{said}")
+    expect("listen-observer-urls = https://0.0.0.0:2382" in said, f"and so may observers:\n{said}")
+    expect("observer" not in site.setup(f"{words} --name n1 n1=192.0.2.77:2382"), "the peers have their port")
     with socket.create_server(("127.0.0.1", port)):
         expect("in use" in site.setup(f"{words} n2={address}", FAILED), "another program has the port")
 
@@ -210,7 +222,7 @@ def the_ca_may_be_on_a_machine_that_is_no_node(site):
 
 @after(the_first_machine_makes_a_file_for_each_other_one)
 def the_machines_are_a_cluster(site):
-    n1, n2, n3, n4 = site.machines
+    n1, n2, n3, n4, *_ = site.machines
     for machine in (n1, n2, n3):
         machine.start()
     for machine in (n1, n2, n3):
@@ -227,8 +239,43 @@ def the_machines_are_a_cluster(site):
     expect({member["name"] for member in members} == {"n1", "n2", "n3", "n4"}, f"the members: {members}")
 
 
+@after(the_machines_are_a_cluster)
+def one_file_makes_all_observers_of_a_profile(site):
+    n1, relay = site.machines[0], Machine(site, "r1")
+    image, clone = (Machine(site, name, "no address") for name in ("image", "clone"))
+    site.machines += [relay, image, clone]
+    said = n1.setup("--dry-run --observer web")
+    expect("observe = https://127.0.0.1:2382\n" in said and "no profile web" in said, said)
+    expect(not (site.folder / "etcfs-web.setup").exists(), "--dry-run writes nothing")
+    expect("observer" not in n1.setup("--dry-run --read-only n7=127.0.0.7"), "a member that only reads serves none")
+    expect("the node n2 has a certificate" in n1.setup("--observer n2", FAILED), "a member keeps its certificate")
+    sh(f"{BUILDDIR}/etcfs --data-dir {n1.root}/var/lib/etcfs profile add web /motd")
+    n1.setup(f"--relay web --zone a --observe {n1.observer_address} r1={relay.address}")
+    expect("warning" not in n1.setup("--observer web"), "the profile exists, and the member listens")
+    expect("the relay r1" in relay.setup("etcfs-r1.setup") and relay.options()["zone"] == "a", relay.options())
+    image.setup(f"--zone a --observe {relay.address} etcfs-web.setup")
+    expect(set(image.options()) == {"data-dir", "mount", "certificates", "observe", "zone"}, image.options())
+    shutil.copytree(image.root, clone.root)
+    for machine in relay, image, clone:
+        machine.start()
+        until(machine.is_healthy, READY_SECONDS, f"{machine.name} is healthy")
+        expect(load(machine.root / "etc.d/motd") == "good morning", f"{machine.name} has the file")
+
+
+@after(the_first_machine_makes_a_file_for_each_other_one)
+def the_file_of_a_relay_is_for_its_address(site):
+    if Path("/usr/local/etc/etcfsd.conf").exists() or Path("/var/lib/etcfs").exists():
+        raise Skip("this machine is a node of etcfs")
+    site.machines[0].setup("--relay web --observe 192.0.2.1 far=192.0.2.77")
+    expect("listen-observer-urls = https://192.0.2.77:2382" in load(site.folder / "etcfs-far.setup"), "the usual port")
+    expect("add --name far" in site.setup("--dry-run etcfs-far.setup", FAILED), "this machine has another address")
+    expect("would become the relay far" in site.setup("--dry-run --name far etcfs-far.setup"), "NAT")
+
+
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
         a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
-        the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster, needs=["ip", "setpriv", "unshare"])
+        the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
+        one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address,
+        needs=["ip", "setpriv", "unshare"])

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs setup for observers and relays. All observers of a profile get the same file, which names none of them. */
+#include <string.h>
+
+#include "base/interface.h"
+#include "base/name.h"
+#include "base/setting.h"
+#include "cli/cluster/cert.h"
+#include "cli/cluster/setup.h"
+#include "cli/common/client.h"
+#include "cli/common/terminal.h"
+
+/* ---- upstreams ---- */
+
+static const char *upstreams_add(const char *list, const struct url *url, struct arena *arena)
+{
+	const char *text = url_format(url, "https", arena);
+	if (list == NULL)
+		return text;
+	bool is_listed = strstr(arena_format(arena, ",%s,", list), arena_format(arena, ",%s,", text)) != NULL;
+	return is_listed ? list : arena_format(arena, "%s,%s", list, text);
+}
+
+static enum err upstreams_read(struct setup *setup)
+{
+	struct setting_list words = setting_list(setup->invocation->observe, setup->arena);
+	for (size_t at = 0; at < words.count; at++) {
+		struct url url;
+		TRY(setup_read_address(setup, words.words[at], SETUP_OBSERVER_PORT, "--observe", &url));
+		setup->upstreams = upstreams_add(setup->upstreams, &url, setup->arena);
+	}
+	return words.count > 0 ? ERR_OK
+	                       : problem_set(&setup->problem, "--observe: give the addresses of members or relays");
+}
+
+/* Asks the daemon of this machine, and prints no error. */
+static bool observers_ask(const struct setup *setup, const struct setup_node *own, const char *method,
+                          const ProtobufCMessage *request, void *ret_response)
+{
+	const struct invocation node = {.data_directory = setup_data_directory(setup, own), .local = true};
+	struct problem ignored;
+	command_divert_errors(&ignored);
+	enum cli_exit status = client_ask(&node, method, request, setup->arena, ret_response);
+	command_divert_errors(NULL);
+	return status == EXIT_OK;
+}
+
+/* The voters: they are few, and none of them only reads. */
+static enum err upstreams_find(struct setup *setup, const struct setup_node *own)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *status = NULL;
+	size_t count = observers_ask(setup, own, "status", &request.base, &status) ? status->n_members : 0;
+	for (size_t at = 0; at < count; at++) {
+		struct setting_list urls = setting_list(status->members[at]->peer_urls, setup->arena);
+		struct url url;
+		if (!status->members[at]->voter || urls.count == 0)
+			continue;
+		TRY(url_parse(urls.words[0], "etcfs member list", setup->arena, &url, &setup->problem));
+		url.port = SETUP_OBSERVER_PORT;
+		setup->upstreams = upstreams_add(setup->upstreams, &url, setup->arena);
+	}
+	if (setup->upstreams == NULL)
+		return problem_set(&setup->problem,
+		                   "no member answers on this machine: start it, or name members or relays "
+		                   "with --observe 10.0.0.1,10.0.0.2");
+	if (own->listen_observer_url == NULL)
+		command_fail(
+		    EXIT_OK,
+		    "warning: %s has no port for observers. On each voter, add this line, and reload the daemon: "
+		    "listen-observer-urls = https://ADDRESS:" SETUP_OBSERVER_PORT,
+		    setup->machine.config_file);
+	return ERR_OK;
+}
+
+/* ---- where the CA is ---- */
+
+enum err setup_read_observer_options(struct setup *setup)
+{
+	const struct invocation *given = setup->invocation;
+	setup->profile = given->observer != NULL ? given->observer : given->relay;
+	if (given->zone != NULL && !name_is_plain(given->zone))
+		return problem_set(&setup->problem, "--zone: '%.80s' is not a valid zone: " NAME_PLAIN_RULE,
+		                   given->zone);
+	if (given->observe != NULL)
+		TRY(upstreams_read(setup));
+	if (setup->profile == NULL)
+		return ERR_OK;
+	if (given->read_only || given->join != NULL || given->replace != NULL || given->name != NULL)
+		return problem_set(&setup->problem,
+		                   "observers and relays are no members: leave out --read-only, --join, "
+		                   "--replace and --name. --observe names their upstreams");
+	if (given->observer != NULL && (given->relay != NULL || given->argument_count > 0))
+		return problem_set(&setup->problem, "--observer makes one file for all observers of a profile: give no "
+		                                    "machine, no file, and no --relay");
+	if (given->relay != NULL && given->argument_count == 0)
+		return problem_set(&setup->problem,
+		                   "give a profile and a machine: etcfs setup --relay PROFILE NAME=ADDRESS");
+	return cert_check_profile(setup->profile, &setup->problem);
+}
+
+static void observers_warn_of_profile(const struct setup *setup, const struct setup_node *own)
+{
+	Etcfs__Control__ProfilesRequest request = ETCFS__CONTROL__PROFILES_REQUEST__INIT;
+	const Etcfs__Control__ProfilesResponse *page;
+	do {
+		if (!observers_ask(setup, own, "profiles", &request.base, &page))
+			return;
+		for (size_t at = 0; at < page->n_profiles; at++) {
+			request.after = page->profiles[at]->name;
+			if (strcmp(request.after, setup->profile) == 0)
+				return;
+		}
+	} while (page->more && page->n_profiles > 0);
+	command_fail(EXIT_OK, "warning: there is no profile %s yet. To create it: etcfs profile add %s PATH...",
+	             setup->profile, setup->profile);
+}
+
+static enum err observers_write_file(struct setup *setup, const struct setup_node *own, struct setup_member *machine)
+{
+	struct setup_node node = {.data_directory = SETUP_DATA_DIRECTORY,
+	                          .mount = setup->invocation->mount ?: own->mount ?: SETUP_MOUNT,
+	                          .certificates = SETUP_CERTIFICATES,
+	                          .observe = setup->upstreams,
+	                          .zone = setup->invocation->zone};
+	if (machine->url.host != NULL) {
+		struct url url =
+		    setup_address_is_number(machine->url.host) ? machine->url : setup_address_any(&machine->url);
+		node.name = machine->name;
+		node.listen_observer_url = url_format(&url, "https", setup->arena);
+	}
+	if (!setup->invocation->dry_run)
+		return setup_write_file(setup, machine, &node);
+	setup_tell_dry_file(machine, &node, setup->arena);
+	return ERR_OK;
+}
+
+static void observers_tell(const struct setup *setup)
+{
+	const char *file = setup->members[0].file;
+	terminal_print("%s is for all observers of the profile %s. They follow one of:\n"
+	               "  %s\n"
+	               "\n"
+	               "Copy it to each machine, where etcfs is installed, too, or use it for their image:\n"
+	               "  etcfs setup %s\n"
+	               "  etcfs setup --root IMAGE %s\n"
+	               "Keep it secret: with its key, anybody can read the files of the profile.\n",
+	               file, setup->profile, setup->upstreams, file, file);
+}
+
+static void relays_tell(const struct setup *setup)
+{
+	const char *relays = NULL;
+	for (size_t at = 0; at < setup->count; at++)
+		relays = upstreams_add(relays, &setup->members[at].url, setup->arena);
+	terminal_print("Each new relay gets the profile %s, and follows one of:\n"
+	               "  %s\n"
+	               "Root on a relay is root of all observers that list it. To make such observers:\n"
+	               "  etcfs setup --observer PROFILE --observe %s\n",
+	               setup->profile, setup->upstreams, relays);
+	setup_tell_copies(setup);
+}
+
+enum err setup_add_observers(struct setup *setup)
+{
+	struct setup_node own = {0};
+	TRY(setup_check_ca(setup));
+	if (setup_machine_is_set_up(&setup->machine))
+		TRY(setup_read_own(setup, "use sudo", &own));
+	if (setup->upstreams == NULL)
+		TRY(upstreams_find(setup, &own));
+	observers_warn_of_profile(setup, &own);
+	if (setup->invocation->observer != NULL)
+		setup->members[setup->count++].name = setup->profile;
+	for (size_t at = 0; at < setup->count; at++)
+		TRY(observers_write_file(setup, &own, &setup->members[at]));
+	if (setup->invocation->dry_run)
+		return ERR_OK;
+	if (setup->invocation->observer != NULL)
+		observers_tell(setup);
+	else
+		relays_tell(setup);
+	return ERR_OK;
+}
+
+/* ---- the machine that got a file ---- */
+
+enum err setup_adapt_observer(struct setup *setup, struct setup_node *node)
+{
+	const char *name = setup->invocation->name;
+	enum setup_place place;
+	struct url url;
+	if (name != NULL && !name_is_plain(name))
+		return problem_set(&setup->problem, "'%.80s' is not a valid name of a node: " NAME_PLAIN_RULE, name);
+	node->name = name ?: node->name;
+	node->observe = setup->upstreams ?: node->observe;
+	if (node->listen_observer_url == NULL || setup->machine.root[0] != '\0')
+		return ERR_OK;
+	TRY(url_parse(node->listen_observer_url, "listen-observer-urls", setup->arena, &url, &setup->problem));
+	TRY(setup_address_find(&url, &place, &setup->problem));
+	if (place != SETUP_PLACE_ELSEWHERE)
+		return ERR_OK;
+	if (name == NULL)
+		return problem_set(
+		    &setup->problem,
+		    "%s is for the machine with the address %s, but this one has %s. If that address was "
+		    "wrong, make the file again. If observers reach this machine at it all the same (NAT), add "
+		    "--name %s",
+		    setup->invocation->arguments[0], url.host, interface_addresses(setup->arena), node->name ?: "NAME");
+	url = setup_address_any(&url);
+	node->listen_observer_url = url_format(&url, "https", setup->arena);
+	return ERR_OK;
+}
