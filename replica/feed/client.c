@@ -103,14 +103,20 @@ static void client_send(void *argument, size_t upstream, const struct feed_messa
 	dial_flush(dial);
 }
 
+/* While another upstream serves, each reason is logged only once. */
+static bool dial_logs(const struct feed_client *client, struct dial *dial, enum feed_reason reason)
+{
+	if (client->followed != NULL && dial->log_limit.next_ms[reason] != 0)
+		return dial == client->followed;
+	return feed_log_limit_passes(&dial->log_limit, reason, clock_steady_ms());
+}
+
 static void client_close(void *argument, size_t upstream, enum feed_reason reason)
 {
 	struct feed_client *client = argument;
 	struct dial *dial = &client->dials[upstream];
 	const struct feed_explanation *why = feed_explain(reason);
-	bool is_probe = client->followed != NULL && client->followed != dial;
-	if (reason != FEED_REASON_NONE && (!is_probe || dial->log_limit.next_ms[reason] == 0) &&
-	    feed_log_limit_passes(&dial->log_limit, reason, clock_steady_ms()))
+	if (reason != FEED_REASON_NONE && dial_logs(client, dial, reason))
 		log_warn(dial == client->followed ? "upstream_lost" : "upstream_failed",
 		         "url=%s reason=\"%s\" remedy=\"%s\"", dial->url, why->reason, why->remedy);
 	feed_socket_close(&dial->socket);

@@ -223,12 +223,17 @@ static void link_handle(struct link *link, uint32_t events)
 		link_close(link, FEED_REASON_CLOSED);
 }
 
-/* An observer dials several upstreams if they are slow, and may have found another one by now. */
+/* An observer dials several upstreams if they are slow, and may have found another one by now. A handshake that
+ * begins late would be wasted, too: with a long backlog, each one would end in the timeout. */
 static void link_shake(struct link *link)
 {
 	if (link->handshake_steps++ == 0) {
 		if (poll(&(struct pollfd){.fd = link->socket.fd, .events = POLLRDHUP}, 1, 0) == 1) {
 			link_close(link, FEED_REASON_CLOSED);
+			return;
+		}
+		if (clock_steady_ms() > link->accepted_ms + FEED_GREETING_MS / 2) {
+			link_close(link, FEED_REASON_CROWDED);
 			return;
 		}
 		feed_socket_secure(&link->socket, link->port->certificate, NULL);
@@ -276,7 +281,7 @@ static void port_evict(struct feed_port *port, uint64_t now_ms)
 		}
 	}
 	if (victim != NULL)
-		link_close(victim, FEED_REASON_FULL);
+		link_close(victim, FEED_REASON_CROWDED);
 }
 
 static void port_add(struct feed_port *port, int fd)

@@ -11,15 +11,15 @@
 #include "replica/feed/pieces.h"
 
 enum {
-	/* The pause between two rounds, so that a burst of saves shares their cost. It grows with the observers. */
+	/* The pause between two rounds, so that a burst of saves shares their cost. */
 	ROUND_PAUSE_MS = 10,
-	ROUND_OBSERVERS_PER_MS = 50,
 	SHORT_TURN_BYTES = 8 << 10,
 	LONG_TURN_BYTES = 2 * FEED_PIECE_BYTES,
 	TURN_READS_MAX = 2,      /* a transfer, and the finding that no other follows */
 	AHEAD_MS = 600,          /* an observer's last upstream may have got a revision a heartbeat earlier */
 	STALL_CROWDED_MS = 2000, /* replaces PUBLISHER_STALL_MS while memory is short */
 	STALL_BYTES_PER_MS = 16, /* a large frame gets more time */
+	EMPTY_REVISIONS_MAX = 8, /* wait for the heartbeat: each round reads them again */
 	OUTPUT_FRAMES_MAX = 16,
 	OUTPUT_NOTICES_MAX = OUTPUT_FRAMES_MAX - 1, /* the rest is for a refusal */
 };
@@ -284,7 +284,8 @@ static bool subscription_take(struct publisher *publisher, struct subscription *
 	}
 	/* A short turn reads only first pieces, so this one is a whole transfer. */
 	if (turn == TURN_SHORT && piece->is_last && piece->is_empty && !subscription->needs_heartbeat &&
-	    piece->reached.revision >= publisher->state.revision) {
+	    piece->reached.revision >= publisher->state.revision &&
+	    piece->reached.revision - subscription->cursor.position.revision <= EMPTY_REVISIONS_MAX) {
 		if (HAS_BUG(FEED_EMPTY_SKIPPED))
 			subscription->cursor.position = piece->reached;
 		pieces_frame_unref(&publisher->pieces, next->frame);
@@ -402,7 +403,7 @@ uint64_t publisher_beat_due_ms(const struct publisher *publisher)
 
 uint64_t publisher_change_due_ms(const struct publisher *publisher)
 {
-	uint64_t due_ms = publisher->round_ms + ROUND_PAUSE_MS + publisher->count / ROUND_OBSERVERS_PER_MS;
+	uint64_t due_ms = publisher->round_ms + ROUND_PAUSE_MS;
 	return publisher->count != 0 ? MIN(due_ms, publisher_beat_due_ms(publisher)) : UINT64_MAX;
 }
 

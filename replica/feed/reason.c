@@ -35,6 +35,8 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                                 "check the name in --observe, and the name server"},
     [FEED_REASON_STALLED] = {FEED_SEVERITY_TRANSIENT, "the observer takes nothing, or too little",
                              "check that it runs, its disk, and the network to it"},
+    [FEED_REASON_CROWDED] = {FEED_SEVERITY_TRANSIENT, "too many connections wait for their handshake",
+                             "observers try again; if it lasts, see what runs at this address"},
     [FEED_REASON_PROTOCOL] = {FEED_SEVERITY_PERMANENT, "the other side does not speak the protocol for observers",
                               "check that --observe has a URL of --listen-observer-urls"},
     [FEED_REASON_SINK] = {FEED_SEVERITY_PERMANENT, "the observer cannot store the changes",

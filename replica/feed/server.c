@@ -16,6 +16,7 @@
 enum {
 	SERVER_SLICE_MS = 2,     /* for each kind of work between two looks at the rounds */
 	SERVER_REST_MS_MAX = 20, /* a member rests as long as it has worked on backlogs: Raft needs the processor */
+	SERVER_ROUND_PAUSE_MS_MAX = 200,
 	SERVER_NOTICES_BYTES_MAX = 1 << 20,
 };
 
@@ -26,9 +27,9 @@ struct feed_server {
 	bool is_member;
 	struct feed_port *port; /* NULL: it has stopped */
 	struct publisher *publisher;
-	uint64_t rested_ms;
-	struct buffer sending; /* notices */
-	struct bytes unsent;   /* the end of it */
+	uint64_t round_ms, rested_ms; /* the earliest times for a round, and for the backlogs */
+	struct buffer sending;        /* notices */
+	struct bytes unsent;          /* the end of it */
 	struct thread thread;
 	int wake_fd;
 	atomic_bool is_stopping;
@@ -42,8 +43,21 @@ struct feed_server {
 
 static uint64_t server_round_due_ms(struct feed_server *server)
 {
-	return atomic_load(&server->has_changed) ? publisher_change_due_ms(server->publisher)
-	                                         : publisher_beat_due_ms(server->publisher);
+	uint64_t due_ms = atomic_load(&server->has_changed) ? publisher_change_due_ms(server->publisher)
+	                                                    : publisher_beat_due_ms(server->publisher);
+	return MAX(due_ms, server->round_ms);
+}
+
+/* Under constant saves, rounds for many observers would leave no time for new ones. So they get about a third. */
+static void server_round(struct feed_server *server)
+{
+	uint64_t start_ms = clock_steady_ms();
+	if (start_ms < server_round_due_ms(server))
+		return;
+	atomic_store(&server->has_changed, false);
+	publisher_round(server->publisher, start_ms);
+	uint64_t end_ms = clock_steady_ms();
+	server->round_ms = end_ms + MIN(2 * (end_ms - start_ms), SERVER_ROUND_PAUSE_MS_MAX);
 }
 
 /* Publishes the statistics, and fetches new notices if the last ones are sent. */
@@ -93,10 +107,7 @@ static void *server_run(void *argument)
 	while (!atomic_load(&server->is_stopping)) {
 		server_exchange(server);
 		server_send_notices(server);
-		if (clock_steady_ms() >= server_round_due_ms(server)) {
-			atomic_store(&server->has_changed, false);
-			publisher_round(server->publisher, clock_steady_ms());
-		}
+		server_round(server);
 		server_work(server);
 		server_exchange(server);
 		uint64_t due_ms = server->unsent.size != 0 ? 0 : server_round_due_ms(server);

@@ -15,6 +15,7 @@ enum {
 	WAVE_MS = 80,           /* seven waves dial FEED_UPSTREAMS_MAX */
 	SEARCH_MS = 600,        /* after it, any offer will do */
 	FIRST_SEARCH_MS = 1000, /* the same after a start, but from the first offer: upstreams may be crowded then */
+	FIRST_WAVE_MS = 250,
 	RETRY_MS = 100,
 	RETRY_NETWORK_MS_MAX = 1500,
 	RETRY_REFUSED_MS_MAX = 5000, /* each attempt costs the upstream a handshake */
@@ -282,7 +283,8 @@ static struct survey search_dial(struct subscriber *subscriber, uint64_t now_ms)
 		return survey;
 	if (survey.awaited != NULL)
 		subscriber->wave_size = MIN(2 * subscriber->wave_size, FEED_UPSTREAMS_MAX);
-	subscriber->wave_ms = now_ms + (HAS_BUG(FEED_DIALS_IN_TURN) ? FEED_GREETING_MS : WAVE_MS);
+	uint64_t pause_ms = subscriber->attachments == 0 ? FIRST_WAVE_MS : WAVE_MS;
+	subscriber->wave_ms = now_ms + (HAS_BUG(FEED_DIALS_IN_TURN) ? FEED_GREETING_MS : pause_ms);
 	for (size_t count = 0; count < subscriber->wave_size && survey_may_improve(&survey, survey.next); count++) {
 		survey.next->state = CANDIDATE_DIALLED;
 		survey.next->is_wanted = false;

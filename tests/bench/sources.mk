@@ -17,6 +17,7 @@ EXTRA_DIST += \
 	tests/bench/bench_files.py \
 	tests/bench/bench_gluster.py \
 	tests/bench/bench_memory.py \
+	tests/bench/bench_observers.py \
 	tests/bench/bench_quorum.py \
 	tests/bench/bench_short.py \
 	tests/bench/bench_sync.py \
@@ -30,7 +31,8 @@ EXTRA_DIST += \
 
 # BENCH: the arguments of bench.py.
 .PHONY: bench
-bench: all tests/bench/load$(EXEEXT) tests/bench/rpcload$(EXEEXT) tests/support/watch$(EXEEXT)
+bench: all tests/bench/load$(EXEEXT) tests/bench/rpcload$(EXEEXT) tests/feed/crowd$(EXEEXT) \
+		tests/support/watch$(EXEEXT)
 	$(AM_TESTS_ENVIRONMENT) $(PYTHON) $(srcdir)/tests/bench/bench.py $(BENCH)
 
 # For use by hand: only the Raft log.

@@ -17,3 +17,14 @@ tests_sim_feed_SOURCES = tests/sim/feed.c $(FEED_MODEL) $(FEED_PURE_SOURCES) \
 tests_sim_feed_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_feed_LDADD = $(REPLICA_FEED_LIBS)
 $(tests_sim_feed_OBJECTS): replica/feed/feed.pb-c.h
+
+check_PROGRAMS += tests/feed/crowd
+tests_feed_crowd_LDADD = libreplica-mirror.a $(REPLICA_FEED_LIBS)
+$(tests_feed_crowd_OBJECTS): replica/mirror/piece.pb-c.h
+
+# The crowd takes all processors, and its test needs the default election timeout.
+ALONE_TESTS += tests/feed/test_crowd.py
+TESTS += tests/mount/failures/test_observers.py
+LONG_TESTS += tests/mount/failures/test_observers_long.py tests/sim/feed-long.sh
+EXTRA_DIST += tests/feed/test_crowd.py tests/lib/crowd.py tests/mount/failures/test_observers.py \
+	tests/mount/failures/test_observers_long.py tests/sim/feed-long.sh

@@ -4,6 +4,7 @@ FUZZ_TARGETS = \
 	tests/fuzz/fuzz_backup \
 	tests/fuzz/fuzz_certificate \
 	tests/fuzz/fuzz_disk \
+	tests/fuzz/fuzz_feed \
 	tests/fuzz/fuzz_json \
 	tests/fuzz/fuzz_mirror \
 	tests/fuzz/fuzz_node \
@@ -34,6 +35,9 @@ tests_fuzz_fuzz_certificate_LDADD = $(FUZZ_MAIN) libtls.a libbase.a $(OPENSSL_LI
 tests_fuzz_fuzz_disk_SOURCES = tests/fuzz/fuzz_disk.c $(FUZZ_ROWS)
 tests_fuzz_fuzz_disk_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_disk_LDADD = $(FUZZ_MAIN) $(FS_LIBS) $(STORE_LIBS) libbase.a $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
+tests_fuzz_fuzz_feed_SOURCES = tests/fuzz/fuzz_feed.c tests/fuzz/fuzz.h $(FEED_MODEL)
+tests_fuzz_fuzz_feed_LDFLAGS = $(FUZZ_LINK)
+tests_fuzz_fuzz_feed_LDADD = $(FUZZ_MAIN) $(REPLICA_FEED_LIBS)
 tests_fuzz_fuzz_json_SOURCES = tests/fuzz/fuzz_json.c tests/fuzz/fuzz.h
 tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_json_LDADD = $(FUZZ_MAIN) $(API_JSON_LIBS) libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)

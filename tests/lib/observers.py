@@ -58,7 +58,7 @@ class ObservedCluster(SteadyCluster):
     def _prepare_members(self):
         self.cert("init")
         for node in self:
-            self.cert("node", node.name)
+            self.cert("node", node.name, *{node.host} - {"127.0.0.1"})
             self._give(node, node.name)
             self._listen(node, self.more_ports.take())
             node.scheme = "https"

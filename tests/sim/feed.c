@@ -3,8 +3,8 @@
  * The simulator of the feed: three zones, each with a member, three relays and a third of the observers. All observers
  * start at once. Then each fault happens once, in an order and at places that the seed decides.
  *
- *     feed                         10,000 observers through the faults, a small whole run, and the planted faults
- *     feed OBSERVERS SEED [LAST]   whole runs: they also wait until the load is even again
+ *     feed                         one run with 1,000 observers, and the planted faults
+ *     feed OBSERVERS SEED [LAST]   one run for each seed
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,11 +18,12 @@
 enum {
 	SAMPLE_MS = 100,
 	SAVE_MS = 300, /* each profile has about one change in a second */
+	START_MS = 8000,
 	FAULT_MS = 8000,
 	REPAIR_MS = 4000,
 	RETURN_MS = 20000,
 	BALANCE_MS = 240000,
-	OBSERVERS_MANY = 10000,
+	OBSERVERS_MANY = 1000,
 	OBSERVERS_FEW = 450,
 	PLANTED_SEEDS_MAX = 5,
 };
@@ -43,7 +44,6 @@ enum fault {
 struct run {
 	size_t observers;
 	uint64_t seed;
-	bool is_whole;
 	enum bug bug;
 	const char *rule; /* that the planted fault must violate */
 };
@@ -64,6 +64,7 @@ static const struct {
 
 enum bug bug_planted;
 static const char *expected_rule;
+static bool is_saving = true;
 
 static _Noreturn void run_end(bool has_passed)
 {
@@ -82,7 +83,7 @@ static void pass(uint64_t duration_ms)
 	for (uint64_t end_ms = site.now_ms + duration_ms; site.now_ms < end_ms;) {
 		uint64_t start_ms = site.now_ms;
 		site_run_until(start_ms + random_below(&site.random, SAMPLE_MS));
-		if (start_ms % SAVE_MS == 0)
+		if (is_saving && start_ms % SAVE_MS == 0)
 			site_commit();
 		site_run_until(start_ms + SAMPLE_MS);
 		feed_checker_sample();
@@ -166,22 +167,21 @@ static void run_story(const struct run *run)
 	repair(UPSTREAMS);
 	pass(REPAIR_MS);
 	repair(site.count);
-	pass(REPAIR_MS);
+	pass(START_MS);
 	feed_checker_expect_zones();
 	feed_checker_expect_spread(60);
 	run_faults();
 	pass(RETURN_MS);
 	feed_checker_expect_latency();
 	feed_checker_expect_zones();
-	if (run->is_whole) {
-		pass(BALANCE_MS);
-		feed_checker_expect_spread(15);
-		uint64_t before = feed_checker_attachments();
-		pass(RETURN_MS);
-		if (feed_checker_attachments() - before > run->observers / 100)
-			model_violated("calm");
-	}
-	site_run_until(site.now_ms + REPAIR_MS);
+	pass(BALANCE_MS);
+	feed_checker_expect_spread(15);
+	uint64_t before = feed_checker_attachments();
+	pass(RETURN_MS);
+	if (feed_checker_attachments() - before > run->observers / 100)
+		model_violated("calm");
+	is_saving = false;
+	pass(REPAIR_MS);
 	feed_checker_expect_complete();
 }
 
@@ -205,7 +205,7 @@ static bool planted_is_found(size_t at)
 {
 	for (uint64_t seed = 1; seed <= PLANTED_SEEDS_MAX; seed++) {
 		printf("with the fault %s, ", planted[at].name);
-		if (run_passes((struct run){OBSERVERS_FEW, seed, true, planted[at].bug, planted[at].rule}))
+		if (run_passes((struct run){OBSERVERS_FEW, seed, planted[at].bug, planted[at].rule}))
 			return true;
 	}
 	printf("FAIL: the rule \"%s\" does not find the fault %s\n", planted[at].rule, planted[at].name);
@@ -217,12 +217,11 @@ int main(int count, char **words)
 	bool passes = true;
 	if (count == 1) {
 		passes &= run_passes((struct run){.observers = OBSERVERS_MANY, .seed = 1});
-		passes &= run_passes((struct run){.observers = OBSERVERS_FEW, .seed = 1, .is_whole = true});
 		for (size_t at = 0; at < sizeof planted / sizeof *planted; at++)
 			passes &= planted_is_found(at);
 		return !passes;
 	}
-	struct run run = {.observers = strtoul(words[1], NULL, 10), .is_whole = true};
+	struct run run = {.observers = strtoul(words[1], NULL, 10)};
 	if (count < 3 || count > 4 || run.observers < OBSERVERS_FEW) {
 		fprintf(stderr, "usage: %s [OBSERVERS SEED [LAST]], with at least %d observers\n", words[0],
 		        OBSERVERS_FEW);

@@ -145,7 +145,7 @@ static void sink_detached(void *argument)
 
 static void sink_attached(void *argument, const struct feed_peer *upstream)
 {
-	check(upstream->id != 0);
+	check(name_is_valid(upstream->name));
 }
 
 static void sink_heard(void *argument, const struct feed_notice *notice)

@@ -28,9 +28,8 @@ def _clear_left_over():
             subprocess.run(["ip", "netns", "del", space], check=False)
 
 
-class Networked(Cluster):
-    def __init__(self, **options):
-        super().__init__(3, starts=False, allow_plain_peers=True, **options)
+class Wired(Cluster):
+    """Needs starts=False."""
 
     def __enter__(self):
         _clear_left_over()
@@ -41,7 +40,6 @@ class Networked(Cluster):
         except BaseException:
             self._clean()
             raise
-        self.start()
         return self
 
     def _wire(self):
@@ -72,6 +70,19 @@ class Networked(Cluster):
     def isolate(self, node):
         """Cuts the node off. No connection gets an error."""
         sh(f"ip -n {self.switch} link set {node.name} down")
+
+    def reconnect(self, node):
+        sh(f"ip -n {self.switch} link set {node.name} up")
+
+
+class Networked(Wired):
+    def __init__(self, **options):
+        super().__init__(3, starts=False, allow_plain_peers=True, **options)
+
+    def __enter__(self):
+        super().__enter__()
+        self.start()
+        return self
 
     def part(self, one, other):
         """These two nodes do not reach each other, but both reach the third."""
@@ -111,7 +122,7 @@ class Networked(Cluster):
 
     def heal(self):
         for node in self:
-            sh(f"ip -n {self.switch} link set {node.name} up")
+            self.reconnect(node)
             sh(f"bridge -n {self.switch} link set dev {node.name} isolated off")
             sh(f"ip -n {self._space(node)} neigh flush dev eth0 nud permanent")
             while " blackhole" in sh(f"ip -n {self._space(node)} rule list"):

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Observers: their cost for the leader, for a relay and for their own machine, and the time until they have a save.
+
+Two clusters of three voters take turns. In one, two relays follow the leader, which is its worst case, and real
+observers follow the relays. Each observer has an inotify watch. All share this machine's processors and clock.
+"""
+
+import contextlib
+import statistics
+import time
+
+from events import Watcher, clock
+from figures import Table, by_turns, median, resident_mib, short
+from lib.crowd import costs, private_kib, running_seconds
+from lib.harness import children, save
+from lib.observers import ObservedCluster
+
+OBSERVERS, FILES, THIN = 100, 100, (250, 500, 1000)
+SINGLE_SAVES, BURST_SAVES, PAUSE_SECONDS, IDLE_SECONDS = 50, 500, 0.1, 100
+
+
+def _fill(cluster):
+    cluster.add_profile("web", "/web")
+    (cluster[1] / "web").mkdir()
+    for number in range(FILES):
+        save(cluster[1] / f"web/f{number}", f"{number:1024}")
+
+
+def _last_event_ns(watchers, name):
+    return max((next(ns for ns, seen in iter(watcher.next, None) if seen == name) for watcher in watchers), default=0)
+
+
+def _turn(leader, watchers, divisor):
+    """Single saves keep the same pace on both sides, so the leader's idle work counts alike."""
+    pid, singles, burst, delays = leader.process.pid, SINGLE_SAVES // divisor, BURST_SAVES // divisor, []
+    before = running_seconds(pid)
+    for _ in range(singles):
+        began = clock()
+        save(leader / "web/f0", f"{began:256}")
+        time.sleep(PAUSE_SECONDS)
+        delays.append((_last_event_ns(watchers, "f0") - began) / 1e6)
+    between = running_seconds(pid)
+    for number in range(1, burst + 1):
+        save(leader / ("web/f1" if number < burst else "web/f2"), f"{clock():256}")
+    time.sleep(PAUSE_SECONDS)
+    after = running_seconds(pid)
+    _last_event_ns(watchers, "f2")
+    return {"single": 1e6 * (between - before) / singles, "burst": 1e6 * (after - between) / burst, "delays": delays}
+
+
+def _saves(options, plain, observed, nodes):
+    with contextlib.ExitStack() as stack:
+        watchers = [stack.enter_context(Watcher(node / "web", "CLOSE_WRITE")) for node in nodes]
+        none, many = by_turns(options.rounds, lambda: _turn(plain.leader(), [], options.divisor),
+                              lambda: _turn(observed.leader(), watchers, options.divisor))
+    table = Table("Observers", "the leader's processor time for a save, µs", "no observers",
+                  f"{len(nodes)} behind two relays", "ratio")
+    for key, title in (("burst", "one save after another"), ("single", "ten saves in a second")):
+        base, ours = (median(side, lambda one, key=key: one[key]) for side in (none, many))
+        table.row(title, short(base), short(ours), f"{ours / base:.2f}")
+    delays = sorted(delay for one in many for delay in one["delays"])
+    Table("From a save to the event on the last observer", "observers", "median, ms", "99 %, ms").row(
+        len(nodes), short(statistics.median(delays)), short(delays[len(delays) * 99 // 100]))
+
+
+def _idle(options, nodes):
+    pids, seconds = [[node.process.pid, *children(node.process.pid)] for node in nodes], IDLE_SECONDS / options.divisor
+    before = [running_seconds(*own) for own in pids]
+    time.sleep(seconds)
+    used = statistics.mean(running_seconds(*own) - first for own, first in zip(pids, before))
+    # The helpers map the same files as the daemon, so only their own pages count.
+    memory = median(pids, lambda own: resident_mib(own[:1]) + sum(map(private_kib, own[1:])) / 1024)
+    Table("An idle observer, with its helpers", "% of a core", "memory, MiB").row(
+        f"{100 * used / seconds:.3f}", f"{memory:.1f}")
+
+
+def _thin(options, cluster):
+    counts = [count // options.divisor for count in THIN]
+    table = Table("One relay with thin observers", "connections", "from a save to the last, ms",
+                  "processor time for a save, ms", "more memory, MiB")
+    found = costs(cluster, cluster.add_relay("web"), "web", cluster[1] / "web/f0", counts,
+                  SINGLE_SAVES // options.divisor)
+    for count, cost in zip(counts, found):
+        table.row(f"{count:,}", short(cost.last_ms), short(cost.cpu_ms), short(cost.more_kib / 1024))
+
+
+def observers(options):
+    with ObservedCluster(3) as plain:
+        _fill(plain)
+        with ObservedCluster(3) as observed:
+            _fill(observed)
+            relays = [observed.add_relay("web", [observed.leader()]) for _ in range(2)]
+            nodes = [observed.add_observer("web", relays) for _ in range(OBSERVERS // options.divisor)]
+            _saves(options, plain, observed, nodes)
+            _idle(options, nodes)
+        _thin(options, plain)
