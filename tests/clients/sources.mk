@@ -14,7 +14,8 @@ CLIENTS_TESTS = \
 	tests/clients/test_user_tools.py \
 	tests/clients/test_users.py \
 	tests/clients/test_watch.py \
-	tests/clients/test_who_can.py
+	tests/clients/test_who_can.py \
+	tests/clients/test_who_observes.py
 # Tests that take minutes, build a former release or another etcd, or need npm.
 CLIENTS_TESTS_LONG = \
 	tests/clients/test_drill_long.py \
@@ -32,7 +33,8 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_upgrade_watches.py \
 	tests/clients/test_users_long.py \
 	tests/clients/test_watch_long.py \
-	tests/clients/test_who_can_long.py
+	tests/clients/test_who_can_long.py \
+	tests/clients/test_who_observes_long.py
 TESTS += $(CLIENTS_TESTS)
 EXTRA_DIST += $(CLIENTS_TESTS) $(CLIENTS_TESTS_LONG)
 EXTRA_DIST += \

@@ -25,6 +25,7 @@ PATIENCE = 1800  # for one cluster, and the build of its former release
 CONNECTION_SECONDS = 20  # the node closes idle connections after a minute
 NOBODY = "nobody"  # no row of a table: the caller does not get in
 PROBES = "probes"  # nor is this: the metrics port
+OBSERVER = "the certificate of an observer or a relay"  # it does not get in either
 
 
 def _certificates(row, *names, login=None):
@@ -52,6 +53,8 @@ WITHOUT_USERS = [
     *_certificates("the certificate of a member that only reads", "n4"),
     Caller("the certificate of a member that only reads", "n2", "https", None, "n4"),
     *_local("root of a member that only reads", "n4", 0, "http", "control"),
+    *_certificates(OBSERVER, "web"),
+    *_local("root of an observer or a relay", "o1", 0, "unix"),
 ]
 WITH_USERS = [
     Caller("a client elsewhere, without a login", "n1", "http"),
@@ -66,16 +69,18 @@ WITH_USERS = [
     *_local("root of a member, by `etcfs`", "n1", 0, "control"),
     *_certificates("the role `root`, with the certificate of a member that only reads", "n4", login="root"),
     *_local("root of a member that only reads, by `etcfs`", "n4", 0, "control"),
+    *_certificates(OBSERVER, "r1"),
+    *_local("root of an observer or a relay, by `etcfs`", "r1", 0, "control"),
 ]
 
 
-def read_tables():
-    """Each as {row: {column: cell}}: the one without users, and the one with users."""
+def read_tables(corner="caller"):
+    """Each as {row: {column: cell}}. Of callers, there is one without users, and one with users."""
     section = (SRCDIR / "docs/security.md").read_text().split("\n## Who can do what\n")[1].split("\n## ")[0]
     section, tables = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", section), []
     for text in re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE):
         head, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in text.splitlines())
-        if head[0] == "caller":
+        if head[0] == corner:
             tables.append({row[0]: dict(zip(head[1:], row[1:])) for row in rows})
     return tables
 
@@ -91,7 +96,19 @@ def check_that_nothing_is_left_out(wire, tables):
         expect(rows == set(table), f"the page and the test differ in these rows: {rows ^ set(table)}")
         columns = {getattr(attempt, field) for attempt in who_attempts.ALL}
         for row, cells in table.items():
-            expect(set(cells) <= columns and set(cells.values()) <= {"yes", "read", "no"}, f"{row}: {cells}")
+            allowed = {"own"} if row.startswith("root of an observer") else {"yes", "read", "no"}
+            expect(set(cells) <= columns and set(cells.values()) <= allowed, f"{row}: {cells}")
+
+
+def judge_at_observer(attempt, answer):
+    """The cell "own": it changes nothing, and shows only the profile. Its history begins after that of the watches."""
+    if answer.error.startswith(NOT_SERVED):
+        return f"gets no answer: {answer.error}"
+    if attempt.changes:
+        return None if answer.error else "is allowed"
+    if attempt.what == "/motd" and attempt.method != "Watch.Watch":
+        return None if SECRET.encode() in answer.data else f"is refused: {answer.error}"
+    return "is allowed" if attempt.shows and attempt.shows.encode() in answer.data else None
 
 
 class Trial:
@@ -104,12 +121,16 @@ class Trial:
             return caller.row == PROBES and attempt.method.startswith("/")
         column = attempt.with_users if self.site.has_users else attempt.column
         column = column(self.site) if callable(column) else column
-        cell = "yes" if column == CONNECT else self.tables[self.site.has_users][caller.row][column]
+        if column == CONNECT:
+            return caller.row != OBSERVER
+        cell = self.tables[self.site.has_users][caller.row][column]
         return cell == "yes" or cell == "read" and not attempt.changes
 
     def judge(self, caller, attempt, answer):
         """The fault of the answer, or None."""
-        is_shut_out = caller.row in (NOBODY, PROBES)
+        if caller.node in self.site.observers:
+            return judge_at_observer(attempt, answer)
+        is_shut_out = caller.row in (NOBODY, PROBES, OBSERVER)
         if not answer.error or any(part in answer.error for part in attempt.passes):
             is_allowed = attempt.shows.encode() in answer.data
         elif answer.error.startswith(NOT_SERVED) if is_shut_out else REFUSALS.search(answer.error):
@@ -179,7 +200,7 @@ def upgraded(site):
     options = {node: dict(node.options) for node in site}
     for node in site:
         site.run_program(node, programs)
-        node.options.update(client_cert_admin_cn=None, listen_metrics_urls=None)
+        node.options.update(client_cert_admin_cn=None, listen_metrics_urls=None, listen_observer_urls=None)
     site.start_nodes(*site)
     until(lambda: site[1].status()["cluster_version"] == former.KNOWS[former.SECOND], SECONDS, "the version has risen")
     site.make_files()
@@ -268,6 +289,7 @@ def try_everything(site, begin):
     trial = Trial(site, tables)
     site.make_history()
     site.make_users()
+    site.add_observers()
     with open(site[1] / "closed/hidden-name", "rb") as locked:
         fcntl.flock(locked, fcntl.LOCK_SH)
         attempts = who_attempts.ALL

@@ -15,7 +15,7 @@ import subprocess
 from pathlib import Path
 from typing import NamedTuple
 
-from lib.cluster import Cluster, Node
+from lib.cluster import Cluster, Node, Ports
 from lib.harness import BUILDDIR, Failure, enter_namespace, save, scaled, sh, until
 from who_transports import Control, Gateway, Grpc, Probes
 
@@ -48,12 +48,14 @@ class Caller(NamedTuple):
 
 
 class Site(Cluster):
-    """n1, n2 and n3 are the first members. n2 has no mount, and is not run by root. Later, n4 only reads."""
+    """n1, n2 and n3 are the first members. n2 has no mount, and is not run by root. Later, n4 only reads.
+    The relay r1 and the observer o1 below it have the profile web, with /motd."""
 
     def __init__(self, wire):
         super().__init__(3, starts=False, bcrypt_cost=4)
         self.wire, self.numbers, self.has_users, self.has_reader = wire, itertools.count(1), False, False
         self.elsewhere, self.sessions, self.tokens, self.first_revision = None, {}, {}, 0
+        self.observers, self.more_ports = {}, Ports()
 
     def __enter__(self):
         super().__enter__()
@@ -70,6 +72,10 @@ class Site(Cluster):
             self._clean()
             raise
         return self
+
+    def __exit__(self, *reason):
+        self.nodes += self.observers.values()
+        super().__exit__(*reason)
 
     def _clean(self):
         self.hang_up()
@@ -102,6 +108,7 @@ class Site(Cluster):
             self._configure(node)
         for node in self.nodes:
             node.options["initial_cluster"] = ",".join(other.peer for other in self.nodes)
+        self[1].options["listen_observer_urls"] = f"https://{self[1].host}:{self.more_ports.take()}"
         self[2].options["mount"] = None
         self[2].prefix[1:1] = [f"--reuid={DAEMON}", f"--regid={DAEMON}", "--clear-groups"]
         os.chown(self[2].folder, DAEMON, DAEMON)
@@ -138,6 +145,19 @@ class Site(Cluster):
         self[1].etcfs("member", "add", "--read-only", "n4", n4.peer_url)
         self.start_nodes(n4)
         self.has_reader = True
+
+    def add_observers(self):
+        self[1].etcfs("profile", "add", "web", "/motd")
+        for words in "observer web", "relay r1 --profile web 127.0.0.1":
+            sh(f"'{BUILDDIR}/etcfs' cert {words} --dir {self.made}")
+        r1, o1 = (Node(name, self.folder / name, self.more_ports) for name in ("r1", "o1"))
+        r1.options.update(certificates=self.made / "r1", listen_observer_urls=f"https://127.0.0.1:{r1.peer_port}")
+        o1.options.update(certificates=self.made / "web")
+        for node, upstream in (r1, self[1]), (o1, r1):
+            node.options.update(initial_cluster=None, observe=upstream.options["listen_observer_urls"],
+                                listen_client_urls=f"unix://{node.folder}/socket")
+            self.observers[node.name] = node
+            node.ensure_running()
 
     # ---- connections ----
 
@@ -180,7 +200,7 @@ class Site(Cluster):
 
     def connect(self, caller, protocol):
         """A socket, on which TLS is begun if the port has it. OSError: the caller does not get in."""
-        node = self[int(caller.node[1:])]
+        node = self.observers.get(caller.node) or self[int(caller.node[1:])]
         if caller.port in ("unix", "control"):
             path = node.folder / ("socket" if caller.port == "unix" else "data/control.sock")
             made = self._connect_unix(caller, path)

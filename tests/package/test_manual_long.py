@@ -239,6 +239,7 @@ def every_command_was_run(_):
         "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
         "{": "an example of a log",
         "/var/log/etcfs-audit.log {": "a file for logrotate: test_packages_long.py",
+        **dict.fromkeys(("arc=", "new=", "$new"), "tests/clients/test_who_observes.py"),
         "rule_files:": "a file for Prometheus: tests/clients/test_prometheus_long.py",
         "journalctl": "needs systemd: test_packages_long.py"})
 
