@@ -57,6 +57,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		is_covered = names_cover(certificate, hosts[host]) || is_covered;
 	check(names_are_allowed(certificate, &options) ==
 	      (is_covered && common != NULL && strcmp(common, "alice") == 0));
+	struct tls_observer observer;
+	if (observer_read(certificate, &observer))
+		check(name_is_plain(observer.profile) &&
+		      X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) <= 0);
 	free(common);
 	X509_free(certificate);
 	ERR_clear_error();
@@ -78,15 +82,25 @@ static void seed_add_names(struct random *random, X509 *certificate)
 	static const char *const others[] = {"DNS:n1.example,IP:10.0.0.1", "DNS:*.example,DNS:*.b.c",
 	                                     "IP:::1,URI:https://a.b.c,email:a@b.c", "RID:1.2.3,DNS:n*.example"};
 	X509_NAME *subject = X509_get_subject_name(certificate);
-	for (uint64_t count = random_below(random, 3); count > 0; count--) {
+	for (uint64_t count = random_below(random, 5); count > 0; count--) {
 		size_t at = random_below(random, sizeof commons / sizeof *commons);
-		X509_NAME_add_entry_by_NID(subject, NID_commonName, commons[at].type,
-		                           (const unsigned char *)commons[at].text, commons[at].size, -1, 0);
+		X509_NAME_add_entry_by_NID(
+		    subject, random_below(random, 2) ? NID_commonName : NID_organizationalUnitName, commons[at].type,
+		    (const unsigned char *)commons[at].text, commons[at].size, -1, 0);
 	}
 	X509V3_CTX context;
 	X509V3_set_ctx(&context, certificate, certificate, NULL, NULL, 0);
 	X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, NID_subject_alt_name,
 	                                                others[random_below(random, sizeof others / sizeof *others)]);
+	check(extension != NULL && X509_add_ext(certificate, extension, -1) == 1);
+	X509_EXTENSION_free(extension);
+}
+
+static void seed_add_uses(struct random *random, X509 *certificate)
+{
+	static const char *const uses[] = {"clientAuth", OBSERVER_USE, OBSERVER_RELAY_USE, OBSERVER_USE ",clientAuth"};
+	X509_EXTENSION *extension =
+	    X509V3_EXT_conf_nid(NULL, NULL, NID_ext_key_usage, uses[random_below(random, sizeof uses / sizeof *uses)]);
 	check(extension != NULL && X509_add_ext(certificate, extension, -1) == 1);
 	X509_EXTENSION_free(extension);
 }
@@ -102,6 +116,7 @@ void fuzz_seed(struct random *random, uint64_t kind, struct buffer *buffer)
 	X509_gmtime_adj(X509_getm_notAfter(certificate), 3600);
 	X509_set_pubkey(certificate, key);
 	seed_add_names(random, certificate);
+	seed_add_uses(random, certificate);
 	check(X509_sign(certificate, key, NULL) > 0);
 	int size = i2d_X509(certificate, &der);
 	check(size > 0);

@@ -36,19 +36,28 @@ static const struct {
     {"N", "1", "many"},          {"CMD", "true", NULL},
     {"PATTERN", "*", NULL},      {"UNIT", "nginx", NULL},
     {"NAMES", "sudo", NULL},     {"TEXT", "why", NULL},
-    {"FINDING", "lag", NULL},
+    {"FINDING", "lag", NULL},    {"PROFILE", "web", "a/b"},
+    {"ZONE", "a", "a/b"},        {"ADDRESSES", "127.0.0.1", "127.0.0.256"},
 };
 
 /* Options that a command needs besides its arguments, or that keep it from changing this machine. */
 static const struct {
 	const char *command, *words[4];
 } needs[] = {
-    {"restore", {"--at", "1"}},           {"setup", {"--dry-run", "--root", "folder", "--name=n1"}},
-    {"cert node", {"--dir", "folder"}},   {"cert user", {"--dir", "folder"}},
-    {"cert list", {"--dir", "folder"}},   {"cert renew", {"--dir", "folder"}},
-    {"cert revoke", {"--dir", "folder"}}, {"sync add", {"--users"}},
-    {"sync push", {"--users"}},           {"sync pull", {"--users"}},
-    {"sync remove", {"--users"}},         {"cert init", {"--dir", "folder/ca"}},
+    {"restore", {"--at", "1"}},
+    {"setup", {"--dry-run", "--root", "folder", "--name=n1"}},
+    {"cert node", {"--dir", "folder"}},
+    {"cert user", {"--dir", "folder"}},
+    {"cert list", {"--dir", "folder"}},
+    {"cert renew", {"--dir", "folder"}},
+    {"cert revoke", {"--dir", "folder"}},
+    {"sync add", {"--users"}},
+    {"sync push", {"--users"}},
+    {"sync pull", {"--users"}},
+    {"sync remove", {"--users"}},
+    {"cert init", {"--dir", "folder/ca"}},
+    {"cert observer", {"--dir", "folder"}},
+    {"cert relay", {"--dir", "folder", "--profile=web"}},
 };
 
 struct line {
