@@ -15,8 +15,9 @@ import ssl
 import stat
 import threading
 
-from lib.harness import append, expect, load, save, sh, until
+from lib.harness import Worker, append, expect, load, save, sh, until
 from lib.observers import ObservedCluster, revision_of
+from lib.recorder import Recorder
 from lib.runner import run
 
 LIBC = ctypes.CDLL(None)
@@ -57,10 +58,15 @@ class Tap:
                     (below if source is above else above).sendall(data)
 
 
+def walk(top):
+    """The path and all below it. Unlike rglob(), it tolerates changes meanwhile."""
+    return [top, *(top / folder / name for folder, folders, files in os.walk(top) for name in folders + files)]
+
+
 def stored(node):
     """The names and bytes of all that a node has written: data directory, local copy and log."""
     found = b""
-    for path in [node.log, *node.data.rglob("*"), *(node.folder / "copy").rglob("*")]:
+    for path in [node.log, *walk(node.data), *walk(node.folder / "copy")]:
         with contextlib.suppress(FileNotFoundError):
             found += bytes(path) + (path.read_bytes() if path.is_file() else b"")
     return found
@@ -161,10 +167,40 @@ def the_directories_above_a_path_protect_it(cluster):
         until(lambda: said in sh(attempt, cwd=node.mount), 5, f"after {change}: {said}")
 
 
+def a_file_that_is_replaced_from_outside_is_never_missing(cluster):
+    member = cluster[1]
+    save(member / "hosts", "0\n")
+    os.mkdir(member / "hosts.marks")
+    cluster.add_profile("hosts", "/hosts", "/hosts.marks")
+    node = cluster.add_observer("hosts")
+    recorder = Recorder({"root": node.mount}, node / "hosts.marks")
+    reader = Worker(lambda: int(load(node / "hosts")))
+    for number in range(1, 100):
+        sh(f"sed -i 1c{number} hosts", cwd=member.mount)
+        until(lambda: load(node / "hosts") == f"{number}\n", 10, f"save {number} has arrived")
+    reader.stop()
+    expect("root CLOSE_WRITE hosts" in recorder.end(member / "hosts.marks"), "watchers are told")
+
+
+def a_snapshot_raises_events_only_for_differences(cluster):
+    member = cluster[1]
+    sh("mkdir -p grows/marks grows/old grows/new; seq 9999 > grows/old/file; ln grows/old/file link", member.mount)
+    member.etcfs("put", "/bare/old/file", "text")
+    cluster.add_profile("grows", "/grows/marks", "/grows/old", "/bare/old")
+    node = cluster.add_observer("grows")
+    watched = ".", "grows", "grows/old", "grows/old/file", "bare", "bare/old", "bare/old/file"
+    recorder = Recorder({name: node / name for name in watched}, node / "grows/marks")
+    recorder.begin(member / "grows/marks")
+    cluster.add_profile("grows", "/grows/new")
+    cluster.settle(node)
+    events = recorder.end(member / "grows/marks")
+    expect(len(events) == 1 and events[0].startswith("grows CREATE"), events)
+
+
 def tree(root, paths):
     """The mode of each object, and the inode number, time and content of each file."""
     found = {}
-    for path in (below for top in paths for below in (root / top, *(root / top).rglob("*"))):
+    for path in (below for top in paths for below in walk(root / top)):
         with contextlib.suppress(OSError):
             status = path.lstat()
             is_file = stat.S_ISREG(status.st_mode)
@@ -223,5 +259,6 @@ def an_observer_follows_a_restored_cluster_but_never_goes_back(_):
 if __name__ == "__main__":
     run(ObservedCluster(1), a_secret_is_in_no_byte_of_an_observer, a_path_that_leaves_the_profile_leaves_the_disk,
         an_erased_history_is_erased_behind_a_relay, the_directories_above_a_path_protect_it,
+        a_file_that_is_replaced_from_outside_is_never_missing, a_snapshot_raises_events_only_for_differences,
         the_mount_is_right_whatever_crosses_the_border, an_observer_follows_a_restored_cluster_but_never_goes_back,
         needs=["setfacl"])
