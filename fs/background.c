@@ -19,6 +19,7 @@
 
 enum {
 	BACKGROUND_TICK_MS = 200,
+	BACKGROUND_OBSERVER_TICK_MS = 1000, /* it has no saves, locks or read leases */
 	BACKGROUND_SHORT_TICK_MS =
 	    10, /* while a lock request may wait only for a moment, or saves wait for their turn */
 };
@@ -110,9 +111,11 @@ static void *background_run(void *argument)
 {
 	struct background *background = argument;
 	role_take(&role_fuse);
+	uint64_t usual_ms =
+	    replica_is_observer(background->fs->replica) ? BACKGROUND_OBSERVER_TICK_MS : BACKGROUND_TICK_MS;
 	for (bool saves_wait = false; !mailbox_is_stopped(background->fs->inbox.mailbox);) {
 		bool is_short = saves_wait || lock_table_has_short_wait(background->fs->locks);
-		uint64_t tick_ms = is_short ? BACKGROUND_SHORT_TICK_MS : BACKGROUND_TICK_MS;
+		uint64_t tick_ms = is_short ? BACKGROUND_SHORT_TICK_MS : usual_ms;
 		uint64_t until_ns = clock_steady_ns() + tick_ms * CLOCK_NS_PER_MS;
 		struct mailbox_letter *letters = mailbox_drain(background->fs->inbox.mailbox, until_ns);
 		background_read_inbox(background, letters, clock_steady_ns());

@@ -71,7 +71,7 @@ static void root_key_tell_obstacle(struct root_key *root, enum err err)
 		reason = "the cluster's version is below 10";
 		remedy = "upgrade all members; until then, mkdir the directory as root, and chown it if it is a user's";
 	} else if (err == ERR_READS_ONLY || err == ERR_PERMISSION) {
-		reason = "this member only reads";
+		reason = replica_is_observer(root->replica) ? "an observer only reads" : "this member only reads";
 		remedy = "start a member that may write with the same --root-key, once";
 	}
 	if (reason != root->told)

@@ -132,6 +132,7 @@ static void rpc_led_add(struct rpc_call *call)
 	struct rpc_led *led = call->service->led;
 	if (LIST_EMPTY(&led->calls)) {
 		*led = (struct rpc_led){.tick.run = rpc_led_run, .service = call->service};
+		led->tick.is_lazy = replica_is_observer(call->service->replica);
 		ticks_add(call->service->ticks, &led->tick);
 	}
 	LIST_INSERT_HEAD(&led->calls, call, led);

@@ -450,7 +450,7 @@ enum err gate_new(const struct service *service, const struct gate_options *opti
 	                      .hashing = hashing_new(service->reactor, gate_threads()),
 	                      .forget.run = gate_forget,
 	                      .again.run = gate_judge_more,
-	                      .tick.run = gate_look};
+	                      .tick = {.run = gate_look, .is_lazy = replica_is_observer(service->replica)}};
 	struct token_maker maker;
 	gate_make_key(service, options->key_path, &maker);
 	logins_init(&gate->logins, options->token_ttl_s, key, &maker);

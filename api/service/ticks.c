@@ -19,19 +19,25 @@ struct ticks {
 	TAILQ_HEAD(tick_list, tick) all;
 	struct tick_list due;   /* the ticks with a due time, in its order */
 	struct tick *following; /* while `all` runs: the tick after the current one */
+	size_t eager_count;     /* of ticks that are not lazy */
+	unsigned every_ms;      /* of the timer; 0: it does not run */
 };
-
-static void ticks_arm(struct ticks *ticks, unsigned every_ms)
-{
-	const struct timespec every = {.tv_sec = every_ms / 1000, .tv_nsec = (long)(every_ms % 1000) * 1000 * 1000};
-	int failed =
-	    timerfd_settime(ticks->source.fd, 0, &(struct itimerspec){.it_interval = every, .it_value = every}, NULL);
-	check(failed == 0);
-}
 
 static bool ticks_are_none(const struct ticks *ticks)
 {
 	return TAILQ_EMPTY(&ticks->all) && TAILQ_EMPTY(&ticks->due);
+}
+
+static void ticks_arm(struct ticks *ticks)
+{
+	unsigned every_ms = ticks->eager_count != 0 ? TICKS_EVERY_MS : ticks_are_none(ticks) ? 0 : TICKS_LAZY_MS;
+	if (every_ms == ticks->every_ms)
+		return;
+	ticks->every_ms = every_ms;
+	const struct timespec every = {.tv_sec = every_ms / 1000, .tv_nsec = (long)(every_ms % 1000) * 1000 * 1000};
+	int failed =
+	    timerfd_settime(ticks->source.fd, 0, &(struct itimerspec){.it_interval = every, .it_value = every}, NULL);
+	check(failed == 0);
 }
 
 static void ticks_run_due(struct ticks *ticks, uint64_t now_ns)
@@ -57,6 +63,7 @@ static void ticks_ready(struct reactor_source *source, uint32_t events)
 		tick->run(tick, now_ns);
 	}
 	ticks_run_due(ticks, now_ns);
+	ticks_arm(ticks);
 }
 
 enum err ticks_new(struct reactor *reactor, struct ticks **ret_ticks)
@@ -92,17 +99,16 @@ void ticks_free(struct ticks *ticks)
 
 void ticks_add(struct ticks *ticks, struct tick *tick)
 {
-	if (ticks_are_none(ticks))
-		ticks_arm(ticks, TICKS_EVERY_MS);
+	ticks->eager_count += !tick->is_lazy;
 	tick->due_ns = 0;
 	TAILQ_INSERT_TAIL(&ticks->all, tick, next);
+	ticks_arm(ticks);
 }
 
 void ticks_add_at(struct ticks *ticks, struct tick *tick, uint64_t due_ns)
 {
 	struct tick *before = TAILQ_LAST(&ticks->due, tick_list);
-	if (ticks_are_none(ticks))
-		ticks_arm(ticks, TICKS_EVERY_MS);
+	ticks->eager_count += !tick->is_lazy;
 	tick->due_ns = due_ns;
 	while (before != NULL && before->due_ns > due_ns)
 		before = TAILQ_PREV(before, tick_list, next);
@@ -110,6 +116,7 @@ void ticks_add_at(struct ticks *ticks, struct tick *tick, uint64_t due_ns)
 		TAILQ_INSERT_AFTER(&ticks->due, before, tick, next);
 	else
 		TAILQ_INSERT_HEAD(&ticks->due, tick, next);
+	ticks_arm(ticks);
 }
 
 void ticks_remove(struct ticks *ticks, struct tick *tick)
@@ -120,6 +127,7 @@ void ticks_remove(struct ticks *ticks, struct tick *tick)
 		TAILQ_REMOVE(&ticks->due, tick, next);
 	else
 		TAILQ_REMOVE(&ticks->all, tick, next);
-	if (ticks_are_none(ticks))
-		ticks_arm(ticks, 0);
+	ticks->eager_count -= !tick->is_lazy;
+	if (ticks_are_none(ticks)) /* otherwise after the next tick, which a new period would put off */
+		ticks_arm(ticks);
 }

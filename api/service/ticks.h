@@ -8,6 +8,7 @@
 
 enum {
 	TICKS_EVERY_MS = 100,
+	TICKS_LAZY_MS = 1000,
 	TICKS_DUE_MAX = 2000, /* callbacks of ticks_add_at() that run in one turn of the loop */
 };
 
@@ -15,6 +16,7 @@ enum {
 struct tick {
 	TAILQ_ENTRY(tick) next;
 	uint64_t due_ns;                                 /* 0: it runs at every tick */
+	bool is_lazy;                                    /* TICKS_LAZY_MS is soon enough */
 	void (*run)(struct tick *tick, uint64_t now_ns); /* may add and remove any tick */
 };
 

@@ -5,8 +5,10 @@
 import contextlib
 import os
 import queue
+import time
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 from lib import etcdctl
 from lib.debian import grpc
@@ -19,6 +21,7 @@ from lib.synced import Machine
 SERVED = {"KV.Range", "KV.RangeStream", "KV.Txn", "Watch.Watch", "Maintenance.Alarm", "Maintenance.Status",
           "Auth.Authenticate", "Health.Check", "Health.List", "Health.Watch"}
 ON_A_MEMBER, NO_USERS = "do this on a member", "this observer has none"
+WAKES_PER_SECOND_MAX = 5
 NEEDS_LEADER = (("hasleader", "true"),)
 
 
@@ -128,6 +131,22 @@ def watchers_start_over_when_the_profile_changes(cluster):
         sees("2")
 
 
+def an_idle_observer_rarely_wakes(cluster):
+    def wakes():
+        tasks = Path(f"/proc/{observer.process.pid}/task").iterdir()
+        return sum(int(load(task / "status").split("\nvoluntary_ctxt_switches:")[1].split()[0]) for task in tasks
+                   if load(task / "comm").strip() in ("etcfs-api", "etcfs-fuse"))
+
+    def is_quiet():
+        before, began = wakes(), time.monotonic()
+        time.sleep(2)
+        return wakes() - before < WAKES_PER_SECOND_MAX * (time.monotonic() - began)
+    with cluster.observing("idle", listen_metrics_urls=f"http://127.0.0.1:{cluster.more_ports.take()}") as observer:
+        _, answers = Client(observer).watch("idle")
+        until(is_quiet, 10, "the mount and the API sleep")
+        answers.cancel()
+
+
 def sync_holds_what_the_profile_lacks(cluster):
     n1 = cluster[1]
     with cluster.observing("app") as observer:
@@ -210,5 +229,6 @@ def clients_are_refused_while_users_are_enabled(cluster):
 
 
 run(ObservedCluster(1), only_reads_are_served, history_and_watches_pass_over_gaps,
-    watchers_start_over_when_the_profile_changes, sync_holds_what_the_profile_lacks, sync_brings_accounts,
-    an_outdated_observer_says_so_and_serves, clients_are_refused_while_users_are_enabled, needs=["etcdctl", "useradd"])
+    watchers_start_over_when_the_profile_changes, an_idle_observer_rarely_wakes, sync_holds_what_the_profile_lacks,
+    sync_brings_accounts, an_outdated_observer_says_so_and_serves, clients_are_refused_while_users_are_enabled,
+    needs=["etcdctl", "useradd"])
