@@ -28,12 +28,12 @@ void ticks_remove(struct ticks *ticks, struct tick *tick)
 	waiting = NULL;
 }
 
-/* A leader that makes one save a second. */
 bool replica_is_observer(const struct replica *replica)
 {
 	return false;
 }
 
+/* A leader that makes one save a second. */
 void replica_status(struct replica *replica, struct arena *arena, struct replica_status *ret_status)
 {
 	static struct replica_member_status self = {
