@@ -184,7 +184,7 @@ static enum verdict ttl_look(struct call *call, struct kv_view *view)
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
 	if (verdict != VERDICT_GO)
 		return verdict == VERDICT_STALE ? VERDICT_NO_ATTRIBUTE : verdict;
-	if (!object.has_record || object.record.lease == 0)
+	if (!object.has_record || object.record.lease == 0 || replica_is_observer(call->fs->replica))
 		return VERDICT_NO_ATTRIBUTE;
 	call_arm(call);
 	enum err err = replica_lease(call->fs->replica, REPLICA_LEASE_LOOK, object.record.lease, call->deadline_ns,

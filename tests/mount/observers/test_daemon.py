@@ -79,6 +79,9 @@ def the_mount_only_reads_and_the_kernel_caches_it(cluster):
         _says(load(observer / ".etcfs/status"), f"name       {socket.gethostname()}\n", "profile    mount\n",
               "zone       west\n", "upstream   n1\n", "health     healthy\n")
         _says(load(observer / ".etcfs/log"), "/a/file")
+        os.setxattr(cluster[1] / "mount/a/file", "user.etcfs.ttl", b"1h")
+        cluster.settle(observer)
+        expect(errno_of(os.getxattr, file, "user.etcfs.ttl") == errno.ENODATA, "it knows no leases")
 
 
 def a_first_start_shows_nothing_until_an_upstream_answers(cluster):
