@@ -34,7 +34,7 @@ static inline size_t control_request_bytes_max(const struct caller *caller)
 
 /* ERR_TOO_LARGE: a key cannot be so long. */
 enum err control_check_size(struct rpc_call *call, size_t key_bytes) MUST_USE;
-/* ERR_NOT_FOUND with the remedy: this is an observer, and the view lacks the path, or some of what is below it. */
+/* ERR_NOT_FOUND with the remedy: this is an observer, and the view lacks the path, or some keys below it. */
 enum err control_check_profile(struct rpc_call *call, struct kv_view *view, struct bytes path) MUST_USE;
 /* For kv_reader_free(). NULL: the caller may do everything. */
 static inline struct kv_reader *control_reader(struct kv_view *view, const struct caller *caller)
