@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "replica/replica.h"
+#include "store/object/profile.h"
 
 enum {
 	EVENTS_QUEUE_BYTES_MAX =
@@ -457,6 +458,14 @@ static enum err events_window_enter(struct events_window *window)
 	return ERR_OK;
 }
 
+/* An observer's history begins with the last change of its profile. The keys that came and went then have no events. */
+static bool events_window_lacks_events(const struct events *events, const struct kv_event *event)
+{
+	return event->record.mod_revision == kv_view_compacted(events->window->view) &&
+	       bytes_have_prefix(event->record.key, BYTES_LITERAL(PROFILE_PREFIX)) &&
+	       replica_is_observer(events->replica);
+}
+
 /* Reads one event. Looks up its record only if a watch holds its key. */
 static enum err events_window_look(struct events *events, struct events_window *window)
 {
@@ -464,6 +473,8 @@ static enum err events_window_look(struct events *events, struct events_window *
 	enum err err = kv_changes_event(window->log, &event);
 	if (err != ERR_OK)
 		return err;
+	if (events_window_lacks_events(events, &event))
+		return ERR_COMPACTED;
 	struct events_offer offer = {
 	    .events = events,
 	    .to = EVENTS_READING,
@@ -533,7 +544,7 @@ static void events_window_fail(struct events *events, enum err err)
 	while ((watch = TAILQ_LAST(&events->in[EVENTS_READING], events_list)) != first)
 		events_move(events, watch, EVENTS_BEHIND);
 	events_window_close(events);
-	events_lose(events, first, err, compacted);
+	events_lose(events, first, err, compacted + (compacted == first->next_revision)); /* where it could begin */
 }
 
 static void events_read(struct events *events)

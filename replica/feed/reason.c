@@ -6,8 +6,9 @@
 enum { REASON_LOG_PAUSE_MS = 60000 };
 
 static const struct feed_explanation explanations[FEED_REASONS] = {
-    [FEED_REASON_NOT_READY] = {FEED_SEVERITY_TRANSIENT, "the upstream has nothing to serve yet",
-                               "see `etcfs health` on the upstream"},
+    [FEED_REASON_NOT_READY] = {FEED_SEVERITY_TRANSIENT,
+                               "the upstream has nothing to serve yet, or is a member that only reads",
+                               "see `etcfs status` on the upstream; list voters or relays in --observe"},
     [FEED_REASON_LOOP] = {FEED_SEVERITY_NETWORK, "the upstream is the relay itself, or gets its changes from it",
                           "add a member to --observe of the relay"},
     [FEED_REASON_TOO_DEEP] = {FEED_SEVERITY_TRANSIENT, "there would be more than 4 relays in a row",

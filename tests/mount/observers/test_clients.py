@@ -127,6 +127,8 @@ def watchers_start_over_when_the_profile_changes(cluster):
         cluster[1].etcfs("profile", "remove", "over", "/over/b")
         sees("gone")
         expect(next(answers).compact_revision == revision_of(cluster[1]), "the watch ends as after a compaction")
+        _, answers = Client(observer).watch("over", start_revision=revision_of(cluster[1]))
+        expect(next(answers).compact_revision == revision_of(cluster[1]) + 1, "so does one that was disconnected")
         cluster.add_profile("over", "/over/b")
         sees("2")
 
