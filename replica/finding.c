@@ -469,7 +469,7 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 	     member < status->members + status->member_count; member++) {
 		if (member->reachable)
 			diagnosis_of_report(&diagnosis, member);
-		else
+		else if (member->is_voter || diagnosis.voters_heard != 0) /* only voters hear the learners */
 			diagnosis_of_silence(&diagnosis, member);
 		diagnosis_of_certificate(&diagnosis, member);
 	}

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Hands work to the roles: letters to the raft role, jobs to the log and apply roles. */
+/* Hands work over: letters to the raft role, jobs to the log and apply roles, messages to other members. */
 #include <stdlib.h>
 
 #include "base/memory.h"
+#include "base/proto.h"
 #include "replica/private.h"
 
 struct letter *letter_new(struct letter content)
@@ -55,4 +56,16 @@ void replica_transfer(struct replica *replica, uint64_t member)
 {
 	if (atomic_load(&replica->running))
 		replica_post(replica, letter_new((struct letter){.kind = LETTER_TRANSFER, .peer = member}));
+}
+
+enum err replica_send(struct replica *replica, uint64_t member, Peer__Envelope *envelope)
+{
+	AUTO_BUFFER struct buffer frame;
+	buffer_init(&frame, FRAME_HEADER_BYTES + FRAME_BODY_BYTES_MAX);
+	envelope->base = (ProtobufCMessage)PROTO_BASE(peer__envelope);
+	envelope->cluster = replica->identity.cluster;
+	envelope->from = replica->identity.member;
+	envelope->to = member;
+	TRY(frame_pack(envelope, &frame));
+	return transport_send(replica->transport, member, buffer_bytes(&frame));
 }

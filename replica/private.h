@@ -13,6 +13,7 @@
 #include "replica/compactor.h"
 #include "replica/crew.h"
 #include "replica/dialled.h"
+#include "replica/digest.h"
 #include "replica/health.h"
 #include "replica/member/member.h"
 #include "replica/observer.h"
@@ -21,6 +22,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "replica/readers.h"
 #include "replica/reports.h"
+#include "replica/topology.h"
 #include "replica/upstream.h"
 #include "replica/vitals.h"
 #include "replica/peer/peer.h"
@@ -120,6 +122,8 @@ struct replica {
 	atomic_uint greeted[LIMIT_MEMBERS];
 	struct known_peers *known_peers;
 	struct reports *reports;
+	struct digests *digests;
+	struct topology topology; /* used by the keeper alone */
 	struct readers *readers;
 	atomic_bool told_reads_only; /* the last log line about this node's rights */
 	atomic_size_t inbox_readers; /* messages in the inbox from members that only read */
@@ -159,6 +163,7 @@ struct replica {
 	atomic_bool disk_full, disk_has_plenty, log_waits; /* log_waits: for room on the disk */
 	atomic_bool unaudited;                             /* see replica_set_unaudited() */
 	atomic_uint_fast64_t twin_noted;                   /* the incarnation of the twin in DATA/twin */
+	uint64_t reported_forwarder;
 	int reported_role;
 	struct dialled dialled;
 
@@ -197,6 +202,8 @@ void replica_post(struct replica *replica, struct letter *letter);
 /* The same for a job for the log role, and for one for the apply role. */
 void replica_write(struct replica *replica, struct write_job *job);
 void replica_apply_later(struct replica *replica, struct apply_job *job);
+/* Addresses an envelope that has only its body, and queues it for transport_flush(). The errors of transport_send(). */
+enum err replica_send(struct replica *replica, uint64_t member, Peer__Envelope *envelope) MUST_USE;
 
 /* ---- replica_raft.c ---- */
 void replica_trace(void *argument, const char *line);
@@ -244,11 +251,16 @@ enum err replica_world_leases(void *argument, int64_t after, size_t max, struct 
 
 /* ---- replica_facts.c ---- */
 void replica_config_set(struct replica *replica, const struct raft_config *config);
+/* A copy in the arena; not for raft_config_fini(). */
+struct raft_config replica_config(struct replica *replica, struct arena *arena);
 /* The ids are in the arena. Returns their number. */
 size_t replica_voters(struct replica *replica, struct arena *arena, uint64_t **ret_ids);
 size_t replica_members(struct replica *replica, struct arena *arena, uint64_t **ret_ids);
 bool replica_is_voter(struct replica *replica, uint64_t member);
-bool replica_is_member(struct replica *replica, uint64_t member); /* in either half of the configuration */
+bool replica_is_member(struct replica *replica, uint64_t member);  /* in either half of the configuration */
+bool replica_is_learner(struct replica *replica, uint64_t member); /* as topology_is_learner() */
+/* True if both this node and the member are learners: usually there is no connection between them. */
+bool replica_is_fellow_learner(struct replica *replica, uint64_t member);
 /* The voters and this node's marks: they decide whose state differs. In the arena. */
 struct report_comparison replica_comparison(struct replica *replica, struct arena *arena);
 /* Notes the checksum of the state if entries first … last include an index at which states are compared. By the apply
@@ -259,6 +271,15 @@ void replica_mark(struct replica *replica, uint64_t first, uint64_t last);
 /* The status that this node sends to the others; in the arena. */
 Peer__Status *replica_own_status(struct replica *replica, struct arena *arena);
 void replica_broadcast_status(struct replica *replica);
+void replica_heard_status(struct replica *replica, uint64_t member, const Peer__Status *status);
+
+/* ---- replica_digest.c ---- */
+/* If this node votes and the member does not: keeps its status for the other learners. */
+void replica_forward_status(struct replica *replica, uint64_t member, const Peer__Status *status);
+void replica_digest_review(struct replica *replica, uint64_t now_ns, struct arena *arena); /* by the keeper */
+/* The voter that forwards between this node and learners. 0: none that can do so is heard. ON_ANY_THREAD */
+uint64_t replica_forwarder(struct replica *replica);
+void replica_heard_digest(struct replica *replica, const Peer__Digest *digest);
 
 /* ---- replica_standing.c: callbacks of the transport, and their consequences, which the keeper handles ---- */
 /* Why others cannot tell this member (0: one that is to be added) from the rest, with the remedy. NULL: they can. May

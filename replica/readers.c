@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "base/proto.h"
 #include "replica/loop/loop.h"
+#include "replica/replica.h"
 
 struct reader {
 	uint64_t member;
@@ -210,15 +211,23 @@ bool reader_may_send(const Peer__Envelope *envelope, uint64_t term)
 		return reader_may_ask(envelope->lease_ask);
 	case PEER__ENVELOPE__BODY_FORWARD: /* see reader_command() */
 		return envelope->forward->command.len <= READERS_MESSAGE_BYTES_MAX;
+	case PEER__ENVELOPE__BODY_INQUIRY:
+		return envelope->inquiry->origin == 0;
 	case PEER__ENVELOPE__BODY_READ_LEASE_RETURN:
 	case PEER__ENVELOPE__BODY_STATUS:
-	case PEER__ENVELOPE__BODY_INQUIRY:
 	case PEER__ENVELOPE__BODY_SNAPSHOT_ASK:
 	case PEER__ENVELOPE__BODY_CHUNK_ASK:
 		return true;
 	default:
 		return false;
 	}
+}
+
+/* One voter forwards the questions to all learners. So it charges by size, and each of them charges the full cost. */
+static uint64_t reader_inquiry_cost_ms(const Peer__Inquiry *inquiry)
+{
+	return inquiry->target != 0 ? 1 + READERS_INQUIRY_MS * inquiry->body.len / REPLICA_INQUIRY_BYTES_MAX
+	                            : READERS_INQUIRY_MS;
 }
 
 uint64_t reader_message_cost_ms(const Peer__Envelope *envelope)
@@ -231,7 +240,7 @@ uint64_t reader_message_cost_ms(const Peer__Envelope *envelope)
 	case PEER__ENVELOPE__BODY_FORWARD:
 		return READERS_ENTRY_MS;
 	case PEER__ENVELOPE__BODY_INQUIRY:
-		return READERS_INQUIRY_MS;
+		return reader_inquiry_cost_ms(envelope->inquiry);
 	default:
 		return 0;
 	}
@@ -242,6 +251,7 @@ void reader_status_trim(Peer__Status *status)
 	status->n_marks = status->n_sums = 0;
 	status->sum_round = 0;
 	status->writing = NULL;
+	status->is_urgent = false;
 }
 
 /* ---- commands ---- */

@@ -58,6 +58,7 @@ static struct replica *replica_new(const struct replica_options *options)
 	replica->barriers = barriers_new();
 	replica->holding = holding_new(options->election_timeout_ms, random_from_system());
 	replica->reports = reports_new();
+	replica->digests = digests_new();
 	replica->readers = readers_new();
 	audit_init(&replica->audit);
 	vitals_init(&replica->vitals);
@@ -244,6 +245,7 @@ void replica_close(struct replica *replica)
 	barriers_free(replica->barriers);
 	holding_free(replica->holding);
 	reports_free(replica->reports);
+	digests_free(replica->digests);
 	readers_free(replica->readers);
 	audit_fini(&replica->audit);
 	vitals_fini(&replica->vitals);

@@ -12,6 +12,17 @@ void replica_config_set(struct replica *replica, const struct raft_config *confi
 	pthread_mutex_unlock(&replica->facts_mutex);
 }
 
+struct raft_config replica_config(struct replica *replica, struct arena *arena)
+{
+	pthread_mutex_lock(&replica->facts_mutex);
+	struct raft_config config = replica->config;
+	config.members = arena_zero(arena, config.count, sizeof *config.members);
+	for (size_t i = 0; i < config.count; i++)
+		config.members[i] = replica->config.members[i];
+	pthread_mutex_unlock(&replica->facts_mutex);
+	return config;
+}
+
 size_t replica_voters(struct replica *replica, struct arena *arena, uint64_t **ret_ids)
 {
 	size_t count = 0;
@@ -55,6 +66,19 @@ bool replica_is_member(struct replica *replica, uint64_t id)
 	bool member = raft_config_find(&replica->config, id) != NULL;
 	pthread_mutex_unlock(&replica->facts_mutex);
 	return member;
+}
+
+bool replica_is_learner(struct replica *replica, uint64_t id)
+{
+	pthread_mutex_lock(&replica->facts_mutex);
+	bool learner = topology_is_learner(&replica->config, id);
+	pthread_mutex_unlock(&replica->facts_mutex);
+	return learner;
+}
+
+bool replica_is_fellow_learner(struct replica *replica, uint64_t id)
+{
+	return replica_is_learner(replica, replica->identity.member) && replica_is_learner(replica, id);
 }
 
 struct report_comparison replica_comparison(struct replica *replica, struct arena *arena)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Questions to other members about their machines, and the replies. The replica carries them without reading them. They
- * need no agreement, and may be lost. */
+ * need no agreement, and may be lost. Between learners, a voter forwards them. */
 #include "replica/private.h"
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/proto.h"
 
 void replica_hear_inquiries(struct replica *replica, const struct replica_inquiries *inquiries)
@@ -21,6 +22,14 @@ static enum err replica_may_inquire(struct replica *replica, uint64_t member)
 	return report.hears_inquiries ? ERR_OK : ERR_UNSUPPORTED;
 }
 
+static enum err inquiry_send(struct replica *replica, uint64_t member, Peer__Inquiry *message)
+{
+	Peer__Envelope envelope = {.body_case = PEER__ENVELOPE__BODY_INQUIRY, .inquiry = message};
+	TRY(replica_send(replica, member, &envelope));
+	transport_flush(replica->transport);
+	return ERR_OK;
+}
+
 enum err replica_send_inquiry(struct replica *replica, const struct replica_inquiry *inquiry)
 {
 	check(inquiry->body.size <= REPLICA_INQUIRY_BYTES_MAX);
@@ -32,26 +41,44 @@ enum err replica_send_inquiry(struct replica *replica, const struct replica_inqu
 	                         .ticket = inquiry->ticket,
 	                         .is_reply = inquiry->is_reply,
 	                         .body = proto_data(inquiry->body)};
-	const Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
-	                                 .cluster = replica->identity.cluster,
-	                                 .from = replica->identity.member,
-	                                 .to = inquiry->member,
-	                                 .body_case = PEER__ENVELOPE__BODY_INQUIRY,
-	                                 .inquiry = &message};
-	AUTO_BUFFER struct buffer frame;
-	buffer_init(&frame, FRAME_HEADER_BYTES + FRAME_BODY_BYTES_MAX);
-	TRY(frame_pack(&envelope, &frame));
-	TRY(transport_send(replica->transport, inquiry->member, buffer_bytes(&frame)));
-	transport_flush(replica->transport);
-	return ERR_OK;
+	uint64_t forwarder = transport_reaches(replica->transport, inquiry->member) ? 0 : replica_forwarder(replica);
+	if (forwarder == 0 || forwarder == inquiry->member)
+		return inquiry_send(replica, inquiry->member, &message);
+	message.target = inquiry->member;
+	return inquiry_send(replica, forwarder, &message);
+}
+
+/* The connection proves the origin. An older program would take this node for the sender, with this node's rights. */
+static void inquiry_forward(struct replica *replica, uint64_t origin, const Peer__Inquiry *message)
+{
+	struct report report;
+	if (!reports_find(replica->reports, message->target, &report) || !report.knows_digests)
+		return;
+	Peer__Inquiry forwarded = *message;
+	forwarded.base.n_unknown_fields = 0;
+	forwarded.target = 0;
+	forwarded.origin = origin;
+	enum err err = inquiry_send(replica, message->target, &forwarded);
+	(void)err; /* it may be lost */
+}
+
+/* A member that only reads may ask through a voter no more often than directly. */
+static bool inquiry_is_afforded(struct replica *replica, uint64_t origin)
+{
+	return !replica_is_reader(replica, origin) ||
+	       readers_afford(replica->readers, origin, READERS_INQUIRY_MS, clock_steady_ns());
 }
 
 void replica_heard_inquiry(struct replica *replica, uint64_t member, const Peer__Inquiry *message)
 {
-	const struct replica_inquiry inquiry = {.member = member,
+	const struct replica_inquiry inquiry = {.member = message->origin != 0 ? message->origin : member,
 	                                        .ticket = message->ticket,
 	                                        .is_reply = message->is_reply,
 	                                        .body = proto_bytes(message->body)};
-	if (replica->inquiries.heard != NULL && inquiry.body.size <= REPLICA_INQUIRY_BYTES_MAX)
+	if (inquiry.body.size > REPLICA_INQUIRY_BYTES_MAX)
+		return;
+	if (message->target != 0)
+		inquiry_forward(replica, member, message);
+	else if (replica->inquiries.heard != NULL && inquiry_is_afforded(replica, message->origin))
 		replica->inquiries.heard(replica->inquiries.argument, &inquiry);
 }

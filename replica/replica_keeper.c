@@ -130,7 +130,11 @@ static void keeper_peer(struct replica *replica, const struct kv_member *member)
 	const char *own = keeper_initial_url(replica);
 	AUTO_FREE char *first = address_with_scheme(urls, "tcp");
 	bool elsewhere = urls[0] != 0 && (own == NULL || strcmp(address_of(first), address_of(own)) != 0);
-	enum err err = elsewhere ? transport_peer(replica->transport, member->id, name, urls) : ERR_OK;
+	if (!elsewhere)
+		return;
+	enum err err = topology_dials(&replica->topology, member->id)
+	                   ? transport_peer(replica->transport, member->id, name, urls)
+	                   : transport_passive_peer(replica->transport, member->id, name, urls);
 	(void)err; /* the transport logs an invalid new address */
 }
 
@@ -149,6 +153,21 @@ static struct kv_member_list keeper_with_log(const struct replica *replica, cons
 	return both;
 }
 
+static void keeper_choose_peers(struct replica *replica, const struct kv_member_list *list, struct arena *arena)
+{
+	const struct raft_config config = replica_config(replica, arena);
+	struct report *reports = NULL;
+	size_t report_count = reports_all(replica->reports, arena, &reports);
+	const struct topology_facts facts = {.self = replica->identity.member,
+	                                     .leader = atomic_load(&replica->shown.leader),
+	                                     .now_ns = clock_steady_ns(),
+	                                     .config = &config,
+	                                     .members = list,
+	                                     .reports = reports,
+	                                     .report_count = report_count};
+	topology_review(&replica->topology, &facts);
+}
+
 /* A joiner's state is old until it includes the joiner itself. Until then, use the members that the cluster named when
  * it admitted this node. */
 void replica_peers_refresh(struct replica *replica)
@@ -164,6 +183,7 @@ void replica_peers_refresh(struct replica *replica)
 		return; /* logged */
 	bool known = members_find(list.members, list.count, replica->identity.member) != NULL;
 	list = keeper_with_log(replica, known || contacts.count == 0 ? &list : &contacts, index, &arena);
+	keeper_choose_peers(replica, &list, &arena);
 	for (size_t i = 0; i < list.count; i++)
 		keeper_peer(replica, &list.members[i]);
 	replica_forget_removed(replica, &list);
@@ -265,14 +285,16 @@ static void keeper_forget_reports(struct replica *replica, struct arena *arena)
 
 static void keeper_report(struct replica *replica, uint64_t now_ns)
 {
-	uint64_t applied = store_applied(replica->store);
+	uint64_t applied = store_applied(replica->store), forwarder = replica_forwarder(replica);
 	int role = atomic_load(&replica->shown.role);
 	bool due = now_ns - replica->reported_ns >= KEEPER_STATUS_MS * CLOCK_NS_PER_MS;
-	if (!due && applied == replica->reported_applied && role == replica->reported_role)
+	if (!due && applied == replica->reported_applied && role == replica->reported_role &&
+	    forwarder == replica->reported_forwarder)
 		return;
 	replica->reported_ns = now_ns;
 	replica->reported_applied = applied;
 	replica->reported_role = role;
+	replica->reported_forwarder = forwarder;
 	replica_broadcast_status(replica);
 }
 
@@ -283,13 +305,14 @@ static void keeper_round(struct replica *replica)
 	vitals_review(replica, now_ns, &arena);
 	keeper_report(replica, now_ns);
 	vitals_save(replica, &arena);
-	keeper_forget_reports(replica, &arena);
+	replica_digest_review(replica, now_ns, &arena);
 	keeper_flush(replica, now_ns);
 	keeper_trim(replica, now_ns, &arena);
 	keeper_end_promise(replica, now_ns);
 	replica_standing_review(replica, now_ns);
 	replica_twin_review(replica, now_ns, &arena);
 	replica_peers_refresh(replica);
+	keeper_forget_reports(replica, &arena);       /* only now: they show a joiner its leader */
 	transport_review(replica->transport, now_ns); /* judges connections by the members' present URLs */
 	keeper_publish(replica, &arena);
 	replica_alarms_review(replica, &arena);

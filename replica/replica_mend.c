@@ -154,6 +154,8 @@ static uint64_t mend_source(struct replica *replica, uint64_t now_ns, struct are
 	for (size_t i = 0; i < count; i++) {
 		const struct report *report = &reports[(i + replica->mend.asked) % count];
 		bool alive = now_ns - report->heard_ns < MEND_ALIVE_MS * CLOCK_NS_PER_MS;
+		if (replica_is_fellow_learner(replica, report->member)) /* the connection would not last */
+			continue;
 		if (alive && report->marks.count != 0 && !replica_contradicts(replica, report->member, arena, &index))
 			return report->member;
 	}

@@ -67,9 +67,10 @@ bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envel
 	case PEER__ENVELOPE__BODY_READ_LEASE_RETURN:
 		return !promises_nothing && replica_post_message(replica, arena, envelope);
 	case PEER__ENVELOPE__BODY_STATUS:
-		reports_heard(replica->reports, envelope->from, envelope->status, atomic_load(&replica->shown.commit));
-		audit_heard(replica, envelope->from, envelope->status);
-		replica_heard_writing(replica, envelope->from, envelope->status->writing);
+		replica_heard_status(replica, envelope->from, envelope->status);
+		return false;
+	case PEER__ENVELOPE__BODY_DIGEST:
+		replica_heard_digest(replica, envelope->digest);
 		return false;
 	case PEER__ENVELOPE__BODY_INQUIRY:
 		replica_heard_inquiry(replica, envelope->from, envelope->inquiry);
@@ -96,6 +97,7 @@ void replica_delivered(void *argument, enum transport_loan loan)
 void replica_unreachable(void *argument, uint64_t peer)
 {
 	struct replica *replica = argument;
+	digests_lost(replica->digests, peer);
 	struct letter *letter = letter_new((struct letter){.kind = LETTER_UNREACHABLE, .peer = peer});
 	if (mailbox_post(replica->inbox, &letter->link) == ERR_OK)
 		crew_want(replica->crew, CREW_RAFT);

@@ -2,7 +2,6 @@
 /* The status of this member, for the other members and for its own clients. */
 #include "replica/private.h"
 
-#include "base/check.h"
 #include "base/proto.h"
 
 Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
@@ -32,6 +31,7 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	    .version = (char *)replica->options.version,
 	    .knows = replica_knows(replica),
 	    .hears_inquiries = replica->inquiries.heard != NULL,
+	    .knows_digests = true,
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .snapshot_done_bytes = progress.busy ? progress.done_bytes : 0,
 	    .snapshot_total_bytes = progress.busy ? progress.total_bytes : 0,
@@ -47,36 +47,47 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	return status;
 }
 
-void replica_broadcast_status(struct replica *replica)
+/* A learner that hears no voter yet subscribes to all, so that it knows the other learners as soon as the voters. */
+static void status_broadcast(struct replica *replica, Peer__Status *status, struct arena *arena)
 {
-	AUTO_ARENA struct arena arena = {0};
-	AUTO_BUFFER struct buffer frame;
-	buffer_init(&frame, FRAME_HEADER_BYTES + FRAME_BODY_BYTES_MAX);
-	Peer__Envelope envelope = {
-	    .base = PROTO_BASE(peer__envelope),
-	    .cluster = replica->identity.cluster,
-	    .from = replica->identity.member,
-	    .body_case = PEER__ENVELOPE__BODY_STATUS,
-	    .status = replica_own_status(replica, &arena),
-	};
-	uint64_t *ids = NULL;
-	size_t count = replica_members(replica, &arena, &ids);
-	for (size_t i = 0; i < count; i++) {
-		if (ids[i] == replica->identity.member)
+	const struct raft_config config = replica_config(replica, arena);
+	uint64_t self = replica->identity.member, forwarder = replica_forwarder(replica);
+	for (size_t i = 0; i < config.count; i++) {
+		uint64_t member = config.members[i].id;
+		bool needs_link = topology_is_voter(&config, self) || topology_is_voter(&config, member);
+		if (member == self || !(needs_link || transport_reaches(replica->transport, member)))
 			continue;
-		envelope.to = ids[i];
-		reports_stamp(replica->reports, ids[i], envelope.status);
-		buffer_clear(&frame);
-		enum err err = frame_pack(&envelope, &frame);
-		check(err == ERR_OK);
-		err = transport_send(replica->transport, ids[i], buffer_bytes(&frame));
+		status->wants_digests = topology_is_learner(&config, self) && (forwarder == member || forwarder == 0);
+		reports_stamp(replica->reports, member, status);
+		Peer__Envelope envelope = {.body_case = PEER__ENVELOPE__BODY_STATUS, .status = status};
+		enum err err = replica_send(replica, member, &envelope);
 		(void)err; /* the next status follows within a second */
 	}
 	transport_flush(replica->transport);
 }
 
+void replica_broadcast_status(struct replica *replica)
+{
+	AUTO_ARENA struct arena arena = {0};
+	status_broadcast(replica, replica_own_status(replica, &arena), &arena);
+}
+
 void replica_send_status(struct replica *replica)
 {
-	if (atomic_load(&replica->running) && !replica_is_observer(replica))
-		replica_broadcast_status(replica);
+	if (!atomic_load(&replica->running) || replica_is_observer(replica))
+		return;
+	AUTO_ARENA struct arena arena = {0};
+	Peer__Status *status = replica_own_status(replica, &arena);
+	status->is_urgent = true;
+	status_broadcast(replica, status, &arena);
+}
+
+void replica_heard_status(struct replica *replica, uint64_t member, const Peer__Status *status)
+{
+	reports_heard(replica->reports, member, status, atomic_load(&replica->shown.commit));
+	if (!replica_is_fellow_learner(replica, member)) /* no digest would say that it is silent */
+		reports_end_validity(replica->reports, member);
+	audit_heard(replica, member, status);
+	replica_heard_writing(replica, member, status->writing);
+	replica_forward_status(replica, member, status);
 }

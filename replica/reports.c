@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/held.h"
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/proto.h"
@@ -109,6 +110,7 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	    .snapshot_total_bytes = status->snapshot_total_bytes,
 	    .role = (int)status->role,
 	    .hears_inquiries = status->hears_inquiries,
+	    .knows_digests = status->knows_digests,
 	    .knows = status->knows != 0 ? status->knows : KV_CLUSTER_LINKS,
 	    .disk_full = status->disk_full,
 	    .sent_ns = status->sent_ns,
@@ -125,7 +127,8 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 
 bool report_is_fresh(const struct report *report)
 {
-	return clock_steady_ns() - report->heard_ns < REPORT_FRESH_MS * CLOCK_NS_PER_MS;
+	uint64_t now_ns = clock_steady_ns();
+	return now_ns - report->heard_ns < REPORT_FRESH_MS * CLOCK_NS_PER_MS || now_ns < report->valid_until_ns;
 }
 
 /* The member's report, or NULL. The mutex is held. */
@@ -137,20 +140,61 @@ static struct report *reports_entry(struct reports *reports, uint64_t member)
 	return NULL;
 }
 
+/* Puts it in the place of `known`, which may be NULL. The mutex is held. */
+static void reports_put(struct reports *reports, struct report *known, struct report *report)
+{
+	if (known != NULL)
+		report->round_trips = known->round_trips;
+	if (report->round_trip_ns != 0)
+		histogram_add(&report->round_trips, report->round_trip_ns);
+	if (known != NULL)
+		*known = *report;
+	else if (reports->count < LIMIT_MEMBERS)
+		reports->reports[reports->count++] = *report;
+}
+
 void reports_heard(struct reports *reports, uint64_t member, const Peer__Status *status, uint64_t commit)
 {
 	struct report report = report_of(member, status, commit);
-	pthread_mutex_lock(&reports->mutex);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reports->mutex);
+	struct report *known = reports_entry(reports, member);
+	report.valid_until_ns = known != NULL ? known->valid_until_ns : 0;
+	reports_put(reports, known, &report);
+}
+
+/* As if it had come here when it came to the voter. That may have been before the steady clock began. */
+static struct report report_of_entry(const Peer__DigestEntry *entry, const Peer__Status *status)
+{
+	struct report report = report_of(entry->member, status, entry->commit);
+	const uint64_t max_ms = INT64_MAX / CLOCK_NS_PER_MS;
+	uint64_t age_ms = entry->age_ms < max_ms ? entry->age_ms : max_ms, age_ns = age_ms * CLOCK_NS_PER_MS;
+	report.is_forwarded = true;
+	report.was_late = entry->is_late;
+	report.valid_until_ns = report.heard_ns + entry->valid_ms * CLOCK_NS_PER_MS;
+	report.heard_ns = report.heard_ns > age_ns ? report.heard_ns - age_ns : 0;
+	report.heard_wall_ns -= (int64_t)age_ns;
+	if (report.vitals.is_known)
+		report.clock_ahead_ms += (int64_t)age_ms;
+	return report;
+}
+
+bool reports_forwarded(struct reports *reports, const Peer__DigestEntry *entry, const Peer__Status *status)
+{
+	struct report report = report_of_entry(entry, status);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reports->mutex);
+	struct report *known = reports_entry(reports, entry->member);
+	if (known != NULL && known->heard_ns > report.heard_ns + REPORT_DELAY_MS * CLOCK_NS_PER_MS)
+		return false;
+	reports_put(reports, known, &report);
+	return true;
+}
+
+void reports_end_validity(struct reports *reports, uint64_t member)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reports->mutex);
 	struct report *known = reports_entry(reports, member);
 	if (known != NULL)
-		report.round_trips = known->round_trips;
-	if (report.round_trip_ns != 0)
-		histogram_add(&report.round_trips, report.round_trip_ns);
-	if (known != NULL)
-		*known = report;
-	else if (reports->count < LIMIT_MEMBERS)
-		reports->reports[reports->count++] = report;
-	pthread_mutex_unlock(&reports->mutex);
+		known->valid_until_ns = 0;
 }
 
 /* An old report is not echoed: its machine may have been started again since, with another clock. */
@@ -174,9 +218,10 @@ static bool report_is_of(const struct report *report, const uint64_t *members, s
 void reports_keep(struct reports *reports, const uint64_t *members, size_t count)
 {
 	size_t kept = 0;
+	uint64_t now_ns = clock_steady_ns();
 	pthread_mutex_lock(&reports->mutex);
 	for (size_t i = 0; i < reports->count; i++)
-		if (report_is_of(&reports->reports[i], members, count))
+		if (now_ns < reports->reports[i].valid_until_ns || report_is_of(&reports->reports[i], members, count))
 			reports->reports[kept++] = reports->reports[i];
 	reports->count = kept;
 	pthread_mutex_unlock(&reports->mutex);

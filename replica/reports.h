@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The latest report of each member about itself. Each member sends its status to all others, every second and when a
- * role changes. Reports do not go through consensus: they are available without a quorum, but nothing guarantees them.
+ * The latest report of each member about itself. Each member sends its status every second, and when a role changes.
+ * Between learners, a voter forwards it (replica/digest.h). Reports do not go through consensus: they are available
+ * without a quorum, but nothing guarantees them.
  */
 #pragma once
 
@@ -12,6 +13,7 @@
 
 enum {
 	REPORT_FRESH_MS = 3000, /* three statuses of a second each */
+	REPORT_DELAY_MS = 1000, /* by which the times of one status may differ if it comes on two paths */
 	REPORT_MARKS = 8,       /* the newest checksums in a status */
 	REPORT_VERSION_BYTES_MAX = 64,
 	REPORT_WITNESSES_MIN = 2, /* needed against a member: one against one proves nothing */
@@ -47,7 +49,9 @@ struct report {
 	uint64_t commit_here; /* the commit index that this node knew when the report came */
 	uint64_t store_bytes, log_bytes, keys, memory_bytes;
 	uint64_t snapshot_done_bytes, snapshot_total_bytes; /* of a snapshot that the member is fetching */
-	bool hears_inquiries;
+	bool hears_inquiries, knows_digests;
+	bool is_forwarded, was_late; /* it came in a digest; with `is_late` there */
+	uint64_t valid_until_ns;     /* a voter has said that the member counts as reachable until then */
 	int role;
 	unsigned knows; /* newest enum kv_cluster_version */
 	bool disk_full;
@@ -65,12 +69,18 @@ struct reports *reports_new(void);
 void reports_free(struct reports *reports);
 /* commit: the index that this node knows to be committed. ON_ANY_THREAD */
 void reports_heard(struct reports *reports, uint64_t member, const Peer__Status *status, uint64_t commit);
+/* The same for an entry of a digest, with its status. False: it is ignored, because a later one is known.
+ * ON_ANY_THREAD */
+bool reports_forwarded(struct reports *reports, const Peer__DigestEntry *entry, const Peer__Status *status);
+/* From now on, only the age of the member's report says whether it is reachable. ON_ANY_THREAD */
+void reports_end_validity(struct reports *reports, uint64_t member);
 struct report report_of(uint64_t member, const Peer__Status *status, uint64_t commit);
 /* Sets the times in a status for this member, from which it learns the round trip. ON_ANY_THREAD */
 void reports_stamp(struct reports *reports, uint64_t member, Peer__Status *status);
-/* True if the report is recent: the member is reachable. */
+/* True if the report is recent, or a voter vouches for it: the member is reachable. */
 bool report_is_fresh(const struct report *report);
-/* Forgets the reports of all members except these. ON_ANY_THREAD */
+/* Forgets the reports of all members except these, and those that a voter vouches for: this node may not have caught
+ * up with their joining. ON_ANY_THREAD */
 void reports_keep(struct reports *reports, const uint64_t *members, size_t count);
 /* Copies all reports; in the arena. ON_ANY_THREAD */
 size_t reports_all(struct reports *reports, struct arena *arena, struct report **ret_reports);

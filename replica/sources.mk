@@ -115,9 +115,11 @@ libreplica_a_SOURCES = \
 	replica/dialled.c replica/dialled.h \
 	replica/observer.c replica/observer.h \
 	replica/open_files.c replica/open_files.h \
+	replica/digest.c replica/digest.h \
 	replica/private.h \
 	replica/replica_alarms.c \
 	replica/replica_apply.c \
+	replica/replica_digest.c \
 	replica/replica_facts.c \
 	replica/replica_health.c \
 	replica/replica_inquiry.c \
@@ -146,6 +148,7 @@ libreplica_a_SOURCES = \
 	replica/serve.c \
 	replica/stall.h \
 	replica/status.c \
+	replica/topology.c replica/topology.h \
 	replica/types.h \
 	replica/upstream.c replica/upstream.h \
 	replica/vitals.c replica/vitals.h

@@ -42,6 +42,7 @@ static struct replica_member_status status_member(struct replica *replica, const
 	/* A member that reports is measured at its report, or a busy cluster would always seem to lag. */
 	uint64_t commit = reachable ? report.commit_here : own->commit;
 	uint64_t lag = commit > report.applied ? commit - report.applied : 0;
+	bool is_late = report.is_forwarded ? report.was_late : report.applied < vitals_old_commit(&replica->vitals);
 	struct report_mark mark =
 	    report.marks.count != 0 ? report.marks.all[report.marks.count - 1] : (struct report_mark){0};
 	return (struct replica_member_status){
@@ -78,7 +79,7 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    .checksum = mark.checksum,
 	    .checksum_index = mark.index,
 	    .knows = report.knows,
-	    .is_late = reachable && report.applied < vitals_old_commit(&replica->vitals),
+	    .is_late = reachable && is_late,
 	    .clock_ahead_ms = self ? 0 : report.clock_ahead_ms,
 	    .vitals = report.vitals,
 	    .trouble = self ? NULL : status_trouble(replica, known->id),

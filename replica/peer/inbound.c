@@ -545,18 +545,31 @@ void inbound_accept(struct transport *transport, nng_stream *stream)
 
 /* ---- frames for a peer that cannot be dialled ---- */
 
-enum err inbound_send(struct transport *transport, uint64_t peer, struct bytes frame)
+/* The connection on which the peer reads frames, or NULL. The transport's mutex is held. */
+static struct inbound *inbound_find(struct transport *transport, uint64_t peer)
 {
 	struct inbound *inbound;
-	enum err err = ERR_UNREACHABLE;
-	pthread_mutex_lock(&transport->mutex);
 	LIST_FOREACH(inbound, &transport->inbounds, next)
 	{
 		if (inbound->receiver.peer == peer && inbound->hears && !atomic_load(&inbound->closing))
 			break;
 	}
-	if (inbound != NULL)
-		err = outbox_add(&inbound->outbox, frame);
+	return inbound;
+}
+
+bool inbound_reaches(struct transport *transport, uint64_t peer)
+{
+	pthread_mutex_lock(&transport->mutex);
+	bool reaches = inbound_find(transport, peer) != NULL;
+	pthread_mutex_unlock(&transport->mutex);
+	return reaches;
+}
+
+enum err inbound_send(struct transport *transport, uint64_t peer, struct bytes frame)
+{
+	pthread_mutex_lock(&transport->mutex);
+	struct inbound *inbound = inbound_find(transport, peer);
+	enum err err = inbound != NULL ? outbox_add(&inbound->outbox, frame) : ERR_UNREACHABLE;
 	if (err == ERR_OK) {
 		inbound->carried = true;
 		atomic_store(&transport->sends_back, true);

@@ -602,9 +602,9 @@ enum err link_direct(struct link *link, const char *urls)
 	bool has_tls = security_dials_tls(&link->transport->options.security, urls);
 	AUTO_FREE char *url = address_with_scheme(urls, has_tls ? "https" : "tcp");
 	pthread_mutex_lock(&link->mutex);
-	bool same = !link->resting && link->url != NULL && strcmp(link->url, url) == 0;
+	bool same = link->url != NULL && strcmp(link->url, url) == 0, rests = link->resting;
 	pthread_mutex_unlock(&link->mutex);
-	if (same)
+	if (same && !rests)
 		return ERR_OK;
 	struct route *route = route_new(urls);
 	if (route == NULL) {
@@ -615,7 +615,8 @@ enum err link_direct(struct link *link, const char *urls)
 	pthread_mutex_lock(&link->mutex);
 	route_free(link->route);
 	link->route = route;
-	link_close_dialers(link);
+	if (!same) /* closed ones keep their memory, and a link may rest often */
+		link_close_dialers(link);
 	link_set_url(link, urls, url, has_tls);
 	bool report = link_fail(link);
 	if (link->state == LINK_IDLE && link_may_dial(link))

@@ -71,11 +71,12 @@ void receiver_set_peer(struct receiver *receiver, const Peer__Hello *hello)
 	receiver->peer = hello->from;
 }
 
-/* A status contains no promises, so it may come from a member that must not make any. */
+/* A status or a digest contains no promises, so it may come from a member that must not make any. */
 static bool receiver_accepts(struct receiver *receiver, const Peer__Envelope *envelope)
 {
 	struct transport *transport = receiver->transport;
-	if (receiver->speaks || envelope->body_case == PEER__ENVELOPE__BODY_STATUS)
+	if (receiver->speaks || envelope->body_case == PEER__ENVELOPE__BODY_STATUS ||
+	    envelope->body_case == PEER__ENVELOPE__BODY_DIGEST)
 		return true;
 	receiver->speaks =
 	    transport->options.speaks(transport->options.argument, receiver->peer, receiver->life.directory);

@@ -95,6 +95,7 @@ struct transport {
 	atomic_bool started, stopping;
 	atomic_uint_fast64_t frames_sent, frames_received, frames_dropped, connections_made;
 	atomic_uint_fast64_t traffic[TRANSPORT_LINKS_MAX][TRANSPORT_COUNTERS]; /* in the order of `links` */
+	atomic_bool is_passive[TRANSPORT_LINKS_MAX]; /* the same: see transport_passive_peer() */
 };
 
 /* Frames on their way to a peer: more are queued while the output is being sent. */
@@ -257,5 +258,7 @@ void inbound_dismiss(struct inbound *inbound);
 /* Queues a frame on a connection that the peer dialled, if the peer has said that it reads there. ERR_UNREACHABLE:
  * there is none. ERR_BUSY. */
 enum err inbound_send(struct transport *transport, uint64_t peer, struct bytes frame) MUST_USE;
+/* True if there is such a connection. */
+bool inbound_reaches(struct transport *transport, uint64_t peer);
 /* Sends the frames that inbound_send() has queued. */
 void inbound_flush(struct transport *transport);

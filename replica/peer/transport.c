@@ -155,29 +155,48 @@ struct transport_traffic transport_traffic(struct transport *transport, uint64_t
 	return traffic;
 }
 
-enum err transport_peer(struct transport *transport, uint64_t peer, const char *name, const char *urls)
+/* Notes the member's URLs. Returns the place of its link, which may be new. TRANSPORT_LINKS_MAX: there is no room. */
+static size_t transport_add(struct transport *transport, uint64_t peer, const char *name, const char *urls)
 {
 	check(peer != 0 && peer != transport->options.member);
 	pthread_mutex_lock(&transport->mutex);
 	binding_set(transport, peer, urls);
 	pthread_mutex_unlock(&transport->mutex);
-	struct link *link = transport_link(transport, peer);
-	if (link == NULL) {
-		size_t count = atomic_load(&transport->link_count);
-		if (count == TRANSPORT_LINKS_MAX)
-			return ERR_LIMIT;
-		link = link_new(transport, peer, name);
-		transport->links[count] = link;
-		atomic_store(&transport->link_count, count + 1);
-	}
-	return link_direct(link, urls);
+	size_t at = transport_link_at(transport, peer), count = atomic_load(&transport->link_count);
+	if (at < TRANSPORT_LINKS_MAX || count == TRANSPORT_LINKS_MAX)
+		return at;
+	transport->links[count] = link_new(transport, peer, name);
+	atomic_store(&transport->link_count, count + 1);
+	return count;
+}
+
+enum err transport_peer(struct transport *transport, uint64_t peer, const char *name, const char *urls)
+{
+	size_t at = transport_add(transport, peer, name, urls);
+	if (at == TRANSPORT_LINKS_MAX)
+		return ERR_LIMIT;
+	TRY(link_direct(transport->links[at], urls));
+	atomic_store(&transport->is_passive[at], false);
+	return ERR_OK;
+}
+
+enum err transport_passive_peer(struct transport *transport, uint64_t peer, const char *name, const char *urls)
+{
+	size_t at = transport_add(transport, peer, name, urls);
+	if (at == TRANSPORT_LINKS_MAX)
+		return ERR_LIMIT;
+	atomic_store(&transport->is_passive[at], true);
+	link_rest(transport->links[at]);
+	return ERR_OK;
 }
 
 void transport_forget(struct transport *transport, uint64_t peer)
 {
-	struct link *link = transport_link(transport, peer);
-	if (link != NULL)
-		link_rest(link);
+	size_t at = transport_link_at(transport, peer);
+	if (at < TRANSPORT_LINKS_MAX) {
+		atomic_store(&transport->is_passive[at], false);
+		link_rest(transport->links[at]);
+	}
 	stream_peer_forget(transport, peer);
 	pthread_mutex_lock(&transport->mutex);
 	binding_set(transport, peer, NULL);
@@ -199,7 +218,7 @@ size_t transport_peers(struct transport *transport, uint64_t *ids, size_t max)
 {
 	size_t count = 0, links = atomic_load(&transport->link_count);
 	for (size_t i = 0; i < links; i++)
-		if (!link_is_resting(transport->links[i]))
+		if (atomic_load(&transport->is_passive[i]) || !link_is_resting(transport->links[i]))
 			count = transport_add_id(ids, count, max, link_peer(transport->links[i]));
 	pthread_mutex_lock(&transport->mutex);
 	for (size_t i = 0; i < transport->peer_count; i++)
@@ -286,11 +305,19 @@ void transport_close(struct transport *transport)
 	free(transport);
 }
 
+/* True if frames for the peer may take the connection that it has dialled. */
+static bool transport_sends_back(struct transport *transport, uint64_t peer)
+{
+	size_t at = transport_link_at(transport, peer);
+	return at < TRANSPORT_LINKS_MAX &&
+	       (atomic_load(&transport->is_passive[at]) || link_is_lost(transport->links[at], clock_steady_ns()));
+}
+
 enum err transport_send(struct transport *transport, uint64_t peer, struct bytes frame)
 {
 	struct link *link = transport_link(transport, peer);
 	enum err err = link != NULL ? link_send(link, frame) : ERR_UNREACHABLE;
-	if (err == ERR_UNREACHABLE && link != NULL && link_is_lost(link, clock_steady_ns()))
+	if (err == ERR_UNREACHABLE && transport_sends_back(transport, peer))
 		err = inbound_send(transport, peer, frame);
 	if (err != ERR_OK)
 		transport_count(transport, peer, TRANSPORT_FRAMES_DROPPED, 1);
@@ -340,6 +367,12 @@ bool transport_is_up(struct transport *transport, uint64_t peer)
 {
 	struct link *link = transport_link(transport, peer);
 	return link != NULL && link_is_up(link);
+}
+
+bool transport_reaches(struct transport *transport, uint64_t peer)
+{
+	return transport_is_up(transport, peer) ||
+	       (transport_sends_back(transport, peer) && inbound_reaches(transport, peer));
 }
 
 const char *transport_trouble(struct transport *transport, uint64_t peer)

@@ -109,9 +109,12 @@ enum err transport_open(const struct transport_options *options, struct transpor
 /* Dials this member at the first of these URLs from now on, instead of at an earlier one. Its certificate must cover
  * the host of one of them. Before or after the start. */
 enum err transport_peer(struct transport *transport, uint64_t peer, const char *name, const char *urls) MUST_USE;
+/* The same, but the member is not dialled. While it has dialled this node, frames for it take that connection. */
+enum err transport_passive_peer(struct transport *transport, uint64_t peer, const char *name,
+                                const char *urls) MUST_USE;
 /* Stops dialling the peer. It has to say hello again. ON_ANY_THREAD */
 void transport_forget(struct transport *transport, uint64_t peer);
-/* The ids of the peers that are dialled, or have said hello; at most `max`. Returns their number. ON_ANY_THREAD */
+/* The ids of the peers that were named, or have said hello; at most `max`. Returns their number. ON_ANY_THREAD */
 size_t transport_peers(struct transport *transport, uint64_t *ids, size_t max);
 /* Answers a request to join. The connection ends with the answer. Dropped if the joiner is gone. ON_ANY_THREAD */
 void transport_answer(struct transport *transport, uint64_t ticket, const Peer__JoinAnswer *answer);
@@ -134,6 +137,8 @@ void transport_review(struct transport *transport, uint64_t now_ns);
 /* True if it is time for another log line about strangers. The limit keeps them from filling the log. */
 bool transport_may_complain(struct transport *transport);
 bool transport_is_up(struct transport *transport, uint64_t peer);
+/* True if there is a connection for transport_send(), whoever has dialled it. ON_ANY_THREAD */
+bool transport_reaches(struct transport *transport, uint64_t peer);
 /* Why this peer cannot be dialled: a sentence, static. NULL: no reason is known. ON_ANY_THREAD */
 const char *transport_trouble(struct transport *transport, uint64_t peer);
 /* True if TLS or a certificate is that reason for any peer. ON_ANY_THREAD */

@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "fs/replay/helper_call.h"
 #include "base/filename.h"
+#include "base/proto.h"
+#include "replica/digest.h"
 #include "replica/loop/configuration.h"
 #include "replica/loop/wire.h"
 #include "store/kv.h"
@@ -77,6 +79,34 @@ static void envelope_seed(struct random *random, struct buffer *buffer)
 	struct bytes copy = arena_dup(&fuzz_arena, body);
 	buffer->size = at;
 	buffer_put(buffer, copy);
+}
+
+/* ---- digests ---- */
+
+/* A subscriber can read whatever status a voter has taken. */
+static void digest_read(struct bytes packed)
+{
+	const Peer__DigestEntry entry = {.member = 1, .status = proto_data(packed)};
+	const struct digest_status heard = {.member = 1, .status = digest_entry_status(&entry, &fuzz_arena)};
+	if (heard.status == NULL)
+		return;
+	struct digests *digests = digests_new();
+	digests_heard(digests, &heard, &fuzz_arena);
+	const Peer__Digest news = digests_round(digests, 0, &fuzz_arena).news.digest;
+	const Peer__Status *again = digest_entry_status(news.entries[0], &fuzz_arena);
+	check(again != NULL && again->applied == heard.status->applied);
+	digests_free(digests);
+}
+
+static void digest_seed(struct random *random, struct buffer *buffer)
+{
+	uint64_t file = random_next(random);
+	Peer__Mark mark = {.base = PROTO_BASE(peer__mark), .index = 1024}, *marks[] = {&mark, &mark};
+	Peer__Writing writing = {.base = PROTO_BASE(peer__writing), .n_files = 1, .files = &file};
+	const Peer__Status status = {
+	    .base = PROTO_BASE(peer__status), .applied = 9, .n_marks = 2, .marks = marks, .writing = &writing};
+	uint8_t *packed = arena_take(&fuzz_arena, peer__status__get_packed_size(&status));
+	buffer_put(buffer, bytes_of(packed, peer__status__pack(&status, packed)));
 }
 
 /* ---- commands ---- */
@@ -211,6 +241,7 @@ const struct fuzz_row fuzz_rows[] = {
     {frame_read, frame_seed},     {envelope_read, envelope_seed},
     {command_read, command_seed}, {configuration_read, configuration_seed},
     {helper_read, helper_seed},   {name_read, name_seed},
+    {digest_read, digest_seed},
 };
 
 const size_t fuzz_row_count = sizeof fuzz_rows / sizeof *fuzz_rows;

@@ -22,6 +22,7 @@ EXTRA_DIST += \
 	tests/lib/faults.py \
 	tests/lib/former.py \
 	tests/lib/harness.py \
+	tests/lib/learners.py \
 	tests/lib/ledger.py \
 	tests/lib/looks.py \
 	tests/lib/metrics.py \

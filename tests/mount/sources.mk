@@ -66,6 +66,7 @@ MOUNT_TESTS = \
 	tests/mount/health/test_health_command.py \
 	tests/mount/health/test_machine_findings.py \
 	tests/mount/members/test_join.py \
+	tests/mount/members/test_learners.py \
 	tests/mount/members/test_member_calls.py \
 	tests/mount/members/test_members.py \
 	tests/mount/members/test_peer_tls.py \

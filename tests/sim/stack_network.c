@@ -25,7 +25,8 @@ struct transport {
 	unsigned node;
 	bool hears;
 	unsigned guests;
-	bool answered[WORLD_NODES_MAX + 1]; /* the hello to that node was answered */
+	bool answered[WORLD_NODES_MAX + 1];   /* the hello to that node was answered */
+	bool is_passive[WORLD_NODES_MAX + 1]; /* that node is not dialled */
 };
 
 struct frame {
@@ -270,11 +271,22 @@ enum err transport_open(const struct transport_options *options, struct transpor
 
 enum err transport_peer(struct transport *transport, uint64_t peer, const char *name, const char *url)
 {
-	(void)transport;
-	(void)peer;
-	(void)name;
-	(void)url;
+	transport->is_passive[machine_of_member(peer)] = false;
 	return ERR_OK;
+}
+
+enum err transport_passive_peer(struct transport *transport, uint64_t peer, const char *name, const char *url)
+{
+	transport->is_passive[machine_of_member(peer)] = true;
+	return ERR_OK;
+}
+
+/* One of the two must dial. */
+bool transport_reaches(struct transport *transport, uint64_t peer)
+{
+	unsigned to = machine_of_member(peer);
+	const struct transport *other = network.transports[to];
+	return to != 0 && (!transport->is_passive[to] || (other != NULL && !other->is_passive[transport->node]));
 }
 
 void transport_start(struct transport *transport)
@@ -304,7 +316,7 @@ enum err transport_send(struct transport *transport, uint64_t peer, struct bytes
 {
 	unsigned from = transport->node, to = machine_of_member(peer);
 	const struct weather *weather = &network.weather;
-	if (to == 0)
+	if (!transport_reaches(transport, peer))
 		return ERR_UNREACHABLE;
 	bool may_be_repeated = checker_sent(from, frame);
 	if (world_chance(weather->refuse_ppm)) {
@@ -348,12 +360,13 @@ void transport_answer(struct transport *transport, uint64_t ticket, const Peer__
 	(void)answer;
 }
 
-/* Says hello to all nodes until they answer. */
+/* Says hello to the nodes that it dials until they answer. */
 void transport_review(struct transport *transport, uint64_t now_ns)
 {
 	(void)now_ns;
 	for (unsigned node = 1; node <= WORLD_NODES_MAX; node++)
-		if (node != transport->node && !transport->answered[node] && machine_at(node)->member != 0)
+		if (node != transport->node && !transport->answered[node] && !transport->is_passive[node] &&
+		    machine_at(node)->member != 0)
 			network_say_hello(transport, node, NETWORK_HELLO, TRANSPORT_WELCOME,
 			                  transport->options.incarnation);
 }

@@ -17,6 +17,7 @@ import urllib.request
 from lib import certificates
 from lib.cluster import Cluster, Node
 from lib.harness import BUILDDIR, errno_of, expect, load, save, scaled, sh, spawn, until
+from lib.learners import wait_connected
 from lib.looks import Talk
 from lib.recorder import Recorder
 from lib.runner import after, run
@@ -96,24 +97,37 @@ def the_kernel_there_answers_by_itself_and_shows_nothing_old(site):
             talk.step()
 
 
-@after(a_machine_is_added_that_only_reads)
-def it_takes_part_in_a_rollout(site):
-    n1, n4 = site[1], site[4]
-    save(n1 / "rolled", "out")
-    revision = n1.status()["revision"]
+def roll_out(other, n4, key):
+    save(other / key[1:], "out")
+    revision = other.status()["revision"]
     watchers = [spawn([BUILDDIR / "etcfs", "--data-dir", node.data, "watch", "--exec",
-                       f"echo secret of $(echo {node.name}) >&2; false", "/rolled"], subprocess.DEVNULL)
-                for node in (n1, n4)]
+                       f"echo secret of $(echo {node.name}) >&2; false", key], subprocess.DEVNULL)
+                for node in (other, n4)]
     try:
-        until(lambda: n1.etcfs("rollout", "/rolled", status=None).count("| secret of") == 2, SECONDS, "both report")
-        until(lambda: n4.etcfs("rollout", "/rolled", status=None).count("reload_failed") == 2, SECONDS, "it asks, too")
-        said = n4.etcfs("rollout", "/rolled", status=FAILED)
-        expect("secret of n4" in said and "secret of n1" not in said, f"it gets only its own output: {said}")
-        expect(n1.status()["revision"] == revision, "reports change nothing")
+        until(lambda: other.etcfs("rollout", key, status=None).count("| secret of") == 2, SECONDS, "both report")
+        until(lambda: n4.etcfs("rollout", key, status=None).count("reload_failed") == 2, SECONDS, "it asks, too")
+        said = n4.etcfs("rollout", key, status=FAILED)
+        expect("secret of n4" in said and f"secret of {other.name}" not in said, f"only its own output: {said}")
+        expect(other.status()["revision"] == revision, "reports change nothing")
     finally:
         for watcher in watchers:
             watcher.terminate()
             watcher.wait(scaled(SECONDS))
+
+
+@after(a_machine_is_added_that_only_reads)
+def it_takes_part_in_a_rollout(site):
+    roll_out(site[1], site[4], "/rolled")
+
+
+@after(a_machine_is_added_that_only_reads)
+def it_does_not_pass_for_the_voter_that_forwards_its_question(site):
+    n1, n2, n3, n4 = site
+    n1.etcfs("member", "demote", "n3")
+    wait_connected(n4, [n1, n2])
+    roll_out(n3, n4, "/forwarded")
+    n1.etcfs("member", "promote", "n3")
+    site.wait_voters(n1, n2, n3)
 
 
 @after(a_machine_is_added_that_only_reads)
@@ -367,10 +381,11 @@ def without_tls_nobody_is_told_to_only_read(_):
 if __name__ == "__main__":
     run(Site(3, starts=False), a_machine_is_added_that_only_reads, programs_there_see_every_change,
         the_kernel_there_answers_by_itself_and_shows_nothing_old, it_takes_part_in_a_rollout,
+        it_does_not_pass_for_the_voter_that_forwards_its_question,
         a_hold_there_offers_no_push, programs_there_change_nothing, it_neither_votes_nor_leads,
         root_there_changes_nothing_either,
         root_there_passes_for_no_user, it_does_not_lead_when_the_leader_is_gone, it_cannot_join_again_with_more_rights,
         a_shared_certificate_is_refused, an_administrator_lets_it_write_again,
         a_node_that_has_missed_it_follows_the_former_reader,
         a_lost_machine_is_replaced_at_a_new_address, it_still_only_reads_after_a_restore,
-        without_tls_nobody_is_told_to_only_read, needs=["openssl"])
+        without_tls_nobody_is_told_to_only_read, needs=["openssl", "ss"])

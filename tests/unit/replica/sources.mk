@@ -35,13 +35,15 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/snapshot/test_offers \
 	tests/unit/replica/test_compactor \
 	tests/unit/replica/test_crew \
+	tests/unit/replica/test_digest \
 	tests/unit/replica/test_finding \
 	tests/unit/replica/test_health \
 	tests/unit/replica/test_open_files \
 	tests/unit/replica/test_replaced \
 	tests/unit/replica/test_readers \
 	tests/unit/replica/test_reports \
-	tests/unit/replica/test_stall
+	tests/unit/replica/test_stall \
+	tests/unit/replica/test_topology
 REPLICA_TESTS = \
 	tests/unit/replica/mirror/test_mirror \
 	tests/unit/replica/peer/test_transport \
@@ -98,6 +100,7 @@ tests_unit_replica_snapshot_test_offers_LDADD = $(REPLICA_SNAPSHOT_LIBS) $(UNIT_
 tests_unit_replica_test_cluster_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_compactor_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_crew_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_test_digest_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_finding_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_health_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 REPLICA_STEPS = tests/unit/replica/steps.c tests/unit/replica/steps.h
@@ -122,5 +125,6 @@ tests_unit_replica_test_reports_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
 tests_unit_replica_test_stall_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_test_topology_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_twin_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_version_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)

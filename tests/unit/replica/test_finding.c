@@ -103,6 +103,16 @@ static void of_a_silent_member_only_certificate_and_backup_count(void **state)
 	assert_findings(&site, "ERROR certificate_expiry n3, WARN voter_down n3, WARN quorum_at_risk");
 }
 
+static void without_a_voter_nothing_is_known_of_other_learners(void **state)
+{
+	struct site site;
+	site_init(&site, 2);
+	site.status.has_quorum = site.members[0].is_voter = site.members[2].reachable = false;
+	assert_findings(&site, "ERROR no_quorum, WARN member_down n3");
+	site.members[1].reachable = false;
+	assert_findings(&site, "ERROR no_quorum, WARN voter_down n2");
+}
+
 static void a_slow_message_is_no_wrong_clock(void **state)
 {
 	struct site site;
@@ -180,6 +190,7 @@ int main(void)
 	    cmocka_unit_test(the_lack_of_a_quorum_is_said_once),
 	    cmocka_unit_test(a_member_without_a_vote_causes_no_error),
 	    cmocka_unit_test(of_a_silent_member_only_certificate_and_backup_count),
+	    cmocka_unit_test(without_a_voter_nothing_is_known_of_other_learners),
 	    cmocka_unit_test(a_slow_message_is_no_wrong_clock),
 	    cmocka_unit_test(the_clock_that_differs_from_most_is_wrong),
 	    cmocka_unit_test(older_programs_are_named_in_the_order_of_people),

@@ -183,18 +183,33 @@ static void it_gives_neither_answers_nor_states(void **state)
 	                              PEER__ENVELOPE__BODY_CHUNK,         PEER__ENVELOPE__BODY_JOIN,
 	                              PEER__ENVELOPE__BODY_JOIN_ANSWER,   1000};
 	static const int taken[] = {PEER__ENVELOPE__BODY_STATUS, PEER__ENVELOPE__BODY_SNAPSHOT_ASK,
-	                            PEER__ENVELOPE__BODY_CHUNK_ASK, PEER__ENVELOPE__BODY_INQUIRY};
+	                            PEER__ENVELOPE__BODY_CHUNK_ASK};
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
 		assert_false(may_send((Peer__Envelope){.body_case = (Peer__Envelope__BodyCase)refused[i]}));
 	for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
 		assert_true(may_send((Peer__Envelope){.body_case = (Peer__Envelope__BodyCase)taken[i]}));
 }
 
+static void it_may_ask_through_a_voter_but_forwards_nothing(void **state)
+{
+	Peer__Inquiry inquiry = {.target = 5};
+	const Peer__Envelope envelope = {.body_case = PEER__ENVELOPE__BODY_INQUIRY, .inquiry = &inquiry};
+	assert_true(may_send(envelope));
+	assert_int_equal(reader_message_cost_ms(&envelope), 1);
+	inquiry.body.len = REPLICA_INQUIRY_BYTES_MAX;
+	assert_true(reader_message_cost_ms(&envelope) >= READERS_INQUIRY_MS);
+	inquiry = (Peer__Inquiry){.origin = 1};
+	assert_false(may_send(envelope));
+	assert_false(may_send((Peer__Envelope){.body_case = PEER__ENVELOPE__BODY_DIGEST}));
+}
+
 static void its_status_moves_nobody(void **state)
 {
 	Peer__Writing writing = {.applied = 3};
 	Peer__Status status = {.n_marks = 2, .n_sums = 3, .sum_round = 4, .writing = &writing, .applied = 9};
+	status.is_urgent = true;
 	reader_status_trim(&status);
+	assert_false(status.is_urgent);
 	assert_int_equal(status.n_marks + status.n_sums + status.sum_round, 0);
 	assert_null(status.writing);
 	assert_int_equal(status.applied, 9); /* for people */
@@ -348,6 +363,7 @@ int main(void)
 	    TEST(it_changes_no_member),
 	    TEST(it_looks_at_leases_and_keeps_none_alive),
 	    TEST(it_gives_neither_answers_nor_states),
+	    TEST(it_may_ask_through_a_voter_but_forwards_nothing),
 	    TEST(its_status_moves_nobody),
 	    TEST(it_leads_if_a_member_with_full_rights_says_so),
 	    TEST(no_member_that_only_reads_is_a_witness),

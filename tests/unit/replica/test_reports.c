@@ -160,6 +160,27 @@ static struct report hear_echo(struct reports *reports, uint64_t echo_ns, uint64
 	return report;
 }
 
+static void a_forwarded_report_counts_as_long_as_the_voter_says(void **state)
+{
+	struct reports *reports = reports_new();
+	struct report report = {0};
+	Peer__Vitals vitals = {.time_ns = clock_wall_ns() - 5 * (int64_t)CLOCK_NS_PER_S};
+	Peer__Status status = PEER__STATUS__INIT;
+	Peer__DigestEntry entry = {.member = 7, .age_ms = 5000, .valid_ms = 10000};
+	status.vitals = &vitals;
+	assert_true(reports_forwarded(reports, &entry, &status));
+	reports_keep(reports, voters, 3);
+	assert_true(reports_find(reports, 7, &report) && report_is_fresh(&report));
+	assert_true(report.clock_ahead_ms > -2500); /* its age is no fault of its clock */
+	reports_end_validity(reports, 7);
+	assert_true(reports_find(reports, 7, &report) && !report_is_fresh(&report));
+	reports_heard(reports, 7, &status, 0);
+	entry.valid_ms = 0; /* from a voter that was cut off */
+	assert_false(reports_forwarded(reports, &entry, &status));
+	assert_true(reports_find(reports, 7, &report) && report_is_fresh(&report));
+	reports_free(reports);
+}
+
 static void a_round_trip_lacks_the_time_at_the_member(void **state)
 {
 	struct reports *reports = reports_new();
@@ -191,6 +212,7 @@ int main(void)
 	    cmocka_unit_test(a_snapshot_on_its_way_is_told_of),
 	    cmocka_unit_test(the_newest_report_of_each_is_kept),
 	    cmocka_unit_test(those_of_members_that_are_gone_make_room),
+	    cmocka_unit_test(a_forwarded_report_counts_as_long_as_the_voter_says),
 	    cmocka_unit_test(a_round_trip_lacks_the_time_at_the_member),
 	};
 	return UNIT_RUN(tests);
