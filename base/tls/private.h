@@ -68,7 +68,9 @@ bool mistake_is_reversed(const char *cert_file, const char *key_file);
 /* The callback for passwords. Without it, OpenSSL would ask on the terminal. */
 int mistake_no_password(char *room, int size, int writes, void *argument);
 /* ---- observer.c ---- */
-#define OBSERVER_ARC "2.25.32655828367674187322145046389673562979" /* a random UUID, which needs no registration */
+/* A random UUID in seven parts, below the arc that Microsoft's oidgen uses for that. As one number below 2.25, it would
+ * be too large for CAs that are written in Go. */
+#define OBSERVER_ARC "1.2.840.113556.1.8000.2554.6289.18597.15063.17833.38327.12557801.1708899"
 #define OBSERVER_USE OBSERVER_ARC ".1"
 #define OBSERVER_RELAY_USE OBSERVER_ARC ".2"
 /* Whether it has one of these uses, even if observer_read() refuses it. */
