@@ -116,6 +116,7 @@ static void client_close(void *argument, size_t upstream, enum feed_reason reaso
 	struct feed_client *client = argument;
 	struct dial *dial = &client->dials[upstream];
 	const struct feed_explanation *why = feed_explain(reason);
+	check(dial->state != DIAL_CLOSED);
 	if (reason != FEED_REASON_NONE && dial_logs(client, dial, reason))
 		log_warn(dial == client->followed ? "upstream_lost" : "upstream_failed",
 		         "url=%s reason=\"%s\" remedy=\"%s\"", dial->url, why->reason, why->remedy);

@@ -210,6 +210,7 @@ static void probe_begin(struct subscriber *subscriber, uint64_t now_ms)
 static bool probe_accepts(const struct subscriber *subscriber, const struct candidate *offer)
 {
 	const struct candidate *followed = subscriber->followed;
+	check(followed != NULL);
 	if (candidate_is_stale(offer) != candidate_is_stale(followed))
 		return candidate_is_stale(followed);
 	if (subscriber->is_in_transfer)
@@ -434,7 +435,7 @@ void subscriber_receive(struct subscriber *subscriber, size_t upstream, const st
 	struct candidate *candidate = &subscriber->candidates[upstream];
 	const struct feed_sink *sink = &subscriber->options.sink;
 	struct feed_notice notice = feed_message_notice(message);
-	bool is_followed = candidate == subscriber->followed;
+	bool is_followed = candidate->state == CANDIDATE_FOLLOWED;
 	if (message->kind == FEED_REFUSAL)
 		candidate_fail(subscriber, candidate, message->reason, now_ms);
 	else if (message->kind == FEED_OFFER && candidate->state == CANDIDATE_GREETED)

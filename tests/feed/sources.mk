@@ -7,6 +7,7 @@ TESTS += tests/feed/test_sockets tests/sim/feed
 tests_unit_replica_feed_test_publisher_SOURCES = tests/unit/replica/feed/test_publisher.c $(FEED_MODEL)
 tests_unit_replica_feed_test_publisher_LDADD = $(REPLICA_FEED_LIBS) $(UNIT_LIBS)
 tests_feed_test_sockets_SOURCES = tests/feed/test_sockets.c $(FEED_MODEL)
+tests_feed_test_sockets_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=tls_is_past
 tests_feed_test_sockets_LDADD = $(REPLICA_FEED_LIBS) $(UNIT_LIBS)
 
 # The simulator has its own build of the pure parts, in which it can plant faults.

@@ -44,10 +44,22 @@ void model_violated(const char *rule)
 	log_fatal("rule_violated", "rule=%s", rule);
 }
 
+/* For the thread of a server, or that of a client, all certificates have expired. */
+static _Atomic enum { EXPIRED_NOWHERE, EXPIRED_AT_SERVER, EXPIRED_AT_CLIENT } expired;
+
+bool __wrap_tls_is_past(int64_t expiry_s); /* NOLINT(bugprone-reserved-identifier): the linker names it */
+bool __wrap_tls_is_past(int64_t expiry_s)
+{
+	char name[16];
+	pthread_getname_np(pthread_self(), name, sizeof name);
+	return expired == (strcmp(name, "feed") == 0 ? EXPIRED_AT_SERVER : EXPIRED_AT_CLIENT);
+}
+
 static int site_open(void **state)
 {
 	struct problem problem;
 	int64_t expiry_s;
+	expired = EXPIRED_NOWHERE;
 	memset(&site, 0, sizeof site);
 	site.directory = mkdtemp(arena_format(&site.arena, "/tmp/etcfs-feed-%s", "XXXXXX"));
 	return issue_ca(site.directory, 365, &expiry_s, &problem);
@@ -308,6 +320,16 @@ static void an_observer_leaves_a_revoked_relay(void **state)
 	expect_reason(observer, FEED_REASON_REVOKED);
 }
 
+static void each_side_ends_the_connection_at_the_expiry(void **state)
+{
+	struct node *member = member_new(1), *observer = observer_new("1", member);
+	expect_revision(observer, 1);
+	expired = EXPIRED_AT_SERVER;
+	WAIT_FOR(member->model.left == 1);
+	expired = EXPIRED_AT_CLIENT;
+	expect_reason(observer, FEED_REASON_DATES);
+}
+
 static void a_certificate_for_another_profile_takes_effect(void **state)
 {
 	struct node *observer = observer_new("1", relay_new("1", member_new(1)));
@@ -366,6 +388,7 @@ int main(void)
 	    CASE(many_notices_are_read_slowly),
 	    CASE(an_upstream_drops_a_revoked_observer),
 	    CASE(an_observer_leaves_a_revoked_relay),
+	    CASE(each_side_ends_the_connection_at_the_expiry),
 	    CASE(a_certificate_for_another_profile_takes_effect),
 	    CASE(a_port_that_is_taken_is_reported),
 	};
