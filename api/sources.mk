@@ -112,11 +112,13 @@ API_GRPC_LIBS = libapi-grpc.a $(API_GATEWAY_LIBS)
 
 # The control protocol: first the part that client and daemon share, then the daemon's part.
 CONTROL_PROTO = api/control/control.pb-c.c api/control/control.pb-c.h \
-	api/control/output.pb-c.c api/control/output.pb-c.h
+	api/control/output.pb-c.c api/control/output.pb-c.h \
+	api/control/rollout.pb-c.c api/control/rollout.pb-c.h
 BUILT_SOURCES += $(CONTROL_PROTO)
 api/control/control.pb-c.h: api/control/control.pb-c.c
 api/control/output.pb-c.h: api/control/output.pb-c.c
-EXTRA_DIST += api/control/control.proto api/control/output.proto
+api/control/rollout.pb-c.h: api/control/rollout.pb-c.c
+EXTRA_DIST += api/control/control.proto api/control/output.proto api/control/rollout.proto
 libcontrol_a_SOURCES = \
 	api/control/control.c api/control/control.h \
 	api/control/socket.c
@@ -135,6 +137,7 @@ libapi_control_a_SOURCES = \
 	api/control/member.c api/control/member.h \
 	api/control/members.c \
 	api/control/profiles.c \
+	api/control/observers.c api/control/observers.h \
 	api/control/rollout.c \
 	api/control/rows.c api/control/rows.h \
 	api/control/scope.h \

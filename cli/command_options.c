@@ -84,6 +84,7 @@ const struct command_option command_options[] = {
      "change nothing unless this passes with the new files"},
     {"--users", NULL, 'u', 0, offsetof(struct invocation, users), "people's accounts instead of files"},
     {"--wait", NULL, 'w', 0, offsetof(struct invocation, wait), "wait until all machines are done, or one has failed"},
+    {"--observers", NULL, 'N', 0, offsetof(struct invocation, observers), "name each observer"},
     {"--forget", NULL, 'w', 0, offsetof(struct invocation, forget),
      "stop counting this machine's silent followers of PATH"},
     {"--message", "TEXT", 'm', 'm', offsetof(struct invocation, message), "say why, for etcfs log: up to 4096 bytes"},

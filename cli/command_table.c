@@ -213,11 +213,12 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync serve\n",
      command_sync_serve},
-    {"Your /etc", "rollout", "[PATH]", 0, 1, "wut", "show which machines have the newest change",
+    {"Your /etc", "rollout", "[PATH]", 0, 1, "wutN", "show which machines have the newest change",
      "Shows for each member which revision of PATH it has, and where a check or a reload has\n"
      "failed, with its output. It asks etcfs sync, root's etcfs watch --exec, and else the store.\n"
      "Without PATH, shows all that they follow. The exit status is 0 only if all are done; a\n"
      "machine that says nothing is not. --wait waits up to 3m, but not after a failure.\n"
+     "Observers whose profile has PATH count, too, and are summed up by profile and zone.\n"
      "\n"
      "Examples\n"
      "  etcfs rollout\n"
@@ -436,7 +437,7 @@ const struct command commands[] = {
      "  etcfs health --exclude plain_port\n"
      "  etcfs health --json | jq -r '.findings[].member'\n",
      command_health},
-    {"Cluster", "status", "", 0, 0, "", "show the state of the cluster and of each node",
+    {"Cluster", "status", "", 0, 0, "N", "show the state of the cluster and of each node",
      "Shows the role of each member, how far it has caught up, how large its store is, and since\n"
      "when it runs. A star marks the node that answered. On a terminal, begins with the verdict\n"
      "of etcfs health, and shows the quota. Works without a quorum, but then exits with status 1.\n"
@@ -445,6 +446,7 @@ const struct command commands[] = {
      "cannot be reached counts from its last report, or from 0 without one. After an upgrade,\n"
      "shows how many older records have been converted, until all are. If the node that answered\n"
      "makes backups, shows the newest one, when the next one is due, and why there is none.\n"
+     "Observers are summed up by profile and zone; --observers lists them instead of all this.\n"
      "\n"
      "Examples\n"
      "  etcfs status\n"

@@ -21,6 +21,7 @@ libcli_a_SOURCES = \
 	cli/cluster/setup_observer.c \
 	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
 	cli/cluster/show_health.c cli/cluster/show_health.h \
+	cli/cluster/show_observers.c cli/cluster/show_observers.h \
 	cli/cluster/show_status.c \
 	cli/common/client.c cli/common/client.h \
 	cli/common/command.c cli/common/command.h \
@@ -28,6 +29,7 @@ libcli_a_SOURCES = \
 	cli/common/login.c cli/common/login.h \
 	cli/common/message.c cli/common/message.h \
 	cli/common/moment.c cli/common/moment.h \
+	cli/common/observer_list.c cli/common/observer_list.h \
 	cli/common/progress.c cli/common/progress.h \
 	cli/common/setup_node.c cli/common/setup_node.h \
 	cli/common/signals.c cli/common/signals.h \
@@ -96,6 +98,7 @@ libcli_a_SOURCES = \
 	cli/sync/show.c cli/sync/show.h \
 	cli/sync/state.c cli/sync/state.h \
 	cli/sync/steps.c cli/sync/steps.h \
+	cli/sync/tally.c cli/sync/tally.h \
 	cli/sync/verdict.c cli/sync/verdict.h \
 	cli/sync/watches.c cli/sync/watches.h
 nodist_libcli_a_SOURCES = cli/sync/state.pb-c.c cli/sync/state.pb-c.h

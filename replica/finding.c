@@ -46,6 +46,11 @@ enum finding_kind {
 	FINDING_VERSIONS,
 	FINDING_PLAIN_PORT,
 	FINDING_OPTIONS,
+	FINDING_OBSERVERS_GONE,
+	FINDING_OBSERVERS_BEHIND,
+	FINDING_OBSERVERS_UNHEALTHY,
+	FINDING_OBSERVERS_EXPIRING,
+	FINDING_OBSERVERS_UNCOUNTED,
 	FINDING_KINDS,
 };
 
@@ -89,6 +94,16 @@ static const struct {
     [FINDING_PLAIN_PORT] = {"plain_port", "etcfs status on that machine names the port: give it TLS, or let it "
                                           "listen on 127.0.0.1"},
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
+    [FINDING_OBSERVERS_GONE] = {"observers_gone",
+                                "start etcfsd there, or check their upstreams; they are forgotten after observer-ttl"},
+    [FINDING_OBSERVERS_BEHIND] = {"observers_behind",
+                                  "etcfs status there names the upstream: check it, the network and the disk"},
+    [FINDING_OBSERVERS_UNHEALTHY] = {"observers_unhealthy", "etcfs health there says why, and what helps"},
+    [FINDING_OBSERVERS_EXPIRING] =
+        {"observers_expiring", "run etcfs cert renew where the CA is, and copy the new files there and into the image"},
+    [FINDING_OBSERVERS_UNCOUNTED] =
+        {"observers_uncounted",
+         "lower observer-ttl, stop observers, or revoke the certificate of one that uses ever new names"},
 };
 
 const char *finding_level_name(enum finding_level level)
@@ -458,6 +473,56 @@ static void diagnosis_of_room(struct diagnosis *diagnosis)
 		diagnosis_add(diagnosis, FINDING_QUOTA, NULL, "%.0f %% of the quota are used", percent);
 }
 
+/* ---- the observers of the cluster ---- */
+
+static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_group *group)
+{
+	static const struct {
+		enum finding_kind kind;
+		const char *text;
+	} rows[CENSUS_FLAGS] = {
+	    [CENSUS_GONE] = {FINDING_OBSERVERS_GONE, "stopped reporting"},
+	    [CENSUS_BEHIND] = {FINDING_OBSERVERS_BEHIND, "fallen behind"},
+	    [CENSUS_UNHEALTHY] = {FINDING_OBSERVERS_UNHEALTHY, "trouble with the disk or with certificates"},
+	    [CENSUS_RELOAD_FAILED] = {FINDING_RELOAD_FAILED, "a failed reload"},
+	    [CENSUS_CHECK_FAILED] = {FINDING_CHECK_FAILED, "a failed check"},
+	    [CENSUS_HELD] = {FINDING_HELD_FILES, "held files"},
+	    [CENSUS_SYNC_STOPPED] = {FINDING_SYNC_STOPPED, "a sync or a watcher that does not run"},
+	    [CENSUS_EXPIRING] = {FINDING_OBSERVERS_EXPIRING, "a certificate or CA that expires soon"},
+	};
+	const char *name = arena_format(diagnosis->arena, "%s@%s", group->profile, group->zone);
+	const char *zone = group->zone[0] != '\0' ? arena_format(diagnosis->arena, " in zone %s", group->zone) : "";
+	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++) {
+		uint32_t count = group->flagged[flag];
+		if (count == 0)
+			continue;
+		struct finding *finding = diagnosis_add(
+		    diagnosis, rows[flag].kind, NULL, "%" PRIu32 " of %" PRIu32 " observers of %s%s %s %s", count,
+		    group->count, group->profile, zone, count == 1 ? "has" : "have", rows[flag].text);
+		finding->member = name;
+		finding->remedy =
+		    arena_format(diagnosis->arena, "etcfs status --observers names them; %s", finding->remedy);
+	}
+	if (group->overflows)
+		diagnosis_add(diagnosis, FINDING_OBSERVERS_UNCOUNTED, NULL,
+		              "there are more than %d observers: some of %s are not counted, so its rollouts fail",
+		              CENSUS_OBSERVERS_MAX, group->profile)
+		    ->member = name;
+}
+
+/* Returns the end of the summary. */
+static const char *diagnosis_of_groups(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	size_t count = 0, gone = 0;
+	for (size_t at = 0; at < status->group_count; at++) {
+		diagnosis_of_group(diagnosis, &status->groups[at]);
+		count += status->groups[at].count;
+		gone += status->groups[at].flagged[CENSUS_GONE];
+	}
+	return count != 0 ? arena_format(diagnosis->arena, ", and %zu of %zu observers", count - gone, count) : "";
+}
+
 struct findings findings_of(const struct replica_status *status, struct arena *arena)
 {
 	struct diagnosis diagnosis = {.status = status, .arena = arena, .findings.first_to_expire = ""};
@@ -477,8 +542,9 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 	diagnosis_of_clocks(&diagnosis);
 	diagnosis_of_backups(&diagnosis);
 	diagnosis_of_room(&diagnosis);
+	const char *observers = diagnosis_of_groups(&diagnosis);
 	findings_sort(findings);
-	findings->summary = arena_format(arena, "%zu of %zu %s", diagnosis.voters_heard, diagnosis.voters,
-	                                 diagnosis.voters == 1 ? "voter answers" : "voters answer");
+	findings->summary = arena_format(arena, "%zu of %zu %s%s", diagnosis.voters_heard, diagnosis.voters,
+	                                 diagnosis.voters == 1 ? "voter answers" : "voters answer", observers);
 	return *findings;
 }

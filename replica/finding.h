@@ -3,8 +3,8 @@
  * The faults of the cluster, each with its place and its remedy. One table serves `etcfs health`, `etcfs status`,
  * the metrics and the page. The findings are a pure function of a node's status, with the last report of each member.
  *
- * Their texts consist of fixed words, numbers and names of members. They name no file, so everybody may read them, and
- * no member can put words of its own into them.
+ * Their texts consist of fixed words, numbers and names of members, profiles and zones. They name no file, so
+ * everybody may read them, and no member can put words of its own into them.
  *
  * To add one, add its row and its condition to finding.c, and explain it in docs/health.md.
  */
@@ -22,7 +22,7 @@ const char *finding_level_name(enum finding_level level); /* "OK", "WARN", "ERRO
 struct finding {
 	const char *name; /* of its kind, for programs: such as "voter_down"; static */
 	enum finding_level level;
-	const char *member;        /* its name, as an operator has chosen it; "": it is about the whole cluster */
+	const char *member;        /* its name, or PROFILE@ZONE for observers; "": it is about the whole cluster */
 	const char *text, *remedy; /* sentences without the full stop */
 };
 

@@ -156,6 +156,8 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 	if (err == ERR_OK)
 		err = metrics_of_certificate(replica, buffer);
 	if (err == ERR_OK)
+		err = counting_metrics(&status, buffer);
+	if (err == ERR_OK)
 		err = metrics_of_findings(&status, &arena, buffer);
 	if (err == ERR_OK)
 		err = metrics_sources_write(&replica->metrics, buffer);

@@ -58,11 +58,14 @@ static void observer_detached(void *argument)
 
 static void observer_attached(void *argument, const struct feed_peer *upstream)
 {
+	counting_attached(argument);
 }
 
 static void observer_heard(void *argument, const struct feed_notice *notice)
 {
 	struct replica *replica = argument;
+	if (notice->topic == FEED_TOPIC_ROLLOUT)
+		counting_heard_question(replica, notice->body);
 	if (notice->topic != FEED_TOPIC_WRITING)
 		return;
 	if (replica->feed_server != NULL)
@@ -91,6 +94,7 @@ static void observer_tick(void *argument)
 	if (noted_ms == 0 || now_ns / CLOCK_NS_PER_MS >= noted_ms + OBSERVER_NOTE_MS)
 		observer_note_time(replica);
 	replica_health_tell(replica, now_ns);
+	counting_tick(replica);
 }
 
 /* ---- start and end ---- */

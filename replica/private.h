@@ -11,6 +11,7 @@
 #include "replica/audit.h"
 #include "replica/loop/loop.h"
 #include "replica/compactor.h"
+#include "replica/counting.h"
 #include "replica/crew.h"
 #include "replica/dialled.h"
 #include "replica/digest.h"
@@ -168,6 +169,7 @@ struct replica {
 	struct dialled dialled;
 
 	struct observer observer;
+	struct counting counting;
 	struct feed_client *feed_client; /* NULL: it is a member */
 	struct feed_server *feed_server; /* NULL: it serves no observers */
 	struct open_files *open_files;   /* NULL: the same, or it is a relay */

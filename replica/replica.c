@@ -62,6 +62,7 @@ static struct replica *replica_new(const struct replica_options *options)
 	replica->readers = readers_new();
 	audit_init(&replica->audit);
 	vitals_init(&replica->vitals);
+	counting_init(&replica->counting);
 	return replica;
 }
 
@@ -108,6 +109,7 @@ static enum err replica_recover(struct replica *replica)
 	readers_name(replica->readers, replica->identity.contacts, replica->identity.contact_count);
 	replica_follow_readers(replica);
 	vitals_load(replica, &arena);
+	counting_load(replica);
 	/* Observers see only changes from now on. */
 	struct kv_observer leases = replica_lease_observer(replica);
 	store_observe(replica->store, &leases);
@@ -249,6 +251,7 @@ void replica_close(struct replica *replica)
 	readers_free(replica->readers);
 	audit_fini(&replica->audit);
 	vitals_fini(&replica->vitals);
+	counting_fini(&replica->counting);
 	dialled_fini(&replica->dialled);
 	crew_free(replica->crew);
 	recovery_close(replica);

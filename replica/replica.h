@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/tls/tls.h"
+#include "replica/census/census.h"
 #include "replica/finding.h"
 #include "replica/types.h"
 #include "store/kv.h"
@@ -202,10 +203,21 @@ void replica_send_status(struct replica *replica);
 
 enum { REPLICA_INQUIRY_BYTES_MAX = 128 << 10 }; /* the replies of all members fit into one answer to a client */
 
+/* Members send these numbers to each other. All but the first carry records of the census: replica/counting.h. */
+enum replica_topic {
+	REPLICA_TOPIC_MACHINE,
+	REPLICA_TOPIC_REPORTS,
+	REPLICA_TOPIC_GROUPS,
+	REPLICA_TOPIC_PAGE,
+	REPLICA_TOPIC_QUESTION,
+	REPLICA_TOPIC_ANSWERS,
+};
+
 /* A question to another member about its machine, or the reply. It may be lost. */
 struct replica_inquiry {
 	uint64_t member; /* the other one */
 	uint64_t ticket; /* a reply has that of its question */
+	enum replica_topic topic;
 	bool is_reply;
 	struct bytes body; /* if it was heard: anything that the member has chosen, even one that only reads */
 };
@@ -218,6 +230,11 @@ struct replica_inquiries {
 void replica_hear_inquiries(struct replica *replica, const struct replica_inquiries *inquiries);
 /* ERR_UNSUPPORTED: the member's program is too old. ERR_UNREACHABLE, ERR_BUSY, ERR_STOPPED. ON_ANY_THREAD */
 enum err replica_send_inquiry(struct replica *replica, const struct replica_inquiry *inquiry) MUST_USE;
+/* On a member. The page is heard as a reply with this ticket and REPLICA_TOPIC_PAGE, perhaps during the call. Errors as
+ * above. ON_ANY_THREAD */
+enum err replica_list_observers(struct replica *replica, uint64_t ticket, const struct census_query *query) MUST_USE;
+/* On an observer, which has heard the question as REPLICA_TOPIC_QUESTION. ON_ANY_THREAD */
+void replica_answer(struct replica *replica, const struct census_question *question, struct bytes body);
 
 /* ---- status ---- */
 
@@ -337,6 +354,9 @@ struct replica_status {
 	struct replica_vitals vitals;          /* of this node */
 	struct replica_member_status *members;
 	size_t member_count;
+	const struct census_group *groups; /* of all observers, as a member knows them */
+	size_t group_count;
+	bool may_have_observers; /* a member knows some, or has a port for them */
 };
 /* Everything in it is allocated in the arena. Answers without a quorum; never blocks. ON_ANY_THREAD */
 void replica_status(struct replica *replica, struct arena *arena, struct replica_status *ret_status);

@@ -39,6 +39,7 @@ enum err replica_send_inquiry(struct replica *replica, const struct replica_inqu
 		TRY(replica_may_inquire(replica, inquiry->member));
 	Peer__Inquiry message = {.base = PROTO_BASE(peer__inquiry),
 	                         .ticket = inquiry->ticket,
+	                         .topic = inquiry->topic,
 	                         .is_reply = inquiry->is_reply,
 	                         .body = proto_data(inquiry->body)};
 	uint64_t forwarder = transport_reaches(replica->transport, inquiry->member) ? 0 : replica_forwarder(replica);
@@ -69,16 +70,25 @@ static bool inquiry_is_afforded(struct replica *replica, uint64_t origin)
 	       readers_afford(replica->readers, origin, READERS_INQUIRY_MS, clock_steady_ns());
 }
 
+static void inquiry_deliver(struct replica *replica, const struct replica_inquiry *inquiry)
+{
+	if (inquiry->topic != REPLICA_TOPIC_MACHINE)
+		counting_heard_member(replica, inquiry);
+	else if (replica->inquiries.heard != NULL)
+		replica->inquiries.heard(replica->inquiries.argument, inquiry);
+}
+
 void replica_heard_inquiry(struct replica *replica, uint64_t member, const Peer__Inquiry *message)
 {
 	const struct replica_inquiry inquiry = {.member = message->origin != 0 ? message->origin : member,
 	                                        .ticket = message->ticket,
+	                                        .topic = (enum replica_topic)message->topic,
 	                                        .is_reply = message->is_reply,
 	                                        .body = proto_bytes(message->body)};
 	if (inquiry.body.size > REPLICA_INQUIRY_BYTES_MAX)
 		return;
 	if (message->target != 0)
 		inquiry_forward(replica, member, message);
-	else if (replica->inquiries.heard != NULL && inquiry_is_afforded(replica, message->origin))
-		replica->inquiries.heard(replica->inquiries.argument, &inquiry);
+	else if (inquiry_is_afforded(replica, message->origin))
+		inquiry_deliver(replica, &inquiry);
 }

@@ -323,6 +323,7 @@ static void keeper_round(struct replica *replica)
 	replica_mend_review(replica, now_ns, &arena);
 	replica_room_review(replica, now_ns, &arena);
 	replica_health_review(replica, now_ns);
+	counting_review(replica);
 	upstream_review(replica, now_ns, &arena);
 }
 
@@ -371,6 +372,7 @@ void replica_keeper_stop(struct replica *replica)
 		pthread_join(replica->keeper, NULL);
 		AUTO_ARENA struct arena arena = {0};
 		vitals_save(replica, &arena);
+		counting_save(replica);
 	}
 	replica->keeper_started = false;
 	keeper_hear(replica, 0);

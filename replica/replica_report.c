@@ -37,6 +37,7 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	    .snapshot_total_bytes = progress.busy ? progress.total_bytes : 0,
 	    .writing = replica_own_writing(replica, arena),
 	    .vitals = vitals_pack(replica, arena),
+	    .census = counting_pack(replica, arena),
 	};
 	kv_view_close(view);
 	pthread_mutex_lock(&replica->facts_mutex);

@@ -62,6 +62,11 @@ struct report {
 	struct histogram round_trips; /* all since this node has started */
 	int64_t clock_ahead_ms;       /* as in replica_member_status */
 	struct replica_vitals vitals;
+	struct report_census {
+		size_t records;
+		int64_t ttl_ms; /* 0: its program is older */
+		bool serves;
+	} census;
 };
 
 struct reports;

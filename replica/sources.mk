@@ -1,6 +1,6 @@
 # The files of replica/, layer by layer.
 REPLICA_ALL = libreplica.a libreplica-mirror.a libreplica-feed.a libreplica-snapshot.a libreplica-loop.a \
-	libreplica-reads.a libreplica-member.a libreplica-peer.a
+	libreplica-census.a libreplica-reads.a libreplica-member.a libreplica-peer.a
 noinst_LIBRARIES += $(REPLICA_ALL)
 
 # Other members, and the connections to them.
@@ -101,10 +101,22 @@ replica/mirror/piece.pb-c.h: replica/mirror/piece.pb-c.c
 $(libreplica_mirror_a_OBJECTS): replica/mirror/piece.pb-c.h
 REPLICA_MIRROR_LIBS = libreplica-mirror.a libobject.a $(STORE_LIBS) libbase.a $(ROCKSDB_LIBS) $(PROTOBUF_C_LIBS)
 
+# Which observers there are, and how they are doing.
+libreplica_census_a_SOURCES = \
+	replica/census/census.h \
+	replica/census/groups.c replica/census/groups.h \
+	replica/census/polls.c replica/census/polls.h \
+	replica/census/record.c replica/census/record.h \
+	replica/census/table.c replica/census/table.h
+
 # The driver.
 libreplica_a_SOURCES = \
 	replica/audit.c replica/audit.h \
 	replica/compactor.c replica/compactor.h \
+	replica/counting.c replica/counting.h \
+	replica/counting_members.c \
+	replica/counting_metrics.c \
+	replica/counting_rollout.c \
 	replica/crew.c replica/crew.h \
 	replica/internal_proposal.c \
 	replica/finding.c replica/finding.h \

@@ -245,6 +245,8 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 		status.observing = observer_status(replica, view, arena);
 	else
 		status_members(replica, view, arena, &status);
+	if (status.observing == NULL)
+		counting_describe(replica, arena, &status);
 	status_warn_of_version(&status, arena);
 	struct kv_stats stats = {0};
 	status.used_bytes = kv_stats(view, &stats) == ERR_OK ? (uint64_t)stats.value_bytes : 0;

@@ -75,10 +75,15 @@ static bool upstream_concerns(void *argument, const struct feed_subject *subject
 
 static void upstream_heard(void *argument, const struct feed_peer *observer, const struct feed_notice *notice)
 {
+	if (notice->topic == FEED_TOPIC_CENSUS)
+		counting_heard_below(argument, observer, notice->body);
+	else if (notice->topic == FEED_TOPIC_ROLLOUT)
+		counting_heard_answers(argument, observer, notice->body);
 }
 
 static void upstream_left(void *argument, const struct feed_peer *observer)
 {
+	counting_left(argument, observer);
 }
 
 /* ---- following a member's store ---- */

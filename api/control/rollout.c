@@ -4,12 +4,16 @@
  * The command judges them. A reply is only ever kept as the report of the member that has sent it.
  *
  * The command repeats its call until it knows enough. Its random id lets each member ask its followers only once.
+ *
+ * Observers are too many for one answer. A voter collects their reports (replica/counting.h), and the command reads
+ * them in pages.
  */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/control/followers.h"
+#include "api/control/observers.h"
 #include "api/control/rows.h"
 #include "api/events/events.h"
 #include "base/clock.h"
@@ -28,13 +32,15 @@ enum {
 _Static_assert((REPLICA_INQUIRY_BYTES_MAX + 1024) * LIMIT_MEMBERS <= CONTROL_FRAME_BYTES_MAX,
                "all replies fit an answer");
 
+enum asker { ASKER_TRUSTED, ASKER_READER, ASKER_OWN_READER /* this member, which only reads */ };
+
 /* A call that waits for replies. In its arena. */
 struct gather {
 	LIST_ENTRY(gather) next;
 	struct rpc_call *call;
 	struct tick timeout;
 	uint64_t ticket;
-	Etcfs__Control__RolloutResponse *response;
+	Etcfs__Control__RolloutResponse *response; /* NULL: it waits for a page of observers */
 	uint64_t awaited[LIMIT_MEMBERS]; /* the id of each machine of the response; 0: nothing more comes of it */
 };
 
@@ -53,10 +59,10 @@ struct rollouts {
 
 /* UINT64_MAX: the followers were not asked yet. They must have got the command's revision before. */
 static uint64_t rollouts_question(struct rollouts *rollouts, const Etcfs__Control__RolloutRequest *request,
-                                  uint64_t asker)
+                                  enum asker asker)
 {
 	const struct service *service = rollouts->service;
-	bool is_reader = replica_is_reader(service->replica, asker);
+	bool is_reader = asker != ASKER_TRUSTED;
 	for (size_t at = 0; at < ROLLOUT_ASKED_MAX && at < rollouts->asked_count; at++)
 		if (rollouts->asked[at].id == request->id)
 			return rollouts->asked[at].question;
@@ -78,9 +84,11 @@ static int64_t rollouts_revision(const struct rollouts *rollouts)
 	return revision;
 }
 
-static bool report_fits(const Etcfs__Control__MachineReport *report)
+static bool report_fits(const Etcfs__Control__MachineReport *report, const struct replica *replica)
 {
-	return protobuf_c_message_get_packed_size(&report->base) <= REPLICA_INQUIRY_BYTES_MAX;
+	size_t bytes_max =
+	    replica_is_observer(replica) ? (size_t)CENSUS_ANSWER_BYTES_MAX : (size_t)REPLICA_INQUIRY_BYTES_MAX;
+	return protobuf_c_message_get_packed_size(&report->base) <= bytes_max;
 }
 
 static void report_drop_outputs(Etcfs__Control__MachineReport *report, const char *note)
@@ -92,7 +100,7 @@ static void report_drop_outputs(Etcfs__Control__MachineReport *report, const cha
 
 /* A check can print files of its machine that are not in the cluster. Those are not for members that only read. */
 static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
-                                                      const Etcfs__Control__RolloutRequest *request, uint64_t asker,
+                                                      const Etcfs__Control__RolloutRequest *request, enum asker asker,
                                                       struct arena *arena)
 {
 	struct replica *replica = rollouts->service->replica;
@@ -101,11 +109,11 @@ static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
 	report->revision = rollouts_revision(rollouts);
 	followers_describe(rollouts->service->followers, proto_bytes(request->path),
 	                   rollouts_question(rollouts, request, asker), arena, report);
-	if (asker != replica_place(replica).member_id && replica_is_reader(replica, asker))
+	if (asker == ASKER_READER)
 		report_drop_outputs(report, "(a member that only reads does not get the output: ask another one)");
-	if (!report_fits(report))
+	if (!report_fits(report, replica))
 		report_drop_outputs(report, "(too much output: name a longer path)");
-	if (!report_fits(report)) {
+	if (!report_fits(report, replica)) {
 		report->n_paths = 0;
 		report->trouble = (char *)"it follows too much to report it at once: name a longer path";
 	}
@@ -124,9 +132,26 @@ static void rollouts_reply(struct rollouts *rollouts, const struct replica_inqui
 	if (request->path.len > LIMIT_KEY_BYTES)
 		return;
 	struct replica_inquiry reply = {.member = inquiry->member, .ticket = inquiry->ticket, .is_reply = true};
-	reply.body = control_pack(&rollouts_report(rollouts, request, inquiry->member, &arena)->base, &arena);
+	enum asker asker =
+	    replica_is_reader(rollouts->service->replica, inquiry->member) ? ASKER_READER : ASKER_TRUSTED;
+	reply.body = control_pack(&rollouts_report(rollouts, request, asker, &arena)->base, &arena);
 	enum err err = replica_send_inquiry(rollouts->service->replica, &reply);
 	(void)err; /* the command asks again */
+}
+
+/* The same on an observer. */
+static void rollouts_answer(struct rollouts *rollouts, struct bytes record)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct cursor cursor = cursor_over(record);
+	struct census_question question;
+	if (!census_question_decode(&cursor, &question))
+		return;
+	const Etcfs__Control__RolloutRequest request = {
+	    .path = proto_data(question.path), .id = question.id, .revision = question.revision};
+	Etcfs__Control__MachineReport *report =
+	    rollouts_report(rollouts, &request, question.is_of_reader ? ASKER_READER : ASKER_TRUSTED, &arena);
+	replica_answer(rollouts->service->replica, &question, control_pack(&report->base, &arena));
 }
 
 /* ---- the reports of all ---- */
@@ -149,10 +174,31 @@ static void gather_finish_if_whole(struct gather *gather)
 	gather_finish(gather);
 }
 
+/* Without a page, the list is partial. */
+static void gather_finish_page(struct gather *gather, struct bytes page)
+{
+	Etcfs__Control__ObserversResponse *response = rpc_answer_bare(gather->call);
+	observers_read_page(page, &gather->call->arena, response);
+	rpc_reply(gather->call, &response->base);
+}
+
 static void gather_time_out(struct tick *tick, uint64_t now_ns)
 {
+	struct gather *gather = CONTAINER_OF(tick, struct gather, timeout);
 	tick->run = NULL;
-	gather_finish(CONTAINER_OF(tick, struct gather, timeout));
+	if (gather->response != NULL)
+		gather_finish(gather);
+	else
+		gather_finish_page(gather, BYTES_NONE);
+}
+
+static struct gather *gather_new(struct rpc_call *call)
+{
+	struct gather *gather = call->state = arena_zero(&call->arena, 1, sizeof *gather);
+	*gather = (struct gather){.call = call, .timeout.run = gather_time_out, .ticket = random_from_system()};
+	LIST_INSERT_HEAD(&call->service->rollouts->gathers, gather, next);
+	ticks_add_at(call->service->ticks, &gather->timeout, clock_steady_ns() + ROLLOUT_REPLIES_MS * CLOCK_NS_PER_MS);
+	return gather;
 }
 
 static void gather_take(struct gather *gather, const struct replica_inquiry *reply)
@@ -182,7 +228,7 @@ static void gather_ask(struct gather *gather, const struct replica_member_status
 	if (member->self) {
 		machine->report =
 		    rollouts_report(call->service->rollouts, (const Etcfs__Control__RolloutRequest *)call->request,
-		                    member->id, &call->arena);
+		                    member->reads_only ? ASKER_OWN_READER : ASKER_TRUSTED, &call->arena);
 		return;
 	}
 	const struct replica_inquiry inquiry = {
@@ -203,17 +249,31 @@ static void gather_begin(struct rpc_call *call)
 	}
 	if (request->revision == 0)
 		request->revision = status.revision;
-	struct gather *gather = call->state = arena_zero(&call->arena, 1, sizeof *gather);
-	*gather = (struct gather){.call = call,
-	                          .timeout.run = gather_time_out,
-	                          .ticket = random_from_system(),
-	                          .response = rpc_answer_bare(call)};
+	struct gather *gather = gather_new(call);
+	gather->response = rpc_answer_bare(call);
 	gather->response->machines = arena_zero(&call->arena, status.member_count, sizeof(void *));
-	LIST_INSERT_HEAD(&call->service->rollouts->gathers, gather, next);
-	ticks_add_at(call->service->ticks, &gather->timeout, clock_steady_ns() + ROLLOUT_REPLIES_MS * CLOCK_NS_PER_MS);
+	gather->response->may_have_observers = status.may_have_observers;
 	for (size_t at = 0; at < status.member_count; at++)
 		gather_ask(gather, &status.members[at]);
 	gather_finish_if_whole(gather);
+}
+
+void control_observers(struct rpc_call *call)
+{
+	const Etcfs__Control__ObserversRequest *request = (const Etcfs__Control__ObserversRequest *)call->request;
+	const Etcfs__Control__RolloutRequest *rollout = request->rollout;
+	struct census_query query = {.after = request->after};
+	if (rollout != NULL)
+		query.rollout = (struct census_question){
+		    .id = rollout->id, .path = scope_trim(proto_bytes(rollout->path)), .revision = rollout->revision};
+	enum err err = control_check_size(call, query.rollout.path.size);
+	if (err != ERR_OK) {
+		rpc_fail(call, err);
+		return;
+	}
+	struct gather *gather = gather_new(call);
+	if (replica_list_observers(call->service->replica, gather->ticket, &query) != ERR_OK)
+		gather_finish_page(gather, BYTES_NONE);
 }
 
 void control_rollout(struct rpc_call *call)
@@ -262,10 +322,14 @@ static void rollouts_open(struct reactor_task *task)
 	struct gather *gather = LIST_FIRST(&rollouts->gathers);
 	while (gather != NULL && gather->ticket != message->inquiry.ticket)
 		gather = LIST_NEXT(gather, next);
-	if (!message->inquiry.is_reply)
+	if (message->inquiry.topic == REPLICA_TOPIC_QUESTION)
+		rollouts_answer(rollouts, message->inquiry.body);
+	else if (!message->inquiry.is_reply)
 		rollouts_reply(rollouts, &message->inquiry);
-	else if (gather != NULL)
+	else if (gather != NULL && gather->response != NULL)
 		gather_take(gather, &message->inquiry);
+	else if (gather != NULL && message->inquiry.topic == REPLICA_TOPIC_PAGE)
+		gather_finish_page(gather, message->inquiry.body);
 	atomic_fetch_sub(&rollouts->inbox_count, 1);
 	arena_fini(&message->arena);
 	free(message);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/control/member.h"
+#include "api/control/observers.h"
 #include "api/control/shape.h"
 #include "api/rpc/rpc.h"
 #include "base/clock.h"
@@ -204,6 +205,7 @@ static Etcfs__Control__Health *status_health(const struct replica_status *status
 	    .first_to_expire = shape_string(findings.first_to_expire, arena),
 	    .used_bytes = status->used_bytes,
 	    .quota_bytes = findings.quota_bytes,
+	    .observers = observers_groups(status, arena),
 	};
 	for (size_t at = 0; at < findings.count; at++)
 		message->findings[message->n_findings++] = status_finding(&findings.all[at], arena);

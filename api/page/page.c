@@ -166,6 +166,39 @@ static void page_put_members(struct html *html, const struct replica_status *sta
 	html_put(html, "</tbody></table></div></section>\n");
 }
 
+/* ---- the observers of the cluster ---- */
+
+static void page_put_group(struct html *html, const struct census_group *group)
+{
+	const char *troubles = group->overflows ? "some uncounted" : "";
+	uint32_t present = group->count - group->flagged[CENSUS_GONE];
+	for (enum census_flag flag = 0; flag < CENSUS_FLAGS; flag++)
+		if (group->flagged[flag] != 0)
+			troubles =
+			    arena_format(html->arena, "%s%s%" PRIu32 " %s", troubles, troubles[0] != '\0' ? ", " : "",
+			                 group->flagged[flag], census_flag_name(flag));
+	enum finding_level level = troubles[0] != '\0' ? FINDING_WARN : FINDING_OK;
+	html_put(html,
+	         "<tr class='%s'><td><bdi>%s</bdi></td><td class='state'>%s %" PRIu32 " of %" PRIu32 "</td><td>%s</td>"
+	         "<td class='lag'>%s</td><td>%s</td></tr>\n",
+	         finding_level_name(level), html_text(html, group->profile), page_signs[level], present, group->count,
+	         group->zone[0] != '\0' ? html_text(html, group->zone) : "–",
+	         present != 0 ? html_age(html, group->age_ms / (int64_t)CLOCK_MS_PER_S) : "–",
+	         troubles[0] != '\0' ? html_text(html, troubles) : "–");
+}
+
+static void page_put_groups(struct html *html, const struct replica_status *status)
+{
+	if (status->group_count == 0)
+		return;
+	html_put(html, "<section id='observers'><header><h2>Observers</h2></header>\n"
+	               "<div class='card'><table><thead><tr><th>Profile</th><th>Reporting</th><th>Zone</th>"
+	               "<th class='lag'>Age</th><th>Troubles</th></tr></thead><tbody>\n");
+	for (size_t at = 0; at < status->group_count; at++)
+		page_put_group(html, &status->groups[at]);
+	html_put(html, "</tbody></table></div></section>\n");
+}
+
 /* ---- the whole ---- */
 
 enum err page_write(const struct replica_status *status, const struct findings *findings, const struct hour *hour,
@@ -181,6 +214,7 @@ enum err page_write(const struct replica_status *status, const struct findings *
 		page_put_quota(&html, status, findings);
 	}
 	page_put_members(&html, status);
+	page_put_groups(&html, status);
 	page_put_foot(&html, status);
 	return html.err;
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/cluster/show_observers.h"
 #include "cli/common/client.h"
 #include "cli/common/table.h"
 
@@ -127,5 +128,7 @@ enum cli_exit command_health(const struct invocation *invocation, struct arena *
 		health_print(&health, arena);
 	else
 		health_print_level(health.verdict, health.summary, arena);
+	if (!invocation->json)
+		observers_print_groups(health.observers, arena);
 	return command_flush() == EXIT_OK && is_known ? health_exit(health.verdict) : EXIT_HEALTH_UNKNOWN;
 }

@@ -7,6 +7,7 @@
 #include "base/visible.h"
 #include "cli/cluster/member_note.h"
 #include "cli/cluster/show_health.h"
+#include "cli/cluster/show_observers.h"
 #include "cli/common/client.h"
 #include "cli/common/table.h"
 #include "cli/common/terminal.h"
@@ -243,6 +244,8 @@ enum cli_exit command_status(const struct invocation *invocation, struct arena *
 {
 	Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *response;
+	if (invocation->observers)
+		return observers_print_each(invocation, arena);
 	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &response);
 	if (status != EXIT_OK)
 		return status;
@@ -252,6 +255,8 @@ enum cli_exit command_status(const struct invocation *invocation, struct arena *
 		status_show_observer(response, arena);
 	else
 		status_print(response, arena);
+	if (!invocation->json && response->health != NULL)
+		observers_print_groups(response->health->observers, arena);
 	return response->has_quorum ? EXIT_OK : EXIT_FAILED;
 }
 

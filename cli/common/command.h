@@ -35,7 +35,7 @@ struct invocation {
 	const char *as, *check, *reload, *groups;
 	const char *message;
 	const char *except[COMMAND_ARGUMENTS_MAX + 1]; /* the option can be repeated; up to a NULL */
-	bool with_secrets, users, wait, forget;
+	bool with_secrets, users, wait, forget, observers;
 	bool history, etcd, bare, patch;
 	bool takes_local; /* the command has --local */
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;

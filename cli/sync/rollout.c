@@ -4,6 +4,7 @@
  *
  * The target is the newest change when the command begins. But a save on this machine may still be on its way. So the
  * target moves with the cluster until this machine's etcfs sync has answered, and no failure is final before that.
+ * Observers are asked from then on.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -14,10 +15,11 @@
 #include "base/proto.h"
 #include "base/random.h"
 #include "base/visible.h"
+#include "cli/common/observer_list.h"
 #include "cli/common/table.h"
 #include "cli/local/synced.h"
 #include "cli/sync/history.h"
-#include "cli/sync/verdict.h"
+#include "cli/sync/tally.h"
 
 enum {
 	ROLLOUT_WAIT_MS = 3 * 60 * 1000, /* a check and a reload have a minute each, and the check runs twice */
@@ -26,6 +28,9 @@ enum {
 	ROLLOUT_AGAIN_MIN_MS = 20,
 	ROLLOUT_AGAIN_MAX_MS = 250,
 	ROLLOUT_COMMAND_COLUMNS = 30,
+	ROLLOUT_OBSERVERS_PER_MS = 20, /* so many make each pause a millisecond longer */
+	ROLLOUT_LOOK_PAUSES = 8,       /* of these longer ones, until all observers can have answered */
+	ROLLOUT_REASONS_MAX = 10,      /* of observers, without --observers */
 };
 
 struct rollout {
@@ -34,6 +39,7 @@ struct rollout {
 	struct history history;
 	struct verdict_goal goal;
 	bool is_aimed;      /* the goal's revision stays */
+	uint64_t extra_ms;  /* of each pause, for the observers */
 	struct arena arena; /* of the summary */
 	Etcfs__Control__RolloutSummary summary;
 };
@@ -67,6 +73,20 @@ static int rollout_order(const void *left, const void *right)
 	                  (*(Etcfs__Control__Machine *const *)right)->name);
 }
 
+static enum cli_exit rollout_ask_observers(struct rollout *rollout, struct arena *arena,
+                                           Etcfs__Control__RolloutObservers **ret_tally)
+{
+	Etcfs__Control__RolloutRequest request = rollout->request;
+	Etcfs__Control__ObserversResponse list;
+	request.revision = rollout->goal.revision;
+	enum cli_exit status = observer_list_fetch(&rollout->invocation, &request, arena, &list);
+	if (status != EXIT_OK)
+		return status;
+	rollout->extra_ms = list.n_observers / ROLLOUT_OBSERVERS_PER_MS;
+	*ret_tally = tally_of(&list, &rollout->goal, arena);
+	return EXIT_OK;
+}
+
 /* Replaces the summary, unless it fails. */
 static enum cli_exit rollout_ask(struct rollout *rollout)
 {
@@ -83,14 +103,19 @@ static enum cli_exit rollout_ask(struct rollout *rollout)
 	summary.target = history_newest(&rollout->history, rollout->goal.path, rollout->goal.revision);
 	for (size_t at = 0; at < response->n_machines; at++)
 		verdict_add(&summary, response->machines[at], &rollout->goal, &arena);
+	if (response->may_have_observers && rollout->is_aimed && summary.target != 0)
+		status = rollout_ask_observers(rollout, &arena, &summary.observers);
+	if (status != EXIT_OK)
+		return status;
 	if (rollout->history.status != EXIT_OK)
 		return rollout->history.status;
 	struct arena before = rollout->arena;
 	rollout->arena = arena;
 	arena = before;
 	rollout->summary = summary;
-	rollout->summary.done =
-	    rollout->is_aimed && summary.target != 0 && rollout_count(rollout, verdict_is_done) == summary.n_rows;
+	rollout->summary.done = rollout->is_aimed && summary.target != 0 &&
+	                        rollout_count(rollout, verdict_is_done) == summary.n_rows &&
+	                        tally_has_ended(summary.observers) && !tally_has_failed(summary.observers);
 	return EXIT_OK;
 }
 
@@ -99,16 +124,24 @@ static bool rollout_lacks_path(const struct rollout *rollout)
 	return rollout->is_aimed && rollout->summary.target == 0 && rollout_count(rollout, verdict_is_failure) == 0;
 }
 
+static uint64_t rollout_look_ms(const struct rollout *rollout)
+{
+	return ROLLOUT_LOOK_MS + ROLLOUT_LOOK_PAUSES * rollout->extra_ms;
+}
+
 /* After a failure, the other machines have a moment, so that theirs are named, too. */
 static bool rollout_is_decided(const struct rollout *rollout, uint64_t waited_ms)
 {
 	size_t failures = rollout_count(rollout, verdict_is_failure);
-	bool all_have_ended = failures + rollout_count(rollout, verdict_is_done) == rollout->summary.n_rows;
-	return rollout_lacks_path(rollout) ||
-	       (rollout->is_aimed && (all_have_ended || (failures != 0 && waited_ms >= ROLLOUT_LOOK_MS)));
+	bool all_have_ended = failures + rollout_count(rollout, verdict_is_done) == rollout->summary.n_rows &&
+	                      tally_has_ended(rollout->summary.observers);
+	bool has_failed = failures != 0 || tally_has_failed(rollout->summary.observers);
+	bool is_hopeless = rollout->summary.observers != NULL && rollout->summary.observers->n_uncounted != 0;
+	return rollout_lacks_path(rollout) || is_hopeless ||
+	       (rollout->is_aimed && (all_have_ended || (has_failed && waited_ms >= rollout_look_ms(rollout))));
 }
 
-/* After the first answer, it outlasts a restart of the daemon and an election. */
+/* After the first answer, it outlasts a restart of the daemon and an election. Without a timeout, it only looks. */
 static enum cli_exit rollout_follow(struct rollout *rollout, uint64_t timeout_ms, struct arena *arena)
 {
 	uint64_t begun_ms = clock_steady_ms(), again_ms = ROLLOUT_AGAIN_MIN_MS;
@@ -119,12 +152,13 @@ static enum cli_exit rollout_follow(struct rollout *rollout, uint64_t timeout_ms
 	if (status != EXIT_OK)
 		return status;
 	rollout->invocation.timeout = arena_format(arena, "%dms", ROLLOUT_CALL_MS);
-	for (uint64_t waited_ms; (waited_ms = clock_steady_ms() - begun_ms) < timeout_ms;) {
+	for (uint64_t waited_ms;
+	     (waited_ms = clock_steady_ms() - begun_ms) < (timeout_ms != 0 ? timeout_ms : rollout_look_ms(rollout));) {
 		if (status == EXIT_OK && rollout_is_decided(rollout, waited_ms))
 			break;
 		if (waited_ms >= ROLLOUT_AGAIN_MAX_MS)
 			terminal_spin("waiting for the machines");
-		poll(NULL, 0, (int)again_ms);
+		poll(NULL, 0, (int)(again_ms + rollout->extra_ms));
 		again_ms = again_ms * 2 < ROLLOUT_AGAIN_MAX_MS ? again_ms * 2 : ROLLOUT_AGAIN_MAX_MS;
 		command_divert_errors(&problem);
 		status = rollout_ask(rollout);
@@ -146,11 +180,10 @@ static const char *rollout_revision(int64_t revision, struct arena *arena)
 	return revision != 0 ? arena_format(arena, "%" PRId64, revision) : "-";
 }
 
-static void rollout_print_table(const Etcfs__Control__RolloutSummary *summary, struct arena *arena)
+static void rollout_print_table(const Etcfs__Control__RolloutSummary *summary, const char *title, struct arena *arena)
 {
-	static const struct table_column columns[] = {{"MEMBER", TABLE_LEFT},  {"BY", TABLE_LEFT},
-	                                              {"KEY", TABLE_LEFT},     {"HAS", TABLE_RIGHT},
-	                                              {"TARGET", TABLE_RIGHT}, {"STATE", TABLE_LEFT}};
+	const struct table_column columns[] = {{title, TABLE_LEFT},  {"BY", TABLE_LEFT},      {"KEY", TABLE_LEFT},
+	                                       {"HAS", TABLE_RIGHT}, {"TARGET", TABLE_RIGHT}, {"STATE", TABLE_LEFT}};
 	struct table table;
 	table_init(&table, columns, sizeof columns / sizeof *columns, arena);
 	for (size_t at = 0; at < summary->n_rows; at++) {
@@ -185,6 +218,60 @@ static void rollout_print_reason(const Etcfs__Control__RolloutRow *row, struct a
 		fprintf(stderr, "  | %s\n", visible_string(line, arena));
 }
 
+static void rollout_print_groups(const Etcfs__Control__RolloutObservers *tally, struct arena *arena)
+{
+	static const struct table_column columns[] = {
+	    {"PROFILE", TABLE_LEFT},  {"ZONE", TABLE_LEFT},    {"OBSERVERS", TABLE_RIGHT}, {"DONE", TABLE_RIGHT},
+	    {"WAITING", TABLE_RIGHT}, {"SILENT", TABLE_RIGHT}, {"FAILED", TABLE_RIGHT}};
+	struct table table;
+	table_init(&table, columns, sizeof columns / sizeof *columns, arena);
+	for (size_t at = 0; at < tally->n_groups; at++) {
+		const Etcfs__Control__RolloutGroup *group = tally->groups[at];
+		table_add_coloured(&table, group->profile,
+		                   group->done == group->count ? COLOUR_GOOD
+		                   : group->failed != 0        ? COLOUR_BAD
+		                                               : COLOUR_NONE);
+		table_add(&table, group->zone[0] != '\0' ? group->zone : "-");
+		table_add_number(&table, group->count);
+		table_add_number(&table, group->done);
+		table_add_number(&table, group->waiting);
+		table_add_number(&table, group->silent);
+		table_add_number(&table, group->failed);
+	}
+	table_print(&table, stdout);
+}
+
+static void rollout_print_tables(const struct rollout *rollout, struct arena *arena)
+{
+	const Etcfs__Control__RolloutObservers *tally = rollout->summary.observers;
+	rollout_print_table(&rollout->summary, "MEMBER", arena);
+	if (tally == NULL || tally->n_groups == 0)
+		return;
+	const Etcfs__Control__RolloutSummary each = {
+	    .key = rollout->summary.key, .rows = tally->rows, .n_rows = tally->n_rows};
+	putchar('\n');
+	if (rollout->invocation.observers)
+		rollout_print_table(&each, "OBSERVER", arena);
+	else
+		rollout_print_groups(tally, arena);
+}
+
+static void rollout_explain_observers(const struct rollout *rollout, struct arena *arena)
+{
+	const Etcfs__Control__RolloutObservers *tally = rollout->summary.observers;
+	size_t shown =
+	    rollout->invocation.observers || tally->n_rows < ROLLOUT_REASONS_MAX ? tally->n_rows : ROLLOUT_REASONS_MAX;
+	for (size_t at = 0; at < shown; at++)
+		if (!verdict_is_done(tally->rows[at]))
+			rollout_print_reason(tally->rows[at], arena);
+	if (shown < tally->n_rows)
+		command_fail(EXIT_FAILED, "and %zu more: --observers names all", tally->n_rows - shown);
+	for (size_t at = 0; at < tally->n_uncounted; at++)
+		command_fail(EXIT_FAILED, OBSERVERS_UNCOUNTED, tally->uncounted[at]);
+	if (tally->partial)
+		command_fail(EXIT_FAILED, OBSERVERS_PARTIAL);
+}
+
 static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *arena)
 {
 	const Etcfs__Control__RolloutSummary *summary = &rollout->summary;
@@ -194,14 +281,18 @@ static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *
 		return command_fail(EXIT_NOT_FOUND,
 		                    "the cluster has no %s: give a key, or a path that this machine syncs",
 		                    rollout_text(summary->key, arena));
+	if (!rollout->invocation.observers)
+		tally_shorten(summary->observers, arena);
 	if (rollout->invocation.json)
 		control_print_json(stdout, &summary->base, CONTROL_INDENTED);
 	else
-		rollout_print_table(summary, arena);
+		rollout_print_tables(rollout, arena);
 	fflush(stdout);
 	for (size_t at = 0; at < summary->n_rows; at++)
 		if (!verdict_is_done(summary->rows[at]))
 			rollout_print_reason(summary->rows[at], arena);
+	if (summary->observers != NULL)
+		rollout_explain_observers(rollout, arena);
 	return summary->done ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -253,11 +344,8 @@ enum cli_exit command_rollout(const struct invocation *invocation, struct arena 
 	                .id = random_from_system()},
 	    .history.invocation = &rollout.invocation,
 	    .goal = {.path = scope_trim(key), .newest = history_newest, .argument = &rollout.history}};
-	enum cli_exit status = rollout_follow(&rollout,
-	                                      timeout_ms != 0    ? timeout_ms
-	                                      : invocation->wait ? ROLLOUT_WAIT_MS
-	                                                         : ROLLOUT_LOOK_MS,
-	                                      arena);
+	enum cli_exit status =
+	    rollout_follow(&rollout, timeout_ms == 0 && invocation->wait ? ROLLOUT_WAIT_MS : timeout_ms, arena);
 	if (status == EXIT_OK)
 		status = rollout_print(&rollout, arena);
 	arena_fini(&rollout.arena);

@@ -15,10 +15,14 @@ bool verdict_is_done(const Etcfs__Control__RolloutRow *row)
 	return strcmp(row->state, VERDICT_DONE) == 0;
 }
 
+bool verdict_is_silent(const Etcfs__Control__RolloutRow *row)
+{
+	return strcmp(row->state, VERDICT_SILENT) == 0;
+}
+
 bool verdict_is_failure(const Etcfs__Control__RolloutRow *row)
 {
-	return !verdict_is_done(row) && strcmp(row->state, VERDICT_WAITING) != 0 &&
-	       strcmp(row->state, VERDICT_SILENT) != 0;
+	return !verdict_is_done(row) && strcmp(row->state, VERDICT_WAITING) != 0 && !verdict_is_silent(row);
 }
 
 static bool followed_syncs(const Etcfs__Control__Followed *followed)

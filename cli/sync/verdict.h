@@ -24,6 +24,7 @@ void verdict_add(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__
                  const struct verdict_goal *goal, struct arena *arena);
 
 bool verdict_is_done(const Etcfs__Control__RolloutRow *row);
+bool verdict_is_silent(const Etcfs__Control__RolloutRow *row);
 /* True: time alone does not end it. */
 bool verdict_is_failure(const Etcfs__Control__RolloutRow *row);
 /* Whether the machine's etcfs sync has sent or held all that was saved there before the command began. */

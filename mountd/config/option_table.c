@@ -206,7 +206,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "The rack or site of this node.\n"
         "An observer prefers the upstreams of its zone, and `etcfs status` counts observers by zone."),
     ROW(OBSERVER_TTL, "observer-ttl", "TIME", "1h", OBSERVERS,
-        "How long this node reports an observer that is gone, at least 1s."),
+        "How long an observer that is gone still counts, at least 1s.\n"
+        "The shortest time among the voters applies."),
 
     ROW(CERTIFICATES, "certificates", "DIR", NULL, CLIENTS,
         "The directory that `etcfs cert` has made.\n"

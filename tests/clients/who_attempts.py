@@ -105,6 +105,7 @@ FILES = [
     Attempt("Node.watch", ALL_FILES, REST, what="as a follower", shows="hidden-name",
             fields=lambda site: {"path": "/", "start_revision": site.first_revision, "follower": {"name": "one"}}),
     Attempt("Node.rollout", ALL_FILES, REST, {"path": "/shared"}),
+    Attempt("Node.observers", ALL_FILES, REST, {}),
     Attempt("Node.rollout_forget", ALL_FILES, REST, {"path": "/shared"}),
     _change("Node.import", ALL_FILES, REST, _new_file),
     _change("Node.amend", ALL_FILES, REST,

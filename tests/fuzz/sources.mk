@@ -2,6 +2,7 @@
 # longer, with libFuzzer and sanitizers.
 FUZZ_TARGETS = \
 	tests/fuzz/fuzz_backup \
+	tests/fuzz/fuzz_census \
 	tests/fuzz/fuzz_certificate \
 	tests/fuzz/fuzz_disk \
 	tests/fuzz/fuzz_feed \
@@ -29,6 +30,9 @@ FUZZ_SERVED = tests/fuzz/fuzz.h tests/fuzz/served.c tests/fuzz/served.h
 tests_fuzz_fuzz_backup_SOURCES = tests/fuzz/fuzz_backup.c $(FUZZ_ROWS)
 tests_fuzz_fuzz_backup_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(BACKUP_ARCHIVE_LIBS)
+tests_fuzz_fuzz_census_SOURCES = tests/fuzz/fuzz_census.c $(FUZZ_ROWS)
+tests_fuzz_fuzz_census_LDFLAGS = $(FUZZ_LINK)
+tests_fuzz_fuzz_census_LDADD = $(FUZZ_MAIN) libreplica-census.a libbase.a
 tests_fuzz_fuzz_certificate_SOURCES = tests/fuzz/fuzz_certificate.c tests/fuzz/fuzz.h
 tests_fuzz_fuzz_certificate_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_certificate_LDADD = $(FUZZ_MAIN) libtls.a libbase.a $(OPENSSL_LIBS)

@@ -3,6 +3,7 @@ EXTRA_DIST += \
 	tests/lib/__init__.py \
 	tests/lib/certificates.py \
 	tests/lib/cluster.py \
+	tests/lib/counted.py \
 	tests/lib/debian.py \
 	tests/lib/dirstream.py \
 	tests/lib/etcd/__init__.py \
@@ -26,6 +27,7 @@ EXTRA_DIST += \
 	tests/lib/ledger.py \
 	tests/lib/looks.py \
 	tests/lib/metrics.py \
+	tests/lib/mock_observer.py \
 	tests/lib/observers.py \
 	tests/lib/recorder.py \
 	tests/lib/restarts.py \

@@ -49,7 +49,7 @@ PARTS = {
 LAYERS = {
     "store": ["raftlog", "db", "mvcc", "auth", "txn", "dump"],
     "store/backup": ["source", "archive", "etcd"],
-    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror"],
+    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror", "census"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc", "control"],
     "cli": ["common", "local", "keys", "files", "sync", "cluster"],

@@ -74,6 +74,8 @@ MOUNT_TESTS = \
 	tests/mount/members/test_renewal.py \
 	tests/mount/members/test_restore_cluster.py \
 	tests/mount/observers/test_border.py \
+	tests/mount/observers/test_census.py \
+	tests/mount/observers/test_census_limits.py \
 	tests/mount/observers/test_clients.py \
 	tests/mount/observers/test_daemon.py \
 	tests/mount/observers/test_events.py \
@@ -97,6 +99,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_snapshot_faults.py \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
+	tests/mount/observers/test_census_long.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
 	tests/mount/files/test_tree.py \

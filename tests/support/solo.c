@@ -638,15 +638,6 @@ void replica_add_status(struct replica *replica, const struct replica_status_sou
 }
 
 /* There is no other member. */
-void replica_hear_inquiries(struct replica *replica, const struct replica_inquiries *inquiries)
-{
-}
-
-enum err replica_send_inquiry(struct replica *replica, const struct replica_inquiry *inquiry)
-{
-	return ERR_UNREACHABLE;
-}
-
 enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 {
 	enum err err = buffer_append(buffer, BYTES_LITERAL("etcd_server_has_leader 1\n"));

@@ -3,30 +3,14 @@
 """Each case provokes a finding about the files, disks and options of n2, sees it on n1, and follows its remedy."""
 
 import contextlib
-import datetime
 import shutil
 import subprocess
 
+from lib.certificates import expire_soon, write_list
 from lib.cluster import Cluster, clear_immutable
 from lib.faults import findings, health, wait_ended, wait_finding
 from lib.harness import BUILDDIR, expect, load, save, sh, until
 from lib.runner import run
-
-CA_CONFIG = """[ca]
-default_ca = ours
-[ours]
-database = ../index
-serial = ../serial
-new_certs_dir = ..
-certificate = ca.crt
-private_key = ca.key
-default_md = sha256
-copy_extensions = copy
-unique_subject = no
-policy = any
-[any]
-commonName = supplied
-"""
 
 
 class Site(Cluster):
@@ -38,8 +22,6 @@ class Site(Cluster):
     def __enter__(self):
         super().__enter__()
         self.cert("init")
-        for name, text in (("ca.cnf", CA_CONFIG), ("index", ""), ("serial", "1000\n")):
-            save(self.folder / name, text)
         for node in self:
             node.scheme, node.host = "https", f"127.0.0.1{node.name[1:]}"
             self.cert(f"node {node.name} {node.host}")
@@ -52,9 +34,6 @@ class Site(Cluster):
 
     def cert(self, words):
         sh(f"{BUILDDIR}/etcfs cert {words}", cwd=self.folder)
-
-    def openssl(self, words):
-        sh(f"openssl {words}", cwd=self.folder / "certificates")
 
     def copy(self):
         shutil.copytree(self.folder / "certificates/n2", self.folder / "tls", dirs_exist_ok=True)
@@ -89,15 +68,9 @@ def fill(path):
             file.write(b"x" * 4096)
 
 
-def _from_now(**span):
-    return (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(**span)).strftime("%Y%m%d%H%M%SZ")
-
-
 def a_certificate_expires_soon(site):
     expect(health(site[1])["first_expiry"] and not findings(site[1], "certificate_expiry"), "new ones last long")
-    site.openssl("x509 -x509toreq -copy_extensions copy -in n2/node.crt -signkey n2/node.key -out ../request")
-    site.openssl(f"ca -batch -notext -config ../ca.cnf -in ../request -startdate {_from_now(days=-300)} "
-                 f"-enddate {_from_now(days=10, hours=1)} -out n2/node.crt")
+    expire_soon(site.folder / "certificates", "n2")
     site.copy()
     expect("expires in 10 days; run etcfs cert renew" in wait_finding(site[1], "certificate_expiry", "n2"), "text")
     expect(health(site[1])["first_to_expire"] == "n2" and "tls/node.crt" in site[2].status()["warning"], "which one")
@@ -116,10 +89,9 @@ def a_machine_gets_the_certificate_of_another(site):
 
 
 def a_list_of_revoked_certificates_is_overdue(site):
-    site.openssl(f"ca -config ../ca.cnf -gencrl -crl_lastupdate {_from_now(days=-9)} "
-                 f"-crl_nextupdate {_from_now(days=-2)} -out ../tls/crl.pem")
+    write_list(site.folder / "certificates", site.folder / "tls/crl.pem", days_left=-2)
     expect("replace the list" in wait_finding(site[1], "crl_overdue", "n2"), "the remedy")
-    site.openssl("ca -config ../ca.cnf -gencrl -crldays 7 -out ../tls/crl.pem")
+    write_list(site.folder / "certificates", site.folder / "tls/crl.pem", days_left=7)
     wait_ended(site[1], "crl_overdue")
 
 

@@ -6,6 +6,8 @@ libends_a_SOURCES = tests/unit/replica/peer/ends.c tests/unit/replica/peer/ends.
 check_LIBRARIES += libloopworld.a
 libloopworld_a_SOURCES = tests/unit/replica/loop/loop_world.c tests/unit/replica/loop/loop_world.h
 REPLICA_QUICK_TESTS = \
+	tests/unit/replica/census/test_polls \
+	tests/unit/replica/census/test_table \
 	tests/unit/replica/loop/test_change_requests \
 	tests/unit/replica/loop/test_barriers \
 	tests/unit/replica/loop/test_configuration \
@@ -35,6 +37,7 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/snapshot/test_offers \
 	tests/unit/replica/test_compactor \
 	tests/unit/replica/test_crew \
+	tests/unit/replica/test_counting \
 	tests/unit/replica/test_digest \
 	tests/unit/replica/test_finding \
 	tests/unit/replica/test_health \
@@ -100,6 +103,9 @@ tests_unit_replica_snapshot_test_offers_LDADD = $(REPLICA_SNAPSHOT_LIBS) $(UNIT_
 tests_unit_replica_test_cluster_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_compactor_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_crew_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_census_test_polls_LDADD = libreplica-census.a libbase.a $(UNIT_LIBS)
+tests_unit_replica_census_test_table_LDADD = libreplica-census.a libbase.a $(UNIT_LIBS)
+tests_unit_replica_test_counting_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_digest_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_finding_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_health_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)

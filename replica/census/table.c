@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/census/table.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "base/map.h"
+#include "base/memory.h"
+#include "base/random.h"
+
+TAILQ_HEAD(census_entries, census_entry);
+
+struct census_profile {
+	uint64_t hash;
+	struct census_entries observers; /* the one with the oldest report first */
+	size_t count;
+};
+
+struct census_entry {
+	TAILQ_ENTRY(census_entry) in_all, in_profile, in_news;
+	struct census_profile *profile; /* NULL: it is an overflow record */
+	struct census_report report;
+	char *strings; /* of the report */
+	uint64_t hash, place, answers;
+	uintptr_t link;
+	int64_t heard_ms;
+	bool is_news;
+};
+
+struct census {
+	uint64_t seed, first_place, last_place, questions;
+	int64_t now_ms, ttl_ms;
+	struct map entries, profiles; /* by their hashes */
+	struct census_entries all, news;
+	struct census_stats stats;
+};
+
+static uint64_t hash_add(uint64_t hash, uint64_t word)
+{
+	return random_next(&(struct random){hash ^ word});
+}
+
+static uint64_t hash_add_text(uint64_t hash, const char *text)
+{
+	size_t size = strlen(text);
+	for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
+		uint64_t word = 0;
+		memcpy(&word, text + at, size - at < sizeof word ? size - at : sizeof word);
+		hash = hash_add(hash, word);
+	}
+	return hash_add(hash, size);
+}
+
+uint64_t census_hash(const struct census *census, const struct census_key *key)
+{
+	uint64_t hash = hash_add(hash_add_text(hash_add_text(census->seed, key->profile), key->name), key->id);
+	return hash != 0 ? hash : 1;
+}
+
+static uint64_t census_profile_hash(const struct census *census, const char *profile)
+{
+	return census_hash(census, &(struct census_key){"", profile, 0}); /* no observer has an empty profile */
+}
+
+/* ---- entries ---- */
+
+static bool entry_is_gone(const struct census *census, const struct census_entry *entry)
+{
+	return census->now_ms >= entry->heard_ms + entry->report.valid_ms;
+}
+
+/* Of one that is gone, only the certificate still counts: it may be the reason. */
+static struct census_report entry_report(const struct census *census, const struct census_entry *entry)
+{
+	struct census_report report = entry->report;
+	report.silent_ms = census->now_ms - entry->heard_ms;
+	if (entry_is_gone(census, entry))
+		report.flags = CENSUS_BIT(CENSUS_GONE) | (report.flags & CENSUS_BIT(CENSUS_EXPIRING));
+	return report;
+}
+
+static void entry_set(struct census *census, struct census_entry *entry, const struct census_report *report)
+{
+	struct census_report *own = &entry->report;
+	const char **texts[] = {&own->key.profile, &own->key.name, &own->zone, &own->address, &own->upstream};
+	size_t size = 0;
+	*own = *report;
+	own->answer = BYTES_NONE;
+	own->flags &= ~CENSUS_BIT(CENSUS_GONE);
+	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++)
+		size += strlen(*texts[at]) + 1;
+	char *end = entry->strings = memory_resize(entry->strings, size, 1);
+	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++) {
+		size = strlen(*texts[at]) + 1;
+		*texts[at] = memcpy(end, *texts[at], size);
+		end += size;
+	}
+	entry->heard_ms = census->now_ms - report->silent_ms;
+	entry->link = 0;
+	if (entry->profile == NULL)
+		return;
+	TAILQ_REMOVE(&entry->profile->observers, entry, in_profile);
+	TAILQ_INSERT_TAIL(&entry->profile->observers, entry, in_profile);
+}
+
+static void news_add(struct census *census, struct census_entry *entry, enum census_outcome outcome)
+{
+	if (entry->is_news)
+		return;
+	entry->is_news = true;
+	census->stats.news++;
+	if (outcome == CENSUS_ADDED)
+		TAILQ_INSERT_HEAD(&census->news, entry, in_news);
+	else
+		TAILQ_INSERT_TAIL(&census->news, entry, in_news);
+}
+
+static void news_remove(struct census *census, struct census_entry *entry)
+{
+	if (!entry->is_news)
+		return;
+	entry->is_news = false;
+	census->stats.news--;
+	TAILQ_REMOVE(&census->news, entry, in_news);
+}
+
+static struct census_entry *entry_add(struct census *census, uint64_t hash)
+{
+	struct census_entry *entry = memory_new(sizeof *entry);
+	*entry = (struct census_entry){.hash = hash, .place = ++census->last_place};
+	map_set(&census->entries, hash, entry);
+	TAILQ_INSERT_TAIL(&census->all, entry, in_all);
+	census->stats.generation++;
+	return entry;
+}
+
+static void profile_enter(struct census *census, struct census_entry *entry, uint64_t hash)
+{
+	struct census_profile *profile = map_find(&census->profiles, hash);
+	if (profile == NULL) {
+		profile = memory_new(sizeof *profile);
+		profile->hash = hash;
+		TAILQ_INIT(&profile->observers);
+		map_set(&census->profiles, hash, profile);
+	}
+	TAILQ_INSERT_TAIL(&profile->observers, entry, in_profile);
+	entry->profile = profile;
+	profile->count++;
+	census->stats.observers++;
+}
+
+static void entry_remove(struct census *census, struct census_entry *entry)
+{
+	struct census_profile *profile = entry->profile;
+	if (profile != NULL) {
+		TAILQ_REMOVE(&profile->observers, entry, in_profile);
+		census->stats.observers--;
+		if (--profile->count == 0)
+			free(map_remove(&census->profiles, profile->hash));
+	} else {
+		census->stats.overflows--;
+	}
+	news_remove(census, entry);
+	TAILQ_REMOVE(&census->all, entry, in_all);
+	map_remove(&census->entries, entry->hash);
+	census->stats.generation++;
+	free(entry->strings);
+	free(entry);
+}
+
+/* ---- a full table ---- */
+
+/* It becomes news only if it is clearly newer, or members would send it to and fro. */
+static void census_overflow(struct census *census, const struct census_report *lost)
+{
+	uint64_t hash = census_profile_hash(census, lost->key.profile);
+	struct census_entry *entry = map_find(&census->entries, hash);
+	if (entry != NULL ? census->now_ms - lost->silent_ms < entry->heard_ms + CENSUS_MOVE_MS
+	                  : census->stats.overflows == CENSUS_PROFILES_MAX)
+		return;
+	if (entry == NULL) {
+		entry = entry_add(census, hash);
+		census->stats.overflows++;
+	}
+	entry_set(census, entry,
+	          &(struct census_report){.key = {lost->key.profile, "", 0},
+	                                  .zone = "",
+	                                  .address = "",
+	                                  .upstream = "",
+	                                  .is_overflow = true,
+	                                  .silent_ms = lost->silent_ms,
+	                                  .valid_ms = CENSUS_SILENCE_MS});
+	news_add(census, entry, CENSUS_ADDED);
+}
+
+static bool census_make_room(struct census *census, uint64_t profile_hash)
+{
+	const struct census_profile *own = map_find(&census->profiles, profile_hash), *largest = NULL;
+	uint64_t hash;
+	void *other;
+	if (census->stats.observers < CENSUS_OBSERVERS_MAX)
+		return true;
+	for (size_t at = 0; map_next(&census->profiles, &at, &hash, &other);)
+		if (largest == NULL || ((struct census_profile *)other)->count > largest->count)
+			largest = other;
+	if (largest == NULL || largest->count <= (own != NULL ? own->count : 0) + 1)
+		return false;
+	struct census_entry *victim = TAILQ_FIRST(&largest->observers);
+	const struct census_report lost = entry_report(census, victim);
+	census_overflow(census, &lost);
+	entry_remove(census, victim);
+	return true;
+}
+
+/* ---- reports ---- */
+
+static enum census_outcome entry_update(struct census *census, struct census_entry *entry,
+                                        const struct census_report *report)
+{
+	struct census_report *own = &entry->report;
+	if (report->run == own->run && report->sequence == own->sequence && report->valid_ms < own->valid_ms)
+		own->valid_ms = report->valid_ms;
+	else if (report->run == own->run ? report->sequence > own->sequence
+	                                 : census->now_ms - report->silent_ms >= entry->heard_ms)
+		entry_set(census, entry, report);
+	else
+		return CENSUS_IGNORED;
+	return CENSUS_UPDATED;
+}
+
+enum census_outcome census_merge(struct census *census, const struct census_report *report)
+{
+	if (report->key.profile[0] == '\0')
+		return CENSUS_IGNORED;
+	uint64_t hash = census_hash(census, &report->key), profile = census_profile_hash(census, report->key.profile);
+	struct census_entry *entry = map_find(&census->entries, hash);
+	if (entry != NULL && !report->is_overflow)
+		return entry_update(census, entry, report);
+	if (report->silent_ms >= report->valid_ms + census->ttl_ms)
+		return CENSUS_IGNORED;
+	if (report->is_overflow || !census_make_room(census, profile)) {
+		census_overflow(census, report);
+		return CENSUS_REFUSED;
+	}
+	entry = entry_add(census, hash);
+	profile_enter(census, entry, profile);
+	entry_set(census, entry, report);
+	return CENSUS_ADDED;
+}
+
+enum census_outcome census_hear(struct census *census, const struct census_report *report, uintptr_t link)
+{
+	enum census_outcome outcome = census_merge(census, report);
+	if (outcome == CENSUS_ADDED || outcome == CENSUS_UPDATED) {
+		struct census_entry *entry = map_find(&census->entries, census_hash(census, &report->key));
+		entry->link = link;
+		news_add(census, entry, outcome);
+	}
+	return outcome;
+}
+
+void census_leave(struct census *census, const struct census_key *key, uintptr_t link)
+{
+	struct census_entry *entry = map_find(&census->entries, census_hash(census, key));
+	if (entry == NULL || entry->link != link)
+		return;
+	int64_t valid_ms = census->now_ms - entry->heard_ms + CENSUS_MOVE_MS;
+	if (valid_ms < entry->report.valid_ms)
+		entry->report.valid_ms = valid_ms;
+	entry->link = 0;
+	news_add(census, entry, CENSUS_UPDATED);
+}
+
+bool census_take_news(struct census *census, struct buffer *buffer)
+{
+	for (struct census_entry *entry;
+	     buffer->size < CENSUS_BATCH_BYTES && (entry = TAILQ_FIRST(&census->news)) != NULL;) {
+		const struct census_report report = entry_report(census, entry);
+		census_report_encode(&report, buffer);
+		news_remove(census, entry);
+	}
+	return buffer->size != 0;
+}
+
+void census_repeat(struct census *census)
+{
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all))
+		news_add(census, entry, CENSUS_UPDATED);
+}
+
+void census_grant_answer(struct census *census)
+{
+	census->questions++;
+}
+
+bool census_spend_answer(struct census *census, const struct census_key *key)
+{
+	struct census_entry *entry = map_find(&census->entries, census_hash(census, key));
+	if (entry == NULL || entry->answers == census->questions)
+		return false;
+	if (entry->answers + CENSUS_CREDIT_MAX < census->questions)
+		entry->answers = census->questions - CENSUS_CREDIT_MAX;
+	entry->answers++;
+	return true;
+}
+
+/* ---- forgetting ---- */
+
+/* It stays the same when the machine gets a new data directory. */
+static uint64_t entry_machine(const struct census *census, const struct census_entry *entry)
+{
+	const struct census_key *key = &entry->report.key;
+	return census_hash(
+	    census, &(struct census_key){key->profile, key->name, hash_add_text(census->seed, entry->report.address)});
+}
+
+/* Two that have run at the same time are different machines, behind one address. */
+static void census_drop_predecessors(struct census *census, struct map *gone)
+{
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all)) {
+		const struct census_entry *old = map_find(gone, entry_machine(census, entry));
+		if (old != NULL && !entry_is_gone(census, entry) &&
+		    entry->heard_ms - entry->report.up_ms > old->heard_ms)
+			entry_remove(census, map_remove(gone, entry_machine(census, entry)));
+	}
+}
+
+void census_expire(struct census *census)
+{
+	struct map gone = {0};
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all), *next; entry != NULL; entry = next) {
+		next = TAILQ_NEXT(entry, in_all);
+		if (census->now_ms >= entry->heard_ms + entry->report.valid_ms + census->ttl_ms)
+			entry_remove(census, entry);
+		else if (entry_is_gone(census, entry) && entry->profile != NULL)
+			map_set(&gone, entry_machine(census, entry), entry);
+	}
+	if (gone.count != 0)
+		census_drop_predecessors(census, &gone);
+	map_fini(&gone);
+}
+
+/* ---- reading ---- */
+
+struct census_stats census_stats(const struct census *census)
+{
+	return census->stats;
+}
+
+bool census_walk_begin(const struct census *census, uint64_t after, struct census_walk *ret_walk)
+{
+	const struct census_entry *entry = TAILQ_FIRST(&census->all);
+	if (after != 0 && (after < census->first_place || after > census->last_place))
+		return false;
+	while (entry != NULL && entry->place <= after)
+		entry = TAILQ_NEXT(entry, in_all);
+	*ret_walk = (struct census_walk){census, entry, after};
+	return true;
+}
+
+bool census_walk_next(struct census_walk *walk, struct census_report *ret_report)
+{
+	if (walk->next == NULL)
+		return false;
+	*ret_report = entry_report(walk->census, walk->next);
+	walk->place = walk->next->place;
+	walk->next = TAILQ_NEXT(walk->next, in_all);
+	return true;
+}
+
+/* ---- life ---- */
+
+void census_set_time(struct census *census, int64_t now_ms)
+{
+	census->now_ms = now_ms;
+}
+
+void census_set_ttl(struct census *census, int64_t ttl_ms)
+{
+	census->ttl_ms = ttl_ms;
+}
+
+struct census *census_new(uint64_t seed)
+{
+	struct census *census = memory_new(sizeof *census);
+	uint64_t place = (hash_add(seed, 1) ^ hash_add(seed, 2)) >> 1; /* one of them alone would reveal the seed */
+	*census =
+	    (struct census){.seed = seed, .first_place = place, .last_place = place, .ttl_ms = CENSUS_SPAN_MS_MAX};
+	TAILQ_INIT(&census->all);
+	TAILQ_INIT(&census->news);
+	return census;
+}
+
+void census_free(struct census *census)
+{
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all), *next; entry != NULL; entry = next) {
+		next = TAILQ_NEXT(entry, in_all);
+		entry_remove(census, entry);
+	}
+	map_fini(&census->entries);
+	map_fini(&census->profiles);
+	free(census);
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The newest report of each observer. Reports arrive on several ways, late and twice; their order does not matter.
+ *
+ * Invariants:
+ *  1. An observer leaves the table only if it has been gone for the time to live, if its machine has come back with a
+ *     new data directory, or to make room.
+ *  2. Only the largest profile makes room, so no profile can push a smaller one out.
+ *  3. An observer that finds no room leaves an overflow record of its profile, which stays as long as it would have.
+ */
+#pragma once
+
+#include "replica/census/record.h"
+
+enum {
+	CENSUS_PROFILES_MAX = 8192, /* twice those of a cluster: observers of removed ones count for a while */
+	CENSUS_CREDIT_MAX = 64,     /* questions that an observer may answer late */
+};
+
+struct census;
+/* The seed is secret, so that nobody can choose names whose hashes collide. */
+struct census *census_new(uint64_t seed);
+void census_free(struct census *census);
+/* Never 0. */
+uint64_t census_hash(const struct census *census, const struct census_key *key);
+
+/* Sets the time for all other calls. It never goes back. */
+void census_set_time(struct census *census, int64_t now_ms);
+void census_set_ttl(struct census *census, int64_t ttl_ms);
+/* Forgets observers, by invariant 1. Visits all. */
+void census_expire(struct census *census);
+
+enum census_outcome { CENSUS_IGNORED, CENSUS_UPDATED, CENSUS_ADDED, CENSUS_REFUSED };
+/* A report from below: it becomes news. `link` stands for the observer's connection; 0: it follows another node. */
+enum census_outcome census_hear(struct census *census, const struct census_report *report, uintptr_t link);
+/* A report from another member, or from the disk. */
+enum census_outcome census_merge(struct census *census, const struct census_report *report);
+/* The connection has ended. That means nothing if the observer has reported on another one since. */
+void census_leave(struct census *census, const struct census_key *key, uintptr_t link);
+
+/* Moves a batch of news into the empty buffer, new observers first. False: there is none. */
+bool census_take_news(struct census *census, struct buffer *buffer);
+/* All reports become news. */
+void census_repeat(struct census *census);
+
+/* An observer may answer once for each question that has gone down. False: it is unknown, or answers too often. */
+void census_grant_answer(struct census *census);
+bool census_spend_answer(struct census *census, const struct census_key *key);
+
+struct census_stats {
+	size_t observers, overflows, news;
+	uint64_t generation; /* grows when a record comes or goes */
+};
+struct census_stats census_stats(const struct census *census);
+
+/* Visits the records in the order of their arrival. The table must not change during a walk. */
+struct census_walk {
+	const struct census *census;
+	const struct census_entry *next;
+	uint64_t place; /* of the last one that was visited */
+};
+/* Begins after a place of an earlier walk, or for 0 with the first. False: the place is of another table. */
+bool census_walk_begin(const struct census *census, uint64_t after, struct census_walk *ret_walk);
+/* The strings are lent until the table changes. */
+bool census_walk_next(struct census_walk *walk, struct census_report *ret_report);

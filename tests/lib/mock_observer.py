@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stands for an observer, or a relay with any number of them: it speaks the feed and replica/census/record.h."""
+
+import contextlib
+import select
+import socket
+import ssl
+import struct
+import threading
+import time
+from collections import deque
+
+from lib.harness import scaled
+
+HELLO, OFFER, FOLLOW, HEARTBEAT, NOTICE, ALIVE = 1, 2, 4, 6, 7, 8
+CENSUS, ROLLOUT = 2, 3
+ITSELF = ("", "")
+FAR_AHEAD = 1 << 40
+
+
+def _number(value):
+    return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + _number(value >> 7)
+
+
+def _sized(*parts):
+    data = b"".join(part.encode() if isinstance(part, str) else part for part in parts)
+    return _number(len(data)) + data
+
+
+def _key(machine):
+    return _sized(machine[0]) + _sized(machine[1]) + struct.pack("<Q", 1)
+
+
+DONE = b"\x08" + _number(FAR_AHEAD)  # a MachineReport with a revision
+
+
+def trouble(text):
+    return DONE + b"\x1a" + _sized(text)
+
+
+class MockObserver:
+    """A machine is a pair of profile and name. Each has the id 1."""
+
+    def __init__(self, certificates, upstream, name="mock"):
+        context = ssl.create_default_context(cafile=certificates / "ca.crt")
+        context.load_cert_chain(certificates / "node.crt", certificates / "node.key")
+        plain = socket.create_connection((upstream.host, upstream.observer_port), scaled(30))
+        self._socket = context.wrap_socket(plain, server_hostname=upstream.host)
+        self.questions, self._answers, self._outbox, self._sequence, self._ends = [], [], deque(), 0, False
+        self._send(HELLO, b"\x12" + _sized(b"\x09", struct.pack("<Q", 1), b"\x12", _sized(name)) + b"\x1a\0")
+        self._await(OFFER)
+        self._send(FOLLOW, b"\x1a\0")
+        self._await(HEARTBEAT)
+        self._thread = threading.Thread(target=self._run)
+
+    def __enter__(self):
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self._ends = True
+        self._thread.join()
+        self._socket.close()
+
+    def report(self, machines, zone="", silent_ms=0):
+        self._sequence += 1
+        rest = b"".join([_sized(zone), _sized("192.0.2.1"), _sized("mock"), b"\0\0", struct.pack("<Q", 1),
+                         *map(_number, (self._sequence, 0, 1, 0, 0, silent_ms, 25000, 0))])
+        self._outbox.append([_sized(_key(machine), rest) for machine in machines])
+
+    def answer(self, reports):
+        """From now on, each question gets these reports, by machine."""
+        self._answers = [(_number(16 + len(rest)), rest)
+                         for rest in (_key(machine) + _sized(report) for machine, report in reports.items())]
+
+    def _send(self, kind, fields=b"", body=b""):
+        self._socket.sendall(struct.pack("<II", len(body), len(fields) + 2) + body + bytes([8, kind]) + fields)
+
+    def _notify(self, topic, records):
+        for at in range(0, len(records), 500):
+            self._send(NOTICE, bytes([0x38, topic]), b"".join(records[at:at + 500]))
+
+    def _read(self, size):
+        data = b""
+        while len(data) < size:
+            if not (more := self._socket.recv(size - len(data))):
+                raise ConnectionResetError
+            data += more
+        return data
+
+    def _receive(self):
+        """The body and the fields."""
+        return [self._read(size) for size in struct.unpack("<II", self._read(8))]
+
+    def _await(self, kind):
+        while self._receive()[1][1] != kind:
+            pass
+
+    def _hear(self):
+        body, fields = self._receive()
+        if fields.startswith(bytes([8, NOTICE, 0x38, ROLLOUT])):
+            self.questions.append(body)
+            self._notify(ROLLOUT, [size + body[1:17] + rest for size, rest in self._answers])
+
+    def _run(self):
+        alive = 0
+        with contextlib.suppress(ConnectionError):
+            while not self._ends:
+                if self._socket.pending() or select.select([self._socket], [], [], 0.05)[0]:
+                    self._hear()
+                while self._outbox:
+                    self._notify(CENSUS, self._outbox.popleft())
+                if time.monotonic() > alive:
+                    self._send(ALIVE)
+                    alive = time.monotonic() + 1

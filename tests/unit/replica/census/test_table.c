@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/census/census.h"
+
+#include <string.h>
+
+#include "tests/unit/unit.h"
+
+enum { TTL_MS = 60000, LINK = 1, OTHER_LINK = 2 };
+
+static struct arena arena;
+
+static struct census *table_new(uint64_t seed)
+{
+	struct census *table = census_new(seed);
+	census_set_ttl(table, TTL_MS);
+	return table;
+}
+
+static void table_free(struct census *table)
+{
+	census_free(table);
+	arena_fini(&arena);
+	arena_init(&arena);
+}
+
+static struct census_report report_of(const char *profile, size_t number)
+{
+	return (struct census_report){.key = {profile, arena_format(&arena, "o%zu", number), 7},
+	                              .zone = "",
+	                              .address = "10.0.0.1",
+	                              .upstream = "n1",
+	                              .run = 1,
+	                              .sequence = 1,
+	                              .valid_ms = CENSUS_SILENCE_MS};
+}
+
+static enum census_outcome hear(struct census *table, struct census_report report)
+{
+	return census_hear(table, &report, LINK);
+}
+
+static size_t groups_at(struct census *table, int64_t now_ms, const struct census_group **ret_groups)
+{
+	AUTO_BUFFER struct buffer buffer;
+	buffer_init(&buffer, CENSUS_BATCH_BYTES);
+	census_set_time(table, now_ms);
+	census_expire(table);
+	census_sum(table, &buffer);
+	return census_groups_decode(buffer_bytes(&buffer), &arena, ret_groups);
+}
+
+/* "web 3-1+ ": three, of which one is gone, and more that are not counted. */
+static const char *sums_at(struct census *table, int64_t now_ms)
+{
+	const struct census_group *group;
+	const char *all = "";
+	for (size_t left = groups_at(table, now_ms, &group); left-- > 0; group++)
+		all = arena_format(&arena, "%s%s %u-%u%s ", all, group->profile, group->count,
+		                   group->flagged[CENSUS_GONE], group->overflows ? "+" : "");
+	return all;
+}
+
+static size_t pass_news(struct census *from, struct census *to)
+{
+	size_t count = 0;
+	AUTO_BUFFER struct buffer batch;
+	buffer_init(&batch, CENSUS_BATCH_BYTES_MAX);
+	for (; census_take_news(from, &batch); buffer_clear(&batch)) {
+		struct cursor cursor = cursor_over(buffer_bytes(&batch));
+		for (struct census_report report; census_report_decode(&cursor, &arena, &report); count++)
+			census_merge(to, &report);
+	}
+	return count;
+}
+
+static void a_silent_observer_is_gone_and_then_forgotten(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("web", 1);
+	hear(table, report);
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS - 1), "web 1-0 ");
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS), "web 1-1 ");
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS + TTL_MS - 1), "web 1-1 ");
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS + TTL_MS), "");
+	report.silent_ms = CENSUS_SILENCE_MS + TTL_MS;
+	assert_int_equal(census_merge(table, &report), CENSUS_IGNORED);
+	table_free(table);
+}
+
+static void the_late_word_of_a_former_upstream_does_not_count(void **state)
+{
+	struct census *former = table_new(1), *table = table_new(2);
+	struct census_report report = report_of("web", 1);
+	hear(former, report);
+	report.sequence++;
+	hear(table, report);
+	census_leave(former, &report.key, LINK);
+	census_leave(table, &report.key, OTHER_LINK);
+	assert_int_equal(pass_news(former, table), 1);
+	assert_string_equal(sums_at(former, CENSUS_MOVE_MS), "web 1-1 ");
+	assert_string_equal(sums_at(table, CENSUS_MOVE_MS), "web 1-0 ");
+	census_free(former);
+	table_free(table);
+}
+
+static void a_restart_begins_a_new_sequence(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report old = report_of("web", 1), restarted = old;
+	old.sequence = 99;
+	old.silent_ms = CENSUS_SILENCE_MS;
+	restarted.run++;
+	hear(table, old);
+	assert_int_equal(hear(table, restarted), CENSUS_UPDATED);
+	assert_int_equal(hear(table, old), CENSUS_IGNORED);
+	table_free(table);
+}
+
+static void only_a_later_start_at_the_same_address_replaces_a_machine(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("web", 1), elsewhere = report, beside = report;
+	hear(table, report);
+	census_set_time(table, CENSUS_SILENCE_MS);
+	elsewhere.key.id = 8;
+	elsewhere.address = "10.0.0.2";
+	beside.key.id = 9;
+	beside.up_ms = CENSUS_SILENCE_MS + 1;
+	hear(table, elsewhere);
+	hear(table, beside);
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS), "web 3-1 ");
+	report.key.id = 10;
+	hear(table, report);
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS), "web 3-0 ");
+	table_free(table);
+}
+
+static void a_talkative_observer_causes_no_more_messages(void **state)
+{
+	struct census *table = table_new(1), *voter = table_new(2);
+	struct census_report report = report_of("web", 1);
+	size_t answers = 0;
+	for (; report.sequence < 1000; report.sequence++) {
+		hear(table, report);
+		census_grant_answer(table);
+	}
+	for (size_t at = 0; at < 1000; at++)
+		answers += census_spend_answer(table, &report.key);
+	assert_int_equal(answers, CENSUS_CREDIT_MAX);
+	assert_int_equal(pass_news(table, voter), 1);
+	assert_int_equal(pass_news(voter, table), 0);
+	census_free(voter);
+	table_free(table);
+}
+
+static void a_full_table_refuses_only_the_largest_profile(void **state)
+{
+	struct census *table = table_new(1), *voter = table_new(2);
+	for (size_t at = 0; at < CENSUS_OBSERVERS_MAX; at++)
+		assert_int_equal(hear(table, report_of("web", at)), CENSUS_ADDED);
+	assert_string_equal(sums_at(table, 0), "web 32768-0 ");
+	for (size_t at = 0; at < 10000; at++)
+		assert_int_equal(hear(table, report_of("db", at)), CENSUS_ADDED);
+	assert_string_equal(sums_at(table, 0), "db 10000-0 web 22768-0+ ");
+	for (size_t at = 0; at < CENSUS_OBSERVERS_MAX; at++)
+		assert_int_equal(hear(table, report_of("web", CENSUS_OBSERVERS_MAX + at)), CENSUS_REFUSED);
+	pass_news(table, voter);
+	assert_string_equal(sums_at(voter, 0), "db 10000-0 web 22768-0+ ");
+	assert_string_equal(sums_at(voter, CENSUS_SILENCE_MS + TTL_MS), "");
+	census_free(voter);
+	table_free(table);
+}
+
+static void many_zones_and_profiles_share_groups(void **state)
+{
+	struct census *table = table_new(1);
+	const struct census_group *groups;
+	size_t sum = 0;
+	for (size_t at = 0; at < 1000; at++) {
+		struct census_report report = report_of(at < 3 ? "web" : "bad", at);
+		report.zone = report.key.name;
+		hear(table, report);
+	}
+	size_t count = groups_at(table, 0, &groups);
+	assert_string_equal(groups[count - 4].zone, CENSUS_OTHERS);
+	assert_string_equal(groups[count - 1].zone, "o2");
+	for (size_t at = 0; at < 1000; at++)
+		hear(table, report_of(arena_format(&arena, "%064zu", at), 0));
+	for (count = groups_at(table, 0, &groups); count-- > 0;)
+		sum += groups[count].count;
+	assert_int_equal(sum, 2000);
+	table_free(table);
+}
+
+static void a_walk_continues_only_in_its_own_table(void **state)
+{
+	struct census *table = table_new(1), *other = table_new(2);
+	struct census_walk walk;
+	struct census_report report;
+	hear(table, report_of("web", 1));
+	hear(table, report_of("web", 2));
+	assert_true(census_walk_begin(table, 0, &walk) && census_walk_next(&walk, &report));
+	assert_false(census_walk_begin(other, walk.place, &walk));
+	assert_true(census_walk_begin(table, walk.place, &walk) && census_walk_next(&walk, &report));
+	assert_string_equal(report.key.name, "o2");
+	census_free(other);
+	table_free(table);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_silent_observer_is_gone_and_then_forgotten),
+	    cmocka_unit_test(the_late_word_of_a_former_upstream_does_not_count),
+	    cmocka_unit_test(a_restart_begins_a_new_sequence),
+	    cmocka_unit_test(only_a_later_start_at_the_same_address_replaces_a_machine),
+	    cmocka_unit_test(a_talkative_observer_causes_no_more_messages),
+	    cmocka_unit_test(a_full_table_refuses_only_the_largest_profile),
+	    cmocka_unit_test(many_zones_and_profiles_share_groups),
+	    cmocka_unit_test(a_walk_continues_only_in_its_own_table),
+	};
+	return UNIT_RUN(tests);
+}
