@@ -373,8 +373,9 @@ int node_bell(struct node *node)
 void node_explain(struct node *node, char *text, size_t size)
 {
 	if (replica_trouble(node->replica) == NULL && node_lacks_etc(node))
-		snprintf(text, size, "waits for the file %s in the cluster: import an /etc, as docs/mount-etc.md does",
-		         SHOWN_ETC_NEEDS);
+		snprintf(text, size, "waits for the file %s in %s", SHOWN_ETC_NEEDS,
+		         node->config->is_observer ? "its profile: on a member, run etcfs profile add PROFILE /"
+		                                   : "the cluster: import an /etc, as docs/mount-etc.md does");
 	else
 		trial_explain(&node->trial, text, size);
 }
