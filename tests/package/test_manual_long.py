@@ -8,15 +8,15 @@ import contextlib
 import re
 
 from lib.harness import BUILDDIR, expect, scaled, until
-from lib.runner import run
-from machines import READY_SECONDS, Site
+from lib.runner import after, run
+from machines import READY_SECONDS, Site, config_folder
 from manual import Page, all_pages, expect_all_run, follow, paste
 
 README, UPGRADE, SECURITY, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
     "README.md", "docs/upgrade.md", "docs/security.md", "docs/etcd.md", "docs/permissions.md", "docs/monitoring.md",
     "docs/internals/control-socket.md", "docs/internals/backup-format.md")]
-INSTALL, CLUSTER, HISTORY, INOTIFY, SOFTWARE = MANUAL = [
-    Page(f"docs/{name}.md") for name in ("install", "cluster", "history", "inotify", "software")]
+INSTALL, CLUSTER, HISTORY, INOTIFY, SOFTWARE, HEALTH, OBSERVERS = MANUAL = [
+    Page(f"docs/{name}.md") for name in ("install", "cluster", "history", "inotify", "software", "health", "observers")]
 SECRET, PATIENCE = "a secret", 1200
 
 
@@ -136,6 +136,61 @@ def etcd_clients_share_the_files(site):
     expect("Z29vZCBldmVuaW5nCg==" in site[1].run(ask.text), "the answer has the file")
 
 
+@after(three_machines_become_a_cluster)
+def the_verdict_names_a_stopped_voter(site):
+    ask, = HEALTH.take("The health of the cluster")
+    site[3].run("systemctl stop etcfsd")
+    for line in ("2 of 3 voters answer; voter_down, quorum_at_risk", "voter_down: n3 has not answered for"):
+        expect(line in HEALTH.text, f"the page shows: {line}")
+        wait_for(site[1], ask.text, f"WARN     {line}")
+    site[1].run(ask.text, 1)
+    site[3].run("systemctl start etcfsd")
+    wait_for(site[1], ask.text, "3 of 3 voters answer")
+
+
+@after(three_machines_become_a_cluster)
+def an_observer_gets_the_files_of_its_profile(site):
+    option, make, use = OBSERVERS.take("The first observer")
+    expect(option.text in site[1].run(f"cat {config_folder()}/etcfsd.conf"), "etcfs setup has written the line")
+    site[1].run("cd /etc.d && mkdir -p nginx ssh/keys haproxy && echo key >ssh/keys/anna && echo proxy >haproxy/cfg")
+    paste(site[1], make.text)
+    site[1].run(f"scp etcfs-web.setup {site[9].address}:")
+    paste(site[9], use.text)
+    expect(site[9].run("ls /etc.d && cat /etc.d/ssh/keys/anna") == "nginx\nssh\nkey\n", "it has these files alone")
+
+
+@after(an_observer_gets_the_files_of_its_profile)
+def an_observer_needs_no_setup(site):
+    site[1].run("rm -r /etc/etcfs-ca/web && etcfs cert observer web && "
+                f"scp -r /etc/etcfs-ca/web {site[10].address}:/etc/etcfs-certificates")
+    site[10].start(OBSERVERS.take("Without etcfs setup")[0].text)
+    wait_for(site[10], "cat /etc.d/ssh/keys/anna", "key\n")
+    site[10].power_off()
+
+
+@after(an_observer_gets_the_files_of_its_profile)
+def an_observer_follows_its_profile(site):
+    follow(site, OBSERVERS, "Changing a profile", machine=1)
+    until(lambda: site[9].run("ls /etc.d") == "haproxy\nnginx\n", READY_SECONDS, "one path comes, and one goes")
+    site[9].power_off()
+
+
+@after(an_observer_gets_the_files_of_its_profile)
+def a_relay_serves_an_observer(site):
+    relay, observer = site[11], site[12]
+    make, use = OBSERVERS.take("Relays and zones")
+    relay.run("ip address add 10.0.1.5/16 dev eth0")
+    paste(site[1], make.text)
+    site[1].run(f"scp etcfs-r1.setup {relay.address}: && scp etcfs-web.setup {observer.address}:")
+    paste(relay, OBSERVERS.take("The first observer")[-1].text.replace("web", "r1"))
+    paste(observer, use.text)
+    site[1].run("echo 'by way of r1' >/etc.d/nginx/relayed")
+    wait_for(observer, "cat /etc.d/nginx/relayed", "by way of r1")
+    expect(re.search(r"(?m)^upstream +r1\b.*rack1", said := observer.run("etcfs status")), said)
+    for machine in (observer, relay):
+        machine.power_off()
+
+
 def a_fourth_machine_joins(site):
     site[4].run("mkdir /etc.d")
     site[1].run("etcfs cert node --dir /etc/etcfs-ca n4 10.0.0.4 && "
@@ -239,7 +294,7 @@ def every_command_was_run(_):
         "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
         "{": "an example of a log",
         "/var/log/etcfs-audit.log {": "a file for logrotate: test_packages_long.py",
-        **dict.fromkeys(("arc=", "new=", "$new"), "tests/clients/test_who_observes.py"),
+        "arc=": "tests/clients/test_who_observes.py",
         "rule_files:": "a file for Prometheus: tests/clients/test_prometheus_long.py",
         "journalctl": "needs systemd: test_packages_long.py"})
 
@@ -247,7 +302,9 @@ def every_command_was_run(_):
 if __name__ == "__main__":
     run(Site(), the_quick_start_makes_a_node, the_demo_agrees_with_the_readme, members_come_and_go,
         three_machines_become_a_cluster, a_change_is_seen_and_undone, a_watcher_sees_the_save_of_another_machine,
-        etcd_clients_share_the_files, a_fourth_machine_joins, some_members_only_read,
+        etcd_clients_share_the_files, the_verdict_names_a_stopped_voter, an_observer_gets_the_files_of_its_profile,
+        an_observer_needs_no_setup, an_observer_follows_its_profile, a_relay_serves_an_observer,
+        a_fourth_machine_joins, some_members_only_read,
         a_node_restarts_in_place, a_node_keeps_a_copy, a_site_makes_its_own_certificates,
         clients_have_several_ways_in, programs_read_what_the_pages_describe, users_have_roles, every_command_was_run,
         needs=["ip", "unshare", "nsenter", "setpriv", "etcdctl", "curl", "zstd", "inotifywait", "/usr/bin/python3"],
