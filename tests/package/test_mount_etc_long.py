@@ -84,11 +84,15 @@ def a_third_machine_comes_later(site):
     mount(site, 3)
 
 
-def a_user_of_one_machine_logs_in_at_all(site):
+def admit_anna(site):
     keys = "".join(machine.run("cat /root/anna.pub") for machine in site.machines)
     site[1].run(f"useradd --password '*' anna && echo '{keys}' >/etc/ssh/anna.keys && "
                 "echo 'AuthorizedKeysFile /etc/ssh/%u.keys' >/etc/ssh/sshd_config.d/keys.conf && "
                 "echo 'anna ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/anna")
+
+
+def a_user_of_one_machine_logs_in_at_all(site):
+    admit_anna(site)
     for machine in site.machines:
         wait_for(machine, "cat /etc/sudoers.d/anna", "anna")
         machine.run("systemctl restart ssh")

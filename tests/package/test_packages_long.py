@@ -16,9 +16,9 @@ from pathlib import Path
 
 import recipes
 from containers import Site, need_control_groups
-from lib.harness import BUILDDIR, expect, scaled, sh, until
-from lib.runner import Group, run_groups
-from manual import Page
+from lib.harness import BUILDDIR, expect, load, scaled, sh, until
+from lib.runner import Group, after, run_groups
+from manual import TOP, Page
 
 SUITES = ("bookworm", "trixie")
 READY_SECONDS, PATIENCE = 60, 1800
@@ -100,6 +100,14 @@ def an_installation_starts_nothing(site):
         site.install(machine, repack(site.package, site.folder, "1.0"))
         expect(machine.run("systemctl is-active etcfsd", None).strip() == "inactive", "the daemon does not run")
         expect(machine.run("systemctl is-enabled etcfsd", None).strip() == "disabled", "it does not start at boot")
+
+
+@after(an_installation_starts_nothing)
+def the_alerts_and_the_dashboard_are_where_the_docs_say(site):
+    rules = Path(Page("docs/monitoring.md").take("Metrics", "rule_files:")[0].text.split()[2])
+    for file in (rules, rules.with_name("dashboard.json")):
+        expect(site[1].run(f"runuser -u nobody cat {file}") == load(TOP / "mountd/prometheus" / file.name),
+               f"{file} is that of the sources")
 
 
 def two_commands_make_three_machines_a_cluster(site):
@@ -322,7 +330,8 @@ def a_new_machine_begins_with_the_automatic_backup(site):
 
 
 if __name__ == "__main__":
-    cases = (an_installation_starts_nothing, two_commands_make_three_machines_a_cluster, a_reboot_brings_the_mount_back,
+    cases = (an_installation_starts_nothing, the_alerts_and_the_dashboard_are_where_the_docs_say,
+             two_commands_make_three_machines_a_cluster, a_reboot_brings_the_mount_back,
              a_service_follows_its_files_after_any_end_of_the_daemon, a_wrong_reload_fails_and_ends_nothing,
              the_unit_outlasts_missing_options, a_boot_does_not_wait_for_a_quorum,
              the_sandbox_allows_backups_and_a_copy, an_upgrade_disturbs_no_program,
