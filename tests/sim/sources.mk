@@ -102,7 +102,7 @@ tests_sim_stack_bugs_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_stack_bugs_LDFLAGS = $(STACK_LINK)
 tests_sim_stack_bugs_LDADD = \
 	libchecker.a tests/unit/store/raftlog/libmemorydisk.a \
-	libreplica-bugs.a libreplica-mirror.a libreplica-feed.a libobject.a \
+	libreplica-bugs.a libreplica-census.a libreplica-mirror.a libreplica-feed.a libreplica-peer.a libobject.a \
 	libstore-bugs.a libstore-raftlog-bugs.a $(BACKUP_LIBS) libraft.a libtls.a libbase.a \
 	$(STACK_LIBS)
 LONG_TESTS += tests/sim/stack_bugs
