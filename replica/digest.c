@@ -64,6 +64,7 @@ static Peer__Status *status_abridge(const Peer__Status *whole, struct arena *are
 	Peer__Status *status = message_known_part(whole, arena);
 	status->version = arena_format(arena, "%.*s", REPORT_VERSION_BYTES_MAX, whole->version);
 	status->vitals = message_known_part(whole->vitals, arena);
+	status->census = message_known_part(whole->census, arena);
 	bool has_list = whole->writing != NULL && whole->writing->n_files <= REPLICA_WRITING_MAX;
 	status->writing = has_list ? message_known_part(whole->writing, arena) : NULL;
 	if (whole->n_marks != 0) {

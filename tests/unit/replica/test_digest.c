@@ -127,8 +127,10 @@ static void a_learner_cannot_make_its_entry_large_or_name_a_leader(void **state)
 	memset(text, 'x', sizeof text - 1);
 	ProtobufCMessageUnknownField unknown = {.tag = 999, .len = sizeof text, .data = (uint8_t *)text};
 	Peer__Vitals vitals = PEER__VITALS__INIT;
-	status.base.n_unknown_fields = vitals.base.n_unknown_fields = 1;
-	status.base.unknown_fields = vitals.base.unknown_fields = &unknown;
+	Peer__Census census = PEER__CENSUS__INIT;
+	status.base.n_unknown_fields = census.base.n_unknown_fields = vitals.base.n_unknown_fields = 1;
+	status.base.unknown_fields = census.base.unknown_fields = vitals.base.unknown_fields = &unknown;
+	status.census = &census;
 	status.vitals = &vitals;
 	status.version = text;
 	status.leader = 1;
