@@ -122,12 +122,25 @@ def an_observer_mounts_all_of_etc(site):
     etc.wait_mounted(machine)
 
 
+def take_etc_away(site):
+    site[1].run("etcfs profile remove all /")
+    for file in ("/etc/passwd", "/var/lib/etcfs-copy/files/passwd"):
+        wait_for(site[3], f"ls {file}", "No such file")
+
+
+@after(an_observer_mounts_all_of_etc)
+def an_empty_etc_comes_back_with_its_path(site):
+    take_etc_away(site)
+    site[1].run("etcfs profile add all /")
+    wait_for(site[3], etc.LOGIN, "root\n")
+    wait_for(site[3], "cat /var/lib/etcfs-copy/files/passwd", "anna")
+
+
 @after(an_observer_mounts_all_of_etc)
 def without_passwd_in_its_profile_it_boots_with_its_own_etc(site):
     machine = site[3]
-    site[1].run("etcfs profile remove all /")
-    wait_for(machine, "ls /var/lib/etcfs-copy/files/passwd", "No such file")
-    machine.clean()
+    take_etc_away(site)
+    machine.clean()  # like a power cut
     machine.boot("systemctl is-active multi-user.target")
     wait_for(machine, "systemctl status etcfsd", "etcfs profile add")
     machine.run("id root && ! id anna")
@@ -140,6 +153,6 @@ if __name__ == "__main__":
     cases = (a_member_has_the_files_of_its_etc, the_unit_has_descriptors_for_the_most_observers,
              the_services_of_an_observer_follow_their_files, an_observer_boots_and_serves_without_an_upstream,
              upgrades_keep_the_stream_and_the_open_files, an_observer_mounts_all_of_etc,
-             without_passwd_in_its_profile_it_boots_with_its_own_etc)
+             an_empty_etc_comes_back_with_its_path, without_passwd_in_its_profile_it_boots_with_its_own_etc)
     run_groups(*(Group(partial(Packages, suite), *cases, label=suite) for suite in SUITES), seconds=PATIENCE,
                needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"], prepare=need_control_groups)
