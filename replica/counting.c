@@ -199,7 +199,8 @@ static struct census_report counting_measure(struct replica *replica)
 	struct census_report report = {.run = replica->counting.run,
 	                               .up_ms = (int64_t)((clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS)};
 	report.age_ms = age_ms != FEED_AGE_UNKNOWN ? (int64_t)age_ms : report.up_ms;
-	report.flags = counting_flags(&status.vitals) | (report.age_ms > HEALTH_AGE_MS ? CENSUS_BIT(CENSUS_BEHIND) : 0);
+	bool is_behind = report.age_ms > HEALTH_AGE_MS && report.up_ms > HEALTH_AGE_MS;
+	report.flags = counting_flags(&status.vitals) | (is_behind ? CENSUS_BIT(CENSUS_BEHIND) : 0);
 	return report;
 }
 

@@ -99,6 +99,13 @@ static void observer_tick(void *argument)
 
 /* ---- start and end ---- */
 
+/* 0: the time is in the future. A machine without a network may start with a clock that is far behind. */
+static uint64_t observer_ms_since(int64_t time_ns)
+{
+	int64_t now_ns = clock_wall_ns();
+	return time_ns > 0 && time_ns < now_ns ? (uint64_t)(now_ns - time_ns) / CLOCK_NS_PER_MS : 0;
+}
+
 static enum err observer_open_store(struct replica *replica)
 {
 	const struct replica_options *options = &replica->options;
@@ -128,7 +135,6 @@ enum err observer_open(struct replica *replica)
 	replica->identity = (struct identity){.member = file.id, .name = options->name};
 	replica->opened_ns = clock_steady_ns();
 	replica->pending = pending_new(file.id);
-	replica->observer.current_ns = file.current_ns;
 	replica->observer.mirror = mirror_open(replica->store);
 	atomic_store(&replica->observer.cluster, observer_position(replica).cluster);
 	replica->feed_client = feed_client_new(&(struct feed_client_options){
@@ -136,6 +142,7 @@ enum err observer_open(struct replica *replica)
 	    .upstreams = options->feed.upstreams,
 	    .upstream_count = options->feed.upstream_count,
 	    .certificate = options->feed.certificate,
+	    .age_ms = replica_serves(replica) ? observer_ms_since(file.current_ns) : 0,
 	    .sink = {.position = observer_position,
 	             .take = observer_take,
 	             .detached = observer_detached,
@@ -177,9 +184,13 @@ static uint64_t observer_age_ms(struct replica *replica, const struct feed_clien
 		return UINT64_MAX;
 	if (feed->age_ms != FEED_AGE_UNKNOWN)
 		return feed->age_ms;
-	/* A machine without a network may start with a clock that is far behind. */
-	int64_t before_ns = replica->started_ns - replica->observer.current_ns;
-	return ((uint64_t)(before_ns > 0 ? before_ns : 0) + clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS;
+	/* Its upstream does not know it either. The files were up to date at their last change. */
+	int64_t changed_ns;
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	enum err err = kv_revision_time(view, kv_view_revision(view), &changed_ns);
+	kv_view_close(view);
+	uint64_t age_ms = err == ERR_OK ? observer_ms_since(changed_ns) : 0;
+	return age_ms != 0 ? age_ms : (clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS;
 }
 
 enum health observer_health(struct replica *replica)

@@ -14,8 +14,7 @@
 struct observer {
 	struct mirror *mirror;
 	atomic_uint_fast64_t cluster;
-	int64_t current_ns; /* as DATA/observer had it at the start */
-	uint64_t noted_ms;  /* when that time was last written; 0: not yet */
+	uint64_t noted_ms; /* when the time of DATA/observer was last written; 0: not yet */
 };
 
 /* As the functions of replica/replica.h. */

@@ -333,6 +333,7 @@ struct feed_client *feed_client_new(const struct feed_client_options *options)
 	    .self = options->self,
 	    .upstream_count = options->upstream_count,
 	    .seed = random_from_system(),
+	    .age = {options->age_ms, clock_steady_ms()},
 	    .driver = {client_dial, client_send, client_close, client_attached, client},
 	    .sink = options->sink,
 	});

@@ -152,6 +152,7 @@ struct feed_client_options {
 	size_t upstream_count;
 	struct tls_files *certificate; /* as for the server */
 	struct feed_sink sink;
+	uint64_t age_ms; /* of the sink now, as in the status; 0: unknown */
 };
 
 /* The options are copied. */
@@ -167,7 +168,7 @@ struct feed_client_status {
 	bool is_attached;
 	struct feed_peer upstream; /* if attached */
 	int64_t upstream_revision;
-	/* So long ago, the sink had all that was committed. FEED_AGE_UNKNOWN: not since the start. */
+	/* So long ago, the sink had all that was committed. May be FEED_AGE_UNKNOWN. */
 	uint64_t age_ms;
 	uint64_t attachments; /* since the start */
 	/* If it is not attached: the most telling reason of its last attempts. Static; NULL: none has ended yet. */

@@ -73,7 +73,7 @@ struct subscriber *subscriber_new(const struct subscriber_options *options)
 	    memory_new(sizeof *subscriber + options->upstream_count * sizeof(struct candidate));
 	subscriber->options = *options;
 	subscriber->end = subscriber->candidates + options->upstream_count;
-	subscriber->age.age_ms = FEED_AGE_UNKNOWN;
+	subscriber->age = options->age.age_ms != 0 ? options->age : (struct feed_age){.age_ms = FEED_AGE_UNKNOWN};
 	random_init(&subscriber->random, options->seed);
 	return subscriber;
 }

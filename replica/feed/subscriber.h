@@ -31,6 +31,7 @@ struct subscriber_options {
 	struct feed_peer self;
 	size_t upstream_count;
 	uint64_t seed;
+	struct feed_age age; /* of the sink; 0 ms: unknown */
 	struct subscriber_driver driver;
 	struct feed_sink sink; /* the driver calls tick() */
 };

@@ -57,10 +57,12 @@ enum err observer_file_load(const char *data_directory, struct observer_file *re
 
 enum err observer_file_create(const char *data_directory, struct observer_file *ret_file)
 {
-	*ret_file = (struct observer_file){.id = random_from_system() | 1, .current_ns = clock_wall_ns()};
+	*ret_file = (struct observer_file){.id = random_from_system() | 1};
 	AUTO_FREE char *path = memory_format("%s/" OBSERVER_FILE, data_directory);
 	AUTO_FREE char *text = memory_format(OBSERVER_HEAD "%016" PRIx64 "\n", ret_file->id);
-	return file_replace(path, bytes_of_string(text), OBSERVER_FILE_MODE);
+	enum err err = file_replace(path, bytes_of_string(text), OBSERVER_FILE_MODE);
+	observer_file_set_time(data_directory, 0);
+	return err;
 }
 
 /* After a failure, the next start takes the files for older than they are. */

@@ -13,7 +13,7 @@
 
 struct observer_file {
 	uint64_t id;
-	int64_t current_ns; /* wall clock */
+	int64_t current_ns; /* wall clock; 0: never */
 };
 
 /* ERR_NOT_FOUND: a new directory. Logged: ERR_WRONG_MEMBER (it is a member's), ERR_CORRUPT, ERR_PERMISSION, ERR_IO. */

@@ -9,6 +9,7 @@ import os
 import shlex
 import socket
 import sys
+import time
 from pathlib import Path
 
 from lib import etcdctl
@@ -119,6 +120,21 @@ def a_killed_observer_starts_from_its_disk(cluster):
         _wait_for(observer / "killed/a/file", "3")
 
 
+def an_observer_is_never_younger_than_its_relay(cluster):
+    cluster.add_profile("aged", "/aged")
+    relay, began = cluster.add_relay("aged"), time.time()
+    cluster[1].stop()
+    for noted, age in (began - 7200, 7200), (0, 0):  # with 0, the relay has never known its age
+        relay.stop()
+        os.utime(relay.data / "observer", (noted, noted))
+        observer = cluster.add_observer("aged", upstreams=[relay.ensure_running()])
+        until(lambda: time.time() - began + age <= int(observer.status()["observing"]["age_ms"]) / 1000, 5,
+              f"its files are {age} s older than the stop of the member")
+        observer.stop()
+    relay.stop()
+    cluster.start()
+
+
 def a_reload_keeps_open_files_and_watches(cluster):
     with cluster.observing("reload") as observer, open(observer / "reload/b/file", encoding="ascii") as opened:
         there = cluster[1] / "reload"
@@ -187,4 +203,4 @@ def the_audit_log_has_each_change_once(cluster):
 run(ObservedCluster(1), wrong_options_are_refused_with_their_remedy, the_mount_only_reads_and_the_kernel_caches_it,
     a_first_start_shows_nothing_until_an_upstream_answers, a_killed_observer_starts_from_its_disk,
     a_reload_keeps_open_files_and_watches, a_full_disk_only_delays_changes, the_copy_loses_what_leaves_the_profile,
-    the_audit_log_has_each_change_once)
+    the_audit_log_has_each_change_once, an_observer_is_never_younger_than_its_relay)
