@@ -6,6 +6,7 @@ observers follow the relays. Each observer has an inotify watch. All share this 
 """
 
 import contextlib
+import os
 import statistics
 import time
 
@@ -30,32 +31,57 @@ def _last_event_ns(watchers, name):
     return max((next(ns for ns, seen in iter(watcher.next, None) if seen == name) for watcher in watchers), default=0)
 
 
-def _turn(leader, watchers, divisor):
+def _pin(pids, cores):
+    for thread in (int(name) for pid in pids for name in os.listdir(f"/proc/{pid}/task")):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(thread, cores)
+
+
+@contextlib.contextmanager
+def _apart(cluster):
+    """Voters and saves get half of the cores, and all other processes the rest, as if they had their own machines."""
+    cores = sorted(os.sched_getaffinity(0))
+    everybody = [pid for child in children(os.getpid()) for pid in (child, *children(child))]
+    _pin(everybody, cores[len(cores) // 2:])
+    _pin([os.getpid(), *(node.process.pid for node in cluster)], cores[:max(len(cores) // 2, 1)])
+    yield
+    _pin([os.getpid(), *everybody], cores)
+
+
+def _burst(leader, watchers, count):
+    before = running_seconds(leader.process.pid)
+    for number in range(1, count + 1):
+        save(leader / ("web/f1" if number < count else "web/f2"), f"{clock():256}")
+    time.sleep(PAUSE_SECONDS)
+    used = running_seconds(leader.process.pid) - before
+    _last_event_ns(watchers, "f2")
+    return 1e6 * used / count
+
+
+def _turn(cluster, watchers, divisor):
     """Single saves keep the same pace on both sides, so the leader's idle work counts alike."""
-    pid, singles, burst, delays = leader.process.pid, SINGLE_SAVES // divisor, BURST_SAVES // divisor, []
-    before = running_seconds(pid)
+    leader, singles, delays = cluster.leader(), SINGLE_SAVES // divisor, []
+    before = running_seconds(leader.process.pid)
     for _ in range(singles):
         began = clock()
         save(leader / "web/f0", f"{began:256}")
         time.sleep(PAUSE_SECONDS)
         delays.append((_last_event_ns(watchers, "f0") - began) / 1e6)
-    between = running_seconds(pid)
-    for number in range(1, burst + 1):
-        save(leader / ("web/f1" if number < burst else "web/f2"), f"{clock():256}")
-    time.sleep(PAUSE_SECONDS)
-    after = running_seconds(pid)
-    _last_event_ns(watchers, "f2")
-    return {"single": 1e6 * (between - before) / singles, "burst": 1e6 * (after - between) / burst, "delays": delays}
+    found = {"single": 1e6 * (running_seconds(leader.process.pid) - before) / singles, "delays": delays,
+             "burst": _burst(leader, watchers, BURST_SAVES // divisor)}
+    with _apart(cluster):
+        return {**found, "apart": _burst(leader, watchers, BURST_SAVES // divisor)}
 
 
 def _saves(options, plain, observed, nodes):
     with contextlib.ExitStack() as stack:
         watchers = [stack.enter_context(Watcher(node / "web", "CLOSE_WRITE")) for node in nodes]
-        none, many = by_turns(options.rounds, lambda: _turn(plain.leader(), [], options.divisor),
-                              lambda: _turn(observed.leader(), watchers, options.divisor))
+        none, many = by_turns(options.rounds, lambda: _turn(plain, [], options.divisor),
+                              lambda: _turn(observed, watchers, options.divisor))
     table = Table("Observers", "the leader's processor time for a save, µs", "no observers",
                   f"{len(nodes)} behind two relays", "ratio")
-    for key, title in (("burst", "one save after another"), ("single", "ten saves in a second")):
+    for key, title in (("single", "ten saves in a second"), ("burst", "one save after another"),
+                       ("apart", "the same, with the observers on other cores")):
         base, ours = (median(side, lambda one, key=key: one[key]) for side in (none, many))
         table.row(title, short(base), short(ours), f"{ours / base:.2f}")
     delays = sorted(delay for one in many for delay in one["delays"])
