@@ -20,7 +20,7 @@ static void command_print_option(const struct command_option *option, FILE *file
 
 static void command_print_options(const struct command *command, FILE *file)
 {
-	fputs("\nOptions\n", file);
+	fputs(command != NULL ? "\nOptions\n" : "Options\n", file);
 	for (size_t at = 0; at < command_option_count; at++) {
 		const struct command_option *option = &command_options[at];
 		bool is_shown = option->help != NULL && (command == NULL || option->letter != COMMAND_REMOTE);

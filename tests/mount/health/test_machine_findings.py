@@ -145,8 +145,8 @@ def a_member_is_unhealthy(site):
         fill(disk)
         for number in range(40):
             save(site[1] / f"audited-{number}", "x")
-        said = wait_finding(site[1], "member_unhealthy", "n2", "ERROR")
-        expect("n2 is unhealthy: the audit log cannot be written; free space" in said, said)
+        wanted = "n2 is unhealthy: the audit log cannot be written; free space"  # its first report knew no leader yet
+        until(lambda: wanted in wait_finding(site[1], "member_unhealthy", "n2", "ERROR"), 20, f"n1 says: {wanted}")
         (disk / "ballast").unlink()
         wait_ended(site[1], "member_unhealthy")
 
