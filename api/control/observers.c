@@ -3,6 +3,7 @@
 
 #include "api/control/shape.h"
 #include "base/proto.h"
+#include "replica/census/record.h"
 
 static Etcfs__Control__ObserverGroup *observers_group(const struct census_group *group, struct arena *arena)
 {

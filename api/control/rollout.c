@@ -21,6 +21,7 @@
 #include "base/memory.h"
 #include "base/proto.h"
 #include "base/random.h"
+#include "replica/census/record.h"
 
 enum {
 	ROLLOUT_REPLIES_MS = 1000,             /* that a call waits for the members */

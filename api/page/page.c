@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "base/calendar.h"
 #include "base/clock.h"
+#include "replica/census/record.h"
 
 enum { PAGE_REFRESH_S = 15 };
 

@@ -30,7 +30,7 @@ PARTS = {
                 "store/mirror.h", "store/object/", "store/backup/backup.h"],
     "fs": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
-            "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h"],
+            "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h", "replica/census/record.h"],
     "cli": ["base/", "base/tls/issue.h", "base/tls/issued.h", "base/tls/pem.h", "base/tls/tls.h",
             "base/http_client/", "store/kv.h",
             "store/object/attr.h", "store/backup/backup.h", "store/backup/source/seal.h", "api/control/control.h",
