@@ -219,6 +219,7 @@ const struct command commands[] = {
      "Without PATH, shows all that they follow. The exit status is 0 only if all are done; a\n"
      "machine that says nothing is not. --wait waits up to 3m, but not after a failure.\n"
      "Observers whose profile has PATH count, too, and are summed up by profile and zone.\n"
+     "--forget PROFILE/NAME makes the cluster forget an observer that is gone.\n"
      "\n"
      "Examples\n"
      "  etcfs rollout\n"

@@ -142,6 +142,18 @@ static bool counting_hear(struct counting *counting, const struct census_report 
 	return stats.generation != generation || stats.news == COUNTING_NEWS_MAX;
 }
 
+/* The relay has the id only if the observer has dialled it, and so trusts it. */
+static bool counting_believes_refusal(struct counting *counting, const struct feed_peer *sender,
+                                      const struct census_report *report)
+{
+	if (!sender->subject.is_relay || report->is_overflow || report->flags != CENSUS_BIT(CENSUS_NO_PROFILE))
+		return false;
+	counting_lock(counting);
+	bool is_known = census_has(counting->table, &report->key);
+	counting_unlock(counting);
+	return is_known;
+}
+
 void counting_heard_below(struct replica *replica, const struct feed_peer *sender, struct bytes reports)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -150,9 +162,11 @@ void counting_heard_below(struct replica *replica, const struct feed_peer *sende
 	bool is_urgent = false;
 	for (struct census_report report; census_report_decode(&cursor, &arena, &report);) {
 		bool is_own = report.key.profile[0] == '\0';
+		report.is_forgotten = false; /* only members forget */
 		if (is_own)
 			counting_stamp(replica, sender, &report);
-		if (counting_vouch(replica, sender, &covered, &report.key))
+		if (counting_vouch(replica, sender, &covered, &report.key) ||
+		    counting_believes_refusal(&replica->counting, sender, &report))
 			is_urgent |= counting_hear(&replica->counting, &report, is_own ? (uintptr_t)sender : 0);
 		if (!sender->subject.is_relay)
 			break;
@@ -168,6 +182,26 @@ void counting_left(struct replica *replica, const struct feed_peer *observer)
 	counting_lock(&replica->counting);
 	census_leave(replica->counting.table, &key, (uintptr_t)observer);
 	counting_unlock(&replica->counting);
+}
+
+/* Each such report has a run of its own, so its time orders it among those of the observer. */
+void counting_refused(struct replica *replica, const struct feed_peer *observer, enum feed_reason reason,
+                      uint64_t alone_ms)
+{
+	static const unsigned flags[FEED_REASONS] = {
+	    [FEED_REASON_NO_PROFILE] = CENSUS_BIT(CENSUS_NO_PROFILE), [FEED_REASON_AHEAD] = CENSUS_BIT(CENSUS_AHEAD),
+	    [FEED_REASON_TOO_DEEP] = CENSUS_BIT(CENSUS_UNSERVED),     [FEED_REASON_FULL] = CENSUS_BIT(CENSUS_UNSERVED),
+	    [FEED_REASON_DISK] = CENSUS_BIT(CENSUS_UNSERVED),
+	};
+	struct census_report report = {.key = counting_key(observer),
+	                               .run = random_from_system(),
+	                               .flags = flags[reason],
+	                               .age_ms = alone_ms < CENSUS_SPAN_MS_MAX ? (int64_t)alone_ms : CENSUS_SPAN_MS_MAX,
+	                               .up_ms = CENSUS_SPAN_MS_MAX};
+	counting_stamp(replica, observer, &report);
+	report.valid_ms = CENSUS_REPORT_MS; /* it dials twice in that time */
+	if (report.flags != 0 && counting_hear(&replica->counting, &report, 0))
+		counting_send_news(replica);
 }
 
 /* ---- an observer ---- */

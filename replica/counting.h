@@ -10,7 +10,8 @@
  * observers answer each time. So the nodes in between remember nothing, and a lost message costs only time.
  *
  * Invariants:
- *  1. An observer speaks only for itself, and a relay also for the profiles that its own covers.
+ *  1. An observer speaks only for itself, and a relay also for the profiles that its own covers. Of another profile,
+ *     a relay can only tell that it refuses a known observer.
  *  2. A member that only reads can ask, but nothing that it tells counts.
  */
 #pragma once
@@ -48,6 +49,8 @@ void counting_unlock(struct counting *counting);
 /* As the functions of the feed's source and sink. */
 void counting_heard_below(struct replica *replica, const struct feed_peer *sender, struct bytes reports);
 void counting_left(struct replica *replica, const struct feed_peer *observer);
+void counting_refused(struct replica *replica, const struct feed_peer *observer, enum feed_reason reason,
+                      uint64_t alone_ms);
 void counting_attached(struct replica *replica);
 void counting_tick(struct replica *replica);
 /* ON_ANY_THREAD */

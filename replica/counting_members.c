@@ -50,7 +50,7 @@ static size_t counting_records(struct counting *counting)
 	counting_lock(counting);
 	const struct census_stats stats = census_stats(counting->table);
 	counting_unlock(counting);
-	return stats.observers + stats.overflows;
+	return stats.records;
 }
 
 Peer__Census *counting_pack(struct replica *replica, struct arena *arena)

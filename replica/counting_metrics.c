@@ -23,7 +23,7 @@ enum err counting_metrics(const struct replica_status *status, struct buffer *bu
 			                            {"trouble", census_flag_name(flag)}),
 			              group->flagged[flag]);
 	metric_begin(&writer, "etcfs_observers_age_seconds", "gauge",
-	             "The highest age of files that one of them reports.");
+	             "The highest age of their files, without those that are gone.");
 	for (const struct census_group *group = status->groups; group < end; group++)
 		metric_sample(&writer, METRIC_LABELS({"profile", group->profile}, {"zone", group->zone}),
 		              (uint64_t)group->age_ms / CLOCK_MS_PER_S);

@@ -131,7 +131,8 @@ static void question_send(struct replica *replica, const struct counting_peers *
 /* ---- pages ---- */
 
 struct listing {
-	const struct census *table;
+	struct census *table;
+	struct bytes forget; /* as in the query */
 	struct poll *poll;   /* NULL: it lists all observers */
 	struct map profiles; /* those that have the path */
 	struct census_page head;
@@ -161,6 +162,18 @@ static bool listing_choose(struct listing *listing, struct replica *replica, con
 	return is_known;
 }
 
+static bool listing_wants(const struct listing *listing, const struct census_report *report)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct census_key *key = &report->key;
+	if (report->is_forgotten)
+		return false;
+	if (listing->forget.size != 0)
+		return bytes_equal(listing->forget,
+		                   bytes_of_string(arena_format(&arena, "%s/%s", key->profile, key->name)));
+	return listing->poll == NULL || map_find(&listing->profiles, listing_hash(listing, key->profile)) != NULL;
+}
+
 /* The ids stay here: with one, a machine of the same profile could speak for its owner. */
 static void listing_fill(struct listing *listing, uint64_t after)
 {
@@ -170,9 +183,10 @@ static void listing_fill(struct listing *listing, uint64_t after)
 		return;
 	}
 	for (struct census_report report; listing->head.next == 0 && census_walk_next(&walk, &report);) {
-		if (listing->poll != NULL &&
-		    map_find(&listing->profiles, listing_hash(listing, report.key.profile)) == NULL)
+		if (!listing_wants(listing, &report))
 			continue;
+		if (listing->forget.size != 0)
+			census_forget(listing->table, &report.key);
 		if (listing->poll != NULL)
 			report.answer = poll_answer(listing->poll, census_hash(listing->table, &report.key));
 		report.key.id = 0;
@@ -186,25 +200,28 @@ void counting_write_page(struct replica *replica, uint64_t asker, const struct c
 	struct counting *counting = &replica->counting;
 	const struct counting_peers peers = counting_peers(replica);
 	struct census_question question = query->rollout;
-	struct listing listing = {.table = counting->table};
+	struct listing listing = {.table = counting->table, .forget = query->forget};
 	uint64_t fresh = random_from_system();
 	buffer_init(&listing.reports, CENSUS_BATCH_BYTES_MAX);
 	question.collector = replica->identity.member;
 	question.is_of_reader = replica_is_reader(replica, asker);
 	bool is_ready = replica_is_voter(replica, question.collector) &&
+	                (query->forget.size == 0 || !question.is_of_reader) &&
 	                (question.id == 0 || listing_choose(&listing, replica, &question));
 
 	int64_t now_ms = counting_lock(counting);
 	const struct census_stats stats = census_stats(counting->table);
 	if (is_ready && question.id != 0)
 		is_ready = (listing.poll = polls_open(&counting->polls, asker, &question, fresh, now_ms)) != NULL;
-	listing.head.is_partial = !is_ready || stats.observers + stats.overflows < peers.records_max;
+	listing.head.is_partial = !is_ready || stats.records < peers.records_max;
 	if (is_ready)
 		listing_fill(&listing, query->after);
 	bool asks = listing.poll != NULL && query->after == 0 && poll_take_turn(listing.poll, stats.observers, now_ms);
 	question.id = asks ? listing.poll->question : 0;
 	counting_unlock(counting);
 
+	if (query->forget.size != 0)
+		counting_send_news(replica);
 	if (asks)
 		question_send(replica, &peers, &question);
 	census_page_encode(&listing.head, page);

@@ -50,6 +50,9 @@ enum finding_kind {
 	FINDING_OBSERVERS_BEHIND,
 	FINDING_OBSERVERS_UNHEALTHY,
 	FINDING_OBSERVERS_EXPIRING,
+	FINDING_OBSERVERS_NO_PROFILE,
+	FINDING_OBSERVERS_AHEAD,
+	FINDING_OBSERVERS_UNSERVED,
 	FINDING_OBSERVERS_UNCOUNTED,
 	FINDING_KINDS,
 };
@@ -94,13 +97,19 @@ static const struct {
     [FINDING_PLAIN_PORT] = {"plain_port", "etcfs status on that machine names the port: give it TLS, or let it "
                                           "listen on 127.0.0.1"},
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
-    [FINDING_OBSERVERS_GONE] = {"observers_gone",
-                                "start etcfsd there, or check their upstreams; they are forgotten after observer-ttl"},
+    [FINDING_OBSERVERS_GONE] =
+        {"observers_gone",
+         "start etcfsd there, or see etcfs status there; for a retired one, run etcfs rollout --forget PROFILE/NAME"},
     [FINDING_OBSERVERS_BEHIND] = {"observers_behind",
                                   "etcfs status there names the upstream: check it, the network and the disk"},
     [FINDING_OBSERVERS_UNHEALTHY] = {"observers_unhealthy", "etcfs health there says why, and what helps"},
     [FINDING_OBSERVERS_EXPIRING] =
         {"observers_expiring", "run etcfs cert renew where the CA is, and copy the new files there and into the image"},
+    [FINDING_OBSERVERS_NO_PROFILE] =
+        {"observers_no_profile",
+         "with etcfs profile add, give their relay's profile all their paths, or create theirs"},
+    [FINDING_OBSERVERS_AHEAD] = {"observers_ahead", "stop etcfsd there, empty its data directory, and start it"},
+    [FINDING_OBSERVERS_UNSERVED] = {"observers_unserved", "etcfs status there says why, and what helps"},
     [FINDING_OBSERVERS_UNCOUNTED] =
         {"observers_uncounted",
          "lower observer-ttl, stop observers, or revoke the certificate of one that uses ever new names"},
@@ -489,6 +498,10 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 	    [CENSUS_HELD] = {FINDING_HELD_FILES, "held files"},
 	    [CENSUS_SYNC_STOPPED] = {FINDING_SYNC_STOPPED, "a sync or a watcher that does not run"},
 	    [CENSUS_EXPIRING] = {FINDING_OBSERVERS_EXPIRING, "a certificate or CA that expires soon"},
+	    [CENSUS_NO_PROFILE] = {FINDING_OBSERVERS_NO_PROFILE, "been refused: the upstream lacks the profile"},
+	    [CENSUS_AHEAD] = {FINDING_OBSERVERS_AHEAD,
+	                      "been refused: the cluster has a lower revision, as after a restore"},
+	    [CENSUS_UNSERVED] = {FINDING_OBSERVERS_UNSERVED, "been refused: the upstream cannot serve more"},
 	};
 	const char *name = arena_format(diagnosis->arena, "%s@%s", group->profile, group->zone);
 	const char *zone = group->zone[0] != '\0' ? arena_format(diagnosis->arena, " in zone %s", group->zone) : "";

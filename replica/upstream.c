@@ -86,6 +86,12 @@ static void upstream_left(void *argument, const struct feed_peer *observer)
 	counting_left(argument, observer);
 }
 
+static void upstream_refused(void *argument, const struct feed_peer *observer, enum feed_reason reason,
+                             uint64_t alone_ms)
+{
+	counting_refused(argument, observer, reason, alone_ms);
+}
+
 /* ---- following a member's store ---- */
 
 static void upstream_send_open_files(void *argument, struct bytes body)
@@ -144,6 +150,7 @@ enum err upstream_open(struct replica *replica)
 	               .concerns = upstream_concerns,
 	               .heard = upstream_heard,
 	               .left = upstream_left,
+	               .refused = upstream_refused,
 	               .argument = replica},
 	});
 	if (!replica_is_observer(replica)) {

@@ -24,6 +24,9 @@ static Etcfs__Control__ObserverGroup *observers_group(const struct census_group 
 	    .held = group->flagged[CENSUS_HELD],
 	    .sync_stopped = group->flagged[CENSUS_SYNC_STOPPED],
 	    .expiring = group->flagged[CENSUS_EXPIRING],
+	    .no_profile = group->flagged[CENSUS_NO_PROFILE],
+	    .ahead = group->flagged[CENSUS_AHEAD],
+	    .unserved = group->flagged[CENSUS_UNSERVED],
 	};
 	return message;
 }
@@ -55,7 +58,7 @@ static Etcfs__Control__Observer *observers_one(const struct census_report *repor
 	    .gone = (report->flags & CENSUS_BIT(CENSUS_GONE)) != 0,
 	    .troubles = arena_zero(arena, CENSUS_FLAGS, sizeof(char *)),
 	    .revision = report->revision,
-	    .age_ms = report->age_ms,
+	    .age_ms = census_report_age_ms(report),
 	    .silent_ms = report->silent_ms,
 	};
 	for (enum census_flag flag = 0; flag < CENSUS_FLAGS; flag++)

@@ -263,11 +263,11 @@ void control_observers(struct rpc_call *call)
 {
 	const Etcfs__Control__ObserversRequest *request = (const Etcfs__Control__ObserversRequest *)call->request;
 	const Etcfs__Control__RolloutRequest *rollout = request->rollout;
-	struct census_query query = {.after = request->after};
+	struct census_query query = {.after = request->after, .forget = bytes_of_string(request->forget)};
 	if (rollout != NULL)
 		query.rollout = (struct census_question){
 		    .id = rollout->id, .path = scope_trim(proto_bytes(rollout->path)), .revision = rollout->revision};
-	enum err err = control_check_size(call, query.rollout.path.size);
+	enum err err = control_check_size(call, query.rollout.path.size + query.forget.size);
 	if (err != ERR_OK) {
 		rpc_fail(call, err);
 		return;

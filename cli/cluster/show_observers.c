@@ -37,7 +37,7 @@ void observers_print_groups(const Etcfs__Control__ObserverGroups *groups, struct
 		table_add(&table, arena_format(arena, "%s%" PRIu32, group->uncounted ? ">" : "", group->count));
 		table_add_number(&table, group->relays);
 		observers_add_troubled(&table, group->gone);
-		observers_add_troubled(&table, group->behind);
+		observers_add_troubled(&table, group->behind + group->no_profile + group->ahead + group->unserved);
 		table_add(&table, group->gone < group->count ? observers_seconds(group->age_ms, arena) : "-");
 		observers_add_troubled(&table, group->check_failed + group->reload_failed);
 	}
@@ -56,7 +56,7 @@ static void observers_add_one(struct table *table, const Etcfs__Control__Observe
 	table_add(table, observer->zone[0] != '\0' ? observer->zone : "-");
 	table_add(table, observer->address);
 	table_add(table, observer->upstream);
-	table_add(table, observers_seconds(observer->age_ms + (observer->gone ? observer->silent_ms : 0), arena));
+	table_add(table, observers_seconds(observer->age_ms, arena));
 	table_add_coloured(table, state, observer->n_troubles != 0 ? COLOUR_WARN : COLOUR_NONE);
 }
 
@@ -68,7 +68,8 @@ enum cli_exit observers_print_each(const struct invocation *invocation, struct a
 	};
 	Etcfs__Control__ObserversResponse list;
 	struct table table;
-	enum cli_exit status = observer_list_fetch(invocation, NULL, arena, &list);
+	const Etcfs__Control__ObserversRequest all = ETCFS__CONTROL__OBSERVERS_REQUEST__INIT;
+	enum cli_exit status = observer_list_fetch(invocation, all, arena, &list);
 	if (status != EXIT_OK)
 		return status;
 	if (invocation->json) {

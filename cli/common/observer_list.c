@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/proto.h"
-
 static int observer_compare(const void *left, const void *right)
 {
 	const Etcfs__Control__Observer *one = *(Etcfs__Control__Observer *const *)left,
@@ -29,11 +27,9 @@ static void observer_list_add(Etcfs__Control__ObserversResponse *list, const Etc
 	}
 }
 
-enum cli_exit observer_list_fetch(const struct invocation *invocation, const Etcfs__Control__RolloutRequest *rollout,
+enum cli_exit observer_list_fetch(const struct invocation *invocation, Etcfs__Control__ObserversRequest request,
                                   struct arena *arena, Etcfs__Control__ObserversResponse *ret_list)
 {
-	Etcfs__Control__ObserversRequest request = {.base = PROTO_BASE(etcfs__control__observers_request),
-	                                            .rollout = (Etcfs__Control__RolloutRequest *)rollout};
 	Etcfs__Control__ObserversResponse list = ETCFS__CONTROL__OBSERVERS_RESPONSE__INIT;
 	do {
 		const Etcfs__Control__ObserversResponse *page;

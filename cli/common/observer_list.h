@@ -7,6 +7,6 @@
 #define OBSERVERS_PARTIAL "observers may be missing: no voter has told the whole list; try again, or see etcfs health"
 #define OBSERVERS_UNCOUNTED "the profile %s has observers beyond the limit, which are not counted: see etcfs health"
 
-/* All pages as one, in the order of profile, zone and name. `rollout` may be NULL. Prints its errors. */
-enum cli_exit observer_list_fetch(const struct invocation *invocation, const Etcfs__Control__RolloutRequest *rollout,
+/* All pages as one, in the order of profile, zone and name. Prints its errors. */
+enum cli_exit observer_list_fetch(const struct invocation *invocation, Etcfs__Control__ObserversRequest request,
                                   struct arena *arena, Etcfs__Control__ObserversResponse *ret_list);

@@ -79,7 +79,9 @@ static enum cli_exit rollout_ask_observers(struct rollout *rollout, struct arena
 	Etcfs__Control__RolloutRequest request = rollout->request;
 	Etcfs__Control__ObserversResponse list;
 	request.revision = rollout->goal.revision;
-	enum cli_exit status = observer_list_fetch(&rollout->invocation, &request, arena, &list);
+	const Etcfs__Control__ObserversRequest concerned = {.base = PROTO_BASE(etcfs__control__observers_request),
+	                                                    .rollout = &request};
+	enum cli_exit status = observer_list_fetch(&rollout->invocation, concerned, arena, &list);
 	if (status != EXIT_OK)
 		return status;
 	rollout->extra_ms = list.n_observers / ROLLOUT_OBSERVERS_PER_MS;
@@ -298,20 +300,62 @@ static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *
 
 /* ---- the command ---- */
 
+/* EXIT_NOT_FOUND: it may be the key of a follower. The problem is set unless some are forgotten. */
+static enum cli_exit rollout_forget_observer(const struct invocation *invocation, const char *name, struct arena *arena,
+                                             struct problem *problem, uint32_t *count)
+{
+	const Etcfs__Control__ObserversRequest request = {.base = PROTO_BASE(etcfs__control__observers_request),
+	                                                  .forget = (char *)name};
+	Etcfs__Control__ObserversResponse list = ETCFS__CONTROL__OBSERVERS_RESPONSE__INIT;
+	const char *shown = visible_string(name, arena);
+	command_divert_errors(problem);
+	enum cli_exit status = observer_list_fetch(invocation, request, arena, &list);
+	for (size_t at = 0; at < list.n_observers; at++)
+		*count += list.observers[at]->gone;
+	if (status != EXIT_OK)
+		status = EXIT_NOT_FOUND;
+	else if (list.n_observers != 0 && *count == 0)
+		status = command_fail(
+		    EXIT_FAILED, "%s is not gone: stop its etcfsd, and wait until etcfs status --observers says so",
+		    shown);
+	else if (*count == 0 && list.partial)
+		status = command_fail(EXIT_NOT_FOUND,
+		                      "no voter has forgotten %s: try again, on a member that may write", shown);
+	else if (*count == 0)
+		status = command_fail(EXIT_NOT_FOUND,
+		                      "%s is no observer, and has no silent sync or watcher on this machine: see etcfs "
+		                      "status --observers",
+		                      shown);
+	command_divert_errors(NULL);
+	return status;
+}
+
 static enum cli_exit rollout_forget(const struct invocation *invocation, const char *key, struct arena *arena)
 {
 	const Etcfs__Control__RolloutForgetRequest request = {
 	    .base = PROTO_BASE(etcfs__control__rollout_forget_request), .path = proto_data(bytes_of_string(key))};
-	const Etcfs__Control__RolloutForgetResponse *response;
+	Etcfs__Control__RolloutForgetResponse observers = ETCFS__CONTROL__ROLLOUT_FORGET_RESPONSE__INIT;
+	const Etcfs__Control__RolloutForgetResponse *response = &observers;
+	struct problem problem;
 	if (invocation->wait || (invocation->argument_count == 0 && !invocation->users))
-		return command_fail(EXIT_USAGE, "--forget takes a path or --users, and no --wait");
-	enum cli_exit status = client_ask(invocation, "rollout_forget", &request.base, arena, &response);
-	if (status == EXIT_OK && response->forgotten == 0)
+		return command_fail(EXIT_USAGE, "--forget takes a path or --users, or PROFILE/NAME, and no --wait");
+	bool may_be_observer = key[0] != '/' && strchr(key, '/') != NULL;
+	enum cli_exit found = may_be_observer
+	                          ? rollout_forget_observer(invocation, key, arena, &problem, &observers.forgotten)
+	                          : EXIT_NOT_FOUND;
+	enum cli_exit status = found == EXIT_NOT_FOUND
+	                           ? client_ask(invocation, "rollout_forget", &request.base, arena, &response)
+	                           : EXIT_OK;
+	if (status != EXIT_OK)
+		return status;
+	if (response->forgotten == 0 && may_be_observer)
+		return command_fail(found, "%s", problem.text);
+	if (response->forgotten == 0)
 		return command_fail(EXIT_NOT_FOUND, "no sync or watcher of %s is silent on this machine",
 		                    visible_string(key, arena));
-	if (status == EXIT_OK && invocation->json)
+	if (invocation->json)
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
-	return status;
+	return EXIT_OK;
 }
 
 static const char *rollout_key(const struct invocation *invocation, struct arena *arena)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/name.h"
 #include "base/proto.h"
 
 /* All have the target of the whole path: thousands of keys of their choice would each cost a search of the history. */
@@ -14,15 +15,32 @@ static int64_t tally_newest(void *argument, struct bytes scope, int64_t until)
 	return goal->newest(goal->argument, goal->path, until);
 }
 
-/* NULL: its report counts. */
+/* NULL: it is not refused. */
+static const char *observer_refusal(const Etcfs__Control__Observer *observer)
+{
+	const char *trouble = observer->n_troubles != 0 ? observer->troubles[0] : "";
+	if (strcmp(trouble, "no_profile") == 0)
+		return "the relay's profile lacks some of its paths: add them with etcfs profile add";
+	if (strcmp(trouble, "ahead") == 0)
+		return "the cluster has a lower revision, as after a restore: stop etcfsd there, empty its data "
+		       "directory, and start it";
+	return strcmp(trouble, "unserved") == 0 ? "see etcfs status there" : NULL;
+}
+
+/* NULL: its report counts. Members that have crashed may have lost its last reports. An observer chooses its name, so only a plain one becomes part of a command. */
 static char *observer_silence(const Etcfs__Control__Observer *observer, struct arena *arena)
 {
 	if (observer->gone)
 		return arena_format(arena,
-		                    "it has not reported for %" PRId64
-		                    " s: start etcfsd at %s, or its upstream %s; it is forgotten after --observer-ttl",
-		                    observer->silent_ms / (int64_t)CLOCK_MS_PER_S, observer->address,
-		                    observer->upstream);
+		                    "it has not reported lately (the last report on record is %" PRId64
+		                    " s old, through %s): start etcfsd at %s, or see etcfs status there; if it is "
+		                    "retired, run etcfs rollout --forget %s/%s",
+		                    observer->silent_ms / (int64_t)CLOCK_MS_PER_S, observer->upstream,
+		                    observer->address, observer->profile,
+		                    name_is_plain(observer->name) ? observer->name : "NAME");
+	if (observer_refusal(observer) != NULL)
+		return arena_format(arena, "it runs at %s, but %s refuses it: %s", observer->address,
+		                    observer->upstream, observer_refusal(observer));
 	if (observer->report == NULL)
 		return arena_format(arena, "it has not answered: see etcfs status at %s, and on its upstream %s",
 		                    observer->address, observer->upstream);

@@ -28,7 +28,7 @@ static struct census_group group_of(const struct census_report *report)
 	struct census_group group = {.count = 1, .relays = report->is_relay};
 	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++)
 		group.flagged[flag] = (report->flags & CENSUS_BIT(flag)) != 0;
-	group.age_ms = group.flagged[CENSUS_GONE] == 0 ? report->age_ms : 0;
+	group.age_ms = group.flagged[CENSUS_GONE] == 0 ? census_report_age_ms(report) : 0;
 	return group;
 }
 
@@ -47,6 +47,8 @@ static struct groups groups_of(const struct census *census, struct arena *arena)
 	struct census_walk walk;
 	census_walk_begin(census, 0, &walk);
 	for (struct census_report report; census_walk_next(&walk, &report);) {
+		if (report.is_forgotten)
+			continue;
 		uint64_t hash = census_hash(census, &(struct census_key){report.key.profile, report.zone, 0});
 		struct census_group *group = map_find(&by_name, hash), one = group_of(&report);
 		if (group == NULL) {

@@ -21,8 +21,17 @@ const char *census_flag_name(enum census_flag flag)
 	    [CENSUS_HELD] = "held",
 	    [CENSUS_SYNC_STOPPED] = "sync_stopped",
 	    [CENSUS_EXPIRING] = "expiring",
+	    [CENSUS_NO_PROFILE] = "no_profile",
+	    [CENSUS_AHEAD] = "ahead",
+	    [CENSUS_UNSERVED] = "unserved",
 	};
 	return names[flag];
+}
+
+int64_t census_report_age_ms(const struct census_report *report)
+{
+	bool is_overdue = report->silent_ms > CENSUS_REPORT_MS + CENSUS_MOVE_MS || report->valid_ms < CENSUS_SILENCE_MS;
+	return report->age_ms + (is_overdue ? report->silent_ms : 0);
 }
 
 /* ---- fields ---- */
@@ -94,6 +103,7 @@ void census_report_encode(const struct census_report *report, struct buffer *buf
 	buffer_put_varint(buffer, (uint64_t)report->silent_ms);
 	buffer_put_varint(buffer, (uint64_t)report->valid_ms);
 	buffer_put_sized(buffer, report->answer);
+	buffer_put_u8(buffer, report->is_forgotten);
 	buffer_insert_size(buffer, start);
 }
 
@@ -115,6 +125,7 @@ bool census_report_decode(struct cursor *cursor, struct arena *arena, struct cen
 	report.silent_ms = field_number(&fields, CENSUS_SPAN_MS_MAX);
 	report.valid_ms = field_number(&fields, CENSUS_SILENCE_MS);
 	report.answer = field_bytes(&fields, CENSUS_ANSWER_BYTES_MAX);
+	report.is_forgotten = cursor_u8(&fields) != 0;
 	if (!fields.bad)
 		*ret_report = report;
 	return !fields.bad;
@@ -201,6 +212,7 @@ void census_query_encode(const struct census_query *query, struct buffer *buffer
 	size_t start = buffer->size;
 	buffer_put_u64(buffer, query->after);
 	census_question_encode(&query->rollout, buffer);
+	buffer_put_sized(buffer, query->forget);
 	buffer_insert_size(buffer, start);
 }
 
@@ -210,8 +222,10 @@ bool census_query_decode(struct cursor *cursor, struct census_query *ret_query)
 	struct census_query query = {.after = cursor_u64(&fields)};
 	if (!census_question_decode(&fields, &query.rollout))
 		return false;
-	*ret_query = query;
-	return true;
+	query.forget = field_bytes(&fields, LIMIT_KEY_BYTES);
+	if (!fields.bad)
+		*ret_query = query;
+	return !fields.bad;
 }
 
 void census_page_encode(const struct census_page *page, struct buffer *buffer)

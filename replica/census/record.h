@@ -34,6 +34,10 @@ enum census_flag {
 	CENSUS_HELD,
 	CENSUS_SYNC_STOPPED,
 	CENSUS_EXPIRING,
+	/* An upstream sets one of these for an observer that it refuses, and that follows nobody. */
+	CENSUS_NO_PROFILE,
+	CENSUS_AHEAD,
+	CENSUS_UNSERVED, /* for another reason */
 	CENSUS_FLAGS,
 };
 #define CENSUS_BIT(flag) (1u << (flag))
@@ -50,7 +54,8 @@ struct census_report {
 	struct census_key key;
 	const char *zone, *address, *upstream;
 	bool is_relay;
-	bool is_overflow; /* it is no observer, but stands for those of the profile that a full table has refused */
+	bool is_overflow;  /* it is no observer, but stands for those of the profile that a full table has refused */
+	bool is_forgotten; /* a tombstone: it keeps older reports of the observer out */
 	uint64_t run, sequence; /* a random number of its start, and the number of the report in that run */
 	unsigned flags;
 	int64_t revision;
@@ -59,6 +64,8 @@ struct census_report {
 	int64_t valid_ms;      /* so long after the report, it is gone */
 	struct bytes answer;   /* only in a page for a rollout; empty: none has come */
 };
+/* The age of its files. Once the next report is overdue, or its connection has ended, the silence counts, too. */
+int64_t census_report_age_ms(const struct census_report *report);
 void census_report_encode(const struct census_report *report, struct buffer *buffer);
 bool census_report_decode(struct cursor *cursor, struct arena *arena, struct census_report *ret_report);
 
@@ -97,6 +104,7 @@ struct census_query {
 	uint64_t after; /* `next` of the page before; 0: the first page */
 	/* With an id: only those whose profile has the path, with their answers. The first page asks them again. */
 	struct census_question rollout;
+	struct bytes forget; /* PROFILE/NAME: only these. Those that are gone are listed for the last time. */
 };
 void census_query_encode(const struct census_query *query, struct buffer *buffer);
 bool census_query_decode(struct cursor *cursor, struct census_query *ret_query);

@@ -80,11 +80,20 @@ static struct census_report entry_report(const struct census *census, const stru
 	return report;
 }
 
+static void entry_set_forgotten(struct census *census, struct census_entry *entry, bool is_forgotten)
+{
+	census->stats.generation += entry->report.is_forgotten != is_forgotten;
+	census->stats.forgotten -= entry->report.is_forgotten;
+	census->stats.forgotten += is_forgotten;
+	entry->report.is_forgotten = is_forgotten;
+}
+
 static void entry_set(struct census *census, struct census_entry *entry, const struct census_report *report)
 {
 	struct census_report *own = &entry->report;
 	const char **texts[] = {&own->key.profile, &own->key.name, &own->zone, &own->address, &own->upstream};
 	size_t size = 0;
+	entry_set_forgotten(census, entry, report->is_forgotten);
 	*own = *report;
 	own->answer = BYTES_NONE;
 	own->flags &= ~CENSUS_BIT(CENSUS_GONE);
@@ -161,6 +170,7 @@ static void entry_remove(struct census *census, struct census_entry *entry)
 	} else {
 		census->stats.overflows--;
 	}
+	entry_set_forgotten(census, entry, false);
 	news_remove(census, entry);
 	TAILQ_REMOVE(&census->all, entry, in_all);
 	map_remove(&census->entries, entry->hash);
@@ -174,6 +184,8 @@ static void entry_remove(struct census *census, struct census_entry *entry)
 /* It becomes news only if it is clearly newer, or members would send it to and fro. */
 static void census_overflow(struct census *census, const struct census_report *lost)
 {
+	if (lost->is_forgotten)
+		return;
 	uint64_t hash = census_profile_hash(census, lost->key.profile);
 	struct census_entry *entry = map_find(&census->entries, hash);
 	if (entry != NULL ? census->now_ms - lost->silent_ms < entry->heard_ms + CENSUS_MOVE_MS
@@ -260,6 +272,11 @@ enum census_outcome census_hear(struct census *census, const struct census_repor
 	return outcome;
 }
 
+bool census_has(const struct census *census, const struct census_key *key)
+{
+	return map_find(&census->entries, census_hash(census, key)) != NULL;
+}
+
 void census_leave(struct census *census, const struct census_key *key, uintptr_t link)
 {
 	struct census_entry *entry = map_find(&census->entries, census_hash(census, key));
@@ -307,45 +324,66 @@ bool census_spend_answer(struct census *census, const struct census_key *key)
 
 /* ---- forgetting ---- */
 
-/* It stays the same when the machine gets a new data directory. */
-static uint64_t entry_machine(const struct census *census, const struct census_entry *entry)
+/* With another run, the tombstone replaces all reports from before now, and each later one replaces it. */
+void census_forget(struct census *census, const struct census_key *key)
 {
-	const struct census_key *key = &entry->report.key;
-	return census_hash(
-	    census, &(struct census_key){key->profile, key->name, hash_add_text(census->seed, entry->report.address)});
+	struct census_entry *entry = map_find(&census->entries, census_hash(census, key));
+	if (entry == NULL || !entry_is_gone(census, entry))
+		return;
+	entry_set_forgotten(census, entry, true);
+	entry->report.run++;
+	entry->report.valid_ms = 0;
+	entry->heard_ms = census->now_ms;
+	news_add(census, entry, CENSUS_ADDED);
 }
 
-/* Two that have run at the same time are different machines, behind one address. */
-static void census_drop_predecessors(struct census *census, struct map *gone)
+enum renewal { RENEWAL_DATA, RENEWAL_PROFILE };
+
+/* It stays the same when the machine gets a new data directory, or a new profile. */
+static uint64_t entry_machine(const struct census *census, const struct census_entry *entry, enum renewal renewal)
 {
-	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all)) {
-		const struct census_entry *old = map_find(gone, entry_machine(census, entry));
-		if (old != NULL && !entry_is_gone(census, entry) &&
-		    entry->heard_ms - entry->report.up_ms > old->heard_ms)
-			entry_remove(census, map_remove(gone, entry_machine(census, entry)));
+	const struct census_key *key = &entry->report.key;
+	const struct census_key kept = {renewal == RENEWAL_PROFILE ? "" : key->profile, key->name,
+	                                renewal == RENEWAL_DATA ? 0 : key->id};
+	return hash_add_text(census_hash(census, &kept), entry->report.address);
+}
+
+/* Two data directories that were in use at the same time are different machines, behind one address. */
+static void census_drop_predecessors(struct census *census, enum renewal renewal)
+{
+	struct map gone = {0};
+	struct census_entry *entry;
+	for (entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all))
+		if (entry_is_gone(census, entry) && entry->profile != NULL && !entry->report.is_forgotten)
+			map_set(&gone, entry_machine(census, entry, renewal), entry);
+	for (entry = TAILQ_FIRST(&census->all); entry != NULL && gone.count != 0; entry = TAILQ_NEXT(entry, in_all)) {
+		uint64_t machine = entry_machine(census, entry, renewal);
+		const struct census_entry *old = map_find(&gone, machine);
+		int64_t since_ms = entry->heard_ms - (renewal == RENEWAL_DATA ? entry->report.up_ms : 0);
+		if (old != NULL && !entry_is_gone(census, entry) && since_ms > old->heard_ms)
+			entry_remove(census, map_remove(&gone, machine));
 	}
+	map_fini(&gone);
 }
 
 void census_expire(struct census *census)
 {
-	struct map gone = {0};
 	for (struct census_entry *entry = TAILQ_FIRST(&census->all), *next; entry != NULL; entry = next) {
 		next = TAILQ_NEXT(entry, in_all);
 		if (census->now_ms >= entry->heard_ms + entry->report.valid_ms + census->ttl_ms)
 			entry_remove(census, entry);
-		else if (entry_is_gone(census, entry) && entry->profile != NULL)
-			map_set(&gone, entry_machine(census, entry), entry);
 	}
-	if (gone.count != 0)
-		census_drop_predecessors(census, &gone);
-	map_fini(&gone);
+	census_drop_predecessors(census, RENEWAL_DATA);
+	census_drop_predecessors(census, RENEWAL_PROFILE);
 }
 
 /* ---- reading ---- */
 
 struct census_stats census_stats(const struct census *census)
 {
-	return census->stats;
+	struct census_stats stats = census->stats;
+	stats.records = stats.observers + stats.overflows + stats.forgotten;
+	return stats;
 }
 
 bool census_walk_begin(const struct census *census, uint64_t after, struct census_walk *ret_walk)

@@ -4,7 +4,7 @@
  *
  * Invariants:
  *  1. An observer leaves the table only if it has been gone for the time to live, if its machine has come back with a
- *     new data directory, or to make room.
+ *     new data directory or profile, or to make room. One that is forgotten stays as a tombstone.
  *  2. Only the largest profile makes room, so no profile can push a smaller one out.
  *  3. An observer that finds no room leaves an overflow record of its profile, which stays as long as it would have.
  */
@@ -35,8 +35,11 @@ enum census_outcome { CENSUS_IGNORED, CENSUS_UPDATED, CENSUS_ADDED, CENSUS_REFUS
 enum census_outcome census_hear(struct census *census, const struct census_report *report, uintptr_t link);
 /* A report from another member, or from the disk. */
 enum census_outcome census_merge(struct census *census, const struct census_report *report);
+bool census_has(const struct census *census, const struct census_key *key);
 /* The connection has ended. That means nothing if the observer has reported on another one since. */
 void census_leave(struct census *census, const struct census_key *key, uintptr_t link);
+/* If the observer is gone, its record becomes a tombstone, and news. Allowed during a walk. */
+void census_forget(struct census *census, const struct census_key *key);
 
 /* Moves a batch of news into the empty buffer, new observers first. False: there is none. */
 bool census_take_news(struct census *census, struct buffer *buffer);
@@ -49,6 +52,8 @@ bool census_spend_answer(struct census *census, const struct census_key *key);
 
 struct census_stats {
 	size_t observers, overflows, news;
+	size_t forgotten;    /* among the observers */
+	size_t records;      /* tombstones count twice, so that the table with more of them knows more */
 	uint64_t generation; /* grows when a record comes or goes */
 };
 struct census_stats census_stats(const struct census *census);

@@ -17,6 +17,7 @@
 #include "base/name.h"
 #include "base/tls/tls.h"
 #include "base/url.h"
+#include "replica/feed/reason.h"
 
 enum {
 	FEED_PIECE_BYTES = 64 << 10,                                 /* a source ends a piece when it has so many */
@@ -96,6 +97,8 @@ struct feed_source {
 	/* From an observer that follows this node. The body can have any bytes. */
 	void (*heard)(void *argument, const struct feed_peer *observer, const struct feed_notice *notice);
 	void (*left)(void *argument, const struct feed_peer *observer);
+	/* This node, which is up to date, has refused an observer that has found no upstream for so long. */
+	void (*refused)(void *argument, const struct feed_peer *observer, enum feed_reason reason, uint64_t alone_ms);
 	void *argument;
 };
 

@@ -64,6 +64,7 @@ void feed_message_end(struct buffer *buffer, size_t start, const struct feed_mes
 	                        .peer = kind_has_peer(message->kind) ? &peer : NULL,
 	                        .position = kind_has_position(message->kind) ? &position : NULL,
 	                        .pulse = kind_has_pulse(message->kind) ? &pulse : NULL,
+	                        .alone_ms = message->alone_ms,
 	                        .reason = message->reason,
 	                        .is_last = message->is_last,
 	                        .topic = message->topic,
@@ -150,6 +151,7 @@ static bool message_decode(const Feed__Message *fields, struct bytes body, struc
 {
 	enum feed_kind kind = fields->kind <= FEED_ALIVE ? fields->kind : FEED_UNKNOWN;
 	*message = (struct feed_message){.kind = kind,
+	                                 .alone_ms = fields->alone_ms,
 	                                 .is_last = fields->is_last,
 	                                 .topic = fields->topic,
 	                                 .path = proto_bytes(fields->path),

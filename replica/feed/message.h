@@ -53,6 +53,7 @@ struct feed_message {
 	enum feed_kind kind;
 	struct feed_peer peer;         /* HELLO, OFFER: the id, the name and the zone */
 	struct feed_position position; /* HELLO, FOLLOW */
+	uint64_t alone_ms;             /* HELLO: it has followed nobody for at least so long */
 	struct feed_pulse pulse;       /* OFFER, HEARTBEAT */
 	enum feed_reason reason;       /* REFUSAL */
 	bool is_last;                  /* PIECE */

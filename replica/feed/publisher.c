@@ -17,6 +17,7 @@ enum {
 	LONG_TURN_BYTES = 2 * FEED_PIECE_BYTES,
 	TURN_READS_MAX = 2,      /* a transfer, and the finding that no other follows */
 	AHEAD_MS = 600,          /* an observer's last upstream may have got a revision a heartbeat earlier */
+	ALONE_MS = 1500,         /* a change of the upstream takes less */
 	STALL_CROWDED_MS = 2000, /* replaces PUBLISHER_STALL_MS while memory is short */
 	STALL_BYTES_PER_MS = 16, /* a large frame gets more time */
 	EMPTY_REVISIONS_MAX = 8, /* wait for the heartbeat: each round reads them again */
@@ -38,6 +39,7 @@ struct subscription {
 	enum phase phase;
 	bool is_blocked, needs_heartbeat;
 	uint64_t heard_ms, ahead_until_ms; /* the second is 0 unless it is ahead */
+	uint64_t alone_ms;                 /* as in its hello */
 	struct pieces_cursor cursor;
 	struct feed_age age, goal_age; /* of the position, now and when it has reached the goal */
 	int64_t goal_revision;
@@ -188,6 +190,13 @@ struct subscription *publisher_accept(struct publisher *publisher, void *connect
 	return subscription;
 }
 
+/* If this node had all changes after the observer got its last one, then its own lag is not the cause. */
+static bool subscription_is_stranded(const struct publisher *publisher, const struct subscription *subscription)
+{
+	return subscription->phase == PHASE_GREETED && subscription->alone_ms >= ALONE_MS &&
+	       publisher->uplink.age_ms < subscription->alone_ms;
+}
+
 void publisher_close(struct publisher *publisher, struct subscription *subscription, enum feed_reason reason)
 {
 	const struct publisher_options *options = &publisher->options;
@@ -195,6 +204,9 @@ void publisher_close(struct publisher *publisher, struct subscription *subscript
 		struct feed_message refusal = {.kind = FEED_REFUSAL, .reason = reason};
 		output_send(publisher, subscription, pieces_frame_new(&publisher->pieces, &refusal), TURN_SHORT);
 		publisher->stats.refused++;
+		if (subscription_is_stranded(publisher, subscription))
+			options->source.refused(options->source.argument, &subscription->peer, reason,
+			                        subscription->alone_ms);
 	}
 	publisher->stats.dropped += reason == FEED_REASON_STALLED;
 	pieces_close(&publisher->pieces, &subscription->cursor);
@@ -353,6 +365,7 @@ void publisher_receive(struct publisher *publisher, struct subscription *subscri
 	if (message->kind == FEED_HELLO && subscription->phase == PHASE_NEW) {
 		subscription->phase = PHASE_GREETED;
 		subscription->cursor.position = message->position;
+		subscription->alone_ms = message->alone_ms;
 		feed_message_introduce(message, &subscription->peer);
 		publisher_refresh(publisher);
 		subscription_serve(publisher, subscription, TURN_SHORT);

@@ -119,6 +119,9 @@ static void candidate_send(struct subscriber *subscriber, const struct candidate
 {
 	const struct subscriber_options *options = &subscriber->options;
 	struct feed_message message = {.kind = kind, .peer = options->self};
+	if (subscriber->followed == NULL && subscriber->search == SEARCH_URGENT &&
+	    candidate->dialled_ms > subscriber->search_ms)
+		message.alone_ms = candidate->dialled_ms - subscriber->search_ms;
 	if (kind != FEED_ALIVE)
 		message.position = options->sink.position(options->sink.argument);
 	options->driver.send(options->driver.argument, candidate - subscriber->candidates, &message);

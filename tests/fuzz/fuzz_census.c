@@ -20,7 +20,7 @@ static void reports_read(struct bytes input)
 	census_sum(table, &buffer);
 	for (size_t at = census_groups_decode(buffer_bytes(&buffer), &fuzz_arena, &groups); at-- > 0;)
 		summed += groups[at].count;
-	check(summed == stats.observers);
+	check(summed == stats.observers - stats.forgotten);
 	buffer_clear(&buffer);
 	census_take_news(table, &buffer);
 	for (cursor = cursor_over(buffer_bytes(&buffer)); census_report_decode(&cursor, &fuzz_arena, &report);)

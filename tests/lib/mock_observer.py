@@ -62,10 +62,10 @@ class MockObserver:
         self._thread.join()
         self._socket.close()
 
-    def report(self, machines, zone="", silent_ms=0):
+    def report(self, machines, zone="", silent_ms=0, flags=0, forgotten=0):
         self._sequence += 1
         rest = b"".join([_sized(zone), _sized("192.0.2.1"), _sized("mock"), b"\0\0", struct.pack("<Q", 1),
-                         *map(_number, (self._sequence, 0, 1, 0, 0, silent_ms, 25000, 0))])
+                         *map(_number, (self._sequence, flags, 1, 0, 0, silent_ms, 25000, 0, forgotten))])
         self._outbox.append([_sized(_key(machine), rest) for machine in machines])
 
     def answer(self, reports):

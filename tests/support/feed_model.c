@@ -94,10 +94,15 @@ static void source_left(void *argument, const struct feed_peer *observer)
 	((struct model *)argument)->left++;
 }
 
+static void source_refused(void *argument, const struct feed_peer *observer, enum feed_reason reason, uint64_t alone_ms)
+{
+	((struct model *)argument)->refused++;
+}
+
 struct feed_source model_source(struct model *model)
 {
-	return (struct feed_source){source_state,    source_open,  source_read, source_close,
-	                            source_concerns, source_heard, source_left, model};
+	return (struct feed_source){source_state, source_open, source_read,    source_close, source_concerns,
+	                            source_heard, source_left, source_refused, model};
 }
 
 /* ---- the sink ---- */

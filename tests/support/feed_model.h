@@ -18,9 +18,9 @@ struct model {
 	_Atomic int64_t revision;
 	atomic_size_t padding_bytes; /* of each change that it sends */
 	_Atomic uint64_t age_ms;
-	atomic_bool is_cut_off, fails;                        /* the second: its disk */
-	atomic_uint reads, transfers, notices, left, ticks;   /* counts; the transfers are the open ones */
-	void (*applied)(struct model *model, int64_t before); /* after each piece; may be NULL */
+	atomic_bool is_cut_off, fails;                               /* the second: its disk */
+	atomic_uint reads, transfers, notices, left, refused, ticks; /* counts; the transfers are the open ones */
+	void (*applied)(struct model *model, int64_t before);        /* after each piece; may be NULL */
 	bool is_in_transfer;
 };
 
