@@ -10,7 +10,7 @@
 #include "base/visible.h"
 #include "store/subtree/tree.h"
 
-enum { PROFILES_PAGE = 256 };
+enum { PROFILES_PAGE = 256, PROFILES_WARNINGS_MAX = 32 };
 
 enum err control_profiles(struct rpc_call *call, struct kv_view *view, void *answer)
 {
@@ -138,6 +138,50 @@ static enum err change_remove(struct rpc_call *call, struct profile *profile)
 	return ERR_OK;
 }
 
+static bool profile_has_relays(const struct profile *profile, const struct replica_status *status)
+{
+	for (size_t at = 0; at < status->group_count; at++)
+		if (status->groups[at].relays != 0 && strcmp(status->groups[at].profile, profile->name) == 0)
+			return true;
+	return false;
+}
+
+static void change_warn_unless_covered(struct rpc_call *call, const struct profile *relay, const struct profile *served)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Etcfs__Control__ProfileChangeResponse *response = &((struct profile_change *)call->state)->response;
+	const char *paths = "";
+	if (response->n_warnings == PROFILES_WARNINGS_MAX || profile_covers(relay, served))
+		return;
+	for (size_t at = 0; at < served->path_count; at++)
+		if (!profile_includes(relay, served->paths[at]))
+			paths = arena_format(&arena, "%s %s", paths, visible_line(served->paths[at], &arena));
+	response->warnings = arena_more(&call->scratch, response->warnings, response->n_warnings, sizeof(char *));
+	response->warnings[response->n_warnings++] =
+	    arena_format(&call->scratch,
+	                 "the relays of %s now refuse the observers of %s. To serve them again: etcfs profile add %s%s",
+	                 relay->name, served->name, relay->name, paths);
+}
+
+static enum err change_check_relays(struct rpc_call *call, struct kv_view *view, const struct profile *before,
+                                    const struct profile *after)
+{
+	struct replica_status status;
+	struct profile *all;
+	size_t count;
+	replica_status(call->service->replica, &call->scratch, &status);
+	TRY(profile_list(view, &call->scratch, &all, &count));
+	for (size_t at = 0; at < count; at++) {
+		if (strcmp(all[at].name, before->name) == 0)
+			continue;
+		if (profile_has_relays(&all[at], &status) && profile_covers(&all[at], before))
+			change_warn_unless_covered(call, &all[at], after);
+		if (profile_has_relays(before, &status) && profile_covers(before, &all[at]))
+			change_warn_unless_covered(call, after, &all[at]);
+	}
+	return ERR_OK;
+}
+
 static enum err change_plan(struct rpc_call *call, struct kv_view *view, struct kv_command *ret_command)
 {
 	struct profile_change *change = call->state;
@@ -147,13 +191,17 @@ static enum err change_plan(struct rpc_call *call, struct kv_view *view, struct 
 	enum err err = profile_find(view, profile.name, &call->scratch, &profile);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
+	const struct profile before = profile, none = {.name = profile.name};
+	bool removes_all = removes && change->given.path_count == 0;
 	TRY(removes ? change_remove(call, &profile) : change_add(call, view, &profile));
 	change->response.profile = shape_profile(&profile, &call->scratch);
 	if (!change->response.changed) /* each change makes the observers fetch a snapshot */
 		return ERR_OK;
+	if (before.revision != 0)
+		TRY(change_check_relays(call, view, &before, removes_all ? &none : &profile));
 	ret_command->kind = KV_COMMAND_TXN;
-	ret_command->txn = removes && change->given.path_count == 0 ? profile_plan_remove(&profile, &call->scratch)
-	                                                            : profile_plan_put(&profile, &call->scratch);
+	ret_command->txn =
+	    removes_all ? profile_plan_remove(&profile, &call->scratch) : profile_plan_put(&profile, &call->scratch);
 	return ERR_OK;
 }
 

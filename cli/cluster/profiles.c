@@ -19,18 +19,15 @@ static void profile_tell(const Etcfs__Control__ProfileChangeRequest *request,
 		               "Their certificates would work for a new profile of this name: see etcfs cert revoke.\n",
 		               name, paths);
 	else if (request->remove)
-		terminal_print(
-		    "The profile %s now has: %s\n"
-		    "Its observers delete their other files. Its relays stop serving profiles that need them.\n",
-		    name, paths);
+		terminal_print("The profile %s now has: %s\n"
+		               "Its observers delete their other files.\n",
+		               name, paths);
 	else if (response->created)
 		terminal_print("The new profile %s has: %s\n"
 		               "To make observers with it, run this where the CA is: etcfs setup --observer %s\n",
 		               name, paths, name);
 	else if (response->changed)
-		terminal_print("The profile %s now has: %s\n"
-		               "A relay serves it only while the relay's own profile has all these paths.\n",
-		               name, paths);
+		terminal_print("The profile %s now has: %s\n", name, paths);
 	else
 		terminal_print("Nothing is changed. The profile %s already has: %s\n", name, paths);
 }
@@ -53,6 +50,8 @@ static enum cli_exit profile_change(const struct invocation *invocation, Etcfs__
 	for (size_t at = 0; at < response->n_missing; at++)
 		command_fail(EXIT_OK, "warning: there is no file or directory %s yet; observers get it once it exists",
 		             table_escape(proto_bytes(response->missing[at]), 0, arena));
+	for (size_t at = 0; at < response->n_warnings; at++)
+		command_fail(EXIT_OK, "warning: %s", response->warnings[at]);
 	if (invocation->json)
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
 	else

@@ -25,7 +25,7 @@ def paths_are_added_and_removed(cluster):
     said = n1.etcfs("profile", "add", "web", "/ngnix/", "./keys", "../ssh/config", cwd=n1 / "ssh")
     expect(said.count("warning") == 1 and "no file or directory /ngnix" in said, said)
     expect(_profiles(n1)["web"] == ["/ngnix", "/ssh/config", "/ssh/keys"], _profiles(n1))
-    expect("relay" in n1.etcfs("profile", "add", "web", "/sshd"), "relays need new paths, too")
+    expect("relay" not in n1.etcfs("profile", "add", "web", "/sshd"), "there are no relays")
     expect("delete their other files" in n1.etcfs("profile", "remove", "web", "/ssh", "/ngnix"), "the effect is said")
     expect(_profiles(n1)["web"] == ["/sshd"], _profiles(n1))
     n1.etcfs("profile", "remove", "web", "/")
