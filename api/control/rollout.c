@@ -22,6 +22,8 @@
 #include "base/proto.h"
 #include "base/random.h"
 #include "replica/census/record.h"
+#include "store/object/profile.h"
+#include "store/subtree/tree.h"
 
 enum {
 	ROLLOUT_REPLIES_MS = 1000,             /* that a call waits for the members */
@@ -99,6 +101,23 @@ static void report_drop_outputs(Etcfs__Control__MachineReport *report, const cha
 			report->paths[at]->output = (char *)note;
 }
 
+/* On an observer, a watcher of a path outside the profile never gets a change. */
+static void report_check_profile(Etcfs__Control__MachineReport *report, struct replica *replica, struct arena *arena)
+{
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	const struct profile profile = control_own_profile(replica, view, arena);
+	for (size_t at = 0; at < report->n_paths; at++) {
+		Etcfs__Control__Followed *followed = report->paths[at];
+		struct bytes key = scope_trim(proto_bytes(followed->key));
+		if (followed->by != ETCFS__CONTROL__FOLLOWED_BY__watch || !bytes_have_prefix(key, BYTES_LITERAL("/")) ||
+		    profile_includes(&profile, key) || profile_is_below(&profile, tree_with(key, '/', arena)))
+			continue;
+		followed->state = ETCFS__CONTROL__FOLLOWED_STATE__held;
+		followed->reason = control_profile_lacks(&profile, key, arena);
+	}
+	kv_view_close(view);
+}
+
 /* A check can print files of its machine that are not in the cluster. Those are not for members that only read. */
 static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
                                                       const Etcfs__Control__RolloutRequest *request, enum asker asker,
@@ -110,6 +129,8 @@ static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
 	report->revision = rollouts_revision(rollouts);
 	followers_describe(rollouts->service->followers, proto_bytes(request->path),
 	                   rollouts_question(rollouts, request, asker), arena, report);
+	if (replica_is_observer(replica) && report->n_paths != 0)
+		report_check_profile(report, replica, arena);
 	if (asker == ASKER_READER)
 		report_drop_outputs(report, "(a member that only reads does not get the output: ask another one)");
 	if (!report_fits(report, replica))

@@ -95,20 +95,31 @@ enum err control_check_list(struct rpc_call *call, struct kv_view *view, struct 
 	           : rpc_refuse(call, "list", directory);
 }
 
-enum err control_check_profile(struct rpc_call *call, struct kv_view *view, struct bytes path)
+struct profile control_own_profile(struct replica *replica, struct kv_view *view, struct arena *arena)
 {
 	struct replica_status status;
 	struct profile profile;
+	replica_status(replica, arena, &status);
+	const char *name = status.observing->profile;
+	return profile_find(view, name, arena, &profile) == ERR_OK ? profile : (struct profile){.name = name};
+}
+
+char *control_profile_lacks(const struct profile *profile, struct bytes path, struct arena *arena)
+{
+	const char *shown = visible_line(path, arena);
+	return arena_format(
+	    arena, "the profile of this observer does not include %s: on a member, run etcfs profile add %s %s", shown,
+	    profile->name, shown);
+}
+
+enum err control_check_profile(struct rpc_call *call, struct kv_view *view, struct bytes path)
+{
 	if (!replica_is_observer(call->service->replica))
 		return ERR_OK;
-	replica_status(call->service->replica, &call->arena, &status);
-	const char *name = status.observing->profile;
-	if (profile_find(view, name, &call->arena, &profile) == ERR_OK && profile_includes(&profile, path))
+	const struct profile profile = control_own_profile(call->service->replica, view, &call->arena);
+	if (profile_includes(&profile, path))
 		return ERR_OK;
-	const char *shown = visible_line(path, &call->arena);
-	return rpc_explain(call, ERR_NOT_FOUND,
-	                   "the profile of this observer does not include %s: on a member, run etcfs profile add %s %s",
-	                   shown, name, shown);
+	return rpc_explain(call, ERR_NOT_FOUND, "%s", control_profile_lacks(&profile, path, &call->arena));
 }
 
 enum err control_check_size(struct rpc_call *call, size_t key_bytes)

@@ -36,6 +36,9 @@ static inline size_t control_request_bytes_max(const struct caller *caller)
 enum err control_check_size(struct rpc_call *call, size_t key_bytes) MUST_USE;
 /* ERR_NOT_FOUND with the remedy: this is an observer, and the view lacks the path, or some keys below it. */
 enum err control_check_profile(struct rpc_call *call, struct kv_view *view, struct bytes path) MUST_USE;
+/* Its parts, for an observer: the profile, which has no paths until it has arrived, and the text of the error. */
+struct profile control_own_profile(struct replica *replica, struct kv_view *view, struct arena *arena);
+char *control_profile_lacks(const struct profile *profile, struct bytes path, struct arena *arena);
 /* For kv_reader_free(). NULL: the caller may do everything. */
 static inline struct kv_reader *control_reader(struct kv_view *view, const struct caller *caller)
 {

@@ -45,7 +45,7 @@ struct reload {
 	struct followed followed; /* the keys of the watch */
 	bool is_due;              /* the files have to be read */
 	bool must_run;            /* even if they are as before */
-	bool was_cut_off, has_failed, has_run, said_why;
+	bool was_cut_off, has_failed, has_run, said_why, is_on_observer;
 	uint32_t checksum;           /* of the files before the last run */
 	uint64_t first_ms, delay_ms; /* of the changes that the command has not seen */
 	uint64_t due_ms;             /* by clock_steady_ms() */
@@ -94,6 +94,7 @@ static bool reload_is_served(struct reload *reload)
 	const Etcfs__Control__StatusResponse *status;
 	if (client_ask(reload->invocation, "status", &request.base, &arena, &status) != EXIT_OK)
 		return false;
+	reload->is_on_observer = status->observing != NULL;
 	bool serves = status->observing != NULL ? status->observing->has_files : status->trouble[0] == '\0';
 	if (!serves && !reload->said_why)
 		command_fail(EXIT_FAILED, "the command waits until the node serves: %s", status->trouble);
@@ -179,6 +180,21 @@ static void reload_warn(const struct reload *reload)
 		             path);
 }
 
+/* The observer's error tells whether its profile lacks the path. */
+static void reload_warn_of_absence(const struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__GetRequest request = {.base = PROTO_BASE(etcfs__control__get_request),
+	                                            .key = proto_data(reload->path)};
+	const Etcfs__Control__GetResponse *response;
+	struct problem problem;
+	command_divert_errors(&problem);
+	enum cli_exit status = client_ask(reload->invocation, "get", &request.base, &arena, &response);
+	command_divert_errors(NULL);
+	if (status != EXIT_OK)
+		command_fail(EXIT_FAILED, "warning: %s", problem.text);
+}
+
 /* Changes that come while the command runs wait in the connection. False: the watch is for the wrong keys. */
 static bool reload_run_if_served(struct reload *reload)
 {
@@ -192,7 +208,9 @@ static bool reload_run_if_served(struct reload *reload)
 	reload->followed = now;
 	if (!is_watched)
 		return false;
-	if (!reload->has_run)
+	if (reload->is_on_observer && !now.has_files && now.refusal == ERR_OK)
+		reload_warn_of_absence(reload);
+	else if (!reload->has_run)
 		reload_warn(reload);
 	if (reload->must_run || now.refusal != ERR_OK || now.checksum != reload->checksum) {
 		reload_tell(reload);
