@@ -27,7 +27,8 @@ static const char *observer_refusal(const Etcfs__Control__Observer *observer)
 	return strcmp(trouble, "unserved") == 0 ? "see etcfs status there" : NULL;
 }
 
-/* NULL: its report counts. Members that have crashed may have lost its last reports. An observer chooses its name, so only a plain one becomes part of a command. */
+/* NULL: its report counts. Members that have crashed may have lost its last reports. An observer chooses its name,
+ * so only a plain one becomes part of a command. */
 static char *observer_silence(const Etcfs__Control__Observer *observer, struct arena *arena)
 {
 	if (observer->gone)

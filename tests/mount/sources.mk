@@ -76,6 +76,7 @@ MOUNT_TESTS = \
 	tests/mount/observers/test_border.py \
 	tests/mount/observers/test_census.py \
 	tests/mount/observers/test_census_limits.py \
+	tests/mount/observers/test_census_refused.py \
 	tests/mount/observers/test_clients.py \
 	tests/mount/observers/test_daemon.py \
 	tests/mount/observers/test_events.py \

@@ -114,6 +114,24 @@ def one_that_moves_counts_once_and_one_behind_a_dead_relay_stays(site):
     rollout(lost, f"{WAIT} /app")
 
 
+def a_retired_machine_is_forgotten_until_it_reports_again(site):
+    expect("db/o4 is not gone" in rollout(site[1], "--forget db/o4", 1), "it runs")
+    site.db.kill()
+    _wait_counts(site[1], {"db@": 1}, "gone")
+    said = rollout(site[1], "--timeout 100ms /db", 1)
+    expect("the last report on record is" in said and "run etcfs rollout --forget db/o4" in said, said)
+    expect("web/o4 is no observer" in rollout(site[1], "--forget web/o4", 3), "another profile")
+    expect("a member that may write" in rollout(site[5], "--forget db/o4", 3), "a reader cannot")
+    site[3].stop()
+    until(lambda: not rollout(site[4], "--forget db/o4", None), FINDING_SECONDS, "a learner can")
+    site[3].ensure_running()
+    for node in site:
+        expect("db -" not in rollout(node, f"{WAIT} /db"), "also the voter that was away forgets it")
+        wait_ended(node, "observers_gone")
+    site.db.start().wait_ready()
+    _wait_counts(site[3], ALL)
+
+
 def a_clone_counts_a_new_disk_does_not_and_the_gone_are_forgotten(site):
     site.db.stop()
     clone = site.add_observer("db", [site[4]], starts=False)

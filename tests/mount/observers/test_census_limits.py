@@ -16,6 +16,7 @@ from lib.runner import cases_in, run
 WAIT = ("rollout", "--wait", "--timeout", f"{int(scaled(20))}s")
 BRIEFLY = ("rollout", "--timeout", "700ms")
 LIMIT = 32768
+NO_PROFILE = 1 << 8
 
 
 @contextlib.contextmanager
@@ -42,7 +43,8 @@ def _wait_count(node, count):
 
 def each_speaks_only_for_what_its_certificate_covers(_):
     with _site() as (site, relay), MockObserver(site.certificates / "web", site[1], "liar") as liar:
-        relay.report([("db", "foreign"), ("web", "neighbour")])
+        relay.report([("db", "refused")], flags=NO_PROFILE)
+        relay.report([("db", "foreign"), ("web", "neighbour")], forgotten=1)
         for machine in ("web", "invented"), ("db", "invented"), ITSELF:
             liar.report([machine], zone="claimed")
         _wait_count(site[1], 2)
@@ -64,6 +66,16 @@ def a_single_member_remembers_them_over_a_crash(_):
         site[1].kill()
         site[1].start().wait_ready()
         expect("etcfs: web/web0: it has not" in site[1].etcfs(*BRIEFLY, "/web", status=1), "it is not forgotten")
+
+
+def the_age_includes_the_silence_once_a_report_is_overdue(_):
+    with _site() as (site, relay):
+        relay.report(_machines("mail", 1), silent_ms=2000)
+        relay.report(_machines("web", 1), silent_ms=14000)
+        _wait_count(site[1], 2)
+        listed = json.loads(site[1].etcfs("status", "--observers", "--json"))["observers"]
+        for mail, web in listed, health(site[1])["observers"]["groups"]:
+            expect(int(mail["age_ms"]) == 0 and int(web["age_ms"]) >= 14000, (mail, web))
 
 
 def a_rollout_to_ten_thousand(_):

@@ -19,7 +19,7 @@ static struct {
 	struct publisher *publisher;
 	struct end ends[ENDS_MAX];
 	size_t count;
-	uint64_t now_ms;
+	uint64_t now_ms, alone_ms;
 } world;
 
 void model_violated(const char *rule)
@@ -44,7 +44,8 @@ static void end_close(void *connection, const struct feed_peer *observer, enum f
 
 static void end_say(struct end *end, enum feed_kind kind, int64_t revision)
 {
-	struct feed_message message = {.kind = kind, .position = {.cluster = 1, .revision = revision}};
+	struct feed_message message = {
+	    .kind = kind, .position = {.cluster = 1, .revision = revision}, .alone_ms = world.alone_ms};
 	publisher_receive(world.publisher, end->subscription, &message, world.now_ms);
 }
 
@@ -193,6 +194,25 @@ static void a_message_out_of_turn_ends_the_connection_unless_it_is_unknown(void 
 	assert_non_null(newer->subscription);
 }
 
+static unsigned refusals_told(uint64_t alone_ms, uint64_t age_ms)
+{
+	world.alone_ms = alone_ms;
+	world.model.age_ms = age_ms;
+	struct end *end = end_greet(4000);
+	end->is_mute = true;
+	world_pass(1000);
+	assert_int_equal(end->reason, FEED_REASON_AHEAD);
+	return world.model.refused;
+}
+
+static void a_refusal_counts_unless_it_is_of_a_probe_a_move_or_a_lagging_upstream(void **state)
+{
+	assert_int_equal(refusals_told(0, 0), 0);
+	assert_int_equal(refusals_told(500, 0), 0);
+	assert_int_equal(refusals_told(5000, 6000), 0);
+	assert_int_equal(refusals_told(5000, 1000), 1);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, world_open, world_close)
 
 int main(void)
@@ -204,6 +224,7 @@ int main(void)
 	    CASE(an_observer_that_takes_or_says_nothing_is_dropped),
 	    CASE(stopped_observers_neither_exceed_the_memory_nor_keep_it),
 	    CASE(an_observer_that_is_a_little_ahead_gets_a_late_offer),
+	    CASE(a_refusal_counts_unless_it_is_of_a_probe_a_move_or_a_lagging_upstream),
 	    CASE(a_message_out_of_turn_ends_the_connection_unless_it_is_unknown),
 	};
 	return UNIT_RUN(tests);
