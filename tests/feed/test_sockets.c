@@ -141,7 +141,7 @@ static struct node *node_serve(struct node *node)
 static struct node *node_follow(struct node *node, const struct url *urls, size_t count)
 {
 	node->client = feed_client_new(
-	    &(struct feed_client_options){node->self, urls, count, node->files, model_sink(&node->model)});
+	    &(struct feed_client_options){node->self, urls, count, node->files, model_sink(&node->model), 0});
 	assert_int_equal(feed_client_start(node->client), ERR_OK);
 	return node;
 }
