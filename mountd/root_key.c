@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/visible.h"
+#include "store/object/profile.h"
 #include "store/object/root.h"
 
 enum { ROOT_KEY_PROPOSAL_S = 60 };
@@ -96,9 +97,31 @@ static void root_key_tell_danger(const struct root_key *root)
 		         visible_line(danger.key, &arena), danger.uid, danger.reason, danger.remedy);
 }
 
+/* True, with one warning, while an observer's profile has nothing below the key. */
+static bool root_key_is_outside(struct root_key *root)
+{
+	static const char reason[] = "the profile of this observer lacks --root-key, so the mount is empty";
+	AUTO_ARENA struct arena arena = {0};
+	struct replica_status status;
+	if (!replica_is_observer(root->replica))
+		return false;
+	replica_status(root->replica, &arena, &status);
+	const struct profile profile = {.paths = status.observing->paths, .path_count = status.observing->path_count};
+	const struct bytes prefix = bytes_of_string(root->prefix);
+	if (profile_includes(&profile, prefix) || profile_is_below(&profile, prefix))
+		return false;
+	if (root->told != reason)
+		log_warn(
+		    "root_key_outside_profile",
+		    "key=%s reason=\"%s\" remedy=\"correct the option, or run on a member: etcfs profile add %s %s\"",
+		    root->prefix, reason, status.observing->profile, root->prefix);
+	root->told = reason;
+	return true;
+}
+
 bool root_key_settle(struct root_key *root)
 {
-	if (root->prefix == NULL)
+	if (root->prefix == NULL || root_key_is_outside(root))
 		return true;
 	enum err before = atomic_load(&root->outcome), err = root_key_claim(root);
 	if (err == ERR_BUSY && (before == ERR_OK || before == ERR_TIMEOUT))

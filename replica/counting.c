@@ -189,8 +189,11 @@ void counting_refused(struct replica *replica, const struct feed_peer *observer,
                       uint64_t alone_ms)
 {
 	static const unsigned flags[FEED_REASONS] = {
-	    [FEED_REASON_NO_PROFILE] = CENSUS_BIT(CENSUS_NO_PROFILE), [FEED_REASON_AHEAD] = CENSUS_BIT(CENSUS_AHEAD),
-	    [FEED_REASON_TOO_DEEP] = CENSUS_BIT(CENSUS_UNSERVED),     [FEED_REASON_FULL] = CENSUS_BIT(CENSUS_UNSERVED),
+	    [FEED_REASON_NO_PROFILE] = CENSUS_BIT(CENSUS_NO_PROFILE),
+	    [FEED_REASON_NOT_RELAYED] = CENSUS_BIT(CENSUS_NO_PROFILE),
+	    [FEED_REASON_AHEAD] = CENSUS_BIT(CENSUS_AHEAD),
+	    [FEED_REASON_TOO_DEEP] = CENSUS_BIT(CENSUS_UNSERVED),
+	    [FEED_REASON_FULL] = CENSUS_BIT(CENSUS_UNSERVED),
 	    [FEED_REASON_DISK] = CENSUS_BIT(CENSUS_UNSERVED),
 	};
 	struct census_report report = {.key = counting_key(observer),

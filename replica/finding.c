@@ -353,6 +353,11 @@ static struct findings diagnosis_of_self(struct diagnosis *diagnosis)
 		diagnosis_of_own_trouble(diagnosis, status->trouble);
 	diagnosis_of_report(diagnosis, &self);
 	diagnosis_of_certificate(diagnosis, &self);
+	for (size_t at = 0; at < diagnosis->findings.count; at++) {
+		struct finding *finding = &diagnosis->findings.all[at];
+		if (strstr(finding->remedy, "etcfs rollout") == finding->remedy)
+			finding->remedy = arena_format(diagnosis->arena, "on a member, %s", finding->remedy);
+	}
 	findings_sort(&diagnosis->findings);
 	if (observing->age_ms != UINT64_MAX)
 		files = arena_format(diagnosis->arena, "it was up to date %s ago",

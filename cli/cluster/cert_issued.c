@@ -78,9 +78,8 @@ enum err cert_check_name(const char *ca_directory, const char *name, enum issued
 		    (issued_observes(kind) || issued_observes(item->kind)))
 			return problem_set(
 			    ret_problem,
-			    "the %s %s has a certificate (%s), so no %s can have this name: choose another one. "
-			    "If that certificate is not needed any more, first run: etcfs cert revoke %s",
-			    cert_kinds[item->kind], name, item->file, cert_kinds[kind], name);
+			    "the %s %s has a certificate (%s), so no %s can have this name: choose another one",
+			    cert_kinds[item->kind], name, item->file, cert_kinds[kind]);
 	}
 	return ERR_OK;
 }

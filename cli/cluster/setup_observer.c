@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs setup for observers and relays. All observers of a profile get the same file, which names none of them. */
 #include <string.h>
+#include <strings.h>
 
 #include "base/interface.h"
 #include "base/name.h"
@@ -70,6 +71,52 @@ static enum err upstreams_find(struct setup *setup, const struct setup_node *own
 		    "warning: %s has no port for observers. On each voter, add this line, and reload the daemon: "
 		    "listen-observer-urls = https://ADDRESS:" SETUP_OBSERVER_PORT,
 		    setup->machine.config_file);
+	return ERR_OK;
+}
+
+/* A host that also has a member that may write is trusted anyway. */
+static enum err upstream_check(struct setup *setup, const Etcfs__Control__StatusResponse *status, const char *text)
+{
+	const char *reader = NULL;
+	bool has_writer = false;
+	struct url upstream, peer;
+	TRY(url_parse(text, "--observe", setup->arena, &upstream, &setup->problem));
+	for (size_t at = 0; at < status->n_members; at++) {
+		const char *name = status->members[at]->name;
+		struct setting_list urls = setting_list(status->members[at]->peer_urls, setup->arena);
+		for (size_t url = 0; url < urls.count; url++) {
+			TRY(url_parse(urls.words[url], "etcfs member list", setup->arena, &peer, &setup->problem));
+			if (url_equal(&peer, &upstream))
+				return problem_set(&setup->problem,
+				                   "--observe: %s is the peer port of %s: give the port of its "
+				                   "listen-observer-urls, usually " SETUP_OBSERVER_PORT,
+				                   text, name);
+			if (strcasecmp(peer.host, upstream.host) != 0)
+				continue;
+			if (status->members[at]->reads_only)
+				reader = name;
+			else
+				has_writer = true;
+		}
+	}
+	if (reader == NULL || has_writer)
+		return ERR_OK;
+	return problem_set(&setup->problem,
+	                   "--observe: %s is the member %s, which only reads. It serves no observers, and its root "
+	                   "could give them any file: list voters or relays",
+	                   upstream.host, reader);
+}
+
+/* Without a member on this machine, nothing is known against them. */
+static enum err upstreams_check(struct setup *setup, const struct setup_node *own)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *status;
+	struct setting_list urls = setting_list(setup->upstreams, setup->arena);
+	if (!observers_ask(setup, own, "status", &request.base, &status))
+		return ERR_OK;
+	for (size_t at = 0; at < urls.count; at++)
+		TRY(upstream_check(setup, status, urls.words[at]));
 	return ERR_OK;
 }
 
@@ -167,8 +214,7 @@ enum err setup_add_observers(struct setup *setup)
 	TRY(setup_check_ca(setup));
 	if (setup_machine_is_set_up(&setup->machine))
 		TRY(setup_read_own(setup, "use sudo", &own));
-	if (setup->upstreams == NULL)
-		TRY(upstreams_find(setup, &own));
+	TRY(setup->upstreams == NULL ? upstreams_find(setup, &own) : upstreams_check(setup, &own));
 	observers_warn_of_profile(setup, &own);
 	if (setup->invocation->observer != NULL)
 		setup->members[setup->count++].name = setup->profile;

@@ -170,8 +170,9 @@ static enum cli_exit lock_take(int file, const struct invocation *invocation, bo
 		if (errno == EWOULDBLOCK)
 			return EXIT_OK;
 		if (errno != EINTR)
-			return command_fail(EXIT_FAILED, "%s cannot be locked: %s", invocation->arguments[0],
-			                    strerror(errno));
+			return command_fail(
+			    EXIT_FAILED, "%s cannot be locked: %s%s", invocation->arguments[0], strerror(errno),
+			    errno == ENOLCK ? "; do this on a member that may write, and has a quorum" : "");
 	}
 	*ret_taken = true;
 	return EXIT_OK;

@@ -58,7 +58,9 @@ static enum err observers_url(struct option_set *set, enum option option, const 
                               struct problem *problem)
 {
 	const char *origin = option_origin(set, option);
-	TRY(url_parse(text, origin, &set->arena, ret_url, problem));
+	if (url_parse(text, origin, &set->arena, ret_url, problem) != ERR_OK)
+		return problem_set(problem, "%s: '%.80s' is not a URL with a host and a port: write https://HOST:2382",
+		                   origin, text);
 	if (!ret_url->tls)
 		return problem_set(problem, "%s: %.80s has no TLS, which observers always need: write %s", origin, text,
 		                   url_format(ret_url, "https", &set->arena));

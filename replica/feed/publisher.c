@@ -243,7 +243,7 @@ static enum feed_reason subscription_failed(const struct publisher *publisher, s
                                             enum err err)
 {
 	if (err == ERR_NOT_FOUND)
-		return FEED_REASON_NO_PROFILE;
+		return publisher->options.driver.uplink != NULL ? FEED_REASON_NOT_RELAYED : FEED_REASON_NO_PROFILE;
 	if (err == ERR_BUSY)
 		return FEED_REASON_NOT_READY;
 	if (err != ERR_FUTURE)

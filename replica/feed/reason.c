@@ -5,6 +5,9 @@
 
 enum { REASON_LOG_PAUSE_MS = 60000 };
 
+#define REASON_COPY " where the CA is, and copy the new node.* files over the old ones"
+#define REASON_RENEW "correct the clocks, or run `etcfs cert renew`" REASON_COPY
+
 static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_NOT_READY] = {FEED_SEVERITY_TRANSIENT,
                                "the upstream has nothing to serve yet, or is a member that only reads",
@@ -18,9 +21,11 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_DISK] = {FEED_SEVERITY_TRANSIENT, "the upstream cannot read its store", "see the log of the upstream"},
     [FEED_REASON_AHEAD] = {FEED_SEVERITY_TRANSIENT, "the observer has a later revision than the upstream",
                            "let the upstream catch up; if this is a new cluster, empty the observer's data directory"},
-    [FEED_REASON_NO_PROFILE] =
-        {FEED_SEVERITY_PERMANENT, "the upstream does not have the observer's profile",
-         "create it with `etcfs profile add`; the profile of a relay must include all its paths"},
+    [FEED_REASON_NO_PROFILE] = {FEED_SEVERITY_PERMANENT, "the upstream does not have the observer's profile",
+                                "create it with `etcfs profile add` on a member"},
+    [FEED_REASON_NOT_RELAYED] =
+        {FEED_SEVERITY_PERMANENT, "the relay lacks a path of the observer's profile, or that profile does not exist",
+         "on a member, see `etcfs profile list`, and add the path to the relay's profile with `etcfs profile add`"},
     [FEED_REASON_PROFILE_CHANGED] = {FEED_SEVERITY_NETWORK, "the profile changed during a transfer",
                                      "wait: the observer connects again"},
     [FEED_REASON_UNKNOWN] = {FEED_SEVERITY_TRANSIENT,
@@ -31,7 +36,8 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_SILENT] = {FEED_SEVERITY_NETWORK, "the upstream does not answer",
                             "check that it runs, and the network to it"},
     [FEED_REASON_UNREACHABLE] = {FEED_SEVERITY_NETWORK, "the upstream cannot be reached",
-                                 "check that it runs, and that --observe has a URL of its --listen-observer-urls"},
+                                 "check that it runs, and that --observe has a URL of its --listen-observer-urls; "
+                                 "the log names each URL that fails"},
     [FEED_REASON_NO_ADDRESS] = {FEED_SEVERITY_TRANSIENT, "the upstream's name has no address",
                                 "check the name in --observe, and the name server"},
     [FEED_REASON_STALLED] = {FEED_SEVERITY_TRANSIENT, "the observer takes nothing, or too little",
@@ -50,7 +56,7 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_CA] = {FEED_SEVERITY_PERMANENT, "the other side's certificate is from an unknown CA",
                         "give both sides certificates of this cluster's CA"},
     [FEED_REASON_DATES] = {FEED_SEVERITY_PERMANENT, "the other side's certificate has expired, or is not valid yet",
-                           "renew it, or correct the clocks"},
+                           REASON_RENEW},
     [FEED_REASON_REVOKED] = {FEED_SEVERITY_PERMANENT, "the other side's certificate was revoked",
                              "give it a new certificate"},
     [FEED_REASON_DISTRUSTED] = {FEED_SEVERITY_PERMANENT,
@@ -64,10 +70,10 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                             "give both sides certificates of this cluster's CA"},
     [FEED_REASON_OWN_DATES] = {FEED_SEVERITY_PERMANENT,
                                "the other side says that this node's certificate has expired, or is not valid yet",
-                               "renew it, or correct the clocks"},
+                               REASON_RENEW},
     [FEED_REASON_OWN_REVOKED] = {FEED_SEVERITY_PERMANENT,
                                  "the other side says that this node's certificate was revoked",
-                                 "give this node a new certificate"},
+                                 "run `etcfs cert observer PROFILE` (or `cert relay`, `cert node`)" REASON_COPY},
     [FEED_REASON_OWN_KIND] = {FEED_SEVERITY_PERMANENT, "the other side refuses this node's certificate",
                               "check that --observe has a URL of --listen-observer-urls, and see the other side's log"},
 };

@@ -123,8 +123,9 @@ def revoked_observers_are_cut_off_until_they_get_a_new_certificate(cluster):
     said = _revoke(cluster, "db", n1, relay)
     expect("all observers of the profile" in said and f"crl.pem {relay.name}:" in said, said)
     _expect_cut_off(cluster, observers, relay)
+    until(lambda: "etcfs cert observer PROFILE" in load(observers[0].log), SECONDS, "the log has the remedy")
     cluster.cert("observer", "db")
-    shutil.copytree(cluster.certificates / "db", observers[0].certificates, dirs_exist_ok=True)
+    sh(f"cp db/node.* {observers[0].certificates}", cluster.certificates)
     cluster.settle(observers[0])
 
 

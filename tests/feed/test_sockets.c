@@ -218,7 +218,7 @@ static void each_refusal_has_its_reason(void **state)
 	struct node *member = member_new(0), *relay = relay_new("1", member), *ahead = node_new("1", 0);
 	expect_reason(relay, FEED_REASON_NOT_READY);
 	member_save(member, 5);
-	expect_reason(observer_new("2", relay), FEED_REASON_NO_PROFILE);
+	expect_reason(observer_new("2", relay), FEED_REASON_NOT_RELAYED);
 	ahead->model.revision = 6;
 	expect_reason(node_follow(ahead, &member->url, 1), FEED_REASON_AHEAD);
 	expect_reason(observer_new("1", ahead), FEED_REASON_UNREACHABLE);
@@ -336,7 +336,7 @@ static void a_certificate_for_another_profile_takes_effect(void **state)
 	expect_revision(observer, 1);
 	node_certify(observer, "2", 0);
 	WAIT_FOR(tls_files_look(observer->files));
-	expect_reason(observer, FEED_REASON_NO_PROFILE);
+	expect_reason(observer, FEED_REASON_NOT_RELAYED);
 }
 
 /* With 24 descriptors, it has room for two anonymous connections and six observers. */

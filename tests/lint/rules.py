@@ -41,7 +41,8 @@ PARTS = {
     "mountd/copy": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "mountd": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
                "replica/replica.h", "store/object/law.h", "store/object/root.h", "fs/fs.h", "api/api.h",
-               "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h", "mountd/copy/copy.h"],
+               "store/object/profile.h", "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h",
+               "mountd/copy/copy.h"],
 }
 
 # The folders inside a part, from the ground up. Each is a layer: it may include the layers before it, and the headers

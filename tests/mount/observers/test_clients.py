@@ -95,7 +95,8 @@ def only_reads_are_served(cluster):
         expect("no leader" not in client.outcome("Maintenance.Status"), "it reports no error")
         expect(etcdctl.get(observer, key) == etcdctl.get(cluster[1], key), "a key is the same as on a member")
         for words in (("put", key, "2"), ("del", key), ("backup", cluster.folder / "backup"), ("members",),
-                      ("lease", "list"), ("profile", "add", "calls", "/")):
+                      ("leader",), ("lease", "list"), ("profile", "add", "calls", "/"),
+                      ("lock", observer / "calls/a/file", "true")):
             _says(observer.etcfs(*words, status=1), ON_A_MEMBER)
 
 
@@ -170,6 +171,7 @@ def sync_holds_what_the_profile_lacks(cluster):
             machine.wait_held("/etc/app/a/file", "an observer only reads")
         finally:
             machine.kill()
+        until(lambda: "on a member, etcfs rollout" in observer.etcfs("health", status=None), 30, "the sync is missed")
 
 
 def sync_brings_accounts(cluster):
@@ -197,6 +199,8 @@ def an_outdated_observer_says_so_and_serves(cluster):
         os.utime(observer.data / "observer", (stopped - 7500, stopped - 7500))
         observer.ensure_running()
         _says(observer.etcfs("health", status=1), "observer_trouble", "up to date 2 h ago")
+        until(lambda: "the log names each URL" in observer.etcfs("health", status=1), 20, "it points to the log")
+        _says(load(observer.log), "upstream_failed", f":{cluster[1].observer_port}")
         expect(int(observer.status()["observing"]["age_ms"]) >= 7_500_000, "the status has the age")
         _says(_http(f"{page}/health"), "503", "no upstream")
         _says(_http(f"{page}/readyz"), "200")

@@ -44,6 +44,8 @@ def wrong_options_are_refused_with_their_remedy(cluster):
                 (observer, {"backup_dir": cluster.folder}, "give --backup-dir only to members"),
                 (observer, {"reads": "linearizable"}, "no linearizable reads"),
                 (observer, {"observe": n1.observer_url.replace("https", "http")}, f"write {n1.observer_url}"),
+                (observer, {"observe": "https://127.0.0.1"}, "write https://HOST:2382"),
+                (relay, {"listen_observer_urls": "127.0.0.1"}, "write https://HOST:2382"),
                 (observer, {"observe": ""}, "--observe is empty"),
                 (observer, {"observe": f"{n1.observer_url},{n1.observer_url}"}, "twice"),
                 (observer, {"zone": "rack 1"}, "not a valid zone"),
@@ -83,6 +85,15 @@ def the_mount_only_reads_and_the_kernel_caches_it(cluster):
         os.setxattr(cluster[1] / "mount/a/file", "user.etcfs.ttl", b"1h")
         cluster.settle(observer)
         expect(errno_of(os.getxattr, file, "user.etcfs.ttl") == errno.ENODATA, "it knows no leases")
+        expect("root_key_outside_profile" not in load(observer.log), "the root may be above the paths")
+
+
+def the_log_names_a_root_key_outside_the_profile(cluster):
+    with cluster.observing("root", root_key="/root/other") as observer:
+        until(lambda: "etcfs profile add root /root/other/" in load(observer.log), 20, "the log has the remedy")
+        expect("root_key_unprotected" not in load(observer.log), "there is nothing to protect")
+        cluster.add_profile("root", "/root/other/")
+        _wait_for(observer / "file", "1")
 
 
 def a_first_start_shows_nothing_until_an_upstream_answers(cluster):
@@ -203,4 +214,5 @@ def the_audit_log_has_each_change_once(cluster):
 run(ObservedCluster(1), wrong_options_are_refused_with_their_remedy, the_mount_only_reads_and_the_kernel_caches_it,
     a_first_start_shows_nothing_until_an_upstream_answers, a_killed_observer_starts_from_its_disk,
     a_reload_keeps_open_files_and_watches, a_full_disk_only_delays_changes, the_copy_loses_what_leaves_the_profile,
-    the_audit_log_has_each_change_once, an_observer_is_never_younger_than_its_relay)
+    the_audit_log_has_each_change_once, an_observer_is_never_younger_than_its_relay,
+    the_log_names_a_root_key_outside_the_profile)
