@@ -75,7 +75,11 @@ static void observer_read(struct bytes input, struct arena *arena)
 {
 	struct model model = {.profile = "all"};
 	struct subscriber_options options = {
-	    relay, 1, 1, {observer_open, observer_send, observer_close, observer_open, NULL}, model_sink(&model)};
+	    .self = relay,
+	    .upstream_count = 1,
+	    .seed = 1,
+	    .driver = {observer_open, observer_send, observer_close, observer_open, NULL},
+	    .sink = model_sink(&model)};
 	options.sink.take = observer_take;
 	struct subscriber *subscriber = subscriber_new(&options);
 	struct feed_message message;
