@@ -102,7 +102,8 @@ def a_first_start_shows_nothing_until_an_upstream_answers(cluster):
             socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(str(observer.folder / "notify"))
         manager.settimeout(scaled(30))
-        observer.prefix += ["env", f"NOTIFY_SOCKET={observer.folder}/notify", sys.executable, SANDBOX]
+        observer.prefix += ["env", f"NOTIFY_SOCKET={observer.folder}/notify",
+                            "ASAN_OPTIONS=detect_leaks=0", sys.executable, SANDBOX]  # the sandbox refuses ptrace(2)
         cluster[1].stop()
         observer.start()
         while "has not got its files" not in (told := manager.recv(4096).decode()):
