@@ -10,7 +10,7 @@ from lib.counted import WAIT, rollout
 from lib.faults import FINDING_SECONDS, wait_ended, wait_finding
 from lib.harness import BUILDDIR, expect, scaled, spawn, until
 from lib.observers import ObservedCluster
-from lib.runner import cases_in, run
+from lib.runner import after, cases_in, run
 
 
 class _Site(ObservedCluster):
@@ -73,6 +73,7 @@ def a_machine_with_another_profile_counts_once(site):
     until(lambda: set(_troubles(site)) == {"rack/r1", "web/o2", "db/o3"}, FINDING_SECONDS, "web/o3 is replaced")
 
 
+@after(a_machine_with_another_profile_counts_once)
 def a_restored_cluster_counts_those_that_are_ahead(site):
     member, backup = site[1], site.folder / "backup"
     member.etcfs("backup", backup)
@@ -85,6 +86,27 @@ def a_restored_cluster_counts_those_that_are_ahead(site):
     expect("empty its data directory" in wait_finding(member, "observers_ahead", "db@"), "the remedy")
     said = rollout(member, "--timeout 500ms /db", 1)
     expect("db/o3: it runs at 127.0.0.1, but n1 refuses it: the cluster has a lower revision" in said, said)
+    for node in site.observers:
+        node.stop()
+        node.forget()
+        node.ensure_running()
+    wait_ended(member, "observers_ahead")
+
+
+def a_fifth_relay_in_a_row_is_unserved(_):
+    with ObservedCluster(1) as site:
+        site.add_profile("deep", "/deep")
+        upstream = site[1]
+        for _ in range(4):
+            upstream = site.add_relay("deep", [upstream])
+        last = site.add_relay("deep", [upstream], starts=False).start()
+        expect("etcfs status there" in wait_finding(site[1], "observers_unserved", "deep@"), "the member says where")
+        said = " ".join(last.etcfs("status", status=None).split())
+        expect("more than 4 relays in a row" in said and "add a member" in said, said)
+        last.stop()
+        last.options["observe"] += f",{site[1].observer_url}"
+        last.ensure_running()
+        wait_ended(site[1], "observers_unserved")
 
 
 if __name__ == "__main__":
