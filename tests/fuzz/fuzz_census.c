@@ -36,7 +36,7 @@ static void reports_seed(struct random *random, struct buffer *buffer)
 		                               .zone = "a",
 		                               .sequence = at,
 		                               .valid_ms = CENSUS_SILENCE_MS};
-		report.silent_ms = (int64_t)random_below(random, 2 * CENSUS_SILENCE_MS);
+		report.silent_ms = (int64_t)random_below(random, UINT64_C(2) * CENSUS_SILENCE_MS);
 		report.is_overflow = random_below(random, 8) == 0;
 		census_report_encode(&report, buffer);
 	}

@@ -72,7 +72,7 @@ static void the_lists_of_members_that_run_are_repeated(void **state)
 	heard_count = 0;
 	open_files_repeat(files, 2 * OPEN_FILES_REPEAT_MS - 1);
 	assert_int_equal(heard_count, 0);
-	open_files_repeat(files, 2 * OPEN_FILES_REPEAT_MS);
+	open_files_repeat(files, UINT64_C(2) * OPEN_FILES_REPEAT_MS);
 	assert_int_equal(heard_count, 20);
 }
 

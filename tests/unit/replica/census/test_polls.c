@@ -18,7 +18,7 @@ static void a_reader_neither_sees_nor_pushes_out_the_answers_to_others(void **st
 	struct polls polls = {0};
 	polls_open(&polls, WRITER, &command, QUESTION, 1);
 	put(&polls, 1, 5);
-	for (uint64_t id = 1; id <= 2 * POLLS_MAX; id++) {
+	for (uint64_t id = 1; id <= UINT64_C(2) * POLLS_MAX; id++) {
 		struct census_question rollout = {.id = id, .is_of_reader = true};
 		int64_t now_ms = (int64_t)id * POLL_READER_MS;
 		assert_int_equal(poll_answer(polls_open(&polls, READER, &rollout, id, now_ms), 1).size, 0);

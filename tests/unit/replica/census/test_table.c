@@ -196,7 +196,7 @@ static void a_walk_continues_only_in_its_own_table(void **state)
 {
 	struct census *table = table_new(1), *other = table_new(2);
 	struct census_walk walk;
-	struct census_report report;
+	struct census_report report = {0};
 	hear(table, report_of("web", 1));
 	hear(table, report_of("web", 2));
 	assert_true(census_walk_begin(table, 0, &walk) && census_walk_next(&walk, &report));

@@ -220,7 +220,7 @@ static void assert_mirrors(struct end *end)
 	const struct profile profile = profile_of(&member, end->subject.profile);
 	int64_t first = kv_view_compacted(own), last = kv_view_revision(own), time_ns;
 	int64_t some = first + (int64_t)random_below(&chance, (uint64_t)(last - first + 1));
-	struct store_marks got, wanted;
+	struct store_marks got = {0}, wanted = {0};
 	assert_int_equal(last, kv_view_revision(full));
 	assert_true(first >= kv_view_compacted(full));
 	assert_same_at(own, full, &profile, last);
