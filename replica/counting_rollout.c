@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "store/object/object.h"
 #include "store/object/profile.h"
 
 enum { COUNTING_ANSWERS_MS = 20 }; /* answers that come sooner after a batch wait for the next one */
@@ -150,13 +149,11 @@ static bool listing_choose(struct listing *listing, struct replica *replica, con
 	AUTO_ARENA struct arena arena = {0};
 	struct profile *all = NULL;
 	size_t count = 0;
-	struct bytes prefix = object_key_in(rollout->path, BYTES_NONE, !object_key_is_directory(rollout->path), &arena);
 	struct kv_view *view = kv_view_open(replica_kv(replica));
 	bool is_known =
 	    kv_view_revision(view) >= rollout->revision && profile_list(view, &arena, &all, &count) == ERR_OK;
 	for (size_t at = 0; at < count; at++)
-		if (profile_includes(&all[at], rollout->path) || profile_includes(&all[at], prefix) ||
-		    profile_is_below(&all[at], prefix))
+		if (profile_overlaps(&all[at], rollout->path))
 			map_set(&listing->profiles, listing_hash(listing, all[at].name), listing);
 	kv_view_close(view);
 	return is_known;

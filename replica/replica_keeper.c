@@ -324,7 +324,7 @@ static void keeper_round(struct replica *replica)
 	replica_room_review(replica, now_ns, &arena);
 	replica_health_review(replica, now_ns);
 	counting_review(replica);
-	upstream_review(replica, now_ns, &arena);
+	upstream_review(replica, now_ns);
 }
 
 /* The mailbox is the timer. A letter only wakes the thread. */

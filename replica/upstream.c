@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "replica/private.h"
 #include "store/object/note.h"
-#include "store/object/object.h"
 #include "store/object/profile.h"
 
 enum { UPSTREAM_CERTIFICATE_MS = 3000 };
@@ -69,8 +68,7 @@ static bool upstream_concerns(void *argument, const struct feed_subject *subject
 	struct kv_view *view = kv_view_open(replica_kv(argument));
 	enum err err = profile_find(view, subject->profile, &arena, &profile);
 	kv_view_close(view);
-	struct bytes prefix = object_key_in(path, BYTES_NONE, !object_key_is_directory(path), &arena);
-	return err == ERR_OK && (profile_includes(&profile, path) || profile_is_below(&profile, prefix));
+	return err == ERR_OK && profile_overlaps(&profile, path);
 }
 
 static void upstream_heard(void *argument, const struct feed_peer *observer, const struct feed_notice *notice)
@@ -122,7 +120,7 @@ void upstream_look_at_certificate(struct replica *replica, uint64_t now_ns)
 	tls_files_look(replica->options.feed.certificate);
 }
 
-void upstream_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
+void upstream_review(struct replica *replica, uint64_t now_ns)
 {
 	if (replica->feed_server == NULL)
 		return;

@@ -17,6 +17,6 @@ void upstream_close(struct replica *replica);
 enum err upstream_metrics(struct replica *replica, struct buffer *buffer) MUST_USE;
 
 /* By a member's keeper. */
-void upstream_review(struct replica *replica, uint64_t now_ns, struct arena *arena);
+void upstream_review(struct replica *replica, uint64_t now_ns);
 /* The part of that which observers need, too. */
 void upstream_look_at_certificate(struct replica *replica, uint64_t now_ns);

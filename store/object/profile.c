@@ -36,6 +36,14 @@ bool profile_is_below(const struct profile *profile, struct bytes prefix)
 	return false;
 }
 
+bool profile_overlaps(const struct profile *profile, struct bytes path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes prefix =
+	    object_key_is_directory(path) ? path : object_key_in(BYTES_LITERAL(""), path, true, &arena);
+	return profile_includes(profile, prefix) || profile_is_below(profile, prefix);
+}
+
 bool profile_covers(const struct profile *profile, const struct profile *other)
 {
 	for (size_t at = 0; at < other->path_count; at++)

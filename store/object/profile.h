@@ -53,5 +53,7 @@ bool profile_is_touched(const struct kv_txn *txn);
 bool profile_includes(const struct profile *profile, struct bytes key);
 /* Whether one of the paths is below this directory, whose key ends in '/'. */
 bool profile_is_below(const struct profile *profile, struct bytes prefix);
+/* Whether it has the path, or a part of it. The empty path stands for all files. */
+bool profile_overlaps(const struct profile *profile, struct bytes path);
 /* Whether it includes all paths of the other one. */
 bool profile_covers(const struct profile *profile, const struct profile *other);
