@@ -97,7 +97,9 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 		call->found.revision = kv_content_revision(&object.record);
 		node_update_revision(fs->nodes, node, kv_content_revision(&object.record));
 	}
-	return file_open(call, view, node);
+	/* If a snapshot or a compaction took the old content, a reader also needs the file that has the name now. */
+	enum verdict verdict = file_open(call, view, node);
+	return verdict == VERDICT_ABSENT ? call_stale_once(call, 0) : verdict;
 }
 
 /* `revision`: of the file's content. */

@@ -722,7 +722,10 @@ enum verdict stage_recover(struct stage *stage, struct kv_view *view, struct are
 	pthread_mutex_unlock(&stage->mutex);
 	if (!lost)
 		return VERDICT_GO;
-	if (key.size == 0 || kv_get_at(view, key, revision, arena, &record) != ERR_OK)
+	/* A compaction keeps the record that the key had then, however old it is. */
+	int64_t readable = revision > kv_view_compacted(view) ? revision : kv_view_compacted(view);
+	if (key.size == 0 || kv_get_at(view, key, readable, arena, &record) != ERR_OK ||
+	    record.mod_revision != revision)
 		return VERDICT_STALE;
 	pthread_mutex_lock(&stage->mutex);
 	if (stage->state == STAGE_ORPHAN && stage->orphan.lost) {

@@ -71,6 +71,30 @@ def descriptors_outlive_the_names(cluster):
     os.close(root)
 
 
+def a_replaced_file_can_be_opened_after_a_compaction(cluster):
+    """An O_PATH descriptor stands for an open(2) that has looked up the name just before the file is replaced."""
+    here, there = cluster[1], cluster[2]
+
+    def compact():
+        save(there / "later", "")
+        os.unlink(there / "later")
+        there.etcfs("compact", "--yes", etcdctl.revision(there))
+        catch_up(here)
+
+    sh("echo old > kept && echo old > lost", cwd=there.mount)
+    compact()
+    kept, lost = (os.open(here / name, os.O_PATH) for name in ("kept", "lost"))
+    with here.without_replay():
+        sh("sed -i s/old/new/ kept lost", cwd=there.mount)
+        catch_up(here)
+        expect(load(f"/proc/self/fd/{kept}") == "old\n", "a content that is older than the compaction is found")
+        compact()
+        expect(load(here / "lost") == "new\n", "if the old content is gone, the name leads to the new one")
+        expect(errno_of(load, f"/proc/self/fd/{lost}") == errno.ENOENT, "the old file never shows the new content")
+    os.close(kept)
+    os.close(lost)
+
+
 def a_removed_file_is_created_again(cluster):
     here, there = cluster[1], cluster[2]
     for flags in (0, os.O_TRUNC, os.O_APPEND):
@@ -260,6 +284,7 @@ def a_new_file_that_others_use_joins_only_a_file_with_its_permissions(cluster):
 
 if __name__ == "__main__":
     cases = (descriptors_outlive_the_names, a_removed_file_is_created_again,
+             a_replaced_file_can_be_opened_after_a_compaction,
              a_removed_working_directory_is_empty_and_keeps_its_attributes, lock_files_come_and_go_on_all_nodes,
              directories_and_links_come_and_go_on_all_nodes, a_directory_that_one_transaction_replaces_is_never_empty,
              a_new_file_joins_the_file_of_another_user_only_with_permission,
