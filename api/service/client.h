@@ -15,7 +15,7 @@
 enum {
 	CLIENT_KNOWN_MS = 60 * 1000, /* for new connections; an open one keeps its groups, as a process does */
 	CLIENT_USERS_MAX = 256,      /* whose groups are kept */
-	CLIENT_SEARCHES_MAX = 1024,  /* beyond it, a new connection of root has no login user */
+	CLIENT_SEARCHES_MAX = 64,    /* beyond it, a new connection of root has no login user */
 };
 
 /* Embedded in a connection that waits for its client. */

@@ -109,8 +109,9 @@ def a_burst_of_connections_costs_few_searches(cluster):
                        for _ in range(400)]
         finally:
             node.signal(signal.SIGCONT)
-        clients[-1].sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
-        expect(clients[-1].recv(12) == b"HTTP/1.1 200", "the last one is served")
+        for client in clients:
+            client.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        expect(all(client.recv(12) == b"HTTP/1.1 200" for client in clients), "all are served")
         seconds = (ticks() - before) / os.sysconf("SC_CLK_TCK")
     expect(seconds < scaled(2), f"the daemon has worked for {seconds} s")
 
