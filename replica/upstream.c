@@ -53,11 +53,11 @@ static struct feed_state upstream_state(void *argument)
 }
 
 static enum err upstream_open_transfer(void *argument, const struct feed_subject *subject,
-                                       const struct feed_position *from, void **ret_transfer)
+                                       const struct feed_position *from, int64_t to_revision, void **ret_transfer)
 {
 	struct replica *replica = argument;
 	const struct transfer_request request = {replica_kv(replica), replica_place(replica).cluster_id, *subject,
-	                                         *from};
+	                                         *from, to_revision};
 	return upstream_serves(replica) ? transfer_open(&request, ret_transfer) : ERR_BUSY;
 }
 

@@ -83,11 +83,11 @@ struct feed_piece {
 /* All functions run on the server's thread. */
 struct feed_source {
 	struct feed_state (*state)(void *argument);
-	/* Begins a transfer from this position towards the present state. The result depends only on the subject, the
-	 * position and that state. *ret_transfer NULL: the position is up to date. ERR_NOT_FOUND: this node does not
+	/* Begins a transfer from this position towards a revision that state() has returned; only a snapshot may end
+	 * beyond it. The result depends only on the arguments and the present state. *ret_transfer NULL: the position is up to date. ERR_NOT_FOUND: this node does not
 	 * have the profile. ERR_FUTURE: the position is ahead of this node. Other errors: the disk; logged. Cheap. */
 	enum err (*open)(void *argument, const struct feed_subject *subject, const struct feed_position *from,
-	                 void **ret_transfer);
+	                 int64_t to_revision, void **ret_transfer);
 	/* Appends the next piece to the buffer, which has room for FEED_PIECE_BYTES_MAX more. Takes a few milliseconds
 	 * at most. After an error, end the connection. ERR_CONFLICT: the profile has changed meanwhile. */
 	enum err (*read)(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece);

@@ -135,8 +135,8 @@ enum err pieces_read(struct pieces *pieces, struct pieces_cursor *cursor, struct
 		return ERR_OK;
 	}
 	struct pieces_next next = {0};
-	enum err err =
-	    pieces->source->open(pieces->source->argument, cursor->subject, &cursor->position, &cursor->transfer);
+	enum err err = pieces->source->open(pieces->source->argument, cursor->subject, &cursor->position,
+	                                    pieces->to_revision, &cursor->transfer);
 	if (err == ERR_OK && cursor->transfer != NULL)
 		err = pieces_continue(pieces, cursor, &next);
 	if (err != ERR_OK)

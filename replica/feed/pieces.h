@@ -15,8 +15,9 @@ struct feed_frame {
 
 struct pieces {
 	const struct feed_source *source;
-	struct map known;  /* how the transfers from some positions begin */
-	size_t size_bytes; /* of all frames */
+	int64_t to_revision; /* all transfers end there, so observers that were apart meet again */
+	struct map known;    /* how the transfers from some positions begin */
+	size_t size_bytes;   /* of all frames */
 };
 
 /* With one reference. */

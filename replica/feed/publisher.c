@@ -11,8 +11,10 @@
 #include "replica/feed/pieces.h"
 
 enum {
-	/* The pause between two rounds, so that a burst of saves shares their cost. */
+	/* A round costs each observer a write to its disk, so a burst of saves shares rounds. On a member, the pause
+	 * after a round grows with its revisions. So it keeps growing only above 100 saves in a second. */
 	ROUND_PAUSE_MS = 10,
+	ROUND_PAUSE_MS_MAX = 200,
 	SHORT_TURN_BYTES = 8 << 10,
 	LONG_TURN_BYTES = 2 * FEED_PIECE_BYTES,
 	TURN_READS_MAX = 2,      /* a transfer, and the finding that no other follows */
@@ -55,7 +57,7 @@ struct publisher {
 	struct subscriptions all, backlogs[2]; /* the newest first; those that catch up, and the live ones */
 	size_t count, backlog_turn;
 	struct pieces pieces;
-	uint64_t now_ms, round_ms, beat_ms;
+	uint64_t now_ms, next_round_ms, beat_ms;
 	struct feed_state state;
 	struct feed_uplink uplink;
 	struct feed_age age; /* of the state */
@@ -106,6 +108,7 @@ static void publisher_refresh(struct publisher *publisher)
 	if (state.index != publisher->state.index && !HAS_BUG(FEED_OUTDATED_SHARED))
 		pieces_forget(&publisher->pieces);
 	publisher->state = state;
+	publisher->pieces.to_revision = state.revision;
 	publisher->age = (struct feed_age){uplink->age_ms, publisher->now_ms};
 }
 
@@ -259,7 +262,8 @@ static enum feed_reason subscription_offer(struct publisher *publisher, struct s
 	struct pieces_cursor *cursor = &subscription->cursor;
 	if (publisher->count > publisher->options.observers_max)
 		return FEED_REASON_FULL;
-	enum err err = source->open(source->argument, cursor->subject, &cursor->position, &cursor->transfer);
+	enum err err = source->open(source->argument, cursor->subject, &cursor->position, publisher->state.revision,
+	                            &cursor->transfer);
 	if (err != ERR_OK)
 		return subscription_failed(publisher, subscription, err);
 	pieces_close(&publisher->pieces, cursor);
@@ -416,8 +420,7 @@ uint64_t publisher_beat_due_ms(const struct publisher *publisher)
 
 uint64_t publisher_change_due_ms(const struct publisher *publisher)
 {
-	uint64_t due_ms = publisher->round_ms + ROUND_PAUSE_MS;
-	return publisher->count != 0 ? MIN(due_ms, publisher_beat_due_ms(publisher)) : UINT64_MAX;
+	return publisher->count != 0 ? MIN(publisher->next_round_ms, publisher_beat_due_ms(publisher)) : UINT64_MAX;
 }
 
 /* While memory is short, the newest subscriptions go first, and only as many as needed. So the older ones finish. */
@@ -434,15 +437,25 @@ static bool subscription_is_stalled(const struct publisher *publisher, const str
 	return waited_ms >= PUBLISHER_STALL_MS + subscription->output[0]->bytes.size / STALL_BYTES_PER_MS;
 }
 
+/* A relay gets its changes in rounds already. */
+static uint64_t publisher_pause_ms(const struct publisher *publisher, int64_t revisions)
+{
+	if (publisher->options.driver.uplink != NULL || revisions < 1)
+		return ROUND_PAUSE_MS;
+	return ROUND_PAUSE_MS * MIN((uint64_t)revisions, ROUND_PAUSE_MS_MAX / ROUND_PAUSE_MS);
+}
+
 void publisher_round(struct publisher *publisher, uint64_t now_ms)
 {
 	bool is_beat = now_ms >= publisher_beat_due_ms(publisher);
-	publisher->now_ms = publisher->round_ms = now_ms;
+	int64_t revision_before = publisher->state.revision;
+	publisher->now_ms = now_ms;
 	if (is_beat)
 		publisher->beat_ms = now_ms;
 	if (is_beat && !HAS_BUG(FEED_OUTDATED_SHARED))
 		pieces_forget(&publisher->pieces);
 	publisher_refresh(publisher);
+	publisher->next_round_ms = now_ms + publisher_pause_ms(publisher, publisher->state.revision - revision_before);
 	for (struct subscription *at = TAILQ_FIRST(&publisher->all), *next; at != NULL; at = next) {
 		next = TAILQ_NEXT(at, in_all);
 		at->needs_heartbeat |= is_beat && at->phase >= PHASE_CATCHING_UP;

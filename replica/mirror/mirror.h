@@ -19,6 +19,7 @@ struct transfer_request {
 	uint64_t cluster;
 	struct feed_subject subject;
 	struct feed_position from;
+	int64_t to_revision;
 };
 enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;
 enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece) MUST_USE;

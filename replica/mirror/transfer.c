@@ -3,11 +3,12 @@
  * Reads one transfer from a view, piece by piece.
  *
  *   a snapshot:  ABOVE --> RECORDS --> CHANGES (only that of the view's revision) --> DONE
- *   otherwise:                         CHANGES (until a piece is full after a change) --> DONE
+ *   otherwise:                         CHANGES (until a piece is nearly full after a change) --> DONE
  */
 #include "replica/mirror/mirror.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -35,6 +36,7 @@ struct transfer {
 	bool is_snapshot, has_items;
 	uint64_t pieces;
 	struct feed_position reached;
+	int64_t last_revision;
 
 	size_t at, prefix_size;     /* ABOVE: the path, and its last directory. RECORDS: the range */
 	struct kv_reading *reading; /* of that range; NULL: not begun */
@@ -56,6 +58,7 @@ static enum err transfer_begin_snapshot(struct transfer *transfer)
 	transfer->pieces = 0;
 	transfer->change.revision = 0;
 	transfer->reached.revision = revision - 1;
+	transfer->last_revision = revision;
 	transfer->marks.compacted = revision;
 	return kv_revision_time(transfer->view, revision, &transfer->marks.compacted_time_ns);
 }
@@ -162,16 +165,17 @@ static enum err transfer_step_records(struct transfer *transfer, struct buffer *
 
 static enum err transfer_begin_change(struct transfer *transfer)
 {
-	int64_t newest = kv_view_revision(transfer->view);
 	if (transfer->changes == NULL)
 		transfer->changes = kv_changes_open(transfer->view);
 	transfer->sent_count = transfer->inside_count = 0;
-	enum err err = transfer->reached.revision == newest
+	enum err err = transfer->reached.revision == transfer->last_revision
 	                   ? ERR_NOT_FOUND
 	                   : kv_changes_from(transfer->changes, transfer->reached.revision + 1, &transfer->change);
+	if (err == ERR_OK && transfer->change.revision > transfer->last_revision) /* a relay's history has gaps */
+		err = ERR_NOT_FOUND;
 	if (err != ERR_NOT_FOUND)
 		return err;
-	transfer->reached.revision = newest;
+	transfer->reached.revision = transfer->last_revision;
 	transfer->phase = TRANSFER_DONE;
 	return ERR_OK;
 }
@@ -183,8 +187,6 @@ static void transfer_end_change(struct transfer *transfer, struct buffer *buffer
 		piece_put_change(buffer, &passed);
 	transfer->reached.revision = transfer->change.revision;
 	transfer->change.revision = 0;
-	if (transfer->pieces != 0) /* the next transfer takes a newer view */
-		transfer->phase = TRANSFER_DONE;
 }
 
 static enum err transfer_step_changes(struct transfer *transfer, struct buffer *buffer)
@@ -222,13 +224,23 @@ static enum err transfer_step(struct transfer *transfer, struct buffer *buffer)
 	                                           : transfer_step_changes(transfer, buffer);
 }
 
+/* Observers share a transfer only if it has one piece. So it ends before the next change is likely to overflow that. */
+static bool transfer_has_enough(const struct transfer *transfer, unsigned steps, size_t size_bytes)
+{
+	return transfer->pieces != 0 || steps >= TRANSFER_STEPS_MAX * 3 / 4 || size_bytes >= FEED_PIECE_BYTES * 3 / 4;
+}
+
 static enum err transfer_put_items(struct transfer *transfer, struct buffer *buffer)
 {
 	size_t start = buffer->size;
 	for (unsigned steps = 0;
 	     transfer->phase != TRANSFER_DONE && steps < TRANSFER_STEPS_MAX && buffer->size - start < FEED_PIECE_BYTES;
 	     steps++) {
+		bool was_in_change = transfer->change.revision != 0;
 		enum err err = transfer_step(transfer, buffer);
+		if (was_in_change && transfer->change.revision == 0 &&
+		    transfer_has_enough(transfer, steps, buffer->size - start))
+			transfer->phase = TRANSFER_DONE;
 		if (err == ERR_COMPACTED && !transfer->is_snapshot) { /* a client's compaction has removed a value */
 			buffer->size = start;
 			err = transfer_begin_snapshot(transfer);
@@ -296,7 +308,9 @@ static enum err transfer_plan(struct transfer *transfer)
 	TRY(store_marks(transfer->view, &transfer->marks));
 	uint64_t tag = transfer_tag(&request->subject, &transfer->marks);
 	transfer->reached = (struct feed_position){request->cluster, from->revision, tag};
-	transfer->phase = from->revision == newest && from->tag == tag ? TRANSFER_DONE : TRANSFER_CHANGES;
+	transfer->last_revision = MAX(MIN(request->to_revision, newest), from->revision);
+	transfer->phase =
+	    from->revision == transfer->last_revision && from->tag == tag ? TRANSFER_DONE : TRANSFER_CHANGES;
 	if (from->cluster == request->cluster && (from->tag ^ tag) >> TAG_SUBJECT_SHIFT == 0 &&
 	    from->revision >= transfer->filter.profile.revision && from->revision >= transfer->marks.compacted)
 		return ERR_OK;

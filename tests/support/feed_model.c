@@ -37,13 +37,13 @@ static struct feed_state source_state(void *argument)
 }
 
 static enum err source_open(void *argument, const struct feed_subject *subject, const struct feed_position *from,
-                            void **ret_transfer)
+                            int64_t to_revision, void **ret_transfer)
 {
 	struct model *model = argument;
-	struct model_transfer transfer = {model, *subject, from->revision, from->revision, model->revision};
+	struct model_transfer transfer = {model, *subject, from->revision, from->revision, to_revision};
 	if (strcmp(model->profile, "all") != 0 && strcmp(model->profile, subject->profile) != 0)
 		return ERR_NOT_FOUND;
-	if (transfer.from > transfer.to)
+	if (transfer.from > model->revision)
 		return ERR_FUTURE;
 	*ret_transfer = transfer.from < transfer.to ? memory_dup(&transfer, sizeof transfer) : NULL;
 	model->transfers += *ret_transfer != NULL;

@@ -117,6 +117,39 @@ static void a_change_is_read_once_for_all(void **state)
 		assert_in_range(world.ends[at].size_bytes, 1000, 1999);
 }
 
+static void observers_that_catch_up_during_a_burst_meet_again(void **state)
+{
+	while (world.count < 10)
+		end_follow(2999);
+	for (; publisher_has_backlog(world.publisher); world.model.revision++)
+		publisher_work(world.publisher, world.now_ms);
+	assert_int_equal(world.model.reads, 1);
+	world_save(3003);
+	assert_int_equal(world.model.reads, 2);
+}
+
+/* After ten seconds with a save every `gap_ms`. */
+static uint64_t pause_with_saves(uint64_t gap_ms)
+{
+	uint64_t pause_ms = 0;
+	for (uint64_t end_ms = world.now_ms + 10000; world.now_ms < end_ms; world.now_ms++) {
+		world.model.revision += world.now_ms % gap_ms == 0;
+		if (world.now_ms < publisher_change_due_ms(world.publisher))
+			continue;
+		publisher_round(world.publisher, world.now_ms);
+		if (publisher_change_due_ms(world.publisher) != publisher_beat_due_ms(world.publisher))
+			pause_ms = publisher_change_due_ms(world.publisher) - world.now_ms;
+	}
+	return pause_ms;
+}
+
+static void rounds_are_rare_only_during_a_burst(void **state)
+{
+	end_follow(3000);
+	assert_int_equal(pause_with_saves(2), 200);
+	assert_int_equal(pause_with_saves(20), 10);
+}
+
 static void a_change_of_another_profile_waits_for_the_heartbeat(void **state)
 {
 	struct end *end = end_follow(3000);
@@ -219,6 +252,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    CASE(a_change_is_read_once_for_all),
+	    CASE(observers_that_catch_up_during_a_burst_meet_again),
+	    CASE(rounds_are_rare_only_during_a_burst),
 	    CASE(a_change_of_another_profile_waits_for_the_heartbeat),
 	    CASE(a_crowd_that_catches_up_does_not_delay_a_large_change),
 	    CASE(an_observer_that_takes_or_says_nothing_is_dropped),

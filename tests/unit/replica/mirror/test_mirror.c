@@ -25,6 +25,7 @@ struct end {
 static struct fixture member;
 static struct end relay, web;
 static uint64_t cluster;
+static int64_t to_revision;
 
 static void end_open(struct end *end, const char *profile)
 {
@@ -82,6 +83,7 @@ static int setup(void **state)
 {
 	fixture_version = KV_CLUSTER_NEWEST;
 	cluster = CLUSTER;
+	to_revision = INT64_MAX;
 	fixture_open(&member);
 	end_open(&relay, "site");
 	end_open(&web, "web");
@@ -100,8 +102,9 @@ static int teardown(void **state)
 
 static enum err transfer_to(struct end *end, struct fixture *from, void **ret_transfer)
 {
-	return transfer_open(&(struct transfer_request){from->kv, cluster, end->subject, mirror_position(end->mirror)},
-	                     ret_transfer);
+	return transfer_open(
+	    &(struct transfer_request){from->kv, cluster, end->subject, mirror_position(end->mirror), to_revision},
+	    ret_transfer);
 }
 
 static struct feed_piece pass_piece(struct end *end, void *transfer)
@@ -455,6 +458,36 @@ static void a_store_that_has_lost_a_row_is_replaced(void **state)
 	assert_false(fixture_has_directory(&web.fixture, "/a/"));
 }
 
+static void changes_end_at_the_revision_asked_for(void **state)
+{
+	to_revision = 1;
+	FOLLOW(&relay, &member);
+	FOLLOW(&web, &relay.fixture);
+	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
+	fixture_put(&member, "/a/first", "");
+	fixture_put(&member, "/elsewhere", "");
+	fixture_put(&member, "/a/second", "");
+	to_revision = fixture_revision(&member);
+	FOLLOW(&relay, &member);
+	for (to_revision -= 2; to_revision <= fixture_revision(&member); to_revision++) {
+		assert_false(end_has_received(&web, "second"));
+		FOLLOW(&web, &relay.fixture);
+		assert_int_equal(mirror_position(web.mirror).revision, to_revision);
+	}
+	assert_true(end_has_received(&web, "second"));
+}
+
+static void small_changes_come_in_transfers_of_one_piece(void **state)
+{
+	void *transfer;
+	FOLLOW(&web, &member);
+	for (int count = 0; count < 1600; count++)
+		fixture_put(&member, count < 200 ? "/a/f" : "/elsewhere", arena_format(&member.arena, "%1000d", count));
+	for (; transfer_to(&web, &member, &transfer) == ERR_OK && transfer != NULL; transfer_close(transfer))
+		assert_true(pass_piece(&web, transfer).is_last);
+	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -473,6 +506,8 @@ int main(void)
 	    CASE(a_value_that_a_client_has_compacted_causes_a_snapshot),
 	    CASE(a_directory_keeps_its_id_over_renames_and_snapshots),
 	    CASE(a_store_that_has_lost_a_row_is_replaced),
+	    CASE(changes_end_at_the_revision_asked_for),
+	    CASE(small_changes_come_in_transfers_of_one_piece),
 	};
 	return UNIT_RUN(tests);
 }
