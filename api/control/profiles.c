@@ -159,8 +159,9 @@ static void change_warn_unless_covered(struct rpc_call *call, const struct profi
 	response->warnings = arena_more(&call->scratch, response->warnings, response->n_warnings, sizeof(char *));
 	response->warnings[response->n_warnings++] =
 	    arena_format(&call->scratch,
-	                 "the relays of %s now refuse the observers of %s. To serve them again: etcfs profile add %s%s",
-	                 relay->name, served->name, relay->name, paths);
+	                 "the relays of %s now refuse the observers of %s. If any need these relays, and all machines "
+	                 "of %s may have the files: etcfs profile add %s%s",
+	                 relay->name, served->name, relay->name, relay->name, paths);
 }
 
 static enum err change_check_relays(struct rpc_call *call, struct kv_view *view, const struct profile *before,

@@ -50,7 +50,8 @@ def a_watcher_of_a_path_outside_the_profile_is_not_done(site):
 
 
 def a_relay_lacks_a_path(site):
-    remedy = "the relays of rack now refuse the observers of web. To serve them again: etcfs profile add rack /new\n"
+    remedy = ("the relays of rack now refuse the observers of web. If any need these relays, and all machines of rack "
+              "may have the files: etcfs profile add rack /new\n")
     expect(remedy in site[1].etcfs("profile", "add", "web", "/new"), "the command warns")
     expect("etcfs profile add" in wait_finding(site[1], "observers_no_profile", "web@"), "the remedy")
     said = rollout(site[1], "--timeout 500ms /new", 1)
