@@ -77,10 +77,13 @@ static void fs_follow_writing(struct fs *fs, const struct kv_change *change, str
 		note->kind = note->kind == NOTE_WRITING ? NOTE_WRITE : NOTE_CREATE;
 }
 
+_Static_assert((int)WRITING_SAVES_BYTES_MAX == (int)REPLICA_SAVES_BYTES_MAX, "a status has all last saves");
+
 static void fs_receive_writing(void *argument, const struct replica_writing *writing)
 {
 	struct fs *fs = argument;
-	const struct writing_report report = {writing->member, writing->applied, writing->files, writing->count};
+	const struct writing_report report = {writing->member, writing->applied, writing->files, writing->count,
+	                                      writing->last_saves};
 	if (writing_receive(&fs->writing, &report, clock_steady_ns()))
 		inbox_wake(&fs->inbox);
 }
@@ -88,8 +91,9 @@ static void fs_receive_writing(void *argument, const struct replica_writing *wri
 static struct replica_writing fs_report_writing(void *argument, struct arena *arena)
 {
 	struct fs *fs = argument;
-	struct writing_report report = writing_report(&fs->writing, arena);
-	return (struct replica_writing){.applied = report.applied, .files = report.files, .count = report.count};
+	struct writing_report report = writing_report(&fs->writing, clock_steady_ns(), arena);
+	return (struct replica_writing){
+	    .applied = report.applied, .files = report.files, .count = report.count, .last_saves = report.last_saves};
 }
 
 /* ---- each change ---- */

@@ -65,7 +65,8 @@ static Peer__Status *status_abridge(const Peer__Status *whole, struct arena *are
 	status->version = arena_format(arena, "%.*s", REPORT_VERSION_BYTES_MAX, whole->version);
 	status->vitals = message_known_part(whole->vitals, arena);
 	status->census = message_known_part(whole->census, arena);
-	bool has_list = whole->writing != NULL && whole->writing->n_files <= REPLICA_WRITING_MAX;
+	bool has_list = whole->writing != NULL && whole->writing->n_files <= REPLICA_WRITING_MAX &&
+	                whole->writing->last_saves.len <= REPLICA_SAVES_BYTES_MAX;
 	status->writing = has_list ? message_known_part(whole->writing, arena) : NULL;
 	if (whole->n_marks != 0) {
 		status->n_marks = 1;

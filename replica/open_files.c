@@ -10,11 +10,12 @@
 #include "base/memory.h"
 #include "replica/feed/feed.h"
 
-enum { LIST_BYTES_MAX = 32 + REPLICA_WRITING_MAX * sizeof(uint64_t) };
+enum { LIST_BYTES_MAX = 32 + REPLICA_WRITING_MAX * sizeof(uint64_t) + REPLICA_SAVES_BYTES_MAX };
 
 struct open_list {
 	uint64_t applied, awaited; /* indices of the log */
 	bool is_new;               /* it was heard since the last repetition */
+	struct bytes last_saves;   /* they follow the files */
 	size_t count;
 	uint64_t files[];
 };
@@ -65,12 +66,13 @@ static void open_files_pack(struct open_files *files, uint64_t member, const str
 	buffer_put_varint(&files->notice, list->count);
 	for (size_t at = 0; at < list->count; at++)
 		buffer_put_u64(&files->notice, list->files[at]);
+	buffer_put_sized(&files->notice, list->last_saves);
 }
 
 void open_files_hear(struct open_files *files, const struct replica_writing *writing)
 {
 	size_t size = writing->count * sizeof *writing->files;
-	struct open_list *list = memory_new(sizeof *list + size);
+	struct open_list *list = memory_new(sizeof *list + size + writing->last_saves.size);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&files->mutex);
 	AUTO_FREE struct open_list *old = map_remove(&files->lists, writing->member);
 	*list = (struct open_list){.applied = writing->applied,
@@ -79,6 +81,10 @@ void open_files_hear(struct open_files *files, const struct replica_writing *wri
 	                           .count = writing->count};
 	if (size != 0)
 		memcpy(list->files, writing->files, size);
+	if (writing->last_saves.size != 0)
+		list->last_saves =
+		    bytes_of(memcpy(list->files + list->count, writing->last_saves.data, writing->last_saves.size),
+		             writing->last_saves.size);
 	map_set(&files->lists, writing->member, list);
 	if (old == NULL || old->applied < old->awaited || old->count != list->count ||
 	    memcmp(old->files, list->files, size) != 0)
@@ -133,7 +139,9 @@ void open_files_unpack(struct bytes body, const struct replica_writers *writers)
 		writing.count = cursor_varint(&cursor);
 		for (size_t at = 0; at < writing.count && at < REPLICA_WRITING_MAX; at++)
 			ids[at] = cursor_u64(&cursor);
-		if (cursor.bad || writing.count > REPLICA_WRITING_MAX)
+		writing.last_saves = cursor_sized(&cursor);
+		if (cursor.bad || writing.count > REPLICA_WRITING_MAX ||
+		    writing.last_saves.size > REPLICA_SAVES_BYTES_MAX)
 			return;
 		writers->heard(writers->argument, &writing);
 	}

@@ -175,7 +175,10 @@ enum err replica_lead(struct replica *replica, uint64_t member, uint64_t deadlin
 
 /* ---- files that are being written ---- */
 
-enum { REPLICA_WRITING_MAX = 4096 }; /* files that a member reports */
+enum {
+	REPLICA_WRITING_MAX = 4096, /* files that a member reports */
+	REPLICA_SAVES_BYTES_MAX = 4096,
+};
 
 /* Files that programs on a member are still writing, after the member has committed a content of them. */
 struct replica_writing {
@@ -184,6 +187,7 @@ struct replica_writing {
 	uint64_t applied;
 	const uint64_t *files;
 	size_t count;
+	struct bytes last_saves; /* only the mount reads it */
 };
 struct replica_writers {
 	/* This member's own list, for each status that it sends; `member` is filled in. The files are in the arena.

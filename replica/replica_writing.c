@@ -30,16 +30,21 @@ Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena)
 	    .applied = own.applied,
 	    .n_files = own.count,
 	    .files = (uint64_t *)own.files,
+	    .last_saves = proto_data(own.last_saves),
 	};
 	return writing;
 }
 
 void replica_heard_writing(struct replica *replica, uint64_t member, const Peer__Writing *writing)
 {
-	if (writing == NULL || writing->n_files > REPLICA_WRITING_MAX)
+	if (writing == NULL || writing->n_files > REPLICA_WRITING_MAX ||
+	    writing->last_saves.len > REPLICA_SAVES_BYTES_MAX)
 		return;
-	const struct replica_writing heard = {
-	    .member = member, .applied = writing->applied, .files = writing->files, .count = writing->n_files};
+	const struct replica_writing heard = {.member = member,
+	                                      .applied = writing->applied,
+	                                      .files = writing->files,
+	                                      .count = writing->n_files,
+	                                      .last_saves = proto_bytes(writing->last_saves)};
 	if (replica->open_files != NULL && !replica_is_reader(replica, member))
 		open_files_hear(replica->open_files, &heard);
 	if (replica->writers.heard != NULL)

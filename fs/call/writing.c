@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/cursor.h"
 #include "base/memory.h"
 #include "fs/options.h"
 
@@ -15,8 +16,10 @@ struct writing_file {
 void writing_fini(struct writing *writing)
 {
 	map_free_values(&writing->files);
-	for (size_t i = 0; i < writing->member_count; i++)
+	for (size_t i = 0; i < writing->member_count; i++) {
 		free(writing->members[i].open.files);
+		buffer_fini(&writing->members[i].last_saves);
+	}
 	free(writing->own.files);
 	free(writing->closed.files);
 	pthread_mutex_destroy(&writing->mutex);
@@ -58,6 +61,29 @@ void writing_add(struct writing *writing, uint64_t file, uint64_t index)
 	writing->own_index = index;
 }
 
+void writing_save_again(struct writing *writing, uint64_t file, uint64_t index, uint64_t now_ns)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
+	struct writing_save *slot = writing->saves; /* of this file, or else the oldest */
+	for (struct writing_save *at = slot; at < writing->saves + WRITING_SAVES_MAX && slot->file != file; at++)
+		if (at->file == file || at->index < slot->index)
+			slot = at;
+	*slot = (struct writing_save){file, index, now_ns + WRITING_SAVE_MS * CLOCK_NS_PER_MS};
+}
+
+static struct bytes saves_encode(const struct writing *writing, uint64_t now_ns, struct arena *arena)
+{
+	AUTO_BUFFER struct buffer buffer;
+	buffer_init(&buffer, WRITING_SAVES_BYTES_MAX);
+	for (const struct writing_save *at = writing->saves; at < writing->saves + WRITING_SAVES_MAX; at++) {
+		if (now_ns >= at->until_ns)
+			continue;
+		buffer_put_u64(&buffer, at->file);
+		buffer_put_u64(&buffer, at->index);
+	}
+	return arena_dup(arena, buffer_bytes(&buffer));
+}
+
 bool writing_remove(struct writing *writing, uint64_t file)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
@@ -84,14 +110,17 @@ bool writing_take_turn(struct writing *writing, uint64_t now_ns)
 	return true;
 }
 
-struct writing_report writing_report(struct writing *writing, struct arena *arena)
+struct writing_report writing_report(struct writing *writing, uint64_t now_ns, struct arena *arena)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
 	size_t count = writing->own.count;
 	uint64_t *files = arena_zero(arena, count, sizeof *files);
 	if (count != 0)
 		memcpy(files, writing->own.files, count * sizeof *files);
-	return (struct writing_report){.applied = writing->own_index, .files = files, .count = count};
+	return (struct writing_report){.applied = writing->own_index,
+	                               .files = files,
+	                               .count = count,
+	                               .last_saves = saves_encode(writing, now_ns, arena)};
 }
 
 /* ---- other members; the mutex is held ---- */
@@ -105,19 +134,38 @@ static struct writing_member *member_get(struct writing *writing, uint64_t membe
 		return NULL;
 	struct writing_member *slot = &writing->members[writing->member_count++];
 	*slot = (struct writing_member){.member = member, .heard_ns = now_ns};
+	buffer_init(&slot->last_saves, WRITING_SAVES_BYTES_MAX);
 	return slot;
+}
+
+static bool member_has_saved_later(const struct writing_member *member, uint64_t file, uint64_t index)
+{
+	for (struct cursor cursor = cursor_over(buffer_bytes(&member->last_saves)); !cursor.bad;) {
+		uint64_t saved_file = cursor_u64(&cursor), saved_index = cursor_u64(&cursor);
+		if (saved_file == file)
+			return saved_index > index;
+	}
+	return false;
 }
 
 static bool member_has_closed(const struct writing_member *member, uint64_t file, uint64_t index)
 {
 	const struct writing_list *open = &member->open;
 	return index <= member->applied &&
-	       (open->count == 0 || bsearch(&file, open->files, open->count, sizeof file, list_order) == NULL);
+	       (open->count == 0 || bsearch(&file, open->files, open->count, sizeof file, list_order) == NULL) &&
+	       !member_has_saved_later(member, file, index);
 }
 
 static void file_forget(struct writing *writing, uint64_t file)
 {
 	free(map_remove(&writing->files, file));
+}
+
+static void file_end(struct writing *writing, uint64_t member, uint64_t file)
+{
+	const struct writing_file *known = map_find(&writing->files, file);
+	if (known != NULL && known->member == member)
+		file_forget(writing, file);
 }
 
 /* Moves the files that the member no longer writes to the closed ones. */
@@ -147,6 +195,8 @@ bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, ui
 		if (slot == NULL)
 			map_set(&writing->files, file, slot = memory_new(sizeof *slot));
 		*slot = (struct writing_file){member, index};
+	} else {
+		file_end(writing, member, file);
 	}
 	return goes_on;
 }
@@ -154,9 +204,7 @@ bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, ui
 void writing_ended(struct writing *writing, uint64_t member, uint64_t file)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
-	const struct writing_file *known = map_find(&writing->files, file);
-	if (known != NULL && known->member == member)
-		file_forget(writing, file);
+	file_end(writing, member, file);
 }
 
 bool writing_receive(struct writing *writing, const struct writing_report *report, uint64_t now_ns)
@@ -166,6 +214,8 @@ bool writing_receive(struct writing *writing, const struct writing_report *repor
 	if (member != NULL) {
 		member->heard_ns = now_ns;
 		member->applied = report->applied;
+		buffer_clear(&member->last_saves);
+		buffer_put(&member->last_saves, report->last_saves);
 		member->open.count = 0;
 		for (size_t i = 0; i < report->count; i++)
 			list_add(&member->open, report->files[i]);
@@ -186,6 +236,7 @@ uint64_t writing_take(struct writing *writing, uint64_t now_ns)
 			continue;
 		member->applied = UINT64_MAX; /* until it reports again, it has no open files */
 		member->open.count = 0;
+		buffer_clear(&member->last_saves);
 		files_close(writing, member);
 	}
 	return writing->closed.count != 0 ? writing->closed.files[--writing->closed.count] : 0;

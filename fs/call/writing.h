@@ -11,6 +11,10 @@
  * A close sends a status at once, so that watchers get it before the program's next change. But each status has the
  * whole list, and shares the connection with Raft. So in a burst of closes, one status reports many.
  *
+ * A status can overtake the last save of a file, and the close must wait for that save. So the status also has the last
+ * saves of files that were saved several times while open. They expire, because such a save may never arrive: it may be
+ * in a snapshot, or outside an observer's profile.
+ *
  * Knows neither nodes nor replicas. Thread-safe.
  */
 #pragma once
@@ -21,12 +25,16 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/buffer.h"
 #include "base/limits.h"
 #include "base/map.h"
 
 enum {
-	WRITING_FILES_MAX = 4096,  /* per member: further files count as closed */
-	WRITING_SILENT_MS = 10000, /* a member reports every second */
+	WRITING_FILES_MAX = 4096,                         /* per member: further files count as closed */
+	WRITING_SILENT_MS = 10000,                        /* a member reports every second */
+	WRITING_SAVES_MAX = 256,                          /* the newest ones */
+	WRITING_SAVES_BYTES_MAX = WRITING_SAVES_MAX * 16, /* in a report: u64 file, u64 index */
+	WRITING_SAVE_MS = 10000,
 	WRITING_PERIOD_MS = 100,
 	/* The budget of the statuses for closes in one period, in listed files. A status itself counts as some. */
 	WRITING_PERIOD_FILES_MAX = 2 * WRITING_FILES_MAX,
@@ -38,6 +46,11 @@ struct writing_report {
 	uint64_t member, applied;
 	const uint64_t *files;
 	size_t count;
+	struct bytes last_saves;
+};
+
+struct writing_save {
+	uint64_t file, index, until_ns;
 };
 
 struct writing_list {
@@ -48,6 +61,7 @@ struct writing_list {
 struct writing_member {
 	uint64_t member, applied, heard_ns;
 	struct writing_list open; /* as last reported, sorted */
+	struct buffer last_saves;
 };
 
 struct writing {
@@ -55,6 +69,7 @@ struct writing {
 	struct writing_list own;
 	uint64_t own_index; /* of the newest file that was added */
 	bool has_removed;   /* since writing_take_turn() last said yes */
+	struct writing_save saves[WRITING_SAVES_MAX];
 	uint64_t period_end_ns;
 	size_t period_files;
 	struct writing_member members[LIMIT_MEMBERS];
@@ -70,12 +85,14 @@ void writing_fini(struct writing *writing);
 
 /* A change at this index says that the file is still open. Call this in the order of the log. */
 void writing_add(struct writing *writing, uint64_t file, uint64_t index);
+/* The change at this index is not the first save since the file was opened. Call this before writing_remove(). */
+void writing_save_again(struct writing *writing, uint64_t file, uint64_t index, uint64_t now_ns);
 /* False: the file was not listed. */
 bool writing_remove(struct writing *writing, uint64_t file);
 /* True: a file was removed, and the caller must send a status now. Call it after a removal, and now and then. */
 bool writing_take_turn(struct writing *writing, uint64_t now_ns);
-/* The report of this member; the files are in the arena. */
-struct writing_report writing_report(struct writing *writing, struct arena *arena);
+/* The report of this member; its lists are in the arena. */
+struct writing_report writing_report(struct writing *writing, uint64_t now_ns, struct arena *arena);
 
 /* ---- files of other members ---- */
 

@@ -244,7 +244,10 @@ void stage_report_closes(struct fs *fs)
 static void commit_succeeded(struct call *call, struct stage *stage)
 {
 	struct commit_call *commit = CALL_AS(commit_call, call);
-	if (call->plan->note.kind != NOTE_ATTR)
+	bool has_content = call->plan->note.kind != NOTE_ATTR;
+	if (has_content && stage->known_open)
+		writing_save_again(&call->fs->writing, commit->id, call->index, clock_steady_ns());
+	if (has_content)
 		stage->known_open = note_is_of_open(&call->plan->note);
 	if (stage->known_open)
 		writing_add(&call->fs->writing, commit->id, call->index);

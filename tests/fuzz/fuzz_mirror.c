@@ -71,7 +71,7 @@ static void seed_piece(struct random *random, struct buffer *buffer)
 
 static void hear_list(void *argument, const struct replica_writing *writing)
 {
-	check(writing->count <= REPLICA_WRITING_MAX);
+	check(writing->count <= REPLICA_WRITING_MAX && writing->last_saves.size <= REPLICA_SAVES_BYTES_MAX);
 }
 
 static void read_lists(struct bytes input)
@@ -88,7 +88,8 @@ static void seed_lists(struct random *random, struct buffer *buffer)
 {
 	const uint64_t ids[] = {random_next(random), random_next(random)};
 	struct open_files *files = open_files_new(keep_notice, buffer);
-	open_files_hear(files, &(struct replica_writing){1, random_next(random), ids, random_below(random, 3)});
+	open_files_hear(files, &(struct replica_writing){1, random_next(random), ids, random_below(random, 3),
+	                                                 bytes_of(ids, sizeof ids)});
 	open_files_free(files);
 }
 

@@ -5,6 +5,7 @@
 --table prints all of them. docs/inotify.md sums them up, and explains the differences."""
 
 import contextlib
+import itertools
 import os
 import socket
 import subprocess
@@ -321,6 +322,27 @@ def a_close_is_reported_when_the_writer_closes_the_file(cluster):
             _closes_with_its_writer(cluster, writes, name)
 
 
+def a_close_does_not_overtake_the_last_save(cluster):
+    here, there, names = cluster[2] / "overtake", cluster[1] / "overtake", [f"f{number}" for number in range(30)]
+    prepare(there)
+    until(lambda: os.path.exists(here / "d/file"), 10, "n2 sees the tree")
+    recorder = Recorder({"D": here / "d"}, here / "marks")
+    recorder.begin(there / "marks")
+    for name, syncs in zip(names, itertools.cycle((False, True))):
+        with open(there / "d" / name, "wb", buffering=0) as file:
+            file.write(b"half")
+            os.fsync(file)
+            recorder.wait_mark(there / "marks", name)
+            file.write(b" and half")
+            if syncs:
+                os.fsync(file)
+        until(lambda name=name: f"D CLOSE_WRITE {name}" in recorder.lines, 5, f"{name} is closed")
+    lines = recorder.end(there / "marks")
+    for name in names:
+        own = [line for line in lines if line.endswith(f" {name}")]
+        expect(_closed(own) == own[-1:], f"the only close is the last event: {own}")
+
+
 def a_node_that_dies_closes_its_files(cluster):
     prepare(cluster[1] / "dies")
     here, there = cluster[2] / "dies", cluster[1] / "dies"
@@ -361,5 +383,5 @@ if __name__ == "__main__":
             programs_with_a_mask_get_the_same_events, changes_by_clients_raise_the_events_of_their_result,
             a_change_by_a_client_of_this_node_raises_events, a_local_change_raises_its_events_once,
             a_read_after_the_event_returns_the_new_content, a_close_is_reported_when_the_writer_closes_the_file,
-            a_node_that_dies_closes_its_files, flags=["--local", "--open"],
+            a_close_does_not_overtake_the_last_save, a_node_that_dies_closes_its_files, flags=["--local", "--open"],
             seconds=600)  # each comparison starts two recorders

@@ -11,6 +11,7 @@ static struct replica_writing last;
 
 static void heard(void *argument, const struct replica_writing *writing)
 {
+	assert_true(bytes_equal(writing->last_saves, BYTES_LITERAL("saves")));
 	heard_count++;
 	last = *writing;
 }
@@ -23,7 +24,7 @@ static void pass_on(void *argument, struct bytes body)
 static void hear(uint64_t member, uint64_t applied, size_t count)
 {
 	static const uint64_t ids[REPLICA_WRITING_MAX] = {1};
-	open_files_hear(files, &(struct replica_writing){member, applied, ids, count});
+	open_files_hear(files, &(struct replica_writing){member, applied, ids, count, BYTES_LITERAL("saves")});
 }
 
 static int setup(void **state)

@@ -86,12 +86,12 @@ static void this_member_reports_each_open_file_once(void **state)
 	writing_add(&writing, LOG, 10);
 	writing_add(&writing, LOG, 12);
 	writing_add(&writing, BOOK, 13);
-	struct writing_report report = writing_report(&writing, &arena);
+	struct writing_report report = writing_report(&writing, second, &arena);
 	assert_int_equal(report.count, 2);
 	assert_int_equal(report.applied, 13);
 	assert_true(writing_remove(&writing, LOG));
 	assert_false(writing_remove(&writing, LOG));
-	report = writing_report(&writing, &arena);
+	report = writing_report(&writing, second, &arena);
 	assert_int_equal(report.count, 1);
 	assert_int_equal(report.files[0], BOOK);
 }
@@ -102,7 +102,7 @@ static void files_over_the_limit_count_as_closed(void **state)
 	arena_init(&arena);
 	for (uint64_t i = 0; i <= WRITING_FILES_MAX; i++)
 		writing_add(&writing, LOG + i, i);
-	assert_int_equal(writing_report(&writing, &arena).count, WRITING_FILES_MAX);
+	assert_int_equal(writing_report(&writing, second, &arena).count, WRITING_FILES_MAX);
 }
 
 static void a_close_is_reported_at_once(void **state)
@@ -135,9 +135,41 @@ static void a_report_may_have_any_order(void **state)
 	const uint64_t files[] = {LOG + 4, LOG, LOG + 3, LOG + 1};
 	for (uint64_t i = 0; i < 5; i++)
 		assert_true(writing_goes_on(&writing, THEM, LOG + i, 10, second));
-	assert_true(writing_receive(&writing, &(struct writing_report){THEM, 10, files, 4}, second));
+	assert_true(writing_receive(&writing, &(struct writing_report){THEM, 10, files, 4, BYTES_NONE}, second));
 	assert_int_equal(writing_take(&writing, second), LOG + 2);
 	assert_int_equal(writing_take(&writing, second), 0);
+}
+
+/* The own report stands for that of another member. */
+static bool hear_own(uint64_t now_ns)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct writing_report report = writing_report(&writing, now_ns, &arena);
+	report.member = THEM;
+	report.applied = 1000;
+	return writing_receive(&writing, &report, now_ns);
+}
+
+static void a_close_waits_for_the_last_save_and_comes_once(void **state)
+{
+	assert_true(writing_goes_on(&writing, THEM, LOG, 10, second));
+	writing_save_again(&writing, LOG, 11, second);
+	writing_save_again(&writing, LOG, 12, second);
+	writing_save_again(&writing, BOOK, 13, second);
+	assert_false(hear_own(second));
+	assert_true(writing_goes_on(&writing, THEM, LOG, 11, second));
+	assert_false(writing_goes_on(&writing, THEM, LOG, 12, second));
+	assert_false(hear_own(second + WRITING_SAVE_MS * CLOCK_NS_PER_MS));
+}
+
+static void a_close_does_not_wait_forever(void **state)
+{
+	for (uint64_t i = 0; i <= WRITING_SAVES_MAX; i++)
+		writing_save_again(&writing, LOG + i, 20 + i, second);
+	assert_false(hear_own(second));
+	assert_false(writing_goes_on(&writing, THEM, LOG, 10, second));
+	assert_true(writing_goes_on(&writing, THEM, LOG + 1, 11, second));
+	assert_true(hear_own(second + WRITING_SAVE_MS * CLOCK_NS_PER_MS));
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -155,6 +187,8 @@ int main(void)
 	    CASE(a_close_is_reported_at_once),
 	    CASE(a_burst_of_closes_needs_few_reports_and_the_last_one_follows),
 	    CASE(a_report_may_have_any_order),
+	    CASE(a_close_waits_for_the_last_save_and_comes_once),
+	    CASE(a_close_does_not_wait_forever),
 	};
 	return UNIT_RUN(tests);
 }
