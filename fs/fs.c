@@ -64,17 +64,19 @@ static uint64_t fs_written_id(const struct kv_change *change, const struct note 
 }
 
 /* The member may have closed the file before its change is applied here. Then watchers get the close together with the
- * change. */
-static void fs_follow_writing(struct fs *fs, const struct kv_change *change, struct note *note)
+ * change. Returns the file if it stays open, or 0. */
+static uint64_t fs_follow_writing(struct fs *fs, const struct kv_change *change, struct note *note)
 {
 	bool is_open = note_is_of_open(note), writes = note->kind <= NOTE_APPEND || is_open;
 	if (!writes || change->proposer == replica_place(fs->replica).member_id)
-		return;
+		return 0;
 	uint64_t file = fs_written_id(change, note);
-	if (file != 0 && !is_open)
-		writing_ended(&fs->writing, change->proposer, file);
-	else if (file != 0 && !writing_goes_on(&fs->writing, change->proposer, file, change->index, clock_steady_ns()))
+	if (file == 0)
+		return 0;
+	writing_ended(&fs->writing, change->proposer, file);
+	if (is_open && writing_is_closed(&fs->writing, change->proposer, file, change->index, clock_steady_ns()))
 		note->kind = note->kind == NOTE_WRITING ? NOTE_WRITE : NOTE_CREATE;
+	return note_is_of_open(note) ? file : 0;
 }
 
 _Static_assert((int)WRITING_SAVES_BYTES_MAX == (int)REPLICA_SAVES_BYTES_MAX, "a status has all last saves");
@@ -117,8 +119,7 @@ static void fs_follow(struct fs *fs, const struct kv_change *change)
 	/* If the note cannot be read, the change is replayed from its events. */
 	bool has = change->note.size != 0 && note_decode(change->note, &decoded) == ERR_OK;
 	const struct note *note = has ? &decoded : NULL;
-	if (has)
-		fs_follow_writing(fs, change, &decoded);
+	uint64_t open_file = has ? fs_follow_writing(fs, change, &decoded) : 0;
 	if (change->time_ns > atomic_load(&fs->newest_time_ns))
 		atomic_store(&fs->newest_time_ns, change->time_ns);
 	cache_follow(fs->cache, change);
@@ -127,6 +128,10 @@ static void fs_follow(struct fs *fs, const struct kv_change *change)
 	replay_changing(fs->replay, change, note, fs_is_own(fs, note) ? REPLAY_OWN : REPLAY_REMOTE);
 	node_follow(fs->nodes, change, note, fs_node_deleted, fs);
 	replay_changed(fs->replay);
+	/* Only now may a report close the file: its events are queued, and a new file has its node. */
+	if (open_file != 0 &&
+	    !writing_goes_on(&fs->writing, change->proposer, open_file, change->index, clock_steady_ns()))
+		replay_closed(fs->replay, open_file);
 	if (!node_has_suspects(fs->nodes))
 		return;
 	struct kv_view *view = kv_view_open(fs->kv);

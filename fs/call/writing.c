@@ -161,13 +161,6 @@ static void file_forget(struct writing *writing, uint64_t file)
 	free(map_remove(&writing->files, file));
 }
 
-static void file_end(struct writing *writing, uint64_t member, uint64_t file)
-{
-	const struct writing_file *known = map_find(&writing->files, file);
-	if (known != NULL && known->member == member)
-		file_forget(writing, file);
-}
-
 /* Moves the files that the member no longer writes to the closed ones. */
 static void files_close(struct writing *writing, const struct writing_member *member)
 {
@@ -185,6 +178,13 @@ static void files_close(struct writing *writing, const struct writing_member *me
 
 /* ---- files of other members ---- */
 
+bool writing_is_closed(struct writing *writing, uint64_t member, uint64_t file, uint64_t index, uint64_t now_ns)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
+	const struct writing_member *writer = member_get(writing, member, now_ns);
+	return writer == NULL || member_has_closed(writer, file, index);
+}
+
 bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, uint64_t index, uint64_t now_ns)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
@@ -195,8 +195,6 @@ bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, ui
 		if (slot == NULL)
 			map_set(&writing->files, file, slot = memory_new(sizeof *slot));
 		*slot = (struct writing_file){member, index};
-	} else {
-		file_end(writing, member, file);
 	}
 	return goes_on;
 }
@@ -204,7 +202,9 @@ bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, ui
 void writing_ended(struct writing *writing, uint64_t member, uint64_t file)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
-	file_end(writing, member, file);
+	const struct writing_file *known = map_find(&writing->files, file);
+	if (known != NULL && known->member == member)
+		file_forget(writing, file);
 }
 
 bool writing_receive(struct writing *writing, const struct writing_report *report, uint64_t now_ns)

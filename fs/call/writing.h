@@ -96,10 +96,12 @@ struct writing_report writing_report(struct writing *writing, uint64_t now_ns, s
 
 /* ---- files of other members ---- */
 
+/* Whether a report says that the member has closed the file after its change at this index. */
+bool writing_is_closed(struct writing *writing, uint64_t member, uint64_t file, uint64_t index, uint64_t now_ns);
 /* A change at this index of the log says that the member keeps writing the file. False: a later report says that it
  * does not. */
 bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, uint64_t index, uint64_t now_ns);
-/* A later change says that the member has closed the file. */
+/* The member has saved the file again, so no close is due for its earlier change. */
 void writing_ended(struct writing *writing, uint64_t member, uint64_t file);
 /* The member's status came. True: writing_take() has something to return. */
 bool writing_receive(struct writing *writing, const struct writing_report *report, uint64_t now_ns);

@@ -130,7 +130,7 @@ bool replay_is_pending(struct replay *replay, fuse_ino_t parent, const char *nam
 /* The same for the name of a directory, and for those of all directories above it. A step that creates or moves one of
  * them makes the kernel drop that name, and with it every mount at or below it (d_invalidate() in Linux). */
 bool replay_is_pending_above(struct replay *replay, struct node *directory, struct arena *arena);
-/* Another member closed a file whose new content was reported before: tells watchers here. Not on the apply role. */
+/* Another member closed a file whose new content was reported before: tells watchers here. ON_ANY_THREAD */
 void replay_closed(struct replay *replay, uint64_t record_id);
 /* Makes the kernel ask for the node's attributes soon. If mtime or size has changed, the kernel drops the pages. */
 void replay_invalidate(struct replay *replay, fuse_ino_t node);

@@ -5,14 +5,14 @@
 --table prints all of them. docs/inotify.md sums them up, and explains the differences."""
 
 import contextlib
-import itertools
 import os
 import socket
 import subprocess
 import sys
+import time
 
 from lib.cluster import Cluster
-from lib.harness import LINUX, Failure, expect, load, save, scaled, sh, until
+from lib.harness import IS_EMULATED, LINUX, Failure, expect, load, save, scaled, sh, until
 from lib.recorder import Recorder
 from lib.runner import run
 
@@ -323,23 +323,27 @@ def a_close_is_reported_when_the_writer_closes_the_file(cluster):
 
 
 def a_close_does_not_overtake_the_last_save(cluster):
-    here, there, names = cluster[2] / "overtake", cluster[1] / "overtake", [f"f{number}" for number in range(30)]
+    """The two travel on different ways. The pauses let them arrive in each order, and at the same moment."""
+    here, there, count = cluster[2] / "overtake", cluster[1] / "overtake", 21 if IS_EMULATED else 600
     prepare(there)
     until(lambda: os.path.exists(here / "d/file"), 10, "n2 sees the tree")
     recorder = Recorder({"D": here / "d"}, here / "marks")
     recorder.begin(there / "marks")
-    for name, syncs in zip(names, itertools.cycle((False, True))):
-        with open(there / "d" / name, "wb", buffering=0) as file:
+    for number in range(count):
+        with open(there / f"d/{number}", "wb", buffering=0) as file:
             file.write(b"half")
             os.fsync(file)
-            recorder.wait_mark(there / "marks", name)
-            file.write(b" and half")
-            if syncs:
+            if number % 4 >= 2:
+                file.write(b" and half")
+            if number % 4 == 3:
                 os.fsync(file)
-        until(lambda name=name: f"D CLOSE_WRITE {name}" in recorder.lines, 5, f"{name} is closed")
+            time.sleep(number % 7 / 5000)
+        if number % 10 == 0:
+            recorder.wait_mark(there / "marks", str(number))
+    until(lambda: len(set(_closed(recorder.lines))) == count, 8, "all files are closed")
     lines = recorder.end(there / "marks")
-    for name in names:
-        own = [line for line in lines if line.endswith(f" {name}")]
+    for number in range(count):
+        own = [line for line in lines if line.endswith(f" {number}")]
         expect(_closed(own) == own[-1:], f"the only close is the last event: {own}")
 
 
