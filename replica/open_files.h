@@ -4,7 +4,8 @@
  * wait for the close. Members send their lists many times a second. Observers get one at once only if it may tell of a
  * close, and all of them now and then, which shows that their members run. The lists have ids, and no names.
  *
- * A notice has for each member: u64 id, varint applied, varint count, a u64 for each file, and the last saves after a varint of their size. Thread-safe.
+ * A notice has for each member: u64 id, varint applied, varint count, a u64 for each file, and the last saves
+ * after a varint of their size. Thread-safe.
  */
 #pragma once
 

@@ -84,8 +84,9 @@ struct feed_piece {
 struct feed_source {
 	struct feed_state (*state)(void *argument);
 	/* Begins a transfer from this position towards a revision that state() has returned; only a snapshot may end
-	 * beyond it. The result depends only on the arguments and the present state. *ret_transfer NULL: the position is up to date. ERR_NOT_FOUND: this node does not
-	 * have the profile. ERR_FUTURE: the position is ahead of this node. Other errors: the disk; logged. Cheap. */
+	 * beyond it. The result depends only on the arguments and the present state. *ret_transfer NULL: the position
+	 * is up to date. ERR_NOT_FOUND: this node does not have the profile. ERR_FUTURE: the position is ahead of this
+	 * node. Other errors: the disk; logged. Cheap. */
 	enum err (*open)(void *argument, const struct feed_subject *subject, const struct feed_position *from,
 	                 int64_t to_revision, void **ret_transfer);
 	/* Appends the next piece to the buffer, which has room for FEED_PIECE_BYTES_MAX more. Takes a few milliseconds
