@@ -18,6 +18,7 @@ from lib.observers import ObservedCluster
 
 OBSERVERS, FILES, THIN = 100, 100, (250, 500, 1000)
 SINGLE_SAVES, BURST_SAVES, PAUSE_SECONDS, IDLE_SECONDS = 50, 500, 0.1, 100
+LAST_ROUND_SECONDS = 0.25
 
 
 def _fill(cluster):
@@ -48,14 +49,16 @@ def _apart(cluster):
     _pin([os.getpid(), *everybody], cores)
 
 
-def _burst(leader, watchers, count):
-    before = running_seconds(leader.process.pid)
+def _burst(leaders, watchers, count):
+    """Each leader's µs for a save."""
+    before = [running_seconds(leader.process.pid) for leader in leaders]
     for number in range(1, count + 1):
-        save(leader / ("web/f1" if number < count else "web/f2"), f"{clock():256}")
-    time.sleep(PAUSE_SECONDS)
-    used = running_seconds(leader.process.pid) - before
+        for leader in leaders:
+            save(leader / ("web/f1" if number < count else "web/f2"), f"{clock():256}")
+    time.sleep(LAST_ROUND_SECONDS)
+    used = [running_seconds(leader.process.pid) - first for leader, first in zip(leaders, before)]
     _last_event_ns(watchers, "f2")
-    return 1e6 * used / count
+    return [1e6 * seconds / count for seconds in used]
 
 
 def _turn(cluster, watchers, divisor):
@@ -68,9 +71,9 @@ def _turn(cluster, watchers, divisor):
         time.sleep(PAUSE_SECONDS)
         delays.append((_last_event_ns(watchers, "f0") - began) / 1e6)
     found = {"single": 1e6 * (running_seconds(leader.process.pid) - before) / singles, "delays": delays,
-             "burst": _burst(leader, watchers, BURST_SAVES // divisor)}
+             "burst": _burst([leader], watchers, BURST_SAVES // divisor)[0]}
     with _apart(cluster):
-        return {**found, "apart": _burst(leader, watchers, BURST_SAVES // divisor)}
+        return {**found, "apart": _burst([leader], watchers, BURST_SAVES // divisor)[0]}
 
 
 def _saves(options, plain, observed, nodes):
@@ -78,9 +81,13 @@ def _saves(options, plain, observed, nodes):
         watchers = [stack.enter_context(Watcher(node / "web", "CLOSE_WRITE")) for node in nodes]
         none, many = by_turns(options.rounds, lambda: _turn(plain, [], options.divisor),
                               lambda: _turn(observed, watchers, options.divisor))
+        for base, ours in zip(none, many):
+            base["both"], ours["both"] = _burst([plain.leader(), observed.leader()], watchers,
+                                                BURST_SAVES // options.divisor)
     table = Table("Observers", "the leader's processor time for a save, µs", "no observers",
                   f"{len(nodes)} behind two relays", "ratio")
     for key, title in (("single", "ten saves in a second"), ("burst", "one save after another"),
+                       ("both", "the same, in both clusters at once"),
                        ("apart", "the same, with the observers on other cores")):
         base, ours = (median(side, lambda one, key=key: one[key]) for side in (none, many))
         table.row(title, short(base), short(ours), f"{ours / base:.2f}")
