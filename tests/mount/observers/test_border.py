@@ -64,12 +64,18 @@ def walk(top):
 
 
 def stored(node):
-    """The names and bytes of all that a node has written: data directory, local copy and log."""
-    found = b""
-    for path in [node.log, *walk(node.data), *walk(node.folder / "copy")]:
-        with contextlib.suppress(FileNotFoundError):
-            found += bytes(path) + (path.read_bytes() if path.is_file() else b"")
-    return found
+    """The names and bytes of all that a node has written: data directory, local copy and log. RocksDB moves bytes from
+    one file to another, so a scan counts only if the files stay the same."""
+    def paths():
+        return {node.log, *walk(node.data), *walk(node.folder / "copy")}
+
+    def scan():
+        found, before = b"", paths()
+        for path in before:
+            with contextlib.suppress(FileNotFoundError):
+                found += bytes(path) + (path.read_bytes() if path.is_file() else b"")
+        return paths() == before and found
+    return until(scan, 20, f"the files of {node.name} stay the same")
 
 
 def tapped_observer(cluster, profile, upstream):
