@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/directory.h"
@@ -35,6 +36,13 @@ static bool directory_is_empty(const char *path)
 {
 	AUTO_DIRECTORY DIR *directory = opendir(path);
 	return directory != NULL ? directory_next_used(directory) == NULL : errno == ENOENT;
+}
+
+/* The kernel answers statvfs(3) from no cache. */
+static bool mount_is_dead(const char *path)
+{
+	struct statvfs status;
+	return statvfs(path, &status) != 0 && (errno == ENOTCONN || errno == ECONNABORTED);
 }
 
 const char *setup_machine_way_back(const struct setup_machine *machine, struct arena *arena)
@@ -68,6 +76,9 @@ enum err setup_machine_check(const struct setup_machine *machine, const struct s
 		    ret_problem,
 		    "%s exists: if it is of a former setup, run rm -r %s; otherwise go on without etcfs setup",
 		    certificates, certificates);
+	if (mount_is_dead(mount))
+		return problem_set(ret_problem, "%s is the mount of a daemon that has ended: run umount -l %s", mount,
+		                   mount);
 	if (!directory_is_empty(mount))
 		return problem_set(
 		    ret_problem,

@@ -127,6 +127,19 @@ def nothing_that_exists_is_replaced(site):
     expect(load(n1.config) == before, "the options stay")
 
 
+def a_dead_mount_is_named_with_its_remedy(site):
+    machine = Machine(site, "crashed")
+    mount = machine.root / "etc.d"
+    mount.mkdir(parents=True)
+    sh(f"mount -i -t fuse.etcfs -o fd=3,rootmode=40000,user_id=0,group_id=0 etcfs {mount} 3<>/dev/fuse")
+    try:
+        said = machine.setup("--name crashed", FAILED)
+    finally:
+        sh(f"umount -l {mount}")
+    expect(f"run umount -l {mount}" in said, said)
+    machine.setup("--name crashed")
+
+
 def a_machine_with_the_ca_joins_without_a_file(site):
     """The machine of the CA was lost, and the CA was kept: it takes its own place again."""
     lost = Machine(site, "lost")
@@ -279,7 +292,7 @@ def the_file_of_a_relay_is_for_its_address(site):
 
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
-        a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
+        a_dead_mount_is_named_with_its_remedy, a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address,
