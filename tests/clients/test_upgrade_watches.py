@@ -12,7 +12,7 @@ import select
 
 from lib import former, watched
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, enter_namespace, expect, load, save, scaled, sh, until
+from lib.harness import BUILDDIR, expect, hide_other_processes, load, save, scaled, sh, until
 from lib.restarts import restart
 from lib.runner import run
 from lib.watched import UNSEEN_SECONDS, unseen
@@ -75,7 +75,7 @@ def watches_outlast_the_upgrade(_):
 
 def prepare():
     former.build_all()
-    enter_namespace("--pid", "--fork", "--kill-child", "--mount-proc")
+    hide_other_processes()
 
 
 if __name__ == "__main__":

@@ -22,6 +22,8 @@ if "ETCFS_TEST_SLOW" in os.environ:
     os.environ["TEST_SLOW"] = os.environ.pop("ETCFS_TEST_SLOW")
 SLOW = float(os.environ.get("TEST_SLOW") or 1)
 POLL_SECONDS = 0.02
+# A long-lived namespace must not keep the mounts of other tests alive.
+DROP_MOUNTS = "findmnt -rn -t fuse.etcfs -o TARGET | xargs -r umount -lc 2>/dev/null"
 
 if not SLOW >= 1:
     sys.exit(f"ETCFS_TEST_SLOW must be at least 1, not {SLOW:g}")
@@ -83,17 +85,30 @@ def enter_namespace(*options):
     """Begins the script again under unshare with these options, and returns there. For `prepare` of the runner."""
     if not os.environ.get("TEST_IS_UNSHARED"):
         os.environ["TEST_IS_UNSHARED"] = "yes"
+        if {"--mount", "--mount-proc"} & set(options):
+            options += ("sh", "-c", f'{DROP_MOUNTS}; exec "$@"', "sh")
         os.execvp("unshare", ["unshare", *options, sys.executable, *sys.orig_argv[1:]])
+
+
+def hide_other_processes():
+    """For `prepare` of the runner."""
+    enter_namespace("--pid", "--fork", "--kill-child", "--mount-proc")
+
+
+def of_threads(pid, *names):
+    """For each thread of a process, the texts of these files in /proc. Leaves out a thread that ends meanwhile."""
+    found = []
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            found.append([load(f"/proc/{pid}/task/{thread}/{name}") for name in names])
+    return found
 
 
 def children(pid):
     """The processes that the threads of a process have started."""
-    found = []
     with contextlib.suppress(OSError):
-        for thread in os.listdir(f"/proc/{pid}/task"):
-            with open(f"/proc/{pid}/task/{thread}/children", encoding="ascii") as file:
-                found += [int(word) for word in file.read().split()]
-    return found
+        return [int(word) for (text,) in of_threads(pid, "children") for word in text.split()]
+    return []
 
 
 def errno_of(action, *arguments):

@@ -11,12 +11,11 @@ import subprocess
 from pathlib import Path
 
 from lib.cluster import SteadyCluster
-from lib.harness import BUILDDIR, expect, scaled, sh, spawn, until
+from lib.harness import BUILDDIR, DROP_MOUNTS, expect, scaled, sh, spawn, until
 
 ARRIVAL_SECONDS = 20
-# A long-lived namespace must not keep the mounts of other tests alive.
-ENTER = """for place in etc var/lib run; do mount --bind "$0/$place" /$place || exit; done
-[ -z "$DROPS_MOUNTS" ] || findmnt -rn -t fuse.etcfs -o TARGET | xargs -r umount -lc 2>/dev/null
+ENTER = f"""for place in etc var/lib run; do mount --bind "$0/$place" /$place || exit; done
+[ -z "$DROPS_MOUNTS" ] || {DROP_MOUNTS}
 exec "$@"
 """
 GROUPS = {"root": 0, "adm": 4, "sudo": 27, "shadow": 42, "users": 100, "nogroup": 65534}

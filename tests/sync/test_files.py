@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcfs sync keeps files of /etc the same on all machines, and holds what would lose a change."""
 
+import errno
 import fcntl
 import json
 import os
@@ -22,8 +23,10 @@ def _alike(first, *others, name="app"):
     def are_alike():
         try:
             return all(tree(first / name) == tree(other / name) for other in others)
-        except FileNotFoundError:
-            return False
+        except OSError as error:
+            if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.EISDIR, errno.EINVAL):
+                raise
+            return False  # a name has gone or changed its type during the scan
     until(are_alike, ARRIVAL_SECONDS, f"all machines have the same {name}")
 
 

@@ -14,7 +14,7 @@ import sys
 
 from lib import etcdctl
 from lib.cluster import READY_SECONDS, STOP_SECONDS, Cluster, expect_same_text, is_mounted
-from lib.harness import Worker, append, errno_of, expect, load, save, scaled, sh, until
+from lib.harness import Worker, append, errno_of, expect, load, of_threads, save, scaled, sh, until
 from lib.restarts import restart
 from lib.runner import run
 
@@ -220,8 +220,8 @@ def a_restart_in_place_keeps_the_mount(cluster):
     save_and_copy(cluster, "open", "open")
     with open(node / "open", encoding="ascii") as held:
         node.signal(signal.SIGSTOP)  # as while no daemon runs: nobody answers
-        tasks = f"/proc/{node.process.pid}/task"  # a thread that still runs would take a request, and keep it
-        until(lambda: all(") T " in load(f"{tasks}/{task}/stat") for task in os.listdir(tasks)), 30, "all threads stop")
+        # A thread that still runs would take a request, and keep it.
+        until(lambda: all(") T " in text for (text,) in of_threads(node.process.pid, "stat")), 30, "all threads stop")
         show(node, EXIT_STATUS="0")
         show(node, ASAN_OPTIONS="detect_leaks=0")  # it would wait to stop the thread that asks the mount
         node.signal(signal.SIGCONT)

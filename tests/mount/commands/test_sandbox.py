@@ -10,7 +10,7 @@ from pathlib import Path
 
 from lib import etcdctl
 from lib.cluster import Cluster
-from lib.harness import expect, load, save, until
+from lib.harness import expect, load, of_threads, save, until
 from lib.restarts import restart
 from lib.runner import after, run
 from mount.events.test_events import WATCHED, each_change_raises_the_same_events_as_on_tmpfs, prepare, record
@@ -54,7 +54,7 @@ def local_clients_are_known(cluster):
 def backups_are_made_at_low_priority(cluster):
     node = cluster[1]
     until(lambda: "backup_made" in load(node.log), 20, "there is a backup")
-    threads = [load(path) for path in Path(f"/proc/{node.process.pid}/task").glob("*/stat")]
+    threads = [text for (text,) in of_threads(node.process.pid, "stat")]
     nice = {text.split("(")[1].split(")")[0]: text.split(")")[1].split()[16] for text in threads}  # proc(5)
     expect(nice["etcfs-backup"] == nice["etcfs-backup-io"] == "10", f"the nice values are {nice}")
 

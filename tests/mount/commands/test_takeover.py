@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lib.cluster import Cluster, expect_alike, is_mounted
-from lib.harness import BUILDDIR, IS_EMULATED, Failure, errno_of, expect, load, save, scaled, until
+from lib.harness import BUILDDIR, IS_EMULATED, Failure, errno_of, expect, load, of_threads, save, scaled, until
 from lib.ledger import Ledger
 from lib.recorder import Recorder
 from lib.restarts import RESTART_SECONDS, restart, serves, wait_served
@@ -296,8 +296,7 @@ def programs_wait_until_a_daemon_has_caught_up(cluster):
 
 
 def _waits_for_the_mount():
-    tasks = Path("/proc/self/task").iterdir()
-    return any("request_wait" in load(task / "wchan") for task in tasks)
+    return any("request_wait" in place for (place,) in of_threads("self", "wchan"))
 
 
 def a_save_that_waits_for_a_quorum_survives_a_restart(cluster):

@@ -8,12 +8,11 @@ import queue
 import time
 import urllib.error
 import urllib.request
-from pathlib import Path
 
 from lib import etcdctl
 from lib.debian import grpc
 from lib.etcd.wire import Channel, Wire, error_text
-from lib.harness import BUILDDIR, expect, load, save, scaled, spawn, until
+from lib.harness import BUILDDIR, expect, load, of_threads, save, scaled, spawn, until
 from lib.observers import ObservedCluster, revision_of
 from lib.runner import run
 from lib.synced import Machine
@@ -136,9 +135,9 @@ def watchers_start_over_when_the_profile_changes(cluster):
 
 def an_idle_observer_rarely_wakes(cluster):
     def wakes():
-        tasks = Path(f"/proc/{observer.process.pid}/task").iterdir()
-        return sum(int(load(task / "status").split("\nvoluntary_ctxt_switches:")[1].split()[0]) for task in tasks
-                   if load(task / "comm").strip() in ("etcfs-api", "etcfs-fuse"))
+        return sum(int(status.split("\nvoluntary_ctxt_switches:")[1].split()[0])
+                   for name, status in of_threads(observer.process.pid, "comm", "status")
+                   if name.strip() in ("etcfs-api", "etcfs-fuse"))
 
     def is_quiet():
         before, began = wakes(), time.monotonic()
