@@ -9,9 +9,10 @@ import os
 import re
 import subprocess
 import sys
+import time
 import urllib.request
 
-from lib.harness import expect, save, sh, until
+from lib.harness import expect, save, scaled, sh, until
 from lib.recorder import Recorder
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
@@ -202,7 +203,9 @@ def a_removal_on_a_mount_is_held_as_a_whole(site):
     with site.syncing(1, "mkdir app; for n in $(seq 20); do echo $n >app/$n; done") as (a,):
         a.wait_same()
         before = tree(a / "app")
-        sh("for file in *; do rm $file; sleep 0.01; done", cwd=site[1] / "app")
+        for name in before:
+            os.unlink(site[1] / "app" / name)
+            time.sleep(0.01)
         until(lambda: "removed in the cluster" in a.log.read_text(), ARRIVAL_SECONDS, "it is held")
         expect(tree(a / "app") == before, "no file was removed")
 
@@ -292,13 +295,14 @@ def keys_of_users_and_clients_are_never_taken(site):
         a.sync("push /etc/haproxy")
         expect("denied" in sh(f"setpriv --reuid 5 --regid 60 --clear-groups etcdctl --endpoints "
                               f"{site[1].client_url} put /haproxy/new bad", status=1), "push has closed it")
-        a.serve()
         site[1].etcfs("put", "/haproxy/bare", "shared")
         sh("echo x >setuid; chmod 4755 setuid; mkfifo pipe; echo x >list; setfacl -m u:5:r list",
            cwd=site[1] / "haproxy")
+        a.serve()
         for name, reason in (("bare", "clients may change"), ("setuid", "set-user-ID"), ("pipe", "neither a file"),
                              ("list", "access control list")):
             a.wait_held(f"/etc/haproxy/{name}", reason)
+            until(lambda: f'sync_held file="/etc/haproxy/{name}"' in a.log.read_text(), ARRIVAL_SECONDS, "it is held")
         expect(os.listdir(a / "haproxy") == ["haproxy.cfg"], "none was taken")
         sh("rm bare; printf shared >bare", cwd=site[1] / "haproxy")
         a.wait_for("haproxy/bare", "shared")
@@ -306,9 +310,9 @@ def keys_of_users_and_clients_are_never_taken(site):
 
 def local_files_that_cannot_travel_are_held(site):
     with site.syncing(2, APP) as (a, b):
-        a.sh("ssh-keygen -qt ed25519 -N '' -f ssh/ssh_host_ed25519_key; cp ssh/ssh_host_ed25519_key app/copy; cd app; "
+        a.sh("ssh-keygen -qt ed25519 -N '' -f ssh/ssh_host_ed25519_key; mkdir new; cd new; cp ../ssh/*_key copy; "
              "head -c 1100000 /dev/zero >large; : >setuid; chmod 4755 setuid; : >list; setfacl -m u:5:r list; "
-             ": >nameless; chown 4711 nameless; mkfifo pipe")
+             ": >nameless; chown 4711 nameless; mkfifo pipe; mv * ../app")
         for name, reason in (("large", "--max-file-size"), ("setuid", "set-user-ID"), ("list", "access control list"),
                              ("nameless", "has no name"), ("copy", "SSH host key")):
             a.wait_held(f"/etc/app/{name}", reason)
@@ -422,10 +426,10 @@ def another_cluster_changes_nothing(site):
 
 def _save_during(machine, call, script):
     """Stops a round before its first call of this kind, and runs the script then."""
-    process = machine.begin(f"strace -qq -e trace={call} -e inject={call}:delay_enter=700ms:when=1 "
+    process = machine.begin(f"strace -qq -e trace={call} -e inject={call}:delay_enter={scaled(700):.0f}ms:when=1 "
                             "etcfs sync add /etc/app", stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
     expect(process.stderr.read(len(call)) == call, f"the round calls {call}")
-    machine.sh(script)
+    sh(script, cwd=machine.etc)
     process.communicate()
 
 

@@ -40,7 +40,7 @@ class Trial:
 
     def append_here(self, machine, name):
         path, line = machine / "app" / name, self.new_line()
-        with contextlib.suppress(FileNotFoundError):  # its directory may just be taken away
+        with contextlib.suppress(FileNotFoundError, FileExistsError):  # its directory may just be taken away
             path.parent.mkdir(parents=True, exist_ok=True)
             with open(path, "ab", buffering=0) as file:
                 file.write(line.encode())
