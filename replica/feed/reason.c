@@ -25,7 +25,8 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                                 "create it with `etcfs profile add` on a member"},
     [FEED_REASON_NOT_RELAYED] =
         {FEED_SEVERITY_PERMANENT, "the relay lacks a path of the observer's profile, or that profile does not exist",
-         "on a member, see `etcfs profile list`, and add the path to the relay's profile with `etcfs profile add`"},
+         "on a member, see `etcfs profile list`; `etcfs profile add` creates the profile, or adds the path to the "
+         "relay's"},
     [FEED_REASON_PROFILE_CHANGED] = {FEED_SEVERITY_NETWORK, "the profile changed during a transfer",
                                      "wait: the observer connects again"},
     [FEED_REASON_UNKNOWN] = {FEED_SEVERITY_TRANSIENT,

@@ -27,7 +27,8 @@ static const struct refusal security_refusals[TLS_FAULTS] = {
     [TLS_FAULT_NOT_ALLOWED] = {"its certificate has no allowed name",
                                "see --peer-cert-allowed-cn and --peer-cert-allowed-hostname of this node"},
     [TLS_FAULT_USE] = {"its certificate is not for servers and clients",
-                       "give that node a certificate with extendedKeyUsage serverAuth and clientAuth"},
+                       "an observer or a client must use its own port, not that of the peers; give only a member a "
+                       "certificate with extendedKeyUsage serverAuth and clientAuth"},
     [TLS_FAULT_VERSION] = {"it speaks no allowed version of TLS", "use TLS 1.2 or 1.3 on both nodes"},
     [TLS_FAULT_PLAIN] = {"it does not speak TLS",
                          "use its peer URL, if this is one for clients; otherwise give that node --peer-cert-file and "
