@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -80,6 +81,10 @@ static void takeover_save(struct fs *fs, struct buffer *buffer)
 	if (fs->options.reads == FS_READS_OPEN)
 		buffer_put_u32(buffer, 0); /* see walks_load() */
 	stage_save_doubts(fs, buffer);
+	if (kv_cluster_version(fs->kv) < KV_CLUSTER_WHY) /* 0.2.0 may come next, and would refuse the rest */
+		return;
+	buffer_put_u64(buffer, 0);
+	writing_save_awaited(&fs->writing, buffer);
 }
 
 enum err takeover_write(struct fs *fs, struct fs_takeover *ret_takeover)
@@ -171,7 +176,8 @@ static const char *takeover_load(struct fs *fs, struct cursor *cursor, int64_t r
 	    handle_load_all(fs, cursor) == ERR_OK && lock_table_load(fs->locks, cursor) == ERR_OK &&
 	    history_load(fs->history, cursor) == ERR_OK && replay_load(fs->replay, cursor) == ERR_OK &&
 	    last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
-	    (fs->options.reads != FS_READS_OPEN || walks_load(fs, cursor)) && stage_load_doubts(fs, cursor) == ERR_OK;
+	    (fs->options.reads != FS_READS_OPEN || walks_load(fs, cursor)) && stage_load_doubts(fs, cursor) == ERR_OK &&
+	    writing_load_awaited(&fs->writing, cursor, clock_steady_ns());
 	nodes_unpin(fs, nodes, count);
 	if (!whole)
 		return "the saved state is damaged";

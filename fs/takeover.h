@@ -8,8 +8,9 @@
  * The file has the state of the mount at one revision, saved when no call is under way and nothing is applied any more.
  * The next daemon continues from there: it replays the changes that its replica applies from then on, as usual.
  *
- * The format has a version, which every change of the saved data raises. A daemon that does not know the version mounts
- * the filesystem again. The file is never read on another machine or after a reboot.
+ * The format has a version. A daemon that does not know it mounts the filesystem again, so new data goes to the end
+ * instead, once the cluster's version excludes older daemons. The file is never read on another machine or after a
+ * reboot.
  */
 #pragma once
 

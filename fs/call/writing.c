@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/cursor.h"
 #include "base/memory.h"
 #include "fs/options.h"
 
@@ -240,4 +239,39 @@ uint64_t writing_take(struct writing *writing, uint64_t now_ns)
 		files_close(writing, member);
 	}
 	return writing->closed.count != 0 ? writing->closed.files[--writing->closed.count] : 0;
+}
+
+/* ---- for the next daemon ---- */
+
+/* Member 0: the file is closed already. */
+static void file_save(uint64_t id, const struct writing_file *file, struct buffer *buffer)
+{
+	buffer_put_u64(buffer, id);
+	buffer_put_u64(buffer, file->member);
+	buffer_put_u64(buffer, file->index);
+}
+
+void writing_save_awaited(struct writing *writing, struct buffer *buffer)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
+	uint64_t id;
+	void *file;
+	for (size_t at = 0; map_next(&writing->files, &at, &id, &file);)
+		file_save(id, file, buffer);
+	for (size_t i = 0; i < writing->closed.count; i++)
+		file_save(writing->closed.files[i], &(struct writing_file){0}, buffer);
+}
+
+bool writing_load_awaited(struct writing *writing, struct cursor *cursor, uint64_t now_ns)
+{
+	while (!cursor_is_done(cursor)) {
+		uint64_t id = cursor_u64(cursor), member = cursor_u64(cursor), index = cursor_u64(cursor);
+		if (cursor->bad)
+			return false;
+		if (member != 0 && writing_goes_on(writing, member, id, index, now_ns))
+			continue;
+		AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
+		list_add(&writing->closed, id);
+	}
+	return true;
 }

@@ -26,6 +26,7 @@
 
 #include "base/arena.h"
 #include "base/buffer.h"
+#include "base/cursor.h"
 #include "base/limits.h"
 #include "base/map.h"
 
@@ -107,3 +108,8 @@ void writing_ended(struct writing *writing, uint64_t member, uint64_t file);
 bool writing_receive(struct writing *writing, const struct writing_report *report, uint64_t now_ns);
 /* The next file that another member has closed, and whose watchers here must get the close. 0: none. */
 uint64_t writing_take(struct writing *writing, uint64_t now_ns);
+
+/* The closes that watchers still wait for, for the next daemon (takeover.h). They fill the rest of the cursor. */
+void writing_save_awaited(struct writing *writing, struct buffer *buffer);
+/* False: they are damaged. */
+bool writing_load_awaited(struct writing *writing, struct cursor *cursor, uint64_t now_ns);

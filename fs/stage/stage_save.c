@@ -200,7 +200,10 @@ void stage_save_doubts(struct fs *fs, struct buffer *buffer)
 enum err stage_load_doubts(struct fs *fs, struct cursor *cursor)
 {
 	while (!cursor_is_done(cursor)) {
-		uint64_t id = cursor_u64(cursor), mount = cursor_u64(cursor), op = cursor_u64(cursor);
+		uint64_t id = cursor_u64(cursor);
+		if (id == 0 && !cursor->bad)
+			break;
+		uint64_t mount = cursor_u64(cursor), op = cursor_u64(cursor);
 		int64_t revision = (int64_t)cursor_u64(cursor);
 		bool has_more = cursor_u8(cursor) != 0;
 		struct node *node = !cursor->bad ? node_find(fs->nodes, id) : NULL;

@@ -14,6 +14,7 @@ import time
 from lib.cluster import Cluster
 from lib.harness import IS_EMULATED, LINUX, Failure, expect, load, save, scaled, sh, until
 from lib.recorder import Recorder
+from lib.restarts import restart
 from lib.runner import run
 
 MASKS = {"systemd": "CLOSE_WRITE|MOVED_TO", "fsnotify": "MODIFY|CREATE|MOVED_TO|DELETE",
@@ -347,6 +348,19 @@ def a_close_does_not_overtake_the_last_save(cluster):
         expect(_closed(own) == own[-1:], f"the only close is the last event: {own}")
 
 
+def a_close_is_reported_after_a_restart_in_place(cluster):
+    def restarting(path):
+        with open(path, "wb", buffering=0) as file:
+            file.write(b"all")
+            os.fsync(file)
+            yield
+            restart(cluster[2])
+            restart(cluster[2])
+
+    for name in ("file", "new"):
+        _closes_with_its_writer(cluster, restarting, name)
+
+
 def a_node_that_dies_closes_its_files(cluster):
     prepare(cluster[1] / "dies")
     here, there = cluster[2] / "dies", cluster[1] / "dies"
@@ -387,5 +401,6 @@ if __name__ == "__main__":
             programs_with_a_mask_get_the_same_events, changes_by_clients_raise_the_events_of_their_result,
             a_change_by_a_client_of_this_node_raises_events, a_local_change_raises_its_events_once,
             a_read_after_the_event_returns_the_new_content, a_close_is_reported_when_the_writer_closes_the_file,
-            a_close_does_not_overtake_the_last_save, a_node_that_dies_closes_its_files, flags=["--local", "--open"],
+            a_close_does_not_overtake_the_last_save, a_close_is_reported_after_a_restart_in_place,
+            a_node_that_dies_closes_its_files, flags=["--local", "--open"],
             seconds=600)  # each comparison starts two recorders

@@ -171,6 +171,27 @@ static void a_close_does_not_wait_forever(void **state)
 	assert_true(hear_own(second + WRITING_SAVE_MS * CLOCK_NS_PER_MS));
 }
 
+static void the_next_daemon_awaits_the_same_closes(void **state)
+{
+	AUTO_BUFFER struct buffer saved;
+	buffer_init(&saved, 1024);
+	assert_true(writing_goes_on(&writing, THEM, LOG, 10, second));
+	assert_true(writing_goes_on(&writing, OTHERS, BOOK, 11, second));
+	assert_true(hear(OTHERS, 11, 0, second));
+	writing_save_awaited(&writing, &saved);
+	teardown(state);
+	setup(state);
+
+	struct cursor cursor = cursor_over(buffer_bytes(&saved));
+	assert_true(writing_load_awaited(&writing, &cursor, second));
+	assert_int_equal(writing_take(&writing, second), BOOK);
+	assert_false(hear(THEM, 9, 0, second));
+	assert_true(hear(THEM, 10, 0, second));
+	assert_int_equal(writing_take(&writing, second), LOG);
+	cursor = cursor_over(bytes_of(saved.data, saved.size - 1));
+	assert_false(writing_load_awaited(&writing, &cursor, second));
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -188,6 +209,7 @@ int main(void)
 	    CASE(a_report_may_have_any_order),
 	    CASE(a_close_waits_for_the_last_save),
 	    CASE(a_close_does_not_wait_forever),
+	    CASE(the_next_daemon_awaits_the_same_closes),
 	};
 	return UNIT_RUN(tests);
 }
