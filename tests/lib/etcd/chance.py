@@ -125,6 +125,7 @@ class Chance:
         asked, sent = for_etcd(self._intended, method, fields)
         channel, wire = self._server.channel, self._server.wire
         request = wire.make(wire.method(asked).input_type, sent)
+        self._server.prepare(asked)
         try:
             answer = (_joined(channel.server_stream(asked, request)) if asked == "KV.RangeStream"
                       else show(channel.unary(asked, request)))

@@ -15,6 +15,7 @@ Everything else stays as the server sent it, and is compared field by field.
 """
 
 import base64
+import contextlib
 import hashlib
 import http.client
 import json
@@ -43,6 +44,7 @@ UNORDERED = {"keys", "members"}
 SOON = 10  # seconds after a lease was granted; until then, nearly all of its time remains
 LIFETIMES = (("TTL", "grantedTTL"), ("ttl", "granted-ttl"))  # remaining and granted time, in the API and in etcdctl
 IDS = {"cluster_id", "member_id", "ID", "leader", "lease", "memberID"}
+MEMBER_CHANGE = re.compile(r"member\W*(add|remove|update|promote)", re.IGNORECASE)  # a method, path or command
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
 
 
@@ -116,8 +118,16 @@ class Client:
 
     # ---- requests ----
 
+    def prepare(self, request):
+        """etcd 3.4 answers a change of members before its Raft counts it as applied, and until then drops the next one
+        without an answer (https://github.com/etcd-io/etcd/issues/14040). A linearizable read returns after that."""
+        if self.server.name == "etcd" and MEMBER_CHANGE.search(request):
+            with contextlib.suppress(Failure):  # the case may have shut this client out
+                self.revision()
+
     def ask(self, method, metadata=(), **fields):
         """Returns the answer without a record in the transcript. An error of the server is a failure."""
+        self.prepare(method)
         request = self.wire.make(self.wire.method(method).input_type, fields)
         try:
             return self.channel.unary(method, request, metadata)
@@ -130,6 +140,7 @@ class Client:
         request = self.wire.make(self.wire.method(method).input_type, fields)
         label, end = f"{method} {_short(fields)}", time.monotonic() + scaled(NOT_YET_SECONDS)
         while True:
+            self.prepare(method)
             try:
                 answer = self.channel.unary(method, request, metadata)
                 break
@@ -184,6 +195,7 @@ class Client:
         return self.http("POST", path, json.dumps(message or {}) if body is None else body, **headers)
 
     def http(self, verb, path, body=None, **headers):
+        self.prepare(path)
         connection = http.client.HTTPConnection(self.server.target, timeout=scaled(ANSWER_SECONDS))
         connection.request(verb, path, body, headers)
         answer = connection.getresponse()
@@ -221,6 +233,7 @@ class Client:
 
     def run_etcdctl(self, *words, value=b"", seconds=ANSWER_SECONDS, **environment):
         """Runs etcdctl and returns the finished process without a record in the transcript."""
+        self.prepare(str(words))
         return subprocess.run(["etcdctl", *words], input=value, timeout=scaled(seconds), check=False,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, cwd=self.server.folder,
                               env=self.etcdctl_environment() | environment)
@@ -354,6 +367,7 @@ class Running:
 
     def __init__(self, client, words, value=b""):
         self._client, self._label = client, f"etcdctl {' '.join(map(str, words))}"
+        client.prepare(self._label)
         self._process = subprocess.Popen(["etcdctl", *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                          stderr=subprocess.PIPE, text=True, cwd=client.server.folder,
                                          env=client.etcdctl_environment())
