@@ -372,7 +372,9 @@ static enum err log_settle(struct raftlog *log)
 		err = raftlog_identity_store(log, RAFTLOG_SLOTS);
 	if (err == ERR_OK && log->commit_file.fd < 0) {
 		err = raftlog_commit_make(log);
-		err = err == ERR_NO_SPACE ? ERR_OK : err; /* the keeper tries again */
+		/* A log of 0.1.0 has no such file, and must start to be trimmed. The keeper tries again. */
+		if (err == ERR_NO_SPACE && log->last.index > 0)
+			err = ERR_OK;
 	}
 	return err == ERR_OK ? raftlog_remove_strangers(log) : err;
 }

@@ -146,6 +146,31 @@ static void a_full_disk_is_no_reason_not_to_start(void **state)
 	memory_disk_free(disk);
 }
 
+/* Whatever room a first start finds: it is refused, also the second time, or the log remembers its commits. */
+static void a_new_log_does_not_start_without_the_file(void **state)
+{
+	enum err err = ERR_NO_SPACE;
+	for (uint64_t space_bytes = 0; err == ERR_NO_SPACE; space_bytes += RAFTLOG_BLOCK_BYTES) {
+		struct memory_disk *disk = memory_disk_new();
+		struct raftlog_options options = options_of(disk, 1);
+		struct raftlog_state opened;
+		struct raftlog *log = NULL;
+		options.segment_bytes = RAFTLOG_SEGMENT_BYTES_MIN;
+		disk->space_bytes = space_bytes;
+		err = raftlog_recover(&options, &log, &opened);
+		if (err != ERR_OK) {
+			assert_int_equal(raftlog_recover(&options, &log, &opened), ERR_NO_SPACE);
+			disk->space_bytes = UINT32_MAX;
+			log = open_log(disk, &opened);
+		}
+		commit_one(log, 1);
+		assert_int_equal(found_after(disk, MEMORY_KILLED, 1), 1);
+		raftlog_free(log);
+		memory_disk_free(disk);
+	}
+	assert_int_equal(err, ERR_OK);
+}
+
 static void what_is_damaged_or_another_logs_says_nothing(void **state)
 {
 	struct memory_disk *disk = memory_disk_new();
@@ -190,6 +215,7 @@ int main(void)
 	    cmocka_unit_test(a_power_cut_takes_no_more_than_what_was_not_synced),
 	    cmocka_unit_test(a_log_without_the_file_gets_one),
 	    cmocka_unit_test(a_full_disk_is_no_reason_not_to_start),
+	    cmocka_unit_test(a_new_log_does_not_start_without_the_file),
 	    cmocka_unit_test(what_is_damaged_or_another_logs_says_nothing),
 	    cmocka_unit_test(a_log_that_begins_after_a_snapshot_is_committed_up_to_there),
 	};
