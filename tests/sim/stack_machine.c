@@ -394,6 +394,14 @@ static void machine_flip(struct memory_file *file, uint64_t offset)
 	file->stable[offset] ^= bit;
 }
 
+/* Damage to the last batch is only found once the known position is durable (store/raftlog/private.h). The process may
+ * have ended before its sync, so the kernel writes the file back. */
+static void machine_write_back_identity(const struct machine *machine)
+{
+	AUTO_FREE char *path = memory_format("%s/log/identity", machine->directory);
+	memory_file_sync(memory_disk_find(machine->disk, path));
+}
+
 bool machine_flip_bit(unsigned node)
 {
 	struct machine *machine = machine_at(node);
@@ -409,6 +417,7 @@ bool machine_flip_bit(unsigned node)
 		return false;
 	uint64_t block = 1 + world_below(known.offset / RAFTLOG_BLOCK_BYTES - 1);
 	world_say(node, "a bit is flipped in %s", name);
+	machine_write_back_identity(machine);
 	machine_flip(file, block * RAFTLOG_BLOCK_BYTES + world_below(64));
 	checker_flipped(node);
 	network_silence(node);

@@ -192,7 +192,7 @@ static int64_t disk_pwrite(void *context, int fd, const void *data, size_t size,
 }
 
 /* Copies only the ranges that were written or added since the last sync. The rest is the same. */
-static void file_sync(struct memory_file *file)
+void memory_file_sync(struct memory_file *file)
 {
 	if (file->size > file->stable_size) {
 		file->stable = memory_resize(file->stable, file->size, 1);
@@ -214,7 +214,7 @@ static int disk_fdatasync(void *context, int fd)
 	int failed = call_begin(disk);
 	if (failed < 0)
 		return failed;
-	file_sync(file);
+	memory_file_sync(file);
 	return 0;
 }
 

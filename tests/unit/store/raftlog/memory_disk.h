@@ -83,4 +83,5 @@ struct memory_disk *memory_disk_crash(const struct memory_disk *disk, enum memor
 void memory_disk_abandon(struct memory_disk *disk);
 /* Returns the file of that name, so that a test can damage it. NULL: there is none. */
 struct memory_file *memory_disk_find(struct memory_disk *disk, const char *path);
+void memory_file_sync(struct memory_file *file);
 void memory_disk_remove(struct memory_disk *disk, const char *path);
