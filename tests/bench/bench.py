@@ -55,7 +55,7 @@ def print_machine():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: {', '.join(PAGE)}")
-    parser.add_argument("--quick", action="store_true", help="to try a part: one turn, a tenth of the files and keys")
+    parser.add_argument("--quick", action="store_true", help="to try a part: few turns, a tenth of files and keys")
     parser.add_argument("--former", type=lambda text: Path(text).resolve(), metavar="DIR",
                         help="short: the programs of this build directory take turns with ours")
     options = parser.parse_args()

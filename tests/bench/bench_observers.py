@@ -19,6 +19,7 @@ from lib.observers import ObservedCluster
 OBSERVERS, FILES, THIN = 100, 100, (250, 500, 1000)
 SINGLE_SAVES, BURST_SAVES, PAUSE_SECONDS, IDLE_SECONDS = 50, 500, 0.1, 100
 LAST_ROUND_SECONDS = 0.25
+MORE_TURNS = 3  # times as many as in other parts: the leader's time varies much beside so many processes
 
 
 def _fill(cluster):
@@ -79,7 +80,7 @@ def _turn(cluster, watchers, divisor):
 def _saves(options, plain, observed, nodes):
     with contextlib.ExitStack() as stack:
         watchers = [stack.enter_context(Watcher(node / "web", "CLOSE_WRITE")) for node in nodes]
-        none, many = by_turns(options.rounds, lambda: _turn(plain, [], options.divisor),
+        none, many = by_turns(MORE_TURNS * options.rounds, lambda: _turn(plain, [], options.divisor),
                               lambda: _turn(observed, watchers, options.divisor))
         for base, ours in zip(none, many):
             base["both"], ours["both"] = _burst([plain.leader(), observed.leader()], watchers,
