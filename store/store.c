@@ -66,8 +66,6 @@ enum err store_open(const struct store_options *options, struct store **ret_stor
 	AUTO_FREE char *refill = memory_format("%s/" STORE_REFILL, options->directory);
 	enum err err = options->is_mirror ? file_remove_tree(refill) : ERR_OK;
 	if (err == ERR_OK)
-		err = reserve_check(options->directory);
-	if (err == ERR_OK)
 		err = place_open(options->directory, &store->memory, &database);
 	if (err == ERR_OK)
 		err = store_stand_on(store, database);

@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "store/db/reserve.h"
 #include "store/db/row.h"
 
 enum {
@@ -173,6 +174,8 @@ enum err place_open(const char *directory, const struct database_memory *memory,
 {
 	enum err err = file_make_directory(directory, DIRECTORY_MODE);
 	unsigned number = 0;
+	if (err == ERR_OK)
+		err = reserve_check(directory);
 	if (err == ERR_OK)
 		err = place_read(directory, &number);
 	if (err != ERR_OK)

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "store/db/place.h"
+#include "store/db/reserve.h"
 #include "store/txn/lease.h"
 #include "store/txn/member.h"
 
@@ -79,6 +80,8 @@ enum err founding_open(struct founding *founding, const struct load_options *opt
 		err = file_remove_tree(founding->unfinished);
 	if (err == ERR_OK)
 		err = file_make_directory(founding->unfinished, DIRECTORY_MODE);
+	if (err == ERR_OK)
+		err = reserve_check(founding->unfinished);
 	if (err == ERR_OK)
 		err = founding_open_database(founding);
 	if (err != ERR_OK)

@@ -11,13 +11,14 @@ import subprocess
 import time
 
 from lib.cluster import Cluster, is_mounted
-from lib.harness import errno_of, expect, load, save, sh, until
+from lib.harness import errno_of, expect, load, save, scaled, sh, until
 from lib.runner import run
 
 DISK_MIB, MORE_MIB = 60, 640
 FILE_BYTES = 700_000
 FLUSH_SECONDS = 6  # a node that knows that its disk is full tries a flush within this time, and does not say so
 FILES_MAX = 400
+NEW_DISK_KIB, RESTORE_DISK_KIB = 1152, 96  # enough for all that a start writes before it creates the store
 QUIET_SECONDS, LINES_MAX = 2, 6
 
 
@@ -158,6 +159,24 @@ def a_node_starts_on_a_disk_without_a_free_byte(cluster):
     node.stop()
 
 
+def start_after_refusal(node, disk_kib):
+    sh(f"mount -o remount,size={disk_kib}k '{node.data}'")
+    status = node.start().process.wait(scaled(30))
+    expect(status > 0 and "free 8 MiB on this disk" in load(node.log), f"status {status}:\n{node.log_tail()}")
+    sh(f"mount -o remount,size={disk_kib + 8 * 1024}k '{node.data}'")
+    return node.start().wait_ready()
+
+
+def a_first_start_and_a_restore_ask_for_room(_):
+    with SmallDisk(1) as first, SmallDisk(1) as second:
+        node = start_after_refusal(first[1], NEW_DISK_KIB)
+        save(node / "kept", "kept")
+        backup = second[1].options["restore"] = node.log.with_name("backup")
+        node.etcfs("backup", backup)
+        expect(load(start_after_refusal(second[1], RESTORE_DISK_KIB) / "kept") == "kept", "the file is restored")
+
+
 if __name__ == "__main__":
     run(SmallDisk(1), a_node_starts_on_a_disk_without_a_free_byte, a_full_disk_loses_nothing,
-        a_node_frees_the_disk_that_it_has_filled, a_replay_that_does_not_fit_stays_in_memory, a_follower_waits_for_room)
+        a_node_frees_the_disk_that_it_has_filled, a_replay_that_does_not_fit_stays_in_memory, a_follower_waits_for_room,
+        a_first_start_and_a_restore_ask_for_room)
