@@ -80,7 +80,7 @@ def _run_on_changes(node, path):
 
 def a_node_that_catches_up_reports_the_differences(cluster):
     """Two nodes at once, one of them with names in the kernel's cache. The history is gone by then."""
-    leader = cluster[1]
+    leader, voters = cluster.leader(), list(cluster)
     behind = [cluster.join(leader, reads=reads).wait_ready() for reads in ("linearizable", "local")]
     watches = [_watch(node, node.name) for node in behind]
     command, runs = _run_on_changes(behind[0], f"/{behind[0].name}/listed/")
@@ -94,8 +94,8 @@ def a_node_that_catches_up_reports_the_differences(cluster):
             sh(CHANGES, cwd=leader / node.name)
         last = _member(leader, leader.name)["last_index"]
         leader.etcfs("compact", "--yes")
-        until(lambda: save(leader / "filler", "x") or _member(leader, leader.name)["first_index"] > last,
-              SNAPSHOT_SECONDS, "the leader has dropped these changes from its log")
+        until(lambda: save(leader / "filler", "x") or all(_member(v, v.name)["first_index"] > last for v in voters),
+              SNAPSHOT_SECONDS, "each voter has dropped these changes from its log")
     finally:
         for node in behind:
             node.signal(signal.SIGCONT)
