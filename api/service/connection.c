@@ -174,7 +174,8 @@ static void connection_linger(struct connection *connection)
 	connection->busy = connection->listens = false;
 	connection_shaken(connection);
 	connection->moved_ns = clock_steady_ns();
-	buffer_clear(&connection->input);
+	if (!connection->receiving) /* otherwise the protocol may still consume its request */
+		buffer_clear(&connection->input);
 	channel_end(&connection->channel);
 	if (shutdown(connection->source.fd, SHUT_WR) == 0)
 		reactor_change(connection->set->reactor, &connection->source, EPOLLIN);
@@ -213,10 +214,15 @@ bool connection_is_busy(const struct connection *connection)
 	return connection->busy || connection->finishing || connection->closed;
 }
 
+static bool connection_reads(const struct connection *connection)
+{
+	return !connection_is_busy(connection) && !connection->ended && !connection->held &&
+	       connection->credentials != NULL;
+}
+
 static void connection_watch(struct connection *connection)
 {
-	bool reads = !connection_is_busy(connection) && !connection->ended && !connection->held &&
-	             connection->credentials != NULL;
+	bool reads = connection_reads(connection);
 	uint32_t events =
 	    (reads ? (uint32_t)EPOLLIN : 0) | (connection_backlog_bytes(connection) > 0 ? (uint32_t)EPOLLOUT : 0);
 	reactor_change(connection->set->reactor, &connection->source, events);
@@ -336,7 +342,7 @@ static void connection_hand_over(struct connection *connection)
 	connection->receiving = false;
 	if (connection->closed)
 		return;
-	if (connection->input.size == 0)
+	if (connection->input.size == 0 || connection_lingers(connection))
 		connection_empty(&connection->input);
 	connection_settle(connection);
 }
@@ -517,9 +523,12 @@ static void connection_ready(struct reactor_source *source, uint32_t events)
 
 /* ---- opening ---- */
 
-/* A connection that waits for its user was not read yet. It leaves after that, so that its request is answered. */
+/* A request that has arrived is read first, so that it is answered. A connection that waits for its user leaves after
+ * that. */
 static void connection_leave(struct connection *connection)
 {
+	if (connection_reads(connection) && !connection->shaking && !connection_lingers(connection))
+		connection_receive(connection);
 	if (connection->closed || connection_lingers(connection) || connection->credentials == NULL)
 		return;
 	if (connection->protocol->leaving != NULL)
@@ -535,11 +544,8 @@ static void connection_is_known(struct client_wait *wait, struct credentials *cr
 	if (!connection->shaking)
 		connection_identify(connection);
 	connection_watch(connection);
-	if (connection->set->left == NULL)
-		return;
-	if (!connection->shaking)
-		connection_receive(connection);
-	connection_leave(connection);
+	if (connection->set->left != NULL)
+		connection_leave(connection);
 }
 
 static void connection_set_close_oldest(struct connection_set *set)

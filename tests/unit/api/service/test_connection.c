@@ -313,6 +313,28 @@ static void input_has_a_limit(void **state)
 	assert_true(is_ended(clients[0]));
 }
 
+static void set_has_left(struct connection_set *left)
+{
+}
+
+/* The loop gets no turn between the request and the stop. */
+static void ask_and_leave(struct reactor_task *task)
+{
+	say(clients[0], "b\n");
+	connection_set_leave(&set, set_has_left);
+}
+
+static void a_request_that_came_before_the_stop_is_answered(void **state)
+{
+	static struct reactor_task task = {.run = ask_and_leave};
+	say(clients[0], "a\n");
+	hear(clients[0], "a\n");
+	reactor_post(reactor, &task);
+	hear(clients[0], "b\n");
+	assert_true(is_ended(clients[0]));
+	assert_true(is_ended(clients[1]));
+}
+
 #define PATIENT(name) cmocka_unit_test_setup_teardown(name, patient_begin, set_end)
 #define IMPATIENT(name) cmocka_unit_test_setup_teardown(name, impatient_begin, set_end)
 
@@ -326,6 +348,7 @@ int main(void)
 	    PATIENT(an_answer_that_is_fetched_comes_whole),
 	    PATIENT(what_has_been_fetched_takes_no_room),
 	    PATIENT(input_has_a_limit),
+	    PATIENT(a_request_that_came_before_the_stop_is_answered),
 	    IMPATIENT(a_request_that_never_ends_is_given_up),
 	    IMPATIENT(a_connection_without_requests_is_given_up),
 	    cmocka_unit_test_setup_teardown(the_time_of_a_request_ends_with_it, patient_between_begin, set_end),
