@@ -32,6 +32,7 @@ enum {
 	CLIENT_REMOTE_MS = 1000,
 	CLIENT_AGAIN_MS = 20, /* between two attempts to reach the next daemon */
 	CLIENT_PATIENT_AGAIN_MS = 1000,
+	CLIENT_REPEATS_MAX = 3, /* of one read: it may be the read that ends each daemon */
 };
 
 /* ---- finding the node ---- */
@@ -270,12 +271,30 @@ void client_close(struct client *client)
 
 /* ---- sending ---- */
 
+static bool client_calls_one_of(const struct client *client, const char *const *methods)
+{
+	while (*methods != NULL && strcmp(*methods, client->method->name) != 0)
+		methods++;
+	return *methods != NULL;
+}
+
+/* These have one answer, and change nothing in the store. */
+static bool client_only_reads(const struct client *client)
+{
+	static const char *const methods[] = {"status",    "members",  "get",  "list",   "log",
+	                                      "locks",     "leases",   "tree", "export", "rollout",
+	                                      "observers", "profiles", NULL};
+	return client_calls_one_of(client, methods);
+}
+
 static enum cli_exit client_lost(struct client *client)
 {
 	client->lost = true;
 	if (client->resumes)
 		return EXIT_NO_CONNECTION;
-	return command_fail(EXIT_NO_CONNECTION, "%s: etcfsd closed the connection; it may have stopped", client->path);
+	return command_fail(EXIT_NO_CONNECTION, "%s: etcfsd closed the connection; it may have stopped%s", client->path,
+	                    client->changes ? ". The change may still take effect: check that before you repeat it"
+	                                    : "");
 }
 
 static enum cli_exit client_say_again(struct client *client)
@@ -340,7 +359,11 @@ static enum cli_exit client_read(struct client *client, int patience_ms)
 	/* unix(7): the daemon ended before it had read everything. A reset of TCP does not tell this. */
 	if (size < 0 && errno == ECONNRESET && client->remote.endpoint == NULL)
 		return client_say_again(client);
-	return client_lost(client);
+	if (client->repeats == 0)
+		return client_lost(client);
+	client->repeats--;
+	client->until_ms = clock_steady_ms() + CLIENT_IMPATIENT_MS;
+	return client_say_again(client);
 }
 
 bool client_hears(struct client *client, uint64_t wait_ms)
@@ -362,18 +385,15 @@ bool client_hears(struct client *client, uint64_t wait_ms)
 }
 
 /* These methods also answer ERR_INVALID if the state of the cluster forbids the change. */
-static bool client_is_refused_by_state(const char *method)
+static bool client_is_refused_by_state(const struct client *client)
 {
-	static const char *const methods[] = {"member_change", "leader_move", "lease_revoke"};
-	for (size_t at = 0; at < sizeof methods / sizeof *methods; at++)
-		if (strcmp(method, methods[at]) == 0)
-			return true;
-	return false;
+	static const char *const methods[] = {"member_change", "leader_move", "lease_revoke", NULL};
+	return client_calls_one_of(client, methods);
 }
 
-static enum cli_exit client_exit_of(enum err err, const char *method)
+static enum cli_exit client_exit_of(const struct client *client, enum err err)
 {
-	if (err == ERR_INVALID && !client_is_refused_by_state(method))
+	if (err == ERR_INVALID && !client_is_refused_by_state(client))
 		return EXIT_USAGE;
 	return err == ERR_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED;
 }
@@ -397,7 +417,7 @@ static enum cli_exit client_refused(const struct client *client, const Etcfs__Co
 	else if (err == ERR_TIMEOUT || err == ERR_NO_LEADER)
 		return command_fail(EXIT_FAILED, "%s: no quorum was reached; see etcfs status%s", text,
 		                    client->takes_local ? ", or read with --local" : "");
-	return command_fail(client_exit_of(err, client->method->name), "%s", text);
+	return command_fail(client_exit_of(client, err), "%s", text);
 }
 
 /* Takes one frame off the input. *ret_answer is in the arena. */
@@ -459,6 +479,8 @@ static enum cli_exit client_call(struct client *client, const struct invocation 
 	if (client->timeout_ms != 0)
 		patience_ms = (int)client->timeout_ms + CLIENT_IMPATIENT_MS; /* the daemon gives up first */
 	enum cli_exit status = client_send(client, method, invocation->local, request);
+	client->changes = !client_only_reads(client);
+	client->repeats = client->changes ? 0 : CLIENT_REPEATS_MAX;
 	if (status == EXIT_OK)
 		status = client_receive(client, patience_ms, client->arena, ret_response);
 	client_close(client);

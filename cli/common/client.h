@@ -23,6 +23,8 @@ struct client {
 	bool lacked_quorum; /* that has happened */
 	bool ended;         /* the last answer of a stream: it has no content */
 	bool patient;       /* waits for a daemon that is not there yet */
+	bool changes;       /* the call may take effect although its answer is lost */
+	unsigned repeats;   /* how many more daemons get the call if one ends without an answer */
 	enum err *refusal;  /* gets the error that the daemon answers, which is then not printed; may be NULL */
 	enum err error;     /* the last one that the daemon has answered */
 	struct arena *arena;
@@ -54,7 +56,8 @@ enum cli_exit client_receive(struct client *client, int patience_ms, struct aren
  * does not wait. */
 bool client_hears(struct client *client, uint64_t wait_ms) MUST_USE;
 
-/* Opens a connection, makes one call, and closes the connection. */
+/* Opens a connection, makes one call, and closes the connection. If the daemon ends without an answer, the next one
+ * gets a read again, but never a change. */
 enum cli_exit client_ask(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
                          struct arena *arena, void *ret_response) MUST_USE;
 /* The same, but returns the daemon's error, and does not print it. ERR_UNREACHABLE: there was no answer. */
