@@ -384,7 +384,9 @@ def mistakes_in_the_list_and_the_state_are_named(site):
         b.wait_held("/etc/etcfs-sync/etc:app", "line 4")
         b.sh("sed -i /chek/d etcfs-sync/etc:app; chmod 666 etcfs-sync/etc:app")
         b.wait_held("/etc/etcfs-sync/etc:app", "only root")
-        b.sh("echo x >>/var/lib/etcfs-sync/etc:app.state; echo mine >app/main; chmod 644 etcfs-sync/etc:app")
+        with open(b.root / "var/lib/etcfs-sync/etc:app.lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # a round of the former list may still be saving the state
+            b.sh("echo x >>/var/lib/etcfs-sync/etc:app.state; echo mine >app/main; chmod 644 etcfs-sync/etc:app")
         b.wait_held("/etc/app", "is damaged")
         b.sh("rm /var/lib/etcfs-sync/etc:app.state; touch app")
         b.wait_held("/etc/app/main", "differed")
