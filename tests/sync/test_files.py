@@ -428,10 +428,11 @@ def another_cluster_changes_nothing(site):
 
 def _save_during(machine, call, script):
     """Stops a round before its first call of this kind, and runs the script then."""
-    process = machine.begin(f"strace -qq -e trace={call} -e inject={call}:delay_enter={scaled(700):.0f}ms:when=1 "
+    process = machine.begin(f"exec strace -qq -e trace={call} -e inject={call}:delay_enter={scaled(60):.0f}s:when=1 "
                             "etcfs sync add /etc/app", stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
     expect(process.stderr.read(len(call)) == call, f"the round calls {call}")
     sh(script, cwd=machine.etc)
+    process.kill()  # without strace, the round goes on; it keeps the pipe open until it ends
     process.communicate()
 
 
