@@ -40,8 +40,9 @@ def _states(node, words, status=None):
     return [f"{row['member']} {row['by']} {row['state']}" for row in _summary(node, words, status)["rows"]]
 
 
-def _wait_states(node, path, states):
-    until(lambda: _states(node, f"--timeout 300ms {path}") == states, ARRIVAL_SECONDS, f"the rows are {states}")
+def _wait_states(node, path, states, wait="--timeout 300ms"):
+    """Each command asks the followers anew: one that repeats a check or a reload needs a longer wait."""
+    until(lambda: _states(node, f"{wait} {path}") == states, ARRIVAL_SECONDS, f"the rows are {states}")
 
 
 def _revision(node, path):
@@ -84,7 +85,7 @@ def a_reload_that_fails_on_one_machine_fails_the_rollout(site):
         said = a.sh(f"echo better >>app/main; etcfs rollout {WAIT} /etc/app", status=1)
         expect("etcfs: n2: /etc/app: its files are in place, but the reload" in said and "status 7" in said, said)
         expect("  | port 80 is taken \\x1b[2J\\xff\n" in said, f"the output stays text: {said}")
-        _wait_states(site[3], "/", ["n1 sync done", "n2 sync reload_failed", "n3 store done"])
+        _wait_states(site[3], "/", ["n1 sync done", "n2 sync reload_failed", "n3 store done"], WAIT)
         rows, new = _summary(site[3], f"{WAIT} /app", 1)["rows"], _revision(site[3], "/app")
         expect([int(row["revision"]) for row in rows] == [new, int(old), new] and new > int(old), rows)
         (b.root / "broken").unlink()
