@@ -248,6 +248,7 @@ def the_machines_are_a_cluster(site):
     until(n4.is_healthy, READY_SECONDS, "n4 is healthy")
     expect(load(n4.root / "etc.d/motd") == "good morning", "n4 has joined")
     expect("stop etcfsd, and move" in n4.setup("etcfs-n4.setup", FAILED), "the way to another cluster, at once")
+    sh(f"{BUILDDIR}/etcfs --data-dir {n2.root}/var/lib/etcfs get /motd")  # unlike the list, a read makes n2 catch up
     members = json.loads(sh(f"{BUILDDIR}/etcfs --data-dir {n2.root}/var/lib/etcfs members --json"))["members"]
     expect({member["name"] for member in members} == {"n1", "n2", "n3", "n4"}, f"the members: {members}")
 
