@@ -52,6 +52,7 @@ def expect_served(site, text, path="/etc.d/nginx/conf.d/test.conf"):
 
 def nginx_follows_the_files_of_another_machine(site):
     site[2].run("systemctl start nginx")
+    wait_for(site[2], "test -s /run/nginx.pid && echo started", "started")  # before that, a reload would end it
     paste(site[1], block(SOFTWARE, "Reloading a service", "etcfs import"))
     paste(site[2], block(SOFTWARE, "Reloading a service", "mv"))
     expect_served(site, "by-the-link")
@@ -80,6 +81,7 @@ def a_command_reloads_nginx(site):
 def a_user_logs_in_and_has_sudo_also_without_the_daemon(site):
     machine = site[2]
     machine.run("useradd --password '*' anna && ssh-keygen -q -t ed25519 -N '' -f /root/anna && systemctl start ssh")
+    wait_for(machine, LOGIN, "Permission denied")  # before sshd answers, a reload would end it
     for commands in (MAKE_COPY, SUDO_READS_COPY, SSH_READS_COPY):
         paste(machine, commands)
     machine.run("visudo --check")
