@@ -15,7 +15,8 @@ from lib.harness import expect, scaled, until
 from lib.runner import run
 
 HOLDERS = 8
-HOLD = 'echo + >> "$0"; sleep 0.7; echo - >> "$0"'
+# etcdctl does not repeat an unlock that a kill cuts off. So holder N keeps the lock while the file LOG.N exists.
+HOLD = 'echo + >> "$0"; sleep 0.7; while [ -e "$0.$(grep -c + "$0")" ]; do sleep 0.02; done; echo - >> "$0"'
 WAIT_SECONDS = 120
 
 
@@ -35,7 +36,9 @@ def wait_queue(cluster, name, length):
 
 def one_holds_a_lock_whoever_leads(cluster):
     log = cluster.folder / "held"
-    log.touch()
+    gates = {turn: log.with_suffix(f".{turn + 1}") for turn in (1, 3)}
+    for path in (log, *gates.values()):
+        path.touch()
     etcdctl.put(cluster[1], "name/0", b"held")  # the oldest key holds the lock
     ttl = f"--ttl={round(scaled(20))}"
     holders = [begin(cluster, "lock", ttl, "name", "--", "sh", "-c", HOLD, log) for _ in range(HOLDERS)]
@@ -45,8 +48,9 @@ def one_holds_a_lock_whoever_leads(cluster):
         until(lambda turn=turn: log.read_text().count("+") > turn, WAIT_SECONDS,
               "the lock passes from holder to holder")
         leader = cluster.leader()
-        if turn % 2:
+        if turn in gates:
             leader.kill()
+            gates[turn].unlink()
             leader.start()
             leader.wait_ready()
         else:
