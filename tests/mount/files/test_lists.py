@@ -40,6 +40,7 @@ def lists(folder):
 def a_list_set_on_one_node_is_valid_on_all(cluster):
     n1, n2, local = cluster
     sh("mkdir d && echo secret > d/f && chmod 600 d/f", cwd=n1.mount)
+    until((local / "d/f").exists, 10, "the node with local reads has the file")
     for turn in range(10):
         sh("setfacl -m u:1001:r d/f", cwd=n1.mount)
         expect(may(n2, "d/f", ALICE) and not may(n2, "d/f", BOB), f"a right granted on n1 is valid on n2, turn {turn}")
@@ -73,6 +74,7 @@ def a_list_holds_while_others_write_the_file(cluster):
     """Each write is replayed on the other nodes, by a helper that opens the file, too."""
     n1, _, local = cluster
     sh("echo secret > barred && chown 1002:1002 barred && setfacl -m o::r,u:1001:- barred", cwd=n1.mount)
+    until((local / "barred").exists, 10, "the node with local reads has the file")
     until(lambda: may(local, "barred", BOB) and not may(local, "barred", ALICE), 10, "the list is valid")
 
     def is_refused_during_enough_writes():

@@ -84,6 +84,7 @@ def a_save_updates_the_attributes_of_the_file(cluster):
         expect(after.st_size == len(text) and after.st_mtime_ns > before.st_mtime_ns, f"{after} after {before}")
         expect(load(here / "tool") == text, "the file has the whole content")
     for node in cluster:
+        until((node / "tool").exists, 20, f"{node.name} has the file")
         until(lambda node=node: os.stat(node / "tool").st_mtime_ns == after.st_mtime_ns, 20,
               f"{node.name} shows the time of the save")
 
