@@ -141,7 +141,7 @@ def a_full_disk_harms_nothing_else(cluster):
     while "audit log" not in load(node / ".etcfs/health"):
         save(node / "file", str(number := number + 1))
         expect(number < 2000, "the health says that the audit log cannot be written")
-    expect("audit_log_unwritten" in load(node.log), "the log says so, too")
+    until(lambda: "audit_log_unwritten" in load(node.log), 10, "the log says so, too")
     save(node / "file", "after")
     for line in load(node.audit / "log").splitlines():
         json.loads(line)
@@ -199,6 +199,7 @@ def the_journal_gets_the_same(cluster):
         save(cluster[1] / "file", "while it is stopped")
         node.start().wait_ready()
         found += entries_until(journal, etcdctl.revision(node))
+    expect_complete(cluster, cluster[1])
     said = [line for entry in found if "events" in (line := json.loads(entry["MESSAGE"]))]
     expect(len(said) > 2 and said == changes(cluster[1])[-len(said):], "the journal has the same changes, each once")
     expect(found[-1]["ETCFS_PATH"] == "/file" and found[-1]["ETCFS_USER"] == "root", f"the fields are {found[-1]}")

@@ -157,6 +157,7 @@ def a_full_disk_keeps_the_old_revision(cluster):
     save(cluster[1] / "large", "x" * 20000)
     until(lambda: "copy on the local disk" in load(node / ".etcfs/health"), 20, "the health says so")
     expect("etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), "the metrics say so")
+    until(lambda: "copy_failed" in load(node.log), 20, "the log says so")
     said = next(line for line in load(node.log).splitlines() if "copy_failed" in line)
     expect("No space left" in said and "free space" in said, f"the log has reason and remedy: {said}")
     expect_whole(cluster, node)
