@@ -123,14 +123,27 @@ def a_save_ends_the_cached_attributes(cluster):
 
 
 def a_node_keeps_its_leases_while_it_saves(cluster):
-    n1, saver, other = cluster
-    _make(n1, "kept/file")
-    _hold(other, "kept/file")
-    _hold(saver, "kept/file")
-    for text in ("one", "three", "", "eleven"):
+    """A lease is renewed only after its end. So the node rests before, and a save counts only within the new lease."""
+    def saves_within_a_lease(text):
+        nonlocal began
+        if time.monotonic() - began > STEADY_LEASE_SECONDS / 2:
+            time.sleep(STEADY_LEASE_SECONDS * 1.2)
+            _hold(other, "kept/file")
+            began = time.monotonic()
+            _hold(saver, "kept/file")
         save(saver / "kept/file", text)
         with _stopped(n1):
+            if time.monotonic() - began > STEADY_LEASE_SECONDS * 3 / 4:
+                return False
             expect(os.stat(saver / "kept/file").st_size == len(text), "stat shows the save without the leader")
+        return True
+
+    n1, saver, other = cluster
+    began = 0
+    _make(n1, "kept/file")
+    _hold(saver, "kept/file")
+    for text in ("one", "three", "", "eleven"):
+        until(lambda text=text: saves_within_a_lease(text), 30, "a save ends before the lease")
         expect(load(other / "kept/file") == text, "the other node shows it, too")
 
 
