@@ -32,18 +32,14 @@ REMOVED = 3  # the exit status of a daemon that was removed from the cluster
 
 class Ports:
     """A locked block of ports, below those that the kernel assigns. No other script takes them while this object
-    exists."""
+    exists. The lock is an abstract socket: like the ports, it belongs to the network namespace."""
 
     FIRST, LAST, BLOCK = 23000, 32000, 16
 
     def __init__(self):
-        folder = Path(tempfile.gettempdir(), "etcfs-test-ports")
-        folder.mkdir(exist_ok=True)
         for first in range(self.FIRST, self.LAST, self.BLOCK):
-            self._lock = open(folder / str(first), "w", encoding="ascii")
-            try:
-                fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
+            self._lock = socket.socket(socket.AF_UNIX)
+            if errno_of(self._lock.bind, f"\0etcfs-test-ports/{first}"):
                 continue
             self._rest = [port for port in range(first, first + self.BLOCK) if _is_free(port)]
             if len(self._rest) == self.BLOCK:
