@@ -8,6 +8,11 @@
 #include "base/proto.h"
 #include "base/url.h"
 
+struct members_call {
+	struct replica_change change;
+	Etcfs__Control__MemberResponse response;
+};
+
 /* Uses the state of this node. The leader checks again whether the member exists. */
 static enum err members_find(struct rpc_call *call, const char *word, uint64_t *ret_id)
 {
@@ -83,9 +88,33 @@ static enum err members_fill(struct rpc_call *call, const Etcfs__Control__Member
 	return ERR_OK;
 }
 
-static void members_changed(struct rpc_call *call, const struct replica_change_outcome *outcome)
+static char *members_name(struct rpc_call *call, uint64_t id)
 {
 	struct replica_status status = {0};
+	replica_status(call->service->replica, &call->arena, &status);
+	return shape_string(member_name(&status, id), &call->arena);
+}
+
+static void members_reply(struct rpc_call *call)
+{
+	const struct members_call *state = call->state;
+	rpc_reply(call, &state->response.base);
+}
+
+/* The change is committed even if the barrier after it fails. */
+void control_member_change_fail(struct rpc_call *call, enum err err)
+{
+	if (call->state != NULL)
+		members_reply(call);
+	else
+		rpc_fail(call, err);
+}
+
+/* Answers when this node has applied the change, so that the next command sees it. */
+static void members_changed(struct rpc_call *call, const struct replica_change_outcome *outcome)
+{
+	struct members_call *state = call->state;
+	enum replica_change_kind kind = state->change.kind;
 	bool is_alone = outcome->err == ERR_NOT_FOUND && outcome->why[0] == '\0'; /* see replica_lead() */
 	if (outcome->err != ERR_OK) {
 		if (call->detail == NULL)
@@ -94,14 +123,26 @@ static void members_changed(struct rpc_call *call, const struct replica_change_o
 		rpc_fail(call, outcome->err);
 		return;
 	}
-	replica_status(call->service->replica, &call->arena, &status);
-	const Etcfs__Control__MemberResponse response = {
+	state->response = (Etcfs__Control__MemberResponse){
 	    .base = PROTO_BASE(etcfs__control__member_response),
 	    .id = shape_id(outcome->id, &call->arena),
-	    .name = shape_string(member_name(&status, outcome->id), &call->arena),
+	    .name =
+	        kind == REPLICA_ADD ? shape_string(state->change.name, &call->arena) : members_name(call, outcome->id),
 	    .note = shape_string(outcome->why, &call->arena),
 	};
-	rpc_reply(call, &response.base);
+	bool is_cut_off = (kind == REPLICA_REMOVE || kind == REPLICA_UPDATE) &&
+	                  outcome->id == replica_place(call->service->replica).member_id;
+	if (kind == REPLICA_LEAD || is_cut_off)
+		members_reply(call);
+	else
+		rpc_barrier(call, members_reply);
+}
+
+static void members_change(struct rpc_call *call, const struct replica_change *change)
+{
+	struct members_call *state = call->state = arena_zero(&call->arena, 1, sizeof *state);
+	state->change = *change;
+	rpc_change(call, change, members_changed);
 }
 
 void control_member_change(struct rpc_call *call)
@@ -110,7 +151,7 @@ void control_member_change(struct rpc_call *call)
 	struct replica_change change = {.name = "", .peer_urls = "", .client_urls = ""};
 	enum err err = members_fill(call, request, &change);
 	if (err == ERR_OK)
-		rpc_change(call, &change, members_changed);
+		members_change(call, &change);
 	else
 		rpc_fail(call, err);
 }
@@ -121,7 +162,7 @@ void control_leader_move(struct rpc_call *call)
 	struct replica_change change = {.kind = REPLICA_LEAD, .name = "", .peer_urls = "", .client_urls = ""};
 	enum err err = member[0] != '\0' ? members_find(call, member, &change.id) : ERR_OK;
 	if (err == ERR_OK)
-		rpc_change(call, &change, members_changed);
+		members_change(call, &change);
 	else
 		rpc_fail(call, err);
 }

@@ -50,7 +50,7 @@ const struct rpc_method control_methods[] = {
     {CHANGE(lease_keep, USER), LONG},
     {READ(profiles, ROOT), LONG},
     {CHANGE(profile_change, ROOT), LONG},
-    {CHANGE(member_change, OPERATOR)},
+    {CHANGE(member_change, OPERATOR), .fail = control_member_change_fail},
     {CHANGE(leader_move, OPERATOR)},
 };
 const size_t control_method_count = sizeof control_methods / sizeof *control_methods;
