@@ -214,11 +214,29 @@ enum cli_exit client_timeout(const char *text, uint32_t *ret_ms)
 	return EXIT_OK;
 }
 
+/* A login that a restart cuts off is repeated. The connection for the call has ended then, too. */
+static enum cli_exit client_log_in(struct client *client, const struct invocation *invocation, unsigned repeats)
+{
+	for (;; repeats--) {
+		bool lost = false;
+		enum cli_exit status =
+		    login_token(invocation, &client->remote, repeats != 0 ? &lost : NULL, &client->token);
+		if (!lost)
+			return status;
+		stream_close(&client->stream);
+		client->until_ms = clock_steady_ms() + CLIENT_IMPATIENT_MS;
+		status = client_connect(client);
+		if (status != EXIT_OK)
+			return status;
+	}
+}
+
 enum client_wait { CLIENT_WAITS_NOT, CLIENT_WAITS_BRIEFLY, CLIENT_WAITS_FOR_EVER };
 
 static enum cli_exit client_begin(const struct invocation *invocation, enum client_wait wait, struct arena *arena,
                                   struct client *ret_client)
 {
+	static bool has_connected;
 	struct client client = {.stream.fd = -1, .token = "", .patient = wait == CLIENT_WAITS_FOR_EVER, .arena = arena};
 	client.takes_local = invocation->takes_local;
 	if (invocation->message != NULL)
@@ -228,13 +246,14 @@ static enum cli_exit client_begin(const struct invocation *invocation, enum clie
 		status = client_find(invocation, arena, &client);
 	if (status != EXIT_OK)
 		return status;
-	/* On this machine, the file of the socket tells that there was a daemon. */
+	/* On this machine, the file of the socket tells that there was a daemon. A new URL may be a typo. */
+	bool is_unknown = client.remote.endpoint != NULL && !has_connected;
 	if (wait != CLIENT_WAITS_NOT)
-		client.until_ms =
-		    clock_steady_ms() + (client.remote.endpoint != NULL ? CLIENT_REMOTE_MS : CLIENT_IMPATIENT_MS);
+		client.until_ms = clock_steady_ms() + (is_unknown ? CLIENT_REMOTE_MS : CLIENT_IMPATIENT_MS);
 	status = client_connect(&client);
+	has_connected |= status == EXIT_OK;
 	if (status == EXIT_OK && client.remote.endpoint != NULL)
-		status = login_token(invocation, &client.remote, &client.token);
+		status = client_log_in(&client, invocation, wait != CLIENT_WAITS_NOT ? CLIENT_REPEATS_MAX : 0);
 	if (status != EXIT_OK) {
 		stream_close(&client.stream);
 		remote_close(&client.remote);

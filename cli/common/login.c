@@ -53,7 +53,7 @@ static char *login_request(size_t *ret_size)
 	return text;
 }
 
-static enum cli_exit login_begin(const struct remote *remote)
+static enum cli_exit login_begin(const struct remote *remote, bool *lost)
 {
 	AUTO_ARENA struct arena arena;
 	struct problem problem;
@@ -65,6 +65,10 @@ static enum cli_exit login_begin(const struct remote *remote)
 	enum err err = remote_post(remote, &ask, &arena, &body, &problem);
 	explicit_bzero(request, size);
 	free(request);
+	if (err == ERR_UNREACHABLE && lost != NULL) {
+		*lost = true;
+		return EXIT_NO_CONNECTION;
+	}
 	if (err != ERR_OK)
 		return command_fail(EXIT_NO_CONNECTION, "%s", problem.text);
 	ProtobufCMessage *message;
@@ -73,14 +77,18 @@ static enum cli_exit login_begin(const struct remote *remote)
 	const Etcfs__Control__LoginResponse *response = (const Etcfs__Control__LoginResponse *)message;
 	bool is_off = strstr(response->message, "authentication is not enabled") != NULL;
 	if (response->token[0] == '\0' && !is_off)
-		return command_fail(EXIT_FAILED, "%s: %s", remote->endpoint, response->message);
+		return command_fail(EXIT_FAILED, "%s: %s%s", remote->endpoint, response->message,
+		                    strstr(response->message, "timed out") != NULL
+		                        ? "; a login needs a quorum: run etcfs status on that machine"
+		                        : "");
 	free(login.token);
 	login.token = memory_dup_string(response->token);
 	login.begun_ms = clock_steady_ms();
 	return EXIT_OK;
 }
 
-enum cli_exit login_token(const struct invocation *invocation, const struct remote *remote, const char **ret_token)
+enum cli_exit login_token(const struct invocation *invocation, const struct remote *remote, bool *lost,
+                          const char **ret_token)
 {
 	const char *user = invocation->user != NULL ? invocation->user : getenv("ETCFS_USER");
 	enum cli_exit status = EXIT_OK;
@@ -90,7 +98,7 @@ enum cli_exit login_token(const struct invocation *invocation, const struct remo
 	if (login.name == NULL)
 		status = login_read_user(user);
 	if (status == EXIT_OK && (login.token == NULL || clock_steady_ms() - login.begun_ms > LOGIN_KEPT_MS))
-		status = login_begin(remote);
+		status = login_begin(remote, lost);
 	if (status == EXIT_OK)
 		*ret_token = login.token;
 	return status;

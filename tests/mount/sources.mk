@@ -22,6 +22,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_service.py \
 	tests/mount/commands/test_takeover.py \
 	tests/mount/commands/test_together.py \
+	tests/mount/commands/test_waiting_commands.py \
 	tests/mount/events/test_events.py \
 	tests/mount/events/test_events_names.py \
 	tests/mount/events/test_events_snapshot.py \

@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lib.cluster import Cluster, expect_alike, is_mounted
-from lib.harness import BUILDDIR, IS_EMULATED, Failure, errno_of, expect, load, of_threads, save, scaled, spawn, until
+from lib.harness import BUILDDIR, IS_EMULATED, Failure, errno_of, expect, load, of_threads, save, scaled, until
 from lib.ledger import Ledger
 from lib.recorder import Recorder
 from lib.restarts import RESTART_SECONDS, restart, serves, wait_served
@@ -315,33 +315,6 @@ def a_save_that_waits_for_a_quorum_survives_a_restart(cluster):
     expect(load(cluster[1] / "patient") == "saved", "the file is saved")
 
 
-def _waiting_command(node, *words):
-    """Returns when the daemon has the call."""
-    process = spawn([BUILDDIR / "etcfs", "--data-dir", node.data, *words, "--timeout", f"{scaled(60):.0f}s"],
-                    subprocess.PIPE, text=True)
-    until(lambda: any("poll" in place for (place,) in of_threads(process.pid, "wchan")), 10, f"{words[0]} waits")
-    node.etcfs("status", status=None)  # connections are accepted in order
-    return process
-
-
-def only_commands_that_read_are_repeated_after_a_restart(cluster):
-    n3, others = cluster[3], cluster.nodes[:2]
-    n3.etcfs("put", "/repeated/file", "read")
-    with _stopped(others):
-        until(lambda: "no quorum" in n3.etcfs("get", "--timeout", "100ms", "/repeated/file", status=None), 30,
-              "reads wait")
-        reads = {wanted: _waiting_command(n3, *words.split()) for words, wanted in (
-            ("get /repeated/file", "read"), ("ls /repeated", "file"), ("log /repeated", "/repeated/file"),
-            ("rollout --wait /repeated", "done"))}
-        change = _waiting_command(n3, "put", "/unsure", "")
-        restart(n3)
-    for wanted, process in reads.items():
-        output, errors = process.communicate(timeout=scaled(90))
-        expect(process.returncode == 0 and wanted in output, f"{process.args}: {output}{errors}")
-    errors = change.communicate(timeout=scaled(90))[1]
-    expect(change.returncode != 0 and "The change may still take effect" in errors, f"put says: {errors}")
-
-
 @contextlib.contextmanager
 def _stopped(nodes):
     for node in nodes:
@@ -493,6 +466,6 @@ if __name__ == "__main__":
               locks_and_lock_requests_survive_a_restart, mappings_lose_no_update_under_a_lock,
               hard_links_survive_a_restart, a_program_stays_in_a_folder_for_long_names,
               programs_wait_until_a_daemon_has_caught_up, a_save_that_waits_for_a_quorum_survives_a_restart,
-              only_commands_that_read_are_repeated_after_a_restart, a_new_program_at_the_same_path_takes_over,
+              a_new_program_at_the_same_path_takes_over,
               a_service_manager_keeps_the_mount_between_two_daemons, a_stop_after_a_restart_unmounts),
         Group(Replaceable(3, takeover_timeout="5s"), no_program_waits_longer_than_the_takeover_timeout))
