@@ -522,6 +522,8 @@ static void any_request_is_survived(void **state)
 		fixture_http(fixture, text);
 		arena_reset(&fixture->arena);
 	}
+	http_client_close(&client); /* it may have been idle for too long */
+	http_client_open(&client, fixture_connect_http(fixture));
 	answers("/v3/kv/range", "{\"key\":\"Zm9v\"}", 200, "\"header\"");
 }
 
