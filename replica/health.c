@@ -62,7 +62,7 @@ enum health health_of(const struct health_facts *facts)
 		return HEALTH_DAMAGED;
 	if (facts->has_twin)
 		return HEALTH_COPIED;
-	if (facts->log_waits)
+	if (facts->waits_for_room)
 		return HEALTH_DISK_FULL;
 	if (!facts->confirmed)
 		return facts->is_refused ? HEALTH_CERTIFICATES : HEALTH_FIRST_START;

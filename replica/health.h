@@ -45,7 +45,7 @@ enum health {
 struct health_facts {
 	enum err verdict; /* replica_verdict() */
 	bool differs, damaged, has_twin, confirmed, has_leader, disputed, disk_full, unaudited;
-	bool log_waits;                 /* for room on the disk: that is the cause of what else is wrong */
+	bool waits_for_room;            /* on the disk: that is the cause of what else is wrong */
 	bool is_refused;                /* a member cannot be dialled because of TLS or a certificate */
 	uint64_t asked_ns, answered_ns; /* when the node's own read was last requested, and last answered; 0: never */
 	uint64_t now_ns;

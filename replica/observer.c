@@ -29,7 +29,13 @@ static bool observer_has_room(struct replica *replica, size_t piece_bytes)
 {
 	uint64_t bytes = piece_bytes + mirror_pending_bytes(replica->observer.mirror);
 	uint64_t room = file_room(replica->options.data_directory);
-	bool has_room = room >= OBSERVER_ROOM_BYTES + OBSERVER_COPIES * bytes + replica->options.memory_bytes;
+	uint64_t needed = OBSERVER_ROOM_BYTES + OBSERVER_COPIES * bytes + replica->options.memory_bytes;
+	bool has_room = room >= needed;
+	if (!has_room)
+		log_warn("disk_full",
+		         "path=%s free_bytes=%" PRIu64 " remedy=\"make room on this disk for the files of the profile, "
+		         "and %" PRIu64 " MiB more: nothing is lost\"",
+		         replica->options.data_directory, room, (needed >> 20) + 1);
 	atomic_store(&replica->disk_full, !has_room);
 	return has_room;
 }

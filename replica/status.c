@@ -164,7 +164,7 @@ enum health replica_health(struct replica *replica)
 	    .damaged = atomic_load(&replica->shown.damaged),
 	    .disputed = atomic_load(&replica->mend.disputed),
 	    .disk_full = atomic_load(&replica->disk_full),
-	    .log_waits = atomic_load(&replica->log_waits),
+	    .waits_for_room = atomic_load(&replica->log_waits) || snapshots_progress(replica->snapshots).lacks_room,
 	    .unaudited = atomic_load(&replica->unaudited),
 	    .has_twin = atomic_load(&replica->has_twin),
 	    .confirmed = atomic_load(&replica->confirmed),

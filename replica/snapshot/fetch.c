@@ -15,6 +15,11 @@
 #include "base/memory.h"
 #include "base/proto.h"
 
+enum {
+	FETCH_OPEN_BYTES = 1 << 20, /* RocksDB aborts if it finds no room while it opens the files */
+	FETCH_ADVISED_MIB = 17,     /* more than is missing: the room that a node needs, and rounding */
+};
+
 void fetch_init(struct fetch *fetch)
 {
 	*fetch = (struct fetch){.fd = -1};
@@ -91,6 +96,22 @@ static char *fetch_path(const struct fetch *fetch, const char *name)
 	return memory_format("%s/%s", fetch->directory, name);
 }
 
+/* Fails the fetch unless the rest of it fits on the disk. */
+static bool fetch_fits(struct fetch *fetch)
+{
+	uint64_t room = file_room(fetch->directory);
+	uint64_t needed = fetch->total_bytes - fetch->done_bytes + FETCH_OPEN_BYTES;
+	if (room >= needed)
+		return true;
+	log_warn("disk_full",
+	         "path=%s free_bytes=%" PRIu64 " reason=\"a snapshot does not fit\" "
+	         "remedy=\"free %" PRIu64 " MiB on this disk: nothing is lost\"",
+	         fetch->directory, room, ((needed - room) >> 20) + FETCH_ADVISED_MIB);
+	fetch->state = FETCH_FAILED;
+	fetch->lacks_room = true;
+	return false;
+}
+
 /* At its beginning, or where an earlier fetch stopped. */
 static bool fetch_open(struct fetch *fetch)
 {
@@ -160,7 +181,7 @@ static void fetch_advance(struct fetch *fetch)
 			fetch_again(fetch);
 		}
 	}
-	if (fetch->state == FETCH_PULLING)
+	if (fetch->state == FETCH_PULLING && fetch_fits(fetch))
 		fetch_complete(fetch);
 }
 
@@ -271,7 +292,7 @@ void fetch_offered(struct fetch *fetch, uint64_t from, const Peer__SnapshotOffer
 		fetch->total_bytes += offer->files[i]->size;
 	}
 	fetch->state = FETCH_PULLING;
-	if (fetch_resume(fetch))
+	if (fetch_resume(fetch) && fetch_fits(fetch))
 		fetch_advance(fetch);
 }
 

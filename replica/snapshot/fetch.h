@@ -39,8 +39,9 @@ struct fetch {
 	uint64_t asked_ns, heard_ns;
 	uint64_t done_bytes, total_bytes;
 	unsigned spoilt;
-	bool is_broken; /* failed: the sender cannot provide the offered files */
-	bool is_silent; /* failed: a later fetch of the same snapshot can use the files */
+	bool is_broken;  /* failed: the sender cannot provide the offered files */
+	bool is_silent;  /* failed: a later fetch of the same snapshot can use the files */
+	bool lacks_room; /* failed: the disk is too full */
 	/* Called before each file of an earlier fetch that is checked; true ends that, and keeps the files. May be
 	 * NULL. Set it after fetch_init(). */
 	bool (*give_up)(void *argument);

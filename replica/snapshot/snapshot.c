@@ -47,6 +47,7 @@ struct snapshots {
 	struct buffer frame;
 	atomic_bool busy;
 	atomic_uint_fast64_t done_bytes, total_bytes;
+	atomic_uint_fast64_t lacks_room_until_ns; /* it expires: the node may catch up without a snapshot */
 };
 
 /* ---- the directory ---- */
@@ -409,6 +410,9 @@ static void snapshots_go_on(struct snapshots *snapshots)
 		snapshots_send(snapshots, fetch->from, &envelope);
 	atomic_store(&snapshots->done_bytes, fetch->done_bytes);
 	atomic_store(&snapshots->total_bytes, fetch->total_bytes);
+	if (fetch->total_bytes != 0)
+		atomic_store(&snapshots->lacks_room_until_ns,
+		             fetch->lacks_room ? clock_steady_ns() + SNAPSHOT_SILENCE_MS * CLOCK_NS_PER_MS : 0);
 	if (fetch->state == FETCH_DONE && snapshots_check(snapshots))
 		snapshots_install(snapshots);
 	if (fetch->state == FETCH_FAILED)
@@ -467,6 +471,7 @@ struct snapshots_progress snapshots_progress(struct snapshots *snapshots)
 {
 	return (struct snapshots_progress){
 	    .busy = atomic_load(&snapshots->busy),
+	    .lacks_room = clock_steady_ns() < atomic_load(&snapshots->lacks_room_until_ns),
 	    .done_bytes = atomic_load(&snapshots->done_bytes),
 	    .total_bytes = atomic_load(&snapshots->total_bytes),
 	};

@@ -78,6 +78,7 @@ bool snapshots_received(struct snapshots *snapshots, struct arena *arena, Peer__
 
 struct snapshots_progress {
 	bool busy;
+	bool lacks_room; /* a moment ago, a snapshot did not fit on the disk */
 	uint64_t done_bytes, total_bytes;
 };
 struct snapshots_progress snapshots_progress(struct snapshots *snapshots); /* ON_ANY_THREAD */

@@ -7,6 +7,7 @@ import contextlib
 import errno
 import os
 import random
+import re
 import subprocess
 import time
 
@@ -19,6 +20,7 @@ FILE_BYTES = 700_000
 FLUSH_SECONDS = 6  # a node that knows that its disk is full tries a flush within this time, and does not say so
 FILES_MAX = 400
 NEW_DISK_KIB, RESTORE_DISK_KIB = 1152, 96  # enough for all that a start writes before it creates the store
+SNAPSHOT_FILES, SNAPSHOT_DISK_MIB = 45, 32  # the disk has the 16 MiB that a node needs otherwise
 QUIET_SECONDS, LINES_MAX = 2, 6
 
 
@@ -176,7 +178,25 @@ def a_first_start_and_a_restore_ask_for_room(_):
         expect(load(start_after_refusal(second[1], RESTORE_DISK_KIB) / "kept") == "kept", "the file is restored")
 
 
+def a_snapshot_that_does_not_fit_asks_for_room(_):
+    with SmallDisk(2) as cluster:
+        node, first = cluster
+        node.options.update(initial_cluster=None, join=first.peer_url, listen_peer_urls=node.peer_url)
+        first.options.update(initial_cluster=first.peer, snapshot_count=10)
+        first.start().wait_ready()
+        for number in range(SNAPSHOT_FILES):
+            save(first / f"{number}", text_of(number))
+        until(lambda: int(first.members()[first.name]["first_index"]) > 1, 60, "the log is trimmed")
+        sh(f"mount -o remount,size={SNAPSHOT_DISK_MIB}m '{node.data}'")
+        node.start()
+        asked = until(lambda: re.search(r"a snapshot does not fit.*free (\d+) MiB", load(node.log)), 30, "it asks")
+        until(lambda: is_mounted(node.mount), 30, "the node has mounted")
+        wait_until_full(node)
+        sh(f"mount -o remount,size={SNAPSHOT_DISK_MIB + int(asked[1])}m '{node.data}'")
+        expect_saved(node.wait_ready(), SNAPSHOT_FILES)
+
+
 if __name__ == "__main__":
     run(SmallDisk(1), a_node_starts_on_a_disk_without_a_free_byte, a_full_disk_loses_nothing,
         a_node_frees_the_disk_that_it_has_filled, a_replay_that_does_not_fit_stays_in_memory, a_follower_waits_for_room,
-        a_first_start_and_a_restore_ask_for_room)
+        a_first_start_and_a_restore_ask_for_room, a_snapshot_that_does_not_fit_asks_for_room)
