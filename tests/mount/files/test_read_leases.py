@@ -252,8 +252,9 @@ def only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once(cluster
     expect(first > max(others, second), f"the first save waits {first:.1f} s, the second {second:.1f} s, and other "
                                         f"changes {others:.1f} s")
     member = reader.members()[reader.name]["id"].zfill(16)  # as the log writes it
-    expect(n1.log.read_text()[logged:].count(f"read_lease_late member={member} ") == 1,
-           "the leader's log names the member")
+    # The save has waited for one lease. The line comes when the member's last one ends.
+    until(lambda: n1.log.read_text()[logged:].count(f"read_lease_late member={member} ") == 1, 10,
+          "the leader's log names the member")
     expect(load(reader / "nginx/conf") == "newer", "the node shows the saves when it goes on")
 
 
