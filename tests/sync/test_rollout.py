@@ -41,7 +41,7 @@ def _states(node, words, status=None):
 
 
 def _wait_states(node, path, states, wait="--timeout 300ms"):
-    """Each command asks the followers anew: one that repeats a check or a reload needs a longer wait."""
+    """Each command asks the followers again: one that repeats a check or a reload needs a longer wait."""
     until(lambda: _states(node, f"{wait} {path}") == states, ARRIVAL_SECONDS, f"the rows are {states}")
 
 
