@@ -81,7 +81,14 @@ static void an_added_member_has_a_name_of_its_own(void **state)
 	assert_string_equal(asked_name, "n4");
 	assert_string_equal(asked_urls, "tcp://h:4");
 	assert_string_equal(response->id, "5eed");
-	assert_string_equal(response->name, ""); /* this node does not know the name yet */
+	assert_string_equal(response->name, "n4");
+}
+
+static void a_failed_barrier_hides_no_change(void **state)
+{
+	struct fixture *fixture = fixture_of(state);
+	solo_set_weather(fixture->replica, SOLO_DIFFERS);
+	assert_string_equal(change(fixture, ETCFS__CONTROL__MEMBER_CHANGE_KIND__add, "n4", "tcp://h:4")->error, "");
 }
 
 static void who_is_not_there_is_not_changed(void **state)
@@ -169,10 +176,15 @@ static void a_client_may_leave_while_its_change_waits(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    CASE(each_change_is_asked_for_as_what_it_is),    CASE(an_added_member_has_a_name_of_its_own),
-	    CASE(who_is_not_there_is_not_changed),           CASE(what_cannot_be_a_name_or_an_address_goes_nowhere),
-	    CASE(what_is_yet_to_come_of_it_is_said),         CASE(a_refusal_says_why),
-	    CASE(leadership_goes_to_one_or_to_anyone),       CASE(a_change_waits_no_longer_than_it_may),
+	    CASE(each_change_is_asked_for_as_what_it_is),
+	    CASE(an_added_member_has_a_name_of_its_own),
+	    CASE(a_failed_barrier_hides_no_change),
+	    CASE(who_is_not_there_is_not_changed),
+	    CASE(what_cannot_be_a_name_or_an_address_goes_nowhere),
+	    CASE(what_is_yet_to_come_of_it_is_said),
+	    CASE(a_refusal_says_why),
+	    CASE(leadership_goes_to_one_or_to_anyone),
+	    CASE(a_change_waits_no_longer_than_it_may),
 	    CASE(a_client_may_leave_while_its_change_waits),
 	};
 	return UNIT_RUN(tests);
