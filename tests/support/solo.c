@@ -236,6 +236,7 @@ static bool proposal_handle(struct replica *replica, struct letter *letter, uint
 static bool barrier_handle(struct replica *replica, struct letter *letter, uint64_t now_ns)
 {
 	bool passes = !replica->held && replica->weather == SOLO_FAIR, late = now_ns >= letter->deadline_ns;
+	passes |= letter->kind == LETTER_CHANGE && replica->weather == SOLO_DIFFERS; /* the leader decides that */
 	if (passes && letter->kind == LETTER_LEASE)
 		letter_answer_lease(replica, letter);
 	else if (passes || late)
