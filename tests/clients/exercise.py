@@ -10,6 +10,7 @@ from guarantees import check
 from happened import Happened
 from lib.etcd.wire import Channel, Wire
 from lib.harness import until
+from lib.metrics import Metrics
 from watchers import Stream, Watch
 from writers import Writers
 
@@ -151,7 +152,7 @@ class Exercise:
 
         def needs_a_snapshot():
             last = index(node, "last_index")
-            self._pause_node(node, lambda _: index(other, "first_index") > last + 1)
+            self._pause_node(node, lambda _: Metrics(other).value("etcfs_raft_log_first_index") > last + 1)
             newest = index(other, "last_index")
             until(lambda: index(node, "applied") >= newest, SECONDS_MAX, f"{node.name} has caught up")
             return node.log.read_text(errors="replace").count("snapshot_installed") > before
@@ -160,6 +161,7 @@ class Exercise:
         until(needs_a_snapshot, 3 * SECONDS_MAX, f"{node.name} has installed a snapshot")
 
     def _pause_node(self, node, is_enough):
+        """is_enough must start no program: that would hang in closing a file that a writer has open on the node."""
         node.signal(signal.SIGSTOP)
         try:
             since = time.monotonic()
