@@ -38,7 +38,8 @@ AC_SUBST([NNG_LIBS], [-lnng])
 AC_SUBST([HTTP_PARSER_LIBS], [-lhttp_parser])
 AC_CHECK_PROG([PROTOC_C], [protoc-c], [protoc-c])
 AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing: apt-get install protobuf-c-compiler])])
-AC_PATH_PROG([PYTHON], [python3], [python3]) # for the tests that are scripts
+# For the tests. The system's Python is preferred, because they use modules from Debian's packages.
+AC_PATH_PROG([PYTHON], [python3], [python3], [/usr/bin$PATH_SEPARATOR$PATH])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "$have_cmocka" = yes])
 
 AC_ARG_ENABLE([sanitize],
