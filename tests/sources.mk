@@ -8,7 +8,7 @@ libunit_a_SOURCES = tests/unit/unit.c tests/unit/unit.h tests/support/slow.h
 QUICK_TESTS =
 # check: it needs neither a network nor the git history.
 TESTS =
-# check, after the others and with a core to itself: it measures a documented timeout.
+# check, first and next to quick tests only: it measures a documented timeout.
 ALONE_TESTS =
 # check-exhaustive, and check-sanitize too: it tries a whole matrix or many seeds, or builds an earlier release.
 EXHAUSTIVE_TESTS =

@@ -23,19 +23,24 @@ INTERPRETERS = {".py": [sys.executable], ".sh": ["/bin/sh"]}
 
 
 class Run:
-    def __init__(self, source):
-        self.source, self.running, self.results = source, {}, []
+    def __init__(self, source, tests):
+        self.source, self.waiting, self.running, self.results = source, list(tests), {}, []
         self.is_stopped, self._signalled = False, set()
 
-    def through(self, tests, jobs):
-        """Returns when all of these tests have ended."""
-        for test in tests:
-            if len(self.running) == jobs:
-                self._wait()
-            if not self.is_stopped:
-                self._start(test)
-        while self.running:
+    def through(self, *lanes):
+        """A lane is a set of tests, and how many of them may run at a time. Returns when those of the first lane have
+        ended; the other lanes only fill the time until then."""
+        while True:
+            for tests, jobs in lanes:
+                for test in [test for test in self.waiting if test in tests][:jobs - self._running_of(tests)]:
+                    if not self.is_stopped:
+                        self._start(test)
+            if not self._running_of(lanes[0][0]):
+                return
             self._wait()
+
+    def _running_of(self, tests):
+        return sum(test in tests for _, test, _, _ in self.running.values())
 
     def stop(self, *_):
         """Sends SIGTERM to each test, once: a script then removes its daemons and mounts."""
@@ -46,6 +51,7 @@ class Run:
                 os.kill(pid, signal.SIGTERM)
 
     def _start(self, test):
+        self.waiting.remove(test)
         path = Path(test)
         interpreter = INTERPRETERS.get(path.suffix)
         command = [*interpreter, self.source / path] if interpreter else [os.path.join(".", test)]
@@ -73,19 +79,22 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--source", type=Path, required=True, help="the directory of the sources")
     parser.add_argument("--per-core", type=int, required=True, help="tests at a time for each processor")
-    parser.add_argument("--alone", type=str.split, default=[], help="tests that run last, with a core each")
+    parser.add_argument("--alone", type=str.split, default=[], help="tests that run first, one for each processor")
+    parser.add_argument("--quick", type=str.split, default=[], help="light tests that may run next to those")
     parser.add_argument("tests", nargs="*")
     options = parser.parse_args()
     tests = list(dict.fromkeys(options.tests))
     if not tests:
         return 0
     cores = len(os.sched_getaffinity(0))
-    jobs = int(os.environ.get("TEST_JOBS") or min(options.per_core * cores, JOBS_MAX))
-    run = Run(options.source)
+    jobs = max(int(os.environ.get("TEST_JOBS") or min(options.per_core * cores, JOBS_MAX)), 1)
+    alone_jobs = min(jobs, cores)
+    run = Run(options.source, tests)
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, run.stop)
-    run.through([test for test in tests if test not in options.alone], max(jobs, 1))
-    run.through([test for test in tests if test in options.alone], max(min(jobs, cores), 1))
+    if set(options.alone) & set(tests):
+        run.through((set(options.alone), alone_jobs), (set(options.quick), min(jobs - alone_jobs, cores)))
+    run.through((set(tests), jobs))
     if run.is_stopped:
         return "interrupted"
     print("\n".join(summary(run.results)))

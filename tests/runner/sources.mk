@@ -10,14 +10,14 @@ TESTS += $(EXHAUSTIVE_TESTS)
 endif
 # The longest tests of their tier start first.
 FIRST_TESTS = %/test_who_can.py %/test_conformance.py %/test_cluster.py %/sim %/stack-short.sh %/test_behind.py \
-	%/test_burst.py %/test_chance.py %/test_events.py %/test_mend %/test_netns.py %/test_partition.py \
+	%/test_burst.py %/test_no_quorum.py %/test_events.py %/test_mend %/test_netns.py %/test_partition.py \
 	%/test_peer_tls.py %/test_readers.py %/test_read_leases.py %/test_random_faults.py %/test_takeover.py \
-	%/test_mirror %/test_manual.py %/test_recipes.py
+	%/test_mirror %/test_rollout.py %/test_accidents.py %/test_cluster_findings.py %/test_full_disk.py
 
 # Most tests wait most of the time.
-TESTS_PER_CORE = 3
+TESTS_PER_CORE = 4
 RUNNER = $(PYTHON) $(srcdir)/tests/runner/run.py --source $(srcdir) --per-core $(TESTS_PER_CORE) \
-	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)'
+	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)' --quick '$(QUICK_TESTS)'
 RUN_TESTS = $(AM_TESTS_ENVIRONMENT) $(RUNNER)
 
 .PHONY: check-changed check-quick check-exhaustive check-long check-sanitize check-sanitize-short sanitize-build
@@ -29,7 +29,7 @@ check-quick:
 	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(QUICK_TESTS)'
 
 check-exhaustive:
-	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(EXHAUSTIVE_TESTS)'
+	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(EXHAUSTIVE_TESTS)' TESTS_PER_CORE=3
 
 # Repeats the tests of check and check-exhaustive that have changed since a commit, under load.
 SINCE = HEAD

@@ -96,12 +96,14 @@ def the_report_of_a_sanitizer_is_shown_from_its_start(folder):
     expect(len(lines) < 25, lines)
 
 
-def tests_run_side_by_side_and_some_alone_after_them(folder):
-    os.mkfifo(Path(folder, "meeting"))
-    scripts = {"alone": "test -e a.done && test -e b.done",
-               "a": "timeout 60 cat meeting && touch a.done", "b": "timeout 60 tee meeting && touch b.done"}
-    status, lines = ran(folder, scripts, "--alone", "alone.sh other.sh")
-    same((status, lines[-1]), (0, "3 passed, 0 failed, 0 skipped"))
+def tests_run_side_by_side_after_those_that_run_alone(folder):
+    """Only a quick test runs next to those. Two tests that meet at a pipe must be running at the same time."""
+    sh("mkfifo early late", cwd=folder)
+    scripts = {"a": "test -e alone.done && timeout 60 cat late", "b": "test -e alone.done && timeout 60 tee late",
+               "alone": "timeout 60 cat early && test ! -e a.log && touch alone.done", "quick": "timeout 60 tee early"}
+    Path(folder, "a.log").unlink(missing_ok=True)
+    status, lines = ran(folder, scripts, "--alone", "alone.sh other.sh", "--quick", "quick.sh")
+    same((status, lines[-1]), (0, "4 passed, 0 failed, 0 skipped"))
 
 
 def an_interrupted_run_ends_its_tests(folder):
@@ -118,4 +120,4 @@ if __name__ == "__main__":
     run(tempfile.TemporaryDirectory, cases_are_counted, a_skip_is_named_and_fails_in_ci,
         many_skips_for_one_reason_are_counted, changed_tests_are_repeated_until_one_fails,
         a_failure_outside_of_the_cases_counts, the_report_of_a_sanitizer_is_shown_from_its_start,
-        tests_run_side_by_side_and_some_alone_after_them, an_interrupted_run_ends_its_tests, mounts=False)
+        tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests, mounts=False)
