@@ -1,12 +1,12 @@
 # Comparison with etcd. Each script runs alone, and skips itself if something is missing.
 CONFORMANCE_TESTS = \
 	tests/conformance/test_access.py \
-	tests/conformance/test_chance.py \
 	tests/conformance/test_hostile.py \
 	tests/conformance/test_kubernetes.py
 TESTS += $(CONFORMANCE_TESTS)
+EXHAUSTIVE_TESTS += tests/conformance/test_chance.py
 LONG_TESTS += tests/conformance/test_chance_long.py
-EXTRA_DIST += $(CONFORMANCE_TESTS) tests/conformance/test_chance_long.py
+EXTRA_DIST += $(CONFORMANCE_TESTS) tests/conformance/test_chance.py tests/conformance/test_chance_long.py
 EXTRA_DIST += \
 	tests/conformance/cases_access.py \
 	tests/conformance/cases_cluster.py \

@@ -1,5 +1,5 @@
-# Fuzz targets for all code that reads foreign data. `make check` runs a few thousand inputs of each. `make fuzz` runs
-# longer, with libFuzzer and sanitizers.
+# Fuzz targets for all code that reads foreign data. `make check-exhaustive` runs a few thousand inputs of each.
+# `make fuzz` runs longer, with libFuzzer and sanitizers.
 FUZZ_TARGETS = \
 	tests/fuzz/fuzz_accounts \
 	tests/fuzz/fuzz_backup \
@@ -17,7 +17,7 @@ FUZZ_TARGETS = \
 	tests/fuzz/fuzz_token \
 	tests/fuzz/fuzz_wire
 check_PROGRAMS += $(FUZZ_TARGETS)
-TESTS += $(FUZZ_TARGETS)
+EXHAUSTIVE_TESTS += $(FUZZ_TARGETS)
 
 # libFuzzer has its own main program, so `make fuzz` leaves this one out.
 FUZZ_MAIN = libfuzzmain.a

@@ -11,7 +11,6 @@ SYNC_TESTS = \
 	tests/sync/test_keys.py \
 	tests/sync/test_hosts.py \
 	tests/sync/test_history.py \
-	tests/sync/test_random.py \
 	tests/sync/test_rollout.py \
 	tests/sync/test_services.py \
 	tests/sync/test_users.py
@@ -23,5 +22,5 @@ LONG_TESTS += $(SYNC_TESTS_LONG)
 EXTRA_DIST += $(SYNC_TESTS) $(SYNC_TESTS_LONG)
 EXHAUSTIVE_TESTS += tests/sync/test_crash.py
 EXTRA_DIST += tests/sync/test_crash.py
-EXHAUSTIVE_TESTS += tests/sync/test_random_faults.py
-EXTRA_DIST += tests/sync/test_random_faults.py
+EXHAUSTIVE_TESTS += tests/sync/test_random.py tests/sync/test_random_faults.py
+EXTRA_DIST += tests/sync/test_random.py tests/sync/test_random_faults.py

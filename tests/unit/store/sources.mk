@@ -63,11 +63,11 @@ STORE_TESTS = \
 	tests/unit/store/test_crash \
 	tests/unit/store/dump/test_load \
 	tests/unit/store/test_lost \
-	tests/unit/store/test_model \
 	tests/unit/store/test_snapshot
-check_PROGRAMS += $(STORE_QUICK_TESTS) $(STORE_TESTS)
+check_PROGRAMS += $(STORE_QUICK_TESTS) $(STORE_TESTS) tests/unit/store/test_model
 QUICK_TESTS += $(STORE_QUICK_TESTS)
 TESTS += $(STORE_TESTS)
+EXHAUSTIVE_TESTS += tests/unit/store/test_model
 STORE_TEST_LIBS = tests/unit/store/libfixture.a libstore.a libbase.a $(UNIT_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 tests_unit_store_auth_test_accounts_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_auth_test_roles_LDADD = $(STORE_TEST_LIBS)
