@@ -36,6 +36,7 @@ include mountd/sources.mk
 include docs/sources.mk
 include tests/sources.mk
 include debian/sources.mk
+include packaging/sources.mk
 
 # Code that is generated from .proto files is only in the build tree. Its warnings are those of the generator.
 SUFFIXES = .proto .pb-c.c .pb-c.h

@@ -24,7 +24,7 @@ SUFFIXES = (".c", ".h", ".py", ".sh", ".js", ".java", ".proto", ".mk")
 
 
 def sources(root):
-    for folder in (*FOLDERS, "tests"):
+    for folder in (*FOLDERS, "packaging", "tests"):
         for path in sorted((root / folder).rglob("*")):
             if path.suffix in SUFFIXES and ".pb-c." not in path.name and path.is_file():
                 yield Source(str(path.relative_to(root)), path.read_text())

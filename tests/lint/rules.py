@@ -11,7 +11,7 @@ NESTING_MAX = 3
 
 # The only folders of the product. A new part goes into one of them.
 FOLDERS = ("base", "raft", "store", "replica", "fs", "api", "cli", "mountd")
-OTHER_FOLDERS = ("debian", "docs", "m4", "tests")
+OTHER_FOLDERS = ("debian", "docs", "m4", "packaging", "tests")
 
 # The parts, and the headers that each may include besides its own; "x/" means all of the part x. A part names only
 # parts before it.

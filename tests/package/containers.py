@@ -39,10 +39,12 @@ def need_control_groups():
 def make_root(suite, package, tools, spares):
     """An archive with a minimal system of this release of Debian that has the tools, and what the package depends on.
     The spares are packages that a machine can install later, from SPARES/NAME. The archive is kept for the next run."""
-    depends = sh(f"dpkg-deb --field {package} Depends").replace("|", ",")
-    names = [*tools, *(re.split(r"[ (]", word.strip())[0] for word in depends.split(","))]
+    depends = sh(f"dpkg-deb --field {package} Depends").split(",")
+    # The only alternative is OpenSSL, whose package name differs between releases. systemd depends on it anyway.
+    names = [*tools, *(re.split(r"[ (]", word.strip())[0] for word in depends if "|" not in word)]
     archive = BUILDDIR / "deb" / f"{suite}-{zlib.crc32(' '.join([*names, *spares]).encode()):08x}.tar"
     if not archive.exists():
+        archive.parent.mkdir(exist_ok=True)
         downloads = (DOWNLOAD.format(place=f"{SPARES}/{name}", name=name) for name in spares)
         hooks = " ".join(f"--customize-hook='{download}'" for download in downloads)
         sh(f"mmdebstrap --quiet --format=tar --variant=minbase --dpkgopt=force-unsafe-io {hooks} "

@@ -13,7 +13,8 @@ from lib.harness import BUILDDIR, expect, sh
 from lib.runner import run
 
 TOP = Path(__file__).resolve().parents[2]
-NOT_RELEASED = {".ci/run", ".github/workflows/check.yml", ".gitignore"}  # for work on the sources with Git
+# For work on the sources with Git.
+NOT_RELEASED = {".ci/run", ".github/workflows/check.yml", ".github/workflows/release.yml", ".gitignore"}
 # Packages that every build root of Debian has, or debhelper brings.
 OF_DEBHELPER = {"autoconf", "automake", "gcc", "libc6-dev", "make"}
 MAKE = f"env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL make -C {BUILDDIR} --no-print-directory"
@@ -72,7 +73,7 @@ def the_debian_package_agrees_with_the_rest(_):
 
 def the_debian_package_depends_on_all_that_it_calls(_):
     """Each word of the scripts and of the units' commands that names a program of this machine."""
-    scripts = [path.read_text() for path in (TOP / "debian").glob("etcfs.p*")]
+    scripts = [path.read_text() for path in (*TOP.glob("debian/etcfs.p*"), TOP / "packaging/maintainer.sh")]
     units = [path.read_text().replace("\\\n", " ") for path in (TOP / "mountd/systemd").glob("*.service.in")]
     text = "\n".join([*scripts, *re.findall(r"(?m)^Exec\w+=(.*)", "\n".join(units))])
     text = re.sub(r'(?m)(^|\s)# .*|"etcfs: .*|etcfs watch', "", text)
@@ -82,9 +83,10 @@ def the_debian_package_depends_on_all_that_it_calls(_):
                         for folder in ("/bin", "/sbin", "/usr/bin", "/usr/sbin"))
     owners = dict(re.findall(r"(?m)^([\w.+-]+): (/.*)", sh(f"dpkg-query --search {patterns}", status=None)))
     essential = re.findall(r"(?m)^yes (.*)", sh("dpkg-query --show --showformat '${Essential} ${Package}\\n'"))
-    depends = re.findall(r"[\w.+-]+", re.search(r"(?m)^Depends: (.*)", (TOP / "debian/control").read_text())[1])
-    missing = {package: owners[package] for package in set(owners) - {*essential, *depends, "systemd", "etcfs"}}
-    expect("e2fsprogs" in owners and not missing, f"missing in Depends of debian/control: {missing}")
+    for control in ("debian/control", "packaging/deb.control"):
+        depends = re.findall(r"[\w.+-]+", re.search(r"(?m)^Depends: (.*)", (TOP / control).read_text())[1])
+        missing = {package: owners[package] for package in set(owners) - {*essential, *depends, "systemd", "etcfs"}}
+        expect("e2fsprogs" in owners and not missing, f"missing in Depends of {control}: {missing}")
 
 
 if __name__ == "__main__":

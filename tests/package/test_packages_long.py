@@ -63,9 +63,9 @@ def repack(package, folder, version, program=None):
 
 
 class Packages(Site):
-    def __init__(self, suite):
-        self.package = built(suite)
-        super().__init__(suite, self.package, 3)
+    def __init__(self, suite, package=None, count=3):
+        self.package = package or built(suite)
+        super().__init__(suite, self.package, count)
 
     def __enter__(self):
         super().__enter__()
@@ -242,7 +242,7 @@ def a_daemon_that_cannot_be_replaced_keeps_running(site):
 def a_removal_leaves_only_data(site):
     """n2 has a copy and all units. The daemon of n3 was killed."""
     killed = site.machines[2]
-    killed.run("systemctl kill --kill-whom=all --signal=KILL etcfsd && systemctl stop etcfsd", None)
+    killed.run("systemctl kill --kill-who=all --signal=KILL etcfsd && systemctl stop etcfsd", None)
     for machine in site.machines[1:]:
         machine.run("dpkg --remove etcfs")
         said = machine.run("cat /proc/mounts /proc/[0-9]*/comm", None)  # a process may end meanwhile

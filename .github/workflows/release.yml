@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+# Builds the files of a release for a tag such as v0.4.0, and attaches them to a draft release.
+name: release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --privileged --init # mmdebstrap mounts /proc and /sys in the build root
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+      - name: Check that the tag matches the version
+        run: grep -F "AC_INIT([etcfs], [${GITHUB_REF_NAME#v}]" configure.ac
+      - run: ./bootstrap release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: build/release/
+          if-no-files-found: error
+
+  draft:
+    needs: build
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+      - run: sha256sum --check SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "etcfs ${GITHUB_REF_NAME#v}" --notes "" ./*
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}

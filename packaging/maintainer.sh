@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
+# What the packages do when they are installed, upgraded or removed. These functions are copied into the maintainer
+# scripts of both Debian packages, and into the scriptlets of the rpm.
+
+has_systemd() {
+	[ -d /run/systemd/system ]
+}
+
+# Like systemctl, but respects policy-rc.d on Debian.
+control_units() {
+	if [ -z "${DPKG_MAINTSCRIPT_PACKAGE:-}" ]; then
+		systemctl "$@"
+	elif [ "$1" = reload ]; then
+		invoke-rc.d "${2%.service}" reload
+	else
+		deb-systemd-invoke "$@"
+	fi
+}
+
+# The value of an option in /etc/etcfsd.conf, if it is an absolute path.
+path_of() {
+	[ ! -f /etc/etcfsd.conf ] ||
+		sed -n -E "s/^\s*$1\s*[=:]\s*[\"']?(\/[^\"'#]*[^\"'#[:space:]\/]).*/\1/p" /etc/etcfsd.conf | tail -n 1
+}
+
+running_program() {
+	echo "/proc/$(systemctl show --property MainPID --value etcfsd.service)/exe"
+}
+
+# A reload also fails if the new daemon runs but has lost the mount, or if it has exited.
+explain_failure() {
+	if ! systemctl --quiet is-active etcfsd.service ||
+		! running=$(stat -L -c %d:%i "$(running_program)" 2>/dev/null); then
+		echo "etcfs: the reload failed, and etcfsd is not ready. To check on it, run: systemctl status etcfsd"
+	elif [ "$running" = "$(stat -L -c %d:%i /usr/sbin/etcfsd)" ]; then
+		echo "etcfs: the new etcfsd is running, but the reload did not keep the mount."
+		echo "etcfs: restart any programs that had files open on the mount."
+	else
+		echo "etcfs: the reload failed, so $1 keeps running and was not replaced."
+	fi
+}
+
+reload_daemon() {
+	case $(systemctl show --property ActiveState --value etcfsd.service) in
+	active) ;;
+	activating)
+		echo "etcfs: $1 is still starting, so it was not reloaded."
+		echo "etcfs: once it is ready, run: systemctl reload etcfsd"
+		return 0
+		;;
+	*)
+		# Also after a removal, which has stopped it.
+		! systemctl --quiet is-enabled etcfsd.service || [ ! -f /etc/etcfsd.conf ] ||
+			echo "etcfs: etcfsd is not running. To start it, run: systemctl start etcfsd"
+		return 0
+		;;
+	esac
+	if [ "$2" = downgrade ]; then
+		echo "etcfs: $1 keeps running, because an older version may not be able to read its data."
+		echo "etcfs: /usr/share/doc/etcfs/docs/upgrade.md explains when a downgrade is possible."
+		echo "etcfs: to complete the downgrade, run: systemctl reload etcfsd"
+	elif ! control_units reload etcfsd.service; then
+		explain_failure "$1"
+		echo "etcfs: for the cause, run: journalctl -u etcfsd"
+	fi
+}
+
+# after_install OLD_VERSION upgrade|downgrade
+# Reloads the running daemon, which keeps the mount, open files and watches.
+after_install() {
+	has_systemd || return 0
+	systemctl --system daemon-reload || true
+	reload_daemon "etcfsd${1:+ $1}" "$2"
+	! systemctl --quiet is-enabled etcfs-sync.service 2>/dev/null ||
+		control_units restart etcfs-sync.service || true
+}
+
+# before_removal [PURGE_COMMAND]
+# Stops the daemon, and turns the mount point back into an ordinary directory.
+before_removal() {
+	if has_systemd; then
+		control_units stop 'etcfs-reload@*.service' etcfs-sync.service etcfs-copy.service etcfsd.service || true
+	fi
+	if directory=$(path_of mount) && [ -n "$directory" ]; then
+		# A killed daemon leaves a dead mount on an immutable directory, and --copy-to mounts a copy.
+		while grep -q " $directory " /proc/mounts && umount -l "$directory"; do :; done
+		if [ -d "$directory" ]; then
+			chattr -f -i "$directory" || true
+			mode=$(getfattr --absolute-names --only-values -n trusted.etcfs.mode "$directory" 2>/dev/null) ||
+				mode=0755
+			chmod "$mode" "$directory" || true
+		fi
+	fi
+	if copy=$(path_of copy-to) && [ -n "$copy" ] && [ -d "$copy/files" ]; then
+		echo "etcfs: the sudo rules, SSH keys and cron jobs in $copy still apply, but will not be updated."
+		if [ $# -gt 0 ]; then
+			echo "etcfs: to remove them, run: $1"
+		else
+			echo "etcfs: to remove them, delete the directory $copy"
+			list_references "$copy"
+		fi
+	fi
+}
+
+list_references() {
+	grep -Hnrs -F "$1/" /etc/fstab /etc/sudoers /etc/sudoers.d /etc/ssh/sshd_config /etc/ssh/sshd_config.d |
+		sed 's/^/etcfs: remove this line, which refers to the local copy: /'
+}
+
+after_removal() {
+	! has_systemd || systemctl --system daemon-reload || true
+}
