@@ -168,6 +168,7 @@ const struct command commands[] = {
      "The others show how theirs differ and ask before replacing them; the old files are saved in\n"
      "/etc/etcfs-sync/.kept. If you decline, the differences are held. In scripts, pass --yes,\n"
      "which also allows publishing private files. Repeating add replaces all options of the path.\n"
+     "With --json, the field \"changed\" says whether the command changed anything.\n"
      "\n"
      "--check runs before a change is published, and on each machine before it is applied; sudoers\n"
      "and sshd_config are always checked. --reload names a systemd unit, or a command if it\n"
@@ -186,6 +187,35 @@ const struct command commands[] = {
      "  etcfs sync add /etc/nginx --as /staging/nginx --except 'conf.d/local*'\n"
      "  etcfs sync add --users --groups sudo\n",
      command_sync_add},
+    {"Your /etc", "sync export", "", 0, 0, "", "print the list of synced paths, for use on a new machine",
+     "Prints the synced paths with their options, including the check and reload commands, but not\n"
+     "the files. Pass the list to etcfs sync import or etcfs setup --sync-list. Works without etcfsd.\n"
+     "\n"
+     "Example\n"
+     "  etcfs sync export > web.list\n",
+     command_sync_export},
+    {"Your /etc", "sync import", "FILE", 1, 1, "idy", "sync all the paths in an exported list",
+     "Adds the paths in FILE (or standard input, if FILE is '-') to this machine's list, and enables\n"
+     "the sync service. Paths that are not in FILE stay in the list. Works without etcfsd, and in a\n"
+     "chroot. Read FILE first, because its check and reload commands will run as root.\n"
+     "\n"
+     "As soon as the machine reaches the cluster, the cluster's files replace the local ones, which\n"
+     "are saved in /etc/etcfs-sync/.kept and are never published. If the cluster does not have a path\n"
+     "yet, that path is held until you publish it from some machine with etcfs sync add or push.\n"
+     "\n"
+     "Examples\n"
+     "  ssh web1 etcfs sync export | etcfs sync import -\n"
+     "  etcfs sync import --root /mnt/image web.list\n",
+     command_sync_import},
+    {"Your /etc", "sync wait", "", 0, 0, "t", "wait until every path has been synced once",
+     "Exits with status 0 once the cluster's version of every path has been installed on this machine,\n"
+     "and immediately if that happened earlier. Exits with status 1 after 90 seconds (or --timeout),\n"
+     "or sooner if the remaining paths need an administrator. It does not wait for reloads or later\n"
+     "changes. To make a service wait at boot, order it after etcfs-synced.service.\n"
+     "\n"
+     "Example\n"
+     "  etcfs sync wait --timeout 5m\n",
+     command_sync_wait},
     {"Your /etc", "sync diff", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "ut",
      "show how the local files differ from the cluster's",
      "Compares FILE, or all synced paths, including private files. Lines marked + are local, and\n"

@@ -222,7 +222,7 @@ static void complete_argument(struct completion *completion)
 		at = strchr(at, ' ') + 1;
 	at += strspn(at, "[");
 	if (at[0] != '\0' && strncmp(completion->command->name, "sync ", strlen("sync ")) == 0 &&
-	    completion->command->run != command_sync_add)
+	    completion->command->run != command_sync_add && completion->command->run != command_sync_import)
 		complete_synced(completion);
 	else
 		complete_value(completion, bytes_of(at, strcspn(at, " ].")));

@@ -123,11 +123,14 @@ libcli_a_SOURCES = \
 	cli/sync/diff.c cli/sync/diff.h \
 	cli/sync/disk.c cli/sync/disk.h \
 	cli/sync/earlier.c cli/sync/earlier.h \
+	cli/sync/entry.c cli/sync/entry.h \
 	cli/sync/generated.c cli/sync/generated.h \
 	cli/sync/hosts.c cli/sync/hosts.h \
+	cli/sync/import.c cli/sync/import.h \
 	cli/sync/install.c cli/sync/install.h \
+	cli/sync/join.c cli/sync/join.h \
 	cli/sync/journal.c cli/sync/journal.h \
-	cli/sync/list.c \
+	cli/sync/list.c cli/sync/list.h \
 	cli/sync/listing.c cli/sync/listing.h \
 	cli/sync/lost.c cli/sync/lost.h \
 	cli/sync/machine.c cli/sync/machine.h \
@@ -146,7 +149,9 @@ libcli_a_SOURCES = \
 	cli/sync/state.c cli/sync/state.h \
 	cli/sync/status.c \
 	cli/sync/steps.c cli/sync/steps.h \
+	cli/sync/unit.c cli/sync/unit.h \
 	cli/sync/vet.c cli/sync/vet.h \
+	cli/sync/wait.c \
 	cli/sync/warnings.c cli/sync/warnings.h \
 	cli/sync/watches.c cli/sync/watches.h \
 	cli/sync/worker.c cli/sync/worker.h

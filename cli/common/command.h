@@ -30,7 +30,7 @@ struct invocation {
 	const char *data_directory, *endpoint; /* NULL: not given */
 	const char *certificates, *cacert, *cert, *key, *user;
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
-	const char *name, *mount, *join, *replace, *root;
+	const char *name, *mount, *join, *replace, *root, *sync_list;
 	const char *profile, *observer, *relay, *observe, *zone;
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict;
@@ -76,7 +76,8 @@ command_run command_backup, command_backup_check, command_backup_ls, command_bac
     command_backup_extract;
 command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
     command_sync_pull, command_sync_ack, command_sync_serve, command_rollout;
-command_run command_sync_list, command_sync_pause, command_sync_resume;
+command_run command_sync_list, command_sync_pause, command_sync_resume, command_sync_export, command_sync_import,
+    command_sync_wait;
 command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,
     command_cert_revoke, command_cert_observer, command_cert_relay;
 command_run command_profile_add, command_profile_remove, command_profile_list;

@@ -155,6 +155,8 @@ struct synced_options synced_options(const struct synced *synced, struct arena *
 		options_add(&options, "receive-only", NULL, arena);
 	if (synced->is_paused)
 		options_add(&options, "paused", NULL, arena);
+	if (synced->is_imported)
+		options_add(&options, "imported", NULL, arena);
 	return options;
 }
 
@@ -176,7 +178,7 @@ const char *synced_quote(const char *word, struct arena *arena)
 const char *synced_flag(const struct synced *synced, struct synced_option option, struct arena *arena)
 {
 	if (option.value == NULL)
-		return strcmp(option.name, "paused") != 0 ? arena_format(arena, "--%s", option.name) : NULL;
+		return strcmp(option.name, "receive-only") == 0 ? arena_format(arena, "--%s", option.name) : NULL;
 	if (strcmp(option.name, "as") == 0 && strcmp(option.value, synced_default_key(synced)) == 0)
 		return NULL;
 	return arena_format(arena, "--%s %s", option.name, synced_quote(option.value, arena));
@@ -353,6 +355,8 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 		return synced_set_switch(&synced->is_receive_only, value, problem);
 	else if (strcmp(name, "paused") == 0)
 		return synced_set_switch(&synced->is_paused, value, problem);
+	else if (strcmp(name, "imported") == 0)
+		return synced_set_switch(&synced->is_imported, value, problem);
 	else
 		return problem_set(problem,
 		                   "line %zu has an unknown setting (expected path, as, except, check, reload, groups, "
@@ -473,4 +477,70 @@ enum err synced_write(const struct synced *synced, struct problem *ret_problem)
 	if (error == 0)
 		error = rename(draft, path) == 0 ? file_sync_directory_if_possible(AT_FDCWD, SYNCED_DIRECTORY) : errno;
 	return error == 0 ? ERR_OK : problem_set(ret_problem, "%s: %s", path, strerror(error));
+}
+
+/* ---- a whole list as one text ---- */
+
+const char *synced_export(const struct synced_list *list, struct arena *arena)
+{
+	const char *text = "# Paths to sync. To use this list, run: etcfs sync import FILE\n";
+	for (const struct synced *synced = list->all; synced < list->all + list->count; synced++) {
+		const struct synced_options options = synced_options(synced, arena);
+		const char *entry = arena_format(arena, "\npath = %s\n", synced->path);
+		for (const struct synced_option *option = options.all; option < options.all + options.count; option++)
+			if (synced_flag(synced, *option, arena) != NULL)
+				entry =
+				    arena_format(arena, "%s%s = %s\n", entry, option->name, option->value ?: "true");
+		text = arena_format(arena, "%s%s", text, entry);
+	}
+	return text;
+}
+
+static enum err synced_split_export(struct bytes text, struct arena *arena, struct synced_list *list,
+                                    struct problem *problem)
+{
+	for (struct setting_line line = {0}; setting_next_line(&text, &line);) {
+		bool begins = bytes_equal(line.name, BYTES_LITERAL("path"));
+		if (begins && list->count == SYNCED_MAX)
+			return problem_set(problem, "cannot sync more than %d paths on one machine", SYNCED_MAX);
+		if (begins)
+			list->all[list->count++] = (struct synced){.path = ""};
+		if (list->count == 0)
+			return problem_set(problem,
+			                   "line %zu: a sync list must begin with a line such as 'path = /etc/hosts'; "
+			                   "to create a list, run 'etcfs sync export'",
+			                   line.number);
+		TRY(synced_parse_line(&line, arena, &list->all[list->count - 1], problem));
+	}
+	return ERR_OK;
+}
+
+static enum err synced_check_exported(const struct synced_list *list, struct synced *synced, struct arena *arena,
+                                      struct problem *problem)
+{
+	synced->is_paused = synced->is_imported = false;
+	TRY(synced_complete(synced, arena, problem));
+	TRY(synced_check_new(synced, problem));
+	for (const struct synced *other = list->all; other < synced; other++)
+		if (strcmp(other->file, synced->file) == 0 || synced_contains(other, synced) ||
+		    synced_contains(synced, other))
+			return problem_set(problem, "it overlaps with %s; remove one of them from the list",
+			                   other->path);
+	return ERR_OK;
+}
+
+enum err synced_parse_export(struct bytes text, struct arena *arena, struct synced_list *ret_list,
+                             struct problem *ret_problem)
+{
+	struct synced_list list = {.all = arena_zero(arena, SYNCED_MAX, sizeof *list.all)};
+	struct problem problem;
+	if (setting_decode(text, arena, &text) != ERR_OK ||
+	    (text.size != 0 && memchr(text.data, '\0', text.size) != NULL))
+		return problem_set(ret_problem, "it is not UTF-8 text");
+	TRY(synced_split_export(text, arena, &list, ret_problem));
+	for (size_t at = 0; at < list.count; at++)
+		if (synced_check_exported(&list, &list.all[at], arena, &problem) != ERR_OK)
+			return problem_set(ret_problem, "path = %s: %s", list.all[at].path, problem.text);
+	*ret_list = list;
+	return ERR_OK;
 }

@@ -28,6 +28,7 @@ struct synced {
 	size_t except_count;
 	enum synced_conflict on_conflict;
 	bool is_receive_only, is_paused;
+	bool is_imported;    /* by etcfs sync import, so the machine's own files are never published: cli/sync/join.h */
 	const char *mistake; /* in its file, with the remedy; NULL: there is none */
 };
 
@@ -49,10 +50,17 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 /* After that, for etcfs sync add: refuses what is only tolerated in the lists of older releases. */
 enum err synced_check_new(const struct synced *synced, struct problem *ret_problem) MUST_USE;
 enum err synced_write(const struct synced *synced, struct problem *ret_problem) MUST_USE;
+
+/* The text of etcfs sync export: the entries of the list one after the other, with only the options of etcfs sync add. */
+const char *synced_export(const struct synced_list *list, struct arena *arena);
+/* Parses such a text, and checks all that does not depend on the machine. */
+enum err synced_parse_export(struct bytes text, struct arena *arena, struct synced_list *ret_list,
+                             struct problem *ret_problem) MUST_USE;
+
 /* Keeps the hidden directories of SYNCED_DIRECTORY, with their copies of private files, out of etckeeper's commits. */
 void synced_ignore_private(void);
 
-/* Its settings other than the path, as its file has them. Apart from "paused", they are options of etcfs sync add. */
+/* Its settings other than the path, as its file has them. Most of them are options of etcfs sync add. */
 struct synced_options {
 	struct synced_option {
 		const char *name, *value; /* a switch has no value: NULL */
@@ -60,7 +68,7 @@ struct synced_options {
 	size_t count;
 };
 struct synced_options synced_options(const struct synced *synced, struct arena *arena);
-/* The option as it is typed: "--check 'nginx -t'". NULL for a pause, and for the default key. */
+/* The option as it is typed: "--check 'nginx -t'". NULL for the default key, "paused" and "imported". */
 const char *synced_flag(const struct synced *synced, struct synced_option option, struct arena *arena);
 /* Quotes the word for a shell, if it needs that. */
 const char *synced_quote(const char *word, struct arena *arena);

@@ -45,6 +45,9 @@ enum err accounts_list(const struct synced *synced, struct names *names, struct 
 bool accounts_allow(const struct synced *synced, const char *name);
 /* After both listings: forgets the names that are out of this machine's scope, and adds the tombstones that are due. */
 void accounts_drop_local_seats(const struct accounts *accounts, struct names *names);
+/* For a name that differs on a joining machine: whether the cluster has, or has deleted, the same account. The passwd
+ * and group names that differ must have their account_line. */
+bool accounts_is_known_to_cluster(const struct accounts *accounts, const struct names *names, const struct name *name);
 /* In place of rule_mark_removal(): a mass deletion removes several users and leaves no account. */
 void accounts_mark_removal(struct names *names, enum side side);
 /* After the rule: lets revocations win, and holds the steps that would harm a machine. It changes no file. */

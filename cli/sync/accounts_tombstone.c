@@ -79,6 +79,22 @@ void accounts_propose_tombstones(const struct accounts *accounts, struct names *
 		tombstone_mark_old_files(names);
 }
 
+/* An account with another id belongs to somebody else, and its files must not change hands. */
+bool accounts_is_known_to_cluster(const struct accounts *accounts, const struct names *names, const struct name *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct account_part part = accounts_part(name->text, &arena);
+	const struct name *owner =
+	    part.account != NULL ? accounts_find(names, part.account, accounts_owner_kind(&part)) : NULL;
+	if (owner == NULL || !name_exists(owner, SIDE_LOCAL))
+		return true;
+	if (!name_exists(owner, SIDE_CLUSTER))
+		return tombstone_exists(names, owner);
+	const struct row *here = accounts_row(accounts, owner, SIDE_LOCAL),
+	                 *there = accounts_row(accounts, owner, SIDE_CLUSTER);
+	return here != NULL && there != NULL && row_id(here, ROW_ID) == row_id(there, ROW_ID);
+}
+
 /* A tombstone shows that a sync service has published the deletion, and so has judged it already. */
 void accounts_mark_removal(struct names *names, enum side side)
 {

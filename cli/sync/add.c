@@ -1,121 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs sync add. */
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/visible.h"
-#include "cli/local/shell.h"
 #include "cli/sync/change.h"
 #include "cli/sync/diff.h"
-#include "cli/sync/lost.h"
-#include "cli/sync/serve.h"
+#include "cli/sync/entry.h"
 #include "cli/sync/show.h"
+#include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
 #include "cli/local/etckeeper.h"
 #include "cli/local/except.h"
 #include "cli/common/setup_node.h"
 
-static const struct round_choice add_pull = {.winner = SIDE_CLUSTER, .below = ""};
+static const struct round_choice add_pull = {.winner = SIDE_CLUSTER, .below = "", .is_only_for_added = true};
 
 /* ---- the path and its options ---- */
-
-static bool add_has_option(const struct synced_options *options, struct synced_option option)
-{
-	for (size_t at = 0; at < options->count; at++)
-		if (strcmp(options->all[at].name, option.name) == 0 &&
-		    strcmp(options->all[at].value ?: "", option.value ?: "") == 0)
-			return true;
-	return false;
-}
-
-/* With one option for each group, so that a longer list does not count as dropping the shorter one. */
-static struct synced_options add_options(struct synced synced, struct arena *arena)
-{
-	const struct setting_list groups = setting_list(synced.groups ?: "", arena);
-	synced.groups = NULL;
-	struct synced_options options = synced_options(&synced, arena);
-	for (size_t at = 0; at < groups.count; at++) {
-		options.all = arena_more(arena, options.all, options.count, sizeof *options.all);
-		options.all[options.count++] = (struct synced_option){"groups", groups.words[at]};
-	}
-	return options;
-}
-
-/* A forgotten --except or --receive-only would publish files that were meant to stay, so these need a yes. */
-static enum cli_exit add_confirm_options(const struct session *session, const struct synced *old,
-                                         const struct synced *new)
-{
-	struct arena *arena = session->arena;
-	const struct synced_options before = add_options(*old, arena), after = add_options(*new, arena);
-	const char *dropped = "", *guards = "";
-	for (const struct synced_option *option = before.all; option < before.all + before.count; option++) {
-		const char *flag = synced_flag(old, *option, arena);
-		if (flag == NULL || add_has_option(&after, *option))
-			continue;
-		dropped = arena_format(arena, "%s %s", dropped, flag);
-		if (strcmp(option->name, "except") == 0 || strcmp(option->name, "receive-only") == 0)
-			guards = arena_format(arena, "%s %s", guards, flag);
-	}
-	if (dropped[0] != '\0')
-		command_fail(EXIT_OK, "warning: 'etcfs sync add' replaces all existing options of %s, so this drops%s",
-		             new->path, dropped);
-	if (guards[0] == '\0' || session->invocation->dry_run ||
-	    session_confirms(session, "Publish the files that have been kept local so far?"))
-		return EXIT_OK;
-	return command_fail(EXIT_FAILED,
-	                    "nothing was changed, because this could publish files that have been kept local so far: "
-	                    "pass%s again to keep them local, or confirm with --yes to publish them",
-	                    guards);
-}
-
-/* Other machines would replace their directory with a link to nothing. */
-static enum cli_exit add_check_link(const char *path)
-{
-	char real[PATH_MAX];
-	struct stat facts;
-	if (lstat(path, &facts) != 0 || !S_ISLNK(facts.st_mode) || realpath(path, real) == NULL ||
-	    stat(real, &facts) != 0 || !S_ISDIR(facts.st_mode))
-		return EXIT_OK;
-	return command_fail(
-	    EXIT_FAILED, "%s is a symbolic link to the directory %s, so none of its files would be synced; %s", path,
-	    real,
-	    synced_rest("/etc", real) != NULL
-	        ? "add that directory instead"
-	        : "replace the link with the directory itself, and create a link at the directory's old location");
-}
-
-/* After the recipes with a link into the mount, the files are the cluster's already. */
-static enum cli_exit add_check_place(const struct session *session, const struct synced *synced)
-{
-	char real[PATH_MAX];
-	if (!synced_is_users(synced) && realpath(synced->path, real) != NULL && command_is_path(real))
-		return command_fail(EXIT_FAILED,
-		                    "%s leads to an etcfs mount, so it cannot be synced; if it is a symbolic link, "
-		                    "remove the link and try again",
-		                    synced->path);
-	if (synced_is_users(synced) && command_is_path("/etc"))
-		return command_fail(
-		    EXIT_FAILED, "--users is not needed: /etc is an etcfs mount, so the accounts are already shared");
-	for (const struct synced *other = session->list.all; other < session->list.all + session->list.count; other++) {
-		bool overlaps = synced_contains(other, synced) || synced_contains(synced, other);
-		if (other->mistake == NULL && strcmp(other->path, synced->path) != 0 &&
-		    (overlaps || strcmp(other->file, synced->file) == 0))
-			return command_fail(
-			    EXIT_FAILED, "%s is already synced and overlaps with %s; run 'etcfs sync remove %s' first",
-			    other->path, synced->path, other->path);
-		if (strcmp(other->file, synced->file) == 0)
-			return other->key[0] != '\0' ? add_confirm_options(session, other, synced) : EXIT_OK;
-	}
-	if (session->list.count >= SYNCED_MAX)
-		return command_fail(
-		    EXIT_FAILED,
-		    "cannot sync more than %d paths on one machine; sync a common parent directory instead",
-		    SYNCED_MAX);
-	return synced_is_users(synced) ? EXIT_OK : add_check_link(synced->path);
-}
 
 static struct setting_list add_values(const char *const *values)
 {
@@ -145,6 +46,15 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	if (synced_complete(synced, session->arena, &problem) != ERR_OK || synced_check_new(synced, &problem) != ERR_OK)
 		return command_fail(EXIT_USAGE, "%s", problem.text);
 	return EXIT_OK;
+}
+
+/* Takes over the settings of the old entry that are not options. Returns whether that entry was imported. */
+static bool add_inherit(struct synced *synced, struct arena *arena)
+{
+	const struct synced old = synced_read_one(synced->file, arena);
+	synced->is_paused = old.is_paused;
+	synced->is_imported = old.is_imported && strcmp(old.key, synced->key) == 0;
+	return old.is_imported;
 }
 
 /* ---- the look before any change ---- */
@@ -255,11 +165,6 @@ static enum cli_exit add_ask(const struct session *session, struct round *look, 
 	return status;
 }
 
-static bool add_is_listed(const struct synced *synced, struct arena *arena)
-{
-	return access(arena_format(arena, SYNCED_DIRECTORY "/%s", synced->file), F_OK) == 0;
-}
-
 /* ---- --dry-run ---- */
 
 static void add_show_plan(const struct round *look, struct arena *arena)
@@ -278,11 +183,12 @@ static enum cli_exit add_rehearse(struct session *session, struct synced synced,
 {
 	struct synced_list *list = &session->list;
 	struct round look;
-	enum cli_exit status = add_check_place(session, &synced);
+	enum cli_exit status = entry_check(session, &synced);
 	if (status != EXIT_OK)
 		return status;
-	synced.is_paused = synced_read_one(synced.file, session->arena).is_paused;
-	if (!add_is_listed(&synced, session->arena)) {
+	add_inherit(&synced, session->arena);
+	session->has_changed |= !synced_is_current(&synced);
+	if (!entry_is_listed(&synced, session->arena)) {
 		list->all = arena_more(session->arena, list->all, list->count, sizeof *list->all);
 		list->all[list->count++] = synced;
 		synced.file = "dry-run"; /* has no state: a real add forgets what a failed one has left */
@@ -295,6 +201,7 @@ static enum cli_exit add_rehearse(struct session *session, struct synced synced,
 		session_run(session, &synced, ROUND_LOOK, &add_pull, &look);
 		status = status == EXIT_OK ? session_check(&look, "") : status;
 	}
+	session->has_changed |= names_have(&look.state.names, name_is_copied);
 	if (status == EXIT_OK && session->invocation->json)
 		show_add(summary, &look, session->arena);
 	else if (status == EXIT_OK)
@@ -304,22 +211,6 @@ static enum cli_exit add_rehearse(struct session *session, struct synced synced,
 }
 
 /* ---- adding ---- */
-
-/* A pause survives a repeated add, even one that began while add was waiting for an answer. An unchanged entry keeps
- * its timestamps, which show a restore. */
-static enum cli_exit add_write(struct synced *synced, struct arena *arena)
-{
-	struct problem problem;
-	int lock = change_lock(CHANGE_LIST_LOCK, NULL);
-	if (lock < 0)
-		return EXIT_FAILED;
-	synced->is_paused = synced_read_one(synced->file, arena).is_paused;
-	enum err err = synced_is_current(synced) ? ERR_OK : synced_write(synced, &problem);
-	if (err == ERR_OK)
-		lost_expect(synced);
-	close(lock);
-	return err == ERR_OK ? EXIT_OK : command_fail(EXIT_FAILED, "%s", problem.text);
-}
 
 /* Another machine may have published the path between the look and the first round, which then held the differences. */
 static enum cli_exit add_ask_again(struct session *session, const struct synced *synced, enum add_answer *answer)
@@ -350,7 +241,7 @@ static enum cli_exit add_first(struct session *session, struct synced *synced, e
 			status = change_run(session, synced, &add_pull, summary);
 		}
 	}
-	return status == EXIT_OK ? add_write(synced, session->arena) : status;
+	return status == EXIT_OK ? entry_write(session, synced) : status;
 }
 
 static enum cli_exit add_locked(struct session *session, struct synced *synced, Etcfs__Control__SyncSummary *summary)
@@ -360,13 +251,13 @@ static enum cli_exit add_locked(struct session *session, struct synced *synced, 
 	struct round look;
 	if (synced_read(session->arena, &session->list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	enum cli_exit status = add_check_place(session, synced);
+	enum cli_exit status = entry_check(session, synced);
 	if (status != EXIT_OK)
 		return status;
-	if (!add_is_listed(synced, session->arena) &&
+	if (!entry_is_listed(synced, session->arena) &&
 	    round_forget(synced, ROUND_WAITS, &problem) != ERR_OK) /* of a failed add */
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	synced->is_paused = synced_read_one(synced->file, session->arena).is_paused;
+	bool was_imported = add_inherit(synced, session->arena);
 	session_run(session, synced, ROUND_LOOK, NULL, &look);
 	status = add_check_look(session, &look);
 	if (status == EXIT_OK && synced_is_users(synced) && !session->invocation->yes)
@@ -379,53 +270,31 @@ static enum cli_exit add_locked(struct session *session, struct synced *synced, 
 	round_fini(&look);
 	if (status != EXIT_OK)
 		return status;
-	if (is_first)
+	if (is_first && !was_imported) /* the service must not see an imported entry with the state of another key */
 		return add_first(session, synced, answer, summary);
-	status = add_write(synced, session->arena);
+	status = entry_write(session, synced);
 	return status == EXIT_OK ? change_run(session, synced, answer == ADD_PULL ? &add_pull : NULL, summary) : status;
 }
 
-/* Paths that could overlap have the same first name below /etc, and share a lock. Other adds do not wait. */
 static enum cli_exit add_one(struct session *session, struct synced *synced, Etcfs__Control__SyncSummary *summary)
 {
-	const char *name = synced->file + (synced_is_users(synced) ? 0 : strlen("etc:"));
-	int lock = change_lock(arena_format(session->arena, "add:%.*s", (int)strcspn(name, ":"), name),
-	                       "waiting for another etcfs sync add to finish");
+	int lock = entry_lock(synced, session->arena);
 	if (lock < 0)
 		return EXIT_FAILED;
 	enum cli_exit status = add_locked(session, synced, summary);
-	flock(lock, LOCK_UN); /* a child that outlives a reload may still have the descriptor */
-	close(lock);
+	entry_unlock(lock);
 	if (status == EXIT_OK && add_is_complete(summary))
 		warnings_run_checks(synced, session->arena);
 	return status;
 }
 
-static enum cli_exit add_start_unit(struct arena *arena)
-{
-	const struct shell_job job = {.command = "exec systemctl --quiet enable --now etcfs-sync.service",
-	                              .is_attended = true};
-	if (!serve_has_systemd())
-		return serve_is_running()
-		           ? EXIT_OK
-		           : command_fail(EXIT_OK,
-		                          "systemd is not running, so the sync service was not started; to sync later "
-		                          "changes, configure your init system to run 'etcfs sync serve'");
-	const char *failure = shell_run(&job, arena).failure;
-	return failure == NULL ? EXIT_OK
-	                       : command_fail(EXIT_FAILED,
-	                                      "'systemctl enable --now etcfs-sync' %s, so later changes will not be "
-	                                      "synced; install etcfs-sync.service, or run 'etcfs sync serve'",
-	                                      failure);
-}
-
 static enum cli_exit add_finish(struct session *session, Etcfs__Control__SyncSummary *summary)
 {
-	enum cli_exit started = EXIT_OK;
-	if (!session->invocation->dry_run) {
+	if (!session->invocation->dry_run)
 		change_report_list(session);
-		started = add_start_unit(session->arena);
-	}
+	enum cli_exit started = unit_start(session);
+	summary->change_case = ETCFS__CONTROL__SYNC_SUMMARY__CHANGE_CHANGED;
+	summary->changed = session->has_changed;
 	enum cli_exit shown = show_summary(session, summary);
 	return started != EXIT_OK || session->invocation->dry_run ? started : shown;
 }
@@ -449,6 +318,7 @@ enum cli_exit command_sync_add(const struct invocation *invocation, struct arena
 	enum cli_exit status = add_check_usage(invocation);
 	if (status == EXIT_OK)
 		status = session_open(invocation, arena, &session);
+	session.is_adding = true;
 	for (size_t at = 0; at < count && status == EXIT_OK; at++)
 		status = add_describe(&session, invocation->arguments[at], &all[at]);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {

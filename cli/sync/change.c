@@ -27,6 +27,7 @@ enum cli_exit change_run(struct session *session, const struct synced *synced, c
 	session_run(session, synced, ROUND_WHOLE, choice, &round);
 	serve_wake();
 	show_steps(&round);
+	session->has_changed |= names_have(&round.state.names, name_is_done);
 	enum cli_exit status = session_check(&round, "");
 	if (status == EXIT_OK)
 		show_add(summary, &round, session->arena);
@@ -231,23 +232,36 @@ static bool remove_all_former(struct invocation *rest, struct arena *arena)
 	return count != 0 && rest->argument_count == 0;
 }
 
-enum cli_exit command_sync_remove(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit remove_all(const struct invocation *invocation, struct arena *arena,
+                                Etcfs__Control__SyncRemoval *output)
 {
 	struct session session = {0};
 	struct selection *selections;
 	size_t count = 0;
 	struct invocation rest = *invocation;
-	if (remove_all_former(&rest, arena))
+	bool is_finished = remove_all_former(&rest, arena);
+	output->changed = is_finished || rest.argument_count != invocation->argument_count;
+	if (is_finished)
 		return EXIT_OK;
 	enum cli_exit status = change_select(&rest, arena, &session, &selections, &count);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = remove_one(&selections[at], arena);
+		output->changed |= status == EXIT_OK;
 		if (status == EXIT_OK && !invocation->json)
 			printf("%s is not synced any more; its files stay, here and in the cluster\n",
 			       selections[at].synced->path);
 	}
 	change_report_list(&session);
 	session_close(&session);
+	return status;
+}
+
+enum cli_exit command_sync_remove(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__SyncRemoval output = ETCFS__CONTROL__SYNC_REMOVAL__INIT;
+	enum cli_exit status = remove_all(invocation, arena, &output);
+	if (invocation->json && status != EXIT_USAGE)
+		control_print_json(stdout, &output.base, CONTROL_INDENTED);
 	return status;
 }
 

@@ -11,6 +11,7 @@
 #include "cli/sync/accident.h"
 #include "cli/sync/accounts.h"
 #include "cli/sync/hosts.h"
+#include "cli/sync/join.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
 
@@ -124,6 +125,8 @@ static bool decide_is_chosen(const struct round *round, const struct name *name)
 {
 	const struct round_choice *choice = round->choice;
 	if (choice == NULL || !round_is_below(round, name, choice->below))
+		return false;
+	if (choice->is_only_for_added && !round_is_first(round) && name->mark != MARK_ADDED)
 		return false;
 	return !round->synced->is_paused || choice->winner == SIDE_CLUSTER || strcmp(name->text, choice->below) == 0 ||
 	       name->hold_before != NULL || !name_is_base(name, SIDE_LOCAL);
@@ -251,7 +254,8 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 	struct state *state = &round->state;
 	bool has_stopped = false;
 	decide_prepare(round);
-	if (round->watcher != NULL &&
+	join_yield(&state->names);
+	if (round->watcher != NULL && !round_is_first(round) &&
 	    round->watcher->awaits_deletions(round->watcher->argument, names_count_deleted(&state->names))) {
 		round->waits = (struct cause){REASON_DELETING, "files are being removed in the cluster"};
 		return problem_of(ERR_BUSY, ret_problem, "%s", round->waits.text);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcfs sync list. It reads only the list, so it needs neither the daemon nor root. */
+/* etcfs sync list and export. They read only the list, so they need neither the daemon nor root. */
+#include "cli/sync/list.h"
+
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/common/command.h"
-#include "cli/local/synced.h"
+#include "cli/sync/lost.h"
 
-static Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct arena *arena)
+Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct arena *arena)
 {
 	const struct setting_list groups = setting_list(synced->groups ?: "", arena);
 	Etcfs__Control__SyncSettings *settings = arena_take(arena, sizeof *settings);
@@ -29,17 +31,16 @@ static Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, 
 	return settings;
 }
 
-/* The line can be pasted after `etcfs sync add`. */
-static void list_print(const struct synced *synced, struct arena *arena)
+const char *list_line(const struct synced *synced, struct arena *arena)
 {
 	const struct synced_options options = synced_options(synced, arena);
-	fputs(synced_quote(synced->path, arena), stdout);
+	const char *line = synced_quote(synced->path, arena);
 	for (size_t at = 0; at < options.count; at++) {
 		const char *flag = synced_flag(synced, options.all[at], arena);
 		if (flag != NULL)
-			printf(" %s", flag);
+			line = arena_format(arena, "%s %s", line, flag);
 	}
-	puts(synced->is_paused ? "  # paused" : "");
+	return synced->is_paused ? arena_format(arena, "%s  # paused", line) : line;
 }
 
 enum cli_exit command_sync_list(const struct invocation *invocation, struct arena *arena)
@@ -57,11 +58,31 @@ enum cli_exit command_sync_list(const struct invocation *invocation, struct aren
 		if (synced->mistake != NULL)
 			status = command_fail(EXIT_FAILED, "%s: %s", synced->path, synced->mistake);
 		else if (!invocation->json)
-			list_print(synced, arena);
+			puts(list_line(synced, arena));
 	}
 	if (invocation->json)
 		control_print_json(stdout, &output.base, CONTROL_INDENTED);
 	else if (list.count == 0)
 		command_fail(EXIT_OK, "nothing is synced on this machine; to sync a path, run 'etcfs sync add PATH'");
 	return status;
+}
+
+/* A list that lacks a path would look complete on the next machine. */
+enum cli_exit command_sync_export(const struct invocation *invocation, struct arena *arena)
+{
+	struct synced_list list;
+	struct problem problem;
+	if (invocation->json)
+		return command_fail(EXIT_USAGE,
+		                    "an exported list has no JSON format; run 'etcfs sync list --json' instead");
+	if (lost_read_list(arena, &list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	for (size_t at = 0; at < list.count; at++)
+		if (list.all[at].mistake != NULL)
+			return command_fail(EXIT_FAILED, "cannot export %s: %s", list.all[at].path,
+			                    list.all[at].mistake);
+	if (list.count == 0)
+		command_fail(EXIT_OK, "warning: nothing is synced on this machine, so the list is empty");
+	fputs(synced_export(&list, arena), stdout);
+	return EXIT_OK;
 }

@@ -9,6 +9,7 @@
 #include "cli/sync/accounts.h"
 #include "cli/sync/earlier.h"
 #include "cli/sync/hosts.h"
+#include "cli/sync/join.h"
 #include "cli/sync/machine.h"
 #include "cli/sync/own_names.h"
 #include "cli/sync/rule.h"
@@ -367,6 +368,8 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	if (round_is_first(round) && round->accounts == NULL && listing_has_files(names, SIDE_LOCAL) &&
 	    listing_is_in_use(round))
 		rule_mark_differences(names, MARK_ADDED);
+	if (round_is_first(round))
+		TRY(join_begin(round, ret_problem));
 	if (!round_is_first(round) && (is_other || round->cluster->revision < state->revision))
 		rule_mark_differences(names, MARK_OTHER_CLUSTER);
 	state->cluster_id = arena_format(&round->arena, "%s", status->cluster_id);

@@ -16,21 +16,35 @@
 
 enum {
 	MACHINE_BOOT_ID_BYTES = 36,
+	MACHINE_ID_BYTES = 32,
 	MACHINE_RESTORE_SECONDS = 300,
 	/* Filesystems refuse writes before they report no free block. On a small one, the limit is a hundredth. */
 	MACHINE_FULL_BYTES = 1 << 20,
 	MACHINE_FULL_DIVISOR = 100,
 };
 
-const char *machine_boot_id(struct arena *arena)
+static const char *machine_read_id(const char *path, struct arena *arena)
 {
 	char text[MACHINE_BOOT_ID_BYTES];
-	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return "";
 	ssize_t size = read(fd, text, sizeof text);
 	close(fd);
 	return size > 0 ? arena_dup_string(arena, bytes_of(text, (size_t)size)) : "";
+}
+
+const char *machine_boot_id(struct arena *arena)
+{
+	return machine_read_id("/proc/sys/kernel/random/boot_id", arena);
+}
+
+const char *machine_id(struct arena *arena)
+{
+	const char *text = machine_read_id(MACHINE_ID, arena);
+	return strspn(text, "0123456789abcdef") == MACHINE_ID_BYTES
+	           ? arena_format(arena, "%.*s", MACHINE_ID_BYTES, text)
+	           : "";
 }
 
 static bool machine_is_locked(const char *path)

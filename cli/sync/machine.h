@@ -6,8 +6,9 @@
 
 #define MACHINE_DPKG_DIRECTORY "/var/lib/dpkg"
 
-/* "": it is unknown. */
+/* "": it is unknown. An image has no machine id until its first boot. */
 const char *machine_boot_id(struct arena *arena);
+const char *machine_id(struct arena *arena);
 
 bool machine_dpkg_runs(void);
 /* When dpkg last wrote its status; 0: never. */

@@ -167,8 +167,8 @@ uint64_t name_age_ms(const struct name *name, uint64_t now_ms)
 bool name_is_settled(const struct name *name)
 {
 	return name->mark == MARK_NONE && name->hold == NULL && name->pending_ms == 0 && !name->is_busy &&
-	       !name->sending.is_open && !name_is_staged(name) && name_is_base(name, SIDE_LOCAL) &&
-	       name_is_base(name, SIDE_CLUSTER);
+	       !name->is_unsynced && !name->sending.is_open && !name_is_staged(name) &&
+	       name_is_base(name, SIDE_LOCAL) && name_is_base(name, SIDE_CLUSTER);
 }
 
 /* The files that `add` replaces never were a base, but a backup can have them. */

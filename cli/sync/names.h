@@ -74,6 +74,8 @@ struct name {
 	uint8_t mounts;      /* 1 + the mount points at the name; 0: unknown */
 	uint8_t rewrites;    /* see cli/sync/generated.c */
 	bool is_reloaded;    /* a reload has seen the local version, which is not published yet */
+	bool is_unsynced;    /* it differed at the first listing of the cluster, and has been pending ever since */
+	bool is_default;     /* it is unsynced on a joining machine, so the cluster's version replaces it */
 	struct {
 		const char *text;     /* what happened to a local change that the cluster's replaced; NULL: nothing */
 		uint64_t fingerprint; /* of that change; 0: there were several, or it is unknown */

@@ -7,7 +7,7 @@ enum reason {
 	REASON_NONE,
 	/* A file: */
 	REASON_RULE,      /* a mark, a conflict or a guard holds it */
-	REASON_REFUSED,   /* this version cannot be copied at all */
+	REASON_REFUSED,   /* this version cannot be copied at all; also a path that only a joining machine has */
 	REASON_TOGETHER,  /* it was checked together with a file that is held */
 	REASON_GENERATED, /* it waits until another reload shows whether the reload writes it */
 	/* A file or a path: */

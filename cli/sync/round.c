@@ -12,6 +12,7 @@
 #include "cli/sync/apply.h"
 #include "cli/sync/decide.h"
 #include "cli/sync/earlier.h"
+#include "cli/sync/join.h"
 #include "cli/sync/listing.h"
 #include "cli/sync/machine.h"
 #include "cli/sync/publish.h"
@@ -138,8 +139,9 @@ static void round_follow_key(struct round *round)
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
 		name->base = (struct version){0};
-		name->sending.is_open = false;
+		name->sending.is_open = name->is_default = false;
 	}
+	state->is_clone = false;
 	state->key = round->synced->key;
 	state->cluster_id = "";
 }
@@ -151,6 +153,7 @@ static enum err round_load(struct round *round, struct problem *problem)
 	if (synced_is_users(round->synced) || (round->changes != NULL && round->changes->is_all))
 		round->changes = NULL;
 	TRY(state_load_some(round->synced, round->changes, &round->arena, state, problem));
+	join_detect_clone(state);
 	round->trouble_before = state->trouble;
 	if (round->kind != ROUND_LOOK && names_have(&state->names, name_is_staged))
 		TRY(apply_staged(round, problem));
@@ -186,7 +189,8 @@ static void round_fail(struct round *round, enum err err, const struct problem *
 		return;
 	}
 	round->waits = (struct cause){0};
-	round->state.trouble = (struct cause){REASON_ERROR, arena_format(&round->arena, "%s", problem->text)};
+	round->state.trouble = (struct cause){round->is_unpublished ? REASON_REFUSED : REASON_ERROR,
+	                                      arena_format(&round->arena, "%s", problem->text)};
 }
 
 /* A round that has to wait cannot tell whether the earlier trouble is over. */
@@ -252,6 +256,8 @@ static void round_end(struct round *round)
 	bool is_listed = round->phase >= PHASE_LOCAL_LISTED;
 	if (is_listed && round->kind != ROUND_LOOK && round->accounts != NULL)
 		accounts_secure_homes(round->accounts, &round->state.names);
+	if (round->phase >= PHASE_DECIDED && round->kind != ROUND_LOOK)
+		join_record_progress(round);
 	if (is_listed && round->kind != ROUND_LOOK)
 		steps_reload(round);
 	uint64_t now_ms = clock_steady_ms();

@@ -49,6 +49,7 @@ struct round_choice {
 	enum side winner;
 	/* A name without a '/' at its end, with all below it. For accounts: "/NAME", or "" for all. */
 	const char *below;
+	bool is_only_for_added; /* it answers the question of etcfs sync add, so it leaves later holds alone */
 };
 
 /* The service, which watches both sides for events. */
@@ -73,7 +74,8 @@ struct round {
 	struct cluster *cluster;           /* NULL: the node cannot be asked, and `absence` says why */
 	const char *absence;
 	const struct round_watcher *watcher; /* NULL: a command runs the round */
-	bool was_unwatched;                  /* no service has seen the local changes as they were made */
+	bool is_adding;     /* for etcfs sync add, which may be the first to publish an imported path */
+	bool was_unwatched; /* no service has seen the local changes as they were made */
 	/* Not NULL: no other file has changed, either here or in the cluster up to `revision`. */
 	const struct changes *changes;
 	int64_t revision;
@@ -86,6 +88,7 @@ struct round {
 	enum { FILES_UNCHECKED, FILES_CHECKED, FILES_RELOADED } files; /* the local ones, as they are now */
 	const char *kept;    /* the directory with replaced files; NULL: none were kept */
 	const char *warning; /* NULL: none */
+	bool is_unpublished; /* the machine is joining, and the cluster does not have the path: cli/sync/join.h */
 
 	/* SCOPE_SOME lists only `only`. If that turns out to be too little, the round begins again. */
 	enum { SCOPE_ALL, SCOPE_SOME, SCOPE_TOO_NARROW } scope;

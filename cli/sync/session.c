@@ -111,6 +111,7 @@ void session_run(struct session *session, const struct synced *synced, enum roun
 		                            .synced = synced,
 		                            .kind = kind,
 		                            .choice = choice,
+		                            .is_adding = session->is_adding,
 		                            .cluster = session->has_cluster ? &session->cluster : NULL,
 		                            .absence = session->absence.text,
 		                            .was_unwatched = !serve_is_running()};

@@ -12,7 +12,9 @@ struct session {
 	struct cluster cluster;
 	bool has_cluster;
 	bool has_missed_choice; /* a file of push or pull is still held, or waits */
-	bool has_sent_choice;   /* push has found a file to send */
+	bool has_changed;       /* the list, a file on either side, or the unit; with --dry-run, it would have */
+	bool is_adding;
+	bool has_sent_choice; /* push has found a file to send */
 };
 
 /* These print their errors. The session needs session_close() even then. */

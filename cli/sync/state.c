@@ -114,6 +114,8 @@ static void state_add(struct names *names, const Sync__Name *stored, struct aren
 	name->mounts = (uint8_t)stored->mounts;
 	name->rewrites = (uint8_t)stored->rewrites;
 	name->is_reloaded = stored->is_reloaded;
+	name->is_unsynced = stored->is_unsynced;
+	name->is_default = stored->is_default;
 	name->kept.text = state_text(stored->kept, arena);
 	name->kept.fingerprint = stored->kept_fingerprint;
 	name->taking.is_forced = stored->is_forced;
@@ -184,6 +186,9 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 	state->dpkg_ended_ns = stored->dpkg_ended_ns;
 	state->reload_is_due = stored->reload_is_due;
 	state->boot_id = arena_format(arena, "%s", stored->boot_id);
+	state->machine_id = arena_format(arena, "%s", stored->machine_id);
+	state->is_clone = stored->is_clone;
+	state->first_boot_id = arena_format(arena, "%s", stored->first_boot_id);
 	state->reload = (struct reload_run){stored->reload_began_ns, stored->reload_ended_ns, stored->reload_was_quiet};
 	for (size_t at = 0; at < stored->n_table_mtimes_ns && at < TABLES; at++)
 		state->table_mtimes_ns[at] = stored->table_mtimes_ns[at];
@@ -194,6 +199,18 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 		state_add(&state->names, stored->names[at], scratch);
 	names_sort(&state->names);
 	return ERR_OK;
+}
+
+struct state state_empty(struct arena *arena)
+{
+	return (struct state){
+	    .names.arena = arena, .key = "", .cluster_id = "", .machine_id = "", .first_boot_id = "", .boot_id = ""};
+}
+
+enum err state_load_unsettled(const struct synced *synced, struct arena *arena, struct state *ret_state,
+                              struct problem *ret_problem)
+{
+	return state_load_some(synced, &(struct changes){0}, arena, ret_state, ret_problem);
 }
 
 enum err state_load(const struct synced *synced, struct arena *arena, struct state *ret_state,
@@ -208,7 +225,7 @@ enum err state_load_some(const struct synced *synced, const struct changes *chan
 	AUTO_ARENA struct arena scratch = {0};
 	const char *path = state_path(synced, &scratch);
 	struct bytes content;
-	*ret_state = (struct state){.names.arena = arena, .key = "", .cluster_id = "", .boot_id = ""};
+	*ret_state = state_empty(arena);
 	enum err err = file_read(path, STATE_BYTES_MAX, &scratch, &content);
 	if (err == ERR_OK)
 		err = state_decode(content, changes, &scratch, ret_state);
@@ -258,6 +275,8 @@ static Sync__Name *state_store_name(const struct name *name, struct arena *arena
 	    .mounts = name->mounts,
 	    .rewrites = name->rewrites,
 	    .is_reloaded = name->is_reloaded,
+	    .is_unsynced = name->is_unsynced,
+	    .is_default = name->is_default,
 	    .kept = (char *)name->kept.text,
 	    .kept_fingerprint = name->kept.fingerprint,
 	    .is_forced = name->taking.is_forced,
@@ -334,6 +353,9 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	                            .revision = state->revision,
 	                            .sent_revision = state->sent_revision,
 	                            .boot_id = (char *)state->boot_id,
+	                            .machine_id = (char *)state->machine_id,
+	                            .is_clone = state->is_clone,
+	                            .first_boot_id = (char *)state->first_boot_id,
 	                            .dpkg_ended_ns = state->dpkg_ended_ns,
 	                            .table_mtimes_ns = state->table_mtimes_ns,
 	                            .n_table_mtimes_ns = synced_is_users(synced) ? TABLES : 0,

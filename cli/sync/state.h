@@ -15,6 +15,9 @@ struct state {
 	const char *key, *cluster_id; /* to which the bases belong; "": the cluster was never listed */
 	int64_t revision;             /* of the last listing */
 	int64_t sent_revision;        /* of a change that was published after that listing; 0: none was */
+	const char *machine_id;       /* of the machine that this state describes; "": unknown */
+	bool is_clone;                /* the state of another machine was found here, and discarded */
+	const char *first_boot_id;    /* during which the cluster first answered; "": it never has, or unknown */
 	/* As of the last local listing: */
 	const char *boot_id;
 	int64_t dpkg_ended_ns;
@@ -30,6 +33,8 @@ struct state {
 /* Makes both directories of etcfs sync, and opens a file that only serves for locks. Returns -1 with the problem. */
 int state_open_lock(const char *name, struct problem *ret_problem);
 
+/* The state of a path that was never synced. */
+struct state state_empty(struct arena *arena);
 /* A path without a file has an empty state. The state needs names_fini() even after an error. */
 enum err state_load(const struct synced *synced, struct arena *arena, struct state *ret_state,
                     struct problem *ret_problem) MUST_USE;
@@ -37,6 +42,9 @@ enum err state_load(const struct synced *synced, struct arena *arena, struct sta
  * `changes`, all directories and all that is unfinished, and another file if there is one. NULL loads everything. */
 enum err state_load_some(const struct synced *synced, const struct changes *changes, struct arena *arena,
                          struct state *ret_state, struct problem *ret_problem) MUST_USE;
+/* Loads only the directories and the files that are not settled. */
+enum err state_load_unsettled(const struct synced *synced, struct arena *arena, struct state *ret_state,
+                              struct problem *ret_problem) MUST_USE;
 /* Writes nothing if the file is the same. */
 enum err state_save(const struct synced *synced, struct state *state, struct problem *ret_problem) MUST_USE;
 /* Changes only that in the file. */

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/entry.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "cli/sync/change.h"
+#include "cli/sync/lost.h"
+
+static bool entry_has_option(const struct synced_options *options, struct synced_option option)
+{
+	for (size_t at = 0; at < options->count; at++)
+		if (strcmp(options->all[at].name, option.name) == 0 &&
+		    strcmp(options->all[at].value ?: "", option.value ?: "") == 0)
+			return true;
+	return false;
+}
+
+/* With one option for each group, so that a longer list does not count as dropping the shorter one. */
+static struct synced_options entry_options(struct synced synced, struct arena *arena)
+{
+	const struct setting_list groups = setting_list(synced.groups ?: "", arena);
+	synced.groups = NULL;
+	struct synced_options options = synced_options(&synced, arena);
+	for (size_t at = 0; at < groups.count; at++) {
+		options.all = arena_more(arena, options.all, options.count, sizeof *options.all);
+		options.all[options.count++] = (struct synced_option){"groups", groups.words[at]};
+	}
+	return options;
+}
+
+/* A forgotten --except or --receive-only would publish files that were meant to stay, so these need a yes. */
+static enum cli_exit entry_confirm_options(const struct session *session, const struct synced *old,
+                                           const struct synced *new)
+{
+	struct arena *arena = session->arena;
+	const struct synced_options before = entry_options(*old, arena), after = entry_options(*new, arena);
+	const char *dropped = "", *guards = "";
+	for (const struct synced_option *option = before.all; option < before.all + before.count; option++) {
+		const char *flag = synced_flag(old, *option, arena);
+		if (flag == NULL || entry_has_option(&after, *option))
+			continue;
+		dropped = arena_format(arena, "%s %s", dropped, flag);
+		if (strcmp(option->name, "except") == 0 || strcmp(option->name, "receive-only") == 0)
+			guards = arena_format(arena, "%s %s", guards, flag);
+	}
+	if (dropped[0] != '\0')
+		command_fail(EXIT_OK, "warning: the new options of %s replace all the old ones, so this drops%s",
+		             new->path, dropped);
+	if (guards[0] == '\0' || session->invocation->dry_run ||
+	    session_confirms(session, "Publish the files that have been kept local so far?"))
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "nothing was changed, because this could publish files that have been kept local so far: "
+	                    "pass%s again to keep them local, or confirm with --yes to publish them",
+	                    guards);
+}
+
+/* Other machines would replace their directory with a link to nothing. */
+static enum cli_exit entry_check_link(const char *path)
+{
+	char real[PATH_MAX];
+	struct stat facts;
+	if (lstat(path, &facts) != 0 || !S_ISLNK(facts.st_mode) || realpath(path, real) == NULL ||
+	    stat(real, &facts) != 0 || !S_ISDIR(facts.st_mode))
+		return EXIT_OK;
+	return command_fail(
+	    EXIT_FAILED, "%s is a symbolic link to the directory %s, so none of its files would be synced; %s", path,
+	    real,
+	    synced_rest("/etc", real) != NULL
+	        ? "add that directory instead"
+	        : "replace the link with the directory itself, and create a link at the directory's old location");
+}
+
+/* After the recipes with a link into the mount, the files are the cluster's already. */
+enum cli_exit entry_check(const struct session *session, const struct synced *synced)
+{
+	char real[PATH_MAX];
+	if (!synced_is_users(synced) && realpath(synced->path, real) != NULL && command_is_path(real))
+		return command_fail(EXIT_FAILED,
+		                    "%s leads to an etcfs mount, so it cannot be synced; if it is a symbolic link, "
+		                    "remove the link and try again",
+		                    synced->path);
+	if (synced_is_users(synced) && command_is_path("/etc"))
+		return command_fail(
+		    EXIT_FAILED, "--users is not needed: /etc is an etcfs mount, so the accounts are already shared");
+	for (const struct synced *other = session->list.all; other < session->list.all + session->list.count; other++) {
+		bool overlaps = synced_contains(other, synced) || synced_contains(synced, other);
+		if (other->mistake == NULL && strcmp(other->path, synced->path) != 0 &&
+		    (overlaps || strcmp(other->file, synced->file) == 0))
+			return command_fail(
+			    EXIT_FAILED, "%s is already synced and overlaps with %s; run 'etcfs sync remove %s' first",
+			    other->path, synced->path, other->path);
+		if (strcmp(other->file, synced->file) == 0)
+			return other->key[0] != '\0' ? entry_confirm_options(session, other, synced) : EXIT_OK;
+	}
+	if (session->list.count >= SYNCED_MAX)
+		return command_fail(
+		    EXIT_FAILED,
+		    "cannot sync more than %d paths on one machine; sync a common parent directory instead",
+		    SYNCED_MAX);
+	return synced_is_users(synced) ? EXIT_OK : entry_check_link(synced->path);
+}
+
+bool entry_is_listed(const struct synced *synced, struct arena *arena)
+{
+	return access(arena_format(arena, SYNCED_DIRECTORY "/%s", synced->file), F_OK) == 0;
+}
+
+/* Paths that could overlap have the same first name below /etc, and share a lock. Other paths do not wait. */
+int entry_lock(const struct synced *synced, struct arena *arena)
+{
+	const char *name = synced->file + (synced_is_users(synced) ? 0 : strlen("etc:"));
+	return change_lock(arena_format(arena, "add:%.*s", (int)strcspn(name, ":"), name),
+	                   "waiting for another etcfs sync add to finish");
+}
+
+void entry_unlock(int lock)
+{
+	flock(lock, LOCK_UN); /* a child that outlives a reload may still have the descriptor */
+	close(lock);
+}
+
+/* A pause survives a repeated add, even one that began while add was waiting for an answer. An unchanged entry keeps
+ * its timestamps, which show a restore. */
+enum cli_exit entry_write(struct session *session, struct synced *synced)
+{
+	struct problem problem;
+	int lock = change_lock(CHANGE_LIST_LOCK, NULL);
+	if (lock < 0)
+		return EXIT_FAILED;
+	synced->is_paused = synced_read_one(synced->file, session->arena).is_paused;
+	bool is_current = synced_is_current(synced);
+	enum err err = is_current ? ERR_OK : synced_write(synced, &problem);
+	if (err == ERR_OK)
+		lost_expect(synced);
+	close(lock);
+	session->has_changed |= !is_current;
+	return err == ERR_OK ? EXIT_OK : command_fail(EXIT_FAILED, "%s", problem.text);
+}

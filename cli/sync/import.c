@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/import.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/file.h"
+#include "cli/sync/entry.h"
+#include "cli/sync/list.h"
+#include "cli/sync/unit.h"
+
+enum err import_read(const char *path, struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
+{
+	struct problem problem;
+	uint8_t *data = arena_take(arena, IMPORT_BYTES_MAX + 1);
+	size_t size = 0;
+	bool is_input = strcmp(path, "-") == 0;
+	const char *name = is_input ? "standard input" : path;
+	int fd = is_input ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+	int error = fd >= 0 && file_read_some(fd, data, IMPORT_BYTES_MAX + 1, &size) == ERR_OK ? 0 : errno;
+	if (fd >= 0 && !is_input)
+		close(fd);
+	if (error != 0)
+		return problem_set(ret_problem, "cannot read %s: %s", name, strerror(error));
+	if (size > IMPORT_BYTES_MAX)
+		return problem_set(ret_problem, "%s is too large for a sync list; the limit is %d KiB", name,
+		                   IMPORT_BYTES_MAX >> 10);
+	if (size == 0) /* as after an export that has failed */
+		return problem_set(ret_problem, "%s is empty; to create a sync list, run 'etcfs sync export'", name);
+	if (synced_parse_export(bytes_of(data, size), arena, ret_list, &problem) != ERR_OK)
+		return problem_set(ret_problem, "%s: %s", name, problem.text);
+	return ERR_OK;
+}
+
+/* ---- the entries ---- */
+
+static bool import_was_synced(const struct synced *synced)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct problem problem;
+	struct state state;
+	bool was_synced = state_load_unsettled(synced, &arena, &state, &problem) == ERR_OK &&
+	                  state.cluster_id[0] != '\0' && strcmp(state.key, synced->key) == 0;
+	names_fini(&state.names);
+	return was_synced;
+}
+
+/* A path that this machine already syncs only gets the new options. */
+static enum cli_exit import_check(struct session *session, struct synced *synced)
+{
+	struct synced_list *list = &session->list;
+	const struct synced old = synced_read_one(synced->file, session->arena);
+	bool is_listed = entry_is_listed(synced, session->arena);
+	enum cli_exit status = entry_check(session, synced);
+	synced->is_paused = old.is_paused;
+	synced->is_imported = old.is_imported || !is_listed || !import_was_synced(synced);
+	if (!is_listed) {
+		list->all = arena_more(session->arena, list->all, list->count, sizeof *list->all);
+		list->all[list->count++] = *synced;
+	}
+	return status;
+}
+
+/* As in etcfs sync add, the state of a path that is not in the list is out of date. */
+static enum cli_exit import_write(struct session *session, struct synced *synced)
+{
+	struct problem problem;
+	int lock = entry_lock(synced, session->arena);
+	if (lock < 0)
+		return EXIT_FAILED;
+	enum err err = entry_is_listed(synced, session->arena) ? ERR_OK : round_forget(synced, ROUND_WAITS, &problem);
+	enum cli_exit status =
+	    err == ERR_OK ? entry_write(session, synced) : command_fail(EXIT_FAILED, "%s", problem.text);
+	entry_unlock(lock);
+	return status;
+}
+
+static enum cli_exit import_one(struct session *session, struct synced *synced)
+{
+	const struct invocation *invocation = session->invocation;
+	bool is_listed = entry_is_listed(synced, session->arena), is_current = synced_is_current(synced);
+	const char *verb = invocation->dry_run ? (is_listed ? "to update" : "to add") : is_listed ? "updated" : "added";
+	enum cli_exit status = invocation->dry_run ? EXIT_OK : import_write(session, synced);
+	session->has_changed |= !is_current;
+	if (status == EXIT_OK && !invocation->json)
+		printf("%-9s %s\n", is_current ? "unchanged" : verb, list_line(synced, session->arena));
+	return status;
+}
+
+static enum cli_exit import_all(struct session *session, struct synced_list *list)
+{
+	struct problem problem;
+	enum cli_exit status = EXIT_OK;
+	bool has_commands = false;
+	if (synced_read(session->arena, &session->list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	for (size_t at = 0; at < list->count && status == EXIT_OK; at++)
+		status = import_check(session, &list->all[at]);
+	for (size_t at = 0; at < list->count && status == EXIT_OK; at++) {
+		status = import_one(session, &list->all[at]);
+		has_commands |= list->all[at].checks.count + list->all[at].reloads.count != 0;
+	}
+	if (status == EXIT_OK && has_commands && !session->invocation->json)
+		printf("The sync service runs the --check and --reload commands above as root.\n");
+	fflush(stdout);
+	return status;
+}
+
+/* Inside the image, even its absolute symbolic links lead to its own files. */
+static enum cli_exit import_into_image(struct session *session, struct synced_list *list, const char *root)
+{
+	int top = open("/", O_PATH | O_CLOEXEC), here = open(".", O_PATH | O_CLOEXEC);
+	enum cli_exit status;
+	if (top < 0 || here < 0 || access(arena_format(session->arena, "%s/etc", root), F_OK) != 0 ||
+	    chroot(root) != 0) {
+		status = command_fail(EXIT_FAILED, "--root: cannot open %s/etc: %s", root, strerror(errno));
+	} else {
+		check(chdir("/") == 0);
+		if (!session->invocation->dry_run && (mkdir("/var", 0755) == 0 || errno == EEXIST))
+			mkdir("/var/lib", 0755);
+		status = import_all(session, list);
+		check(fchdir(top) == 0 && chroot(".") == 0 && fchdir(here) == 0);
+	}
+	close(top);
+	close(here);
+	return status;
+}
+
+enum cli_exit import_apply(const struct invocation *invocation, struct synced_list *list, struct arena *arena,
+                           bool *ret_has_changed)
+{
+	struct session session = {.invocation = invocation, .arena = arena};
+	enum cli_exit status = session_prepare(invocation);
+	if (status == EXIT_OK)
+		status = invocation->root != NULL ? import_into_image(&session, list, invocation->root)
+		                                  : import_all(&session, list);
+	if (status == EXIT_OK && list->count != 0)
+		status = unit_enable(&session);
+	*ret_has_changed = session.has_changed;
+	return status;
+}
+
+enum cli_exit command_sync_import(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__SyncImport output = ETCFS__CONTROL__SYNC_IMPORT__INIT;
+	struct synced_list list = {0};
+	struct problem problem;
+	bool has_changed;
+	if (invocation->root != NULL && invocation->root[0] == '\0')
+		return command_fail(EXIT_USAGE, "--root needs the image's directory, but its value is empty");
+	if (import_read(invocation->arguments[0], arena, &list, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	enum cli_exit status = import_apply(invocation, &list, arena, &has_changed);
+	output.changed = has_changed;
+	output.paths = arena_zero(arena, list.count + 1, sizeof(void *));
+	while (output.n_paths < list.count) {
+		output.paths[output.n_paths] = list_settings(&list.all[output.n_paths], arena);
+		output.n_paths++;
+	}
+	if (status == EXIT_OK && invocation->json)
+		control_print_json(stdout, &output.base, CONTROL_INDENTED);
+	return status;
+}

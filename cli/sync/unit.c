@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/unit.h"
+
+#include "cli/local/shell.h"
+#include "cli/sync/serve.h"
+
+#define UNIT "etcfs-sync.service"
+
+static bool unit_passes(const char *command, struct arena *arena)
+{
+	return shell_run(&(struct shell_job){.command = command}, arena).failure == NULL;
+}
+
+static enum cli_exit unit_run(struct session *session, const char *command)
+{
+	struct arena *arena = session->arena;
+	if (unit_passes("systemctl is-enabled " UNIT " && systemctl is-active " UNIT, arena))
+		return EXIT_OK;
+	session->has_changed = true;
+	if (session->invocation->dry_run)
+		return EXIT_OK;
+	const char *failure = shell_run(&(struct shell_job){.command = command, .is_attended = true}, arena).failure;
+	return failure == NULL ? EXIT_OK
+	                       : command_fail(EXIT_FAILED,
+	                                      "'systemctl enable --now etcfs-sync' %s, so later changes will not be "
+	                                      "synced; install " UNIT ", or run 'etcfs sync serve'",
+	                                      failure);
+}
+
+enum cli_exit unit_start(struct session *session)
+{
+	if (serve_has_systemd())
+		return unit_run(session, "exec systemctl --quiet enable --now " UNIT);
+	if (serve_is_running() || session->invocation->dry_run)
+		return EXIT_OK;
+	return command_fail(EXIT_OK, "systemd is not running, so the sync service was not started; to sync later "
+	                             "changes, configure your init system to run 'etcfs sync serve'");
+}
+
+/* With --root, systemctl only works on files. Early in a boot, a start that blocks would wait for the caller's unit. */
+enum cli_exit unit_enable(struct session *session)
+{
+	struct arena *arena = session->arena;
+	const char *root = session->invocation->root;
+	if (root == NULL && serve_has_systemd())
+		return unit_run(session, "systemctl --quiet enable " UNIT " && systemctl start --no-block " UNIT);
+	const char *systemctl = arena_format(arena, "systemctl --root=%s", synced_quote(root ?: "/", arena));
+	const char *query = arena_format(arena, "%s is-enabled " UNIT, systemctl);
+	if (unit_passes(query, arena) || (root == NULL && serve_is_running()))
+		return EXIT_OK;
+	if (unit_passes(session->invocation->dry_run ? arena_format(arena, "%s | grep -qx disabled", query)
+	                                             : arena_format(arena, "%s enable " UNIT, systemctl),
+	                arena)) {
+		session->has_changed = true;
+		return EXIT_OK;
+	}
+	return command_fail(EXIT_OK, "warning: cannot enable " UNIT ", so nothing will be synced until you enable it, "
+	                             "or configure your init system to run 'etcfs sync serve'");
+}

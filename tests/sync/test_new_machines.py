@@ -1,0 +1,165 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Scripts can repeat the commands of etcfs sync, and a machine with an imported list never publishes its own files."""
+
+import json
+import sys
+import uuid
+
+from lib.harness import expect, scaled, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site, tree
+
+APP = "mkdir app; echo one >app/main"
+DEFAULTS = "mkdir app; echo default | tee app/main app/example"
+OFFLINE = "ETCFS_DATA_DIR=/nowhere etcfs"
+WAIT = f"wait --timeout {int(scaled(ARRIVAL_SECONDS))}s"
+NO_WAIT = "wait --timeout 1h"  # the test fails by its own deadline if the command waits
+USERS = "--users --groups sudo"
+
+
+def _changed(machine, words, status=0):
+    return json.loads(machine.sh(f"etcfs {words} --json 2>/dev/null", status=status))["changed"]
+
+
+def _revision(site):
+    return site[1].etcfs("log", "--json", "-n1")
+
+
+def _import(machine, source):
+    machine.sh(f"{OFFLINE} sync import - <<'END'\n{source.sync('export')}END")
+    return machine
+
+
+def add_and_remove_say_whether_they_changed_anything(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        add = "sync add --yes /etc/app --reload 'echo >>/etc/ran'"
+        for words in (add, f"{add} --check true"):
+            answers = [_changed(a, f"{words} {flag}") for flag in ("--dry-run", "", "--dry-run", "")]
+            expect(answers == [True, True, False, False], f"{words}: {answers}")
+        expect(a.text("ran") == "\n", "only the first command reloads")
+        expect("changed" not in a.sync("status --json", status=1), "a status has no such field")
+        expect(_changed(a, "sync remove /etc/app") and not _changed(a, "sync remove /etc/app", 3), "remove says so too")
+
+
+def a_repeated_add_leaves_a_later_conflict_held(site):
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; echo one >app/other; etcfs sync add /etc/app")
+        b.sh("cp -a $ROOT/../m1/etc/app .; echo mine >app/other")
+        b.sync("add /etc/app", status=1)
+        a.sh("echo theirs >app/main; etcfs sync push /etc/app")
+        b.sh("echo mine >app/main")
+        expect(_changed(b, "sync add --yes /etc/app", 1) and b.text("app/other") == "one\n", "--yes answers add")
+        expect(not _changed(b, "sync add --yes /etc/app", 1) and b.text("app/main") == "mine\n", "the conflict stays")
+
+
+def import_checks_the_whole_list_first_and_can_be_repeated(site):
+    good = "path = /etc/app\\nexcept = *.key\\ncheck = test \"a # b\"\\nreceive-only = true\\n"
+    with site.machines(1) as (a,):
+        before = tree(a.etc)
+        for bad in ("", "check = true", f"{good}path = /etc/fstab", f"{good}path = /etc/app/main", f"{good}{good}",
+                    f"{good}colour = red", f"{good}path = hosts", f"{good}groups = sudo", f"{good}\\0"):
+            a.sh(f"printf '{bad}' | etcfs sync import -", status=1)
+        a.sh(f"printf '{good}' >/run/list")
+        expect(_changed(a, "sync import --dry-run /run/list") and tree(a.etc) == before, "nothing was written")
+        expect([_changed(a, "sync import /run/list") for _ in range(2)] == [True, False], "it changes the list once")
+        a.sync("pause /etc/app")
+        expect(a.sh(f"{OFFLINE} sync export").endswith(a.sh("cat /run/list")), "the export has only the options")
+        a.sh("printf 'path = /etc/hosts\\npath = /etc/app' | etcfs sync import -", status=1)
+        expect(list(a.paths()) == ["/etc/app"], "dropping a guard needs --yes")
+
+        before = tree(a.etc)
+        a.sh("mkdir -p /run/image/etc /run/image/run/real; ln -s /run/real /run/image/etc/etcfs-sync")
+        expect([_changed(a, "sync import --root /run/image /run/list") for _ in range(2)] == [True, False], "an image")
+        expect((a.root / "run/image/run/real/etc:app").exists() and tree(a.etc) == before, "only the image has changed")
+
+
+def the_cluster_replaces_the_defaults_before_the_reload(site):
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; mkdir ssh/keys; echo key >ssh/keys/bert; etcfs sync add /etc/ssh/keys; rm ssh/keys/bert;"
+             "etcfs sync push /etc/ssh/keys; touch $ROOT/go; etcfs sync add /etc/app "
+             "--reload 'until [ -e $ROOT/go ] || [ ! -d $ROOT ]; do sleep 0.05; done'")
+        before = _revision(site)
+        b.sh(f"{DEFAULTS}; mkdir ssh/keys; echo key | tee ssh/keys/bert ssh/keys/carl")
+        _import(b, a).sh("echo early >app/edit")
+        expect("not running" in b.sync("wait --timeout 100ms", status=1), "nothing is synced yet")
+        b.serve().sync(WAIT)
+        expect(tree(b / "app") == tree(a / "app") and not tree(b / "ssh/keys"), "it has the cluster's files")
+        expect(b.sh("cat etcfs-sync/.kept/*/etc/app/*") == "early\ndefault\ndefault\n", "its own are saved")
+        (b.root / "go").touch()
+        b.wait_same()
+        b.sync("")
+        expect(_revision(site) == before, "nothing was published")
+        b.sh("echo two >app/main")
+        until(lambda: (site[1] / "app/main").read_text() == "two\n", ARRIVAL_SECONDS, "a later edit is published")
+        b.reboot().sh(f"{OFFLINE} sync {NO_WAIT}")
+
+
+def a_failed_check_publishes_no_default_and_delays_only_one_boot(site):
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; touch $ROOT/ready; etcfs sync add /etc/app --check 'test -e $ROOT/ready'")
+        before = _revision(site)
+        b.sh(DEFAULTS)
+        _import(b, a).serve().wait_held("/etc/app/main", "check")
+        expect("check" in b.sync("wait --timeout 100ms", status=1), "the path is not synced")
+        b.reboot().sync(NO_WAIT, status=1)
+        b.sh("echo edited | tee app/main app/example; touch $ROOT/ready")
+        b.serve().wait_same()
+        b.sync(WAIT)
+        expect(tree(b / "app") == tree(a / "app") and _revision(site) == before, "the cluster's files have won")
+
+
+def a_path_that_the_cluster_lacks_waits_for_a_deliberate_publication(site):
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; echo a >motd")
+        b.sh(f"{DEFAULTS}; echo b >motd")
+        for machine in (a, b):
+            machine.sh("printf 'path = /etc/app\\npath = /etc/motd' | etcfs sync import -")
+        b.serve().wait_held("/etc/app", "the cluster does not have /app")
+        b.sync("pull --all", status=1)
+        b.sync("wait --timeout 100ms", status=1)
+        expect(not (site[1] / "app").exists() and b.text("app/main") == "default\n", "both sides are unchanged")
+        a.sh("etcfs sync add /etc/app; etcfs sync push /etc/motd")
+        b.sync(WAIT)
+        expect(tree(b / "app") == tree(a / "app") and b.text("motd") == "a\n", "the published files arrive")
+
+
+def a_file_in_the_cluster_does_not_replace_a_directory(site):
+    with site.machines(1) as (a,):
+        (site[1] / "app").write_text("file\n")
+        a.sh(f"{APP}; echo path = /etc/app | etcfs sync import -")
+        a.serve().sync(NO_WAIT, status=1)
+        expect(a.text("app/main") == "one\n", "the directory is held")
+
+
+def old_accounts_are_neither_published_nor_revived(site):
+    people = "useradd -u 1000 -G sudo -p old anna; useradd -u 1001 -p old bert; useradd -u 1002 -G sudo -p old carl"
+    with site.machines(2) as (a, b):
+        a.sh(f"{people}; useradd -u 1003 dora; etcfs sync add --yes {USERS}; userdel bert; gpasswd -d carl sudo;"
+             f"usermod -p new anna; etcfs sync add --yes {USERS}")
+        before = _revision(site)
+        b.sh(f"{people}; useradd -u 1004 dora; useradd -u 1005 installer")
+        _import(b, a).serve().sync(NO_WAIT, status=1)
+        expect("anna:new:" in b.text("shadow") and "bert" not in b.text("passwd") + b.text("group"), "the cluster wins")
+        expect("sudo" not in b.sh("id carl") and b.sh("id -u dora installer") == "1004\n1005\n", "strangers stay")
+        expect(all("dora" in name or "installer" in name for name in b.holds()), f"only they are held: {b.holds()}")
+        expect("bert" in b.sh("cat etcfs-sync/.kept/*/etc/passwd"), "the old files are saved")
+        b.sh("userdel dora; userdel installer; etcfs sync pull --users")
+        b.sync(WAIT)
+        expect(_revision(site) == before, "nothing was published")
+
+
+def a_clone_starts_over_with_the_files_of_the_cluster(site):
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; echo one >app/other; etcfs sync add /etc/app")
+        b.sh(f"echo {uuid.uuid4().hex} >machine-id; etcfs sync add /etc/app; etcfs sync {NO_WAIT}")
+        before = _revision(site)
+        b.sh(f"echo {uuid.uuid4().hex} >machine-id; rm app/other; echo image | tee app/main app/new")
+        b.sync("wait --timeout 100ms", status=1)
+        b.serve().sync(WAIT)
+        expect(tree(b / "app") == tree(a / "app") and _revision(site) == before, "the image's changes are gone")
+
+
+if __name__ == "__main__":
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd"])
