@@ -632,7 +632,8 @@ const struct command commands[] = {
      "create a cluster, or add machines to one",
      "Prepares this machine to run etcfsd by creating its configuration file, certificate and mount\n"
      "point. For each other machine, it writes a setup file with everything that machine needs. It\n"
-     "asks no questions and never overwrites existing files.\n"
+     "asks no questions, and never overwrites a node's configuration or certificate. You can safely\n"
+     "repeat a command; --json reports whether anything changed, and lists the setup files.\n"
      "\n"
      "To create a cluster of three machines, run the first command on one of them. Copy the setup\n"
      "files to the other two, and run the second command there. Then start etcfsd on all three:\n"

@@ -15,11 +15,18 @@ libcli_a_SOURCES = \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/profiles.c \
 	cli/cluster/setup.c cli/cluster/setup.h \
+	cli/cluster/setup_add.c \
 	cli/cluster/setup_address.c cli/cluster/setup_address.h \
+	cli/cluster/setup_begin.c \
 	cli/cluster/setup_file.c cli/cluster/setup_file.h \
+	cli/cluster/setup_issue.c \
 	cli/cluster/setup_machine.c cli/cluster/setup_machine.h \
+	cli/cluster/setup_members.c \
 	cli/cluster/setup_observer.c \
 	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
+	cli/cluster/setup_repeat.c \
+	cli/cluster/setup_tell.c \
+	cli/cluster/setup_use.c \
 	cli/cluster/show_health.c cli/cluster/show_health.h \
 	cli/cluster/show_observers.c cli/cluster/show_observers.h \
 	cli/cluster/show_status.c \
@@ -160,6 +167,11 @@ BUILT_SOURCES += cli/sync/state.pb-c.c cli/sync/state.pb-c.h
 EXTRA_DIST += cli/sync/state.proto
 cli/sync/state.pb-c.h: cli/sync/state.pb-c.c
 $(libcli_a_OBJECTS): cli/sync/state.pb-c.h
+nodist_libcli_a_SOURCES += cli/cluster/setup.pb-c.c cli/cluster/setup.pb-c.h
+BUILT_SOURCES += cli/cluster/setup.pb-c.c cli/cluster/setup.pb-c.h
+EXTRA_DIST += cli/cluster/setup.proto
+cli/cluster/setup.pb-c.h: cli/cluster/setup.pb-c.c
+cli/cluster/setup_tell.$(OBJEXT): cli/cluster/setup.pb-c.h
 nodist_libcli_a_SOURCES += cli/sync/own_names.pb-c.c cli/sync/own_names.pb-c.h
 BUILT_SOURCES += cli/sync/own_names.pb-c.c cli/sync/own_names.pb-c.h
 EXTRA_DIST += cli/sync/own_names.proto

@@ -6,11 +6,14 @@
 #include "cli/cluster/setup_machine.h"
 #include "cli/common/command.h"
 
+#define SETUP_PORT "2380"
+
 struct setup_member {
 	const char *name;
 	struct url url; /* has no host if this stands for all observers of a profile */
 	enum setup_place place;
 	const char *file; /* for its machine, unless it is this one */
+	bool has_joined;  /* according to the local daemon */
 };
 
 struct setup {
@@ -25,21 +28,77 @@ struct setup {
 	struct setup_member *self; /* NULL: no member is this machine */
 	const char *profile;       /* of --observer or --relay; NULL: the machines are members */
 	const char *upstreams;     /* for etcfsd --observe; NULL: none is known */
+	bool changed;              /* or would have, without --dry-run */
 };
 
 /* ---- setup.c ---- */
 
-/* `port` is the default. `origin` names the address in errors. */
-enum err setup_read_address(struct setup *setup, const char *address, const char *port, const char *origin,
-                            struct url *ret_url) MUST_USE;
+/* The command line is wrong, not this machine. Returns `err`. */
+enum err setup_misused(struct setup *setup, enum err err) MUST_USE;
+enum err setup_check_root(struct setup *setup) MUST_USE;
 /* The options of this machine. */
 enum err setup_read_own(struct setup *setup, const char *remedy, struct setup_node *ret_own) MUST_USE;
 const char *setup_data_directory(const struct setup *setup, const struct setup_node *own);
+
+/* ---- setup_members.c ---- */
+
+/* `port` is the default. `origin` names the address in errors. */
+enum err setup_read_address(struct setup *setup, const char *address, const char *port, const char *origin,
+                            struct url *ret_url) MUST_USE;
+/* These set the members and `self`: from the arguments, or from this machine's host name and address. */
+enum err setup_members_read(struct setup *setup) MUST_USE;
+enum err setup_members_guess(struct setup *setup) MUST_USE;
+const char *setup_member_url(const struct setup_member *member, struct arena *arena);
+/* The value of initial-cluster. */
+const char *setup_members_list(const struct setup *setup);
+/* The member's options, except for those that say how it finds its cluster. */
+struct setup_node setup_node_of(const struct setup *setup, const struct setup_member *member);
+void setup_listen_everywhere(struct setup_node *node, const struct url *url, struct arena *arena);
+
+/* ---- setup_issue.c ---- */
+
+/* Creates the CA unless it exists. */
+enum err setup_make_ca(struct setup *setup) MUST_USE;
 enum err setup_check_ca(struct setup *setup) MUST_USE;
-/* Makes a certificate, and sets member->file. */
+/* "etcfs-NAME.setup" */
+const char *setup_file_name(const char *name, struct arena *arena);
+/* Issues the member's certificate, unless the CA already has a suitable one. */
+enum err setup_make_file(struct setup *setup, const struct setup_member *member, const struct setup_node *node,
+                         struct setup_file *ret_file) MUST_USE;
+/* Fails if setup_write_file() would need the CA, and the CA is missing. */
+enum err setup_check_file(struct setup *setup, const struct setup_member *member,
+                          const struct setup_node *node) MUST_USE;
+/* Writes the member's file unless it is up to date, and sets member->file. With --dry-run, only shows the options. */
 enum err setup_write_file(struct setup *setup, struct setup_member *member, const struct setup_node *node) MUST_USE;
-void setup_tell_dry_file(const struct setup_member *member, const struct setup_node *node, struct arena *arena);
+
+/* ---- setup_begin.c, setup_add.c, setup_use.c ---- */
+
+enum err setup_begin(struct setup *setup) MUST_USE;
+/* Checks that this machine can become the member `self`. */
+enum err setup_check_self(struct setup *setup, const struct setup_node *node) MUST_USE;
+enum err setup_add(struct setup *setup) MUST_USE;
+enum err setup_use(struct setup *setup) MUST_USE;
+
+/* ---- setup_repeat.c ---- */
+
+/* For a machine that is already set up: succeeds and says so if it was set up as this node, and otherwise names the
+ * difference. `certificate` is that of a setup file, or empty. */
+enum err setup_check_repeated(struct setup *setup, const struct setup_node *node, struct bytes certificate) MUST_USE;
+
+/* ---- setup_tell.c ---- */
+
+/* With --json, setup_print() prints nothing, and setup_warn() prints to standard error. */
+void setup_print(const struct setup *setup, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void setup_warn(const struct setup *setup, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void setup_tell_json(const struct setup *setup);
+void setup_tell_file(const struct setup *setup, const char *path, const char *purpose);
+void setup_tell_machine(const struct setup *setup, const struct setup_node *node);
+void setup_tell_unchanged(const struct setup *setup);
+void setup_tell_dry_machine(const struct setup *setup, const struct setup_node *node);
+void setup_tell_dry_file(const struct setup *setup, const struct setup_member *member, const struct setup_node *node);
 void setup_tell_copies(const struct setup *setup);
+void setup_tell_start(const struct setup *setup, const char *where, bool waits);
+void setup_tell_busy_port(const struct setup *setup, const struct setup_node *node);
 
 /* ---- setup_observer.c ---- */
 

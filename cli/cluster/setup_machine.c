@@ -12,6 +12,8 @@
 #include "base/directory.h"
 #include "base/file.h"
 
+#define SETUP_RECORD "setup-record"
+
 const char *setup_path(const struct setup_machine *machine, const char *path, struct arena *arena)
 {
 	return arena_format(arena, "%s%s", machine->root, path);
@@ -27,6 +29,49 @@ bool setup_machine_is_set_up(const struct setup_machine *machine)
 {
 	AUTO_ARENA struct arena arena = {0};
 	return file_exists(setup_path(machine, machine->config_file, &arena));
+}
+
+/* ---- the record ---- */
+
+static enum err record_write(const char *directory, const struct setup_file *file, struct arena *arena,
+                             struct problem *problem)
+{
+	struct bytes options = file->parts[SETUP_PART_OPTIONS], certificate = file->parts[SETUP_PART_CERT];
+	const char *text = arena_format(
+	    arena,
+	    "# etcfs setup uses this record to recognize a repeated command. The daemon does not read it.\n%.*s%.*s",
+	    (int)options.size, (const char *)options.data, (int)certificate.size, (const char *)certificate.data);
+	return setup_write(arena_format(arena, "%s/" SETUP_RECORD, directory), bytes_of_string(text), 0644, problem);
+}
+
+bool setup_machine_read_record(const struct setup_machine *machine, const struct setup_node *node, struct arena *arena,
+                               struct setup_record *ret_record)
+{
+	const char *path = arena_format(arena, "%s%s/" SETUP_RECORD, machine->root, node->certificates);
+	struct problem ignored;
+	struct bytes text;
+	if (access(path, R_OK) != 0 || file_read(path, SETUP_CONFIG_BYTES_MAX, arena, &text) != ERR_OK)
+		return false;
+	const char *options = arena_dup_string(arena, text), *certificate = strstr(options, "\n-----BEGIN ");
+	if (certificate == NULL || setup_node_read(bytes_of(options, (size_t)(certificate - options)), path, arena,
+	                                           &ret_record->node, &ignored) != ERR_OK)
+		return false;
+	ret_record->certificate = bytes_of_string(certificate + 1);
+	return true;
+}
+
+/* Whether the certificate directory is empty, or was left by an interrupted setup of the same node. */
+static bool certificates_are_free(const struct setup_machine *machine, const struct setup_node *node,
+                                  struct arena *arena)
+{
+	struct setup_record record;
+	if (setup_machine_read_record(machine, node, arena, &record))
+		return strcmp(setup_node_text(&record.node, arena), setup_node_text(node, arena)) == 0;
+	AUTO_DIRECTORY DIR *directory = opendir(setup_path(machine, node->certificates, arena));
+	if (directory == NULL)
+		return errno == ENOENT;
+	const char *name = directory_next_used(directory);
+	return name == NULL || (strcmp(name, SETUP_RECORD ".new") == 0 && directory_next_used(directory) == NULL);
 }
 
 /* ---- checks ---- */
@@ -60,20 +105,15 @@ const char *setup_machine_way_back(const struct setup_machine *machine, struct a
 enum err setup_machine_check(const struct setup_machine *machine, const struct setup_node *node, struct arena *arena,
                              struct problem *ret_problem)
 {
-	const char *config = setup_path(machine, machine->config_file, arena),
-	           *certificates = setup_path(machine, node->certificates, arena),
+	const char *certificates = setup_path(machine, node->certificates, arena),
 	           *data = setup_path(machine, node->data_directory, arena),
 	           *mount = setup_path(machine, node->mount, arena);
-	if (file_exists(config))
-		return problem_set(ret_problem,
-		                   "this machine is already set up (%s exists). To set it up again, first %s", config,
-		                   setup_machine_way_back(machine, arena));
 	if (!directory_is_empty(data))
 		return problem_set(ret_problem,
 		                   "%s already contains a node's data; start etcfsd with its previous options, or move "
 		                   "this directory out of the way",
 		                   data);
-	if (!directory_is_empty(certificates))
+	if (!certificates_are_free(machine, node, arena))
 		return problem_set(ret_problem,
 		                   "%s already exists. If it is left over from an earlier setup, remove it with 'rm -r "
 		                   "%s'; otherwise configure etcfsd by hand",
@@ -110,6 +150,8 @@ static enum err machine_write_certificates(const char *directory, const struct s
                                            struct problem *problem)
 {
 	enum err err = setup_make_directory(directory, 0700, problem);
+	if (err == ERR_OK)
+		err = record_write(directory, file, arena, problem);
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS && err == ERR_OK; part++) {
 		const char *path = arena_format(arena, "%s/%s", directory, setup_part_name(part));
 		if (file->parts[part].size > 0)
@@ -122,6 +164,7 @@ static void machine_remove_certificates(const char *directory, struct arena *are
 {
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS; part++)
 		unlink(arena_format(arena, "%s/%s", directory, setup_part_name(part)));
+	unlink(arena_format(arena, "%s/" SETUP_RECORD, directory));
 	rmdir(directory);
 }
 

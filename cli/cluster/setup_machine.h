@@ -15,11 +15,22 @@ bool setup_machine_is_set_up(const struct setup_machine *machine);
 /* Explains how to use `etcfs setup` again on a machine that is set up: "run ..." or "stop ...". */
 const char *setup_machine_way_back(const struct setup_machine *machine, struct arena *arena);
 
-/* Checks that nothing is in the way of setup_machine_install(). ERR_INVALID with the problem. */
+/* What setup_machine_install() installed, in a file next to the certificate. */
+struct setup_record {
+	struct setup_node node;
+	struct bytes certificate;
+};
+
+/* False if the certificate directory of `node` has no valid record. */
+bool setup_machine_read_record(const struct setup_machine *machine, const struct setup_node *node, struct arena *arena,
+                               struct setup_record *ret_record);
+
+/* Checks that nothing is in the way of setup_machine_install() on a machine that is not set up. ERR_INVALID with the
+ * problem. */
 enum err setup_machine_check(const struct setup_machine *machine, const struct setup_node *node, struct arena *arena,
                              struct problem *ret_problem) MUST_USE;
-/* Writes the certificate, creates the mount point, and writes the options last. After an error, nothing is left that
- * would be in the way of another try. */
+/* Writes the record first, then the certificate and the mount point, and the options last. After an error or an
+ * interruption, nothing is left that would be in the way of another try. */
 enum err setup_machine_install(const struct setup_machine *machine, const struct setup_file *file, struct arena *arena,
                                struct problem *ret_problem) MUST_USE;
 /* A node that began alone, or with a backup, would begin another cluster if it found its data directory empty. This

@@ -2,6 +2,7 @@
 /* etcfs setup for observers and relays. All observers of a profile get the same file, which names none of them. */
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "base/interface.h"
 #include "base/name.h"
@@ -9,7 +10,6 @@
 #include "cli/cluster/cert.h"
 #include "cli/cluster/setup.h"
 #include "cli/common/client.h"
-#include "cli/common/terminal.h"
 
 /* ---- upstreams ---- */
 
@@ -177,24 +177,21 @@ static enum err observers_write_file(struct setup *setup, const struct setup_nod
 		node.name = machine->name;
 		node.listen_observer_url = url_format(&url, "https", setup->arena);
 	}
-	if (!setup->invocation->dry_run)
-		return setup_write_file(setup, machine, &node);
-	setup_tell_dry_file(machine, &node, setup->arena);
-	return ERR_OK;
+	return setup_write_file(setup, machine, &node);
 }
 
 static void observers_tell(const struct setup *setup)
 {
 	const char *file = setup->members[0].file;
-	terminal_print(
-	    "%s is for all observers of the profile %s. Each connects to one of:\n"
-	    "  %s\n"
-	    "\n"
-	    "Install etcfs on each machine, copy the file there and run setup, or use it in a machine image:\n"
-	    "  etcfs setup %s\n"
-	    "  etcfs setup --root IMAGE %s\n"
-	    "Keep it secret: anyone who has it can read the files of the profile.\n",
-	    file, setup->profile, setup->upstreams, file, file);
+	setup_print(setup,
+	            "%s is for all observers of the profile %s. Each connects to one of:\n"
+	            "  %s\n"
+	            "\n"
+	            "Install etcfs on each machine, copy the file there and run setup, or use it in a machine image:\n"
+	            "  etcfs setup %s\n"
+	            "  etcfs setup --root IMAGE %s\n"
+	            "Keep it secret: anyone who has it can read the files of the profile.\n",
+	            file, setup->profile, setup->upstreams, file, file);
 }
 
 static void relays_tell(const struct setup *setup)
@@ -202,24 +199,26 @@ static void relays_tell(const struct setup *setup)
 	const char *relays = NULL;
 	for (size_t at = 0; at < setup->count; at++)
 		relays = upstreams_add(relays, &setup->members[at].url, setup->arena);
-	terminal_print("Each new relay receives the profile %s, and connects to one of:\n"
-	               "  %s\n"
-	               "Root on a relay can send any file to its observers. To set up observers that use it:\n"
-	               "  etcfs setup --observer PROFILE --observe %s\n",
-	               setup->profile, setup->upstreams, relays);
+	setup_print(setup,
+	            "Each new relay receives the profile %s, and connects to one of:\n"
+	            "  %s\n"
+	            "Root on a relay can send any file to its observers. To set up observers that use it:\n"
+	            "  etcfs setup --observer PROFILE --observe %s\n",
+	            setup->profile, setup->upstreams, relays);
 	setup_tell_copies(setup);
 }
 
 enum err setup_add_observers(struct setup *setup)
 {
 	struct setup_node own = {0};
-	TRY(setup_check_ca(setup));
+	if (setup->invocation->observer != NULL)
+		setup->members[setup->count++].name = setup->profile;
+	if (access(setup_file_name(setup->members[0].name, setup->arena), F_OK) != 0)
+		TRY(setup_check_ca(setup));
 	if (setup_machine_is_set_up(&setup->machine))
 		TRY(setup_read_own(setup, "use sudo", &own));
 	TRY(setup->upstreams == NULL ? upstreams_find(setup, &own) : upstreams_check(setup, &own));
 	observers_warn_of_profile(setup, &own);
-	if (setup->invocation->observer != NULL)
-		setup->members[setup->count++].name = setup->profile;
 	for (size_t at = 0; at < setup->count; at++)
 		TRY(observers_write_file(setup, &own, &setup->members[at]));
 	if (setup->invocation->dry_run)
@@ -242,7 +241,8 @@ enum err setup_adapt_observer(struct setup *setup, struct setup_node *node)
 		return problem_set(&setup->problem, "'%.80s' is not a valid node name: " NAME_PLAIN_RULE, name);
 	node->name = name ?: node->name;
 	node->observe = setup->upstreams ?: node->observe;
-	if (node->listen_observer_url == NULL || setup->machine.root[0] != '\0')
+	if (node->listen_observer_url == NULL || setup->machine.root[0] != '\0' ||
+	    setup_machine_is_set_up(&setup->machine))
 		return ERR_OK;
 	TRY(url_parse(node->listen_observer_url, "listen-observer-urls", setup->arena, &url, &setup->problem));
 	TRY(setup_address_find(&url, &place, &setup->problem));

@@ -269,7 +269,7 @@ def one_machine_becomes_two(site):
     shutil.move(first / "root/etcfs-n2.setup", second / "root")
     second.run("etcfs setup /root/etcfs-n2.setup && systemctl enable --now etcfsd")
     expect(second.run("cat /etc.d/file") == "alone\n", "the second machine has joined")
-    expect("already set up" in second.run("etcfs setup /root/etcfs-n2.setup", 1), "its own daemon uses the port")
+    expect("already set up" in second.run("etcfs setup /root/etcfs-n2.setup"), "its own daemon uses the port")
 
 
 def the_audit_log_is_rotated_or_searched_as_the_docs_say(site):

@@ -3,12 +3,14 @@
 """`etcfs setup` makes everything that three machines and a fourth one need. The machines are directories here, and
 their daemons use loopback."""
 
+import itertools
 import json
 import os
 import re
 import shutil
 import signal
 import socket
+import ssl
 import stat
 import subprocess
 import tempfile
@@ -32,6 +34,18 @@ class Machine:
 
     def setup(self, words, status=0):
         return self.site.setup(f"--root {self.root} {words}", status)
+
+    def result(self, words):
+        return json.loads(self.setup(f"--json {words} 2>/dev/null"))
+
+    def expect_unchanged(self, words):
+        """Returns the names that the command lists setup files for."""
+        def files():
+            found = [*self.root.glob("**/etcfsd.conf"), *self.root.glob("etc/**/*"), *self.site.folder.glob("*.setup")]
+            return {path: (path.stat().st_ino, path.read_bytes()) for path in found if path.is_file()}
+        before, result = files(), self.result(words)
+        expect(result["changed"] is False and files() == before, f"{words} changes nothing: {result}")
+        return [file["name"] for file in result["files"]]
 
     @property
     def config(self):
@@ -110,8 +124,8 @@ def the_first_machine_makes_a_file_for_each_other_one(site):
 def nothing_that_exists_is_replaced(site):
     n1, n2, *_ = site.machines
     before = load(n1.config)
-    expect("already set up" in n1.setup("", FAILED), "the same machine again")
-    expect("already set up" in n2.setup("etcfs-n2.setup", FAILED), "the same file again")
+    expect("already set up" in n1.setup("", FAILED), "a cluster of its own")
+    expect("name was n2, but would now be n3" in n2.setup("etcfs-n3.setup", FAILED), "the file of another machine")
     expect("--replace n2" in n1.setup("n2=127.0.0.9", FAILED), "a name that is taken")
     alone = Machine(site, "alone")
     alone.setup("--name alone")
@@ -125,6 +139,61 @@ def nothing_that_exists_is_replaced(site):
         expect(load(other.root / place) == "mine" and not list(other.root.glob("**/etcfsd.conf")), f"{place} stays")
         os.unlink(other.root / place)
     expect(load(n1.config) == before, "the options stay")
+
+
+def a_repeated_command_changes_nothing(site):
+    first, second, other = (Machine(site, name, "no address") for name in ("a1", "a2", "other-cluster"))
+    words = "--name a1 a1=192.0.2.1 a2=192.0.2.2"
+    expect(first.result(f"--dry-run {words}")["changed"] is True, "it would change something")
+    result = first.result(words)
+    expect(result["changed"] is True and result["files"] == [
+        {"name": "a2", "path": str(site.folder.resolve() / "etcfs-a2.setup")}], result)
+    expect(first.expect_unchanged(words) == ["a2"], "the file has yet to be copied")
+    expect(second.result("etcfs-a2.setup")["changed"] is True, "the file is installed")
+    for more in ("a3=192.0.2.3", "a4=fd00:0::4", "--replace a3 a3=192.0.2.5", "--observer shop --observe 192.0.2.1",
+                 "--relay shop --observe 192.0.2.1 a6=192.0.2.6"):
+        expect(first.result(more)["changed"] is True, f"{more} writes a file")
+        expect(len(first.expect_unchanged(more)) == 1, f"{more} lists its file again")
+    key = load(first.root / "etc/etcfs-ca/a3/node.key")
+    sh(f"{BUILDDIR}/etcfs cert revoke --dir {first.root}/etc/etcfs-ca a3")
+    first.setup("--replace a3 a3=192.0.2.5")
+    expect(key not in load(site.folder / "etcfs-a3.setup"), "a revoked certificate is not reused")
+
+    for machine in first, second:
+        save(machine.config, load(machine.config).replace("/etc.d", "/srv/shared") + "zone = mine\n")
+        save(machine.root / "etc/etcfs-certificates/node.crt", "renewed")
+    shutil.rmtree(first.root / "etc/etcfs-ca")
+    second.expect_unchanged("etcfs-a2.setup")
+    os.unlink(site.folder / "etcfs-a2.setup")
+    expect(first.expect_unchanged("--name a1 a2=192.0.2.2 a1=192.0.2.1") == [], "in any order, and without the CA")
+    expect("a3=https://192.0.2.3:2380" in first.setup(f"{words} a3=192.0.2.3", FAILED), "another list")
+    expect("mount was /etc.d, but would now be /m" in first.setup(f"{words} --mount /m", FAILED), "another mount")
+    other.setup(words)
+    expect("another certificate" in second.setup("etcfs-a2.setup", FAILED), "another cluster with the same addresses")
+    os.unlink(other.root / "etc/etcfs-certificates/setup-record")  # as earlier releases left it
+    other.expect_unchanged(words)
+    alone = Machine(site, "guessed", "no address")
+    alone.setup("")
+    alone.expect_unchanged("")
+
+
+def an_interrupted_setup_can_be_repeated(site):
+    """The command is killed before each of its renames in turn."""
+    words, renames = "--name b1 b1=192.0.2.1 b2=192.0.2.2", "rename,renameat,renameat2"
+    for number in itertools.count(1):
+        machine = Machine(site, f"interrupted-{number}", "no address")
+        sh(f"ASAN_OPTIONS=detect_leaks=0 strace -o /dev/null -e inject={renames}:error=EIO:signal=KILL:when={number} "
+           f"{BUILDDIR}/etcfs setup --root {machine.root} {words}", cwd=site.folder, status=None)
+        if list(machine.root.glob("**/etcfsd.conf")):
+            break
+        ca = machine.root / "etc/etcfs-ca"
+        key = load(ca / "ca.key") if (ca / "ca.key").exists() else None
+        machine.setup(words)
+        expect(key in (None, load(ca / "ca.key")), f"rename {number}: the CA stays")
+        expect(load(ca / "ca.crt") in load(site.folder / "etcfs-b2.setup"), f"rename {number}: b2 trusts this CA")
+        own = machine.root / "etc/etcfs-certificates"
+        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(own / "node.crt", own / "node.key")
+    expect(number > 10, f"setup was interrupted only {number - 1} times")
 
 
 def a_dead_mount_is_named_with_its_remedy(site):
@@ -152,7 +221,9 @@ def a_machine_with_the_ca_joins_without_a_file(site):
     expect("the node n1" in said and "scp" not in said, f"there is nothing to copy:\n{said}")
     expect(lost.options()["replace"] == "n1" and lost.options()["join"] == "https://192.0.2.1:2380", "it joins")
     expect(not (site.folder / "etcfs-n1.setup").exists(), "there is no file for it")
-    expect("rm -r" in lost.setup(words, FAILED), "the way to begin again, before the first start")
+    shutil.rmtree(site.folder / "ca")
+    lost.expect_unchanged(words)
+    expect("rm -r" in lost.setup(f"{words} --zone a", FAILED), "the way to begin again, before the first start")
 
 
 @after(the_first_machine_makes_a_file_for_each_other_one)
@@ -232,7 +303,7 @@ def the_ca_may_be_on_a_machine_that_is_no_node(site):
     shutil.copytree(site.machines[0].root / "etc/etcfs-ca", site.folder / "safe")
     site.setup("--dir safe --join https://192.0.2.1:2380 n8=192.0.2.8")
     expect("join = https://192.0.2.1:2380\n" in load(site.folder / "etcfs-n8.setup"), "the new node asks this member")
-    expect("there is no CA" in site.setup("--dir nowhere --join https://192.0.2.1:2380 n8=192.0.2.8", FAILED), "no CA")
+    expect("there is no CA" in site.setup("--dir nowhere --join https://192.0.2.1:2380 n6=192.0.2.6", FAILED), "no CA")
 
 
 @after(the_first_machine_makes_a_file_for_each_other_one)
@@ -249,10 +320,24 @@ def the_machines_are_a_cluster(site):
     n4.start()
     until(n4.is_healthy, READY_SECONDS, "n4 is healthy")
     expect(load(n4.root / "etc.d/motd") == "good morning", "n4 has joined")
-    expect("stop etcfsd, and move" in n4.setup("etcfs-n4.setup", FAILED), "the way to another cluster, at once")
+    n4.expect_unchanged("etcfs-n4.setup")
+    expect("stop etcfsd, and move" in n4.setup("etcfs-n3.setup", FAILED), "the way to another cluster, at once")
     sh(f"{BUILDDIR}/etcfs --data-dir {n2.root}/var/lib/etcfs get /motd")  # unlike the list, a read makes n2 catch up
     members = json.loads(sh(f"{BUILDDIR}/etcfs --data-dir {n2.root}/var/lib/etcfs members --json"))["members"]
     expect({member["name"] for member in members} == {"n1", "n2", "n3", "n4"}, f"the members: {members}")
+
+
+@after(the_machines_are_a_cluster)
+def a_machine_that_has_joined_gets_no_second_file(site):
+    n1, n4 = site.machines[0], site.machines[3]
+    os.unlink(site.folder / "etcfs-n4.setup")
+    status = f"{BUILDDIR}/etcfs --data-dir {n1.root}/var/lib/etcfs status --json"
+    until(lambda: any(member["name"] == "n4" and member["version"] for member in json.loads(sh(status))["members"]),
+          READY_SECONDS, "n1 has heard from n4")
+    for words in (f"n4={n4.address}", f"--dir nowhere n4={n4.address}", f"--replace gone n4={n4.address}"):
+        expect(n1.expect_unchanged(words) == [], f"{words} lists no file")
+    expect(f"n4 at https://{n4.address}" in n1.setup("n4=127.0.0.9", FAILED), "another address")
+    expect(n1.result(f"--replace n4 n4={n4.address}")["files"], "it may have lost its disk")
 
 
 @after(the_machines_are_a_cluster)
@@ -296,8 +381,10 @@ def the_file_of_a_relay_is_for_its_address(site):
 
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
+        a_repeated_command_changes_nothing, an_interrupted_setup_can_be_repeated,
         a_dead_mount_is_named_with_its_remedy, a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
+        a_machine_that_has_joined_gets_no_second_file,
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address,
-        needs=["ip", "setpriv", "unshare"])
+        needs=["ip", "setpriv", "strace", "unshare"])
