@@ -22,6 +22,7 @@ libbase_a_SOURCES = \
 	base/histogram.c base/histogram.h \
 	base/host.c base/host.h \
 	base/interface.c base/interface.h \
+	base/label.c base/label.h \
 	base/limits.h \
 	base/kernel.c base/kernel.h \
 	base/log.c base/log.h \

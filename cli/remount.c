@@ -38,6 +38,7 @@ static const struct remount_option {
     {"default_permissions", 0, 0},
     {"allow_other", 0, 0},
     {"seclabel", 0, 0},
+    {"context=", 0, 0},
 };
 
 static const struct remount_option *remount_find(const char *word)
@@ -49,12 +50,25 @@ static const struct remount_option *remount_find(const char *word)
 	return NULL;
 }
 
+/* As strsep(3), but an SELinux context in quotes can contain commas. */
+static const char *remount_next(char **options)
+{
+	char *word = *options, *end = word;
+	if (word == NULL)
+		return NULL;
+	for (bool is_quoted = false; *end != '\0' && (*end != ',' || is_quoted); end++)
+		is_quoted ^= *end == '"';
+	*options = *end != '\0' ? end + 1 : NULL;
+	*end = '\0';
+	return word;
+}
+
 /* Returns an unknown option, or NULL. */
 static const char *remount_read(char *options, unsigned long *ret_flags)
 {
 	const char *unknown = NULL;
 	unsigned long flags = MS_NOSUID | MS_NODEV;
-	for (const char *word; (word = strsep(&options, ",")) != NULL;) {
+	for (const char *word; (word = remount_next(&options)) != NULL;) {
 		const struct remount_option *option = remount_find(word);
 		if (option != NULL)
 			flags = (flags & ~option->clears) | option->sets;

@@ -445,6 +445,11 @@ enum err fs_start(struct fs *fs)
 	fs->device = mountpoint_device(fs->options.mount_point);
 	if (!is_new)
 		atomic_store(&fs->grace_until_ns, fs_deadline_ns(fs, fs->options.takeover_timeout_ms));
+	if (!is_new && !mountpoint_has_label(fs->options.mount_point, fs->options.label))
+		log_warn("mount_label_unchanged",
+		         "mount=%s reason=\"the existing mount keeps its SELinux label\" remedy=\"to apply the new "
+		         "--selinux-context, stop etcfsd and start it again\"",
+		         fs->options.mount_point);
 	if (!is_new && fs->options.reads == FS_READS_OPEN)
 		atomic_store(&fs->old_names_until_ns, clock_steady_ns() + CLOCK_NS_PER_S);
 	if (err == ERR_OK)

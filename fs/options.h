@@ -29,6 +29,7 @@ struct fs_options {
 	const char *root_key;     /* "" or "/a/b": the place of the root in the key space */
 	const char *client_url;   /* where users of this machine reach the node, which the mount shows; NULL: nowhere */
 	const char *control_path; /* the node's control socket, which the mount shows; NULL: none */
+	const char *label; /* the SELinux context of all files; NULL: the policy decides. Lent until fs_close() */
 	enum fs_reads reads;
 	uint64_t read_lease_ms; /* the longest time of a read lease; 0: linearizable reads use none */
 	uint64_t read_timeout_ms, write_timeout_ms;

@@ -15,6 +15,7 @@
 #include "base/busy_poll.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/memory.h"
 #include "base/role.h"
 #include "base/wait.h"
 #include "fs/backlog.h"
@@ -65,7 +66,7 @@ static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)
 
 static const struct fuse_custom_io session_io = {.writev = session_writev, .read = session_read};
 
-enum { SESSION_WAKE_MS = 20, SESSION_OPTIONS_BYTES = 256 };
+enum { SESSION_WAKE_MS = 20 };
 
 static bool session_attach(struct fs *fs, const char *options)
 {
@@ -79,21 +80,25 @@ static bool session_attach(struct fs *fs, const char *options)
  * left it. Users other than root see a mount only with allow_other, and a shared /etc is for all users. */
 static enum err session_mount_as_root(struct fs *fs, int *ret_fd)
 {
-	char options[SESSION_OPTIONS_BYTES];
+	const char *label = fs->options.label;
 	int fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
-	snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=0,group_id=0,default_permissions,allow_other",
-	         fd);
+	/* A context can contain commas, so it is quoted. */
+	AUTO_FREE char *context = label != NULL ? memory_format(",context=\"%s\"", label) : memory_dup_string("");
+	AUTO_FREE char *options =
+	    memory_format("fd=%d,rootmode=40000,user_id=0,group_id=0,default_permissions,allow_other%s", fd, context);
 	if (fd >= 0 && session_attach(fs, options)) {
 		*ret_fd = fd;
 		return ERR_OK;
 	}
 	int error = errno;
-	log_error("mount_failed",
-	          "mount=%s error=\"%s\" remedy=\"check that /dev/fuse exists and that mounting is allowed here\"",
-	          fs->options.mount_point, strerror(error));
+	bool blames_label = fd >= 0 && label != NULL && (error == EINVAL || error == EACCES);
+	log_error("mount_failed", "mount=%s error=\"%s\" remedy=\"%s\"", fs->options.mount_point, strerror(error),
+	          blames_label ? "check that the SELinux policy defines --selinux-context, and allows it for mounts"
+	                       : "check that /dev/fuse exists and that mounting is allowed here");
 	if (fd >= 0)
 		close(fd);
-	return error == EPERM || error == EACCES ? ERR_PERMISSION : ERR_MOUNT; /* /dev/fuse may still appear */
+	return error == EPERM || error == EACCES || blames_label ? ERR_PERMISSION
+	                                                         : ERR_MOUNT; /* /dev/fuse may still appear */
 }
 
 static enum err session_mount_as_user(struct fs *fs, int *ret_fd)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/api.h"
+#include "base/label.h"
 #include "base/log.h"
 #include "raft/raft.h"
 #include "base/memory.h"
@@ -206,6 +207,12 @@ static uint64_t node_uninterruptible_ms(const struct config *config)
 	return 2 * config->election_timeout_ms > AT_LEAST_MS ? 2 * config->election_timeout_ms : AT_LEAST_MS;
 }
 
+/* Other kernels would refuse the mount, and machines with and without SELinux can share a configuration. */
+static const char *node_label(const struct config *config)
+{
+	return config->selinux_context != NULL && label_is_enabled() ? config->selinux_context : NULL;
+}
+
 static enum err node_open_fs(const struct config *config, struct fs_takeover *takeover, struct node *node)
 {
 	if (config->mount_point == NULL)
@@ -213,6 +220,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	struct fs_options options = {
 	    .mount_point = config->mount_point,
 	    .root_key = config->root_key,
+	    .label = node_label(config),
 	    .client_url = config->local_client_url,
 	    .control_path = config->control_path,
 	    .reads = config->reads,
@@ -263,7 +271,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 {
 	const struct audit_options audit = {
 	    .path = config->audit_log, .journal = config->audit_journal, .node = config->name};
-	const struct copy_options copy = {.directory = config->copy_directory, .root_key = config->root_key};
+	const struct copy_options copy = {
+	    .directory = config->copy_directory, .root_key = config->root_key, .label = node_label(config)};
 	struct node *node = memory_new(sizeof *node);
 	node->config = config;
 	enum err err = config->mount_point != NULL ? node_prepare_mount_point(config, takeover, node) : ERR_OK;

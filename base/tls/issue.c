@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "base/directory.h"
 #include "base/file.h"
+#include "base/label.h"
 #include "base/tls/private.h"
 
 enum {
@@ -93,7 +94,7 @@ static enum err files_write(struct issue_files *files, const char *directory, st
 	const char *path = files->files[written - 1].path;
 	while (renamed < files->count && error == 0) {
 		path = files->files[renamed].path;
-		error = rename(file_new_name(files, &files->files[renamed++]), path) == 0 ? 0 : errno;
+		error = label_rename(file_new_name(files, &files->files[renamed++]), path) ? 0 : errno;
 	}
 	if (error == 0) {
 		error = file_sync_directory_if_possible(AT_FDCWD, directory);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/label.h"
 #include "base/setting.h"
 #include "base/tls/issue.h"
 #include "base/tls/tls.h"
@@ -38,7 +39,7 @@ enum err setup_write(const char *path, struct bytes content, unsigned mode, stru
 	AUTO_ARENA struct arena arena = {0};
 	const char *temporary = arena_format(&arena, "%s.new", path);
 	int error = file_create(temporary, content, mode);
-	if (error == 0 && rename(temporary, path) != 0)
+	if (error == 0 && !label_rename(temporary, path))
 		error = errno;
 	if (error == 0)
 		return ERR_OK;

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/label.h"
 #include "base/memory.h"
 #include "base/proto.h"
 #include "base/visible.h"
@@ -134,7 +135,7 @@ static enum cli_exit target_finish(struct target *target, struct arena *arena)
 	const char *slash = strrchr(target->path, '/');
 	size_t size = slash != NULL ? (size_t)(slash - target->path) + 1 : 0;
 	const char *above = size != 0 ? arena_format(arena, "%.*s", (int)size, target->path) : ".";
-	if (fsync(target->fd) != 0 || rename(target_temporary, target->path) != 0)
+	if (fsync(target->fd) != 0 || !label_rename(target_temporary, target->path))
 		return target_fail(target);
 	target_temporary = NULL;
 	errno = file_sync_directory_if_possible(AT_FDCWD, above);

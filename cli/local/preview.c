@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/label.h"
 #include "base/metadata.h"
 #include "base/proto.h"
 #include "base/setting.h"
@@ -22,6 +23,7 @@
 struct layer {
 	const char *top;
 	int below; /* the real directory */
+	struct labeler labeler;
 	struct arena arena;
 };
 
@@ -51,8 +53,17 @@ static const char *preview_top(const struct preview *preview, struct arena *aren
 	return top;
 }
 
+/* Under SELinux, a check such as sshd -t is confined like its service, and can only read files with the right label. If
+ * this fails, such a check reports it, and other checks do not need the label. */
+static void layer_set_label(struct layer *layer, const char *name)
+{
+	const char *path = strcmp(name, ".") != 0 ? arena_format(&layer->arena, "%s/%s", layer->top, name) : layer->top;
+	bool is_set = label_draft_over(&layer->labeler, name, path, metadata_path(layer->below, name, &layer->arena));
+	(void)is_set;
+}
+
 /* A user namespace has only one user, so another owner can fail. The check then sees this user's file. */
-static bool layer_set_attributes(const struct layer *layer, const char *name, const struct preview_file *file)
+static bool layer_set_attributes(struct layer *layer, const char *name, const struct preview_file *file)
 {
 	struct stat old = {.st_uid = geteuid(), .st_gid = getegid()};
 	if (fstatat(layer->below, name, &old, AT_SYMLINK_NOFOLLOW) != 0 && errno != ENOENT && errno != ENOTDIR)
@@ -60,11 +71,12 @@ static bool layer_set_attributes(const struct layer *layer, const char *name, co
 	if (lchown(name, file->has_owner ? file->uid : old.st_uid, file->has_owner ? file->gid : old.st_gid) != 0 &&
 	    errno != EINVAL && errno != EPERM)
 		return false;
+	layer_set_label(layer, name);
 	return S_ISLNK(file->mode) || chmod(name, file->mode & ALLPERMS) == 0;
 }
 
 /* A directory of the layer gives its attributes to the one that is shown. */
-static bool layer_copy_attributes(const struct layer *layer, const char *name)
+static bool layer_copy_attributes(struct layer *layer, const char *name)
 {
 	struct stat old;
 	bool exists = fstatat(layer->below, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(old.st_mode);
@@ -163,7 +175,8 @@ static bool preview_show(const struct preview *preview)
 	struct layer layer = {0};
 	layer.top = preview_top(preview, &layer.arena);
 	const struct setting_list mounts = layer_list_mounts(&layer);
-	errno = EINVAL; /* the root cannot be covered */
+	labeler_load(&layer.labeler); /* the layer may cover the policy */
+	errno = EINVAL;               /* the root cannot be covered */
 	layer.below = layer.top[1] != '\0' ? open(layer.top, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
 	bool is_shown = layer.below >= 0 && mount("etcfs-check", layer.top, "tmpfs", 0, NULL) == 0 &&
 	                chdir(layer.top) == 0 && layer_copy_attributes(&layer, ".") && layer_fill(&layer, preview) &&
@@ -171,7 +184,10 @@ static bool preview_show(const struct preview *preview)
 	                      arena_format(&layer.arena, "lowerdir=.:/proc/self/fd/%d", layer.below)) == 0;
 	for (size_t at = 0; at < mounts.count && is_shown; at++)
 		is_shown = layer_attach_mount(&layer, preview, mounts.words[at]);
+	int error = errno;
+	labeler_fini(&layer.labeler);
 	arena_fini(&layer.arena);
+	errno = error;
 	return is_shown;
 }
 

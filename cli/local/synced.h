@@ -87,5 +87,7 @@ const char *synced_rest(const char *top, const char *path);
 bool synced_contains(const struct synced *outer, const struct synced *inner);
 /* Why no machine syncs this path, which is below /etc. NULL: there is no such reason. */
 const char *synced_never(const char *path);
+/* Why a file is skipped although version 0.3 synced it. NULL: that is not the case. */
+const char *synced_newly_skips(const struct synced *synced, const char *path);
 /* Whether the path, which is at or below synced->path, stays this machine's own. Those above it do not count. */
 bool synced_skips(const struct synced *synced, const char *path);

@@ -12,8 +12,10 @@
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/filename.h"
+#include "base/label.h"
 #include "base/limits.h"
 #include "base/memory.h"
+#include "base/metadata.h"
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "cli/local/links.h"
@@ -53,6 +55,7 @@ struct writer {
 	size_t file_count;
 	struct writer_blocked *blocked; /* the last one; its key begins the last key */
 	struct links links;
+	struct labeler labeler;
 	size_t skipped_size; /* of the directory that begins the last key, and was left out; 0: none */
 	struct writer_tally tally;
 	const char *source; /* during writer_add_copy() */
@@ -174,9 +177,9 @@ static bool writer_narrow(const struct writer_level *level)
 }
 
 /* Opens a directory, and makes it if it is missing. -1: see errno. */
-static int writer_open_directory(int above, const char *name, mode_t mode, bool *ret_is_new)
+static int writer_open_directory(struct writer *writer, int above, const char *name, mode_t mode, bool *ret_is_new)
 {
-	*ret_is_new = mkdirat(above, name, mode) == 0;
+	*ret_is_new = label_make_directory(&writer->labeler, above, name, mode);
 	if (!*ret_is_new && errno != EEXIST)
 		return -1;
 	return openat(above, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -192,9 +195,8 @@ static bool writer_enter(int above, const char *name, enum writer_way way, int *
 	for (const char *slash; fd >= 0 && (slash = strchr(name, '/')) != NULL; name = slash + 1) {
 		char folder[FILENAME_BYTES_MAX + 1] = "";
 		memcpy(folder, name, (size_t)(slash - name));
-		bool is_new;
-		int below = way == WRITER_MAKES ? writer_open_directory(fd, folder, 0755, &is_new)
-		                                : openat(fd, folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+		bool may_exist = way == WRITER_FINDS || mkdirat(fd, folder, 0755) == 0 || errno == EEXIST;
+		int below = may_exist ? openat(fd, folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
 		close(fd);
 		fd = below;
 	}
@@ -243,7 +245,7 @@ static void writer_push(struct writer *writer, struct bytes key)
 	}
 	if (writer_step_aside(writer, segment, key.size - 1) &&
 	    writer_enter(above->fd, name, WRITER_MAKES, &folder, &name)) {
-		fd = writer_open_directory(folder, name, 0700, &is_new);
+		fd = writer_open_directory(writer, folder, name, 0700, &is_new);
 		close(folder);
 	}
 	if (fd >= 0)
@@ -254,7 +256,7 @@ static void writer_push(struct writer *writer, struct bytes key)
 
 static enum cli_exit writer_begin_directory(struct writer *writer)
 {
-	bool is_new = mkdir(writer->target, 0700) == 0;
+	bool is_new = label_make_directory(&writer->labeler, AT_FDCWD, writer->target, 0700);
 	if (!is_new && errno != EEXIST)
 		return command_fail(EXIT_FAILED, "%s: %s", writer->target, strerror(errno));
 	int fd = open(writer->target, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -320,14 +322,24 @@ static bool writer_make(struct writer *writer, int folder, const char *name, con
 	return is_made && writer_file_attributes(folder, name, file);
 }
 
+/* The other names of a file share the label of the first. */
+static bool writer_label(struct writer *writer, int folder, const char *draft, const char *name,
+                         const struct link *link)
+{
+	AUTO_ARENA struct arena arena = {0};
+	return (link != NULL && link->count > 1) ||
+	       label_draft(&writer->labeler, metadata_path(folder, draft, &arena), metadata_path(folder, name, &arena));
+}
+
 /* An existing file is replaced at once: rename(2). It does nothing if both are names of one file. */
 static bool writer_replace(struct writer *writer, int folder, const char *name, const Etcfs__Control__ApplyFile *file,
                            const struct link *link)
 {
 	char temporary[64];
 	snprintf(temporary, sizeof temporary, ".etcfs-new.%d", (int)getpid());
-	bool is_put =
-	    writer_make(writer, folder, temporary, file, link) && renameat(folder, temporary, folder, name) == 0;
+	bool is_put = writer_make(writer, folder, temporary, file, link) &&
+	              writer_label(writer, folder, temporary, name, link) &&
+	              renameat(folder, temporary, folder, name) == 0;
 	int error = errno;
 	unlinkat(folder, temporary, 0);
 	errno = error;
@@ -346,8 +358,9 @@ static bool writer_put(struct writer *writer, int folder, const char *name, cons
 	sigaddset(&ends, SIGINT);
 	sigaddset(&ends, SIGTERM);
 	sigprocmask(SIG_BLOCK, &ends, &before);
-	bool is_put = writer->options.replaces ? writer_replace(writer, folder, name, file, link)
-	                                       : writer_make(writer, folder, name, file, link);
+	bool needs_draft = writer->options.replaces || label_is_enabled();
+	bool is_put = needs_draft ? writer_replace(writer, folder, name, file, link)
+	                          : writer_make(writer, folder, name, file, link);
 	int error = errno;
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	if (link != NULL && !is_put)
@@ -503,5 +516,6 @@ void writer_free(struct writer *writer)
 	while (writer->blocked != NULL)
 		writer_unblock(writer);
 	links_fini(&writer->links);
+	labeler_fini(&writer->labeler);
 	free(writer);
 }

@@ -137,8 +137,8 @@ static enum mark accident_explain(const struct name *name, const struct circumst
 {
 	if (accident_has_other_mount(name))
 		return MARK_MOUNT;
-	if (circumstances->has_run_dpkg && name->access != ACCESS_KEYS)
-		return MARK_DPKG;
+	if (circumstances->manager != MANAGER_NONE && name->access != ACCESS_KEYS)
+		return circumstances->manager == MANAGER_RPM ? MARK_RPM : MARK_DPKG;
 	if (circumstances->full_until_ns != 0 && name->ctime_ns <= circumstances->full_until_ns)
 		return MARK_DISK_FULL;
 	if (circumstances->is_full_for_users && accident_is_writable_by_users(&name->at[SIDE_LOCAL].version))

@@ -6,13 +6,14 @@
 #pragma once
 
 #include "cli/sync/names.h"
+#include "cli/sync/packages.h"
 
 /* The events on this machine since the previous listing. */
 struct circumstances {
 	bool has_rebooted;
-	bool has_run_dpkg;
-	bool was_unwatched; /* the service was not running, or all of /etc is being restored */
-	bool is_restore;    /* it is the latter */
+	enum manager manager; /* that has run */
+	bool was_unwatched;   /* the service was not running, or all of /etc is being restored */
+	bool is_restore;      /* it is the latter */
 	bool is_accounts;
 	bool is_full_for_users; /* only root's reserve is left */
 	int64_t full_until_ns;  /* when the disk was last known to be full; 0: it was not */

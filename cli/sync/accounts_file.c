@@ -12,15 +12,36 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/label.h"
 #include "base/limits.h"
 #include "cli/sync/disk.h"
+#include "cli/sync/renames.h"
 
 #define ACCOUNTS_LOCK "/etc/.pwd.lock"
+
+/* With the label that sync's own files get, SELinux would not let passwd and useradd take the lock. */
+static bool accounts_make_lock(void)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct labeler labeler = {0};
+	const char *draft = arena_format(&arena, ACCOUNTS_LOCK ".%d~", (int)getpid());
+	errno = file_create(draft, BYTES_NONE, 0600);
+	bool is_made = errno == 0 && label_draft(&labeler, draft, ACCOUNTS_LOCK) &&
+	               (renames_move(AT_FDCWD, draft, AT_FDCWD, ACCOUNTS_LOCK) || errno == EEXIST);
+	int error = errno;
+	unlink(draft);
+	labeler_fini(&labeler);
+	errno = error;
+	return is_made;
+}
 
 /* Files such as passwd.lock are ignored: shadow's tools take this lock first, and it cannot go stale. */
 enum err accounts_lock(short type, int *ret_fd, struct problem *ret_problem)
 {
 	struct flock lock = {.l_type = type};
+	if (label_is_enabled() && access(ACCOUNTS_LOCK, F_OK) != 0 && !accounts_make_lock())
+		return problem_set(ret_problem, "cannot create " ACCOUNTS_LOCK " with its SELinux label: %s",
+		                   strerror(errno));
 	*ret_fd = open(ACCOUNTS_LOCK, (type == F_WRLCK ? O_WRONLY : O_RDONLY) | O_CREAT | O_CLOEXEC, 0600);
 	if (*ret_fd < 0)
 		return problem_set(ret_problem, ACCOUNTS_LOCK ": %s", strerror(errno));
@@ -77,8 +98,8 @@ int accounts_replace_file(const char *path, struct bytes text)
 	int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return errno;
-	bool is_written = file_write_all(fd, text) == ERR_OK && fchown(fd, old.st_uid, old.st_gid) == 0 &&
-	                  accounts_copy_attributes(path, fd, &arena) && fchmod(fd, old.st_mode & ACCESSPERMS) == 0 &&
+	bool is_written = fchown(fd, old.st_uid, old.st_gid) == 0 && accounts_copy_attributes(path, fd, &arena) &&
+	                  file_write_all(fd, text) == ERR_OK && fchmod(fd, old.st_mode & ACCESSPERMS) == 0 &&
 	                  fsync(fd) == 0;
 	int error = errno;
 	close(fd);

@@ -46,13 +46,14 @@ static void guard_map_own(const struct accounts_table *table, struct map *ids)
 
 /* ---- 1 and 3 ---- */
 
-/* Debian gives these two the same ids everywhere, and no rights. */
+/* These have the same ids everywhere, and no rights. Red Hat calls nogroup "nobody". */
 static bool guard_allows_primary(const struct guard *guard, const struct row *user)
 {
 	const char *group = map_find(&guard->own_groups, guard_key(user, ROW_GID));
 	if (group == NULL)
 		return accounts_is_person(row_id(user, ROW_GID));
-	return strcmp(group, "users") == 0 || strcmp(group, "nogroup") == 0 || accounts_lists(guard->accounts, group);
+	return strcmp(group, "users") == 0 || strcmp(group, "nogroup") == 0 || strcmp(group, "nobody") == 0 ||
+	       accounts_lists(guard->accounts, group);
 }
 
 static const char *guard_refuse_line(const struct guard *guard, const struct name *name,

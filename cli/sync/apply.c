@@ -13,7 +13,10 @@
 
 static struct install apply_install_of(struct round *round)
 {
-	return (struct install){.synced = round->synced, .names = &round->state.names, .owners = &round->owners};
+	return (struct install){.synced = round->synced,
+	                        .names = &round->state.names,
+	                        .owners = &round->owners,
+	                        .labeler = &round->labeler};
 }
 
 /* ---- files ---- */

@@ -21,6 +21,7 @@ struct cluster {
 	uint64_t file_bytes_max;
 	bool is_reachable;         /* all users may pass the directories above the key */
 	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
+	const char *warning;       /* about a key that is no longer synced; NULL: there is none */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
 };
 

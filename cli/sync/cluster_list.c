@@ -119,6 +119,21 @@ static bool cluster_is_shadowed(const struct names *names, const char *text, con
 	return entry->shadowed || (twin != NULL && (name_exists(twin, SIDE_LOCAL) || twin->base.mode != 0));
 }
 
+/* Only an older version can have published a file that is skipped since this one. */
+static void cluster_skip(struct cluster *cluster, const struct cluster_listing *listing, struct name *parent,
+                         const char *text)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = name_path(&(struct name){.text = text}, listing->synced->path, &arena);
+	const char *reason = synced_is_users(listing->synced) ? NULL : synced_newly_skips(listing->synced, path);
+	parent->at[SIDE_CLUSTER].has_skipped = true;
+	if (reason != NULL && cluster->warning == NULL)
+		cluster->warning = arena_format(listing->names->arena,
+		                                "%s is in the cluster, but is no longer synced because %s; to silence "
+		                                "this warning, exclude it with --except",
+		                                path, reason);
+}
+
 static enum err cluster_list_entry(struct cluster *cluster, const struct cluster_listing *listing,
                                    const Etcfs__Control__SyncEntry *entry, struct problem *problem)
 {
@@ -131,7 +146,7 @@ static enum err cluster_list_entry(struct cluster *cluster, const struct cluster
 	struct name *parent = is_top || !is_text ? NULL : cluster_find_parent(listing->names, text, &arena);
 	if (!is_top && (parent == NULL || !listing->allows(listing->synced, text))) {
 		if (parent != NULL)
-			parent->at[SIDE_CLUSTER].has_skipped = true;
+			cluster_skip(cluster, listing, parent, text);
 		return ERR_OK;
 	}
 	if (cluster_is_shadowed(listing->names, text, entry))
@@ -223,6 +238,7 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 	if (cluster->status->cluster_id[0] == '\0')
 		return problem_of(ERR_STALE_SESSION, ret_problem, "the node has not connected to its cluster yet");
 	cluster->is_reachable = true;
+	cluster->warning = NULL;
 	if (listing->only == NULL)
 		TRY(lister_read(&lister, key, ret_problem));
 	for (size_t at = 0; listing->only != NULL && at < listing->only_count; at++)

@@ -151,6 +151,7 @@ static void decide_prepare(struct round *round)
 	const struct names *names = &round->state.names;
 	bool is_reachable_here = round->accounts != NULL || disk_is_reachable(round->synced->path);
 	uint64_t now_ms = clock_steady_ms();
+	round->warning = round->cluster->warning;
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
 		name->is_chosen = decide_is_chosen(round, name);

@@ -36,13 +36,15 @@ const char *install_slot(const struct install *install, const struct name *name,
 	return arena_format(arena, "%s/%u", install_slots(install, arena), name->taking.slot);
 }
 
-/* The missing directories above the path. */
-static bool install_make_parents(const char *path, mode_t mode)
+/* The missing directories above the path. NULL: they are sync's own, and inherit their labels. */
+static bool install_make_parents(const char *path, mode_t mode, struct labeler *labeler)
 {
 	AUTO_ARENA struct arena arena = {0};
 	for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;) {
 		const char *above = arena_format(&arena, "%.*s", (int)(slash - path), path);
-		if (mkdir(above, mode) == 0 ? chmod(above, mode) != 0 : errno != EEXIST)
+		bool is_new =
+		    labeler != NULL ? label_make_directory(labeler, AT_FDCWD, above, mode) : mkdir(above, mode) == 0;
+		if (is_new ? chmod(above, mode) != 0 : errno != EEXIST)
 			return false;
 	}
 	return true;
@@ -63,8 +65,31 @@ enum err install_begin(const struct install *install, struct problem *ret_proble
 	const char *slots = install_slots(install, &arena);
 	install_clear(install);
 	synced_ignore_private();
-	if (!install_make_parents(slots, 0700) || mkdir(slots, 0700) != 0)
+	if (!install_make_parents(slots, 0700, NULL) || mkdir(slots, 0700) != 0)
 		return problem_set(ret_problem, "%s: %s", slots, strerror(errno));
+	return ERR_OK;
+}
+
+static enum err install_make_slot(const struct install *install, struct name *name,
+                                  const Etcfs__Control__ApplyFile *file, struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct stat facts;
+	const char *slot = install_slot(install, name, &arena), *leaf = strrchr(slot, '/') + 1;
+	int slots = open(install_slots(install, &arena), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	bool is_made = (S_ISDIR(file->mode) ? mkdirat(slots, leaf, 0700) == 0 : writer_file_make(slots, leaf, file)) &&
+	               writer_file_attributes(slots, leaf, file);
+	int error = errno;
+	close(slots);
+	errno = error;
+	if (is_made && !label_draft(install->labeler, slot, name_path(name, install->synced->path, &arena)))
+		return problem_of(ERR_NOT_FOUND, problem,
+		                  "cannot set its SELinux label (%s): check that restorecon works on this path, and "
+		                  "look for denials in the audit log",
+		                  strerror(errno));
+	if (!is_made || lstat(slot, &facts) != 0 || (!S_ISLNK(file->mode) && !disk_sync(slot)))
+		return problem_set(problem, "cannot write the new version of the file: %s", strerror(errno));
+	name->taking.inode = facts.st_ino;
 	return ERR_OK;
 }
 
@@ -72,8 +97,6 @@ enum err install_begin(const struct install *install, struct problem *ret_proble
 enum err install_stage(const struct install *install, struct name *name, const struct version *old,
                        struct bytes content, struct problem *ret_problem)
 {
-	AUTO_ARENA struct arena arena = {0};
-	struct stat facts;
 	static uint32_t slot_count;
 	name->taking.slot = ++slot_count;
 	name->taking.old = *old;
@@ -98,18 +121,7 @@ enum err install_stage(const struct install *install, struct name *name, const s
 	                                        .gid = owner->gid,
 	                                        .accessed_ns = clock_wall_ns(),
 	                                        .modified_ns = clock_wall_ns()};
-	const char *slot = install_slot(install, name, &arena);
-	int slots = open(install_slots(install, &arena), O_PATH | O_DIRECTORY | O_CLOEXEC);
-	const char *leaf = strrchr(slot, '/') + 1;
-	bool is_made = (S_ISDIR(file.mode) ? mkdirat(slots, leaf, 0700) == 0 : writer_file_make(slots, leaf, &file)) &&
-	               writer_file_attributes(slots, leaf, &file) && lstat(slot, &facts) == 0 &&
-	               (S_ISLNK(file.mode) || disk_sync(slot));
-	enum err err = is_made
-	                   ? ERR_OK
-	                   : problem_set(ret_problem, "cannot write the new version of the file: %s", strerror(errno));
-	close(slots);
-	name->taking.inode = is_made ? facts.st_ino : 0;
-	return err;
+	return install_make_slot(install, name, &file, ret_problem);
 }
 
 enum err install_end_staging(const struct install *install, struct problem *ret_problem)
@@ -266,12 +278,15 @@ static const char *install_explain(int error, struct arena *arena)
 static void install_one(struct install *install, struct name *name, int slots)
 {
 	struct place place = place_of(install, name, slots);
-	if (name->parent == NULL && name->taking.new.mode != 0)
-		install_make_parents(place.path, 0755);
+	bool has_parents = name->parent != NULL || name->taking.new.mode == 0 ||
+	                   install_make_parents(place.path, 0755, install->labeler);
+	int parent_error = has_parents ? 0 : errno;
 	place.directory = disk_open_parent(place.path);
 	renames_recover(slots, place.slot);
 	int64_t now_ns = disk_now_ns();
 	int error = place_install(&place);
+	if (error == EAGAIN && parent_error != 0)
+		error = parent_error;
 	if (error == 0 && !name_is_directory(name))
 		name->changed_ns = now_ns;
 	name->at[SIDE_LOCAL].stamp = 0; /* after a failure, too: the next listing finds out why */
@@ -299,7 +314,7 @@ bool install_keep(const char **kept, const char *file, const char *path, struct 
 		*kept = arena_format(arena, INSTALL_KEPT "/%s.%09dZ", when, (int)(now_ns % (int64_t)CLOCK_NS_PER_S));
 	}
 	char *copy = arena_format(&scratch, "%s%s", *kept, path);
-	return install_make_parents(copy, 0700) && link(file, copy) == 0 && disk_sync(dirname(copy));
+	return install_make_parents(copy, 0700, NULL) && link(file, copy) == 0 && disk_sync(dirname(copy));
 }
 
 void install_note_kept(struct name *name, const char *copy, uint64_t fingerprint, struct arena *arena)

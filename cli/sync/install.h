@@ -10,6 +10,7 @@
  */
 #pragma once
 
+#include "base/label.h"
 #include "cli/sync/disk.h"
 
 #define INSTALL_KEPT SYNCED_DIRECTORY "/.kept" /* a directory for each time that files were kept */
@@ -18,13 +19,15 @@ struct install {
 	const struct synced *synced;
 	struct names *names;
 	struct owners *owners;
+	struct labeler *labeler;
 	const char *kept; /* set by install_finish(): where it has kept files, by their paths; NULL: it has kept none */
 };
 
 /* Removes the slots, which the saved state must not name any more. */
 void install_clear(const struct install *install);
 enum err install_begin(const struct install *install, struct problem *ret_problem) MUST_USE;
-/* Makes the cluster's version of the name ready to replace `old`. ERR_NOT_FOUND: its owner does not exist here. */
+/* Makes the cluster's version of the name ready to replace `old`. ERR_NOT_FOUND: its owner does not exist here, or it
+ * cannot get its SELinux label; other names are not affected. */
 enum err install_stage(const struct install *install, struct name *name, const struct version *old,
                        struct bytes content, struct problem *ret_problem) MUST_USE;
 const char *install_slot(const struct install *install, const struct name *name, struct arena *arena);

@@ -194,13 +194,13 @@ static void listing_date_files(struct round *round)
 	}
 }
 
-/* dpkg may begin or end during the listing. */
+/* A package manager may begin or end during the listing. */
 static enum err listing_read_files(struct round *round, struct circumstances *circumstances, struct problem *problem)
 {
 	struct state *state = &round->state;
-	int64_t ended_ns = machine_dpkg_ended_ns();
-	circumstances->has_run_dpkg = ended_ns != state->dpkg_ended_ns || machine_dpkg_runs();
-	if (!circumstances->has_run_dpkg && circumstances->full_until_ns == 0 && scope_gather(round))
+	const struct package_stamps stamps = packages_stamps();
+	circumstances->manager = packages_find_run(&state->packages);
+	if (circumstances->manager == MANAGER_NONE && circumstances->full_until_ns == 0 && scope_gather(round))
 		scope_narrow(round);
 	else if (state->dormant.size != 0)
 		return scope_widen(round, problem);
@@ -213,8 +213,9 @@ static enum err listing_read_files(struct round *round, struct circumstances *ci
 	                                     .only = round->scope == SCOPE_SOME ? round->only : NULL,
 	                                     .only_count = round->only_count};
 	TRY(scope_verify(round, disk_list(&listing, problem), problem));
-	circumstances->has_run_dpkg |= machine_dpkg_runs() || machine_dpkg_ended_ns() != ended_ns;
-	state->dpkg_ended_ns = ended_ns;
+	if (circumstances->manager == MANAGER_NONE)
+		circumstances->manager = packages_find_run(&stamps);
+	state->packages = stamps;
 	return ERR_OK;
 }
 
@@ -227,9 +228,11 @@ static enum err listing_files(struct round *round, struct circumstances *circums
 		own_names_save();
 	TRY(listing_read_files(round, circumstances, problem));
 	uint64_t unrest_ms = listing_unrest_ms(round);
-	if (round_is_first(round) && machine_dpkg_runs())
+	enum manager running = round_is_first(round) ? packages_find_running() : MANAGER_NONE;
+	if (running != MANAGER_NONE)
 		return problem_of(ERR_BUSY, problem,
-		                  "dpkg is running and may be changing files; try again when it has finished");
+		                  "%s is running and may be changing files; try again when it has finished",
+		                  packages_name(running));
 	if (round_is_first(round) && unrest_ms != 0 && unrest_ms < ROUND_SETTLE_MS)
 		return problem_of(ERR_BUSY, problem, "files in the synced path are still changing");
 	access_classify(round->synced, names);

@@ -47,35 +47,6 @@ const char *machine_id(struct arena *arena)
 	           : "";
 }
 
-static bool machine_is_locked(const char *path)
-{
-	struct flock lock = {.l_type = F_RDLCK};
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	bool is_locked = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-	close(fd);
-	return is_locked;
-}
-
-/* dpkg holds both locks while it changes packages (dpkg: lib/dpkg/dbmodify.c). So does apt while it only prompts or
- * downloads, which can take hours. But only dpkg has a journal. */
-bool machine_dpkg_runs(void)
-{
-	return machine_is_locked(MACHINE_DPKG_DIRECTORY "/lock") &&
-	       (!machine_is_locked(MACHINE_DPKG_DIRECTORY "/lock-frontend") ||
-	        access(MACHINE_DPKG_DIRECTORY "/updates/tmp.i", F_OK) == 0);
-}
-
-/* A dpkg that was killed has only added to the journal in updates/. */
-int64_t machine_dpkg_ended_ns(void)
-{
-	struct stat status = {0}, updates = {0};
-	stat(MACHINE_DPKG_DIRECTORY "/status", &status);
-	stat(MACHINE_DPKG_DIRECTORY "/updates", &updates);
-	return disk_ns(status.st_ctim) > disk_ns(updates.st_ctim) ? disk_ns(status.st_ctim) : disk_ns(updates.st_ctim);
-}
-
 /* When the witness was last written with an old timestamp, in seconds since 1970. 0: it was not, or not since the mtime
  * of the path's entry in the list. NULL stands for that entry. */
 static int64_t machine_restored_s(const struct synced *synced, const char *witness)

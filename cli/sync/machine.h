@@ -1,18 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Facts about this machine that say whether a change of a file can be an accident: reboots, dpkg and full disks. */
+/* Facts about this machine that say whether a change of a file can be an accident: reboots, restores, full disks. */
 #pragma once
 
 #include "cli/local/synced.h"
 
-#define MACHINE_DPKG_DIRECTORY "/var/lib/dpkg"
-
 /* "": it is unknown. An image has no machine id until its first boot. */
 const char *machine_boot_id(struct arena *arena);
 const char *machine_id(struct arena *arena);
-
-bool machine_dpkg_runs(void);
-/* When dpkg last wrote its status; 0: never. */
-int64_t machine_dpkg_ended_ns(void);
 
 /* Whether all of /etc was rewritten with old timestamps, as from a backup: since the last change of the path, or in the
  * last few minutes. */

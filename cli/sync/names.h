@@ -53,6 +53,7 @@ enum mark {
 	MARK_REVERTED,  /* an earlier state was written again, as by git checkout */
 	MARK_MOUNT,     /* a filesystem was mounted or unmounted there */
 	MARK_GENERATED, /* each reload rewrites it */
+	MARK_RPM,
 	MARKS,
 };
 

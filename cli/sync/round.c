@@ -325,6 +325,7 @@ void round_run(struct round *round)
 
 void round_fini(struct round *round)
 {
+	labeler_fini(&round->labeler);
 	names_fini(&round->state.names);
 	arena_fini(&round->arena);
 }

@@ -16,6 +16,7 @@
  */
 #pragma once
 
+#include "base/label.h"
 #include "cli/sync/changes.h"
 #include "cli/sync/cluster.h"
 #include "cli/sync/state.h"
@@ -96,6 +97,7 @@ struct round {
 	size_t only_count, loaded_count;
 	struct arena arena;
 	struct owners owners;
+	struct labeler labeler;
 	struct accounts *accounts; /* NULL: the path has files */
 };
 

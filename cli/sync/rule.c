@@ -15,6 +15,7 @@ static const struct {
                             "the machines, and run etcfs sync push on the one with the newest files",
                             false},
     [MARK_DPKG] = {"it changed here while dpkg ran, so the change may come from a package", true},
+    [MARK_RPM] = {"it changed here while rpm or dnf ran, so the change may come from a package", true},
     [MARK_REMOVED_LOCAL] = {"the synced path or all of its files were removed here", false},
     [MARK_REMOVED_CLUSTER] = {"the synced path or all of its files were removed in the cluster", false},
     [MARK_DISPLACED] = {"it was saved here just as sync replaced it; your version is in /etc/etcfs-sync/.kept", false},

@@ -183,7 +183,8 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 	state->cluster_id = arena_format(arena, "%s", stored->cluster_id);
 	state->revision = stored->revision;
 	state->sent_revision = stored->sent_revision;
-	state->dpkg_ended_ns = stored->dpkg_ended_ns;
+	state->packages.of[MANAGER_DPKG] = stored->dpkg_ended_ns;
+	state->packages.of[MANAGER_RPM] = stored->rpm_stamp;
 	state->reload_is_due = stored->reload_is_due;
 	state->boot_id = arena_format(arena, "%s", stored->boot_id);
 	state->machine_id = arena_format(arena, "%s", stored->machine_id);
@@ -356,7 +357,8 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	                            .machine_id = (char *)state->machine_id,
 	                            .is_clone = state->is_clone,
 	                            .first_boot_id = (char *)state->first_boot_id,
-	                            .dpkg_ended_ns = state->dpkg_ended_ns,
+	                            .dpkg_ended_ns = state->packages.of[MANAGER_DPKG],
+	                            .rpm_stamp = state->packages.of[MANAGER_RPM],
 	                            .table_mtimes_ns = state->table_mtimes_ns,
 	                            .n_table_mtimes_ns = synced_is_users(synced) ? TABLES : 0,
 	                            .reload_is_due = state->reload_is_due,

@@ -6,6 +6,7 @@
 #include "cli/sync/accounts_table.h"
 #include "cli/sync/changes.h"
 #include "cli/sync/generated.h"
+#include "cli/sync/packages.h"
 
 #define STATE_DIRECTORY "/var/lib/etcfs-sync"
 
@@ -20,7 +21,7 @@ struct state {
 	const char *first_boot_id;    /* during which the cluster first answered; "": it never has, or unknown */
 	/* As of the last local listing: */
 	const char *boot_id;
-	int64_t dpkg_ended_ns;
+	struct package_stamps packages;
 	int64_t table_mtimes_ns[TABLES];
 
 	bool reload_is_due;

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cli/sync/accounts_table.h"
-#include "cli/sync/machine.h"
+#include "cli/sync/packages.h"
 
 enum {
 	WATCHES_EVENTS = IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE | IN_MOVE | IN_CREATE | IN_DELETE | IN_DELETE_SELF |
@@ -21,7 +21,7 @@ enum {
 	WATCHES_READS_MAX = 64, /* in one go: a program can cause events faster than they are read */
 };
 
-enum watched_kind { WATCHED_ABOVE, WATCHED_INSIDE, WATCHED_DPKG };
+enum watched_kind { WATCHED_ABOVE, WATCHED_INSIDE, WATCHED_PACKAGES };
 
 struct watched {
 	enum watched_kind kind;
@@ -89,7 +89,8 @@ void watches_add_above(struct watches *watches)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *path = synced_is_users(watches->synced) ? "/etc/passwd" : watches->synced->path;
-	watches_add(watches, MACHINE_DPKG_DIRECTORY, WATCHED_DPKG);
+	for (const char *const *directory = packages_directories; *directory != NULL; directory++)
+		watches_add(watches, *directory, WATCHED_PACKAGES);
 	for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;)
 		if (watches_add(watches, arena_format(&arena, "%.*s", (int)(slash - path), path), WATCHED_ABOVE))
 			watches_note(watches, "");
@@ -119,9 +120,8 @@ static const char *watches_find_name(struct watches *watches, const struct watch
 	const char *path = arena_format(arena, "%s%s%s", watched->path, leaf[0] != '\0' ? "/" : "", leaf);
 	bool is_table = watched->kind == WATCHED_ABOVE && watches_is_table(leaf);
 	watches->has_hint |= is_table;
-	if (watched->kind ==
-	    WATCHED_DPKG) /* on a slow disk, dpkg closes its lock long after it has written its status */
-		return strcmp(leaf, "status") == 0 || strcmp(leaf, "lock") == 0 ? "" : NULL;
+	if (watched->kind == WATCHED_PACKAGES)
+		return packages_is_news(leaf, event->mask) ? "" : NULL;
 	if (watched->kind == WATCHED_ABOVE)
 		return leaf[0] == '\0' || (synced_is_users(synced) ? is_table : synced_rest(path, synced->path) != NULL)
 		           ? ""
@@ -132,7 +132,7 @@ static const char *watches_find_name(struct watches *watches, const struct watch
 	                    leaf[0] == '\0' || (event->mask & IN_ISDIR) != 0 ? "/" : "");
 }
 
-/* New attributes of a directory, or a run of dpkg, do not mean that each file is in the middle of a save. */
+/* New attributes of a directory, or a package manager, do not mean that each file is in the middle of a save. */
 static void watches_take(struct watches *watches, const struct inotify_event *event)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -142,7 +142,7 @@ static void watches_take(struct watches *watches, const struct inotify_event *ev
 	if (watched == NULL)
 		return;
 	const char *name = watches_find_name(watches, watched, event, &arena);
-	if (name != NULL && (event->mask == (IN_ATTRIB | IN_ISDIR) || watched->kind == WATCHED_DPKG)) {
+	if (name != NULL && (event->mask == (IN_ATTRIB | IN_ISDIR) || watched->kind == WATCHED_PACKAGES)) {
 		watches->last_ms = clock_steady_ms();
 		watches->changes.is_all = true;
 	} else if (name != NULL) {

@@ -23,7 +23,8 @@ struct watches {
 };
 
 void watches_open(struct watches *ret_watches, const struct synced *synced);
-/* Watches the way to the path, and dpkg. A new watch counts as an event, because earlier events are unknown. */
+/* Watches the way to the path, and the package databases. A new watch on the way counts as an event, because earlier
+ * events are unknown. */
 void watches_add_above(struct watches *watches);
 /* The same for a directory at or below the path. */
 void watches_add_inside(struct watches *watches, const char *directory);

@@ -44,6 +44,19 @@ static void mountpoint_unescape(char *text)
 	*to = '\0';
 }
 
+/* The kernel quotes a context that contains commas. */
+static const char *mountpoint_take_label(char *options)
+{
+	char *label = strstr(options, ",context=");
+	if (label == NULL)
+		return NULL;
+	label += strlen(",context=");
+	bool is_quoted = label[0] == '"';
+	label += is_quoted;
+	label[strcspn(label, is_quoted ? "\"" : ",\n")] = '\0';
+	return label;
+}
+
 bool mountpoint_parse(char *line, struct mountpoint_line *ret_line)
 {
 	char *separator = strstr(line, " - ");
@@ -52,6 +65,7 @@ bool mountpoint_parse(char *line, struct mountpoint_line *ret_line)
 	if (separator == NULL || sscanf(line, "%d %d %u:%u ", &id, &parent, &major, &minor) != 4)
 		return false;
 	char *type = separator + 3;
+	const char *label = mountpoint_take_label(type);
 	*separator = '\0';
 	type[strcspn(type, " \n")] = '\0';
 	char *point = line;
@@ -69,6 +83,7 @@ bool mountpoint_parse(char *line, struct mountpoint_line *ret_line)
 	                                     .device = makedev(major, minor),
 	                                     .mount_point = point,
 	                                     .type = type,
+	                                     .label = label,
 	                                     .is_shared = is_shared};
 	return true;
 }
@@ -98,7 +113,8 @@ struct mountpoint_search {
 	int id, parent;
 	unsigned count;
 	dev_t device;
-	bool is_ours, is_shared;
+	const char *label;
+	bool is_ours, is_shared, has_label;
 };
 
 /* Looks through the mounts that a process sees. The last one at a path is the topmost, unless it was put beneath. */
@@ -119,6 +135,7 @@ static void mountpoint_find(const char *table, struct mountpoint_search *search)
 		search->parent = found.parent;
 		search->is_shared = found.is_shared;
 		search->device = found.device;
+		search->has_label = strcmp(found.label ?: "", search->label ?: "") == 0;
 		search->is_ours = strcmp(found.type, MOUNTPOINT_TYPE) == 0;
 	}
 	fclose(mounts);
@@ -135,6 +152,14 @@ static struct mountpoint_search mountpoint_search(const char *path)
 bool mountpoint_is_ours(const char *path)
 {
 	return mountpoint_search(path).is_ours;
+}
+
+bool mountpoint_has_label(const char *path, const char *label)
+{
+	AUTO_FREE char *wanted = mountpoint_absolute(path);
+	struct mountpoint_search search = {.path = wanted, .label = label, .has_label = label == NULL};
+	mountpoint_find("/proc/self/mountinfo", &search);
+	return search.has_label;
 }
 
 /* A reconfiguration without any option changes nothing, but shrinks the cache (Linux: reconfigure_super()). */

@@ -40,6 +40,8 @@ void mountpoint_release(const char *path, mode_t mode);
 char *mountpoint_absolute(const char *path);
 /* True if a mount of our type is at exactly this path, as this process sees it. */
 bool mountpoint_is_ours(const char *path);
+/* True if the mount there has this SELinux context as an option. NULL asks whether it has none. */
+bool mountpoint_has_label(const char *path, const char *label);
 /* See fs_mount_point_drop_names(). */
 void mountpoint_drop_names(const char *path);
 /* True if exactly one mount is at this path, and the mount that contains the path propagates to its peers. */
@@ -53,6 +55,7 @@ struct mountpoint_line {
 	int id, parent;
 	dev_t device;
 	const char *mount_point, *type;
+	const char *label; /* the value of the option context=; NULL: it has none */
 	bool is_shared;
 };
 bool mountpoint_parse(char *line, struct mountpoint_line *ret_line);

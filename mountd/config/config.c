@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/config/config.h"
 
+#include <fnmatch.h>
 #include <ctype.h>
 #include <grp.h>
 #include <limits.h>
@@ -25,6 +26,7 @@
 #include "mountd/config/site.h"
 
 enum {
+	CONFIG_CONTEXT_BYTES_MAX = 1024, /* all mount options must fit in a page */
 	/* etcd's rule: with fewer heartbeats per timeout, one late heartbeat costs an election (thesis §9.2:
 	 * broadcast time << timeout) */
 	CONFIG_HEARTBEATS_MIN = 5,
@@ -121,6 +123,21 @@ static enum err config_lock_ttl(struct option_set *set, struct config *config, s
 	                   CONFIG_LOCK_TTL_S_MIN, CONFIG_LOCK_TTL_S_MAX / 60);
 }
 
+/* The kernel gets it in quotes, among other mount options. */
+static enum err config_context(struct option_set *set, struct config *config, struct problem *problem)
+{
+	const char *context = option_text(set, OPTION_SELINUX_CONTEXT);
+	config->selinux_context = context;
+	if (context == NULL ||
+	    (strlen(context) <= CONFIG_CONTEXT_BYTES_MAX &&
+	     fnmatch("+([[:alnum:]_.-]):+([[:alnum:]_.-]):+([[:alnum:]_.:,-])", context, FNM_EXTMATCH) == 0))
+		return ERR_OK;
+	return problem_set(problem,
+	                   "%s: invalid context '%.80s'; must be USER:ROLE:TYPE:LEVEL (for example, "
+	                   "system_u:object_r:etc_t:s0)",
+	                   option_origin(set, OPTION_SELINUX_CONTEXT), context);
+}
+
 static enum err config_mount(struct option_set *set, struct config *config, struct problem *problem)
 {
 	size_t kind;
@@ -131,6 +148,7 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 	TRY(config_ms(set, OPTION_READ_TIMEOUT, &config->read_timeout_ms, problem));
 	TRY(config_ms(set, OPTION_WRITE_TIMEOUT, &config->write_timeout_ms, problem));
 	TRY(config_lock_ttl(set, config, problem));
+	TRY(config_context(set, config, problem));
 	TRY(config_ms(set, OPTION_TAKEOVER_TIMEOUT, &config->takeover_timeout_ms, problem));
 	TRY(config_bytes(set, OPTION_MAX_FILE_SIZE, &file_bytes, problem));
 	if (file_bytes == 0 || file_bytes > LIMIT_VALUE_BYTES)

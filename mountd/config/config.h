@@ -25,6 +25,7 @@ struct config {
 	const char *former_directory; /* the directory that version 0.1.0 would have used; NULL: the same */
 	const char *mount_point;      /* NULL: no mount */
 	const char *root_key;
+	const char *selinux_context; /* NULL: none */
 	enum fs_reads reads;
 	bool has_read_leases;
 	uint64_t read_timeout_ms, write_timeout_ms, lock_ttl_s, takeover_timeout_ms;

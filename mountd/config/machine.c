@@ -12,6 +12,7 @@
 
 #include "base/directory.h"
 #include "base/file.h"
+#include "base/label.h"
 #include "base/log.h"
 
 enum {
@@ -177,6 +178,13 @@ static enum err machine_check_copy(const struct config *config, struct arena *ar
 	return machine_check_outside(config, "--copy-to", config->copy_directory, arena, problem);
 }
 
+static enum err machine_check_context(const struct config *config, struct problem *problem)
+{
+	if (config->selinux_context != NULL && geteuid() != 0 && label_is_enabled())
+		return problem_set(problem, "--selinux-context: only root can label the mount; run etcfsd as root");
+	return ERR_OK;
+}
+
 /* The mount hides a file below it. And while a node restarts, calls to its mount wait for it, its own ones, too. */
 static enum err machine_check_certificates(const struct config *config, const struct tls_options *tls,
                                            struct arena *arena, struct problem *problem)
@@ -263,6 +271,8 @@ enum err config_check_machine(const struct config *config, struct arena *arena, 
 		err = machine_check_outside(config, "--backup-dir", config->backup_directory, arena, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_copy(config, arena, ret_problem);
+	if (err == ERR_OK)
+		err = machine_check_context(config, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_files(config, arena, ret_problem);
 	if (err == ERR_OK && config->has_tls_port)

@@ -33,6 +33,12 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "applies on all members. It requires cluster version 10 and a member with write access; otherwise\n"
         "the node logs root_key_unprotected. It logs root_key_unsafe if a user owns the directory, or has\n"
         "already created such a name."),
+    ROW(SELINUX_CONTEXT, "selinux-context", "CONTEXT", NULL, MOUNT,
+        "Give all files on the mount this SELinux label.\n"
+        "Without this flag, the files have the type fusefs_t, which most confined services cannot read.\n"
+        "A typical value is system_u:object_r:etc_t:s0. The local copy (--copy-to) gets the same label.\n"
+        "The flag is ignored on machines without SELinux. A reload or restart keeps the existing mount,\n"
+        "so to change the label, stop the daemon and start it again."),
     ROW(READS, "reads", "KIND", "linearizable", MOUNT,
         "Read mode: linearizable or local.\n"
         "`linearizable`: a read sees every write that finished before it began, on any node.\n"

@@ -196,6 +196,7 @@ struct copy *copy_new(const struct copy_options *options, struct replica *replic
 	copy->options = *options;
 	copy->replica = replica;
 	follower_init(&copy->follower, options->directory, options->root_key, replica);
+	copy->follower.label = options->label;
 	copy->has_work = true;
 	copy->check_ns = UINT64_MAX;
 	pthread_mutex_init(&copy->lock, NULL);

@@ -28,6 +28,7 @@ enum {
 struct copy_options {
 	const char *directory;
 	const char *root_key; /* as the mount's: "" or "/a/b" */
+	const char *label;    /* the mount's SELinux context; NULL: it has none */
 };
 
 struct copy;

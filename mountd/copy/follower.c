@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/label.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "mountd/copy/update.h"
@@ -216,9 +217,21 @@ static enum err follower_open(struct follower *follower)
 	return err == ERR_OK ? follower_recall(follower) : err;
 }
 
+/* Programs read the copy in place of the mount, so it needs the same label. Each turn checks that, because a
+ * relabelling of the disk resets it. */
+static enum err follower_label(struct follower *follower)
+{
+	if (follower->label == NULL || label_tree(follower->target.path, follower->label))
+		return ERR_OK;
+	return trouble_set(&follower->trouble, ERR_PERMISSION, "cannot set the SELinux label of the files",
+	                   "check that the SELinux policy defines --selinux-context, and allows it for files");
+}
+
 enum err follower_turn(struct follower *follower)
 {
 	enum err err = follower_open(follower);
+	if (err == ERR_OK)
+		err = follower_label(follower);
 	if (err != ERR_OK)
 		return err;
 	if (!replica_serves(follower->replica)) { /* the trees may have the wrong state, too */

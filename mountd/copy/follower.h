@@ -24,7 +24,8 @@ enum {
 
 struct follower {
 	struct replica *replica;
-	char *root; /* the key of the directory that is the root of the copy */
+	char *root;        /* the key of the directory that is the root of the copy */
+	const char *label; /* as in copy_options; set it before the first turn */
 	struct target target;
 	/* The revisions of the two trees. Negative: all files have to be compared. */
 	int64_t revision, other_revision;

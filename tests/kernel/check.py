@@ -61,7 +61,7 @@ def _has_kvm():
     return True
 
 
-def _processor():
+def processor():
     if _has_kvm():
         print("booting with KVM", flush=True)
         return ["-accel", "kvm", "-cpu", "host", "-smp", "2"]
@@ -85,7 +85,7 @@ def _escaped(path):
 
 
 def _boot(unpacked, initial_root):
-    command = ["setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", *_processor(), "-m", str(MEMORY_MIB),
+    command = ["setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", *processor(), "-m", str(MEMORY_MIB),
                "-nodefaults", "-display", "none", "-no-reboot", "-kernel", next(unpacked.glob("boot/vmlinuz-*")),
                "-initrd", initial_root, "-append", KERNEL_OPTIONS,
                "-chardev", f"file,id=console,path={_escaped(LOGS / 'console.log')}", "-serial", "chardev:console",

@@ -51,8 +51,8 @@ def kernel():
     return unpacked
 
 
-def _modules(unpacked):
-    """The files of MODULES, each after those that it needs."""
+def modules(unpacked, names):
+    """The files of these modules, each after those that it needs."""
     files = {path.stem.replace("-", "_"): path for path in unpacked.rglob("*.ko")}
     ordered = []
 
@@ -65,7 +65,7 @@ def _modules(unpacked):
                 add(needed)
             ordered.append(path)
 
-    for name in MODULES:
+    for name in names:
         add(name)
     return ordered
 
@@ -92,7 +92,7 @@ def initial_root(unpacked, variables, commands, work):
         (root / name).mkdir(parents=True)
     shutil.copy(Path(__file__).with_name("init"), root)
     shutil.copy("/bin/busybox", root / "busybox")
-    for number, path in enumerate(_modules(unpacked)):
+    for number, path in enumerate(modules(unpacked, MODULES)):
         shutil.copy(path, root / "modules" / f"{number:02}-{path.name}")
     _fill_etc(root / "skeleton" / "etc", variables, commands)
     os.umask(mask)

@@ -9,10 +9,12 @@ SYNC_TESTS = \
 	tests/sync/test_commands.py \
 	tests/sync/test_files.py \
 	tests/sync/test_keys.py \
+	tests/sync/test_labels.py \
 	tests/sync/test_hosts.py \
 	tests/sync/test_history.py \
 	tests/sync/test_new_machines.py \
 	tests/sync/test_rollout.py \
+	tests/sync/test_rpm.py \
 	tests/sync/test_services.py \
 	tests/sync/test_users.py
 SYNC_TESTS_LONG = \

@@ -101,6 +101,10 @@ static void similar_names_are_not_the_machines_own(void **state)
 	                                       {"/etc/group+", "/etc/groupoffice"},
 	                                       {"/etc/ssl/certs", "/etc/ssl/certs/shop.pem"},
 	                                       {"/etc/ssl/certs/ca-certificates.crt", "/etc/ssl"},
+	                                       {"/etc/pki/entitlement/1-key.pem", "/etc/pki/ca-trust/source/anchors"},
+	                                       {"/etc/sysconfig/network-scripts", "/etc/sysconfig/nftables.conf"},
+	                                       {"/etc/selinux/targeted/policy", "/etc/selinux/config"},
+	                                       {"/etc/app/a;65a1b2c3", "/etc/app/a;b"},
 	                                       {"/etc/ssl/private/ssl-cert-snakeoil.key", "/etc/ssl/private/shop.key"}};
 	for (size_t at = 0; at < sizeof pairs / sizeof *pairs; at++) {
 		assert_non_null(synced_never(pairs[at][0]));
@@ -112,6 +116,7 @@ static void what_add_refuses_now_still_loads(void **state)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct synced all[] = {{.path = "/etc/ssl/private/ssl-cert-snakeoil.key"},
+	                       {.path = "/etc/sysconfig/network-scripts/route-eth0"},
 	                       {.path = TOP, .except = (const char *[]){"!x"}, .except_count = 1}};
 	struct problem problem;
 	for (size_t at = 0; at < sizeof all / sizeof *all; at++) {

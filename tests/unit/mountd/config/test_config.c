@@ -532,6 +532,9 @@ static void names_fit_into_paths_and_lists(void **state)
 	refused(MAKE("--root-key", "site"), "--root-key");
 	refused(MAKE("--root-key", "/site/"), "--root-key");
 	assert_int_equal(MAKE("--root-key", "/site/a"), ERR_OK);
+	refused(MAKE("--selinux-context", "etc_t"), "--selinux-context");
+	refused(MAKE("--selinux-context", "u:r:t:s0\",suid"), "--selinux-context");
+	assert_int_equal(MAKE("--selinux-context", "system_u:object_r:etc_t:s0-s0:c1,c3.c5"), ERR_OK);
 }
 
 static void client_urls_are_advertised_as_they_are_listened_on(void **state)
