@@ -68,6 +68,8 @@ const struct command_option command_options[] = {
      "the members or relays to connect to (default: the voters)"},
     {"--zone", "ZONE", 's', 0, offsetof(struct invocation, zone), "the rack or site of the machines"},
     {"--root", "DIR", 's', 0, offsetof(struct invocation, root), "set up a machine image in this directory instead"},
+    {"--sync-list", "FILE", 's', 0, offsetof(struct invocation, sync_list),
+     "put this list from etcfs sync export into the setup files"},
     {"--root", "DIR", 'i', 0, offsetof(struct invocation, root), "import into the machine image in this directory"},
     {"--exec", "COMMAND", 'v', 0, offsetof(struct invocation, exec), "run this command after changes"},
     {"--reload", "UNIT", 'v', 0, offsetof(struct invocation, reloads), "reload this systemd unit after changes"},

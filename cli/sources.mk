@@ -25,6 +25,7 @@ libcli_a_SOURCES = \
 	cli/cluster/setup_observer.c \
 	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
 	cli/cluster/setup_repeat.c \
+	cli/cluster/setup_sync.c \
 	cli/cluster/setup_tell.c \
 	cli/cluster/setup_use.c \
 	cli/cluster/show_health.c cli/cluster/show_health.h \

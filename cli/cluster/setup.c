@@ -63,6 +63,7 @@ static enum err setup_run(struct setup *setup)
 		                   "--read-only adds machines to a running cluster and cannot be used to create one; "
 		                   "create the cluster first, then run: etcfs setup --read-only NAME=ADDRESS");
 	setup->status = EXIT_FAILED;
+	TRY(setup_sync_read(setup));
 	if (has_file)
 		return setup_use(setup);
 	setup->status = EXIT_USAGE;
@@ -101,6 +102,9 @@ enum cli_exit command_setup(const struct invocation *invocation, struct arena *a
 		setup.ca_directory = setup_path(&setup.machine, CERT_SITE_DIRECTORY, arena);
 	if (setup_run(&setup) != ERR_OK)
 		return command_fail(setup.status, "%s", setup.problem.text);
+	bool is_for_others = setup.self == NULL && setup.count + (setup.profile != NULL) != 0;
+	if (!is_for_others && setup_sync_import(&setup) != EXIT_OK)
+		return EXIT_FAILED;
 	if (invocation->json)
 		setup_tell_json(&setup);
 	return EXIT_OK;

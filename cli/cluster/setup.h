@@ -5,6 +5,7 @@
 #include "cli/cluster/setup_address.h"
 #include "cli/cluster/setup_machine.h"
 #include "cli/common/command.h"
+#include "cli/local/synced.h"
 
 #define SETUP_PORT "2380"
 
@@ -25,10 +26,11 @@ struct setup {
 	const char *ca_directory;
 	struct setup_member members[COMMAND_ARGUMENTS_MAX];
 	size_t count;
-	struct setup_member *self; /* NULL: no member is this machine */
-	const char *profile;       /* of --observer or --relay; NULL: the machines are members */
-	const char *upstreams;     /* for etcfsd --observe; NULL: none is known */
-	bool changed;              /* or would have, without --dry-run */
+	struct setup_member *self;    /* NULL: no member is this machine */
+	const char *profile;          /* of --observer or --relay; NULL: the machines are members */
+	const char *upstreams;        /* for etcfsd --observe; NULL: none is known */
+	struct synced_list sync_list; /* of --sync-list, or else of the setup file */
+	bool changed;                 /* or would have, without --dry-run */
 };
 
 /* ---- setup.c ---- */
@@ -84,6 +86,17 @@ enum err setup_use(struct setup *setup) MUST_USE;
 /* For a machine that is already set up: succeeds and says so if it was set up as this node, and otherwise names the
  * difference. `certificate` is that of a setup file, or empty. */
 enum err setup_check_repeated(struct setup *setup, const struct setup_node *node, struct bytes certificate) MUST_USE;
+
+/* ---- setup_sync.c ---- */
+
+/* These set setup->sync_list: from --sync-list, and from the part of a setup file unless there is that option. */
+enum err setup_sync_read(struct setup *setup) MUST_USE;
+enum err setup_sync_read_part(struct setup *setup, struct bytes part) MUST_USE;
+/* The list as a part of a setup file. It is empty if the list is. */
+struct bytes setup_sync_part(const struct setup *setup);
+bool setup_sync_has_part(const struct setup *setup, struct bytes part);
+/* Shows the list, and imports it on this machine or image. Prints its errors. */
+enum cli_exit setup_sync_import(struct setup *setup) MUST_USE;
 
 /* ---- setup_tell.c ---- */
 

@@ -20,11 +20,9 @@ enum { SETUP_FILE_BYTES_MAX = 256 << 10 };
 static const struct {
 	const char *name, *end; /* a whole part has this text */
 } setup_parts[SETUP_PARTS] = {
-    [SETUP_PART_OPTIONS] = {"etcfsd.conf", " = "},
-    [SETUP_PART_CA] = {ISSUE_CA_CERT, "-----END"},
-    [SETUP_PART_CERT] = {"node.crt", "-----END"},
-    [SETUP_PART_KEY] = {"node.key", "-----END"},
-    [SETUP_PART_CRL] = {TLS_CRL_NAME, "-----END X509 CRL-----"},
+    [SETUP_PART_OPTIONS] = {"etcfsd.conf", " = "}, [SETUP_PART_SYNC] = {"sync.list", "path = "},
+    [SETUP_PART_CA] = {ISSUE_CA_CERT, "-----END"}, [SETUP_PART_CERT] = {"node.crt", "-----END"},
+    [SETUP_PART_KEY] = {"node.key", "-----END"},   [SETUP_PART_CRL] = {TLS_CRL_NAME, "-----END X509 CRL-----"},
 };
 
 const char *setup_part_name(enum setup_part part)
@@ -119,7 +117,7 @@ static enum err setup_part_read(const char *text, enum setup_part part, struct a
 {
 	const char *title = setup_part_find(text, part, arena);
 	if (title == NULL)
-		return part == SETUP_PART_CRL ? ERR_OK : ERR_INVALID;
+		return part == SETUP_PART_CRL || part == SETUP_PART_SYNC ? ERR_OK : ERR_INVALID;
 	const char *begin = strchr(title, '\n') + 1, *end = strstr(begin, "\n[");
 	struct bytes content = bytes_of(begin, end != NULL ? (size_t)(end - begin) + 1 : strlen(begin));
 	*ret_part = content;

@@ -9,12 +9,20 @@
 
 #include "cli/common/setup_node.h"
 
-/* The list may be missing, so it is not the last part: a file that was cut there would seem whole. */
-enum setup_part { SETUP_PART_OPTIONS, SETUP_PART_CA, SETUP_PART_CRL, SETUP_PART_CERT, SETUP_PART_KEY, SETUP_PARTS };
+/* The two lists are optional, so neither is the last part: a file that was cut there would seem whole. */
+enum setup_part {
+	SETUP_PART_OPTIONS,
+	SETUP_PART_SYNC,
+	SETUP_PART_CA,
+	SETUP_PART_CRL,
+	SETUP_PART_CERT,
+	SETUP_PART_KEY,
+	SETUP_PARTS
+};
 
 struct setup_file {
 	struct setup_node node;
-	struct bytes parts[SETUP_PARTS]; /* the list is empty while the CA has revoked nothing */
+	struct bytes parts[SETUP_PARTS]; /* a missing part is empty */
 };
 
 /* "node.key" */

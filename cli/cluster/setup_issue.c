@@ -153,6 +153,8 @@ static bool setup_file_is_current(const struct setup *setup, const struct setup_
 	if (setup_file_read(setup_file_name(member->name, setup->arena), setup->arena, &found, &ignored) != ERR_OK ||
 	    strcmp(setup_node_text(&found.node, setup->arena), setup_node_text(node, setup->arena)) != 0)
 		return false;
+	if (!setup_sync_has_part(setup, found.parts[SETUP_PART_SYNC]))
+		return false;
 	if (!ca_has(setup, ISSUE_CA_KEY))
 		return true;
 	if (!certificate_is_reusable(setup, &certificate) ||
@@ -183,5 +185,6 @@ enum err setup_write_file(struct setup *setup, struct setup_member *member, cons
 	if (setup->invocation->dry_run)
 		return ERR_OK;
 	TRY(setup_make_file(setup, member, node, &file));
+	file.parts[SETUP_PART_SYNC] = setup_sync_part(setup);
 	return setup_file_write(&file, member->file, setup->arena, &setup->problem);
 }

@@ -69,6 +69,7 @@ enum err setup_use(struct setup *setup)
 		                   "%s is a pipe or a device; save its contents to a regular file first", path);
 	TRY(setup_file_read(path, setup->arena, &file, &setup->problem));
 	TRY(use_check(setup, &file.node));
+	TRY(setup_sync_read_part(setup, file.parts[SETUP_PART_SYNC]));
 	if (setup_machine_is_set_up(&setup->machine))
 		return setup_check_repeated(setup, &file.node, file.parts[SETUP_PART_CERT]);
 	TRY(setup_machine_check(&setup->machine, &file.node, setup->arena, &setup->problem));

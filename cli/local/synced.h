@@ -51,7 +51,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 enum err synced_check_new(const struct synced *synced, struct problem *ret_problem) MUST_USE;
 enum err synced_write(const struct synced *synced, struct problem *ret_problem) MUST_USE;
 
-/* The text of etcfs sync export: the entries of the list one after the other, with only the options of etcfs sync add. */
+/* The text of etcfs sync export: the list's entries one after the other, with only the options of etcfs sync add. */
 const char *synced_export(const struct synced_list *list, struct arena *arena);
 /* Parses such a text, and checks all that does not depend on the machine. */
 enum err synced_parse_export(struct bytes text, struct arena *arena, struct synced_list *ret_list,

@@ -100,7 +100,7 @@ enum err join_begin(struct round *round, struct problem *ret_problem)
 
 /* ---- every round ---- */
 
-/* A default is not a local edit that could be lost, so it yields only if a writer would otherwise delay a revocation. */
+/* A default is not a local edit that could be lost, so it yields only if a writer would delay a revocation. */
 void join_yield(struct names *names)
 {
 	for (size_t at = 0; at < names->count; at++) {

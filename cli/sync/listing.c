@@ -368,11 +368,11 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	else
 		access_classify(round->synced, names);
 	listing_ignore_masks(round);
+	if (round_is_first(round))
+		TRY(join_begin(round, ret_problem));
 	if (round_is_first(round) && round->accounts == NULL && listing_has_files(names, SIDE_LOCAL) &&
 	    listing_is_in_use(round))
 		rule_mark_differences(names, MARK_ADDED);
-	if (round_is_first(round))
-		TRY(join_begin(round, ret_problem));
 	if (!round_is_first(round) && (is_other || round->cluster->revision < state->revision))
 		rule_mark_differences(names, MARK_OTHER_CLUSTER);
 	state->cluster_id = arena_format(&round->arena, "%s", status->cluster_id);

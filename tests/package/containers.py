@@ -155,7 +155,8 @@ class Site:
 
     def __exit__(self, kind, *_):
         if kind:
-            for machine, unit in itertools.product(self.machines, self.units):
+            running = [machine for machine in self.machines if machine.process.poll() is None]
+            for machine, unit in itertools.product(running, self.units):
                 print(f"--- {machine.name}\n{machine.run(f'journalctl --no-pager -u {unit} | tail -n 40', None)}")
         self._clean()
 

@@ -6,7 +6,7 @@ PACKAGE_TESTS = tests/package/test_demo.py tests/package/test_files.py tests/pac
 PACKAGE_TESTS_ALONE = tests/package/test_completion.py
 PACKAGE_TESTS_LONG = tests/package/test_manual_long.py tests/package/test_mount_etc_long.py \
 	tests/package/test_observers_long.py tests/package/test_packages_long.py tests/package/test_sync_long.py \
-	tests/package/test_recipes_long.py tests/package/test_sync_failures_long.py
+	tests/package/test_recipes_long.py tests/package/test_sync_boot_long.py tests/package/test_sync_failures_long.py
 TESTS += $(PACKAGE_TESTS)
 ALONE_TESTS += $(PACKAGE_TESTS_ALONE)
 EXTRA_DIST += $(PACKAGE_TESTS) $(PACKAGE_TESTS_ALONE) $(PACKAGE_TESTS_LONG)

@@ -75,6 +75,26 @@ def import_checks_the_whole_list_first_and_can_be_repeated(site):
         expect((a.root / "run/image/run/real/etc:app").exists() and tree(a.etc) == before, "only the image has changed")
 
 
+def a_setup_file_carries_a_list(site):
+    begin = "setup --root /run/n1 --name n1 n1=192.0.2.1"
+    with site.machines(1) as (a,):
+        a.sh("printf 'path = /etc/app\\nreload = nginx\\n' >list; echo path = /etc/fstab >bad")
+        a.sh(f"etcfs {begin} --sync-list bad", status=1)
+        expect(not (a.root / "run/n1").exists(), "a bad list changes nothing")
+        a.sh(f"etcfs {begin}")
+        for name, words in (("n2", "--replace n2 n2=192.0.2.2"), ("web", "--observer web --observe 192.0.2.1")):
+            a.sh(f"etcfs setup --root /run/n1 {words}")
+            expect("sync" not in a.text(f"etcfs-{name}.setup"), "without a list, the file has the old format")
+            write = f"setup --root /run/n1 {words} --sync-list list"
+            use = f"setup --root /run/{name} etcfs-{name}.setup"
+            expect([_changed(a, write) for _ in range(2)] == [True, False], f"the list gets into the file of {name}")
+            for flag in ("--dry-run", ""):
+                expect("as root:\n  /etc/app --reload nginx\n" in a.sh(f"etcfs {use} {flag}"), "the command is shown")
+                expect((a.root / f"run/{name}/etc/etcfs-sync/etc:app").exists() != bool(flag), "the image has the list")
+            expect(not _changed(a, use), "the installation can be repeated")
+        expect(not (a / "etcfs-sync").exists() and not (a.root / "run/n1/etc/etcfs-sync").exists(), "no other has it")
+
+
 def the_cluster_replaces_the_defaults_before_the_reload(site):
     with site.machines(2) as (a, b):
         a.sh(f"{APP}; mkdir ssh/keys; echo key >ssh/keys/bert; etcfs sync add /etc/ssh/keys; rm ssh/keys/bert;"
