@@ -53,13 +53,12 @@ static const char *preview_top(const struct preview *preview, struct arena *aren
 	return top;
 }
 
-/* Under SELinux, a check such as sshd -t is confined like its service, and can only read files with the right label. If
- * this fails, such a check reports it, and other checks do not need the label. */
-static void layer_set_label(struct layer *layer, const char *name)
+/* Under SELinux, a check such as sshd -t is confined like its service. It skips a directory of included files that it
+ * may not read, and would then pass without having seen the change. */
+static bool layer_set_label(struct layer *layer, const char *name)
 {
 	const char *path = strcmp(name, ".") != 0 ? arena_format(&layer->arena, "%s/%s", layer->top, name) : layer->top;
-	bool is_set = label_draft_over(&layer->labeler, name, path, metadata_path(layer->below, name, &layer->arena));
-	(void)is_set;
+	return label_draft_over(&layer->labeler, name, path, metadata_path(layer->below, name, &layer->arena));
 }
 
 /* A user namespace has only one user, so another owner can fail. The check then sees this user's file. */
@@ -71,8 +70,7 @@ static bool layer_set_attributes(struct layer *layer, const char *name, const st
 	if (lchown(name, file->has_owner ? file->uid : old.st_uid, file->has_owner ? file->gid : old.st_gid) != 0 &&
 	    errno != EINVAL && errno != EPERM)
 		return false;
-	layer_set_label(layer, name);
-	return S_ISLNK(file->mode) || chmod(name, file->mode & ALLPERMS) == 0;
+	return layer_set_label(layer, name) && (S_ISLNK(file->mode) || chmod(name, file->mode & ALLPERMS) == 0);
 }
 
 /* A directory of the layer gives its attributes to the one that is shown. */

@@ -54,6 +54,9 @@ def a_confined_check_can_read_the_new_files(machine):
                "mkdir more; ln -s ../ssh_config more/link; echo 'MaxAuthTries 4' >sshd_config.d/tries.conf")
     machine.wait("test -L /etc/ssh/more/link -a -e /etc/ssh/sshd_config.d/tries.conf && etcfs sync")
     _expect_policy(machine, "/etc/ssh")
+    machine.sh("echo 'Typo yes' >/etc.d/ssh/sshd_config.d/tries.conf")
+    machine.wait("etcfs sync 2>&1 | grep 'Bad configuration option'", seconds=30)
+    machine.sh("grep MaxAuthTries /etc/ssh/sshd_config.d/tries.conf; rm /etc.d/ssh/sshd_config.d/tries.conf")
 
 
 @after(a_node_starts)
