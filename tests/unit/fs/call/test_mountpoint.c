@@ -33,6 +33,17 @@ static void a_line_of_mountinfo_is_parsed(void **state)
 	assert_int_equal(parsed.device, makedev(98, 0));
 }
 
+static void the_context_of_a_mount_may_contain_commas(void **state)
+{
+	struct mountpoint_line parsed;
+	char quoted[] = "36 35 0:5 / /a rw - fuse.etcfs etcfs rw,context=\"u:r:t:s0:c1,c3\",user_id=0\n",
+	     plain[] = "36 35 0:5 / /a rw - fuse.etcfs etcfs rw,context=u:r:t:s0,user_id=0\n";
+	assert_true(mountpoint_parse(quoted, &parsed));
+	assert_string_equal(parsed.label, "u:r:t:s0:c1,c3");
+	assert_true(mountpoint_parse(plain, &parsed));
+	assert_string_equal(parsed.label, "u:r:t:s0");
+}
+
 static void the_device_of_a_mount_is_found_by_path_and_by_id(void **state)
 {
 	struct stat status;
@@ -101,6 +112,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_line_of_mountinfo_is_parsed),
+	    cmocka_unit_test(the_context_of_a_mount_may_contain_commas),
 	    cmocka_unit_test(the_device_of_a_mount_is_found_by_path_and_by_id),
 	    cmocka_unit_test(a_line_without_its_fields_is_refused),
 	    cmocka_unit_test(an_empty_directory_is_accepted_and_closed_until_its_release),
