@@ -39,6 +39,7 @@ libbase_a_SOURCES = \
 	base/quantity.c base/quantity.h \
 	base/random.c base/random.h \
 	base/role.c base/role.h \
+	base/standard_streams.c base/standard_streams.h \
 	base/setting.c base/setting.h \
 	base/thread.c base/thread.h \
 	base/url.c base/url.h \

@@ -2,6 +2,7 @@
 /* etcfs: inspects and changes a running cluster. */
 #include <string.h>
 
+#include "base/standard_streams.h"
 #include "cli/command_table.h"
 #include "cli/common/signals.h"
 #include "cli/common/terminal.h"
@@ -13,6 +14,7 @@ int main(int argc, char **argv)
 	AUTO_ARENA struct arena arena;
 	struct invocation invocation;
 	const struct command *command;
+	standard_streams_reserve();
 	arena_init(&arena);
 	if (argc > 1 && strcmp(argv[1], "complete") == 0) /* no command for people, so it is not in their table */
 		return (int)complete_run(argc - 2, argv + 2, &arena);

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/role.h"
+#include "base/standard_streams.h"
 #include "base/visible.h"
 #include "mountd/config/backups.h"
 #include "mountd/config/config.h"
@@ -520,6 +521,7 @@ static bool main_read_empty_file(const struct option_set *options)
 int main(int argc, char **argv)
 {
 	int status;
+	standard_streams_reserve();
 	/* All times are in UTC. Otherwise the C library reads /etc/localtime, which can lead into the mount. */
 	setenv("TZ", "UTC0", 1);
 	if (fs_helper_main(argc, argv, &status))

@@ -301,6 +301,25 @@ def the_daemon_refuses_wrong_flags(cluster):
     expect(accepted == "", f"these must end with status 2:\n{accepted}")
 
 
+def closed_standard_streams_stay_closed(cluster):
+    """Otherwise the control socket, or a file of the store, would get their descriptors."""
+    etcfs = f"'{BUILDDIR}/etcfs' --data-dir '{cluster[1].data}'"
+    save(cluster[1] / "closed", "kept")
+    for words in ("get /closed >&-", "put /closed <&-"):
+        said = sh(f"timeout {scaled(20)} {etcfs} {words}", status=1)
+        expect("Bad file descriptor" in said, f"{words}: {said}")
+    expect(load(cluster[2] / "closed") == "kept", "the file is unchanged")
+    node = Node("mute", cluster.folder / "mute", cluster.ports)
+    node.prefix += ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"]
+    try:
+        node.start().wait_ready()
+        streams = [os.readlink(f"/proc/{node.process.pid}/fd/{fd}") for fd in range(3)]
+        expect(streams == ["/"] * 3, f"the daemon's standard streams are {streams}")
+        node.stop()
+    finally:
+        node.clean()
+
+
 def the_documented_program_saves_a_file(cluster):
     """The example in docs/internals/control-socket.md, which speaks to the control socket without etcfs."""
     page = Path(__file__).resolve().parents[3] / "docs/internals/control-socket.md"
@@ -348,4 +367,5 @@ if __name__ == "__main__":
         metrics_are_the_same_on_all_interfaces, keys_are_deleted_with_their_leases, each_command_prints_valid_json,
         the_log_shows_each_change_and_its_node, watch_shows_changes_as_they_come,
         the_hidden_directory_describes_the_node, the_daemon_refuses_wrong_flags, the_documented_program_saves_a_file,
-        a_daemon_reads_settings_as_people_save_them, needs=["ip", "unshare", "nsenter"])
+        a_daemon_reads_settings_as_people_save_them, closed_standard_streams_stay_closed,
+        needs=["ip", "unshare", "nsenter"])
