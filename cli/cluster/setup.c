@@ -23,8 +23,9 @@ enum err setup_check_root(struct setup *setup)
 {
 	if (geteuid() == 0 || setup->machine.root[0] != '\0' || setup->invocation->dry_run)
 		return ERR_OK;
-	return problem_set(&setup->problem,
-	                   "setup must write to /etc; run it as root, or preview the changes with --dry-run");
+	return problem_set(
+	    &setup->problem,
+	    "setup requires write access to /etc; run it as root, or preview the changes with --dry-run");
 }
 
 enum err setup_read_own(struct setup *setup, const char *remedy, struct setup_node *ret_own)
@@ -57,7 +58,7 @@ static enum err setup_run(struct setup *setup)
 	bool has_cluster = invocation->join != NULL || setup_machine_is_set_up(&setup->machine);
 	if (invocation->read_only && invocation->replace != NULL)
 		return problem_set(&setup->problem, "--replace cannot be combined with --read-only: the new machine "
-		                                    "inherits the rights of the member it replaces");
+		                                    "inherits the permissions of the member it replaces");
 	if (invocation->read_only && (has_file || !has_cluster))
 		return problem_set(&setup->problem,
 		                   "--read-only adds machines to a running cluster and cannot be used to create one; "
@@ -70,7 +71,7 @@ static enum err setup_run(struct setup *setup)
 	if (setup->upstreams != NULL && setup->profile == NULL)
 		return problem_set(
 		    &setup->problem,
-		    "--observe needs --observer PROFILE, --relay PROFILE, or a setup file for an observer or relay");
+		    "--observe requires --observer PROFILE, --relay PROFILE, or a setup file for an observer or relay");
 	TRY(setup_members_read(setup));
 	setup->status = EXIT_FAILED;
 	if (setup->profile != NULL)
@@ -85,7 +86,7 @@ static enum err setup_run(struct setup *setup)
 		                   setup_machine_way_back(&setup->machine, setup->arena));
 	if (invocation->replace != NULL)
 		return problem_set(&setup->problem,
-		                   "--replace needs an existing cluster; run this command on the machine where the "
+		                   "--replace requires an existing cluster; run this command on the machine where the "
 		                   "cluster was set up, or pass --join with the URL of a member");
 	return setup_begin(setup);
 }

@@ -101,14 +101,15 @@ static enum err add_check(struct setup *setup, const struct setup_node *own)
 {
 	if (setup->invocation->read_only && setup->self != NULL)
 		return problem_set(&setup->problem,
-		                   "--read-only: %s is this machine, which also stores the CA, so its root user could "
+		                   "cannot make this machine (%s) read-only: it stores the CA, so its root user could "
 		                   "impersonate any member; move the CA to another machine and run this command there",
 		                   setup->self->name);
 	if (setup->invocation->replace != NULL && setup->count != 1)
 		return setup_misused(
-		    setup, problem_set(&setup->problem,
-		                       "--replace needs exactly one NAME=ADDRESS: the machine that replaces %s",
-		                       setup->invocation->replace));
+		    setup, problem_set(
+		               &setup->problem,
+		               "--replace requires exactly one NAME=ADDRESS argument, for the machine that replaces %s",
+		               setup->invocation->replace));
 	for (size_t at = 0; at < setup->count; at++)
 		if (&setup->members[at] != setup->self || !setup_machine_is_set_up(&setup->machine))
 			TRY(add_check_name(setup, own, &setup->members[at]));
@@ -253,8 +254,8 @@ enum err setup_add(struct setup *setup)
 	struct url member;
 	if (setup->count == 0 && !setup_machine_is_set_up(&setup->machine))
 		return setup_misused(setup, problem_set(&setup->problem,
-		                                        "--join also needs the new machine's name and address; usage: "
-		                                        "etcfs setup --join %s NAME=ADDRESS",
+		                                        "--join also requires the new machine's name and address; "
+		                                        "usage: etcfs setup --join %s NAME=ADDRESS",
 		                                        setup->invocation->join));
 	if (setup->count == 0)
 		return problem_set(

@@ -23,8 +23,8 @@ static enum err begin_find_self(struct setup *setup)
 	if (setup->count > SETUP_MEMBERS_MAX)
 		return setup_misused(
 		    setup, problem_set(&setup->problem,
-		                       "%zu machines are too many for a new cluster, because all of them would vote; "
-		                       "start with 3 or 5, and add the rest with 'etcfs setup NAME=ADDRESS'",
+		                       "cannot create a cluster with %zu machines, because that would be too many "
+		                       "voters; start with 3 or 5, and add the rest with 'etcfs setup NAME=ADDRESS'",
 		                       setup->count));
 	if (setup->self != NULL)
 		return ERR_OK;
@@ -34,7 +34,8 @@ static enum err begin_find_self(struct setup *setup)
 		                                 setup->invocation->name));
 	if (setup->machine.root[0] != '\0')
 		return setup_misused(
-		    setup, problem_set(&setup->problem, "--root needs --name to specify which node the image is for"));
+		    setup,
+		    problem_set(&setup->problem, "--root requires --name to specify which node the image is for"));
 	return problem_set(&setup->problem,
 	                   "none of these addresses belongs to this machine (it has %s). To create a cluster, run this "
 	                   "command on one of the listed machines. To add a machine, run it on the machine where the "

@@ -45,8 +45,8 @@ enum err setup_check_ca(struct setup *setup)
 {
 	if (!ca_has(setup, ISSUE_CA_KEY))
 		return problem_set(&setup->problem,
-		                   "there is no CA in %s; run this on the machine where the cluster was set up, or "
-		                   "pass the CA directory with --dir",
+		                   "no CA found in %s; run this command on the machine where the cluster was set up, "
+		                   "or pass the CA directory with --dir",
 		                   setup->ca_directory);
 	return ERR_OK;
 }

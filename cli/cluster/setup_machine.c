@@ -98,7 +98,7 @@ const char *setup_machine_way_back(const struct setup_machine *machine, struct a
 	if (!directory_is_empty(data))
 		return arena_format(arena, "stop etcfsd, and move %s, %s and %s out of the way", config, certificates,
 		                    data);
-	return arena_format(arena, "run rm -r %s %s (the daemon has never run here, so no data is lost)", config,
+	return arena_format(arena, "run 'rm -r %s %s' (the daemon has never run here, so no data is lost)", config,
 	                    certificates);
 }
 
@@ -119,13 +119,14 @@ enum err setup_machine_check(const struct setup_machine *machine, const struct s
 		                   "%s'; otherwise configure etcfsd by hand",
 		                   certificates, certificates);
 	if (mount_is_dead(mount))
-		return problem_set(ret_problem,
-		                   "%s is a stale mount left by a daemon that has exited; run umount -l %s", mount,
-		                   mount);
+		return problem_set(
+		    ret_problem,
+		    "%s is a stale mount left by a daemon that has exited; run 'umount -l %s' to remove it", mount,
+		    mount);
 	if (!directory_is_empty(mount))
 		return problem_set(ret_problem,
-		                   "%s is not an empty directory, and the mount would hide its files; choose another "
-		                   "mount point with --mount",
+		                   "the mount point %s is not an empty directory, so mounting would hide its contents; "
+		                   "choose another mount point with --mount",
 		                   mount);
 	return ERR_OK;
 }

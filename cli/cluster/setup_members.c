@@ -39,7 +39,7 @@ enum err setup_read_address(struct setup *setup, const char *address, const char
 	TRY(cert_check_address(ret_url->host, &setup->problem));
 	if (!ret_url->tls)
 		return problem_set(&setup->problem,
-		                   "%s: etcfs setup always uses TLS; write the address without a scheme", origin);
+		                   "%s: etcfs setup always uses TLS; specify the address without a scheme", origin);
 	if (url_is_any(ret_url))
 		return problem_set(&setup->problem,
 		                   "%s: other machines cannot connect to %s; specify an address that they can reach",
@@ -53,15 +53,16 @@ static enum err member_parse(struct setup *setup, const char *word, struct setup
 	const char *equals = strchr(word, '=');
 	if (equals == NULL)
 		return problem_set(&setup->problem,
-		                   "'%s' is not of the form NAME=ADDRESS, such as n1=10.0.0.1; if it is a setup file, "
-		                   "pass it as the only argument",
+		                   "invalid argument '%s': expected NAME=ADDRESS, such as n1=10.0.0.1 (a setup file "
+		                   "must be the only argument)",
 		                   word);
 	member.name = arena_dup_string(setup->arena, bytes_of(word, (size_t)(equals - word)));
 	if (!name_is_plain(member.name))
 		return problem_set(&setup->problem, "'%s' is not a valid node name: " NAME_PLAIN_RULE, member.name);
 	if (equals[1] == '\0')
-		return problem_set(&setup->problem, "'%s' has no address; write it without spaces, such as %s10.0.0.1",
-		                   word, word);
+		return problem_set(
+		    &setup->problem,
+		    "missing address after '%s'; do not put a space after the '=', for example %s10.0.0.1", word, word);
 	TRY(setup_read_address(setup, equals + 1, setup->profile != NULL ? SETUP_OBSERVER_PORT : SETUP_PORT, word,
 	                       &member.url));
 	for (size_t at = 0; at < setup->count; at++) {
@@ -86,10 +87,10 @@ static enum err members_locate(struct setup *setup)
 			TRY(setup_address_find(&member->url, &member->place, &setup->problem));
 		bool is_self = name != NULL ? strcmp(name, member->name) == 0 : member->place != SETUP_PLACE_ELSEWHERE;
 		if (is_self && setup->self != NULL)
-			return problem_set(
-			    &setup->problem,
-			    "this machine has the addresses of both %s and %s; use --name to specify which node it is",
-			    setup->self->name, member->name);
+			return problem_set(&setup->problem,
+			                   "the addresses of both %s and %s belong to this machine; use --name to "
+			                   "specify which node to set up here",
+			                   setup->self->name, member->name);
 		if (is_self)
 			setup->self = member;
 	}
@@ -105,7 +106,7 @@ enum err setup_members_read(struct setup *setup)
 	struct setting_list words = setting_list(list, setup->arena);
 	if (words.count > COMMAND_ARGUMENTS_MAX || (words.count == 0 && list[0] != '\0'))
 		return problem_set(&setup->problem,
-		                   "%zu machines were given; specify 1 to %d at a time, each as NAME=ADDRESS",
+		                   "invalid number of machines (%zu): expected 1 to %d NAME=ADDRESS arguments",
 		                   words.count, COMMAND_ARGUMENTS_MAX);
 	for (; setup->count < words.count; setup->count++)
 		TRY(member_parse(setup, words.words[setup->count], &setup->members[setup->count]));

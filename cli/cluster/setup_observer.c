@@ -31,7 +31,7 @@ static enum err upstreams_read(struct setup *setup)
 		setup->upstreams = upstreams_add(setup->upstreams, &url, setup->arena);
 	}
 	return words.count > 0 ? ERR_OK
-	                       : problem_set(&setup->problem, "--observe needs the addresses of members or relays");
+	                       : problem_set(&setup->problem, "--observe requires the addresses of members or relays");
 }
 
 /* Asks the daemon of this machine, and prints no error. */
@@ -135,15 +135,18 @@ enum err setup_read_observer_options(struct setup *setup)
 	if (setup->profile == NULL)
 		return ERR_OK;
 	if (given->read_only || given->join != NULL || given->replace != NULL || given->name != NULL)
-		return problem_set(&setup->problem,
-		                   "--read-only, --join, --replace and --name are for members, not observers or "
-		                   "relays; use --observe to choose the nodes that an observer or relay connects to");
+		return problem_set(
+		    &setup->problem,
+		    "--read-only, --join, --replace and --name cannot be used when setting up an observer or relay; "
+		    "use --observe to choose the nodes that an observer or relay connects to");
 	if (given->observer != NULL && (given->relay != NULL || given->argument_count > 0))
-		return problem_set(&setup->problem, "--observer writes one file for all observers of a profile, so it "
-		                                    "cannot be combined with NAME=ADDRESS, a setup file or --relay");
-	if (given->relay != NULL && given->argument_count == 0)
 		return problem_set(&setup->problem,
-		                   "--relay needs a profile and a machine: etcfs setup --relay PROFILE NAME=ADDRESS");
+		                   "--observer cannot be combined with NAME=ADDRESS, a setup file or --relay: it "
+		                   "creates a single setup file for all observers that use the profile");
+	if (given->relay != NULL && given->argument_count == 0)
+		return problem_set(
+		    &setup->problem,
+		    "--relay requires a profile and a machine; usage: etcfs setup --relay PROFILE NAME=ADDRESS");
 	return cert_check_profile(setup->profile, &setup->problem);
 }
 
@@ -160,7 +163,7 @@ static void observers_warn_of_profile(const struct setup *setup, const struct se
 				return;
 		}
 	} while (page->more && page->n_profiles > 0);
-	command_fail(EXIT_OK, "warning: there is no profile %s yet; to create it, run: etcfs profile add %s PATH...",
+	command_fail(EXIT_OK, "warning: profile %s does not exist yet; to create it, run: etcfs profile add %s PATH...",
 	             setup->profile, setup->profile);
 }
 
@@ -184,13 +187,12 @@ static void observers_tell(const struct setup *setup)
 {
 	const char *file = setup->members[0].file;
 	setup_print(setup,
-	            "%s is for all observers of the profile %s. Each connects to one of:\n"
-	            "  %s\n"
-	            "\n"
+	            "%s is the setup file for all observers with the profile %s. Each observer connects to one of:\n"
+	            "  %s\n\n"
 	            "Install etcfs on each machine, copy the file there and run setup, or use it in a machine image:\n"
 	            "  etcfs setup %s\n"
 	            "  etcfs setup --root IMAGE %s\n"
-	            "Keep it secret: anyone who has it can read the files of the profile.\n",
+	            "Keep it secret: anyone who has it can read the profile's files.\n",
 	            file, setup->profile, setup->upstreams, file, file);
 }
 
@@ -216,7 +218,7 @@ enum err setup_add_observers(struct setup *setup)
 	if (access(setup_file_name(setup->members[0].name, setup->arena), F_OK) != 0)
 		TRY(setup_check_ca(setup));
 	if (setup_machine_is_set_up(&setup->machine))
-		TRY(setup_read_own(setup, "use sudo", &own));
+		TRY(setup_read_own(setup, "run this command as root", &own));
 	TRY(setup->upstreams == NULL ? upstreams_find(setup, &own) : upstreams_check(setup, &own));
 	observers_warn_of_profile(setup, &own);
 	for (size_t at = 0; at < setup->count; at++)
@@ -249,12 +251,12 @@ enum err setup_adapt_observer(struct setup *setup, struct setup_node *node)
 	if (place != SETUP_PLACE_ELSEWHERE)
 		return ERR_OK;
 	if (name == NULL)
-		return problem_set(
-		    &setup->problem,
-		    "%s is for the machine with the address %s, but this one has %s. If the address was wrong, create "
-		    "the file again. If this machine is behind NAT and observers reach it at that address, run this "
-		    "command again, and add --name %s",
-		    setup->invocation->arguments[0], url.host, interface_addresses(setup->arena), node->name ?: "NAME");
+		return problem_set(&setup->problem,
+		                   "%s was created for the address %s, but this machine has %s. If the address was "
+		                   "wrong, create the file again. If this machine is behind NAT and observers reach it "
+		                   "at that address, run this command again with --name %s",
+		                   setup->invocation->arguments[0], url.host, interface_addresses(setup->arena),
+		                   node->name ?: "NAME");
 	url = setup_address_any(&url);
 	node->listen_observer_url = url_format(&url, "https", setup->arena);
 	return ERR_OK;

@@ -13,8 +13,8 @@ static enum err use_adapt_member(struct setup *setup, struct setup_node *node)
 	const char *name = setup->invocation->name;
 	if (setup->upstreams != NULL)
 		return setup_misused(setup, problem_set(&setup->problem,
-		                                        "%s sets up a member, not an observer or relay, so --observe "
-		                                        "does not apply; remove that option",
+		                                        "--observe cannot be used with %s, which is a setup file for a "
+		                                        "member, not for an observer or relay",
 		                                        setup->invocation->arguments[0]));
 	if (setup_machine_is_set_up(&setup->machine)) /* its own daemon may use the port */
 		return ERR_OK;
@@ -25,13 +25,13 @@ static enum err use_adapt_member(struct setup *setup, struct setup_node *node)
 		return problem_set(&setup->problem, "port %s is in use by another program; stop it and try again",
 		                   url.port);
 	if (place == SETUP_PLACE_ELSEWHERE && name == NULL)
-		return problem_set(&setup->problem,
-		                   "%s is for the machine with the address %s, but this one has %s. If the address was "
-		                   "wrong, run 'etcfs setup --replace %s %s=ADDRESS' on the machine where the cluster "
-		                   "was set up. If this machine is behind NAT and the others reach it at %s, run this "
-		                   "command again, and add --name %s",
-		                   setup->invocation->arguments[0], url.host, interface_addresses(setup->arena),
-		                   node->name, node->name, url.host, node->name);
+		return problem_set(
+		    &setup->problem,
+		    "%s was created for the address %s, but this machine has %s. If the address was wrong, run 'etcfs "
+		    "setup --replace %s %s=ADDRESS' on the machine where the cluster was set up. If this machine is "
+		    "behind NAT and the others reach it at %s, run this command again with --name %s",
+		    setup->invocation->arguments[0], url.host, interface_addresses(setup->arena), node->name,
+		    node->name, url.host, node->name);
 	if (place == SETUP_PLACE_ELSEWHERE)
 		setup_listen_everywhere(node, &url, setup->arena);
 	return ERR_OK;
@@ -42,9 +42,11 @@ static enum err use_check(struct setup *setup, struct setup_node *node)
 	const char *name = setup->invocation->name;
 	if (name != NULL && node->name != NULL && strcmp(name, node->name) != 0)
 		return setup_misused(
-		    setup, problem_set(&setup->problem,
-		                       "%s is for %s, not for %s; use that node's own setup file, or correct --name",
-		                       setup->invocation->arguments[0], node->name, name));
+		    setup,
+		    problem_set(
+		        &setup->problem,
+		        "%s is the setup file for %s, but --name is %s; use the matching setup file, or correct --name",
+		        setup->invocation->arguments[0], node->name, name));
 	TRY(node->observe != NULL ? setup_adapt_observer(setup, node) : use_adapt_member(setup, node));
 	if (setup->invocation->zone != NULL)
 		node->zone = setup->invocation->zone;
@@ -62,7 +64,7 @@ enum err setup_use(struct setup *setup)
 	if (stat(path, &status) != 0 || S_ISDIR(status.st_mode))
 		return problem_set(&setup->problem,
 		                   "%s: no such file. Specify NAME=ADDRESS for each machine of a new cluster, or the "
-		                   "setup file that etcfs setup wrote for this machine",
+		                   "setup file that 'etcfs setup' created for this machine",
 		                   path);
 	if (!S_ISREG(status.st_mode))
 		return problem_set(&setup->problem,

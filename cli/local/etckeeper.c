@@ -39,8 +39,8 @@ void etckeeper_warn_of_ca(const char *directory)
 	    .command = arena_format(&arena, "git -C %s -c core.fsmonitor= check-ignore -q -- %s", repository, file)};
 	if (shell_run(&job, &arena).failure != NULL)
 		command_fail(EXIT_OK,
-		             "warning: etckeeper would commit %s, and anyone with that private key can join the "
-		             "cluster. Earlier commits may already contain the key. To exclude it from now on, run: cd "
-		             "%s && echo /%s >>.gitignore && git rm --cached --ignore-unmatch %s",
+		             "warning: etckeeper does not ignore the private key %s, and anyone with that key can join "
+		             "the cluster. Earlier commits may already contain the key. To exclude it from now on, "
+		             "run: cd %s && echo /%s >>.gitignore && git rm --cached --ignore-unmatch %s",
 		             key, repository, file, file);
 }

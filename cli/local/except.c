@@ -21,12 +21,13 @@ enum err except_check(const char *pattern, struct problem *ret_problem)
 	static const struct {
 		const char *form, *reason;
 	} refused[] = {
-	    {"!*", "negation is not supported; list the files that stay local, or write \\! for a literal !"},
+	    {"!*", "negation is not supported; list only the files to exclude, or use \\! to match a literal '!'"},
 	    {"[-+] *", "rsync filter rules are not supported; pass only the pattern to exclude"},
-	    {"*{*,*[!\\\\]}*", "braces are not expanded; repeat --except, or write \\{ and \\} for literal braces"},
-	    {"?(*/)?(.).?(/*)",
-	     "a pattern with . or .. never matches; write the path relative to the synced directory"},
-	    {"*//*", "a pattern with // never matches; remove one slash"},
+	    {"*{*,*[!\\\\]}*", "braces are not expanded; pass --except once for each pattern, or use \\{ and \\} to "
+	                       "match literal braces"},
+	    {"?(*/)?(.).?(/*)", "a pattern that contains a '.' or '..' component never matches; specify the path "
+	                        "relative to the synced directory"},
+	    {"*//*", "a pattern that contains '//' never matches; remove the extra slash"},
 	};
 	for (size_t at = 0; at < sizeof refused / sizeof *refused; at++)
 		if (fnmatch(refused[at].form, pattern, FNM_EXTMATCH) == 0)

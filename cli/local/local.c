@@ -28,7 +28,7 @@ static enum cli_exit local_fail(const char *path)
 
 static enum cli_exit local_refuse_size(const char *path, size_t size_max)
 {
-	return command_fail(EXIT_FAILED, "%s: larger than %zu bytes, the maximum size for this command", path,
+	return command_fail(EXIT_FAILED, "%s: file too large (the limit for this command is %zu bytes)", path,
 	                    size_max);
 }
 
@@ -66,7 +66,9 @@ static enum cli_exit local_read_content(const char *path, size_t size_max, struc
 		return local_fail(path);
 	enum cli_exit status = fstat(fd, &before) != 0 ? local_fail(path) : EXIT_OK;
 	if (status == EXIT_OK && !S_ISREG(before.st_mode))
-		status = command_fail(EXIT_FAILED, "%s is no longer a regular file; run the command again", path);
+		status = command_fail(
+		    EXIT_FAILED,
+		    "%s changed while it was being read and is no longer a regular file; run the command again", path);
 	if (status == EXIT_OK && (uint64_t)before.st_size > size_max)
 		status = local_refuse_size(path, size_max);
 	bool is_same = false;
@@ -207,12 +209,13 @@ static enum cli_exit local_add(void *argument, const struct walk_file *from)
 	local->bytes += local_size(file);
 	if (local->bytes > LOCAL_BYTES_MAX)
 		return command_fail(EXIT_FAILED,
-		                    "%s: with this file, the change exceeds the limit of %d MiB for one revision; use "
-		                    "etcfs import instead",
+		                    "cannot copy %s: the total size would exceed the limit of %d MiB per revision; use "
+		                    "'etcfs import' instead",
 		                    from->path, LIMIT_VALUE_BYTES >> 20);
 	if (request->n_files > LOCAL_FILES_MAX)
 		return command_fail(
-		    EXIT_FAILED, "%s contains more than %d files, the limit for one revision; use etcfs import instead",
+		    EXIT_FAILED,
+		    "%s contains more than %d files, the limit for one revision; use 'etcfs import' instead",
 		    from->path, LOCAL_FILES_MAX);
 	return EXIT_OK;
 }

@@ -230,7 +230,7 @@ enum cli_exit saved_get(struct backup *backup, struct bytes key, struct arena *a
 	if (err == ERR_OK)
 		err = backup_next(backup, arena, &record);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && !bytes_equal(record.key, key)))
-		return command_fail(EXIT_NOT_FOUND, "there is no file %s in the backup", arena_dup_string(arena, key));
+		return command_fail(EXIT_NOT_FOUND, "%s: no such file in the backup", arena_dup_string(arena, key));
 	if (err == ERR_OK)
 		err = backup_content(backup, arena, &record);
 	if (err != ERR_OK)

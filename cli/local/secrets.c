@@ -147,7 +147,7 @@ enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *a
 	const char *reason = status == EXIT_OK ? secrets_find(ret_secrets, &top) : NULL;
 	if (reason == NULL)
 		return status;
-	return command_fail(EXIT_FAILED, "refusing to copy %s, so nothing was changed: %s; " SECRETS_REMEDY, top.path,
+	return command_fail(EXIT_FAILED, "refusing to copy %s: %s. Nothing was changed; " SECRETS_REMEDY, top.path,
 	                    reason);
 }
 

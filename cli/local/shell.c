@@ -90,7 +90,7 @@ static const char *shell_wait(pid_t child, struct arena *arena)
 {
 	int status = 0;
 	if (TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
-		return arena_format(arena, "could not be waited for: %s", strerror(errno));
+		return arena_format(arena, "has an unknown exit status (waitpid: %s)", strerror(errno));
 	if (WIFSIGNALED(status))
 		return arena_format(arena, "was killed by signal %d", WTERMSIG(status));
 	return status != 0 ? arena_format(arena, "exited with status %d", WEXITSTATUS(status)) : NULL;
@@ -110,7 +110,7 @@ struct shell_result shell_run(const struct shell_job *job, struct arena *arena)
 	    child > 0 ? shell_wait(child, arena) : arena_format(arena, "could not be started: %s", strerror(errno));
 	const char *output = captures ? capture_close(&capture, arena) : NULL;
 	if (timed_out)
-		failure = arena_format(arena, "was killed after %d s", SHELL_SECONDS_MAX);
+		failure = arena_format(arena, "timed out after %d s", SHELL_SECONDS_MAX);
 	if (failure == NULL)
 		return (struct shell_result){0};
 	return (struct shell_result){

@@ -40,12 +40,13 @@ static bool sudoers_check_file(const char *path, unsigned uid, unsigned gid)
 	if (stat(path, &facts) != 0 || !sudoers_is_read(path, facts.st_mode))
 		return true;
 	if (facts.st_uid != uid)
-		dprintf(STDERR_FILENO, "sudo ignores %s because it is owned by uid %u; run chown %u %s\n", path,
+		dprintf(STDERR_FILENO, "sudo ignores %s because it is owned by uid %u; run 'chown %u %s'\n", path,
 		        facts.st_uid, uid, path);
 	else if ((facts.st_mode & S_IWOTH) != 0)
-		dprintf(STDERR_FILENO, "sudo ignores %s because it is world-writable; run chmod go-w %s\n", path, path);
+		dprintf(STDERR_FILENO, "sudo ignores %s because it is world-writable; run 'chmod go-w %s'\n", path,
+		        path);
 	else if ((facts.st_mode & S_IWGRP) != 0 && facts.st_gid != gid)
-		dprintf(STDERR_FILENO, "sudo ignores %s because it is writable by gid %u; run chmod g-w %s\n", path,
+		dprintf(STDERR_FILENO, "sudo ignores %s because it is writable by gid %u; run 'chmod g-w %s'\n", path,
 		        facts.st_gid, path);
 	else
 		return true;

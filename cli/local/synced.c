@@ -48,12 +48,12 @@ static const struct synced_rule synced_own[] = {
     {"it is generated from the machine's packages",
      PATTERNS("/ld.so.*", "/alternatives", "/rc?.d", "/init.d", "/systemd/*/*.wants", "/systemd/*/*.requires", "/pam.d",
               "/nsswitch.conf")},
-    {"it is generated from the machine's packages (add your own certificates by name)",
+    {"it is generated from the machine's packages (to sync your own certificates, add each file individually)",
      PATTERNS("/ssl/certs", "/ssl/certs/ca-certificates.crt", "/ssl/certs/java", "/ssl/certs/????????.[0-9]")},
     {"it contains root and the system accounts (use 'etcfs sync add --users' to sync regular users)",
      PATTERNS(ACCOUNT_FILE("/passwd"), ACCOUNT_FILE("/shadow"), ACCOUNT_FILE("/group"), ACCOUNT_FILE("/gshadow"),
               ACCOUNT_FILE("/subuid"), ACCOUNT_FILE("/subgid"), "/.pwd.lock")},
-    {"it is a temporary or internal file of an editor, git or dpkg",
+    {"it is a temporary or internal file created by an editor, git or dpkg",
      PATTERNS(".git", "*~", ".*.sw?", "4913", ".#*", "#*#", "*.dpkg-*", "*.ucf-*", "/sudoers.tmp", "/sudoers.d/*.tmp")},
     {0},
 };
@@ -165,7 +165,7 @@ enum err synced_set_conflict(struct synced *synced, const char *word, struct pro
 			return ERR_OK;
 		}
 	}
-	return problem_set(ret_problem, "on-conflict must be hold or cluster, not '%s'", word);
+	return problem_set(ret_problem, "on-conflict must be 'hold' or 'cluster', not '%s'", word);
 }
 
 void synced_add_groups(struct synced *synced, const char *groups, struct arena *arena)
@@ -287,8 +287,8 @@ static enum err synced_check_path(const struct synced *synced, struct arena *are
 {
 	const char *path = synced->path;
 	if (strcmp(path, "/etc") == 0)
-		return problem_set(problem, "cannot sync all of /etc, because much of it is specific to each machine: "
-		                            "specify a file or a directory in it");
+		return problem_set(problem, "cannot sync all of /etc, because much of it is specific to each machine; "
+		                            "specify individual files or directories");
 	if (synced_rest("/etc", path) == NULL || !synced_is_plain_path(path, arena))
 		return problem_set(problem, "cannot sync %s: the path must be below /etc and at most %d bytes long",
 		                   path, SYNCED_PATH_BYTES_MAX);
@@ -356,7 +356,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 		TRY(synced_check_value(options.all[at].value, ret_problem));
 	if (strlen(synced_format(synced, arena)) > SYNCED_FILE_BYTES_MAX)
 		return problem_set(ret_problem,
-		                   "the options are too long: move long --check or --reload commands into a script");
+		                   "the options are too long; move long --check or --reload commands into a script");
 	char *file = arena_format(arena, "%s", is_users ? "users" : synced->path + 1);
 	for (char *slash = file; (slash = strchr(slash, '/')) != NULL;)
 		*slash = ':';
@@ -410,11 +410,11 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 static enum err synced_parse(struct bytes text, struct arena *arena, struct synced *synced, struct problem *problem)
 {
 	if (setting_decode(text, arena, &text) != ERR_OK)
-		return problem_set(problem, "it is not UTF-8 text");
+		return problem_set(problem, "the file is not valid UTF-8 text");
 	for (struct setting_line line = {0}; setting_next_line(&text, &line);)
 		TRY(synced_parse_line(&line, arena, synced, problem));
 	return synced->path != NULL ? synced_complete(synced, arena, problem)
-	                            : problem_set(problem, "it has no path setting");
+	                            : problem_set(problem, "the 'path' setting is missing");
 }
 
 static bool synced_is_roots(const char *path)
@@ -428,11 +428,11 @@ struct synced synced_read_one(const char *file, struct arena *arena)
 {
 	const char *path = arena_format(arena, SYNCED_DIRECTORY "/%s", file);
 	struct synced synced = {0};
-	struct problem problem = {"only root may have write access to this file and its directory"};
+	struct problem problem = {"this file and its directory must be writable only by root"};
 	struct bytes text = BYTES_NONE;
 	enum err err = synced_is_roots(path) && synced_is_roots(SYNCED_DIRECTORY) ? ERR_OK : ERR_PERMISSION;
 	if (err == ERR_OK && file_read(path, SYNCED_FILE_BYTES_MAX, arena, &text) != ERR_OK)
-		err = problem_set(&problem, "it cannot be read");
+		err = problem_set(&problem, "cannot read the file");
 	if (err == ERR_OK)
 		err = synced_parse(text, arena, &synced, &problem);
 	if (err == ERR_OK && synced.file != NULL && strcmp(synced.file, file) != 0)
@@ -443,7 +443,7 @@ struct synced synced_read_one(const char *file, struct arena *arena)
 	return (struct synced){.file = arena_format(arena, "%s", file),
 	                       .path = path,
 	                       .key = "",
-	                       .mistake = arena_format(arena, "%s: correct the file, or remove it", problem.text)};
+	                       .mistake = arena_format(arena, "%s; fix the file or remove it", problem.text)};
 }
 
 static int synced_order(const void *left, const void *right)
@@ -461,8 +461,10 @@ static void synced_find_overlaps(struct synced_list *list, struct arena *arena)
 			    SYNCED_MAX);
 		for (const struct synced *other = list->all; other < one && one->mistake == NULL; other++)
 			if (synced_contains(other, one))
-				one->mistake = arena_format(
-				    arena, "it is inside %s, which is also synced: remove one of them", other->path);
+				one->mistake = arena_format(arena,
+				                            "it is inside %s, which is also synced; run 'etcfs sync "
+				                            "remove' on one of the two paths",
+				                            other->path);
 	}
 }
 

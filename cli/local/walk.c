@@ -150,7 +150,7 @@ static enum cli_exit walk_directory(const struct walk *walk, const char *path, s
 	struct walk_list list = {.walk = walk, .directory = path, .arena = &arena};
 	if (depth == WALK_DEPTH_MAX)
 		return walk_refuse(walk, path,
-		                   arena_format(&arena, "more than %d directories deep", WALK_DEPTH_MAX - 1));
+		                   arena_format(&arena, "nested more than %d directories deep", WALK_DEPTH_MAX - 1));
 	enum cli_exit status = walk_list_folder(&list, "");
 	if (list.count > 1)
 		qsort(list.entries, list.count, sizeof *list.entries, walk_order);

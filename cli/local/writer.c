@@ -240,7 +240,8 @@ static void writer_push(struct writer *writer, struct bytes key)
 	int folder, fd = -1;
 	bool is_new = false;
 	if (writer->depth == WRITER_DEPTH_MAX) {
-		writer_skip(writer, key, arena_format(&arena, "more than %d directories deep", WRITER_DEPTH_MAX - 1));
+		writer_skip(writer, key,
+		            arena_format(&arena, "nested more than %d directories deep", WRITER_DEPTH_MAX - 1));
 		return;
 	}
 	if (writer_step_aside(writer, segment, key.size - 1) &&
@@ -476,7 +477,7 @@ enum cli_exit writer_add(struct writer *writer, const Etcfs__Control__ApplyFile 
 	}
 	if (key.size > LIMIT_KEY_BYTES) /* in a snapshot of etcd */
 		writer_say(writer, bytes_of(key.data, WRITER_SHOWN_BYTES),
-		           "a key with this prefix is too long for etcfs");
+		           "key too long for etcfs (only its beginning is shown)");
 	else
 		writer_add_below(writer, file);
 	return EXIT_OK;

@@ -48,7 +48,7 @@ const char *accounts_show(const struct name *name, struct arena *arena)
 	const char *buried = accounts_buried(name->text, arena);
 	struct account_part part = accounts_part(buried != NULL ? buried : name->text, arena);
 	if (part.account == NULL)
-		return "the directory of the accounts";
+		return "the accounts directory";
 	return arena_format(arena, "%s%s in %s%s", buried != NULL ? "the deletion record of " : "", part.account,
 	                    part.seat != NULL ? "group " : "", part.seat != NULL ? part.seat : table_path(part.kind));
 }

@@ -117,11 +117,13 @@ static bool admins_hold(const struct admins *admins, const struct admin *admin)
 	const struct row *new =
 	    accounts_row(admins->accounts, accounts_find(admins->names, user, TABLE_PASSWD), SIDE_CLUSTER);
 	struct arena *arena = admins->names->arena;
-	const char *reason = arena_format(
-	    arena, "this machine would lose its last administrator: %s, or run etcfs sync pull --users %s",
-	    new != NULL && !admin_has_shell(new) ? arena_format(arena, "install the shell %s", new->fields[ROW_SHELL])
-	                                         : "add another one",
-	    user);
+	const char *reason = arena_format(arena,
+	                                  "this change would leave the machine without an administrator; %s, or run "
+	                                  "'etcfs sync pull --users %s' to apply it anyway",
+	                                  new != NULL && !admin_has_shell(new)
+	                                      ? arena_format(arena, "install the shell %s", new->fields[ROW_SHELL])
+	                                      : "add another administrator",
+	                                  user);
 	bool has_held = false;
 	for (size_t at = 0; at < admin->end_count; at++)
 		has_held |= !admin->ends[at]->is_chosen && accounts_hold(admin->ends[at], reason);

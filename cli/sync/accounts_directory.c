@@ -85,11 +85,12 @@ static void directory_ask(const struct accounts_table *table, const char *source
 void accounts_check_directory(const struct accounts *accounts, struct names *names, enum table_kind kind)
 {
 	static const char *const reasons[] = {
-	    [DIRECTORY_SILENT] = "its id cannot be checked, because a source in /etc/nsswitch.conf is not responding",
-	    [DIRECTORY_HAS_ID] =
-	        "its id belongs to an account from another source in /etc/nsswitch.conf: change the id",
-	    [DIRECTORY_HAS_NAME] = "its name belongs to an account from another source in /etc/nsswitch.conf: rename "
-	                           "one of the accounts, or exclude this one with --except",
+	    [DIRECTORY_SILENT] = "cannot check whether its ID is in use, because a name service listed in "
+	                         "/etc/nsswitch.conf is not responding",
+	    [DIRECTORY_HAS_ID] = "its ID is already used by an account from another name service (see "
+	                         "/etc/nsswitch.conf); change the ID",
+	    [DIRECTORY_HAS_NAME] = "its name is already used by an account from another name service (see "
+	                           "/etc/nsswitch.conf); rename one of the accounts, or exclude this one with --except",
 	};
 	const char *sources = directory_sources(kind, accounts->arena);
 	if (sources[0] == '\0')

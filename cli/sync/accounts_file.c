@@ -48,7 +48,7 @@ enum err accounts_lock(short type, int *ret_fd, struct problem *ret_problem)
 	if (fcntl(*ret_fd, F_SETLK, &lock) == 0)
 		return ERR_OK;
 	close(*ret_fd);
-	return problem_of(ERR_BUSY, ret_problem, "another program is changing the accounts");
+	return problem_of(ERR_BUSY, ret_problem, "another program is modifying the account files");
 }
 
 enum err accounts_read_table(enum table_kind kind, struct arena *arena, struct accounts_table *ret_table,
@@ -61,10 +61,10 @@ enum err accounts_read_table(enum table_kind kind, struct arena *arena, struct a
 	if (error != 0)
 		return problem_set(ret_problem, "%s: %s", path, strerror(error));
 	if (file.is_busy)
-		return problem_of(ERR_BUSY, ret_problem, "%s is changing", path);
+		return problem_of(ERR_BUSY, ret_problem, "%s is being modified", path);
 	if (file.stat.st_mode == 0 && kind != TABLE_GSHADOW)
-		return problem_set(ret_problem, "%s is missing: restore it%s", path,
-		                   kind == TABLE_SHADOW ? ", or run pwconv" : "");
+		return problem_set(ret_problem, "%s is missing; restore it%s", path,
+		                   kind == TABLE_SHADOW ? ", or run 'pwconv'" : "");
 	if (file.stat.st_mode != 0 && (!S_ISREG(file.stat.st_mode) || file.content.size != (size_t)file.stat.st_size))
 		return problem_set(ret_problem, "%s is not a regular file, or is too large", path);
 	*ret_table = table_parse(kind, file.content, arena);

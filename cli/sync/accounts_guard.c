@@ -61,16 +61,16 @@ static const char *guard_refuse_line(const struct guard *guard, const struct nam
 {
 	const struct row *row = accounts_row(guard->accounts, name, SIDE_CLUSTER);
 	if (accounts_is_own(guard->accounts, accounts_owner_kind(part), part->account))
-		return "this machine has a local account with the same name: rename one of them, or exclude the "
+		return "this machine has a local account with the same name; rename one of them, or exclude the "
 		       "account with --except";
 	if (part->seat != NULL)
 		return NULL;
 	if (row == NULL)
-		return "its entry in the cluster is damaged, or its id is not between 1000 and 59999";
+		return "its entry in the cluster is damaged, or its ID is not between 1000 and 59999";
 	if ((part->kind == TABLE_PASSWD || part->kind == TABLE_GROUP) && !accounts_is_person(row_id(row, ROW_ID)))
-		return "its id is not between 1000 and 59999, the range that is synced";
+		return "its ID is outside the synced range (1000 to 59999)";
 	if (part->kind == TABLE_PASSWD && !guard_allows_primary(guard, row) && guard_sets(guard, name, ROW_GID))
-		return "its primary group is a local system group: choose another primary group, or list that group in "
+		return "its primary group is a local system group; choose another primary group, or list that group in "
 		       "--groups";
 	return NULL;
 }
@@ -92,7 +92,7 @@ static void guard_claim(struct guard *guard, struct map *ids, struct name *name,
 		guard->has_held |= accounts_hold(
 		    name, arena_format(
 		              guard->names->arena,
-		              "its id is already used by %s %s: change one of the ids, or delete one of the accounts",
+		              "its ID is already used by %s %s; change one of the IDs, or delete one of the accounts",
 		              other, side == SIDE_LOCAL ? "here" : "in the cluster"));
 	else
 		map_set(ids, guard_key(row, ROW_ID), (void *)row->fields[ROW_NAME]);
@@ -172,10 +172,10 @@ static void guard_parts(struct guard *guard)
 		                             ? accounts_row(guard->accounts, name, SIDE_CLUSTER)
 		                             : NULL;
 		if (part->account != NULL && name_is_copied(name) && !guard_allows_part(guard, name, part))
-			guard->has_held |= accounts_hold(name, "another part of this account is held or missing");
+			guard->has_held |= accounts_hold(name, "another entry for this account is on hold or missing");
 		if (user != NULL && map_find(&held_gids, guard_key(user, ROW_GID)) != NULL &&
 		    guard_sets(guard, name, ROW_GID))
-			guard->has_held |= accounts_hold(name, "its primary group is held");
+			guard->has_held |= accounts_hold(name, "its primary group is on hold");
 	}
 	map_fini(&held_gids);
 }

@@ -115,13 +115,13 @@ static const char *home_secure(const struct leaver *leaver, const struct row *he
 	int error = heir != NULL && strcmp(heir->fields[ROW_HOME], leaver->home) == 0 ? 0 : home_close(leaver);
 	if (error != 0)
 		failure = arena_format(arena,
-		                       "%s, the former home of %s, cannot be made root-only (%s): change that "
-		                       "directory's owner, or move the directory",
+		                       "access to %s, the former home directory of %s, cannot be restricted to root "
+		                       "(%s); change the directory's owner, or move it",
 		                       leaver->home, leaver->user, strerror(error));
 	for (size_t at = 0; at < sizeof spools / sizeof *spools && leaver->is_deleted; at++)
 		if ((error = home_disable_crontab(spools[at], leaver->user, arena)) != 0)
 			failure = arena_format(
-			    arena, "%s/%s, the crontab of a deleted user, cannot be disabled (%s): remove it",
+			    arena, "%s/%s, the crontab of a deleted user, cannot be disabled (%s); remove that file",
 			    spools[at], leaver->user, strerror(error));
 	return failure;
 }
@@ -158,7 +158,7 @@ void accounts_vacate_uids(struct accounts *accounts, struct names *names)
 		if (failure != NULL)
 			home_hold_user(
 			    names, heir->fields[ROW_NAME],
-			    arena_format(accounts->arena, "it would reuse the uid of a former user, but %s", failure));
+			    arena_format(accounts->arena, "it would reuse a deleted user's UID, and %s", failure));
 	}
 	map_fini(&heirs);
 }

@@ -157,11 +157,12 @@ static const char *list_find_damage(const struct accounts_table *table, struct a
 {
 	const char *path = table_path(table->kind);
 	if (table->stat.st_mode != 0 && table_find(table, "root") == NULL)
-		return arena_format(arena, "%s has no line for root: restore the file, for example from %s-", path,
+		return arena_format(arena, "%s has no entry for root; restore the file, for example from %s-", path,
 		                    path);
 	for (size_t at = 0; at < table->count; at++)
 		if (table->rows[at]->type == ROW_DAMAGED)
-			return arena_format(arena, "line %zu of %s is damaged and ignored: correct it, or run %s",
+			return arena_format(arena,
+			                    "line %zu of %s is malformed and was ignored; correct it, or run '%s'",
 			                    at + 1, path, table->kind >= TABLE_SHADOW ? "pwck" : "grpck");
 	return NULL;
 }

@@ -50,7 +50,7 @@ static void revoke_judge_edit(struct name *name)
 	}
 	if (revoke_is_lost(name) && name->step != STEP_TAKE)
 		name_hold(name,
-		          "a local account file appears to be truncated, damaged or old: restore the file or run "
+		          "a local account file appears to be truncated, damaged or outdated; restore the file or run "
 		          "'etcfs sync pull --users'; if the change was deliberate, run 'etcfs sync push --users'");
 }
 

@@ -154,7 +154,7 @@ static void tombstone_hold(const struct accounts *accounts, struct names *names,
 		name_hold(
 		    name,
 		    arena_format(accounts->arena,
-		                 "the account was deleted in the cluster and has reappeared here: run 'etcfs sync pull "
+		                 "the account was deleted in the cluster and has reappeared here; run 'etcfs sync pull "
 		                 "--users %s' to delete it here, or 'etcfs sync push' to restore it on all machines",
 		                 part->account));
 	if (name != user || shadow == NULL)

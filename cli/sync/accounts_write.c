@@ -40,7 +40,7 @@ static enum err write_locked(struct accounts *accounts, struct names *names, con
 	struct accounts_table tables[TABLES];
 	for (enum table_kind kind = 0; kind < TABLES; kind++)
 		if (!write_is_current(&accounts->tables[kind]))
-			return problem_of(ERR_BUSY, problem, "another program is changing the accounts");
+			return problem_of(ERR_BUSY, problem, "another program is modifying the account files");
 	accounts_vacate_uids(accounts, names);
 	accounts_edit(accounts, names, tables);
 	accounts_update_subids(accounts, &tables[TABLE_PASSWD]);

@@ -93,8 +93,8 @@ static enum cli_exit add_check_meaning(const struct round *look, const char *pat
 		if (name->step == STEP_SEND && name->parent != NULL &&
 		    except_matches(except_normalize(meant, top, &arena), path, path + strlen(top)))
 			return command_fail(EXIT_USAGE,
-			                    "--except '%s' does not exclude %s, so nothing was changed: pass --except "
-			                    "'%s', or write '%s%s' if the pattern is meant literally",
+			                    "--except '%s' does not exclude %s, so nothing was changed; did you mean "
+			                    "--except '%s'? To keep the pattern's literal meaning, use '%s%s'",
 			                    pattern, path, meant,
 			                    pattern[0] == '/'              ? "."
 			                    : strchr(pattern, '/') != NULL ? "./"
@@ -128,17 +128,18 @@ static enum cli_exit add_check_look(const struct session *session, const struct 
 	if (status != EXIT_OK)
 		return status;
 	if (!names_have(&look->state.names, add_exists))
-		return command_fail(EXIT_NOT_FOUND,
-		                    "nothing to sync: there is no %s on this machine, and no %s in the cluster",
-		                    synced->path, synced->key);
+		return command_fail(
+		    EXIT_NOT_FOUND,
+		    "nothing to sync: %s does not exist on this machine, and %s does not exist in the cluster",
+		    synced->path, synced->key);
 	if (synced_is_users(synced))
 		return EXIT_OK;
 	const struct name *file = names_find(&look->state.names, ""), *directory = names_find(&look->state.names, "/");
 	if (round_is_first(look) && file != NULL && S_ISLNK(file->at[SIDE_CLUSTER].version.mode) && directory != NULL &&
 	    name_exists(directory, SIDE_LOCAL))
 		return command_fail(EXIT_FAILED,
-		                    "%s is a directory, but %s in the cluster is only a symbolic link: choose another "
-		                    "key with --as, or remove one of them",
+		                    "%s is a directory, but %s in the cluster is a symbolic link; choose another key "
+		                    "with --as, or remove one of them",
 		                    synced->path, synced->key);
 	for (size_t at = 0; session->invocation->except[at] != NULL && status == EXIT_OK; at++)
 		status = add_check_pattern(look, session->invocation->except[at], session->arena);

@@ -30,7 +30,7 @@ static enum err apply_merge_hosts(struct round *round, struct version *old, stru
 	struct version shared = file.version;
 	version_set_content(&shared, hosts_shared(file.content, arena));
 	if (error != 0 || file.is_busy || !version_equal(&shared, old))
-		return problem_of(ERR_BUSY, problem, HOSTS_PATH " is changing");
+		return problem_of(ERR_BUSY, problem, HOSTS_PATH " is being modified");
 	*old = file.version;
 	*content = hosts_merge(*content, S_ISREG(old->mode) ? file.content : BYTES_NONE, arena);
 	return ERR_OK;

@@ -97,8 +97,8 @@ static enum cli_exit pause_check(const struct selection *selection)
 	if (synced->mistake != NULL)
 		return command_fail(EXIT_FAILED, "%s: %s", synced->path, synced->mistake);
 	if (selection->below[0] != '\0')
-		return command_fail(EXIT_FAILED, "only a whole synced path can be paused or resumed; specify %s",
-		                    synced->path);
+		return command_fail(
+		    EXIT_FAILED, "cannot pause or resume only part of a synced path; specify %s instead", synced->path);
 	return EXIT_OK;
 }
 

@@ -162,9 +162,11 @@ void child_add_silence(struct child *child, Etcfs__Control__Followed *path)
 	if (path->behind_ms != 0 || silent_ms > CHILD_SILENT_MS)
 		path->behind_ms += silent_ms;
 	if (silent_ms > CHILD_SILENT_MS)
-		path->behind_reason = (char *)"its sync process is busy or stuck: see 'journalctl -u etcfs-sync'";
+		path->behind_reason =
+		    (char *)"the sync process for this path is busy or stuck; see 'journalctl -u etcfs-sync'";
 	if (child->died_ms != 0 && now_ms - child->died_ms > MAX(path->behind_ms, CONTROL_SYNC_LATE_MS)) {
 		path->behind_ms = now_ms - child->died_ms;
-		path->behind_reason = (char *)"its sync process keeps crashing: see 'journalctl -u etcfs-sync'";
+		path->behind_reason =
+		    (char *)"the sync process for this path keeps crashing; see 'journalctl -u etcfs-sync'";
 	}
 }

@@ -54,9 +54,8 @@ enum err cluster_ask(struct cluster *cluster, const struct cluster_call *call, v
 		                  "the running etcfsd is older than etcfs and does not support this request; run "
 		                  "'systemctl reload etcfsd' to start the installed version");
 	if (client->error == ERR_TIMEOUT || client->error == ERR_NO_LEADER)
-		return problem_of(
-		    client->error, problem,
-		    "no quorum was reached: the request timed out or the cluster has no leader; see 'etcfs status'");
+		return problem_of(client->error, problem,
+		                  "no quorum: the request timed out, or the cluster has no leader; see 'etcfs status'");
 	return client->error != ERR_OK ? client->error : ERR_UNREACHABLE;
 }
 

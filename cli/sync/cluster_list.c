@@ -37,14 +37,14 @@ static bool cluster_is_foreign(const Etcfs__Control__SyncEntry *entry)
 static const char *cluster_distrust(const Etcfs__Control__SyncEntry *entry, struct arena *arena)
 {
 	if (entry->uid != 0 || entry->gid != 0)
-		return "its key in the cluster is not owned by root:root, so it is not trusted: run etcfs sync push to "
-		       "replace it, or delete the key";
+		return "its key in the cluster is not owned by root:root, so it is not trusted; run 'etcfs sync push' "
+		       "to replace the key, or delete it";
 	if (entry->shared)
-		return "etcd clients can change its key in the cluster, so it is not trusted: delete the key, and "
-		       "create it again on the mount";
+		return "etcd clients can change its key in the cluster, so it is not trusted; delete the key and "
+		       "recreate the file on the mount";
 	if (cluster_xattr(entry, METADATA_ACL_ACCESS, arena) != NULL)
-		return "its key in the cluster has an access control list, which is not synced: remove the ACL on the "
-		       "mount";
+		return "its key in the cluster has an access control list, which cannot be synced; remove the ACL on "
+		       "the mount";
 	return disk_refuse_mode(entry->mode);
 }
 
@@ -62,9 +62,9 @@ static enum err cluster_check_way(struct cluster *cluster, const Etcfs__Control_
 	cluster->is_reachable &= (entry->mode & S_IXOTH) != 0;
 	if (!S_ISDIR(entry->mode))
 		return problem_set(
-		    problem, "%s in the cluster is not a directory: remove it, or choose another key with --as", key);
+		    problem, "%s in the cluster is not a directory; remove it, or choose another key with --as", key);
 	if (distrust == NULL && (entry->mode & S_IWOTH) != 0)
-		distrust = "it is world-writable: run 'chmod o-w' on its copy on the mount";
+		distrust = "it is world-writable; run 'chmod o-w' on that directory on the mount";
 	return distrust != NULL
 	           ? problem_set(problem, "its parent directory %s in the cluster is not trusted, because %s", key,
 	                         distrust)
@@ -249,7 +249,7 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 	const struct name *file = names_find(listing->names, ""), *directory = names_find(listing->names, "/");
 	if (file != NULL && directory != NULL && name_exists(file, SIDE_CLUSTER) &&
 	    name_exists(directory, SIDE_CLUSTER))
-		return problem_set(ret_problem, "%s is both a file and a directory in the cluster: remove one of them",
+		return problem_set(ret_problem, "%s is both a file and a directory in the cluster; remove one of them",
 		                   listing->synced->key);
 	return ERR_OK;
 }

@@ -20,14 +20,14 @@
 static const char *decide_refuse_publishing(const struct round *round)
 {
 	if (round->cluster->status->observing != NULL)
-		return "it has changed here, but an observer is read-only: make the change on a member, or discard it "
-		       "with 'etcfs sync pull'";
+		return "it has changed here, but this machine is an observer, which is read-only; make the change on a "
+		       "member, or discard it with 'etcfs sync pull'";
 	if (round->cluster->status->reads_only)
-		return "it has changed here, but this member is read-only: make the change on another member, or "
+		return "it has changed here, but this member is read-only; make the change on another member, or "
 		       "discard it with 'etcfs sync pull'";
 	if (round->synced->is_receive_only)
-		return "it has changed here, but the path is --receive-only: make the change on another machine, or "
-		       "discard it with 'etcfs sync pull'";
+		return "it has changed here, but the path was added with --receive-only; make the change on another "
+		       "machine, or discard it with 'etcfs sync pull'";
 	return NULL;
 }
 
@@ -39,11 +39,12 @@ static const char *decide_refuse_local_top(struct round *round, const struct nam
 	const struct name *directory = names_find_twin(&round->state.names, name);
 	if (S_ISLNK(name->at[SIDE_LOCAL].version.mode) &&
 	    (S_ISREG(name->base.mode) || (directory != NULL && directory->base.mode != 0)))
-		return "it has become a symbolic link here, and the other machines would only get the link";
+		return "it was replaced with a symbolic link here, and other machines would receive only the link, not "
+		       "its target";
 	if (strcmp(round->synced->path, HOSTS_PATH) == 0 && S_ISREG(name->at[SIDE_LOCAL].version.mode) &&
 	    name->base.mode != 0 && steps_read(round, name, SIDE_LOCAL, &round->arena, &content, &problem) == ERR_OK &&
 	    hosts_is_empty(content))
-		return "it was emptied here, which is probably an accident";
+		return "it was emptied here, probably by accident";
 	return NULL;
 }
 
@@ -54,12 +55,12 @@ static const char *decide_refuse_local(struct round *round, const struct name *n
 	if (refusal != NULL)
 		return refusal;
 	if (name_exists(name, SIDE_LOCAL) && !is_reachable_here && cluster->is_reachable)
-		return "it is in a private directory here, but all users could read it on the mount: create that "
+		return "it is in a private directory here, but all users could read it on the mount; create that "
 		       "directory on the mount with mode 700, or sync the whole directory";
 	if (S_ISREG(name->at[SIDE_LOCAL].version.mode) && name->size > cluster->file_bytes_max)
 		return arena_format(&round->arena,
 		                    "it is larger than etcfsd's --max-file-size of %" PRIu64
-		                    " bytes: raise the limit, or exclude the file with --except",
+		                    " bytes; raise the limit, or exclude the file with --except",
 		                    cluster->file_bytes_max);
 	return name->text[0] == '\0' && !name->is_chosen && !name_is_same(name) ? decide_refuse_local_top(round, name)
 	                                                                        : NULL;
@@ -91,15 +92,15 @@ static const char *decide_refuse_cluster(struct round *round, const struct name 
 	if (version->mode == 0 || round->accounts != NULL)
 		return NULL;
 	if (is_reachable_here && !round->cluster->is_reachable)
-		return "it is in a private directory in the cluster, but all users could read it here: run chmod 700 "
-		       "on the same directory here";
+		return "it is in a private directory in the cluster, but all users could read it here; run 'chmod 700' "
+		       "on the local directory";
 	if (name_is_same(name) || (name_is_base(name, SIDE_CLUSTER) && !name->is_chosen))
 		return NULL;
 	if (owners_find(&round->owners, version->owner) == NULL)
-		return arena_format(
-		    &round->arena,
-		    "it belongs to %s, but this machine lacks that user or group: create the missing account",
-		    version->owner);
+		return arena_format(&round->arena,
+		                    "it is owned by %s, but that user or group does not exist on this machine; create "
+		                    "the missing account",
+		                    version->owner);
 	return name->parent == NULL && S_ISLNK(version->mode) ? decide_refuse_link(round, name) : NULL;
 }
 
@@ -165,7 +166,7 @@ static void decide_prepare(struct round *round)
 		if (name->parent == NULL && !is_reachable_here && round->cluster->is_reachable &&
 		    (name->at[SIDE_CLUSTER].version.mode & S_IRWXO) != 0)
 			round->warning = "a parent directory is private here, but all users can still read its files "
-			                 "on the mount: run chmod 700 on the same directory on the mount";
+			                 "on the mount; run 'chmod 700' on the corresponding directory on the mount";
 	}
 	if (round->accounts != NULL)
 		accounts_mark_removal(&round->state.names, SIDE_CLUSTER);

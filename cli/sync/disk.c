@@ -92,7 +92,7 @@ const char *disk_refuse_mode(uint32_t mode)
 	if (!S_ISREG(mode) && !S_ISDIR(mode) && !S_ISLNK(mode))
 		return "it is not a regular file, a directory or a symbolic link";
 	return S_ISREG(mode) && (mode & (S_ISUID | S_ISGID)) != 0
-	           ? "it has a set-user-ID or set-group-ID bit, which is not synced"
+	           ? "it has the setuid or setgid bit set, and such files cannot be synced"
 	           : NULL;
 }
 
@@ -110,7 +110,7 @@ static int disk_read_open(int fd, struct arena *arena, struct disk_file *file)
 	struct stat after;
 	size_t size = (size_t)file->stat.st_size;
 	if (size > LIMIT_VALUE_BYTES) {
-		file->refusal = "it is too large to be stored in the cluster: exclude it with --except";
+		file->refusal = "it is too large to be stored in the cluster; exclude it with --except";
 		size = 0;
 	}
 	uint8_t *data = arena_take(arena, size + 1);
@@ -161,11 +161,11 @@ int disk_read(int directory, const char *leaf, struct owners *owners, struct are
 	if (file->version.owner == NULL) {
 		file->version.owner = arena_format(owners->arena, "#%u:#%u", file->stat.st_uid, file->stat.st_gid);
 		file->is_orphan = true;
-		file->refusal = "its owner or its group has no name on this machine: use chown to assign an existing "
-		                "user and group";
+		file->refusal =
+		    "its owner or group has no name on this machine; use 'chown' to assign an existing user and group";
 	}
 	if (disk_has_list(directory, leaf, arena))
-		file->refusal = "it has an access control list, which is not synced: remove the ACL, or exclude the "
+		file->refusal = "it has an access control list, which cannot be synced; remove the ACL, or exclude the "
 		                "file with --except";
 	int error = disk_read_content(directory, leaf, arena, file);
 	if (file->refusal != NULL) /* then it equals no base, so it is not replaced */
@@ -294,7 +294,7 @@ static enum err disk_list_directory(const struct disk_listing *listing, int abov
 	for (const char *child; (child = directory_next(directory)) != NULL;)
 		TRY(disk_list_name(listing, fd, child, name, problem));
 	if (errno == ENOENT || errno == ENOTDIR)
-		return problem_of(ERR_BUSY, problem, "%s is changing", path);
+		return problem_of(ERR_BUSY, problem, "%s is being modified", path);
 	return errno != 0 ? problem_set(problem, "%s: %s", path, strerror(errno)) : ERR_OK;
 }
 
@@ -326,8 +326,8 @@ static enum err disk_list_name(const struct disk_listing *listing, int directory
 	if (error != 0)
 		return problem_set(problem, "%s%s: %s", top, text, strerror(error));
 	if (!is_allowed)
-		name->at[SIDE_LOCAL].refusal =
-		    "it is more than 64 directories deep, or its path is too long: move it, or use --except";
+		name->at[SIDE_LOCAL].refusal = "it is more than 64 directories deep, or its path is too long; move it, "
+		                               "or exclude it with --except";
 	bool descends = S_ISDIR(facts.st_mode) && is_allowed && listing->only == NULL;
 	return descends ? disk_list_directory(listing, directory, leaf, name, problem) : ERR_OK;
 }
@@ -338,7 +338,7 @@ static enum err disk_list_path(const struct disk_listing *listing, const char *p
 	int directory = disk_open_parent(path);
 	if (directory < 0 && errno == ELOOP)
 		return problem_set(
-		    problem, "one of the path's parent directories is a symbolic link: sync the real path instead");
+		    problem, "one of the path's parent directories is a symbolic link; sync the real path instead");
 	if (directory < 0)
 		return errno == ENOENT ? ERR_OK
 		                       : problem_set(problem, "cannot open the parent directory: %s", strerror(errno));

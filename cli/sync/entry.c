@@ -53,10 +53,11 @@ static enum cli_exit entry_confirm_options(const struct session *session, const 
 	if (guards[0] == '\0' || session->invocation->dry_run ||
 	    session_confirms(session, "Publish the files that have been kept local so far?"))
 		return EXIT_OK;
-	return command_fail(EXIT_FAILED,
-	                    "nothing was changed, because this could publish files that have been kept local so far: "
-	                    "pass%s again to keep them local, or confirm with --yes to publish them",
-	                    guards);
+	return command_fail(
+	    EXIT_FAILED,
+	    "nothing was changed, because the new options could publish files that have been kept local so far; repeat "
+	    "the command with%s to keep those files local, or with --yes to publish them",
+	    guards);
 }
 
 /* Other machines would replace their directory with a link to nothing. */
@@ -81,8 +82,8 @@ enum cli_exit entry_check(const struct session *session, const struct synced *sy
 	char real[PATH_MAX];
 	if (!synced_is_users(synced) && realpath(synced->path, real) != NULL && command_is_path(real))
 		return command_fail(EXIT_FAILED,
-		                    "%s leads to an etcfs mount, so it cannot be synced; if it is a symbolic link, "
-		                    "remove the link and try again",
+		                    "cannot sync %s: it is on an etcfs mount, or links to one; if it is a symbolic "
+		                    "link, remove the link and try again",
 		                    synced->path);
 	if (synced_is_users(synced) && command_is_path("/etc"))
 		return command_fail(
@@ -115,7 +116,7 @@ int entry_lock(const struct synced *synced, struct arena *arena)
 {
 	const char *name = synced->file + (synced_is_users(synced) ? 0 : strlen("etc:"));
 	return change_lock(arena_format(arena, "add:%.*s", (int)strcspn(name, ":"), name),
-	                   "waiting for another etcfs sync add to finish");
+	                   "waiting for another 'etcfs sync add' to finish");
 }
 
 void entry_unlock(int lock)

@@ -111,10 +111,10 @@ enum err install_stage(const struct install *install, struct name *name, const s
 		return ERR_OK;
 	const struct owner *owner = owners_find(install->owners, name->taking.new.owner);
 	if (owner == NULL)
-		return problem_of(
-		    ERR_NOT_FOUND, ret_problem,
-		    "the file belongs to %s, but this machine lacks that user or group; create the missing account",
-		    name->taking.new.owner);
+		return problem_of(ERR_NOT_FOUND, ret_problem,
+		                  "the file is owned by %s, but that user or group does not exist on this machine; "
+		                  "create the missing account",
+		                  name->taking.new.owner);
 	const Etcfs__Control__ApplyFile file = {.mode = name->taking.new.mode,
 	                                        .value = proto_data(content),
 	                                        .uid = owner->uid,
@@ -272,7 +272,7 @@ static const char *install_explain(int error, struct arena *arena)
 	if (error == EXDEV || error == EBUSY)
 		return "it is on a different filesystem from " SYNCED_DIRECTORY
 		       ", or is a mount point, so it cannot be replaced atomically";
-	return arena_format(arena, "it cannot be replaced: %s", strerror(error));
+	return arena_format(arena, "cannot replace the file: %s", strerror(error));
 }
 
 static void install_one(struct install *install, struct name *name, int slots)

@@ -19,10 +19,11 @@ static bool journal_name(const struct round *round, const struct name *name)
 	AUTO_ARENA struct arena arena = {0};
 	const char *shown = round_show(round, name, &arena);
 	if (name->is_done && name->step == STEP_TAKE && name->overrides && name->kept.text != NULL)
-		log_warn("sync_kept", "file=\"%s\" reason=\"%s\" remedy=\"review it, then run etcfs sync ack\"", shown,
-		         name->kept.text);
+		log_warn("sync_kept", "file=\"%s\" reason=\"%s\" remedy=\"review it, then run 'etcfs sync ack'\"",
+		         shown, name->kept.text);
 	if (journal_is_news(name->hold, name->hold_before))
-		log_warn("sync_held", "file=\"%s\" reason=\"%s\" remedy=\"see etcfs sync\"", shown, name->hold);
+		log_warn("sync_held", "file=\"%s\" reason=\"%s\" remedy=\"run 'etcfs sync' for details\"", shown,
+		         name->hold);
 	else if (name->is_done)
 		log_info(name->step == STEP_SEND ? "sync_sent" : "sync_taken", "file=\"%s\"%s", shown,
 		         name->base.mode == 0 ? " removed=1" : "");

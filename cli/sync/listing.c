@@ -71,7 +71,7 @@ static bool scope_is_changed_directory(const struct name *name)
 static enum err scope_widen(struct round *round, struct problem *problem)
 {
 	round->scope = SCOPE_TOO_NARROW;
-	return problem_of(ERR_BUSY, problem, "directories in the synced path are still changing");
+	return problem_of(ERR_BUSY, problem, "directories in the synced path are still being modified");
 }
 
 /* After a listing with this result. A change of a directory can affect all files in it, and a name that the listing
@@ -111,8 +111,8 @@ static void listing_ignore_masks(struct round *round)
 		name->is_ignored = version_has_content_of(&name->at[SIDE_LOCAL].version, &mask) ||
 		                   (is_masked_there && !name_exists(name, SIDE_LOCAL));
 		if (is_masked_there && name->at[SIDE_CLUSTER].is_listed)
-			name->at[SIDE_CLUSTER].refusal = "the unit is masked in the cluster, but masks are not synced: "
-			                                 "run etcfs sync push on this file";
+			name->at[SIDE_CLUSTER].refusal = "the unit is masked in the cluster, but masks are not synced; "
+			                                 "run 'etcfs sync push' on this file";
 	}
 }
 
@@ -234,7 +234,7 @@ static enum err listing_files(struct round *round, struct circumstances *circums
 		                  "%s is running and may be changing files; try again when it has finished",
 		                  packages_name(running));
 	if (round_is_first(round) && unrest_ms != 0 && unrest_ms < ROUND_SETTLE_MS)
-		return problem_of(ERR_BUSY, problem, "files in the synced path are still changing");
+		return problem_of(ERR_BUSY, problem, "files in the synced path are still being modified");
 	access_classify(round->synced, names);
 	bool may_be_restore = !circumstances->was_unwatched && names_have(names, listing_looks_restored);
 	if (round->watcher != NULL && !round_is_first(round) && (unrest_ms != 0 || may_be_restore))
@@ -253,7 +253,7 @@ static enum err listing_accounts(struct round *round, struct problem *problem)
 	TRY(accounts_list(round->synced, &state->names, &round->accounts, problem));
 	uint64_t unrest_ms = listing_unrest_ms(round);
 	if (unrest_ms != 0 && unrest_ms < ROUND_SETTLE_ACCESS_MS)
-		return problem_of(ERR_BUSY, problem, "files in the synced path are still changing");
+		return problem_of(ERR_BUSY, problem, "files in the synced path are still being modified");
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
 		if (!name->at[SIDE_LOCAL].has_changed)

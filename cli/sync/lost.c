@@ -32,11 +32,12 @@ static struct synced lost_describe(const char *file, struct arena *arena)
 	char *path = arena_format(arena, "/%s", file);
 	for (char *colon = path; (colon = strchr(colon, ':')) != NULL;)
 		*colon = '/';
-	struct synced synced = {.file = file,
-	                        .path = synced_rest("/etc", path) != NULL ? path : SYNCED_USERS,
-	                        .mistake = "it is not being synced, because its settings file in " SYNCED_DIRECTORY
-	                                   " has disappeared: run 'etcfs sync add' to sync the path again, or 'etcfs "
-	                                   "sync remove' to stop syncing it"};
+	struct synced synced = {
+	    .file = file,
+	    .path = synced_rest("/etc", path) != NULL ? path : SYNCED_USERS,
+	    .mistake =
+	        "it is not being synced, because its configuration file in " SYNCED_DIRECTORY
+	        " is missing; run 'etcfs sync add' to sync the path again, or 'etcfs sync remove' to stop syncing it"};
 	synced.key =
 	    state_load(&synced, &scratch, &state, &problem) == ERR_OK ? arena_format(arena, "%s", state.key) : "";
 	names_fini(&state.names);

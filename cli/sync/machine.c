@@ -121,10 +121,10 @@ static const char *machine_try_disk(const char *directory, struct arena *arena)
 	if (fd >= 0)
 		close(fd);
 	if (error == EROFS || error == EIO)
-		return arena_format(arena, "%s cannot be written: %s: repair the filesystem, or remount it", directory,
+		return arena_format(arena, "cannot write to %s: %s; repair or remount the filesystem", directory,
 		                    strerror(error));
 	return error == ENOSPC || file_room(directory) == 0
-	           ? arena_format(arena, "the filesystem of %s is full: free up some space", directory)
+	           ? arena_format(arena, "the filesystem containing %s is full; free up some space", directory)
 	           : NULL;
 }
 

@@ -35,7 +35,7 @@ static void publish_hold_secrets(struct round *round)
 			    name, REASON_ERROR,
 			    arena_format(
 			        &round->arena,
-			        "%s, which every member could read if it were published: exclude it with --except",
+			        "%s, which every member could read if published; exclude the file with --except",
 			        reason[0] != '\0' ? reason : "its directory contains secrets"));
 	}
 }
@@ -78,7 +78,7 @@ static void publish_keep_together(struct round *round)
 	for (size_t at = 0; at < names->count && text == NULL; at++)
 		if (publish_depends_on(names->all[at], oldest_ms))
 			text = arena_format(&round->arena,
-			                    "it is checked together with %s, which is held, so neither is published",
+			                    "it is checked together with %s, which is on hold, so neither is published",
 			                    round_show(round, names->all[at], &round->arena));
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
@@ -188,7 +188,8 @@ static enum err publish_part(struct round *round, struct problem *problem)
 		return err;
 	bool is_refused = is_tried && err != ERR_CONFLICT;
 	state->reload_is_due = was_due;
-	publish_give_up(round, is_refused ? arena_format(&round->arena, "etcfsd refused it: %s", problem->text) : NULL);
+	publish_give_up(round, is_refused ? arena_format(&round->arena, "etcfsd rejected the change: %s", problem->text)
+	                                  : NULL);
 	return is_refused ? ERR_OK : err;
 }
 
@@ -209,7 +210,7 @@ static enum err publish_confirm(struct round *round, struct problem *problem)
 		    (name->access != ACCESS_NONE || name_age_ms(name, now_ms) >= ROUND_SETTLE_MS))
 			return ERR_OK;
 	}
-	return problem_of(ERR_BUSY, problem, "files in the synced path are still changing");
+	return problem_of(ERR_BUSY, problem, "files in the synced path are still being modified");
 }
 
 static enum err publish_checked(struct round *round, struct problem *problem)

@@ -39,11 +39,11 @@ const char *round_explain(const struct name *name)
 	if (name->hold != NULL)
 		return name->hold;
 	if (name->reason == REASON_PAUSED)
-		return "the path is paused on this machine: run 'etcfs sync resume' to continue";
+		return "the path is paused on this machine; run 'etcfs sync resume' to continue";
 	if (name->reason == REASON_GENERATED)
 		return "it changed during a reload, and will be published if the next reload leaves it unchanged";
 	if (name->is_busy)
-		return "a program is writing it";
+		return "a program is still writing to it";
 	return name->step == STEP_TAKE || name_is_base(name, SIDE_LOCAL) ? "it has changed in the cluster"
 	                                                                 : "it has changed here";
 }

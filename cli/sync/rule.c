@@ -11,22 +11,23 @@ static const struct {
 	bool is_local_change; /* it ends when the local file is the base again, and a new change can win over it */
 } rule_marks[MARKS] = {
     [MARK_ADDED] = {"it differed from the cluster's version when the path was added", false},
-    [MARK_OTHER_CLUSTER] = {"it differs from the cluster's version, and the cluster was restored or replaced: compare "
-                            "the machines, and run etcfs sync push on the one with the newest files",
+    [MARK_OTHER_CLUSTER] = {"it differs from the cluster's version, and the cluster was restored or replaced; run "
+                            "'etcfs sync push' on the machine that has the newest files",
                             false},
-    [MARK_DPKG] = {"it changed here while dpkg ran, so the change may come from a package", true},
-    [MARK_RPM] = {"it changed here while rpm or dnf ran, so the change may come from a package", true},
+    [MARK_DPKG] = {"it changed here while dpkg was running, so the change may come from a package", true},
+    [MARK_RPM] = {"it changed here while rpm or dnf was running, so the change may come from a package", true},
     [MARK_REMOVED_LOCAL] = {"the synced path or all of its files were removed here", false},
     [MARK_REMOVED_CLUSTER] = {"the synced path or all of its files were removed in the cluster", false},
     [MARK_DISPLACED] = {"it was saved here just as sync replaced it; your version is in /etc/etcfs-sync/.kept", false},
     [MARK_REBOOT] = {"this change was first seen after a reboot, so it may be incomplete or unintended", true},
     [MARK_DISK_FULL] = {"it changed while the disk was full, so it may be incomplete", true},
-    [MARK_RESTORED] = {"it has returned to an earlier state here, perhaps because it was restored from a backup", true},
+    [MARK_RESTORED] = {"it was reverted to an earlier version here, perhaps because it was restored from a backup",
+                       true},
     [MARK_REVERTED] =
-        {"it has returned to an earlier state here, and publishing it would undo later changes on all machines", true},
+        {"it was reverted to an earlier version here, and publishing it would undo later changes on all machines",
+         true},
     [MARK_MOUNT] = {"it changed because a filesystem was mounted or unmounted there", true},
-    [MARK_GENERATED] = {"every reload rewrites it, so it looks like a generated file: keep it local with --except",
-                        true},
+    [MARK_GENERATED] = {"every reload rewrites it, so it looks like a generated file; exclude it with --except", true},
 };
 
 /* ---- marks ---- */
@@ -233,10 +234,10 @@ static bool rule_find_obstacle(const struct names *names, struct name *name)
 	if (above != NULL && above->step == STEP_WAIT)
 		name_wait_for(name, above->reason);
 	else if (above != NULL)
-		name_hold(name, "its directory is held");
+		name_hold(name, "its parent directory is on hold");
 	else if (twin != NULL && (rule_will_exist(twin, target) || twin->is_busy))
 		name_hold(name, twin->skipped == NULL ? clash
-		                                      : arena_format(names->arena, "%s: remove %s, which is not synced",
+		                                      : arena_format(names->arena, "%s; remove %s, which is not synced",
 		                                                     clash, twin->skipped));
 	return !name_is_copied(name);
 }

@@ -95,7 +95,7 @@ uint64_t serve_behind_ms(const char *path, struct arena *arena, const char **ret
 	                                                  proto_bytes(status->follower), arena, &inner) != ERR_OK)
 		return 0;
 	if (clock_steady_ms() > status->written_ms + CONTROL_SYNC_LATE_MS) {
-		*ret_reason = "etcfs sync serve has stopped reporting: run systemctl restart etcfs-sync";
+		*ret_reason = "the sync service has stopped responding; run 'systemctl restart etcfs-sync'";
 		return clock_steady_ms() - status->written_ms;
 	}
 	const Etcfs__Control__Follower *follower = (const Etcfs__Control__Follower *)inner;

@@ -26,7 +26,7 @@ enum cli_exit session_prepare(const struct invocation *invocation)
 	signal(SIGIO, SIG_IGN);
 	if (client_timeout(invocation->timeout, &timeout_ms) != EXIT_OK)
 		return EXIT_USAGE;
-	return geteuid() == 0 ? EXIT_OK : command_fail(EXIT_FAILED, "only root can use 'etcfs sync'; run it with sudo");
+	return geteuid() == 0 ? EXIT_OK : command_fail(EXIT_FAILED, "'etcfs sync' must be run as root");
 }
 
 enum cli_exit session_open(const struct invocation *invocation, struct arena *arena, struct session *ret_session)
@@ -138,7 +138,7 @@ enum cli_exit session_check(const struct round *round, const char *below)
 		         session_knows(round->state.names.all[at]);
 	if (round_has_cluster(round) && !exists)
 		return command_fail(
-		    EXIT_NOT_FOUND, "%s%s exists neither on this machine nor in the cluster, or is excluded from sync",
+		    EXIT_NOT_FOUND, "%s%s was not found on this machine or in the cluster, or is excluded from sync",
 		    round->accounts != NULL ? "the account " : round->synced->path, below + (round->accounts != NULL));
 	if (round_has_cluster(round))
 		return EXIT_OK;

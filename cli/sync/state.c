@@ -232,10 +232,9 @@ enum err state_load_some(const struct synced *synced, const struct changes *chan
 		err = state_decode(content, changes, &scratch, ret_state);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		return ERR_OK;
-	return problem_of(err, ret_problem,
-	                  "%s %s: remove this file to sync the path from scratch, as if it had just been added", path,
-	                  err == ERR_FORMAT_NEWER ? "was written by a newer version of etcfs"
-	                                          : "is damaged, or cannot be read");
+	return problem_of(
+	    err, ret_problem, "%s %s; remove this file to sync the path from scratch, as if it had just been added",
+	    path, err == ERR_FORMAT_NEWER ? "was written by a newer version of etcfs" : "is damaged or unreadable");
 }
 
 /* ---- saving ---- */

@@ -16,7 +16,7 @@ static const char *status_find_age(const struct round *look, Etcfs__Control__Syn
 	uint64_t age_ms = round_state(look) != PATH_SAME ? serve_behind_ms(look->synced->path, arena, &reason) : 0;
 	if (observing != NULL && observing->age_ms > CONTROL_SYNC_LATE_MS && observing->age_ms > age_ms) {
 		age_ms = observing->age_ms;
-		reason = "this observer has lost contact with the cluster: see etcfs status";
+		reason = "this observer has lost contact with the cluster; see 'etcfs status'";
 	}
 	path->behind_seconds = age_ms / CLOCK_MS_PER_S;
 	return age_ms > CONTROL_SYNC_LATE_MS ? reason : NULL;
@@ -30,8 +30,8 @@ static enum cli_exit status_warn(const Etcfs__Control__SyncPath *path, const cha
 		             name, name);
 	if (path->n_kept != 0)
 		command_fail(EXIT_FAILED,
-		             "local changes were overwritten with the cluster's versions and backed up; review those "
-		             "changes, redo any that revoked access, and then run: etcfs sync ack %s",
+		             "local changes were backed up and replaced with the cluster's versions. Review them, and "
+		             "reapply any that revoked someone's access. Then run: etcfs sync ack %s",
 		             name);
 	if (late != NULL)
 		command_fail(EXIT_FAILED, "%s has been behind for %" PRIu64 " s: %s", name, path->behind_seconds, late);
@@ -67,9 +67,9 @@ enum cli_exit command_sync(const struct invocation *invocation, struct arena *ar
 		printf("nothing is synced on this machine; see etcfs sync add --help\n");
 	if (count != 0 && !summary.serves)
 		status =
-		    command_fail(EXIT_FAILED, "etcfs sync serve is not running, so no changes are being synced; %s",
-		                 serve_has_systemd() ? "run systemctl enable --now etcfs-sync"
-		                                     : "configure your init system to run it");
+		    command_fail(EXIT_FAILED, "the sync service is not running, so no changes are being synced; %s",
+		                 serve_has_systemd() ? "run 'systemctl enable --now etcfs-sync'"
+		                                     : "configure your init system to run 'etcfs sync serve'");
 	session_close(&session);
 	return status;
 }

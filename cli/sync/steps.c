@@ -43,7 +43,7 @@ enum err steps_read(struct round *round, const struct name *name, enum side side
 	uint64_t stamp = name->at[SIDE_LOCAL].stamp;
 	if (file.is_busy || !version_equal(&file.version, &name->at[SIDE_LOCAL].version) ||
 	    (stamp != 0 && stamp != file.stamp))
-		return problem_of(ERR_BUSY, ret_problem, "%s is changing", path);
+		return problem_of(ERR_BUSY, ret_problem, "%s is being modified", path);
 	return ERR_OK;
 }
 
@@ -147,7 +147,7 @@ static void steps_run_reload(struct round *round)
 	state->reload_is_due = result.failure != NULL;
 	if (result.failure != NULL) {
 		state->trouble = (struct cause){
-		    REASON_RELOAD, arena_format(&round->arena, "its files are in place, but %s", result.failure)};
+		    REASON_RELOAD, arena_format(&round->arena, "the files were updated, but %s", result.failure)};
 		state->output = result.output;
 		return;
 	}
@@ -189,7 +189,7 @@ void steps_reload(struct round *round)
 		state->trouble = state->trouble.reason != REASON_NONE ? state->trouble : round->trouble_before;
 		if (round->synced->is_paused && round->waits.reason == REASON_NONE)
 			round->waits =
-			    (struct cause){REASON_PAUSED, "its reload is postponed until you run etcfs sync resume"};
+			    (struct cause){REASON_PAUSED, "the reload is postponed until you run 'etcfs sync resume'"};
 		return;
 	}
 	struct shell_result result =

@@ -172,7 +172,7 @@ enum err vet_steps(struct round *round, enum step step, struct problem *ret_prob
 	if (has_others && trial.hides_local && (passes || step == STEP_TAKE)) {
 		TRY(vet_run(round, &trial, &result, ret_problem));
 		files = step == STEP_SEND
-		            ? "it was not published, because it depends on a held file: without that file,"
+		            ? "it was not published, because it depends on a file that is on hold; without that file,"
 		            : files;
 	}
 	if (result.failure == NULL)

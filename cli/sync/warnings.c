@@ -30,8 +30,8 @@ static void warn_of_reload(const char *reload, struct arena *arena)
 	if (name[0] != '\0' && strpbrk(name, "'\"\\$`=(~*?[") == NULL &&
 	    shell_run(&(struct shell_job){.command = command}, arena).failure != NULL)
 		command_fail(EXIT_OK,
-		             "warning: this machine has no %s %s, so each reload will fail; install it, or run 'etcfs "
-		             "sync add' again with a different --reload",
+		             "warning: the %s %s was not found on this machine, so every reload will fail; install it, "
+		             "or run 'etcfs sync add' again with a different --reload",
 		             is_unit ? "unit" : "command", name);
 }
 
@@ -40,8 +40,9 @@ static void warn_of_file_type(const char *path)
 	char target[PATH_MAX] = "";
 	struct statx facts;
 	if (readlink(path, target, sizeof target - 1) > 0)
-		command_fail(EXIT_OK, "warning: %s is a symbolic link: only the link is synced, not the content of %s",
-		             path, target);
+		command_fail(EXIT_OK,
+		             "warning: %s is a symbolic link, so only the link is synced, not the contents of %s", path,
+		             target);
 	else if (statx(AT_FDCWD, path, 0, STATX_TYPE, &facts) == 0 && S_ISREG(facts.stx_mode) &&
 	         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
 		command_fail(EXIT_OK,
@@ -139,7 +140,7 @@ static void warn_of_bound_file(const struct synced *synced, struct arena *arena)
 		if ((path = bound_find(synced, processes.gl_pathv[at], &seen, arena)) != NULL)
 			command_fail(EXIT_OK,
 			             "warning: %s is bind-mounted (see %s/mountinfo), and that mount keeps the old "
-			             "content when sync replaces the file: mount its directory instead, or set "
+			             "content when sync replaces the file; mount its parent directory instead, or set "
 			             "--reload to a command that restarts the container",
 			             path, processes.gl_pathv[at]);
 	map_fini(&seen);
@@ -154,8 +155,8 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 	for (size_t at = 0; at < groups.count; at++)
 		if (getgrnam(groups.words[at]) == NULL)
 			command_fail(EXIT_OK,
-			             "warning: this machine has no group %s, so its members are not synced until you "
-			             "create the group",
+			             "warning: group %s does not exist on this machine, so its memberships will not be "
+			             "synced until you create it",
 			             groups.words[at]);
 	for (size_t at = 0; at < synced->reloads.count; at++)
 		warn_of_reload(synced->reloads.words[at], arena);
@@ -173,9 +174,9 @@ void warnings_run_checks(const struct synced *synced, struct arena *arena)
 		const char *command = synced->checks.words[at];
 		const char *failure = shell_run(&(struct shell_job){.command = command}, arena).failure;
 		if (failure != NULL)
-			command_fail(
-			    EXIT_OK,
-			    "warning: the check '%s' %.*s on the current files; no changes are synced until it passes",
-			    command, (int)strcspn(failure, "\n"), failure);
+			command_fail(EXIT_OK,
+			             "warning: the check '%s' %.*s on the current files; no changes will be synced "
+			             "until it passes",
+			             command, (int)strcspn(failure, "\n"), failure);
 	}
 }

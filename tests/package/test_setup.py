@@ -205,7 +205,7 @@ def a_dead_mount_is_named_with_its_remedy(site):
         said = machine.setup("--name crashed", FAILED)
     finally:
         sh(f"umount -l {mount}")
-    expect(f"run umount -l {mount}" in said, said)
+    expect(f"run 'umount -l {mount}'" in said, said)
     machine.setup("--name crashed")
 
 
@@ -229,7 +229,7 @@ def a_machine_with_the_ca_joins_without_a_file(site):
 @after(the_first_machine_makes_a_file_for_each_other_one)
 def bad_words_are_explained(site):
     for words, status, text in (
-            ("n1", FAILED, "Specify NAME=ADDRESS"), ("--join https://192.0.2.1:2380", USAGE, "needs the new machine"),
+            ("n1", FAILED, "Specify NAME=ADDRESS"), ("--join https://192.0.2.1:2380", USAGE, "requires the new"),
             ("n1=10.0.0.1 n2", USAGE, "NAME=ADDRESS"),
             ("n/1=10.0.0.1", USAGE, "valid node name"), ("n1=10.0.0.1:99999", USAGE, "10.0.0.1:99999"),
             ("n1=10.0.0.1 --mount etc", USAGE, "--mount"),
@@ -237,15 +237,15 @@ def bad_words_are_explained(site):
             ("n1=10.0.0.1 n2=10.0.0.1", USAGE, "its own"), ("n1=10.0.0.1 --name n2", USAGE, "--name n2"),
             ("n1=10.0.0.2/24", USAGE, "remove the /24"), ("n1=fd00::2/64", USAGE, "remove the /64"),
             ("n1=10.0.0.256", USAGE, "0 to 255"), ("n1=10.0.1:2390", USAGE, "0 to 255"),
-            ("n1=010.0.0.1", USAGE, "leading zeros"), ("n1= 10.0.0.1", USAGE, "without spaces"),
+            ("n1=010.0.0.1", USAGE, "leading zeros"), ("n1= 10.0.0.1", USAGE, "do not put a space"),
             ("--join https://10.0.0.256:2380 n1=10.0.0.1", USAGE, "0 to 255"),
-            (",".join(f"n{number}=10.0.0.{number}" for number in range(30)), USAGE, "30 machines"),
-            ("--observer web w1=10.0.0.7", USAGE, "one file for all"), ("--observer a/b", USAGE, "profile name"),
+            (",".join(f"n{number}=10.0.0.{number}" for number in range(30)), USAGE, "machines (30)"),
+            ("--observer web w1=10.0.0.7", USAGE, "a single setup file"), ("--observer a/b", USAGE, "profile name"),
             ("--relay r1=10.0.0.5", USAGE, "PROFILE NAME=ADDRESS"),
-            ("--observer web --read-only", USAGE, "for members"),
+            ("--observer web --read-only", USAGE, "cannot be used when setting up an observer"),
             ("--observe 10.0.0.1", USAGE, "--observer PROFILE"), ("--zone a/b", USAGE, "not a valid zone"),
             ("--observer web --observe http://10.0.0.1:2382", USAGE, "TLS"), ("--observer web", FAILED, "no CA"),
-            ("--observe 10.0.0.1 etcfs-n2.setup", USAGE, "sets up a member"),
+            ("--observe 10.0.0.1 etcfs-n2.setup", USAGE, "a setup file for a member"),
             ("--observer web --dir n1/etc/etcfs-ca", FAILED, "with --observe"),
             ("n1=10.0.0.1 n2=10.0.0.2", USAGE, "--name")):
         said = site.setup(f"--root {site.folder}/nowhere {words}", status)
@@ -303,7 +303,7 @@ def the_ca_may_be_on_a_machine_that_is_no_node(site):
     shutil.copytree(site.machines[0].root / "etc/etcfs-ca", site.folder / "safe")
     site.setup("--dir safe --join https://192.0.2.1:2380 n8=192.0.2.8")
     expect("join = https://192.0.2.1:2380\n" in load(site.folder / "etcfs-n8.setup"), "the new node asks this member")
-    expect("there is no CA" in site.setup("--dir nowhere --join https://192.0.2.1:2380 n6=192.0.2.6", FAILED), "no CA")
+    expect("no CA found" in site.setup("--dir nowhere --join https://192.0.2.1:2380 n6=192.0.2.6", FAILED), "no CA")
 
 
 @after(the_first_machine_makes_a_file_for_each_other_one)
@@ -375,7 +375,7 @@ def the_file_of_a_relay_is_for_its_address(site):
         raise Skip("this machine is a node of etcfs")
     site.machines[0].setup("--relay web --observe 192.0.2.1 far=192.0.2.77")
     expect("listen-observer-urls = https://192.0.2.77:2382" in load(site.folder / "etcfs-far.setup"), "the usual port")
-    expect("add --name far" in site.setup("--dry-run etcfs-far.setup", FAILED), "this machine has another address")
+    expect("with --name far" in site.setup("--dry-run etcfs-far.setup", FAILED), "this machine has another address")
     expect("would become the relay far" in site.setup("--dry-run --name far etcfs-far.setup"), "NAT")
 
 

@@ -244,7 +244,7 @@ def an_owner_travels_by_name(site):
     file = "/etc/nginx/owned"
     site[1].run(f"install -o uuidd -g uuidd -m 640 /dev/null {file}")
     wait_for(site[2], f"stat -c %U:%G:%a {file}", "uuidd:uuidd:640")
-    wait_held(site[3], file, "lacks that user")
+    wait_held(site[3], file, "user or group does not exist")
     install_spare(site[3], "uuid-runtime")
     wait_for(site[3], f"stat -c %U:%G:%a {file}", "uuidd:uuidd:640")
     site[3].run(f"rm {file}")
@@ -352,7 +352,7 @@ def a_package_comes_and_goes_on_one_machine(site):
     """No other machine has the program of that job, or the module of that link."""
     machine, holds = site[2], ("/etc/cron.d/sysstat", "/etc/nginx/modules-enabled/50-mod-stream.conf")
     expect_no_harm(site, machine, f"dpkg --install {SPARES}/sysstat/*.deb {SPARES}/libnginx-mod-stream/*.deb",
-                   dict.fromkeys(holds, "while dpkg ran"))
+                   dict.fromkeys(holds, "while dpkg was running"))
     expect_shared(site, machine)
     expect_shared(site, site[1])
     wait_same(*site.machines[::2])
@@ -368,7 +368,7 @@ def an_upgraded_conffile_is_held_until_a_push(site):
                "dpkg --install /root/next.deb")
     for machine in site.machines:
         expect("# new" not in machine.run(f"cat {file}"), f"{machine.name} has the file of its own version")
-        expect_no_harm(site, machine, upgrade, {file: "while dpkg ran"})
+        expect_no_harm(site, machine, upgrade, {file: "while dpkg was running"})
     site[2].run(f"etcfs sync push {file}")
     wait_same(*site.machines)
     for machine in site.machines:
@@ -441,7 +441,7 @@ def a_link_to_the_mount_is_replaced(site):
 def a_purge_of_nginx_on_one_machine_harms_no_other(site):
     machine = site[3]
     expect_no_harm(site, machine, "dpkg --purge nginx-light libnginx-mod-http-echo nginx nginx-common",
-                   {"/etc/nginx/nginx.conf": "while dpkg ran"})
+                   {"/etc/nginx/nginx.conf": "while dpkg was running"})
     site[1].run(f"{server('without-n3')} >{SITE}")
     wait_served(site.others(machine), "without-n3")
     machine.run("etcfs sync remove /etc/nginx")

@@ -95,7 +95,7 @@ def a_revoked_key_does_not_return(site):
         b.settle(KEYS).sh("rsync -a --exclude anna $ROOT/backup/ ssh/keys")
         b.wait_for("ssh/keys/bert", None)
         b.settle(KEYS).sh("cp -p $ROOT/backup/anna ssh/keys")
-        expect("earlier state" in b.settle(KEYS).holds()[f"{KEYS}/anna"] and _kept(b) == {"bert"}, b.paths())
+        expect("earlier version" in b.settle(KEYS).holds()[f"{KEYS}/anna"] and _kept(b) == {"bert"}, b.paths())
         expect(sh("cat *", cwd=site[1] / "ssh/keys") == "new\ncarl\n", "the cluster is as it was")
         a.sh("echo bert >ssh/keys/bert")
         b.wait_for("ssh/keys/bert", "bert\n")
@@ -129,7 +129,7 @@ def unknown_keys_with_old_times_are_a_deployment_unless_all_of_etc_is_restored(s
         expect(sh("ls", cwd=site[1] / "ssh/keys") == "anna\ncarl\ndora\n", "a deployment is published")
         a.sh("touch ssh/keys")
         a.settle(KEYS).sh(f"echo leaver >$ROOT/keys/leaver; touch -d -1hour etcfs-sync/*; {deploy}")
-        expect("earlier state" in a.settle(KEYS).holds()[f"{KEYS}/leaver"], "a key from an old backup is held")
+        expect("earlier version" in a.settle(KEYS).holds()[f"{KEYS}/leaver"], "a key from an old backup is held")
 
 
 def a_pause_does_not_tear_a_rename_apart(site):

@@ -12,7 +12,7 @@ from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
 
 APP = "mkdir app; echo one >app/main; echo one >app/other"
-RETURNED = "returned to an earlier state"
+RETURNED = "reverted to an earlier version"
 
 
 def _wait_key(site, name, text):
@@ -186,7 +186,7 @@ def files_that_are_checked_together_are_held_together(site):
         a.sh("echo later >app/main")
         expect("sent     /etc/app/main" in a.sync(f"add /etc/app {check}", status=1), "a later edit stands alone")
         a.sh("touch app/needs")
-        expect("depends on a held file" in a.sync(f"add /etc/app {check}", status=1), "unless it needs it")
+        expect("depends on a file that is on hold" in a.sync(f"add /etc/app {check}", status=1), "unless it needs it")
 
 
 def a_mask_stays_on_its_machine(site):

@@ -233,7 +233,7 @@ def an_administrator_with_a_key_and_passwordless_sudo_counts(site):
             a.sh("userdel bert")
             b.sh(almost)
             rounds(a)
-            expect("last administrator" in rounds(b, status=1) and lines(b, "bert") == before, almost)
+            expect("without an administrator" in rounds(b, status=1) and lines(b, "bert") == before, almost)
             b.sh(rest)
             rounds(b)
             expect(not lines(b, "bert"), "anna can take over")
@@ -277,7 +277,7 @@ def a_home_that_cannot_be_secured_holds_only_the_new_user(site):
         a.sh("userdel bert; useradd carl")
         rounds(a)
         said = b.sh(f"{LOG_IN}; mount -o bind,ro {HOME} {HOME}; etcfs sync add --yes --users --groups sudo", status=1)
-        expect("root-only" in said and not lines(b, "bert") and not lines(b, "carl"), said)
+        expect("cannot be restricted to root" in said and not lines(b, "bert") and not lines(b, "carl"), said)
         rounds(b)
         expect(lines(b, "carl") and b.sh(f"stat -c %u {HOME}") == "0\n", "a later round completes it")
 

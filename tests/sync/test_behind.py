@@ -43,7 +43,7 @@ def a_change_that_waits_for_30_seconds_raises_the_alarm(site):
             save(site[1] / "app/main", "two\n")
             with open(c.root / "gate", "wb"):
                 expect("waiting" in a.sync(""), "a short wait is no failure")
-                for machine, reason in ((a, "a program is writing it"), (b, "stuck"), (d, "/nowhere")):
+                for machine, reason in ((a, "a program is still writing to it"), (b, "stuck"), (d, "/nowhere")):
                     until(lambda: "sync_behind" in machine.log.read_text(), LATE_SECONDS + ARRIVAL_SECONDS, "the log")
                     expect(time.monotonic() - began > LATE_SECONDS, "it was not early")
                     until(lambda: "behind" in machine.sync("", status=None), ARRIVAL_SECONDS, "it is late")
@@ -72,8 +72,8 @@ def a_path_that_a_restore_drops_from_the_list_is_reported(site):
     with site.syncing(1, APP) as (a,):
         for remedy in ("add", "remove"):
             a.sh("rm etcfs-sync/etc:app")
-            expect("has disappeared" in a.sync("", status=1), "the machine says so")
-            until(lambda: "has disappeared" in site[2].etcfs("rollout", "--timeout", "1s", "/app", status=None),
+            expect("etcfs-sync is missing" in a.sync("", status=1), "the machine says so")
+            until(lambda: "etcfs-sync is missing" in site[2].etcfs("rollout", "--timeout", "1s", "/app", status=None),
                   ARRIVAL_SECONDS, "so does the rollout")
             a.sync(f"{remedy} /etc/app")
             a.sync("")

@@ -44,7 +44,7 @@ def list_shows_the_options_and_add_names_those_it_drops(site):
         expect(a.sh(f"{OFFLINE} list") == f"/etc/app {options} --receive-only\n", "the line can be pasted")
         (listed,) = json.loads(a.sync("list --json"))["paths"]
         expect(listed["checks"] == ["test 'a b' != c"] and listed["receive_only"], f"the JSON is {listed}")
-        _says(a.sync("add /etc/app", status=1), "pass --receive-only again")
+        _says(a.sync("add /etc/app", status=1), "with --receive-only to keep")
         _says(a.sync("add /etc/app --receive-only"), f"drops {options}\n")
         a.sh("echo paused = maybe >>etcfs-sync/etc:app")
         _says(a.sync("list", status=1), "etc:app", "maybe")
@@ -98,7 +98,7 @@ def a_link_never_stands_for_a_directory(site):
         _says(a.sync("add --yes /etc/app/", status=1), "symbolic link to the directory /run/app")
         _says(a.sync("add /etc/localtime"), "only the link is synced")
         b.sh(APP)
-        _says(b.sync("add --yes /etc/app --as /localtime", status=1), "only a symbolic link")
+        _says(b.sync("add --yes /etc/app --as /localtime", status=1), "in the cluster is a symbolic link")
         b.sync("add /etc/localtime")
         expect((b / "localtime").is_symlink() and b.text("app/main") == "one\n", "only the link to a file arrives")
 
@@ -166,8 +166,8 @@ def keys_stay_with_their_certificates(site):
 def etckeeper_commits_no_secret_unnoticed(site):
     with site.machines(2) as (a, b):
         a.sh(f"{APP}; etcfs sync add /etc/app; mkdir -p $ROOT/image/etc; git init -q $ROOT/image/etc")
-        _says(a.sh("cd $ROOT; etcfs setup --root image --name n1 n1=127.0.0.1"), "etckeeper would commit")
-        _says(b.sh("git init -q; etcfs cert init --dir etcfs-ca"), "etckeeper would commit /etc/etcfs-ca/ca.key")
+        _says(a.sh("cd $ROOT; etcfs setup --root image --name n1 n1=127.0.0.1"), "etckeeper does not ignore")
+        _says(b.sh("git init -q; etcfs cert init --dir etcfs-ca"), "not ignore the private key /etc/etcfs-ca/ca.key")
         said = b.sh("mkdir app; echo old >app/main; git add -A; etcfs sync add --yes /etc/app")
         b.sh(said.split("from now on, run: ")[1].splitlines()[0])
         expect("etckeeper" not in b.sync("add /etc/app"), "the suggested command ends the warning")

@@ -71,7 +71,7 @@ def a_file_that_is_open_for_writing_waits_alone(site):
         file.write("half")
         file.flush()
         _passes(a, b, "1")
-        expect(b.text("app/main") == "one\n" and "a program is writing it" in a.sync(""), "the half stays here")
+        expect(b.text("app/main") == "one\n" and "still writing to it" in a.sync(""), "the half stays here")
         file.write(" and half\n")
         file.close()
         b.wait_for("app/main", "half and half\n")
@@ -172,18 +172,18 @@ def what_dpkg_changes_is_held(site):
         with open(machine.root / "var/lib/dpkg/lock", "w", encoding="ascii") as lock:
             fcntl.lockf(lock, fcntl.LOCK_EX)
             machine.sh(script)
-            expect("while dpkg ran" in machine.sync("", status=1), "its changes are held while it runs")
+            expect("while dpkg was running" in machine.sync("", status=1), "its changes are held while it runs")
             machine.sh("cd /var/lib/dpkg; echo x >status-new; mv status-new status")
 
     with site.syncing(2, APP) as (a, b):
         dpkg(a, "echo upgraded >app/main; echo old >app/main.dpkg-old; rm app/conf.d/site")
-        until(lambda: "while dpkg ran" in a.log.read_text(), ARRIVAL_SECONDS, "the service has seen it")
+        until(lambda: "while dpkg was running" in a.log.read_text(), ARRIVAL_SECONDS, "the service has seen it")
         _passes(a.settle(), b, "1")
         expect(set(a.holds()) == {"/etc/app/main", "/etc/app/conf.d/site"}, f"{a.holds()} are held")
         expect((b.text("app/main"), b.text("app/conf.d/site")) == ("one\n", "site\n"), "the other keeps its files")
         b.kill()
         dpkg(b, "echo upgraded >app/main; rm app/conf.d/site")
-        b.serve().wait_held("/etc/app/main", "while dpkg ran")
+        b.serve().wait_held("/etc/app/main", "while dpkg was running")
         a.sync("push /etc/app")
         b.wait_same()
         expect(b.text("app/main.dpkg-old") is None, "its litter stays")
@@ -199,7 +199,7 @@ def only_the_run_of_dpkg_itself_holds_edits(site):
             expect(not a.settle().holds() and site[1].etcfs("get", "/app/main") == "prompt\n", "apt only prompts")
             (dpkg / "updates/tmp.i").touch()
             a.settle().sh("echo upgraded >app/conf.d/site")
-            a.wait_held("/etc/app/conf.d/site", "while dpkg ran")
+            a.wait_held("/etc/app/conf.d/site", "while dpkg was running")
             a.sh("touch /var/lib/dpkg/status")
             a.settle()
             before = state.read_bytes()
@@ -216,7 +216,7 @@ def a_package_that_fills_a_removed_path_is_held_too(site):
         a.sh("rm -r app")
         a.sync("add /etc/app", status=1)
         a.sh("mkdir app; echo default >app/main; touch /var/lib/dpkg/status; chmod 644 app/main")
-        expect("main: it changed here while dpkg ran" in a.sync("add /etc/app", status=1), "the default stays here")
+        expect("main: it changed here while dpkg was running" in a.sync("add /etc/app", status=1), "the default stays")
 
 
 def a_removal_on_a_mount_is_held_as_a_whole(site):
@@ -236,7 +236,7 @@ def nothing_passes_below_a_directory_that_is_held(site):
         a.sync("add /etc/app")
         os.chmod(site[1] / "app", 0o775)
         a.sh("chmod 700 app; echo secret >app/conf.d/new")
-        expect("new: its directory is held" in a.sync("add --yes /etc/app", status=1), "others could have read it")
+        expect("new: its parent directory is on hold" in a.sync("add --yes /etc/app", status=1), "it is not exposed")
 
 
 def owners_travel_by_name(site):
@@ -248,7 +248,7 @@ def owners_travel_by_name(site):
         expect(b.sh("stat -c %U:%G app/main") == "redis:redis\n", "a save by rename on a mount keeps the owner")
         until(lambda: "trusted.etcfs.owner" in os.listxattr(site[1] / "app/main"), ARRIVAL_SECONDS, "it is sent")
         a.sh("groupadd -r extra; chgrp extra app/conf.d/site")
-        b.wait_held("/etc/app/conf.d/site", "lacks that user or group")
+        b.wait_held("/etc/app/conf.d/site", "user or group does not exist")
         b.sh("groupadd -r extra; touch app")
         b.wait_same()
         expect(b.sh("stat -c %G app/conf.d/site") == "extra\n", "the remedy helps")
@@ -258,7 +258,7 @@ def imported_files_keep_their_owners(site):
     for remedy in ("etcfs sync push --yes /etc/app", f"chown -R 0:0 {site[1] / 'app'}; etcfs sync add --yes /etc/app"):
         with site.machines(2) as (a, b):
             a.sh(f"{APP}; chown redis:redis app/main app/conf.d; etcfs import /etc/app --to /app")
-            expect("run etcfs sync push" in a.sync("add --yes /etc/app", status=1), "the reason has a remedy")
+            expect("run 'etcfs sync push'" in a.sync("add --yes /etc/app", status=1), "the reason has a remedy")
             a.sh(remedy)
             for machine in (a, b):
                 machine.sync("add /etc/app")
@@ -319,7 +319,7 @@ def keys_of_users_and_clients_are_never_taken(site):
         sh("echo x >setuid; chmod 4755 setuid; mkfifo pipe; echo x >list; setfacl -m u:5:r list",
            cwd=site[1] / "haproxy")
         a.serve()
-        for name, reason in (("bare", "clients can change"), ("setuid", "set-user-ID"), ("pipe", "not a regular file"),
+        for name, reason in (("bare", "clients can change"), ("setuid", "setgid bit"), ("pipe", "not a regular file"),
                              ("list", "access control list")):
             a.wait_held(f"/etc/haproxy/{name}", reason)
             until(lambda: f'sync_held file="/etc/haproxy/{name}"' in a.log.read_text(), ARRIVAL_SECONDS, "it is held")
@@ -333,7 +333,7 @@ def local_files_that_cannot_travel_are_held(site):
         a.sh("ssh-keygen -qt ed25519 -N '' -f ssh/ssh_host_ed25519_key; mkdir new; cd new; cp ../ssh/*_key copy; "
              "head -c 1100000 /dev/zero >large; : >setuid; chmod 4755 setuid; : >list; setfacl -m u:5:r list; "
              ": >nameless; chown 4711 nameless; mkfifo pipe; mv * ../app")
-        for name, reason in (("large", "--max-file-size"), ("setuid", "set-user-ID"), ("list", "access control list"),
+        for name, reason in (("large", "--max-file-size"), ("setuid", "setgid bit"), ("list", "access control list"),
                              ("nameless", "has no name"), ("copy", "SSH host key")):
             a.wait_held(f"/etc/app/{name}", reason)
         _passes(a, b, "1")
@@ -364,19 +364,19 @@ def no_link_leads_out_of_the_path(site):
         b.sh("mkdir outside; rm -r app/conf.d; ln -s ../outside app/conf.d")
         a.sh("echo new >app/conf.d/new")
         until((site[1] / "app/conf.d/new").exists, ARRIVAL_SECONDS, "it is sent")
-        b.serve().wait_held("/etc/app/conf.d/new", "its directory is held")
+        b.serve().wait_held("/etc/app/conf.d/new", "its parent directory is on hold")
         expect(os.listdir(b / "outside") == [], "nothing was written through the link")
         b.sh("ln -s outside way")
-        expect("is a symbolic link: sync" in b.sync("add /etc/way/file --as /app/main", status=1), "nor above it")
+        expect("is a symbolic link; sync" in b.sync("add /etc/way/file --as /app/main", status=1), "nor above it")
         b.sh(f"ln -s {b.node / 'app'} linked")
-        expect("leads to an etcfs mount" in b.sync("add /etc/linked", status=1), "a link into the mount is refused")
+        expect("is on an etcfs mount" in b.sync("add /etc/linked", status=1), "a link into the mount is refused")
 
 
 def roles_and_own_files(site):
     with site.syncing(2, f"{APP}; cd app; mkdir d; echo a | tee conf.d/local-a x.own d/f top",
                       "--as /staging/app --except 'conf.d/local*' --except '*.own' --except d/ "
                       "--except ./top") as (a, b):
-        expect("pass --except" in a.sync("add /etc/app --as /staging/app", status=1), "none is dropped in silence")
+        expect("with --except" in a.sync("add /etc/app --as /staging/app", status=1), "none is dropped in silence")
         expect(sorted(tree(site[1] / "staging/app")) == ["conf.d", "conf.d/site", "main"], "the key has the rest")
         expect("same     /etc/app as /staging/app\n" == a.sync(""), "etcfs sync names the key")
         b.sh("rm -r app/conf.d")
@@ -403,7 +403,7 @@ def mistakes_in_the_list_and_the_state_are_named(site):
         b.sh("echo 'chek = true' >>etcfs-sync/etc:app")
         b.wait_held("/etc/etcfs-sync/etc:app", "line 4")
         b.sh("sed -i /chek/d etcfs-sync/etc:app; chmod 666 etcfs-sync/etc:app")
-        b.wait_held("/etc/etcfs-sync/etc:app", "only root")
+        b.wait_held("/etc/etcfs-sync/etc:app", "writable only by root")
         with open(b.root / "var/lib/etcfs-sync/etc:app.lock", "rb") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)  # a round of the former list may still be saving the state
             b.sh("echo x >>/var/lib/etcfs-sync/etc:app.state; echo mine >app/main; chmod 644 etcfs-sync/etc:app")
@@ -415,7 +415,7 @@ def mistakes_in_the_list_and_the_state_are_named(site):
         b.kill()
         expect("is not running" in b.sync("", status=1), "etcfs sync says that none does")
         expect(json.loads(b.sh("etcfs sync --json 2>/dev/null", status=1))["serves"] is False, "also in JSON")
-        expect("only root" in sh("setpriv --reuid 5 --regid 60 --clear-groups /proc/self/fd/0 sync <"
+        expect("run as root" in sh("setpriv --reuid 5 --regid 60 --clear-groups /proc/self/fd/0 sync <"
                                  f"{b.root}/bin/etcfs", status=1), "users are told")
 
 

@@ -83,7 +83,7 @@ def a_reload_that_fails_on_one_machine_fails_the_rollout(site):
         old = _summary(site[3], f"{WAIT} /app", 0)["target"]
         (b.root / "broken").write_bytes(b"port 80 is taken \x1b[2J\xff\n")
         said = a.sh(f"echo better >>app/main; etcfs rollout {WAIT} /etc/app", status=1)
-        expect("etcfs: n2: /etc/app: its files are in place, but the reload" in said and "status 7" in said, said)
+        expect("etcfs: n2: /etc/app: the files were updated, but the reload" in said and "status 7" in said, said)
         expect("  | port 80 is taken \\x1b[2J\\xff\n" in said, f"the output stays text: {said}")
         _wait_states(site[3], "/", ["n1 sync done", "n2 sync reload_failed", "n3 store done"], WAIT)
         rows, new = _summary(site[3], f"{WAIT} /app", 1)["rows"], _revision(site[3], "/app")
@@ -227,7 +227,7 @@ def a_reload_that_does_not_exist_is_noticed(site):
         for reload, word in (("ngnix", "unit ngnix"), ("ngnix -s reload", "command ngnix"),
                              ("/etc/app/main", "command /etc/app/main")):
             said = a.sync(f"add /etc/app --reload '{reload}'", status=None)
-            expect(f"warning: this machine has no {word}," in said, said)
+            expect(f"warning: the {word} was not found on this machine," in said, said)
         for reload in ("kill -0 1", "/bin/true", "X=1 true", "cd /; true"):
             expect("has no" not in a.sync(f"add /etc/app --reload '{reload}'"), f"{reload} exists")
 
@@ -326,7 +326,7 @@ def the_page_brings_a_change_to_a_few_machines_first(site):
         a.sh(f"{stage.text.strip()} --except own; touch nginx/own; install -m 640 -g redis /dev/null nginx/key")
         script = change.text.replace("/etc.d/", f"{site[1].mount}/")
         said = a.sh(script, status=1)
-        expect("etcfs: n2: /etc/nginx: its files are in place" in said and "| invalid PID number" in said, said)
+        expect("etcfs: n2: /etc/nginx: the files were updated" in said and "| invalid PID number" in said, said)
         expect(not (site[3] / "nginx/conf.d/uploads.conf").exists(), "the others get nothing")
         (b.root / "broken").unlink()
         a.sh(script)

@@ -77,7 +77,7 @@ def one_id_for_two_people_is_held(site):
         b.sh("useradd carol")
         _round(a)
         said = _round(b, status=1)
-        expect("id is already used by carol here" in said and "used by bob in the cluster" in said, said)
+        expect("ID is already used by carol here" in said and "used by bob in the cluster" in said, said)
         _round(a)
         expect("bob" not in "".join(map(b.text, FILES)) and not _id(a, "carol"), "no part of them travels")
         b.sh("usermod -u 1002 carol; groupmod -g 1002 carol")
@@ -93,19 +93,19 @@ def a_receiver_refuses_what_is_no_person(site):
         _round(a)
         before = list(map(a.text, FILES))
         for name, line, reason in (
-                ("evil:passwd", "evil:x:0:1000::/:/bin/sh", "not between 1000"),
-                ("evil:passwd", "evil:x:60000:1000::/:/bin/sh", "not between 1000"),
-                ("evil:passwd", "evil:x:4294968296:1000::/:/bin/sh", "not between 1000"),
+                ("evil:passwd", "evil:x:0:1000::/:/bin/sh", "outside the synced range"),
+                ("evil:passwd", "evil:x:60000:1000::/:/bin/sh", "outside the synced range"),
+                ("evil:passwd", "evil:x:4294968296:1000::/:/bin/sh", "outside the synced range"),
                 ("evil:passwd", "evil:x:1500:0::/:/bin/sh", "primary group"),
                 ("evil:passwd", "evil:x:1500:42::/:/bin/sh", "primary group"),
                 ("evil:passwd", "evil:x:1500:1000::/:/bin/sh\nroot::0:0::/:/bin/sh", "damaged"),
                 ("evil:passwd", "root:x:1500:1000::/:/bin/sh", "damaged"),
                 ("root:passwd", "root:x:1500:1000::/:/bin/sh", "a local account"),
                 ("root:shadow", "root::20000:0:99999:7:::", "a local account"),
-                ("evil:shadow", "evil::20000:0:99999:7:::", "another part"),
+                ("evil:shadow", "evil::20000:0:99999:7:::", "another entry"),
                 ("redis:member:sudo", "", "a local account"),
                 ("sudo:group", "sudo:x:1500:", "a local account"),
-                ("evil:group", "evil:x:27:", "not between 1000"),
+                ("evil:group", "evil:x:27:", "outside the synced range"),
                 ("alice:member:shadow", "", None), ("alice:member:root", "", None)):
             save(site[1] / "etcfs-users" / name, line + "\n")
             said = _round(a, status=1 if reason else 0)
@@ -132,7 +132,7 @@ def the_last_administrator_stays(site):
             before = _id(b, "alice"), b.sh("grep ^alice: passwd shadow")
             a.sh(script)
             _round(a)
-            expect("last administrator" in _round(b, status=1), f"{script} is held")
+            expect("without an administrator" in _round(b, status=1), f"{script} is held")
             expect((_id(b, "alice"), b.sh("grep ^alice: passwd shadow")) == before, f"she stays after {script}")
             a.sh("gpasswd -a bob sudo")
             _round(a)
@@ -151,7 +151,7 @@ def the_removal_of_everybody_is_held(site):
         a.sh("echo damaged >>passwd")
         a.wait_held("--users", "pwck")
         b.sh(": >shadow")
-        b.wait_held("--users", "no line for root")
+        b.wait_held("--users", "no entry for root")
 
 
 def an_excepted_account_stays_local(site):
@@ -182,7 +182,7 @@ def the_lock_of_the_accounts_is_respected(site):
         with open(b / ".pwd.lock", "w", encoding="ascii") as lock:
             fcntl.lockf(lock, fcntl.LOCK_EX)
             a.sh("useradd bob")
-            until(lambda: "changing the accounts" in b.log.read_text(), ARRIVAL_SECONDS, "the receiver waits")
+            until(lambda: "modifying the account files" in b.log.read_text(), ARRIVAL_SECONDS, "the receiver waits")
             expect(not _id(b, "bob"), "it has written nothing")
         until(lambda: _id(b, "bob"), ARRIVAL_SECONDS, "then it does")
 

@@ -270,7 +270,7 @@ def mistakes_are_explained(cluster):
             (("backup", folder / "no/such"), 1, "No such file"), (("backup", "--bare", "x"), 2, "add --etcd"),
             (("backup", "check", folder / "cut"), 1, "damaged"),
             (("backup", "check", folder / "passphrase"), 1, "neither an etcfs backup"),
-            (("backup", "cat", folder / "b.etcfs", "/no"), 3, "there is no file /no"),
+            (("backup", "cat", folder / "b.etcfs", "/no"), 3, "/no: no such file in the backup"),
             (("backup", "ls", folder / "b.etcfs", "/d/key"), 3, "is not a directory"),
             (("backup", "ls", folder / "b.etcfs", "/no"), 3, "there is no /no"),
             (("backup", "diff", folder / "no", "/"), 2, "No such file"),

@@ -167,7 +167,7 @@ def sync_holds_what_the_profile_lacks(cluster):
             cluster.add_profile("app", "/app/a")
             machine.wait_for("app/a/file", "2")
             machine.sh("echo 3 >app/a/file")
-            machine.wait_held("/etc/app/a/file", "an observer is read-only")
+            machine.wait_held("/etc/app/a/file", "an observer, which is read-only")
         finally:
             machine.kill()
         until(lambda: "on a member, run etcfs rollout" in observer.etcfs("health", status=None), 30,
@@ -179,7 +179,7 @@ def sync_brings_accounts(cluster):
         first, second = (Machine(observer.folder / node.name, node, 1) for node in (cluster[1], observer))
         first.sh("useradd -M ada")
         first.sync("add --yes --users")
-        remedy = second.sync("add --yes --users", status=1).partition("run etcfs ")[2].split()[:4]
+        remedy = second.sync("add --yes --users", status=1).partition("run 'etcfs ")[2].partition("'")[0].split()
         cluster[1].etcfs(*remedy)
         cluster.settle(observer)
         second.sync("add --yes --users")
