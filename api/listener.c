@@ -127,11 +127,12 @@ static enum err listener_check_path(const char *path)
 static const char *listener_path_remedy(enum err err)
 {
 	if (err == ERR_ADDRESS_IN_USE)
-		return "another program listens there: see `ss -lxp`, or give --listen-client-urls another path";
+		return "another program is listening there; find it with 'ss -lxp', or choose another path in "
+		       "--listen-client-urls";
 	if (err == ERR_EXISTS)
-		return "the file is no socket: move it away, or give --listen-client-urls another path";
+		return "the file exists and is not a socket; remove it, or choose another path in --listen-client-urls";
 	if (err == ERR_NOT_FOUND)
-		return "create the directory of the socket";
+		return "create the socket's directory";
 	return "see --listen-client-urls";
 }
 
@@ -169,9 +170,9 @@ static enum err listener_err_of_errno(int error)
 static const char *listener_remedy(enum err err)
 {
 	if (err == ERR_ADDRESS_IN_USE)
-		return "another program listens there: see `ss -ltnp`, or put another port into";
+		return "another program is listening there; find it with 'ss -ltnp', or choose another port in";
 	if (err == ERR_ADDRESS_INVALID)
-		return "listen on an address of this machine: see";
+		return "use one of this machine's addresses in";
 	return "see";
 }
 

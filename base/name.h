@@ -10,8 +10,8 @@ enum {
 };
 
 /* The rules of name_is_valid() and name_is_plain(), for messages. */
-#define NAME_RULE "use 1 to 255 bytes of UTF-8, without ',', '=', control characters, or spaces at the ends"
-#define NAME_PLAIN_RULE "use 1 to 64 of A-Z a-z 0-9 . _ -"
+#define NAME_RULE "use 1 to 255 bytes of UTF-8, without ',', '=', control characters, or leading or trailing spaces"
+#define NAME_PLAIN_RULE "use 1 to 64 ASCII letters, digits, dots, underscores or hyphens"
 
 bool name_is_valid(const char *name);
 /* Also fit for a file or a certificate. The first character is neither a dot nor a dash. */

@@ -38,29 +38,34 @@ enum err url_parse(const char *text, const char *origin, struct arena *arena, st
 {
 	size_t size = strlen(text);
 	if (size == 0 || size > URL_BYTES_MAX)
-		return problem_set(ret_problem, "%s: a URL is tcp://HOST:PORT, not '%.80s'", origin, text);
+		return problem_set(ret_problem,
+		                   "%s: invalid URL '%.80s'; expected https://HOST:PORT or tcp://HOST:PORT", origin,
+		                   text);
 	struct http_parser_url fields;
 	http_parser_url_init(&fields);
 	const char *mark = strstr(text, "://");
 	if (mark != NULL && (mark[3] == ':' || mark[3] == '*'))
 		return problem_set(ret_problem,
-		                   "%s: '%s' names no host; to listen at all addresses, use 0.0.0.0 or [::]", origin,
+		                   "%s: missing host in '%s'; to listen on all addresses, use 0.0.0.0 or [::]", origin,
 		                   text);
 	/* Without a scheme, the parser would take the host for one. */
 	if (mark == NULL || http_parser_parse_url(text, size, 0, &fields) != 0)
-		return problem_set(ret_problem, "%s: '%s' is not a URL: it is https://HOST:PORT or tcp://HOST:PORT",
+		return problem_set(ret_problem, "%s: invalid URL '%s'; expected https://HOST:PORT or tcp://HOST:PORT",
 		                   origin, text);
 	struct url url = {.host = url_field(&fields, UF_HOST, text, arena), .port = ""};
 	if (url_scheme(url_field(&fields, UF_SCHEMA, text, arena), &url.tls) != ERR_OK)
-		return problem_set(ret_problem, "%s: the scheme of '%s' is not tcp, tls, http or https", origin, text);
+		return problem_set(ret_problem, "%s: unsupported scheme in '%s'; expected tcp, tls, http or https",
+		                   origin, text);
 	if ((fields.field_set & (1 << UF_PORT)) == 0 || fields.port == 0)
-		return problem_set(ret_problem,
-		                   "%s: '%s' has no port: it is tcp://HOST:PORT, with a port of 1 to 65535", origin,
-		                   text);
+		return problem_set(
+		    ret_problem,
+		    "%s: missing port in '%s'; expected SCHEME://HOST:PORT, with a port between 1 and 65535", origin,
+		    text);
 	const char *path = url_field(&fields, UF_PATH, text, arena);
 	if ((path[0] != '\0' && strcmp(path, "/") != 0) ||
 	    (fields.field_set & (1 << UF_QUERY | 1 << UF_FRAGMENT | 1 << UF_USERINFO)) != 0)
-		return problem_set(ret_problem, "%s: '%s' has more than a host and a port", origin, text);
+		return problem_set(ret_problem, "%s: invalid URL '%s'; only a scheme, a host and a port are allowed",
+		                   origin, text);
 	url.port = arena_format(arena, "%u", fields.port);
 	*ret_url = url;
 	return ERR_OK;

@@ -85,7 +85,7 @@ static enum cli_exit command_unknown_option(const struct command_words *words, c
 	           *command = words->command != NULL ? words->command->name : "";
 	if (nearest != NULL)
 		return command_fail(EXIT_USAGE, "%s: unknown option; did you mean %s?", word, nearest);
-	return command_fail(EXIT_USAGE, "%s: unknown option; see etcfs %s%s--help", word, command,
+	return command_fail(EXIT_USAGE, "%s: unknown option; see 'etcfs %s%s--help'", word, command,
 	                    command[0] != '\0' ? " " : "");
 }
 
@@ -113,7 +113,7 @@ static enum cli_exit command_set_option(struct command_words *words, const struc
 		return command_fail(EXIT_USAGE, "%s must be true or false, not '%s'", option->name, value);
 	}
 	if (value == NULL && words->at == words->argc)
-		return command_fail(EXIT_USAGE, "%s needs a value: %s %s", option->name, option->name,
+		return command_fail(EXIT_USAGE, "%s requires a value; usage: %s %s", option->name, option->name,
 		                    option->argument);
 	const char **place = field;
 	bool repeats = field == invocation->except || field == invocation->checks || field == invocation->reloads ||
@@ -179,7 +179,7 @@ enum cli_exit command_descend(const char *word, const struct command **command)
 	if (below == NULL && nearest != NULL)
 		return command_fail(EXIT_USAGE, "%s: unknown command; did you mean %s?", word, nearest);
 	if (below == NULL)
-		return command_fail(EXIT_USAGE, "%s: unknown command; see etcfs %s%s--help", word,
+		return command_fail(EXIT_USAGE, "%s: unknown command; see 'etcfs %s%s--help'", word,
 		                    *command != NULL ? (*command)->name : "", *command != NULL ? " " : "");
 	*command = below;
 	return EXIT_OK;
@@ -201,8 +201,9 @@ static enum cli_exit command_is_argument(const struct command *command, const ch
 	bool takes = command != NULL && command->run != NULL && command->arguments_max != 0;
 	const struct command *below = takes ? command_find(command, word, &nearest) : NULL;
 	if (takes && below == NULL && nearest != NULL && strchr(word, '/') == NULL)
-		return command_fail(EXIT_USAGE, "%s: did you mean etcfs %s %s, or the file ./%s?", word, command->name,
-		                    nearest, word);
+		return command_fail(EXIT_USAGE,
+		                    "%s: ambiguous argument; did you mean 'etcfs %s %s', or the file './%s'?", word,
+		                    command->name, nearest, word);
 	*ret_is = takes && below == NULL;
 	return EXIT_OK;
 }
@@ -259,7 +260,7 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
 		return EXIT_USAGE;
 	}
 	if (command != NULL && !invocation.help && invocation.argument_count < command->arguments_min)
-		return command_fail(EXIT_USAGE, "usage: etcfs %s %s; see etcfs %s --help", command->name,
+		return command_fail(EXIT_USAGE, "usage: etcfs %s %s; see 'etcfs %s --help'", command->name,
 		                    command->arguments, command->name);
 	*ret_invocation = invocation;
 	*ret_command = command;

@@ -89,7 +89,7 @@ bool remount_is_asked(int argc, char *const *argv)
 static const char *remount_remedy(int error)
 {
 	return error == EBUSY    ? "a file is open for writing; run 'fuser -vm' on the mount point to find the process"
-	       : error == EPERM  ? "run as root"
+	       : error == EPERM  ? "run this command as root"
 	       : error == EINVAL ? "nothing is mounted there"
 	                         : "check that etcfsd is running";
 }

@@ -138,7 +138,8 @@ static enum cli_exit resolve_word(struct arena *arena, const char **word)
 	if (key == NULL)
 		return command_fail(EXIT_USAGE, "%s: %s", *word, strerror(errno));
 	if (key[0] == '\0')
-		return command_fail(EXIT_USAGE, "%s has no key of its own; specify a file or directory in it", *word);
+		return command_fail(EXIT_USAGE, "%s does not correspond to a key; specify a file or directory in it",
+		                    *word);
 	*word = resolve_slash(*word, key, arena);
 	return EXIT_OK;
 }
@@ -195,8 +196,8 @@ static enum cli_exit resolve_check_options(const struct command *command, const 
 			continue;
 		const char *value = *(const char *const *)((const char *)invocation + option->offset);
 		if (value != NULL && value[0] == '\0')
-			return command_fail(EXIT_USAGE, "%s is empty; use %s %s", option->name, option->name,
-			                    option->argument);
+			return command_fail(EXIT_USAGE, "%s must not be empty; usage: %s %s", option->name,
+			                    option->name, option->argument);
 	}
 	return EXIT_OK;
 }
@@ -209,7 +210,7 @@ static enum cli_exit resolve_argument(const struct command *command, const char 
 		return status == EXIT_OK ? resolve_word(arena, word) : status;
 	}
 	if ((*word)[0] == '\0' && strncmp(name, "[VALUE", 6) != 0)
-		return command_fail(EXIT_USAGE, "an argument is empty; usage: etcfs %s %s", command->name,
+		return command_fail(EXIT_USAGE, "arguments must not be empty; usage: etcfs %s %s", command->name,
 		                    command->arguments);
 	return EXIT_OK;
 }
@@ -219,10 +220,10 @@ static enum cli_exit resolve_account(const struct command *command, struct arena
 {
 	const char **last = &invocation->arguments[command->arguments_max - 1];
 	if (*last != NULL && (**last == '\0' || strpbrk(*last, "/:") != NULL))
-		return command_fail(
-		    EXIT_USAGE,
-		    "'%s' is not an account name; with --users, specify a user or group, or nothing for all accounts",
-		    *last);
+		return command_fail(EXIT_USAGE,
+		                    "invalid account name '%s'; with --users, specify a user or group name, or omit it "
+		                    "to select all accounts",
+		                    *last);
 	invocation->account = *last;
 	invocation->argument_count = command->arguments_max;
 	*last = account_keys_top(arena);

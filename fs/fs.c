@@ -374,7 +374,7 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 	struct fs *fs = fs_new(options, replica);
 	struct takeover_problem problem = takeover_read(fs, options->takeover, fs_revision(fs));
 	if (!problem.reason && session_continue(fs, options->takeover->connection) != ERR_OK)
-		problem.reason = "this version needs other options of the connection";
+		problem.reason = "this version needs different FUSE connection options";
 	*ret_is_lost = problem.reason && !problem.is_expected;
 	if (!problem.reason) {
 		fs->backlog = options->takeover->backlog;

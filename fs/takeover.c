@@ -49,12 +49,12 @@ static struct takeover_problem terms_compare(struct fs *fs, struct cursor *curso
 {
 	struct replica_place place = replica_place(fs->replica);
 	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(TAKEOVER_MAGIC)) || cursor_u8(cursor) != TAKEOVER_FORMAT)
-		return (struct takeover_problem){.reason = "another version left it"};
+		return (struct takeover_problem){.reason = "it was left by a different version"};
 	cursor_sized(cursor); /* the mount point: takeover_is_of() compares it */
 	bool is_member = cursor_u64(cursor) == place.cluster_id;
 	is_member = cursor_u64(cursor) == place.member_id && is_member;
 	if (!is_member)
-		return (struct takeover_problem){.reason = "another member left it"};
+		return (struct takeover_problem){.reason = "it was left by a different member"};
 	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(fs->options.root_key)))
 		return (struct takeover_problem){.reason = "--root-key differs", .is_expected = true};
 	bool wants_local = fs_is_local(fs);

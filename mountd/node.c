@@ -384,8 +384,9 @@ void node_explain(struct node *node, char *text, size_t size)
 {
 	if (replica_trouble(node->replica) == NULL && node_lacks_etc(node))
 		snprintf(text, size, "waiting for the file %s in %s", SHOWN_ETC_NEEDS,
-		         node->config->is_observer ? "its profile: on a member, run etcfs profile add PROFILE /"
-		                                   : "the cluster: import an /etc (see docs/mount-etc.md)");
+		         node->config->is_observer
+		             ? "this observer's profile; on a member, run 'etcfs profile add PROFILE /'"
+		             : "the cluster; import a machine's /etc first (see docs/mount-etc.md)");
 	else
 		trial_explain(&node->trial, text, size);
 }

@@ -323,7 +323,7 @@ static enum err preflight_mount(const struct preflight *preflight)
 	AUTO_FREE char *real = realpath(path, NULL);
 	if (real == NULL)
 		return problem_set(preflight->problem,
-		                   "--mount: %s cannot be found (%s); check the path, or create the directory", path,
+		                   "--mount: cannot access %s (%s); check the path, or create the directory", path,
 		                   strerror(errno));
 	if (fs_mount_point_is_mounted(real) ||
 	    (config->copy_directory != NULL && copy_is_shown(config->copy_directory, path)))

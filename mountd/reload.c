@@ -34,7 +34,8 @@ static enum err reload_wait(const struct config *config, int fifo, int daemon, s
 	if (was_mounted && config->reads != FS_READS_LOCAL)
 		fs_mount_point_drop_names(config->mount_point);
 	if (pidfd_send_signal(daemon, SIGUSR2, NULL, 0) != 0)
-		return problem_set(problem, "cannot signal the daemon (%s); run this command as root", strerror(errno));
+		return problem_set(problem, "cannot send a signal to the daemon (%s); run this command as root",
+		                   strerror(errno));
 	if (poll(polled, 2, limit_ms) <= 0)
 		return problem_set(problem, "the daemon did not finish reloading within %d s; check its log",
 		                   limit_ms / 1000);

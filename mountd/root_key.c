@@ -67,7 +67,7 @@ void root_key_begin(struct root_key *root)
 
 static void root_key_tell_obstacle(struct root_key *root, enum err err)
 {
-	const char *reason = err_text(err), *remedy = "see etcfs status; the node keeps trying";
+	const char *reason = err_text(err), *remedy = "see 'etcfs status'; the node will keep trying";
 	if (err == ERR_UNSUPPORTED) {
 		reason = "the cluster's version is below 10";
 		remedy = "upgrade all members; until then, create the directory as root, or chown it to root if a user "

@@ -64,9 +64,10 @@ enum finding_kind {
 	FINDING_KINDS,
 };
 
-#define FINDING_MAKE_BACKUPS "set backup-dir in /etc/etcfsd.conf on one member and reload it, or run etcfs backup FILE"
-#define FINDING_ASK_THERE "run etcfs status on that machine to see the cause and what to do"
-#define FINDING_ASK_ROLLOUT "run etcfs rollout to see the path and the error; then fix the files, "
+#define FINDING_MAKE_BACKUPS                                                                                           \
+	"set backup-dir in /etc/etcfsd.conf on one member and reload it, or run 'etcfs backup FILE'"
+#define FINDING_ASK_THERE "run 'etcfs status' on that machine to see the cause and what to do"
+#define FINDING_ASK_ROLLOUT "run 'etcfs rollout' to see the path and the error; then fix the files, "
 
 /* docs/health.md explains each. Without a remedy, it is that of the member's trouble (replica/health.c). */
 static const struct {
@@ -76,38 +77,40 @@ static const struct {
     [FINDING_NO_QUORUM] = {"no_quorum", NULL},
     [FINDING_MEMBER_UNHEALTHY] = {"member_unhealthy", NULL},
     [FINDING_OBSERVER_TROUBLE] = {"observer_trouble", NULL},
-    [FINDING_ALARM] = {"alarm", "fix the cause of the alarm, then run etcdctl alarm disarm"},
+    [FINDING_ALARM] = {"alarm", "fix the cause of the alarm, then run 'etcdctl alarm disarm'"},
     [FINDING_VOTER_DOWN] = {"voter_down", "start etcfsd on that machine, or check that its peer port is reachable; if "
                                           "the machine is dead, replace it (see docs/cluster.md)"},
     [FINDING_QUORUM_AT_RISK] = {"quorum_at_risk", "bring the missing voters back before you stop another voter"},
     [FINDING_FEW_VOTERS] = {"few_voters", "add members, or promote demoted ones, until there are three voters"},
     [FINDING_MEMBER_DOWN] = {"member_down", "start etcfsd on that machine, or check that its peer port is reachable; "
-                                            "if it is gone for good, run etcfs member remove NAME"},
+                                            "if it is gone for good, run 'etcfs member remove NAME'"},
     [FINDING_QUOTA] = {"quota", "remove files, or raise quota-backend-bytes on all members and reload them"},
     [FINDING_CERTIFICATE_EXPIRY] = {"certificate_expiry",
-                                    "run etcfs status on that machine to see which file expires; then run etcfs cert "
-                                    "renew on the machine that has the CA, and copy the new files over"},
+                                    "run 'etcfs status' on that machine to see which file expires; then run 'etcfs "
+                                    "cert renew' on the machine that has the CA, and copy the new files over"},
     [FINDING_CERTIFICATE_UNFIT] = {"certificate_unfit", FINDING_ASK_THERE},
     [FINDING_CRL_OVERDUE] = {"crl_overdue", "install a newer certificate revocation list on that machine"},
     [FINDING_RELOAD_FAILED] = {"reload_failed",
                                FINDING_ASK_ROLLOUT "or fix the service and restart its watcher, if it has one",
                                .needs_member = true},
-    [FINDING_CHECK_FAILED] = {"check_failed", FINDING_ASK_ROLLOUT "or undo the change with etcfs restore",
+    [FINDING_CHECK_FAILED] = {"check_failed", FINDING_ASK_ROLLOUT "or undo the change with 'etcfs restore'",
                               .needs_member = true},
     [FINDING_HELD_FILES] = {"held_files",
-                            "run etcfs sync on that machine to see why the files are held and what to do"},
-    [FINDING_SYNC_STOPPED] = {"sync_stopped", "run etcfs rollout to see what has stopped and what to do",
+                            "run 'etcfs sync' on that machine to see why the files are held and what to do"},
+    [FINDING_SYNC_STOPPED] = {"sync_stopped", "run 'etcfs rollout' to see what has stopped and what to do",
                               .needs_member = true},
     [FINDING_SYNC_BEHIND] =
         {"sync_behind",
-         "run etcfs sync on that machine to see why; if the service is stuck, run systemctl restart etcfs-sync"},
-    [FINDING_SYNC_PAUSED] = {"sync_paused", "when the work on that machine is done, run etcfs sync resume PATH there"},
+         "run 'etcfs sync' on that machine to see why; if the service is stuck, run 'systemctl restart etcfs-sync'"},
+    [FINDING_SYNC_PAUSED] = {"sync_paused",
+                             "when the work on that machine is done, run 'etcfs sync resume PATH' there"},
     [FINDING_SYNC_KEPT] =
         {"sync_kept",
-         "run etcfs sync on that machine to list the saved edits; review them, then run etcfs sync ack PATH"},
+         "run 'etcfs sync' on that machine to list the saved edits; review them, then run 'etcfs sync ack PATH'"},
     [FINDING_LAG] = {"lag", "check that machine's disk, load and network; if it was offline, wait for it to catch up"},
     [FINDING_SLOW_DISK] = {"slow_disk", "reduce other I/O on that disk, or move the data directory to a faster one"},
-    [FINDING_CLOCK_SKEW] = {"clock_skew", "synchronize the clocks with NTP: timedatectl set-ntp true"},
+    [FINDING_CLOCK_SKEW] = {"clock_skew",
+                            "synchronize the clocks with NTP, for example with 'timedatectl set-ntp true'"},
     [FINDING_BACKUP_FAILING] = {"backup_failing", FINDING_ASK_THERE},
     [FINDING_BACKUP_OLD] = {"backup_old", FINDING_MAKE_BACKUPS},
     [FINDING_NO_BACKUP] = {"no_backup", FINDING_MAKE_BACKUPS},
@@ -115,7 +118,7 @@ static const struct {
     [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine (see docs/upgrade.md)"},
     [FINDING_PLAIN_PORT] =
         {"plain_port",
-         "run etcfs status on that machine to see which port; then enable TLS on it, or bind it to 127.0.0.1"},
+         "run 'etcfs status' on that machine to see which port; then enable TLS on it, or bind it to 127.0.0.1"},
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
     [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
                                         "etcfsd.service allows; the daemon's log shows what failed"},
@@ -123,21 +126,23 @@ static const struct {
         {"no_file_handles",
          "give etcfsd CAP_DAC_READ_SEARCH, allow open_by_handle_at, and run it outside a user namespace"},
     [FINDING_HIDDEN_WRITERS] = {"hidden_writers", "run etcfsd in the host's PID namespace, with CAP_SYS_PTRACE"},
-    [FINDING_OLD_KERNEL] = {"old_kernel", "upgrade the kernel, or use etcfs sync instead of the mount on that machine"},
-    [FINDING_OBSERVERS_GONE] = {"observers_gone",
-                                "start etcfsd on those machines, or run etcfs status there; for a retired "
-                                "machine, run etcfs rollout --forget PROFILE/NAME"},
-    [FINDING_OBSERVERS_BEHIND] = {"observers_behind",
-                                  "check their network, their disks, and the upstream shown by their etcfs status"},
-    [FINDING_OBSERVERS_UNHEALTHY] = {"observers_unhealthy", "run etcfs health on them to see the cause and what to do"},
-    [FINDING_OBSERVERS_EXPIRING] = {"observers_expiring", "run etcfs cert renew on the machine that has the CA, and "
+    [FINDING_OLD_KERNEL] = {"old_kernel",
+                            "upgrade the kernel, or use 'etcfs sync' instead of the mount on that machine"},
+    [FINDING_OBSERVERS_GONE] = {"observers_gone", "start etcfsd on those machines, or run 'etcfs status' there; for a "
+                                                  "retired machine, run 'etcfs rollout --forget PROFILE/NAME'"},
+    [FINDING_OBSERVERS_BEHIND] =
+        {"observers_behind",
+         "check their network, their disks, and the upstream that 'etcfs status' shows on each of them"},
+    [FINDING_OBSERVERS_UNHEALTHY] = {"observers_unhealthy",
+                                     "run 'etcfs health' on them to see the cause and what to do"},
+    [FINDING_OBSERVERS_EXPIRING] = {"observers_expiring", "run 'etcfs cert renew' on the machine that has the CA, and "
                                                           "copy the new files to the observers and into their image"},
     [FINDING_OBSERVERS_NO_PROFILE] =
         {"observers_no_profile",
-         "use etcfs profile add to create their profile, or to add their paths to their relay's profile"},
+         "use 'etcfs profile add' to create their profile, or to add their paths to their relay's profile"},
     [FINDING_OBSERVERS_AHEAD] =
         {"observers_ahead", "on each of those machines, stop etcfsd, empty its data directory, and start it again"},
-    [FINDING_OBSERVERS_UNSERVED] = {"observers_unserved", "run etcfs status on them to see the cause and what to do"},
+    [FINDING_OBSERVERS_UNSERVED] = {"observers_unserved", "run 'etcfs status' on them to see the cause and what to do"},
     [FINDING_OBSERVERS_UNCOUNTED] = {"observers_uncounted", "lower observer-ttl or run fewer observers; if an observer "
                                                             "keeps reporting under new names, revoke its certificate"},
 };
@@ -573,7 +578,7 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 		    group->count, group->profile, zone, count == 1 ? "has" : "have", rows[flag].text);
 		finding->member = name;
 		finding->remedy =
-		    arena_format(diagnosis->arena, "list them with etcfs status --observers; %s", finding->remedy);
+		    arena_format(diagnosis->arena, "list them with 'etcfs status --observers'; %s", finding->remedy);
 	}
 	if (group->overflows)
 		diagnosis_add(diagnosis, FINDING_OBSERVERS_UNCOUNTED, NULL,

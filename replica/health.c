@@ -9,9 +9,9 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
                         "to rejoin, empty the data directory and join as a new member"},
     [HEALTH_OTHER_DIRECTORY] = {"directory_lost", "this member has lost its original data directory",
                                 "restore that directory, or empty this one and join with --replace"},
-    [HEALTH_DIFFERS] =
-        {"state_differs", "this node's data differs from that of the other members",
-         "wait: this node fetches the other members' data automatically, and refuses requests until it has finished"},
+    [HEALTH_DIFFERS] = {"state_differs", "this node's data differs from that of the other members",
+                        "no action is needed: this node fetches the other members' data automatically, and refuses "
+                        "requests until it has finished"},
     [HEALTH_DAMAGED] =
         {"damaged", "this node's Raft log is damaged",
          "make sure that a majority of the other members is running; this node then repairs its log automatically"},
@@ -20,10 +20,10 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
                        "stop the other node permanently; this node resumes once all other voters are running"},
     [HEALTH_FIRST_START] =
         {"first_start", "no quorum: this member is new, and is waiting for the other initial members",
-         "start the other initial members; if they are running, check etcfs status and the log to see why they are "
+         "start the other initial members; if they are running, check 'etcfs status' and the log to see why they are "
          "unreachable; if an initial member was removed, empty this data directory and join with --replace"},
     [HEALTH_CERTIFICATES] = {"certificates", "no quorum: a member is unreachable because of a TLS or certificate error",
-                             "check etcfs status or the log for the member and the error"},
+                             "check 'etcfs status' or the log for the member and the error"},
     [HEALTH_NO_LEADER] = {"no_leader", "no quorum: no leader is known",
                           "make sure that a majority of the voters are running, and can reach each other's peer ports"},
     [HEALTH_STARTING] = {"starting", "this node has just started, and is waiting for the leader's first response",
@@ -41,11 +41,11 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
                           "free up disk space, or check the log's directory; reads and writes still work, and the log "
                           "will resume where it stopped"},
     [HEALTH_NO_FILES] = {"no_files", "this observer has not received its files yet",
-                         "if this persists, check etcfs status or the log to see why it has no upstream"},
+                         "if this persists, check 'etcfs status' or the log to see why it has no upstream"},
     [HEALTH_NO_UPSTREAM] = {"no_upstream", "this observer has no upstream, so its files may be outdated",
-                            "check etcfs status or the log to see why it has no upstream"},
+                            "check 'etcfs status' or the log to see why it has no upstream"},
     [HEALTH_OUTDATED] = {"outdated", "this observer is catching up, or its upstream has no quorum",
-                         "if this persists, run etcfs health on the upstream shown by etcfs status"},
+                         "if this persists, run 'etcfs health' on the upstream shown by 'etcfs status'"},
 };
 
 static bool health_is_unanswered(const struct health_facts *facts)

@@ -33,8 +33,9 @@ static bool observer_has_room(struct replica *replica, size_t piece_bytes)
 	bool has_room = room >= needed;
 	if (!has_room)
 		log_warn("disk_full",
-		         "path=%s free_bytes=%" PRIu64 " remedy=\"make room on this disk for the files of the profile, "
-		         "and %" PRIu64 " MiB more: nothing is lost\"",
+		         "path=%s free_bytes=%" PRIu64
+		         " remedy=\"free up enough space on this disk for the profile's files, plus %" PRIu64
+		         " MiB; no data has been lost\"",
 		         replica->options.data_directory, room, (needed >> 20) + 1);
 	atomic_store(&replica->disk_full, !has_room);
 	return has_room;
@@ -123,10 +124,9 @@ static enum err observer_open_store(struct replica *replica)
 	                                                  .is_mirror = true},
 	                          &replica->store);
 	if (err == ERR_CORRUPT)
-		log_error(
-		    "observer_damaged",
-		    "path=%s remedy=\"empty this directory: an observer does not join, it fetches its files again\"",
-		    options->data_directory);
+		log_error("observer_damaged",
+		          "path=%s remedy=\"empty this directory; the observer will fetch its files again\"",
+		          options->data_directory);
 	return err;
 }
 

@@ -73,10 +73,11 @@ static enum err recovery_identity(struct replica *replica)
 		return err;
 	replica->identity = stored;
 	if (options->restore != NULL)
-		log_info("restore_ignored", "path=%s file=\"%s\" reason=\"the data directory has a cluster already\"",
-		         directory, options->restore->file);
+		log_info("restore_ignored",
+		         "path=%s file=\"%s\" reason=\"the data directory already belongs to a cluster\"", directory,
+		         options->restore->file);
 	if (options->join_url != NULL)
-		log_info("join_ignored", "path=%s url=%s reason=\"the data directory belongs to a member already\"",
+		log_info("join_ignored", "path=%s url=%s reason=\"the data directory already belongs to a member\"",
 		         directory, options->join_url);
 	return join_forget_claim(directory);
 }
@@ -116,7 +117,7 @@ static enum err recovery_check_log_exists(const struct replica *replica, const c
 		return ERR_OK;
 	log_error(
 	    "log_missing",
-	    "path=%s remedy=\"put the directory back, or replace this member by one with an empty data directory\"",
+	    "path=%s remedy=\"restore the directory, or replace this member with one with an empty data directory\"",
 	    log_directory);
 	return ERR_DAMAGED;
 }
@@ -390,8 +391,8 @@ static enum err recovery_check_url(struct replica *replica, struct arena *arena)
 	if (err != ERR_OK || members.count < 2 || url[0] == 0 || is_same)
 		return err;
 	log_error("peer_url_missing",
-	          "path=%s given=none stored=%s reason=\"the other members connect to the stored URL\" "
-	          "remedy=\"give --listen-peer-urls %s, or the new URL of this node\"",
+	          "path=%s given=none stored=%s reason=\"the other members connect to the stored URL\" remedy=\"set "
+	          "--listen-peer-urls to %s, or to this node's new URL\"",
 	          options->data_directory, url, url);
 	return ERR_INVALID;
 }

@@ -32,7 +32,8 @@ static void replica_open_configuration(struct store_entry *entry, struct arena *
 {
 	struct configuration configuration = {0};
 	if (configuration_decode(entry->payload, arena, &configuration) != ERR_OK)
-		log_fatal("entry_unreadable", "index=%" PRIu64 " remedy=\"a newer version wrote it: update this node\"",
+		log_fatal("entry_unreadable",
+		          "index=%" PRIu64 " remedy=\"the entry was written by a newer version; upgrade this node\"",
 		          entry->index);
 	entry->members = configuration.members;
 	entry->member_count = configuration.member_count;
@@ -170,8 +171,9 @@ static bool replica_apply_from_log(struct replica *replica, const struct apply_j
 		                            arena, &read, &count);
 		if (err != ERR_OK)
 			log_fatal("apply_failed",
-			          "index=%" PRIu64 " reason=\"a committed entry cannot be read from the log: %s\" "
-			          "remedy=\"start again; if the error persists, replace this member\"",
+			          "index=%" PRIu64
+			          " reason=\"a committed entry cannot be read from the log: %s\" remedy=\"restart the "
+			          "node; if the error persists, replace this member\"",
 			          index, err_text(err));
 		check(count > 0);
 		struct store_entry *entries = arena_zero(arena, count, sizeof *entries);
@@ -273,8 +275,8 @@ static void replica_install(struct replica *replica, struct apply_job *job)
 	err = store_config(replica->store, &letter->arena, &letter->config);
 	if (err != ERR_OK)
 		log_fatal("install_failed",
-		          "path=%s index=%" PRIu64 " reason=\"the configuration cannot be read: %s\" "
-		          "remedy=\"start again; if the error persists, replace this member\"",
+		          "path=%s index=%" PRIu64 " reason=\"the configuration cannot be read: %s\" remedy=\"restart "
+		                                   "the node; if the error persists, replace this member\"",
 		          replica->options.data_directory, letter->index, err_text(err));
 	check(store_applied(replica->store) == letter->index);
 	replica_mended(replica);

@@ -75,10 +75,9 @@ static void asker_let_in(struct replica *replica, uint64_t ticket, const char *n
 /* Usually the joiner runs on that member's machine, which has lost its disk. */
 static void asker_refuse_taken(const struct asker *asker, const char *why)
 {
-	AUTO_FREE char *text = memory_format(
-	    "%s. If that member is dead, or this machine was that member and has lost its data directory, give "
-	    "--replace with its name",
-	    why);
+	AUTO_FREE char *text = memory_format("%s. If that member is dead, or this machine was that member and has lost "
+	                                     "its data directory, use --replace with that member's name",
+	                                     why);
 	asker_refuse(asker->replica, asker->ticket, asker->name, text);
 }
 
@@ -153,12 +152,12 @@ static bool asker_turn_away(struct replica *replica, uint64_t ticket, const Peer
 		return false;
 	asker_refuse(
 	    replica, ticket, join->name,
-	    arena_format(&arena,
-	                 "the data directory is empty, and the cluster expects no new member at %.256s: run "
-	                 "`etcfs member add` or `etcdctl member add` first, or `etcfs member add --read-only` if "
-	                 "it is to be read-only. If this node was a member, put its "
-	                 "data directory back, or give --join and --replace",
-	                 address_of(join->peer_urls)));
+	    arena_format(
+	        &arena,
+	        "the data directory is empty, and the cluster expects no new member at %.256s; run `etcfs member add` "
+	        "or `etcdctl member add` first, or `etcfs member add --read-only` if it is to be read-only. If this "
+	        "node was a member, restore its data directory, or use --join and --replace",
+	        address_of(join->peer_urls)));
 	return true;
 }
 
@@ -184,14 +183,16 @@ static void asker_redirect(struct replica *replica, uint64_t ticket, uint64_t le
 static const char *asker_fault(struct replica *replica, const Peer__Join *join, struct arena *arena)
 {
 	if (join->version != TRANSPORT_PROTOCOL)
-		return arena_format(
-		    arena, "the joiner uses protocol version %u, the cluster version %d: install the same program",
-		    join->version, TRANSPORT_PROTOCOL);
+		return arena_format(arena,
+		                    "the joining node uses protocol version %u, but the cluster uses %d; install the "
+		                    "same version of etcfs",
+		                    join->version, TRANSPORT_PROTOCOL);
 	if (join->election_timeout_ms != replica->options.election_timeout_ms)
-		return arena_format(
-		    arena, "the joiner's election timeout is %u ms, the cluster's %u ms: give --election-timeout %ums",
-		    join->election_timeout_ms, replica->options.election_timeout_ms,
-		    replica->options.election_timeout_ms);
+		return arena_format(arena,
+		                    "the joining node's election timeout is %u ms, but the cluster's is %u ms; use "
+		                    "--election-timeout %ums",
+		                    join->election_timeout_ms, replica->options.election_timeout_ms,
+		                    replica->options.election_timeout_ms);
 	if (replica_is_too_old(replica, join->knows))
 		return "the joining node does not support the cluster's version; upgrade etcfs on that machine";
 	if (join->claim <= KV_CLAIM_OPEN || join->name[0] == 0 || join->peer_urls[0] == 0)
@@ -216,7 +217,7 @@ static void asker_add(struct replica *replica, uint64_t ticket, const Peer__Join
 	if (join->replace[0] != 0 && asker_find(replica, join->replace, &change.replaces) != ERR_OK) {
 		asker_refuse(replica, ticket, join->name,
 		             arena_format(&arena,
-		                          "no member is called %.64s: leave out --replace, or see `etcfs members`",
+		                          "there is no member named %.64s; omit --replace, or see `etcfs members`",
 		                          join->replace));
 		return;
 	}

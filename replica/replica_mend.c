@@ -63,11 +63,11 @@ bool replica_contradicts(struct replica *replica, uint64_t member, struct arena 
 
 static void mend_begin(struct replica *replica, uint64_t index, const char *reason)
 {
-	log_error(
-	    "state_differs",
-	    "index=%" PRIu64 " path=%s reason=\"%s\" remedy=\"none needed: this node serves "
-	    "nobody until it has installed the others' state; if this happens again, check its disk and its memory\"",
-	    index, replica->options.data_directory, reason);
+	log_error("state_differs",
+	          "index=%" PRIu64
+	          " path=%s reason=\"%s\" remedy=\"none needed: this node refuses requests until it has fetched the "
+	          "other members' data; if this happens again, check its disk and its memory\"",
+	          index, replica->options.data_directory, reason);
 	mend_note(replica);
 	atomic_store(&replica->differs, true);
 	atomic_store(&replica->shown.lease_until_ms, 0);
@@ -90,8 +90,8 @@ void replica_mend_unreadable(struct replica *replica)
 {
 	if (!mend_has_other_voter(replica))
 		log_fatal("state_damaged",
-		          "path=%s reason=\"a part of the state cannot be read from the disk, and no other member "
-		          "votes\" remedy=\"start the node again; if this happens again, restore a backup of its data "
+		          "path=%s reason=\"a part of the state cannot be read from the disk, and there is no other "
+		          "voter\" remedy=\"start the node again; if this happens again, restore a backup of its data "
 		          "directory, or start a new cluster with the files of another node: docs/recovery.md\"",
 		          replica->options.data_directory);
 	mend_begin(replica, store_applied(replica->store), "a part of the state cannot be read from the disk");

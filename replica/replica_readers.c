@@ -51,9 +51,9 @@ static void replica_tell_rights(struct replica *replica, bool reads_only)
 		return;
 	if (reads_only)
 		log_info("reads_only",
-		         "name=%s reason=\"an administrator has set this: changes fail here, and so do locks\" "
-		         "remedy=\"make changes on another member; to permit them here, run `etcfs member read-write "
-		         "%s` there\"",
+		         "name=%s reason=\"an administrator made this member read-only, so writes and locks fail "
+		         "here\" remedy=\"make changes on another member; to permit them here, run `etcfs member "
+		         "read-write %s` there\"",
 		         replica->options.name, replica->options.name);
 	else
 		log_info("reads_and_writes", "name=%s", replica->options.name);
@@ -166,9 +166,8 @@ bool replica_admits(struct replica *replica, struct arena *arena, Peer__Envelope
 		reader_status_trim(envelope->status);
 	if (!may && transport_may_complain(replica->transport))
 		log_warn("reader_refused",
-		         "member=%016" PRIx64
-		         " message=%s reason=\"this member is read-only\" remedy=\"if this goes on, "
-		         "check the programs on that machine\"",
+		         "member=%016" PRIx64 " message=%s reason=\"this member is read-only\" remedy=\"if this "
+		                              "continues, check the programs on that machine\"",
 		         envelope->from, message_name(envelope));
 	return may;
 }
@@ -180,8 +179,8 @@ const char *replica_world_unheld(void *argument, uint64_t member, struct arena *
 	struct replica *replica = argument;
 	if (kv_cluster_version(store_kv(replica->store)) < KV_CLUSTER_USERS)
 		return arena_format(arena,
-		                    "read-only members need cluster version %d: update etcfs on all members first "
-		                    "(`etcfs status` shows which ones are missing)",
+		                    "read-only members require cluster version %d; upgrade etcfs on all members first "
+		                    "(`etcfs status` shows which ones need it)",
 		                    KV_CLUSTER_USERS);
 	return replica_unproven(replica, member, arena);
 }

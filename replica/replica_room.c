@@ -83,7 +83,7 @@ static void replica_say_room(struct replica *replica, bool full, uint64_t room, 
 		replica->room_said_ns = now_ns;
 		replaced_drop(replica->options.data_directory);
 		log_warn("disk_full",
-		         "path=%s free_bytes=%" PRIu64 " remedy=\"free space on this disk: nothing is lost\"",
+		         "path=%s free_bytes=%" PRIu64 " remedy=\"free up space on this disk; no data has been lost\"",
 		         replica->options.data_directory, room);
 	} else if (!full && changed) {
 		log_info("disk_has_room", "path=%s free_bytes=%" PRIu64, replica->options.data_directory, room);

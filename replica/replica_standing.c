@@ -77,22 +77,22 @@ const char *replica_unproven(struct replica *replica, uint64_t member, struct ar
 {
 	struct kv_member_list list = {0};
 	if (replica->options.peer_certificate == NULL || replica->options.plain_peers)
-		return "read-only members need TLS between all members: give each of them --peer-cert-file, "
-		       "--peer-key-file and --peer-trusted-ca-file, and restart them without --allow-plain-peers";
+		return "read-only members require TLS between all members; configure every member with "
+		       "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file, and restart them without "
+		       "--allow-plain-peers";
 	if (replica_world_members(replica, arena, &list, NULL) != ERR_OK)
 		return "the leader cannot read the member list from its disk; run `etcfs leader move`";
 	for (size_t i = 0; i < list.count; i++)
 		if (!address_has_tls(list.members[i].peer_urls))
-			return arena_format(arena,
-			                    "read-only members need TLS between all members, and %.128s has "
-			                    "never started, or has no https peer URL: start it with --certificates or "
-			                    "--peer-cert-file",
-			                    list.members[i].name);
+			return arena_format(
+			    arena,
+			    "read-only members require TLS between all members, but %.128s has never started or has no "
+			    "https peer URL; start it with --certificates or --peer-cert-file",
+			    list.members[i].name);
 	if (member == 0 || transport_is_proven(replica->transport, member))
 		return NULL;
-	return "this member needs a certificate for itself alone: one that covers the host in its peer URL, and the "
-	       "host "
-	       "of no other member";
+	return "this member needs its own certificate, which must cover the host in its peer URL but not the host of "
+	       "any other member";
 }
 
 /* ---- the consequences: by the keeper ---- */
@@ -129,8 +129,8 @@ static void replica_end_amnesia(struct replica *replica)
 static void replica_end_too_old(struct replica *replica)
 {
 	log_error("version_unknown",
-	          "knows=%u reason=\"the cluster has a newer version than this etcfsd supports\" remedy=\"update etcfs "
-	          "on this machine\"",
+	          "knows=%u reason=\"the cluster has a newer version than this etcfsd supports\" remedy=\"upgrade "
+	          "etcfs on this machine\"",
 	          replica_knows(replica));
 	replica_end(replica, ERR_FORMAT_NEWER);
 }

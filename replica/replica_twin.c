@@ -38,8 +38,7 @@ static void replica_note_twin(struct replica *replica, uint64_t incarnation)
 	}
 	log_error("data_directory_copied",
 	          "path=%s reason=\"another node runs, or ran, with a copy of this directory, under this member's id\" "
-	          "remedy=\"stop "
-	          "that node for good: this one then continues automatically\"",
+	          "remedy=\"stop that node permanently; this one then resumes automatically\"",
 	          directory);
 }
 

@@ -72,13 +72,11 @@ static struct kv_member_list restore_keep_readers(const struct replica_options *
 		const struct kv_member *reader = &former->members[at];
 		const char *obstacle = restore_obstacle(options, self, reader);
 		if (obstacle != NULL) {
-			log_warn(
-			    "reader_lost",
-			    "name=%.255s reason=\"%s\" consequence=\"this member was read-only, and now its machine "
-			    "can get "
-			    "the right to write\" remedy=\"revoke its certificate, or end that reason and run `etcfs "
-			    "member add --read-only %.255s %.255s` before it joins\"",
-			    reader->name, obstacle, reader->name, reader->peer_urls);
+			log_warn("reader_lost",
+			         "name=%.255s reason=\"%s\" consequence=\"this member was read-only, and its machine "
+			         "can now join with write access\" remedy=\"revoke its certificate, or fix the cause "
+			         "and run `etcfs member add --read-only %.255s %.255s` before it joins\"",
+			         reader->name, obstacle, reader->name, reader->peer_urls);
 			continue;
 		}
 		kept.members[kept.count++] = (struct kv_member){.id = restore_new_id(),
@@ -99,7 +97,7 @@ static enum err restore_readers(const struct replica_options *options, struct ba
 	if (err == ERR_NOT_FOUND)
 		log_warn("readers_unknown",
 		         "reason=\"this backup is too old to list the read-only members\" consequence=\"if there were "
-		         "any, their machines can join with the right to write\" remedy=\"before they join, run `etcfs "
+		         "any, their machines can join with write access\" remedy=\"before they join, run `etcfs "
 		         "member add --read-only NAME URL` for each\"");
 	load->readers = restore_keep_readers(options, load->member, &former, arena);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -116,7 +114,7 @@ static void restore_say_readers(const struct kv_member_list *readers)
 	if (readers->count != 0)
 		log_warn(
 		    "joiners_only_read",
-		    "reason=\"the cluster has read-only members\" remedy=\"for each machine that is to write, "
+		    "reason=\"the cluster has read-only members\" remedy=\"for each machine that needs write access, "
 		    "run `etcfs member add NAME URL` before it joins, or `etcfs member read-write NAME` afterwards\"");
 }
 
@@ -152,8 +150,8 @@ static enum err restore_open(const struct replica_options *options, const struct
 	if (secret.size != 0 && wish->server->user == NULL)
 		return problem_set(
 		    problem,
-		    "%s: the snapshot of a server is not encrypted: leave out --restore-passphrase-file, "
-		    "or add --restore-user if the file has a user's password",
+		    "%s: a snapshot fetched from a server is not encrypted; omit --restore-passphrase-file, or add "
+		    "--restore-user if the file contains a user's password",
 		    wish->file);
 	struct backup_server server = *wish->server;
 	server.password = secret.size != 0 ? arena_dup_string(&arena, secret) : NULL;
@@ -193,12 +191,11 @@ static enum err restore_read(const struct replica_options *options, const struct
 static void restore_say(const struct replica_options *options, const struct identity *identity,
                         const struct load_place *place)
 {
-	log_info(
-	    "restored",
-	    "file=\"%s\" revision=%" PRId64 " cluster=%016" PRIx64
-	    " consequence=\"this is a new cluster with one node: members of the one in the backup cannot take part "
-	    "in it; let each machine --join it with an empty data directory\"",
-	    options->restore->file, place->revision, identity->cluster);
+	log_info("restored",
+	         "file=\"%s\" revision=%" PRId64 " cluster=%016" PRIx64
+	         " consequence=\"this is a new single-node cluster, which members of the old cluster cannot rejoin "
+	         "with their old data; start each machine with --join and an empty data directory\"",
+	         options->restore->file, place->revision, identity->cluster);
 }
 
 enum err restore_begin(const struct replica_options *options, struct identity *identity)
@@ -217,7 +214,7 @@ enum err restore_begin(const struct replica_options *options, struct identity *i
 	         options->restore->keeps_revisions ? "kept" : "above");
 	err = restore_read(options, identity, directory, &place, &problem);
 	if (err == ERR_CANCELED) {
-		log_info("restore_stopped", "reason=\"this node was told to stop; its data directory is as it was\"");
+		log_info("restore_stopped", "reason=\"this node was told to stop; its data directory is unchanged\"");
 		return err;
 	}
 	if (err != ERR_OK) {
@@ -253,8 +250,8 @@ enum err restore_check_none(const char *data_directory)
 	if (access(path, F_OK) != 0)
 		return ERR_OK;
 	log_error("restore_unfinished",
-	          "path=%s reason=\"the restore of a backup was interrupted here\" remedy=\"give --restore again, or "
-	          "empty the data directory\"",
+	          "path=%s reason=\"the restore of a backup was interrupted here\" remedy=\"start with --restore "
+	          "again, or empty the data directory\"",
 	          path);
 	return ERR_INVALID;
 }

@@ -24,7 +24,7 @@ static const char *status_role(int role, bool voter)
 static const char *status_trouble(struct replica *replica, uint64_t member)
 {
 	return replica_refused_as_old(replica, member)
-	           ? "its program does not know the cluster's version: upgrade etcfs on that machine"
+	           ? "its etcfsd does not support the cluster version; upgrade etcfs on that machine"
 	           : transport_trouble(replica->transport, member);
 }
 
@@ -119,11 +119,12 @@ static const char *status_awaited(const struct replica_status *status, struct ar
 		const struct replica_member_status *member = &status->members[i];
 		if (member->reachable && member->knows >= KV_CLUSTER_USERS)
 			continue;
-		all = arena_format(arena, "%s%s%s (%s)", all, all[0] != '\0' ? ", " : "it waits for ",
+		all = arena_format(arena, "%s%s%s (%s)", all,
+		                   all[0] != '\0' ? ", " : "the version upgrade is waiting for ",
 		                   member->name[0] != '\0' ? member->name : "a new member",
 		                   member->reachable ? "upgrade it" : "start it, or remove it");
 	}
-	return all[0] != '\0' ? all : "it rises in a moment";
+	return all[0] != '\0' ? all : "the version will be raised shortly";
 }
 
 static void status_warn_of_version(struct replica_status *status, struct arena *arena)
@@ -131,8 +132,9 @@ static void status_warn_of_version(struct replica_status *status, struct arena *
 	if (status->cluster_version == 0 || status->cluster_version >= KV_CLUSTER_USERS)
 		return;
 	const char *open = status->cluster_version < KV_CLUSTER_FOLDERS
-	                       ? "every client of etcd's API can read and change all files and the members"
-	                       : "clients on other machines have the rights of a certificate without showing one";
+	                       ? "any etcd client can read and change all files and the cluster membership"
+	                       : "clients on other machines get the same access as certificate holders without "
+	                         "presenting a certificate";
 	status->version_warning = arena_format(arena, "while the cluster's version is %u, %s; %s",
 	                                       status->cluster_version, open, status_awaited(status, arena));
 	replica_status_warn(status, status->version_warning, arena);

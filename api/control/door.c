@@ -115,8 +115,8 @@ static enum err door_read(struct rpc_call *call)
 	letter->method = control_method_find(letter->call->method);
 	if (letter->method == NULL)
 		return rpc_explain(call, ERR_UNSUPPORTED,
-		                   "this daemon does not support '%.64s'; it is probably older than the etcfs command, "
-		                   "so upgrade etcfsd",
+		                   "etcfsd does not support the request '%.64s', probably because it is older than the "
+		                   "etcfs command; upgrade etcfsd",
 		                   letter->call->method);
 	if (letter->call->message.len > LIMIT_MESSAGE_BYTES)
 		return rpc_explain(call, ERR_TOO_LARGE, "the request is too large: the limit is %d bytes",

@@ -435,10 +435,11 @@ void followers_add_status(void *argument, struct arena *arena, struct replica_st
 	if (held != 0)
 		replica_status_warn(
 		    status,
-		    arena_format(arena,
-		                 "etcfs sync holds %" PRIu32
-		                 " %s on this machine, which blocks later changes; run 'etcfs sync' as root to see why",
-		                 held, held == 1 ? "file" : "files"),
+		    arena_format(
+		        arena,
+		        "sync has put %" PRIu32
+		        " %s on hold on this machine, which blocks later changes; run 'etcfs sync' as root to see why",
+		        held, held == 1 ? "file" : "files"),
 		    arena);
 }
 

@@ -23,7 +23,8 @@ static const char *keys_printable(struct rpc_call *call, struct bytes key)
 
 static enum err keys_check(struct rpc_call *call, struct bytes key)
 {
-	return key.size == 0 ? rpc_explain(call, ERR_INVALID, "the key is empty") : control_check_size(call, key.size);
+	return key.size == 0 ? rpc_explain(call, ERR_INVALID, "the key must not be empty")
+	                     : control_check_size(call, key.size);
 }
 
 static enum err keys_absent(struct rpc_call *call, struct kv_view *view, const char *thing, struct bytes key)

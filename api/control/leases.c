@@ -18,7 +18,7 @@ enum err control_lease_id(struct rpc_call *call, const char *text, int64_t *ret_
 	unsigned long long id = strtoull(text, &end, 16);
 	if (text[0] == '\0' || text[0] == '-' || *end != '\0' || errno != 0 || id == 0)
 		return rpc_explain(call, ERR_INVALID,
-		                   "'%.40s' is not a lease ID; run 'etcfs lease list' to see the IDs", text);
+		                   "invalid lease ID '%.40s'; run 'etcfs lease list' to see the existing leases", text);
 	*ret_id = (int64_t)id;
 	return ERR_OK;
 }

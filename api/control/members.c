@@ -37,8 +37,8 @@ static enum err members_kind(struct rpc_call *call, Etcfs__Control__MemberChange
 	};
 	if ((unsigned)kind >= sizeof kinds / sizeof *kinds) /* proto3 accepts any number */
 		return rpc_explain(call, ERR_UNSUPPORTED,
-		                   "this daemon does not support this change; it is probably older than the etcfs "
-		                   "command, so upgrade etcfsd");
+		                   "etcfsd does not support this change, probably because it is older than the etcfs "
+		                   "command; upgrade etcfsd");
 	*ret_kind = kinds[kind];
 	return ERR_OK;
 }
@@ -51,10 +51,10 @@ static enum err members_refuse_https(struct rpc_call *call, const char *url)
 		return rpc_explain(
 		    call, ERR_NO_LEADER,
 		    "this new cluster has not elected its first leader yet; start a majority of its members");
-	return rpc_explain(
-	    call, ERR_INVALID,
-	    "%s: the cluster version is too old for https; run 'etcfs status' to see which member needs upgrading",
-	    url);
+	return rpc_explain(call, ERR_INVALID,
+	                   "%s: https peer URLs require a newer cluster version; run 'etcfs status' to see which "
+	                   "member needs upgrading",
+	                   url);
 }
 
 /* All nodes will connect to this URL, so it is checked first. */

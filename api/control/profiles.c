@@ -57,8 +57,8 @@ static enum err change_read(struct rpc_call *call, struct profile *ret_given)
 		paths[at] = proto_bytes(request->paths[at]);
 		if (!profile_path_is_valid(paths[at]))
 			return rpc_explain(call, ERR_INVALID,
-			                   "cannot add '%.200s' to a profile: invalid path; use one that starts with "
-			                   "'/' and has no '.', '..' or '//' (for example, /nginx)",
+			                   "cannot add '%.200s' to a profile: the path must start with '/' and must "
+			                   "not contain '//', or '.' or '..' components (for example, /nginx)",
 			                   visible_line(paths[at], &call->arena));
 	}
 	*ret_given = (struct profile){.name = request->name, .paths = paths, .path_count = request->n_paths};
@@ -113,11 +113,11 @@ static enum err change_remove_path(struct rpc_call *call, struct profile *profil
 		if (scope_holds(path, profile->paths[at]))
 			continue;
 		if (scope_holds(profile->paths[at], path))
-			return rpc_explain(
-			    call, ERR_INVALID,
-			    "the profile %s includes all of %.200s, so %.200s cannot be excluded; move it out of that "
-			    "directory, or remove the directory from the profile and add only the parts you need",
-			    profile->name, visible_line(profile->paths[at], &call->scratch), shown);
+			return rpc_explain(call, ERR_INVALID,
+			                   "the profile %s includes all of %.200s, so %.200s cannot be removed on its "
+			                   "own; move it out of that directory, or remove the directory from the "
+			                   "profile and add only the parts you need",
+			                   profile->name, visible_line(profile->paths[at], &call->scratch), shown);
 		kept[count++] = profile->paths[at];
 	}
 	if (count == profile->path_count)
@@ -133,7 +133,7 @@ static enum err change_remove(struct rpc_call *call, struct profile *profile)
 {
 	struct profile_change *change = call->state;
 	if (profile->revision == 0)
-		return rpc_explain(call, ERR_NOT_FOUND, "there is no profile %s; see 'etcfs profile list'",
+		return rpc_explain(call, ERR_NOT_FOUND, "the profile %s does not exist; see 'etcfs profile list'",
 		                   profile->name);
 	for (size_t at = 0; at < change->given.path_count; at++)
 		TRY(change_remove_path(call, profile, change->given.paths[at]));
@@ -162,8 +162,8 @@ static void change_warn_unless_covered(struct rpc_call *call, const struct profi
 	response->warnings = arena_more(&call->scratch, response->warnings, response->n_warnings, sizeof(char *));
 	response->warnings[response->n_warnings++] = arena_format(
 	    &call->scratch,
-	    "relays with the profile %s can no longer serve observers with the profile %s. If those observers need "
-	    "them, and every machine with the profile %s may see the files, run: etcfs profile add %s%s",
+	    "relays with the profile %s can no longer serve observers with the profile %s. If those observers use "
+	    "these relays, and every machine with the profile %s may read the new paths, run: etcfs profile add %s%s",
 	    relay->name, served->name, relay->name, relay->name, paths);
 }
 

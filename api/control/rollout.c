@@ -143,7 +143,7 @@ static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
 		    (char *)"the machine syncs or watches too many paths for one report; specify a narrower path";
 	}
 	if (!replica_serves(replica))
-		report->trouble = (char *)"its etcfsd is not serving files; run etcfs status on that machine";
+		report->trouble = (char *)"etcfsd is not serving files on that machine; run 'etcfs status' there";
 	return report;
 }
 

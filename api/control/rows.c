@@ -108,9 +108,10 @@ struct profile control_own_profile(struct replica *replica, struct kv_view *view
 char *control_profile_lacks(const struct profile *profile, struct bytes path, struct arena *arena)
 {
 	const char *shown = visible_line(path, arena);
-	return arena_format(arena,
-	                    "this observer's profile does not include %s; on a member, run etcfs profile add %s %s",
-	                    shown, profile->name, shown);
+	return arena_format(
+	    arena,
+	    "this observer's profile does not include %s; to add it, run this on a member: etcfs profile add %s %s",
+	    shown, profile->name, shown);
 }
 
 enum err control_check_profile(struct rpc_call *call, struct kv_view *view, struct bytes path)
@@ -132,6 +133,6 @@ enum err control_check_size(struct rpc_call *call, size_t key_bytes)
 
 enum err control_too_old(struct rpc_call *call, struct bytes key, int64_t revision)
 {
-	return rpc_explain(call, ERR_COMPACTED, "revision %lld is too old for %.*s: " TREE_TOO_OLD, (long long)revision,
-	                   (int)key.size, (const char *)key.data);
+	return rpc_explain(call, ERR_COMPACTED, "revision %lld of %.*s is no longer available: " TREE_TOO_OLD,
+	                   (long long)revision, (int)key.size, (const char *)key.data);
 }

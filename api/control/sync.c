@@ -119,7 +119,7 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 	if (kv_cluster_version(replica_kv(call->service->replica)) < KV_CLUSTER_USERS)
 		return rpc_explain(
 		    call, ERR_UNSUPPORTED,
-		    "etcfs sync is not available until all members are upgraded, because etcd clients can change any "
+		    "'etcfs sync' is not available until all members are upgraded, because etcd clients can change any "
 		    "file in a cluster with older members; run 'etcfs status' to see which members need upgrading");
 	page.response->revision = range.revision;
 	page.response->file_bytes_max = call->service->value_bytes_max;

@@ -64,7 +64,7 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
 	enum err err = tree_when(view, when, clock_wall_ns(), ret_revision);
 	if (err == ERR_INVALID)
 		return rpc_explain(call, err,
-		                   "'%.64s' is not a revision or time; use a revision (4711), a time "
+		                   "invalid revision or time '%.64s'; expected a revision (4711), a time "
 		                   "(2026-12-01T13:00:00Z) or an age (-10m)",
 		                   when);
 	if (err == ERR_FUTURE)
@@ -479,7 +479,8 @@ static enum err apply_check_path(struct rpc_call *call, ProtobufCBinaryData path
 	enum err err = tree_check_path(call, path);
 	if (err != ERR_OK || apply_path_can_be_a_file(tree_path(path)))
 		return err;
-	return rpc_explain(call, ERR_INVALID, "%s is not a valid file path; it must not contain '.', '..' or '//'",
+	return rpc_explain(call, ERR_INVALID,
+	                   "invalid file path %s; it must not contain '//', or '.' or '..' components",
 	                   arena_dup_string(&call->arena, tree_path(path)));
 }
 

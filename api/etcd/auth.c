@@ -94,10 +94,10 @@ static void auth_await(struct rpc_call *call, rpc_handler *then)
 	if (names[0] != '\0') {
 		rpc_finish(
 		    call, RPC_FAILED_PRECONDITION,
-		    arena_format(&call->arena,
-		                 "etcfs: users and roles need a newer etcfsd on these members, which must also be "
-		                 "running: %s",
-		                 names));
+		    arena_format(
+		        &call->arena,
+		        "etcfs: users and roles are not available until these members are upgraded and running: %s",
+		        names));
 	} else {
 		*work = (struct auth_work){.tick.run = auth_look, .call = call, .waits = true, .then = then};
 		work->until_ns = rpc_deadline_ns(call);

@@ -76,7 +76,7 @@ static void delete_fail(struct rpc_call *call, enum err err)
 {
 	if (err == ERR_LIMIT || err == ERR_TOO_LARGE)
 		rpc_finish(call, RPC_INVALID_ARGUMENT,
-		           "etcdserver: the range has too many keys to delete at once: delete it in parts");
+		           "etcdserver: the range has too many keys to delete at once; delete it in smaller ranges");
 	else
 		rpc_fail(call, err);
 }

@@ -36,8 +36,8 @@ enum {
 #define WATCH_IS_EMPTY "mvcc: watcher range is empty"
 #define WATCH_IS_DUPLICATE "mvcc: duplicate watch ID provided on the WatchStream"
 #define WATCH_IS_COMPACTED "etcdserver: mvcc: required revision has been compacted"
-#define WATCH_IS_CUT "etcdserver: changes were compacted while they were sent: start the watch again"
-#define WATCH_ARE_TOO_MANY "etcdserver: too many watches on this member: cancel some, or use another member"
+#define WATCH_IS_CUT "etcdserver: changes were compacted while they were being sent; restart the watch"
+#define WATCH_ARE_TOO_MANY "etcdserver: too many watches on this member; cancel some, or use another member"
 
 struct watch_stream {
 	struct rpc_call *call;
@@ -195,7 +195,8 @@ static bool watch_sent(struct watch *watch, enum err err)
 	if (err == ERR_OK)
 		return true;
 	rpc_finish(watch->stream->call, RPC_RESOURCE_EXHAUSTED,
-	           "etcdserver: the changes of one revision do not fit into a message: set fragment");
+	           "etcdserver: the changes in one revision do not fit in a single message; set 'fragment' in the "
+	           "watch request");
 	return false;
 }
 

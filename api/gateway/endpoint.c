@@ -50,7 +50,8 @@ static void endpoint_page(struct exchange *exchange)
 	enum err err = sampler_write_page(exchange->service->sampler, &page);
 	if (err != ERR_OK) {
 		exchange_text(exchange, 503,
-		              arena_format(&exchange->arena, "no page: %s; run etcfs health\n", err_text(err)));
+		              arena_format(&exchange->arena,
+		                           "cannot generate the status page: %s; run 'etcfs health'\n", err_text(err)));
 		return;
 	}
 	exchange->response = (struct http_response){.status = 200,

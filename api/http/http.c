@@ -197,11 +197,11 @@ static const char *http_refusal_text(int status)
 {
 	switch (status) {
 	case 400:
-		return "this is not a valid request of HTTP/1.1\n";
+		return "invalid HTTP/1.1 request\n";
 	case 413:
 		return "the body is too large\n";
 	case 503:
-		return "too many request bodies at once: try again later\n";
+		return "too many concurrent uploads; try again later\n";
 	default:
 		return "";
 	}
@@ -341,10 +341,10 @@ static int http_on_leave(struct http *http)
 	const struct connection_protocol *next = service->upgrade.protocol;
 	int status = access_judge(&service->access, http->offer.host, "", &http->why);
 	if (status == 200 && http->offer.origin[0] != '\0') {
-		http->why = "pages may not use this path\n";
+		http->why = "web pages may not access this path\n";
 		status = 403;
 	} else if (status == 200 && connection_set_count(http->connection->set, next) >= next->connections_max) {
-		http->why = "too many clients like this are connected: try again later\n";
+		http->why = "too many clients of this kind are connected; try again later\n";
 		status = 503;
 	}
 	http->upgrades = http->leaves = status == 200;

@@ -101,9 +101,9 @@ static void graph_put_saves(struct html *html, const struct hour *hour)
 {
 	struct graph graph = {.id = "saves",
 	                      .title = "Saves",
-	                      .meaning = "Saves a minute, in the whole cluster",
+	                      .meaning = "Saves per minute, across the cluster",
 	                      .figure = "–",
-	                      .figure_words = "not known",
+	                      .figure_words = "unknown",
 	                      .format = html_count,
 	                      .top_min = 10};
 	double sum = 0;
@@ -116,7 +116,7 @@ static void graph_put_saves(struct html *html, const struct hour *hour)
 	}
 	if (is_known) {
 		graph.figure = html_count(html, sum);
-		graph.figure_words = "in all";
+		graph.figure_words = "in total";
 	}
 	graph_put(html, &graph);
 }
@@ -130,7 +130,7 @@ static void graph_put_latency(struct html *html, const struct hour *hour)
 {
 	struct graph graph = {.id = "latency",
 	                      .title = "Latency",
-	                      .meaning = "Mean time of a save through this node",
+	                      .meaning = "Mean latency of saves on this node",
 	                      .figure = "–",
 	                      .figure_words = "no saves here",
 	                      .format = html_duration,
@@ -153,9 +153,9 @@ static void graph_put_lag(struct html *html, const struct hour *hour)
 {
 	struct graph graph = {.id = "lag",
 	                      .title = "Lag",
-	                      .meaning = "Entries that the slowest live member lacks",
+	                      .meaning = "Log entries by which the slowest reachable member is behind",
 	                      .figure = "–",
-	                      .figure_words = "not known",
+	                      .figure_words = "unknown",
 	                      .format = html_count,
 	                      .top_min = 10};
 	uint64_t largest = 0;

@@ -63,7 +63,7 @@ static void page_put_verdict(struct html *html, const struct findings *findings)
 static void page_put_finding(struct html *html, const struct finding *finding)
 {
 	const char *level = finding_level_name(finding->level);
-	html_put(html, "<li class='%s'><span class='level'>%s %s</span><p>%s</p><p>Remedy: %s</p></li>\n", level,
+	html_put(html, "<li class='%s'><span class='level'>%s %s</span><p>%s</p><p>What to do: %s</p></li>\n", level,
 	         page_signs[finding->level], level, html_text(html, finding->text), html_text(html, finding->remedy));
 }
 
@@ -75,7 +75,7 @@ static void page_put_findings(struct html *html, const struct findings *findings
 	for (size_t at = 0; at < findings->count && at < PAGE_FINDINGS_MAX; at++)
 		page_put_finding(html, &findings->all[at]);
 	if (findings->count > PAGE_FINDINGS_MAX)
-		html_put(html, "<li><p>and %zu more: <code>etcfs health</code> lists all</p></li>\n",
+		html_put(html, "<li><p>and %zu more; run <code>etcfs health</code> to see them all</p></li>\n",
 		         findings->count - PAGE_FINDINGS_MAX);
 	html_put(html, "</ul>\n");
 }
@@ -126,7 +126,7 @@ static const char *page_member_state(struct html *html, const struct replica_mem
 static const char *page_member_role(const struct replica_member_status *member)
 {
 	if (member->reads_only)
-		return "only reads";
+		return "read-only";
 	if (member->reachable)
 		return member->role;
 	return member->is_voter ? "voter" : "learner";
@@ -193,8 +193,8 @@ static void page_put_groups(struct html *html, const struct replica_status *stat
 	if (status->group_count == 0)
 		return;
 	html_put(html, "<section id='observers'><header><h2>Observers</h2></header>\n"
-	               "<div class='card'><table><thead><tr><th>Profile</th><th>Reporting</th><th>Zone</th>"
-	               "<th class='lag'>Age</th><th>Troubles</th></tr></thead><tbody>\n");
+	               "<div class='card'><table><thead><tr><th>Profile</th><th>Reporting</th><th>Zone</th><th "
+	               "class='lag'>Age</th><th>Problems</th></tr></thead><tbody>\n");
 	for (size_t at = 0; at < status->group_count; at++)
 		page_put_group(html, &status->groups[at]);
 	html_put(html, "</tbody></table></div></section>\n");

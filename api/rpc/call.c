@@ -250,7 +250,7 @@ static void rpc_finish_too_large(struct rpc_call *call)
 {
 	call->err = ERR_TOO_LARGE;
 	rpc_finish(call, RPC_RESOURCE_EXHAUSTED,
-	           "etcdserver: the answer is too large to send: set a limit in the request");
+	           "etcdserver: the response is too large to send; set a limit in the request");
 }
 
 /* Takes the buffer. */
@@ -325,13 +325,13 @@ struct rpc_status rpc_status_for(struct rpc_call *call, enum err err)
 	if (!replica_is_observer(replica))
 		return rpc_status_of(err);
 	if ((err == ERR_TIMEOUT || err == ERR_NO_LEADER) && !replica_serves(replica))
-		call->detail = "this observer has not received its files yet; see etcfs status";
+		call->detail = "this observer has not received its files yet; see 'etcfs status'";
 	if (err != ERR_READS_ONLY && err != ERR_NO_USER)
 		return rpc_status_of(err);
-	call->detail = err == ERR_NO_USER ? "etcdserver: permission denied: authentication requires user accounts, and "
-	                                    "this observer has none: use the observer's mount, or connect to a member"
+	call->detail = err == ERR_NO_USER ? "etcdserver: permission denied: observers cannot authenticate users; use "
+	                                    "the observer's mount, or connect to a member"
 	                                  : "etcdserver: permission denied: this observer is read-only, and has only "
-	                                    "the files of its profile: do this on a member";
+	                                    "the files of its profile; send this request to a member";
 	return (struct rpc_status){RPC_PERMISSION_DENIED, call->detail};
 }
 
@@ -547,7 +547,7 @@ static enum err rpc_check_message(struct rpc_call *call)
 	if (call->message.size == 0 || kv_cluster_version(replica_kv(call->service->replica)) >= KV_CLUSTER_WHY)
 		return ERR_OK;
 	return rpc_explain(call, ERR_UNSUPPORTED,
-	                   "changes cannot carry a message until all members are upgraded; see etcfs status");
+	                   "cannot attach a message to a change until all members are upgraded; see 'etcfs status'");
 }
 
 void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_proposed *then)

@@ -311,7 +311,7 @@ enum err gate_report(struct rpc_call *call, enum err err)
 	refusal.is_by_roles = true;
 	if (err == ERR_NO_USER && replica_is_observer(call->service->replica))
 		refusal.remedy =
-		    "observers cannot authenticate users: use the observer's mount, or connect to a member";
+		    "observers cannot authenticate users; use the observer's mount, or connect to a member";
 	if (refusal.remedy == NULL)
 		refusal.remedy = gate_remedy(err);
 	if (refusal.remedy != NULL)

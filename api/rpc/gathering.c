@@ -27,8 +27,8 @@ static bool gathering_has_room(struct gathering *gathering)
 static void gathering_refuse(struct gathering *gathering)
 {
 	rpc_finish(gathering->call, RPC_RESOURCE_EXHAUSTED,
-	           "etcdserver: the pending responses to all clients are too large in total: set a limit in the "
-	           "request, or use RangeStream");
+	           "etcdserver: too much response data is waiting to be sent to clients; set a limit in the request, "
+	           "or use RangeStream");
 }
 
 static void gathering_stop_waiting(struct gathering *gathering)

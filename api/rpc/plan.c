@@ -37,8 +37,8 @@ static void plan_make(struct rpc_call *call)
 {
 	struct rpc_plan *plan = call->state;
 	if (plan->count++ == RPC_PLANS_MAX)
-		rpc_fail(call,
-		         rpc_explain(call, ERR_CONFLICT, "someone else keeps changing the same files; try again"));
+		rpc_fail(call, rpc_explain(call, ERR_CONFLICT,
+		                           "the files were changed concurrently too many times; try again"));
 	else
 		rpc_work(call, plan_work, plan_made);
 }

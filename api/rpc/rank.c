@@ -4,8 +4,8 @@
 #include "base/check.h"
 
 #define RANK_FOR_ADMINISTRATORS                                                                                        \
-	"only administrators may do this; run it as root on a node, or use a certificate from `etcfs cert user NAME "  \
-	"--admin`"
+	"only administrators may do this; run the command as root on a node, or use a certificate from `etcfs cert "   \
+	"user NAME --admin`"
 #define RANK_OF_READER "this certificate belongs to a read-only member; use a user's certificate"
 
 static enum err rank_refuse(struct rpc_call *call, const char *remedy)
@@ -48,7 +48,7 @@ static const char *rank_remedy(const struct rpc_call *call, enum rpc_need need)
 {
 	if (call->caller->kind == CALLER_CLIENT && !call->caller->is_certified)
 		return "use sudo";
-	return need == RPC_NEEDS_CERTIFICATE ? "run it as root on a node, or use a client certificate"
+	return need == RPC_NEEDS_CERTIFICATE ? "run the command as root on a node, or use a client certificate"
 	                                     : RANK_FOR_ADMINISTRATORS;
 }
 

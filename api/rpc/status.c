@@ -28,7 +28,7 @@ static const struct rpc_status rpc_statuses[] = {
     [ERR_PERMISSION] = {RPC_PERMISSION_DENIED, "etcdserver: permission denied"},
     [ERR_READS_ONLY] = {RPC_PERMISSION_DENIED,
                         "etcdserver: permission denied: this member is read-only. Make the change on another member, "
-                        "or run etcfs member read-write NAME there to allow writes on this one"},
+                        "or run 'etcfs member read-write NAME' there to allow writes on this one"},
     [ERR_NO_USER] = {RPC_INVALID_ARGUMENT, "etcdserver: user name is empty"},
     [ERR_BAD_TOKEN] = {RPC_UNAUTHENTICATED, "etcdserver: invalid auth token"},
     [ERR_LOGIN] = {RPC_INVALID_ARGUMENT, "etcdserver: authentication failed, invalid user ID or password"},

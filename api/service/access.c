@@ -42,13 +42,13 @@ int access_judge(const struct access *access, const char *host, const char *orig
 	char name[ACCESS_HOST_BYTES_MAX + 1];
 	access_name(host, name);
 	if (!access_lists(access->hosts, "*") && !access_lists(access->hosts, name)) {
-		*ret_why = "this node does not serve that host name: see --host-whitelist\n";
+		*ret_why = "this node does not serve that host name; see --host-whitelist\n";
 		return 421;
 	}
 	if (origin[0] == '\0' || access_readers(access, origin) != NULL ||
 	    access_is_own_page(access, host, name, origin))
 		return 200;
-	*ret_why = "pages of this origin may not use this node: see --cors\n";
+	*ret_why = "cross-origin requests from this origin are not allowed; see --cors\n";
 	return 403;
 }
 

@@ -309,10 +309,9 @@ void clients_check(const struct clients *clients, int listener)
 	if (clients->questions >= 0 && owner_is_told(clients->questions, listener))
 		return;
 	log_warn("client_users_unknown",
-	         "reason=\"the kernel does not tell whose a TCP connection is\" "
-	         "consequence=\"clients of the client port, root's too, count as strangers from another machine\" "
-	         "remedy=\"allow AF_NETLINK (RestrictAddressFamilies= of the unit) and the module tcp_diag, or use a "
-	         "unix:// URL\"");
+	         "reason=\"the kernel does not report which user owns a TCP connection\" consequence=\"all local TCP "
+	         "clients, including root, are treated as anonymous remote clients\" remedy=\"allow AF_NETLINK "
+	         "(RestrictAddressFamilies= in the unit) and load the tcp_diag module, or use a unix:// URL\"");
 }
 
 void clients_stop(struct clients *clients)

@@ -46,7 +46,8 @@ static bool connection_set_may_complain(struct connection_set *set)
 		set->complaints = 0;
 	}
 	if (set->complaints++ == CONNECTION_COMPLAINTS_MAX)
-		log_warn("clients_refused_often", "consequence=\"the log leaves out the others of this minute\"");
+		log_warn("clients_refused_often",
+		         "consequence=\"further refusals are not logged for the rest of this minute\"");
 	return set->complaints <= CONNECTION_COMPLAINTS_MAX;
 }
 
@@ -407,7 +408,7 @@ static bool connection_judge(struct connection *connection)
 	connection->judged = set->judges;
 	if (is_trusted)
 		return true;
-	connection_refuse_tls(connection, "the certificate was revoked, or its CA is not trusted any more");
+	connection_refuse_tls(connection, "the certificate was revoked, or its CA is no longer trusted");
 	connection_close(connection);
 	return false;
 }

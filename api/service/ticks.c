@@ -70,8 +70,7 @@ enum err ticks_new(struct reactor *reactor, struct ticks **ret_ticks)
 {
 	int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
 	if (fd < 0) {
-		log_error("api_timer_failed", "reason=\"%s\" remedy=\"raise the limit of open files\"",
-		          strerror(errno));
+		log_error("api_timer_failed", "reason=\"%s\" remedy=\"raise the open file limit\"", strerror(errno));
 		return ERR_LIMIT;
 	}
 	struct ticks *ticks = memory_new(sizeof *ticks);

@@ -87,8 +87,7 @@ enum err remote_answer_read(struct remote_answer *answer, struct buffer *body, b
 	enum http_errno failure = HTTP_PARSER_ERRNO(&answer->parser);
 	if (!answer->is_done && failure != HPE_OK && failure != HPE_INVALID_EOF_STATE)
 		return problem_set(connection->problem,
-		                   "%s: the answer is not valid HTTP: is this a client port of etcd or "
-		                   "etcfs?",
+		                   "%s: the response is not valid HTTP; is this an etcd or etcfs client port?",
 		                   connection->remote->endpoint);
 	if (!answer->is_done && err == ERR_CLOSED)
 		return connection_lost(connection);

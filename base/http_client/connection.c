@@ -76,11 +76,11 @@ static enum err connection_dial(const struct remote *remote, int *ret_fd, struct
 	freeaddrinfo(list);
 	if (error == 0)
 		return ERR_OK;
-	enum err err = problem_set(problem,
-	                           error == ECONNREFUSED ? "%s: %s; is etcfsd running, and does it listen there "
-	                                                   "(--listen-client-urls)?"
-	                                                 : "%s: %s",
-	                           remote->endpoint, strerror(error));
+	enum err err = problem_set(
+	    problem,
+	    error == ECONNREFUSED ? "%s: %s; is etcfsd running and listening on that address (--listen-client-urls)?"
+	                          : "%s: %s",
+	    remote->endpoint, strerror(error));
 	return error == ECONNREFUSED ? ERR_UNREACHABLE : err;
 }
 
@@ -89,26 +89,29 @@ static enum err connection_dial(const struct remote *remote, int *ret_fd, struct
 /* The remedies for a fault: of the node's certificate, and of this client's. connection_option() continues some. */
 static const char *const connection_faults[TLS_FAULTS][2] = {
     [TLS_FAULT_NO_CERTIFICATE] = {"the node has no certificate",
-                                  "the node accepts only clients with a certificate (see `etcfs cert user`): give"},
-    [TLS_FAULT_CA] = {"the node's certificate is of a CA that is not trusted here: give the cluster's ca.crt to",
-                      "the node does not trust the CA of this client's certificate: use one of its --trusted-ca-file"},
+                                  "the node requires a client certificate (see 'etcfs cert user'); specify one with"},
+    [TLS_FAULT_CA] = {"the node's certificate was issued by an untrusted CA; specify the cluster's ca.crt with",
+                      "the node does not trust the CA that issued this client's certificate; use a certificate from a "
+                      "CA in the node's --trusted-ca-file"},
     [TLS_FAULT_EXPIRED] =
-        {"the node's certificate has expired: renew it (`etcfs cert node`), or correct the clock of this machine",
-         "this client's certificate has expired: renew it (`etcfs cert user`), or correct the clock of the node"},
-    [TLS_FAULT_NOT_YET_VALID] = {"the node's certificate is not valid yet: compare the clocks of both machines",
-                                 "this client's certificate is not valid yet: compare the clocks of both machines"},
+        {"the node's certificate has expired; renew it with 'etcfs cert node', or correct this machine's clock",
+         "this client's certificate has expired; renew it with 'etcfs cert user', or correct the node's clock"},
+    [TLS_FAULT_NOT_YET_VALID] = {"the node's certificate is not valid yet; check the clocks on both machines",
+                                 "this client's certificate is not valid yet; check the clocks on both machines"},
     [TLS_FAULT_REVOKED] = {"the node's certificate has been revoked", "this client's certificate has been revoked"},
-    [TLS_FAULT_HOST] = {"the node's certificate is not for this host name or address: use one that it has, or add it "
-                        "(`etcfs cert node NAME HOST`)",
+    [TLS_FAULT_HOST] = {"the node's certificate is not valid for this host name or address; use one that the "
+                        "certificate lists, or add it with 'etcfs cert node NAME HOST'",
                         NULL},
-    [TLS_FAULT_USE] = {"the node's certificate is not for servers",
-                       "the node does not accept this client's certificate on this port: use a URL of its "
-                       "--listen-client-urls, not of its peers, and a certificate for clients (extendedKeyUsage)"},
-    [TLS_FAULT_VERSION] = {"the node and this client have no version of TLS in common",
-                           "the node and this client have no version of TLS in common"},
-    [TLS_FAULT_PLAIN] = {"this port does not speak TLS: use http://, or add an https URL to its --listen-client-urls",
-                         NULL},
-    [TLS_FAULT_BAD_CERTIFICATE] = {NULL, "the node refuses this client's certificate: its log says why"},
+    [TLS_FAULT_USE] =
+        {"the node's certificate is not valid for server authentication",
+         "the node does not accept this client's certificate on this port; use one of its --listen-client-urls rather "
+         "than a peer URL, and a certificate that allows client authentication (extendedKeyUsage)"},
+    [TLS_FAULT_VERSION] = {"the node and this client have no TLS version in common",
+                           "the node and this client have no TLS version in common"},
+    [TLS_FAULT_PLAIN] =
+        {"this port does not speak TLS; use http://, or add an https URL to the node's --listen-client-urls", NULL},
+    [TLS_FAULT_BAD_CERTIFICATE] = {NULL,
+                                   "the node rejected this client's certificate; see the node's log for the reason"},
 };
 
 static const char *connection_option(const struct remote *remote, enum tls_fault fault, bool by_other)
@@ -133,7 +136,7 @@ static enum err connection_tls_problem(const struct remote *remote, const struct
 enum err connection_silent(const struct connection *connection)
 {
 	return problem_set(connection->problem,
-	                   "%s: there is no answer: is it the right port, and is the server not stopped?",
+	                   "%s: no response from the server; check the port, and that the server is not suspended",
 	                   connection->remote->endpoint);
 }
 

@@ -140,7 +140,7 @@ static enum err grpc_send(struct grpc *grpc)
 
 static enum err grpc_invalid(const struct grpc *grpc)
 {
-	return problem_set(grpc->connection.problem, "%s: the answer is not valid gRPC",
+	return problem_set(grpc->connection.problem, "%s: the response is not valid gRPC",
 	                   grpc->connection.remote->endpoint);
 }
 

@@ -26,8 +26,7 @@ static enum err upgrade_refused(struct connection *connection, int status)
 	if (status == 0 || status == UPGRADE_NOT_FOUND)
 		return problem_set(
 		    connection->problem,
-		    "%s: this port takes no commands of etcfs: its etcfsd is older than this program, or it "
-		    "is another server",
+		    "%s: the server does not accept etcfs commands; it is either an older etcfsd, or not etcfsd at all",
 		    connection->remote->endpoint);
 	while (input->size < UPGRADE_HEAD_BYTES_MAX && connection_read(connection) == ERR_OK)
 		continue;

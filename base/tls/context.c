@@ -92,12 +92,14 @@ static enum err context_refuse(struct problem *problem, const char *file, enum m
 static enum err context_refuse_key(const struct tls_options *options, struct problem *problem)
 {
 	if (ERR_SYSTEM_ERROR(ERR_peek_error()))
-		return context_problem(problem, options->key_file, "it cannot be read");
+		return context_problem(problem, options->key_file, "cannot read the file");
 	if (!mistake_is_reversed(options->cert_file, options->key_file))
-		return context_refuse(problem, options->key_file, MISTAKE_KEY, "it is not the key of the certificate");
+		return context_refuse(problem, options->key_file, MISTAKE_KEY,
+		                      "the key does not match the certificate");
 	ERR_clear_error();
 	return problem_set(
-	    problem, "%s: its certificates are in the wrong order: put the one for %s first, and its CAs after it",
+	    problem,
+	    "%s: the certificates are in the wrong order; put the one that matches %s first, followed by its CAs",
 	    options->cert_file, options->key_file);
 }
 
@@ -118,20 +120,20 @@ static enum err context_check_uses(const struct tls_context *context, struct pro
 		return ERR_OK;
 	if (options->for_feed)
 		return problem_set(problem,
-		                   "%s: it is not the certificate of an observer, a relay or a member: make one with "
-		                   "`etcfs cert observer PROFILE`, or see docs/security.md for another CA",
+		                   "%s: not an observer, relay or member certificate; create one with 'etcfs cert "
+		                   "observer PROFILE', or see docs/security.md to use another CA",
 		                   options->cert_file);
 	if (observer_is_meant(certificate))
 		return problem_set(
 		    problem,
-		    "%s: the certificate of an observer or a relay is only for etcfsd --observe: members, "
-		    "https ports and clients need one of `etcfs cert node` or `etcfs cert user`",
+		    "%s: an observer or relay certificate can only be used with 'etcfsd --observe'; members, https "
+		    "ports and clients need one from 'etcfs cert node' or 'etcfs cert user'",
 		    options->cert_file);
 	if (!options->for_peers || context_fits_peers(certificate))
 		return ERR_OK;
 	return problem_set(problem,
-	                   "%s: a member is server and client: make a certificate for both (extendedKeyUsage "
-	                   "serverAuth and clientAuth)",
+	                   "%s: a member's certificate must be valid for both server and client authentication "
+	                   "(extendedKeyUsage serverAuth and clientAuth)",
 	                   options->cert_file);
 }
 
@@ -143,11 +145,11 @@ static enum err context_load_pair(struct tls_context *context, struct problem *p
 	ERR_clear_error();
 	if (access(options->cert_file, F_OK) != 0 && errno == ENOENT)
 		return problem_set(problem,
-		                   "%s: there is no such file; --certificates is the directory of one node or user, "
+		                   "%s: no such file; --certificates must be the directory of a single node or user, "
 		                   "such as certificates/n1",
 		                   options->cert_file);
 	if (SSL_CTX_use_certificate_chain_file(context->ssl, options->cert_file) != 1)
-		return context_refuse(problem, options->cert_file, MISTAKE_CERTIFICATE, "it has no usable certificate");
+		return context_refuse(problem, options->cert_file, MISTAKE_CERTIFICATE, "no usable certificate found");
 	if (SSL_CTX_use_PrivateKey_file(context->ssl, options->key_file, SSL_FILETYPE_PEM) != 1 ||
 	    SSL_CTX_check_private_key(context->ssl) != 1)
 		return context_refuse_key(options, problem);
@@ -275,10 +277,10 @@ static enum err context_load_judge(struct tls_context *context, struct problem *
 {
 	const struct tls_options *options = context->options;
 	if (options->for_feed && options->ca_file == NULL) /* the system's CAs would let strangers feed this machine */
-		return problem_set(
-		    problem,
-		    "%s: observers and their upstreams need its CA: give --certificates, or --peer-trusted-ca-file",
-		    options->cert_file);
+		return problem_set(problem,
+		                   "%s: observers and their upstreams also need the CA that issued this certificate; "
+		                   "set --certificates or --peer-trusted-ca-file",
+		                   options->cert_file);
 	if (!options->wants_certificate && !options->for_feed)
 		return ERR_OK;
 	SSL_CTX_set_verify(context->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, context_judge);
@@ -287,10 +289,11 @@ static enum err context_load_judge(struct tls_context *context, struct problem *
 	X509_STORE_set_flags(SSL_CTX_get_cert_store(context->ssl), X509_V_FLAG_PARTIAL_CHAIN);
 	if (options->ca_file == NULL) {
 		if (SSL_CTX_set_default_verify_paths(context->ssl) != 1)
-			return context_problem(problem, "the system's CAs", "they cannot be read");
+			return context_problem(problem, "the system's CAs", "cannot load them");
 	} else {
 		if (SSL_CTX_load_verify_file(context->ssl, options->ca_file) != 1)
-			return context_refuse(problem, options->ca_file, MISTAKE_CERTIFICATE, "it has no usable CA");
+			return context_refuse(problem, options->ca_file, MISTAKE_CERTIFICATE,
+			                      "no usable CA certificate found");
 		SSL_CTX_set_client_CA_list(context->ssl, SSL_load_client_CA_file(options->ca_file));
 	}
 	return options->crl_file != NULL ? context_load_crl(context, problem) : ERR_OK;
@@ -404,8 +407,8 @@ enum err tls_context_check_hosts(const struct tls_context *context, const char *
 	names_describe(certificate, names);
 	return problem_set(
 	    ret_problem,
-	    "%s: the certificate (%s) does not cover %s, the host in this node's peer URL, so other nodes "
-	    "refuse it: make one with `etcfs cert node NAME %s`, or add this host to subjectAltName",
+	    "%s: the certificate (%s) does not cover %s, the host in this node's peer URL, so other nodes will reject "
+	    "it; issue a new one with 'etcfs cert node NAME %s', or add this host to subjectAltName",
 	    context->options->cert_file, names, list.words[0], list.words[0]);
 }
 

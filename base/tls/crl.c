@@ -112,16 +112,16 @@ enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct prob
 	struct bytes content;
 	enum err err = file_read(path, CRL_FILE_BYTES_MAX, &arena, &content);
 	if (err != ERR_OK)
-		return problem_set(ret_problem, "%s: it cannot be read: %s", path, err_text(err));
+		return problem_set(ret_problem, "%s: cannot read the file: %s", path, err_text(err));
 	size_t done = 0;
 	for (size_t size = 1; size != 0 && done < content.size; done += size)
 		size = crl_read_next(bytes_from(content, done), lists);
 	if (sk_X509_CRL_num(lists) <= 0)
-		return problem_set(ret_problem, "%s: it is not a list of revoked certificates (CRL)", path);
+		return problem_set(ret_problem, "%s: not a certificate revocation list (CRL)", path);
 	if (done < content.size)
 		return problem_set(ret_problem,
-		                   "%s: the rest after %zu bytes is not a whole list of revoked certificates (CRL): "
-		                   "write the file again, with only such lists, as PEM or DER",
+		                   "%s: the data after byte %zu is not a complete certificate revocation list (CRL); "
+		                   "the file must contain only CRLs, in PEM or DER format",
 		                   path, done);
 	return ERR_OK;
 }

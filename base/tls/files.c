@@ -53,7 +53,8 @@ static const char *files_expiring(const struct chain_expiry *expiry, struct aren
 static const char *files_remedy(const struct chain_expiry *expiry)
 {
 	return expiry->ca == NULL ? "replace the file and its key"
-	                          : "change to a new CA as docs/security.md says; a renewal by this one does not help";
+	                          : "switch to a new CA as described in docs/security.md; renewing certificates with "
+	                            "this CA will not help";
 }
 
 static void files_warn(struct tls_files *files)
@@ -89,7 +90,7 @@ static const char *files_expiry_warning(const struct tls_context *context, struc
 	int64_t left_s = files_left_s(context), hours = left_s / FILES_HOUR_S;
 	const char *when = hours >= 48 ? arena_format(arena, "expires in %" PRId64 " days", left_s / FILES_DAY_S)
 	                               : arena_format(arena, "expires within %" PRId64 " h", hours + 1);
-	return arena_format(arena, "%s: %s %s: %s", expiry->file, files_expiring(expiry, arena),
+	return arena_format(arena, "%s: %s %s; %s", expiry->file, files_expiring(expiry, arena),
 	                    left_s > 0 ? when : "has expired", files_remedy(expiry));
 }
 
@@ -126,8 +127,8 @@ struct tls_files_state tls_files_state(struct tls_files *files, struct arena *ar
 	if (problem.text[0] == '\0')
 		return state;
 	state.is_unfit = true;
-	state.warnings = files_add_line(state.warnings,
-	                                arena_format(arena, "%s; the former files stay in use", problem.text), arena);
+	state.warnings = files_add_line(
+	    state.warnings, arena_format(arena, "%s; the previous files remain in use", problem.text), arena);
 	return state;
 }
 
@@ -138,8 +139,8 @@ static void files_warn_crl(struct tls_files *files)
 		return;
 	files->crl_warn_ns = clock_steady_ns() + FILES_HOUR_S * CLOCK_NS_PER_S;
 	log_warn("crl_outdated",
-	         "file=%s consequence=\"it still counts, but certificates that were revoked since are accepted\" "
-	         "remedy=\"replace the file by a newer list\"",
+	         "file=%s consequence=\"the list still applies, but certificates revoked after it was issued are "
+	         "accepted\" remedy=\"replace the file with a newer list\"",
 	         files->options->crl_file);
 }
 
@@ -160,7 +161,7 @@ static void files_complain(struct tls_files *files, const struct problem *proble
 		return;
 	files->complain_ns = now_ns + FILES_HOUR_S * CLOCK_NS_PER_S;
 	files_set_refusal(files, problem);
-	log_warn("certificate_kept", "reason=\"%s\" consequence=\"the former files stay in use\"", problem->text);
+	log_warn("certificate_kept", "reason=\"%s\" consequence=\"the previous files remain in use\"", problem->text);
 }
 
 /* ---- looks ---- */

@@ -78,8 +78,9 @@ static int file_write_new(const struct issue_file *file, const char *name)
 static enum err files_problem(const char *path, int error, struct problem *problem)
 {
 	bool is_full = error == ENOSPC || error == EDQUOT;
-	return problem_set(problem, "%s cannot be written: %s; %s", path, strerror(error),
-	                   is_full ? "make room, and try again" : "use another directory, or sudo");
+	return problem_set(problem, "cannot write %s: %s; %s", path, strerror(error),
+	                   is_full ? "free up some space, and try again"
+	                           : "choose another directory, or run this command as root");
 }
 
 /* Replaces the files once all new ones are on the disk. */
@@ -111,9 +112,10 @@ static enum err issue_make_directory(const char *path, struct problem *problem)
 	if (mkdir(path, 0700) == 0 || (errno == EEXIST && stat(path, &status) == 0 && S_ISDIR(status.st_mode)))
 		return ERR_OK;
 	if (errno == EEXIST)
-		return problem_set(problem, "%s is no directory: move it away, or use another one", path);
+		return problem_set(problem, "%s is not a directory; move it out of the way, or choose another path",
+		                   path);
 	if (errno == ENOENT)
-		return problem_set(problem, "%s cannot be created, because the directory above it is missing", path);
+		return problem_set(problem, "cannot create %s: its parent directory does not exist", path);
 	return files_problem(path, errno, problem);
 }
 
@@ -214,11 +216,10 @@ static enum err ca_check_absent(const char *directory, struct problem *problem)
 		struct stat status;
 		const char *path = arena_format(&arena, "%s/%s", directory, names[at]);
 		if (lstat(path, &status) == 0)
-			return problem_set(
-			    problem,
-			    "%s exists already, and stays as it is: use this CA, or give another one its own "
-			    "directory",
-			    path);
+			return problem_set(problem,
+			                   "%s already exists and was not overwritten; use the existing CA, or choose "
+			                   "another directory for the new one",
+			                   path);
 	}
 	return ERR_OK;
 }
@@ -279,8 +280,8 @@ static enum err ca_open_file(const char *path, BIO **ret_file, struct problem *p
 	return *ret_file != NULL
 	           ? ERR_OK
 	           : problem_set(problem,
-	                         "%s cannot be read: %s; run this where the CA is, or give its "
-	                         "directory with --dir; if you have none yet, make a CA with `etcfs cert init`",
+	                         "cannot read %s: %s; run this command on the machine that has the CA, or specify its "
+	                         "directory with --dir. To create a CA, run 'etcfs cert init'",
 	                         path, strerror(error));
 }
 
@@ -289,7 +290,7 @@ static enum err ca_refuse(const char *path, enum mistake_wanted wanted, struct p
 	const char *mistake = mistake_find(path, wanted);
 	if (mistake != NULL)
 		return problem_set(problem, "%s: %s", path, mistake);
-	return problem_set(problem, "%s has no %s", path, wanted == MISTAKE_KEY ? "key" : "certificate");
+	return problem_set(problem, "%s contains no %s", path, wanted == MISTAKE_KEY ? "key" : "certificate");
 }
 
 enum err issue_ca_read(const char *directory, struct issue_ca *ca, struct problem *ret_problem)
@@ -318,17 +319,16 @@ static enum err ca_check(const struct issue_ca *ca, const char *directory, struc
 	const ASN1_TIME *expiry = X509_get0_notAfter(ca->certificate);
 	bool fits = X509_check_private_key(ca->certificate, ca->key) == 1;
 	if (!fits)
-		return problem_set(problem, "%s/" ISSUE_CA_KEY " is not the key of %s/" ISSUE_CA_CERT, directory,
+		return problem_set(problem, "%s/" ISSUE_CA_KEY " does not match %s/" ISSUE_CA_CERT, directory,
 		                   directory);
 	if (X509_check_ca(ca->certificate) == 0)
-		return problem_set(problem, "%s/" ISSUE_CA_CERT " is not the certificate of a CA", directory);
+		return problem_set(problem, "%s/" ISSUE_CA_CERT " is not a CA certificate", directory);
 	if (ASN1_TIME_cmp_time_t(expiry, clock_wall_ns() / (int64_t)CLOCK_NS_PER_S) > 0)
 		return ERR_OK;
-	return problem_set(
-	    problem,
-	    "the CA in %s expired on %s: make a new one in another directory (`etcfs cert init --dir`), and "
-	    "a new certificate for each node",
-	    directory, time_text(expiry, arena));
+	return problem_set(problem,
+	                   "the CA in %s expired on %s; create a new one with 'etcfs cert init --dir DIR', and issue a "
+	                   "new certificate for each node",
+	                   directory, time_text(expiry, arena));
 }
 
 enum err issue_ca_open(const char *directory, struct issue_ca *ca, struct problem *ret_problem)
@@ -367,7 +367,7 @@ static enum err files_pass_crl(struct issue_files *files, const struct issue_req
 	if ((request->host_count == 0 && request->profile == NULL) || crl_is_absent(path))
 		return ERR_OK;
 	if (file_read(path, ISSUE_CRL_BYTES_MAX, &files->arena, &text) != ERR_OK || text.size == 0)
-		return problem_set(problem, "%s cannot be read, or is empty: put it back from a node, which has a copy",
+		return problem_set(problem, "%s is empty or unreadable; restore it from the copy on one of the nodes",
 		                   path);
 	files_add_crl(files, request->directory, text);
 	return ERR_OK;
@@ -390,8 +390,9 @@ static enum err hosts_add(GENERAL_NAMES *names, const char *host, struct problem
 	struct in6_addr address;
 	bool is_address = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
 	if (!is_address && !host_is_name(host))
-		return problem_set(
-		    problem, "'%.80s' is neither a host name nor an address: leave out the scheme and the port", host);
+		return problem_set(problem,
+		                   "invalid host '%.80s'; expected a host name or IP address, without a scheme or port",
+		                   host);
 	GENERAL_NAME *name = a2i_GENERAL_NAME(NULL, NULL, NULL, is_address ? GEN_IPADD : GEN_DNS, host, 0);
 	check(name != NULL);
 	for (int at = 0; at < sk_GENERAL_NAME_num(names); at++)
@@ -408,7 +409,8 @@ static enum err pair_set_hosts(X509 *certificate, const struct issue_request *re
 	if (request->host_count == 0)
 		return ERR_OK;
 	if (request->host_count > ISSUE_HOSTS_MAX)
-		return problem_set(problem, "a certificate has at most %d names and addresses", ISSUE_HOSTS_MAX);
+		return problem_set(problem, "too many hosts: a certificate can have at most %d names and addresses",
+		                   ISSUE_HOSTS_MAX);
 	GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
 	enum err err = ERR_OK;
 	for (size_t at = 0; at < request->host_count && err == ERR_OK; at++)
@@ -438,8 +440,8 @@ static enum err pair_mark_admin(X509 *certificate, const struct issue_request *r
 	if (certificate_kind(certificate) == TLS_KIND_ADMIN)
 		return ERR_OK;
 	return problem_set(problem,
-	                   "etcfs has not made the CA in %s, so --admin has no effect: leave it out, and give the "
-	                   "nodes --client-cert-admin-cn %s",
+	                   "--admin cannot be used with the CA in %s, because it was not created by etcfs; omit "
+	                   "--admin, and start the nodes with --client-cert-admin-cn %s",
 	                   request->ca_directory, request->name);
 }
 
@@ -449,8 +451,7 @@ static enum err pair_sign(const struct issue_request *request, const struct issu
 {
 	X509 *certificate = certificate_new(request->name, key, request->days);
 	if (certificate == NULL)
-		return problem_set(problem,
-		                   "'%.80s' cannot be the name in a certificate: use 1 to %d characters in UTF-8",
+		return problem_set(problem, "invalid certificate name '%.80s'; must be 1 to %d UTF-8 characters",
 		                   request->name, ISSUE_NAME_CHARACTERS_MAX);
 	if (ASN1_TIME_compare(X509_get0_notAfter(certificate), X509_get0_notAfter(ca->certificate)) > 0)
 		X509_set1_notAfter(certificate, X509_get0_notAfter(ca->certificate));
@@ -467,7 +468,7 @@ static enum err pair_sign(const struct issue_request *request, const struct issu
 	if (err == ERR_OK && request->is_admin)
 		err = pair_mark_admin(certificate, request, problem);
 	if (err == ERR_OK && X509_sign(certificate, ca->key, EVP_sha256()) == 0)
-		err = problem_set(problem, "the key of the CA in %s cannot sign: use an ECDSA or RSA key",
+		err = problem_set(problem, "cannot sign with the CA key in %s; use an ECDSA or RSA key",
 		                  request->ca_directory);
 	if (err == ERR_OK)
 		*ret_certificate = certificate;

@@ -152,7 +152,7 @@ static enum err survey_read(struct survey *survey, struct problem *problem)
 	survey->crls = sk_X509_CRL_new_null();
 	check(survey->crls != NULL);
 	if (!crl_is_absent(path) && crl_read_file(path, survey->crls, &cause) != ERR_OK)
-		return problem_set(problem, "%s. Put it back from a node, which has a copy", cause.text);
+		return problem_set(problem, "%s. Restore it from the copy on one of the nodes", cause.text);
 	survey_add(survey, survey->ca.certificate, arena_format(survey->arena, "%s/" ISSUE_CA_CERT, survey->directory));
 	survey_walk(survey, survey->directory, survey_read_directory);
 	survey_sort(survey);
@@ -195,8 +195,9 @@ static enum err revocation_check_former(const struct survey *survey, struct prob
 	if (!is_lost)
 		return ERR_OK;
 	return problem_set(problem,
-	                   "%s/" TLS_CRL_NAME " is missing, but %s shows that certificates were revoked: put the list "
-	                   "back from a node, or make it again with openssl ca -gencrl if you used that",
+	                   "%s/" TLS_CRL_NAME
+	                   " is missing, but %s shows that certificates were revoked; restore the list from one of the "
+	                   "nodes, or regenerate it with 'openssl ca -gencrl' if you created it that way",
 	                   survey->directory, sign);
 }
 
@@ -248,11 +249,10 @@ static enum err revocation_add_name(struct survey *survey, X509_CRL *crl, const 
 	}
 	if (is_known)
 		return ERR_OK;
-	return problem_set(
-	    problem,
-	    "the CA in %s has no certificate of '%.80s', so nothing was revoked: etcfs cert list shows the "
-	    "names. If you have the certificate, copy it to %s/former.crt, and try again",
-	    survey->directory, name, survey->directory);
+	return problem_set(problem,
+	                   "the CA in %s has no certificate for '%.80s', so nothing was revoked; run 'etcfs cert list' "
+	                   "to see the names. If you have the certificate, copy it to %s/former.crt, and try again",
+	                   survey->directory, name, survey->directory);
 }
 
 /* Dated a day back, as certificates are, because the clocks of machines differ. */
@@ -275,7 +275,7 @@ static enum err revocation_sign(const struct survey *survey, X509_CRL *crl, long
 	ASN1_TIME_free(since);
 	if (X509_CRL_sign(crl, survey->ca.key, EVP_sha256()) > 0)
 		return ERR_OK;
-	return problem_set(problem, "the key of the CA in %s cannot sign: use an ECDSA or RSA key", survey->directory);
+	return problem_set(problem, "cannot sign with the CA key in %s; use an ECDSA or RSA key", survey->directory);
 }
 
 static struct bytes revocation_encode(const struct survey *survey, const X509_CRL *crl)

@@ -42,31 +42,31 @@ static bool mistake_is_der_key(struct bytes content)
 static const char *mistake_of_encoding(struct bytes content)
 {
 	if (mistake_decodes(content, ASN1_ITEM_rptr(X509)))
-		return "it is a certificate in DER, not in PEM: convert it with `openssl x509 -inform DER -in FILE "
-		       "-out NEW`";
+		return "the certificate is in DER format, but PEM is required; convert it with `openssl x509 -inform "
+		       "DER -in FILE -out NEW`";
 	if (mistake_decodes(content, ASN1_ITEM_rptr(PKCS12)))
-		return "it is a PKCS#12 archive, not PEM: convert it with `openssl pkcs12 -noenc -in FILE -out NEW`";
+		return "the file is a PKCS#12 archive, but PEM is required; convert it with `openssl pkcs12 -noenc -in "
+		       "FILE -out NEW`";
 	if (mistake_is_der_key(content) || mistake_decodes(content, ASN1_ITEM_rptr(X509_SIG)))
-		return "it is a key in DER, not in PEM: convert it with `openssl pkey -inform DER -in FILE -out NEW`";
+		return "the key is in DER format, but PEM is required; convert it with `openssl pkey -inform DER -in "
+		       "FILE -out NEW`";
 	if (bytes_have_prefix(content, BYTES_LITERAL("\xff\xfe")) ||
 	    bytes_have_prefix(content, BYTES_LITERAL("\xfe\xff")))
-		return "it is in UTF-16: convert it with `iconv -f UTF-16 -t UTF-8 FILE >NEW`";
+		return "the file is encoded in UTF-16; convert it with `iconv -f UTF-16 -t UTF-8 FILE >NEW`";
 	if (mistake_has(content, "----------BEGIN "))
-		return "two of its parts are on one line: begin a new line before each -----BEGIN";
+		return "two PEM blocks share a line; insert a newline before each -----BEGIN";
 	return NULL;
 }
 
 static const char *mistake_of_key(struct bytes content)
 {
 	if (mistake_has(content, "BEGIN ENCRYPTED PRIVATE KEY") || mistake_has(content, "Proc-Type: 4,ENCRYPTED"))
-		return "the key is encrypted, and nobody can be asked for its password: decrypt it with `openssl pkey "
-		       "-in "
-		       "FILE -out NEW`";
+		return "the key is encrypted, which is not supported; decrypt it with `openssl pkey -in FILE -out NEW`";
 	if (mistake_has(content, "BEGIN OPENSSH PRIVATE KEY"))
-		return "it is a key in OpenSSH's format: give the key of the certificate, or, if this RSA or ECDSA key "
-		       "is the right one, convert a copy with `ssh-keygen -p -N '' -m PKCS8 -f COPY`";
+		return "the key is in OpenSSH format; specify the certificate's key instead or, if this is the right "
+		       "RSA or ECDSA key, convert a copy with `ssh-keygen -p -N '' -m PKCS8 -f COPY`";
 	if (mistake_has(content, "BEGIN CERTIFICATE") && !mistake_has(content, "PRIVATE KEY"))
-		return "it has a certificate, and no private key: give the file of the key";
+		return "the file contains a certificate but no private key; specify the key file";
 	return NULL;
 }
 
@@ -75,11 +75,11 @@ static const char *mistake_of_certificate(struct bytes content)
 	if (mistake_has(content, "BEGIN CERTIFICATE-----"))
 		return NULL;
 	if (mistake_has(content, "CERTIFICATE REQUEST"))
-		return "it is a request for a certificate: give the certificate that the CA has made from it";
+		return "the file is a certificate signing request; specify the certificate that the CA issued for it";
 	if (mistake_has(content, "BEGIN PKCS7"))
-		return "it is a PKCS#7 bundle: convert it with `openssl pkcs7 -print_certs -in FILE -out NEW`";
+		return "the file is a PKCS#7 bundle; convert it with `openssl pkcs7 -print_certs -in FILE -out NEW`";
 	return mistake_has(content, "PRIVATE KEY")
-	           ? "it has a key, and no certificate: give the file of the certificate"
+	           ? "the file contains a key but no certificate; specify the certificate file"
 	           : NULL;
 }
 

@@ -126,7 +126,7 @@ static enum err key_problem(struct problem *problem, const char *file, const cha
 static enum err key_read_file(const char *file, struct arena *arena, struct bytes *ret_content, struct problem *problem)
 {
 	enum err err = file_read(file, SIGN_FILE_BYTES_MAX, arena, ret_content);
-	return err == ERR_OK ? ERR_OK : problem_set(problem, "%s: it cannot be read: %s", file, err_text(err));
+	return err == ERR_OK ? ERR_OK : problem_set(problem, "cannot read %s: %s", file, err_text(err));
 }
 
 static EVP_PKEY *key_of_certificate(struct bytes content)
@@ -171,10 +171,11 @@ static enum err key_load(const struct sign_method *method, const char *file, boo
 	if (mistake != NULL)
 		return key_problem(problem, file, mistake);
 	if (pair == NULL)
-		return key_problem(problem, file, is_private ? "it has no private key" : "it has no public key");
+		return key_problem(problem, file, is_private ? "no private key found" : "no public key found");
 	if (!key_fits(method, pair)) {
 		EVP_PKEY_free(pair);
-		return problem_set(problem, "%s: its key is not for the method %s", file, method->name);
+		return problem_set(problem, "%s: the key cannot be used with the signing method %s", file,
+		                   method->name);
 	}
 	*ret_pair = pair;
 	return ERR_OK;
@@ -189,7 +190,7 @@ static enum err key_load_secret(struct sign_key *key, const char *file, struct p
 	if (err != ERR_OK)
 		return err;
 	if (content.size == 0)
-		return problem_set(problem, "%s: it is empty", file);
+		return problem_set(problem, "%s: the file is empty", file);
 	memcpy(key->secret, content.data, content.size);
 	key->secret_size = content.size;
 	key->is_private = true;
@@ -206,7 +207,7 @@ static enum err key_load_pair(struct sign_key *key, const struct sign_options *o
 	if (err == ERR_OK && options->public_file != NULL)
 		err = key_load(key->method, options->public_file, false, &public, problem);
 	if (err == ERR_OK && key->pair != NULL && public != NULL && EVP_PKEY_eq(key->pair, public) != 1)
-		err = problem_set(problem, "%s and %s are not the keys of one pair", options->public_file,
+		err = problem_set(problem, "%s and %s are not a matching key pair", options->public_file,
 		                  options->private_file);
 	key->is_private = key->pair != NULL;
 	if (err != ERR_OK || key->pair != NULL)
@@ -230,11 +231,11 @@ enum err sign_key_new(const struct sign_options *options, struct sign_key **ret_
 {
 	const struct sign_method *method = method_find(options->method);
 	if (method == NULL)
-		return problem_set(ret_problem, "'%.40s' is no method of signing: use RS256, ES256 or EdDSA",
+		return problem_set(ret_problem, "unknown signing method '%.40s'; use RS256, ES256 or EdDSA",
 		                   options->method);
 	if (options->private_file == NULL && (method->kind == SIGN_HMAC || options->public_file == NULL))
-		return problem_set(ret_problem, "%s needs a file with the %s key", method->name,
-		                   method->kind == SIGN_HMAC ? "private" : "public or the private");
+		return problem_set(ret_problem, "%s requires a %s key file", method->name,
+		                   method->kind == SIGN_HMAC ? "private" : "public or private");
 	struct sign_key *key = memory_new(sizeof *key);
 	key->method = method;
 	enum err err = method->kind == SIGN_HMAC ? key_load_secret(key, options->private_file, ret_problem)

@@ -42,12 +42,13 @@ static enum err suites_add(struct suites *suites, const char *name, struct arena
 {
 	const char *found = suites_find(name, arena);
 	if (found == NULL && suites_is_broken(name))
-		log_warn("cipher_suite_ignored", "suite=%s reason=\"it is insecure, and this system lacks it\"", name);
+		log_warn("cipher_suite_ignored",
+		         "suite=%s reason=\"it is insecure, and this system does not support it\"", name);
 	else if (found == NULL)
-		return problem_set(problem,
-		                   "--cipher-suites: '%.80s' is not a cipher suite that this system has: see `openssl "
-		                   "ciphers -stdname`",
-		                   name);
+		return problem_set(
+		    problem,
+		    "--cipher-suites: unknown or unsupported cipher suite '%.80s'; see `openssl ciphers -stdname`",
+		    name);
 	else if (strstr(name, "_WITH_") == NULL)
 		suites->has_1_3 = true;
 	else
@@ -73,8 +74,8 @@ enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct 
 	             : SSL_CTX_set_cipher_list(context, suites.list) == 1)
 		return ERR_OK;
 	ERR_clear_error();
-	return problem_set(ret_problem, "--cipher-suites: none of them works with TLS 1.2: add one, such as "
-	                                "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
+	return problem_set(ret_problem, "--cipher-suites: none of the listed suites works with TLS 1.2; add one, such "
+	                                "as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
 }
 
 /* Before OpenSSL 3.5, the defaults let any client choose Diffie-Hellman with 8192 bits, which takes the server long.
@@ -85,5 +86,5 @@ enum err suites_set_groups(SSL_CTX *context, struct problem *ret_problem)
 	if (OpenSSL_version_num() >= SUITES_OPENSSL_3_5 || SSL_CTX_set1_groups_list(context, SUITES_GROUPS) == 1)
 		return ERR_OK;
 	ERR_clear_error();
-	return problem_set(ret_problem, "OpenSSL lacks the groups " SUITES_GROUPS);
+	return problem_set(ret_problem, "OpenSSL does not support the key exchange groups " SUITES_GROUPS);
 }

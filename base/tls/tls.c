@@ -183,7 +183,7 @@ static void tls_collect(struct tls *tls)
 	if (size == 0)
 		return;
 	if (buffer_extend(&tls->sealed, size, &room) != ERR_OK) {
-		tls_fail(tls, TLS_FAULT_OTHER, "the client does not read its answers");
+		tls_fail(tls, TLS_FAULT_OTHER, "the client is not reading its responses");
 		return;
 	}
 	int moved = BIO_read(tls->out, room, (int)size);

@@ -63,8 +63,8 @@ static enum err cert_refuse_shared(const char *directory, struct problem *ret_pr
 {
 	return problem_set(
 	    ret_problem,
-	    "%s would contain both a node's key and an administrator's, which would expose the administrator's private "
-	    "key to the node; use different names for the node and the administrator",
+	    "cannot store both a node's key and an administrator's key in %s: this would expose the administrator's "
+	    "private key to the node; use different names for the node and the administrator",
 	    directory);
 }
 
@@ -97,7 +97,9 @@ enum err cert_check_address(const char *host, struct problem *ret_problem)
 {
 	const char *slash = strrchr(host, '/');
 	if (slash != NULL && slash[1] != '\0' && slash[1 + strspn(slash + 1, "0123456789")] == '\0')
-		return problem_set(ret_problem, "'%.80s' includes a prefix length; remove the %.8s", host, slash);
+		return problem_set(ret_problem,
+		                   "invalid address '%.80s': a prefix length is not allowed; remove the %.8s", host,
+		                   slash);
 	if (host_is_bad_address(host))
 		return problem_set(
 		    ret_problem,
@@ -121,8 +123,8 @@ static size_t cert_node_keep_former(struct cert_node *node, struct arena *arena)
 static void cert_tell_short(int64_t expiry_s)
 {
 	if (expiry_s < clock_wall_ns() / (int64_t)CLOCK_NS_PER_S + (int64_t)(CERT_NODE_DAYS - 1) * CERT_DAY_S)
-		terminal_print(
-		    "\nThe CA itself expires on that day. To go beyond it, switch to a new CA: see docs/security.md.");
+		terminal_print("\nThe CA itself expires on that day. For a longer validity, switch to a new CA (see "
+		               "docs/security.md).");
 }
 
 enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct problem *ret_problem)

@@ -51,8 +51,8 @@ static enum cli_exit cert_report_unread(const struct issued_list *list)
 	if (list->unread == NULL)
 		return EXIT_OK;
 	return command_fail(EXIT_FAILED,
-	                    "skipped %s, which is unreadable or contains no certificate; use sudo if you lack "
-	                    "permission, or else restore or delete the file",
+	                    "skipped %s, which is unreadable or contains no certificate; run this command as root, or "
+	                    "restore or delete the file",
 	                    list->unread);
 }
 
@@ -78,7 +78,7 @@ enum err cert_check_name(const char *ca_directory, const char *name, enum issued
 		    (issued_observes(kind) || issued_observes(item->kind)))
 			return problem_set(
 			    ret_problem,
-			    "the %s %s already has a certificate (%s), so no %s can use that name; choose another",
+			    "the %s %s already has a certificate (%s); choose a different name for the new %s",
 			    cert_kinds[item->kind], name, item->file, cert_kinds[kind]);
 	}
 	return ERR_OK;
@@ -190,11 +190,11 @@ static enum cli_exit renew_check_name(const struct invocation *invocation, const
 		revoked = item;
 	}
 	if (revoked != NULL)
-		return command_fail(EXIT_FAILED, "the certificate of %s has been revoked. To issue a new one, run: %s",
+		return command_fail(EXIT_FAILED, "the certificate for %s has been revoked. To issue a new one, run: %s",
 		                    name, cert_command(invocation, revoked, arena));
 	return command_fail(EXIT_FAILED,
-	                    "%s has no current certificate for '%.80s'; run 'etcfs cert list' to see the existing "
-	                    "certificates, or issue one with 'etcfs cert node' or 'etcfs cert user'",
+	                    "the CA in %s has no current certificate for '%.80s'; run 'etcfs cert list' to see the "
+	                    "existing certificates, or issue one with 'etcfs cert node' or 'etcfs cert user'",
 	                    cert_directory(invocation), name);
 }
 

@@ -47,8 +47,8 @@ void cert_warn_of_former_profile(const struct cert_node *relay, struct arena *ar
 		    strcmp(item->profile, relay->profile) == 0)
 			continue;
 		command_fail(EXIT_OK,
-		             "an earlier certificate for %s can still read the profile %s; to remove that access, run "
-		             "'etcfs cert revoke %s', then repeat this command",
+		             "warning: an earlier certificate for %s still grants access to the profile %s; to remove "
+		             "that access, run 'etcfs cert revoke %s', then repeat this command",
 		             relay->name, item->profile, relay->name);
 		return;
 	}
@@ -60,7 +60,7 @@ enum cli_exit command_cert_relay(const struct invocation *invocation, struct are
 	if (invocation->profile == NULL)
 		return command_fail(
 		    EXIT_USAGE,
-		    "a relay needs --profile; choose a profile that covers every path that its observers need");
+		    "missing --profile; specify a profile that covers every path the relay's observers need");
 	if (cert_check_profile(invocation->profile, &problem) != ERR_OK)
 		return command_fail(EXIT_USAGE, "%s", problem.text);
 	return command_cert_node(invocation, arena);

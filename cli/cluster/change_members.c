@@ -133,15 +133,15 @@ enum cli_exit command_leader(const struct invocation *invocation, struct arena *
 		return asked;
 	if (status->observing != NULL)
 		return command_fail(EXIT_FAILED,
-		                    "this node is an observer, which does not know the leader; do this on a member");
+		                    "cannot determine the leader from an observer; run this command on a member");
 	for (size_t at = 0; at < status->n_members; at++) {
 		if (strcmp(status->members[at]->role, "leader") == 0)
 			leader.id = status->members[at]->id;
 	}
 	leader.name = status->leader;
 	if (leader.name[0] == '\0')
-		return command_fail(EXIT_FAILED, "no leader is known, because this node has no quorum; run 'etcfs "
-		                                 "status' to see which members are unreachable");
+		return command_fail(EXIT_FAILED, "cannot determine the leader, because this node has no quorum; run "
+		                                 "'etcfs status' to see which members are unreachable");
 	leader_print(invocation, &leader, "");
 	return EXIT_OK;
 }

@@ -106,8 +106,9 @@ static enum cli_exit health_ask(const struct invocation *invocation, struct aren
 	if (status != EXIT_OK)
 		return status;
 	if (response->health == NULL)
-		return command_fail_to(invocation->problem, EXIT_FAILED,
-		                       "this etcfsd is too old to report its health; upgrade it, or ask another node");
+		return command_fail_to(
+		    invocation->problem, EXIT_FAILED,
+		    "this etcfsd is too old to report its health; upgrade it, or run this command on another node");
 	*ret_health = *response->health;
 	health_exclude(ret_health, invocation->except);
 	return EXIT_OK;

@@ -93,10 +93,10 @@ static enum cli_exit client_check_local(const struct invocation *invocation)
 	               {"--key", invocation->key}};
 	for (size_t at = 0; at < sizeof options / sizeof *options; at++)
 		if (options[at].value != NULL)
-			return command_fail_to(
-			    invocation->problem, EXIT_USAGE,
-			    "%s needs --endpoint https://HOST:PORT; the local control socket always acts as root",
-			    options[at].name);
+			return command_fail_to(invocation->problem, EXIT_USAGE,
+			                       "%s requires --endpoint https://HOST:PORT, because requests on the "
+			                       "local control socket always run as root",
+			                       options[at].name);
 	return EXIT_OK;
 }
 
@@ -105,7 +105,7 @@ static enum cli_exit client_find(const struct invocation *invocation, struct are
 	const char *endpoint = invocation->endpoint, *directory = invocation->data_directory;
 	if (endpoint != NULL && directory != NULL)
 		return command_fail_to(invocation->problem, EXIT_USAGE,
-		                       "--endpoint and --data-dir both select the node; use only one of them");
+		                       "--endpoint and --data-dir cannot be used together");
 	if (endpoint == NULL && directory == NULL)
 		endpoint = getenv("ETCFS_ENDPOINT");
 	if (endpoint == NULL && directory == NULL)
@@ -156,7 +156,8 @@ static const char *client_absence(const char *path)
 		return "is etcfsd running, and is this its --data-dir?";
 	if (access(PLACES_CONFIG_FILE, F_OK) == 0)
 		return "etcfsd is not running, or is still starting; see 'systemctl status etcfsd'";
-	return "this machine is not set up yet; run etcfs setup, or select another node with --endpoint or --data-dir";
+	return "this machine is not set up yet; run 'etcfs setup', or select another node with --endpoint or "
+	       "--data-dir";
 }
 
 static enum cli_exit client_complain(const struct client *client, enum err err, const struct problem *problem)
@@ -169,7 +170,7 @@ static enum cli_exit client_complain(const struct client *client, enum err err, 
 		                       client_absence(path));
 	if (err == ERR_UNREACHABLE)
 		return command_fail_to(client->problem, EXIT_NO_CONNECTION,
-		                       "%s: etcfsd is not running; start it (systemctl start etcfsd)", path);
+		                       "%s: etcfsd is not running; start it with 'systemctl start etcfsd'", path);
 	if (err == ERR_PERMISSION)
 		return command_fail_to(
 		    client->problem, EXIT_NO_CONNECTION,
@@ -224,9 +225,10 @@ static enum cli_exit client_parse_timeout(const char *text, struct problem *prob
 	static bool has_warned; /* a command may open many connections */
 	uint64_t ms = 0, bare;
 	if (text != NULL && (quantity_ms(text, &ms) != ERR_OK || ms == 0))
-		return command_fail_to(
-		    problem, EXIT_USAGE,
-		    "--timeout: invalid duration '%s'; must be at most one day (for example, 500ms, 10s or 2m)", text);
+		return command_fail_to(problem, EXIT_USAGE,
+		                       "--timeout: invalid duration '%s'; expected a duration of up to 24h (for "
+		                       "example, 500ms, 10s or 2m)",
+		                       text);
 	if (text != NULL && !has_warned && quantity_count(text, &bare) == ERR_OK) {
 		has_warned = true;
 		command_fail(EXIT_OK, "warning: --timeout %s means %s milliseconds; add a unit, as in %ss or %sms",
@@ -400,8 +402,7 @@ enum cli_exit client_send(struct client *client, const char *method, bool local,
 	buffer_clear(&client->call);
 	if (control_put_frame(&client->call, &call.base) != ERR_OK)
 		return command_fail_to(client->problem, EXIT_FAILED,
-		                       "the value is larger than %d MiB, the maximum for a file",
-		                       LIMIT_VALUE_BYTES >> 20);
+		                       "the value exceeds the maximum file size of %d MiB", LIMIT_VALUE_BYTES >> 20);
 	if (client_write_call(client))
 		return EXIT_OK;
 	return errno == EAGAIN ? client_silent(client) : client_say_again(client);
@@ -491,8 +492,9 @@ static enum cli_exit client_refused(const struct client *client, const Etcfs__Co
 	else if (err == ERR_READS_ONLY)
 		text = "this member is read-only; make the change on another member";
 	else if (err == ERR_TIMEOUT || err == ERR_NO_LEADER)
-		return command_fail_to(client->problem, EXIT_FAILED, "%s: no quorum was reached; see etcfs status%s",
-		                       text, client->takes_local ? ", or read with --local" : "");
+		return command_fail_to(client->problem, EXIT_FAILED,
+		                       "no quorum (%s); run 'etcfs status' to check the members%s", text,
+		                       client->takes_local ? ", or use --local to read this node's copy" : "");
 	return command_fail_to(client->problem, client_exit_of(client, err), "%s", text);
 }
 

@@ -53,7 +53,7 @@ enum cli_exit command_number(const char *option, const char *text, int64_t *ret_
 {
 	uint64_t number;
 	if (quantity_count(text, &number) != ERR_OK || number == 0 || number > INT64_MAX)
-		return command_fail(EXIT_USAGE, "%s: '%s' is not a positive integer", option, text);
+		return command_fail(EXIT_USAGE, "%s: invalid value '%s'; must be a positive integer", option, text);
 	*ret_number = (int64_t)number;
 	return EXIT_OK;
 }

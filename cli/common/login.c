@@ -10,7 +10,7 @@
 #include "base/proto.h"
 #include "cli/common/terminal.h"
 
-#define LOGIN_NEEDS_QUORUM "; logging in needs a quorum, so check for one with etcfs status on that node"
+#define LOGIN_NEEDS_QUORUM "; logging in requires a quorum, so run 'etcfs status' on that node to check the cluster"
 
 enum {
 	LOGIN_PASSWORD_BYTES_MAX = 256,
@@ -38,10 +38,9 @@ static enum cli_exit login_read_user(const struct invocation *invocation, const 
 	}
 	snprintf(question, sizeof question, "Password for %.80s: ", login.name);
 	if (!terminal_has_person() || !terminal_ask_secret(question, login.password, sizeof login.password))
-		return command_fail_to(
-		    invocation->problem, EXIT_USAGE,
-		    "cannot ask for the password of %s without a terminal; set ETCFS_USER=%s:PASSWORD", login.name,
-		    login.name);
+		return command_fail_to(invocation->problem, EXIT_USAGE,
+		                       "cannot prompt for %s's password without a terminal; set ETCFS_USER=%s:PASSWORD",
+		                       login.name, login.name);
 	return EXIT_OK;
 }
 

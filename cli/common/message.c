@@ -22,7 +22,7 @@ enum cli_exit message_check(const struct invocation *invocation, struct arena *a
 	if (size == 0)
 		return EXIT_OK;
 	if (size > LIMIT_MESSAGE_BYTES)
-		return command_fail(EXIT_USAGE, "--message is %zu bytes long; shorten it to %d bytes or fewer", size,
+		return command_fail(EXIT_USAGE, "--message is too long (%zu bytes); the maximum is %d bytes", size,
 		                    LIMIT_MESSAGE_BYTES);
 	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &node);
 	if (status != EXIT_OK)
@@ -30,8 +30,8 @@ enum cli_exit message_check(const struct invocation *invocation, struct arena *a
 	/* A new cluster has no version yet. Then a daemon that knows messages decides when it gets the change. */
 	if ((node->cluster_version != 0 ? node->cluster_version : message_version_of_daemon(node)) >= KV_CLUSTER_WHY)
 		return EXIT_OK;
-	return command_fail(
-	    EXIT_FAILED,
-	    "--message needs cluster version %d or later; upgrade all members (see 'etcfs status'), or omit the option",
-	    KV_CLUSTER_WHY);
+	return command_fail(EXIT_FAILED,
+	                    "--message requires cluster version %d or later; upgrade all members (see 'etcfs status'), "
+	                    "or omit the option",
+	                    KV_CLUSTER_WHY);
 }

@@ -48,8 +48,8 @@ static void moment_ask_date(const char *text, enum moment_zone zone, char *ret_n
 static enum cli_exit moment_unknown(const char *text)
 {
 	return command_fail(EXIT_USAGE,
-	                    "'%s' is not a revision or time; use a revision (4711), a time (2026-12-01T13:00:00Z), an "
-	                    "age (-10m), or anything that 'date -d' accepts (yesterday 14:05)",
+	                    "invalid revision or time '%s'; expected a revision (4711), a time (2026-12-01T13:00:00Z), "
+	                    "an age (-10m), or anything that 'date -d' accepts (yesterday 14:05)",
 	                    text);
 }
 
@@ -97,7 +97,7 @@ static void moment_say_zone(const char *text, int64_t time_ns, struct arena *are
 		return;
 	if (when_parse(text, 0, &when) == ERR_OK) {
 		if (when_parse(arena_format(arena, "%sZ", text), 0, &when) == ERR_OK)
-			command_fail(EXIT_OK, "note: '%s' has no time zone, so UTC is assumed: that is %s here", text,
+			command_fail(EXIT_OK, "note: '%s' has no time zone, so UTC is assumed (%s in local time)", text,
 			             local.text);
 		return;
 	}

@@ -96,8 +96,8 @@ static enum cli_exit target_open(struct target *target, struct arena *arena)
 	}
 	if (target_is_of_another_user(target))
 		return command_fail(EXIT_FAILED,
-		                    "%s is a link or a pipe that belongs to another user, so it is not safe to write a "
-		                    "backup to it; choose another file name",
+		                    "refusing to write a backup to %s: it is a link or pipe owned by another user; "
+		                    "choose another file name",
 		                    target->name);
 	if (stat(target->name, &stat_now) == 0 && S_ISDIR(stat_now.st_mode))
 		return command_fail(EXIT_USAGE, "%s is a directory; specify a file name", target->name);
@@ -212,8 +212,7 @@ static enum cli_exit backup_read_seal(const struct invocation *invocation, struc
 	struct bytes passphrase;
 	enum cli_exit status = saved_passphrase(invocation, &passphrase);
 	if (status == EXIT_OK && bytes_equal(passphrase, BACKUP_UTF8_MARK))
-		return command_fail(EXIT_FAILED, "%s is empty; it must contain the passphrase",
-		                    invocation->passphrase_file);
+		return command_fail(EXIT_FAILED, "the passphrase file %s is empty", invocation->passphrase_file);
 	if (status == EXIT_OK && passphrase.size != 0)
 		target->seal = seal_new(passphrase);
 	return status;
@@ -252,7 +251,7 @@ static enum cli_exit backup_warn_of_readers(const struct invocation *invocation,
 		if (response->members[at]->reads_only)
 			fprintf(stderr,
 			        "etcfs: warning: a bare snapshot does not record that %s is read-only; after a "
-			        "restore, run `etcfs member add --read-only` before that machine joins\n",
+			        "restore, run 'etcfs member add --read-only' before that machine joins\n",
 			        visible_string(response->members[at]->name, arena));
 	return status;
 }

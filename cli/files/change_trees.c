@@ -66,8 +66,8 @@ enum cli_exit trees_confirm(const struct invocation *invocation, uint64_t change
                             const char *question, struct arena *arena)
 {
 	const char *text = arena_format(
-	    arena, "This makes %" PRIu64 " changes in %s of the cluster, including %" PRIu64 " deletions. %s", changes,
-	    invocation->to != NULL ? invocation->to : "the root", removals, question);
+	    arena, "This will make %" PRIu64 " changes in the cluster under %s, including %" PRIu64 " deletions. %s",
+	    changes, invocation->to != NULL ? invocation->to : "the root", removals, question);
 	return terminal_confirm(text) ? EXIT_OK : trees_declined();
 }
 
@@ -90,8 +90,8 @@ static void restore_say_too_old(const Etcfs__Control__RestoreResponse *response,
 {
 	if (response->too_old_count != 0)
 		fprintf(stderr,
-		        "etcfs: %s%s: too old to restore, because an etcd client has compacted the history. All keys "
-		        "of etcd clients are left unchanged; look for the old values in a backup\n",
+		        "etcfs: %s%s: cannot restore that version, because an etcd client has compacted the history. "
+		        "Keys that belong to etcd clients are left unchanged; their old values may be in a backup\n",
 		        table_escape(proto_bytes(response->too_old_first), 0, arena),
 		        response->too_old_count > 1
 		            ? arena_format(arena, " and %" PRIu64 " more", response->too_old_count - 1)
@@ -162,19 +162,18 @@ enum cli_exit trees_restore(const struct invocation *invocation, struct arena *a
 {
 	if (invocation->argument_count == 0)
 		return command_fail(EXIT_USAGE,
-		                    "usage: etcfs restore PATH, or --users [NAME]; see etcfs restore --help");
+		                    "usage: etcfs restore PATH, or --users [NAME]; see 'etcfs restore --help'");
 	if (invocation->users && (invocation->to != NULL || invocation->checks[0] != NULL))
 		return command_fail(EXIT_USAGE, "--users cannot be combined with --to or --check");
 	if (invocation->at != NULL && invocation->from != NULL)
-		return command_fail(
-		    EXIT_USAGE,
-		    "--at restores from the history and --from restores from a backup; use only one of them");
+		return command_fail(EXIT_USAGE, "--at and --from cannot be used together; use --at to restore from the "
+		                                "history, or --from to restore from a backup");
 	if (invocation->from == NULL && invocation->to != NULL)
-		return command_fail(EXIT_USAGE, "--to needs --from");
+		return command_fail(EXIT_USAGE, "--to requires --from");
 	if (invocation->from == NULL && invocation->at == NULL)
 		return command_fail(EXIT_USAGE,
-		                    "specify what to restore from: etcfs restore --at WHEN %s, where WHEN is a "
-		                    "revision, a time or an age (-10m), or --from BACKUP",
+		                    "missing --at or --from; run 'etcfs restore --at WHEN %s', where WHEN is a "
+		                    "revision, a time or an age (-10m), or use --from BACKUP",
 		                    invocation->users ? "--users [NAME]" : invocation->arguments[0]);
 	enum cli_exit status = message_check(invocation, arena);
 	if (status != EXIT_OK)

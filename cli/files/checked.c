@@ -127,8 +127,9 @@ static enum cli_exit checked_run_given(const struct checked *checked)
 		shown += previews[at].count;
 	}
 	if (shown == 0 && checked->change_count != 0)
-		return command_fail(EXIT_FAILED, "--check cannot see these files, because they are neither mounted nor "
-		                                 "synced on this machine; run the command on a machine that has them");
+		return command_fail(EXIT_FAILED,
+		                    "cannot run --check on these files, because they are neither mounted nor synced on "
+		                    "this machine; run the command on a machine that has them");
 	struct shell_job job = {.previews = previews, .preview_count = list.count + 1, .is_attended = true};
 	for (size_t at = 0; (job.command = checked->invocation->checks[at]) != NULL; at++) {
 		const char *failure = shell_run(&job, checked->arena).failure;
@@ -154,11 +155,10 @@ static enum cli_exit checked_run_path(const struct checked *checked, const struc
 	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
 		fprintf(stderr, "%s\n", visible_string(line, checked->arena));
 	if (checks_run(synced, NULL, checked->arena).failure != NULL)
-		return command_fail(
-		    EXIT_OK,
-		    "warning: %s, but the checks of %s also fail here without this change, so the change is saved "
-		    "unchecked; run 'etcfs rollout %s' to see whether machines apply it",
-		    result.failure, synced->path, synced->key);
+		return command_fail(EXIT_OK,
+		                    "warning: %s. The checks for %s already failed on this machine before this change, "
+		                    "so it is saved anyway; run 'etcfs rollout %s' to see whether machines apply it",
+		                    result.failure, synced->path, synced->key);
 	return command_fail(
 	    EXIT_FAILED,
 	    "%s: %s, so nothing was changed; fix the error, or pass '--check true' to skip this path's checks",

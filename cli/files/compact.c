@@ -57,7 +57,7 @@ static enum cli_exit compact_wait(const struct invocation *invocation, Etcfs__Co
 		if (status != EXIT_OK)
 			return command_fail(
 			    status, "the history has been removed, but the node is still rewriting its store to erase "
-			            "the old data from disk; wait for history_erased in the node's log");
+			            "the old data from disk; the node logs 'history_erased' when it has finished");
 		done->erasing = response->erasing;
 	}
 	return EXIT_OK;
@@ -90,7 +90,7 @@ enum cli_exit command_compact(const struct invocation *invocation, struct arena 
 	struct moment moment = {.when = ""};
 	if (when[0] == '\0')
 		return command_fail(EXIT_USAGE,
-		                    "the WHEN argument is empty; specify a revision, a time, an age, or now");
+		                    "the WHEN argument is empty; specify a revision, a time, an age, or 'now'");
 	enum cli_exit status = strcmp(when, "now") != 0 ? moment_read(when, arena, &moment) : EXIT_OK;
 	request.when = (char *)moment.when;
 	request.dry_run = invocation->dry_run;

@@ -309,7 +309,8 @@ enum cli_exit command_diff(const struct invocation *invocation, struct arena *ar
 	enum cli_exit status = EXIT_OK;
 	if (invocation->arguments[0][0] == '\0' || invocation->arguments[1][0] == '\0')
 		status = command_fail(
-		    EXIT_USAGE, "one of the revisions to compare is empty; specify a revision, a time, an age, or now");
+		    EXIT_USAGE,
+		    "one of the revisions to compare is empty; specify a revision, a time, an age, or 'now'");
 	for (size_t at = 0; at < 2 && status == EXIT_OK; at++)
 		status = difference_of_cluster(invocation, path, invocation->arguments[at], arena, &sides[at]);
 	for (size_t at = 0; at < 2 && status == EXIT_OK && invocation->account != NULL; at++)

@@ -148,8 +148,8 @@ static enum cli_exit edit_write(struct edit *edit)
 	writer_free(writer);
 	if (status == EXIT_OK && edit->omitted_count != 0)
 		command_fail(EXIT_FAILED,
-		             "warning: some paths in %s are too deep or too long to copy; the editor will not see "
-		             "them, and they stay unchanged",
+		             "warning: some paths in %s are too long or too deeply nested to edit; they will be "
+		             "skipped and left unchanged",
 		             edit_show(edit, edit->omitted[0].parent));
 	return status;
 }
@@ -228,14 +228,15 @@ static enum cli_exit edit_keep_omitted(const struct edit *edit, Etcfs__Control__
 	for (size_t at = 0; at < edit->omitted_count; at++) {
 		const struct edit_omitted *omitted = &edit->omitted[at];
 		if (!edit_has(request, omitted->parent))
-			return command_fail(EXIT_FAILED,
-			                    "%s contains files that were not copied for editing, so it cannot be moved "
-			                    "or deleted in the editor; move or delete it without etcfs edit",
-			                    edit_show(edit, omitted->parent));
+			return command_fail(
+			    EXIT_FAILED,
+			    "cannot move or delete %s in the editor: it contains paths that are too long or too deeply "
+			    "nested for 'etcfs edit'; move or delete it directly on the mount",
+			    edit_show(edit, omitted->parent));
 		if (edit_has(request, omitted->name))
 			return command_fail(EXIT_FAILED,
-			                    "cannot save %s: it already exists, but etcfs edit had to skip it; "
-			                    "edit it directly on the mount",
+			                    "cannot save %s: it already exists, but its path is too long or too deeply "
+			                    "nested for 'etcfs edit'; edit it directly on the mount",
 			                    edit_show(edit, omitted->name));
 	}
 	for (size_t at = 0; at < edit->omitted_count; at++)
@@ -270,7 +271,7 @@ static enum cli_exit edit_in_folder(struct edit *edit)
 	if (status == EXIT_OK)
 		status = edit_apply(edit);
 	if (status != EXIT_OK && written == EXIT_OK)
-		return command_fail(status, "your edited copy is kept in %s", edit->copy);
+		return command_fail(status, "your edited copy has been saved in %s", edit->copy);
 	if (file_remove_tree(edit->folder) != ERR_OK)
 		command_fail(status, "cannot remove the temporary copy %s", edit->folder);
 	return status;

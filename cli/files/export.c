@@ -71,7 +71,7 @@ enum cli_exit command_export(const struct invocation *invocation, struct arena *
 		status = export_all(&export, moment.when);
 	if (status == EXIT_OK && extraction_is_empty(&export))
 		status =
-		    command_fail(EXIT_NOT_FOUND, "there is no %s%s%s", invocation->arguments[0],
+		    command_fail(EXIT_NOT_FOUND, "%s: no such file or directory%s%s", invocation->arguments[0],
 		                 invocation->at != NULL ? " at " : "", invocation->at != NULL ? invocation->at : "");
 	return extraction_end(&export, status, arena_format(arena, ", as of revision %" PRId64, export.revision));
 }

@@ -35,10 +35,10 @@ static bool foreign_is_from_source(const struct foreign *foreign, const Etcfs__C
 static void foreign_note(struct foreign *foreign, const Etcfs__Control__SyncEntry *entry, struct arena *arena)
 {
 	if (entry->uid != 0 && !foreign_is_from_source(foreign, entry, arena) && ++foreign->count <= FOREIGN_NAMED_MAX)
-		command_fail(
-		    EXIT_OK,
-		    "warning: %s already existed in the cluster, and belongs to user %u, who can still change it",
-		    table_escape(proto_bytes(entry->key), 0, arena), entry->uid);
+		command_fail(EXIT_OK,
+		             "warning: %s already existed in the cluster, and is owned by UID %u, so that user can "
+		             "still modify it",
+		             table_escape(proto_bytes(entry->key), 0, arena), entry->uid);
 }
 
 /* Unlike tree_list(), this also finds the directories that exist only through their keys, and those above the path. A
@@ -83,8 +83,8 @@ void foreign_warn(const struct invocation *invocation)
 		foreign_search_root(&foreign, &arena);
 	if (foreign.count != 0)
 		command_fail(EXIT_OK,
-		             "warning: %zu of the files and directories in the destination belong to non-root users, "
-		             "who can still change them; if that is not intended, delete those paths with 'etcfs del "
-		             "--recursive PATH' and run this command again",
+		             "warning: %zu of the files and directories in the destination are owned by non-root "
+		             "users, who can still modify them; if that is not intended, delete those paths with "
+		             "'etcfs del --recursive PATH' and run this command again",
 		             foreign.count);
 }

@@ -149,7 +149,7 @@ static const char *import_obstacle(const struct import *import, const struct wal
 	if (S_ISSOCK(mode))
 		return "sockets cannot be imported";
 	if (S_ISREG(mode) && (uint64_t)file->stat.st_size > import->file_bytes_max)
-		return arena_format(arena, "%s, larger than etcfsd --max-file-size %s",
+		return arena_format(arena, "file too large (%s; etcfsd's --max-file-size is %s)",
 		                    table_size((uint64_t)file->stat.st_size, arena),
 		                    table_size(import->file_bytes_max, arena));
 	if (S_ISREG(mode) && geteuid() != 0 && access(file->path, R_OK) != 0)
@@ -249,7 +249,7 @@ static enum cli_exit import_read(struct import *import, const struct walk_file *
 	enum cli_exit status =
 	    local_read_file(from, LOCAL_ARCHIVE, import->file_bytes_max, &import->pages[0], ret_file);
 	if (status == EXIT_FAILED)
-		return import_fail(import, from, "it could not be read");
+		return import_fail(import, from, "cannot read the file");
 	if (status == EXIT_OK && !import_xattrs_fit(*ret_file))
 		return import_fail(import, from, "its extended attributes are too large for etcfs");
 	if (status != EXIT_OK || from->stat.st_nlink < 2 || S_ISDIR(from->stat.st_mode))
@@ -443,9 +443,10 @@ static enum cli_exit import_copy(struct import *import)
 	if (status == EXIT_OK)
 		status = import_walk(import, IMPORT_TIMES, "setting times");
 	if (status != EXIT_OK && import->summary.revisions != 0)
-		return command_fail(
-		    status, "the import is incomplete (up to revision %" PRId64 "); run the command again to continue",
-		    import->summary.revision);
+		return command_fail(status,
+		                    "the import is incomplete (it stopped after revision %" PRId64
+		                    "); run the command again to continue",
+		                    import->summary.revision);
 	if (status == EXIT_OK && is_less)
 		return command_fail(
 		    EXIT_FAILED,
@@ -480,6 +481,8 @@ enum cli_exit command_import(const struct invocation *invocation, struct arena *
 	if (import.failures != 0)
 		return command_fail(
 		    EXIT_FAILED, "%" PRIu64 " of the files could not be imported (see above)%s", import.failures,
-		    invocation->remove ? "; to be safe, --delete did not remove files that appear to be missing" : "");
+		    invocation->remove
+		        ? "; as a precaution, --delete did not remove files that appear to be missing from the source"
+		        : "");
 	return status;
 }

@@ -132,7 +132,7 @@ static enum cli_exit restore_read(struct restoring *restoring, const struct invo
 	if (status == EXIT_OK)
 		status = saved_each(restoring->backup, restoring->path, restoring_add, restoring);
 	if (status == EXIT_OK && restoring->request->n_files == 0)
-		status = command_fail(EXIT_NOT_FOUND, "there is no %s in the backup", restoring->path);
+		status = command_fail(EXIT_NOT_FOUND, "%s: no such file or directory in the backup", restoring->path);
 	if (status == EXIT_OK && invocation->users)
 		status = restore_select_accounts(invocation, restoring->request, arena);
 	if (status == EXIT_OK)

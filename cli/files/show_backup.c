@@ -59,7 +59,7 @@ enum cli_exit command_backup_ls(const struct invocation *invocation, struct aren
 	status = saved_list(backup, path, arena, &listing);
 	backup_close(backup);
 	if (status == EXIT_OK && listing.count == 0 && strlen(path) > 1)
-		return command_fail(EXIT_NOT_FOUND, "there is no %s in the backup", path);
+		return command_fail(EXIT_NOT_FOUND, "%s: no such file or directory in the backup", path);
 	if (status == EXIT_OK && !listing_has_directory(&listing, path, arena))
 		return command_fail(
 		    EXIT_NOT_FOUND,
@@ -170,7 +170,7 @@ enum cli_exit command_backup_extract(const struct invocation *invocation, struct
 	if (status == EXIT_OK)
 		status = saved_each(extract.backup, extract.path, extract_add, &extract);
 	if (status == EXIT_OK && extraction_is_empty(&extract.extraction))
-		status = command_fail(EXIT_NOT_FOUND, "there is no %s in the backup", extract.path);
+		status = command_fail(EXIT_NOT_FOUND, "%s: no such file or directory in the backup", extract.path);
 	backup_close(extract.backup);
 	return extraction_end(&extract.extraction, status, "");
 }

@@ -149,8 +149,8 @@ static enum cli_exit together_add_empty_root(struct together *together)
 	Etcfs__Control__ApplyFile *root = arena_take(together->arena, sizeof *root);
 	if (together->request.path.len != 1)
 		return command_fail(EXIT_NOT_FOUND,
-		                    "the node has no directory %s; check that --endpoint or --data-dir selects the "
-		                    "node that serves this mount",
+		                    "the directory %s does not exist on the selected node; check that --endpoint or "
+		                    "--data-dir selects the node that serves this mount",
 		                    together->room.directory);
 	etcfs__control__apply_file__init(root);
 	root->name = proto_data(BYTES_LITERAL("/"));
@@ -210,7 +210,7 @@ static void together_print(const struct together *together, const Etcfs__Control
 	if (together->invocation.json || together->invocation.dry_run)
 		trees_print_applied(&together->invocation, response, together->arena);
 	else if (isatty(STDERR_FILENO) && count == 0)
-		fprintf(stderr, "etcfs: the command changed nothing\n");
+		fprintf(stderr, "etcfs: the command made no changes\n");
 	else if (isatty(STDERR_FILENO))
 		fprintf(stderr, "etcfs: %zu change%s in revision %" PRId64 "\n", count, count == 1 ? "" : "s",
 		        response->revision);

@@ -130,10 +130,10 @@ void kept_write(const struct work *work)
 	}
 	bool is_written = kept_write_files(work, arena_format(work->arena, "%s/files", folder));
 	if (!work->is_whole) {
-		command_fail(
-		    EXIT_FAILED,
-		    "the recovery copy is incomplete: only the files copied before this error are kept, in %s/files",
-		    folder);
+		command_fail(EXIT_FAILED,
+		             "the recovery copy is incomplete: %s/files contains only the files that were copied "
+		             "before this error",
+		             folder);
 		return;
 	}
 	if (!is_written || !kept_write_lists(work, folder)) {
@@ -144,7 +144,7 @@ void kept_write(const struct work *work)
 		return;
 	}
 	const char *script = kept_quote(arena_format(work->arena, "%s/apply", folder), work->arena);
-	command_fail(EXIT_FAILED, "copies of the changed files are kept in %s/files", folder);
+	command_fail(EXIT_FAILED, "copies of the changed files have been saved in %s/files", folder);
 	command_fail(EXIT_FAILED,
 	             "to retry, run the command again, or overwrite the current files with the saved copies by "
 	             "running: etcfs together %s sh %s",

@@ -128,8 +128,8 @@ enum cli_exit room_seal(const struct room *room)
 		                    room->directory);
 	if (errno == EINVAL)
 		return command_fail(EXIT_FAILED,
-		                    "cannot save the changes: the command lost its private copy of %s, because the "
-		                    "directory was removed or the node had no quorum",
+		                    "cannot save the changes: %s was removed or became unavailable (no quorum) while "
+		                    "the command was running",
 		                    room->directory);
 	return command_fail(EXIT_FAILED, "cannot make the private copy of %s read-only: %s", room->directory,
 	                    strerror(errno));

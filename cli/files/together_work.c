@@ -113,8 +113,8 @@ static void work_note_missing(struct work *work)
 	}
 	if (first != NULL)
 		command_fail(EXIT_FAILED,
-		             "warning: some paths in %s%s are too deep or too long to copy; the command will not see "
-		             "them, and they stay unchanged",
+		             "warning: some paths in %s%s are too long or too deeply nested; they will be hidden from "
+		             "the command and left unchanged",
 		             work->directory, first->path + 1);
 }
 
@@ -169,8 +169,9 @@ static enum cli_exit work_visit(void *argument, const struct walk_file *file)
 	struct comparison *comparison = argument;
 	struct work *work = comparison->work;
 	if (!walk_reaches(work->copy, file->name))
-		return work_refuse(work, work_path(work, file),
-		                   "is too deep or too long for the private copy; create it without etcfs together");
+		return work_refuse(
+		    work, work_path(work, file),
+		    "is too long or too deeply nested for 'etcfs together'; create it directly on the mount");
 	struct work_name *name = arena_zero(work->arena, 1, sizeof *name);
 	enum cli_exit status = work_attributes(work, file, &name->shown);
 	name->walked = *file;
@@ -311,8 +312,9 @@ static enum cli_exit work_check(const struct work *work, const struct work_name 
 	bool is_of_other = work->owner.is_alone && work->owner.uid != 0 && name->origin != NULL &&
 	                   name->origin->file.real->uid != work->owner.uid;
 	if (is_of_other && !work_is_in_place(name) && (S_ISDIR(name->shown.mode) || name->wanted.link_to.len != 0))
-		return work_refuse(work, name->origin->path,
-		                   "belongs to another user; move or link it as root, or without etcfs together");
+		return work_refuse(
+		    work, name->origin->path,
+		    "is owned by another user; to move or link it, run as root, or do it directly on the mount");
 	if (name->before == NULL &&
 	    (bytes_equal(own, BYTES_LITERAL(".etcfs")) || bytes_equal(own, BYTES_LITERAL(".etcfs/"))))
 		return work_refuse(work, name->path, "is a reserved name on the mount");
@@ -337,7 +339,7 @@ static enum cli_exit work_request_name(const struct work *work, struct work_name
 	if (status == EXIT_OK && *bytes > CONTROL_FRAME_BYTES_MAX - (1 << 20))
 		return work_refuse(work, name->path,
 		                   arena_format(work->arena,
-		                                "takes the changes over the limit of %d MiB for one revision",
+		                                "would make the change exceed the limit of %d MiB per revision",
 		                                LIMIT_VALUE_BYTES >> 20));
 	if (status == EXIT_OK && has_value)
 		status = work_read(name, work->arena, &name->wanted.value);
@@ -354,11 +356,11 @@ enum cli_exit work_request(const struct work *work, Etcfs__Control__AmendRequest
 	if (lost != NULL && lost->lacks_names)
 		return work_refuse(
 		    work, lost->path,
-		    "contains files that were not copied for the command; move or delete it without etcfs together");
+		    "contains files that are hidden from the command; move or delete it directly on the mount");
 	if (lost != NULL)
-		return work_refuse(
-		    work, lost->path,
-		    "was not copied, because you cannot read it; change, move or delete it without etcfs together");
+		return work_refuse(work, lost->path,
+		                   "is not readable by you, so 'etcfs together' cannot change, move or delete it; do "
+		                   "that directly on the mount");
 	for (size_t at = 0; at < work->name_count && status == EXIT_OK; at++)
 		if (work->names[at]->is_changed)
 			status = work_request_name(work, work->names[at], &bytes, request);

@@ -21,8 +21,7 @@ enum cli_exit lease_grant(const struct invocation *invocation, const char *ttl, 
 	Etcfs__Control__LeaseGrantRequest request = ETCFS__CONTROL__LEASE_GRANT_REQUEST__INIT;
 	uint64_t ttl_ms;
 	if (quantity_duration_ms(ttl, &ttl_ms) != ERR_OK || ttl_ms == 0)
-		return command_fail(EXIT_USAGE,
-		                    "%s'%s' is not a valid time to live; use a value such as 30s, 5m or 1h30m",
+		return command_fail(EXIT_USAGE, "%sinvalid TTL '%s'; expected a duration such as 30s, 5m or 1h30m",
 		                    ttl == invocation->ttl ? "--ttl: " : "", ttl);
 	request.ttl_s = (int64_t)((ttl_ms + CLOCK_MS_PER_S - 1) / CLOCK_MS_PER_S);
 	return client_ask(invocation, "lease_grant", &request.base, arena, ret_response);
@@ -34,7 +33,7 @@ enum cli_exit lease_check_id(const char *id)
 	errno = 0;
 	if (id[0] != '-' && strtoull(id, &end, 16) != 0 && end[0] == '\0' && errno == 0)
 		return EXIT_OK;
-	return command_fail(EXIT_USAGE, "'%s' is not a lease ID; see 'etcfs lease list' for the existing leases", id);
+	return command_fail(EXIT_USAGE, "invalid lease ID '%s'; run 'etcfs lease list' to see the existing leases", id);
 }
 
 enum cli_exit command_lease_grant(const struct invocation *invocation, struct arena *arena)

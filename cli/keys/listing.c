@@ -172,7 +172,7 @@ static enum cli_exit listing_show_past(const struct invocation *invocation, cons
 	if (status != EXIT_OK)
 		return status;
 	if (!listing_has_directory(&past, path, arena))
-		return command_fail(EXIT_NOT_FOUND, "there was no directory %s at revision %" PRId64 "%s", path,
+		return command_fail(EXIT_NOT_FOUND, "the directory %s did not exist at revision %" PRId64 "%s", path,
 		                    past.revision, past.count != 0 ? "; it was a file, so use 'etcfs get'" : "");
 	listing_show(invocation, &past, path, arena);
 	return EXIT_OK;

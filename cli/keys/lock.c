@@ -98,7 +98,7 @@ static enum cli_exit lock_run(int file, const char *name, const char *command, u
 {
 	int pipes[2], status = 0;
 	if (pipe2(pipes, O_CLOEXEC) != 0)
-		return command_fail(EXIT_FAILED, "pipe: %s", strerror(errno));
+		return command_fail(EXIT_FAILED, "cannot create a pipe: %s", strerror(errno));
 	signal(SIGPIPE, SIG_IGN);
 	pid_t asker = lock_fork();
 	if (asker == 0) {
@@ -148,8 +148,8 @@ static enum cli_exit lock_find_begin(int file, const char *name, uint64_t within
 	is_stamp = is_stamp && when_parse(text, now_ns, &when) == ERR_OK && when.kind == WHEN_TIME;
 	if (size != 0 && !is_stamp)
 		return command_fail(EXIT_FAILED,
-		                    "%s already contains other data; --once stores the time of the last run in the "
-		                    "lock file, so choose a new or empty file",
+		                    "cannot use %s with --once, which records the time of the last run in the lock "
+		                    "file: it already contains other data; choose a new or empty file",
 		                    name);
 	*ret_begun = is_stamp && llabs(now_ns - when.time_ns) < within_ns;
 	return EXIT_OK;
@@ -175,7 +175,7 @@ static enum cli_exit lock_take(int file, const struct invocation *invocation, bo
 		if (errno != EINTR)
 			return command_fail(
 			    EXIT_FAILED, "cannot lock %s: %s%s", invocation->arguments[0], strerror(errno),
-			    errno == ENOLCK ? "; do this on a member that can write and has a quorum" : "");
+			    errno == ENOLCK ? "; run this command on a read-write member that has a quorum" : "");
 	}
 	*ret_taken = true;
 	return EXIT_OK;
@@ -201,8 +201,8 @@ enum cli_exit command_lock(const struct invocation *invocation, struct arena *ar
 	uint64_t once_ms = 0;
 	if (once != NULL && (quantity_ms(once, &once_ms) != ERR_OK || once_ms == 0))
 		return command_fail(
-		    EXIT_USAGE,
-		    "--once: invalid duration '%s'; must be between 1ms and one day (for example, 30s or 30m)", once);
+		    EXIT_USAGE, "--once: invalid duration '%s'; must be between 1ms and 24h (for example, 30s or 30m)",
+		    once);
 	enum cli_exit status = lock_check_place(name);
 	if (status != EXIT_OK)
 		return status;

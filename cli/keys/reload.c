@@ -99,8 +99,7 @@ static bool reload_is_served(struct reload *reload)
 	reload->is_on_observer = status->observing != NULL;
 	bool serves = status->observing != NULL ? status->observing->has_files : status->trouble[0] == '\0';
 	if (!serves && !reload->said_why)
-		command_fail(EXIT_FAILED, "waiting for the node to serve files before running the command: %s",
-		             status->trouble);
+		command_fail(EXIT_FAILED, "the command will run once the node is serving files: %s", status->trouble);
 	reload->said_why = !serves;
 	reload->must_run |= reload->was_cut_off && (!status->kept_mount || reload->has_failed);
 	return serves;
@@ -299,9 +298,10 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 	struct reload reload = {.invocation = invocation, .path = scope_trim(path), .must_run = true};
 	enum cli_exit status = EXIT_OK;
 	if (invocation->spread != NULL && quantity_ms(invocation->spread, &reload.spread_ms) != ERR_OK)
-		return command_fail(EXIT_USAGE,
-		                    "--spread: invalid duration '%s'; must be at most one day (for example, 10s or 2m)",
-		                    invocation->spread);
+		return command_fail(
+		    EXIT_USAGE,
+		    "--spread: invalid duration '%s'; expected a duration of up to 24h (for example, 10s or 2m)",
+		    invocation->spread);
 	reload.command = invocation->exec != NULL ? invocation->exec : reload_script(invocation->reloads[0], arena);
 	random_init(&reload.random, random_from_system());
 	reload_report_init(&reload.report, invocation, reload.path, arena);

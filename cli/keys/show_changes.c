@@ -104,8 +104,8 @@ static void watch_check_slash(const struct invocation *invocation, struct arena 
 	if (word[0] == '/' || followed_may_have_other_keys(invocation, bytes_of_string(word)))
 		return;
 	word = table_escape(bytes_of_string(word), 0, arena);
-	command_fail(EXIT_FAILED, "warning: there is no key %s yet; if you meant a file, use /%s or ./%s", word, word,
-	             word);
+	command_fail(EXIT_FAILED, "warning: the key %s does not exist yet; if you meant a file, use /%s or ./%s", word,
+	             word, word);
 }
 
 /* *revision: all changes up to it were printed; 0: the watch has not begun. */
@@ -177,13 +177,12 @@ enum cli_exit command_watch(const struct invocation *invocation, struct arena *a
 	bool reloads = invocation->reloads[0] != NULL, runs = reloads || invocation->exec != NULL;
 	if (reloads && (invocation->exec != NULL || invocation->reloads[1] != NULL))
 		return command_fail(EXIT_USAGE,
-		                    "watch accepts only one --reload or --exec; start a separate watch for each");
+		                    "only one --reload or --exec is allowed; run a separate 'etcfs watch' for each");
 	if (runs && (invocation->revision != NULL || invocation->json))
-		return command_fail(EXIT_USAGE,
-		                    "%s does not print changes, so it cannot be combined with --revision or --json",
+		return command_fail(EXIT_USAGE, "%s cannot be combined with --revision or --json",
 		                    reloads ? "--reload" : "--exec");
 	if (invocation->spread != NULL && !runs)
-		return command_fail(EXIT_USAGE, "--spread needs --exec or --reload");
+		return command_fail(EXIT_USAGE, "--spread requires --exec or --reload");
 	return runs ? reload_follow(invocation, proto_bytes(request.path), arena)
 	            : watch_run(invocation, &request, arena);
 }

@@ -56,7 +56,7 @@ static enum cli_exit keys_read_input(struct buffer *value)
 		if (size < 0)
 			return command_fail(EXIT_FAILED, "cannot read standard input: %s", strerror(errno));
 		if (buffer_append(value, bytes_of(bytes, (size_t)size)) != ERR_OK)
-			return command_fail(EXIT_FAILED, "standard input is larger than %d MiB, the maximum for a file",
+			return command_fail(EXIT_FAILED, "standard input exceeds the maximum file size of %d MiB",
 			                    LIMIT_VALUE_BYTES >> 20);
 	}
 }

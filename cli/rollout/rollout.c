@@ -267,7 +267,7 @@ static void rollout_explain_observers(const struct rollout *rollout, struct aren
 		if (!verdict_is_done(tally->rows[at]))
 			rollout_print_reason(tally->rows[at], arena);
 	if (shown < tally->n_rows)
-		command_fail(EXIT_FAILED, "and %zu more: pass --observers to list them all", tally->n_rows - shown);
+		command_fail(EXIT_FAILED, "and %zu more (pass --observers to list them all)", tally->n_rows - shown);
 	for (size_t at = 0; at < tally->n_uncounted; at++)
 		command_fail(EXIT_FAILED, OBSERVERS_UNCOUNTED, tally->uncounted[at]);
 	if (tally->partial)
@@ -282,9 +282,10 @@ static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *
 		    EXIT_NOT_FOUND,
 		    "no accounts are synced yet; run 'etcfs sync add --users' to publish this machine's accounts");
 	if (rollout_lacks_path(rollout))
-		return command_fail(EXIT_NOT_FOUND,
-		                    "the cluster has no %s; specify an existing key, or a path that this machine syncs",
-		                    rollout_text(summary->key, arena));
+		return command_fail(
+		    EXIT_NOT_FOUND,
+		    "%s does not exist in the cluster; specify an existing key, or a path that this machine syncs",
+		    rollout_text(summary->key, arena));
 	if (!rollout->invocation.observers)
 		tally_shorten(summary->observers, arena);
 	if (rollout->invocation.json)
@@ -318,19 +319,19 @@ static enum cli_exit rollout_forget_observer(const struct invocation *invocation
 		status = EXIT_NOT_FOUND;
 	else if (list.n_observers != 0 && *count == 0)
 		status = command_fail_to(problem, EXIT_FAILED,
-		                         "%s is still reporting, so it cannot be forgotten: stop its etcfsd, and wait "
-		                         "until 'etcfs status --observers' shows it as gone",
+		                         "cannot forget the observer %s, because it is still reporting; stop etcfsd on "
+		                         "that machine, and wait until 'etcfs status --observers' shows it as gone",
 		                         shown);
 	else if (*count == 0 && list.partial)
-		status = command_fail_to(problem, EXIT_NOT_FOUND,
-		                         "cannot forget %s, because no voter accepted the request: try again on a "
-		                         "member that is not read-only",
-		                         shown);
+		status = command_fail_to(
+		    problem, EXIT_NOT_FOUND,
+		    "cannot forget %s, because no voter accepted the request; try again on a read-write member", shown);
 	else if (*count == 0)
-		status = command_fail_to(problem, EXIT_NOT_FOUND,
-		                         "%s is neither an observer nor the key of a stopped sync service or watcher "
-		                         "on this machine: see 'etcfs status --observers'",
-		                         shown);
+		status =
+		    command_fail_to(problem, EXIT_NOT_FOUND,
+		                    "cannot forget %s: it matches no observer, and no stopped sync service or watcher "
+		                    "on this machine; run 'etcfs status --observers' to list the observers",
+		                    shown);
 	return status;
 }
 
@@ -343,7 +344,8 @@ static enum cli_exit rollout_forget(const struct invocation *invocation, const c
 	struct problem problem;
 	if (invocation->wait || (invocation->argument_count == 0 && !invocation->users))
 		return command_fail(
-		    EXIT_USAGE, "--forget needs a path, --users or PROFILE/NAME, and cannot be combined with --wait");
+		    EXIT_USAGE,
+		    "--forget requires a path, --users or PROFILE/NAME, and cannot be combined with --wait");
 	bool may_be_observer = key[0] != '/' && strchr(key, '/') != NULL;
 	enum cli_exit found = may_be_observer
 	                          ? rollout_forget_observer(invocation, key, arena, &problem, &observers.forgotten)

@@ -20,11 +20,12 @@ static const char *observer_refusal(const Etcfs__Control__Observer *observer)
 {
 	const char *trouble = observer->n_troubles != 0 ? observer->troubles[0] : "";
 	if (strcmp(trouble, "no_profile") == 0)
-		return "the relay's profile lacks some of the observer's paths: add them with 'etcfs profile add'";
+		return "the relay's profile does not include all of the observer's paths; add them with 'etcfs profile "
+		       "add'";
 	if (strcmp(trouble, "ahead") == 0)
-		return "it is ahead of the cluster, perhaps because the cluster was restored: stop etcfsd there, empty "
-		       "its data directory, and start it again";
-	return strcmp(trouble, "unserved") == 0 ? "run etcfs status on the observer to see why" : NULL;
+		return "the observer is ahead of the cluster, perhaps because the cluster was restored; stop etcfsd on "
+		       "the observer, empty its data directory, and start it again";
+	return strcmp(trouble, "unserved") == 0 ? "run 'etcfs status' on the observer to see why" : NULL;
 }
 
 /* NULL: its report counts. Members that have crashed may have lost its last reports. An observer chooses its name,
@@ -33,17 +34,18 @@ static char *observer_silence(const Etcfs__Control__Observer *observer, struct a
 {
 	if (observer->gone)
 		return arena_format(arena,
-		                    "it has not reported recently (the last report on record is %" PRId64
-		                    " s old, through %s): start etcfsd at %s, or see etcfs status there; if it is "
-		                    "retired, run etcfs rollout --forget %s/%s",
+		                    "the observer has not reported recently (last seen %" PRId64
+		                    " s ago, via %s); start etcfsd on %s, or run 'etcfs status' there. If the machine "
+		                    "is retired, run: etcfs rollout --forget %s/%s",
 		                    observer->silent_ms / (int64_t)CLOCK_MS_PER_S, observer->upstream,
 		                    observer->address, observer->profile,
 		                    name_is_plain(observer->name) ? observer->name : "NAME");
 	if (observer_refusal(observer) != NULL)
-		return arena_format(arena, "it is running at %s, but %s refuses it: %s", observer->address,
-		                    observer->upstream, observer_refusal(observer));
+		return arena_format(arena, "the observer is running on %s, but %s refuses its connection: %s",
+		                    observer->address, observer->upstream, observer_refusal(observer));
 	if (observer->report == NULL)
-		return arena_format(arena, "it has not answered: run etcfs status at %s, and on its upstream %s",
+		return arena_format(arena,
+		                    "the observer has not responded; run 'etcfs status' on %s and on its upstream %s",
 		                    observer->address, observer->upstream);
 	return NULL;
 }

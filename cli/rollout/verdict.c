@@ -114,16 +114,16 @@ static const char *row_silence(const Etcfs__Control__RolloutRow *row, const Etcf
 	const char *key = row->key.len != 0 ? arena_dup_string(arena, proto_bytes(row->key)) : "/";
 	if (followed->is_former)
 		return arena_format(arena,
-		                    "it synced this path before it was rebuilt, but no longer does: run etcfs sync add "
-		                    "there, or etcfs rollout --forget %s if it should not sync the path any more",
+		                    "the machine has not synced this path since it was rebuilt; run 'etcfs sync add' "
+		                    "there, or 'etcfs rollout --forget %s' if it should no longer sync the path",
 		                    key);
 	if (followed->is_old)
-		return "its etcfs sync serve is too old to report: upgrade it, and run systemctl restart etcfs-sync "
-		       "there";
-	return arena_format(arena, "%s; if it was stopped on purpose, run etcfs rollout --forget %s there",
+		return "the sync service is too old to report its status; upgrade etcfs on that machine, and run "
+		       "'systemctl restart etcfs-sync' there";
+	return arena_format(arena, "%s; if it was stopped on purpose, run 'etcfs rollout --forget %s' there",
 	                    followed_syncs(followed)
-	                        ? "etcfs sync serve is not running: run systemctl start etcfs-sync there"
-	                        : "the watcher is not running: start it, or its etcfs-reload@ unit",
+	                        ? "the sync service is not running; run 'systemctl start etcfs-sync' on that machine"
+	                        : "the watcher is not running; start it or its etcfs-reload@ unit on that machine",
 	                    key);
 }
 
@@ -134,17 +134,17 @@ static const char *row_delay(const Etcfs__Control__Followed *followed)
 	if (followed->behind_ms != 0 && followed->behind_reason[0] != '\0')
 		return followed->behind_reason;
 	if (followed->has_answered)
-		return "it has not processed the change yet";
+		return "the change has not been processed yet";
 	return followed_syncs(followed)
-	           ? "etcfs sync serve has not answered: it is busy with a check or a reload, or is stuck"
-	           : "the watcher has not answered: it may be stuck";
+	           ? "the sync service has not responded; it may be running a check or a reload, or it may be stuck"
+	           : "the watcher has not responded; it may be stuck";
 }
 
 static const char *row_failure(const Etcfs__Control__Followed *followed, struct arena *arena)
 {
 	if (followed->reason[0] != '\0')
 		return followed->reason;
-	return arena_format(arena, "it has %u %s on hold: run etcfs sync there for details", followed->held,
+	return arena_format(arena, "%u %s on hold; run 'etcfs sync' on that machine for details", followed->held,
 	                    followed->held == 1 ? "file" : "files");
 }
 
@@ -187,8 +187,8 @@ static void verdict_doubt_own_change(Etcfs__Control__RolloutRow *row, const Etcf
 {
 	if (followed->kept != 0 && verdict_is_done(row))
 		row_set(row, "held",
-		        "the cluster's version replaced a change made on this machine: run etcfs sync to see the file, "
-		        "repeat the change if necessary, and then run etcfs sync ack");
+		        "the cluster's version replaced a local change; run 'etcfs sync' on that machine to see which "
+		        "file, redo the change if necessary, and then run 'etcfs sync ack'");
 }
 
 static void verdict_add_store(Etcfs__Control__RolloutRow *row, const Etcfs__Control__MachineReport *report,
@@ -200,16 +200,18 @@ static void verdict_add_store(Etcfs__Control__RolloutRow *row, const Etcfs__Cont
 	if (report->revision >= row->target)
 		row_set(row, VERDICT_DONE, "");
 	else
-		row_set(row, VERDICT_WAITING, "its etcfsd has not applied the change yet: see etcfs status");
+		row_set(row, VERDICT_WAITING,
+		        "etcfsd on that machine has not applied the change yet; see 'etcfs status'");
 }
 
 /* NULL: its report counts. */
 static const char *machine_silence(const Etcfs__Control__Machine *machine)
 {
 	if (machine->is_old)
-		return "its etcfsd is too old to report: upgrade it";
+		return "etcfsd on that machine is too old to report its status; upgrade it";
 	if (machine->report == NULL)
-		return "its etcfsd is not responding: start it, or remove the member with 'etcfs member remove'";
+		return "etcfsd on that machine is not responding; start it, or remove the member with 'etcfs member "
+		       "remove'";
 	return machine->report->trouble[0] != '\0' ? machine->report->trouble : NULL;
 }
 

@@ -257,7 +257,7 @@ enum err mountpoint_probe(const char *path)
 	if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &status) == 0)
 		return ERR_EXISTS;
 	if (errno != ENOTCONN && errno != ECONNABORTED)
-		return mountpoint_refuse(ERR_MOUNT, path, strerror(errno), "unmount it by hand: umount -l");
+		return mountpoint_refuse(ERR_MOUNT, path, strerror(errno), "unmount it manually with 'umount -l'");
 	return ERR_OK;
 }
 
@@ -269,7 +269,7 @@ static enum err mountpoint_clear(const char *path)
 			return err;
 		if (umount2(path, MNT_DETACH) != 0)
 			return mountpoint_refuse(errno == EPERM ? ERR_PERMISSION : ERR_MOUNT, path, strerror(errno),
-			                         "run as root, or unmount it by hand: umount -l");
+			                         "run as root, or unmount it manually with 'umount -l'");
 		log_info("stale_mount_removed", "path=%s", path);
 	}
 	return ERR_OK;
@@ -280,11 +280,11 @@ static enum err mountpoint_check_empty(const char *path)
 	AUTO_DIRECTORY DIR *directory = opendir(path);
 	if (directory == NULL)
 		return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
-		                         "make the directory readable for etcfsd");
+		                         "make the directory readable by etcfsd");
 	if (directory_next(directory) != NULL)
 		return mountpoint_refuse(
 		    ERR_EXISTS, path, "the directory is not empty",
-		    "a mount would hide its files: move them away, or choose an empty directory with --mount");
+		    "a mount would hide its files; move them elsewhere, or choose an empty directory with --mount");
 	return ERR_OK;
 }
 
@@ -292,21 +292,21 @@ enum err mountpoint_prepare(const char *path)
 {
 	enum err err = mountpoint_clear(path);
 	if (err == ERR_EXISTS)
-		return mountpoint_refuse(err, path, "another etcfsd serves a mount here",
+		return mountpoint_refuse(err, path, "another etcfsd is serving a mount here",
 		                         "stop that daemon, or choose another directory with --mount");
 	if (err != ERR_OK)
 		return err;
 	struct stat status;
 	if (stat(path, &status) != 0) {
 		if (errno == ENOENT)
-			return mountpoint_refuse(ERR_NOT_FOUND, path, "there is no such directory",
-			                         "create it: mkdir -p");
+			return mountpoint_refuse(ERR_NOT_FOUND, path, "the directory does not exist",
+			                         "create it with 'mkdir -p'");
 		return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
-		                         "name an existing, empty directory with --mount");
+		                         "specify an existing, empty directory with --mount");
 	}
 	if (!S_ISDIR(status.st_mode))
 		return mountpoint_refuse(ERR_INVALID, path, "it is not a directory",
-		                         "name an existing, empty directory with --mount");
+		                         "specify an existing, empty directory with --mount");
 	return mountpoint_check_empty(path);
 }
 
@@ -363,14 +363,14 @@ enum err mountpoint_protect(const char *path, mode_t *ret_mode)
 	struct stat status;
 	if (stat(path, &status) != 0)
 		return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
-		                         "name an existing, empty directory with --mount");
+		                         "specify an existing, empty directory with --mount");
 	mode_t mode = status.st_mode & MOUNTPOINT_MODE_BITS;
 	if (mountpoint_is_to_protect(&status) && mode != 0) {
 		mountpoint_note_write(path, mode);
 		/* EPERM: the administrator has made it immutable. Then it is safe, and stays as it is. */
 		if (chmod(path, 0) != 0 && errno != EROFS && errno != EPERM)
 			return mountpoint_refuse(err_from_errno(errno), path, strerror(errno),
-			                         "make the directory writable for etcfsd");
+			                         "make the directory writable by etcfsd");
 	}
 	bool was_protected = mountpoint_is_to_protect(&status) && mountpoint_set_immutable(path, FS_IMMUTABLE_FL);
 	*ret_mode = was_protected && mode == 0 ? MOUNTPOINT_MODE_UNKNOWN : mode;
@@ -387,8 +387,8 @@ void mountpoint_release(const char *path, mode_t mode)
 	mountpoint_set_immutable(path, 0);
 	if (chmod(path, mode) != 0) {
 		log_warn("mount_point_not_released",
-		         "path=%s error=\"%s\" remedy=\"run chattr -i and chmod %04o on it\"", path, strerror(errno),
-		         mode);
+		         "path=%s error=\"%s\" remedy=\"run 'chattr -i' and 'chmod %04o' on it\"", path,
+		         strerror(errno), mode);
 		return;
 	}
 	for (size_t at = 0; at < MOUNTPOINT_NOTES; at++)

@@ -70,7 +70,8 @@ void lock_lease_ended(struct lock_table *table, int64_t lease)
 	pthread_mutex_unlock(&table->mutex);
 	for (size_t i = 0; i < count; i++)
 		log_warn("lock_lost",
-		         "inode=%" PRIu64 " pid=%d remedy=\"another process may have the lock now: end that process\"",
+		         "inode=%" PRIu64
+		         " pid=%d remedy=\"another process may now hold the lock; stop the process that lost it\"",
 		         losses[i].object, (int)losses[i].pid);
 }
 

@@ -76,10 +76,11 @@ static bool pages_has_rights(struct pages *pages)
 	if (geteuid() == 0)
 		return true;
 	if (pages->off_until_ns == 0)
-		log_warn("mappings_not_shared",
-		         "mount=%s reason=\"the daemon does not run as root\" consequence=\"locks neither save nor "
-		         "refresh mapped pages: programs have to call msync(2), and map the file again\"",
-		         pages->fs->options.mount_point);
+		log_warn(
+		    "mappings_not_shared",
+		    "mount=%s reason=\"the daemon does not run as root\" consequence=\"taking or releasing a lock does "
+		    "not refresh or save memory-mapped files; programs must call msync(2), and map the file again\"",
+		    pages->fs->options.mount_point);
 	pages->off_until_ns = UINT64_MAX;
 	return false;
 }

@@ -204,12 +204,12 @@ static enum err expirer_begin(struct expirer *expirer)
 		err = expirer_ask(expirer, &root, &error);
 	bool works = expirer_move(expirer, EXPIRER_IDLE, &(struct cached_name){0}) == EXPIRER_REACHED && err == ERR_OK;
 	if (!works && err != ERR_STOPPED)
-		log_warn(
-		    "kernel_cache_off",
-		    "mount=%s reason=\"%s\" consequence=\"each stat and open asks the daemon, which is slower\" "
-		    "remedy=\"allow system calls and capabilities as in etcfsd.service, and mount nothing over the "
-		    "mount\"",
-		    expirer->options.mount_point, error != 0 ? strerror(error) : "the helper does not reach the mount");
+		log_warn("kernel_cache_off",
+		         "mount=%s reason=\"%s\" consequence=\"every stat and open goes to the daemon, which is "
+		         "slower\" remedy=\"allow system calls and capabilities as in etcfsd.service, and do not mount "
+		         "anything over the mount point\"",
+		         expirer->options.mount_point,
+		         error != 0 ? strerror(error) : "the helper does not reach the mount");
 	if (works || err == ERR_STOPPED)
 		return err;
 	return helper_is_denied_handles(error) ? ERR_PERMISSION : ERR_MOUNT;

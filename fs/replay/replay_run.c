@@ -267,11 +267,10 @@ static void step_say_refused(struct replay *replay, const struct step *step, int
 		return;
 	replay->refused_ns = now_ns;
 	log_warn("replay_refused",
-	         "mount=%s kind=%d name=%s error=\"%s\" "
-	         "consequence=\"programs on this node miss events of changes on other nodes\" "
-	         "remedy=\"%s\"",
+	         "mount=%s kind=%d name=%s error=\"%s\" consequence=\"programs on this node miss inotify events for "
+	         "changes made on other nodes\" remedy=\"%s\"",
 	         replay->options.mount_point, (int)step->kind, step->at.name, strerror(error),
-	         error == EROFS ? "run mount -o remount,rw, and then mount -o remount,bind,ro"
+	         error == EROFS ? "run 'mount -o remount,rw', and then 'mount -o remount,bind,ro'"
 	                        : "allow system calls, capabilities and devices as in etcfsd.service");
 }
 

@@ -49,8 +49,10 @@ struct attr stage_attr_on(const struct stage *stage, const struct attr *there, s
 	if (stage->unsaved.attr_set & STAGE_SET_ACL) {
 		bool has = xattr_find(stage->attr.xattrs, BYTES_LITERAL(ACL_ACCESS), &list) == ERR_OK;
 		if (acl_set_access(&attr, has ? list : BYTES_NONE, arena) != ERR_OK)
-			log_error("acl_lost",
-			          "uid=%u remedy=\"remove some xattrs of the file, and set the list again\"", attr.uid);
+			log_error(
+			    "acl_lost",
+			    "uid=%u remedy=\"remove some of the file's extended attributes, and set the ACL again\"",
+			    attr.uid);
 	}
 	if (stage->unsaved.attr_set & FUSE_SET_ATTR_MODE)
 		attr.mode = (attr.mode & S_IFMT) | (stage->attr.mode & ~(uint32_t)S_IFMT);

@@ -370,7 +370,7 @@ static const char *audit_remedy(const struct audit *audit, enum err err)
 	if (audit_has_journal(audit))
 		return "start systemd-journald, or check the paths; the audit log then resumes where it stopped";
 	return err == ERR_INVALID
-	           ? "the file is not an audit log; choose another one"
+	           ? "the file is not an audit log; choose another file"
 	           : "free up disk space, or check the directory; the audit log then resumes where it stopped";
 }
 

@@ -95,7 +95,7 @@ static enum err schedule_catch_up(struct schedule *schedule, struct problem *ret
 	const struct replica_trouble *trouble = err != ERR_OK ? replica_trouble(schedule->replica) : NULL;
 	if (err == ERR_OK)
 		return ERR_OK;
-	return problem_of(err, ret_problem, "this node does not know whether its state is up to date: %s; %s",
+	return problem_of(err, ret_problem, "cannot confirm that this node's data is up to date: %s; %s",
 	                  trouble != NULL ? trouble->reason : err_text(err),
 	                  trouble != NULL ? trouble->remedy : "the backup will be retried soon");
 }

@@ -107,9 +107,9 @@ static const char *shelf_remedy_for_space(struct shelf *shelf)
 {
 	size_t keep = shelf->directory >= 0 ? shelf_count_fitting(shelf) : 0;
 	if (keep == 0)
-		return "free space on that disk, or choose another directory";
-	return arena_format(&shelf->arena, "free space on that disk, or set --backup-keep to %zu or less, and reload",
-	                    keep);
+		return "free up space on that disk, or choose another directory";
+	return arena_format(&shelf->arena,
+	                    "free up space on that disk, or set --backup-keep to %zu or less and reload etcfsd", keep);
 }
 
 static const char *shelf_remedy(enum err err)

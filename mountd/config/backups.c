@@ -15,7 +15,7 @@ static enum err backups_check_alone(struct option_set *set, struct problem *prob
 	                                     OPTION_BACKUP_PASSPHRASE_FILE};
 	for (size_t at = 0; at < sizeof others / sizeof *others; at++)
 		if (option_is_given(set, others[at]))
-			return problem_set(problem, "%s needs --backup-dir", option_origin(set, others[at]));
+			return problem_set(problem, "%s requires --backup-dir", option_origin(set, others[at]));
 	return ERR_OK;
 }
 

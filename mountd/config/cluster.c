@@ -49,9 +49,10 @@ static enum err cluster_check_distinct(struct option_set *set, const struct clus
 				return problem_set(problem, "%s lists %s twice; each member must have exactly one URL",
 				                   origin, left->name);
 			if (url_equal(&left->url, &right->url))
-				return problem_set(problem,
-				                   "%s gives %s and %s the same URL, %s; each member needs its own",
-				                   origin, left->name, right->name, peers_url(&left->url, &set->arena));
+				return problem_set(
+				    problem,
+				    "%s assigns %s and %s the same URL (%s); each member must have a unique URL",
+				    origin, left->name, right->name, peers_url(&left->url, &set->arena));
 		}
 	}
 	return ERR_OK;
@@ -91,7 +92,7 @@ static enum err cluster_parse(struct option_set *set, const struct config *confi
 	enum err err = cluster_check_distinct(set, cluster, problem);
 	if (err != ERR_OK || cluster->self != NULL)
 		return err;
-	return problem_set(problem, "%s does not contain this node, %s; set %s to one of the listed names",
+	return problem_set(problem, "%s does not include this node's name (%s); set %s to one of the listed names",
 	                   option_origin(set, OPTION_INITIAL_CLUSTER), config->name, option_origin(set, OPTION_NAME));
 }
 
@@ -192,7 +193,7 @@ static enum err cluster_check_joiner(struct option_set *set, struct problem *pro
 	if (!option_is_given(set, OPTION_REPLACE))
 		return ERR_OK;
 	if (!option_is_given(set, OPTION_JOIN))
-		return problem_set(problem, "%s needs --join, because only a joining node can replace a member",
+		return problem_set(problem, "%s requires --join, because only a joining node can replace a member",
 		                   option_origin(set, OPTION_REPLACE));
 	if (!name_is_valid(option_text(set, OPTION_REPLACE)))
 		return problem_set(problem, "%s: invalid value '%.80s'; must be a member name or ID",

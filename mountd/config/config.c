@@ -429,9 +429,9 @@ static enum err config_tls_versions(struct option_set *set, struct tls_options *
 		return problem_set(problem, "%s must not be higher than %s", option_origin(set, OPTION_TLS_MIN_VERSION),
 		                   option_origin(set, OPTION_TLS_MAX_VERSION));
 	if (least == 1 && tls->ciphers != NULL)
-		return problem_set(problem, "%s applies only to TLS 1.2, which %s disables; remove one of them",
-		                   option_origin(set, OPTION_CIPHER_SUITES),
-		                   option_origin(set, OPTION_TLS_MIN_VERSION));
+		return problem_set(
+		    problem, "%s applies only to TLS 1.2, which %s disables; remove one of the two options",
+		    option_origin(set, OPTION_CIPHER_SUITES), option_origin(set, OPTION_TLS_MIN_VERSION));
 	tls->version_min = least == 0 ? TLS_VERSION_1_2 : TLS_VERSION_1_3;
 	tls->version_max = most == 0 ? TLS_VERSION_1_2 : TLS_VERSION_ANY;
 	return ERR_OK;
@@ -474,23 +474,24 @@ static enum err config_tls(struct option_set *set, struct config *config, struct
 		config_use_certificates(set, option_text(set, OPTION_CERTIFICATES), config);
 	tls->wants_certificate = tls->ca_file != NULL || config->client_cert_auth;
 	if ((tls->cert_file == NULL) != (tls->key_file == NULL))
-		return problem_set(problem, "%s needs %s; set both",
+		return problem_set(problem, "%s requires %s",
 		                   option_origin(set, tls->cert_file != NULL ? OPTION_CERT_FILE : OPTION_KEY_FILE),
 		                   option_flag(tls->cert_file != NULL ? OPTION_KEY_FILE : OPTION_CERT_FILE));
 	if (config->has_tls_port && tls->cert_file == NULL)
-		return problem_set(problem,
-		                   "%s: https needs a certificate; set --certificates, or --cert-file and --key-file",
-		                   option_origin(set, config_tls_option(config)));
+		return problem_set(
+		    problem, "%s: https requires a certificate; set --certificates, or --cert-file and --key-file",
+		    option_origin(set, config_tls_option(config)));
 	if (tls->crl_file != NULL && !tls->wants_certificate)
 		return problem_set(
-		    problem, "%s needs --trusted-ca-file, because clients are not asked for a certificate without it",
+		    problem,
+		    "%s requires --trusted-ca-file; without a trusted CA, clients are not asked for a certificate",
 		    option_origin(set, OPTION_CLIENT_CRL_FILE));
 	if (option_is_given(set, OPTION_CLIENT_CERT_ADMIN_CN)) {
 		config->admin_names = setting_list(option_text(set, OPTION_CLIENT_CERT_ADMIN_CN), &set->arena).words;
 		if (tls->ca_file == NULL) /* a public CA certifies the name of anybody's host */
 			return problem_set(
 			    problem,
-			    "%s needs an https client URL and a trusted CA; set the CA with --certificates or %s",
+			    "%s requires an https client URL and a trusted CA; set the CA with --certificates or %s",
 			    option_origin(set, OPTION_CLIENT_CERT_ADMIN_CN), option_flag(OPTION_TRUSTED_CA_FILE));
 	}
 	return config_tls_versions(set, tls, problem);
@@ -559,8 +560,7 @@ static enum err config_token(struct option_set *set, struct config *config, stru
 		TRY(config_token_setting(set, config, words.words[at], problem));
 	return config->token_key.method != NULL
 	           ? ERR_OK
-	           : problem_set(problem, "%s: jwt needs a signing method; add one, for example sign-method=RS256",
-	                         origin);
+	           : problem_set(problem, "%s: jwt requires a signing method, such as sign-method=RS256", origin);
 }
 
 static enum err config_users(struct option_set *set, struct config *config, struct problem *problem)

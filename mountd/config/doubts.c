@@ -38,10 +38,10 @@ static const char *doubts_of_number(struct option_set *set, const struct doubts_
 	uint64_t number;
 	if (quantity_count(text, &number) != ERR_OK || number == 0 || number >= row->least)
 		return NULL;
-	return arena_format(
-	    &set->arena,
-	    "%s: %s without a unit means %s, which is probably a mistake; write %s%s, or %s%s to keep the value",
-	    option_origin(set, row->option), text, row->name, text, row->meant, text, row->unit);
+	return arena_format(&set->arena,
+	                    "%s: %s without a unit means %s, which is probably a mistake; use %s%s instead, or %s%s if "
+	                    "you really mean that",
+	                    option_origin(set, row->option), text, row->name, text, row->meant, text, row->unit);
 }
 
 /* Only a shell expands ~ and $HOME. */

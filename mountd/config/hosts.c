@@ -61,10 +61,10 @@ enum err hosts_make(struct option_set *set, struct config *config, struct proble
 		hosts.words[at] = name;
 	}
 	if (hosts.count == 0)
-		return problem_set(ret_problem,
-		                   "%s: an empty list would refuse all requests; list at least one host, or use '*' to "
-		                   "allow all hosts",
-		                   option_origin(set, OPTION_HOST_WHITELIST));
+		return problem_set(
+		    ret_problem,
+		    "%s: an empty list would block all requests; list at least one host, or use '*' to allow all hosts",
+		    option_origin(set, OPTION_HOST_WHITELIST));
 	config->origins = origins.words;
 	config->hosts = hosts.words;
 	return ERR_OK;

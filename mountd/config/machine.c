@@ -247,11 +247,11 @@ static enum err machine_check_etcd_data(const struct config *config, struct aren
 	     access(arena_format(arena, "%s/member/wal", config->data_directory), F_OK) != 0))
 		return ERR_OK;
 	if (config->join_url != NULL || config->cluster_exists || config->is_observer)
-		return problem_set(
-		    problem,
-		    "--data-dir %s contains etcd data, which this node would ignore; to migrate, start one node with "
-		    "--restore and an etcd snapshot; on this node, move %s/member away or choose another directory",
-		    config->data_directory, config->data_directory);
+		return problem_set(problem,
+		                   "--data-dir %s contains etcd data, which this node would ignore; to migrate, start "
+		                   "one node with --restore and an etcd snapshot. On this node, move %s/member "
+		                   "elsewhere or choose another directory",
+		                   config->data_directory, config->data_directory);
 	return problem_set(problem,
 	                   "--data-dir %s contains etcd data, but this node would start empty; to migrate, use "
 	                   "--restore with an etcd snapshot, or else choose another directory",
@@ -286,7 +286,7 @@ enum err config_check_machine(const struct config *config, struct arena *arena, 
 		return err;
 	return problem_set(
 	    ret_problem,
-	    "--initial-cluster-state is existing, but --data-dir %s holds no node's data; to add this node to a "
+	    "--initial-cluster-state is 'existing', but --data-dir %s contains no node data; to add this node to a "
 	    "running cluster, use --join URL instead, or list the other members in --initial-cluster",
 	    config->data_directory);
 }

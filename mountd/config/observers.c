@@ -127,7 +127,7 @@ enum err observers_make(struct option_set *set, struct config *config, struct pr
 	if (config->feed_tls.cert_file != NULL)
 		return ERR_OK;
 	return problem_set(ret_problem,
-	                   "%s needs a certificate; set --certificates to a directory created by `etcfs cert %s`",
+	                   "%s requires a certificate; set --certificates to a directory created by 'etcfs cert %s'",
 	                   option_origin(set, config->is_observer ? OPTION_OBSERVE : OPTION_LISTEN_OBSERVER_URLS),
 	                   !config->is_observer             ? "node"
 	                   : config->feed.listen_count != 0 ? "relay"
@@ -140,17 +140,17 @@ static const char *observers_mismatch(const struct config *config, const struct 
 	struct tls_observer observer;
 	bool listens = config->feed.listen_count != 0;
 	if (!tls_context_observer(context, &observer))
-		return config->is_observer ? "is not for an observer; --observe needs a certificate from `etcfs cert "
-		                             "observer` or `etcfs cert relay`"
+		return config->is_observer ? "is not for an observer; --observe requires a certificate from 'etcfs "
+		                             "cert observer' or 'etcfs cert relay'"
 		                           : NULL;
 	if (!config->is_observer)
-		return "is for an observer or a relay; add --observe, or use a certificate from `etcfs cert node` for "
+		return "is for an observer or a relay; add --observe, or use a certificate from 'etcfs cert node' for "
 		       "a member";
 	if (listens && !observer.is_relay)
 		return "is for an observer, which cannot serve other observers; remove --listen-observer-urls, or use "
-		       "a certificate from `etcfs cert relay`";
+		       "a certificate from 'etcfs cert relay'";
 	if (!listens && observer.is_relay)
-		return "is for a relay; add --listen-observer-urls, or use a certificate from `etcfs cert observer`";
+		return "is for a relay; add --listen-observer-urls, or use a certificate from 'etcfs cert observer'";
 	return NULL;
 }
 

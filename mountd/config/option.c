@@ -71,11 +71,12 @@ static enum err option_unknown(struct option_set *set, const char *where, const 
 	}
 	const char *nearest = option_nearest(name), *remedy = foreign_remedy(name);
 	if (remedy != NULL)
-		return problem_set(problem, "%s%s is an option of etcd, not of etcfsd: %s", where, name, remedy);
-	return problem_set(problem, "%s%s: there is no such option; %s", where, name,
+		return problem_set(problem, "%s%s is an etcd option that etcfsd does not support: %s", where, name,
+		                   remedy);
+	return problem_set(problem, "%s%s: unknown option; %s", where, name,
 	                   nearest != NULL
 	                       ? arena_format(&set->arena, "did you mean %s%s?", where[0] == '-' ? "--" : "", nearest)
-	                       : "see etcfsd --help-all");
+	                       : "see 'etcfsd --help-all'");
 }
 
 /* ---- setting ---- */
@@ -132,7 +133,7 @@ static enum err option_read_flag(struct option_set *set, const char *const *argv
 {
 	const char *word = argv[*at], *begin = word + strspn(word, "-");
 	if (begin == word || begin > word + 2 || begin[0] == '\0')
-		return problem_set(problem, "unexpected argument '%s': etcfsd takes only flags; see etcfsd --help",
+		return problem_set(problem, "unexpected argument '%s': etcfsd takes only flags; see 'etcfsd --help'",
 		                   word);
 	struct bytes name = bytes_of(begin, strcspn(begin, "="));
 	enum option option = strcmp(word, "-h") == 0 ? OPTION_HELP : option_find(name);
@@ -144,7 +145,7 @@ static enum err option_read_flag(struct option_set *set, const char *const *argv
 	}
 	const char *text = begin[name.size] == '=' ? begin + name.size + 1 : option_next_word(option, argv, at);
 	if (text == NULL)
-		return problem_set(problem, "--%s needs a value; use --%s %s", option_rows[option].name,
+		return problem_set(problem, "--%s requires a value; usage: --%s %s", option_rows[option].name,
 		                   option_rows[option].name, option_rows[option].argument);
 	struct option_value value = {setting_clean(bytes_of_string(text), &set->arena), text, OPTION_FROM_FLAG, 0};
 	return option_set_value(set, option, value, option_flag(option), problem);
@@ -215,7 +216,7 @@ static enum err option_read_variable(struct option_set *set, const char *variabl
 	/* ETCFS_PORT=tcp://10.0.0.1:2379 is such a link, whereas ETCFS_PORT=2379 is a mistake. */
 	if (option_is_service_link(arena_dup_string(&set->arena, name)) || fnmatch("*_PORT=*p://*", variable, 0) == 0)
 		return ERR_OK;
-	return problem_set(problem, "%s in the environment is not an etcfsd option; unset it, or see etcfsd --help-all",
+	return problem_set(problem, "unknown environment variable %s; unset it, or see 'etcfsd --help-all'",
 	                   arena_dup_string(&set->arena, name));
 }
 
@@ -286,7 +287,7 @@ static enum err option_read_file(struct option_set *set, struct problem *problem
 	    set->reads_no_file ? ERR_OK : file_read(path, OPTION_FILE_BYTES_MAX, &set->arena, &set->file_text);
 	if (err != ERR_OK)
 		return problem_of(err == ERR_TOO_LARGE ? ERR_INVALID : ERR_NOT_FOUND, problem,
-		                  "%s: %s cannot be read: %s%s", option_origin(set, OPTION_CONFIG_FILE), path,
+		                  "%s: cannot read %s: %s%s", option_origin(set, OPTION_CONFIG_FILE), path,
 		                  err_text(err), err == ERR_NOT_FOUND ? "; run 'etcfs setup' to create it" : "");
 	set->has_file_text = true;
 	if (setting_decode(set->file_text, &set->arena, &content) != ERR_OK)

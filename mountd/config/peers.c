@@ -28,7 +28,7 @@ enum err peers_check_url(struct option_set *set, const struct url *url, struct p
 	const char *text = peers_describe(set, url);
 	if (url->tls && !option_is_given(set, OPTION_PEER_CERT_FILE) && !option_is_given(set, OPTION_CERTIFICATES))
 		return problem_set(problem,
-		                   "%s needs a certificate; set --certificates, or all of --peer-cert-file, "
+		                   "%s requires a certificate; set --certificates, or all of --peer-cert-file, "
 		                   "--peer-key-file and --peer-trusted-ca-file",
 		                   text);
 	if (!url->tls && !url_is_loopback(url) && !option_is_true(set, OPTION_ALLOW_PLAIN_PEERS))
@@ -66,17 +66,17 @@ enum err peers_check_files(struct option_set *set, const struct tls_options *tls
 	                                     OPTION_PEER_CERT_ALLOWED_CN, OPTION_PEER_CERT_ALLOWED_HOSTNAME};
 	if ((tls->cert_file == NULL) != (tls->key_file == NULL))
 		return problem_set(
-		    problem, "%s needs %s; set both",
+		    problem, "%s requires %s",
 		    option_origin(set, tls->cert_file != NULL ? OPTION_PEER_CERT_FILE : OPTION_PEER_KEY_FILE),
 		    option_flag(tls->cert_file != NULL ? OPTION_PEER_KEY_FILE : OPTION_PEER_CERT_FILE));
 	if (tls->cert_file != NULL && tls->ca_file == NULL)
 		return problem_set(problem,
-		                   "%s needs --peer-trusted-ca-file, which lists the CAs whose certificates allow a "
+		                   "%s requires --peer-trusted-ca-file, which lists the CAs whose certificates allow a "
 		                   "machine to join the cluster",
 		                   option_origin(set, OPTION_PEER_CERT_FILE));
 	for (size_t at = 0; at < sizeof others / sizeof *others; at++)
 		if (tls->cert_file == NULL && option_is_given(set, others[at]))
-			return problem_set(problem, "%s needs --peer-cert-file", option_origin(set, others[at]));
+			return problem_set(problem, "%s requires --peer-cert-file", option_origin(set, others[at]));
 	if (option_is_given(set, OPTION_PEER_CERT_ALLOWED_CN) &&
 	    option_is_given(set, OPTION_PEER_CERT_ALLOWED_HOSTNAME))
 		return problem_set(problem, "%s and %s cannot be used together; remove one of them",

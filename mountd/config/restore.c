@@ -20,14 +20,14 @@ static enum err restore_check_cluster(struct option_set *set, const struct confi
 	if (config->restore.file[0] == '\0')
 		return problem_set(problem, "%s is empty; set it to a backup file or a URL", origin);
 	if (config->join_url != NULL)
-		return problem_set(
-		    problem,
-		    "%s and %s cannot be used together; restore the backup on one node, then let the others join it",
-		    origin, option_origin(set, OPTION_JOIN));
+		return problem_set(problem,
+		                   "%s and %s cannot be used together; restore the backup on one node, then start the "
+		                   "other nodes with --join",
+		                   origin, option_origin(set, OPTION_JOIN));
 	if (config->initial_count > 1)
 		return problem_set(problem,
 		                   "%s creates a single-node cluster, but %s lists %zu members; remove the list, and "
-		                   "let the others --join this node",
+		                   "start the other nodes with --join",
 		                   origin, option_origin(set, OPTION_INITIAL_CLUSTER), config->initial_count);
 	return ERR_OK;
 }
@@ -59,7 +59,7 @@ static enum err restore_server(struct option_set *set, struct config *config, st
 	           ? ERR_OK
 	           : problem_set(
 	                 problem,
-	                 "%s needs a password; put it in a file and pass that file with --restore-passphrase-file",
+	                 "%s requires a password; put it in a file and pass that file with --restore-passphrase-file",
 	                 option_origin(set, OPTION_RESTORE_USER));
 }
 
@@ -75,7 +75,7 @@ enum err restore_make(struct option_set *set, struct config *config, struct prob
 	if (config->restore.file == NULL)
 		return given == OPTION_COUNT
 		           ? ERR_OK
-		           : problem_set(ret_problem, "%s needs --restore", option_origin(set, given));
+		           : problem_set(ret_problem, "%s requires --restore", option_origin(set, given));
 	enum err err = restore_check_cluster(set, config, ret_problem);
 	return err == ERR_OK ? restore_server(set, config, ret_problem) : err;
 }

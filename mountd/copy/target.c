@@ -211,10 +211,11 @@ static enum err target_check(struct target *target, struct trouble *trouble)
 	if (fstat(target->directory, &status) != 0)
 		return trouble_at(trouble, "stat", target->directory, ".");
 	if (status.st_uid != 0 || (status.st_mode & (S_IWGRP | S_IWOTH)) != 0)
-		return trouble_set(trouble, ERR_PERMISSION, "users other than root can write to the directory",
-		                   "chown root and chmod 700 the directory, or choose another one with --copy-to");
+		return trouble_set(
+		    trouble, ERR_PERMISSION, "users other than root can write to the directory",
+		    "run 'chown root' and 'chmod 700' on the directory, or choose another one with --copy-to");
 	if (flock(target->directory, LOCK_EX | LOCK_NB) != 0)
-		return trouble_set(trouble, ERR_LOCKED, "another etcfsd keeps its copy in this directory",
+		return trouble_set(trouble, ERR_LOCKED, "another etcfsd is using this directory for its local copy",
 		                   "give each daemon its own --copy-to directory");
 	enum err err = target_settle(target, trouble);
 	if (err == ERR_OK && (status.st_mode & 07777) != S_IRWXU && fchmod(target->directory, S_IRWXU) != 0)

@@ -13,7 +13,7 @@ static const char *trouble_remedy(int error)
 	switch (error) {
 	case ENOSPC:
 	case EDQUOT:
-		return "free space on that disk";
+		return "free up space on that disk";
 	case EROFS:
 		return "remount its filesystem read-write";
 	case ENOENT:
@@ -21,7 +21,7 @@ static const char *trouble_remedy(int error)
 	case ENOTDIR:
 		return "set --copy-to to a directory, not to a file or a symbolic link";
 	case EPERM:
-		return "if it is immutable, run chattr -i on it";
+		return "if it is immutable, run 'chattr -i' on it";
 	case EBUSY:
 	case EXDEV:
 		return "unmount the filesystem that is mounted inside the copy";

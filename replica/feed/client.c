@@ -345,7 +345,7 @@ enum err feed_client_start(struct feed_client *client)
 {
 	client->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (client->wake_fd < 0) {
-		log_error("feed_failed", "reason=\"%s\" remedy=\"raise the limit of open files\"", strerror(errno));
+		log_error("feed_failed", "reason=\"%s\" remedy=\"raise the open file limit\"", strerror(errno));
 		return ERR_LIMIT;
 	}
 	return thread_start(&client->thread, "observer", client_run, client);

@@ -393,8 +393,9 @@ static enum err port_listen_failed(const struct url *url, int error, const char 
 {
 	log_error("listen_failed", "address=%s:%s reason=\"%s\" remedy=\"%s --listen-observer-urls\"", url->host,
 	          url->port, reason,
-	          error == EADDRINUSE ? "another program listens there: see `ss -ltnp`, or put another port into"
-	                              : "listen on an address of this machine: see");
+	          error == EADDRINUSE
+	              ? "another program is listening there; find it with 'ss -ltnp', or choose another port in"
+	              : "use one of this machine's addresses in");
 	if (error == EADDRINUSE || error == EACCES)
 		return error == EACCES ? ERR_PERMISSION : ERR_ADDRESS_IN_USE;
 	return error == EMFILE || error == ENFILE ? ERR_LIMIT : ERR_ADDRESS_INVALID;
@@ -421,7 +422,7 @@ enum err feed_port_listen(struct feed_port *port, const struct url *urls, size_t
 	port->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
 	/* Each write is an edge, so the eventfd is never read. */
 	if (!port_watch(port, EPOLL_CTL_ADD, wake_fd, KEY_WAKE, EPOLLIN | EPOLLET)) {
-		log_error("feed_failed", "reason=\"out of file descriptors\" remedy=\"raise the limit of open files\"");
+		log_error("feed_failed", "reason=\"out of file descriptors\" remedy=\"raise the open file limit\"");
 		return ERR_LIMIT;
 	}
 	enum err err = ERR_OK;

@@ -16,17 +16,18 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                           "add a member to the relay's --observe option"},
     [FEED_REASON_TOO_DEEP] = {FEED_SEVERITY_TRANSIENT, "there would be more than 4 relays in a row",
                               "add a member, or a relay closer to a member, to the relay's --observe option"},
-    [FEED_REASON_FULL] = {FEED_SEVERITY_TRANSIENT, "the upstream has reached its limit of observers",
-                          "add a relay, or raise the upstream's limit of open files"},
+    [FEED_REASON_FULL] = {FEED_SEVERITY_TRANSIENT, "the upstream has reached its maximum number of observers",
+                          "add a relay, or raise the upstream's open file limit"},
     [FEED_REASON_DISK] = {FEED_SEVERITY_TRANSIENT, "the upstream cannot read its store", "check the upstream's log"},
     [FEED_REASON_AHEAD] = {FEED_SEVERITY_TRANSIENT, "the observer has a later revision than the upstream",
                            "let the upstream catch up; if this is a new cluster, empty the observer's data directory"},
     [FEED_REASON_NO_PROFILE] = {FEED_SEVERITY_PERMANENT, "the upstream does not have the observer's profile",
                                 "create it with `etcfs profile add` on a member"},
-    [FEED_REASON_NOT_RELAYED] = {FEED_SEVERITY_PERMANENT,
-                                 "the relay lacks a path of the observer's profile, or that profile does not exist",
-                                 "on a member, see `etcfs profile list`; then use `etcfs profile add` to create the "
-                                 "profile, or to add the path to the relay's profile"},
+    [FEED_REASON_NOT_RELAYED] =
+        {FEED_SEVERITY_PERMANENT,
+         "the relay's profile does not cover the observer's profile, or that profile does not exist",
+         "on a member, see `etcfs profile list`; then use `etcfs profile add` to create the "
+         "profile, or to add the path to the relay's profile"},
     [FEED_REASON_PROFILE_CHANGED] = {FEED_SEVERITY_NETWORK, "the profile changed during a transfer",
                                      "wait for the observer to reconnect"},
     [FEED_REASON_UNKNOWN] = {FEED_SEVERITY_TRANSIENT,
@@ -34,7 +35,7 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                              "check the upstream's log"},
     [FEED_REASON_CLOSED] = {FEED_SEVERITY_NETWORK, "the other side closed the connection",
                             "check that the other side is running, and read its log"},
-    [FEED_REASON_SILENT] = {FEED_SEVERITY_NETWORK, "the upstream does not answer",
+    [FEED_REASON_SILENT] = {FEED_SEVERITY_NETWORK, "the upstream is not responding",
                             "check that the upstream is running and reachable"},
     [FEED_REASON_UNREACHABLE] =
         {FEED_SEVERITY_NETWORK, "the upstream cannot be reached",
@@ -44,9 +45,9 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                                 "check the name in --observe, and the name server"},
     [FEED_REASON_STALLED] = {FEED_SEVERITY_TRANSIENT, "the observer has stopped reading, or reads too slowly",
                              "check that the observer is running, and check its disk and network"},
-    [FEED_REASON_CROWDED] = {FEED_SEVERITY_TRANSIENT, "too many connections wait for their handshake",
+    [FEED_REASON_CROWDED] = {FEED_SEVERITY_TRANSIENT, "too many connections are waiting for a handshake",
                              "observers retry automatically; if this persists, check what is running at this address"},
-    [FEED_REASON_PROTOCOL] = {FEED_SEVERITY_PERMANENT, "the other side does not speak the protocol for observers",
+    [FEED_REASON_PROTOCOL] = {FEED_SEVERITY_PERMANENT, "the other side does not speak the observer protocol",
                               "check that --observe lists one of the upstream's --listen-observer-urls"},
     [FEED_REASON_SINK] = {FEED_SEVERITY_PERMANENT, "the observer cannot store the changes",
                           "check the preceding lines in the observer's log"},
@@ -62,7 +63,7 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_REVOKED] = {FEED_SEVERITY_PERMANENT, "the other side's certificate was revoked",
                              "give it a new certificate"},
     [FEED_REASON_DISTRUSTED] = {FEED_SEVERITY_PERMANENT,
-                                "the other side's certificate was revoked, or its CA is not trusted any more",
+                                "the other side's certificate was revoked, or its CA is no longer trusted",
                                 "give it a new certificate"},
     [FEED_REASON_HOST] =
         {FEED_SEVERITY_PERMANENT, "the upstream's certificate does not cover the host in --observe",
@@ -70,7 +71,8 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_KIND] = {FEED_SEVERITY_PERMANENT, "the other side's certificate is missing, or of the wrong kind",
                           "an observer needs a certificate from `etcfs cert observer`, and an upstream needs a member "
                           "or relay certificate"},
-    [FEED_REASON_OWN_CA] = {FEED_SEVERITY_PERMANENT, "the other side does not know the CA of this node's certificate",
+    [FEED_REASON_OWN_CA] = {FEED_SEVERITY_PERMANENT,
+                            "the other side does not trust the CA that issued this node's certificate",
                             "give both sides certificates issued by this cluster's CA"},
     [FEED_REASON_OWN_DATES] = {FEED_SEVERITY_PERMANENT,
                                "the other side says that this node's certificate has expired, or is not valid yet",
@@ -79,7 +81,7 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
                                  "the other side says that this node's certificate was revoked",
                                  "run `etcfs cert observer PROFILE` (or `cert relay`, `cert node`)" REASON_COPY},
     [FEED_REASON_OWN_KIND] =
-        {FEED_SEVERITY_PERMANENT, "the other side refuses this node's certificate",
+        {FEED_SEVERITY_PERMANENT, "the other side rejected this node's certificate",
          "check that --observe lists one of the upstream's --listen-observer-urls, and see the other side's log"},
 };
 

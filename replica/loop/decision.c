@@ -79,14 +79,14 @@ static bool decision_is_free(const struct roster *roster, const struct replica_c
 		if (change->kind == REPLICA_ADD && change->name[0] != 0 && strcmp(change->name, known->name) == 0) {
 			decision_refuse(decision, ERR_EXISTS,
 			                "the name %.128s belongs to member %016" PRIx64
-			                ": use another name, or replace that member (etcfsd --replace %.64s)",
+			                "; use another name, or replace that member (etcfsd --replace %.64s)",
 			                known->name, known->id, known->name);
 			return false;
 		}
 		if (address_lists_meet(change->peer_urls, known->peer_urls)) {
 			decision_refuse(decision, ERR_EXISTS,
 			                "member %.128s (%016" PRIx64
-			                ") has that peer URL: use another one, or remove that member first",
+			                ") already has that peer URL; use another one, or remove that member first",
 			                known->name, known->id);
 			return false;
 		}
@@ -259,7 +259,7 @@ static void decision_add(const struct decision_question *question, struct decisi
 		decision->id = claimed->id;
 	} else if (decision_claim_was_removed(question->removed, change->claim)) {
 		decision_refuse(decision, ERR_INVALID,
-		                "this member was removed from the cluster: join again with an empty data directory");
+		                "this member was removed from the cluster; join again with an empty data directory");
 	} else if (open != NULL) {
 		decision_adopt(roster, open, change, decision);
 	} else if (decision_may_add(roster, change, decision)) {
@@ -292,7 +292,7 @@ static void decision_promote(const struct roster *roster, const struct roster_me
 		decision_refuse(
 		    decision, ERR_INVALID,
 		    member->heard ? "%.128s has not caught up yet; it will be promoted automatically once it catches up"
-		                  : "the leader has not heard from %.128s recently: start it first",
+		                  : "the leader has not heard from %.128s recently; start it first",
 		    member->known.name);
 		return;
 	}
@@ -342,7 +342,7 @@ static void decision_read_only(const struct decision_question *question, const s
 	/* It may have voted in a newer term. From a member that only reads, nobody would take that term. */
 	if (!member->heard) {
 		decision_refuse(decision, ERR_INVALID,
-		                "the leader has not heard from %.128s recently: start it first, or remove it",
+		                "the leader has not heard from %.128s recently; start it first, or remove it",
 		                member->known.name);
 		return;
 	}
@@ -388,7 +388,7 @@ static void decision_lead(const struct roster_member *member, uint64_t leader, s
 		                "%.128s is not a voter, so it cannot become the leader; promote it first",
 		                member->known.name);
 	else if (!member->heard)
-		decision_refuse(decision, ERR_INVALID, "the leader has not heard from %.128s recently: start it first",
+		decision_refuse(decision, ERR_INVALID, "the leader has not heard from %.128s recently; start it first",
 		                member->known.name);
 	else {
 		decision_refuse(decision, ERR_BUSY, "leadership is being transferred to %.128s", member->known.name);
@@ -442,6 +442,6 @@ void decision_make(const struct decision_question *question, struct decision *re
 	if (member != NULL)
 		decision_of_member(question, member, decision);
 	else if (change->kind != REPLICA_REMOVE || members_find(removed->members, removed->count, change->id) == NULL)
-		decision_refuse(decision, ERR_NOT_FOUND, "there is no member %016" PRIx64 ": see `etcfs member list`",
+		decision_refuse(decision, ERR_NOT_FOUND, "there is no member %016" PRIx64 "; see `etcfs member list`",
 		                change->id);
 }

@@ -261,9 +261,7 @@ static void loop_log_change(const struct replica_change *change, const struct de
 	if (change->kind != REPLICA_ADD && decision->step.change_count != 0 && voters % 2 == 0)
 		log_warn("voters_even",
 		         "voters=%zu reason=\"an even number of voters tolerates no more failures than one voter "
-		         "fewer\" remedy=\"promote or "
-		         "demote "
-		         "another\"",
+		         "fewer\" remedy=\"promote or demote one member\"",
 		         voters);
 }
 
@@ -429,7 +427,7 @@ static bool loop_name_furthest(struct loop *loop, struct change_request *request
 	uint64_t furthest = loop_furthest_peer(loop);
 	if (furthest == 0)
 		change_request_refuse(request, ERR_NOT_FOUND,
-		                      "this node has not heard from another voter recently: start one first");
+		                      "this node has not heard from another voter recently; start one first");
 	else
 		change_request_name_member(request, furthest);
 	return furthest != 0;

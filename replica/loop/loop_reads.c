@@ -243,9 +243,9 @@ static void reads_log_late(struct loop *loop)
 	for (struct grants_late late; (late = grants_next_late(loop->reads.grants)).member != 0;)
 		log_warn("read_lease_late",
 		         "member=%016" PRIx64 " waited_ms=%" PRIu64
-		         " consequence=\"saves of what it had read have waited, "
-		         "and it reads slowly for %" PRIu64 " s\" remedy=\"if this member often stalls, give it "
-		         "--read-leases=false\"",
+		         " consequence=\"writes to files that it had read were delayed, and its reads will be slower "
+		         "for %" PRIu64
+		         " s\" remedy=\"if this member often stalls, start it with --read-leases=false\"",
 		         late.member, late.waited_ms, late.waited_ms * GRANTS_BAR / CLOCK_MS_PER_S);
 }
 

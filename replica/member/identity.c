@@ -47,8 +47,8 @@ static enum err identity_locked(int fd, const char *path)
 	ssize_t size = pread(fd, pid, IDENTITY_PID_BYTES_MAX, 0);
 	pid[size > 0 ? size : 0] = 0;
 	log_error("data_directory_locked",
-	          "path=%s reason=\"another process uses it\" pid=%.*s remedy=\"stop that process, or use another data "
-	          "directory\"",
+	          "path=%s reason=\"another process is using it\" pid=%.*s remedy=\"stop that process, or use another "
+	          "data directory\"",
 	          path, (int)strcspn(pid, "\n"), pid);
 	return ERR_LOCKED;
 }
@@ -132,9 +132,10 @@ static enum err identity_check_peers(const struct replica_options *options)
 	for (size_t i = 0; i < options->initial_count; i++)
 		for (size_t j = 0; j < i; j++) {
 			if (strcmp(options->initial_cluster[i].name, options->initial_cluster[j].name) == 0)
-				return identity_contradiction("it has a name twice", options->initial_cluster[i].name);
+				return identity_contradiction("it lists a name twice",
+				                              options->initial_cluster[i].name);
 			if (strcmp(options->initial_cluster[i].url, options->initial_cluster[j].url) == 0)
-				return identity_contradiction("it has a URL twice", options->initial_cluster[i].url);
+				return identity_contradiction("it lists a URL twice", options->initial_cluster[i].url);
 		}
 	return ERR_OK;
 }
@@ -166,7 +167,7 @@ enum err identity_derive(const struct replica_options *options, struct arena *ar
 			identity.member = id;
 	}
 	if (identity.member == 0)
-		return identity_contradiction("this node's name is not in it", options->name);
+		return identity_contradiction("it does not include this node's name", options->name);
 	qsort(identity.members, identity.member_count, sizeof *identity.members, identity_compare_members);
 	identity.cluster = identity_cluster_id(&identity);
 	identity.directory = random_from_system();
@@ -187,7 +188,7 @@ static enum err identity_broken(enum err err, const char *path, const char *reas
 {
 	log_error("identity_unusable", "path=%s reason=\"%s\" remedy=\"%s\"", path, reason,
 	          err == ERR_FORMAT_NEWER
-	              ? "use the newer version of the program"
+	              ? "run the newer version of etcfsd"
 	              : "restore the file, or replace this member with one that has an empty data directory");
 	return err;
 }
@@ -267,7 +268,7 @@ enum err identity_load(const char *data_directory, struct arena *arena, struct i
 	}
 	if (err == ERR_NOT_FOUND) {
 		if (identity_path_exists(data_directory, "log") || identity_path_exists(data_directory, "store"))
-			return identity_broken(ERR_DAMAGED, path, "it is missing, but there is data");
+			return identity_broken(ERR_DAMAGED, path, "it is missing, but the directory contains data");
 		return ERR_NOT_FOUND;
 	}
 	if (err == ERR_TOO_LARGE)
@@ -277,7 +278,8 @@ enum err identity_load(const char *data_directory, struct arena *arena, struct i
 	err = identity_decode(content, arena, ret_identity);
 	if (err == ERR_OK)
 		return ERR_OK;
-	return identity_broken(err, path, err == ERR_FORMAT_NEWER ? "a newer version wrote it" : "it is damaged");
+	return identity_broken(err, path,
+	                       err == ERR_FORMAT_NEWER ? "it was written by a newer version" : "it is damaged");
 }
 
 static void identity_put_members(struct buffer *buffer, const struct kv_member *members, size_t count)
@@ -325,8 +327,9 @@ enum err identity_save(const char *data_directory, const struct identity *identi
 void identity_say_removed(const char *data_directory, const struct identity *identity)
 {
 	log_error("removed",
-	          "path=%s name=%s member=%016" PRIx64 " reason=\"this member was removed from the cluster for good\" "
-	          "remedy=\"to come back, join as a new member: give --join URL and an empty data directory\"",
+	          "path=%s name=%s member=%016" PRIx64
+	          " reason=\"this member was permanently removed from the cluster\" remedy=\"to rejoin as a new "
+	          "member, start with --join URL and an empty data directory\"",
 	          data_directory, identity->name, identity->member);
 }
 
@@ -356,10 +359,10 @@ static bool identity_names_its_cluster(const struct identity *stored, const stru
 static const char *identity_cluster_remedy(const struct identity *stored, const struct identity *derived)
 {
 	return stored->token != derived->token
-	           ? "give the --initial-cluster-token with which the cluster began, or the --data-dir of this cluster"
-	           : "if the addresses of all members have changed, leave out --initial-cluster: the directory knows "
-	             "them; "
-	             "else give the --data-dir of this cluster";
+	           ? "use the --initial-cluster-token that the cluster was created with, or set --data-dir to this "
+	             "cluster's data directory"
+	           : "if the addresses of all members have changed, remove --initial-cluster, because the data "
+	             "directory already lists the members; otherwise set --data-dir to this cluster's data directory";
 }
 
 enum err identity_check(const char *data_directory, const struct identity *stored, const struct identity *derived)
@@ -389,12 +392,12 @@ enum err identity_check(const char *data_directory, const struct identity *store
 		return ERR_OK;
 	if (!stored->confirmed) {
 		log_error("initial_cluster_changed",
-		          "path=%s reason=\"the first start had another initial cluster, and no member of that one "
-		          "answered\" "
-		          "remedy=\"empty the directory: it has no data yet\"",
+		          "path=%s reason=\"this node was first started with a different initial cluster, none of "
+		          "whose members responded\" remedy=\"empty the directory; it contains no data yet\"",
 		          data_directory);
 		return ERR_WRONG_CLUSTER;
 	}
-	log_warn("initial_cluster_ignored", "path=%s reason=\"the data directory knows the members\"", data_directory);
+	log_warn("initial_cluster_ignored", "path=%s reason=\"the data directory already lists the members\"",
+	         data_directory);
 	return ERR_OK;
 }

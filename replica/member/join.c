@@ -87,11 +87,10 @@ enum err join_check_none(const char *data_directory)
 	AUTO_FREE char *path = memory_format("%s/joining", data_directory);
 	if (access(path, F_OK) != 0)
 		return ERR_OK;
-	log_error(
-	    "join_unfinished",
-	    "path=%s reason=\"this node has asked to join a cluster, and may be a member of it already\" remedy=\"give "
-	    "--join URL again, or empty the data directory\"",
-	    data_directory);
+	log_error("join_unfinished",
+	          "path=%s reason=\"this node has asked to join a cluster, and may be a member of it already\" "
+	          "remedy=\"start it with --join URL again, or empty the data directory\"",
+	          data_directory);
 	return ERR_INVALID;
 }
 
@@ -171,7 +170,7 @@ static enum err join_pack(const struct replica_options *options, uint64_t claim,
 	buffer_clear(buffer);
 	enum err err = frame_pack(&envelope, buffer);
 	if (err == ERR_TOO_LARGE)
-		log_error("join_failed", "reason=\"name and URLs together have more than %d bytes\"",
+		log_error("join_failed", "reason=\"the name and URLs together exceed %d bytes\"",
 		          TRANSPORT_STRANGER_BYTES_MAX);
 	return err;
 }
@@ -249,14 +248,14 @@ static enum err join_say_over(const struct join *join, enum err err, const char 
 		break;
 	case ERR_PROTOCOL:
 		log_error("join_failed",
-		          "url=%s reason=\"no etcfs of this version answers there\" remedy=\"give the peer URL "
-		          "of a member, not its client URL\"",
+		          "url=%s reason=\"the server at that URL is not a compatible etcfsd\" remedy=\"use a member's "
+		          "peer URL, not its client URL\"",
 		          join->url);
 		break;
 	case ERR_ADDRESS_INVALID:
 		log_error("join_failed",
-		          "url=%s reason=\"the URL is invalid\" remedy=\"give tcp://HOST:PORT or https://HOST:PORT of "
-		          "a member\"",
+		          "url=%s reason=\"the URL is invalid\" remedy=\"use a member's peer URL, such as "
+		          "https://HOST:PORT or tcp://HOST:PORT\"",
 		          join->url);
 		break;
 	default:

@@ -29,7 +29,7 @@ static enum err known_peers_broken(enum err err, const char *path, const char *r
 {
 	log_error("peers_unusable", "path=%s reason=\"%s\" remedy=\"%s\"", path, reason,
 	          err == ERR_FORMAT_NEWER
-	              ? "use the newer version of the program"
+	              ? "run the newer version of etcfsd"
 	              : "restore the file; or remove it if no other member has lost its data directory since it was "
 	                "written");
 	return err;
@@ -60,7 +60,7 @@ static enum err known_peers_read(struct known_peers *known, struct bytes content
 	if (err == ERR_OK)
 		return ERR_OK;
 	return known_peers_broken(err, known->path,
-	                          err == ERR_FORMAT_NEWER ? "a newer version wrote it" : "it is damaged");
+	                          err == ERR_FORMAT_NEWER ? "it was written by a newer version" : "it is damaged");
 }
 
 enum err known_peers_open(const char *data_directory, struct known_peers **ret_known)

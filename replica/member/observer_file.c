@@ -24,8 +24,8 @@ static enum err observer_check_unused(const char *data_directory, struct arena *
 		if (access(arena_format(arena, "%s/%s", data_directory, names[at]), F_OK) != 0)
 			continue;
 		log_error("data_directory_of_member",
-		          "path=%s remedy=\"leave out --observe; to make this machine an observer, run etcfs member "
-		          "remove for it, and empty the directory\"",
+		          "path=%s remedy=\"remove --observe; to make this machine an observer, remove it with 'etcfs "
+		          "member remove', and empty the directory\"",
 		          data_directory);
 		return ERR_WRONG_MEMBER;
 	}
@@ -47,7 +47,7 @@ enum err observer_file_load(const char *data_directory, struct observer_file *re
 	if (id == 0 || stat(path, &status) != 0) {
 		log_error("observer_file_unreadable",
 		          "path=%s reason=\"it is damaged, or a newer version wrote it\" remedy=\"empty the data "
-		          "directory: an observer fetches its files again\"",
+		          "directory; the observer will fetch its files again\"",
 		          path);
 		return ERR_CORRUPT;
 	}

@@ -8,10 +8,10 @@ enum { OUTAGE_QUIET_MS = 3000 };
 static const struct refusal outage_no_address = {"the host name in its peer URL cannot be resolved",
                                                  "check the name servers and /etc/hosts of this machine"};
 static const struct refusal outage_closed = {
-    "nothing listens at its peer URL",
-    "start that node; if it runs, compare its --listen-peer-urls with these addresses, and check its firewall"};
+    "nothing is listening at its peer URL",
+    "start that node; if it is running, compare its --listen-peer-urls with these addresses, and check its firewall"};
 static const struct refusal outage_silent = {
-    "nothing answers at its peer URL",
+    "there is no response at its peer URL",
     "check that its machine and its daemon are running, then check the network and firewalls"};
 
 bool outage_is_network(const struct refusal *refusal)

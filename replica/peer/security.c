@@ -10,52 +10,54 @@ bool security_dials_tls(const struct peer_security *security, const char *urls)
 }
 
 const struct refusal security_distrust = {
-    "its certificate was revoked, or its CA is not in --peer-trusted-ca-file any more",
+    "its certificate was revoked, or its CA is no longer in --peer-trusted-ca-file",
     "give that node a new certificate"};
 
 static const struct refusal security_refusals[TLS_FAULTS] = {
     [TLS_FAULT_OTHER] = {"the TLS handshake with it failed", "check that node's log"},
     [TLS_FAULT_NO_CERTIFICATE] = {"it presented no certificate", "give that node --peer-cert-file and --peer-key-file"},
     [TLS_FAULT_CA] = {"its certificate is from an unknown CA",
-                      "give that node a certificate of this cluster's CA (etcfs setup makes the files of all machines "
-                      "on one of them), or add its CA to --peer-trusted-ca-file"},
+                      "give that node a certificate from this cluster's CA (create all setup files on the same "
+                      "machine), or add its CA to --peer-trusted-ca-file"},
     [TLS_FAULT_EXPIRED] = {"its certificate has expired", "renew that node's certificate"},
     [TLS_FAULT_NOT_YET_VALID] = {"its certificate is not valid yet", "check the clocks of both nodes"},
     [TLS_FAULT_REVOKED] = {"its certificate was revoked", "give that node a new certificate"},
     [TLS_FAULT_HOST] = {"its certificate does not cover the host in its peer URL",
                         "give that node a certificate with this host in subjectAltName (`etcfs cert node NAME HOST`)"},
-    [TLS_FAULT_NOT_ALLOWED] = {"its certificate has no allowed name",
-                               "see --peer-cert-allowed-cn and --peer-cert-allowed-hostname of this node"},
-    [TLS_FAULT_USE] = {"its certificate is not for servers and clients",
-                       "an observer or a client must use its own port, not that of the peers; give only a member a "
-                       "certificate with extendedKeyUsage serverAuth and clientAuth"},
-    [TLS_FAULT_VERSION] = {"it speaks no allowed version of TLS", "use TLS 1.2 or 1.3 on both nodes"},
-    [TLS_FAULT_PLAIN] = {"it does not speak TLS",
-                         "use its peer URL, if this is one for clients; otherwise give that node --peer-cert-file and "
-                         "an https peer URL, and until then this one --allow-plain-peers"},
-    [TLS_FAULT_BAD_CERTIFICATE] = {"its certificate is bad", "give that node a new certificate"},
+    [TLS_FAULT_NOT_ALLOWED] = {"its certificate does not contain an allowed name",
+                               "see --peer-cert-allowed-cn and --peer-cert-allowed-hostname on this node"},
+    [TLS_FAULT_USE] = {"its certificate is not valid for both server and client authentication",
+                       "observers and clients must not connect to the peer port; a member needs a certificate with "
+                       "extendedKeyUsage serverAuth and clientAuth"},
+    [TLS_FAULT_VERSION] = {"it does not support any of the allowed TLS versions", "use TLS 1.2 or 1.3 on both nodes"},
+    [TLS_FAULT_PLAIN] =
+        {"it does not speak TLS",
+         "check that this is its peer URL, not a client URL; otherwise configure that node with --peer-cert-file and "
+         "an https peer URL, and run this node with --allow-plain-peers until then"},
+    [TLS_FAULT_BAD_CERTIFICATE] = {"its certificate is invalid", "give that node a new certificate"},
 };
 
 static const struct refusal security_refusals_by_other[TLS_FAULTS] = {
     [TLS_FAULT_OTHER] = {"it did not complete the TLS handshake",
                          "see its log; if it does not speak TLS, give it --peer-cert-file and an https peer URL"},
     [TLS_FAULT_NO_CERTIFICATE] = {"it requires a certificate", "give this node --peer-cert-file and --peer-key-file"},
-    [TLS_FAULT_CA] = {"it does not know the CA of this node's certificate",
-                      "give this node a certificate of its CA, or add the CA to its --peer-trusted-ca-file"},
+    [TLS_FAULT_CA] = {"it does not trust the CA that issued this node's certificate",
+                      "give this node a certificate from that node's CA, or add this node's CA to that node's "
+                      "--peer-trusted-ca-file"},
     [TLS_FAULT_EXPIRED] = {"it says that this node's certificate has expired",
-                           "renew --peer-cert-file, or correct its clock"},
+                           "renew --peer-cert-file, or correct that node's clock"},
     [TLS_FAULT_NOT_YET_VALID] = {"it says that this node's certificate is not valid yet",
                                  "check the clocks of both nodes"},
     [TLS_FAULT_REVOKED] = {"it says that this node's certificate was revoked", "give this node a new certificate"},
     [TLS_FAULT_HOST] = {"this node's certificate does not cover the host in this node's peer URL",
                         "add this host to subjectAltName in --peer-cert-file (`etcfs cert node NAME HOST`)"},
     [TLS_FAULT_NOT_ALLOWED] = {"it does not allow the names in this node's certificate",
-                               "see --peer-cert-allowed-cn and --peer-cert-allowed-hostname of that node"},
-    [TLS_FAULT_USE] = {"it says that this node's certificate is not for servers and clients",
+                               "see --peer-cert-allowed-cn and --peer-cert-allowed-hostname on that node"},
+    [TLS_FAULT_USE] = {"it says that this node's certificate is not valid for both server and client authentication",
                        "give this node a certificate with extendedKeyUsage serverAuth and clientAuth"},
-    [TLS_FAULT_VERSION] = {"it does not allow this node's version of TLS", "use TLS 1.2 or 1.3 on both nodes"},
+    [TLS_FAULT_VERSION] = {"it does not allow this node's TLS version", "use TLS 1.2 or 1.3 on both nodes"},
     [TLS_FAULT_PLAIN] = {"it accepts only TLS", "give this node --peer-cert-file and an https peer URL"},
-    [TLS_FAULT_BAD_CERTIFICATE] = {"it refuses this node's certificate", "check that node's log for the reason"},
+    [TLS_FAULT_BAD_CERTIFICATE] = {"it rejected this node's certificate", "check that node's log for the reason"},
 };
 
 const struct refusal *security_refusal(enum tls_fault fault, bool by_other)

@@ -220,15 +220,14 @@ static const char *stream_hello_fault(const struct transport *transport, const P
 	if (hello->magic != TRANSPORT_MAGIC)
 		return "it is not an etcfs daemon";
 	if (hello->version != TRANSPORT_PROTOCOL)
-		return "it speaks another version of the protocol";
+		return "it uses a different protocol version";
 	if (hello->cluster != transport->options.cluster)
-		return "it belongs to another cluster: a backup was restored, or it began with another "
-		       "--initial-cluster or "
-		       "token";
+		return "it belongs to another cluster: a backup was restored, or it was created with a different "
+		       "--initial-cluster or token";
 	if (hello->to != transport->options.member)
 		return "it expects another member here";
 	if (hello->election_timeout_ms != transport->options.election_timeout_ms)
-		return "it has another election timeout";
+		return "it has a different election timeout";
 	if (hello->from == 0 || hello->from == transport->options.member)
 		return "it has no id of its own";
 	if (peer != 0 && hello->from != peer)

@@ -105,7 +105,7 @@ static bool fetch_fits(struct fetch *fetch)
 		return true;
 	log_warn("disk_full",
 	         "path=%s free_bytes=%" PRIu64 " reason=\"a snapshot does not fit\" "
-	         "remedy=\"free %" PRIu64 " MiB on this disk: nothing is lost\"",
+	         "remedy=\"free %" PRIu64 " MiB on this disk; no data has been lost\"",
 	         fetch->directory, room, ((needed - room) >> 20) + FETCH_ADVISED_MIB);
 	fetch->state = FETCH_FAILED;
 	fetch->lacks_room = true;

@@ -19,7 +19,7 @@ enum err backup_read_passphrase(const char *path, struct arena *arena, struct by
 	if (fd >= 0)
 		close(fd);
 	if (!is_read)
-		return problem_of(err_from_errno(error), ret_problem, "%s cannot be read: %s", path, strerror(error));
+		return problem_of(err_from_errno(error), ret_problem, "cannot read %s: %s", path, strerror(error));
 	if (text.size > PASSPHRASE_BYTES_MAX)
 		return problem_set(ret_problem, "%s is too large for a passphrase: the limit is %d bytes", path,
 		                   PASSPHRASE_BYTES_MAX);

@@ -62,9 +62,9 @@ static const char *database_remedy(enum err err)
 {
 	switch ((int)err) {
 	case ERR_NO_SPACE:
-		return "free space on this disk, and start the node again: nothing is lost";
+		return "free up space on this disk, and restart the node; no data has been lost";
 	case ERR_LOCKED:
-		return "another process uses this data directory: stop it, or use another directory";
+		return "another process is using this data directory; stop it, or use another directory";
 	case ERR_PERMISSION:
 		return "allow the node to read and write its data directory";
 	case ERR_CORRUPT:
@@ -393,10 +393,10 @@ enum err database_checkpoint(struct database *database, const char *directory)
 	database_flush_end(database);
 	rocksdb_checkpoint_object_destroy(checkpoint);
 	if (err == ERR_NO_SPACE)
-		log_error(
-		    "disk_full",
-		    "path=%s reason=\"a snapshot needs more\" remedy=\"free space on this disk: nothing is lost\"",
-		    database->path);
+		log_error("disk_full",
+		          "path=%s reason=\"a snapshot needs more\" remedy=\"free up space on this disk; no data has "
+		          "been lost\"",
+		          database->path);
 	return err == ERR_OK ? database_err(directory, error) : err;
 }
 

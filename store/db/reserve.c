@@ -25,7 +25,8 @@ void reserve_give(const char *directory)
 		return;
 	bool gives = unlink(path) == 0;
 	log_warn("disk_full",
-	         "path=%s free_bytes=%" PRIu64 " reason=\"%s\" remedy=\"free space on this disk: nothing is lost\"",
+	         "path=%s free_bytes=%" PRIu64
+	         " reason=\"%s\" remedy=\"free up space on this disk; no data has been lost\"",
 	         directory, room, gives ? "the store uses its reserve" : "the store has no reserve");
 }
 
@@ -35,9 +36,8 @@ enum err reserve_check(const char *directory)
 	if (room >= RESERVE_OPEN_BYTES)
 		return ERR_OK;
 	log_error("disk_full",
-	          "path=%s free_bytes=%" PRIu64
-	          " reason=\"opening the store needs more\" remedy=\"free %d MiB on this disk, "
-	          "and start the node again: nothing is lost\"",
+	          "path=%s free_bytes=%" PRIu64 " reason=\"opening the store needs more\" remedy=\"free %d MiB on this "
+	                                        "disk, and restart the node; no data has been lost\"",
 	          directory, room, RESERVE_BYTES >> 20);
 	return ERR_NO_SPACE;
 }

@@ -134,9 +134,10 @@ static bool danger_of_step(const struct step *step, bool is_root, struct root_da
 		    "unless this is intended, chown it to root on a mount that shows it, "
 		    "and check its mode and its files"};
 	else if (others_move)
-		*ret_danger =
-		    (struct root_danger){step->key, 0, "users may write this directory, and so replace the root",
-		                         "unless this is intended, chmod +t it on a mount that shows it"};
+		*ret_danger = (struct root_danger){
+		    step->key, 0,
+		    "other users can write to this directory, so they could replace the root of the mount",
+		    "unless this is intended, chmod +t it on a mount that shows it"};
 	return step->attr.uid != 0 || others_move;
 }
 
@@ -162,10 +163,10 @@ static enum err danger_find_below(struct kv_view *view, struct bytes prefix, str
 			struct attr attr;
 			if (!danger_of_record(&found.records[at], prefix, &attr))
 				continue;
-			*ret_danger =
-			    (struct root_danger){arena_dup(arena, found.records[at].key), attr.uid,
-			                         "a user has written this file, and programs of root obey it",
-			                         "remove it and its directory, or check both and chown them to root"};
+			*ret_danger = (struct root_danger){
+			    arena_dup(arena, found.records[at].key), attr.uid,
+			    "a non-root user wrote this file, and programs running as root trust it",
+			    "remove it and its directory, or check both and chown them to root"};
 			return ERR_OK;
 		}
 		request.range.start = object_key_after(found.records[found.record_count - 1].key, arena);

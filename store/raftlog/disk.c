@@ -19,7 +19,7 @@ static const char *disk_remedy(int error)
 	switch (error) {
 	case ENOSPC:
 	case EDQUOT:
-		return "free space on that filesystem; if the node has ended, start it again";
+		return "free up space on that filesystem; if the node has exited, start it again";
 	case EACCES:
 	case EPERM:
 	case EROFS:

@@ -35,7 +35,7 @@ static enum err amend_list(struct amend *amend, int64_t revision, struct tree_re
 {
 	enum err err = tree_plan_read(amend->plan, revision, ret_records);
 	if (err == ERR_OK && ret_records->count > TREE_KEYS_MAX)
-		return tree_fail(amend->plan, ERR_LIMIT, "the directory has more than %d files: choose a smaller one",
+		return tree_fail(amend->plan, ERR_LIMIT, "the directory has more than %d files; choose a smaller one",
 		                 TREE_KEYS_MAX);
 	return err;
 }
@@ -133,7 +133,7 @@ static enum err amend_notice(struct amend *amend, const struct kv_record *record
 	                                 tree_has_prefix(asked->removed, asked->removed_count, key)));
 	if (!is_touched && (record->lease != 0 || !amend_is_watched(amend, key)))
 		return amend_go_on(amend);
-	return tree_fail(amend->plan, ERR_CONFLICT, "somebody else has %s %.*s in the meantime",
+	return tree_fail(amend->plan, ERR_CONFLICT, "someone else has %s %.*s in the meantime",
 	                 is_hidden ? "changed" : how, (int)key.size, (const char *)key.data);
 }
 
@@ -148,7 +148,7 @@ static enum err amend_check_way(struct amend *amend)
 	struct bytes closed;
 	enum err err = tree_find_hiding(&then, plan->path, &closed);
 	return err == ERR_OK && closed.size != 0
-	           ? amend_fail(amend, ERR_CONFLICT, closed, "was closed at the revision of the copy")
+	           ? amend_fail(amend, ERR_CONFLICT, closed, "was not accessible when the command started")
 	           : err;
 }
 
@@ -158,13 +158,14 @@ static enum err amend_check_base(struct amend *amend)
 	struct tree_records then = {0};
 	struct bytes top = tree_with(amend->plan->path, '/', amend->plan->arena);
 	if (!amend_exists(amend, top))
-		return amend_fail(amend, ERR_CONFLICT, top, "does not exist any more");
+		return amend_fail(amend, ERR_CONFLICT, top, "no longer exists");
 	if (amend->asked->base_revision == kv_view_revision(amend->plan->view))
 		return ERR_OK;
 	enum err err = amend_list(amend, amend->asked->base_revision, &then);
 	if (err == ERR_COMPACTED)
 		return tree_fail(amend->plan, err,
-		                 "the copy is older than the history, so changes of others are unknown");
+		                 "cannot check for conflicting changes, because the history was compacted while the "
+		                 "command was running");
 	if (err == ERR_OK)
 		err = amend_check_way(amend);
 	for (size_t old = 0, new = 0; err == ERR_OK && (old < then.count || new < now->count);) {
@@ -213,7 +214,7 @@ static enum err amend_remove(struct amend *amend, size_t place)
 	size_t at = tree_lower_bound(amend->present, amend->now.count, key);
 	enum err err = permit_reach(&amend->permit, key);
 	if (err == ERR_OK && !amend_exists(amend, key))
-		return amend_fail(amend, ERR_CONFLICT, key, "does not exist any more");
+		return amend_fail(amend, ERR_CONFLICT, key, "no longer exists");
 	if (err == ERR_OK)
 		err = permit_remove(&amend->permit, key);
 	if (err == ERR_OK)
@@ -240,9 +241,9 @@ static enum err amend_check_new(struct amend *amend, struct bytes key, struct ar
 	struct bytes parent = tree_parent(key);
 	struct bytes twin = tree_is_directory(key) ? bytes_of(key.data, key.size - 1) : tree_with(key, '/', scratch);
 	if (parent.size <= amend->plan->path.size)
-		return amend_fail(amend, ERR_CONFLICT, key, "does not exist any more");
+		return amend_fail(amend, ERR_CONFLICT, key, "no longer exists");
 	if (!amend_wants(amend, parent) && !amend_exists(amend, parent))
-		return amend_fail(amend, ERR_CONFLICT, parent, "does not exist any more");
+		return amend_fail(amend, ERR_CONFLICT, parent, "no longer exists");
 	if (amend_stays(amend, twin) || amend_wants(amend, twin))
 		return amend_fail(amend, ERR_CONFLICT, twin, "is in the way");
 	return permit_add(&amend->permit, key);
@@ -333,7 +334,7 @@ static enum err amend_link(struct amend *amend, const struct tree_want *want, st
 	enum err err = is_new ? ERR_OK : permit_reach(&amend->permit, from);
 	if (err == ERR_OK && (tree_is_directory(from) || (origin != NULL && origin->link_to.size != 0) ||
 	                      (!is_new && !amend_stays(amend, from))))
-		return amend_fail(amend, ERR_CONFLICT, from, "is no file that can get another name");
+		return amend_fail(amend, ERR_CONFLICT, from, "cannot be the target of a hard link");
 	if (err == ERR_OK && !is_new)
 		err = permit_link(&amend->permit, from);
 	else if (err == ERR_OK)

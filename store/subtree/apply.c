@@ -5,7 +5,7 @@ enum { APPLY_MODE_ABOVE = S_IFDIR | 0755 };
 
 static enum err apply_in_the_way(struct tree_plan *plan, struct bytes key, const char *what)
 {
-	return tree_fail(plan, ERR_CONFLICT, "%.*s is a %s in the cluster: remove it, or use --delete", (int)key.size,
+	return tree_fail(plan, ERR_CONFLICT, "%.*s is a %s in the cluster; remove it, or use --delete", (int)key.size,
 	                 (const char *)key.data, what);
 }
 
@@ -221,7 +221,7 @@ static enum err apply_above(struct tree_plan *plan, const struct tree_apply *ask
 
 static enum err apply_changed(struct tree_plan *plan, struct bytes key, const char *how)
 {
-	return tree_fail(plan, ERR_CONFLICT, "somebody else has %s %.*s in the meantime", how, (int)key.size,
+	return tree_fail(plan, ERR_CONFLICT, "someone else has %s %.*s in the meantime", how, (int)key.size,
 	                 (const char *)key.data);
 }
 

@@ -266,7 +266,7 @@ static enum err permit_xattrs(struct permit *permit, struct bytes key, struct by
 	if (err == ERR_OK && xattr_find(attr->xattrs, BYTES_LITERAL(ACL_DEFAULT), &list) == ERR_OK)
 		err = acl_set_default(attr, list, arena);
 	if (err == ERR_INVALID || err == ERR_TOO_LARGE)
-		return tree_fail(permit->plan, err, "%.*s has extended attributes that the mount would not take",
+		return tree_fail(permit->plan, err, "%.*s has extended attributes that the mount does not allow",
 		                 (int)key.size, (const char *)key.data);
 	return permit_say(permit, err, "set this attribute of", key);
 }
@@ -278,7 +278,7 @@ static enum err permit_own(struct permit *permit, struct bytes key, const struct
 {
 	bool is_member = caller_is_of_group(permit->user, attr->gid);
 	if (attr->uid != permit->user->uid || (!is_member && attr->gid != given->gid))
-		return permit_say(permit, ERR_PERMISSION, "give another owner or group to", key);
+		return permit_say(permit, ERR_PERMISSION, "change the owner or group of", key);
 	if (!is_member && !(S_ISDIR(attr->mode) && (given->mode & S_ISGID))) /* chmod(2) */
 		attr->mode &= ~(uint32_t)S_ISGID;
 	if (S_ISLNK(attr->mode))

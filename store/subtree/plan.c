@@ -36,11 +36,11 @@ enum err tree_plan_check(struct tree_plan *plan)
 {
 	if (plan->op_count > TREE_OPS_MAX || plan->compare_count > TREE_OPS_MAX)
 		return tree_fail(plan, ERR_LIMIT,
-		                 "more than the %d changes that one revision can hold: choose a smaller directory",
+		                 "too many changes for one revision (the limit is %d); choose a smaller directory",
 		                 TREE_OPS_MAX);
 	if (plan->bytes > TREE_BYTES_MAX)
 		return tree_fail(plan, ERR_TOO_LARGE,
-		                 "more than the %d MiB that one revision can hold: choose a smaller directory",
+		                 "too much data for one revision (the limit is %d MiB); choose a smaller directory",
 		                 TREE_BYTES_MAX >> 20);
 	return ERR_OK;
 }

@@ -36,7 +36,7 @@ static enum err publish_look(struct publish *publish, struct bytes key, struct s
 
 static enum err publish_conflict(struct publish *publish, struct bytes key)
 {
-	return tree_fail(publish->plan, ERR_CONFLICT, "somebody else has changed %.*s in the meantime", (int)key.size,
+	return tree_fail(publish->plan, ERR_CONFLICT, "someone else has changed %.*s in the meantime", (int)key.size,
 	                 (const char *)key.data);
 }
 

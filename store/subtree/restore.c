@@ -53,7 +53,7 @@ static enum err restore_above(struct tree_plan *plan, struct bytes above, int64_
 	struct bytes file = bytes_of(above.data, above.size - 1);
 	err = kv_look(plan->view, file, &scratch, &record);
 	if (err == ERR_OK)
-		return tree_fail(plan, ERR_CONFLICT, "%.*s is a file now: move it out of the way", (int)file.size,
+		return tree_fail(plan, ERR_CONFLICT, "%.*s is now a file; move it out of the way", (int)file.size,
 		                 (const char *)file.data);
 	if (err == ERR_NOT_FOUND)
 		err = restore_record(&(struct tree_making){.plan = plan, .arena = &scratch}, above, revision, &record);
@@ -99,7 +99,7 @@ static enum err restore_leave_transient(struct tree_plan *plan, const struct res
 	if (plan->too_old_count == 0)
 		return ERR_OK;
 	if (!has_others)
-		return tree_fail(plan, ERR_COMPACTED, "revision %lld is too old for %.*s: " TREE_TOO_OLD,
+		return tree_fail(plan, ERR_COMPACTED, "revision %lld of %.*s is no longer available: " TREE_TOO_OLD,
 		                 (long long)restore->revision, (int)plan->too_old_first.size,
 		                 (const char *)plan->too_old_first.data);
 	match->is_left = is_left;
@@ -111,7 +111,7 @@ static enum err restore_read(struct tree_plan *plan, int64_t revision, struct tr
 {
 	enum err err = tree_plan_read(plan, revision, ret_records);
 	if (err == ERR_OK && ret_records->count > TREE_KEYS_MAX)
-		err = tree_fail(plan, ERR_LIMIT, "the directory has more than %d files: choose a smaller one",
+		err = tree_fail(plan, ERR_LIMIT, "the directory has more than %d files; choose a smaller one",
 		                TREE_KEYS_MAX);
 	return err;
 }
@@ -126,7 +126,8 @@ enum err tree_restore(struct tree_plan *plan, int64_t revision)
 	if (err != ERR_OK)
 		return err;
 	if (restore.then.count == 0 && match.now.count == 0)
-		return tree_fail(plan, ERR_NOT_FOUND, "there was no %.*s at revision %lld, and there is none now",
+		return tree_fail(plan, ERR_NOT_FOUND,
+		                 "nothing to restore: %.*s did not exist at revision %lld, and does not exist now",
 		                 (int)plan->path.size, (const char *)plan->path.data, (long long)revision);
 	restore_drop_leased(&restore.then);
 	struct bytes *keys = arena_zero(plan->arena, restore.then.count + 1, sizeof *keys);

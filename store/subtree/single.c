@@ -28,8 +28,8 @@ static enum err single_check_directory(struct tree_plan *plan, struct bytes dire
 	struct attr attr;
 	enum err err = single_look(plan, file, &attr);
 	if (err == ERR_OK)
-		return tree_fail(plan, ERR_CONFLICT, "%.*s is a %s, so it cannot be a directory: remove it first",
-		                 (int)file.size, (const char *)file.data, single_kind(attr.mode));
+		return tree_fail(plan, ERR_CONFLICT, "%.*s is a %s, not a directory; remove it first", (int)file.size,
+		                 (const char *)file.data, single_kind(attr.mode));
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -56,7 +56,7 @@ static enum err single_check_new(struct tree_plan *plan, struct bytes key)
 	struct bytes below = bytes_of_string(arena_format(plan->arena, "%.*s/", (int)key.size, (const char *)key.data));
 	enum err err = kv_directory(plan->view, below, &directory);
 	if (err == ERR_OK)
-		return tree_fail(plan, ERR_CONFLICT, "%.*s is a directory: name a file in it", (int)key.size,
+		return tree_fail(plan, ERR_CONFLICT, "%.*s is a directory; specify a file in it", (int)key.size,
 		                 (const char *)key.data);
 	if (err != ERR_NOT_FOUND)
 		return err;
@@ -68,7 +68,8 @@ static enum err single_check_content(struct tree_plan *plan, struct bytes direct
 {
 	if (!has_content)
 		return ERR_OK;
-	return tree_fail(plan, ERR_INVALID, "%.*s names a directory, which has no content: leave out the '/'",
+	return tree_fail(plan, ERR_INVALID,
+	                 "%.*s names a directory, which cannot have a value; remove the trailing '/'",
 	                 (int)directory.size, (const char *)directory.data);
 }
 
@@ -89,7 +90,7 @@ enum err tree_check_put(struct tree_plan *plan, struct bytes key, bool has_conte
 	if (err != ERR_OK || S_ISREG(attr.mode))
 		return err;
 	return tree_fail(plan, ERR_CONFLICT,
-	                 "%.*s is a %s: remove it first, or use another path, such as the target of a link",
+	                 "%.*s is a %s; remove it first, or use another path, such as the target of a link",
 	                 (int)key.size, (const char *)key.data, single_kind(attr.mode));
 }
 
@@ -102,7 +103,7 @@ enum err tree_check_delete(struct tree_plan *plan, struct bytes key)
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	if (directory.children != 0)
-		return tree_fail(plan, ERR_CONFLICT, "%.*s is not empty: use --recursive to delete everything in it",
+		return tree_fail(plan, ERR_CONFLICT, "%.*s is not empty; use --recursive to delete everything in it",
 		                 (int)key.size, (const char *)key.data);
 	struct kv_range below = kv_prefix(key, plan->arena);
 	below.start = tree_with(key, '\0', plan->arena); /* after the directory's own key */

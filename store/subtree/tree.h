@@ -28,7 +28,7 @@ enum {
 };
 
 /* Why a value is gone (kv_record.is_gone), for people. */
-#define TREE_TOO_OLD "it belongs to etcd's clients, and one of them has compacted their history; a backup may have it"
+#define TREE_TOO_OLD "an etcd client has compacted this key's history; look for the old version in a backup"
 
 /* Converts "4711", a time or an age (base/when.h) to a revision that can be read. ERR_INVALID, ERR_FUTURE,
  * ERR_COMPACTED (also for a time before the history begins), ERR_CORRUPT, ERR_IO. */

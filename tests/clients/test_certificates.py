@@ -85,12 +85,12 @@ def keys_are_for_nobody_else(certified):
 
 def mistakes_are_explained(certified):
     before = load(certified.made / "ca.crt")
-    expect("exists already" in certified.cert("init", FAILED), "a CA is not replaced")
+    expect("already exists" in certified.cert("init", FAILED), "a CA is not replaced")
     expect(load(certified.made / "ca.crt") == before, "it is the same")
     for words, status, why in (("node a/b", USAGE, "is not a valid node name"), ("user a/b", USAGE, "contain '/'"),
-                               ("node n2 https://n2:2379", FAILED, "leave out the scheme"),
+                               ("node n2 https://n2:2379", FAILED, "without a scheme"),
                                ("node n2 --dir none", FAILED, "etcfs cert init"), ("node", USAGE, "usage:"),
-                               ("init --dir no/such", FAILED, "the directory above it is missing")):
+                               ("init --dir no/such", FAILED, "its parent directory does not exist")):
         said = certified.cert(words, status)
         expect(why in said, f"{words}: {said}")
     expect(not (certified.made / "n2").exists(), "nothing is left of a mistake")
@@ -112,7 +112,7 @@ def a_full_disk_changes_nothing(certified):
         certified.cert(f"node n1 --dir {full}")
         before = {path: path.read_bytes() for path in full.rglob("*.*")}
         sh(f"head -c 1M /dev/zero >{full}/rest", status=None)
-        expect("make room" in certified.cert(f"node n1 --dir {full}", FAILED), "the remedy is told")
+        expect("free up some space" in certified.cert(f"node n1 --dir {full}", FAILED), "the remedy is told")
         (full / "rest").unlink()
         expect({path: path.read_bytes() for path in full.rglob("*.*")} == before, "the former files are there")
     finally:
@@ -180,11 +180,11 @@ def faults_of_tls_have_a_remedy(certified):
     certified.cert(f"user alice --dir {other}")
     pair = ["--cert", alice / "user.crt", "--key", alice / "user.key"]
     for identity, url, why in (
-            (["--cacert", alice / "ca.crt"], None, "give --cert and --key"),
+            (["--cacert", alice / "ca.crt"], None, "one with --cert and --key"),
             (["--certificates", other / "alice"], None, "--cacert"),
             (["--cacert", alice / "ca.crt", "--cert", other / "alice/user.crt", "--key", other / "alice/user.key"],
              None, "does not trust"),
-            ([*pair, "--cacert", alice / "ca.crt"], certified.misnamed, "not for this host"),
+            ([*pair, "--cacert", alice / "ca.crt"], certified.misnamed, "not valid for this host"),
             ([*pair, "--cacert", alice / "ca.crt"], plain.replace("http:", "https:"), "does not speak TLS"),
             (["--certificates", alice], certified.url.replace("https:", "http:"), "use https://"),
             (["--certificates", alice], f"https://127.0.0.1:{certified.ports.take()}", "is etcfsd running")):
@@ -198,7 +198,7 @@ def the_control_socket_takes_no_names(certified):
     """There, a command would have root's rights, and not those of the user that it names."""
     for words in ("--user anna:secret", f"--certificates {certified.made}/alice"):
         said = certified[1].etcfs(*words.split(), "put", "/named", "x", status=USAGE)
-        expect("needs --endpoint" in said, said)
+        expect("requires --endpoint" in said, said)
 
 
 def users_of_the_machine_have_their_permissions(certified):
@@ -230,7 +230,7 @@ def three_machines_get_an_encrypted_cluster(certified):
         expect(load(cluster[3] / "motd") == "hello", "a save arrives")
         until(lambda: cluster[2].etcfs("members").count("https://") == 3, READY_SECONDS, "all talk over TLS")
         said = certified.etcfs("status", url=f"https://127.0.0.1:{cluster[1].peer_port}", status=NO_CONNECTION)
-        expect("use a URL of its --listen-client-urls" in said, f"the certificate of a user makes no member: {said}")
+        expect("use one of its --listen-client-urls" in said, f"the certificate of a user makes no member: {said}")
 
 
 def roles_count_when_users_are_enabled(certified):

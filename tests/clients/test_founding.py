@@ -75,7 +75,7 @@ def an_upgrade_that_waits_says_so_and_its_backup_is_restored_closed(_):
         sh("echo later >later", cwd=n1.mount)
         until((copy / "files/later").exists, SECONDS, "the local copy is continued")
         expect(load(copy / "files/shadow") == "secret\n", "the local copy still has the earlier files")
-        waits = "all files and the members; it waits for n3 (start it, or remove it)"
+        waits = "the cluster membership; the version upgrade is waiting for n3 (start it, or remove it)"
         until(lambda: waits in load(n1.log), SECONDS, "the log says what is open")
         expect(waits in n1.etcfs("status"), "the status says it")
         lines = load(n1 / ".etcfs/health").splitlines()

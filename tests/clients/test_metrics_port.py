@@ -152,10 +152,10 @@ def wrong_urls_name_their_option(monitored):
     node, taken = monitored[1], f"http://127.0.0.1:{monitored.plain}"
     for changes, words in (({"listen_metrics_urls": node.client_url}, "--listen-client-urls already uses"),
                            ({"listen_metrics_urls": node.peer_url}, "--listen-peer-urls already uses"),
-                           ({"cert_file": None, "key_file": None}, "--listen-metrics-urls: https needs"),
+                           ({"cert_file": None, "key_file": None}, "--listen-metrics-urls: https requires"),
                            ({"listen_metrics_urls": taken, "listen_client_urls": "", "copy_to": None,
                              "initial_cluster": f"n1=tcp://127.0.0.1:{monitored.ports.take()}", "backup_dir": None},
-                            "another port into --listen-metrics-urls")):
+                            "another port in --listen-metrics-urls")):
         done = subprocess.run(node.command(data_dir=monitored.folder / "other", mount=None, **changes),
                               capture_output=True, text=True, timeout=scaled(SECONDS), check=False)
         expect(done.returncode != 0 and words in done.stderr, f"{changes}: {done.stderr}")

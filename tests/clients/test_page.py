@@ -110,7 +110,7 @@ def a_dead_member_is_named_as_by_etcfs_health(cluster):
         health, page = json.loads(node.etcfs("health", "--json", status=None)), page_of(node)
         dead = [finding for finding in health["findings"] if finding["name"] == "voter_down"]
         return (dead and texts(page, "h1") == [health["verdict"]] and dead[0]["text"] in texts(page, "p") and
-                f"Remedy: {dead[0]['remedy']}" in texts(page, "p"))
+                f"What to do: {dead[0]['remedy']}" in texts(page, "p"))
     until(agrees, SECONDS, "the page has the verdict and the finding")
     expect(members_of(node)["n3"][0].startswith("unreachable for "), members_of(node))
 

@@ -238,7 +238,7 @@ def wrong_files_are_told_at_the_start(secured):
     for words, status in ((["--check"], USAGE), ([], IN_THE_WAY)):
         command = secured[1].command(key_file=secured.made / "alice.key", data_dir=secured.folder / "other", mount=None)
         done = subprocess.run([*command, *words], capture_output=True, text=True, timeout=scaled(60), check=False)
-        expect(done.returncode == status and "it is not the key" in done.stderr, f"{done.returncode}: {done.stderr}")
+        expect(done.returncode == status and "key does not match" in done.stderr, f"{done.returncode}: {done.stderr}")
 
 
 def old_versions_are_refused(secured):

@@ -189,7 +189,7 @@ class Upgrade(Exercise):
               PATIENCE, f"a rollout names {formers}, and does not ask them")
         for each in self.cluster:
             said = each.etcfs("restore", "-m", "why", "--at", 2, "/set", status=1)
-            expect("--message needs cluster version" in said, f"{each.name} must not lose a message: {said}")
+            expect("--message requires cluster version" in said, f"{each.name} must not lose a message: {said}")
 
     def expect_alike(self):
         """All members compare a checksum that is newer than this call. It is the same, and there is no alarm."""

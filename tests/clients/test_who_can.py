@@ -295,7 +295,7 @@ def try_everything(site, begin):
         attempts = who_attempts.ALL
         if begin is half_started:  # nobody knows whether the third has TLS, so no member can be held to reading
             said = site[1].etcfs("member", "add", "--read-only", "n4", site.new_url(), status=1)
-            expect("n3 has never started, or has no https peer URL: start it" in said, said)
+            expect("n3 has never started or has no https peer URL; start it" in said, said)
             attempts = [attempt for attempt in attempts if "read" not in attempt.what]
         else:
             trial.run(WITHOUT_USERS, [attempt for attempt in attempts if callable(attempt.column)])

@@ -161,7 +161,7 @@ def kinds_share_no_name_and_a_renewal_keeps_the_kind(cluster):
     cert("node o", FAILED)  # its certificates are still valid
     cert("revoke o")
     cert("node o")
-    expect("still read the profile o" in cert("relay r --profile less 10.0.0.5"), "the relay was not revoked with o")
+    expect("access to the profile o" in cert("relay r --profile less 10.0.0.5"), "the relay was not revoked with o")
 
 
 def a_foreign_ca_makes_them_as_the_page_says(cluster):

@@ -457,7 +457,7 @@ static void no_request_changes_the_files_of_root(void **state)
 				files[request.n_files++] = random_file(&random, names[at]);
 		}
 		const Etcfs__Control__Answer *answer = fixture_ask(fixture, "amend", false, &request);
-		lacks(said(answer), "keeps changing"); /* the guards of a plan hold */
+		lacks(said(answer), "changed concurrently"); /* the guards of a plan hold */
 		done += answer->error[0] == '\0' && request.n_files + request.n_removed != 0;
 		assert_string_equal(foreign_keys(), before);
 	}

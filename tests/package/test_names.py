@@ -57,7 +57,7 @@ def a_dial_that_fails_is_explained(site):
     for words in ("[fd00::2]:2380: Connection refused", "10.0.0.2:2380: Connection refused", 'tried="m3:2380: ',
                   "[fd00::9]:2380: Timed out"):
         expect(words in log(n1), f"the log has {words}")
-    wait_trouble(n1, "n2", "nothing listens")
+    wait_trouble(n1, "n2", "nothing is listening")
     wait_trouble(n1, "n3", "cannot be resolved")
 
 
@@ -114,7 +114,7 @@ def a_silent_node_is_not_blamed_on_tls(site):
     expect(int(member(n1, "n2")["lag"]) >= 41, f"it is behind: {member(n1, 'n2')}")
     for name in ("n2", "n3", "n4"):
         in_network(site.switch_pid, f"ip link set {name} down")
-    wait_trouble(n1, "n3", "nothing answers")
+    wait_trouble(n1, "n3", "there is no response")
     until(lambda: "no quorum" in n1.run("etcfs status", None), SECONDS, "n1 has no quorum")
     said = n1.run("etcfs status", None)
     expect("TLS" not in said and "peer_tls_failed name=" not in log(n1), f"{said}\n{log(n1)}")

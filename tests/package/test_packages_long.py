@@ -157,7 +157,7 @@ def a_wrong_reload_fails_and_ends_nothing(site):
     right = (machine / "etc/etcfsd.conf").read_text()
     before = machine.run("systemctl show --property MainPID etcfsd")
     for wrong, reason in ((right + "listen-client-urls = http://10.0.0.99:2379\n", "not an address of this machine"),
-                          (right.replace("/etc.d", "/etc.dd"), "/etc.dd cannot be found")):
+                          (right.replace("/etc.d", "/etc.dd"), "cannot access /etc.dd")):
         (machine / "etc/etcfsd.conf").write_text(wrong)
         machine.run("systemctl reload etcfsd", 1)
         until(lambda reason=reason: reason in machine.run("journalctl -u etcfsd"), READY_SECONDS, "the log says why")
@@ -169,7 +169,7 @@ def a_wrong_reload_fails_and_ends_nothing(site):
 def the_unit_outlasts_missing_options(site):
     machine = site.machines[1]
     machine.run("mv /etc/etcfsd.conf /root && systemctl kill --signal=KILL etcfsd")
-    until(lambda: "cannot be read" in machine.run("journalctl -u etcfsd"), READY_SECONDS, "a start fails")
+    until(lambda: "cannot read" in machine.run("journalctl -u etcfsd"), READY_SECONDS, "a start fails")
     machine.run("mv /root/etcfsd.conf /etc")
     wait_healthy(machine)
 

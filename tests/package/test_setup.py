@@ -346,7 +346,7 @@ def one_file_makes_all_observers_of_a_profile(site):
     image, clone = (Machine(site, name, "no address") for name in ("image", "clone"))
     site.machines += [relay, image, clone]
     said = n1.setup("--dry-run --observer web")
-    expect("observe = https://127.0.0.1:2382\n" in said and "no profile web" in said, said)
+    expect("observe = https://127.0.0.1:2382\n" in said and "profile web does not exist" in said, said)
     expect(not (site.folder / "etcfs-web.setup").exists(), "--dry-run writes nothing")
     expect("observer" not in n1.setup("--dry-run --read-only n7=127.0.0.7"), "a member that only reads serves none")
     said = n1.setup("--observer n2", FAILED)

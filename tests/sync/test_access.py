@@ -39,7 +39,7 @@ def the_cluster_wins_and_the_local_version_is_reported_until_it_is_acknowledged(
         b.reboot().serve().settle(KEYS)
         expect(_kept(b) == {"anna", "bert", "carl"} and f"etcfs sync ack {KEYS}" in b.sync("", status=1), _kept(b))
         _wait_finding(site[1], "sync_kept")
-        expect("made on this machine" in b.sh(f"etcfs rollout --wait {KEYS}", status=1), "its own change is undone")
+        expect("replaced a local change" in b.sh(f"etcfs rollout --wait {KEYS}", status=1), "its own change is undone")
         a.sh(f"etcfs rollout --wait {KEYS}")
         b.sync(f"ack {KEYS}/carl")
         save(site[1] / "ssh/keys/anna", "mine\n")

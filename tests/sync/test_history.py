@@ -38,7 +38,7 @@ def changes_of_the_cluster_pass_the_checks_of_their_path(site):
 def a_local_typo_does_not_block_an_edit_of_another_file(site):
     with site.machines(1) as (a,):
         said = a.sh(f"{APP}; {ADD}; echo typo >app/other; EDITOR='sed -i d' etcfs edit /etc/app/main")
-        expect("saved unchecked" in said and load(site[1] / "app/main") == "", said)
+        expect("saved anyway" in said and load(site[1] / "app/main") == "", said)
 
 
 def restore_names_the_local_edits_that_it_does_not_undo(site):
@@ -61,7 +61,7 @@ def import_and_apply_name_the_files_of_other_users(site):
                                 ("import new/app --to /app", ["/app/planted"]), ("import new", ["/app/planted"]),
                                 ("import --delete new/app --to /app", [])):
             said = a.sh(f"etcfs {command}")
-            expect([line.split()[2] for line in said.splitlines() if "user 77" in line] == wanted, f"{command}: {said}")
+            expect([line.split()[2] for line in said.splitlines() if "UID 77" in line] == wanted, f"{command}: {said}")
 
 
 def log_and_diff_show_one_account(site):

@@ -119,7 +119,7 @@ def a_sync_that_hangs_or_is_dead_is_no_success(site):
     with _following(site, 2, APP, "") as (_, b):
         _rollout(site[1], f"{WAIT} /app")
         b.server.send_signal(signal.SIGSTOP)
-        expect("n2: /etc/app: etcfs sync serve has not answered" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it hangs")
+        expect("n2: /etc/app: the sync service has not responded" in _rollout(site[1], f"{BRIEFLY} /app", 1), "hung")
         b.kill()
         for event in (lambda: None, lambda: restart(site[2]), lambda: (site[2].kill(), site[2].ensure_running())):
             event()
@@ -142,7 +142,8 @@ def a_dead_member_is_no_success(site):
     with _following(site, 0):
         site[1].etcfs("put", "/app/main", "one")
         site[3].kill()
-        expect("etcfs: n3: its etcfsd is not responding" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it is named")
+        expect("etcfs: n3: etcfsd on that machine is not responding" in _rollout(site[1], f"{BRIEFLY} /app", 1),
+               "it is named")
         waiting = subprocess.Popen([BUILDDIR / "etcfs", "--data-dir", site[2].data, "rollout", *WAIT.split(), "/app"],
                                    stdout=subprocess.DEVNULL)
         restart(site[2])
@@ -165,7 +166,7 @@ def a_watcher_reports_its_command(site):
                 site[1].etcfs("put", key, "good")
                 _rollout(site[1], f"{WAIT} {key}")
             watcher.send_signal(signal.SIGSTOP)
-            expect("the watcher has not answered" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it hangs")
+            expect("the watcher has not responded" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it hangs")
             watcher.kill()
             restart(site[2])
             _wait_states(site[1], "/app", ["n1 store done", "n2 watch silent", "n3 store done"])
@@ -203,7 +204,7 @@ def paths_are_those_of_other_commands(site):
             expect(json.loads(a.sh(f"cd {place}; etcfs rollout --json {WAIT} {word}"))["key"] == key, f"{word}")
         expect("not on an etcfs mount" in a.sh("cd app; etcfs rollout ../ssh", status=2), "a path that is not synced")
         for typo in ("/wep", "/web/app/mian", "/etc/app"):
-            expect(f"the cluster has no {typo}" in _rollout(site[1], f"{WAIT} {typo}", 3), "a typo")
+            expect(f"{typo} does not exist in the cluster" in _rollout(site[1], f"{WAIT} {typo}", 3), "a typo")
         site[1].etcfs("put", "/unrelated", "1")
         site[1].etcfs("compact", "--yes", _revision(site[1], "/unrelated"))
         _rollout(site[3], f"{WAIT} /web/app/main")
@@ -217,8 +218,8 @@ def an_older_sync_shows_its_holds_and_is_no_success(site):
             control.connect(str(site[2].data / "control.sock"))
             control.sendall(struct.pack("<I", len(call)) + call)
             control.recv(100)
-        expect("holds 2 files" in site[2].status()["warning"], "the number counts")
-        expect("n2: its etcfs sync serve is too old" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it is named")
+        expect("2 files on hold" in site[2].status()["warning"], "the number counts")
+        expect("n2: the sync service is too old" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it is named")
 
 
 def a_reload_that_does_not_exist_is_noticed(site):
@@ -244,7 +245,7 @@ def other_nodes_have_a_finding_until_its_remedy_is_followed(site):
     with _following(site, 1, APP, f"{CHECK} {RELOAD}") as (a,):
         a.kill()
         _wait_findings(site[2], ["n1 sync_stopped"])
-        expect("n1: /etc/app: etcfs sync serve is not running" in _rollout(site[2], "--timeout 1ms", 1), "it says what")
+        expect("n1: /etc/app: the sync service is not running" in _rollout(site[2], "--timeout 1ms", 1), "it says what")
         a.sh("echo mine >app/main")
         save(site[2] / "app/main", "theirs\n")
         a.serve()
@@ -295,7 +296,7 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
         n3.start().wait_ready()
         site.wait_voters(n1, n2, n3)
         c.serve()
-        until(lambda: "n3: /etc/app: it synced this path before it was rebuilt" in
+        until(lambda: "n3: /etc/app: the machine has not synced this path since it was rebuilt" in
               _rollout(n2, "--timeout 1ms /app", None), ARRIVAL_SECONDS, "the rollout objects")
         _wait_findings(n2, ["n3 sync_stopped"])
         c.sync("add --yes /etc/app")

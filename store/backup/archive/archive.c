@@ -16,7 +16,7 @@ enum err archive_problem(const struct rows *rows, enum err err, struct problem *
 {
 	if (err == ERR_CORRUPT)
 		return problem_of(err, ret_problem,
-		                  "it is damaged near byte %" PRIu64 "; copy it again, or use another backup",
+		                  "the backup is damaged near byte %" PRIu64 "; copy it again, or use another backup",
 		                  rows->next);
 	if (err == ERR_FORMAT_NEWER)
 		return problem_of(err, ret_problem,
@@ -87,9 +87,9 @@ enum err archive_open(struct source *source, struct archive **ret_archive, struc
 	ret_problem->text[0] = '\0';
 	enum err err = archive_open_facts(archive, ret_problem);
 	if (err == ERR_CORRUPT && ret_problem->text[0] == '\0')
-		err = problem_of(err, ret_problem,
-		                 "its end is missing or damaged, so it was not written or copied completely; copy it "
-		                 "again, or use another backup");
+		err =
+		    problem_of(err, ret_problem,
+		               "the backup is truncated, or its end is damaged; copy it again, or use another backup");
 	if (err != ERR_OK) {
 		free(archive);
 		return ret_problem->text[0] != '\0' ? err : archive_problem(NULL, err, ret_problem);

@@ -42,7 +42,8 @@ enum err etcd_check(struct etcd *etcd, const struct backup_listener *listener, s
 		return err;
 	err = source_read(etcd->bolt.source, etcd->about.file_bytes - sizeof kept, kept, sizeof kept);
 	if (err == ERR_OK && memcmp(made, kept, sizeof kept) != 0)
-		return problem_of(ERR_CORRUPT, ret_problem,
-		                  "its digest is wrong, so it is damaged; copy it again, or use another snapshot");
+		return problem_of(
+		    ERR_CORRUPT, ret_problem,
+		    "the snapshot is damaged (checksum mismatch); copy it again, or use another snapshot");
 	return etcd_problem(err, ret_problem);
 }

@@ -52,16 +52,14 @@ static enum err restore_fail(const struct restore *restore, enum err err)
 	if (err == ERR_NO_SPACE || err == ERR_IO || err == ERR_PERMISSION || err == ERR_EXISTS)
 		return problem_of(err, restore->problem, "%s: %s", restore->options->directory, err_text(err));
 	if (err == ERR_LIMIT)
-		return problem_of(
-		    err, restore->problem,
-		    "it has more than %d users and roles, or a revision of more than %d MiB: delete some of "
-		    "the users, or compact etcd, and make another snapshot",
-		    KV_ACCOUNTS_MAX, RESTORE_CHANGE_BYTES_MAX >> 20);
+		return problem_of(err, restore->problem,
+		                  "it has more than %d users and roles, or a revision of more than %d MiB; delete some "
+		                  "of the users, or compact etcd, and make another snapshot",
+		                  KV_ACCOUNTS_MAX, RESTORE_CHANGE_BYTES_MAX >> 20);
 	if (err == ERR_NO_ROOT_USER)
-		return problem_of(
-		    err, restore->problem,
-		    "its users are enabled, but there is no user root with the role root: add it (etcdctl "
-		    "user grant-role root root), and make another snapshot");
+		return problem_of(err, restore->problem,
+		                  "authentication is enabled in the snapshot, but there is no root user with the root "
+		                  "role; add one (etcdctl user grant-role root root), and make another snapshot");
 	return etcd_problem(err, restore->problem);
 }
 
@@ -95,8 +93,8 @@ static enum err restore_account(struct restore *restore, enum err err, const cha
 	visible_write(name, shown, sizeof shown);
 	restore->is_explained = true;
 	return problem_of(err, restore->problem,
-	                  "the %s %s has a name of more than %d bytes, or is larger than %d KiB: delete it in etcd, or "
-	                  "divide its rights among several, and make another snapshot",
+	                  "the %s %s has a name of more than %d bytes, or is larger than %d KiB; delete it in etcd, or "
+	                  "split its permissions across several, and make another snapshot",
 	                  kind, shown, KV_USERS_NAME_BYTES_MAX, KV_ACCOUNT_BYTES_MAX >> 10);
 }
 
@@ -269,15 +267,15 @@ static enum err restore_refuse(struct restore *restore, const struct kv_record *
 	restore->is_explained = true;
 	if (record->key.size > LIMIT_KEY_BYTES)
 		return problem_of(ERR_TOO_LARGE, restore->problem,
-		                  "the key of revision %" PRId64
-		                  " that begins with %s has %zu bytes, and etcfs takes %d bytes: "
-		                  "delete it in etcd, and make another snapshot",
+		                  "the key in revision %" PRId64
+		                  " that begins with %s is %zu bytes long, but the limit is %d bytes; delete it in "
+		                  "etcd, and make another snapshot",
 		                  revision, key, record->key.size, LIMIT_KEY_BYTES);
-	return problem_of(ERR_TOO_LARGE, restore->problem,
-	                  "the key %s has more than %d MiB in revision %" PRId64
-	                  ": delete or change it in etcd, run `etcdctl compact` with the newest revision, and make "
-	                  "another snapshot",
-	                  key, LIMIT_VALUE_BYTES >> 20, revision);
+	return problem_of(
+	    ERR_TOO_LARGE, restore->problem,
+	    "the value of %s exceeds %d MiB in revision %" PRId64
+	    "; delete or change it in etcd, run `etcdctl compact` with the newest revision, and make another snapshot",
+	    key, LIMIT_VALUE_BYTES >> 20, revision);
 }
 
 /* A key that is too long does not count once it is deleted, although etcd has it in its history. */
@@ -416,10 +414,10 @@ static void restore_close_all(struct restore *restore)
 			restore_close_folder(restore, index->entries[at]);
 	if (count != 0 || (restore->etcd->about.users_are_enabled && !restore->etcd->about.has_attributes))
 		log_warn("keys_closed",
-		         "names=%zu reason=\"roles protected the keys, and programs on the mount have none\" "
-		         "consequence=\"only root can read below the names at the top; all users can read below new "
-		         "ones, and on a mount whose --root-key is deeper\" remedy=\"open a name with chown or chmod "
-		         "755 on the mount; close another with chmod 700\"",
+		         "names=%zu reason=\"the keys were protected by etcd roles, which do not apply on the mount\" "
+		         "consequence=\"the existing top-level names are readable only by root; new ones, and mounts "
+		         "with a deeper --root-key, are readable by all users\" remedy=\"on the mount, use chown or "
+		         "chmod 755 to grant access, or chmod 700 to restrict it\"",
 		         count);
 }
 

@@ -254,7 +254,7 @@ def a_backup_goes_through_no_link_or_pipe_of_another_user(cluster):
     save(folder / "precious", "precious")
     sh("ln -s precious link && mkfifo pipe && chown -h 7 link pipe", cwd=folder)
     for name in ("link", "pipe"):
-        expect("belongs to another user" in n1.etcfs("backup", folder / name, status=1), f"the {name} is refused")
+        expect("owned by another user" in n1.etcfs("backup", folder / name, status=1), f"the {name} is refused")
     expect(load(folder / "precious") == "precious", "the file stays")
     sh("chown -h 0 link", cwd=folder)
     n1.etcfs("backup", folder / "link")
@@ -266,7 +266,7 @@ def mistakes_are_explained(cluster):
     n1, folder = cluster[1], cluster.folder
     (folder / "cut").write_bytes((folder / "b.etcfs").read_bytes()[:5000])
     for words, status, part in (
-            (("backup", "chek"), 2, "did you mean etcfs backup check"), (("backup", folder), 2, "is a directory"),
+            (("backup", "chek"), 2, "did you mean 'etcfs backup check'"), (("backup", folder), 2, "is a directory"),
             (("backup", folder / "no/such"), 1, "No such file"), (("backup", "--bare", "x"), 2, "add --etcd"),
             (("backup", "check", folder / "cut"), 1, "damaged"),
             (("backup", "check", folder / "passphrase"), 1, "neither an etcfs backup"),
@@ -275,8 +275,8 @@ def mistakes_are_explained(cluster):
             (("backup", "ls", folder / "b.etcfs", "/no"), 3, "there is no /no"),
             (("backup", "diff", folder / "no", "/"), 2, "No such file"),
             (("restore", "--from", folder / "b.etcfs", "/no"), 3, "there is no /no"),
-            (("restore", "--from", "x", "--at", "4", "/d"), 2, "use only one"),
-            (("restore", "--to", "/x", "--at", "4", "/d"), 2, "--to needs --from")):
+            (("restore", "--from", "x", "--at", "4", "/d"), 2, "cannot be used together"),
+            (("restore", "--to", "/x", "--at", "4", "/d"), 2, "--to requires --from")):
         said = n1.etcfs(*words, status=status)
         expect(part in said, f"{words}: {said}")
     expect("backup to the terminal" in typed(n1, "backup", "-", status=2), "a terminal gets no backup")

@@ -143,7 +143,7 @@ def a_restart_continues_the_interval(cluster):
 def a_full_disk_keeps_the_older_ones(cluster):
     node = cluster[1].start().wait_ready()
     wait_made(node)
-    with fails(node, "is full"):
+    with fails(node, "not enough space"):
         for number in range(4):  # random, so that it cannot be compressed
             save(node / f"large{number}", random.Random(number).randbytes(400_000).hex())
     found, failures = names(node), metrics(node)["failures_total"]

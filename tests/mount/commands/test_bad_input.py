@@ -61,7 +61,7 @@ def flags_that_are_wrong(cluster):
     refused(node.command(max_file_size="1GiB"), USAGE, "--max-file-size", "64 MiB")
     refused(node.command(listen_peer_urls="2380"), USAGE, "2380", "tcp://")
     refused(node.command(config_file="/nonexistent"), FAILED, "/nonexistent")
-    refused(node.command(wal_dir="/x"), USAGE, "--wal-dir", "option of etcd", "--data-dir")
+    refused(node.command(wal_dir="/x"), USAGE, "--wal-dir", "is an etcd option", "--data-dir")
     _expect_nothing_made(node)
 
 
@@ -71,7 +71,7 @@ def lines_that_are_wrong(cluster):
     for line, status, text in (("share-lease = sometimes", USAGE, "true or false"),
                                ("max-file-size = 10m", USAGE, "64MiB"), ("read-timeout = 1,5s", USAGE, "10s"),
                                (f"data-dir = {absent}/data", FAILED, "create it first"),
-                               (f"backup-dir = /tmp\nbackup-passphrase-file = {absent}", FAILED, "cannot be read")):
+                               (f"backup-dir = /tmp\nbackup-passphrase-file = {absent}", FAILED, "cannot read")):
         save(file, f"# a comment\r\r{line}\n")
         option, value = line.splitlines()[-1].split(" = ")
         place = f"{option} in {file}:{3 + line.count(chr(10))}"
@@ -132,7 +132,7 @@ def data_directories_that_are_not_ours(cluster):
     node.start().wait_ready()
     save(node / "kept", "kept")
     refused(other.command(name="n1", initial_cluster=f"n1=tcp://127.0.0.1:{other.peer_port}", data_dir=node.data),
-            IN_THE_WAY, node.data, "in use|locked|uses it")
+            IN_THE_WAY, node.data, "in use|locked|is using it")
     expect(load(node / "kept") == "kept", "the running daemon is not affected")
     node.stop()
     before = _state(node)
@@ -215,7 +215,7 @@ def mount_points_that_cannot_be_used(cluster):
     refused(other.command(mount=plain), IN_THE_WAY, plain, "not a directory")
     expect(load(full / "mine") == "mine" and load(plain) == "plain", "the files are unchanged")
     node.start().wait_ready()
-    refused(other.command(mount=node.mount), IN_THE_WAY, node.mount, "serves a mount here")
+    refused(other.command(mount=node.mount), IN_THE_WAY, node.mount, "serving a mount here")
     expect(os.listdir(node.mount) is not None and node.is_running, "the mount of the running daemon still works")
 
 

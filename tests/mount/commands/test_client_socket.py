@@ -83,7 +83,7 @@ def a_socket_in_use_is_not_replaced(local):
 def a_file_that_is_no_socket_is_not_replaced(local):
     path = local.folder / "notes"
     path.write_text("mine")
-    _refused(local, path, IN_THE_WAY, "no socket")
+    _refused(local, path, IN_THE_WAY, "not a socket")
     expect(path.read_text() == "mine", "the file is as it was")
 
 

@@ -68,7 +68,7 @@ def ls_lists_a_directory_of_an_older_revision(cluster):
     expect("was/" in n2.etcfs("ls", "--revision", revision).split(), "the root then")
     entries = json.loads(n2.etcfs("ls", "/was", "--revision", revision, "--json"))["entries"]
     expect([(entry["name"], entry["id"]) for entry in entries] == [("below", ""), ("key", "")], f"as JSON: {entries}")
-    expect("no directory" in n2.etcfs("ls", "/was/below/more", "--revision", revision, status=3),
+    expect("did not exist" in n2.etcfs("ls", "/was/below/more", "--revision", revision, status=3),
            "a directory that never existed")
 
 
@@ -143,7 +143,7 @@ def an_empty_argument_does_not_mean_the_root(cluster):
     (n1.folder / "empty").mkdir()
     for words in (["apply", "--to", "", "--delete", n1.folder / "empty"], ["restore", "--at", "1", ""], ["edit", ""],
                   ["log", ""], ["diff", "1", "now", ""], ["diff", "", "now"]):
-        expect("is empty" in n1.etcfs(*words, status=2), words)
+        expect("empty" in n1.etcfs(*words, status=2), words)
     expect(load(n1 / "stays") == "x", "nothing was changed")
 
 
@@ -240,7 +240,7 @@ def keys_are_deleted_with_their_leases(cluster):
            "a revoked lease removes exactly its keys")
     for command in ("keep-alive", "revoke"):
         expect("lease" in n1.etcfs("lease", command, lease, status=1), "a lease that has ended is reported")
-        expect("is not a lease ID" in n1.etcfs("lease", command, "nonsense", status=2),
+        expect("invalid lease ID" in n1.etcfs("lease", command, "nonsense", status=2),
                "a word that is no id is refused")
     n1.etcfs("put", "--ttl", "soon", "/never", "x", status=2)
     n1.etcfs("put", "--ttl", "1m", "--lease", lease, "/never", "x", status=2)

@@ -159,7 +159,7 @@ def a_full_disk_keeps_the_old_revision(cluster):
     expect("etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), "the metrics say so")
     until(lambda: "copy_failed" in load(node.log), 20, "the log says so")
     said = next(line for line in load(node.log).splitlines() if "copy_failed" in line)
-    expect("No space left" in said and "free space" in said, f"the log has reason and remedy: {said}")
+    expect("No space left" in said and "free up space" in said, f"the log has reason and remedy: {said}")
     expect_whole(cluster, node)
     expect(not (node.files / "large").exists(), "the old revision stays")
     filler.unlink()

@@ -146,8 +146,8 @@ def an_edit_never_overwrites_a_change_by_others(cluster):
         if not refused:
             expect(load(n2 / "c/f") == "mine\n", "a change of another file is no conflict")
             continue
-        expect("somebody else has" in said and load(n2 / "c/f") != "mine\n", said)
-        kept = Path(re.search(r"edited copy is kept in (\S+)", said).group(1))
+        expect("someone else has" in said and load(n2 / "c/f") != "mine\n", said)
+        kept = Path(re.search(r"edited copy has been saved in (\S+)", said).group(1))
         expect(load(kept / "f" if path == "/c" else kept) == "mine\n" and kept.is_relative_to(copies), said)
 
 
@@ -158,7 +158,7 @@ def a_failed_edit_changes_nothing_and_keeps_the_copy(cluster):
     before = now(n1)
     with editor(n1, 'echo mine > "$1"; exit 3') as copies:
         said = n1.etcfs("edit", "/kept", status=1)
-        expect("the editor exited with an error" in said and "edited copy is kept" in said, said)
+        expect("the editor exited with an error" in said and "copy has been saved" in said, said)
         kept = sorted(os.listdir(copies))
         for path, status, part in (("/tolink", 1, "not a regular file or directory"),
                                    ("/pipes", 1, "not a regular file, directory"),
@@ -203,7 +203,7 @@ def keys_that_fit_in_no_copy_stay_as_they_are(cluster):
                          ("", 'cd ..; rm -r "$1"; echo > "$1"')):
         with editor(n1, f'cd "$1"; {script}'):
             said = n1.etcfs("edit", "/odd", status=1)
-        expect("delete it without etcfs edit" in said and "edited copy is kept" in said, said)
+        expect("delete it directly on the mount" in said and "copy has been saved" in said, said)
         expect(f"etcfs: /odd/{name}" in said, said)
     expect(now(n1) == before and all(n1.etcfs("get", key).strip() == "v" for key in keys), "no key is lost")
     expect(os.stat(n1 / "odd/wide").st_mode & 0o777 == 0o700, "their directory keeps its mode")
@@ -214,7 +214,7 @@ def keys_that_fit_in_no_copy_stay_as_they_are(cluster):
     edge += "f" * (size - len(edge))
     n1.etcfs("put", f"/edge/{edge}", "v")
     with editor(n1, f'echo mine > "$1"/{edge}'):
-        expect("had to skip it" in n1.etcfs("edit", "/edge", status=1), "an unseen key is not overwritten")
+        expect("exists, but its path" in n1.etcfs("edit", "/edge", status=1), "an unseen key is not overwritten")
     sh(f"mv odd/deep odd/moved && rm -r odd/long odd/wide {copies}", cwd=n1.mount)
     for path in "/odd", "/only", "/edge":
         n1.etcfs("del", "-r", path)

@@ -126,7 +126,7 @@ def a_watch_outlasts_a_daemon_that_starts_without_a_quorum(_):
             cluster[3].kill()
             n1.signal(signal.SIGUSR2)
             until(lambda: said()[1:], SECONDS, "it has not got its watch")
-            expect("waiting for the node to serve" in said()[1], f"it says why: {said()}")
+            expect("will run once the node is serving" in said()[1], f"it says why: {said()}")
             cluster[2].start().wait_ready()
             n1.wait_ready()
             time.sleep(QUIET_SECONDS)

@@ -37,7 +37,7 @@ def a_revision_or_a_time_gives_the_past(cluster):
             expect(etcfs("ls", "--at", when, "/past") == "file\n", f"the directory at {when}")
         expect(node.etcfs("get", "--at", when, "./file", cwd=node / "past") == "old", "a path on the mount")
         expect("no key" in node.etcfs("get", "--at", when, "/past/later", status=3), "a later file")
-        expect("no directory" in node.etcfs("ls", "--at", when, "/past/none", status=3), "a missing directory")
+        expect("did not exist" in node.etcfs("ls", "--at", when, "/past/none", status=3), "a missing directory")
         for options in ((), ("--recursive",), ("--json",)):
             expect("it was a file" in node.etcfs("ls", *options, "--at", when, "/past/file", status=3), "a file")
 
@@ -48,7 +48,7 @@ def a_time_without_a_zone_says_which_one_is_assumed(cluster):
     def note(zone, when):
         said = sh(f"TZ={zone} '{BUILDDIR}/etcfs' --data-dir {node.data} ls --at '{when}' 2>&1 >/dev/null || true")
         return "".join(line for line in said.splitlines() if line.startswith("etcfs: note: "))
-    for when, text in (("2020-01-02 04:07:14", "UTC is assumed: that is 2020-01-02 09:07:14 EAST"),
+    for when, text in (("2020-01-02 04:07:14", "UTC is assumed (2020-01-02 09:07:14 EAST"),
                        ("2020-01-02", "UTC is assumed"), ("04:07", "local time is assumed"),
                        ("2 Jan 2020 04:07", "local time is assumed: 2020-01-02 04:07:00 EAST")):
         expect(text in note("EAST-5", when), f"{when}: {note('EAST-5', when)}")
@@ -98,7 +98,7 @@ def a_wrong_point_is_refused(cluster):
     then, _ = change_twice(node, "wrong")
     for command, path in (("get", "/wrong/file"), ("ls", "/wrong")):
         expect("used together" in node.etcfs(command, "--at", then, "--revision", then, path, status=2), "both options")
-        expect("not a revision or time" in node.etcfs(command, "--at", "nonsense", path, status=2), "nonsense")
+        expect("invalid revision or time" in node.etcfs(command, "--at", "nonsense", path, status=2), "nonsense")
         expect("99999 is in the future" in node.etcfs(command, "--at", 99999, path, status=1), "the future")
 
 

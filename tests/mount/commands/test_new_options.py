@@ -91,7 +91,7 @@ def _mistakes(site, taken):
             ({"listen_client_urls": f"unix://{folder}/taken"}, f"in use by process {os.getpid()}"),
             ({"listen_client_urls": f"unix://{node.mount}/socket"}, "is inside mount"),
             ({"listen_client_urls": f"https://127.0.0.1:{free}", "certificates": folder / "absent"}, "absent"),
-            ({"mount": f"{node.mount}d"}, "cannot be found"),
+            ({"mount": f"{node.mount}d"}, "cannot access"),
             ({"mount": folder / "plain"}, "Not a directory"),
             ({"mount": BUILDDIR / "mountd"}, "is not empty"),
             ({"mount": node / "empty"}, "inside an etcfs mount"),

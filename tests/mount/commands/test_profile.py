@@ -40,11 +40,11 @@ def repeats_and_mistakes_make_no_revision(cluster):
     for words, status, text in (
             ("add same /a/", 0, "Nothing was changed"), ("add same /a/b", 0, "Nothing was changed"),
             ("add same /b /a/../c", USAGE, "'..'"), ("add same /b//c", USAGE, "'//'"),
-            ("add same b", USAGE, "starts with '/'"), ("add /a /b", USAGE, "valid profile name"),
+            ("add same b", USAGE, "must start with '/'"), ("add /a /b", USAGE, "valid profile name"),
             ("add same /b ", USAGE, "empty"), ("remove same ", USAGE, "empty"),
             ("remove same /a/secret", USAGE, "includes all of /a"),
             ("remove same /a /b", NOT_FOUND, "does not contain /b"),
-            ("remove none", NOT_FOUND, "no profile none")):
+            ("remove none", NOT_FOUND, "profile none does not exist")):
         said = n1.etcfs("profile", *words.split(" "), status=status)
         expect(text in said, f"{words}: {said}")
     expect(n1.etcfs("log", "--json") == before, "nothing has changed")

@@ -96,13 +96,13 @@ def one_file_is_restored_with_the_directories_above_it(cluster):
     expect(os.path.isdir(cluster[2] / "bare"), "the directory of a removed file stays")
     sh("rm -r up && echo file > up", cwd=n1.mount)
     said = n1.etcfs("restore", "--at", then, "/up/secret/in/f", status=1)
-    expect("/up is a file now" in said, said)
+    expect("/up is now a file" in said, said)
 
 
 def invalid_arguments_are_refused(cluster):
     n1 = cluster[1]
-    for words, status, part in ((("--at", "soon", "/t"), 2, "not a revision or time"),
-                                (("/t",), 2, "what to restore from"),
+    for words, status, part in ((("--at", "soon", "/t"), 2, "invalid revision or time"),
+                                (("/t",), 2, "missing --at or --from"),
                                 (("--at", 10 ** 9, "/t"), 1, "in the future"),
                                 (("--at", 1, "/never"), 3, "there was no /never"),
                                 (("--at", 1, "never"), 2, "start with '/'")):
@@ -120,7 +120,7 @@ def a_restore_too_large_for_one_revision_is_refused(cluster):
     etcdctl.run(n1, "del", "--prefix", "/many/f")
     expect(len(os.listdir(n1 / "many")) == 0, "all files are deleted")
     said = n1.etcfs("restore", "--at", then, "/many", status=1)
-    expect("that one revision can hold" in said and len(os.listdir(n1 / "many")) == 0, said)
+    expect("for one revision (the limit" in said and len(os.listdir(n1 / "many")) == 0, said)
     sh("rmdir many", cwd=n1.mount)
     n1.etcfs("restore", "--at", then, "/many")
     expect(len(os.listdir(cluster[2] / "many")) == MANY,
@@ -148,7 +148,7 @@ def times_are_in_the_time_zone_of_the_user(cluster):
     for when, why in (("2100-01-01", "in the future"), ("tomorrow", "in the future"),
                       ("2001-01-01", "before the first change"), ("last year", "before the first change")):
         expect(why in n1.etcfs("restore", "--at", when, "/", status=1), when)
-    expect("not a revision or time" in n1.etcfs("restore", "--at", "soon", "/moment", status=2), "soon")
+    expect("invalid revision or time" in n1.etcfs("restore", "--at", "soon", "/moment", status=2), "soon")
     expect(load(n1 / "moment") == "now", "nothing was changed")
 
 
@@ -355,7 +355,7 @@ def apply_refuses_to_replace_objects_of_another_type(cluster):
     expect("pipe is not a regular file" in said, said)
     for path in ("/way/../x", "/way/./x", "//way", "/way//x"):
         said = n1.etcfs("apply", "--to", path, folder / "f", status=2)
-        expect("not a valid file path" in said, said)
+        expect("invalid file path" in said, said)
     sh(f"rm {folder}/pipe && truncate -s 2M {folder}/large")
     said = n1.etcfs("apply", "--to", "/way", folder, status=1)
     expect("--max-file-size" in said and not os.path.exists(n1 / "way/large"), said)

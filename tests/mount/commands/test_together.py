@@ -241,14 +241,14 @@ def work_beyond_a_limit_is_kept(site):
     n1 = site[1]
     os.mkdir(n1 / "limit")
     for script, named in (("echo a >a; head -c 2M /dev/zero >large", "--max-file-size"),
-                          ("truncate -s 70M huge", "limit/huge takes the changes over the limit of 64 MiB")):
+                          ("truncate -s 70M huge", "limit/huge would make the change exceed the limit of 64 MiB")):
         said = makes_revisions(n1, 0, together, n1 / "limit", script, status=1)
         expect(named in said, said)
         kept = re.search(r"kept in (.*)", said)[1]
         expect(script.split()[-1].lstrip(">") in os.listdir(kept), "the file is kept")
         shutil.rmtree(kept)
     said = makes_revisions(n1, 0, together, n1 / "limit", f"echo a >a; mkdir -p {'x/' * 300}", status=1)
-    expect(load(re.search(r"before this error are kept, in (.*)", said)[1] + "/a") == "a\n", said)
+    expect(load(re.search(r"is incomplete: (.*) contains only", said)[1] + "/a") == "a\n", said)
     expect(f"{n1.mount}/limit/x/x/" in said and "/proc/" not in said, said)
 
 
@@ -263,7 +263,7 @@ def keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them(site):
     makes_revisions(n1, 1, together, n1.mount, "echo new >odd/wide/new; chmod 750 odd/wide")
     for name, script in (("deep", "mv deep moved"), ("long", "rm -r long"), ("wide", "mv wide moved; mkdir wide")):
         said = makes_revisions(n1, 0, together, n1 / "odd", script, status=1)
-        expect(f"etcfs: {n1.mount}/odd/{name}" in said and "without etcfs together" in said, said)
+        expect(f"etcfs: {n1.mount}/odd/{name}" in said and "directly on the mount" in said, said)
         expect(load(re.search(r"kept in (.*)/files", said)[1] + "/removed") == "", "the kept work removes nothing")
     expect(all(n1.etcfs("get", key).strip() == "v" for key in keys), "no key is lost")
     sh("mv deep moved && rm -r long wide", cwd=n1 / "odd")
@@ -287,7 +287,7 @@ def work_is_kept_if_memory_is_short(site):
         said = sh(f"{shlex.join(capped)} etcfs --data-dir {n1.data} {words}", status=1,
                   env={"VISUAL": f"cp --sparse=always {kept}/large"})
         expect("large" in said and "memory" not in said, said)
-    expect("edited copy is kept" in said, said)
+    expect("copy has been saved" in said, said)
 
 
 def ssh_of_a_user_takes_the_files_of_root(site):
@@ -366,8 +366,8 @@ def a_user_gets_past_no_permission(site):
                           ("rm roots/file", "remove /user/roots/file"), ("rm -r roots", "files in /user/roots/"),
                           ("sed -i s/r/R/ roots/file", "remove"), ("rm sticky/other", "remove /user/sticky/other"),
                           ("chmod 777 roots", "change /user/roots/"), ("mv roots mine", "roots belongs to another"),
-                          ("ln root mine", "root belongs to another"), ("mv sub moved", "sub/secret was not copied"),
-                          ("rm -rf sub", "sub/secret was not copied"), ("rmdir closed", "closed was not copied"),
+                          ("ln root mine", "root belongs to another"), ("mv sub moved", "sub/secret is not readable"),
+                          ("rm -rf sub", "sub/secret is not readable"), ("rmdir closed", "closed is not readable"),
                           ("mv root mine; echo x >>mine", "both move and change /user/root")):
         said = makes_revisions(n1, 0, together, folder, f"echo x >new; {script}", user=AS_USER, status=1)
         expect(named in said and "kept" in said, f"{script}:\n{said}")

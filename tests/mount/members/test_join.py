@@ -89,7 +89,7 @@ def a_taken_name_and_another_election_timeout_are_refused(cluster):
     node = attempt(cluster, election_timeout="3s")
     refused(node, IN_THE_WAY, "join_refused", "--election-timeout 1000ms")
     node = attempt(cluster, replace="nobody")
-    refused(node, IN_THE_WAY, "join_refused", "no member is called nobody")
+    refused(node, IN_THE_WAY, "join_refused", "no member named nobody")
     expect(len(cluster[1].members()) == 3, "no refused node was added")
 
 

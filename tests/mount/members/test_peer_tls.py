@@ -154,9 +154,9 @@ def another_ca_takes_over_without_a_restart(cluster):
 
 # For a joiner with each of these certificates: the words in the member's log, and those in its own.
 REFUSALS = {
-    "foreign": ("its certificate is from an unknown CA", "does not know the CA"),
+    "foreign": ("its certificate is from an unknown CA", "does not trust the CA"),
     "expired": ("its certificate has expired", "certificate has expired"),
-    "early": ("its certificate is not valid yet", "refuses this node's certificate"),
+    "early": ("its certificate is not valid yet", "rejected this node's certificate"),
     "revoked": ("its certificate was revoked", "certificate was revoked"),
     "elsewhere": ("does not cover the host", "does not cover 127.0.0.1"),
     "plain": ("it does not speak TLS", "it accepts only TLS"),
@@ -203,7 +203,7 @@ def strangers_are_refused_in_the_handshake(cluster):
     until(lambda: "it presented no certificate" in member.log.read_text(), REFUSED_SECONDS, "the log says so")
     sh(f"openssl s_client -connect {member.host}:{member.peer_port} -tls1_1 -cipher ALL:@SECLEVEL=0 </dev/null",
        status=1)
-    until(lambda: "no allowed version of TLS" in member.log.read_text(), REFUSED_SECONDS, "the log says that, too")
+    until(lambda: "allowed TLS versions" in member.log.read_text(), REFUSED_SECONDS, "the log says that, too")
 
 
 @after(a_running_cluster_changes_to_tls)

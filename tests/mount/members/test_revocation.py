@@ -199,7 +199,7 @@ def wrong_uses_of_read_only_are_explained(site):
 
 def a_machine_without_the_ca_is_sent_to_it(site):
     for words in ("list", "renew", "revoke n2", "node n2 127.0.0.12"):
-        expect("run this where the CA is" in (said := site.cert(words, FAILED, "nowhere")), said)
+        expect("on the machine that has the CA" in (said := site.cert(words, FAILED, "nowhere")), said)
 
 
 def without_names_those_that_expire_soon_are_renewed(site):
@@ -252,7 +252,7 @@ def a_list_of_openssl_is_continued(site):
     expect(load(site.folder / "other/crl.pem") in load(crl), "the list of the other CA stays")
     whole = load(crl)
     save(crl, whole[:-50])
-    expect("Put it back" in site.cert("revoke fred", FAILED, "old") and load(crl) == whole[:-50], "a damaged list")
+    expect("Restore it from" in site.cert("revoke fred", FAILED, "old") and load(crl) == whole[:-50], "a damaged list")
     save(crl, whole)
     save(ca / "broken.crt", "nonsense")
     expect("broken.crt, which is unreadable" in site.cert("revoke fred", FAILED, "old"),

@@ -55,7 +55,8 @@ def each_speaks_only_for_what_its_certificate_covers(_):
         site[1].etcfs(*WAIT, "/db/main")
         said = until(lambda: (said := site[1].etcfs(*BRIEFLY, "/web", status=1)) and "[2J" in said and said,
                      FINDING_SECONDS, "its answer has come")
-        expect("web/neighbour: it has not answered" in said and "\x1b" not in said and "\netcfs: n1" not in said, said)
+        expect("web/neighbour: the observer has not responded" in said
+               and "\x1b" not in said and "\netcfs: n1" not in said, said)
         expect(liar.questions and b"/db" not in b"".join(liar.questions + relay.questions), "no name of another path")
 
 
@@ -84,7 +85,7 @@ def a_rollout_to_ten_thousand(_):
         relay.report(machines)
         _wait_count(site[2], 10000)
         said = site[2].etcfs(*BRIEFLY, "/web", status=1)
-        expect("and 9990 more: pass --observers to list them all" in said and len(said.splitlines()) < 25, said)
+        expect("and 9990 more (pass --observers to list them all)" in said and len(said.splitlines()) < 25, said)
         relay.report(machines)
         relay.answer(dict.fromkeys(machines, DONE))
         began = time.monotonic()

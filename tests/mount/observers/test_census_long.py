@@ -56,7 +56,7 @@ def a_certificate_expires_soon_and_a_list_is_overdue(site):
     write_list(site.certificates, site.db.certificates / "crl.pem", days_left=-2)
     shutil.copy(site.certificates / "db/node.crt", site.db.certificates)
     expect("etcfs cert renew" in wait_finding(site[2], "observers_expiring", "db@"), "the remedy")
-    expect("etcfs health on them" in wait_finding(site[2], "observers_unhealthy", "db@"), "the remedy")
+    expect("'etcfs health' on them" in wait_finding(site[2], "observers_unhealthy", "db@"), "the remedy")
     wait_finding(site.db, "crl_overdue", "o4")
     site.cert("renew")
     shutil.copytree(site.certificates / "db", site.db.certificates, dirs_exist_ok=True)
@@ -68,7 +68,7 @@ def a_certificate_expires_soon_and_a_list_is_overdue(site):
 def without_a_quorum_they_fall_behind(site):
     for node in site[2], site[3]:
         node.stop()
-    expect("the upstream shown" in wait_finding(site[1], "observers_behind", "web@a"), "the remedy")
+    expect("the upstream that" in wait_finding(site[1], "observers_behind", "web@a"), "the remedy")
     expect(Metrics(site[1]).value("etcfs_observers_age_seconds", profile="web", zone="a") >= 10, "how far")
     for node in site[2], site[3]:
         node.ensure_running()

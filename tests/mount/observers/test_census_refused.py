@@ -33,7 +33,7 @@ def _troubles(site):
 
 
 def a_watcher_of_a_path_outside_the_profile_is_not_done(site):
-    lacks = "does not include /db; on a member, run etcfs profile add web /db"
+    lacks = "does not include /db; to add it, run this on a member: etcfs profile add web /db"
     log = site.folder / "watcher"
     with open(log, "w", encoding="utf-8") as file:
         watcher = spawn([BUILDDIR / "etcfs", "--data-dir", site.leaf.data, "watch", "--exec", "true", "/db"], file)
@@ -52,12 +52,13 @@ def a_watcher_of_a_path_outside_the_profile_is_not_done(site):
 
 def a_relay_lacks_a_path(site):
     remedy = ("relays with the profile rack can no longer serve observers with the profile web. If those observers "
-              "need them, and every machine with the profile rack may see the files, run: "
+              "use these relays, and every machine with the profile rack may read the new paths, run: "
               "etcfs profile add rack /new\n")
     expect(remedy in site[1].etcfs("profile", "add", "web", "/new"), "the command warns")
     expect("etcfs profile add" in wait_finding(site[1], "observers_no_profile", "web@"), "the remedy")
     said = rollout(site[1], "--timeout 500ms /new", 1)
-    expect("web/o2: it is running at 127.0.0.1, but r1 refuses it: the relay's profile lacks" in said, said)
+    expect("web/o2: the observer is running on 127.0.0.1, but r1 refuses its connection: the relay's profile does not"
+           in said, said)
     expect(_troubles(site) == {"rack/r1": [], "web/o2": ["no_profile"], "web/o3": []}, "o3 follows the member")
     site.add_profile("rack", "/new")
     rollout(site[1], f"{WAIT} /new")
@@ -88,7 +89,8 @@ def a_restored_cluster_counts_those_that_are_ahead(site):
     member.ensure_running()
     expect("empty its data directory" in wait_finding(member, "observers_ahead", "db@"), "the remedy")
     said = rollout(member, "--timeout 500ms /db", 1)
-    expect("db/o3: it is running at 127.0.0.1, but n1 refuses it: it is ahead of the cluster" in said, said)
+    expect("db/o3: the observer is running on 127.0.0.1, but n1 refuses its connection: the observer is ahead" in said,
+           said)
     for node in site.observers:
         node.stop()
         node.forget()
@@ -103,7 +105,7 @@ def a_fifth_relay_in_a_row_is_unserved(_):
         for _ in range(4):
             upstream = site.add_relay("deep", [upstream])
         last = site.add_relay("deep", [upstream], starts=False).start()
-        expect("etcfs status on them" in wait_finding(site[1], "observers_unserved", "deep@"), "the member says where")
+        expect("'etcfs status' on them" in wait_finding(site[1], "observers_unserved", "deep@"), "it says where")
         said = " ".join(last.etcfs("status", status=None).split())
         expect("more than 4 relays in a row" in said and "add a member" in said, said)
         last.stop()

@@ -19,7 +19,7 @@ from lib.synced import Machine
 
 SERVED = {"KV.Range", "KV.RangeStream", "KV.Txn", "Watch.Watch", "Maintenance.Alarm", "Maintenance.Status",
           "Auth.Authenticate", "Health.Check", "Health.List", "Health.Watch"}
-ON_A_MEMBER, NO_USERS = "do this on a member", "this observer has none"
+ON_A_MEMBER, NO_USERS = "send this request to a member", "observers cannot authenticate"
 WAKES_PER_SECOND_MAX = 5
 NEEDS_LEADER = (("hasleader", "true"),)
 
@@ -170,7 +170,7 @@ def sync_holds_what_the_profile_lacks(cluster):
             machine.wait_held("/etc/app/a/file", "an observer, which is read-only")
         finally:
             machine.kill()
-        until(lambda: "on a member, run etcfs rollout" in observer.etcfs("health", status=None), 30,
+        until(lambda: "on a member, run 'etcfs rollout'" in observer.etcfs("health", status=None), 30,
               "the sync is missed")
 
 

@@ -325,7 +325,7 @@ static void a_certificate_alone_does_not_suffice(void **state)
 	caller = &certified;
 	const struct client_call *call = client_ask(&rpc_client, SNAPSHOT, &request.base);
 	assert_int_equal(call->code, RPC_PERMISSION_DENIED);
-	assert_non_null(strstr(call->message, "only administrators may do this; run it as root"));
+	assert_non_null(strstr(call->message, "only administrators may do this; run the command as root"));
 	int fd = ask(fixture_of(state));
 	assert_string_equal(fixture_answer(fixture_of(state), fd)->error, err_name(ERR_PERMISSION));
 	close(fd);

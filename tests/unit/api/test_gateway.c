@@ -214,7 +214,7 @@ static void an_answer_that_is_written_is_counted(void **state)
 {
 	fill(state, 5);
 	answers("/v3/kv/txn", "{\"success\":[{\"request_range\":" RANGE_OF_ALL "}]}", 429,
-	        "the answer is too large to send");
+	        "the response is too large to send");
 	for (int round = 0; round < 2; round++)
 		answers("/v3/kv/txn",
 		        "{\"success\":[{\"request_range\":{\"key\":\"AA==\",\"range_end\":\"AA==\",\"limit\":2}}]}",
@@ -299,7 +299,7 @@ static void bodies_of_all_together_have_a_size(void **state)
 	const char *answer = http_client_ask(&client, "/v3/kv/range", "{\"key\":\"Zm9v\"}    ");
 	for (int at = 0; client.status == 200 && at < 50000; at++) /* until the memory is free again */
 		answer = http_client_ask(&client, "/v3/kv/range", "{\"key\":\"Zm9v\"}    ");
-	says(answer, "too many request bodies");
+	says(answer, "too many concurrent uploads");
 	assert_int_equal(client.status, 503);
 	for (int at = 0; at < CLIENTS; at++)
 		http_client_close(&others[at]);

@@ -227,7 +227,7 @@ static void what_is_too_much_to_be_deleted_at_once_is_told_so(void **state)
 	request.key = proto_data(BYTES_LITERAL("/r/"));
 	request.range_end = proto_data(BYTES_LITERAL("/r0"));
 	assert_refused(KV "DeleteRange", &request, RPC_INVALID_ARGUMENT,
-	               "etcdserver: the range has too many keys to delete at once: delete it in parts");
+	               "etcdserver: the range has too many keys to delete at once; delete it in smaller ranges");
 	request.range_end = proto_data(BYTES_LITERAL("/r/05"));
 	const Etcdserverpb__DeleteRangeResponse *answer =
 	    rpc_answer_of(KV "DeleteRange", &request, &etcdserverpb__delete_range_response__descriptor);
@@ -393,7 +393,7 @@ static void what_is_larger_than_all_answers_may_be_is_refused(void **state)
 		                      bytes_of(value, sizeof value));
 	const Etcdserverpb__RangeRequest all = range_of("/", "0"), half = range_of("/r/", "/r0");
 	assert_refused(KV "Range", &all, RPC_RESOURCE_EXHAUSTED,
-	               "etcdserver: the pending responses to all clients are too large in total: set a limit in the "
+	               "etcdserver: too much response data is waiting to be sent to clients; set a limit in the "
 	               "request, or use RangeStream");
 	rpc_answer_of(KV "Range", &half, &etcdserverpb__range_response__descriptor);
 }
@@ -524,7 +524,7 @@ static void one_that_reads_too_much_is_refused(void **state)
 	question.txn.n_success = 2;
 	question.txn.success = (Etcdserverpb__RequestOp *[]){&question.op, &question.op};
 	assert_refused(KV "Txn", &question.txn, RPC_RESOURCE_EXHAUSTED,
-	               "etcdserver: the pending responses to all clients are too large in total: set a limit in the "
+	               "etcdserver: too much response data is waiting to be sent to clients; set a limit in the "
 	               "request, or use RangeStream");
 	question.txn.n_success = 1;
 	const Etcdserverpb__TxnResponse *answer =

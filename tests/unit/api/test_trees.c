@@ -99,8 +99,8 @@ static void what_is_no_point_of_the_history_is_refused(void **state)
 	static const struct {
 		const char *path, *when, *error, *part;
 	} cases[] = {
-	    {"/a", "soon", "INVALID", "not a revision or time"}, {"/a", "", "INVALID", "no point in time"},
-	    {"/a", "100000", "FUTURE", "the latest is"},         {"a", "1", "INVALID", "start with '/'"},
+	    {"/a", "soon", "INVALID", "invalid revision or time"}, {"/a", "", "INVALID", "no point in time"},
+	    {"/a", "100000", "FUTURE", "the latest is"},           {"a", "1", "INVALID", "start with '/'"},
 	    {"/b", "1", "NOT_FOUND", "there was no /b"},
 	};
 	for (size_t at = 0; at < sizeof cases / sizeof *cases; at++) {

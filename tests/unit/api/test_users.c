@@ -150,11 +150,11 @@ static void without_users_only_administrators_add_users(void **state)
 	assert_allowed(state, NULL, "/v3/kv/put", PUT("foo"));
 	for (int is_certified = 0; is_certified < 2; is_certified++) {
 		users_caller.is_certified = is_certified;
-		assert_denied(state, NULL, "/v3/auth/user/add", "{\"name\":\"root\",\"password\":\"pw\"}",
-		              RPC_PERMISSION_DENIED,
-		              "etcdserver: permission denied: a client on another machine may not call UserAdd: only "
-		              "administrators may do this; run it as root on a node, or use a certificate from "
-		              "`etcfs cert user NAME --admin`");
+		assert_denied(
+		    state, NULL, "/v3/auth/user/add", "{\"name\":\"root\",\"password\":\"pw\"}", RPC_PERMISSION_DENIED,
+		    "etcdserver: permission denied: a client on another machine may not call UserAdd: only "
+		    "administrators may do this; run the command as root on a node, or use a certificate from "
+		    "`etcfs cert user NAME --admin`");
 	}
 	users_caller = (struct caller){.kind = CALLER_CLIENT, .uid = 1000, .obeys_roles = true};
 	assert_denied(state, NULL, "/v3/auth/user/list", "{}", RPC_PERMISSION_DENIED,

@@ -99,7 +99,7 @@ static void a_program_can_listen_at_all_addresses(void **state)
 	}
 	assert_int_equal(url_parse("http://:2379", "--x", &arena, &url, &problem), ERR_INVALID);
 	assert_non_null(
-	    strstr(problem.text, "--x: 'http://:2379' names no host; to listen at all addresses, use 0.0.0.0"));
+	    strstr(problem.text, "--x: missing host in 'http://:2379'; to listen on all addresses, use 0.0.0.0"));
 }
 
 int main(void)

@@ -92,7 +92,7 @@ static void the_verdict_and_each_finding_have_their_level_in_words(void **state)
 	world->findings.level = world->all[0].level = FINDING_ERROR;
 	world->findings.count = 2;
 	const char *rest = after(after(page_of(world), "<title>ERROR"), "<h1>ERROR</h1>");
-	after(after(rest, " ERROR</span><p>it is so</p><p>Remedy: do this</p>"), " WARN</span>");
+	after(after(rest, " ERROR</span><p>it is so</p><p>What to do: do this</p>"), " WARN</span>");
 }
 
 static void foreign_texts_stay_text(void **state)
@@ -127,7 +127,7 @@ static void the_largest_cluster_with_the_longest_texts_fits(void **state)
 	world->status.member_count = world->findings.count = LIMIT_MEMBERS;
 	const char *page = page_of(world);
 	assert_int_equal(count_of(page, "…</bdi>"), 2 * LIMIT_MEMBERS);
-	assert_int_equal(count_of(page, "Remedy:"), PAGE_FINDINGS_MAX);
+	assert_int_equal(count_of(page, "What to do:"), PAGE_FINDINGS_MAX);
 	after(page, arena_format(&world->arena, "and %d more", LIMIT_MEMBERS - PAGE_FINDINGS_MAX));
 }
 
@@ -154,7 +154,7 @@ static void voters_come_first_and_then_members_in_trouble(void **state)
 	const char *rest = after(after(page_of(world), "10 of 12 reachable"), ">n12<");
 	rest = after(after(rest, ">ab<"), "unreachable</td><td>learner</td><td class='lag'>–<");
 	rest = after(after(rest, ">n5<"), "unreachable for 3 min</td><td>learner</td><td class='lag'>412<");
-	after(after(after(rest, ">n2<"), " reachable</td><td>only reads<"), ">n10<");
+	after(after(after(rest, ">n2<"), " reachable</td><td>read-only<"), ">n10<");
 }
 
 static void the_quota_is_a_share_or_no_limit(void **state)
@@ -174,7 +174,7 @@ static void bars_have_their_place_and_a_round_scale(void **state)
 	sample(world, 60,
 	       (struct hour_sample){.sees_cluster = true, .revision = 301, .latency = {3, 10500000}, .lag = 30000});
 	const char *saves = graph_of(world, "saves"), *latency = graph_of(world, "latency");
-	after(after(after(saves, "<b>301</b> in all"), ">200</text>"), ">400</text>");
+	after(after(after(saves, "<b>301</b> in total"), ">200</text>"), ">400</text>");
 	after(saves, "x='96.90%' y='22.0' width='1.20%' height='66.0' rx='1'><title>1 min ago: 300<");
 	after(saves, "x='98.57%' y='86.0' width='1.20%' height='2.0' rx='1'><title>this minute, so far: 1<");
 	after(after(after(latency, "<b>3.5 ms</b>"), ">6 ms</text>"), "1 min ago: 4.5 ms<");
@@ -185,7 +185,7 @@ static void bars_have_their_place_and_a_round_scale(void **state)
 static void minutes_without_a_measurement_are_hatched(void **state)
 {
 	struct world *world = *state;
-	after(after(graph_of(world, "saves"), "not known"), "class='gap' x='0.00%' width='100.00%'");
+	after(after(graph_of(world, "saves"), "unknown"), "class='gap' x='0.00%' width='100.00%'");
 	sample(world, 0, (struct hour_sample){.sees_cluster = true});
 	sample(world, 300, (struct hour_sample){0});
 	after(after(graph_of(world, "lag"), "class='gap' x='91.67%' width='8.33%'"),

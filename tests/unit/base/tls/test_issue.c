@@ -104,13 +104,13 @@ static void a_ca_is_made_once(void **state)
 	int64_t left_s = expiry_s - clock_wall_ns() / (int64_t)CLOCK_NS_PER_S;
 	assert_true(left_s > (DAYS - 1) * DAY_S && left_s <= DAYS * DAY_S);
 	struct bytes cert = content("ca/ca.crt"), key = content("ca/ca.key");
-	refused(issue_ca("ca", DAYS, &expiry_s, &problem), "exists already");
+	refused(issue_ca("ca", DAYS, &expiry_s, &problem), "already exists");
 	assert_int_equal(unlink("ca/ca.crt"), 0);
-	refused(issue_ca("ca", DAYS, &expiry_s, &problem), "ca.key exists already");
+	refused(issue_ca("ca", DAYS, &expiry_s, &problem), "ca.key already exists");
 	assert_true(bytes_equal(key, content("ca/ca.key")));
 	assert_true(cert.size > 0);
-	refused(issue_ca("no/such", DAYS, &expiry_s, &problem), "the directory above it is missing");
-	refused(issue_ca("ca/ca.key", DAYS, &expiry_s, &problem), "is no directory");
+	refused(issue_ca("no/such", DAYS, &expiry_s, &problem), "its parent directory does not exist");
+	refused(issue_ca("ca/ca.key", DAYS, &expiry_s, &problem), "is not a directory");
 }
 
 static void keys_are_private_whatever_the_umask_is(void **state)
@@ -174,13 +174,13 @@ static void bad_names_are_refused(void **state)
 	char longest[ISSUE_NAME_CHARACTERS_MAX + 2] = "";
 	const char *hosts[ISSUE_HOSTS_MAX + 1];
 	assert_int_equal(issue_ca("ca", DAYS, &expiry_s, &problem), ERR_OK);
-	refused(ISSUE("https://n1:2379"), "leave out the scheme");
-	refused(ISSUE("n1:2379"), "leave out the scheme");
-	refused(ISSUE(""), "neither a host name");
-	refused(issue("", 0, NULL), "cannot be the name");
-	refused(issue("\xff", 0, NULL), "cannot be the name");
+	refused(ISSUE("https://n1:2379"), "without a scheme");
+	refused(ISSUE("n1:2379"), "without a scheme");
+	refused(ISSUE(""), "invalid host");
+	refused(issue("", 0, NULL), "invalid certificate name");
+	refused(issue("\xff", 0, NULL), "invalid certificate name");
 	memset(longest, 'x', sizeof longest - 1);
-	refused(issue(longest, 0, NULL), "cannot be the name");
+	refused(issue(longest, 0, NULL), "invalid certificate name");
 	for (size_t at = 0; at < ISSUE_HOSTS_MAX + 1; at++)
 		hosts[at] = "n1";
 	refused(issue("n1", ISSUE_HOSTS_MAX + 1, hosts), "at most");
@@ -193,9 +193,9 @@ static void a_ca_must_be_whole(void **state)
 	assert_int_equal(issue_ca("ca", DAYS, &expiry_s, &problem), ERR_OK);
 	assert_int_equal(issue_ca("other", DAYS, &expiry_s, &problem), ERR_OK);
 	assert_int_equal(rename("other/ca.key", "ca/ca.key"), 0);
-	refused(ISSUE("n1"), "is not the key of");
+	refused(ISSUE("n1"), "ca.key does not match");
 	assert_int_equal(file_replace("ca/ca.key", BYTES_LITERAL("nothing"), 0600), ERR_OK);
-	refused(ISSUE("n1"), "has no key");
+	refused(ISSUE("n1"), "contains no key");
 	assert_int_equal(unlink("ca/ca.key"), 0);
 	refused(ISSUE("n1"), "ca.key cannot be read: No such file");
 }

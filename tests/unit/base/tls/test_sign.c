@@ -142,11 +142,11 @@ static void examples_of_the_standards_hold(void **state)
 static void wrong_files_are_named(void **state)
 {
 	make_pair("ES256");
-	refused("none", "public", NULL, "'none' is no method");
-	refused("ES256", NULL, NULL, "ES256 needs a file");
-	refused("HS256", "public", NULL, "HS256 needs a file with the private key");
+	refused("none", "public", NULL, "unknown signing method 'none'");
+	refused("ES256", NULL, NULL, "ES256 requires a public or private key file");
+	refused("HS256", "public", NULL, "HS256 requires a private key file");
 	refused("ES256", "absent", NULL, "absent: it cannot be read: not found");
-	refused("ES256", NULL, "public", "public: it has no private key");
+	refused("ES256", NULL, "public", "public: no private key found");
 	refused("ES384", "public", NULL, "public: its key is not for the method ES384");
 	refused("RS256", "public", NULL, "public: its key is not for the method RS256");
 	assert_int_equal(rename("public", "other"), 0);

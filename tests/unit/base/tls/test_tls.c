@@ -420,7 +420,7 @@ static void all_lists_of_a_file_count(void **state)
 	}
 	for (size_t at = 0; at < sizeof bad / sizeof *bad; at++) {
 		RUN("sh", "-c", "eval \"$0\" >several", bad[at]);
-		refused("several: the rest after");
+		refused("several: the data after byte");
 	}
 }
 
@@ -435,7 +435,7 @@ static void suites_have_the_names_of_go(void **state)
 	assert_int_equal(judged(NULL, TLS1_2_VERSION), TLS_FAILED);
 	assert_int_equal(judged(NULL, TLS1_3_VERSION), TLS_OPEN);
 	options.version_max = TLS_VERSION_1_2;
-	refused("none of them works with TLS 1.2");
+	refused("none of the listed suites works with TLS 1.2");
 }
 
 static void the_group_that_a_client_prefers_is_served(void **state)
@@ -517,16 +517,16 @@ static void wrong_files_are_named(void **state)
 	refused("missing.key");
 	options.key_file = "server.key";
 	options.cert_file = "missing.crt";
-	refused("missing.crt: there is no such file");
+	refused("missing.crt: no such file");
 	options.cert_file = "server.der";
-	refused("server.der: it is a certificate in DER");
+	refused("server.der: the certificate is in DER");
 	options.cert_file = "server.crt";
 	options.wants_certificate = true;
 	options.ca_file = "server.key";
 	refused("server.key: it has a key, and no certificate");
 	options.ca_file = "ca.crt";
 	options.crl_file = "ca.crt";
-	refused("ca.crt: it is not a list");
+	refused("ca.crt: not a certificate revocation list");
 	options.crl_file = "missing.crl";
 	refused("missing.crl");
 }

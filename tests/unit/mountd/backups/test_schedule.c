@@ -141,7 +141,7 @@ static void a_node_without_a_quorum_makes_none(void **state)
 {
 	char path[512];
 	begin_in(SOLO_DIFFERS, BYTES_NONE);
-	WAIT_FOR(shows("does not know whether its state is up to date"));
+	WAIT_FOR(shows("cannot confirm that this node's data is up to date"));
 	assert_int_equal(atomic_load(&fake_backup.written), 0);
 	assert_int_equal(files(path, sizeof path), 0);
 	solo_set_weather(replica, SOLO_FAIR);

@@ -87,7 +87,8 @@ static void a_node_listens_where_the_cluster_expects_it(void **state)
 
 static void a_cluster_without_this_node_is_contradictory(void **state)
 {
-	refused(MAKE("--name", "c", "--initial-cluster", "a=tcp://127.0.0.1:1"), "does not contain this node, c");
+	refused(MAKE("--name", "c", "--initial-cluster", "a=tcp://127.0.0.1:1"),
+	        "does not include this node's name (c)");
 	refused(MAKE("--name", "a", "--initial-cluster", "a=tcp://127.0.0.1:1,a=tcp://127.0.0.1:2"), "twice");
 	refused(MAKE("--name", "a", "--initial-cluster", "a=tcp://127.0.0.1:1,b=http://127.0.0.1:1"), "the same URL");
 	refused(MAKE("--name", "a", "--initial-cluster", ","), "0 members");
@@ -160,8 +161,8 @@ static void wrong_settings_of_backups_are_refused(void **state)
 	refused(MAKE("--backup-dir", "/b", "--backup-every", "999ms"), "invalid duration '999ms'");
 	refused(MAKE("--backup-dir", "/b", "--backup-keep", "0"), "'0'; must be a number between 1 and 10000");
 	refused(MAKE("--backup-dir", "/b", "--backup-keep", "10001"), "invalid value '10001'");
-	refused(MAKE("--backup-keep", "3"), "--backup-keep needs --backup-dir");
-	refused(MAKE("--backup-passphrase-file", "/p"), "--backup-passphrase-file needs --backup-dir");
+	refused(MAKE("--backup-keep", "3"), "--backup-keep requires --backup-dir");
+	refused(MAKE("--backup-passphrase-file", "/p"), "--backup-passphrase-file requires --backup-dir");
 }
 
 static void the_passphrase_is_read_from_its_file(void **state)
@@ -238,9 +239,9 @@ static void tls_between_nodes_needs_a_certificate_and_its_ca(void **state)
 	assert_int_equal(MAKE("--listen-peer-urls", "https://127.0.0.1:2380", "--certificates", "/c"), ERR_OK);
 	assert_string_equal(config.peer_tls.cert_file, "/c/node.crt");
 	assert_string_equal(config.peer_tls.ca_file, "/c/ca.crt");
-	refused(MAKE("--peer-cert-file", "none.crt"), "set both");
+	refused(MAKE("--peer-cert-file", "none.crt"), "requires --peer-key-file");
 	refused(MAKE("--peer-cert-file", "none.crt", "--peer-key-file", "none.key"), "--peer-trusted-ca-file");
-	refused(MAKE("--peer-crl-file", "none.crl"), "needs --peer-cert-file");
+	refused(MAKE("--peer-crl-file", "none.crl"), "requires --peer-cert-file");
 	refused(MAKE(PEER_FILES, "--peer-cert-allowed-cn", "a", "--peer-cert-allowed-hostname", "b"),
 	        "cannot be used together");
 	refused(MAKE(PEER_FILES, "--peer-cert-allowed-cn", ","), "reject every node");
@@ -274,8 +275,8 @@ static void while_a_cluster_changes_to_tls_both_kinds_are_accepted(void **state)
 
 static void https_needs_a_certificate(void **state)
 {
-	refused(MAKE(HTTPS), "https needs a certificate");
-	refused(MAKE(HTTPS, "--cert-file", "none.crt"), "set both");
+	refused(MAKE(HTTPS), "https requires a certificate");
+	refused(MAKE(HTTPS, "--cert-file", "none.crt"), "requires --key-file");
 	assert_int_equal(MAKE(HTTPS, PAIR), ERR_OK);
 	assert_string_equal(config.advertise_client_urls, "https://127.0.0.1:2379");
 	assert_false(config.tls.wants_certificate);
@@ -296,7 +297,7 @@ static void a_directory_of_certificates_is_the_default(void **state)
 	assert_string_equal(config.tls.cert_file, "none.crt");
 	assert_string_equal(config.tls.key_file, "none.key");
 	assert_string_equal(config.tls.ca_file, "ca");
-	refused(MAKE(HTTPS, "--certificates", "/c", "--cert-file", "none.crt"), "set both");
+	refused(MAKE(HTTPS, "--certificates", "/c", "--cert-file", "none.crt"), "requires --key-file");
 	assert_int_equal(MAKE(HTTPS, "--certificates", "/c", "--client-cert-auth=false"), ERR_OK);
 	assert_false(config.tls.wants_certificate);
 	assert_int_equal(MAKE("--certificates", "/c"), ERR_OK);
@@ -336,7 +337,7 @@ static void tokens_are_simple_or_for_the_web(void **state)
 	refused(MAKE("--auth-token", "plain"), "invalid token type");
 	refused(MAKE("--auth-token", ""), "invalid token type");
 	refused(MAKE("--auth-token", "simple,ttl=1m"), "invalid token type");
-	refused(MAKE("--auth-token", "jwt,pub-key=a"), "needs a signing method");
+	refused(MAKE("--auth-token", "jwt,pub-key=a"), "requires a signing method");
 	refused(MAKE("--auth-token", "jwt,sign-method=RS256,key=a"), "invalid JWT setting 'key=a'");
 	refused(MAKE("--auth-token", "jwt,sign-method=RS256,ttl"), "invalid JWT setting 'ttl'");
 	refused(MAKE("--auth-token", "jwt,sign-method=RS256,ttl=0s"), "for example, 5m");
@@ -433,9 +434,9 @@ static void what_contradicts_a_join_is_refused(void **state)
 	refused(MAKE("--join", "tcp://10.0.0.1:1", "--listen-peer-urls", "tcp://10.0.0.2:1"), "--allow-plain-peers");
 	refused(MAKE("--join", "tcp://10.0.0.1:1"), "--allow-plain-peers");
 	refused(MAKE("--join", "tcp://10.0.0.1:1", "--allow-plain-peers"), "cannot reach this node");
-	refused(MAKE("--join", "tls://127.0.0.1:1"), "needs a certificate");
-	refused(MAKE("--join", "n1"), "not a URL");
-	refused(MAKE("--replace", "a"), "needs --join");
+	refused(MAKE("--join", "tls://127.0.0.1:1"), "requires a certificate");
+	refused(MAKE("--join", "n1"), "invalid URL");
+	refused(MAKE("--replace", "a"), "requires --join");
 	refused(MAKE("--join", "tcp://127.0.0.1:1", "--replace", ""), "must be a member name or ID");
 }
 
@@ -450,11 +451,11 @@ static void a_backup_is_restored_by_one_node(void **state)
 	assert_int_equal(MAKE("--restore", "/b", "--keep-revisions", "--restore-passphrase-file", "/p"), ERR_OK);
 	assert_string_equal(config.restore.passphrase_file, "/p");
 	assert_true(config.restore.keeps_revisions);
-	refused(MAKE("--restore", "/b", "--join", "tcp://127.0.0.1:1"), "let the others join it");
+	refused(MAKE("--restore", "/b", "--join", "tcp://127.0.0.1:1"), "start the other nodes with --join");
 	refused(MAKE("--restore", "/b", "--name", "a", "--initial-cluster", "a=tcp://127.0.0.1:1,b=tcp://127.0.0.1:2"),
 	        "creates a single-node cluster, but --initial-cluster lists 2");
 	refused(MAKE("--restore", ""), "--restore is empty");
-	refused(MAKE("--keep-revisions"), "--keep-revisions needs --restore");
+	refused(MAKE("--keep-revisions"), "--keep-revisions requires --restore");
 	assert_null(config.restore.server);
 }
 
@@ -469,7 +470,7 @@ static void a_running_server_gives_a_backup(void **state)
 	assert_null(config.restore.server->cert_file);
 	refused(MAKE("--restore", "/b", "--restore-user", "root"),
 	        "--restore-user applies only when restoring from a URL, but /b is a file");
-	refused(MAKE("--restore", "http://127.0.0.1:1", "--restore-user", "root"), "needs a password");
+	refused(MAKE("--restore", "http://127.0.0.1:1", "--restore-user", "root"), "requires a password");
 	refused(MAKE("--restore", "https://127.0.0.1:1", "--restore-cert-file", "/c"), "must be used together");
 }
 

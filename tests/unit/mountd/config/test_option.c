@@ -96,7 +96,7 @@ static void a_file_may_be_saved_in_utf_16(void **state)
 	fclose(file);
 	enum err err = READ("--config-file", path);
 	assert_string_equal(option_text(&set, OPTION_NAME), "n1");
-	assert_true(err == ERR_INVALID && strstr(problem.text, ":2: reeds: there is no such option") != NULL);
+	assert_true(err == ERR_INVALID && strstr(problem.text, ":2: reeds: unknown option") != NULL);
 	assert_int_equal(truncate(path, 5), 0);
 	assert_int_equal(READ("--config-file", path), ERR_INVALID);
 	assert_non_null(strstr(problem.text, "save it as UTF-8"));
@@ -167,8 +167,8 @@ static void a_value_is_read_alike_wherever_it_was_pasted(void **state)
 static void a_line_that_cannot_be_read_is_named(void **state)
 {
 	static const char *const files[][2] = {
-	    {"name: a\ndata-dir: \"/x\n", ":2: cannot parse \"/x; a quoted value needs a closing quote"},
-	    {"name: a\ndata-dir: '/x' SSD\n", ":2: cannot parse '/x' SSD; a quoted value needs a closing quote"},
+	    {"name: a\ndata-dir: \"/x\n", ":2: cannot parse \"/x; a quoted value requires a closing quote"},
+	    {"name: a\ndata-dir: '/x' SSD\n", ":2: cannot parse '/x' SSD; a quoted value requires a closing quote"},
 	    {"name\n", ":1: invalid line 'name'"},
 	    {"name: a\nshare-lease = perhaps\n", ":2 must be true or false, not 'perhaps'"},
 	    {"name: a\nshare-lease = perhaps\n", "share-lease in /tmp/"},
@@ -187,7 +187,7 @@ static void an_unknown_flag_is_answered_with_the_nearest(void **state)
 	assert_non_null(strstr(problem.text, "--intial-cluster"));
 	assert_non_null(strstr(problem.text, "did you mean --initial-cluster?"));
 	assert_int_equal(READ("--frobnicate"), ERR_INVALID);
-	assert_string_equal(problem.text, "--frobnicate: there is no such option; see etcfsd --help-all");
+	assert_string_equal(problem.text, "--frobnicate: unknown option; see 'etcfsd --help-all'");
 	assert_int_equal(READ("-x"), ERR_INVALID);
 	assert_ptr_equal(strstr(problem.text, "-x: "), problem.text);
 }
@@ -195,11 +195,12 @@ static void an_unknown_flag_is_answered_with_the_nearest(void **state)
 static void an_option_of_etcd_is_answered_with_ours(void **state)
 {
 	assert_int_equal(READ("--wal-dir", "/wal"), ERR_INVALID);
-	assert_string_equal(problem.text, "--wal-dir is an option of etcd, not of etcfsd: the log is in --data-dir");
+	assert_string_equal(problem.text,
+	                    "--wal-dir is an etcd option that etcfsd does not support: the log is in --data-dir");
 	assert_int_equal(READ("--discovery-srv=example"), ERR_INVALID);
 	assert_non_null(strstr(problem.text, "--initial-cluster"));
 	assert_int_equal(read_file("name: a\nclient-transport-security:\n  cert-file: /c\n"), ERR_INVALID);
-	assert_non_null(strstr(problem.text, ":2: client-transport-security is an option of etcd"));
+	assert_non_null(strstr(problem.text, ":2: client-transport-security is an etcd option"));
 	assert_int_equal(READ("--log-levle", "info"), ERR_INVALID);
 	assert_non_null(strstr(problem.text, "did you mean --log-level"));
 }

@@ -65,9 +65,9 @@ static void a_bad_certificate_is_refused_and_both_sides_know_why(void **state)
 	static const struct {
 		const char *name, *dialled, *refused;
 	} cases[] = {
-	    {"foreign", "unknown CA", "does not know the CA"},
+	    {"foreign", "unknown CA", "does not trust the CA"},
 	    {"expired", "has expired", "has expired"},
-	    {"early", "not valid yet", "refuses this node's certificate"},
+	    {"early", "not valid yet", "rejected this node's certificate"},
 	    {"revoked", "was revoked", "was revoked"},
 	    {"elsewhere", "does not cover", "does not cover"},
 	};
@@ -103,8 +103,8 @@ static void names_that_are_not_allowed_are_refused(void **state)
 		end_open(&one, 1);
 		other_open(&other, "server");
 		dial_each_other(&one, &other.end);
-		expect_trouble(&other.end, 1, "no allowed name");
-		expect_trouble(&one, 2, "refuses this node's certificate");
+		expect_trouble(&other.end, 1, "not contain an allowed name");
+		expect_trouble(&one, 2, "rejected this node's certificate");
 		other_close(&other);
 		end_close(&one);
 	}
@@ -141,8 +141,8 @@ static void versions_without_a_common_one_are_refused(void **state)
 	end_open(&one, 1);
 	other_open(&other, "server");
 	dial_each_other(&one, &other.end);
-	expect_trouble(&other.end, 1, "version of TLS");
-	expect_trouble(&one, 2, "version of TLS");
+	expect_trouble(&other.end, 1, "TLS version");
+	expect_trouble(&one, 2, "TLS version");
 	other_close(&other);
 	end_close(&one);
 	tls_files_close(one.files);
@@ -406,7 +406,7 @@ static void a_joiner_is_told_why_nobody_answers(void **state)
 	options.security = security_of(other.end.files, false);
 	client = peer_client_new(&options);
 	assert_int_equal(peer_client_ask(client, one.url, BYTES_LITERAL("text"), &arena, &answer), ERR_UNREACHABLE);
-	assert_non_null(strstr(peer_client_why(client), "does not know the CA"));
+	assert_non_null(strstr(peer_client_why(client), "does not trust the CA"));
 	peer_client_free(client);
 	other_close(&other);
 	end_close(&one);

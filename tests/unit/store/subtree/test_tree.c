@@ -464,7 +464,7 @@ static void more_than_a_transaction_holds_is_refused(void **state)
 		                              .mode = S_IFREG | 0644};
 	struct tree_apply too_many = {.wants = many, .count = count};
 	assert_int_equal(tree_apply(planning(world, "/m"), &too_many), ERR_LIMIT);
-	assert_non_null(strstr(world->plan.why, "one revision can hold"));
+	assert_non_null(strstr(world->plan.why, "for one revision"));
 	uint8_t *large = arena_zero(&world->arena, TREE_BYTES_MAX, 1);
 	many[0].value = many[1].value = bytes_of(large, TREE_BYTES_MAX / 2);
 	too_many.count = 2;
@@ -751,7 +751,7 @@ static void a_conflict_tells_no_name_in_a_closed_directory(void **state)
 	assert_int_equal(amends(world, request), ERR_OK);
 	request.watched = BYTES_LITERAL("/d");
 	assert_int_equal(amends(world, request), ERR_CONFLICT);
-	assert_string_equal(world->plan.why, "somebody else has changed /d/closed/ in the meantime");
+	assert_string_equal(world->plan.why, "someone else has changed /d/closed/ in the meantime");
 }
 
 int main(void)

@@ -25,7 +25,7 @@ static void a_cut_anywhere_is_found(void **state)
 	for (size_t size = 0; size < saved->file.size; size++)
 		assert_int_equal(saved_check(saved, bytes_of(saved->file.data, size)), ERR_CORRUPT);
 	saved_open(saved, bytes_of(saved->file.data, saved->file.size - 1));
-	assert_non_null(strstr(saved->problem.text, "was not written or copied completely; copy it again"));
+	assert_non_null(strstr(saved->problem.text, "is truncated, or its end is damaged; copy it again"));
 }
 
 static void a_changed_byte_is_found(void **state)
