@@ -143,7 +143,7 @@ def an_empty_argument_does_not_mean_the_root(cluster):
     (n1.folder / "empty").mkdir()
     for words in (["apply", "--to", "", "--delete", n1.folder / "empty"], ["restore", "--at", "1", ""], ["edit", ""],
                   ["log", ""], ["diff", "1", "now", ""], ["diff", "", "now"]):
-        expect("empty" in n1.etcfs(*words, status=2), words)
+        expect(re.search("(is|must not be) empty", n1.etcfs(*words, status=2)), words)
     expect(load(n1 / "stays") == "x", "nothing was changed")
 
 

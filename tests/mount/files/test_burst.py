@@ -76,7 +76,7 @@ def the_end_of_the_program_holds_up_nobody(cluster):
         sent = metric(node, "etcd_network_peer_sent_bytes_total") - sent
         expect(sent < 30 << 20, f"the closes cost {sent} bytes; a status for each one makes 160 MB")
         expect(os.getxattr(lock.fileno(), "user.etcfs.lock_token"), "the lock is held")
-    expect("does not answer" not in load(node.log), "the leader has answered")
+    expect("no replies to its requests" not in load(node.log), "the leader has answered")
 
 
 def most_proposals_without(others, node):
