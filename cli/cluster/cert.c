@@ -45,7 +45,7 @@ enum cli_exit command_cert_init(const struct invocation *invocation, struct aren
 	struct problem problem;
 	int64_t expiry_s;
 	if (directory[0] == '\0')
-		return command_fail(EXIT_USAGE, "--dir is empty; specify the CA directory");
+		return command_fail(EXIT_USAGE, "--dir must not be an empty string; specify the CA directory");
 	if (issue_ca(directory, CERT_CA_DAYS, &expiry_s, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	etckeeper_warn_of_ca(directory);

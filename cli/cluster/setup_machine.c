@@ -198,7 +198,7 @@ enum err setup_machine_mark_existing(const struct setup_machine *machine, const 
 	struct bytes text;
 	if (file_read(config, SETUP_CONFIG_BYTES_MAX, arena, &text) != ERR_OK ||
 	    memchr(text.data, 0, text.size) != NULL)
-		return problem_set(ret_problem, "%s is not a UTF-8 text file", config);
+		return problem_set(ret_problem, "cannot update %s: the file is not valid UTF-8 text", config);
 	const char *lines =
 	    "\n# This node created its cluster, and must not create a second one if its disk is lost.\n" SETUP_EXISTING
 	    "\n";

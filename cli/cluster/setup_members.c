@@ -62,7 +62,8 @@ static enum err member_parse(struct setup *setup, const char *word, struct setup
 	if (equals[1] == '\0')
 		return problem_set(
 		    &setup->problem,
-		    "missing address after '%s'; do not put a space after the '=', for example %s10.0.0.1", word, word);
+		    "missing address after '%s'; do not put a space after the '=' (for example, %s10.0.0.1)", word,
+		    word);
 	TRY(setup_read_address(setup, equals + 1, setup->profile != NULL ? SETUP_OBSERVER_PORT : SETUP_PORT, word,
 	                       &member.url));
 	for (size_t at = 0; at < setup->count; at++) {

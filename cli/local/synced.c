@@ -272,7 +272,7 @@ static bool synced_is_plain_path(const char *path, struct arena *arena)
 
 static enum err synced_check_never(const char *path, const char *reason, struct problem *problem)
 {
-	return reason != NULL ? problem_set(problem, "%s is never synced: %s", path, reason) : ERR_OK;
+	return reason != NULL ? problem_set(problem, "cannot sync %s: %s", path, reason) : ERR_OK;
 }
 
 enum err synced_check_new(const struct synced *synced, struct problem *ret_problem)

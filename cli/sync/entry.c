@@ -48,7 +48,8 @@ static enum cli_exit entry_confirm_options(const struct session *session, const 
 			guards = arena_format(arena, "%s %s", guards, flag);
 	}
 	if (dropped[0] != '\0')
-		command_fail(EXIT_OK, "warning: the new options of %s replace all the old ones, so this drops%s",
+		command_fail(EXIT_OK,
+		             "warning: the new options of %s replace all the old ones, so these options are dropped:%s",
 		             new->path, dropped);
 	if (guards[0] == '\0' || session->invocation->dry_run ||
 	    session_confirms(session, "Publish the files that have been kept local so far?"))

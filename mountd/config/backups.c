@@ -27,7 +27,7 @@ enum err backups_make(struct option_set *set, struct config *config, struct prob
 	if (config->backup_directory == NULL)
 		return backups_check_alone(set, ret_problem);
 	if (config->backup_directory[0] == '\0')
-		return problem_set(ret_problem, "%s is empty; set it to a directory",
+		return problem_set(ret_problem, "%s must not be an empty string; set it to a directory",
 		                   option_origin(set, OPTION_BACKUP_DIR));
 	if (quantity_duration_ms(every, &every_ms) != ERR_OK || every_ms < CLOCK_MS_PER_S)
 		return problem_set(ret_problem,

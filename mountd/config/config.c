@@ -158,7 +158,8 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 	config->file_bytes_max = (size_t)file_bytes;
 	config->mount_point = option_text(set, OPTION_MOUNT);
 	if (config->mount_point != NULL && config->mount_point[0] == '\0')
-		return problem_set(problem, "%s is empty; set it to a directory", option_origin(set, OPTION_MOUNT));
+		return problem_set(problem, "%s must not be an empty string; set it to a directory",
+		                   option_origin(set, OPTION_MOUNT));
 	config->root_key = option_text(set, OPTION_ROOT_KEY);
 	size_t size = strlen(config->root_key);
 	bool path = size > 1 && config->root_key[0] == '/' && config->root_key[size - 1] != '/';
@@ -193,12 +194,14 @@ static enum err config_node(struct option_set *set, struct config *config, struc
 	if (config->data_directory == NULL)
 		config->data_directory = arena_format(&set->arena, "%s.etcfs", name_plain(config->name, plain));
 	if (config->data_directory[0] == '\0')
-		return problem_set(problem, "%s is empty; set it to a directory", option_origin(set, OPTION_DATA_DIR));
+		return problem_set(problem, "%s must not be an empty string; set it to a directory",
+		                   option_origin(set, OPTION_DATA_DIR));
 	config->former_directory = option_former_text(set, OPTION_DATA_DIR);
 	config_set_directory(config, config->data_directory, &set->arena);
 	config->copy_directory = option_text(set, OPTION_COPY_TO);
 	if (config->copy_directory != NULL && config->copy_directory[0] == '\0')
-		return problem_set(problem, "%s is empty; set it to a directory", option_origin(set, OPTION_COPY_TO));
+		return problem_set(problem, "%s must not be an empty string; set it to a directory",
+		                   option_origin(set, OPTION_COPY_TO));
 	TRY(config_bytes(set, OPTION_QUOTA, &config->quota_bytes, problem));
 	TRY(config_bytes(set, OPTION_MEMORY, &memory, problem));
 	if (memory < CONFIG_MEMORY_BYTES_MIN || memory > SIZE_MAX / 2)
@@ -641,7 +644,7 @@ static enum err config_audit(struct option_set *set, struct config *config, stru
 	if (text == NULL)
 		return ERR_OK;
 	if (text[0] == '\0')
-		return problem_set(problem, "%s is empty; set it to a file or to " CONFIG_JOURNAL,
+		return problem_set(problem, "%s must not be an empty string; set it to a file or to " CONFIG_JOURNAL,
 		                   option_origin(set, OPTION_AUDIT_LOG));
 	if (strncmp(text, CONFIG_JOURNAL, size) != 0 || (text[size] != '\0' && text[size] != ':')) {
 		config->audit_log = text;

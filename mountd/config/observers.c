@@ -100,9 +100,10 @@ static enum err observers_feed(struct option_set *set, struct replica_feed *feed
 	TRY(observers_urls(set, OPTION_OBSERVE, &feed->upstreams, &feed->upstream_count, problem));
 	TRY(observers_urls(set, OPTION_LISTEN_OBSERVER_URLS, &feed->listen, &feed->listen_count, problem));
 	if (option_is_given(set, OPTION_OBSERVE) && feed->upstream_count == 0)
-		return problem_set(problem,
-		                   "%s is empty; set it to the --listen-observer-urls of one or more members or relays",
-		                   option_origin(set, OPTION_OBSERVE));
+		return problem_set(
+		    problem,
+		    "%s must not be empty; set it to the --listen-observer-urls of one or more members or relays",
+		    option_origin(set, OPTION_OBSERVE));
 	feed->zone = option_text(set, OPTION_ZONE);
 	if (feed->zone != NULL && !name_is_plain(feed->zone))
 		return problem_set(problem, "%s: '%.80s' is not a valid zone: " NAME_PLAIN_RULE,

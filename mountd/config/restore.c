@@ -18,7 +18,7 @@ static enum err restore_check_cluster(struct option_set *set, const struct confi
 {
 	const char *origin = option_origin(set, OPTION_RESTORE);
 	if (config->restore.file[0] == '\0')
-		return problem_set(problem, "%s is empty; set it to a backup file or a URL", origin);
+		return problem_set(problem, "%s must not be an empty string; set it to a backup file or a URL", origin);
 	if (config->join_url != NULL)
 		return problem_set(problem,
 		                   "%s and %s cannot be used together; restore the backup on one node, then start the "

@@ -124,7 +124,7 @@ def a_sync_that_hangs_or_is_dead_is_no_success(site):
         for event in (lambda: None, lambda: restart(site[2]), lambda: (site[2].kill(), site[2].ensure_running())):
             event()
             _wait_states(site[1], "/app", ["n1 sync done", "n2 sync silent", "n3 store done"])
-        expect("run etcfs rollout --forget /app there" in _rollout(site[1], f"{BRIEFLY} /app", 1), "the remedy")
+        expect("run 'etcfs rollout --forget /app' there" in _rollout(site[1], f"{BRIEFLY} /app", 1), "the remedy")
         b.serve()
         _rollout(site[1], f"{WAIT} /app")
         _rollout(site[2], "--forget /app", 3)

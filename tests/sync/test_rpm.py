@@ -9,7 +9,7 @@ from lib.harness import expect, scaled, sh, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site
 
-HELD = "while rpm or dnf ran"
+HELD = "while rpm or dnf was running"
 # If $ROOT/gate exists, the last scriptlet waits there. rpm has written its database by then.
 SPEC = """Name: app
 Version: %{release_number}

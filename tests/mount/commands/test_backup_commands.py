@@ -272,9 +272,9 @@ def mistakes_are_explained(cluster):
             (("backup", "check", folder / "passphrase"), 1, "neither an etcfs backup"),
             (("backup", "cat", folder / "b.etcfs", "/no"), 3, "/no: no such file in the backup"),
             (("backup", "ls", folder / "b.etcfs", "/d/key"), 3, "is not a directory"),
-            (("backup", "ls", folder / "b.etcfs", "/no"), 3, "there is no /no"),
+            (("backup", "ls", folder / "b.etcfs", "/no"), 3, "/no: no such file"),
             (("backup", "diff", folder / "no", "/"), 2, "No such file"),
-            (("restore", "--from", folder / "b.etcfs", "/no"), 3, "there is no /no"),
+            (("restore", "--from", folder / "b.etcfs", "/no"), 3, "/no: no such file"),
             (("restore", "--from", "x", "--at", "4", "/d"), 2, "cannot be used together"),
             (("restore", "--to", "/x", "--at", "4", "/d"), 2, "--to requires --from")):
         said = n1.etcfs(*words, status=status)

@@ -115,7 +115,7 @@ def what_cannot_be_imported_is_said_first(cluster):
         here.bind(str(source / "socket"))
     before = now(n1)
     said = n1.etcfs("import", "--delete", source, "--to", "/odd", status=1)
-    for part in ("large: 1.0 MiB, larger than etcfsd --max-file-size", "socket: sockets cannot", "--yes"):
+    for part in ("large: file too large (1.0 MiB; etcfsd's --max-file-size", "socket: sockets cannot", "--yes"):
         expect(part in said, said)
     typed(n1, "import", source, "--to", "/odd", answer="n", status=1)
     expect(now(n1) == before, "nothing was changed")
@@ -167,7 +167,7 @@ def an_export_overwrites_nothing_by_accident(cluster):
     expect("--force" in n1.etcfs("export", "/e", target, status=1) and load(target / "a") == "1\n", "nothing changes")
     n1.etcfs("export", "--force", "/e", target)
     expect((load(target / "a"), load(target / "mine")) == ("2\n", "mine"), "other files stay")
-    expect("there is no /nothing" in n1.etcfs("export", "/nothing", cluster.folder / "no", status=3), "no such path")
+    expect("/nothing: no such file" in n1.etcfs("export", "/nothing", cluster.folder / "no", status=3), "no such path")
     expect(not (cluster.folder / "no").exists(), "nothing was made")
     said = n1.etcfs("export", "--force", "/e/a", target, status=1)
     expect("the name of the new file" in said and "part" not in said, said)

@@ -70,7 +70,7 @@ def a_subtree_is_restored_as_it_was(cluster):
     expect(os.stat(n1 / "t/same").st_ino == inode and os.stat(n1 / "t/c").st_mtime == 981173106,
            "unchanged files keep their inode, and restored files get their old time")
     sh("echo more >> t/deep/er/b && rmdir t/empty && echo again > t/made/by/client && rm -r t", cwd=cluster[3].mount)
-    expect("there was no /t" in n1.etcfs("restore", "--at", now(n1), "/t", status=3),
+    expect("/t did not exist" in n1.etcfs("restore", "--at", now(n1), "/t", status=3),
            "a directory that exists neither then nor now is refused")
     n1.etcfs("restore", "--at", f"{before + 1}", "/t")
     expect_tree(cluster, "t", wanted)
@@ -104,7 +104,7 @@ def invalid_arguments_are_refused(cluster):
     for words, status, part in ((("--at", "soon", "/t"), 2, "invalid revision or time"),
                                 (("/t",), 2, "missing --at or --from"),
                                 (("--at", 10 ** 9, "/t"), 1, "in the future"),
-                                (("--at", 1, "/never"), 3, "there was no /never"),
+                                (("--at", 1, "/never"), 3, "/never did not exist"),
                                 (("--at", 1, "never"), 2, "start with '/'")):
         said = n1.etcfs("restore", *words, status=status)
         expect(part in said, said)

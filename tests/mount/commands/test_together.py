@@ -244,7 +244,7 @@ def work_beyond_a_limit_is_kept(site):
                           ("truncate -s 70M huge", "limit/huge would make the change exceed the limit of 64 MiB")):
         said = makes_revisions(n1, 0, together, n1 / "limit", script, status=1)
         expect(named in said, said)
-        kept = re.search(r"kept in (.*)", said)[1]
+        kept = re.search(r"saved in (.*)", said)[1]
         expect(script.split()[-1].lstrip(">") in os.listdir(kept), "the file is kept")
         shutil.rmtree(kept)
     said = makes_revisions(n1, 0, together, n1 / "limit", f"echo a >a; mkdir -p {'x/' * 300}", status=1)
@@ -264,7 +264,7 @@ def keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them(site):
     for name, script in (("deep", "mv deep moved"), ("long", "rm -r long"), ("wide", "mv wide moved; mkdir wide")):
         said = makes_revisions(n1, 0, together, n1 / "odd", script, status=1)
         expect(f"etcfs: {n1.mount}/odd/{name}" in said and "directly on the mount" in said, said)
-        expect(load(re.search(r"kept in (.*)/files", said)[1] + "/removed") == "", "the kept work removes nothing")
+        expect(load(re.search(r"saved in (.*)/files", said)[1] + "/removed") == "", "the kept work removes nothing")
     expect(all(n1.etcfs("get", key).strip() == "v" for key in keys), "no key is lost")
     sh("mv deep moved && rm -r long wide", cwd=n1 / "odd")
     n1.etcfs("del", "-r", "/odd/moved")  # rm -r takes seconds at this depth
@@ -278,7 +278,7 @@ def work_is_kept_if_memory_is_short(site):
     for size in (60 << 20, 8 << 30):
         script = f"echo a >a; echo begin >large; truncate -s {size} large; echo end >>large; truncate -s +1M large"
         said = makes_revisions(n1, 0, together, n1 / "short", script, status=1, user=capped)
-        kept = re.search(r"kept in (.*)", said)[1]
+        kept = re.search(r"saved in (.*)", said)[1]
         content = sh(f"cat a; head -n 1 large; tail -c +{size + 1} large | tr -d '\\0'", cwd=kept)
         expect(content == "a\nbegin\nend\n", said)
         facts = os.stat(f"{kept}/large")
@@ -327,7 +327,7 @@ def no_attribute_is_lost_in_silence_where_the_copy_has_none(site):
     sh(f"etcfs --data-dir {n1.data} apply --archive --to /xattrs/copied {source}")
     expect(os.getxattr(folder / "copied", "user.note") == b"kept", "the remedy helps")
     said = together(folder, "echo c >>written; head -c 2M /dev/zero >large", status=1)
-    expect(os.getxattr(re.search(r"kept in (.*)", said)[1] + "/written", "user.note") == b"kept", "kept work has them")
+    expect(os.getxattr(re.search(r"saved in (.*)", said)[1] + "/written", "user.note") == b"kept", "kept work has them")
 
 
 def home(node, name):
@@ -365,8 +365,8 @@ def a_user_gets_past_no_permission(site):
                           ("chmod u+s shared", "attributes of /user/shared"), ("touch roots/new", "create"),
                           ("rm roots/file", "remove /user/roots/file"), ("rm -r roots", "files in /user/roots/"),
                           ("sed -i s/r/R/ roots/file", "remove"), ("rm sticky/other", "remove /user/sticky/other"),
-                          ("chmod 777 roots", "change /user/roots/"), ("mv roots mine", "roots belongs to another"),
-                          ("ln root mine", "root belongs to another"), ("mv sub moved", "sub/secret is not readable"),
+                          ("chmod 777 roots", "change /user/roots/"), ("mv roots mine", "roots is owned by another"),
+                          ("ln root mine", "root is owned by another"), ("mv sub moved", "sub/secret is not readable"),
                           ("rm -rf sub", "sub/secret is not readable"), ("rmdir closed", "closed is not readable"),
                           ("mv root mine; echo x >>mine", "both move and change /user/root")):
         said = makes_revisions(n1, 0, together, folder, f"echo x >new; {script}", user=AS_USER, status=1)
@@ -421,7 +421,7 @@ def without_a_quorum_the_work_is_kept(site):
     leader.kill()
     other.kill()
     said = paused.end(1)
-    expect("quorum" in said and load(re.search(r"kept in (.*)", said)[1] + "/new") == "ours\n", said)
+    expect("quorum" in said and load(re.search(r"saved in (.*)", said)[1] + "/new") == "ours\n", said)
 
 
 if __name__ == "__main__":

@@ -86,16 +86,18 @@ def files_keep_their_history_if_a_client_compacts(cluster):
     expect(f" {old} " in n1.etcfs("log", "/registry"), "the log has its change")
     expect("no longer available" in n1.etcfs("get", "--revision", old, "/registry/pod", status=1), "get says so")
     said = n1.etcfs("diff", old, "now", "/", status=2)
-    expect("/registry/pod: too old" in said and "+new" in said, said)
+    expect("/registry/pod: that version is no longer available" in said and "+new" in said, said)
     said = n1.etcfs("export", "--at", old, "/", str(n1.folder / "out"), status=1)
-    expect("/registry/pod: too old" in said and load(n1.folder / "out/nginx/site") == "old" * 2000, said)
+    expect("/registry/pod: that version is no longer available" in said
+           and load(n1.folder / "out/nginx/site") == "old" * 2000, said)
     n1.etcfs("backup", "--history", str(n1.folder / "backup"))
     said = n1.etcfs("backup", "check", str(n1.folder / "backup"))
     facts = json.loads(n1.etcfs("backup", "check", "--json", str(n1.folder / "backup")))
     expect(facts["oldest_revision"] <= int(old) < facts["oldest_complete_revision"], facts)
     expect(f"of clients' keys since {facts['oldest_complete_revision']}" in said and "whole" not in said, said)
     expect("no longer available" in n1.etcfs("restore", "--at", old, "/registry", status=1), "nothing is restored")
-    expect("/registry/pod: too old" in n1.etcfs("restore", "--at", old, "/"), "the rest can")
+    expect("/registry/pod: cannot restore that version" in n1.etcfs("restore", "--at", old, "/"),
+           "the rest can")
     expect(load(n1 / "nginx/site") == "old" * 2000, "the file is restored")
     expect([load(n1 / "registry" / name) for name in ("pod", "added")] == ["second", "since"], "the keys stay")
 

@@ -62,7 +62,8 @@ def a_rollout_waits_for_those_whose_profile_has_the_path(site):
     expect("db - 1 1 0 0 0" in rollout(site[2], WAIT) and site[1].status()["commit"] == commit, "all, without the log")
     site.mover.signal(signal.SIGSTOP)
     try:
-        expect("etcfs: web/o3: it has not" in rollout(site[1], "--wait --timeout 700ms /app", 1), "no success")
+        expect("etcfs: web/o3: the observer has not" in rollout(site[1], "--wait --timeout 700ms /app", 1),
+               "no success")
         rollout(site[1], f"{WAIT} /db")
     finally:
         site.mover.signal(signal.SIGCONT)
@@ -107,7 +108,8 @@ def one_that_moves_counts_once_and_one_behind_a_dead_relay_stays(site):
     lost.start().wait_ready()
     rollout(lost, "--timeout 500ms /app", 1)
     _wait_counts(lost, ALL)
-    expect("etcfs: web/o2: it has not" in rollout(lost, "--timeout 500ms /app", 1), "the other voters have told it")
+    expect("etcfs: web/o2: the observer has not" in rollout(lost, "--timeout 500ms /app", 1),
+           "the other voters have told it")
     expect("start etcfsd on those" in wait_finding(site[5], "observers_gone", "all@a"), "the remedy")
     site.relay.start().wait_ready()
     wait_ended(site[5], "observers_gone")

@@ -66,7 +66,8 @@ def a_single_member_remembers_them_over_a_crash(_):
         until((site[1].data / "census").exists, FINDING_SECONDS, "it has saved its table")
         site[1].kill()
         site[1].start().wait_ready()
-        expect("etcfs: web/web0: it has not" in site[1].etcfs(*BRIEFLY, "/web", status=1), "it is not forgotten")
+        expect("etcfs: web/web0: the observer has not" in site[1].etcfs(*BRIEFLY, "/web", status=1),
+               "it is not forgotten")
 
 
 def the_age_includes_the_silence_once_a_report_is_overdue(_):

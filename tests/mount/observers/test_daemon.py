@@ -46,7 +46,7 @@ def wrong_options_are_refused_with_their_remedy(cluster):
                 (observer, {"observe": n1.observer_url.replace("https", "http")}, f"use {n1.observer_url}"),
                 (observer, {"observe": "https://127.0.0.1"}, "use https://HOST:2382"),
                 (relay, {"listen_observer_urls": "127.0.0.1"}, "use https://HOST:2382"),
-                (observer, {"observe": ""}, "--observe is empty"),
+                (observer, {"observe": ""}, "--observe must not be empty"),
                 (observer, {"observe": f"{n1.observer_url},{n1.observer_url}"}, "twice"),
                 (observer, {"zone": "rack 1"}, "not a valid zone"),
                 (observer, {"certificates": None}, "etcfs cert observer"),

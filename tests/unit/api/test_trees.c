@@ -101,7 +101,7 @@ static void what_is_no_point_of_the_history_is_refused(void **state)
 	} cases[] = {
 	    {"/a", "soon", "INVALID", "invalid revision or time"}, {"/a", "", "INVALID", "no point in time"},
 	    {"/a", "100000", "FUTURE", "the latest is"},           {"a", "1", "INVALID", "start with '/'"},
-	    {"/b", "1", "NOT_FOUND", "there was no /b"},
+	    {"/b", "1", "NOT_FOUND", "/b did not exist"},
 	};
 	for (size_t at = 0; at < sizeof cases / sizeof *cases; at++) {
 		const Etcfs__Control__Answer *answer =

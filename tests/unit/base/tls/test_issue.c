@@ -214,9 +214,9 @@ static void a_failed_renewal_changes_nothing(void **state)
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
 	enum err err = ISSUE("n1");
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
-	refused(err, ".crt cannot be written: File too large");
+	refused(err, ".crt: File too large");
 	assert_int_equal(mkdir("n1/node.crt.new", 0700), 0); /* now the copies and the key are written first */
-	refused(ISSUE("n1"), "n1/node.crt cannot be written");
+	refused(ISSUE("n1"), "cannot write n1/node.crt");
 	assert_int_equal(rmdir("n1/node.crt.new"), 0);
 	assert_true(bytes_equal(key, content("n1/node.key")) && bytes_equal(cert, content("n1/node.crt")));
 	assert_int_equal(access("n1/node.key.new", F_OK), -1);

@@ -145,13 +145,13 @@ static void wrong_files_are_named(void **state)
 	refused("none", "public", NULL, "unknown signing method 'none'");
 	refused("ES256", NULL, NULL, "ES256 requires a public or private key file");
 	refused("HS256", "public", NULL, "HS256 requires a private key file");
-	refused("ES256", "absent", NULL, "absent: it cannot be read: not found");
+	refused("ES256", "absent", NULL, "cannot read absent: not found");
 	refused("ES256", NULL, "public", "public: no private key found");
-	refused("ES384", "public", NULL, "public: its key is not for the method ES384");
-	refused("RS256", "public", NULL, "public: its key is not for the method RS256");
+	refused("ES384", "public", NULL, "public: the key cannot be used with the signing method ES384");
+	refused("RS256", "public", NULL, "public: the key cannot be used with the signing method RS256");
 	assert_int_equal(rename("public", "other"), 0);
 	make_pair("ES256");
-	refused("ES256", "other", "private", "other and private are not the keys of one pair");
+	refused("ES256", "other", "private", "other and private are not a matching key pair");
 }
 
 static void a_secret_seals(void **state)

@@ -512,7 +512,7 @@ static void versions_are_kept(void **state)
 static void wrong_files_are_named(void **state)
 {
 	options.key_file = "alice.key";
-	refused("alice.key: it is not the key");
+	refused("alice.key: the key does not match");
 	options.key_file = "missing.key";
 	refused("missing.key");
 	options.key_file = "server.key";
@@ -523,7 +523,7 @@ static void wrong_files_are_named(void **state)
 	options.cert_file = "server.crt";
 	options.wants_certificate = true;
 	options.ca_file = "server.key";
-	refused("server.key: it has a key, and no certificate");
+	refused("server.key: the file contains a key but no certificate");
 	options.ca_file = "ca.crt";
 	options.crl_file = "ca.crt";
 	refused("ca.crt: not a certificate revocation list");

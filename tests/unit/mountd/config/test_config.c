@@ -156,7 +156,7 @@ static void backups_are_daily_and_a_week_is_kept(void **state)
 
 static void wrong_settings_of_backups_are_refused(void **state)
 {
-	refused(MAKE("--backup-dir", ""), "--backup-dir is empty");
+	refused(MAKE("--backup-dir", ""), "--backup-dir must not be an empty string");
 	refused(MAKE("--backup-dir", "/b", "--backup-every", "daily"), "'daily'; must be at least one second");
 	refused(MAKE("--backup-dir", "/b", "--backup-every", "999ms"), "invalid duration '999ms'");
 	refused(MAKE("--backup-dir", "/b", "--backup-keep", "0"), "'0'; must be a number between 1 and 10000");
@@ -223,7 +223,7 @@ static void the_copy_has_a_directory_of_its_own(void **state)
 	struct arena arena = {0};
 	assert_int_equal(MAKE("--data-dir", "/tmp/d"), ERR_OK);
 	assert_null(config.copy_directory);
-	refused(MAKE("--copy-to", ""), "is empty; set it to a directory");
+	refused(MAKE("--copy-to", ""), "must not be an empty string; set it to a directory");
 	assert_int_equal(MAKE("--copy-to", "/tmp/copy", "--data-dir", "/tmp"), ERR_OK);
 	refused(config_check_machine(&config, &arena, &problem), geteuid() == 0 ? "inside --data-dir" : "as root");
 	assert_int_equal(MAKE("--copy-to", "/tmp/copy", "--data-dir", "/var/data", "--mount", "/tmp"), ERR_OK);
@@ -454,7 +454,7 @@ static void a_backup_is_restored_by_one_node(void **state)
 	refused(MAKE("--restore", "/b", "--join", "tcp://127.0.0.1:1"), "start the other nodes with --join");
 	refused(MAKE("--restore", "/b", "--name", "a", "--initial-cluster", "a=tcp://127.0.0.1:1,b=tcp://127.0.0.1:2"),
 	        "creates a single-node cluster, but --initial-cluster lists 2");
-	refused(MAKE("--restore", ""), "--restore is empty");
+	refused(MAKE("--restore", ""), "--restore must not be an empty string");
 	refused(MAKE("--keep-revisions"), "--keep-revisions requires --restore");
 	assert_null(config.restore.server);
 }
