@@ -81,7 +81,7 @@ static enum err setup_run(struct setup *setup)
 		return setup_add(setup);
 	if (invocation->replace != NULL && has_cluster)
 		return problem_set(&setup->problem,
-		                   "this machine is already set up, so --replace needs the NAME=ADDRESS of another "
+		                   "this machine is already set up, so --replace requires the NAME=ADDRESS of another "
 		                   "machine. To set this machine up again, first %s",
 		                   setup_machine_way_back(&setup->machine, setup->arena));
 	if (invocation->replace != NULL)

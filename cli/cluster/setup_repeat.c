@@ -67,7 +67,7 @@ enum err setup_check_repeated(struct setup *setup, const struct setup_node *node
 		TRY(setup_read_own(setup, "run this command as root", &record.node));
 	const char *difference = repeat_find_difference(setup, &record.node, node);
 	if (difference == NULL && !repeat_has_certificate(setup, node, &record, certificate))
-		difference = "the setup file contains another certificate";
+		difference = "the setup file contains a different certificate";
 	if (difference == NULL) {
 		setup_tell_unchanged(setup);
 		return ERR_OK;

@@ -150,7 +150,7 @@ enum cli_exit command_sync_import(const struct invocation *invocation, struct ar
 	struct problem problem;
 	bool has_changed;
 	if (invocation->root != NULL && invocation->root[0] == '\0')
-		return command_fail(EXIT_USAGE, "--root needs the image's directory, but its value is empty");
+		return command_fail(EXIT_USAGE, "--root must not be an empty string; specify the image's directory");
 	if (import_read(invocation->arguments[0], arena, &list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	enum cli_exit status = import_apply(invocation, &list, arena, &has_changed);

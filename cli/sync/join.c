@@ -78,14 +78,14 @@ enum err join_begin(struct round *round, struct problem *ret_problem)
 	bool is_published = join_find_top(names, SIDE_CLUSTER) != NULL || round->cluster->was_emptied;
 	if (joins && status->observing != NULL && !status->has_quorum)
 		return problem_of(ERR_NO_LEADER, ret_problem,
-		                  "this observer's files are out of date: see etcfs status");
+		                  "this observer's files are out of date; see 'etcfs status'");
 	if (state->first_boot_id[0] == '\0')
 		state->first_boot_id = state->boot_id;
 	round->is_unpublished = joins && !is_published && !join_may_publish(round);
 	if (round->is_unpublished)
 		return problem_set(ret_problem,
-		                   "the cluster does not have %s, and a new machine never publishes its own files "
-		                   "automatically: run 'etcfs sync push %s' on the member whose files are right",
+		                   "%s does not exist in the cluster, and a new machine never publishes its own files "
+		                   "automatically; run 'etcfs sync push %s' on the member that has the correct files",
 		                   round->synced->key, round->synced->path);
 	bool is_doubtful = joins && join_is_doubtful(names);
 	if (is_doubtful)

@@ -73,8 +73,8 @@ enum cli_exit command_sync_export(const struct invocation *invocation, struct ar
 	struct synced_list list;
 	struct problem problem;
 	if (invocation->json)
-		return command_fail(EXIT_USAGE,
-		                    "an exported list has no JSON format; run 'etcfs sync list --json' instead");
+		return command_fail(
+		    EXIT_USAGE, "'etcfs sync export' does not support --json; run 'etcfs sync list --json' instead");
 	if (lost_read_list(arena, &list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	for (size_t at = 0; at < list.count; at++)

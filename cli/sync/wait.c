@@ -52,7 +52,8 @@ static struct wait_outcome wait_judge(const struct synced *synced, const struct 
 	if (has_begun && !names_have(&state->names, wait_is_unsynced))
 		return (struct wait_outcome){WAIT_SYNCED, .reason = ""};
 	if (synced->is_paused)
-		return (struct wait_outcome){WAIT_HELD, true, "it is paused: run 'etcfs sync resume' to continue"};
+		return (struct wait_outcome){WAIT_HELD, true,
+		                             "the path is paused; run 'etcfs sync resume' to continue"};
 	const char *reason = wait_find_hold(synced, state, arena);
 	bool is_old = state->first_boot_id[0] != '\0' && strcmp(state->first_boot_id, machine_boot_id(arena)) != 0;
 	if (reason != NULL)

@@ -169,7 +169,7 @@ def a_repeated_command_changes_nothing(site):
     expect("a3=https://192.0.2.3:2380" in first.setup(f"{words} a3=192.0.2.3", FAILED), "another list")
     expect("mount was /etc.d, but would now be /m" in first.setup(f"{words} --mount /m", FAILED), "another mount")
     other.setup(words)
-    expect("another certificate" in second.setup("etcfs-a2.setup", FAILED), "another cluster with the same addresses")
+    expect("different certificate" in second.setup("etcfs-a2.setup", FAILED), "another cluster at the same addresses")
     os.unlink(other.root / "etc/etcfs-certificates/setup-record")  # as earlier releases left it
     other.expect_unchanged(words)
     alone = Machine(site, "guessed", "no address")

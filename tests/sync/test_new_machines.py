@@ -136,7 +136,7 @@ def a_path_that_the_cluster_lacks_waits_for_a_deliberate_publication(site):
         b.sh(f"{DEFAULTS}; echo b >motd")
         for machine in (a, b):
             machine.sh("printf 'path = /etc/app\\npath = /etc/motd' | etcfs sync import -")
-        b.serve().wait_held("/etc/app", "the cluster does not have /app")
+        b.serve().wait_held("/etc/app", "/app does not exist in the cluster")
         b.sync("pull --all", status=1)
         b.sync("wait --timeout 100ms", status=1)
         expect(not (site[1] / "app").exists() and b.text("app/main") == "default\n", "both sides are unchanged")
