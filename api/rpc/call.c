@@ -331,7 +331,7 @@ struct rpc_status rpc_status_for(struct rpc_call *call, enum err err)
 	call->detail = err == ERR_NO_USER ? "etcdserver: permission denied: observers cannot authenticate users; use "
 	                                    "the observer's mount, or connect to a member"
 	                                  : "etcdserver: permission denied: this observer is read-only, and has only "
-	                                    "the files of its profile; send this request to a member";
+	                                    "the files of its profile; do this on a member";
 	return (struct rpc_status){RPC_PERMISSION_DENIED, call->detail};
 }
 

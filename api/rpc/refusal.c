@@ -11,7 +11,7 @@
 enum { REFUSAL_TOLD_S = 60 };
 
 #define BY_PERMISSIONS "change the permissions on the mount"
-#define BY_CERTIFICATE "a client certificate for keys that clients made; for other files, " BY_PERMISSIONS
+#define BY_CERTIFICATE "a client certificate for keys created by clients; for other files, " BY_PERMISSIONS
 
 /* Printable ASCII, because it goes into a header of HTTP. Clients of gRPC decode '%' there. */
 static const char *refusal_printable(struct bytes what, struct arena *arena)

@@ -175,7 +175,7 @@ static enum cli_exit lock_take(int file, const struct invocation *invocation, bo
 		if (errno != EINTR)
 			return command_fail(
 			    EXIT_FAILED, "cannot lock %s: %s%s", invocation->arguments[0], strerror(errno),
-			    errno == ENOLCK ? "; run this command on a read-write member that has a quorum" : "");
+			    errno == ENOLCK ? "; run this command on a member that has write access and a quorum" : "");
 	}
 	*ret_taken = true;
 	return EXIT_OK;

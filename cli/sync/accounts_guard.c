@@ -66,7 +66,7 @@ static const char *guard_refuse_line(const struct guard *guard, const struct nam
 	if (part->seat != NULL)
 		return NULL;
 	if (row == NULL)
-		return "its entry in the cluster is damaged, or its ID is not between 1000 and 59999";
+		return "its entry in the cluster is damaged, or its ID is outside the synced range (1000 to 59999)";
 	if ((part->kind == TABLE_PASSWD || part->kind == TABLE_GROUP) && !accounts_is_person(row_id(row, ROW_ID)))
 		return "its ID is outside the synced range (1000 to 59999)";
 	if (part->kind == TABLE_PASSWD && !guard_allows_primary(guard, row) && guard_sets(guard, name, ROW_GID))

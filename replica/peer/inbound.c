@@ -324,7 +324,7 @@ static void inbound_refuse_joiner(struct inbound *inbound, const char *host)
 	char names[TLS_NAMES_BYTES_MAX], why[INBOUND_WORDS_BYTES];
 	peer_channel_names(&inbound->channel, names);
 	snprintf(why, sizeof why,
-	         "the joining node's certificate (%s) does not cover its advertised host %s; add this host to "
+	         "the joining node's certificate (%s) does not cover %s, the host in its peer URL; add this host to "
 	         "subjectAltName",
 	         names, host);
 	stream_complain(inbound->transport, inbound->stream, &inbound->channel,

@@ -154,7 +154,7 @@ def kinds_share_no_name_and_a_renewal_keeps_the_kind(cluster):
         cert(command.format(name))
     before = current()
     for kind, name in "on", "ou", "or", "rn", "ru", "ro", "no", "nr", "uo", "ur":
-        expect("choose another" in cert(kinds[kind].format(name), FAILED), f"{kind} takes the name of {name}")
+        expect("different name" in cert(kinds[kind].format(name), FAILED), f"{kind} takes the name of {name}")
     cert("renew n u o r")
     expect(list(current().values()) == list(before.values()) and not set(current()) & set(before), current())
     shutil.rmtree(cluster.folder / "names/o")

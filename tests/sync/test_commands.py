@@ -30,7 +30,7 @@ def repeated_options_all_apply(site):
         expect(a.text("ran") == "1\n2\n" * 2, "both reloads run, from the command line and from the list")
         a.sync("add --yes --users --groups sudo --groups adm")
         _says(site[1].etcfs("ls", "/etcfs-users"), "anna:member:sudo", "anna:member:adm")
-        expect("drops" not in a.sync("add --yes --users --groups adm,users,sudo"), "a longer list drops nothing")
+        expect("dropped" not in a.sync("add --yes --users --groups adm,users,sudo"), "a longer list drops nothing")
 
 
 def list_shows_the_options_and_add_names_those_it_drops(site):
@@ -45,7 +45,7 @@ def list_shows_the_options_and_add_names_those_it_drops(site):
         (listed,) = json.loads(a.sync("list --json"))["paths"]
         expect(listed["checks"] == ["test 'a b' != c"] and listed["receive_only"], f"the JSON is {listed}")
         _says(a.sync("add /etc/app", status=1), "with --receive-only to keep")
-        _says(a.sync("add /etc/app --receive-only"), f"drops {options}\n")
+        _says(a.sync("add /etc/app --receive-only"), f"dropped: {options}\n")
         a.sh("echo paused = maybe >>etcfs-sync/etc:app")
         _says(a.sync("list", status=1), "etc:app", "maybe")
 

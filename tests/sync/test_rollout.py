@@ -230,7 +230,7 @@ def a_reload_that_does_not_exist_is_noticed(site):
             said = a.sync(f"add /etc/app --reload '{reload}'", status=None)
             expect(f"warning: the {word} was not found on this machine," in said, said)
         for reload in ("kill -0 1", "/bin/true", "X=1 true", "cd /; true"):
-            expect("has no" not in a.sync(f"add /etc/app --reload '{reload}'"), f"{reload} exists")
+            expect("not found" not in a.sync(f"add /etc/app --reload '{reload}'"), f"{reload} exists")
 
 
 def _wait_findings(node, expected):

@@ -123,7 +123,7 @@ def addresses_that_may_come_later(cluster):
     """As after a boot: a service manager should try again."""
     node = cluster[1]
     for changes in {"listen_peer_urls": "tcp://192.0.2.1:2380"}, {"listen_client_urls": "http://192.0.2.1:2379"}:
-        refused(node.command(allow_plain_peers=True, **changes), FAILED, "192.0.2.1", "address of this machine")
+        refused(node.command(allow_plain_peers=True, **changes), FAILED, "192.0.2.1", "of this machine")
         shutil.rmtree(node.data)
 
 

@@ -204,7 +204,7 @@ def keys_that_fit_in_no_copy_stay_as_they_are(cluster):
         with editor(n1, f'cd "$1"; {script}'):
             said = n1.etcfs("edit", "/odd", status=1)
         expect("delete it directly on the mount" in said and "copy has been saved" in said, said)
-        expect(f"etcfs: /odd/{name}" in said, said)
+        expect(f"cannot move or delete /odd/{name}" in said, said)
     expect(now(n1) == before and all(n1.etcfs("get", key).strip() == "v" for key in keys), "no key is lost")
     expect(os.stat(n1 / "odd/wide").st_mode & 0o777 == 0o700, "their directory keeps its mode")
     with editor(n1, "true") as copies:

@@ -283,7 +283,8 @@ def one_odd_key_does_not_stop_an_export(cluster):
             sh("mkdir first && echo in the way > blocked", cwd=target)
             *named, result, _ = sorted(n1.etcfs("--json", *words, "--force", "/mixed", target, status=1).splitlines(),
                                        key=lambda line: ("all others are in" in line, line[0]))
-            reasons = ["Not a directory", "more than 255 directories deep", "Is a directory", "No space left on device"]
+            reasons = ["Not a directory", "nested more than 255 directories deep", "Is a directory",
+                       "No space left on device"]
             expect([line.rsplit(": ", 1)[1] for line in named] == reasons, named)
             expect(json.loads(result) == {"revision": revision, "files": 3, "bytes": 10, "failures": 4}, result)
             expect(sh("cat a second z", cwd=target) == "a\nfirst\nz\n", "the others are there")
@@ -340,7 +341,7 @@ def one_odd_file_does_not_stop_an_import(cluster):
         for option in ("--dry-run", ""):
             said = sh(f"setpriv --bounding-set -dac_override,-dac_read_search {BUILDDIR}/etcfs --data-dir {n1.data}"
                       f" import {option} --delete {source} --to /deep", status=1)
-            for part in ("more than 255 directories deep", "File name too long", "closed/: Permission denied",
+            for part in ("nested more than 255 directories deep", "File name too long", "closed/: Permission denied",
                          "file: Permission denied", "marked: its extended attributes are too large", "5 of the files"):
                 expect(said.count(part) == 1, f"{part}: {said[-2000:]}")
     expect(load(n1 / "deep/z") == "z\n", "the others are there")

@@ -106,9 +106,9 @@ def _mistakes(site, taken):
             ({"copy_to": folder / "absent/copy"}, "absent does not exist"),
             ({"audit_log": folder}, "is not a file"),
             ({"audit_log": node / "audit"}, "is inside mount"),
-            ({"read_timeout": "5"}, "write 5s, or 5ms"),
-            ({"takeover_timeout": "120"}, "write 120s, or 120ms"),
-            ({"quota_backend_bytes": "8"}, "write 8GiB, or 8B"),
+            ({"read_timeout": "5"}, "use 5s instead, or 5ms"),
+            ({"takeover_timeout": "120"}, "use 120s instead, or 120ms"),
+            ({"quota_backend_bytes": "8"}, "use 8GiB instead, or 8B"),
             ({"raed_timeout": "3s"}, "did you mean read-timeout"))
 
 
@@ -214,7 +214,7 @@ def a_start_only_warns_of_what_earlier_versions_took(site):
     site.node.options["log_level"] = "info"
     site.node.start().wait_ready()
     status = site.node.etcfs("status", status=None)
-    expect("write 99s" in status and "is not expanded" in status, f"the status warns:\n{status}")
+    expect("use 99s" in status and "is not expanded" in status, f"the status warns:\n{status}")
     expect(f'option_overridden option="log-level in {site.file}' in load(site.node.log), "the log names a lost line")
     site.node.stop()
 

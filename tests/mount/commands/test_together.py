@@ -184,7 +184,7 @@ def a_process_that_still_writes_is_not_saved_by_half(site):
         said = makes_revisions(site[1], 0, together, folder, f"exec 3>half; cat {stop} >&3 2>&3 &", status=1)
     finally:
         save(stop, "")
-    expect("still writing" in said and "kept" in said, said)
+    expect("still writing" in said and "have been saved in" in said, said)
 
 
 def changes_of_others_are_not_overwritten_and_the_work_is_kept(site):
@@ -370,7 +370,7 @@ def a_user_gets_past_no_permission(site):
                           ("rm -rf sub", "sub/secret is not readable"), ("rmdir closed", "closed is not readable"),
                           ("mv root mine; echo x >>mine", "both move and change /user/root")):
         said = makes_revisions(n1, 0, together, folder, f"echo x >new; {script}", user=AS_USER, status=1)
-        expect(named in said and "kept" in said, f"{script}:\n{said}")
+        expect(named in said and "have been saved in" in said, f"{script}:\n{said}")
     expect(re.search(r'client_refused.*key="/user/roots/file"', load(n1.log)), "the log tells of a refusal")
 
 
@@ -405,7 +405,7 @@ def a_command_that_loses_its_copy_does_not_write_directly(site):
     paused = Paused(n1 / "lost", "echo ours >new", then=f"touch {n1 / 'lost/direct'}; true")
     sh("mv lost lost.old && mkdir lost", cwd=n2.mount)
     said = makes_revisions(n1, 0, paused.end, 1)
-    expect("Read-only" in said and "kept" in said, said)
+    expect("Read-only" in said and "have been saved in" in said, said)
 
 
 def without_namespaces_the_refusal_has_a_remedy(site):

@@ -36,8 +36,8 @@ def only_new_doubtful_values_are_refused(site):
     (site.node.data / "doubtful.options").unlink()  # as under a version that kept no list
     for changes in ({}, {"log_level": "debug"}):
         reload = reload_with(**changes, quota_backend_bytes="9999")
-        expect(reload.returncode == 0 and "write 9999GiB" in reload.stderr, f"the running value is a warning: {reload}")
-    expect("write 9999GiB" in site.node.status()["warning"], "the status warns, too")
+        expect(reload.returncode == 0 and "use 9999GiB" in reload.stderr, f"the running value is a warning: {reload}")
+    expect("use 9999GiB" in site.node.status()["warning"], "the status warns, too")
     for changes in ({"quota_backend_bytes": "999"}, {"quota_backend_bytes": "9999", "read_timeout": "50"}):
         expect(reload_with(**changes).returncode != 0, f"{changes} is refused")
     expect(reload_with().returncode == 0, "the value is corrected")

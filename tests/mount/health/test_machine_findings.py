@@ -113,7 +113,7 @@ def a_port_has_no_tls(_):
 def an_option_is_doubtful(site):
     with site.n2_with(takeover_timeout="900"):
         wait_finding(site[1], "options", "n2")
-        expect("write 900s" in site[2].status()["warning"], "the status there has the remedy")
+        expect("use 900s" in site[2].status()["warning"], "the status there has the remedy")
     wait_ended(site[1], "options")
 
 

@@ -117,7 +117,7 @@ def one_that_moves_counts_once_and_one_behind_a_dead_relay_stays(site):
 
 
 def a_retired_machine_is_forgotten_until_it_reports_again(site):
-    expect("db/o4 is still reporting" in rollout(site[1], "--forget db/o4", 1), "it runs")
+    expect("db/o4, because it is still reporting" in rollout(site[1], "--forget db/o4", 1), "it runs")
     site.db.kill()
     _wait_counts(site[1], {"db@": 1}, "gone")
     said = rollout(site[1], "--timeout 100ms /db", 1)

@@ -19,7 +19,7 @@ from lib.synced import Machine
 
 SERVED = {"KV.Range", "KV.RangeStream", "KV.Txn", "Watch.Watch", "Maintenance.Alarm", "Maintenance.Status",
           "Auth.Authenticate", "Health.Check", "Health.List", "Health.Watch"}
-ON_A_MEMBER, NO_USERS = "send this request to a member", "observers cannot authenticate"
+ON_A_MEMBER, NO_USERS = "on a member", "observers cannot authenticate"
 WAKES_PER_SECOND_MAX = 5
 NEEDS_LEADER = (("hasleader", "true"),)
 
@@ -179,7 +179,7 @@ def sync_brings_accounts(cluster):
         first, second = (Machine(observer.folder / node.name, node, 1) for node in (cluster[1], observer))
         first.sh("useradd -M ada")
         first.sync("add --yes --users")
-        remedy = second.sync("add --yes --users", status=1).partition("run 'etcfs ")[2].partition("'")[0].split()
+        remedy = second.sync("add --yes --users", status=1).partition("on a member: etcfs ")[2].split()[:4]
         cluster[1].etcfs(*remedy)
         cluster.settle(observer)
         second.sync("add --yes --users")

@@ -13,7 +13,7 @@
 
 #define KV "/etcdserverpb.KV/"
 #define B(text) bytes_of_string(text)
-#define REMEDY "a client certificate for keys that clients made; for other files, change the permissions on the mount"
+#define REMEDY "a client certificate for keys created by clients; for other files, change the permissions on the mount"
 #define FILES ": use sudo, or " REMEDY
 #define DENIED "etcdserver: permission denied: user 1000 may not "
 
@@ -271,9 +271,10 @@ static void only_root_calls_what_is_for_operators(void **state)
 	alarm.action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE;
 	assert_refused("/etcdserverpb.Maintenance/Alarm", &alarm, RPC_PERMISSION_DENIED, DENIED "call Alarm: use sudo");
 	caller = &stranger;
-	assert_refused(KV "Compact", &compact, RPC_PERMISSION_DENIED,
-	               "etcdserver: permission denied: a client on another machine may not call Compact: run it as "
-	               "root on a node, or use a client certificate");
+	assert_refused(
+	    KV "Compact", &compact, RPC_PERMISSION_DENIED,
+	    "etcdserver: permission denied: a client on another machine may not call Compact: run the command as "
+	    "root on a node, or use a client certificate");
 	struct caller certified = stranger;
 	certified.is_certified = true;
 	caller = &certified;

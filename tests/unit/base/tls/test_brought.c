@@ -121,7 +121,7 @@ static void the_cause_is_named(void **state)
 	    {"server.crt", "ssh.key", "ca.crt", "ssh.key: the key is in OpenSSH format"},
 	    {"server.crt", "der.key", "ca.crt", "der.key: the key is in DER"},
 	    {"server.crt", "server.crt", "ca.crt", "server.crt: the file contains a certificate but no private key"},
-	    {"server.crt", "none.key", "ca.crt", "none.key: it cannot be read: No such file"},
+	    {"server.crt", "none.key", "ca.crt", "none.key: cannot read the file: No such file"},
 	    {"server.crt", "below.key", "ca.crt", "below.key: the key does not match the certificate"},
 	    {"server.der", "server.key", "ca.crt", "server.der: the certificate is in DER"},
 	    {"server.p12", "server.key", "ca.crt", "server.p12: the file is a PKCS#12 archive"},

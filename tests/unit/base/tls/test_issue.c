@@ -197,7 +197,7 @@ static void a_ca_must_be_whole(void **state)
 	assert_int_equal(file_replace("ca/ca.key", BYTES_LITERAL("nothing"), 0600), ERR_OK);
 	refused(ISSUE("n1"), "contains no key");
 	assert_int_equal(unlink("ca/ca.key"), 0);
-	refused(ISSUE("n1"), "ca.key cannot be read: No such file");
+	refused(ISSUE("n1"), "cannot read ca/ca.key: No such file");
 }
 
 /* As on a full disk, a file takes only the first bytes. */

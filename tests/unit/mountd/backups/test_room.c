@@ -29,7 +29,7 @@ static void a_file_that_does_not_fit_is_refused_with_the_numbers(void **state)
 	int directory = open(folder, O_RDONLY | O_DIRECTORY);
 	assert_int_equal(room_check(directory, "/backup", false, UINT64_MAX / 2, &problem), ERR_NO_SPACE);
 	assert_non_null(strstr(problem.text, "not enough space for a backup in /backup"));
-	assert_non_null(strstr(problem.text, "stay free for others"));
+	assert_non_null(strstr(problem.text, "stay free for other programs"));
 	close(directory);
 	assert_int_equal(file_remove_tree(folder), ERR_OK);
 }

@@ -167,8 +167,8 @@ static void a_value_is_read_alike_wherever_it_was_pasted(void **state)
 static void a_line_that_cannot_be_read_is_named(void **state)
 {
 	static const char *const files[][2] = {
-	    {"name: a\ndata-dir: \"/x\n", ":2: cannot parse \"/x; a quoted value requires a closing quote"},
-	    {"name: a\ndata-dir: '/x' SSD\n", ":2: cannot parse '/x' SSD; a quoted value requires a closing quote"},
+	    {"name: a\ndata-dir: \"/x\n", ":2: cannot parse \"/x; a quoted value needs a closing quote"},
+	    {"name: a\ndata-dir: '/x' SSD\n", ":2: cannot parse '/x' SSD; a quoted value needs a closing quote"},
 	    {"name\n", ":1: invalid line 'name'"},
 	    {"name: a\nshare-lease = perhaps\n", ":2 must be true or false, not 'perhaps'"},
 	    {"name: a\nshare-lease = perhaps\n", "share-lease in /tmp/"},
