@@ -276,7 +276,7 @@ static void replica_install(struct replica *replica, struct apply_job *job)
 	if (err != ERR_OK)
 		log_fatal("install_failed",
 		          "path=%s index=%" PRIu64 " reason=\"the configuration cannot be read: %s\" remedy=\"restart "
-		                                   "the node; if the error persists, replace this member\"",
+		          "the node; if the error persists, replace this member\"",
 		          replica->options.data_directory, letter->index, err_text(err));
 	check(store_applied(replica->store) == letter->index);
 	replica_mended(replica);

@@ -167,7 +167,7 @@ bool replica_admits(struct replica *replica, struct arena *arena, Peer__Envelope
 	if (!may && transport_may_complain(replica->transport))
 		log_warn("reader_refused",
 		         "member=%016" PRIx64 " message=%s reason=\"this member is read-only\" remedy=\"if this "
-		                              "continues, check the programs on that machine\"",
+		         "continues, check the programs on that machine\"",
 		         envelope->from, message_name(envelope));
 	return may;
 }

@@ -56,7 +56,7 @@ static enum cli_exit log_complete(const struct invocation *invocation, Etcfs__Co
 		    bytes_equal(proto_bytes(part->events[0]->record->key), proto_bytes(events[0]->record->key)))
 			return command_fail(EXIT_FAILED,
 			                    "revision %" PRId64 " has too many changes for this older etcfsd to show "
-			                                        "with --patch; use 'etcfs diff' instead",
+			                    "with --patch; use 'etcfs diff' instead",
 			                    change->revision);
 	}
 	change->events = events;

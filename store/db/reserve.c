@@ -37,7 +37,7 @@ enum err reserve_check(const char *directory)
 		return ERR_OK;
 	log_error("disk_full",
 	          "path=%s free_bytes=%" PRIu64 " reason=\"opening the store needs more\" remedy=\"free %d MiB on this "
-	                                        "disk, and restart the node; no data has been lost\"",
+	          "disk, and restart the node; no data has been lost\"",
 	          directory, room, RESERVE_BYTES >> 20);
 	return ERR_NO_SPACE;
 }
