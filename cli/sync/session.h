@@ -13,8 +13,8 @@ struct session {
 	bool has_cluster;
 	bool has_missed_choice; /* a file of push or pull is still held, or waits */
 	bool has_changed;       /* the list, a file on either side, or the unit; with --dry-run, it would have */
-	bool is_adding;
-	bool has_sent_choice; /* push has found a file to send */
+	bool is_adding;         /* as in struct round */
+	bool has_sent_choice;   /* push has found a file to send */
 };
 
 /* These print their errors. The session needs session_close() even then. */

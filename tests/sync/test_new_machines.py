@@ -14,7 +14,7 @@ APP = "mkdir app; echo one >app/main"
 DEFAULTS = "mkdir app; echo default | tee app/main app/example"
 OFFLINE = "ETCFS_DATA_DIR=/nowhere etcfs"
 WAIT = f"wait --timeout {int(scaled(ARRIVAL_SECONDS))}s"
-NO_WAIT = "wait --timeout 1h"  # the test fails by its own deadline if the command waits
+NO_WAIT = "wait --timeout 10m"  # the test fails by its own deadline if the command waits
 USERS = "--users --groups sudo"
 
 
@@ -38,6 +38,7 @@ def add_and_remove_say_whether_they_changed_anything(site):
         for words in (add, f"{add} --check true"):
             answers = [_changed(a, f"{words} {flag}") for flag in ("--dry-run", "", "--dry-run", "")]
             expect(answers == [True, True, False, False], f"{words}: {answers}")
+        expect(not _changed(a, "sync export | etcfs sync import -"), "importing the same options changes nothing")
         expect(a.text("ran") == "\n", "only the first command reloads")
         expect("changed" not in a.sync("status --json", status=1), "a status has no such field")
         expect(_changed(a, "sync remove /etc/app") and not _changed(a, "sync remove /etc/app", 3), "remove says so too")
@@ -52,6 +53,7 @@ def a_repeated_add_leaves_a_later_conflict_held(site):
         b.sh("echo mine >app/main")
         expect(_changed(b, "sync add --yes /etc/app", 1) and b.text("app/other") == "one\n", "--yes answers add")
         expect(not _changed(b, "sync add --yes /etc/app", 1) and b.text("app/main") == "mine\n", "the conflict stays")
+        b.sync(NO_WAIT)
 
 
 def import_checks_the_whole_list_first_and_can_be_repeated(site):
