@@ -108,7 +108,7 @@ def the_last_scriptlet_belongs_to_the_run_and_delays_no_revocation(site):
 def machine_specific_files_are_skipped_with_a_warning_if_they_were_synced(site):
     with site.machines(1) as (a,):
         a.sh("mkdir -p sysconfig/network-scripts; cd sysconfig; touch crond network-scripts/ifcfg-eth0 'x;65a1b2c3'")
-        expect("never synced" in a.sync("add /etc/sysconfig/network-scripts", status=2), "it cannot be added")
+        expect("cannot sync" in a.sync("add /etc/sysconfig/network-scripts", status=2), "it cannot be added")
         expect("warning" not in a.sync("add /etc/sysconfig") + a.sync("", status=1), "nothing was synced before")
         names = [path.name for path in (site[1] / "sysconfig").iterdir()]
         expect(names == ["crond"], f"the cluster has {names}")
