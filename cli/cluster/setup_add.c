@@ -87,7 +87,7 @@ static enum err add_check_name(struct setup *setup, const struct setup_node *own
 	bool is_initial = strstr(arena_format(setup->arena, ",%s", own->initial_cluster ?: ""),
 	                         arena_format(setup->arena, ",%s=", name)) != NULL;
 	bool is_own = own->name != NULL && strcmp(own->name, name) == 0;
-	bool is_taken = list == NULL ? is_initial : known != NULL && (has_started ? !is_same : is_initial);
+	bool is_taken = list == NULL ? is_initial : known != NULL && (is_initial || (has_started && !is_same));
 	if (!is_own && !is_taken)
 		return ERR_OK;
 	const char *where = known != NULL ? arena_format(setup->arena, " at %s", known->peer_urls) : "";

@@ -337,6 +337,7 @@ def a_machine_that_has_joined_gets_no_second_file(site):
     for words in (f"n4={n4.address}", f"--dir nowhere n4={n4.address}", f"--replace gone n4={n4.address}"):
         expect(n1.expect_unchanged(words) == [], f"{words} lists no file")
     expect(f"n4 at https://{n4.address}" in n1.setup("n4=127.0.0.9", FAILED), "another address")
+    expect("--replace n2" in n1.setup(f"n2={site.machines[1].address}", FAILED), "n2 was not added this way")
     expect(n1.result(f"--replace n4 n4={n4.address}")["files"], "it may have lost its disk")
 
 
