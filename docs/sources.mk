@@ -9,6 +9,7 @@ $(man_MANS): %: %.in docs/manual.awk
 EXTRA_DIST += $(man_MANS:=.in) docs/manual.awk
 EXTRA_DIST += \
 	docs/README.md \
+	docs/ansible.md \
 	docs/cluster.md \
 	docs/comparison.md \
 	docs/concepts.md \

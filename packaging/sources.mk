@@ -1,4 +1,5 @@
 # The portable programs, and the files of a release (docs/internals/packaging.md).
+include packaging/ansible/sources.mk
 EXTRA_DIST += \
 	packaging/check-symbols \
 	packaging/deb.control \

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the whole tree by tests/lint/rules.py, clang-format, pyflakes and shellcheck, and compiles each header alone.
+"""Checks the whole tree by tests/lint/rules.py, clang-format and the other linters, and compiles each header alone.
 
 make sets SRCDIR, CC and HEADER_FLAGS in the environment. By hand, run tests/lint/lint.py, which then compiles no
 headers.
@@ -17,7 +17,7 @@ sys.dont_write_bytecode = True
 from rules import FOLDERS, RULES, unknown_folders  # noqa: E402
 from source import Source  # noqa: E402
 from tools import (compiler_flags, complaints_of, find_clang, pyflakes, run_checks, shellcheck,  # noqa: E402
-                   side_by_side, stale_exemptions)
+                   side_by_side, stale_exemptions, yamllint)
 
 ROOT = Path(os.environ.get("SRCDIR") or Path(__file__).resolve().parents[2])
 SUFFIXES = (".c", ".h", ".py", ".sh", ".js", ".java", ".proto", ".mk")
@@ -78,4 +78,4 @@ def headers_compile_alone(root):
 
 
 if __name__ == "__main__":
-    sys.exit(run_checks(ROOT, rules, clang_format, headers_compile_alone, pyflakes, shellcheck))
+    sys.exit(run_checks(ROOT, rules, clang_format, headers_compile_alone, pyflakes, shellcheck, yamllint))

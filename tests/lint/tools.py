@@ -89,6 +89,12 @@ def shellcheck(root):
     return complaints_of(root, program, "--format=gcc", *names) if names else []
 
 
+def yamllint(root):
+    program, names = find("yamllint"), [name for name in checked_files(root, ".yml") if name.startswith("packaging/")]
+    config = "{extends: default, rules: {line-length: {max: 120}, document-start: disable}}"
+    return complaints_of(root, program, "--strict", "--format=parsable", "-d", config, *names) if names else []
+
+
 def clang_tidy(root):
     """A header is checked as a file of its own, because all files that include it may be exempt."""
     program = find_clang("clang-tidy")

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+# Changes nothing, and stops the play unless it is safe to continue.
+- name: Check the inventory
+  ansible.builtin.assert:
+    that:
+      - etcfs_package is defined and etcfs_format in ['.deb', '.rpm']
+      - etcfs_first_member is defined and etcfs_first_member in etcfs_member_hosts
+      - etcfs_all_hosts.count(inventory_hostname) == 1
+      - etcfs_is_member or etcfs_profile is defined
+    fail_msg: >-
+      The inventory is incomplete. Set etcfs_package to a .deb or .rpm file, and etcfs_first_member to a host in
+      etcfs_members. Each host must be in either etcfs_members or etcfs_observers, and observers need etcfs_profile.
+    quiet: true
+  any_errors_fatal: true
+
+# These are facts because ansible_host has another meaning in delegated tasks.
+- name: Choose the node's name and address
+  ansible.builtin.set_fact:
+    etcfs_node: "{{ etcfs_name | default(inventory_hostname) }}"
+    etcfs_peer: "{{ etcfs_address | default(ansible_host) | default(inventory_hostname) }}"
+
+# The unit is enabled only after the daemon has started, so an enabled unit without data means that the data was lost.
+- name: Find out whether the host is already a node
+  ansible.builtin.shell: |
+    data=$(sed -n 's/^ *data-dir *= *"\?\([^"#]*[^"# ]\).*/\1/p' /etc/etcfsd.conf | tail -n 1)
+    files=$(ls -A "${data:-/var/lib/etcfs}" | grep -vx lost+found)
+    if [ ! -e /etc/etcfsd.conf ]; then
+      [ -z "$files" ] && echo new || echo damaged
+    else
+      [ -z "$files" ] && systemctl --quiet is-enabled etcfsd && echo damaged || echo node
+    fi
+  register: etcfs_state
+  changed_when: false
+  check_mode: false
+
+- name: Refuse to start a member that has lost its data or its configuration
+  ansible.builtin.assert:
+    that: etcfs_state.stdout != 'damaged' or not etcfs_is_member
+    fail_msg: >-
+      {{ inventory_hostname }} has lost its data directory or /etc/etcfsd.conf. Put the missing files back, or see
+      "Rebuilding a host" in docs/ansible.md.
+    quiet: true
+  any_errors_fatal: true
+
+- name: Refuse to create a second cluster
+  vars:
+    inspected: "{{ etcfs_all_hosts | map('extract', hostvars) | selectattr('etcfs_state.stdout', 'defined') }}"
+    missing: "{{ etcfs_all_hosts | difference(inspected | map(attribute='inventory_hostname')) }}"
+    nodes: "{{ inspected | rejectattr('etcfs_state.stdout', 'eq', 'new') | map(attribute='inventory_hostname') }}"
+  ansible.builtin.assert:
+    that: not nodes and not missing
+    fail_msg: >-
+      {{ inventory_hostname }} is the first member and is not set up, but
+      {% if nodes %}a cluster already exists on {{ nodes | join(', ') }}. See "Rebuilding a host" in docs/ansible.md.
+      {%- else %}a cluster may already exist on {{ missing | join(', ') }}. To create a cluster, all hosts must be
+      reachable, and the play must run without --limit or serial.{% endif %}
+    quiet: true
+  when: etcfs_is_new and inventory_hostname == etcfs_first_member
+  any_errors_fatal: true

@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: Apache-2.0
+etcfs_member_hosts: "{{ groups.etcfs_members | default([]) }}"
+etcfs_all_hosts: "{{ etcfs_member_hosts + groups.etcfs_observers | default([]) }}"
+etcfs_is_member: "{{ inventory_hostname in etcfs_member_hosts }}"
+etcfs_is_new: "{{ etcfs_state.stdout == 'new' }}"
+
+etcfs_format: "{{ etcfs_package | splitext | last }}"
+etcfs_copy: /var/cache/etcfs-ansible{{ etcfs_format }}
+
+# Shell commands that succeed if this version of the package is installed, and if the daemon is running that version.
+etcfs_test_installed: >-
+  {% if etcfs_format == '.deb' %}
+  test "$(dpkg-query -W -f '${db:Status-Status} ${Version}' etcfs)"
+  = "installed $(dpkg-deb -f {{ etcfs_copy }} Version)"
+  {% else %}
+  rpm -q "$(rpm -qp {{ etcfs_copy }})"
+  {% endif %}
+etcfs_test_running: test "/proc/$(systemctl show --property MainPID --value etcfsd)/exe" -ef /usr/sbin/etcfsd
