@@ -121,7 +121,9 @@ static enum cli_exit resolve_word(struct arena *arena, const char **word)
 	}
 	if (resolve_is_folder(*word, arena))
 		return command_fail(EXIT_USAGE,
-		                    "%s is an implicit directory with no key of its own; specify a file in it", *word);
+		                    "%s is a directory that exists only because it contains files; "
+		                    "specify one of those files instead",
+		                    *word);
 	const char *key = resolve_object(*word, arena);
 	if (key == NULL &&
 	    (errno == ENOENT || errno == ENODATA)) /* xattr(7): links, pipes and sockets have no user attributes */
