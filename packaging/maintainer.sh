@@ -87,8 +87,8 @@ before_removal() {
 		while grep -q " $directory " /proc/mounts && umount -l "$directory"; do :; done
 		if [ -d "$directory" ]; then
 			chattr -f -i "$directory" || true
-			mode=$(getfattr --absolute-names --only-values -n trusted.etcfs.mode "$directory" 2>/dev/null) ||
-				mode=0755
+			mode=$(getfattr --absolute-names --only-values -n trusted.etcfs.mode "$directory" \
+				2>/dev/null) || mode=0755
 			chmod "$mode" "$directory" || true
 		fi
 	fi

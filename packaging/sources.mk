@@ -30,13 +30,13 @@ portable_etcfs_LDFLAGS = $(PORTABLE_FLAGS)
 portable_etcfs_LDADD = $(portable_etcfs_DEPENDENCIES) $(PORTABLE_LIBS)
 
 .PHONY: portable pack release
-portable: $(BUILT_SOURCES)
+portable: all
 	@$(MAKE) $(AM_MAKEFLAGS) portable/etcfsd portable/etcfs
 	$(AM_V_at)$(srcdir)/packaging/check-symbols portable/etcfsd portable/etcfs
 
 # Packs this build into release/. It must be configured with --prefix=/usr --sysconfdir=/etc.
 FORMATS = deb rpm tarball image
-pack: all
+pack:
 	@test '$(prefix) $(sysconfdir)' = '/usr /etc' || \
 		{ echo 'make pack: configure this build with --prefix=/usr --sysconfdir=/etc' >&2; exit 1; }
 	@$(MAKE) $(AM_MAKEFLAGS) portable $(if $(filter sources,$(FORMATS)),dist)
