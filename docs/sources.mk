@@ -14,6 +14,7 @@ EXTRA_DIST += \
 	docs/comparison.md \
 	docs/concepts.md \
 	docs/concepts.svg \
+	docs/containers.md \
 	docs/etcd.md \
 	docs/files.md \
 	docs/health.md \
@@ -43,6 +44,7 @@ EXTRA_DIST += \
 	docs/internals/decisions \
 	docs/internals/disk-format.md \
 	docs/internals/limits.md \
+	docs/internals/packaging.md \
 	docs/internals/replication.md \
 	docs/internals/testing.md \
 	docs/internals/wire-format.md

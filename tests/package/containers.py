@@ -119,8 +119,8 @@ class Machine:
             self.process.wait()
         for folder, _, _ in os.walk(self.group, topdown=False):
             until(lambda folder=folder: _remove_group(folder), STOP_SECONDS, f"{folder} is empty")
-        if (self / "etc.d").exists():
-            sh(f"chattr -f -i {self / 'etc.d'}", status=None)
+        for folder in self.site.mount_points:  # a daemon that was killed leaves them immutable
+            sh(f"chattr -f -i {self / folder}", status=None)
 
 
 def _remove_group(folder):
@@ -133,6 +133,7 @@ class Site:
     """Machines of one release, connected by a switch."""
 
     tools, spares, units = TOOLS, (), ("etcfsd",)  # a failure shows the logs of the units
+    mount_points = ("etc.d",)
 
     def __init__(self, suite, package, count):
         self.archive, self.switch = make_root(suite, package, self.tools, self.spares), f"etcfs-{os.getpid()}"

@@ -7,7 +7,12 @@ PACKAGE_TESTS_ALONE = tests/package/test_completion.py
 PACKAGE_TESTS_LONG = tests/package/test_ansible_long.py \
 	tests/package/test_manual_long.py tests/package/test_mount_etc_long.py \
 	tests/package/test_observers_long.py tests/package/test_packages_long.py tests/package/test_sync_long.py \
-	tests/package/test_recipes_long.py tests/package/test_sync_boot_long.py tests/package/test_sync_failures_long.py
+	tests/package/test_recipes_long.py tests/package/test_sync_boot_long.py \
+	tests/package/test_sync_failures_long.py tests/package/test_release_long.py tests/package/test_image_long.py
+# Sanitizers need shared libraries of their own.
+if !SANITIZE
+EXHAUSTIVE_TESTS += tests/package/test_portable.py
+endif
 TESTS += $(PACKAGE_TESTS)
 ALONE_TESTS += $(PACKAGE_TESTS_ALONE)
 EXTRA_DIST += $(PACKAGE_TESTS) $(PACKAGE_TESTS_ALONE) $(PACKAGE_TESTS_LONG)
@@ -21,6 +26,8 @@ EXTRA_DIST += \
 	tests/package/machines.py \
 	tests/package/manual.py \
 	tests/package/recipes.py \
+	tests/package/releases.py \
 	tests/package/room.sh \
+	tests/package/test_portable.py \
 	tests/package/tutorial.py
 LONG_TESTS += $(PACKAGE_TESTS_LONG)

@@ -291,7 +291,11 @@ def every_command_was_run(_):
     del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"], pages["docs/sync.md"]
     del pages["docs/rollout.md"]  # tests/sync/test_rollout.py
     del pages["docs/tutorial.md"], pages["docs/recipes.md"]  # test_recipes_long.py
+    del pages["docs/containers.md"]  # test_image_long.py
     expect_all_run(pages.values(), {
+        "apt install ./etcfs": "test_release_long.py",
+        "tar -xf etcfs-": "test_release_long.py",
+        "dnf install": "needs a RHEL derivative",
         " mountd/   config": "a drawing",
         "./bootstrap": "installs packages and builds",
         "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
