@@ -64,7 +64,7 @@ enum err setup_make_ca(struct setup *setup) MUST_USE;
 enum err setup_check_ca(struct setup *setup) MUST_USE;
 /* "etcfs-NAME.setup" */
 const char *setup_file_name(const char *name, struct arena *arena);
-/* Issues the member's certificate, unless the CA already has a suitable one. */
+/* Issues a new certificate and key. Only for --observer, a suitable certificate is reused. */
 enum err setup_make_file(struct setup *setup, const struct setup_member *member, const struct setup_node *node,
                          struct setup_file *ret_file) MUST_USE;
 /* Fails if setup_write_file() would need the CA, and the CA is missing. */
@@ -79,6 +79,8 @@ enum err setup_begin(struct setup *setup) MUST_USE;
 /* Checks that this machine can become the member `self`. */
 enum err setup_check_self(struct setup *setup, const struct setup_node *node) MUST_USE;
 enum err setup_add(struct setup *setup) MUST_USE;
+/* Call this once other machines depend on this node. `own` has no name if this machine's options were not read. */
+void setup_mark_existing(struct setup *setup, const struct setup_node *own);
 enum err setup_use(struct setup *setup) MUST_USE;
 
 /* ---- setup_repeat.c ---- */

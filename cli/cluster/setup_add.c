@@ -151,8 +151,7 @@ static enum err add_self(struct setup *setup, const struct setup_node *node)
 	return ERR_OK;
 }
 
-/* `own` has no name if the options of this machine were not read. */
-static void add_mark_existing(struct setup *setup, const struct setup_node *own)
+void setup_mark_existing(struct setup *setup, const struct setup_node *own)
 {
 	struct problem problem;
 	enum err err = own->name != NULL ? setup_machine_mark_existing(&setup->machine, own, setup->arena, &problem)
@@ -244,7 +243,7 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 	}
 	setup_tell_copies(setup);
 	setup_tell_start(setup, " there", false);
-	add_mark_existing(setup, own);
+	setup_mark_existing(setup, own);
 	return ERR_OK;
 }
 

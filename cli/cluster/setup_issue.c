@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The CA, certificates and setup files that `etcfs setup` creates. Anything that exists and is still suitable is
- * reused, so that a repeated command changes nothing. */
+/* The CA, certificates and setup files that `etcfs setup` creates. A setup file that exists and is still suitable
+ * is kept, so that a repeated command changes nothing. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -128,7 +128,8 @@ enum err setup_make_file(struct setup *setup, const struct setup_member *member,
                          struct setup_file *ret_file)
 {
 	struct cert_node certificate = certificate_of(setup, member);
-	if (!certificate_is_reusable(setup, &certificate)) {
+	/* The previous key under a machine's name may be on a lost disk, so only the observers' shared key is reused. */
+	if (member->url.host != NULL || !certificate_is_reusable(setup, &certificate)) {
 		TRY(cert_node_issue(&certificate, setup->arena, &setup->problem));
 		setup->changed = true;
 	}

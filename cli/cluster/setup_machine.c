@@ -192,7 +192,8 @@ enum err setup_machine_mark_existing(const struct setup_machine *machine, const 
 {
 	const char *config = setup_path(machine, machine->config_file, arena),
 	           *data = node->data_directory != NULL ? node->data_directory : SETUP_DATA_DIRECTORY;
-	bool knows_others = node->join != NULL || (node->initial_cluster != NULL && strchr(node->initial_cluster, ','));
+	bool knows_others = node->join != NULL || node->observe != NULL ||
+	                    (node->initial_cluster != NULL && strchr(node->initial_cluster, ','));
 	if (knows_others || node->initial_cluster_state != NULL || directory_is_empty(setup_path(machine, data, arena)))
 		return ERR_NOT_FOUND;
 	struct bytes text;

@@ -287,6 +287,7 @@ enum err config_check_machine(const struct config *config, struct arena *arena, 
 	return problem_set(
 	    ret_problem,
 	    "--initial-cluster-state is 'existing', but --data-dir %s contains no node data; to add this node to a "
-	    "running cluster, use --join URL instead, or list the other members in --initial-cluster",
+	    "running cluster, use --join URL instead, or list the other members in --initial-cluster. If no other "
+	    "member is left, remove --initial-cluster-state, and restore a backup with --restore FILE",
 	    config->data_directory);
 }

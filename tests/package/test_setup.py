@@ -154,6 +154,13 @@ def a_repeated_command_changes_nothing(site):
                  "--relay shop --observe 192.0.2.1 a6=192.0.2.6"):
         expect(first.result(more)["changed"] is True, f"{more} writes a file")
         expect(len(first.expect_unchanged(more)) == 1, f"{more} lists its file again")
+    for name, more in (("a2", "--replace a2 a2=192.0.2.2"), ("a4", "a4=fd00:0::4"), ("shop", "--observer shop")):
+        key = load(first.root / f"etc/etcfs-ca/{name}/node.key")
+        os.rename(site.folder / f"etcfs-{name}.setup", site.folder / f"{name}.installed")
+        first.setup(more + " --observe 192.0.2.1" * (name == "shop"))
+        expect((key in load(site.folder / f"etcfs-{name}.setup")) == (name == "shop"),
+               f"{more}: only observers get a key that another machine may have had")
+    os.rename(site.folder / "a2.installed", site.folder / "etcfs-a2.setup")
     key = load(first.root / "etc/etcfs-ca/a3/node.key")
     sh(f"{BUILDDIR}/etcfs cert revoke --dir {first.root}/etc/etcfs-ca a3")
     first.setup("--replace a3 a3=192.0.2.5")
@@ -175,6 +182,21 @@ def a_repeated_command_changes_nothing(site):
     alone = Machine(site, "guessed", "no address")
     alone.setup("")
     alone.expect_unchanged("")
+
+
+def a_single_member_with_observers_creates_no_second_cluster(site):
+    only, observer = Machine(site, "only", "192.0.2.1"), Machine(site, "watcher", "no address")
+    words = "--observer lone --observe 192.0.2.1"
+    only.setup(f"--name only only={only.address}")
+    only.setup(words)
+    observer.setup("--name watcher etcfs-lone.setup")
+    expect("initial-cluster-state" not in only.options(), "it has yet to create its cluster")
+    for machine in only, observer:
+        (machine.root / "var/lib/etcfs/log").mkdir(parents=True)
+        machine.setup(f"--dir {only.root}/etc/etcfs-ca {words}")
+    expect("initial-cluster-state" not in observer.options(), "an observer would refuse this option")
+    only.expect_unchanged(words)
+    expect(only.options().get("initial-cluster-state") == "existing", "it would not start with an empty disk")
 
 
 def an_interrupted_setup_can_be_repeated(site):
@@ -383,6 +405,7 @@ def the_file_of_a_relay_is_for_its_address(site):
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
         a_repeated_command_changes_nothing, an_interrupted_setup_can_be_repeated,
+        a_single_member_with_observers_creates_no_second_cluster,
         a_dead_mount_is_named_with_its_remedy, a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
