@@ -193,9 +193,11 @@ def no_node_is_upgraded_while_a_voter_is_down(site):
 def a_rebuilt_member_rejoins_only_on_request(site):
     site[3].run("systemctl stop etcfsd && rm -r /var/lib/etcfs")
     expect("has lost its data" in site.play("--limit n3", succeeds=False), "it is not started with an empty disk")
+    key = load(site[3] / "etc/etcfs-certificates/node.key")
     rebuild(site[3])
     expect("-e etcfs_replace=n3" in site.play("--limit n3", succeeds=False), "the next step is named")
     site.play("--limit n3 -e etcfs_replace=n3")
+    expect(load(site[3] / "etc/etcfs-certificates/node.key") != key, "the lost disk's key is not reused")
     wait_served(site.machines[:3], "edited")
     wait_voters(site)
 

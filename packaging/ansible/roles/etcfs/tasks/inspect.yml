@@ -5,7 +5,7 @@
     that:
       - etcfs_package is defined and etcfs_format in ['.deb', '.rpm']
       - etcfs_first_member is defined and etcfs_first_member in etcfs_member_hosts
-      - etcfs_all_hosts.count(inventory_hostname) == 1
+      - etcfs_is_member != (inventory_hostname in groups.etcfs_observers | default([]))
       - etcfs_is_member or etcfs_profile is defined
     fail_msg: >-
       The inventory is incomplete. Set etcfs_package to a .deb or .rpm file, and etcfs_first_member to a host in
