@@ -253,7 +253,7 @@ def etcfs_takes_the_snapshot_of_an_etcd_with_certificates_and_users(moves):
         return {"restore": url, "restore_trusted_ca_file": made / "ca.crt", "restore_cert_file": made / f"{name}.crt",
                 "restore_key_file": made / f"{name}.key"}
     said = refusal(moves, restore=url, restore_trusted_ca_file=made / "ca.crt")
-    expect("give --restore-cert-file" in said, said)
+    expect("specify one with --restore-cert-file" in said, said)
     said = refusal(moves, **of("alice"))
     expect("not found" in said and "pass --restore-user" in said and "or a --restore-cert-file" in said, said)
     login = {"restore_user": "root", "restore_passphrase_file": password}

@@ -44,7 +44,7 @@ def a_member_without_its_url_names_the_old_one(cluster):
     node.stop()
     node.options.update(join=None, listen_peer_urls=None)
     node.start()
-    ended(node, "peer_url_missing", f"--listen-peer-urls {node.peer_url}")
+    ended(node, "peer_url_missing", f"set --listen-peer-urls to {node.peer_url}")
     node.options["listen_peer_urls"] = node.peer_url
     node.start().wait_ready()
 
