@@ -563,6 +563,9 @@ static enum err synced_check_exported(const struct synced_list *list, struct syn
                                       struct problem *problem)
 {
 	synced->is_paused = synced->is_imported = false;
+	const char *names = arena_format(arena, "%s %s %s", synced->path, synced->key ?: "", synced->groups ?: "");
+	if (strstr(names, " #") != NULL)
+		return problem_set(problem, "a comment cannot follow a value; move the comment to a line of its own");
 	TRY(synced_complete(synced, arena, problem));
 	TRY(synced_check_new(synced, problem));
 	for (const struct synced *other = list->all; other < synced; other++)

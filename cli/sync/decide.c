@@ -233,7 +233,7 @@ static bool decide_revokes(struct round *round, const struct name *name, enum si
 }
 
 /* True: it has stopped the step. */
-static bool decide_stop(struct round *round, struct name *name)
+static bool decide_stop(struct round *round, struct name *name, bool awaits_packages)
 {
 	enum side from = name->step == STEP_SEND ? SIDE_LOCAL : SIDE_CLUSTER;
 	if (round->accounts == NULL)
@@ -246,6 +246,8 @@ static bool decide_stop(struct round *round, struct name *name)
 		name_wait_for(name, REASON_PAUSED);
 	else if (from == SIDE_LOCAL && generated_is_suspect(name))
 		name_wait_for(name, REASON_GENERATED);
+	else if (awaits_packages && name->is_default && name->access == ACCESS_NONE)
+		name_wait_for(name, REASON_NONE);
 	else if (decide_recalls_hold(round, name))
 		name_hold_for(name, name->reason_before, name->hold_before);
 	return !name_is_copied(name);
@@ -256,7 +258,7 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 	struct state *state = &round->state;
 	bool has_stopped = false;
 	decide_prepare(round);
-	join_yield(&state->names);
+	join_yield(round);
 	if (round->watcher != NULL && !round_is_first(round) &&
 	    round->watcher->awaits_deletions(round->watcher->argument, names_count_deleted(&state->names))) {
 		round->waits = (struct cause){REASON_DELETING, "files are being removed in the cluster"};
@@ -267,9 +269,10 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 	if (round->accounts != NULL)
 		TRY(decide_accounts(round, ret_problem));
 	uint64_t now_ms = clock_steady_ms();
+	bool awaits_packages = join_awaits_packages(round);
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
-		has_stopped |= name_is_copied(name) && decide_stop(round, name);
+		has_stopped |= name_is_copied(name) && decide_stop(round, name, awaits_packages);
 		state->reload_is_due |= name->has_met && !name->is_reloaded && !round_is_first(round);
 		/* After a reboot or an upgrade, a hold has no age, but it is older than the changes found now. */
 		if (name->pending_ms == 0 && name_is_pending(name))

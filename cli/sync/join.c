@@ -4,23 +4,49 @@
 #include <string.h>
 
 #include "cli/sync/accounts.h"
+#include "cli/sync/install.h"
 #include "cli/sync/machine.h"
+#include "cli/sync/packages.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
 
+/* ---- clones ---- */
+
+static bool join_would_lose(const struct name *name)
+{
+	bool is_pending = name->hold != NULL || name->pending_ms != 0;
+	bool is_local = name->mark != MARK_NONE || !name_is_base(name, SIDE_LOCAL);
+	return name->kept.text != NULL || (is_pending && is_local && !name->is_unsynced && !name_is_directory(name));
+}
+
+/* This may be the original machine with a new id, so a change that it has not published must not vanish silently. */
+static void join_start_over(struct state *state)
+{
+	struct state old = *state;
+	*state = state_empty(old.names.arena);
+	state->key = old.key;
+	state->is_clone = true;
+	for (size_t at = 0; at < old.names.count && old.cluster_id[0] != '\0'; at++)
+		if (join_would_lose(old.names.all[at]))
+			names_get(&state->names, old.names.all[at]->text)->kept.text =
+			    "a local change had not been published when the machine ID changed, so the cluster's "
+			    "version replaces it; replaced files are saved in " INSTALL_KEPT;
+	names_sort(&state->names);
+	names_fini(&old.names);
+}
+
+/* A clone has to boot, so an id that changes during one boot was regenerated on the same machine. A temporary id is not
+ * recorded, because the next boot may have another one. */
 void join_detect_clone(struct state *state)
 {
-	const char *id = machine_id(state->names.arena), *key = state->key;
 	struct arena *arena = state->names.arena;
+	const char *id = machine_id(arena);
 	if (id[0] == '\0')
 		return;
-	if (state->machine_id[0] != '\0' && strcmp(state->machine_id, id) != 0) {
-		names_fini(&state->names);
-		*state = state_empty(arena);
-		state->key = key;
-		state->is_clone = true;
-	}
-	state->machine_id = id;
+	bool is_same_boot = state->boot_id[0] != '\0' && strcmp(state->boot_id, machine_boot_id(arena)) == 0;
+	if (state->machine_id[0] != '\0' && strcmp(state->machine_id, id) != 0 && !is_same_boot)
+		join_start_over(state);
+	state->machine_id = machine_id_is_temporary() ? "" : id;
 }
 
 /* ---- the first listing ---- */
@@ -81,7 +107,7 @@ enum err join_begin(struct round *round, struct problem *ret_problem)
 		                  "this observer's files are out of date; see 'etcfs status'");
 	if (state->first_boot_id[0] == '\0')
 		state->first_boot_id = state->boot_id;
-	round->is_unpublished = joins && !is_published && !join_may_publish(round);
+	round->is_unpublished = !is_published && !join_may_publish(round);
 	if (round->is_unpublished)
 		return problem_set(ret_problem,
 		                   "%s does not exist in the cluster, and a new machine never publishes its own files "
@@ -94,15 +120,50 @@ enum err join_begin(struct round *round, struct problem *ret_problem)
 		struct name *name = names->all[at];
 		name->is_unsynced = join_differs(name);
 		name->is_default = name->is_unsynced && joins && is_published && !is_doubtful;
+		if (!joins && !round->is_adding && name_exists(name, SIDE_LOCAL) && !name_exists(name, SIDE_CLUSTER))
+			name->mark = MARK_ADDED;
 	}
 	return round->accounts != NULL ? join_choose_accounts(round, ret_problem) : ERR_OK;
 }
 
 /* ---- every round ---- */
 
-/* A default is not a local edit that could be lost, so it yields only if a writer would delay a revocation. */
-void join_yield(struct names *names)
+static bool join_is_default(const struct name *name)
 {
+	return name->is_default;
+}
+
+/* The whole path is still waiting, typically for the package with its check command or its owner. */
+static bool join_is_blocked(const struct name *name)
+{
+	return name->is_default && (name->reason_before == REASON_CHECK || name->parent == NULL);
+}
+
+/* A package that is installed late brings further defaults. But one file that stays on hold for weeks must not turn the
+ * administrator's new files into defaults. */
+static void join_add_defaults(struct names *names)
+{
+	bool is_blocked = names_have(names, join_is_blocked);
+	for (size_t at = 0; at < names->count; at++) {
+		struct name *name = names->all[at];
+		bool is_new = name->base.mode == 0 && (name_exists(name, SIDE_LOCAL) || name->is_busy);
+		if (is_new && join_differs(name) && (is_blocked || name->mark == MARK_DPKG || name->mark == MARK_RPM))
+			name->is_unsynced = name->is_default = true;
+	}
+}
+
+bool join_awaits_packages(const struct round *round)
+{
+	return round->accounts == NULL && names_have(&round->state.names, join_is_default) &&
+	       packages_find_running() != MANAGER_NONE;
+}
+
+/* A default is not a local edit that could be lost, so it yields only if a writer would delay a revocation. */
+void join_yield(struct round *round)
+{
+	struct names *names = &round->state.names;
+	if (round->accounts == NULL && names_have(names, join_is_default))
+		join_add_defaults(names);
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
 		if (!name->is_default || name->mark == MARK_OTHER_CLUSTER || name->mark == MARK_DISPLACED)

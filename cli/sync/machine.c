@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <string.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -11,8 +13,6 @@
 #include "base/file.h"
 #include "cli/sync/disk.h"
 #include "cli/sync/state.h"
-
-#define MACHINE_ID "/etc/machine-id"
 
 enum {
 	MACHINE_BOOT_ID_BYTES = 36,
@@ -45,6 +45,13 @@ const char *machine_id(struct arena *arena)
 	return strspn(text, "0123456789abcdef") == MACHINE_ID_BYTES
 	           ? arena_format(arena, "%.*s", MACHINE_ID_BYTES, text)
 	           : "";
+}
+
+bool machine_id_is_temporary(void)
+{
+	struct statfs file, etc;
+	return statfs(MACHINE_ID, &file) == 0 && file.f_type == TMPFS_MAGIC && statfs("/etc", &etc) == 0 &&
+	       etc.f_type != TMPFS_MAGIC;
 }
 
 /* When the witness was last written with an old timestamp, in seconds since 1970. 0: it was not, or not since the mtime

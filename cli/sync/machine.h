@@ -4,9 +4,13 @@
 
 #include "cli/local/synced.h"
 
+#define MACHINE_ID "/etc/machine-id"
+
 /* "": it is unknown. An image has no machine id until its first boot. */
 const char *machine_boot_id(struct arena *arena);
 const char *machine_id(struct arena *arena);
+/* If systemd cannot write a new id to /etc, it mounts a file from /run there, and may never save the id. */
+bool machine_id_is_temporary(void);
 
 /* Whether all of /etc was rewritten with old timestamps, as from a backup: since the last change of the path, or in the
  * last few minutes. */

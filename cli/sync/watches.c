@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cli/sync/accounts_table.h"
+#include "cli/sync/machine.h"
 #include "cli/sync/packages.h"
 
 enum {
@@ -122,6 +123,8 @@ static const char *watches_find_name(struct watches *watches, const struct watch
 	watches->has_hint |= is_table;
 	if (watched->kind == WATCHED_PACKAGES)
 		return packages_is_news(leaf, event->mask) ? "" : NULL;
+	if (strcmp(path, MACHINE_ID) == 0) /* a new id must be recorded before a reboot makes it look like a clone's */
+		return "";
 	if (watched->kind == WATCHED_ABOVE)
 		return leaf[0] == '\0' || (synced_is_users(synced) ? is_table : synced_rest(path, synced->path) != NULL)
 		           ? ""

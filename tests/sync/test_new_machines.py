@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scripts can repeat the commands of etcfs sync, and a machine with an imported list never publishes its own files."""
 
+import fcntl
 import json
 import sys
 import uuid
 
-from lib.harness import expect, scaled, until
+from lib.harness import Skip, expect, scaled, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
 
@@ -24,6 +25,10 @@ def _changed(machine, words, status=0):
 
 def _revision(site):
     return site[1].etcfs("log", "--json", "-n1")
+
+
+def _new_id(path="machine-id"):
+    return f"echo {uuid.uuid4().hex} >{path}"
 
 
 def _import(machine, source):
@@ -61,7 +66,8 @@ def import_checks_the_whole_list_first_and_can_be_repeated(site):
     with site.machines(1) as (a,):
         before = tree(a.etc)
         for bad in ("", "check = true", f"{good}path = /etc/fstab", f"{good}path = /etc/app/main", f"{good}{good}",
-                    f"{good}colour = red", f"{good}path = hosts", f"{good}groups = sudo", f"{good}\\0"):
+                    f"{good}colour = red", f"{good}path = hosts", f"{good}groups = sudo", f"{good}\\0",
+                    "path = --users\\ngroups = sudo # admins"):
             a.sh(f"printf '{bad}' | etcfs sync import -", status=1)
         a.sh(f"printf '{good}' >/run/list")
         expect(_changed(a, "sync import --dry-run /run/list") and tree(a.etc) == before, "nothing was written")
@@ -175,12 +181,78 @@ def old_accounts_are_neither_published_nor_revived(site):
 def a_clone_starts_over_with_the_files_of_the_cluster(site):
     with site.machines(2) as (a, b):
         a.sh(f"{APP}; echo one >app/other; etcfs sync add /etc/app")
-        b.sh(f"echo {uuid.uuid4().hex} >machine-id; etcfs sync add /etc/app; etcfs sync {NO_WAIT}")
+        b.sh(f"{_new_id()}; etcfs sync add /etc/app; etcfs sync {NO_WAIT}")
         before = _revision(site)
-        b.sh(f"echo {uuid.uuid4().hex} >machine-id; rm app/other; echo image | tee app/main app/new")
+        b.reboot().sh(f"{_new_id()}; rm app/other; echo image | tee app/main app/new")
         b.sync("wait --timeout 100ms", status=1)
         b.serve().sync(WAIT)
         expect(tree(b / "app") == tree(a / "app") and _revision(site) == before, "the image's changes are gone")
+        b.sync("")
+
+
+def a_new_machine_id_does_not_undo_a_revocation(site):
+    with site.syncing(1, f"{_new_id()}; {APP}; echo key >app/authorized_keys") as (a,):
+        a.settle().sh(f"{_new_id()}; rm app/authorized_keys")
+        until(lambda: not (site[1] / "app/authorized_keys").exists(), ARRIVAL_SECONDS, "the deletion is published")
+        a.settle().sh(_new_id())
+        state = a.root / "var/lib/etcfs-sync/etc:app.state"
+        until(lambda: a.text("machine-id").strip().encode() in state.read_bytes(), ARRIVAL_SECONDS, "it is recorded")
+
+
+def a_clone_reports_the_unpublished_changes_that_it_replaces(site):
+    with site.syncing(1, f"{_new_id()}; {APP}; echo key >app/authorized_keys") as (a,):
+        a.sh("etcfs sync add --receive-only /etc/app; rm app/authorized_keys")
+        a.settle().reboot().sh(_new_id())
+        a.serve().sync(WAIT)
+        expect("authorized_keys: a local change had not been published" in a.sync("", status=1), "it is reported")
+        a.settle().sh("etcfs sync ack /etc/app; etcfs sync")
+
+
+def a_temporary_machine_id_does_not_make_every_boot_the_first(site):
+    def boot():
+        return f"mount -t tmpfs run /run; {_new_id('/run/id')}; mount --bind /run/id machine-id"
+
+    with site.machines(1) as (a,):
+        if a.sh("stat -fc %T .") == "tmpfs\n":
+            raise Skip("the test's directory is on tmpfs")
+        a.sh(f"{APP}; touch machine-id; {boot()}; etcfs sync add /etc/app")
+        a.reboot().sh(f"{boot()}; {OFFLINE} sync wait --timeout 100ms")
+
+
+def an_image_without_its_state_publishes_nothing(site):
+    add = f"etcfs sync add --yes {USERS}; etcfs sync add /etc/authorized_keys /etc/motd"
+    with site.machines(2) as (a, b):
+        for machine in (a, b):
+            machine.sh(f"useradd -u 4000 anna; echo key | tee authorized_keys >motd; {add}")
+        a.sh("rm authorized_keys; etcfs sync push /etc/authorized_keys; etcfs del /motd")
+        before = _revision(site)
+        b.sh("useradd -u 4001 builder; rm -r /var/lib/etcfs-sync")
+        b.serve().wait_held("/etc/authorized_keys", "differed")
+        b.wait_held("/etc/motd", "does not exist in the cluster")
+        b.settle("--users")
+        expect(_revision(site) == before and any("builder" in name for name in b.holds()), "nothing was published")
+        b.sh("etcfs sync push --yes --users; etcfs sync push /etc/motd; etcfs sync pull --all")
+        b.wait_same()
+
+
+def a_package_that_is_installed_late_leaves_no_defaults(site):
+    with site.machines(3) as (a, b, c):
+        a.sh(f"{APP}; touch $ROOT/ready; etcfs sync add /etc/app --check 'test -e $ROOT/ready'")
+        before = _revision(site)
+        for machine in (b, c):
+            _import(machine, a).serve().wait_held("/etc/app/main", "check")
+        b.sh(DEFAULTS)
+        b.settle().sh("touch $ROOT/ready app/main")
+        c.kill()
+        with open(c.root / "var/lib/dpkg/lock", "wb") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            c.sh("touch $ROOT/ready /var/lib/dpkg/status")
+            c.serve()
+            until(lambda: c.paths()["/etc/app"]["state"] == "waiting", ARRIVAL_SECONDS, "it waits for dpkg")
+            c.sh(f"etcfs rollout --timeout 1s /etc/app || :; {DEFAULTS}")  # mkdir fails if sync was first
+        for machine in (b, c):
+            machine.sync(WAIT)
+            expect(tree(machine / "app") == tree(a / "app") and _revision(site) == before, "the defaults are gone")
 
 
 if __name__ == "__main__":
