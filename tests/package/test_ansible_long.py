@@ -141,8 +141,9 @@ def an_observer_is_added_later(site):
 def a_path_may_have_another_source_and_more_options(site):
     for machine in site.machines[:3]:
         machine.run(f"mkdir '/etc/my app' && cd '/etc/my app' && echo {machine.name} | tee shared local.1 >own")
-    paths = [{"path": "/etc/my app", "source": "n2", "except": ["local.*", "own"], "check": "test -s '/etc/my app/own'",
-              "on_conflict": "cluster", "receive_only": False}, {"path": "--users", "groups": ["sudo", "adm"]}]
+    paths = [{"path": "/etc/my app/", "source": "n2", "except": ["local.*", "own"], "on_conflict": "cluster",
+              "check": "test -s '/etc/my app/own'\n", "receive_only": False},  # YAML's ">" leaves a final newline
+             {"path": "--users", "groups": ["sudo", "adm"]}]
     save(site.controller / "paths.json", json.dumps({"etcfs_sync": paths}))
     site.play("--limit n1,n2 -e @paths.json")
     expect(site[1].run("cd '/etc/my app' && cat shared local.1 own") == "n2\nn1\nn1\n", "n1 has only the shared file")

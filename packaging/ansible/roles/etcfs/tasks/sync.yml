@@ -11,7 +11,7 @@
     options: >-
       {% for name, values in item.items() if name not in ['path', 'source'] and values is not false %}
       {% for value in [values] | flatten %}
-      --{{ name | replace('_', '-') }}{% if value is not true %}={{ value | quote }}{% endif %}
+      --{{ name | replace('_', '-') }}{% if value is not true %}={{ value | trim | quote }}{% endif %}
       {% endfor %}
       {% endfor %}
   ansible.builtin.command: etcfs sync add --yes {{ item.path | quote }} {{ options }}
