@@ -130,6 +130,9 @@ def a_second_run_changes_nothing(site):
 @after(one_command_makes_a_cluster_with_a_synced_nginx)
 def an_observer_is_added_later(site):
     site.observers = True
+    site[1].run("etcfs profile remove web")
+    said = site.play("--limit n4 -e '{etcfs_profiles: {}, etcfs_wait_seconds: 2}'", succeeds=False)
+    expect("profile web does not exist" in said, said)
     site.play("--limit n4")
     wait_served([site[4]], "edited")
     expect(site[4].run("ls /etc.d") == "nginx\n", "it has the files of its profile")

@@ -28,9 +28,9 @@
     argv: [etcfs, setup, "{{ etcfs_node }}={{ etcfs_peer }}"]
   when: etcfs_is_new and inventory_hostname == etcfs_first_member
 
-- name: Start the existing nodes
+- name: Start the existing members
   ansible.builtin.import_tasks: start.yml
-  when: not etcfs_is_new or inventory_hostname == etcfs_first_member
+  when: etcfs_is_member and not etcfs_is_new or inventory_hostname == etcfs_first_member
 
 - name: Add paths to the observers' profiles
   ansible.builtin.command:
@@ -44,6 +44,11 @@
     {{ ansible_play_hosts | intersect(etcfs_member_hosts) | map('extract', hostvars)
        | selectattr('etcfs_state.stdout', 'eq', 'node') | map(attribute='inventory_hostname')
        | first | default(etcfs_first_member) }}
+
+# An observer does not become ready until its profile exists.
+- name: Start the existing observers
+  ansible.builtin.import_tasks: start.yml
+  when: not etcfs_is_member and not etcfs_is_new
 
 - name: Add new hosts to the cluster
   ansible.builtin.include_tasks: join.yml
