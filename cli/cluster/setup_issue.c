@@ -128,7 +128,7 @@ enum err setup_make_file(struct setup *setup, const struct setup_member *member,
                          struct setup_file *ret_file)
 {
 	struct cert_node certificate = certificate_of(setup, member);
-	/* The previous key under a machine's name may be on a lost disk, so only the observers' shared key is reused. */
+	/* A machine's previous key may be on a lost disk, so only the observers' shared key is reused. */
 	if (member->url.host != NULL || !certificate_is_reusable(setup, &certificate)) {
 		TRY(cert_node_issue(&certificate, setup->arena, &setup->problem));
 		setup->changed = true;
