@@ -54,8 +54,8 @@ enum err reliance_check(const struct option_set *set, const struct config *confi
 	if (reliance_covers_etc(config))
 		return path == NULL ? ERR_OK
 		                    : problem_set(ret_problem,
-		                                  "%s is inside --mount /etc, so it would be unreadable after a crash; "
-		                                  "use a file outside /etc (see docs/mount-etc.md)",
+		                                  "%s is under the mount point /etc, so it would be unreadable after "
+		                                  "a crash; use a file outside /etc (see docs/mount-etc.md)",
 		                                  path);
 	if (path == NULL)
 		path = reliance_find(config, of_system, sizeof of_system / sizeof *of_system);

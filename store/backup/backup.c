@@ -17,9 +17,9 @@ enum err backup_problem(const char *path, enum err err, struct problem *problem)
 static enum err backup_check_head(struct bytes head, struct problem *ret_problem)
 {
 	if (head.size == 0)
-		return problem_of(ERR_CORRUPT, ret_problem, "it is empty; copy it again, or use another backup");
+		return problem_of(ERR_CORRUPT, ret_problem, "the file is empty; copy it again, or use another backup");
 	if (!archive_is(head) && !etcd_is(head))
-		return problem_set(ret_problem, "it is neither an etcfs backup nor an etcd snapshot");
+		return problem_set(ret_problem, "the file is neither an etcfs backup nor an etcd snapshot");
 	return ERR_OK;
 }
 
@@ -30,7 +30,7 @@ static enum err backup_open_kind(struct backup *backup, struct problem *ret_prob
 	size_t size = file_size < sizeof head ? (size_t)file_size : sizeof head;
 	enum err err = source_read(backup->source, 0, head, size);
 	if (err != ERR_OK)
-		return problem_of(err, ret_problem, "it cannot be read: %s", err_text(err));
+		return problem_of(err, ret_problem, "cannot read the backup: %s", err_text(err));
 	err = backup_check_head(bytes_of(head, size), ret_problem);
 	if (err != ERR_OK)
 		return err;

@@ -20,8 +20,8 @@ enum err archive_problem(const struct rows *rows, enum err err, struct problem *
 		                  rows->next);
 	if (err == ERR_FORMAT_NEWER)
 		return problem_of(err, ret_problem,
-		                  "it was written by a newer version of etcfs; use that version to read it");
-	return problem_of(err, ret_problem, "it cannot be read: %s", err_text(err));
+		                  "the backup was written by a newer version of etcfs; use that version to read it");
+	return problem_of(err, ret_problem, "cannot read the backup: %s", err_text(err));
 }
 
 /* ---- opening ---- */

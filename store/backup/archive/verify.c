@@ -81,9 +81,10 @@ enum err archive_check(struct archive *archive, const struct backup_listener *li
 	if (err == ERR_NOT_FOUND)
 		err = tally_agrees(&tally, &archive->facts)
 		          ? ERR_OK
-		          : problem_of(ERR_CORRUPT, ret_problem,
-		                       "it does not contain the number of keys that it should; make a new backup, or "
-		                       "use another one");
+		          : problem_of(
+		                ERR_CORRUPT, ret_problem,
+		                "the backup does not contain the number of keys that it should; make a new backup, or "
+		                "use another one");
 	else if (err != ERR_CANCELED)
 		err = archive_problem(&rows, err, ret_problem);
 	rows_fini(&rows);

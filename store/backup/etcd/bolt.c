@@ -118,13 +118,14 @@ enum err bolt_open(struct source *source, struct bolt *ret_bolt, struct problem 
 	struct bolt bolt = {.source = source};
 	enum err err = bolt_find(source, &bolt.meta);
 	if (err == ERR_FORMAT_NEWER)
-		return problem_of(err, ret_problem,
-		                  "it was written by a newer version of etcd, in an unsupported database format");
+		return problem_of(
+		    err, ret_problem,
+		    "the snapshot was written by a newer version of etcd, in an unsupported database format");
 	if (err == ERR_NOT_FOUND)
 		return problem_of(ERR_CORRUPT, ret_problem,
 		                  "its first pages are damaged; copy it again, or use another snapshot");
 	if (err != ERR_OK)
-		return problem_of(err, ret_problem, "it cannot be read: %s", err_text(err));
+		return problem_of(err, ret_problem, "cannot read the backup: %s", err_text(err));
 	if (bolt.meta.pages > source_size(source) / bolt.meta.page_bytes)
 		return problem_of(ERR_CORRUPT, ret_problem,
 		                  "its end is missing; copy it again, or use another snapshot");

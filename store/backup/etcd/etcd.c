@@ -19,12 +19,12 @@ enum err etcd_problem(enum err err, struct problem *ret_problem)
 		                  "its database is damaged; copy it again, or use another snapshot. A copy of "
 		                  "member/snap/db is usable only if etcd was stopped");
 	if (err == ERR_TOO_LARGE)
-		return problem_of(
-		    err, ret_problem,
-		    "it contains a value that exceeds the maximum file size of %d MiB; delete or change that key in "
-		    "etcd, run `etcdctl compact` with the newest revision, and make another snapshot",
-		    LIMIT_VALUE_BYTES >> 20);
-	return err == ERR_OK ? ERR_OK : problem_of(err, ret_problem, "it cannot be read: %s", err_text(err));
+		return problem_of(err, ret_problem,
+		                  "the snapshot contains a value that exceeds the maximum file size of %d MiB; delete "
+		                  "or change that key in etcd, run `etcdctl compact` with the newest revision, "
+		                  "and make another snapshot",
+		                  LIMIT_VALUE_BYTES >> 20);
+	return err == ERR_OK ? ERR_OK : problem_of(err, ret_problem, "cannot read the backup: %s", err_text(err));
 }
 
 enum err etcd_tell(const struct backup_listener *listener, struct backup_progress progress, struct problem *ret_problem)

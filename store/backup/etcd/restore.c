@@ -52,10 +52,11 @@ static enum err restore_fail(const struct restore *restore, enum err err)
 	if (err == ERR_NO_SPACE || err == ERR_IO || err == ERR_PERMISSION || err == ERR_EXISTS)
 		return problem_of(err, restore->problem, "%s: %s", restore->options->directory, err_text(err));
 	if (err == ERR_LIMIT)
-		return problem_of(err, restore->problem,
-		                  "it has more than %d users and roles, or a revision of more than %d MiB; delete some "
-		                  "of the users, or compact etcd, and make another snapshot",
-		                  KV_ACCOUNTS_MAX, RESTORE_CHANGE_BYTES_MAX >> 20);
+		return problem_of(
+		    err, restore->problem,
+		    "the snapshot has more than %d users and roles, or a revision of more than %d MiB; delete some "
+		    "of the users, or compact etcd, and make another snapshot",
+		    KV_ACCOUNTS_MAX, RESTORE_CHANGE_BYTES_MAX >> 20);
 	if (err == ERR_NO_ROOT_USER)
 		return problem_of(err, restore->problem,
 		                  "authentication is enabled in the snapshot, but there is no root user with the root "

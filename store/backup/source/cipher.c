@@ -135,8 +135,9 @@ enum err cipher_read(struct bytes head, struct bytes passphrase, struct cipher *
 		return problem_of(ERR_CORRUPT, ret_problem,
 		                  "its first bytes are damaged; copy it again, or use another backup");
 	if (passphrase.size == 0)
-		return problem_set(ret_problem, "it is encrypted; supply the passphrase with --passphrase-file (for "
-		                                "etcfsd, --restore-passphrase-file)");
+		return problem_set(ret_problem,
+		                   "the backup is encrypted; supply the passphrase with --passphrase-file (for "
+		                   "etcfsd, --restore-passphrase-file)");
 	struct cipher_secret secret;
 	if (cipher_find_secret(passphrase, salt, cost, expected, &secret))
 		*ret_cipher = cipher_with(&secret, bytes_of(head.data, size + sizeof checksum));

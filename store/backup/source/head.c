@@ -20,9 +20,10 @@ enum err backup_head_read(struct bytes head, struct bytes line, uint32_t version
 		return problem_of(ERR_CORRUPT, ret_problem,
 		                  "its first bytes are damaged; copy it again, or use another backup");
 	if (found > version)
-		return problem_of(ERR_FORMAT_NEWER, ret_problem,
-		                  "it was written by a newer version of etcfs in format %u, but this version only "
-		                  "reads format %u; use the newer version",
-		                  found, version);
+		return problem_of(
+		    ERR_FORMAT_NEWER, ret_problem,
+		    "the backup was written by a newer version of etcfs in format %u, but this version only "
+		    "reads format %u; use the newer version",
+		    found, version);
 	return ERR_OK;
 }

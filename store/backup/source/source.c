@@ -83,7 +83,8 @@ static enum err source_unseal(struct source *source, struct problem *ret_problem
 		err = source_take(source, source->pieces - 1);
 	}
 	if (is_whole && err != ERR_CORRUPT)
-		return err == ERR_OK ? ERR_OK : problem_of(err, ret_problem, "it cannot be read: %s", err_text(err));
+		return err == ERR_OK ? ERR_OK
+		                     : problem_of(err, ret_problem, "cannot read the backup: %s", err_text(err));
 	return problem_of(ERR_CORRUPT, ret_problem,
 	                  "its end is missing or damaged; copy it again, or use another backup");
 }
@@ -96,8 +97,9 @@ static enum err source_check_head(struct source *source, struct bytes head, stru
 	if (cipher_is(head))
 		return cipher_read(head, passphrase, &source->cipher, ret_problem);
 	if (passphrase.size != 0) /* the seal is all that tells who made the file */
-		return problem_set(ret_problem, "it is not encrypted, so anyone could have created it; if you trust "
-		                                "it, omit --passphrase-file (for etcfsd, --restore-passphrase-file)");
+		return problem_set(ret_problem,
+		                   "the backup is not encrypted, so anyone could have created it; if you trust "
+		                   "it, omit --passphrase-file (for etcfsd, --restore-passphrase-file)");
 	return check_plain != NULL ? check_plain(head, ret_problem) : ERR_OK;
 }
 
@@ -120,10 +122,10 @@ static enum err source_open_file(struct source *source, const char *path, struct
 	bool is_input = strcmp(path, "-") == 0;
 	source->fd = is_input ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : open(path, O_RDONLY | O_CLOEXEC);
 	if (source->fd < 0 || fstat(source->fd, &status) != 0)
-		return problem_of(err_from_errno(errno), ret_problem, "it cannot be opened: %s", strerror(errno));
+		return problem_of(err_from_errno(errno), ret_problem, "cannot open the backup: %s", strerror(errno));
 	enum err err = file_read_some(source->fd, data, sizeof data, &head.size);
 	if (err != ERR_OK)
-		return problem_of(err, ret_problem, "it cannot be read: %s", strerror(errno));
+		return problem_of(err, ret_problem, "cannot read the backup: %s", strerror(errno));
 	err = source_check_head(source, head, passphrase, check_plain, ret_problem);
 	if (err == ERR_OK && (is_input || !S_ISREG(status.st_mode)))
 		err = source_spool(source, head, ret_problem);
@@ -131,7 +133,7 @@ static enum err source_open_file(struct source *source, const char *path, struct
 		return err;
 	source->size = (uint64_t)lseek(source->fd, 0, SEEK_END);
 	if (source->size < head.size)
-		return problem_of(ERR_CORRUPT, ret_problem, "it was truncated while it was being read");
+		return problem_of(ERR_CORRUPT, ret_problem, "the backup was truncated while it was being read");
 	return source->cipher != NULL ? source_unseal(source, ret_problem) : ERR_OK;
 }
 

@@ -25,7 +25,7 @@ static enum err spool_fill(struct bytes piece, int from, int to, const char *dir
 		piece.data = data;
 		err = file_read_some(from, data, SPOOL_BYTES, &piece.size);
 		if (err != ERR_OK)
-			return problem_of(err, ret_problem, "it cannot be read: %s", strerror(errno));
+			return problem_of(err, ret_problem, "cannot read the backup: %s", strerror(errno));
 	}
 	return ERR_OK;
 }

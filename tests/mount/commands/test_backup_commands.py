@@ -135,9 +135,10 @@ def with_a_passphrase_a_plain_backup_is_refused(cluster):
                               (("backup", "extract", file, "/", folder / "refused"), 1),
                               (("restore", "--from", file, "--to", "/refused", "/d"), 1)):
             said = n1.etcfs(*words, *secret, status=status)
-            expect(f"{file}: it is not encrypted" in said and "omit --passphrase-file" in said, f"{words}: {said}")
+            expect(f"{file}: the backup is not encrypted" in said and "omit --passphrase-file" in said,
+                   f"{words}: {said}")
     said = sh(f"cat {plain} | {BUILDDIR}/etcfs backup check --passphrase-file {secret[1]} -", status=1)
-    expect("standard input: it is not encrypted" in said, said)
+    expect("standard input: the backup is not encrypted" in said, said)
     expect(not (folder / "refused").exists() and not (n1 / "refused").exists(), "nothing was written")
 
 

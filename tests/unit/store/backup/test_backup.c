@@ -157,12 +157,12 @@ static void other_files_are_refused(void **state)
 {
 	struct world *w = *state;
 	assert_int_equal(open_file(w, BYTES_NONE, BYTES_NONE), ERR_CORRUPT);
-	assert_non_null(strstr(w->problem.text, ": it is empty; copy it again, or use another backup"));
+	assert_non_null(strstr(w->problem.text, ": the file is empty; copy it again, or use another backup"));
 	assert_int_equal(open_file(w, BYTES_LITERAL("root:x:0:0"), BYTES_NONE), ERR_INVALID);
-	assert_non_null(strstr(w->problem.text, ": it is neither an etcfs backup nor an etcd snapshot"));
+	assert_non_null(strstr(w->problem.text, ": the file is neither an etcfs backup nor an etcd snapshot"));
 	unlink(w->path);
 	assert_int_equal(backup_open(w->path, BYTES_NONE, &w->backup, &w->problem), ERR_NOT_FOUND);
-	assert_non_null(strstr(w->problem.text, "backup: it cannot be opened: No such file or directory"));
+	assert_non_null(strstr(w->problem.text, "backup: cannot open the backup: No such file or directory"));
 }
 
 /* ---- restoring ---- */

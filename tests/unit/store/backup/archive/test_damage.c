@@ -74,7 +74,7 @@ static void a_newer_format_is_refused(void **state)
 	assert_int_equal(saved_check(saved, buffer_bytes(&file)), ERR_FORMAT_NEWER);
 	assert_string_equal(
 	    saved->problem.text,
-	    "it was written by a newer version of etcfs in format 2, but this version only reads format 1; "
+	    "the backup was written by a newer version of etcfs in format 2, but this version only reads format 1; "
 	    "use the newer version");
 }
 
@@ -160,7 +160,7 @@ static void wrong_numbers_are_found(void **state)
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
 		++*numbers[i];
 		assert_int_equal(archive_check(saved->archive, NULL, &saved->problem), ERR_CORRUPT);
-		assert_non_null(strstr(saved->problem.text, "it does not contain the number of keys"));
+		assert_non_null(strstr(saved->problem.text, "the backup does not contain the number of keys"));
 		--*numbers[i];
 	}
 	assert_int_equal(archive_check(saved->archive, NULL, &saved->problem), ERR_OK);

@@ -137,7 +137,7 @@ static void a_wrong_or_missing_passphrase_is_named(void **state)
 	seal_content(f, BYTES_LITERAL("secret"));
 	write_file(f, buffer_bytes(&f->file));
 	assert_int_equal(open_file(f, BYTES_NONE), ERR_INVALID);
-	assert_string_equal(f->problem.text, "it is encrypted; supply the passphrase with --passphrase-file "
+	assert_string_equal(f->problem.text, "the backup is encrypted; supply the passphrase with --passphrase-file "
 	                                     "(for etcfsd, --restore-passphrase-file)");
 	assert_int_equal(open_file(f, BYTES_LITERAL("correct house")), ERR_INVALID);
 	assert_string_equal(f->problem.text, "the passphrase is wrong");
@@ -172,7 +172,7 @@ static void a_plain_file_is_refused_with_a_passphrase(void **state)
 	struct fixture *f = *state;
 	write_file(f, bytes_of(f->content, CONTENT_BYTES));
 	assert_int_equal(open_file(f, PASSPHRASE), ERR_INVALID);
-	assert_non_null(strstr(f->problem.text, "it is not encrypted"));
+	assert_non_null(strstr(f->problem.text, "the backup is not encrypted"));
 }
 
 /* Opens the file, and reads all of it. */
@@ -298,9 +298,9 @@ static void a_file_that_cannot_be_read_is_explained(void **state)
 {
 	struct fixture *f = *state;
 	assert_int_equal(open_file(f, BYTES_NONE), ERR_NOT_FOUND);
-	assert_string_equal(f->problem.text, "it cannot be opened: No such file or directory");
+	assert_string_equal(f->problem.text, "cannot open the backup: No such file or directory");
 	assert_int_not_equal(source_open(f->directory, BYTES_NONE, &f->source, &f->problem), ERR_OK);
-	assert_string_equal(f->problem.text, "it cannot be read: Is a directory");
+	assert_string_equal(f->problem.text, "cannot read the backup: Is a directory");
 }
 
 int main(void)
