@@ -158,6 +158,14 @@ bool join_awaits_packages(const struct round *round)
 	       packages_find_running() != MANAGER_NONE;
 }
 
+/* Such a rule may be the only way to become root, as on cloud images. A clone's files were synced before, so the
+ * cluster has revoked what it lacks. */
+static bool join_is_own_sudo_rule(const struct state *state, const struct name *name)
+{
+	return !state->is_clone && name->access == ACCESS_SUDOERS && !name_is_directory(name) &&
+	       name_exists(name, SIDE_LOCAL) && !name_exists(name, SIDE_CLUSTER);
+}
+
 /* A default is not a local edit that could be lost, so it yields only if a writer would delay a revocation. */
 void join_yield(struct round *round)
 {
@@ -168,6 +176,11 @@ void join_yield(struct round *round)
 		struct name *name = names->all[at];
 		if (!name->is_default || name->mark == MARK_OTHER_CLUSTER || name->mark == MARK_DISPLACED)
 			continue;
+		if (join_is_own_sudo_rule(&round->state, name)) {
+			name->is_default = false;
+			name->mark = MARK_ADDED;
+			continue;
+		}
 		name->base = name->at[SIDE_LOCAL].version;
 		name->mark = MARK_NONE;
 		name->yields &= name->is_busy;

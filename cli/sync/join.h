@@ -6,7 +6,8 @@
  *  1. Each name that differs when the cluster is first listed is *unsynced* until its step has been made.
  *  2. On a joining machine, such a name is also a *default*: whatever the local file is counts as the base. So the rule
  *     applies the cluster's version, with the usual checks and guards, and has nothing to publish.
- *  3. An account that the cluster does not know is held instead, because it may be the only way to log in.
+ *  3. An account or a sudo rule that the cluster does not know is held instead, because without it the administrator
+ *     may be locked out.
  *  4. If the cluster does not have the path, the join does not begin. Only add or push publishes the local files then.
  *
  * A listed path whose state is missing may come from an image, too, or from this very machine. So the differences are

@@ -178,6 +178,24 @@ def old_accounts_are_neither_published_nor_revived(site):
         expect(_revision(site) == before, "nothing was published")
 
 
+def a_sudo_rule_that_only_the_new_machine_has_is_held(site):
+    """It may be the only way to become root there, as on cloud images."""
+    def rule(user):
+        return f"echo '{user} ALL=(ALL) ALL' | install -Dm 440 /dev/stdin sudoers.d/{user}"
+
+    with site.machines(2) as (a, b):
+        a.sh(f"{rule('anna')}; etcfs sync add --yes /etc/sudoers.d")
+        before = _revision(site)
+        b.sh(rule("cloud"))
+        _import(b, a).serve().wait_held("/etc/sudoers.d/cloud", "differed")
+        until(lambda: (b / "sudoers.d/anna").exists(), ARRIVAL_SECONDS, "the cluster's rule arrives")
+        b.settle().sync(NO_WAIT, status=1)
+        expect((b / "sudoers.d/cloud").exists() and _revision(site) == before, "it is neither removed nor published")
+        b.sh("etcfs sync pull /etc/sudoers.d")
+        b.sync(WAIT)
+        expect(tree(b / "sudoers.d") == tree(a / "sudoers.d"), "pull removes it")
+
+
 def a_clone_starts_over_with_the_files_of_the_cluster(site):
     with site.machines(2) as (a, b):
         a.sh(f"{APP}; echo one >app/other; etcfs sync add /etc/app")
