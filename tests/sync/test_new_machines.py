@@ -189,7 +189,7 @@ def a_sudo_rule_that_only_the_new_machine_has_is_held(site):
         b.sh(rule("cloud"))
         _import(b, a).serve().wait_held("/etc/sudoers.d/cloud", "differed")
         until(lambda: (b / "sudoers.d/anna").exists(), ARRIVAL_SECONDS, "the cluster's rule arrives")
-        b.settle().sync(NO_WAIT, status=1)
+        b.settle("/etc/sudoers.d").sync(NO_WAIT, status=1)
         expect((b / "sudoers.d/cloud").exists() and _revision(site) == before, "it is neither removed nor published")
         b.sh("etcfs sync pull /etc/sudoers.d")
         b.sync(WAIT)
