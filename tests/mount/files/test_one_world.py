@@ -247,7 +247,7 @@ def removing_a_folder_does_not_remove_its_directory(cluster):
     for place in (node / "odd-folder", node / f".etcfs/at/{revision}/odd-folder"):
         expect(errno_of(os.getxattr, place / part, "user.etcfs.key") == errno.ENODATA, f"{place}: a folder has no key")
         for said in (sh(f"{removes} {place / part}", status=2), sh(f"{removes} .", cwd=place / part, status=2)):
-            expect("key" in said, f"{place}: {said}")
+            expect("; specify " in said, f"{place}: {said}")
     expect(sorted(contents_below(node, "/odd-folder/")) == sorted((long, "stays")),
            "the refused commands removed nothing")
 
