@@ -426,7 +426,9 @@ class FaultyCluster(SteadyCluster):
         super().start()
 
 
-LISTING = r"find . -mindepth 1 -printf '%P\t%y\t%m\t%U:%G\t%s\t%T@\t%l\n' | LC_ALL=C sort"
+# The size of a directory depends on the filesystem, so it is left out.
+LISTING = (r"find . -mindepth 1 -printf '%P\t%y\t%m\t%U:%G\t' \( -type d -o -printf %s \) -printf '\t%T@\t%l\n'"
+           " | LC_ALL=C sort")
 
 
 def listing(folder):

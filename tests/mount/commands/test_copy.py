@@ -21,7 +21,7 @@ from lib.runner import run
 DISK_KIB, FILES = 512, 8
 ROUNDS = int(os.environ.get("ROUNDS", "2"))  # of killing the daemon
 USER = pwd.getpwnam("man")
-# As cluster.LISTING, but the size of a directory depends on the disk. The history lacks the times of directories.
+# As cluster.LISTING, but the history lacks the times of directories.
 FILES_NOW, FILES_THEN = (
     rf"find . -mindepth 1 ! -path './.etcfs*' \( -type d -printf '%P\t%m\t%U:%G{time}\n' -o "
     r"-printf '%P\t%y\t%m\t%U:%G\t%s\t%T@\t%l\n' \) | LC_ALL=C sort" for time in (r"\t%T@", ""))
