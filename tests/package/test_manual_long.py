@@ -292,10 +292,12 @@ def every_command_was_run(_):
     del pages["docs/rollout.md"]  # tests/sync/test_rollout.py
     del pages["docs/tutorial.md"], pages["docs/recipes.md"]  # test_recipes_long.py
     del pages["docs/containers.md"]  # test_image_long.py
+    del pages["docs/ansible.md"]  # test_ansible_long.py runs the same steps, with the example inventory
     expect_all_run(pages.values(), {
         "apt install ./etcfs": "test_release_long.py",
         "tar -xf etcfs-": "test_release_long.py",
         "dnf install": "needs a RHEL derivative",
+        "selinux-context =": "a setting: tests/kernel/test_selinux_long.py",
         " mountd/   config": "a drawing",
         "./bootstrap": "installs packages and builds",
         "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
