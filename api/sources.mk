@@ -113,14 +113,17 @@ API_GRPC_LIBS = libapi-grpc.a $(API_GATEWAY_LIBS)
 # The control protocol: first the part that client and daemon share, then the daemon's part.
 CONTROL_PROTO = api/control/control.pb-c.c api/control/control.pb-c.h \
 	api/control/output.pb-c.c api/control/output.pb-c.h \
-	api/control/rollout.pb-c.c api/control/rollout.pb-c.h
+	api/control/rollout.pb-c.c api/control/rollout.pb-c.h \
+	api/control/stages.pb-c.c api/control/stages.pb-c.h
 BUILT_SOURCES += $(CONTROL_PROTO)
 api/control/control.pb-c.h: api/control/control.pb-c.c
 api/control/output.pb-c.h: api/control/output.pb-c.c
 api/control/rollout.pb-c.h: api/control/rollout.pb-c.c
-EXTRA_DIST += api/control/control.proto api/control/output.proto api/control/rollout.proto
+api/control/stages.pb-c.h: api/control/stages.pb-c.c
+EXTRA_DIST += api/control/control.proto api/control/output.proto api/control/rollout.proto api/control/stages.proto
 libcontrol_a_SOURCES = \
 	api/control/control.c api/control/control.h \
+	api/control/names.c \
 	api/control/socket.c
 nodist_libcontrol_a_SOURCES = $(CONTROL_PROTO)
 CONTROL_LIBS = libcontrol.a libapi-json.a libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)

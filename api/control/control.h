@@ -62,6 +62,21 @@ enum err control_listen(const char *path, const struct control_access *access, i
 #define CONTROL_SYNC_NAME "sync" /* of etcfs sync serve as a follower */
 enum { CONTROL_SYNC_LATE_MS = 30000 /* a synced path that is further behind raises a warning */ };
 
+/* ---- what etcfs sync shares with the coordinator of staged rollouts ---- */
+
+#define CONTROL_USERS "--users" /* in place of a local path: the accounts */
+#define CONTROL_USERS_KEY "/etcfs-users"
+#define CONTROL_PLANS "/etcfs-rollouts"
+/* Patterns of names that are never synced, so they are no part of a rollout either. */
+#define CONTROL_EDITOR_FILES ".git", "*~", ".*.sw?", "4913", ".#*", "#*#"
+
+/* The key of the file in CONTROL_PLANS that has the plan of this key, if there is one. */
+const char *control_plan_key(struct bytes key, struct arena *arena);
+/* Whether a path in /etc is one of the usual places for sudo rules or SSH keys. These files are never staged, and never
+ * reverted, because a change of one may be a revocation. */
+enum control_access_file { CONTROL_ACCESS_NONE, CONTROL_ACCESS_SUDOERS, CONTROL_ACCESS_KEYS };
+enum control_access_file control_access_of(const char *path);
+
 /* On the client port, a GET of this path with this Upgrade header begins the protocol. */
 #define CONTROL_PATH "/etcfs/control"
 #define CONTROL_UPGRADE "etcfs-control"
@@ -69,6 +84,7 @@ enum { CONTROL_SYNC_LATE_MS = 30000 /* a synced path that is further behind rais
 /* For the daemon: api/control/door.c. The context of its connections is the service. */
 extern const struct connection_protocol control_protocol;
 /* The parts of its service for etcfs sync and etcfs rollout: api/control/followers.h, api/control/rollout.c. */
+struct replica;
 struct replica_inquiry;
 struct replica_status;
 struct service;
@@ -80,9 +96,17 @@ void rollouts_free(struct rollouts *rollouts);
 /* Begins to announce what this member syncs. The path is lent until rosters_close(). */
 struct rosters *rosters_open(const struct service *service, const char *path);
 void rosters_close(struct rosters *rosters); /* may be NULL */
+/* The coordinator of staged rollouts, a thread of each member. It calls this daemon through the control socket, whose
+ * path is lent until coordinator_free(). Stop it while the socket is still served. */
+struct coordinator *coordinator_new(struct replica *replica, const char *socket);
+enum err coordinator_start(struct coordinator *coordinator) MUST_USE;
+void coordinator_stop(struct coordinator *coordinator);
+void coordinator_free(struct coordinator *coordinator);
 /* For replica_add_status(), replica_add_metrics() and replica_hear_inquiries(). ON_ANY_THREAD */
 void followers_add_status(void *followers, struct arena *arena, struct replica_status *status);
 enum err followers_metrics(void *followers, struct buffer *buffer) MUST_USE;
+void coordinator_add_status(void *coordinator, struct arena *arena, struct replica_status *status);
+enum err coordinator_metrics(void *coordinator, struct buffer *buffer) MUST_USE;
 void rollouts_heard(void *rollouts, const struct replica_inquiry *inquiry);
 
 /* Whether it follows keys at or below the path. *ret_scope is the top of those. */

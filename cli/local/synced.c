@@ -54,7 +54,7 @@ static const struct synced_rule synced_own[] = {
      PATTERNS(ACCOUNT_FILE("/passwd"), ACCOUNT_FILE("/shadow"), ACCOUNT_FILE("/group"), ACCOUNT_FILE("/gshadow"),
               ACCOUNT_FILE("/subuid"), ACCOUNT_FILE("/subgid"), "/.pwd.lock")},
     {"it is a temporary or internal file created by an editor, git or dpkg",
-     PATTERNS(".git", "*~", ".*.sw?", "4913", ".#*", "#*#", "*.dpkg-*", "*.ucf-*", "/sudoers.tmp", "/sudoers.d/*.tmp")},
+     PATTERNS(CONTROL_EDITOR_FILES, "*.dpkg-*", "*.ucf-*", "/sudoers.tmp", "/sudoers.d/*.tmp")},
     {0},
 };
 

@@ -10,8 +10,8 @@
 #include "base/setting.h"
 
 #define SYNCED_DIRECTORY "/etc/etcfs-sync"
-#define SYNCED_USERS "--users" /* in place of a path: people's accounts */
-#define SYNCED_USERS_KEY "/etcfs-users"
+#define SYNCED_USERS CONTROL_USERS /* in place of a path: people's accounts */
+#define SYNCED_USERS_KEY CONTROL_USERS_KEY
 
 enum { SYNCED_MAX = CONTROL_WITHIN_MAX /* paths of a machine: one watch has all their keys */ };
 

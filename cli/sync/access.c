@@ -11,15 +11,6 @@
 
 enum { ACCESS_CONFIG_BYTES_MAX = 1 << 20 };
 
-/* Each pattern also matches everything below it. */
-static const struct {
-	const char *pattern;
-	enum access access;
-} access_usual[] = {
-    {"/etc/sudoers", ACCESS_SUDOERS},       {"/etc/sudoers[.-]*", ACCESS_SUDOERS},       {"/etc/ssh/keys", ACCESS_KEYS},
-    {"*/authorized[_-]keys*", ACCESS_KEYS}, {"/etc/ssh/auth*_principals*", ACCESS_KEYS},
-};
-
 static void access_read_setting(char *line, const char *pattern, struct setting_list *values, struct arena *arena)
 {
 	char *rest, *word = strtok_r(line, ACCESS_SEPARATORS, &rest);
@@ -63,9 +54,9 @@ static struct setting_list access_read_patterns(struct arena *arena)
 
 static enum access access_of(const char *path, const struct setting_list *configured)
 {
-	for (size_t at = 0; at < sizeof access_usual / sizeof *access_usual; at++)
-		if (fnmatch(access_usual[at].pattern, path, FNM_LEADING_DIR) == 0)
-			return access_usual[at].access;
+	enum control_access_file usual = control_access_of(path);
+	if (usual != CONTROL_ACCESS_NONE)
+		return usual == CONTROL_ACCESS_SUDOERS ? ACCESS_SUDOERS : ACCESS_KEYS;
 	for (size_t at = 0; at < configured->count; at++)
 		if (fnmatch(configured->words[at], path, FNM_PATHNAME) == 0)
 			return ACCESS_KEYS;

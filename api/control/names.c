@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The names that etcfs sync and the coordinator of staged rollouts must agree on. */
+#include "api/control/control.h"
+
+#include <fnmatch.h>
+
+enum control_access_file control_access_of(const char *path)
+{
+	/* Each pattern also matches everything below it. */
+	static const struct {
+		const char *pattern;
+		enum control_access_file kind;
+	} usual[] = {
+	    {"/etc/sudoers", CONTROL_ACCESS_SUDOERS},
+	    {"/etc/sudoers[.-]*", CONTROL_ACCESS_SUDOERS},
+	    {"/etc/ssh/keys", CONTROL_ACCESS_KEYS},
+	    {"*/authorized[_-]keys*", CONTROL_ACCESS_KEYS},
+	    {"/etc/ssh/auth*_principals*", CONTROL_ACCESS_KEYS},
+	};
+	for (size_t at = 0; at < sizeof usual / sizeof *usual; at++)
+		if (fnmatch(usual[at].pattern, path, FNM_LEADING_DIR) == 0)
+			return usual[at].kind;
+	return CONTROL_ACCESS_NONE;
+}
+
+const char *control_plan_key(struct bytes key, struct arena *arena)
+{
+	const char *name = "";
+	for (size_t at = 1; at < key.size; at++) {
+		bool is_reserved = key.data[at] == '/' || key.data[at] == '%' || key.data[at] == '\0';
+		name = is_reserved ? arena_format(arena, "%s%%%02X", name, key.data[at])
+		                   : arena_format(arena, "%s%c", name, key.data[at]);
+	}
+	return arena_format(arena, CONTROL_PLANS "/%s", name);
+}
