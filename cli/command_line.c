@@ -117,7 +117,7 @@ static enum cli_exit command_set_option(struct command_words *words, const struc
 		                    option->argument);
 	const char **place = field;
 	bool repeats = field == invocation->except || field == invocation->checks || field == invocation->reloads ||
-	               field == invocation->groups;
+	               field == invocation->tests || field == invocation->groups;
 	while (repeats && *place != NULL)
 		place++;
 	if (place - (const char **)field == COMMAND_ARGUMENTS_MAX)

@@ -175,6 +175,11 @@ const struct command commands[] = {
      "contains a space or a slash. --except takes a pattern as in .gitignore, without negation:\n"
      "'*.key', /local.conf, 'sites/**/secret'. These options and --groups can be repeated.\n"
      "\n"
+     "--test runs after each reload. If it fails, or the machine loses contact with the cluster, the\n"
+     "machine restores its previous files. A local edit is tested before it is published. With\n"
+     "--staged, incoming changes wait for this machine's stage; see etcfs rollout plan. Accounts,\n"
+     "sudo rules and authorized SSH keys are never tested, staged or reverted.\n"
+     "\n"
      "Files are replaced by an atomic rename, which a bind mount of a single file does not follow:\n"
      "mount the directory into containers. Of a symbolic link, only the link is synced.\n"
      "\n"
@@ -184,6 +189,7 @@ const struct command commands[] = {
      "Examples\n"
      "  etcfs sync add --dry-run /etc/hosts\n"
      "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
+     "  etcfs sync add /etc/nginx --reload nginx --test 'curl -fsS localhost' --staged\n"
      "  etcfs sync add /etc/nginx --as /staging/nginx --except 'conf.d/local*'\n"
      "  etcfs sync add --users --groups sudo\n",
      command_sync_add},

@@ -145,11 +145,13 @@ libcli_a_SOURCES = \
 	cli/sync/names.c cli/sync/names.h \
 	cli/sync/own_names.c cli/sync/own_names.h \
 	cli/sync/packages.c cli/sync/packages.h \
+	cli/sync/probe.c cli/sync/probe.h \
 	cli/sync/publish.c cli/sync/publish.h \
 	cli/sync/reason.h \
 	cli/sync/renames.c cli/sync/renames.h \
 	cli/sync/report.c cli/sync/report.h \
 	cli/sync/restore.c \
+	cli/sync/revert.c cli/sync/revert.h \
 	cli/sync/round.c cli/sync/round.h \
 	cli/sync/rule.c cli/sync/rule.h \
 	cli/sync/serve.c cli/sync/serve.h \
@@ -159,6 +161,7 @@ libcli_a_SOURCES = \
 	cli/sync/status.c \
 	cli/sync/steps.c cli/sync/steps.h \
 	cli/sync/unit.c cli/sync/unit.h \
+	cli/sync/verify.c cli/sync/verify.h \
 	cli/sync/vet.c cli/sync/vet.h \
 	cli/sync/wait.c \
 	cli/sync/warnings.c cli/sync/warnings.h \

@@ -39,7 +39,8 @@ struct invocation {
 	/* These options can be repeated. Each array ends with a NULL. */
 	const char *except[COMMAND_ARGUMENTS_MAX + 1], *checks[COMMAND_ARGUMENTS_MAX + 1];
 	const char *reloads[COMMAND_ARGUMENTS_MAX + 1], *groups[COMMAND_ARGUMENTS_MAX + 1];
-	bool receive_only, all;
+	const char *tests[COMMAND_ARGUMENTS_MAX + 1];
+	bool receive_only, staged, all;
 	bool with_secrets, users, wait, forget, observers;
 	bool history, etcd, bare, patch;
 	bool takes_local; /* the command has --local */

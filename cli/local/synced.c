@@ -190,6 +190,10 @@ struct synced_options synced_options(const struct synced *synced, struct arena *
 		options_add(&options, "check", synced->checks.words[at], arena);
 	for (size_t at = 0; at < synced->reloads.count; at++)
 		options_add(&options, "reload", synced->reloads.words[at], arena);
+	for (size_t at = 0; at < synced->tests.count; at++)
+		options_add(&options, "test", synced->tests.words[at], arena);
+	if (synced->is_staged)
+		options_add(&options, "staged", NULL, arena);
 	if (synced->groups != NULL)
 		options_add(&options, "groups", synced->groups, arena);
 	if (synced->on_conflict != SYNCED_CONFLICT_DEFAULT)
@@ -221,7 +225,9 @@ const char *synced_quote(const char *word, struct arena *arena)
 const char *synced_flag(const struct synced *synced, struct synced_option option, struct arena *arena)
 {
 	if (option.value == NULL)
-		return strcmp(option.name, "receive-only") == 0 ? arena_format(arena, "--%s", option.name) : NULL;
+		return strcmp(option.name, "receive-only") == 0 || strcmp(option.name, "staged") == 0
+		           ? arena_format(arena, "--%s", option.name)
+		           : NULL;
 	if (strcmp(option.name, "as") == 0 && strcmp(option.value, synced_default_key(synced)) == 0)
 		return NULL;
 	return arena_format(arena, "--%s %s", option.name, synced_quote(option.value, arena));
@@ -339,6 +345,11 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 		TRY(synced_check_path(synced, arena, ret_problem));
 	if (is_users && synced->checks.count != 0)
 		return problem_set(ret_problem, "--check cannot be used with --users: accounts are always validated");
+	if (is_users && (synced->tests.count != 0 || synced->is_staged))
+		return problem_set(
+		    ret_problem,
+		    "%s cannot be used with --users, because changes to accounts are never delayed or reverted",
+		    synced->is_staged ? "--staged" : "--test");
 	if (synced->key == NULL)
 		synced->key = synced_default_key(synced);
 	if (!synced_is_plain_path(synced->key, arena))
@@ -389,6 +400,10 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 		synced_append(&synced->checks.words, &synced->checks.count, value, arena);
 	else if (strcmp(name, "reload") == 0)
 		synced_append(&synced->reloads.words, &synced->reloads.count, value, arena);
+	else if (strcmp(name, "test") == 0)
+		synced_append(&synced->tests.words, &synced->tests.count, value, arena);
+	else if (strcmp(name, "staged") == 0)
+		return synced_set_switch(&synced->is_staged, value, problem);
 	else if (strcmp(name, "groups") == 0)
 		synced_add_groups(synced, value, arena);
 	else if (strcmp(name, "on-conflict") == 0)
@@ -401,8 +416,8 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 		return synced_set_switch(&synced->is_imported, value, problem);
 	else
 		return problem_set(problem,
-		                   "line %zu has an unknown setting (expected path, as, except, check, reload, groups, "
-		                   "on-conflict, receive-only or paused)",
+		                   "line %zu has an unknown setting (expected path, as, except, check, reload, test, "
+		                   "staged, groups, on-conflict, receive-only or paused)",
 		                   line->number);
 	return ERR_OK;
 }

@@ -19,15 +19,16 @@ enum { SYNCED_MAX = CONTROL_WITHIN_MAX /* paths of a machine: one watch has all 
 enum synced_conflict { SYNCED_CONFLICT_DEFAULT, SYNCED_CONFLICT_HOLD, SYNCED_CONFLICT_CLUSTER };
 
 struct synced {
-	const char *file;                    /* the name of its file in the list */
-	const char *path;                    /* "/etc/nginx", or SYNCED_USERS */
-	const char *key;                     /* without a '/' at its end */
-	struct setting_list checks, reloads; /* all of them run, in this order */
+	const char *file;                           /* the name of its file in the list */
+	const char *path;                           /* "/etc/nginx", or SYNCED_USERS */
+	const char *key;                            /* without a '/' at its end */
+	struct setting_list checks, reloads, tests; /* all of them run, in this order */
 	const char *groups; /* of the system, whose members are synced; with commas between them. NULL: none */
 	const char **except;
 	size_t except_count;
 	enum synced_conflict on_conflict;
 	bool is_receive_only, is_paused;
+	bool is_staged;      /* incoming changes wait for this machine's stage of the rollout plan */
 	bool is_imported;    /* by etcfs sync import, so the machine's own files are never published: cli/sync/join.h */
 	const char *mistake; /* in its file, with the remedy; NULL: there is none */
 };

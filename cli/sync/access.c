@@ -52,6 +52,20 @@ static struct setting_list access_read_patterns(struct arena *arena)
 	return paths;
 }
 
+/* A pattern can match inside the path if its first components match the whole path. */
+struct setting_list access_patterns_in(const struct synced *synced, struct arena *arena)
+{
+	struct setting_list all = access_read_patterns(arena), found = {.words = all.words};
+	for (size_t at = 0; at < all.count && !synced_is_users(synced); at++) {
+		char *head = arena_format(arena, "%s", all.words[at]);
+		while (head[0] != '\0' && fnmatch(head, synced->path, FNM_PATHNAME) != 0)
+			*strrchr(head, '/') = '\0';
+		if (head[0] != '\0')
+			found.words[found.count++] = all.words[at];
+	}
+	return found;
+}
+
 static enum access access_of(const char *path, const struct setting_list *configured)
 {
 	enum control_access_file usual = control_access_of(path);

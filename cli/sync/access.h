@@ -10,6 +10,8 @@
 
 /* Sets `access` of the names that are not settled. */
 void access_classify(const struct synced *synced, struct names *names);
+/* The patterns from sshd's configuration that can match files in this path. */
+struct setting_list access_patterns_in(const struct synced *synced, struct arena *arena);
 /* The values of sshd's settings whose keywords match the pattern, including those in Match blocks, which apply to some
  * users. The list does not end with NULL. */
 struct setting_list access_read_sshd(const char *pattern, struct arena *arena);

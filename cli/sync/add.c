@@ -34,6 +34,8 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	                          .key = invocation->as,
 	                          .checks = add_values(invocation->checks),
 	                          .reloads = add_values(invocation->reloads),
+	                          .tests = add_values(invocation->tests),
+	                          .is_staged = invocation->staged,
 	                          .except = (const char **)invocation->except,
 	                          .except_count = add_values(invocation->except).count,
 	                          .is_receive_only = invocation->receive_only};

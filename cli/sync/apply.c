@@ -9,6 +9,7 @@
 #include "cli/sync/install.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/verify.h"
 #include "cli/sync/vet.h"
 
 static struct install apply_install_of(struct round *round)
@@ -21,16 +22,15 @@ static struct install apply_install_of(struct round *round)
 
 /* ---- files ---- */
 
-/* Sets the version of the whole local file, and adds the lines that stay. */
-static enum err apply_merge_hosts(struct round *round, struct version *old, struct bytes *content, struct arena *arena,
-                                  struct problem *problem)
+enum err apply_merge_hosts(struct round *round, struct version *old, struct bytes *content, struct arena *arena,
+                           struct problem *ret_problem)
 {
 	struct disk_file file;
 	int error = disk_read_path(HOSTS_PATH, &round->owners, arena, &file);
 	struct version shared = file.version;
 	version_set_content(&shared, hosts_shared(file.content, arena));
 	if (error != 0 || file.is_busy || !version_equal(&shared, old))
-		return problem_of(ERR_BUSY, problem, HOSTS_PATH " is being modified");
+		return problem_of(ERR_BUSY, ret_problem, HOSTS_PATH " is being modified");
 	*old = file.version;
 	*content = hosts_merge(*content, S_ISREG(old->mode) ? file.content : BYTES_NONE, arena);
 	return ERR_OK;
@@ -81,7 +81,8 @@ static enum err apply_prepare(struct round *round, struct problem *problem)
 		rule_fit_tree(names);
 	TRY(install_end_staging(&install, problem));
 	TRY(vet_steps(round, STEP_TAKE, problem));
-	return steps_check_options(round, problem);
+	TRY(steps_check_options(round, problem));
+	return verify_admit(round, STEP_TAKE, problem);
 }
 
 enum err apply_staged(struct round *round, struct problem *ret_problem)

@@ -88,6 +88,17 @@ enum err cluster_report(struct cluster *cluster, const Etcfs__Control__SyncRepor
 	                   ret_problem);
 }
 
+enum err cluster_ping(struct cluster *cluster, const char *key, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__SyncListRequest request = {
+	    .base = PROTO_BASE(etcfs__control__sync_list_request),
+	    .path = proto_data(bytes_of_string(arena_format(&arena, "%s/.", key)))};
+	const Etcfs__Control__SyncListResponse *response;
+	return cluster_ask(cluster, &(struct cluster_call){"sync_list", &request.base, false, &arena}, &response,
+	                   ret_problem);
+}
+
 enum err cluster_read(struct cluster *cluster, const char *key, struct arena *arena, struct bytes *ret_content,
                       struct problem *ret_problem)
 {

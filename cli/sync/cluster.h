@@ -23,6 +23,11 @@ struct cluster {
 	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
 	const char *warning;       /* about a key that is no longer synced; NULL: there is none */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
+	struct {
+		bool is_closed;     /* a staged rollout has not reached this machine yet */
+		bool repeats_test;  /* the machine is in a running stage, so the node's questions repeat the test */
+		const char *reason; /* why it is closed */
+	} gate;
 };
 
 /* After each error here, the problem is set. True: trying again later can help. */
@@ -34,6 +39,9 @@ enum err cluster_open(const struct invocation *invocation, struct arena *arena, 
 void cluster_close(struct cluster *cluster);
 enum err cluster_report(struct cluster *cluster, const Etcfs__Control__SyncReportRequest *request,
                         struct problem *ret_problem) MUST_USE;
+
+/* A read below this key that needs a quorum. */
+enum err cluster_ping(struct cluster *cluster, const char *key, struct problem *ret_problem) MUST_USE;
 
 struct cluster_listing {
 	const struct synced *synced;

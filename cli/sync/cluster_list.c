@@ -204,8 +204,14 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	request->revision = lister->has_begun               ? cluster->revision
 	                    : lister->listing->only != NULL ? lister->listing->revision
 	                                                    : 0;
+	request->staged = !lister->has_begun && lister->listing->synced->is_staged;
 	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request->base, lister->has_begun, &arena}, &page,
 	                problem));
+	if (page->gate != NULL) {
+		cluster->gate.is_closed = page->gate->is_closed;
+		cluster->gate.repeats_test = page->gate->repeats_test;
+		cluster->gate.reason = arena_format(lister->listing->names->arena, "%s", page->gate->reason);
+	}
 	lister->has_begun = true;
 	cluster->revision = cluster->guarded_revision = page->revision;
 	cluster->file_bytes_max = page->file_bytes_max;
@@ -239,6 +245,7 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 		return problem_of(ERR_STALE_SESSION, ret_problem, "the node has not connected to its cluster yet");
 	cluster->is_reachable = true;
 	cluster->warning = NULL;
+	memset(&cluster->gate, 0, sizeof cluster->gate);
 	if (listing->only == NULL)
 		TRY(lister_read(&lister, key, ret_problem));
 	for (size_t at = 0; listing->only != NULL && at < listing->only_count; at++)

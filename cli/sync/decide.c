@@ -14,6 +14,7 @@
 #include "cli/sync/join.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/verify.h"
 
 /* ---- versions that cannot be copied. These return the reason, or NULL ---- */
 
@@ -278,7 +279,7 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 		if (name->pending_ms == 0 && name_is_pending(name))
 			name->pending_ms = now_ms - (name->hold_before != NULL && name->step == STEP_HOLD);
 	}
-	if (has_stopped)
+	if (verify_stop_steps(round) || has_stopped)
 		rule_fit_tree(&state->names);
 	return ERR_OK;
 }

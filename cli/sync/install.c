@@ -320,6 +320,7 @@ bool install_keep(const char **kept, const char *file, const char *path, struct 
 void install_note_kept(struct name *name, const char *copy, uint64_t fingerprint, struct arena *arena)
 {
 	const char *more = name->kept.text != NULL ? "; earlier local versions are also in " INSTALL_KEPT : "";
+	name->kept.is_reverted = false;
 	name->kept.fingerprint = name->kept.text == NULL ? fingerprint : 0;
 	name->kept.text =
 	    copy != NULL

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "cli/sync/verify.h"
 
 enum { JOURNAL_NAMES_MAX = 20 /* lines about the files of one round */ };
 
@@ -42,6 +43,15 @@ static bool journal_remember(uint32_t *said, const char *text)
 	return *said != 0 && *said != before;
 }
 
+static void journal_test(struct journal *journal, const struct round *round)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct verification *verification = &round->state.verification;
+	const char *failure = verify_has_failed(verification) ? verify_explain(verification, &arena) : NULL;
+	if (round->phase >= PHASE_LOCAL_LISTED && journal_remember(&journal->test, failure))
+		log_warn("sync_held", "path=%s reason=\"%s\"", round->synced->path, failure);
+}
+
 /* A round that cannot save its state would repeat its lines about files each time. */
 void journal_round(struct journal *journal, const struct round *round)
 {
@@ -62,6 +72,7 @@ void journal_round(struct journal *journal, const struct round *round)
 		log_warn("sync_output", "path=%s output=\"%s\"", top, state->output);
 	for (size_t at = 0; at < reloads->count && round->files == FILES_RELOADED; at++)
 		log_info("sync_reloaded", "path=%s reload=\"%s\"", top, reloads->words[at]);
+	journal_test(journal, round);
 	bool is_brief = round->waits.reason == REASON_DELETING ||
 	                (round->waits.reason == REASON_CHANGING && journal->reason != REASON_CHANGING);
 	journal->reason = round->waits.reason;

@@ -5,8 +5,8 @@
 #include "cli/sync/round.h"
 
 struct journal {
-	uint32_t trouble, waits, warning; /* hashes of the last texts */
-	enum reason reason;               /* for which the last round has waited */
+	uint32_t trouble, test, waits, warning; /* hashes of the last texts */
+	enum reason reason;                     /* for which the last round has waited */
 };
 
 void journal_round(struct journal *journal, const struct round *round);

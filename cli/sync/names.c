@@ -167,7 +167,7 @@ uint64_t name_age_ms(const struct name *name, uint64_t now_ms)
 bool name_is_settled(const struct name *name)
 {
 	return name->mark == MARK_NONE && name->hold == NULL && name->pending_ms == 0 && !name->is_busy &&
-	       !name->is_unsynced && !name->sending.is_open && !name_is_staged(name) &&
+	       !name->is_unsynced && !name->sending.is_open && !name_is_staged(name) && !name_is_tested(name) &&
 	       name_is_base(name, SIDE_LOCAL) && name_is_base(name, SIDE_CLUSTER);
 }
 

@@ -80,7 +80,16 @@ struct name {
 	struct {
 		const char *text;     /* what happened to a local change that the cluster's replaced; NULL: nothing */
 		uint64_t fingerprint; /* of that change; 0: there were several, or it is unknown */
+		bool is_reverted;     /* it was not replaced, but reverted after a failed test */
 	} kept;
+	/* Its part in the change that is being tested, or was reverted: cli/sync/verify.h. */
+	struct {
+		bool is_edit, is_incoming; /* neither: it has no part. Both: it was edited after it had arrived */
+		bool is_stuck;             /* it could not be reverted */
+		struct version old, new;
+	} tested;
+	bool has_passed;       /* an unpublished local edit has passed the test */
+	struct version passed; /* the version of that edit */
 
 	/* From the local listing of this round: */
 	struct version before;      /* the local version at the listing before */
@@ -104,6 +113,7 @@ struct name {
 	bool is_revocation;             /* its step takes access away, so a pause does not delay it */
 	bool overrides; /* its step replaces a local change, which is kept and reported until it is acknowledged */
 	bool is_done;   /* the step was made */
+	bool leads_to_access; /* a directory that has to be created for an access file */
 
 	struct bytes account_line;     /* the cluster's content, if the name is of an account and has a step */
 	struct Sync__Account *account; /* saved with the state: see state.proto. NULL for files */
@@ -207,6 +217,16 @@ static inline bool name_is_pending(const struct name *name)
 static inline bool name_is_staged(const struct name *name)
 {
 	return name->taking.slot != 0;
+}
+
+static inline bool name_is_tested(const struct name *name)
+{
+	return name->tested.is_edit || name->tested.is_incoming;
+}
+
+static inline bool name_awaits_stage(const struct name *name)
+{
+	return name->step == STEP_WAIT && name->reason == REASON_STAGE;
 }
 
 static inline bool name_is_done(const struct name *name)

@@ -6,6 +6,7 @@
 #include "cli/local/secrets.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/verify.h"
 #include "cli/sync/vet.h"
 
 /* Of one revision. A larger change takes several. */
@@ -218,11 +219,12 @@ static enum err publish_checked(struct round *round, struct problem *problem)
 	struct names *names = &round->state.names;
 	if (round->accounts == NULL)
 		publish_hold_secrets(round);
-	if (checks_count(round->synced) != 0)
+	if (checks_count(round->synced) != 0 || round->synced->tests.count != 0)
 		publish_keep_together(round);
 	rule_fit_tree(names);
 	if (names_have(names, publish_is_due))
 		TRY(vet_steps(round, STEP_SEND, problem));
+	TRY(verify_admit(round, STEP_SEND, problem));
 	if (!names_have(names, publish_is_due))
 		return ERR_OK;
 	enum err err = publish_confirm(round, problem);

@@ -21,6 +21,9 @@ enum reason {
 	REASON_CHANGING,  /* somebody else changed the files or the keys during the round */
 	REASON_DELETING,  /* files are being deleted in the cluster, and more may follow */
 	REASON_ACCOUNTS,  /* the account files need an administrator */
+	/* A file: */
+	REASON_TEST,  /* it is waiting for a test, or is held because it has failed one */
+	REASON_STAGE, /* a staged rollout has not reached this machine yet */
 	REASONS,
 };
 

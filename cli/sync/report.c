@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/proto.h"
+#include "cli/sync/access.h"
+#include "cli/sync/verify.h"
 
 /* With these, the report of SYNCED_MAX paths stays below the node's limit. */
 enum { REPORT_FILES_MAX = 10, REPORT_TEXT_BYTES_MAX = 600 };
@@ -23,6 +25,7 @@ void report_note(struct report *report, size_t place, const struct synced *synce
 	path->except = (char **)synced->except;
 	path->n_except = synced->except_count;
 	path->is_paused = synced->is_paused;
+	path->is_staged = synced->is_staged;
 }
 
 void report_init(struct report *report, const struct synced_list *list)
@@ -76,8 +79,9 @@ static const char *report_name(const struct round *round, const struct name *nam
 static const char *report_reason(const struct round *round, struct arena *arena)
 {
 	const struct names *names = &round->state.names;
-	if (round_cause(round) != NULL)
-		return round_cause(round);
+	const char *summary = round_summarize(round, arena);
+	if (summary != NULL)
+		return summary;
 	for (size_t at = 0; at < names->count; at++) {
 		const struct name *name = names->all[at];
 		if (name->step == STEP_WAIT)
@@ -102,7 +106,7 @@ static void report_add_oldest(Etcfs__Control__Followed *path, const struct round
 	    arena);
 }
 
-/* A round that ends early says nothing new about revisions and questions. */
+/* A round that ends early, or during a test, says nothing new about revisions and questions. */
 Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs__Control__Followed *before,
                                           struct report_moment moment, struct arena *arena)
 {
@@ -117,7 +121,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	Etcfs__Control__Followed *path = arena_take(arena, sizeof *path);
 	int64_t seen =
 	    round_has_cluster(round) && state->revision > moment.revision ? state->revision : moment.revision;
-	bool has_ended = round->waits.reason == REASON_NONE;
+	bool has_ended = round->waits.reason == REASON_NONE && !verify_is_running(&state->verification);
 	etcfs__control__followed__init(path);
 	path->state = states[round_state(round)];
 	path->seen = has_ended ? seen : before->seen;
@@ -125,8 +129,13 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	path->revision = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? path->seen : before->revision;
 	path->reason = report_text(report_reason(round, arena), arena);
 	path->held = state->trouble.reason != REASON_NONE && state->trouble.reason != REASON_RELOAD;
-	if (state->output != NULL && state_count_holds(state) != 0)
-		path->output = arena_format(arena, "%s", state->output);
+	if (round_output(round) != NULL)
+		path->output = arena_format(arena, "%s", round_output(round));
+	path->awaits_stage = names_have(&state->names, name_awaits_stage);
+	path->was_failing = state->verification.phase == VERIFY_FAILING && state->verification.was_failing;
+	const struct setting_list patterns = access_patterns_in(round->synced, arena);
+	path->access = (char **)patterns.words;
+	path->n_access = patterns.count;
 	report_add_holds(path, round, arena);
 	report_add_oldest(path, round, arena);
 	return path;

@@ -16,7 +16,9 @@
 #include "cli/sync/listing.h"
 #include "cli/sync/machine.h"
 #include "cli/sync/publish.h"
+#include "cli/sync/revert.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/verify.h"
 
 enum { ROUND_OPEN_MS = 60 * 1000 /* a file that stays open for writing so long is held */ };
 
@@ -34,6 +36,25 @@ const char *round_cause(const struct round *round)
 	return round->state.trouble.text != NULL ? round->state.trouble.text : round->waits.text;
 }
 
+const char *round_summarize(const struct round *round, struct arena *arena)
+{
+	const struct state *state = &round->state;
+	if (round_cause(round) != NULL &&
+	    (state->trouble.reason != REASON_NONE || !verify_has_failed(&state->verification)))
+		return round_cause(round);
+	if (state->verification.phase != VERIFY_IDLE)
+		return verify_explain(&state->verification, arena);
+	return names_have(&state->names, name_awaits_stage) ? round->cluster->gate.reason : NULL;
+}
+
+const char *round_output(const struct round *round)
+{
+	const struct state *state = &round->state;
+	if (state->trouble.reason == REASON_NONE && verify_has_failed(&state->verification))
+		return state->verification.output;
+	return state_count_holds(state) != 0 ? state->output : NULL;
+}
+
 const char *round_explain(const struct name *name)
 {
 	if (name->hold != NULL)
@@ -42,6 +63,10 @@ const char *round_explain(const struct name *name)
 		return "the path is paused on this machine; run 'etcfs sync resume' to continue";
 	if (name->reason == REASON_GENERATED)
 		return "it changed during a reload, and will be published if the next reload leaves it unchanged";
+	if (name->reason == REASON_TEST)
+		return "it is waiting for a test to finish";
+	if (name->reason == REASON_STAGE)
+		return "it has changed in the cluster, but the rollout has not reached this machine yet";
 	if (name->is_busy)
 		return "a program is still writing to it";
 	return name->step == STEP_TAKE || name_is_base(name, SIDE_LOCAL) ? "it has changed in the cluster"
@@ -66,6 +91,11 @@ bool round_is_first(const struct round *round)
 	return round->cluster_id_before != NULL && round->cluster_id_before[0] == '\0';
 }
 
+bool round_is_offline(const struct round *round)
+{
+	return round->waits.reason == REASON_NO_NODE || round->waits.reason == REASON_NO_QUORUM;
+}
+
 static bool round_waits_for(const struct name *name)
 {
 	return name->step != STEP_HOLD && name_is_pending(name);
@@ -73,7 +103,8 @@ static bool round_waits_for(const struct name *name)
 
 bool round_is_unfinished(const struct round *round)
 {
-	return round->waits.reason != REASON_NONE || names_have(&round->state.names, round_waits_for);
+	return round->waits.reason != REASON_NONE || names_have(&round->state.names, round_waits_for) ||
+	       verify_is_running(&round->state.verification);
 }
 
 static bool round_has_failed_check(const struct name *name)
@@ -86,7 +117,8 @@ enum path_state round_state(const struct round *round)
 	const struct state *state = &round->state;
 	if (state->trouble.reason == REASON_RELOAD)
 		return PATH_RELOAD_FAILED;
-	if (state->trouble.reason == REASON_CHECK || names_have(&state->names, round_has_failed_check))
+	if (state->trouble.reason == REASON_CHECK || names_have(&state->names, round_has_failed_check) ||
+	    verify_has_failed(&state->verification))
 		return PATH_CHECK_FAILED;
 	if (state_count_holds(state) != 0)
 		return PATH_HELD;
@@ -139,7 +171,8 @@ static void round_follow_key(struct round *round)
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
 		name->base = (struct version){0};
-		name->sending.is_open = name->is_default = false;
+		name->sending.is_open = name->is_default = name->has_passed = false;
+		memset(&name->tested, 0, sizeof name->tested);
 	}
 	state->is_clone = false;
 	state->key = round->synced->key;
@@ -157,14 +190,22 @@ static enum err round_load(struct round *round, struct problem *problem)
 	round->trouble_before = state->trouble;
 	if (round->kind != ROUND_LOOK && names_have(&state->names, name_is_staged))
 		TRY(apply_staged(round, problem));
+	if (round->kind != ROUND_LOOK)
+		TRY(verify_resume(round, problem));
 	round_follow_key(round);
 	round->cluster_id_before = state->cluster_id;
 	return ERR_OK;
 }
 
+static enum err round_list_local(struct round *round, struct problem *problem)
+{
+	TRY(listing_local(round, problem));
+	return verify_advance(round, problem);
+}
+
 static enum err (*const round_moves[])(struct round *round, struct problem *problem) = {
-    [PHASE_LOADED] = round_load,    [PHASE_LOCAL_LISTED] = listing_local, [PHASE_CLUSTER_LISTED] = listing_cluster,
-    [PHASE_DECIDED] = decide_steps, [PHASE_PUBLISHED] = publish_steps,    [PHASE_APPLIED] = apply_steps,
+    [PHASE_LOADED] = round_load,    [PHASE_LOCAL_LISTED] = round_list_local, [PHASE_CLUSTER_LISTED] = listing_cluster,
+    [PHASE_DECIDED] = decide_steps, [PHASE_PUBLISHED] = publish_steps,       [PHASE_APPLIED] = apply_steps,
 };
 
 static bool round_is_unsettled(const struct name *name)
@@ -217,7 +258,8 @@ static void round_end_name(const struct round *round, struct name *name, uint64_
 	    name_age_ms(name, now_ms) >= ROUND_OPEN_MS)
 		name_hold(name, "a program has kept the file open for writing for over a minute; stop that program, or "
 		                "exclude the file with --except");
-	if (!name_is_pending(name) && (round->phase >= PHASE_DECIDED || name_is_base(name, SIDE_CLUSTER)))
+	if (name_awaits_stage(name) ||
+	    (!name_is_pending(name) && (round->phase >= PHASE_DECIDED || name_is_base(name, SIDE_CLUSTER))))
 		name->pending_ms = 0;
 	else if (name->pending_ms == 0)
 		name->pending_ms = now_ms;
@@ -250,6 +292,16 @@ static enum err round_save(struct round *round, struct problem *problem)
 	return ERR_OK;
 }
 
+static void round_reload(struct round *round)
+{
+	struct problem problem;
+	steps_find_offline_edits(round);
+	enum err err = verify_end_round(round, &problem);
+	steps_reload(round);
+	if (err != ERR_OK)
+		round_fail(round, err, &problem);
+}
+
 static void round_end(struct round *round)
 {
 	struct problem problem;
@@ -259,7 +311,7 @@ static void round_end(struct round *round)
 	if (round->phase >= PHASE_DECIDED && round->kind != ROUND_LOOK)
 		join_record_progress(round);
 	if (is_listed && round->kind != ROUND_LOOK)
-		steps_reload(round);
+		round_reload(round);
 	uint64_t now_ms = clock_steady_ms();
 	for (size_t at = 0; at < round->state.names.count && is_listed; at++)
 		round_end_name(round, round->state.names.all[at], now_ms);
@@ -342,6 +394,7 @@ enum err round_forget(const struct synced *synced, enum round_patience patience,
 		if (names_have(&round.state.names, name_is_done))
 			steps_reload(&round);
 		state_remove(synced);
+		revert_remove_copies(synced);
 		err = ERR_OK;
 	}
 	close(lock);

@@ -19,6 +19,7 @@
 #include "base/label.h"
 #include "cli/sync/changes.h"
 #include "cli/sync/cluster.h"
+#include "cli/sync/probe.h"
 #include "cli/sync/state.h"
 
 enum round_kind {
@@ -80,6 +81,8 @@ struct round {
 	/* Not NULL: no other file has changed, either here or in the cluster up to `revision`. */
 	const struct changes *changes;
 	int64_t revision;
+	const struct probe_result *probed; /* NULL: no test has finished */
+	bool is_asked;                     /* the round answers a new question of the node */
 
 	/* The outcome: */
 	enum round_phase phase;
@@ -87,8 +90,10 @@ struct round {
 	struct cause waits, trouble_before;
 	const char *cluster_id_before;
 	enum { FILES_UNCHECKED, FILES_CHECKED, FILES_RELOADED } files; /* the local ones, as they are now */
-	const char *kept;    /* the directory with replaced files; NULL: none were kept */
-	const char *warning; /* NULL: none */
+	const char *kept;                  /* the directory with replaced files; NULL: none were kept */
+	const char *warning;               /* NULL: none */
+	const char *reload_failure;        /* NULL: no reload has failed in this round */
+	bool has_used_probe, has_baseline; /* see cli/sync/verify.c */
 	bool is_unpublished; /* the machine is joining, and the cluster does not have the path: cli/sync/join.h */
 
 	/* SCOPE_SOME lists only `only`. If that turns out to be too little, the round begins again. */
@@ -110,12 +115,17 @@ enum path_state round_state(const struct round *round);
 bool round_is_unfinished(const struct round *round);
 bool round_has_cluster(const struct round *round); /* both sides were listed */
 bool round_is_first(const struct round *round);    /* the cluster was never listed before */
+bool round_is_offline(const struct round *round);  /* the node or the cluster could not be reached */
 /* `below` as in round_choice. */
 bool round_is_below(const struct round *round, const struct name *name, const char *below);
 /* For messages: the path of a file, or a line of an account. */
 const char *round_show(const struct round *round, const struct name *name, struct arena *arena);
 /* Why the whole path is held or waits; NULL: it does not. */
 const char *round_cause(const struct round *round);
+/* The same, or else the state of its test or its stage. NULL: there is nothing to say about the whole path. */
+const char *round_summarize(const struct round *round, struct arena *arena);
+/* Of the check, reload or test that has failed; NULL: none. */
+const char *round_output(const struct round *round);
 /* Why a pending name is not the same on both sides. */
 const char *round_explain(const struct name *name);
 

@@ -128,6 +128,8 @@ static void serve_note_change(struct serve *serve, const Etcfs__Control__Change 
 		struct changes *changes = &serve->children[at % serve->list.count].changes;
 		struct bytes top = bytes_of_string(serve->list.all[at % serve->list.count].key);
 		struct bytes key = proto_bytes(change->events[at / serve->list.count]->record->key);
+		changes->is_all |= serve->list.all[at % serve->list.count].is_staged &&
+		                   bytes_equal(key, bytes_of_string(control_plan_key(top, arena)));
 		if (!scope_holds(top, key))
 			continue;
 		changes->is_all |= change->revision > serve->revision || key.size > PATH_MAX;
@@ -182,12 +184,19 @@ static void serve_begin_watch(struct serve *serve)
 	arena_reset(arena);
 	Etcfs__Control__WatchRequest request = ETCFS__CONTROL__WATCH_REQUEST__INIT;
 	request.path = proto_data(BYTES_LITERAL("/"));
-	request.within = arena_zero(arena, serve->list.count, sizeof *request.within);
-	for (size_t at = 0; at < serve->list.count; at++)
+	request.within = arena_zero(arena, serve->list.count + 1, sizeof *request.within);
+	bool has_stages = false;
+	for (size_t at = 0; at < serve->list.count; at++) {
 		if (serve->list.all[at].mistake == NULL)
 			request.within[request.n_within++] = proto_data(bytes_of_string(serve->list.all[at].key));
+		has_stages |= serve->list.all[at].is_staged;
+	}
+	if (has_stages)
+		request.within[request.n_within++] = proto_data(BYTES_LITERAL(CONTROL_PLANS));
 	if (request.n_within == 0) /* it only tells when the node has restarted */
 		request.path = proto_data(BYTES_LITERAL("/.etcfs"));
+	if (request.n_within > CONTROL_WITHIN_MAX) /* watch all keys instead */
+		request.n_within = 0;
 	if (client_open_at_once(serve->invocation, arena, &serve->watch, &serve->watch_problem) == EXIT_OK) {
 		serve->watch_state = WATCH_ASKED;
 		request.follower = report_follower(&serve->report, &serve->watch, arena);

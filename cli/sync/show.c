@@ -50,16 +50,15 @@ void show_add(Etcfs__Control__SyncSummary *summary, const struct round *round, s
 	const struct state *state = &round->state;
 	Etcfs__Control__SyncPath *path = arena_take(arena, sizeof *path);
 	enum path_state outcome = round_state(round);
-	*path = (Etcfs__Control__SyncPath){
-	    .base = PROTO_BASE(etcfs__control__sync_path),
-	    .path = proto_data(bytes_of_string(round->synced->path)),
-	    .key = proto_data(bytes_of_string(round->synced->key)),
-	    .state = (char *)(outcome >= PATH_HELD      ? "held"
-	                      : outcome == PATH_WAITING ? "waiting"
-	                                                : "same"),
-	    .reason = arena_format(arena, "%s", round_cause(round) != NULL ? round_cause(round) : ""),
-	    .output = arena_format(arena, "%s", outcome >= PATH_HELD && state->output != NULL ? state->output : ""),
-	    .paused = round->synced->is_paused};
+	*path = (Etcfs__Control__SyncPath){.base = PROTO_BASE(etcfs__control__sync_path),
+	                                   .path = proto_data(bytes_of_string(round->synced->path)),
+	                                   .key = proto_data(bytes_of_string(round->synced->key)),
+	                                   .state = (char *)(outcome >= PATH_HELD      ? "held"
+	                                                     : outcome == PATH_WAITING ? "waiting"
+	                                                                               : "same"),
+	                                   .reason = arena_format(arena, "%s", round_summarize(round, arena) ?: ""),
+	                                   .output = arena_format(arena, "%s", round_output(round) ?: ""),
+	                                   .paused = round->synced->is_paused};
 	for (size_t at = 0; at < state->names.count; at++) {
 		const struct name *name = state->names.all[at];
 		if (name_is_pending(name)) {

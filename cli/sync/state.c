@@ -92,6 +92,37 @@ static struct version state_version(const Sync__Version *stored, const struct ve
 	return version;
 }
 
+static void state_load_tested(struct name *name, const Sync__Name *stored, struct arena *arena)
+{
+	name->kept.is_reverted = stored->kept_is_reverted;
+	name->has_passed = stored->passed != NULL;
+	name->passed = state_version(stored->passed, &(struct version){0}, arena);
+	if (stored->tested == NULL)
+		return;
+	name->tested.is_edit = stored->tested->is_edit;
+	name->tested.is_incoming = stored->tested->is_incoming;
+	name->tested.is_stuck = stored->tested->is_stuck;
+	name->tested.old = state_version(stored->tested->old, &(struct version){0}, arena);
+	name->tested.new = state_version(stored->tested->new_, &(struct version){0}, arena);
+}
+
+static struct verification state_load_verification(const Sync__Verification *stored, struct arena *arena)
+{
+	if (stored == NULL || stored->phase >= VERIFY_PHASES || stored->swap >= SWAPS)
+		return (struct verification){0};
+	return (struct verification){.phase = (enum verify_phase)stored->phase,
+	                             .serial = stored->serial,
+	                             .swap = (enum swap)stored->swap,
+	                             .attempts = stored->attempts,
+	                             .retries = stored->retries,
+	                             .was_failing = stored->was_failing,
+	                             .had_contact = stored->had_contact,
+	                             .peers = state_text(stored->peers, arena),
+	                             .failure = state_text(stored->failure, arena),
+	                             .output = state_text(stored->output, arena),
+	                             .has_lost_contact = stored->has_lost_contact};
+}
+
 static void state_add(struct names *names, const Sync__Name *stored, struct arena *scratch)
 {
 	struct arena *arena = names->arena;
@@ -127,6 +158,7 @@ static void state_add(struct names *names, const Sync__Name *stored, struct aren
 	name->taking.keeps_old = stored->keeps_old;
 	name->taking.old = state_version(stored->taking_old, &(struct version){0}, arena);
 	name->taking.new = state_version(stored->taking_new, &(struct version){0}, arena);
+	state_load_tested(name, stored, arena);
 	ProtobufCMessage *account;
 	if (stored->account != NULL &&
 	    control_unpack(&sync__account__descriptor, control_pack(&stored->account->base, arena), arena, &account) ==
@@ -196,6 +228,7 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 	state->trouble.text = state_text(stored->trouble, arena);
 	state->trouble.reason = state_reason(stored->trouble_reason, state->trouble.text, REASON_ERROR);
 	state->output = state_text(stored->output, arena);
+	state->verification = state_load_verification(stored->verification, arena);
 	for (size_t at = 0; at < stored->n_names; at++)
 		state_add(&state->names, stored->names[at], scratch);
 	names_sort(&state->names);
@@ -253,6 +286,36 @@ static Sync__Version *state_store_version(const struct version *version, const s
 	return stored;
 }
 
+static Sync__Tested *state_store_tested(const struct name *name, struct arena *arena)
+{
+	Sync__Tested *stored = arena_take(arena, sizeof *stored);
+	*stored = (Sync__Tested){.base = PROTO_BASE(sync__tested),
+	                         .is_edit = name->tested.is_edit,
+	                         .is_incoming = name->tested.is_incoming,
+	                         .is_stuck = name->tested.is_stuck,
+	                         .old = state_store_version(&name->tested.old, NULL, arena),
+	                         .new_ = state_store_version(&name->tested.new, NULL, arena)};
+	return stored;
+}
+
+static Sync__Verification *state_store_verification(const struct verification *verification, struct arena *arena)
+{
+	Sync__Verification *stored = arena_take(arena, sizeof *stored);
+	*stored = (Sync__Verification){.base = PROTO_BASE(sync__verification),
+	                               .phase = verification->phase,
+	                               .serial = verification->serial,
+	                               .swap = verification->swap,
+	                               .attempts = verification->attempts,
+	                               .retries = verification->retries,
+	                               .was_failing = verification->was_failing,
+	                               .had_contact = verification->had_contact,
+	                               .peers = (char *)verification->peers,
+	                               .failure = (char *)verification->failure,
+	                               .output = (char *)verification->output,
+	                               .has_lost_contact = verification->has_lost_contact};
+	return verification->serial != 0 ? stored : NULL;
+}
+
 static Sync__Name *state_store_name(const struct name *name, struct arena *arena)
 {
 	Sync__Name *stored = arena_take(arena, sizeof *stored);
@@ -285,6 +348,9 @@ static Sync__Name *state_store_name(const struct name *name, struct arena *arena
 	    .slot = name->taking.slot,
 	    .inode = name->taking.inode,
 	    .account = name->account,
+	    .tested = name_is_tested(name) ? state_store_tested(name, arena) : NULL,
+	    .passed = name->has_passed ? state_store_version(&name->passed, NULL, arena) : NULL,
+	    .kept_is_reverted = name->kept.text != NULL && name->kept.is_reverted,
 	    .keeps_old = name->taking.keeps_old,
 	    .taking_old = state_store_version(&name->taking.old, &(struct version){0}, arena),
 	    .taking_new = state_store_version(&name->taking.new, &(struct version){0}, arena),
@@ -364,6 +430,7 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	                            .reload_began_ns = state->reload.began_ns,
 	                            .reload_ended_ns = state->reload.ended_ns,
 	                            .reload_was_quiet = state->reload.was_quiet,
+	                            .verification = state_store_verification(&state->verification, &arena),
 	                            .trouble = (char *)state->trouble.text,
 	                            .trouble_reason = state->trouble.reason,
 	                            .output = (char *)state->output};

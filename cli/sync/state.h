@@ -10,6 +10,34 @@
 
 #define STATE_DIRECTORY "/var/lib/etcfs-sync"
 
+/* See cli/sync/verify.h. The numbers are stored in the state file. */
+enum verify_phase {
+	VERIFY_IDLE,
+	VERIFY_BASELINE,
+	VERIFY_TESTING,
+	VERIFY_REPEATING, /* like VERIFY_TESTING, but at the end of a stage's bake time */
+	VERIFY_FAILING,
+	VERIFY_REVERTED,
+	VERIFY_REJECTED,
+	VERIFY_SUSPENDED,
+	VERIFY_PHASES,
+};
+enum swap { SWAP_NONE, SWAP_TO_OLD, SWAP_TO_NEW, SWAPS };
+
+struct verification {
+	enum verify_phase phase;
+	uint64_t serial;   /* counts the phases, so that a late result is recognized */
+	enum swap swap;    /* that has begun and is not complete */
+	uint32_t attempts; /* of this change that have failed */
+	bool retries;      /* the change is tried again after its revert */
+	/* Before the change: */
+	bool was_failing, had_contact;
+	const char *peers; /* as in struct probe_result */
+	/* With the change; NULL: none */
+	const char *failure, *output;
+	bool has_lost_contact;
+};
+
 struct state {
 	struct names names;
 	struct bytes dormant;         /* the names that state_load_some() has left packed */
@@ -26,6 +54,7 @@ struct state {
 
 	bool reload_is_due;
 	struct reload_run reload;
+	struct verification verification;
 	struct cause trouble; /* a hold of the whole path */
 	const char *output;   /* of a check or reload that has failed; NULL: none */
 	uint32_t checksum;    /* of the file */

@@ -23,12 +23,18 @@ static const char *status_find_age(const struct round *look, Etcfs__Control__Syn
 }
 
 /* `late` is the reason why the path is behind, or NULL. */
-static enum cli_exit status_warn(const Etcfs__Control__SyncPath *path, const char *name, const char *late)
+static enum cli_exit status_warn(const Etcfs__Control__SyncPath *path, const struct synced *synced, const char *late)
 {
+	const char *name = synced->path;
 	if (path->paused)
 		command_fail(EXIT_OK, "warning: %s is paused on this machine; to continue, run: etcfs sync resume %s",
 		             name, name);
-	if (path->n_kept != 0)
+	if (path->n_kept != 0 && synced->tests.count != 0)
+		command_fail(EXIT_FAILED,
+		             "local changes were backed up and replaced, for the reasons listed above. Review them, "
+		             "and reapply any that are still needed. Then run: etcfs sync ack %s",
+		             name);
+	else if (path->n_kept != 0)
 		command_fail(EXIT_FAILED,
 		             "local changes were backed up and replaced with the cluster's versions. Review them, and "
 		             "reapply any that revoked someone's access. Then run: etcfs sync ack %s",
@@ -61,7 +67,7 @@ enum cli_exit command_sync(const struct invocation *invocation, struct arena *ar
 	}
 	status = show_summary(&session, &summary);
 	for (size_t at = 0; at < count; at++)
-		if (status_warn(summary.paths[at], selections[at].synced->path, late[at]) != EXIT_OK)
+		if (status_warn(summary.paths[at], selections[at].synced, late[at]) != EXIT_OK)
 			status = EXIT_FAILED;
 	if (count == 0 && !invocation->json)
 		printf("nothing is synced on this machine; see etcfs sync add --help\n");

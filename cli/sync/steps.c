@@ -8,6 +8,7 @@
 #include "cli/local/reload.h"
 #include "cli/sync/accounts.h"
 #include "cli/sync/hosts.h"
+#include "cli/sync/verify.h"
 
 size_t steps_count(const struct names *names, enum step step)
 {
@@ -111,10 +112,9 @@ struct shell_result steps_check(struct round *round, const struct preview *previ
 }
 
 /* An edit takes effect on its own machine even if it cannot be published yet. */
-static void steps_find_offline_edits(struct round *round)
+void steps_find_offline_edits(struct round *round)
 {
-	bool is_offline = round->waits.reason == REASON_NO_NODE || round->waits.reason == REASON_NO_QUORUM;
-	if (!is_offline || round_is_first(round) || round->synced->is_receive_only)
+	if (!round_is_offline(round) || round_is_first(round) || round->synced->is_receive_only)
 		return;
 	for (size_t at = 0; at < round->state.names.count; at++) {
 		struct name *name = round->state.names.all[at];
@@ -124,7 +124,7 @@ static void steps_find_offline_edits(struct round *round)
 			name->reason = REASON_GENERATED;
 		else if (name->at[SIDE_LOCAL].has_changed ||
 		         (name->step == STEP_WAIT && !name_is_base(name, SIDE_LOCAL)))
-			round->state.reload_is_due |= !generated_is_suspect(name);
+			round->state.reload_is_due |= !generated_is_suspect(name) && !verify_is_needed(round, name);
 	}
 }
 
@@ -145,6 +145,7 @@ static void steps_run_reload(struct round *round)
 	for (size_t at = 0; at < state->names.count; at++)
 		state->names.all[at]->is_reloaded = !name_is_base(state->names.all[at], SIDE_LOCAL);
 	state->reload_is_due = result.failure != NULL;
+	round->reload_failure = result.failure;
 	if (result.failure != NULL) {
 		state->trouble = (struct cause){
 		    REASON_RELOAD, arena_format(&round->arena, "the files were updated, but %s", result.failure)};
@@ -165,6 +166,8 @@ static bool steps_is_unpublished(const struct name *name)
 static bool steps_delay_reload(const struct round *round)
 {
 	const struct names *names = &round->state.names;
+	if (round->state.verification.phase == VERIFY_TESTING || round->state.verification.phase == VERIFY_REVERTED)
+		return false;
 	if (round->synced->is_paused)
 		return !names_have(names, name_is_done) ||
 		       (round->choice == NULL && names_have(names, steps_is_unpublished));
@@ -172,12 +175,28 @@ static bool steps_delay_reload(const struct round *round)
 	       round->watcher->unrest_ms(round->watcher->argument) < ROUND_SETTLE_MS;
 }
 
+bool steps_may_reload(struct round *round)
+{
+	const struct setting_list *reloads = &round->synced->reloads;
+	struct shell_result result =
+	    round->files == FILES_UNCHECKED ? steps_check(round, NULL) : (struct shell_result){0};
+	if (result.failure == NULL)
+		return true;
+	round->state.output = result.output;
+	round->state.trouble = (struct cause){
+	    REASON_CHECK,
+	    reload_count(round->synced) == 0
+	        ? arena_format(&round->arena, "the test is postponed until you fix the local files: %s", result.failure)
+	        : arena_format(&round->arena, "the reload '%s' is postponed until you fix the local files: %s",
+	                       reloads->count != 0 ? reloads->words[0] : "systemctl daemon-reload", result.failure)};
+	return false;
+}
+
 void steps_reload(struct round *round)
 {
 	struct state *state = &round->state;
-	const struct setting_list *reloads = &round->synced->reloads;
-	steps_find_offline_edits(round);
-	state->reload_is_due |= generated_needs_reload(&state->names, clock_wall_ns());
+	state->reload_is_due |=
+	    !verify_is_running(&state->verification) && generated_needs_reload(&state->names, clock_wall_ns());
 	if (reload_count(round->synced) == 0) {
 		state->reload_is_due = false;
 		for (size_t at = 0; at < state->names.count; at++)
@@ -192,15 +211,6 @@ void steps_reload(struct round *round)
 			    (struct cause){REASON_PAUSED, "the reload is postponed until you run 'etcfs sync resume'"};
 		return;
 	}
-	struct shell_result result =
-	    round->files == FILES_UNCHECKED ? steps_check(round, NULL) : (struct shell_result){0};
-	if (result.failure == NULL) {
+	if (steps_may_reload(round))
 		steps_run_reload(round);
-		return;
-	}
-	state->output = result.output;
-	state->trouble = (struct cause){
-	    REASON_CHECK,
-	    arena_format(&round->arena, "the reload '%s' is postponed until you fix the local files: %s",
-	                 reloads->count != 0 ? reloads->words[0] : "systemctl daemon-reload", result.failure)};
 }

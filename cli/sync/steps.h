@@ -18,5 +18,9 @@ enum err steps_check_options(const struct round *round, struct problem *ret_prob
 
 /* Runs the path's checks: on the local files, with the changes of `preview` unless that is NULL. */
 struct shell_result steps_check(struct round *round, const struct preview *preview);
+/* Makes a reload due for edits that cannot be published yet, unless they have to be tested first. */
+void steps_find_offline_edits(struct round *round);
+/* Whether the local files pass their checks. A failure is the state's trouble. */
+bool steps_may_reload(struct round *round);
 /* If one is due, and the files pass their checks. A failure is the state's trouble. */
 void steps_reload(struct round *round);

@@ -13,6 +13,7 @@
 #include "cli/sync/machine.h"
 #include "cli/sync/report.h"
 #include "cli/sync/service.pb-c.h"
+#include "cli/sync/verify.h"
 #include "cli/sync/watches.h"
 
 enum {
@@ -52,6 +53,7 @@ struct worker {
 	Etcfs__Control__Followed *outcome;
 	struct arena outcome_arena;
 	struct journal journal;
+	struct probe probe;
 };
 
 /* ---- etcfs sync serve ---- */
@@ -176,7 +178,8 @@ static bool worker_has_error(const struct name *name)
 
 static bool worker_waits_briefly(const struct name *name)
 {
-	return name->step == STEP_WAIT && name->reason != REASON_PAUSED;
+	return name->step == STEP_WAIT && name->reason != REASON_PAUSED && name->reason != REASON_TEST &&
+	       name->reason != REASON_STAGE;
 }
 
 /* Until the next round, if no event comes. Nothing announces that a disk has room again, or is writable. */
@@ -193,7 +196,10 @@ static uint64_t worker_rest_ms(struct worker *worker, const struct round *round)
 		return again_ms;
 	if (round->waits.reason == REASON_NO_QUORUM || (round->waits.reason == REASON_NO_NODE && worker->has_watch))
 		return again_ms;
-	if (round_state(round) == PATH_SAME) {
+	if (verify_is_running(&state->verification))
+		return worker->probe.socket >= 0 ? UINT32_MAX : again_ms;
+	if (round_state(round) == PATH_SAME ||
+	    (round_state(round) == PATH_WAITING && names_have(&state->names, name_awaits_stage))) {
 		worker->retry_ms = 0;
 		return UINT32_MAX;
 	}
@@ -249,6 +255,16 @@ static void worker_report(struct worker *worker, const struct round *round)
 	worker_send(worker, progress);
 }
 
+/* A round that could not list the local files has not saved what it made of the probe's result. */
+static void worker_probe(struct worker *worker, const struct round *round)
+{
+	if (round->phase < PHASE_LOCAL_LISTED)
+		return;
+	const struct probe_job job = verify_next_job(round);
+	worker->probe.has_result &= !round->has_used_probe;
+	probe_ensure(&worker->probe, worker->invocation, worker->synced, &job);
+}
+
 /* Without the watch, a round still notes the local changes, and reloads them. */
 static void worker_round(struct worker *worker)
 {
@@ -265,7 +281,7 @@ static void worker_round(struct worker *worker)
 	watches_add_above(&worker->watches);
 	worker_read_events(worker);
 	worker->began_ms = clock_steady_ms();
-	worker->changes.is_all |= worker->began_ms >= worker->all_due_ms;
+	worker->changes.is_all |= worker->began_ms >= worker->all_due_ms || worker->probe.has_result;
 	changes_add_all(&worker->changes, &worker->watches.changes);
 	changes_clear(&worker->watches.changes);
 	struct round round = {.invocation = worker->invocation,
@@ -276,10 +292,13 @@ static void worker_round(struct worker *worker)
 	                      .watcher = &watcher,
 	                      .was_unwatched = !worker->has_caught_up,
 	                      .changes = &worker->changes,
-	                      .revision = worker->moment.revision};
+	                      .revision = worker->moment.revision,
+	                      .probed = worker->probe.has_result ? &worker->probe.result : NULL,
+	                      .is_asked = worker->moment.question != worker->outcome->question};
 	round_run(&round);
 	if (is_open)
 		cluster_close(&cluster);
+	worker_probe(worker, &round);
 	journal_round(&worker->journal, &round);
 	worker_report(worker, &round);
 	worker_plan(worker, &round);
@@ -301,12 +320,20 @@ static bool worker_is_over(const struct worker *worker)
 
 static void worker_wait(struct worker *worker)
 {
-	struct pollfd ends[] = {{.fd = worker->watches.fd, .events = POLLIN}, {.fd = worker->socket, .events = POLLIN}};
+	struct pollfd ends[] = {{.fd = worker->watches.fd, .events = POLLIN},
+	                        {.fd = worker->socket, .events = POLLIN},
+	                        {.fd = worker->probe.socket, .events = POLLIN}};
 	uint64_t now_ms = clock_steady_ms(),
 	         until_ms = MIN(worker_due_ms(worker), worker->reported_ms + WORKER_REPORT_MS);
-	poll(ends, 2, until_ms > now_ms && !worker_is_over(worker) ? (int)(until_ms - now_ms) : 0);
+	poll(ends, sizeof ends / sizeof *ends,
+	     until_ms > now_ms && !worker_is_over(worker) ? (int)(until_ms - now_ms) : 0);
 	worker_read_events(worker);
 	worker_read_notices(worker);
+	if (probe_read(&worker->probe)) {
+		worker->kind = ROUND_WHOLE;
+		worker->due_ms =
+		    MIN(worker->due_ms, clock_steady_ms() + (worker->probe.has_result ? 0 : WORKER_AGAIN_MS));
+	}
 	if (worker->watches.has_hint)
 		worker_retry(worker);
 	worker->watches.has_hint = false;
@@ -320,7 +347,8 @@ void worker_run(const struct invocation *invocation, const struct synced *synced
 	                        .socket = socket,
 	                        .kind = ROUND_WHOLE,
 	                        .reported_ms = clock_steady_ms(),
-	                        .outcome = &unknown};
+	                        .outcome = &unknown,
+	                        .probe.socket = -1};
 	watches_open(&worker.watches, synced);
 	poll(&(struct pollfd){.fd = socket, .events = POLLIN}, 1, -1); /* for its turn */
 	for (;;) {

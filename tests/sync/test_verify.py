@@ -1,0 +1,198 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""sync add --test: a change that fails its test is reverted on the machine that has tested it. The "service" is the
+file $ROOT/live, which the reload writes. tests/package/test_sync_revert_long.py has real services and firewalls."""
+
+import itertools
+import json
+import subprocess
+import sys
+
+from lib.harness import expect, save, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site, tree
+
+APP = "mkdir -p app/old app/mode; echo good >app/main; echo 1 >app/old/file; echo 1 >app/kind"
+CHANGE = "rm -r old kind; mkdir kind; echo 2 >kind/new; ln -s main link; chmod 700 mode; echo {} >main"
+# A failed reload is noticed much sooner than a failed test, which is repeated for five seconds.
+RELOAD = "--reload 'cat /etc/app/main | tee $ROOT/live >>$ROOT/reloads; ! grep fatal $ROOT/live'"
+TEST = ("--test 'while grep -q slow $ROOT/live && test ! -e $ROOT/go; do sleep 0.2; done; "
+        "! grep bad $ROOT/live && test ! -e $ROOT/down'")
+OPTIONS = f"{RELOAD} {TEST}"
+SECONDS = 2 * ARRIVAL_SECONDS
+
+
+def _reloads(machine):
+    return (machine.root / "reloads").read_text().split()
+
+
+def _wait_live(machine, text):
+    until(lambda: _reloads(machine)[-1] == text, SECONDS, f"{machine.name} has reloaded {text}")
+
+
+def _wait_logged(machine, text, count=1):
+    until(lambda: machine.log.read_text().count(text) >= count, SECONDS, f"{machine.name} logs {text}")
+
+
+def _wait_failed(machine, reason):
+    _wait_logged(machine, f"sync_held path=/etc/app reason=\"{reason}")
+    return machine.sync("", status=1)
+
+
+def _saved(machine):
+    return [file.read_text() for file in sorted(machine.etc.glob("etcfs-sync/.kept/*/etc/app/main"))]
+
+
+def _findings(node):
+    return {finding["name"] for finding in json.loads(node.etcfs("health", "--json", status=None))["findings"]}
+
+
+def a_bad_edit_is_reverted_and_never_published(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        before, revision = tree(a / "app"), site[1].status()["revision"]
+        said = a.sh(f"cd app; {CHANGE.format('bad')}; etcfs rollout --wait /etc/app", status=1)
+        expect("was reverted" in said and "  | bad\n" in said, f"the author is told:\n{said}")
+        expect(tree(a / "app") == before and _reloads(a) == ["good", "bad", "good"], f"it is back: {_reloads(a)}")
+        expect(site[1].status()["revision"] == revision, "nothing was published")
+        expect(_saved(a) == ["bad\n"] and "is saved in /etc/etcfs-sync/.kept/" in a.sync("", status=1), "it is saved")
+        expect({"check_failed", "sync_kept"} <= _findings(site[1]), "health warns")
+        a.sync("ack /etc/app")
+        a.sh("etcfs rollout --wait /etc/app")
+        a.sh("echo fatal >app/main; etcfs rollout --wait /etc/app", status=1)
+        a.sh("echo better >app/main; etcfs rollout --wait /etc/app; etcfs sync")
+        expect(site[1].etcfs("get", "/app/main") == "better\n" and _reloads(a).count("better") == 1, "the fix passes")
+        copies = {file.read_text() for file in a.root.glob("var/lib/etcfs-sync/*.copies/*")}
+        expect(copies == {"better\n", "1\n"}, f"only the current files have copies: {copies}")
+        a.sync("remove /etc/app")
+        expect(not list(a.root.glob("var/lib/etcfs-sync/*.copies")), "they go with the path")
+
+
+def a_bad_change_is_reverted_once_and_a_fix_follows(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        before = tree(a / "app")
+        sh(f"{a.root}/bin/etcfs together . sh -c '{CHANGE.format('fatal')}'", cwd=site[1] / "app")
+        _wait_failed(a, "the change was reverted")
+        a.kill()
+        a.serve().settle()
+        expect(tree(a / "app") == before and _reloads(a)[-1] == "good", "the previous files are in effect")
+        expect(a.log.read_text().count("sync_reverted") == 1 and not _saved(a), "it is not tried again")
+        save(site[1] / "app/main", "fixed\n")
+        a.sh("etcfs rollout --wait /etc/app")
+        expect(tree(a / "app") == tree(site[1] / "app"), "the whole change arrives with its fix")
+
+
+def a_failing_service_does_not_block_its_repair(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        a.sh("touch $ROOT/down")
+        save(site[1] / "app/main", "first\n")
+        expect("was not reverted" in _wait_failed(a, "the test"), "the failure is reported")
+        expect(_reloads(a) == ["good", "first"], "an incoming change stays")
+        a.sh("echo second >app/main")
+        until(lambda: site[1].etcfs("get", "/app/main") == "second\n", SECONDS, "an edit is published")
+        _wait_live(a, "second")
+        a.sh("rm $ROOT/down")
+        _wait_logged(a, "sync_recovered")
+        a.sync("")
+
+
+def a_service_without_a_reload_does_not_count_as_already_failing(site):
+    with site.syncing(1, APP, "--test '! grep bad /etc/app/main'") as (a,):
+        a.sh("echo bad >app/main; etcfs rollout --wait /etc/app", status=1)
+        expect(a.text("app/main") == site[1].etcfs("get", "/app/main") == "good\n", "the edit is reverted")
+
+
+def an_edit_is_tried_again_after_an_unrelated_outage(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        a.sh("echo slow >app/main")
+        _wait_live(a, "slow")
+        a.sh("touch $ROOT/down $ROOT/go")
+        expect("may be tried again" in _wait_failed(a, "the change was reverted"), "it says so")
+        a.sh("rm $ROOT/down")
+        until(lambda: site[1].etcfs("get", "/app/main") == "slow\n", SECONDS, "the edit is published")
+        a.sync("")
+
+
+def an_edit_during_a_test_gets_its_own_test(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        for first, second in (("slowbad", "fixed"), ("slow", "fatal")):
+            a.sh(f"rm -f $ROOT/go; echo {first} >app/main")
+            _wait_live(a, first)
+            a.sh(f"echo {second} >app/main; touch $ROOT/go")
+            _wait_live(a, second)
+            a.sh("etcfs rollout --wait /etc/app", status=1 if second == "fatal" else 0)
+            published = site[1].etcfs("get", "/app/main").strip()
+            expect(published == (first if second == "fatal" else second), f"the cluster has {published}")
+
+
+def access_files_are_neither_delayed_nor_reverted(site):
+    with site.syncing(1, f"{APP}; echo key >app/authorized_keys; echo key >app/authorized_keys2", OPTIONS) as (a,):
+        sh(f"{a.root}/bin/etcfs together . sh -c 'echo slowbad >main; rm authorized_keys'", cwd=site[1] / "app")
+        _wait_live(a, "slowbad")
+        a.sh("rm app/authorized_keys2")
+        sh("mkdir anna; echo key >anna/authorized_keys", cwd=site[1] / "app")
+        a.wait_for("app/anna/authorized_keys", "key\n")
+        until(lambda: not (site[1] / "app/authorized_keys2").exists(), ARRIVAL_SECONDS, "the revocation is published")
+        a.sh("touch $ROOT/go")
+        _wait_failed(a, "the change was reverted")
+        expect(a.sh("cat app/main; find app -name 'auth*'") == "good\napp/anna/authorized_keys\n", "only main is back")
+
+
+def an_emergency_edit_stays_and_is_the_version_to_go_back_to(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        a.kill()
+        a.serve("env", "ETCFS_DATA_DIR=/nowhere").sh("echo urgent >app/main")
+        _wait_logged(a, "sync_tested")
+        a.sh("echo fatal >app/main")
+        _wait_failed(a, "the change was reverted")
+        expect(a.text("app/main") == "urgent\n" and _reloads(a)[-1] == "urgent", "the first edit is back")
+        a.kill()
+        a.serve()
+        until(lambda: site[1].etcfs("get", "/app/main") == "urgent\n", SECONDS, "and is published later")
+
+
+def a_test_continues_after_a_reboot_without_the_cluster(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        save(site[1] / "app/main", "slow\n")
+        _wait_live(a, "slow")
+        a.reboot().sh("touch $ROOT/go")
+        a.serve("env", "ETCFS_DATA_DIR=/nowhere")
+        _wait_logged(a, "lost contact")
+        _wait_live(a, "good")
+        a.kill()
+        a.serve()
+        _wait_logged(a, "sync_tested")
+        expect(a.text("app/main") == "slow\n", "the change is tried again when contact returns")
+
+
+def a_revert_survives_a_crash_at_each_step(site):
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        before = tree(a / "app")
+        a.kill()
+        a.serve("env", "ETCFS_DATA_DIR=/nowhere")
+        _wait_logged(a, "sync_waits")
+        for call in ("rename", "renameat2"):
+            for number in itertools.count(1):
+                (worker,), text = until(a.workers, ARRIVAL_SECONDS, "a worker runs"), f"fatal-{call}-{number}"
+                with subprocess.Popen(["strace", "-o", "/dev/null", "-p", str(worker), "-e", f"trace={call}", "-e",
+                                       f"inject={call}:signal=KILL:when={number}"], stderr=subprocess.PIPE) as tracer:
+                    tracer.stderr.readline()
+                    a.sh(f"cd app; {CHANGE.format(text)}")
+                    until(lambda: f"{text}\n" in _saved(a) and _reloads(a)[-1] == "good" and
+                          "test" in (path := a.paths()["/etc/app"])["kept"][0]["reason"] and path["state"] == "held",
+                          SECONDS, f"{text} is reverted")
+                    has_survived = a.workers() == [worker]
+                    tracer.terminate()
+                expect(tree(a / "app") == before, f"all files are back after {text}")
+                if has_survived:
+                    break
+            expect(number > 3, f"{call} was interrupted {number - 1} times")
+
+
+def accounts_cannot_be_tested_or_staged(site):
+    with site.machines(1) as (a,):
+        for option in ("--test true", "--staged"):
+            expect("never delayed or reverted" in a.sync(f"add --users {option}", status=2), option)
+
+
+if __name__ == "__main__":
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900)
