@@ -8,24 +8,24 @@
 #include "base/histogram.h"
 #include "base/metric.h"
 #include "base/mailbox.h"
-#include "replica/audit.h"
+#include "replica/repair/audit.h"
 #include "replica/loop/loop.h"
 #include "replica/compactor.h"
-#include "replica/counting.h"
-#include "replica/crew.h"
+#include "replica/upstream/counting.h"
+#include "replica/node/crew.h"
 #include "replica/dialled.h"
-#include "replica/digest.h"
-#include "replica/health.h"
+#include "replica/health/digest.h"
+#include "replica/health/health.h"
 #include "replica/member/member.h"
-#include "replica/observer.h"
-#include "replica/open_files.h"
+#include "replica/observer/observer.h"
+#include "replica/upstream/open_files.h"
 #include "replica/replica.h"
 #include "replica/snapshot/snapshot.h"
-#include "replica/readers.h"
-#include "replica/reports.h"
-#include "replica/topology.h"
-#include "replica/upstream.h"
-#include "replica/vitals.h"
+#include "replica/node/readers.h"
+#include "replica/node/reports.h"
+#include "replica/node/topology.h"
+#include "replica/upstream/upstream.h"
+#include "replica/health/vitals.h"
 #include "replica/peer/peer.h"
 #include "store/raftlog/raftlog.h"
 #include "store/store.h"
@@ -224,7 +224,7 @@ enum err replica_world_members(void *argument, struct arena *arena, struct kv_me
 void replica_follow_readers(struct replica *replica);
 /* The same for configurations that are about to be written to the log. By the raft role. */
 void replica_foresee_readers(struct replica *replica, const struct write_job *job);
-/* True if the message may go on. From a member that only reads, it may be changed: see replica/readers.h. Changes are
+/* True if the message may go on. From a member that only reads, it may be changed: see replica/node/readers.h. Changes are
  * allocated in the arena. */
 bool replica_admits(struct replica *replica, struct arena *arena, Peer__Envelope *envelope);
 /* As loop_world.unheld. */

@@ -13,10 +13,10 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "replica/installing.h"
+#include "replica/repair/installing.h"
 #include "replica/loop/loop.h"
 #include "replica/member/member.h"
-#include "replica/restore.h"
+#include "replica/repair/restore.h"
 
 /* ---- opening ---- */
 

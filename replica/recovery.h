@@ -8,13 +8,13 @@
  *     DATA/peers      the directories of the other members; see replica/member/known_peers.h
  *     DATA/peer.urls  where the other members dial this one over TLS; see replica/dialled.h
  *     DATA/twin       exists after another process ran with a copy of this directory; see replica/member/twin.h
- *     DATA/differs    exists while the state differs from a majority's; see replica/replica_mend.c
+ *     DATA/differs    exists while the state differs from a majority's; see replica/repair/mend.c
  *     DATA/log/       the Raft log, term and vote
  *     DATA/store/     the applied state
  *     DATA/installing the position in the log of a snapshot that is being installed
- *     DATA/restoring/ the store of a backup that is being restored; see replica/restore.h
+ *     DATA/restoring/ the store of a backup that is being restored; see replica/repair/restore.h
  *     DATA/snapshots/ snapshots that are being sent or fetched; a start removes all except unfinished fetches
- *     DATA/replaced/  records that were lost when another member's state was installed; see replica/replaced.h
+ *     DATA/replaced/  records that were lost when another member's state was installed; see replica/repair/replaced.h
  */
 #pragma once
 

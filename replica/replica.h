@@ -207,7 +207,7 @@ void replica_send_status(struct replica *replica);
 
 enum { REPLICA_INQUIRY_BYTES_MAX = 128 << 10 }; /* the replies of all members fit into one answer to a client */
 
-/* Members send these numbers to each other. All but the first carry records of the census: replica/counting.h. */
+/* Members send these numbers to each other. All but the first carry records of the census: replica/upstream/counting.h. */
 enum replica_topic {
 	REPLICA_TOPIC_MACHINE,
 	REPLICA_TOPIC_REPORTS,
@@ -308,7 +308,7 @@ struct replica_trouble {
 	const char *reason; /* a sentence for people, without the full stop */
 	const char *remedy;
 };
-/* NULL: there is no trouble. Status, health and log report the same; see replica/health.h. ON_ANY_THREAD */
+/* NULL: there is no trouble. Status, health and log report the same; see replica/health/health.h. ON_ANY_THREAD */
 const struct replica_trouble *replica_trouble(struct replica *replica);
 /* Whether the audit log cannot be written, which is a trouble, too. ON_ANY_THREAD */
 void replica_set_unaudited(struct replica *replica, bool unaudited);

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/role.h"
-#include "replica/installing.h"
+#include "replica/repair/installing.h"
 
 enum { REPLICA_REPLAY_TELL_MS = 1000 };
 

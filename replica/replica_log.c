@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/memory.h"
-#include "replica/installing.h"
+#include "replica/repair/installing.h"
 
 /* Several writes as one: their entries in order, without those that a later write truncates. */
 struct batch {

@@ -13,7 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/wait.h"
-#include "replica/replaced.h"
+#include "replica/repair/replaced.h"
 
 enum {
 	ROOM_BYTES_MIN = 16 << 20,   /* the largest segment of the log: store/raftlog/raftlog.h */

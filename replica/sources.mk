@@ -111,59 +111,59 @@ libreplica_census_a_SOURCES = \
 
 # The driver.
 libreplica_a_SOURCES = \
-	replica/audit.c replica/audit.h \
+	replica/repair/audit.c replica/repair/audit.h \
 	replica/compactor.c replica/compactor.h \
-	replica/counting.c replica/counting.h \
-	replica/counting_members.c \
-	replica/counting_metrics.c \
-	replica/counting_rollout.c \
-	replica/crew.c replica/crew.h \
-	replica/internal_proposal.c \
-	replica/finding.c replica/finding.h \
-	replica/health.c replica/health.h \
-	replica/installing.c replica/installing.h \
-	replica/member_metrics.c replica/member_metrics.h \
-	replica/metrics.c \
+	replica/upstream/counting.c replica/upstream/counting.h \
+	replica/upstream/counting_members.c \
+	replica/upstream/counting_metrics.c \
+	replica/upstream/counting_rollout.c \
+	replica/node/crew.c replica/node/crew.h \
+	replica/node/internal_proposal.c \
+	replica/health/finding.c replica/finding.h \
+	replica/health/health.c replica/health/health.h \
+	replica/repair/installing.c replica/repair/installing.h \
+	replica/health/member_metrics.c replica/health/member_metrics.h \
+	replica/health/metrics.c \
 	replica/dialled.c replica/dialled.h \
-	replica/observer.c replica/observer.h \
-	replica/open_files.c replica/open_files.h \
-	replica/digest.c replica/digest.h \
+	replica/observer/observer.c replica/observer/observer.h \
+	replica/upstream/open_files.c replica/upstream/open_files.h \
+	replica/health/digest.c replica/health/digest.h \
 	replica/private.h \
-	replica/replica_alarms.c \
+	replica/repair/alarms.c \
 	replica/replica_apply.c \
-	replica/replica_digest.c \
-	replica/replica_facts.c \
-	replica/replica_health.c \
-	replica/replica_inquiry.c \
+	replica/health/forwarding.c \
+	replica/node/facts.c \
+	replica/health/health_review.c \
+	replica/node/inquiry.c \
 	replica/replica_join.c \
 	replica/replica_keeper.c \
 	replica/replica_lease.c \
 	replica/replica_log.c \
-	replica/replica_mend.c \
+	replica/repair/mend.c \
 	replica/replica_raft.c \
 	replica/replica_read_leases.c \
-	replica/replica_readers.c \
-	replica/readers.c replica/readers.h \
-	replica/replica_report.c \
+	replica/node/node_readers.c \
+	replica/node/readers.c replica/node/readers.h \
+	replica/health/own_status.c \
 	replica/replica_room.c \
 	replica/replica_snapshot.c \
 	replica/replica_standing.c \
-	replica/replica_twin.c \
-	replica/replica_version.c \
-	replica/replica_writing.c \
-	replica/post.c \
+	replica/repair/repair_twin.c \
+	replica/node/version.c \
+	replica/health/writing.c \
+	replica/node/post.c \
 	replica/recovery.c replica/recovery.h \
-	replica/replaced.c replica/replaced.h \
+	replica/repair/replaced.c replica/repair/replaced.h \
 	replica/replica.c replica/replica.h \
-	replica/reports.c replica/reports.h \
-	replica/restore.c replica/restore.h \
+	replica/node/reports.c replica/node/reports.h \
+	replica/repair/restore.c replica/repair/restore.h \
 	replica/serve.c \
 	replica/stall.h \
-	replica/status.c \
-	replica/topology.c replica/topology.h \
+	replica/health/status.c \
+	replica/node/topology.c replica/node/topology.h \
 	replica/types.h \
-	replica/upstream.c replica/upstream.h \
-	replica/vitals.c replica/vitals.h
+	replica/upstream/upstream.c replica/upstream/upstream.h \
+	replica/health/vitals.c replica/health/vitals.h
 
 $(libreplica_a_OBJECTS) $(libreplica_snapshot_a_OBJECTS) $(libreplica_loop_a_OBJECTS) \
 	$(libreplica_member_a_OBJECTS) $(libreplica_peer_a_OBJECTS): replica/peer/peer.pb-c.h

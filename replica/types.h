@@ -137,7 +137,7 @@ enum replica_change_kind {
 	REPLICA_DEMOTE,  /* to a learner that is not promoted automatically */
 	REPLICA_UPDATE,  /* its addresses */
 	REPLICA_LEAD,    /* see replica_lead() */
-	/* It may change nothing any more, and the others enforce this: replica/readers.h. */
+	/* It may change nothing any more, and the others enforce this: replica/node/readers.h. */
 	REPLICA_READ_ONLY,
 	REPLICA_READ_WRITE, /* takes that back */
 };

@@ -2,7 +2,7 @@
 /*
  * The version that all members understand. The format of entries, rows, checksums and frames depends on it. A log entry
  * raises it (KV_COMMAND_RAISE) after all members have reported that they know the next version. So it is part of the
- * state, and the same on every member. A new cluster has that command as its first entry: replica/replica_version.c.
+ * state, and the same on every member. A new cluster has that command as its first entry: replica/node/version.c.
  *
  * If an older member would not understand something, or would apply it differently, do it only from its version on: ask
  * kv_cluster_version() before proposing or sending, and state.version when applying. The version is also the format of

@@ -11,7 +11,7 @@
  * 1. An administrator's certificate makes its client root (api/service/credentials.h).
  * 2. While roles count for a call, there are only administrators and callers without a rank, as in etcd.
  * 3. The certificate of a member that only reads changes nothing, whatever rank or role its client has otherwise. Root
- *    on such a member has the rank, but that member's changes are refused (replica/readers.h).
+ *    on such a member has the rank, but that member's changes are refused (replica/node/readers.h).
  *
  * A refusal sets call->refusal, for rpc_fail(). On the api role.
  */

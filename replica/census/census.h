@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The census: which observers there are, and how they are doing. This layer is pure. replica/counting.h explains how
+/* The census: which observers there are, and how they are doing. This layer is pure. replica/upstream/counting.h explains how
  * its records travel. */
 #pragma once
 

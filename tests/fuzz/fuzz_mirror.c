@@ -8,7 +8,7 @@
 #include "base/proto.h"
 #include "replica/mirror/mirror.h"
 #include "replica/mirror/piece.h"
-#include "replica/open_files.h"
+#include "replica/upstream/open_files.h"
 #include "tests/fuzz/rows.h"
 
 static char directory[] = "/tmp/etcfs-fuzz-XXXXXX";

@@ -5,7 +5,7 @@
 #include "fs/replay/helper_call.h"
 #include "base/filename.h"
 #include "base/proto.h"
-#include "replica/digest.h"
+#include "replica/health/digest.h"
 #include "replica/loop/configuration.h"
 #include "replica/loop/wire.h"
 #include "store/kv.h"

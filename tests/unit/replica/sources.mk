@@ -36,17 +36,17 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/snapshot/test_fetch \
 	tests/unit/replica/snapshot/test_offers \
 	tests/unit/replica/test_compactor \
-	tests/unit/replica/test_crew \
-	tests/unit/replica/test_counting \
-	tests/unit/replica/test_digest \
-	tests/unit/replica/test_finding \
-	tests/unit/replica/test_health \
-	tests/unit/replica/test_open_files \
-	tests/unit/replica/test_replaced \
-	tests/unit/replica/test_readers \
-	tests/unit/replica/test_reports \
+	tests/unit/replica/node/test_crew \
+	tests/unit/replica/upstream/test_counting \
+	tests/unit/replica/health/test_digest \
+	tests/unit/replica/health/test_finding \
+	tests/unit/replica/health/test_health \
+	tests/unit/replica/upstream/test_open_files \
+	tests/unit/replica/repair/test_replaced \
+	tests/unit/replica/node/test_readers \
+	tests/unit/replica/node/test_reports \
 	tests/unit/replica/test_stall \
-	tests/unit/replica/test_topology
+	tests/unit/replica/node/test_topology
 REPLICA_TESTS = \
 	tests/unit/replica/mirror/test_mirror \
 	tests/unit/replica/peer/test_transport \
@@ -54,13 +54,13 @@ REPLICA_TESTS = \
 	tests/unit/replica/test_install \
 	tests/unit/replica/test_lease_cluster \
 	tests/unit/replica/test_membership \
-	tests/unit/replica/test_mend \
+	tests/unit/replica/repair/test_mend \
 	tests/unit/replica/test_replica_standing \
-	tests/unit/replica/test_restore \
+	tests/unit/replica/repair/test_restore \
 	tests/unit/replica/test_replica \
 	tests/unit/replica/test_room \
-	tests/unit/replica/test_twin \
-	tests/unit/replica/test_version
+	tests/unit/replica/repair/test_twin \
+	tests/unit/replica/node/test_version
 check_PROGRAMS += $(REPLICA_QUICK_TESTS) $(REPLICA_TESTS)
 QUICK_TESTS += $(REPLICA_QUICK_TESTS)
 TESTS += $(REPLICA_TESTS)
@@ -102,35 +102,35 @@ tests_unit_replica_snapshot_test_fetch_LDADD = $(REPLICA_SNAPSHOT_LIBS) $(UNIT_L
 tests_unit_replica_snapshot_test_offers_LDADD = $(REPLICA_SNAPSHOT_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_cluster_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_compactor_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_crew_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_node_test_crew_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_census_test_polls_LDADD = libreplica-census.a libbase.a $(UNIT_LIBS)
 tests_unit_replica_census_test_table_LDADD = libreplica-census.a libbase.a $(UNIT_LIBS)
-tests_unit_replica_test_counting_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_digest_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_finding_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_health_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_upstream_test_counting_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_health_test_digest_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_health_test_finding_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_health_test_health_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 REPLICA_STEPS = tests/unit/replica/steps.c tests/unit/replica/steps.h
 tests_unit_replica_test_install_SOURCES = tests/unit/replica/test_install.c $(REPLICA_STEPS)
 tests_unit_replica_test_install_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_restore_SOURCES = tests/unit/replica/test_restore.c $(REPLICA_STEPS)
-tests_unit_replica_test_restore_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_repair_test_restore_SOURCES = tests/unit/replica/repair/test_restore.c $(REPLICA_STEPS)
+tests_unit_replica_repair_test_restore_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_lease_cluster_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_membership_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_mend_LDADD = libcluster.a tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_mend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=raftlog_write,--wrap=audit_go_on
+tests_unit_replica_repair_test_mend_LDADD = libcluster.a tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_repair_test_mend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=raftlog_write,--wrap=audit_go_on
 tests_unit_replica_mirror_test_mirror_SOURCES = tests/unit/replica/mirror/test_mirror.c $(STORE_CHANCE)
 tests_unit_replica_mirror_test_mirror_LDADD = tests/unit/store/libfixture.a $(REPLICA_MIRROR_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_open_files_LDADD = libreplica.a libbase.a $(UNIT_LIBS)
-tests_unit_replica_test_replaced_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_replaced_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
+tests_unit_replica_upstream_test_open_files_LDADD = libreplica.a libbase.a $(UNIT_LIBS)
+tests_unit_replica_repair_test_replaced_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_repair_test_replaced_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
 tests_unit_replica_test_replica_standing_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_replica_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_readers_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_readers_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=transport_may_complain
-tests_unit_replica_test_reports_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_node_test_readers_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_node_test_readers_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=transport_may_complain
+tests_unit_replica_node_test_reports_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
 tests_unit_replica_test_stall_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_topology_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_twin_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
-tests_unit_replica_test_version_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_node_test_topology_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_repair_test_twin_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_node_test_version_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)

@@ -1,0 +1,628 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/finding.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "replica/health/health.h"
+
+enum {
+	FINDING_MINUTE_S = 60,
+	FINDING_HOUR_S = 60 * FINDING_MINUTE_S,
+	FINDING_DAY_S = 24 * FINDING_HOUR_S,
+	FINDING_BACKUP_S = 8 * FINDING_DAY_S, /* a weekly job may be a day late */
+	FINDING_QUOTA_PERCENT = 80,
+	FINDING_WRITE_MS = 200, /* two heartbeats; a disk with a moving head needs a tenth of that */
+	FINDING_CLOCK_MS = 1000,
+};
+
+enum finding_kind {
+	FINDING_NO_QUORUM,
+	FINDING_MEMBER_UNHEALTHY,
+	FINDING_OBSERVER_TROUBLE,
+	FINDING_ALARM,
+	FINDING_VOTER_DOWN,
+	FINDING_QUORUM_AT_RISK,
+	FINDING_FEW_VOTERS,
+	FINDING_MEMBER_DOWN,
+	FINDING_QUOTA,
+	FINDING_CERTIFICATE_EXPIRY,
+	FINDING_CERTIFICATE_UNFIT,
+	FINDING_CRL_OVERDUE,
+	FINDING_RELOAD_FAILED,
+	FINDING_CHECK_FAILED,
+	FINDING_HELD_FILES,
+	FINDING_SYNC_STOPPED,
+	FINDING_SYNC_BEHIND,
+	FINDING_SYNC_PAUSED,
+	FINDING_SYNC_KEPT,
+	FINDING_LAG,
+	FINDING_SLOW_DISK,
+	FINDING_CLOCK_SKEW,
+	FINDING_BACKUP_FAILING,
+	FINDING_BACKUP_OLD,
+	FINDING_NO_BACKUP,
+	FINDING_COPY_FAILING,
+	FINDING_VERSIONS,
+	FINDING_PLAIN_PORT,
+	FINDING_OPTIONS,
+	FINDING_NO_EVENTS,
+	FINDING_NO_FILE_HANDLES,
+	FINDING_HIDDEN_WRITERS,
+	FINDING_OLD_KERNEL,
+	FINDING_OBSERVERS_GONE,
+	FINDING_OBSERVERS_BEHIND,
+	FINDING_OBSERVERS_UNHEALTHY,
+	FINDING_OBSERVERS_EXPIRING,
+	FINDING_OBSERVERS_NO_PROFILE,
+	FINDING_OBSERVERS_AHEAD,
+	FINDING_OBSERVERS_UNSERVED,
+	FINDING_OBSERVERS_UNCOUNTED,
+	FINDING_KINDS,
+};
+
+#define FINDING_MAKE_BACKUPS                                                                                           \
+	"set backup-dir in /etc/etcfsd.conf on one member and reload it, or run 'etcfs backup FILE'"
+#define FINDING_ASK_THERE "run 'etcfs status' on that machine to see the cause and what to do"
+#define FINDING_ASK_ROLLOUT "run 'etcfs rollout' to see the path and the error; then fix the files, "
+
+/* docs/health.md explains each. Without a remedy, it is that of the member's trouble (replica/health/health.c). */
+static const struct {
+	const char *name, *remedy;
+	bool needs_member; /* the remedy is a command that observers cannot run */
+} finding_rows[FINDING_KINDS] = {
+    [FINDING_NO_QUORUM] = {"no_quorum", NULL},
+    [FINDING_MEMBER_UNHEALTHY] = {"member_unhealthy", NULL},
+    [FINDING_OBSERVER_TROUBLE] = {"observer_trouble", NULL},
+    [FINDING_ALARM] = {"alarm", "fix the cause of the alarm, then run 'etcdctl alarm disarm'"},
+    [FINDING_VOTER_DOWN] = {"voter_down", "start etcfsd on that machine, or check that its peer port is reachable; if "
+                                          "the machine is dead, replace it (see docs/cluster.md)"},
+    [FINDING_QUORUM_AT_RISK] = {"quorum_at_risk", "bring the missing voters back before you stop another voter"},
+    [FINDING_FEW_VOTERS] = {"few_voters", "add members, or promote demoted ones, until there are three voters"},
+    [FINDING_MEMBER_DOWN] = {"member_down", "start etcfsd on that machine, or check that its peer port is reachable; "
+                                            "if it is gone for good, run 'etcfs member remove NAME'"},
+    [FINDING_QUOTA] = {"quota", "remove files, or raise quota-backend-bytes on all members and reload them"},
+    [FINDING_CERTIFICATE_EXPIRY] = {"certificate_expiry",
+                                    "run 'etcfs status' on that machine to see which file expires; then run 'etcfs "
+                                    "cert renew' on the machine that has the CA, and copy the new files over"},
+    [FINDING_CERTIFICATE_UNFIT] = {"certificate_unfit", FINDING_ASK_THERE},
+    [FINDING_CRL_OVERDUE] = {"crl_overdue", "install a newer certificate revocation list on that machine"},
+    [FINDING_RELOAD_FAILED] = {"reload_failed",
+                               FINDING_ASK_ROLLOUT "or fix the service and restart its watcher, if it has one",
+                               .needs_member = true},
+    [FINDING_CHECK_FAILED] = {"check_failed", FINDING_ASK_ROLLOUT "or undo the change with 'etcfs restore'",
+                              .needs_member = true},
+    [FINDING_HELD_FILES] = {"held_files",
+                            "run 'etcfs sync' on that machine to see why the files are held and what to do"},
+    [FINDING_SYNC_STOPPED] = {"sync_stopped", "run 'etcfs rollout' to see what has stopped and what to do",
+                              .needs_member = true},
+    [FINDING_SYNC_BEHIND] =
+        {"sync_behind",
+         "run 'etcfs sync' on that machine to see why; if the service is stuck, run 'systemctl restart etcfs-sync'"},
+    [FINDING_SYNC_PAUSED] = {"sync_paused",
+                             "when the work on that machine is done, run 'etcfs sync resume PATH' there"},
+    [FINDING_SYNC_KEPT] =
+        {"sync_kept",
+         "run 'etcfs sync' on that machine to list the saved edits; review them, then run 'etcfs sync ack PATH'"},
+    [FINDING_LAG] = {"lag", "check that machine's disk, load and network; if it was offline, wait for it to catch up"},
+    [FINDING_SLOW_DISK] = {"slow_disk", "reduce other I/O on that disk, or move the data directory to a faster one"},
+    [FINDING_CLOCK_SKEW] = {"clock_skew",
+                            "synchronize the clocks with NTP, for example with 'timedatectl set-ntp true'"},
+    [FINDING_BACKUP_FAILING] = {"backup_failing", FINDING_ASK_THERE},
+    [FINDING_BACKUP_OLD] = {"backup_old", FINDING_MAKE_BACKUPS},
+    [FINDING_NO_BACKUP] = {"no_backup", FINDING_MAKE_BACKUPS},
+    [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
+    [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine (see docs/upgrade.md)"},
+    [FINDING_PLAIN_PORT] =
+        {"plain_port",
+         "run 'etcfs status' on that machine to see which port; then enable TLS on it, or bind it to 127.0.0.1"},
+    [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
+    [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
+                                        "etcfsd.service allows; the daemon's log shows what failed"},
+    [FINDING_NO_FILE_HANDLES] =
+        {"no_file_handles",
+         "give etcfsd CAP_DAC_READ_SEARCH, allow open_by_handle_at, and run it outside a user namespace"},
+    [FINDING_HIDDEN_WRITERS] = {"hidden_writers", "run etcfsd in the host's PID namespace, with CAP_SYS_PTRACE"},
+    [FINDING_OLD_KERNEL] = {"old_kernel",
+                            "upgrade the kernel, or use 'etcfs sync' instead of the mount on that machine"},
+    [FINDING_OBSERVERS_GONE] = {"observers_gone", "start etcfsd on those machines, or run 'etcfs status' there; for a "
+                                                  "retired machine, run 'etcfs rollout --forget PROFILE/NAME'"},
+    [FINDING_OBSERVERS_BEHIND] =
+        {"observers_behind",
+         "check their network, their disks, and the upstream that 'etcfs status' shows on each of them"},
+    [FINDING_OBSERVERS_UNHEALTHY] = {"observers_unhealthy",
+                                     "run 'etcfs health' on them to see the cause and what to do"},
+    [FINDING_OBSERVERS_EXPIRING] = {"observers_expiring", "run 'etcfs cert renew' on the machine that has the CA, and "
+                                                          "copy the new files to the observers and into their image"},
+    [FINDING_OBSERVERS_NO_PROFILE] =
+        {"observers_no_profile",
+         "use 'etcfs profile add' to create their profile, or to add their paths to their relay's profile"},
+    [FINDING_OBSERVERS_AHEAD] =
+        {"observers_ahead", "on each of those machines, stop etcfsd, empty its data directory, and start it again"},
+    [FINDING_OBSERVERS_UNSERVED] = {"observers_unserved", "run 'etcfs status' on them to see the cause and what to do"},
+    [FINDING_OBSERVERS_UNCOUNTED] = {"observers_uncounted", "lower observer-ttl or run fewer observers; if an observer "
+                                                            "keeps reporting under new names, revoke its certificate"},
+};
+
+const char *finding_level_name(enum finding_level level)
+{
+	static const char *const names[] = {[FINDING_OK] = "OK", [FINDING_WARN] = "WARN", [FINDING_ERROR] = "ERROR"};
+	return names[level];
+}
+
+const char *finding_kind_name(size_t index)
+{
+	return index < FINDING_KINDS ? finding_rows[index].name : NULL;
+}
+
+/* ---- the list ---- */
+
+struct diagnosis {
+	const struct replica_status *status;
+	struct arena *arena;
+	struct findings findings;
+	bool has_quorum;
+	size_t voters, voters_heard, voters_sound;
+};
+
+static const char *member_word(const struct replica_member_status *member, struct arena *arena)
+{
+	return member->name[0] != '\0' ? member->name : arena_format(arena, "%" PRIx64, member->id);
+}
+
+/* The text follows the name of the member, unless that is NULL. The result is valid until the next call. */
+__attribute__((format(printf, 4, 5))) static struct finding *diagnosis_add(struct diagnosis *diagnosis,
+                                                                           enum finding_kind kind,
+                                                                           const struct replica_member_status *member,
+                                                                           const char *format, ...)
+{
+	struct arena *arena = diagnosis->arena;
+	struct findings *findings = &diagnosis->findings;
+	va_list arguments;
+	va_start(arguments, format);
+	const char *text = arena_format_list(arena, format, arguments);
+	va_end(arguments);
+	const char *name = member != NULL ? member_word(member, arena) : "";
+	const char *remedy = finding_rows[kind].remedy;
+	if (finding_rows[kind].needs_member && diagnosis->status->observing != NULL)
+		remedy = arena_format(arena, "on a member, %s", remedy);
+	findings->all = arena_more(arena, findings->all, findings->count, sizeof *findings->all);
+	findings->all[findings->count] =
+	    (struct finding){.name = finding_rows[kind].name,
+	                     .level = FINDING_WARN,
+	                     .member = name,
+	                     .text = member != NULL ? arena_format(arena, "%s %s", name, text) : text,
+	                     .remedy = remedy};
+	return &findings->all[findings->count++];
+}
+
+static size_t finding_rank(const struct finding *finding)
+{
+	size_t kind = 0;
+	while (finding_rows[kind].name != finding->name)
+		kind++;
+	return (size_t)(FINDING_ERROR - finding->level) * FINDING_KINDS + kind;
+}
+
+static int finding_compare(const void *left, const void *right)
+{
+	const struct finding *one = left, *other = right;
+	size_t rank = finding_rank(one), other_rank = finding_rank(other);
+	return rank != other_rank ? (rank > other_rank) - (rank < other_rank) : strverscmp(one->member, other->member);
+}
+
+static void findings_sort(struct findings *findings)
+{
+	if (findings->count != 0) {
+		qsort(findings->all, findings->count, sizeof *findings->all, finding_compare);
+		findings->level = findings->all[0].level;
+	}
+}
+
+/* "45 s", "12 min", "30 h", "9 days" */
+static const char *diagnosis_span(const struct diagnosis *diagnosis, int64_t span_s)
+{
+	static const struct {
+		int64_t unit_s;
+		const char *name;
+	} units[] = {{FINDING_DAY_S, "days"}, {FINDING_HOUR_S, "h"}, {FINDING_MINUTE_S, "min"}, {1, "s"}};
+	size_t at = 0;
+	while (units[at].unit_s != 1 && span_s < 2 * units[at].unit_s)
+		at++;
+	return arena_format(diagnosis->arena, "%" PRId64 " %s", span_s / units[at].unit_s, units[at].name);
+}
+
+static int64_t diagnosis_now_s(const struct diagnosis *diagnosis)
+{
+	return diagnosis->status->now_ns / (int64_t)CLOCK_NS_PER_S;
+}
+
+/* ---- the quorum ---- */
+
+static bool health_lacks_quorum(unsigned health)
+{
+	return health >= HEALTH_FIRST_START && health <= HEALTH_UNANSWERED && health != HEALTH_STARTING;
+}
+
+/* Whether it can help to commit a change. */
+static bool member_is_sound(const struct replica_member_status *member)
+{
+	unsigned health = member->vitals.health;
+	return member->reachable &&
+	       (health == HEALTH_WELL || (health >= HEALTH_FIRST_START && health != HEALTH_DISK_FULL));
+}
+
+static void diagnosis_of_quorum(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	unsigned health = status->vitals.health;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		diagnosis->voters += member->is_voter;
+		diagnosis->voters_heard += member->is_voter && member->reachable;
+		diagnosis->voters_sound += member->is_voter && member_is_sound(member);
+	}
+	diagnosis->has_quorum = status->has_quorum && !health_lacks_quorum(health);
+	if (!diagnosis->has_quorum) {
+		const struct replica_trouble *trouble =
+		    health_trouble(health_lacks_quorum(health) ? (enum health)health : HEALTH_NO_LEADER);
+		struct finding *finding =
+		    diagnosis_add(diagnosis, FINDING_NO_QUORUM, NULL, "%s has %s", status->name, trouble->reason);
+		finding->level = FINDING_ERROR;
+		finding->remedy = trouble->remedy;
+	} else if (diagnosis->voters < 3 && status->member_count > 1) {
+		diagnosis_add(diagnosis, FINDING_FEW_VOTERS, NULL, "%s: a single failure can stop all writes",
+		              diagnosis->voters == 2 ? "there are only two voters" : "there is only one voter");
+	} else if (diagnosis->voters > 1 && diagnosis->voters_sound <= diagnosis->voters / 2 + 1) {
+		diagnosis_add(diagnosis, FINDING_QUORUM_AT_RISK, NULL,
+		              "only %zu of %zu voters are working: one more failure will stop all writes",
+		              diagnosis->voters_sound, diagnosis->voters);
+	}
+}
+
+/* ---- each member ---- */
+
+static void diagnosis_of_silence(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	int64_t silent_s = (diagnosis->status->now_ns - member->heard_ns) / (int64_t)CLOCK_NS_PER_S;
+	const char *since =
+	    member->heard_ns == 0 || silent_s <= 0
+	        ? arena_format(diagnosis->arena, "is not responding to %s", diagnosis->status->name)
+	        : arena_format(diagnosis->arena, "has not responded for %s", diagnosis_span(diagnosis, silent_s));
+	diagnosis_add(diagnosis, member->is_voter ? FINDING_VOTER_DOWN : FINDING_MEMBER_DOWN, member, "%s%s%s%s", since,
+	              member->holds_version ? ", which blocks the upgrade of the cluster version" : "",
+	              member->trouble != NULL ? ": " : "", member->trouble != NULL ? member->trouble : "");
+}
+
+static void diagnosis_of_trouble(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	static const struct replica_trouble unknown = {
+	    "", "it runs a newer etcfs, and reports a problem that this node does not recognize", FINDING_ASK_THERE};
+	unsigned health = member->vitals.health;
+	if (health == HEALTH_WELL || health == HEALTH_STARTING ||
+	    (health_lacks_quorum(health) && !diagnosis->has_quorum))
+		return;
+	const struct replica_trouble *trouble = health < HEALTH_KINDS ? health_trouble((enum health)health) : &unknown;
+	struct finding *finding =
+	    diagnosis_add(diagnosis, FINDING_MEMBER_UNHEALTHY, member, "is unhealthy: %s", trouble->reason);
+	finding->level = member->is_voter ? FINDING_ERROR : FINDING_WARN;
+	finding->remedy = trouble->remedy;
+}
+
+static void diagnosis_of_count(struct diagnosis *diagnosis, enum finding_kind kind,
+                               const struct replica_member_status *member, const char *thing, uint32_t count)
+{
+	if (count != 0)
+		diagnosis_add(diagnosis, kind, member, "has %" PRIu32 " %s%s", count, thing, count == 1 ? "" : "s");
+}
+
+static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	const struct replica_vitals *vitals = &member->vitals;
+	const struct {
+		bool holds;
+		enum finding_kind kind;
+		const char *text;
+	} flags[] = {
+	    {vitals->certificate_is_unfit, FINDING_CERTIFICATE_UNFIT, "has a problem with its TLS certificate files"},
+	    {vitals->crl_is_overdue, FINDING_CRL_OVERDUE, "has an out-of-date certificate revocation list"},
+	    {vitals->sync_is_stopped, FINDING_SYNC_STOPPED, "has a sync service or watcher that is not running"},
+	    {vitals->backup_fails, FINDING_BACKUP_FAILING, "has missed its last automatic backup"},
+	    {vitals->copy_fails, FINDING_COPY_FAILING, "cannot update its local copy"},
+	    {vitals->has_plain_port, FINDING_PLAIN_PORT, "accepts connections from the network without TLS"},
+	    {vitals->has_doubtful_options, FINDING_OPTIONS,
+	     "has a setting that looks wrong, or failed to reload its configuration"},
+	    {vitals->events_fail, FINDING_NO_EVENTS,
+	     "cannot raise inotify events for changes made on other nodes, and with --reads=local may show stale "
+	     "files"},
+	    {vitals->lacks_file_handles, FINDING_NO_FILE_HANDLES,
+	     "cannot open files by handle: reads are slower, some inotify events can be missed, and memory-mapped "
+	     "files are not refreshed when a program takes a lock"},
+	    {vitals->has_hidden_writers, FINDING_HIDDEN_WRITERS,
+	     "cannot inspect some programs that write to its mount, so a file that they leave empty is saved only "
+	     "after close() returns"},
+	    {vitals->has_old_kernel, FINDING_OLD_KERNEL,
+	     "runs a kernel older than Linux 5.14, where a read during a save can return parts of both versions"},
+	};
+	for (size_t at = 0; at < sizeof flags / sizeof *flags; at++)
+		if (flags[at].holds)
+			diagnosis_add(diagnosis, flags[at].kind, member, "%s", flags[at].text);
+	diagnosis_of_trouble(diagnosis, member);
+	diagnosis_of_count(diagnosis, FINDING_RELOAD_FAILED, member, "failed reload", vitals->failed_reloads);
+	diagnosis_of_count(diagnosis, FINDING_CHECK_FAILED, member, "failed check", vitals->failed_checks);
+	diagnosis_of_count(diagnosis, FINDING_HELD_FILES, member, "held file", vitals->held_files);
+	diagnosis_of_count(diagnosis, FINDING_SYNC_PAUSED, member, "paused path", vitals->paused_paths);
+	diagnosis_of_count(diagnosis, FINDING_SYNC_KEPT, member, "overridden local edit", vitals->kept_files);
+	if (vitals->sync_behind_s != 0)
+		diagnosis_add(diagnosis, FINDING_SYNC_BEHIND, member, "has a synced path that is %s behind",
+		              diagnosis_span(diagnosis, vitals->sync_behind_s));
+	if (member->is_late)
+		diagnosis_add(diagnosis, FINDING_LAG, member, "is more than %d s behind in applying changes",
+		              REPLICA_LATE_S);
+	if (vitals->write_ms >= FINDING_WRITE_MS)
+		diagnosis_add(diagnosis, FINDING_SLOW_DISK, member, "takes %" PRIu32 " ms per disk write",
+		              vitals->write_ms);
+}
+
+/* Also by its last report: an expired certificate can be the reason why there is no newer one. */
+static void diagnosis_of_certificate(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	struct findings *findings = &diagnosis->findings;
+	int64_t expiry_s = member->vitals.certificate_expiry_s, left_s = expiry_s - diagnosis_now_s(diagnosis);
+	if (expiry_s == 0)
+		return;
+	if (findings->first_expiry_s == 0 || expiry_s < findings->first_expiry_s) {
+		findings->first_expiry_s = expiry_s;
+		findings->first_to_expire = member_word(member, diagnosis->arena);
+	}
+	if (left_s <= 0)
+		diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRY, member, "has an expired certificate or CA")
+		    ->level = member->is_voter ? FINDING_ERROR : FINDING_WARN;
+	else if (member->vitals.certificate_expires_soon)
+		diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRY, member,
+		              "has a certificate or CA that expires in %s", diagnosis_span(diagnosis, left_s));
+}
+
+/* ---- an observer, about itself ---- */
+
+static void diagnosis_of_own_trouble(struct diagnosis *diagnosis, const struct replica_trouble *trouble)
+{
+	const struct replica_observing *observing = diagnosis->status->observing;
+	unsigned health = diagnosis->status->vitals.health;
+	bool knows_why = (health == HEALTH_NO_FILES || health == HEALTH_NO_UPSTREAM) && observing->reason != NULL;
+	struct finding *finding = diagnosis_add(diagnosis, FINDING_OBSERVER_TROUBLE, NULL, "%s%s%s", trouble->reason,
+	                                        knows_why ? ": " : "", knows_why ? observing->reason : "");
+	finding->level = observing->age_ms == UINT64_MAX ? FINDING_ERROR : FINDING_WARN;
+	finding->member = diagnosis->status->name;
+	finding->remedy = knows_why && observing->remedy != NULL ? observing->remedy : trouble->remedy;
+}
+
+static struct findings diagnosis_of_self(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	const struct replica_observing *observing = status->observing;
+	struct replica_member_status self = {.name = status->name, .vitals = status->vitals};
+	const char *files = "it has no files yet";
+	self.vitals.health = HEALTH_WELL;
+	if (status->trouble != NULL)
+		diagnosis_of_own_trouble(diagnosis, status->trouble);
+	diagnosis_of_report(diagnosis, &self);
+	diagnosis_of_certificate(diagnosis, &self);
+	findings_sort(&diagnosis->findings);
+	if (observing->age_ms != UINT64_MAX)
+		files = arena_format(diagnosis->arena, "it was up to date %s ago",
+		                     diagnosis_span(diagnosis, (int64_t)(observing->age_ms / CLOCK_MS_PER_S)));
+	diagnosis->findings.summary =
+	    arena_format(diagnosis->arena, "this %s of %s follows %s; %s", observing->is_relay ? "relay" : "observer",
+	                 observing->profile, observing->upstream != NULL ? observing->upstream : "no upstream", files);
+	return diagnosis->findings;
+}
+
+/* ---- all members ---- */
+
+static bool member_is_older(const struct replica_member_status *member, const struct replica_member_status *other)
+{
+	if (member->knows != other->knows)
+		return member->knows < other->knows;
+	return strverscmp(member->version, other->version) < 0;
+}
+
+static void diagnosis_of_versions(struct diagnosis *diagnosis)
+{
+	const struct replica_member_status *first = diagnosis->status->members, *newest = NULL,
+	                                   *end = first + diagnosis->status->member_count;
+	for (const struct replica_member_status *member = first; member < end; member++)
+		if (member->reachable && (newest == NULL || member_is_older(newest, member)))
+			newest = member;
+	for (const struct replica_member_status *member = first; member < end && newest != NULL; member++)
+		if (member->reachable && (!member->vitals.is_known || member_is_older(member, newest)))
+			diagnosis_add(diagnosis, FINDING_VERSIONS, member, "runs an older etcfs%s",
+			              member->vitals.is_known ? " than other members"
+			                                      : ", which reports only its role, lag and version");
+}
+
+/* How far its clock is ahead of this node's. A slow message makes its sender seem behind, but never ahead. So a member
+ * counts as behind only if it has seen that itself. */
+static int64_t member_ahead_ms(const struct replica_member_status *member)
+{
+	bool is_sure = member->clock_ahead_ms > 0 || member->vitals.clock_behind_ms >= FINDING_CLOCK_MS / 2;
+	return is_sure ? member->clock_ahead_ms : 0;
+}
+
+static int number_compare(const void *left, const void *right)
+{
+	int64_t one = *(const int64_t *)left, other = *(const int64_t *)right;
+	return (one > other) - (one < other);
+}
+
+/* The clock in the middle counts as right; of two there, the one nearer to this node's. */
+static void diagnosis_of_clocks(struct diagnosis *diagnosis)
+{
+	const struct replica_member_status *first = diagnosis->status->members,
+	                                   *end = first + diagnosis->status->member_count;
+	int64_t *all = arena_zero(diagnosis->arena, diagnosis->status->member_count + 1, sizeof *all);
+	size_t count = 0;
+	for (const struct replica_member_status *member = first; member < end; member++)
+		if (member->reachable && member->vitals.is_known)
+			all[count++] = member_ahead_ms(member);
+	if (count == 0)
+		return;
+	qsort(all, count, sizeof *all, number_compare);
+	int64_t low_ms = all[(count - 1) / 2], high_ms = all[count / 2];
+	int64_t middle_ms = llabs(low_ms) < llabs(high_ms) ? low_ms : high_ms;
+	for (const struct replica_member_status *member = first; member < end; member++) {
+		int64_t off_ms = member_ahead_ms(member) - middle_ms;
+		if (member->reachable && member->vitals.is_known && llabs(off_ms) >= FINDING_CLOCK_MS)
+			diagnosis_add(diagnosis, FINDING_CLOCK_SKEW, member, "has a clock that is %s %s the others'",
+			              diagnosis_span(diagnosis, (llabs(off_ms) + CLOCK_MS_PER_S / 2) / CLOCK_MS_PER_S),
+			              off_ms > 0 ? "ahead of" : "behind");
+	}
+}
+
+/* A schedule reports by itself that it is late. */
+static void diagnosis_of_backups(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	int64_t now_s = diagnosis_now_s(diagnosis), newest_s = 0;
+	bool has_schedule = false, are_all_known = true;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (member->vitals.backup_s > newest_s && member->vitals.backup_s < now_s + FINDING_DAY_S)
+			newest_s = member->vitals.backup_s;
+		has_schedule |= member->reachable && member->vitals.makes_backups && !member->vitals.backup_fails;
+		are_all_known &= member->vitals.is_known;
+	}
+	diagnosis->findings.backup_s = newest_s;
+	if (newest_s == 0)
+		diagnosis_add(diagnosis, FINDING_NO_BACKUP, NULL, "no member has %s a backup",
+		              are_all_known ? "made" : "reported");
+	else if (!has_schedule && now_s - newest_s > FINDING_BACKUP_S)
+		diagnosis_add(diagnosis, FINDING_BACKUP_OLD, NULL, "the newest backup is %s old",
+		              diagnosis_span(diagnosis, now_s - newest_s));
+}
+
+/* Each member that may write has its own quota for the same data. A node that hears none of them tells its own. */
+static uint64_t quota_smallest_bytes(const struct replica_status *status)
+{
+	uint64_t quota_bytes = 0;
+	bool hears_writer = false;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (!member->reachable || member->reads_only || !member->vitals.is_known)
+			continue;
+		hears_writer = true;
+		if (member->vitals.quota_bytes != 0 && (quota_bytes == 0 || member->vitals.quota_bytes < quota_bytes))
+			quota_bytes = member->vitals.quota_bytes;
+	}
+	return hears_writer ? quota_bytes : status->quota_bytes;
+}
+
+static void diagnosis_of_room(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	uint64_t quota_bytes = quota_smallest_bytes(status);
+	bool is_full = false, is_stopped = false;
+	for (size_t at = 0; at < status->alarms.count; at++) {
+		is_stopped |= !status->alarms.alarms[at].by_itself;
+		is_full |= status->alarms.alarms[at].by_itself && status->alarms.alarms[at].kind == KV_ALARM_NOSPACE;
+	}
+	diagnosis->findings.quota_bytes = quota_bytes;
+	double percent = quota_bytes != 0 ? 100.0 * (double)status->used_bytes / (double)quota_bytes : 0;
+	if (is_stopped)
+		diagnosis_add(diagnosis, FINDING_ALARM, NULL, "a manually raised alarm is blocking writes")->level =
+		    FINDING_ERROR;
+	if (is_full || percent >= 100) /* no alarm comes before the first refusal */
+		diagnosis_add(diagnosis, FINDING_QUOTA, NULL,
+		              "the storage quota is full: writes that add data are refused")
+		    ->level = FINDING_ERROR;
+	else if (percent >= FINDING_QUOTA_PERCENT)
+		diagnosis_add(diagnosis, FINDING_QUOTA, NULL, "%.0f %% of the storage quota is used", percent);
+}
+
+/* ---- the observers of the cluster ---- */
+
+static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_group *group)
+{
+	static const struct {
+		enum finding_kind kind;
+		const char *text;
+	} rows[CENSUS_FLAGS] = {
+	    [CENSUS_GONE] = {FINDING_OBSERVERS_GONE, "stopped reporting"},
+	    [CENSUS_BEHIND] = {FINDING_OBSERVERS_BEHIND, "fallen behind"},
+	    [CENSUS_UNHEALTHY] = {FINDING_OBSERVERS_UNHEALTHY, "a disk or certificate problem"},
+	    [CENSUS_RELOAD_FAILED] = {FINDING_RELOAD_FAILED, "a failed reload"},
+	    [CENSUS_CHECK_FAILED] = {FINDING_CHECK_FAILED, "a failed check"},
+	    [CENSUS_HELD] = {FINDING_HELD_FILES, "held files"},
+	    [CENSUS_SYNC_STOPPED] = {FINDING_SYNC_STOPPED, "a sync service or watcher that is not running"},
+	    [CENSUS_EXPIRING] = {FINDING_OBSERVERS_EXPIRING, "a certificate or CA that expires soon"},
+	    [CENSUS_NO_PROFILE] = {FINDING_OBSERVERS_NO_PROFILE,
+	                           "been refused: the upstream does not have the profile"},
+	    [CENSUS_AHEAD] = {FINDING_OBSERVERS_AHEAD,
+	                      "been refused: the cluster is at an older revision, probably after a restore"},
+	    [CENSUS_UNSERVED] = {FINDING_OBSERVERS_UNSERVED, "been refused: the upstream cannot serve more observers"},
+	    [CENSUS_SYNC_BEHIND] = {FINDING_SYNC_BEHIND, "a synced path that is behind"},
+	    [CENSUS_SYNC_PAUSED] = {FINDING_SYNC_PAUSED, "a paused path"},
+	    [CENSUS_SYNC_KEPT] = {FINDING_SYNC_KEPT, "overridden local edits"},
+	};
+	const char *name = arena_format(diagnosis->arena, "%s@%s", group->profile, group->zone);
+	const char *zone = group->zone[0] != '\0' ? arena_format(diagnosis->arena, " in zone %s", group->zone) : "";
+	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++) {
+		uint32_t count = group->flagged[flag];
+		if (count == 0)
+			continue;
+		struct finding *finding = diagnosis_add(
+		    diagnosis, rows[flag].kind, NULL, "%" PRIu32 " of %" PRIu32 " observers of %s%s %s %s", count,
+		    group->count, group->profile, zone, count == 1 ? "has" : "have", rows[flag].text);
+		finding->member = name;
+		finding->remedy =
+		    arena_format(diagnosis->arena, "list them with 'etcfs status --observers'; %s", finding->remedy);
+	}
+	if (group->overflows)
+		diagnosis_add(diagnosis, FINDING_OBSERVERS_UNCOUNTED, NULL,
+		              "there are more than %d observers: some in profile %s are not tracked, so rollouts to "
+		              "that profile fail",
+		              CENSUS_OBSERVERS_MAX, group->profile)
+		    ->member = name;
+}
+
+/* Returns the end of the summary. */
+static const char *diagnosis_of_groups(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	size_t count = 0, gone = 0;
+	for (size_t at = 0; at < status->group_count; at++) {
+		diagnosis_of_group(diagnosis, &status->groups[at]);
+		count += status->groups[at].count;
+		gone += status->groups[at].flagged[CENSUS_GONE];
+	}
+	return count != 0 ? arena_format(diagnosis->arena, ", and %zu of %zu observers", count - gone, count) : "";
+}
+
+struct findings findings_of(const struct replica_status *status, struct arena *arena)
+{
+	struct diagnosis diagnosis = {.status = status, .arena = arena, .findings.first_to_expire = ""};
+	struct findings *findings = &diagnosis.findings;
+	if (status->observing != NULL)
+		return diagnosis_of_self(&diagnosis);
+	diagnosis_of_quorum(&diagnosis);
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (member->reachable)
+			diagnosis_of_report(&diagnosis, member);
+		else if (member->is_voter || diagnosis.voters_heard != 0) /* only voters hear the learners */
+			diagnosis_of_silence(&diagnosis, member);
+		diagnosis_of_certificate(&diagnosis, member);
+	}
+	diagnosis_of_versions(&diagnosis);
+	diagnosis_of_clocks(&diagnosis);
+	diagnosis_of_backups(&diagnosis);
+	diagnosis_of_room(&diagnosis);
+	const char *observers = diagnosis_of_groups(&diagnosis);
+	findings_sort(findings);
+	findings->summary = arena_format(arena, "%zu of %zu %s%s", diagnosis.voters_heard, diagnosis.voters,
+	                                 diagnosis.voters == 1 ? "voter answers" : "voters answer", observers);
+	return *findings;
+}

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/health/vitals.h"
+
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/proto.h"
+#include "base/quantity.h"
+#include "replica/private.h"
+
+#define VITALS_BACKUP_FILE "backup.time"
+enum { VITALS_BACKUP_BYTES_MAX = 32, VITALS_BACKUP_MODE = 0600 };
+
+void vitals_init(struct vitals *vitals)
+{
+	pthread_mutex_init(&vitals->mutex, NULL);
+}
+
+void vitals_fini(struct vitals *vitals)
+{
+	pthread_mutex_destroy(&vitals->mutex);
+}
+
+/* ---- backups that clients have fetched ---- */
+
+void replica_note_backup(struct replica *replica, int64_t made_ns)
+{
+	atomic_store(&replica->vitals.backup_s, made_ns / (int64_t)CLOCK_NS_PER_S);
+	replica_keeper_wake(replica);
+}
+
+static const char *vitals_backup_path(const struct replica *replica, struct arena *arena)
+{
+	return arena_format(arena, "%s/" VITALS_BACKUP_FILE, replica->options.data_directory);
+}
+
+void vitals_load(struct replica *replica, struct arena *arena)
+{
+	struct bytes text;
+	uint64_t time_s;
+	if (file_read(vitals_backup_path(replica, arena), VITALS_BACKUP_BYTES_MAX, arena, &text) != ERR_OK)
+		return;
+	char *line = arena_dup_string(arena, text);
+	line[strcspn(line, "\n")] = '\0';
+	if (quantity_count(line, &time_s) == ERR_OK && time_s <= INT64_MAX)
+		replica->vitals.backup_s = replica->vitals.saved_backup_s = (int64_t)time_s;
+}
+
+void vitals_save(struct replica *replica, struct arena *arena)
+{
+	int64_t backup_s = atomic_load(&replica->vitals.backup_s);
+	if (backup_s == replica->vitals.saved_backup_s)
+		return;
+	replica->vitals.saved_backup_s = backup_s;
+	enum err err =
+	    file_replace(vitals_backup_path(replica, arena),
+	                 bytes_of_string(arena_format(arena, "%" PRId64 "\n", backup_s)), VITALS_BACKUP_MODE);
+	(void)err; /* logged; after a restart, the node reports the backup before */
+}
+
+/* ---- measuring ---- */
+
+static struct vitals_sample vitals_sample_disk(struct replica *replica)
+{
+	struct vitals_sample sample = {.writing_ns = atomic_load(&replica->writes_took.sum_ns)};
+	for (size_t at = 0; at < sizeof replica->writes_took.counts / sizeof *replica->writes_took.counts; at++)
+		sample.writes += atomic_load(&replica->writes_took.counts[at]);
+	return sample;
+}
+
+/* A write that hangs counts with its time so far. */
+static uint32_t vitals_write_ms(struct replica *replica)
+{
+	pthread_mutex_lock(&replica->vitals.mutex);
+	const struct vitals_sample oldest = replica->vitals.samples[VITALS_SAMPLES - 1];
+	pthread_mutex_unlock(&replica->vitals.mutex);
+	const struct vitals_sample now = vitals_sample_disk(replica);
+	uint64_t began_ns = atomic_load(&replica->write_began_ns);
+	uint64_t hung_ms = began_ns != 0 ? (clock_steady_ns() - began_ns) / CLOCK_NS_PER_MS : 0;
+	uint64_t writing_ms = (now.writing_ns - oldest.writing_ns) / CLOCK_NS_PER_MS,
+	         writes = now.writes - oldest.writes;
+	if (hung_ms >= VITALS_WRITING_MS_MIN)
+		return (uint32_t)hung_ms;
+	return writing_ms >= VITALS_WRITING_MS_MIN && writes != 0 ? (uint32_t)(writing_ms / writes) : 0;
+}
+
+/* The report of a member that only reads counts for that member alone. */
+static size_t vitals_witnesses(struct replica *replica, struct arena *arena, struct report **ret_reports)
+{
+	size_t count = 0, all = reports_all(replica->reports, arena, ret_reports);
+	for (size_t at = 0; at < all; at++)
+		if (report_is_fresh(&(*ret_reports)[at]) && !replica_is_reader(replica, (*ret_reports)[at].member))
+			(*ret_reports)[count++] = (*ret_reports)[at];
+	return count;
+}
+
+void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status)
+{
+	struct report *reports;
+	struct replica_vitals *vitals = &status->vitals;
+	*vitals = (struct replica_vitals){.is_known = true,
+	                                  .health = replica_health(replica),
+	                                  .quota_bytes = replica->options.quota_bytes,
+	                                  .write_ms = vitals_write_ms(replica),
+	                                  .backup_s = atomic_load(&replica->vitals.backup_s),
+	                                  .has_plain_port = replica->options.has_plain_port,
+	                                  .has_doubtful_options = replica->options.has_doubtful_options};
+	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
+		if (reports[at].clock_ahead_ms > vitals->clock_behind_ms)
+			vitals->clock_behind_ms = reports[at].clock_ahead_ms;
+	if (replica_certificate(replica) != NULL) {
+		const struct tls_files_state files = tls_files_state(replica_certificate(replica), arena);
+		replica_status_add_certificate(status, &files, arena);
+	}
+	for (size_t at = 0; at < replica->status_source_count; at++)
+		replica->status_sources[at].add(replica->status_sources[at].argument, arena, status);
+}
+
+void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
+{
+	struct vitals *vitals = &replica->vitals;
+	struct replica_status status = {0};
+	struct report *reports;
+	if (now_ns - vitals->sampled_ns < VITALS_EVERY_MS * CLOCK_NS_PER_MS)
+		return;
+	vitals->sampled_ns = now_ns;
+	struct vitals_sample sample = vitals_sample_disk(replica);
+	sample.commit = atomic_load(&replica->shown.commit);
+	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
+		sample.commit = reports[at].commit > sample.commit ? reports[at].commit : sample.commit;
+	vitals_gather(replica, arena, &status);
+	pthread_mutex_lock(&vitals->mutex);
+	memmove(vitals->samples + 1, vitals->samples, (VITALS_SAMPLES - 1) * sizeof sample);
+	vitals->samples[0] = sample;
+	vitals->told = status.vitals;
+	pthread_mutex_unlock(&vitals->mutex);
+}
+
+uint64_t vitals_old_commit(struct vitals *vitals)
+{
+	pthread_mutex_lock(&vitals->mutex);
+	uint64_t commit = vitals->samples[REPLICA_LATE_S * CLOCK_MS_PER_S / VITALS_EVERY_MS].commit;
+	pthread_mutex_unlock(&vitals->mutex);
+	return commit;
+}
+
+/* ---- reporting ---- */
+
+Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
+{
+	pthread_mutex_lock(&replica->vitals.mutex);
+	const struct replica_vitals told = replica->vitals.told;
+	pthread_mutex_unlock(&replica->vitals.mutex);
+	Peer__Vitals *message = arena_take(arena, sizeof *message);
+	*message = (Peer__Vitals){.base = PROTO_BASE(peer__vitals),
+	                          .time_ns = clock_wall_ns(),
+	                          .health = replica_health(replica),
+#define COPY(field) .field = told.field,
+	                          REPORT_VITALS(COPY)
+#undef COPY
+	};
+	return message;
+}

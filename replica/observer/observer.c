@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/observer/observer.h"
+
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "replica/private.h"
+#include "store/object/profile.h"
+
+enum {
+	OBSERVER_NOTE_MS = 60000,
+	OBSERVER_ROOM_BYTES = 16 << 20, /* for the next file of the store's log, and a flush */
+	OBSERVER_COPIES = 3, /* of a piece on the disk: in that log, in a table, and while this is rewritten */
+};
+
+/* ---- the sink of the feed ---- */
+
+static struct feed_position observer_position(void *argument)
+{
+	struct replica *replica = argument;
+	return mirror_position(replica->observer.mirror);
+}
+
+/* A write that fails would end the process, and with it the mount. */
+static bool observer_has_room(struct replica *replica, size_t piece_bytes)
+{
+	uint64_t bytes = piece_bytes + mirror_pending_bytes(replica->observer.mirror);
+	uint64_t room = file_room(replica->options.data_directory);
+	uint64_t needed = OBSERVER_ROOM_BYTES + OBSERVER_COPIES * bytes + replica->options.memory_bytes;
+	bool has_room = room >= needed;
+	if (!has_room)
+		log_warn("disk_full",
+		         "path=%s free_bytes=%" PRIu64
+		         " remedy=\"free up enough space on this disk for the profile's files, plus %" PRIu64
+		         " MiB; no data has been lost\"",
+		         replica->options.data_directory, room, (needed >> 20) + 1);
+	atomic_store(&replica->disk_full, !has_room);
+	return has_room;
+}
+
+static enum err observer_take(void *argument, struct bytes piece)
+{
+	struct replica *replica = argument;
+	if (!observer_has_room(replica, piece.size))
+		return ERR_NO_SPACE;
+	enum err err = mirror_take(replica->observer.mirror, piece);
+	if (err == ERR_PROTOCOL)
+		log_warn("feed_unreadable", "reason=\"the upstream's data does not fit this store\" "
+		                            "remedy=\"if this repeats, upgrade etcfs on this machine\"");
+	atomic_store(&replica->observer.cluster, observer_position(replica).cluster);
+	barriers_applied(replica->barriers, store_applied(replica->store));
+	if (replica->feed_server != NULL)
+		feed_server_wake(replica->feed_server);
+	return err;
+}
+
+static void observer_detached(void *argument)
+{
+	struct replica *replica = argument;
+	mirror_forget_transfer(replica->observer.mirror);
+}
+
+static void observer_attached(void *argument, const struct feed_peer *upstream)
+{
+	counting_attached(argument);
+}
+
+static void observer_heard(void *argument, const struct feed_notice *notice)
+{
+	struct replica *replica = argument;
+	if (notice->topic == FEED_TOPIC_ROLLOUT)
+		counting_heard_question(replica, notice->body);
+	if (notice->topic != FEED_TOPIC_WRITING)
+		return;
+	if (replica->feed_server != NULL)
+		feed_server_notify(replica->feed_server, notice);
+	if (replica->writers.heard != NULL)
+		open_files_unpack(notice->body, &replica->writers);
+}
+
+static void observer_note_time(struct replica *replica)
+{
+	uint64_t age_ms = feed_client_status(replica->feed_client).age_ms;
+	if (age_ms == FEED_AGE_UNKNOWN)
+		return;
+	observer_file_set_time(replica->options.data_directory, clock_wall_ns() - (int64_t)(age_ms * CLOCK_NS_PER_MS));
+	replica->observer.noted_ms = clock_steady_ms();
+}
+
+static void observer_tick(void *argument)
+{
+	struct replica *replica = argument;
+	uint64_t now_ns = clock_steady_ns(), noted_ms = replica->observer.noted_ms;
+	store_refresh(replica->store);
+	barriers_applied(replica->barriers, store_applied(replica->store));
+	barriers_review(replica->barriers, now_ns, 0, 0);
+	upstream_look_at_certificate(replica, now_ns);
+	if (noted_ms == 0 || now_ns / CLOCK_NS_PER_MS >= noted_ms + OBSERVER_NOTE_MS)
+		observer_note_time(replica);
+	replica_health_tell(replica, now_ns);
+	counting_tick(replica);
+}
+
+/* ---- start and end ---- */
+
+/* 0: the time is in the future. A machine without a network may start with a clock that is far behind. */
+static uint64_t observer_ms_since(int64_t time_ns)
+{
+	int64_t now_ns = clock_wall_ns();
+	return time_ns > 0 && time_ns < now_ns ? (uint64_t)(now_ns - time_ns) / CLOCK_NS_PER_MS : 0;
+}
+
+static enum err observer_open_store(struct replica *replica)
+{
+	const struct replica_options *options = &replica->options;
+	AUTO_FREE char *directory = memory_format("%s/store", options->data_directory);
+	enum err err = store_open(&(struct store_options){.directory = directory,
+	                                                  .memory_bytes = options->memory_bytes,
+	                                                  .version_first = KV_CLUSTER_NEWEST,
+	                                                  .law = options->law,
+	                                                  .is_mirror = true},
+	                          &replica->store);
+	if (err == ERR_CORRUPT)
+		log_error("observer_damaged",
+		          "path=%s remedy=\"empty this directory; the observer will fetch its files again\"",
+		          options->data_directory);
+	return err;
+}
+
+enum err observer_open(struct replica *replica)
+{
+	const struct replica_options *options = &replica->options;
+	struct observer_file file;
+	TRY(identity_lock(options->data_directory, &replica->lock));
+	enum err err = observer_file_load(options->data_directory, &file);
+	TRY(err == ERR_NOT_FOUND ? observer_file_create(options->data_directory, &file) : err);
+	TRY(observer_open_store(replica));
+	replica->identity = (struct identity){.member = file.id, .name = options->name};
+	replica->opened_ns = clock_steady_ns();
+	replica->pending = pending_new(file.id);
+	replica->observer.mirror = mirror_open(replica->store);
+	atomic_store(&replica->observer.cluster, observer_position(replica).cluster);
+	replica->feed_client = feed_client_new(&(struct feed_client_options){
+	    .self = upstream_self(replica),
+	    .upstreams = options->feed.upstreams,
+	    .upstream_count = options->feed.upstream_count,
+	    .certificate = options->feed.certificate,
+	    .age_ms = replica_serves(replica) ? observer_ms_since(file.current_ns) : 0,
+	    .sink = {.position = observer_position,
+	             .take = observer_take,
+	             .detached = observer_detached,
+	             .attached = observer_attached,
+	             .heard = observer_heard,
+	             .tick = observer_tick,
+	             .argument = replica},
+	});
+	return ERR_OK;
+}
+
+void observer_stop(struct replica *replica)
+{
+	if (!atomic_exchange(&replica->running, false))
+		return;
+	feed_client_stop(replica->feed_client);
+	observer_note_time(replica);
+	barriers_stop(replica->barriers, ERR_STOPPED);
+}
+
+void observer_close(struct replica *replica)
+{
+	feed_client_free(replica->feed_client);
+	mirror_close(replica->observer.mirror);
+}
+
+/* ---- reads and health ---- */
+
+/* An empty store is not the truth. If the first files come just now, the next tick answers the waiter. */
+enum err observer_barrier(struct replica *replica, const struct barriers_waiter *waiter, bool *ret_pending)
+{
+	*ret_pending = !replica_serves(replica);
+	return *ret_pending ? barriers_add_at(replica->barriers, waiter, 1) : ERR_OK;
+}
+
+static uint64_t observer_age_ms(struct replica *replica, const struct feed_client_status *feed)
+{
+	if (!replica_serves(replica))
+		return UINT64_MAX;
+	if (feed->age_ms != FEED_AGE_UNKNOWN)
+		return feed->age_ms;
+	/* Its upstream does not know it either. The files were up to date at their last change. */
+	int64_t changed_ns;
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	enum err err = kv_revision_time(view, kv_view_revision(view), &changed_ns);
+	kv_view_close(view);
+	uint64_t age_ms = err == ERR_OK ? observer_ms_since(changed_ns) : 0;
+	return age_ms != 0 ? age_ms : (clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS;
+}
+
+enum health observer_health(struct replica *replica)
+{
+	const struct feed_client_status feed = feed_client_status(replica->feed_client);
+	if (atomic_load(&replica->disk_full))
+		return HEALTH_DISK_FULL;
+	if (!replica_serves(replica))
+		return HEALTH_NO_FILES;
+	if (observer_age_ms(replica, &feed) > HEALTH_AGE_MS)
+		return feed.is_attached ? HEALTH_OUTDATED : HEALTH_NO_UPSTREAM;
+	return atomic_load(&replica->unaudited) ? HEALTH_UNAUDITED : HEALTH_WELL;
+}
+
+const struct replica_observing *observer_status(struct replica *replica, struct kv_view *view, struct arena *arena)
+{
+	const struct feed_client_status feed = feed_client_status(replica->feed_client);
+	const struct feed_peer self = upstream_self(replica);
+	struct profile profile;
+	if (profile_find(view, self.subject.profile, arena, &profile) != ERR_OK)
+		profile = (struct profile){0};
+	struct replica_observing *observing = arena_take(arena, sizeof *observing);
+	*observing = (struct replica_observing){
+	    .profile = arena_format(arena, "%s", self.subject.profile),
+	    .zone = arena_format(arena, "%s", self.zone),
+	    .is_relay = self.subject.is_relay,
+	    .paths = profile.paths,
+	    .path_count = profile.path_count,
+	    .upstream = feed.is_attached ? arena_format(arena, "%s", feed.upstream.name) : NULL,
+	    .upstream_zone = feed.is_attached ? arena_format(arena, "%s", feed.upstream.zone) : NULL,
+	    .reason = feed.reason,
+	    .remedy = feed.remedy,
+	    .age_ms = observer_age_ms(replica, &feed),
+	};
+	return observing;
+}
+
+enum err observer_metrics(struct replica *replica, struct buffer *buffer)
+{
+	const struct feed_client_status feed = feed_client_status(replica->feed_client);
+	uint64_t age_ms = observer_age_ms(replica, &feed);
+	const struct metric metrics[] = {
+	    {"etcfs_observer_has_upstream", "gauge", "Whether this observer is connected to an upstream.",
+	     feed.is_attached},
+	    {"etcfs_observer_upstream_changes_total", "counter",
+	     "Number of times that this observer has connected to an upstream.", feed.attachments},
+	    {"etcfs_observer_age_seconds", "gauge",
+	     "Seconds since this observer was last up to date, or since it started if it has no files.",
+	     age_ms != UINT64_MAX ? age_ms / CLOCK_MS_PER_S
+	                          : (clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_S},
+	};
+	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
+}

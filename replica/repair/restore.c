@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/repair/restore.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/random.h"
+#include "replica/repair/installing.h"
+#include "replica/loop/loop.h"
+#include "replica/peer/peer.h"
+#include "store/backup/backup.h"
+
+enum { RESTORE_SAY_MS = 5000 /* between two log lines about the progress */ };
+
+/* ---- progress ---- */
+
+struct restore {
+	const struct replica_options *options;
+	uint64_t told_ns;
+};
+
+static bool restore_heard(void *argument, const struct backup_progress *progress)
+{
+	struct restore *restore = argument;
+	const struct replica_options *options = restore->options;
+	uint64_t now_ns = clock_steady_ns();
+	if (now_ns - restore->told_ns >= RESTORE_SAY_MS * CLOCK_NS_PER_MS) {
+		restore->told_ns = now_ns;
+		log_info("restoring", "file=\"%s\" done=%" PRIu64 " of=%" PRIu64, options->restore->file,
+		         progress->done, progress->total);
+	}
+	if (options->restoring != NULL)
+		options->restoring(options->patience_argument, progress->done, progress->total);
+	return options->give_up != NULL && options->give_up(options->patience_argument);
+}
+
+/* ---- members ---- */
+
+static uint64_t restore_new_id(void)
+{
+	uint64_t id = random_from_system();
+	return id != 0 ? id : 1; /* 0 stands for "none" */
+}
+
+/* Why a member that only read cannot be one in the new cluster. NULL: it can. */
+static const char *restore_obstacle(const struct replica_options *options, const struct kv_member *self,
+                                    const struct kv_member *reader)
+{
+	if (strcmp(reader->name, self->name) == 0 || address_lists_meet(reader->peer_urls, self->peer_urls))
+		return "this node has its name or its address";
+	if (options->peer_certificate == NULL || options->plain_peers)
+		return "read-only members need TLS between all members, without --allow-plain-peers";
+	if (strlen(reader->name) > LIMIT_MEMBER_STRING_BYTES || strlen(reader->peer_urls) > LIMIT_MEMBER_STRING_BYTES)
+		return "its name or its address is too long";
+	return NULL;
+}
+
+/* Each is added as by `etcfs member add --read-only`, so that its machine has no moment to join with more rights. */
+static struct kv_member_list restore_keep_readers(const struct replica_options *options, const struct kv_member *self,
+                                                  const struct kv_member_list *former, struct arena *arena)
+{
+	struct kv_member_list kept = {.members = arena_zero(arena, former->count, sizeof *kept.members)};
+	for (size_t at = 0; at < former->count; at++) {
+		const struct kv_member *reader = &former->members[at];
+		const char *obstacle = restore_obstacle(options, self, reader);
+		if (obstacle != NULL) {
+			log_warn("reader_lost",
+			         "name=%.255s reason=\"%s\" consequence=\"this member was read-only, and its machine "
+			         "can now join with write access\" remedy=\"revoke its certificate, or fix the cause "
+			         "and run `etcfs member add --read-only %.255s %.255s` before it joins\"",
+			         reader->name, obstacle, reader->name, reader->peer_urls);
+			continue;
+		}
+		kept.members[kept.count++] = (struct kv_member){.id = restore_new_id(),
+		                                                .name = reader->name,
+		                                                .peer_urls = reader->peer_urls,
+		                                                .client_urls = "",
+		                                                .claim = KV_CLAIM_OPEN,
+		                                                .reads_only = true};
+	}
+	return kept;
+}
+
+static enum err restore_readers(const struct replica_options *options, struct backup *backup, struct arena *arena,
+                                struct load_options *load, struct problem *problem)
+{
+	struct kv_member_list former = {0};
+	enum err err = backup_readers(backup, arena, &former, problem);
+	if (err == ERR_NOT_FOUND)
+		log_warn("readers_unknown",
+		         "reason=\"this backup is too old to list the read-only members\" consequence=\"if there were "
+		         "any, their machines can join with write access\" remedy=\"before they join, run `etcfs "
+		         "member add --read-only NAME URL` for each\"");
+	load->readers = restore_keep_readers(options, load->member, &former, arena);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static void restore_say_readers(const struct kv_member_list *readers)
+{
+	for (size_t at = 0; at < readers->count; at++)
+		log_info(
+		    "reader_restored",
+		    "name=%.255s url=%.255s consequence=\"it is still read-only; if its machine is gone, run `etcfs "
+		    "member remove %.255s`\"",
+		    readers->members[at].name, readers->members[at].peer_urls, readers->members[at].name);
+	if (readers->count != 0)
+		log_warn(
+		    "joiners_only_read",
+		    "reason=\"the cluster has read-only members\" remedy=\"for each machine that needs write access, "
+		    "run `etcfs member add NAME URL` before it joins, or `etcfs member read-write NAME` afterwards\"");
+}
+
+static struct bytes restore_configuration(const struct load_options *load, struct arena *arena)
+{
+	AUTO_BUFFER struct buffer payload;
+	struct raft_config config = {0};
+	buffer_init(&payload, CONFIGURATION_BYTES_MAX);
+	enum err err = raft_config_set(&config, (struct raft_member){.id = load->member->id, .voter = true});
+	for (size_t at = 0; err == ERR_OK && at < load->readers.count; at++)
+		err = raft_config_set(&config, (struct raft_member){.id = load->readers.members[at].id});
+	check(err == ERR_OK); /* a backup names fewer than LIMIT_MEMBERS */
+	configuration_encode(&config, NULL, 0, &payload);
+	raft_config_fini(&config);
+	return arena_dup(arena, buffer_bytes(&payload));
+}
+
+/* ---- the store ---- */
+
+static enum err restore_open(const struct replica_options *options, const struct backup_listener *listener,
+                             struct backup **ret_backup, struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct replica_restore *wish = options->restore;
+	struct bytes secret = BYTES_NONE;
+	enum err err = ERR_OK;
+	if (wish->passphrase_file != NULL)
+		err = backup_read_passphrase(wish->passphrase_file, &arena, &secret, problem);
+	if (err != ERR_OK)
+		return err;
+	if (wish->server == NULL)
+		return backup_open(wish->file, secret, ret_backup, problem);
+	if (secret.size != 0 && wish->server->user == NULL)
+		return problem_set(
+		    problem,
+		    "%s: a snapshot fetched from a server is not encrypted; omit --restore-passphrase-file, or add "
+		    "--restore-user if the file contains a user's password",
+		    wish->file);
+	struct backup_server server = *wish->server;
+	server.password = secret.size != 0 ? arena_dup_string(&arena, secret) : NULL;
+	return backup_fetch(&server, options->data_directory, listener, ret_backup, problem);
+}
+
+static enum err restore_read(const struct replica_options *options, const struct identity *identity,
+                             const char *directory, struct load_place *ret_place, struct problem *problem)
+{
+	struct restore restore = {.options = options, .told_ns = clock_steady_ns()};
+	const struct backup_listener listener = {.heard = restore_heard, .argument = &restore};
+	struct backup *backup;
+	AUTO_ARENA struct arena arena = {0};
+	struct load_options load = {
+	    .directory = directory,
+	    .memory_bytes = options->memory_bytes,
+	    .revisions = options->restore->keeps_revisions ? LOAD_REVISIONS_KEPT : LOAD_REVISIONS_ABOVE,
+	    .member = identity->members,
+	    .now_ns = clock_wall_ns(),
+	    .version_min = options->version_max != 0 ? options->version_max : KV_CLUSTER_NEWEST,
+	};
+	enum err err = restore_open(options, &listener, &backup, problem);
+	if (err != ERR_OK)
+		return err;
+	err = restore_readers(options, backup, &arena, &load, problem);
+	load.config_payload = restore_configuration(&load, &arena);
+	if (err == ERR_OK)
+		err = backup_restore(backup, &load, &listener, ret_place, problem);
+	if (err == ERR_OK)
+		restore_say_readers(&load.readers);
+	backup_close(backup);
+	return err;
+}
+
+/* ---- the steps ---- */
+
+static void restore_say(const struct replica_options *options, const struct identity *identity,
+                        const struct load_place *place)
+{
+	log_info("restored",
+	         "file=\"%s\" revision=%" PRId64 " cluster=%016" PRIx64
+	         " consequence=\"this is a new single-node cluster, which members of the old cluster cannot rejoin "
+	         "with their old data; start each machine with --join and an empty data directory\"",
+	         options->restore->file, place->revision, identity->cluster);
+}
+
+enum err restore_begin(const struct replica_options *options, struct identity *identity)
+{
+	AUTO_FREE char *directory = memory_format("%s/restoring", options->data_directory);
+	struct problem problem = {""};
+	struct load_place place;
+	identity->cluster = restore_new_id();
+	identity->member = identity->members[0].id = restore_new_id();
+	enum err err = file_remove_tree(directory);
+	if (err == ERR_OK)
+		err = installing_forget(options->data_directory);
+	if (err != ERR_OK)
+		return err;
+	log_info("restoring", "file=\"%s\" revisions=%s", options->restore->file,
+	         options->restore->keeps_revisions ? "kept" : "above");
+	err = restore_read(options, identity, directory, &place, &problem);
+	if (err == ERR_CANCELED) {
+		log_info("restore_stopped", "reason=\"this node was told to stop; its data directory is unchanged\"");
+		return err;
+	}
+	if (err != ERR_OK) {
+		log_error("restore_failed", "reason=\"%s\"", problem.text);
+		return err == ERR_CORRUPT ? ERR_INVALID : err; /* it stays so, however often the node starts */
+	}
+	err = installing_note(options->data_directory, place.index, place.term);
+	if (err == ERR_OK) {
+		restore_say(options, identity, &place);
+		return ERR_OK;
+	}
+	enum err ignored = file_remove_tree(directory); /* both errors are logged */
+	(void)ignored;
+	return err;
+}
+
+enum err restore_finish(const char *data_directory)
+{
+	AUTO_FREE char *from = memory_format("%s/restoring", data_directory);
+	AUTO_FREE char *to = memory_format("%s/store", data_directory);
+	if (rename(from, to) == 0)
+		return file_sync_directory(data_directory);
+	int error = errno;
+	if (error == ENOENT)
+		return ERR_OK;
+	log_error("file_failed", "call=rename path=%s error=\"%s\"", from, strerror(error));
+	return err_from_errno(error);
+}
+
+enum err restore_check_none(const char *data_directory)
+{
+	AUTO_FREE char *path = memory_format("%s/restoring", data_directory);
+	if (access(path, F_OK) != 0)
+		return ERR_OK;
+	log_error("restore_unfinished",
+	          "path=%s reason=\"the restore of a backup was interrupted here\" remedy=\"start with --restore "
+	          "again, or empty the data directory\"",
+	          path);
+	return ERR_INVALID;
+}

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "replica/upstream/upstream.h"
+
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "replica/private.h"
+#include "store/object/note.h"
+#include "store/object/profile.h"
+
+enum { UPSTREAM_CERTIFICATE_MS = 3000 };
+
+struct feed_peer upstream_self(struct replica *replica)
+{
+	const struct replica_feed *feed = &replica->options.feed;
+	struct feed_peer self = {.id = replica->identity.member};
+	struct tls_observer observer;
+	snprintf(self.name, sizeof self.name, "%s", replica->options.name);
+	snprintf(self.zone, sizeof self.zone, "%s", feed->zone != NULL ? feed->zone : "");
+	struct tls_context *context = tls_files_context(feed->certificate);
+	if (tls_context_observer(context, &observer)) {
+		memcpy(self.subject.profile, observer.profile, sizeof self.subject.profile);
+		self.subject.is_relay = observer.is_relay;
+	}
+	tls_context_unref(context);
+	return self;
+}
+
+/* ---- the source of the feed ---- */
+
+/* An upstream is root of its observers, and root on a member that only reads must not be. */
+static bool upstream_serves(struct replica *replica)
+{
+	return replica_serves(replica) && replica_verdict(replica) == ERR_OK &&
+	       !replica_is_reader(replica, replica->identity.member);
+}
+
+static struct feed_state upstream_state(void *argument)
+{
+	struct replica *replica = argument;
+	uint64_t current_ns = atomic_load(&replica->read_answered_ns); /* before the view, which is then as new */
+	const struct replica_place place = replica_place(replica);
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	const struct feed_state state = {
+	    .cluster = place.cluster_id,
+	    .revision = upstream_serves(replica) && kv_view_index(view) != 0 ? kv_view_revision(view) : 0,
+	    .index = kv_view_index(view),
+	    .age_ms = current_ns != 0 ? (clock_steady_ns() - current_ns) / CLOCK_NS_PER_MS : FEED_AGE_UNKNOWN,
+	    .is_cut_off = place.leader_id == 0 && !replica_is_observer(replica),
+	};
+	kv_view_close(view);
+	return state;
+}
+
+static enum err upstream_open_transfer(void *argument, const struct feed_subject *subject,
+                                       const struct feed_position *from, int64_t to_revision, void **ret_transfer)
+{
+	struct replica *replica = argument;
+	const struct transfer_request request = {replica_kv(replica), replica_place(replica).cluster_id, *subject,
+	                                         *from, to_revision};
+	return upstream_serves(replica) ? transfer_open(&request, ret_transfer) : ERR_BUSY;
+}
+
+static bool upstream_concerns(void *argument, const struct feed_subject *subject, struct bytes path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct profile profile;
+	struct kv_view *view = kv_view_open(replica_kv(argument));
+	enum err err = profile_find(view, subject->profile, &arena, &profile);
+	kv_view_close(view);
+	return err == ERR_OK && profile_overlaps(&profile, path);
+}
+
+static void upstream_heard(void *argument, const struct feed_peer *observer, const struct feed_notice *notice)
+{
+	if (notice->topic == FEED_TOPIC_CENSUS)
+		counting_heard_below(argument, observer, notice->body);
+	else if (notice->topic == FEED_TOPIC_ROLLOUT)
+		counting_heard_answers(argument, observer, notice->body);
+}
+
+static void upstream_left(void *argument, const struct feed_peer *observer)
+{
+	counting_left(argument, observer);
+}
+
+static void upstream_refused(void *argument, const struct feed_peer *observer, enum feed_reason reason,
+                             uint64_t alone_ms)
+{
+	counting_refused(argument, observer, reason, alone_ms);
+}
+
+/* ---- following a member's store ---- */
+
+static void upstream_send_open_files(void *argument, struct bytes body)
+{
+	feed_server_notify(argument, &(struct feed_notice){.topic = FEED_TOPIC_WRITING, .body = body});
+}
+
+static void upstream_changed(void *argument, const struct kv_change *change)
+{
+	struct replica *replica = argument;
+	struct note note;
+	if (change->note.size != 0 && note_decode(change->note, &note) == ERR_OK && note_is_of_open(&note))
+		open_files_await(replica->open_files, change->proposer, change->index);
+	feed_server_wake(replica->feed_server);
+}
+
+static void upstream_replaced(void *argument, struct kv_view *before)
+{
+	struct replica *replica = argument;
+	feed_server_wake(replica->feed_server);
+}
+
+void upstream_look_at_certificate(struct replica *replica, uint64_t now_ns)
+{
+	if (now_ns < replica->feed_looked_ns + UPSTREAM_CERTIFICATE_MS * CLOCK_NS_PER_MS)
+		return;
+	replica->feed_looked_ns = now_ns;
+	tls_files_look(replica->options.feed.certificate);
+}
+
+void upstream_review(struct replica *replica, uint64_t now_ns)
+{
+	if (replica->feed_server == NULL)
+		return;
+	upstream_look_at_certificate(replica, now_ns);
+	open_files_repeat(replica->open_files, now_ns / CLOCK_NS_PER_MS);
+}
+
+/* ---- start and end ---- */
+
+enum err upstream_open(struct replica *replica)
+{
+	const struct replica_feed *feed = &replica->options.feed;
+	if (feed->listen_count == 0)
+		return ERR_OK;
+	replica->feed_server = feed_server_new(&(struct feed_server_options){
+	    .self = upstream_self(replica),
+	    .listen = feed->listen,
+	    .listen_count = feed->listen_count,
+	    .certificate = feed->certificate,
+	    .upstream = replica->feed_client,
+	    .source = {.state = upstream_state,
+	               .open = upstream_open_transfer,
+	               .read = transfer_read,
+	               .close = transfer_close,
+	               .concerns = upstream_concerns,
+	               .heard = upstream_heard,
+	               .left = upstream_left,
+	               .refused = upstream_refused,
+	               .argument = replica},
+	});
+	if (!replica_is_observer(replica)) {
+		replica->open_files = open_files_new(upstream_send_open_files, replica->feed_server);
+		store_observe(replica->store, &(struct kv_observer){.changed = upstream_changed,
+		                                                    .replaced = upstream_replaced,
+		                                                    .argument = replica});
+	}
+	return replica->options.listens_late ? ERR_OK : feed_server_listen(replica->feed_server);
+}
+
+enum err upstream_start(struct replica *replica)
+{
+	return replica->feed_server != NULL && !replica->options.listens_late ? feed_server_start(replica->feed_server)
+	                                                                      : ERR_OK;
+}
+
+enum err upstream_listen_late(struct replica *replica)
+{
+	if (replica->feed_server == NULL)
+		return ERR_OK;
+	TRY(feed_server_listen(replica->feed_server));
+	return feed_server_start(replica->feed_server);
+}
+
+void upstream_stop(struct replica *replica)
+{
+	if (replica->feed_server != NULL)
+		feed_server_stop(replica->feed_server);
+}
+
+void upstream_close(struct replica *replica)
+{
+	feed_server_free(replica->feed_server);
+	open_files_free(replica->open_files);
+}
+
+enum err upstream_metrics(struct replica *replica, struct buffer *buffer)
+{
+	if (replica->feed_server == NULL)
+		return ERR_OK;
+	const struct feed_server_stats stats = feed_server_stats(replica->feed_server);
+	const struct metric metrics[] = {
+	    {"etcfs_feed_observers", "gauge", "Observers and relays connected to this node.", stats.observers},
+	    {"etcfs_feed_buffered_bytes", "gauge", "Bytes waiting to be sent to observers.", stats.buffered_bytes},
+	    {"etcfs_feed_sent_bytes_total", "counter", "Bytes sent to observers.", stats.sent_bytes},
+	    {"etcfs_feed_refused_total", "counter", "Observer connections refused.", stats.refused},
+	    {"etcfs_feed_dropped_total", "counter", "Observers disconnected because they stopped reading.",
+	     stats.dropped},
+	};
+	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
+}
