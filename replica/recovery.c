@@ -13,10 +13,8 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "replica/repair/installing.h"
 #include "replica/loop/loop.h"
 #include "replica/member/member.h"
-#include "replica/repair/restore.h"
 
 /* ---- opening ---- */
 
@@ -227,15 +225,15 @@ static enum err recovery_twin(struct replica *replica, struct raftlog_state *sta
 	if (!note.gone) { /* use the earlier incarnation again: the peers then tell whether the twin is still there */
 		if (replica->identity.boot >= note.incarnation)
 			replica->identity.boot = note.incarnation - 1;
-		atomic_store(&replica->twin_noted, note.incarnation);
-		twin_told(&replica->twin, note.incarnation, false, clock_steady_ns());
+		atomic_store(&replica->repair->twin_noted, note.incarnation);
+		twin_told(&replica->repair->twin, note.incarnation, false, clock_steady_ns());
 		atomic_store(&replica->has_twin, true);
 		return identity_save(directory, &replica->identity);
 	}
 	if (replica->identity.boot <= note.incarnation)
 		replica->identity.boot = note.incarnation + 1;
 	recovery_spend_votes(replica, note.term, state);
-	replica->repairs = note.repair;
+	replica->repair->distrusts_log = note.repair;
 	err = identity_save(directory, &replica->identity);
 	return err == ERR_OK && !note.repair ? twin_forget(directory) : err;
 }
@@ -246,7 +244,7 @@ enum err recovery_open(struct replica *replica, struct raftlog_state *ret_state)
 	if (err == ERR_OK)
 		err = restore_finish(replica->options.data_directory);
 	if (err == ERR_OK)
-		err = known_peers_open(replica->options.data_directory, &replica->known_peers);
+		err = known_peers_open(replica->options.data_directory, &replica->driver->known_peers);
 	if (err == ERR_OK)
 		err = recovery_open_log(replica, ret_state);
 	if (err == ERR_OK)
@@ -271,7 +269,7 @@ void recovery_close(struct replica *replica)
 		store_close(replica->store);
 	if (replica->log != NULL)
 		raftlog_close(replica->log);
-	known_peers_close(replica->known_peers);
+	known_peers_close(replica->driver->known_peers);
 	if (replica->lock >= 0)
 		close(replica->lock);
 }
@@ -286,7 +284,7 @@ static bool recovery_is_damaged(struct replica *replica, const struct raftlog_st
 	uint64_t applied = store_applied(replica->store);
 	if (state->damaged)
 		what = raftlog_damage(replica->log);
-	else if (replica->repairs)
+	else if (replica->repair->distrusts_log)
 		what = "another node ran with a copy of this data directory, so this node's Raft votes and log may be "
 		       "incomplete";
 	else if (state->last_index < applied)
@@ -365,9 +363,9 @@ static enum err recovery_members(struct replica *replica, const struct raft_star
 			if (fact->peer_urls != NULL && has_room) /* not all facts include the address */
 				members_put(&members, fact);
 		}
-		replica->log_members_index = index;
+		replica->driver->log_members_index = index;
 	}
-	replica->log_members = members;
+	replica->driver->log_members = members;
 	return ERR_OK;
 }
 
@@ -386,7 +384,7 @@ static enum err recovery_check_url(struct replica *replica, struct arena *arena)
 		return ERR_OK;
 	enum err err = replica_world_members(replica, arena, &members, NULL);
 	const char *url = recovery_url_in(&members, replica->identity.member, options->listen_peer_url);
-	url = recovery_url_in(&replica->log_members, replica->identity.member, url);
+	url = recovery_url_in(&replica->driver->log_members, replica->identity.member, url);
 	bool is_same = strcmp(address_of(url), address_of(options->listen_peer_url)) == 0;
 	if (err != ERR_OK || members.count < 2 || url[0] == 0 || is_same)
 		return err;

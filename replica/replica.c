@@ -4,13 +4,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/random.h"
-#include "base/wait.h"
+#include "replica/observer/observer.h"
 #include "replica/private.h"
 #include "replica/recovery.h"
 
@@ -43,11 +42,16 @@ static struct replica *replica_new(const struct replica_options *options)
 {
 	struct replica *replica = memory_new(sizeof *replica);
 	replica_options_copy(replica, options);
+	replica->operations = replica_is_observer(replica) ? &observer_operations : &member_operations;
+	replica->repair = arena_zero(&replica->arena, 1, sizeof *replica->repair);
+	replica->upstream = arena_zero(&replica->arena, 1, sizeof *replica->upstream);
+	replica->reporting = arena_zero(&replica->arena, 1, sizeof *replica->reporting);
+	replica->driver = arena_zero(&replica->arena, 1, sizeof *replica->driver);
 	replica->lock = -1;
 	replica->started_ns = clock_wall_ns();
-	replica->compactor = (struct compactor){.kind = options->compaction,
-	                                        .retention = options->compaction_retention,
-	                                        .quota_bytes = options->quota_bytes};
+	replica->driver->compactor = (struct compactor){.kind = options->compaction,
+	                                                .retention = options->compaction_retention,
+	                                                .quota_bytes = options->quota_bytes};
 	pthread_mutex_init(&replica->jobs_mutex, NULL);
 	pthread_mutex_init(&replica->facts_mutex, NULL);
 	replica_leases_init(replica);
@@ -58,82 +62,19 @@ static struct replica *replica_new(const struct replica_options *options)
 	replica->barriers = barriers_new();
 	replica->holding = holding_new(options->election_timeout_ms, random_from_system());
 	replica->reports = reports_new();
-	replica->digests = digests_new();
+	replica->reporting->digests = digests_new();
 	replica->readers = readers_new();
-	audit_init(&replica->audit);
-	vitals_init(&replica->vitals);
-	counting_init(&replica->counting);
+	audit_init(&replica->repair->audit);
+	vitals_init(&replica->reporting->vitals);
+	counting_init(&replica->upstream->counting);
 	return replica;
-}
-
-static enum err replica_open_transport(struct replica *replica)
-{
-	struct transport_options options = {
-	    .cluster = replica->identity.cluster,
-	    .member = replica->identity.member,
-	    .incarnation = replica->identity.boot,
-	    .directory = replica->identity.directory,
-	    .election_timeout_ms = replica->options.election_timeout_ms,
-	    .knows = replica_knows(replica),
-	    .name = replica->identity.name,
-	    .listen_url = replica->options.listen_peer_url,
-	    .listens_late = replica->options.listens_late,
-	    .security = security_of(replica->options.peer_certificate, replica->options.plain_peers),
-	    .received = replica_received,
-	    .delivered = replica_delivered,
-	    .unreachable = replica_unreachable,
-	    .is_fresh = replica_is_fresh,
-	    .judge = replica_judge,
-	    .judged = replica_judged,
-	    .speaks = replica_speaks,
-	    .asked = replica_asked,
-	    .argument = replica,
-	};
-	return transport_open(&options, &replica->transport);
-}
-
-static enum err replica_recover(struct replica *replica)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct raftlog_state state = {0};
-	struct raft_start start = {0};
-	enum err err = recovery_open(replica, &state);
-	if (err != ERR_OK)
-		return err;
-	replica->pending = pending_new(replica->identity.member);
-	err = recovery_start(replica, &state, &arena, &start);
-	if (err == ERR_OK)
-		err = replica_open_transport(replica);
-	if (err != ERR_OK)
-		return err;
-	readers_name(replica->readers, replica->identity.contacts, replica->identity.contact_count);
-	replica_follow_readers(replica);
-	vitals_load(replica, &arena);
-	counting_load(replica);
-	/* Observers see only changes from now on. */
-	struct kv_observer leases = replica_lease_observer(replica);
-	store_observe(replica->store, &leases);
-	static const crew_work work[CREW_DUTIES] = {
-	    [CREW_LOG] = replica_log, [CREW_RAFT] = replica_raft, [CREW_APPLY] = replica_apply};
-	replica->crew = crew_new(work, replica);
-	replica->snapshots = replica_snapshots_new(replica);
-	atomic_store(&replica->applied, start.applied);
-	atomic_store(&replica->confirmed, replica->identity.confirmed);
-	atomic_store(&replica->differs, replica_differed(replica));
-	replica->opened_ns = clock_steady_ns();
-	err = replica_loop_new(replica, &start, &replica->loop);
-	if (err == ERR_OK)
-		replica_config_set(replica, raft_config_now(loop_core(replica->loop)));
-	if (err == ERR_OK && store_is_unreadable(replica->store))
-		replica_mend_unreadable(replica);
-	return err;
 }
 
 enum err replica_open(const struct replica_options *options, struct replica **ret_replica)
 {
 	check(options->election_timeout_ms > options->heartbeat_interval_ms && options->heartbeat_interval_ms > 0);
 	struct replica *replica = replica_new(options);
-	enum err err = replica_is_observer(replica) ? observer_open(replica) : replica_recover(replica);
+	enum err err = replica->operations->open(replica);
 	if (err == ERR_OK)
 		err = upstream_open(replica);
 	if (err != ERR_OK) {
@@ -153,24 +94,10 @@ void replica_observe(struct replica *replica, const struct kv_observer *observer
 	store_observe(replica->store, observer);
 }
 
-static void replica_start_member(struct replica *replica)
-{
-	crew_start(replica->crew);
-	replica_peers_refresh(replica);
-	transport_start(replica->transport);
-	snapshots_start(replica->snapshots);
-	replica_keeper_start(replica);
-	crew_want(replica->crew, CREW_RAFT);
-}
-
 enum err replica_start(struct replica *replica)
 {
-	enum err err = ERR_OK;
 	atomic_store(&replica->running, true);
-	if (replica_is_observer(replica))
-		err = feed_client_start(replica->feed_client);
-	else
-		replica_start_member(replica);
+	enum err err = replica->operations->start(replica);
 	if (err == ERR_OK)
 		err = upstream_start(replica);
 	if (err != ERR_OK)
@@ -181,54 +108,13 @@ enum err replica_start(struct replica *replica)
 enum err replica_listen_late(struct replica *replica)
 {
 	TRY(upstream_listen_late(replica));
-	return replica_is_observer(replica) ? ERR_OK : transport_listen_late(replica->transport);
+	return replica->operations->listen_late != NULL ? replica->operations->listen_late(replica) : ERR_OK;
 }
 
-/* Refuses new work first. Then stops each part before the parts that it gives work to. */
 void replica_stop(struct replica *replica)
 {
 	upstream_stop(replica);
-	if (replica_is_observer(replica)) {
-		observer_stop(replica);
-		return;
-	}
-	if (atomic_load(&replica->running)) {
-		replica_return_read_leases(replica);
-		replica_hand_over(replica);
-	}
-	if (!atomic_exchange(&replica->running, false))
-		return;
-	replica_keeper_stop(replica);
-	transport_stop(replica->transport);
-	snapshots_stop(replica->snapshots);
-	crew_stop(replica->crew);
-	absence_begin(replica->options.data_directory, replica->identity.boot, clock_steady_ms());
-	replica_drop_letters(mailbox_drain(replica->inbox, 0));
-	loop_stop(replica->loop);
-	pending_stop(replica->pending);
-	barriers_stop(replica->barriers, ERR_STOPPED);
-}
-
-/* The next start goes on with a snapshot that was being installed, as after a crash. */
-static void replica_drop_work(struct replica *replica)
-{
-	struct write_job *write;
-	struct apply_job *apply;
-	while ((write = STAILQ_FIRST(&replica->writes)) != NULL) {
-		STAILQ_REMOVE_HEAD(&replica->writes, next);
-		if (write->reset_to != NULL)
-			letter_free(write->reset_to);
-		write->reset_to = NULL;
-		write_job_free(write);
-	}
-	while ((apply = STAILQ_FIRST(&replica->applies)) != NULL) {
-		STAILQ_REMOVE_HEAD(&replica->applies, next);
-		if (apply->install != NULL)
-			letter_free(apply->install);
-		apply->install = NULL;
-		apply_job_free(apply);
-	}
-	replica_drop_letters(mailbox_drain(replica->inbox, 0));
+	replica->operations->stop(replica);
 }
 
 void replica_close(struct replica *replica)
@@ -236,24 +122,17 @@ void replica_close(struct replica *replica)
 	if (replica == NULL)
 		return;
 	check(!atomic_load(&replica->running));
-	replica_drop_work(replica);
-	if (replica->transport != NULL)
-		transport_close(replica->transport);
 	upstream_close(replica);
-	observer_close(replica);
-	snapshots_free(replica->snapshots);
-	loop_free(replica->loop);
+	replica->operations->close(replica);
 	pending_free(replica->pending);
 	barriers_free(replica->barriers);
 	holding_free(replica->holding);
 	reports_free(replica->reports);
-	digests_free(replica->digests);
+	digests_free(replica->reporting->digests);
 	readers_free(replica->readers);
-	audit_fini(&replica->audit);
-	vitals_fini(&replica->vitals);
-	counting_fini(&replica->counting);
-	dialled_fini(&replica->dialled);
-	crew_free(replica->crew);
+	audit_fini(&replica->repair->audit);
+	vitals_fini(&replica->reporting->vitals);
+	counting_fini(&replica->upstream->counting);
 	recovery_close(replica);
 	mailbox_free(replica->inbox);
 	replica_keeper_stop(replica); /* it may have letters, although it never ran */
@@ -264,19 +143,4 @@ void replica_close(struct replica *replica)
 	pthread_mutex_destroy(&replica->jobs_mutex);
 	arena_fini(&replica->arena);
 	free(replica);
-}
-
-enum err replica_verdict(struct replica *replica)
-{
-	return (enum err)atomic_load(&replica->verdict);
-}
-
-bool replica_is_observer(const struct replica *replica)
-{
-	return replica->options.feed.upstream_count != 0;
-}
-
-struct kv *replica_kv(struct replica *replica)
-{
-	return store_kv(replica->store);
 }

@@ -207,7 +207,7 @@ void replica_send_status(struct replica *replica);
 
 enum { REPLICA_INQUIRY_BYTES_MAX = 128 << 10 }; /* the replies of all members fit into one answer to a client */
 
-/* Members send these numbers to each other. All but the first carry records of the census: replica/upstream/counting.h. */
+/* Members send these numbers to each other. All but the first carry census records: replica/upstream/counting.h. */
 enum replica_topic {
 	REPLICA_TOPIC_MACHINE,
 	REPLICA_TOPIC_REPORTS,

@@ -12,7 +12,6 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/role.h"
-#include "replica/repair/installing.h"
 
 enum { REPLICA_REPLAY_TELL_MS = 1000 };
 
@@ -116,7 +115,7 @@ static size_t replica_apply_entries(struct replica *replica, const struct store_
 	/* Do this before anybody sees the result, so that a later start shows no older state. */
 	raftlog_commit(replica->log, entries[count - 1].index, entries[count - 1].term);
 	uint64_t began_ns = clock_steady_ns();
-	size_t split = audit_split(&replica->audit, entries[0].index, count), done = 0;
+	size_t split = audit_split(&replica->repair->audit, entries[0].index, count), done = 0;
 	if (split != 0) {
 		done = store_apply(replica->store, entries, split, somebody ? wanted : NULL, somebody ? results : NULL);
 		audit_applied(replica);

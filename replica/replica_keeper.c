@@ -42,13 +42,13 @@ static void keeper_flush(struct replica *replica, uint64_t now_ns)
 		return;
 	uint64_t entries = replica->options.snapshot_catchup_entries != 0 ? replica->options.snapshot_catchup_entries
 	                                                                  : KEEPER_FLUSH_ENTRIES;
-	bool many = applied - flushed >= entries && applied - replica->flush_asked_index >= entries;
+	bool many = applied - flushed >= entries && applied - replica->driver->flush_asked_index >= entries;
 	uint64_t pause_ms = atomic_load(&replica->disk_full) ? KEEPER_FLUSH_FULL_MS : KEEPER_FLUSH_MS;
-	bool long_ago = now_ns - replica->flush_asked_ns >= pause_ms * CLOCK_NS_PER_MS;
+	bool long_ago = now_ns - replica->driver->flush_asked_ns >= pause_ms * CLOCK_NS_PER_MS;
 	if (!many && !long_ago)
 		return;
-	replica->flush_asked_ns = now_ns;
-	replica->flush_asked_index = applied;
+	replica->driver->flush_asked_ns = now_ns;
+	replica->driver->flush_asked_index = applied;
 	store_flush(replica->store);
 }
 
@@ -132,7 +132,7 @@ static void keeper_peer(struct replica *replica, const struct kv_member *member)
 	bool elsewhere = urls[0] != 0 && (own == NULL || strcmp(address_of(first), address_of(own)) != 0);
 	if (!elsewhere)
 		return;
-	enum err err = topology_dials(&replica->topology, member->id)
+	enum err err = topology_dials(&replica->driver->topology, member->id)
 	                   ? transport_peer(replica->transport, member->id, name, urls)
 	                   : transport_passive_peer(replica->transport, member->id, name, urls);
 	(void)err; /* the transport logs an invalid new address */
@@ -142,8 +142,8 @@ static void keeper_peer(struct replica *replica, const struct kv_member *member)
 static struct kv_member_list keeper_with_log(const struct replica *replica, const struct kv_member_list *list,
                                              uint64_t index, struct arena *arena)
 {
-	const struct kv_member_list *newer = &replica->log_members;
-	if (index >= replica->log_members_index)
+	const struct kv_member_list *newer = &replica->driver->log_members;
+	if (index >= replica->driver->log_members_index)
 		return *list;
 	struct kv_member_list both = {.members = arena_zero(arena, list->count + newer->count, sizeof *both.members)};
 	for (size_t i = 0; i < list->count; i++)
@@ -165,7 +165,7 @@ static void keeper_choose_peers(struct replica *replica, const struct kv_member_
 	                                     .members = list,
 	                                     .reports = reports,
 	                                     .report_count = report_count};
-	topology_review(&replica->topology, &facts);
+	topology_review(&replica->driver->topology, &facts);
 }
 
 /* A joiner's state is old until it includes the joiner itself. Until then, use the members that the cluster named when
@@ -220,16 +220,17 @@ static char *keeper_own_urls(struct replica *replica, const struct kv_member *kn
 void replica_set_seal_key(struct replica *replica, const uint8_t *key)
 {
 	check(!atomic_load(&replica->running));
-	memcpy(replica->seal_key, key, sizeof replica->seal_key);
-	replica->has_seal_key = true;
+	memcpy(replica->driver->seal_key, key, sizeof replica->driver->seal_key);
+	replica->driver->has_seal_key = true;
 }
 
 /* The others accept no token of a member that only reads. */
 static struct bytes keeper_seal_key(const struct replica *replica, bool reads_only)
 {
 	bool is_known = kv_cluster_version(store_kv(replica->store)) >= KV_CLUSTER_USERS;
-	return replica->has_seal_key && is_known && !reads_only ? bytes_of(replica->seal_key, sizeof replica->seal_key)
-	                                                        : BYTES_NONE;
+	return replica->driver->has_seal_key && is_known && !reads_only
+	           ? bytes_of(replica->driver->seal_key, sizeof replica->driver->seal_key)
+	           : BYTES_NONE;
 }
 
 /* Corrects this member's name, addresses and key in the state. */
@@ -253,9 +254,9 @@ static void keeper_publish(struct replica *replica, struct arena *arena)
 	const char *first = keeper_first_url(replica);
 	const struct dialled_facts facts = {
 	    .urls = command.member.peer_urls, .first_url = reads_only ? NULL : first, .is_alone = list.count == 1};
-	dialled_review(&replica->dialled, &replica->options, &facts);
+	dialled_review(&replica->driver->dialled, &replica->options, &facts);
 	if (keeper_member_differs(known, &command.member))
-		replica_propose_internal(replica, &replica->publish, &command);
+		replica_propose_internal(replica, &replica->driver->publish, &command);
 }
 
 /* ---- history ---- */
@@ -266,10 +267,10 @@ static void keeper_compact(struct replica *replica, uint64_t now_ns)
 	if (atomic_load(&replica->shown.leader) != replica->identity.member || atomic_load(&replica->differs))
 		return;
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
-	command.compact.revision = compactor_target(&replica->compactor, view, now_ns, clock_wall_ns());
+	command.compact.revision = compactor_target(&replica->driver->compactor, view, now_ns, clock_wall_ns());
 	kv_view_close(view);
 	if (command.compact.revision != 0)
-		replica_propose_internal(replica, &replica->compact, &command);
+		replica_propose_internal(replica, &replica->driver->compact, &command);
 }
 
 /* Reports of removed members do not count any more. */
@@ -278,7 +279,7 @@ static void keeper_forget_reports(struct replica *replica, struct arena *arena)
 	uint64_t *members = NULL;
 	size_t count = replica_members(replica, arena, &members);
 	reports_keep(replica->reports, members, count);
-	reports_keep(replica->audit.reports, members, count);
+	reports_keep(replica->repair->audit.reports, members, count);
 }
 
 /* ---- the thread ---- */
@@ -287,14 +288,14 @@ static void keeper_report(struct replica *replica, uint64_t now_ns)
 {
 	uint64_t applied = store_applied(replica->store), forwarder = replica_forwarder(replica);
 	int role = atomic_load(&replica->shown.role);
-	bool due = now_ns - replica->reported_ns >= KEEPER_STATUS_MS * CLOCK_NS_PER_MS;
-	if (!due && applied == replica->reported_applied && role == replica->reported_role &&
-	    forwarder == replica->reported_forwarder)
+	bool due = now_ns - replica->driver->reported_ns >= KEEPER_STATUS_MS * CLOCK_NS_PER_MS;
+	if (!due && applied == replica->driver->reported_applied && role == replica->driver->reported_role &&
+	    forwarder == replica->driver->reported_forwarder)
 		return;
-	replica->reported_ns = now_ns;
-	replica->reported_applied = applied;
-	replica->reported_role = role;
-	replica->reported_forwarder = forwarder;
+	replica->driver->reported_ns = now_ns;
+	replica->driver->reported_applied = applied;
+	replica->driver->reported_role = role;
+	replica->driver->reported_forwarder = forwarder;
 	replica_broadcast_status(replica);
 }
 
@@ -316,6 +317,7 @@ static void keeper_round(struct replica *replica)
 	transport_review(replica->transport, now_ns); /* judges connections by the members' present URLs */
 	keeper_publish(replica, &arena);
 	replica_alarms_review(replica, &arena);
+	replica_version_warn(replica, &arena);
 	replica_version_review(replica, &arena);
 	keeper_compact(replica, now_ns);
 	if (store_wants_refresh(replica->store))
@@ -338,18 +340,11 @@ static void keeper_hear(struct replica *replica, uint64_t until_ns)
 	}
 }
 
-void replica_keeper_wake(struct replica *replica)
-{
-	struct mailbox_letter *letter = memory_new(sizeof *letter);
-	if (mailbox_post(replica->keeper_bell, letter) != ERR_OK)
-		free(letter); /* it is awake, or stopped */
-}
-
 static void *keeper_main(void *argument)
 {
 	struct replica *replica = argument;
 	pthread_setname_np(pthread_self(), "etcfs-keeper");
-	replica->flush_asked_ns = clock_steady_ns();
+	replica->driver->flush_asked_ns = clock_steady_ns();
 	for (;;) {
 		keeper_hear(replica, clock_steady_ns() + KEEPER_PERIOD_MS * CLOCK_NS_PER_MS);
 		if (mailbox_is_stopped(replica->keeper_bell))
@@ -360,20 +355,20 @@ static void *keeper_main(void *argument)
 
 void replica_keeper_start(struct replica *replica)
 {
-	int failed = pthread_create(&replica->keeper, NULL, keeper_main, replica);
+	int failed = pthread_create(&replica->driver->keeper, NULL, keeper_main, replica);
 	check(failed == 0);
-	replica->keeper_started = true;
+	replica->driver->keeper_started = true;
 }
 
 void replica_keeper_stop(struct replica *replica)
 {
-	if (replica->keeper_started) {
+	if (replica->driver->keeper_started) {
 		mailbox_stop(replica->keeper_bell);
-		pthread_join(replica->keeper, NULL);
+		pthread_join(replica->driver->keeper, NULL);
 		AUTO_ARENA struct arena arena = {0};
 		vitals_save(replica, &arena);
 		counting_save(replica);
 	}
-	replica->keeper_started = false;
+	replica->driver->keeper_started = false;
 	keeper_hear(replica, 0);
 }

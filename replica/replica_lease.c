@@ -8,13 +8,13 @@
 
 void replica_leases_init(struct replica *replica)
 {
-	pthread_mutex_init(&replica->leased_mutex, NULL);
+	pthread_mutex_init(&replica->driver->leased_mutex, NULL);
 }
 
 void replica_leases_fini(struct replica *replica)
 {
-	free(replica->leased);
-	pthread_mutex_destroy(&replica->leased_mutex);
+	free(replica->driver->leased);
+	pthread_mutex_destroy(&replica->driver->leased_mutex);
 }
 
 static void replica_leases_changed(void *argument, const struct kv_change *change)
@@ -29,13 +29,15 @@ static void replica_leases_replaced(void *argument, struct kv_view *before)
 static void replica_lease_applied(void *argument, const struct kv_lease_event *event)
 {
 	struct replica *replica = argument;
-	pthread_mutex_lock(&replica->leased_mutex);
-	if (replica->leased_count == replica->leased_capacity) {
-		replica->leased_capacity = replica->leased_capacity != 0 ? replica->leased_capacity * 2 : 64;
-		replica->leased = memory_resize(replica->leased, replica->leased_capacity, sizeof *replica->leased);
+	pthread_mutex_lock(&replica->driver->leased_mutex);
+	if (replica->driver->leased_count == replica->driver->leased_capacity) {
+		replica->driver->leased_capacity =
+		    replica->driver->leased_capacity != 0 ? replica->driver->leased_capacity * 2 : 64;
+		replica->driver->leased = memory_resize(replica->driver->leased, replica->driver->leased_capacity,
+		                                        sizeof *replica->driver->leased);
 	}
-	replica->leased[replica->leased_count++] = *event;
-	pthread_mutex_unlock(&replica->leased_mutex);
+	replica->driver->leased[replica->driver->leased_count++] = *event;
+	pthread_mutex_unlock(&replica->driver->leased_mutex);
 }
 
 struct kv_observer replica_lease_observer(struct replica *replica)
@@ -48,12 +50,12 @@ struct kv_observer replica_lease_observer(struct replica *replica)
 
 void replica_leases_told(struct replica *replica)
 {
-	pthread_mutex_lock(&replica->leased_mutex);
-	struct kv_lease_event *events = replica->leased;
-	size_t count = replica->leased_count;
-	replica->leased = NULL;
-	replica->leased_count = replica->leased_capacity = 0;
-	pthread_mutex_unlock(&replica->leased_mutex);
+	pthread_mutex_lock(&replica->driver->leased_mutex);
+	struct kv_lease_event *events = replica->driver->leased;
+	size_t count = replica->driver->leased_count;
+	replica->driver->leased = NULL;
+	replica->driver->leased_count = replica->driver->leased_capacity = 0;
+	pthread_mutex_unlock(&replica->driver->leased_mutex);
 	for (size_t i = 0; i < count; i++)
 		loop_leased(replica->loop, &events[i]);
 	free(events);

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/memory.h"
-#include "replica/repair/installing.h"
 
 /* Several writes as one: their entries in order, without those that a later write truncates. */
 struct batch {
@@ -61,14 +60,14 @@ static void replica_write_batch(struct replica *replica, struct batch *batch)
 		batch->write.entries = batch->entries;
 		batch->write.count = batch->count;
 		uint64_t began_ns = clock_steady_ns();
-		atomic_store(&replica->write_bytes, batch->payload_bytes);
+		atomic_store(&replica->driver->write_bytes, batch->payload_bytes);
 		atomic_store(&replica->write_began_ns, began_ns);
 		if (HAS_BUG(WRITTEN_BEFORE_SYNC))
-			atomic_store(&replica->written, batch->write_id);
+			atomic_store(&replica->driver->written, batch->write_id);
 		raftlog_write(replica->log, &batch->write);
 		histogram_add(&replica->writes_took, clock_steady_ns() - began_ns);
 		atomic_store(&replica->write_began_ns, 0);
-		atomic_store(&replica->written, batch->write_id);
+		atomic_store(&replica->driver->written, batch->write_id);
 		crew_want(replica->crew, CREW_RAFT);
 	}
 	/* Trimmed entries were applied and flushed, so they come before every write of the batch. */
@@ -83,7 +82,7 @@ static void replica_reset_log(struct replica *replica, struct write_job *job)
 	if (!HAS_BUG(INSTALL_KEEPS_LOG))
 		raftlog_reset(replica->log, job->reset_to->index, job->reset_to->term);
 	enum err err = installing_forget(replica->options.data_directory);
-	if (err == ERR_OK && replica->repairs)
+	if (err == ERR_OK && replica->repair->distrusts_log)
 		err = twin_forget(replica->options.data_directory);
 	(void)err; /* logged; the next start removes the note, or repeats the installation */
 	replica_post(replica, job->reset_to);

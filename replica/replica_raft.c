@@ -19,9 +19,9 @@ static bool replica_has_room(struct replica *replica, bool from_reader)
 {
 	if (!from_reader)
 		return true;
-	if (atomic_fetch_add(&replica->inbox_readers, 1) < READERS_INBOX_MAX)
+	if (atomic_fetch_add(&replica->driver->inbox_readers, 1) < READERS_INBOX_MAX)
 		return true;
-	atomic_fetch_sub(&replica->inbox_readers, 1);
+	atomic_fetch_sub(&replica->driver->inbox_readers, 1);
 	return false;
 }
 
@@ -31,16 +31,16 @@ static bool replica_post_message(struct replica *replica, struct arena *arena, P
 	bool from_reader = readers_have(replica->readers, envelope->from);
 	if (!replica_has_room(replica, from_reader))
 		return false;
-	if (atomic_fetch_add(&replica->inbox_bytes, size_bytes) + size_bytes > REPLICA_INBOX_BYTES_MAX) {
-		atomic_fetch_sub(&replica->inbox_bytes, size_bytes);
-		atomic_fetch_sub(&replica->inbox_readers, from_reader);
+	if (atomic_fetch_add(&replica->driver->inbox_bytes, size_bytes) + size_bytes > REPLICA_INBOX_BYTES_MAX) {
+		atomic_fetch_sub(&replica->driver->inbox_bytes, size_bytes);
+		atomic_fetch_sub(&replica->driver->inbox_readers, from_reader);
 		return false;
 	}
 	struct letter *letter = letter_new(
 	    (struct letter){.kind = LETTER_MESSAGE, .arena = *arena, .envelope = envelope, .from_reader = from_reader});
 	if (mailbox_post(replica->inbox, &letter->link) != ERR_OK) {
-		atomic_fetch_sub(&replica->inbox_bytes, size_bytes);
-		atomic_fetch_sub(&replica->inbox_readers, from_reader);
+		atomic_fetch_sub(&replica->driver->inbox_bytes, size_bytes);
+		atomic_fetch_sub(&replica->driver->inbox_readers, from_reader);
 		free(letter);
 		return false;
 	}
@@ -73,7 +73,7 @@ bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envel
 		replica_heard_digest(replica, envelope->digest);
 		return false;
 	case PEER__ENVELOPE__BODY_INQUIRY:
-		replica_heard_inquiry(replica, envelope->from, envelope->inquiry);
+		replica_heard_inquiry(replica, envelope->from, envelope->inquiry, counting_heard_member);
 		return false;
 	case PEER__ENVELOPE__BODY_SNAPSHOT_ASK:
 	case PEER__ENVELOPE__BODY_SNAPSHOT_OFFER:
@@ -97,7 +97,7 @@ void replica_delivered(void *argument, enum transport_loan loan)
 void replica_unreachable(void *argument, uint64_t peer)
 {
 	struct replica *replica = argument;
-	digests_lost(replica->digests, peer);
+	digests_lost(replica->reporting->digests, peer);
 	struct letter *letter = letter_new((struct letter){.kind = LETTER_UNREACHABLE, .peer = peer});
 	if (mailbox_post(replica->inbox, &letter->link) == ERR_OK)
 		crew_want(replica->crew, CREW_RAFT);
@@ -130,7 +130,7 @@ static enum err replica_world_read_log(void *argument, uint64_t index, size_t co
                                        struct arena *arena, struct raftlog_entry **ret_entries, size_t *ret_count)
 {
 	struct replica *replica = argument;
-	atomic_store(&replica->log_read_ns, clock_steady_ns());
+	atomic_store(&replica->driver->log_read_ns, clock_steady_ns());
 	return raftlog_read(replica->log, index, count_max, size_bytes_max, arena, ret_entries, ret_count);
 }
 
@@ -157,16 +157,15 @@ static struct kv_view *replica_world_view(void *argument)
 	return kv_view_open(store_kv(replica->store));
 }
 
-enum err replica_world_members(void *argument, struct arena *arena, struct kv_member_list *ret_members,
-                               struct kv_member_list *ret_removed)
+static const char *replica_world_unheld(void *argument, uint64_t member, struct arena *arena)
 {
 	struct replica *replica = argument;
-	struct kv_view *view = kv_view_open(store_kv(replica->store));
-	enum err err = kv_members(view, arena, ret_members);
-	if (err == ERR_OK && ret_removed != NULL)
-		err = kv_members_removed(view, arena, ret_removed);
-	kv_view_close(view);
-	return err;
+	if (kv_cluster_version(store_kv(replica->store)) < KV_CLUSTER_USERS)
+		return arena_format(arena,
+		                    "read-only members require cluster version %d; upgrade etcfs on all members first "
+		                    "(`etcfs status` shows which ones need it)",
+		                    KV_CLUSTER_USERS);
+	return replica_unproven(replica, member, arena);
 }
 
 enum err replica_loop_new(struct replica *replica, const struct raft_start *start, struct loop **ret_loop)
@@ -221,8 +220,8 @@ static void replica_open_letter(struct replica *replica, struct letter *letter)
 	switch (letter->kind) {
 	case LETTER_MESSAGE:
 		loop_message(loop, letter->envelope);
-		atomic_fetch_sub(&replica->inbox_bytes, arena_size_bytes(&letter->arena));
-		atomic_fetch_sub(&replica->inbox_readers, letter->from_reader);
+		atomic_fetch_sub(&replica->driver->inbox_bytes, arena_size_bytes(&letter->arena));
+		atomic_fetch_sub(&replica->driver->inbox_readers, letter->from_reader);
 		break;
 	case LETTER_UNREACHABLE:
 		loop_unreachable(loop, letter->peer);
@@ -258,7 +257,7 @@ static void replica_open_letter(struct replica *replica, struct letter *letter)
 		loop_disk_stalled(loop);
 		break;
 	case LETTER_STAND: /* the same event as after a write */
-		loop_written(loop, replica->written_told);
+		loop_written(loop, replica->driver->written_told);
 		break;
 	}
 }
@@ -268,12 +267,12 @@ static uint64_t replica_watch_disk(struct replica *replica, uint64_t now_ns)
 {
 	uint64_t began_ns = atomic_load(&replica->write_began_ns);
 	uint64_t until_ns =
-	    stall_at_ns(began_ns, atomic_load(&replica->write_bytes), replica->options.election_timeout_ms);
-	if (began_ns == 0 || began_ns == replica->stalled_told_ns)
+	    stall_at_ns(began_ns, atomic_load(&replica->driver->write_bytes), replica->options.election_timeout_ms);
+	if (began_ns == 0 || began_ns == replica->driver->stalled_told_ns)
 		return UINT64_MAX;
 	if (now_ns < until_ns)
 		return until_ns;
-	replica->stalled_told_ns = began_ns;
+	replica->driver->stalled_told_ns = began_ns;
 	log_warn("disk_stalled", "path=%s ms=%" PRIu64, replica->options.data_directory,
 	         (now_ns - began_ns) / CLOCK_NS_PER_MS);
 	loop_disk_stalled(replica->loop);
@@ -303,7 +302,7 @@ void replica_raft(void *argument)
 		loop_stop(replica->loop);
 		return;
 	}
-	uint64_t written = atomic_load(&replica->written), applied = atomic_load(&replica->applied);
+	uint64_t written = atomic_load(&replica->driver->written), applied = atomic_load(&replica->applied);
 	uint64_t now_ns = clock_steady_ns(); /* read the clock after all inputs of this run have arrived */
 	loop_now(replica->loop, now_ns, clock_wall_ns());
 	loop_applies(replica->loop, !atomic_load(&replica->differs));
@@ -315,12 +314,12 @@ void replica_raft(void *argument)
 		replica_open_letter(replica, letter);
 		letter_free(letter);
 	}
-	if (written != replica->written_told) {
-		replica->written_told = written;
+	if (written != replica->driver->written_told) {
+		replica->driver->written_told = written;
 		loop_written(replica->loop, written);
 	}
 	loop_applied(replica->loop, applied);
-	if (atomic_load(&replica->mend.fetched)) /* the log may have reached the index of that state */
+	if (atomic_load(&replica->repair->mend.fetched)) /* the log may have reached the index of that state */
 		crew_want(replica->crew, CREW_APPLY);
 	if (pending_session(replica->pending) == 0)
 		pending_session_ask(replica->pending, replica_session_opened, replica);

@@ -13,7 +13,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/wait.h"
-#include "replica/repair/replaced.h"
 
 enum {
 	ROOM_BYTES_MIN = 16 << 20,   /* the largest segment of the log: store/raftlog/raftlog.h */
@@ -60,7 +59,7 @@ uint64_t replica_heir(struct replica *replica)
 static void replica_stand(struct replica *replica, enum letter_kind kind)
 {
 	replica_post(replica, letter_new((struct letter){.kind = kind}));
-	replica->stands_back = kind == LETTER_STAND_BACK;
+	replica->driver->stands_back = kind == LETTER_STAND_BACK;
 }
 
 static void replica_leave_the_lead(struct replica *replica, uint64_t to, uint64_t now_ns)
@@ -69,9 +68,9 @@ static void replica_leave_the_lead(struct replica *replica, uint64_t to, uint64_
 		replica_stand(replica, LETTER_STAND_BACK);
 		return;
 	}
-	if (now_ns < replica->handed_over_ns + ROOM_HAND_OVER_MS * CLOCK_NS_PER_MS)
+	if (now_ns < replica->driver->handed_over_ns + ROOM_HAND_OVER_MS * CLOCK_NS_PER_MS)
 		return;
-	replica->handed_over_ns = now_ns;
+	replica->driver->handed_over_ns = now_ns;
 	log_info("handing_over", "to=%016" PRIx64 " reason=\"the disk is full here\"", to);
 	replica_transfer(replica, to);
 }
@@ -79,8 +78,8 @@ static void replica_leave_the_lead(struct replica *replica, uint64_t to, uint64_
 static void replica_say_room(struct replica *replica, bool full, uint64_t room, uint64_t now_ns)
 {
 	bool changed = atomic_exchange(&replica->disk_full, full) != full;
-	if (full && (changed || now_ns >= replica->room_said_ns + ROOM_SAY_MS * CLOCK_NS_PER_MS)) {
-		replica->room_said_ns = now_ns;
+	if (full && (changed || now_ns >= replica->driver->room_said_ns + ROOM_SAY_MS * CLOCK_NS_PER_MS)) {
+		replica->driver->room_said_ns = now_ns;
 		replaced_drop(replica->options.data_directory);
 		log_warn("disk_full",
 		         "path=%s free_bytes=%" PRIu64 " remedy=\"free up space on this disk; no data has been lost\"",
@@ -94,14 +93,14 @@ static void replica_say_room(struct replica *replica, bool full, uint64_t room, 
 static bool replica_is_led(struct replica *replica, uint64_t now_ns)
 {
 	if (atomic_load(&replica->shown.leader) != 0)
-		replica->led_ns = now_ns;
-	return replica->led_ns != 0 && now_ns < replica->led_ns + ROOM_LED_MS * CLOCK_NS_PER_MS;
+		replica->driver->led_ns = now_ns;
+	return replica->driver->led_ns != 0 && now_ns < replica->driver->led_ns + ROOM_LED_MS * CLOCK_NS_PER_MS;
 }
 
 /* A log that waits for room stalls this member. */
 bool replica_disk_takes(struct replica *replica, uint64_t put_bytes)
 {
-	return put_bytes == 0 || atomic_load(&replica->disk_has_plenty) ||
+	return put_bytes == 0 || atomic_load(&replica->driver->disk_has_plenty) ||
 	       (raftlog_has_room(replica->log, put_bytes) && store_has_room(replica->store, put_bytes));
 }
 
@@ -132,19 +131,19 @@ bool replica_wait_for_room(void *argument, uint64_t bytes)
 
 void replica_room_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
-	if (now_ns < replica->room_looked_ns + ROOM_LOOK_MS * CLOCK_NS_PER_MS)
+	if (now_ns < replica->driver->room_looked_ns + ROOM_LOOK_MS * CLOCK_NS_PER_MS)
 		return;
-	replica->room_looked_ns = now_ns;
+	replica->driver->room_looked_ns = now_ns;
 	uint64_t room = file_room(replica->options.data_directory);
 	bool full = room < ROOM_BYTES_MIN || atomic_load(&replica->log_waits) ||
 	            !store_has_room(replica->store, ROOM_SAVE_BYTES);
-	atomic_store(&replica->disk_has_plenty, !full && room >= ROOM_BYTES_PLENTY);
+	atomic_store(&replica->driver->disk_has_plenty, !full && room >= ROOM_BYTES_PLENTY);
 	replica_say_room(replica, full, room, now_ns);
 	bool others_full = false;
 	uint64_t other =
 	    full && replica_is_led(replica, now_ns) ? replica_voter_with_room(replica, now_ns, arena, &others_full) : 0;
 	if (other != 0)
 		replica_leave_the_lead(replica, other, now_ns);
-	else if (replica->stands_back)
+	else if (replica->driver->stands_back)
 		replica_stand(replica, LETTER_STAND);
 }

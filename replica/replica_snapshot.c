@@ -22,7 +22,7 @@ static void replica_snapshot_fetched(void *argument, const struct snapshots_stat
 	struct apply_job *job = apply_job_new(state->index, state->index, 0);
 	job->directory = state->directory;
 	if (state->mends)
-		atomic_store(&replica->mend.fetched, true);
+		atomic_store(&replica->repair->mend.fetched, true);
 	else
 		job->install = letter_new(
 		    (struct letter){.kind = LETTER_SNAPSHOT_INSTALLED, .index = state->index, .term = state->term});
@@ -38,7 +38,7 @@ static void replica_snapshot_damaged(void *argument)
 static void replica_snapshot_too_new(void *argument)
 {
 	struct replica *replica = argument;
-	atomic_store(&replica->told, ERR_FORMAT_NEWER);
+	atomic_store(&replica->driver->told, ERR_FORMAT_NEWER);
 }
 
 struct snapshots *replica_snapshots_new(struct replica *replica)

@@ -26,7 +26,7 @@ enum transport_verdict replica_judge(void *argument, const Peer__Hello *hello)
 	struct replica *replica = argument;
 	if (replica_was_removed(replica, hello->from))
 		return TRANSPORT_REMOVED;
-	uint64_t known = known_peers_find(replica->known_peers, hello->from);
+	uint64_t known = known_peers_find(replica->driver->known_peers, hello->from);
 	if (known != 0 && hello->directory != 0 && hello->directory != known)
 		return TRANSPORT_OTHER_DIRECTORY;
 	replica_greeted(replica, hello);
@@ -41,17 +41,17 @@ void replica_judged(void *argument, const Peer__Hello *answer)
 	if (readers_have(replica->readers, answer->from) && answer->verdict != TRANSPORT_WELCOME)
 		return;
 	if (answer->verdict == TRANSPORT_REMOVED) {
-		atomic_store(&replica->told, ERR_REMOVED);
+		atomic_store(&replica->driver->told, ERR_REMOVED);
 	} else if (answer->verdict == TRANSPORT_OTHER_DIRECTORY) {
-		atomic_store(&replica->told, ERR_WRONG_MEMBER);
+		atomic_store(&replica->driver->told, ERR_WRONG_MEMBER);
 	} else if (answer->verdict == TRANSPORT_TOO_OLD) {
-		atomic_store(&replica->told, ERR_FORMAT_NEWER);
+		atomic_store(&replica->driver->told, ERR_FORMAT_NEWER);
 	} else if (answer->verdict == TRANSPORT_EARLIER) {
 		replica_twin_told(replica, answer);
 	} else if (!atomic_load(&replica->confirmed) &&
 	           members_find(own->members, own->member_count, answer->from) != NULL) {
 		pthread_mutex_lock(&replica->facts_mutex);
-		standing_answered(&replica->standing, answer->from, answer->fresh);
+		standing_answered(&replica->driver->standing, answer->from, answer->fresh);
 		pthread_mutex_unlock(&replica->facts_mutex);
 	}
 }
@@ -68,7 +68,7 @@ bool replica_speaks(void *argument, uint64_t peer, uint64_t directory)
 	struct replica *replica = argument;
 	if (directory == 0 || !replica_is_member(replica, peer))
 		return true;
-	return known_peers_note(replica->known_peers, peer, directory) == ERR_OK;
+	return known_peers_note(replica->driver->known_peers, peer, directory) == ERR_OK;
 }
 
 /* ---- who is who ---- */
@@ -139,16 +139,16 @@ static void replica_confirm(struct replica *replica, uint64_t now_ns)
 {
 	size_t members = replica->identity.member_count;
 	pthread_mutex_lock(&replica->facts_mutex);
-	size_t heard = replica->standing.count;
-	bool confirmed = standing_is_confirmed(&replica->standing, members);
+	size_t heard = replica->driver->standing.count;
+	bool confirmed = standing_is_confirmed(&replica->driver->standing, members);
 	pthread_mutex_unlock(&replica->facts_mutex);
 	if (confirmed) {
 		replica->identity.confirmed = true;
 		confirmed = identity_save(replica->options.data_directory, &replica->identity) == ERR_OK;
 		replica->identity.confirmed = confirmed;
 		atomic_store(&replica->confirmed, confirmed);
-	} else if (now_ns - replica->standing_said_ns >= STANDING_SAY_MS * CLOCK_NS_PER_MS) {
-		replica->standing_said_ns = now_ns;
+	} else if (now_ns - replica->driver->standing_said_ns >= STANDING_SAY_MS * CLOCK_NS_PER_MS) {
+		replica->driver->standing_said_ns = now_ns;
 		log_info("first_start",
 		         "waits_for=\"the other initial members: they know whether this one existed before\" heard=%zu "
 		         "members=%zu",
@@ -160,7 +160,7 @@ void replica_standing_review(struct replica *replica, uint64_t now_ns)
 {
 	if (atomic_load(&replica->verdict) != ERR_OK)
 		return;
-	int told = atomic_load(&replica->told);
+	int told = atomic_load(&replica->driver->told);
 	if (told == ERR_REMOVED || atomic_load(&replica->shown.removed))
 		replica_end_removed(replica);
 	else if (told == ERR_WRONG_MEMBER)
@@ -180,6 +180,6 @@ void replica_forget_removed(struct replica *replica, const struct kv_member_list
 		    !replica_was_removed(replica, ids[i]))
 			continue;
 		transport_forget(replica->transport, ids[i]);
-		known_peers_forget(replica->known_peers, ids[i]);
+		known_peers_forget(replica->driver->known_peers, ids[i]);
 	}
 }

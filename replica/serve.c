@@ -49,23 +49,11 @@ static void replica_wait_until_done(struct replica_wait *wait)
 
 /* ---- proposing ---- */
 
-static enum err replica_refuses(struct replica *replica)
-{
-	if (!atomic_load(&replica->running) || atomic_load(&replica->verdict) != ERR_OK)
-		return ERR_STOPPED;
-	return atomic_load(&replica->differs) ? ERR_DAMAGED : ERR_OK;
-}
-
 /* The cluster refuses changes from here, except of this member's own client URLs, which the keeper publishes. */
 static enum err replica_refuses_changes(struct replica *replica)
 {
 	enum err err = replica_refuses(replica);
 	return err == ERR_OK && replica_reads_only(replica) ? ERR_READS_ONLY : err;
-}
-
-bool replica_serves(struct replica *replica)
-{
-	return replica_is_observer(replica) ? store_applied(replica->store) != 0 : !atomic_load(&replica->differs);
 }
 
 static enum err replica_add_proposal(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
@@ -100,13 +88,12 @@ enum err replica_queue(struct replica *replica, const struct kv_command *command
 }
 
 /* While a member catches up, the raft role reads old entries from the disk. The crew does that. */
-void replica_flush(struct replica *replica)
+void member_flush(struct replica *replica)
 {
 	enum { CATCHING_UP_MS = 1000 };
-	uint64_t read_ns = atomic_load(&replica->log_read_ns);
+	uint64_t read_ns = atomic_load(&replica->driver->log_read_ns);
 	bool reads_log = read_ns != 0 && clock_steady_ns() - read_ns < CATCHING_UP_MS * CLOCK_NS_PER_MS;
-	if (!replica_is_observer(replica))
-		crew_help(replica->crew, reads_log ? CREW_REACH_NONE : CREW_REACH_RAFT);
+	crew_help(replica->crew, reads_log ? CREW_REACH_NONE : CREW_REACH_RAFT);
 }
 
 enum err replica_foresee(struct replica *replica, const struct kv_command *command)
@@ -143,7 +130,7 @@ uint64_t replica_session(struct replica *replica)
 
 uint64_t replica_new_id(struct replica *replica)
 {
-	return kv_id_own(replica_session(replica), atomic_fetch_add(&replica->ids_given, 1));
+	return kv_id_own(replica_session(replica), atomic_fetch_add(&replica->driver->ids_given, 1));
 }
 
 /* ---- leases ---- */
@@ -282,26 +269,18 @@ static bool replica_shares_lease(struct replica *replica)
 	return store_applied(replica->store) >= atomic_load(&replica->shown.last_index);
 }
 
-enum err replica_barrier(struct replica *replica, uint64_t deadline_ns, replica_ready ready, void *argument,
-                         bool *ret_pending)
+enum err member_barrier(struct replica *replica, const struct barriers_waiter *waiter, bool *ret_pending)
 {
-	struct barriers_waiter waiter = {.deadline_ns = deadline_ns, .ready = ready, .argument = argument};
+	struct barriers_waiter own = *waiter;
 	uint64_t index = 0;
-	enum err err = replica_refuses(replica);
-	if (err != ERR_OK)
-		return err;
-	if (replica_is_observer(replica))
-		return observer_barrier(replica, &waiter, ret_pending);
 	bool leased = replica_lease_index(replica, &index);
 	if (leased ? store_applied(replica->store) >= index : replica_shares_lease(replica)) {
 		*ret_pending = false;
 		return ERR_OK;
 	}
 	if (!leased)
-		waiter.came_ns = clock_steady_ns();
-	err = leased ? barriers_add_at(replica->barriers, &waiter, index) : barriers_add(replica->barriers, &waiter);
-	if (err != ERR_OK)
-		return err;
+		own.came_ns = clock_steady_ns();
+	TRY(leased ? barriers_add_at(replica->barriers, &own, index) : barriers_add(replica->barriers, &own));
 	/* The entries may have been applied meanwhile: the apply role checks. Without the lease, the raft role asks the
 	 * leader. */
 	crew_want(replica->crew, leased ? CREW_APPLY : CREW_RAFT);

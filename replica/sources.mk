@@ -109,61 +109,66 @@ libreplica_census_a_SOURCES = \
 	replica/census/record.c replica/census/record.h \
 	replica/census/table.c replica/census/table.h
 
-# The driver.
+# The layers that make up a running node, and the driver of a member.
 libreplica_a_SOURCES = \
+	replica/node/crew.c replica/node/crew.h \
+	replica/node/facts.c \
+	replica/node/inquiry.c \
+	replica/node/internal_proposal.c \
+	replica/node/node.c replica/node/node.h \
+	replica/node/node_readers.c \
+	replica/node/post.c \
+	replica/node/readers.c replica/node/readers.h \
+	replica/node/reports.c replica/node/reports.h \
+	replica/node/topology.c replica/node/topology.h \
+	replica/node/version.c \
+	replica/repair/alarms.c \
 	replica/repair/audit.c replica/repair/audit.h \
-	replica/compactor.c replica/compactor.h \
+	replica/repair/installing.c replica/repair/installing.h \
+	replica/repair/mend.c \
+	replica/repair/repair.h \
+	replica/repair/repair_twin.c \
+	replica/repair/replaced.c replica/repair/replaced.h \
+	replica/repair/restore.c replica/repair/restore.h \
 	replica/upstream/counting.c replica/upstream/counting.h \
 	replica/upstream/counting_members.c \
 	replica/upstream/counting_metrics.c \
 	replica/upstream/counting_rollout.c \
-	replica/node/crew.c replica/node/crew.h \
-	replica/node/internal_proposal.c \
-	replica/health/finding.c replica/finding.h \
+	replica/upstream/open_files.c replica/upstream/open_files.h \
+	replica/upstream/upstream.c replica/upstream/upstream.h \
+	replica/health/digest.c replica/health/digest.h \
+	replica/health/finding.c \
+	replica/health/forwarding.c \
 	replica/health/health.c replica/health/health.h \
-	replica/repair/installing.c replica/repair/installing.h \
+	replica/health/health_review.c \
 	replica/health/member_metrics.c replica/health/member_metrics.h \
 	replica/health/metrics.c \
-	replica/dialled.c replica/dialled.h \
+	replica/health/own_status.c \
+	replica/health/status.c \
+	replica/health/vitals.c replica/health/vitals.h \
+	replica/health/writing.c \
 	replica/observer/observer.c replica/observer/observer.h \
-	replica/upstream/open_files.c replica/upstream/open_files.h \
-	replica/health/digest.c replica/health/digest.h \
+	replica/observer/report.c \
+	replica/compactor.c replica/compactor.h \
+	replica/dialled.c replica/dialled.h \
+	replica/finding.h \
 	replica/private.h \
-	replica/repair/alarms.c \
+	replica/recovery.c replica/recovery.h \
+	replica/replica.c replica/replica.h \
 	replica/replica_apply.c \
-	replica/health/forwarding.c \
-	replica/node/facts.c \
-	replica/health/health_review.c \
-	replica/node/inquiry.c \
 	replica/replica_join.c \
 	replica/replica_keeper.c \
 	replica/replica_lease.c \
 	replica/replica_log.c \
-	replica/repair/mend.c \
+	replica/replica_member.c \
 	replica/replica_raft.c \
 	replica/replica_read_leases.c \
-	replica/node/node_readers.c \
-	replica/node/readers.c replica/node/readers.h \
-	replica/health/own_status.c \
 	replica/replica_room.c \
 	replica/replica_snapshot.c \
 	replica/replica_standing.c \
-	replica/repair/repair_twin.c \
-	replica/node/version.c \
-	replica/health/writing.c \
-	replica/node/post.c \
-	replica/recovery.c replica/recovery.h \
-	replica/repair/replaced.c replica/repair/replaced.h \
-	replica/replica.c replica/replica.h \
-	replica/node/reports.c replica/node/reports.h \
-	replica/repair/restore.c replica/repair/restore.h \
 	replica/serve.c \
 	replica/stall.h \
-	replica/health/status.c \
-	replica/node/topology.c replica/node/topology.h \
-	replica/types.h \
-	replica/upstream/upstream.c replica/upstream/upstream.h \
-	replica/health/vitals.c replica/health/vitals.h
+	replica/types.h
 
 $(libreplica_a_OBJECTS) $(libreplica_snapshot_a_OBJECTS) $(libreplica_loop_a_OBJECTS) \
 	$(libreplica_member_a_OBJECTS) $(libreplica_peer_a_OBJECTS): replica/peer/peer.pb-c.h

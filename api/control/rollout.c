@@ -5,8 +5,8 @@
  *
  * The command repeats its call until it knows enough. Its random id lets each member ask its followers only once.
  *
- * Observers are too many for one answer. A voter collects their reports (replica/upstream/counting.h), and the command reads
- * them in pages.
+ * Observers are too many for one answer. A voter collects their reports (replica/upstream/counting.h), and the command
+ * reads them in pages.
  */
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The census: which observers there are, and how they are doing. This layer is pure. replica/upstream/counting.h explains how
- * its records travel. */
+/* The census: which observers there are, and how they are doing. This layer is pure. replica/upstream/counting.h
+ * explains how its records travel. */
 #pragma once
 
 #include "replica/census/groups.h"

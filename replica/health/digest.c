@@ -7,8 +7,7 @@
 #include "base/held.h"
 #include "base/memory.h"
 #include "base/proto.h"
-#include "replica/node/reports.h"
-#include "replica/node/topology.h"
+#include "replica/node/node.h"
 
 struct learner {
 	uint64_t member, heard_ns, commit;

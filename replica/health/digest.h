@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Learners have no connections to each other (replica/node/topology.h). So each one subscribes to a voter, which forwards
- * the statuses of the others in digests. This is the voter's table: the latest status of each learner, and who
+ * Learners have no connections to each other (replica/node/topology.h). So each one subscribes to a voter, which
+ * forwards the statuses of the others in digests. This is the voter's table: the latest status of each learner, and who
  * subscribes. It sends nothing itself. Thread-safe.
  *
  * Invariants:

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends digests as a voter, and takes them as a learner: see replica/health/digest.h. */
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/node/node.h"
 
 #include "base/clock.h"
 
@@ -11,7 +12,7 @@ static void digest_send(struct replica *replica, struct digest_batch *batch)
 	for (size_t i = 0; i < batch->count; i++) {
 		Peer__Envelope envelope = {.body_case = PEER__ENVELOPE__BODY_DIGEST, .digest = &batch->digest};
 		if (replica_send(replica, batch->to[i], &envelope) != ERR_OK)
-			digests_lost(replica->digests, batch->to[i]);
+			digests_lost(replica->reporting->digests, batch->to[i]);
 	}
 	if (batch->count != 0)
 		transport_flush(replica->transport);
@@ -27,42 +28,23 @@ void replica_forward_status(struct replica *replica, uint64_t member, const Peer
 	                                    .heard_ns = clock_steady_ns(),
 	                                    .status = status,
 	                                    .commit = atomic_load(&replica->shown.commit),
-	                                    .is_late = status->applied < vitals_old_commit(&replica->vitals)};
-	struct digest_batch batch = digests_heard(replica->digests, &heard, &arena);
+	                                    .is_late =
+	                                        status->applied < vitals_old_commit(&replica->reporting->vitals)};
+	struct digest_batch batch = digests_heard(replica->reporting->digests, &heard, &arena);
 	digest_send(replica, &batch);
 }
 
 void replica_digest_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
 	const struct raft_config config = replica_config(replica, arena), none = {0};
-	digests_keep(replica->digests, topology_is_voter(&config, replica->identity.member) ? &config : &none);
-	struct digest_round round = digests_round(replica->digests, now_ns, arena);
+	digests_keep(replica->reporting->digests,
+	             topology_is_voter(&config, replica->identity.member) ? &config : &none);
+	struct digest_round round = digests_round(replica->reporting->digests, now_ns, arena);
 	digest_send(replica, &round.whole);
 	digest_send(replica, &round.news);
 }
 
 /* ---- at a learner ---- */
-
-static bool digest_may_come_from(struct replica *replica, uint64_t member)
-{
-	struct report report;
-	return reports_find(replica->reports, member, &report) && !report.is_forwarded && report_is_fresh(&report) &&
-	       report.knows_digests && !replica_is_reader(replica, member);
-}
-
-/* The leader comes first: it hears every learner that works, and closes take the same path as changes. */
-uint64_t replica_forwarder(struct replica *replica)
-{
-	AUTO_ARENA struct arena arena = {0};
-	uint64_t *voters = NULL, leader = atomic_load(&replica->shown.leader);
-	if (digest_may_come_from(replica, leader))
-		return leader;
-	size_t count = replica_voters(replica, &arena, &voters);
-	for (size_t i = 0; i < count; i++)
-		if (digest_may_come_from(replica, voters[i]))
-			return voters[i];
-	return 0;
-}
 
 static void digest_take_entry(struct replica *replica, const Peer__DigestEntry *entry)
 {

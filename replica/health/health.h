@@ -8,9 +8,13 @@
  */
 #pragma once
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/metric.h"
+#include "replica/health/digest.h"
+#include "replica/health/vitals.h"
 #include "replica/replica.h"
 
 enum {
@@ -54,3 +58,48 @@ struct health_facts {
 enum health health_of(const struct health_facts *facts);
 /* NULL: HEALTH_WELL. Static. */
 const struct replica_trouble *health_trouble(enum health health);
+
+/* The state of this layer, which also reports to the other members and to clients. */
+struct reporting {
+	struct vitals vitals;
+	struct digests *digests;
+	struct metrics_sources metrics; /* from other parts of the program */
+	struct replica_status_source status_sources[REPLICA_STATUS_SOURCES_MAX];
+	size_t status_source_count;
+	atomic_bool unaudited; /* see replica_set_unaudited() */
+	atomic_bool reads;     /* one of the node's own reads is under way */
+	atomic_uint_fast64_t read_asked_ns;
+	/* Used by the keeper alone. */
+	enum health health_seen, health_told;        /* the latest one, and the latest one that was logged */
+	uint64_t health_since_ns;                    /* when health_seen last changed */
+	uint64_t version_looked_ns, version_said_ns; /* about the version's warning */
+	uint32_t version_said_crc;
+};
+
+/* ---- status.c, metrics.c: a member's operations ---- */
+enum health member_health(struct replica *replica);
+void member_describe(struct replica *replica, struct kv_view *view, struct arena *arena, struct replica_status *status);
+enum err member_metrics(struct replica *replica, struct buffer *buffer) MUST_USE;
+
+/* ---- health_review.c: by the keeper ---- */
+void replica_health_review(struct replica *replica, uint64_t now_ns);
+void replica_health_tell(struct replica *replica, uint64_t now_ns); /* only the log lines */
+void replica_version_warn(struct replica *replica, struct arena *arena);
+
+/* ---- own_status.c ---- */
+/* The status that this node sends to the others; in the arena. */
+Peer__Status *replica_own_status(struct replica *replica, struct arena *arena);
+void replica_broadcast_status(struct replica *replica);
+void replica_heard_status(struct replica *replica, uint64_t member, const Peer__Status *status);
+void member_send_status(struct replica *replica);
+
+/* ---- forwarding.c ---- */
+/* If this node votes and the member does not: keeps its status for the other learners. */
+void replica_forward_status(struct replica *replica, uint64_t member, const Peer__Status *status);
+void replica_digest_review(struct replica *replica, uint64_t now_ns, struct arena *arena); /* by the keeper */
+void replica_heard_digest(struct replica *replica, const Peer__Digest *digest);
+
+/* ---- writing.c ---- */
+/* In the arena. NULL: nobody has called replica_share_writing(). */
+Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena);
+void replica_heard_writing(struct replica *replica, uint64_t member, const Peer__Writing *writing);

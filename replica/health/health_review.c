@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The node's own reads, on which its health depends (replica/health/health.h), and the log lines about its health. */
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/node/node.h"
 
 #include "base/clock.h"
+#include "base/crc32c.h"
 #include "base/log.h"
+
+enum { VERSION_SAY_MS = 3600 * 1000 }; /* until the same warning is logged again */
 
 /* ---- the node's own reads ---- */
 
@@ -12,21 +16,22 @@ static void replica_read_answered(void *argument, enum err err)
 	struct replica *replica = argument;
 	if (err == ERR_OK)
 		atomic_store(&replica->read_answered_ns, clock_steady_ns());
-	atomic_store(&replica->reads, false);
+	atomic_store(&replica->reporting->reads, false);
 }
 
 /* One read at a time. It is repeated until it is answered; read_asked_ns keeps the time of the first request without an
  * answer. */
 static void replica_read(struct replica *replica, uint64_t now_ns)
 {
-	uint64_t asked_ns = atomic_load(&replica->read_asked_ns), answered_ns = atomic_load(&replica->read_answered_ns);
+	uint64_t asked_ns = atomic_load(&replica->reporting->read_asked_ns),
+	         answered_ns = atomic_load(&replica->read_answered_ns);
 	bool answered = answered_ns >= asked_ns, pending = false;
 	if (answered && answered_ns != 0 && now_ns < answered_ns + HEALTH_ASK_MS * CLOCK_NS_PER_MS)
 		return;
-	if (atomic_exchange(&replica->reads, true))
+	if (atomic_exchange(&replica->reporting->reads, true))
 		return;
 	if (answered)
-		atomic_store(&replica->read_asked_ns, now_ns);
+		atomic_store(&replica->reporting->read_asked_ns, now_ns);
 	enum err err = replica_barrier(replica, now_ns + HEALTH_PATIENCE_MS * CLOCK_NS_PER_MS, replica_read_answered,
 	                               replica, &pending);
 	if (err != ERR_OK || !pending)
@@ -41,20 +46,42 @@ void replica_health_review(struct replica *replica, uint64_t now_ns)
 
 void replica_health_tell(struct replica *replica, uint64_t now_ns)
 {
-	enum health health = replica_health(replica);
-	if (health != replica->health_seen) {
-		replica->health_seen = health;
-		replica->health_since_ns = now_ns;
+	enum health health = replica->operations->health(replica);
+	if (health != replica->reporting->health_seen) {
+		replica->reporting->health_seen = health;
+		replica->reporting->health_since_ns = now_ns;
 	}
 	/* Short troubles, such as an election or a start, are not logged. */
-	bool lasts = now_ns >= replica->health_since_ns + HEALTH_PATIENCE_MS * CLOCK_NS_PER_MS;
-	if (health == replica->health_told || (health != HEALTH_WELL && !lasts))
+	bool lasts = now_ns >= replica->reporting->health_since_ns + HEALTH_PATIENCE_MS * CLOCK_NS_PER_MS;
+	if (health == replica->reporting->health_told || (health != HEALTH_WELL && !lasts))
 		return;
 	const struct replica_trouble *trouble = health_trouble(health);
 	if (trouble != NULL)
 		log_warn("unhealthy", "reason=\"%s\" remedy=\"%s\"", trouble->reason, trouble->remedy);
 	else
-		log_info("healthy", "reason=\"%s\"",
-		         replica_is_observer(replica) ? "the files are up to date" : "reads and writes are served");
-	replica->health_told = health;
+		log_info("healthy", "reason=\"%s\"", replica->operations->healthy);
+	replica->reporting->health_told = health;
+}
+
+/* Looks once the members have had time to report. */
+void replica_version_warn(struct replica *replica, struct arena *arena)
+{
+	struct replica_status status;
+	uint64_t now_ns = clock_steady_ns();
+	uint64_t since_ns =
+	    replica->reporting->version_looked_ns != 0 ? replica->reporting->version_looked_ns : replica->opened_ns;
+	if (kv_cluster_version(store_kv(replica->store)) >= KV_CLUSTER_USERS ||
+	    now_ns < since_ns + REPORT_FRESH_MS * CLOCK_NS_PER_MS)
+		return;
+	replica->reporting->version_looked_ns = now_ns;
+	replica_status(replica, arena, &status);
+	if (status.version_warning == NULL)
+		return;
+	uint32_t crc = crc32c(0, bytes_of_string(status.version_warning));
+	if (crc == replica->reporting->version_said_crc &&
+	    now_ns < replica->reporting->version_said_ns + VERSION_SAY_MS * CLOCK_NS_PER_MS)
+		return;
+	replica->reporting->version_said_crc = crc;
+	replica->reporting->version_said_ns = now_ns;
+	log_warn("permissions_open", "reason=\"%s\"", status.version_warning);
 }

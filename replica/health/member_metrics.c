@@ -4,7 +4,8 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/node/node.h"
 
 struct seen_member {
 	const struct replica_member_status *status;

@@ -9,7 +9,8 @@
 #include "base/check.h"
 #include "base/metric.h"
 #include "replica/health/member_metrics.h"
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/upstream/upstream.h"
 
 enum { METRICS_LINE_BYTES_MAX = 512 };
 
@@ -109,7 +110,7 @@ static enum err metrics_of_disk(struct replica *replica, struct buffer *buffer)
 
 static enum err metrics_of_certificate(struct replica *replica, struct buffer *buffer)
 {
-	struct tls_files *files = replica_certificate(replica);
+	struct tls_files *files = replica->certificate;
 	if (files == NULL)
 		return ERR_OK;
 	const struct metric expiry = {
@@ -138,10 +139,11 @@ static enum err metrics_of_findings(const struct replica_status *status, struct 
 	return writer.err;
 }
 
-static enum err metrics_of_member(struct replica *replica, struct arena *arena, struct buffer *buffer)
+enum err member_metrics(struct replica *replica, struct buffer *buffer)
 {
+	AUTO_ARENA struct arena arena = {0};
 	TRY(metrics_identity(replica, buffer));
-	TRY(metrics_of_raft(replica, replica_own_status(replica, arena), buffer));
+	TRY(metrics_of_raft(replica, replica_own_status(replica, &arena), buffer));
 	TRY(metrics_of_peers(replica, buffer));
 	return metrics_of_disk(replica, buffer);
 }
@@ -151,8 +153,7 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 	AUTO_ARENA struct arena arena = {0};
 	struct replica_status status;
 	replica_status(replica, &arena, &status);
-	enum err err =
-	    status.observing != NULL ? observer_metrics(replica, buffer) : metrics_of_member(replica, &arena, buffer);
+	enum err err = replica->operations->metrics(replica, buffer);
 	if (err == ERR_OK)
 		err = metrics_of_store(replica, buffer);
 	if (err == ERR_OK)
@@ -164,7 +165,7 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 	if (err == ERR_OK)
 		err = metrics_of_findings(&status, &arena, buffer);
 	if (err == ERR_OK)
-		err = metrics_sources_write(&replica->metrics, buffer);
+		err = metrics_sources_write(&replica->reporting->metrics, buffer);
 	if (err == ERR_OK && status.observing == NULL)
 		err = member_metrics_write(replica, &status, buffer);
 	return err;
@@ -173,5 +174,5 @@ enum err replica_metrics(struct replica *replica, struct buffer *buffer)
 void replica_add_metrics(struct replica *replica, const struct metrics_source *source)
 {
 	check(!atomic_load(&replica->running));
-	metrics_sources_add(&replica->metrics, source);
+	metrics_sources_add(&replica->reporting->metrics, source);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The status of this member, for the other members and for its own clients. */
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/repair/repair.h"
+#include "replica/upstream/upstream.h"
 
 #include "base/proto.h"
 
@@ -41,8 +43,8 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	};
 	kv_view_close(view);
 	pthread_mutex_lock(&replica->facts_mutex);
-	status->n_marks = replica->marks.count;
-	status->marks = report_marks_pack(&replica->marks, arena);
+	status->n_marks = replica->repair->marks.count;
+	status->marks = report_marks_pack(&replica->repair->marks, arena);
 	pthread_mutex_unlock(&replica->facts_mutex);
 	audit_tell(replica, arena, status);
 	return status;
@@ -73,10 +75,8 @@ void replica_broadcast_status(struct replica *replica)
 	status_broadcast(replica, replica_own_status(replica, &arena), &arena);
 }
 
-void replica_send_status(struct replica *replica)
+void member_send_status(struct replica *replica)
 {
-	if (!atomic_load(&replica->running) || replica_is_observer(replica))
-		return;
 	AUTO_ARENA struct arena arena = {0};
 	Peer__Status *status = replica_own_status(replica, &arena);
 	status->is_urgent = true;

@@ -4,8 +4,9 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "replica/private.h"
-#include "replica/mirror/mirror.h"
+#include "replica/health/health.h"
+#include "replica/repair/repair.h"
+#include "replica/upstream/upstream.h"
 
 static const char *status_role(int role, bool voter)
 {
@@ -43,7 +44,8 @@ static struct replica_member_status status_member(struct replica *replica, const
 	/* A member that reports is measured at its report, or a busy cluster would always seem to lag. */
 	uint64_t commit = reachable ? report.commit_here : own->commit;
 	uint64_t lag = commit > report.applied ? commit - report.applied : 0;
-	bool is_late = report.is_forwarded ? report.was_late : report.applied < vitals_old_commit(&replica->vitals);
+	bool is_late =
+	    report.is_forwarded ? report.was_late : report.applied < vitals_old_commit(&replica->reporting->vitals);
 	struct report_mark mark =
 	    report.marks.count != 0 ? report.marks.all[report.marks.count - 1] : (struct report_mark){0};
 	return (struct replica_member_status){
@@ -157,22 +159,31 @@ static void status_members(struct replica *replica, struct kv_view *view, struct
 	status_version(status);
 }
 
-enum health replica_health(struct replica *replica)
+void member_describe(struct replica *replica, struct kv_view *view, struct arena *arena, struct replica_status *status)
 {
-	if (replica_is_observer(replica))
-		return observer_health(replica);
+	const struct snapshots_progress progress = snapshots_progress(replica->snapshots);
+	status->snapshot_busy = progress.busy;
+	status->snapshot_done_bytes = progress.done_bytes;
+	status->snapshot_total_bytes = progress.total_bytes;
+	status->has_quorum = atomic_load(&replica->shown.leader) != 0;
+	status_members(replica, view, arena, status);
+	counting_describe(replica, arena, status);
+}
+
+enum health member_health(struct replica *replica)
+{
 	struct health_facts facts = {
 	    .verdict = (enum err)atomic_load(&replica->verdict),
 	    .differs = atomic_load(&replica->differs),
 	    .damaged = atomic_load(&replica->shown.damaged),
-	    .disputed = atomic_load(&replica->mend.disputed),
+	    .disputed = atomic_load(&replica->repair->mend.disputed),
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .waits_for_room = atomic_load(&replica->log_waits) || snapshots_progress(replica->snapshots).lacks_room,
-	    .unaudited = atomic_load(&replica->unaudited),
+	    .unaudited = atomic_load(&replica->reporting->unaudited),
 	    .has_twin = atomic_load(&replica->has_twin),
 	    .confirmed = atomic_load(&replica->confirmed),
 	    .has_leader = atomic_load(&replica->shown.leader) != 0,
-	    .asked_ns = atomic_load(&replica->read_asked_ns),
+	    .asked_ns = atomic_load(&replica->reporting->read_asked_ns),
 	    .answered_ns = atomic_load(&replica->read_answered_ns),
 	};
 	facts.is_refused = !(facts.has_leader && facts.confirmed) && transport_is_refused(replica->transport);
@@ -182,47 +193,28 @@ enum health replica_health(struct replica *replica)
 
 void replica_set_unaudited(struct replica *replica, bool unaudited)
 {
-	atomic_store(&replica->unaudited, unaudited);
+	atomic_store(&replica->reporting->unaudited, unaudited);
 }
 
 bool replica_is_up_to_date(struct replica *replica)
 {
-	enum health health = replica_health(replica);
+	enum health health = replica->operations->health(replica);
 	return health == HEALTH_WELL || health == HEALTH_UNAUDITED;
 }
 
 const struct replica_trouble *replica_trouble(struct replica *replica)
 {
-	return health_trouble(replica_health(replica));
-}
-
-uint64_t replica_cluster_of(struct replica *replica, struct kv_view *view)
-{
-	return replica_is_observer(replica) ? mirror_cluster_of(view) : replica->identity.cluster;
-}
-
-struct replica_place replica_place(struct replica *replica)
-{
-	return (struct replica_place){
-	    .cluster_id =
-	        replica_is_observer(replica) ? atomic_load(&replica->observer.cluster) : replica->identity.cluster,
-	    .member_id = replica->identity.member,
-	    .leader_id = atomic_load(&replica->shown.leader),
-	    .term = atomic_load(&replica->shown.term),
-	};
+	return health_trouble(replica->operations->health(replica));
 }
 
 void replica_add_status(struct replica *replica, const struct replica_status_source *source)
 {
-	check(!atomic_load(&replica->running) && replica->status_source_count < REPLICA_STATUS_SOURCES_MAX);
-	replica->status_sources[replica->status_source_count++] = *source;
+	check(!atomic_load(&replica->running) && replica->reporting->status_source_count < REPLICA_STATUS_SOURCES_MAX);
+	replica->reporting->status_sources[replica->reporting->status_source_count++] = *source;
 }
 
 void replica_status(struct replica *replica, struct arena *arena, struct replica_status *ret_status)
 {
-	const struct snapshots_progress progress =
-	    replica_is_observer(replica) ? (struct snapshots_progress){0} : snapshots_progress(replica->snapshots);
-	struct tls_files *certificate = replica_certificate(replica);
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
 	struct replica_status status = {
 	    .cluster_id = replica_place(replica).cluster_id,
@@ -237,24 +229,14 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .cluster_version = replica_version_shown(replica),
 	    .trouble = replica_trouble(replica),
 	    .reads_only = replica_reads_only(replica),
-	    .has_quorum = replica_is_observer(replica) ? replica_is_up_to_date(replica)
-	                                               : atomic_load(&replica->shown.leader) != 0,
 	    .damaged = atomic_load(&replica->shown.damaged),
 	    .differs = atomic_load(&replica->differs),
 	    .quota_bytes = replica->options.quota_bytes,
 	    .now_ns = clock_wall_ns(),
 	    .latency = pending_latency(replica->pending),
-	    .snapshot_busy = progress.busy,
-	    .snapshot_done_bytes = progress.done_bytes,
-	    .snapshot_total_bytes = progress.total_bytes,
-	    .certificate_expiry_s = certificate != NULL ? tls_files_expiry_s(certificate) : 0,
+	    .certificate_expiry_s = replica->certificate != NULL ? tls_files_expiry_s(replica->certificate) : 0,
 	};
-	if (replica_is_observer(replica))
-		status.observing = observer_status(replica, view, arena);
-	else
-		status_members(replica, view, arena, &status);
-	if (status.observing == NULL)
-		counting_describe(replica, arena, &status);
+	replica->operations->describe(replica, view, arena, &status);
 	status_warn_of_version(&status, arena);
 	struct kv_stats stats = {0};
 	status.used_bytes = kv_stats(view, &stats) == ERR_OK ? (uint64_t)stats.value_bytes : 0;

@@ -7,7 +7,8 @@
 #include "base/file.h"
 #include "base/proto.h"
 #include "base/quantity.h"
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/node/node.h"
 
 #define VITALS_BACKUP_FILE "backup.time"
 enum { VITALS_BACKUP_BYTES_MAX = 32, VITALS_BACKUP_MODE = 0600 };
@@ -26,7 +27,7 @@ void vitals_fini(struct vitals *vitals)
 
 void replica_note_backup(struct replica *replica, int64_t made_ns)
 {
-	atomic_store(&replica->vitals.backup_s, made_ns / (int64_t)CLOCK_NS_PER_S);
+	atomic_store(&replica->reporting->vitals.backup_s, made_ns / (int64_t)CLOCK_NS_PER_S);
 	replica_keeper_wake(replica);
 }
 
@@ -44,15 +45,15 @@ void vitals_load(struct replica *replica, struct arena *arena)
 	char *line = arena_dup_string(arena, text);
 	line[strcspn(line, "\n")] = '\0';
 	if (quantity_count(line, &time_s) == ERR_OK && time_s <= INT64_MAX)
-		replica->vitals.backup_s = replica->vitals.saved_backup_s = (int64_t)time_s;
+		replica->reporting->vitals.backup_s = replica->reporting->vitals.saved_backup_s = (int64_t)time_s;
 }
 
 void vitals_save(struct replica *replica, struct arena *arena)
 {
-	int64_t backup_s = atomic_load(&replica->vitals.backup_s);
-	if (backup_s == replica->vitals.saved_backup_s)
+	int64_t backup_s = atomic_load(&replica->reporting->vitals.backup_s);
+	if (backup_s == replica->reporting->vitals.saved_backup_s)
 		return;
-	replica->vitals.saved_backup_s = backup_s;
+	replica->reporting->vitals.saved_backup_s = backup_s;
 	enum err err =
 	    file_replace(vitals_backup_path(replica, arena),
 	                 bytes_of_string(arena_format(arena, "%" PRId64 "\n", backup_s)), VITALS_BACKUP_MODE);
@@ -72,9 +73,9 @@ static struct vitals_sample vitals_sample_disk(struct replica *replica)
 /* A write that hangs counts with its time so far. */
 static uint32_t vitals_write_ms(struct replica *replica)
 {
-	pthread_mutex_lock(&replica->vitals.mutex);
-	const struct vitals_sample oldest = replica->vitals.samples[VITALS_SAMPLES - 1];
-	pthread_mutex_unlock(&replica->vitals.mutex);
+	pthread_mutex_lock(&replica->reporting->vitals.mutex);
+	const struct vitals_sample oldest = replica->reporting->vitals.samples[VITALS_SAMPLES - 1];
+	pthread_mutex_unlock(&replica->reporting->vitals.mutex);
 	const struct vitals_sample now = vitals_sample_disk(replica);
 	uint64_t began_ns = atomic_load(&replica->write_began_ns);
 	uint64_t hung_ms = began_ns != 0 ? (clock_steady_ns() - began_ns) / CLOCK_NS_PER_MS : 0;
@@ -100,26 +101,27 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 	struct report *reports;
 	struct replica_vitals *vitals = &status->vitals;
 	*vitals = (struct replica_vitals){.is_known = true,
-	                                  .health = replica_health(replica),
+	                                  .health = replica->operations->health(replica),
 	                                  .quota_bytes = replica->options.quota_bytes,
 	                                  .write_ms = vitals_write_ms(replica),
-	                                  .backup_s = atomic_load(&replica->vitals.backup_s),
+	                                  .backup_s = atomic_load(&replica->reporting->vitals.backup_s),
 	                                  .has_plain_port = replica->options.has_plain_port,
 	                                  .has_doubtful_options = replica->options.has_doubtful_options};
 	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
 		if (reports[at].clock_ahead_ms > vitals->clock_behind_ms)
 			vitals->clock_behind_ms = reports[at].clock_ahead_ms;
-	if (replica_certificate(replica) != NULL) {
-		const struct tls_files_state files = tls_files_state(replica_certificate(replica), arena);
+	if (replica->certificate != NULL) {
+		const struct tls_files_state files = tls_files_state(replica->certificate, arena);
 		replica_status_add_certificate(status, &files, arena);
 	}
-	for (size_t at = 0; at < replica->status_source_count; at++)
-		replica->status_sources[at].add(replica->status_sources[at].argument, arena, status);
+	for (size_t at = 0; at < replica->reporting->status_source_count; at++)
+		replica->reporting->status_sources[at].add(replica->reporting->status_sources[at].argument, arena,
+		                                           status);
 }
 
 void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
-	struct vitals *vitals = &replica->vitals;
+	struct vitals *vitals = &replica->reporting->vitals;
 	struct replica_status status = {0};
 	struct report *reports;
 	if (now_ns - vitals->sampled_ns < VITALS_EVERY_MS * CLOCK_NS_PER_MS)
@@ -149,13 +151,13 @@ uint64_t vitals_old_commit(struct vitals *vitals)
 
 Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 {
-	pthread_mutex_lock(&replica->vitals.mutex);
-	const struct replica_vitals told = replica->vitals.told;
-	pthread_mutex_unlock(&replica->vitals.mutex);
+	pthread_mutex_lock(&replica->reporting->vitals.mutex);
+	const struct replica_vitals told = replica->reporting->vitals.told;
+	pthread_mutex_unlock(&replica->reporting->vitals.mutex);
 	Peer__Vitals *message = arena_take(arena, sizeof *message);
 	*message = (Peer__Vitals){.base = PROTO_BASE(peer__vitals),
 	                          .time_ns = clock_wall_ns(),
-	                          .health = replica_health(replica),
+	                          .health = replica->operations->health(replica),
 #define COPY(field) .field = told.field,
 	                          REPORT_VITALS(COPY)
 #undef COPY

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists of files that programs are still writing, here and on other members. They travel with the status, because no
  * agreement is needed. */
-#include "replica/private.h"
+#include "replica/health/health.h"
+#include "replica/upstream/upstream.h"
 
 #include "base/check.h"
 #include "base/proto.h"
@@ -22,8 +23,8 @@ Peer__Writing *replica_own_writing(struct replica *replica, struct arena *arena)
 	check(own.count <= REPLICA_WRITING_MAX);
 	own.member = replica->identity.member;
 	own.applied = own.applied > applied ? own.applied : applied;
-	if (replica->open_files != NULL)
-		open_files_hear(replica->open_files, &own);
+	if (replica->upstream->open_files != NULL)
+		open_files_hear(replica->upstream->open_files, &own);
 	Peer__Writing *writing = arena_take(arena, sizeof *writing);
 	*writing = (Peer__Writing){
 	    .base = PROTO_BASE(peer__writing),
@@ -45,8 +46,8 @@ void replica_heard_writing(struct replica *replica, uint64_t member, const Peer_
 	                                      .files = writing->files,
 	                                      .count = writing->n_files,
 	                                      .last_saves = proto_bytes(writing->last_saves)};
-	if (replica->open_files != NULL && !replica_is_reader(replica, member))
-		open_files_hear(replica->open_files, &heard);
+	if (replica->upstream->open_files != NULL && !replica_is_reader(replica, member))
+		open_files_hear(replica->upstream->open_files, &heard);
 	if (replica->writers.heard != NULL)
 		replica->writers.heard(replica->writers.argument, &heard);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* This node's facts about itself, for its own status and for the others'. */
-#include "replica/private.h"
+#include "replica/node/node.h"
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -81,29 +81,35 @@ bool replica_is_fellow_learner(struct replica *replica, uint64_t id)
 	return replica_is_learner(replica, replica->identity.member) && replica_is_learner(replica, id);
 }
 
-struct report_comparison replica_comparison(struct replica *replica, struct arena *arena)
+enum err replica_world_members(void *argument, struct arena *arena, struct kv_member_list *ret_members,
+                               struct kv_member_list *ret_removed)
 {
-	uint64_t *voters = NULL;
-	size_t voter_count = replica_voters(replica, arena, &voters);
-	struct report_comparison comparison = {
-	    .voters = voters, .voter_count = voter_count, .self = replica->identity.member};
-	pthread_mutex_lock(&replica->facts_mutex);
-	comparison.marks = replica->marks;
-	pthread_mutex_unlock(&replica->facts_mutex);
-	return comparison;
+	struct replica *replica = argument;
+	struct kv_view *view = kv_view_open(store_kv(replica->store));
+	enum err err = kv_members(view, arena, ret_members);
+	if (err == ERR_OK && ret_removed != NULL)
+		err = kv_members_removed(view, arena, ret_removed);
+	kv_view_close(view);
+	return err;
 }
 
-void replica_mark(struct replica *replica, uint64_t first, uint64_t last)
+static bool digest_may_come_from(struct replica *replica, uint64_t member)
 {
-	if ((first - 1) / LOOP_MARK_EVERY == last / LOOP_MARK_EVERY)
-		return;
-	struct kv_stats stats;
-	struct kv_view *view = kv_view_open(store_kv(replica->store));
-	enum err err = kv_stats(view, &stats);
-	kv_view_close(view);
-	if (err != ERR_OK || stats.mark_index == 0)
-		return;
-	pthread_mutex_lock(&replica->facts_mutex);
-	report_marks_add(&replica->marks, (struct report_mark){stats.mark_index, stats.mark_checksum});
-	pthread_mutex_unlock(&replica->facts_mutex);
+	struct report report;
+	return reports_find(replica->reports, member, &report) && !report.is_forwarded && report_is_fresh(&report) &&
+	       report.knows_digests && !replica_is_reader(replica, member);
+}
+
+/* The leader comes first: it hears every learner that works, and closes take the same path as changes. */
+uint64_t replica_forwarder(struct replica *replica)
+{
+	AUTO_ARENA struct arena arena = {0};
+	uint64_t *voters = NULL, leader = atomic_load(&replica->shown.leader);
+	if (digest_may_come_from(replica, leader))
+		return leader;
+	size_t count = replica_voters(replica, &arena, &voters);
+	for (size_t i = 0; i < count; i++)
+		if (digest_may_come_from(replica, voters[i]))
+			return voters[i];
+	return 0;
 }

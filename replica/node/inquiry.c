@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Questions to other members about their machines, and the replies. The replica carries them without reading them. They
  * need no agreement, and may be lost. Between learners, a voter forwards them. */
-#include "replica/private.h"
+#include "replica/node/node.h"
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -70,15 +70,8 @@ static bool inquiry_is_afforded(struct replica *replica, uint64_t origin)
 	       readers_afford(replica->readers, origin, READERS_INQUIRY_MS, clock_steady_ns());
 }
 
-static void inquiry_deliver(struct replica *replica, const struct replica_inquiry *inquiry)
-{
-	if (inquiry->topic != REPLICA_TOPIC_MACHINE)
-		counting_heard_member(replica, inquiry);
-	else if (replica->inquiries.heard != NULL)
-		replica->inquiries.heard(replica->inquiries.argument, inquiry);
-}
-
-void replica_heard_inquiry(struct replica *replica, uint64_t member, const Peer__Inquiry *message)
+void replica_heard_inquiry(struct replica *replica, uint64_t member, const Peer__Inquiry *message,
+                           void (*heard_census)(struct replica *replica, const struct replica_inquiry *inquiry))
 {
 	const struct replica_inquiry inquiry = {.member = message->origin != 0 ? message->origin : member,
 	                                        .ticket = message->ticket,
@@ -89,6 +82,10 @@ void replica_heard_inquiry(struct replica *replica, uint64_t member, const Peer_
 		return;
 	if (message->target != 0)
 		inquiry_forward(replica, member, message);
-	else if (inquiry_is_afforded(replica, message->origin))
-		inquiry_deliver(replica, &inquiry);
+	else if (!inquiry_is_afforded(replica, message->origin))
+		return;
+	else if (inquiry.topic != REPLICA_TOPIC_MACHINE)
+		heard_census(replica, &inquiry);
+	else if (replica->inquiries.heard != NULL)
+		replica->inquiries.heard(replica->inquiries.argument, &inquiry);
 }

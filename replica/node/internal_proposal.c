@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Proposals of the node's own. */
 #include "base/clock.h"
-#include "replica/private.h"
+#include "replica/node/node.h"
 
 enum { INTERNAL_PROPOSAL_MS = 10000 };
 

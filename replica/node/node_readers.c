@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Judges the messages of members that only read, and follows whether this node is one of them. */
-#include "replica/private.h"
+#include "replica/node/node.h"
 
 #include <inttypes.h>
 
@@ -170,17 +170,4 @@ bool replica_admits(struct replica *replica, struct arena *arena, Peer__Envelope
 		         "continues, check the programs on that machine\"",
 		         envelope->from, message_name(envelope));
 	return may;
-}
-
-/* ---- whether the others can enforce it ---- */
-
-const char *replica_world_unheld(void *argument, uint64_t member, struct arena *arena)
-{
-	struct replica *replica = argument;
-	if (kv_cluster_version(store_kv(replica->store)) < KV_CLUSTER_USERS)
-		return arena_format(arena,
-		                    "read-only members require cluster version %d; upgrade etcfs on all members first "
-		                    "(`etcfs status` shows which ones need it)",
-		                    KV_CLUSTER_USERS);
-	return replica_unproven(replica, member, arena);
 }

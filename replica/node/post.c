@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "base/proto.h"
-#include "replica/private.h"
+#include "replica/node/node.h"
 
 struct letter *letter_new(struct letter content)
 {
@@ -68,4 +68,11 @@ enum err replica_send(struct replica *replica, uint64_t member, Peer__Envelope *
 	envelope->to = member;
 	TRY(frame_pack(envelope, &frame));
 	return transport_send(replica->transport, member, buffer_bytes(&frame));
+}
+
+void replica_keeper_wake(struct replica *replica)
+{
+	struct mailbox_letter *letter = memory_new(sizeof *letter);
+	if (mailbox_post(replica->keeper_bell, letter) != ERR_OK)
+		free(letter); /* it is awake, or stopped */
 }

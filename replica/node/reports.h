@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The latest report of each member about itself. Each member sends its status every second, and when a role changes.
- * Between learners, a voter forwards it (replica/health/digest.h). Reports do not go through consensus: they are available
- * without a quorum, but nothing guarantees them.
+ * Between learners, a voter forwards it (replica/health/digest.h). Reports do not go through consensus: they are
+ * available without a quorum, but nothing guarantees them.
  */
 #pragma once
 

@@ -8,16 +8,11 @@
  * Later the leader raises the version once every member has reported that it knows the next one. After that, it has the
  * older records converted, one part after the other.
  */
-#include "replica/private.h"
+#include "replica/node/node.h"
 
 #include "base/buffer.h"
 #include "base/check.h"
-#include "base/clock.h"
-#include "base/crc32c.h"
 #include "base/limits.h"
-#include "base/log.h"
-
-enum { VERSION_SAY_MS = 3600 * 1000 }; /* until the same warning is logged again */
 
 unsigned replica_knows(const struct replica *replica)
 {
@@ -110,31 +105,9 @@ static bool version_has_older_records(struct replica *replica)
 	return err == ERR_OK;
 }
 
-/* Looks once the members have had time to report. */
-static void version_warn(struct replica *replica, struct arena *arena)
-{
-	struct replica_status status;
-	uint64_t now_ns = clock_steady_ns();
-	uint64_t since_ns = replica->version_looked_ns != 0 ? replica->version_looked_ns : replica->opened_ns;
-	if (kv_cluster_version(store_kv(replica->store)) >= KV_CLUSTER_USERS ||
-	    now_ns < since_ns + REPORT_FRESH_MS * CLOCK_NS_PER_MS)
-		return;
-	replica->version_looked_ns = now_ns;
-	replica_status(replica, arena, &status);
-	if (status.version_warning == NULL)
-		return;
-	uint32_t crc = crc32c(0, bytes_of_string(status.version_warning));
-	if (crc == replica->version_said_crc && now_ns < replica->version_said_ns + VERSION_SAY_MS * CLOCK_NS_PER_MS)
-		return;
-	replica->version_said_crc = crc;
-	replica->version_said_ns = now_ns;
-	log_warn("permissions_open", "reason=\"%s\"", status.version_warning);
-}
-
 void replica_version_review(struct replica *replica, struct arena *arena)
 {
 	uint64_t *members = NULL;
-	version_warn(replica, arena);
 	if (atomic_load(&replica->shown.leader) != replica->identity.member || atomic_load(&replica->differs))
 		return;
 	size_t count = replica_members(replica, arena, &members);

@@ -7,7 +7,9 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "replica/private.h"
+#include "base/random.h"
+#include "replica/health/health.h"
+#include "replica/upstream/upstream.h"
 #include "store/object/profile.h"
 
 enum {
@@ -21,13 +23,13 @@ enum {
 static struct feed_position observer_position(void *argument)
 {
 	struct replica *replica = argument;
-	return mirror_position(replica->observer.mirror);
+	return mirror_position(replica->observer->mirror);
 }
 
 /* A write that fails would end the process, and with it the mount. */
 static bool observer_has_room(struct replica *replica, size_t piece_bytes)
 {
-	uint64_t bytes = piece_bytes + mirror_pending_bytes(replica->observer.mirror);
+	uint64_t bytes = piece_bytes + mirror_pending_bytes(replica->observer->mirror);
 	uint64_t room = file_room(replica->options.data_directory);
 	uint64_t needed = OBSERVER_ROOM_BYTES + OBSERVER_COPIES * bytes + replica->options.memory_bytes;
 	bool has_room = room >= needed;
@@ -46,26 +48,30 @@ static enum err observer_take(void *argument, struct bytes piece)
 	struct replica *replica = argument;
 	if (!observer_has_room(replica, piece.size))
 		return ERR_NO_SPACE;
-	enum err err = mirror_take(replica->observer.mirror, piece);
+	enum err err = mirror_take(replica->observer->mirror, piece);
 	if (err == ERR_PROTOCOL)
 		log_warn("feed_unreadable", "reason=\"the upstream's data does not fit this store\" "
 		                            "remedy=\"if this repeats, upgrade etcfs on this machine\"");
-	atomic_store(&replica->observer.cluster, observer_position(replica).cluster);
+	atomic_store(&replica->cluster, observer_position(replica).cluster);
 	barriers_applied(replica->barriers, store_applied(replica->store));
-	if (replica->feed_server != NULL)
-		feed_server_wake(replica->feed_server);
+	if (replica->upstream->server != NULL)
+		feed_server_wake(replica->upstream->server);
 	return err;
 }
 
 static void observer_detached(void *argument)
 {
 	struct replica *replica = argument;
-	mirror_forget_transfer(replica->observer.mirror);
+	mirror_forget_transfer(replica->observer->mirror);
 }
 
 static void observer_attached(void *argument, const struct feed_peer *upstream)
 {
-	counting_attached(argument);
+	struct replica *replica = argument;
+	replica->observer->reported_ms = 0;
+	observer_report(replica);
+	replica->observer->reported_ms = 0; /* the next tick reports again, when it has caught up */
+	counting_attached(replica);
 }
 
 static void observer_heard(void *argument, const struct feed_notice *notice)
@@ -75,25 +81,25 @@ static void observer_heard(void *argument, const struct feed_notice *notice)
 		counting_heard_question(replica, notice->body);
 	if (notice->topic != FEED_TOPIC_WRITING)
 		return;
-	if (replica->feed_server != NULL)
-		feed_server_notify(replica->feed_server, notice);
+	if (replica->upstream->server != NULL)
+		feed_server_notify(replica->upstream->server, notice);
 	if (replica->writers.heard != NULL)
 		open_files_unpack(notice->body, &replica->writers);
 }
 
 static void observer_note_time(struct replica *replica)
 {
-	uint64_t age_ms = feed_client_status(replica->feed_client).age_ms;
+	uint64_t age_ms = feed_client_status(replica->upstream->client).age_ms;
 	if (age_ms == FEED_AGE_UNKNOWN)
 		return;
 	observer_file_set_time(replica->options.data_directory, clock_wall_ns() - (int64_t)(age_ms * CLOCK_NS_PER_MS));
-	replica->observer.noted_ms = clock_steady_ms();
+	replica->observer->noted_ms = clock_steady_ms();
 }
 
 static void observer_tick(void *argument)
 {
 	struct replica *replica = argument;
-	uint64_t now_ns = clock_steady_ns(), noted_ms = replica->observer.noted_ms;
+	uint64_t now_ns = clock_steady_ns(), noted_ms = replica->observer->noted_ms;
 	store_refresh(replica->store);
 	barriers_applied(replica->barriers, store_applied(replica->store));
 	barriers_review(replica->barriers, now_ns, 0, 0);
@@ -101,6 +107,7 @@ static void observer_tick(void *argument)
 	if (noted_ms == 0 || now_ns / CLOCK_NS_PER_MS >= noted_ms + OBSERVER_NOTE_MS)
 		observer_note_time(replica);
 	replica_health_tell(replica, now_ns);
+	observer_report(replica);
 	counting_tick(replica);
 }
 
@@ -130,10 +137,13 @@ static enum err observer_open_store(struct replica *replica)
 	return err;
 }
 
-enum err observer_open(struct replica *replica)
+static enum err observer_open(struct replica *replica)
 {
 	const struct replica_options *options = &replica->options;
 	struct observer_file file;
+	replica->certificate = options->feed.certificate;
+	replica->observer = arena_zero(&replica->arena, 1, sizeof *replica->observer);
+	replica->observer->run = random_from_system();
 	TRY(identity_lock(options->data_directory, &replica->lock));
 	enum err err = observer_file_load(options->data_directory, &file);
 	TRY(err == ERR_NOT_FOUND ? observer_file_create(options->data_directory, &file) : err);
@@ -141,9 +151,9 @@ enum err observer_open(struct replica *replica)
 	replica->identity = (struct identity){.member = file.id, .name = options->name};
 	replica->opened_ns = clock_steady_ns();
 	replica->pending = pending_new(file.id);
-	replica->observer.mirror = mirror_open(replica->store);
-	atomic_store(&replica->observer.cluster, observer_position(replica).cluster);
-	replica->feed_client = feed_client_new(&(struct feed_client_options){
+	replica->observer->mirror = mirror_open(replica->store);
+	atomic_store(&replica->cluster, observer_position(replica).cluster);
+	replica->upstream->client = feed_client_new(&(struct feed_client_options){
 	    .self = upstream_self(replica),
 	    .upstreams = options->feed.upstreams,
 	    .upstream_count = options->feed.upstream_count,
@@ -160,25 +170,40 @@ enum err observer_open(struct replica *replica)
 	return ERR_OK;
 }
 
-void observer_stop(struct replica *replica)
+static enum err observer_start(struct replica *replica)
+{
+	return feed_client_start(replica->upstream->client);
+}
+
+static void observer_stop(struct replica *replica)
 {
 	if (!atomic_exchange(&replica->running, false))
 		return;
-	feed_client_stop(replica->feed_client);
+	feed_client_stop(replica->upstream->client);
 	observer_note_time(replica);
 	barriers_stop(replica->barriers, ERR_STOPPED);
 }
 
-void observer_close(struct replica *replica)
+static void observer_close(struct replica *replica)
 {
-	feed_client_free(replica->feed_client);
-	mirror_close(replica->observer.mirror);
+	feed_client_free(replica->upstream->client);
+	mirror_close(replica->observer->mirror);
 }
 
 /* ---- reads and health ---- */
 
+static bool observer_serves(struct replica *replica)
+{
+	return store_applied(replica->store) != 0;
+}
+
+static uint64_t observer_cluster_of(struct replica *replica, struct kv_view *view)
+{
+	return mirror_cluster_of(view);
+}
+
 /* An empty store is not the truth. If the first files come just now, the next tick answers the waiter. */
-enum err observer_barrier(struct replica *replica, const struct barriers_waiter *waiter, bool *ret_pending)
+static enum err observer_barrier(struct replica *replica, const struct barriers_waiter *waiter, bool *ret_pending)
 {
 	*ret_pending = !replica_serves(replica);
 	return *ret_pending ? barriers_add_at(replica->barriers, waiter, 1) : ERR_OK;
@@ -199,21 +224,22 @@ static uint64_t observer_age_ms(struct replica *replica, const struct feed_clien
 	return age_ms != 0 ? age_ms : (clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS;
 }
 
-enum health observer_health(struct replica *replica)
+static enum health observer_health(struct replica *replica)
 {
-	const struct feed_client_status feed = feed_client_status(replica->feed_client);
+	const struct feed_client_status feed = feed_client_status(replica->upstream->client);
 	if (atomic_load(&replica->disk_full))
 		return HEALTH_DISK_FULL;
 	if (!replica_serves(replica))
 		return HEALTH_NO_FILES;
 	if (observer_age_ms(replica, &feed) > HEALTH_AGE_MS)
 		return feed.is_attached ? HEALTH_OUTDATED : HEALTH_NO_UPSTREAM;
-	return atomic_load(&replica->unaudited) ? HEALTH_UNAUDITED : HEALTH_WELL;
+	return atomic_load(&replica->reporting->unaudited) ? HEALTH_UNAUDITED : HEALTH_WELL;
 }
 
-const struct replica_observing *observer_status(struct replica *replica, struct kv_view *view, struct arena *arena)
+static void observer_describe(struct replica *replica, struct kv_view *view, struct arena *arena,
+                              struct replica_status *status)
 {
-	const struct feed_client_status feed = feed_client_status(replica->feed_client);
+	const struct feed_client_status feed = feed_client_status(replica->upstream->client);
 	const struct feed_peer self = upstream_self(replica);
 	struct profile profile;
 	if (profile_find(view, self.subject.profile, arena, &profile) != ERR_OK)
@@ -231,12 +257,13 @@ const struct replica_observing *observer_status(struct replica *replica, struct 
 	    .remedy = feed.remedy,
 	    .age_ms = observer_age_ms(replica, &feed),
 	};
-	return observing;
+	status->observing = observing;
+	status->has_quorum = replica_is_up_to_date(replica);
 }
 
-enum err observer_metrics(struct replica *replica, struct buffer *buffer)
+static enum err observer_metrics(struct replica *replica, struct buffer *buffer)
 {
-	const struct feed_client_status feed = feed_client_status(replica->feed_client);
+	const struct feed_client_status feed = feed_client_status(replica->upstream->client);
 	uint64_t age_ms = observer_age_ms(replica, &feed);
 	const struct metric metrics[] = {
 	    {"etcfs_observer_has_upstream", "gauge", "Whether this observer is connected to an upstream.",
@@ -250,3 +277,17 @@ enum err observer_metrics(struct replica *replica, struct buffer *buffer)
 	};
 	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
 }
+
+const struct replica_operations observer_operations = {
+    .open = observer_open,
+    .start = observer_start,
+    .stop = observer_stop,
+    .close = observer_close,
+    .serves = observer_serves,
+    .barrier = observer_barrier,
+    .cluster_of = observer_cluster_of,
+    .health = observer_health,
+    .healthy = "the files are up to date",
+    .describe = observer_describe,
+    .metrics = observer_metrics,
+};

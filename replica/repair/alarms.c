@@ -3,7 +3,7 @@
  * The alarms that no change of the store ends: the quota's alarm, after the quota was raised, and the alarm about a
  * member whose state differs from the others'.
  */
-#include "replica/private.h"
+#include "replica/repair/repair.h"
 
 static bool alarms_have(const struct kv_alarm_list *alarms, uint64_t member, enum kv_alarm_kind kind)
 {
@@ -18,7 +18,7 @@ static void alarms_clear(struct replica *replica, const struct kv_alarm *alarm)
 	const struct kv_command command = {
 	    .kind = KV_COMMAND_ALARM,
 	    .alarm = {.action = KV_ALARM_CLEAR, .kind = alarm->kind, .member = alarm->member}};
-	replica_propose_internal(replica, &replica->alarm, &command);
+	replica_propose_internal(replica, &replica->repair->alarm, &command);
 }
 
 /* Clears quota alarms that were raised for a smaller quota than the present one: a member clears its own, and the
@@ -47,7 +47,7 @@ static void alarms_accuse(struct replica *replica, const struct kv_alarm_list *a
 		    .kind = KV_COMMAND_ALARM,
 		    .alarm = {
 		        .action = KV_ALARM_RAISE, .kind = KV_ALARM_CORRUPT, .member = members[i], .by_itself = true}};
-		replica_propose_internal(replica, &replica->alarm, &command);
+		replica_propose_internal(replica, &replica->repair->alarm, &command);
 	}
 }
 
@@ -57,7 +57,7 @@ static bool alarms_know_sum(struct replica *replica, uint64_t member, struct are
 	struct report report;
 	if (member == replica->identity.member)
 		return audit_comparison(replica, arena).marks.count != 0;
-	return reports_find(replica->audit.reports, member, &report) && report.marks.count != 0;
+	return reports_find(replica->repair->audit.reports, member, &report) && report.marks.count != 0;
 }
 
 /* Clears the alarm of a member that has installed another state and reported its checksum. */

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "replica/private.h"
+#include "replica/repair/repair.h"
 
 void audit_init(struct audit *audit)
 {
@@ -49,7 +49,7 @@ size_t audit_split(const struct audit *audit, uint64_t first, size_t count)
 
 void audit_applied(struct replica *replica)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	uint64_t at = atomic_load(&audit->at);
 	if (at == 0 || store_applied(replica->store) != at)
 		return;
@@ -70,7 +70,7 @@ void audit_applied(struct replica *replica)
 
 static void audit_measure(struct replica *replica, uint64_t now_ns)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	uint64_t last = atomic_load(&replica->shown.last_index), passed_ns = now_ns - audit->last_seen_ns;
 	if (passed_ns < AUDIT_AHEAD_S * CLOCK_NS_PER_S)
 		return;
@@ -92,7 +92,7 @@ static bool audit_is_alone(struct replica *replica)
  * reach after all have heard of it. */
 static void audit_name(struct replica *replica, uint64_t now_ns)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	bool is_done = audit->done_ns >= audit->began_ns;
 	uint64_t since_ns = is_done ? audit->done_ns : audit->began_ns;
 	uint64_t rest_ms = is_done ? AUDIT_REST_MS : AUDIT_PATIENCE_MS;
@@ -107,7 +107,7 @@ static void audit_name(struct replica *replica, uint64_t now_ns)
 
 static void audit_begin(struct replica *replica, uint64_t round, uint64_t now_ns)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	uint64_t index = atomic_load(&audit->named);
 	audit_drop(audit);
 	audit->round_begun = round;
@@ -119,7 +119,7 @@ static void audit_begin(struct replica *replica, uint64_t round, uint64_t now_ns
 
 static void audit_conclude(struct replica *replica, uint64_t value, uint64_t now_ns)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	pthread_mutex_lock(&replica->facts_mutex);
 	report_marks_add(&audit->marks, (struct report_mark){audit->index, value}); /* a round may be repeated */
 	pthread_mutex_unlock(&replica->facts_mutex);
@@ -129,7 +129,7 @@ static void audit_conclude(struct replica *replica, uint64_t value, uint64_t now
 
 static void audit_read(struct replica *replica, uint64_t now_ns)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	bool done = false;
 	enum err err = kv_sum_step(audit->sum, AUDIT_STEP_BYTES, &done);
 	if (err == ERR_OK && !done)
@@ -143,7 +143,7 @@ static void audit_read(struct replica *replica, uint64_t now_ns)
 
 void audit_go_on(struct replica *replica, uint64_t now_ns)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	audit_measure(replica, now_ns);
 	if (atomic_load(&replica->shown.leader) == replica->identity.member)
 		audit_name(replica, now_ns);
@@ -160,10 +160,10 @@ void audit_go_on(struct replica *replica, uint64_t now_ns)
 
 void audit_forget(struct replica *replica)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	audit_drop(audit);
 	pthread_mutex_lock(&replica->facts_mutex);
-	audit->marks.count = replica->marks.count = 0;
+	audit->marks.count = replica->repair->marks.count = 0;
 	pthread_mutex_unlock(&replica->facts_mutex);
 }
 
@@ -171,7 +171,7 @@ void audit_forget(struct replica *replica)
 
 void audit_tell(struct replica *replica, struct arena *arena, Peer__Status *status)
 {
-	struct audit *audit = &replica->audit;
+	struct audit *audit = &replica->repair->audit;
 	bool leads = atomic_load(&replica->shown.leader) == replica->identity.member;
 	status->sum_round = leads ? atomic_load(&audit->round) : 0;
 	status->sum_at = atomic_load(&audit->named);
@@ -186,18 +186,45 @@ void audit_heard(struct replica *replica, uint64_t member, const Peer__Status *s
 	Peer__Status sums = *status;
 	sums.marks = status->sums;
 	sums.n_marks = status->n_sums;
-	reports_heard(replica->audit.reports, member, &sums, 0);
+	reports_heard(replica->repair->audit.reports, member, &sums, 0);
 	if (status->sum_round == 0 || member != atomic_load(&replica->shown.leader))
 		return;
-	atomic_store(&replica->audit.named, status->sum_at);
-	atomic_store(&replica->audit.round, status->sum_round);
+	atomic_store(&replica->repair->audit.named, status->sum_at);
+	atomic_store(&replica->repair->audit.round, status->sum_round);
+}
+
+void replica_mark(struct replica *replica, uint64_t first, uint64_t last)
+{
+	if ((first - 1) / LOOP_MARK_EVERY == last / LOOP_MARK_EVERY)
+		return;
+	struct kv_stats stats;
+	struct kv_view *view = kv_view_open(store_kv(replica->store));
+	enum err err = kv_stats(view, &stats);
+	kv_view_close(view);
+	if (err != ERR_OK || stats.mark_index == 0)
+		return;
+	pthread_mutex_lock(&replica->facts_mutex);
+	report_marks_add(&replica->repair->marks, (struct report_mark){stats.mark_index, stats.mark_checksum});
+	pthread_mutex_unlock(&replica->facts_mutex);
+}
+
+struct report_comparison replica_comparison(struct replica *replica, struct arena *arena)
+{
+	uint64_t *voters = NULL;
+	size_t voter_count = replica_voters(replica, arena, &voters);
+	struct report_comparison comparison = {
+	    .voters = voters, .voter_count = voter_count, .self = replica->identity.member};
+	pthread_mutex_lock(&replica->facts_mutex);
+	comparison.marks = replica->repair->marks;
+	pthread_mutex_unlock(&replica->facts_mutex);
+	return comparison;
 }
 
 struct report_comparison audit_comparison(struct replica *replica, struct arena *arena)
 {
 	struct report_comparison comparison = replica_comparison(replica, arena);
 	pthread_mutex_lock(&replica->facts_mutex);
-	comparison.marks = replica->audit.marks;
+	comparison.marks = replica->repair->audit.marks;
 	pthread_mutex_unlock(&replica->facts_mutex);
 	return comparison;
 }

@@ -10,8 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "replica/peer/peer.h"
-#include "replica/node/reports.h"
+#include "replica/node/node.h"
 #include "store/kv.h"
 
 enum {
@@ -39,7 +38,6 @@ struct audit {
 	struct report_marks marks; /* of this node */
 };
 
-struct replica;
 void audit_init(struct audit *audit);
 void audit_fini(struct audit *audit); /* before the store is closed */
 
@@ -55,5 +53,10 @@ void audit_forget(struct replica *replica);
 /* Add this node's sums to its status, and take those of another member's status. */
 void audit_tell(struct replica *replica, struct arena *arena, Peer__Status *status);
 void audit_heard(struct replica *replica, uint64_t member, const Peer__Status *status);
+/* The voters and this node's marks: they decide whose state differs. In the arena. */
+struct report_comparison replica_comparison(struct replica *replica, struct arena *arena);
+/* Notes the checksum of the state if entries first … last include an index at which states are compared. By the apply
+ * role. */
+void replica_mark(struct replica *replica, uint64_t first, uint64_t last);
 /* As replica_comparison(), with the sums as marks. */
 struct report_comparison audit_comparison(struct replica *replica, struct arena *arena);

@@ -6,7 +6,7 @@
  *
  *     serves --contradicted, or unreadable--> differs --state installed--> serves
  */
-#include "replica/private.h"
+#include "replica/repair/repair.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,7 +17,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "replica/repair/replaced.h"
 
 enum {
 	MEND_MARK_MODE = 0600,
@@ -58,7 +57,7 @@ bool replica_contradicts(struct replica *replica, uint64_t member, struct arena 
 {
 	struct report_comparison marks = replica_comparison(replica, arena), sums = audit_comparison(replica, arena);
 	return reports_contradict(replica->reports, &marks, member, ret_index) ||
-	       reports_contradict(replica->audit.reports, &sums, member, ret_index);
+	       reports_contradict(replica->repair->audit.reports, &sums, member, ret_index);
 }
 
 static void mend_begin(struct replica *replica, uint64_t index, const char *reason)
@@ -113,7 +112,7 @@ static uint64_t mend_adversary(struct replica *replica, struct arena *arena)
 	struct report_comparison comparison = audit_comparison(replica, arena);
 	struct report *reports = NULL;
 	uint64_t index = 0;
-	size_t count = reports_all(replica->audit.reports, arena, &reports);
+	size_t count = reports_all(replica->repair->audit.reports, arena, &reports);
 	for (size_t i = 0; i < count; i++)
 		if (mend_differ(&reports[i], &comparison) &&
 		    !replica_contradicts(replica, reports[i].member, arena, &index))
@@ -125,14 +124,14 @@ static void mend_dispute(struct replica *replica, uint64_t now_ns, struct arena 
 {
 	uint64_t other = mend_adversary(replica, arena);
 	if (other == 0) {
-		replica->mend.disputed_ns = 0;
-		atomic_store(&replica->mend.disputed, false);
+		replica->repair->mend.disputed_ns = 0;
+		atomic_store(&replica->repair->mend.disputed, false);
 		return;
 	}
-	if (replica->mend.disputed_ns == 0)
-		replica->mend.disputed_ns = now_ns;
-	if (now_ns - replica->mend.disputed_ns < MEND_DISPUTE_MS * CLOCK_NS_PER_MS ||
-	    atomic_exchange(&replica->mend.disputed, true))
+	if (replica->repair->mend.disputed_ns == 0)
+		replica->repair->mend.disputed_ns = now_ns;
+	if (now_ns - replica->repair->mend.disputed_ns < MEND_DISPUTE_MS * CLOCK_NS_PER_MS ||
+	    atomic_exchange(&replica->repair->mend.disputed, true))
 		return;
 	log_error("states_disputed",
 	          "self=%016" PRIx64 " other=%016" PRIx64
@@ -150,9 +149,9 @@ static uint64_t mend_source(struct replica *replica, uint64_t now_ns, struct are
 {
 	struct report *reports = NULL;
 	uint64_t index = 0;
-	size_t count = reports_all(replica->audit.reports, arena, &reports);
+	size_t count = reports_all(replica->repair->audit.reports, arena, &reports);
 	for (size_t i = 0; i < count; i++) {
-		const struct report *report = &reports[(i + replica->mend.asked) % count];
+		const struct report *report = &reports[(i + replica->repair->mend.asked) % count];
 		bool alive = now_ns - report->heard_ns < MEND_ALIVE_MS * CLOCK_NS_PER_MS;
 		if (replica_is_fellow_learner(replica, report->member)) /* the connection would not last */
 			continue;
@@ -164,10 +163,14 @@ static uint64_t mend_source(struct replica *replica, uint64_t now_ns, struct are
 
 static void mend_go_on(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
-	bool rests = replica->mend.done_ns != 0 && now_ns - replica->mend.done_ns < MEND_REST_MS * CLOCK_NS_PER_MS;
-	uint64_t asked = replica->mend.asked, doublings = asked < MEND_ASK_DOUBLINGS ? asked : MEND_ASK_DOUBLINGS;
-	bool waits = asked != 0 && now_ns - replica->mend.asked_ns < (MEND_ASK_MS << doublings) * CLOCK_NS_PER_MS;
-	if (snapshots_progress(replica->snapshots).busy || rests || waits || atomic_load(&replica->mend.fetched))
+	bool rests = replica->repair->mend.done_ns != 0 &&
+	             now_ns - replica->repair->mend.done_ns < MEND_REST_MS * CLOCK_NS_PER_MS;
+	uint64_t asked = replica->repair->mend.asked,
+	         doublings = asked < MEND_ASK_DOUBLINGS ? asked : MEND_ASK_DOUBLINGS;
+	bool waits =
+	    asked != 0 && now_ns - replica->repair->mend.asked_ns < (MEND_ASK_MS << doublings) * CLOCK_NS_PER_MS;
+	if (snapshots_progress(replica->snapshots).busy || rests || waits ||
+	    atomic_load(&replica->repair->mend.fetched))
 		return;
 	if (atomic_load(&replica->shown.leader) == replica->identity.member) {
 		replica_transfer(replica, 0);
@@ -176,8 +179,8 @@ static void mend_go_on(struct replica *replica, uint64_t now_ns, struct arena *a
 	uint64_t from = mend_source(replica, now_ns, arena);
 	if (from == 0)
 		return;
-	replica->mend.asked_ns = now_ns;
-	replica->mend.asked++;
+	replica->repair->mend.asked_ns = now_ns;
+	replica->repair->mend.asked++;
 	snapshots_mend(replica->snapshots, from);
 }
 
@@ -188,9 +191,9 @@ void replica_mend_review(struct replica *replica, uint64_t now_ns, struct arena 
 		mend_go_on(replica, now_ns, arena);
 		return;
 	}
-	if (atomic_exchange(&replica->mend.installed, false)) {
-		replica->mend.done_ns = now_ns;
-		replica->mend.asked = 0;
+	if (atomic_exchange(&replica->repair->mend.installed, false)) {
+		replica->repair->mend.done_ns = now_ns;
+		replica->repair->mend.asked = 0;
 		audit_forget(replica);
 	}
 	audit_go_on(replica, now_ns);
@@ -223,7 +226,7 @@ void replica_mended(struct replica *replica)
 	if (unlink(path) != 0 && errno != ENOENT)
 		log_warn("file_failed", "call=unlink path=%s error=\"%s\"", path, strerror(errno));
 	/* Set this first: the checksums of the old state do not count any more. */
-	atomic_store(&replica->mend.installed, true);
+	atomic_store(&replica->repair->mend.installed, true);
 	atomic_store(&replica->differs, false);
 	log_info("state_mended", "index=%" PRIu64, store_applied(replica->store));
 }
@@ -236,7 +239,7 @@ void replica_mend_keep(struct replica *replica, const char *directory)
 
 void replica_mend_install(struct replica *replica, const struct apply_job *job)
 {
-	atomic_store(&replica->mend.fetched, false);
+	atomic_store(&replica->repair->mend.fetched, false);
 	replica_mend_keep(replica, job->directory);
 	if (!atomic_load(&replica->differs) || store_snapshot_install(replica->store, job->directory) != ERR_OK) {
 		enum err ignored = file_remove_tree(job->directory);

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "replica/private.h"
+#include "replica/upstream/upstream.h"
 #include "store/object/profile.h"
 
 enum {
@@ -22,7 +22,6 @@ void counting_init(struct counting *counting)
 {
 	pthread_mutex_init(&counting->mutex, NULL);
 	counting->table = census_new(random_from_system());
-	counting->run = random_from_system();
 	buffer_init(&counting->groups, REPLICA_INQUIRY_BYTES_MAX);
 	buffer_init(&counting->answers, CENSUS_BATCH_BYTES_MAX);
 }
@@ -58,10 +57,10 @@ int64_t counting_ttl_ms(const struct replica *replica)
 /* ---- an upstream ---- */
 
 /* The next report of each observer makes up for a batch that is lost. */
-static bool counting_send_batch(struct replica *replica, struct bytes batch)
+bool counting_send_batch(struct replica *replica, struct bytes batch)
 {
 	if (replica_is_observer(replica))
-		return feed_client_notify(replica->feed_client,
+		return feed_client_notify(replica->upstream->client,
 		                          &(struct feed_notice){.topic = FEED_TOPIC_CENSUS, .body = batch});
 	const struct counting_peers peers = counting_peers(replica);
 	for (size_t at = 0; at < peers.voter_count; at++)
@@ -75,9 +74,9 @@ void counting_send_news(struct replica *replica)
 	buffer_init(&batch, CENSUS_BATCH_BYTES_MAX);
 	for (size_t count = 0; count < COUNTING_BATCHES_MAX; count++) {
 		buffer_clear(&batch);
-		counting_lock(&replica->counting);
-		bool has_news = census_take_news(replica->counting.table, &batch);
-		counting_unlock(&replica->counting);
+		counting_lock(&replica->upstream->counting);
+		bool has_news = census_take_news(replica->upstream->counting.table, &batch);
+		counting_unlock(&replica->upstream->counting);
 		if (!has_news || !counting_send_batch(replica, buffer_bytes(&batch)))
 			return;
 	}
@@ -106,7 +105,7 @@ bool counting_vouch(struct replica *replica, const struct feed_peer *sender, str
 		*key = counting_key(sender);
 		return true;
 	}
-	uint64_t hash = census_hash(replica->counting.table, &(struct census_key){key->profile, "", 0});
+	uint64_t hash = census_hash(replica->upstream->counting.table, &(struct census_key){key->profile, "", 0});
 	if (sender->subject.is_relay && map_find(covered, hash) == NULL &&
 	    counting_covers(replica, sender->subject.profile, key->profile))
 		map_set(covered, hash, replica);
@@ -166,8 +165,9 @@ void counting_heard_below(struct replica *replica, const struct feed_peer *sende
 		if (is_own)
 			counting_stamp(replica, sender, &report);
 		if (counting_vouch(replica, sender, &covered, &report.key) ||
-		    counting_believes_refusal(&replica->counting, sender, &report))
-			is_urgent |= counting_hear(&replica->counting, &report, is_own ? (uintptr_t)sender : 0);
+		    counting_believes_refusal(&replica->upstream->counting, sender, &report))
+			is_urgent |=
+			    counting_hear(&replica->upstream->counting, &report, is_own ? (uintptr_t)sender : 0);
 		if (!sender->subject.is_relay)
 			break;
 	}
@@ -179,9 +179,9 @@ void counting_heard_below(struct replica *replica, const struct feed_peer *sende
 void counting_left(struct replica *replica, const struct feed_peer *observer)
 {
 	const struct census_key key = counting_key(observer);
-	counting_lock(&replica->counting);
-	census_leave(replica->counting.table, &key, (uintptr_t)observer);
-	counting_unlock(&replica->counting);
+	counting_lock(&replica->upstream->counting);
+	census_leave(replica->upstream->counting.table, &key, (uintptr_t)observer);
+	counting_unlock(&replica->upstream->counting);
 }
 
 /* Each such report has a run of its own, so its time orders it among those of the observer. */
@@ -203,71 +203,15 @@ void counting_refused(struct replica *replica, const struct feed_peer *observer,
 	                               .up_ms = CENSUS_SPAN_MS_MAX};
 	counting_stamp(replica, observer, &report);
 	report.valid_ms = CENSUS_REPORT_MS; /* it dials twice in that time */
-	if (report.flags != 0 && counting_hear(&replica->counting, &report, 0))
+	if (report.flags != 0 && counting_hear(&replica->upstream->counting, &report, 0))
 		counting_send_news(replica);
 }
 
-/* ---- an observer ---- */
+/* ---- a relay ---- */
 
-static unsigned counting_flags(const struct replica_vitals *vitals)
-{
-	const bool holds[CENSUS_FLAGS] = {
-	    [CENSUS_UNHEALTHY] = vitals->health == HEALTH_DISK_FULL || vitals->health == HEALTH_UNAUDITED ||
-	                         vitals->copy_fails || vitals->certificate_is_unfit || vitals->crl_is_overdue,
-	    [CENSUS_RELOAD_FAILED] = vitals->failed_reloads != 0,
-	    [CENSUS_CHECK_FAILED] = vitals->failed_checks != 0,
-	    [CENSUS_HELD] = vitals->held_files != 0,
-	    [CENSUS_SYNC_STOPPED] = vitals->sync_is_stopped,
-	    [CENSUS_EXPIRING] = vitals->certificate_expires_soon,
-	    [CENSUS_SYNC_BEHIND] = vitals->sync_behind_s != 0,
-	    [CENSUS_SYNC_PAUSED] = vitals->paused_paths != 0,
-	    [CENSUS_SYNC_KEPT] = vitals->kept_files != 0,
-	};
-	unsigned flags = 0;
-	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++)
-		flags |= holds[flag] ? CENSUS_BIT(flag) : 0;
-	return flags;
-}
-
-/* One that has just started has a moment to catch up. */
-static struct census_report counting_measure(struct replica *replica)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct replica_status status = {0};
-	vitals_gather(replica, &arena, &status);
-	uint64_t age_ms = feed_client_status(replica->feed_client).age_ms;
-	struct census_report report = {.run = replica->counting.run,
-	                               .up_ms = (int64_t)((clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS)};
-	report.age_ms = age_ms != FEED_AGE_UNKNOWN ? (int64_t)age_ms : report.up_ms;
-	bool is_behind = report.age_ms > HEALTH_AGE_MS && report.up_ms > HEALTH_AGE_MS;
-	report.flags = counting_flags(&status.vitals) | (is_behind ? CENSUS_BIT(CENSUS_BEHIND) : 0);
-	return report;
-}
-
-static void counting_report(struct replica *replica)
-{
-	struct counting *counting = &replica->counting;
-	struct census_report report = counting_measure(replica);
-	int64_t now_ms = (int64_t)clock_steady_ms();
-	if (counting->reported_ms != 0 && now_ms < counting->reported_ms + CENSUS_REPORT_MS &&
-	    report.flags == counting->reported_flags)
-		return;
-	AUTO_BUFFER struct buffer record;
-	buffer_init(&record, CENSUS_RECORD_BYTES_MAX);
-	report.sequence = ++counting->sequence;
-	report.revision = mirror_position(replica->observer.mirror).revision;
-	census_report_encode(&report, &record);
-	counting->reported_flags = report.flags;
-	counting->reported_ms = counting_send_batch(replica, buffer_bytes(&record)) ? now_ms : 0;
-}
-
-/* The next tick reports again, when it has caught up. */
 void counting_attached(struct replica *replica)
 {
-	struct counting *counting = &replica->counting;
-	counting->reported_ms = 0;
-	counting_report(replica);
-	counting->reported_ms = 0;
+	struct counting *counting = &replica->upstream->counting;
 	counting_lock(counting);
 	census_repeat(counting->table);
 	counting_unlock(counting);
@@ -276,9 +220,8 @@ void counting_attached(struct replica *replica)
 
 void counting_tick(struct replica *replica)
 {
-	struct counting *counting = &replica->counting;
-	counting_report(replica);
-	if (replica->feed_server == NULL)
+	struct counting *counting = &replica->upstream->counting;
+	if (replica->upstream->server == NULL)
 		return;
 	counting_lock(counting);
 	census_set_ttl(counting->table, counting_ttl_ms(replica));

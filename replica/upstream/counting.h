@@ -33,10 +33,8 @@ struct counting {
 	int64_t answered_ms, complained_ms;
 
 	/* Used by the keeper alone, or on an observer by the feed's thread: */
-	int64_t summed_ms, saved_ms, repeated_ms, reported_ms;
+	int64_t summed_ms, saved_ms, repeated_ms;
 	uint64_t summed_generation, saved_generation;
-	uint64_t run, sequence;
-	unsigned reported_flags;
 };
 
 void counting_init(struct counting *counting);
@@ -55,6 +53,8 @@ void counting_attached(struct replica *replica);
 void counting_tick(struct replica *replica);
 /* ON_ANY_THREAD */
 void counting_send_news(struct replica *replica);
+/* False: the batch of reports was not sent. ON_ANY_THREAD */
+bool counting_send_batch(struct replica *replica, struct bytes batch);
 /* By its options. */
 int64_t counting_ttl_ms(const struct replica *replica);
 /* Completes the key of a record that this node has sent. False: it may not speak for that observer. `covered` remembers

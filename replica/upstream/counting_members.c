@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The census between members, and on their disks: see replica/upstream/counting.h. */
-#include "replica/private.h"
+#include "replica/upstream/upstream.h"
 
 #include "base/clock.h"
 #include "base/crc32c.h"
@@ -57,17 +57,17 @@ Peer__Census *counting_pack(struct replica *replica, struct arena *arena)
 {
 	Peer__Census *message = arena_take(arena, sizeof *message);
 	*message = (Peer__Census){.base = PROTO_BASE(peer__census),
-	                          .records = (uint32_t)counting_records(&replica->counting),
+	                          .records = (uint32_t)counting_records(&replica->upstream->counting),
 	                          .ttl_ms = counting_ttl_ms(replica),
-	                          .serves = replica->feed_server != NULL};
+	                          .serves = replica->upstream->server != NULL};
 	return message;
 }
 
 void counting_describe(struct replica *replica, struct arena *arena, struct replica_status *status)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	const struct counting_peers peers = counting_peers(replica);
-	status->may_have_observers = replica->feed_server != NULL || peers.upstream_count != 0 ||
+	status->may_have_observers = replica->upstream->server != NULL || peers.upstream_count != 0 ||
 	                             peers.records_max != 0 || counting_records(counting) != 0;
 	counting_lock(counting);
 	status->group_count = census_groups_decode(buffer_bytes(&counting->groups), arena, &status->groups);
@@ -102,9 +102,9 @@ static void counting_reply(struct replica *replica, const struct replica_inquiry
 	AUTO_BUFFER struct buffer body;
 	buffer_init(&body, REPLICA_INQUIRY_BYTES_MAX);
 	if (inquiry->topic == REPLICA_TOPIC_GROUPS) {
-		counting_lock(&replica->counting);
-		buffer_put(&body, buffer_bytes(&replica->counting.groups));
-		counting_unlock(&replica->counting);
+		counting_lock(&replica->upstream->counting);
+		buffer_put(&body, buffer_bytes(&replica->upstream->counting.groups));
+		counting_unlock(&replica->upstream->counting);
 	} else if (census_query_decode(&cursor, &query)) {
 		counting_write_page(replica, inquiry->member, &query, &body);
 	}
@@ -131,9 +131,9 @@ void counting_heard_member(struct replica *replica, const struct replica_inquiry
 	else if (replica_is_reader(replica, inquiry->member))
 		return;
 	else if (topic == REPLICA_TOPIC_REPORTS)
-		counting_merge(&replica->counting, inquiry->body, 0);
+		counting_merge(&replica->upstream->counting, inquiry->body, 0);
 	else if (topic == REPLICA_TOPIC_GROUPS)
-		counting_take_groups(&replica->counting, inquiry->body);
+		counting_take_groups(&replica->upstream->counting, inquiry->body);
 	else if (topic == REPLICA_TOPIC_PAGE && replica->inquiries.heard != NULL)
 		replica->inquiries.heard(replica->inquiries.argument, inquiry);
 	else if (topic == REPLICA_TOPIC_QUESTION)
@@ -164,7 +164,8 @@ void counting_load(struct replica *replica)
 	uint64_t saved_ms = cursor_u64(&cursor), now_ms = counting_wall_ms();
 	struct bytes reports = cursor_sized(&cursor);
 	if (cursor_u32(&cursor) == crc32c(0, reports) && !cursor.bad)
-		counting_merge(&replica->counting, reports, now_ms > saved_ms ? (int64_t)(now_ms - saved_ms) : 0);
+		counting_merge(&replica->upstream->counting, reports,
+		               now_ms > saved_ms ? (int64_t)(now_ms - saved_ms) : 0);
 	else
 		log_warn("census_unreadable",
 		         "path=%s reason=\"observers that are gone are known only to the other voters\"",
@@ -173,7 +174,7 @@ void counting_load(struct replica *replica)
 
 void counting_save(struct replica *replica)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	struct census_walk walk;
 	AUTO_ARENA struct arena arena = {0};
 	AUTO_BUFFER struct buffer content;
@@ -199,7 +200,7 @@ void counting_save(struct replica *replica)
 
 static void counting_sum(struct replica *replica, const struct counting_peers *peers)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	bool asks = peers->source != 0 && peers->records_max != 0;
 	counting->summed_ms = counting_lock(counting);
 	census_set_ttl(counting->table, peers->ttl_ms);
@@ -219,7 +220,7 @@ static void counting_sum(struct replica *replica, const struct counting_peers *p
  * live would be of no use after a crash. */
 static void counting_preserve(struct replica *replica, const struct counting_peers *peers, int64_t now_ms)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	size_t records = counting_records(counting);
 	int64_t pause_ms = COUNTING_PAUSE_MS + (int64_t)(records / COUNTING_RECORDS_PER_MS);
 	int64_t unsaved_ms = now_ms - counting->saved_ms;
@@ -235,7 +236,7 @@ static void counting_preserve(struct replica *replica, const struct counting_pee
 
 void counting_review(struct replica *replica)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	int64_t now_ms = counting_lock(counting);
 	bool has_changed = census_stats(counting->table).generation != counting->summed_generation;
 	counting_unlock(counting);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Pages of observers, and the questions and answers of rollouts: see replica/upstream/counting.h. */
-#include "replica/private.h"
+#include "replica/upstream/upstream.h"
 
 #include "base/check.h"
 #include "base/random.h"
@@ -14,7 +14,7 @@ static void answers_send(struct replica *replica, uint64_t collector, struct byt
 {
 	struct report report;
 	if (replica_is_observer(replica))
-		feed_client_notify(replica->feed_client,
+		feed_client_notify(replica->upstream->client,
 		                   &(struct feed_notice){.topic = FEED_TOPIC_ROLLOUT, .body = answers});
 	else if (replica_is_voter(replica, collector) && reports_find(replica->reports, collector, &report) &&
 	         report.census.ttl_ms > 0)
@@ -23,7 +23,7 @@ static void answers_send(struct replica *replica, uint64_t collector, struct byt
 
 void counting_send_answers(struct replica *replica)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	int64_t now_ms = counting_lock(counting);
 	AUTO_BUFFER struct buffer answers = counting->answers;
 	uint64_t collector = counting->collector;
@@ -44,7 +44,7 @@ static void answer_keep(struct counting *counting, const struct census_answer *a
 /* Only the feed's server adds answers, so there is still room when it has the mutex again. */
 static void answer_pass(struct replica *replica, const struct census_answer *answer)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	bool collects = !replica_is_observer(replica) && answer->collector == replica->identity.member;
 	counting_lock(counting);
 	bool counts = census_spend_answer(counting->table, &answer->key);
@@ -65,7 +65,7 @@ static void answer_pass(struct replica *replica, const struct census_answer *ans
 void counting_heard_answers(struct replica *replica, const struct feed_peer *sender, struct bytes answers)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	struct cursor cursor = cursor_over(answers);
 	struct map covered = {0};
 	for (struct census_answer answer; census_answer_decode(&cursor, &arena, &answer);) {
@@ -107,13 +107,13 @@ void counting_heard_question(struct replica *replica, struct bytes question)
 	if (replica_is_observer(replica) && replica->inquiries.heard != NULL)
 		replica->inquiries.heard(replica->inquiries.argument,
 		                         &(struct replica_inquiry){.topic = REPLICA_TOPIC_QUESTION, .body = question});
-	if (replica->feed_server == NULL)
+	if (replica->upstream->server == NULL)
 		return;
-	counting_lock(&replica->counting);
-	census_grant_answer(replica->counting.table);
-	counting_unlock(&replica->counting);
+	counting_lock(&replica->upstream->counting);
+	census_grant_answer(replica->upstream->counting.table);
+	counting_unlock(&replica->upstream->counting);
 	counting_send_answers(replica);
-	feed_server_notify(replica->feed_server, &(struct feed_notice){FEED_TOPIC_ROLLOUT, asked.path, question});
+	feed_server_notify(replica->upstream->server, &(struct feed_notice){FEED_TOPIC_ROLLOUT, asked.path, question});
 }
 
 static void question_send(struct replica *replica, const struct counting_peers *peers,
@@ -194,7 +194,7 @@ static void listing_fill(struct listing *listing, uint64_t after)
 
 void counting_write_page(struct replica *replica, uint64_t asker, const struct census_query *query, struct buffer *page)
 {
-	struct counting *counting = &replica->counting;
+	struct counting *counting = &replica->upstream->counting;
 	const struct counting_peers peers = counting_peers(replica);
 	struct census_question question = query->rollout;
 	struct listing listing = {.table = counting->table, .forget = query->forget};

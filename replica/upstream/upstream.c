@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "replica/private.h"
+#include "replica/mirror/mirror.h"
 #include "store/object/note.h"
 #include "store/object/profile.h"
 
@@ -102,30 +102,30 @@ static void upstream_changed(void *argument, const struct kv_change *change)
 	struct replica *replica = argument;
 	struct note note;
 	if (change->note.size != 0 && note_decode(change->note, &note) == ERR_OK && note_is_of_open(&note))
-		open_files_await(replica->open_files, change->proposer, change->index);
-	feed_server_wake(replica->feed_server);
+		open_files_await(replica->upstream->open_files, change->proposer, change->index);
+	feed_server_wake(replica->upstream->server);
 }
 
 static void upstream_replaced(void *argument, struct kv_view *before)
 {
 	struct replica *replica = argument;
-	feed_server_wake(replica->feed_server);
+	feed_server_wake(replica->upstream->server);
 }
 
 void upstream_look_at_certificate(struct replica *replica, uint64_t now_ns)
 {
-	if (now_ns < replica->feed_looked_ns + UPSTREAM_CERTIFICATE_MS * CLOCK_NS_PER_MS)
+	if (now_ns < replica->upstream->looked_ns + UPSTREAM_CERTIFICATE_MS * CLOCK_NS_PER_MS)
 		return;
-	replica->feed_looked_ns = now_ns;
+	replica->upstream->looked_ns = now_ns;
 	tls_files_look(replica->options.feed.certificate);
 }
 
 void upstream_review(struct replica *replica, uint64_t now_ns)
 {
-	if (replica->feed_server == NULL)
+	if (replica->upstream->server == NULL)
 		return;
 	upstream_look_at_certificate(replica, now_ns);
-	open_files_repeat(replica->open_files, now_ns / CLOCK_NS_PER_MS);
+	open_files_repeat(replica->upstream->open_files, now_ns / CLOCK_NS_PER_MS);
 }
 
 /* ---- start and end ---- */
@@ -135,12 +135,12 @@ enum err upstream_open(struct replica *replica)
 	const struct replica_feed *feed = &replica->options.feed;
 	if (feed->listen_count == 0)
 		return ERR_OK;
-	replica->feed_server = feed_server_new(&(struct feed_server_options){
+	replica->upstream->server = feed_server_new(&(struct feed_server_options){
 	    .self = upstream_self(replica),
 	    .listen = feed->listen,
 	    .listen_count = feed->listen_count,
 	    .certificate = feed->certificate,
-	    .upstream = replica->feed_client,
+	    .upstream = replica->upstream->client,
 	    .source = {.state = upstream_state,
 	               .open = upstream_open_transfer,
 	               .read = transfer_read,
@@ -152,45 +152,46 @@ enum err upstream_open(struct replica *replica)
 	               .argument = replica},
 	});
 	if (!replica_is_observer(replica)) {
-		replica->open_files = open_files_new(upstream_send_open_files, replica->feed_server);
+		replica->upstream->open_files = open_files_new(upstream_send_open_files, replica->upstream->server);
 		store_observe(replica->store, &(struct kv_observer){.changed = upstream_changed,
 		                                                    .replaced = upstream_replaced,
 		                                                    .argument = replica});
 	}
-	return replica->options.listens_late ? ERR_OK : feed_server_listen(replica->feed_server);
+	return replica->options.listens_late ? ERR_OK : feed_server_listen(replica->upstream->server);
 }
 
 enum err upstream_start(struct replica *replica)
 {
-	return replica->feed_server != NULL && !replica->options.listens_late ? feed_server_start(replica->feed_server)
-	                                                                      : ERR_OK;
+	return replica->upstream->server != NULL && !replica->options.listens_late
+	           ? feed_server_start(replica->upstream->server)
+	           : ERR_OK;
 }
 
 enum err upstream_listen_late(struct replica *replica)
 {
-	if (replica->feed_server == NULL)
+	if (replica->upstream->server == NULL)
 		return ERR_OK;
-	TRY(feed_server_listen(replica->feed_server));
-	return feed_server_start(replica->feed_server);
+	TRY(feed_server_listen(replica->upstream->server));
+	return feed_server_start(replica->upstream->server);
 }
 
 void upstream_stop(struct replica *replica)
 {
-	if (replica->feed_server != NULL)
-		feed_server_stop(replica->feed_server);
+	if (replica->upstream->server != NULL)
+		feed_server_stop(replica->upstream->server);
 }
 
 void upstream_close(struct replica *replica)
 {
-	feed_server_free(replica->feed_server);
-	open_files_free(replica->open_files);
+	feed_server_free(replica->upstream->server);
+	open_files_free(replica->upstream->open_files);
 }
 
 enum err upstream_metrics(struct replica *replica, struct buffer *buffer)
 {
-	if (replica->feed_server == NULL)
+	if (replica->upstream->server == NULL)
 		return ERR_OK;
-	const struct feed_server_stats stats = feed_server_stats(replica->feed_server);
+	const struct feed_server_stats stats = feed_server_stats(replica->upstream->server);
 	const struct metric metrics[] = {
 	    {"etcfs_feed_observers", "gauge", "Observers and relays connected to this node.", stats.observers},
 	    {"etcfs_feed_buffered_bytes", "gauge", "Bytes waiting to be sent to observers.", stats.buffered_bytes},

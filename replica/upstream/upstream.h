@@ -1,9 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member or a relay as the source of the feed. Without URLs for observers, it has no server. */
+/* A member or a relay as the source of the feed, and the census of the observers that follow it. */
 #pragma once
 
 #include "replica/feed/feed.h"
-#include "replica/replica.h"
+#include "replica/node/node.h"
+#include "replica/upstream/counting.h"
+#include "replica/upstream/open_files.h"
+
+struct upstream {
+	struct feed_server *server;    /* NULL: it serves no observers */
+	struct feed_client *client;    /* to this node's own upstream; NULL: it is a member */
+	struct open_files *open_files; /* NULL: it serves no observers, or it is a relay */
+	uint64_t looked_ns;            /* at the files of the certificate */
+	struct counting counting;
+};
 
 /* This node, by its present certificate. */
 struct feed_peer upstream_self(struct replica *replica);

@@ -51,7 +51,8 @@ PARTS = {
 LAYERS = {
     "store": ["raftlog", "db", "mvcc", "auth", "txn", "dump"],
     "store/backup": ["source", "archive", "etcd"],
-    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror", "census"],
+    "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror", "census",
+                "node", "repair", "upstream", "health", "observer"],
     "fs": ["node", "watchers", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc", "control"],
     "cli": ["common", "local", "keys", "files", "sync", "rollout", "cluster"],
@@ -65,6 +66,9 @@ OPEN_LAYERS = ("store/db/", "store/mvcc/", "store/auth/", "store/txn/", "store/d
 # Headers at the top of a part that all of its layers may include.
 SHARED_HEADERS = ("store/kv.h", "store/cluster_version.h", "store/users.h", "store/store.h", "store/backup/types.h",
                   "replica/types.h", "fs/options.h")
+# Layers that implement their part's public headers. They may include these headers, and other parts may call them.
+FRONT_LAYERS = ("replica/node/", "replica/repair/", "replica/upstream/", "replica/health/", "replica/observer/")
+FRONT_HEADERS = ("replica/replica.h", "replica/finding.h")
 
 # Libraries, and the parts that use each of them. The HTTP parser also reads URLs.
 LIBRARIES = {"rocksdb/": ("store",), "nng/": ("replica",), "fuse": ("fs",), "linux/fuse": ("fs",),
@@ -111,6 +115,8 @@ def _may_include(path, name):
         return name in PARTS[part] or f"{target_part}/" in PARTS[part]
     if target == layer or (is_test and not layer) or name in SHARED_HEADERS:
         return True
+    if name in FRONT_HEADERS:
+        return f"{part}/{layer}/" in FRONT_LAYERS
     return stands_on(part, layer, target) and name.startswith((f"{part}/{target}/{target}.h", *OPEN_LAYERS))
 
 
@@ -129,7 +135,8 @@ def may_call(caller, callee):
     if caller[0] == callee[0]:
         return stands_on(caller[0], caller[1], callee[1])
     places = {home(allowed) for allowed in PARTS[caller[0]]}
-    return callee in places or (f"{callee[0]}/{callee[1]}/".startswith(OPEN_LAYERS) and (callee[0], "") in places)
+    is_open = f"{callee[0]}/{callee[1]}/".startswith(OPEN_LAYERS + FRONT_LAYERS)
+    return callee in places or (is_open and (callee[0], "") in places)
 
 
 def stands_on(part, layer, target):

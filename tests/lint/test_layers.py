@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""In the compiled objects, functions call only parts and layers that the tables in rules.py allow.
+"""In the compiled objects, functions call only parts and layers that the tables in rules.py allow, and
+few files call each other in a cycle.
 
 make sets SRCDIR and BUILDDIR in the environment. By hand, run BUILDDIR=build tests/lint/test_layers.py.
 """
@@ -13,6 +14,9 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from rules import FOLDERS, home, may_call  # noqa: E402
+
+CYCLE_FILES_MAX = 8
+CYCLE_FOLDERS = ("replica/",)
 
 
 def objects(source_root, build_root):
@@ -45,11 +49,36 @@ def upward(found):
             yield f"{path}: must not refer to {name}() of {'/'.join(filter(None, min(places[name])))}/"
 
 
+def cycles(found):
+    """Each group of source files in which every file calls all the others, directly or indirectly."""
+    def source(path):
+        return f"{Path(path).parent}/{Path(path).stem.split('-')[-1]}"
+
+    defined = {name: source(path) for path, letter, name in found if letter != "U"}
+    reaches = defaultdict(set)
+    for path, letter, name in found:
+        if letter == "U" and name in defined:
+            reaches[source(path)].add(defined[name])
+    for middle in reaches:  # Warshall's algorithm
+        for reached in reaches.values():
+            if middle in reached:
+                reached |= reaches[middle]
+    return {tuple(sorted(other for other in reached if one in reaches.get(other, ())))
+            for one, reached in reaches.items() if one in reached}
+
+
+def tangled(found):
+    """A complaint for each cycle that is too large."""
+    for cycle in cycles(found):
+        if cycle[0].startswith(CYCLE_FOLDERS) and len(cycle) > CYCLE_FILES_MAX:
+            yield f"{len(cycle)} files call each other in a cycle, more than {CYCLE_FILES_MAX}: {' '.join(cycle)}"
+
+
 def main():
     build = Path(os.environ["BUILDDIR"])
     root = Path(os.environ.get("SRCDIR") or Path(__file__).resolve().parents[2])
     found = list(symbols(build, [str(path.relative_to(build)) for path in objects(root, build)]))
-    complaints = sorted(set(upward(found)))
+    complaints = sorted({*upward(found), *tangled(found)})
     print("\n".join(complaints) if complaints else f"{len(found)} symbols: nothing to say")
     return 1 if complaints or not found else 0
 

@@ -19,7 +19,7 @@ from lint import ROOT, badly_formatted, begins_with, broken_header  # noqa: E402
 from source import Source  # noqa: E402
 from test_docs import Names, dead_links, missing_files, missing_rows  # noqa: E402
 from test_docs import tells_no_history, users_see_no_sources  # noqa: E402
-from test_layers import upward  # noqa: E402
+from test_layers import tangled, upward  # noqa: E402
 
 SPDX = "/* SPDX-License-Identifier: Apache-2.0 */\n"
 
@@ -145,6 +145,17 @@ class Rules(unittest.TestCase):
         for call in bad:
             with self.subTest(call=call):
                 self.assertEqual(len(list(upward([*defined, call]))), 1)
+
+    def test_a_large_cycle_of_calls_is_found_in_the_objects(self):
+        def ring(count):
+            return [(f"replica/lib_a-f{at}.o", letter, f"do_{(at + step) % count}")
+                    for at in range(count) for step, letter in enumerate("TU")]
+        self.assertEqual([len(list(tangled(calls))) for calls in (ring(8), ring(9), ring(9)[:-1])], [0, 1, 0])
+
+    def test_only_the_front_layers_include_the_public_header(self):
+        for path, complaints in (("replica/node/a.c", 0), ("replica/loop/a.c", 1)):
+            source = Source(path, '#include "replica/replica.h"\n')
+            self.assertEqual(len(list(rules.included_from_folders(source))), complaints)
 
     def test_docs_name_only_what_exists(self):
         names = Names([Source("fs/a.c", "enum { A_MAX = 1 };\n" + body("\treturn b();")),

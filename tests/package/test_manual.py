@@ -200,7 +200,7 @@ def every_command_and_option_of_the_docs_exists(_):
 def every_command_was_run(_):
     expect_all_run([PAGE], {
         "etcfs sync": "tests/sync/test_commands.py",
-        "cat /var/lib/etcfs/replaced": "needs a member whose state was damaged: tests/unit/replica/repair/test_replaced.c",
+        "cat /var/lib/etcfs/replaced": "needs a damaged member: tests/unit/replica/repair/test_replaced.c",
         "diff /var/lib/etcfs/replaced": "the same"})
 
 

@@ -222,7 +222,7 @@ bool members_is_stranded(unsigned node)
 	const struct replica *replica = machine_at(node)->replica;
 	if (!machine_is_up(node) || atomic_load(&replica->confirmed))
 		return false;
-	struct standing at_best = replica->standing;
+	struct standing at_best = replica->driver->standing;
 	for (unsigned other = 1; other <= machine_count(); other++) {
 		const struct machine *machine = machine_at(other);
 		if (other != node && !machine->joins && !machine->gone) /* before its first start, it has no id */

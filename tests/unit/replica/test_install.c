@@ -150,7 +150,8 @@ static void life_append(struct life *life, uint64_t term, uint64_t to)
 	raft.entries = entries;
 	raft.n_entries = to > last && to - last <= ENTRIES_MAX ? (size_t)(to - last) : ENTRIES;
 	life_hear(life, &raft);
-	while (atomic_load(&replica->shown.last_index) < last + raft.n_entries || atomic_load(&replica->written) == 0)
+	while (atomic_load(&replica->shown.last_index) < last + raft.n_entries ||
+	       atomic_load(&replica->driver->written) == 0)
 		sched_yield();
 }
 

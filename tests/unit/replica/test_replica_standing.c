@@ -178,12 +178,12 @@ static void a_member_that_only_reads_removes_nobody(void **state)
 		answer.verdict = verdict;
 		replica_judged(replica, &answer);
 	}
-	assert_int_equal(atomic_load(&replica->told), ERR_OK);
+	assert_int_equal(atomic_load(&replica->driver->told), ERR_OK);
 	assert_false(atomic_load(&replica->has_twin));
 	answer.from = 8;
 	answer.verdict = TRANSPORT_REMOVED;
 	replica_judged(replica, &answer);
-	assert_int_equal(atomic_load(&replica->told), ERR_REMOVED);
+	assert_int_equal(atomic_load(&replica->driver->told), ERR_REMOVED);
 	cluster_fini(&cluster);
 }
 

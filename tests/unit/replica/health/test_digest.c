@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/proto.h"
-#include "replica/node/reports.h"
+#include "replica/node/node.h"
 #include "tests/unit/unit.h"
 
 enum { LEARNERS = 250, ROUND_MS = 250 };

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/proto.h"
 #include "replica/loop/loop.h"
-#include "replica/private.h"
+#include "replica/node/node.h"
 #include "tests/unit/unit.h"
 
 enum { SELF = 1, READER = 7, OTHER = 8, TERM = 5 };

@@ -13,7 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "replica/private.h"
+#include "replica/repair/repair.h"
 #include "tests/unit/replica/cluster.h"
 #include "tests/unit/store/damage.h"
 #include "tests/unit/unit.h"

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/memory.h"
-#include "replica/private.h"
+#include "replica/repair/repair.h"
 #include "store/backup/backup.h"
 #include "tests/unit/replica/cluster.h"
 #include "tests/unit/replica/steps.h"

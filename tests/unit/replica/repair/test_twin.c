@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A copied data directory: the decisions alone, and real nodes in this process, one of which has a twin for a while. */
-#include "replica/member/twin.h"
+#include "replica/member/member.h"
 
 #include <spawn.h>
 #include <stdio.h>

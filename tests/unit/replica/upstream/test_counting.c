@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Messages that no honest daemon sends. tests/mount/observers/ has the rest. */
-#include "replica/private.h"
+#include "replica/upstream/upstream.h"
 
 #include "tests/unit/unit.h"
 
@@ -9,8 +9,9 @@ enum { READER = 1, WRITER, QUESTION };
 /* Returns how many of a report, a list of groups and an answer have counted. */
 static int believed_of(uint64_t member)
 {
-	static struct replica replica;
-	struct counting *counting = &replica.counting;
+	static struct upstream upstream;
+	static struct replica replica = {.upstream = &upstream};
+	struct counting *counting = &upstream.counting;
 	const struct census_key key = {"web", "o1", 1};
 	AUTO_BUFFER struct buffer report;
 	AUTO_BUFFER struct buffer answer;

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An observer's reports about itself: see replica/upstream/counting.h. */
+#include "base/clock.h"
+#include "replica/health/health.h"
+#include "replica/observer/observer.h"
+#include "replica/upstream/upstream.h"
+
+static unsigned report_flags(const struct replica_vitals *vitals)
+{
+	const bool holds[CENSUS_FLAGS] = {
+	    [CENSUS_UNHEALTHY] = vitals->health == HEALTH_DISK_FULL || vitals->health == HEALTH_UNAUDITED ||
+	                         vitals->copy_fails || vitals->certificate_is_unfit || vitals->crl_is_overdue,
+	    [CENSUS_RELOAD_FAILED] = vitals->failed_reloads != 0,
+	    [CENSUS_CHECK_FAILED] = vitals->failed_checks != 0,
+	    [CENSUS_HELD] = vitals->held_files != 0,
+	    [CENSUS_SYNC_STOPPED] = vitals->sync_is_stopped,
+	    [CENSUS_EXPIRING] = vitals->certificate_expires_soon,
+	    [CENSUS_SYNC_BEHIND] = vitals->sync_behind_s != 0,
+	    [CENSUS_SYNC_PAUSED] = vitals->paused_paths != 0,
+	    [CENSUS_SYNC_KEPT] = vitals->kept_files != 0,
+	};
+	unsigned flags = 0;
+	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++)
+		flags |= holds[flag] ? CENSUS_BIT(flag) : 0;
+	return flags;
+}
+
+/* One that has just started has a moment to catch up. */
+static struct census_report report_measure(struct replica *replica)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct replica_status status = {0};
+	vitals_gather(replica, &arena, &status);
+	uint64_t age_ms = feed_client_status(replica->upstream->client).age_ms;
+	struct census_report report = {.run = replica->observer->run,
+	                               .up_ms = (int64_t)((clock_steady_ns() - replica->opened_ns) / CLOCK_NS_PER_MS)};
+	report.age_ms = age_ms != FEED_AGE_UNKNOWN ? (int64_t)age_ms : report.up_ms;
+	bool is_behind = report.age_ms > HEALTH_AGE_MS && report.up_ms > HEALTH_AGE_MS;
+	report.flags = report_flags(&status.vitals) | (is_behind ? CENSUS_BIT(CENSUS_BEHIND) : 0);
+	return report;
+}
+
+void observer_report(struct replica *replica)
+{
+	struct observer *observer = replica->observer;
+	struct census_report report = report_measure(replica);
+	int64_t now_ms = (int64_t)clock_steady_ms();
+	if (observer->reported_ms != 0 && now_ms < observer->reported_ms + CENSUS_REPORT_MS &&
+	    report.flags == observer->reported_flags)
+		return;
+	AUTO_BUFFER struct buffer record;
+	buffer_init(&record, CENSUS_RECORD_BYTES_MAX);
+	report.sequence = ++observer->sequence;
+	report.revision = mirror_position(replica->observer->mirror).revision;
+	census_report_encode(&report, &record);
+	observer->reported_flags = report.flags;
+	observer->reported_ms = counting_send_batch(replica, buffer_bytes(&record)) ? now_ms : 0;
+}
