@@ -60,7 +60,6 @@ static struct replica_options node_replica_options(const struct config *config)
 	    .replace = config->replace,
 	    .restore = config->restore.file != NULL ? &config->restore : NULL,
 	    .voters_max = config->voters_max,
-	    .shares_lease = config->shares_lease,
 	    .heartbeat_interval_ms = config->heartbeat_interval_ms,
 	    .election_timeout_ms = config->election_timeout_ms,
 	    .value_bytes_max = config->file_bytes_max,

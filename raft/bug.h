@@ -53,10 +53,6 @@
 	each(READ_UNSETTLED, "a new leader answers with its own commit index before it knows the real one") \
 	each(LEASE_FROM_ACK, "the lease runs from the time of the acknowledgement") \
 	each(LEASE_UNSETTLED, "a new leader has a lease before it has committed anything") \
-	each(SHARE_IGNORED, "the leader commits without the members that share its lease") \
-	each(SHARE_BEHIND, "a member without all committed entries gets a share of the lease") \
-	each(SHARE_RENEWED, "a member that holds up a commit gets another share of the lease") \
-	each(SHARE_FROM_REPLY, "a share of the lease is counted from its arrival") \
 	each(READS_SURVIVE, "reads continue to wait after a change of role") \
 	each(TRANSFER_BY_NEXT, "the target of a transfer counts as complete once everything was sent to it") \
 	each(TRANSFER_STUCK, "a failed transfer never ends")

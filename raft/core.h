@@ -28,7 +28,6 @@
 #include "raft/progress.h"
 #include "raft/raft.h"
 #include "raft/reads.h"
-#include "raft/shares.h"
 #include "raft/trail.h"
 #include "raft/writes.h"
 
@@ -93,8 +92,6 @@ struct raft {
 	uint64_t heartbeat_at_ms;
 	struct raft_lease lease;
 	struct raft_reads reads;
-	struct raft_shares shares; /* the shares that this node gave as a leader, in any term */
-	uint64_t share_until_ms;   /* follower: the end of its own share; 0: none */
 	struct raft_transfer transfer;
 
 	struct raft_fetch fetch;
@@ -168,7 +165,6 @@ uint64_t raft_leader_wake_ms(const struct raft *raft);
 /* The end of the time for which a leader tolerates the silence of a quorum. */
 uint64_t raft_quorum_until_ms(const struct raft *raft);
 bool raft_leader_is_settled(const struct raft *raft); /* an entry of its term is committed */
-uint64_t raft_quorum_match(const struct raft *raft);  /* the last index that a quorum has */
 void raft_replicate(struct raft *raft);
 void raft_round_begin(struct raft *raft);
 uint64_t raft_round_acked(const struct raft *raft);
@@ -182,18 +178,6 @@ void raft_reads_fail(struct raft *raft);
 void raft_reads_confirm(struct raft *raft);
 void raft_reads_tick(struct raft *raft);
 bool raft_lease_is_valid(const struct raft *raft);
-
-/* ---- shares of the lease (share.c) ---- */
-
-/* Adds a share to the answer to a member's read, if the member gets one. */
-void raft_share_give(struct raft *raft, struct raft_message *reply);
-/* Called before members may be removed. Keeps the last match of each member with a share. */
-void raft_shares_note(struct raft *raft);
-/* Limits `reached` to the entries that all members with a share have, too. */
-uint64_t raft_shares_reached(struct raft *raft, uint64_t reached);
-/* The end of the next share that a commit waits for. */
-uint64_t raft_shares_wake_ms(const struct raft *raft);
-void raft_share_take(struct raft *raft, const struct raft_message *reply, uint64_t asked_ms);
 
 /* ---- snapshots (snapshot.c) ---- */
 

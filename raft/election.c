@@ -58,7 +58,6 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
 	if (before != RAFT_FOLLOWER)
 		raft_peers_reset(&raft->peers, raft_last(raft) + 1, raft->now_ms);
 	raft_lease_reset(&raft->lease);
-	raft->share_until_ms = 0;
 	raft->transfer = (struct raft_transfer){0};
 	raft->role = RAFT_FOLLOWER;
 	raft->leader = leader;
@@ -141,7 +140,6 @@ static void raft_candidacy_begin(struct raft *raft, enum raft_role role)
 	raft_reads_fail(raft);
 	raft_peers_reset(&raft->peers, raft_last(raft) + 1, raft->now_ms);
 	raft_timer_reset(raft);
-	raft->share_until_ms = 0;
 	raft->role = role;
 	raft->leader = 0;
 }

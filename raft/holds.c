@@ -26,7 +26,7 @@ static void raft_leader_holds(const struct raft *raft)
 	check(raft_trail_term(&raft->trail, raft->term_start) == raft->term ||
 	      raft->term_start < raft->trail.base_index);
 	check(raft->fetch.from == 0 && !raft->damaged && !raft->stalled);
-	check(raft->lease.round != 0 && raft->share_until_ms == 0);
+	check(raft->lease.round != 0);
 	check(!raft->lease.revoked || raft->lease.until_ms == 0);
 	check(!raft->transfer.told || raft->lease.revoked);
 }
@@ -36,7 +36,7 @@ static void raft_follower_holds(const struct raft *raft)
 	check(raft->leader != raft->options.id);
 	check(raft->transfer.peer == 0);
 	check(raft->lease.until_ms == 0);
-	check(raft->leader != 0 || (raft->reads.count == 0 && raft->share_until_ms == 0));
+	check(raft->leader != 0 || raft->reads.count == 0);
 	check(raft->role != RAFT_CANDIDATE || raft->vote == raft->options.id);
 	check(raft->role == RAFT_FOLLOWER || raft->leader == 0);
 	check(raft->fetch.from == 0 || raft->role == RAFT_FOLLOWER);

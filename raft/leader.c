@@ -21,7 +21,7 @@ static uint64_t raft_match_of(const void *argument, uint64_t id)
 	return raft_peers_get(&raft->peers, id)->match;
 }
 
-uint64_t raft_quorum_match(const struct raft *raft)
+static uint64_t raft_quorum_match(const struct raft *raft)
 {
 	return raft_quorum_reached(raft_config_latest(raft), raft_match_of, raft);
 }
@@ -30,9 +30,6 @@ static void raft_commit_advance(struct raft *raft)
 {
 	uint64_t reached = raft_quorum_match(raft);
 	if (reached > raft_last(raft) || reached <= raft->commit)
-		return;
-	reached = raft_shares_reached(raft, reached);
-	if (reached <= raft->commit)
 		return;
 	if (RAFT_HAS_BUG(COMMIT_NOT_LOOKED_AT) && raft->history.generation != raft->generation)
 		return;
@@ -127,6 +124,5 @@ uint64_t raft_leader_wake_ms(const struct raft *raft)
 		wake_ms = raft->heartbeat_at_ms;
 	if (raft->transfer.peer != 0 && raft->transfer.until_ms < wake_ms)
 		wake_ms = raft->transfer.until_ms;
-	uint64_t share_ms = raft_shares_wake_ms(raft);
-	return share_ms < wake_ms ? share_ms : wake_ms;
+	return wake_ms;
 }

@@ -12,7 +12,7 @@
  *
  * Call raft_step() once per event. Then act on the update before the next event, in this order:
  *
- *   0. publish  commit, role, leader, lease_until_ms, share_until_ms and the end of the log, BEFORE any message of this
+ *   0. publish  commit, role, leader, lease_until_ms and the end of the log, BEFORE any message of this
  *               update leaves. The receiver of a commit index may acknowledge it to a client, and this node may serve
  *               the client's next read by the lease.
  *   1. write    If update.write_id != 0: drop log entries >= truncate_from (if non-zero), append the named entries, and
@@ -141,8 +141,7 @@ struct raft_message {
 	uint64_t commit;
 	/* Replies to votes: the vote is refused. APPEND_REPLY: the entry at `index` did not match, and (hint,
 	 * hint_term) is the last one that could; if accepted, everything up to `index` matches and is durable at the
-	 * sender. READ_REPLY: refused, ask again; with a share, `hint` is the last entry on which the asker agrees,
-	 * as far as the leader knows. */
+	 * sender. READ_REPLY: refused, ask again. */
 	bool reject;
 	uint64_t hint, hint_term;
 	/* PRE_VOTE, VOTE: the leader of the term before has given up its lease, for a transfer or to succeed itself.
@@ -158,9 +157,6 @@ struct raft_message {
 	 * SNAPSHOT that answers it: the asker's id of the repair. PRE_VOTE and its reply: the id of the candidacy.
 	 * The core chooses these ids. A node never uses one twice, not even after a restart. */
 	uint64_t read_id;
-	/* READ_REPLY: the asker shares the leader's lease for this time, counted from its request: raft/shares.h; 0:
-	 * it gets no share. READ: 0 if the asker does not want a share. */
-	uint64_t share_ms;
 
 	/* APPEND: entries index+1 … index+count. In an update `entries` is NULL, and the driver attaches the
 	 * payloads from its log. In an event the driver fills in the entries that it received. */
@@ -259,9 +255,6 @@ struct raft_update {
 	 * After a request has arrived, read the clock, then this, then commit, in that order. raft/lease.h has the
 	 * assumptions about clocks. */
 	uint64_t lease_until_ms;
-	/* Follower: its share of the lease. While the clock is below this, reads of the state at the end of its log
-	 * are linearizable; 0: no share. Publish and read it like the lease and the commit index. See raft/shares.h. */
-	uint64_t share_until_ms;
 	bool config_changed; /* raft_config_now() has changed in this step */
 	bool removed;        /* a committed configuration has removed this node (since the start) */
 	bool damaged;        /* raft_start said so, and the log is not repaired yet */
@@ -278,7 +271,6 @@ struct raft_options {
 	uint64_t seed; /* different for each node and start */
 	uint32_t heartbeat_interval_ms, election_timeout_ms;
 	bool leases;                    /* serve reads by lease, otherwise by a quorum round */
-	bool shares;                    /* as a follower, ask for shares of the leader's lease: raft/shares.h */
 	uint32_t inflight_messages_max; /* per peer */
 	size_t inflight_bytes_max;      /* per peer */
 	size_t append_bytes_max;        /* per message; one entry is always allowed */

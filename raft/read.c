@@ -14,14 +14,11 @@ static void raft_read_answer(struct raft *raft, const struct raft_waiting_read *
 		raft_resolve(raft, read->read_id, err, err == ERR_OK ? read->index : 0);
 		return;
 	}
-	struct raft_message reply = {.type = RAFT_READ_REPLY,
-	                             .to = read->from,
-	                             .read_id = read->read_id,
-	                             .reject = err != ERR_OK,
-	                             .index = err == ERR_OK ? read->index : 0};
-	if (err == ERR_OK && read->shares)
-		raft_share_give(raft, &reply);
-	raft_send(raft, reply);
+	raft_send(raft, (struct raft_message){.type = RAFT_READ_REPLY,
+	                                      .to = read->from,
+	                                      .read_id = read->read_id,
+	                                      .reject = err != ERR_OK,
+	                                      .index = err == ERR_OK ? read->index : 0});
 }
 
 void raft_reads_fail(struct raft *raft)
@@ -54,9 +51,7 @@ static void raft_read_lead(struct raft *raft, struct raft_waiting_read read)
 static void raft_read_ask(struct raft *raft, struct raft_waiting_read *read)
 {
 	read->again_ms = raft->now_ms + raft->options.heartbeat_interval_ms;
-	uint64_t share_ms = raft->options.shares ? raft->options.election_timeout_ms / RAFT_SHARE_PART : 0;
-	raft_send(raft, (struct raft_message){
-	                    .type = RAFT_READ, .to = raft->leader, .read_id = read->wire_id, .share_ms = share_ms});
+	raft_send(raft, (struct raft_message){.type = RAFT_READ, .to = raft->leader, .read_id = read->wire_id});
 }
 
 void raft_on_read(struct raft *raft, const struct raft_event *event)
@@ -66,8 +61,8 @@ void raft_on_read(struct raft *raft, const struct raft_event *event)
 		raft_read_lead(raft, (struct raft_waiting_read){.read_id = read_id});
 		return;
 	}
-	struct raft_waiting_read read = {
-	    .read_id = read_id, .asked_ms = raft->now_ms, .until_ms = raft->now_ms + raft->options.election_timeout_ms};
+	struct raft_waiting_read read = {.read_id = read_id,
+	                                 .until_ms = raft->now_ms + raft->options.election_timeout_ms};
 	if (raft->leader == 0) {
 		raft_resolve(raft, read_id, ERR_NO_LEADER, 0);
 		return;
@@ -83,9 +78,7 @@ void raft_on_read(struct raft *raft, const struct raft_event *event)
 void raft_recv_read(struct raft *raft, const struct raft_message *message)
 {
 	if (raft->role == RAFT_LEADER && message->term == raft->term) {
-		raft_read_lead(raft, (struct raft_waiting_read){.read_id = message->read_id,
-		                                                .from = message->from,
-		                                                .shares = message->share_ms != 0});
+		raft_read_lead(raft, (struct raft_waiting_read){.read_id = message->read_id, .from = message->from});
 		return;
 	}
 	raft_send(raft, (struct raft_message){
@@ -101,8 +94,6 @@ void raft_recv_read_reply(struct raft *raft, const struct raft_message *message)
 			continue;
 		struct raft_waiting_read read = raft_reads_take(&raft->reads, i);
 		read.index = message->index;
-		if (!message->reject && message->share_ms != 0)
-			raft_share_take(raft, message, read.asked_ms);
 		raft_read_answer(raft, &read, message->reject ? ERR_NO_LEADER : ERR_OK);
 		return;
 	}

@@ -17,12 +17,11 @@ enum {
 struct raft_waiting_read {
 	uint64_t read_id; /* the id that the driver, or the asking member, gave it */
 	uint64_t from;    /* the member that asks; 0: this one */
-	bool shares;      /* the member also asks for a share of the lease */
 	uint64_t index;   /* leader: the answer after the confirmation */
 	uint64_t round;   /* leader: the round that confirms it; 0: it has not begun */
 	uint64_t wire_id; /* follower: the id in the request to the leader */
-	/* follower: the times of the first request, of giving up, and of the next request */
-	uint64_t asked_ms, until_ms, again_ms;
+	/* follower: the times of giving up and of the next request */
+	uint64_t until_ms, again_ms;
 };
 
 struct raft_reads {

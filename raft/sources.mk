@@ -22,7 +22,6 @@ RAFT_SOURCES = \
 	raft/recv_vote.c \
 	raft/replicate.c \
 	raft/round.c \
-	raft/share.c raft/shares.h \
 	raft/snapshot.c \
 	raft/state.c \
 	raft/step.c \

@@ -30,7 +30,6 @@ bool raft_log_is_covered_by(const struct raft *raft, uint64_t index, uint64_t te
 
 void raft_peers_refresh(struct raft *raft)
 {
-	raft_shares_note(raft);
 	raft_peers_follow(&raft->peers, raft_config_latest(raft), raft_last(raft) + 1, raft->now_ms,
 	                  raft->options.inflight_messages_max);
 }

@@ -104,7 +104,7 @@ static uint64_t raft_promised_ms(const struct raft *raft, const struct raft_star
 
 /* How long other members may still rely on what an earlier run of this node has promised them as their leader. The
  * rest is a margin for a member that is stopped with its clock, as large as an election would leave it. */
-static uint64_t raft_shares_before_ms(const struct raft *raft, const struct raft_start *start)
+static uint64_t raft_leases_before_ms(const struct raft *raft, const struct raft_start *start)
 {
 	size_t others = 0;
 	for (size_t i = 0; i < raft->history.count; i++)
@@ -130,7 +130,7 @@ static void raft_begin(struct raft *raft, const struct raft_start *start)
 	raft_peers_refresh(raft);
 	raft_timer_reset(raft);
 	if (raft_is_only_voter(raft))
-		raft->campaign_at_ms = raft->now_ms + raft_shares_before_ms(raft, start);
+		raft->campaign_at_ms = raft->now_ms + raft_leases_before_ms(raft, start);
 }
 
 enum err raft_new(const struct raft_options *options, const struct raft_start *start, struct raft **ret_raft)

@@ -36,8 +36,6 @@ void raft_transfer_advance(struct raft *raft)
 	uint64_t has = RAFT_HAS_BUG(TRANSFER_BY_NEXT) ? peer->next - 1 : peer->match;
 	if (has != raft_last(raft))
 		return;
-	if (raft->now_ms < raft_shares_until_ms(&raft->shares))
-		return;
 	raft->transfer.told = true;
 	raft_lease_revoke(&raft->lease);
 	raft_send(raft, (struct raft_message){.type = RAFT_TIMEOUT_NOW, .to = peer->id});

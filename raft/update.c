@@ -98,7 +98,6 @@ void raft_update_finish(struct raft *raft)
 	update->leader = raft->leader;
 	bool settled = raft_leader_is_settled(raft) || RAFT_HAS_BUG(LEASE_UNSETTLED);
 	update->lease_until_ms = raft->options.leases && settled ? raft->lease.until_ms : 0;
-	update->share_until_ms = raft->share_until_ms;
 	update->config_changed = raft->history.generation != raft->generation;
 	update->removed = raft->removed;
 	update->damaged = raft->damaged;

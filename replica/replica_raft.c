@@ -176,7 +176,6 @@ enum err replica_loop_new(struct replica *replica, const struct raft_start *star
 	    .heartbeat_interval_ms = replica->options.heartbeat_interval_ms,
 	    .election_timeout_ms = replica->options.election_timeout_ms,
 	    .leases = true,
-	    .shares = replica->options.shares_lease,
 	    .inflight_messages_max = LOOP_INFLIGHT_MESSAGES_MAX,
 	    .inflight_bytes_max = LOOP_INFLIGHT_BYTES_MAX,
 	    .append_bytes_max = LOOP_APPEND_BYTES_MAX,

@@ -259,22 +259,12 @@ bool replica_lease_index(struct replica *replica, uint64_t *ret_index)
 	return true;
 }
 
-/* A follower that shares the lease: if it has applied its whole log, nobody was told of anything newer. If its log has
- * more, only the leader knows how much of that counts. */
-static bool replica_shares_lease(struct replica *replica)
-{
-	uint64_t now_ms = clock_steady_ms();
-	if (now_ms >= atomic_load(&replica->shown.share_until_ms) || atomic_load(&replica->has_twin))
-		return false;
-	return store_applied(replica->store) >= atomic_load(&replica->shown.last_index);
-}
-
 enum err member_barrier(struct replica *replica, const struct barriers_waiter *waiter, bool *ret_pending)
 {
 	struct barriers_waiter own = *waiter;
 	uint64_t index = 0;
 	bool leased = replica_lease_index(replica, &index);
-	if (leased ? store_applied(replica->store) >= index : replica_shares_lease(replica)) {
+	if (leased && store_applied(replica->store) >= index) {
 		*ret_pending = false;
 		return ERR_OK;
 	}

@@ -78,7 +78,6 @@ struct replica_options {
 	void *patience_argument; /* for the functions above */
 	uint32_t voters_max;     /* learners are promoted while fewer vote; 0: the default, 5 */
 	uint32_t heartbeat_interval_ms, election_timeout_ms;
-	bool shares_lease; /* followers read with a share of the leader's lease; needs a clock that never stops */
 	size_t value_bytes_max;
 	uint64_t quota_bytes;
 	enum replica_compaction compaction; /* done while this node leads */

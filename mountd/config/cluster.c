@@ -171,7 +171,6 @@ static enum err cluster_voters(struct option_set *set, struct config *config, st
 		                   option_origin(set, OPTION_VOTERS), option_text(set, OPTION_VOTERS),
 		                   CLUSTER_VOTERS_MAX);
 	config->voters_max = (uint32_t)voters;
-	config->shares_lease = option_is_true(set, OPTION_SHARE_LEASE);
 	return ERR_OK;
 }
 

@@ -42,7 +42,6 @@ struct config {
 	const char *replace;            /* the member to replace, or NULL */
 	struct replica_restore restore; /* file NULL: none */
 	uint32_t voters_max;
-	bool shares_lease;
 	const char *listen_peer_url; /* of an observer: "" */
 	struct tls_options peer_tls; /* without a cert_file, this node speaks no TLS to others */
 	bool allows_plain_peers;     /* other nodes may connect without TLS */

@@ -186,7 +186,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Accept only nodes whose certificate has one of these common names."),
     ROW(PEER_CERT_ALLOWED_HOSTNAME, "peer-cert-allowed-hostname", "NAME,...", NULL, CLUSTER,
         "Accept only nodes whose certificate covers one of these hosts."),
-    ROW(SHARE_LEASE, "share-lease", NULL, "false", FORMER, "Also read without a read lease: see raft/shares.h."),
+    ROW(SHARE_LEASE, "share-lease", NULL, "false", FORMER, "No effect."),
     ROW(HEARTBEAT_INTERVAL, "heartbeat-interval", "TIME", "100ms", CLUSTER, "How often the leader sends a heartbeat."),
     ROW(ELECTION_TIMEOUT, "election-timeout", "TIME", "1000ms", CLUSTER,
         "How long nodes wait for an unresponsive leader before electing a new one.\n"

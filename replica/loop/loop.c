@@ -238,12 +238,11 @@ static void loop_publish(struct loop *loop, const struct raft_update *update)
 	bool changed = atomic_load(&shown->leader) != update->leader || atomic_load(&shown->term) != update->term;
 	struct raft_status status;
 	raft_status(loop->core, &status);
-	/* A reader loads the lease, or its share, first, and the index after it. So store them in this order. */
+	/* A reader loads the lease first, and the index after it. So store them in this order. */
 	atomic_store(&shown->commit, update->commit);
 	atomic_store(&shown->apply_to, update->apply_to);
 	atomic_store(&shown->lease_until_ms, update->lease_until_ms);
 	atomic_store(&shown->last_index, status.last_index);
-	atomic_store(&shown->share_until_ms, update->share_until_ms);
 	atomic_store(&shown->term, update->term);
 	if (update->leader != 0 && update->leader != atomic_load(&shown->leader))
 		atomic_fetch_add(&shown->leader_changes, 1);

@@ -59,7 +59,7 @@ enum {
 
 /* Facts about the core that any thread may read. Only the raft role writes them. */
 struct loop_published {
-	atomic_uint_fast64_t term, leader, commit, lease_until_ms, share_until_ms, first_index, last_index;
+	atomic_uint_fast64_t term, leader, commit, lease_until_ms, first_index, last_index;
 	atomic_uint_fast64_t apply_to;       /* committed, and durable here */
 	atomic_uint_fast64_t leader_changes; /* number of times that a leader became known */
 	atomic_uint_fast64_t grantor;        /* the last other member that granted read leases; 0: none */

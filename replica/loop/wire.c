@@ -36,7 +36,6 @@ Peer__Raft *wire_from_message(const struct raft_message *message, const struct e
 	    .transfer = message->transfer,
 	    .round = message->round,
 	    .read_id = message->read_id,
-	    .share_ms = message->share_ms,
 	    .notice = message->notice,
 	    .config = proto_data(message->config_payload),
 	    .n_entries = message->count,
@@ -87,7 +86,6 @@ enum err wire_to_message(const Peer__Raft *raft, uint64_t from, uint64_t to, str
 	    .transfer = raft->transfer,
 	    .round = raft->round,
 	    .read_id = raft->read_id,
-	    .share_ms = raft->share_ms,
 	    .notice = raft->notice,
 	    .config_payload = proto_bytes(raft->config),
 	};

@@ -70,7 +70,6 @@ static void mend_begin(struct replica *replica, uint64_t index, const char *reas
 	mend_note(replica);
 	atomic_store(&replica->differs, true);
 	atomic_store(&replica->shown.lease_until_ms, 0);
-	atomic_store(&replica->shown.share_until_ms, 0);
 	barriers_drop(replica->barriers, ERR_DAMAGED);
 }
 

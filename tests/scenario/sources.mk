@@ -23,6 +23,7 @@ SCENARIOS = \
 	tests/scenario/needed_voter.txt \
 	tests/scenario/nonsense.txt \
 	tests/scenario/only_voter.txt \
+	tests/scenario/only_voter_waits.txt \
 	tests/scenario/pipeline.txt \
 	tests/scenario/pre_vote.txt \
 	tests/scenario/pre_vote_late.txt \
@@ -32,9 +33,6 @@ SCENARIOS = \
 	tests/scenario/return_follower.txt \
 	tests/scenario/return_leader.txt \
 	tests/scenario/return_longer.txt \
-	tests/scenario/shares.txt \
-	tests/scenario/shares_only_voter.txt \
-	tests/scenario/shares_slow.txt \
 	tests/scenario/single.txt \
 	tests/scenario/snapshots.txt \
 	tests/scenario/snapshots_beside_reads.txt \

@@ -178,7 +178,7 @@ static void command_add_nodes(struct world *world, const struct arguments *argum
 	uint64_t outsiders = argument_option(arguments, "outsiders", 0);
 	AUTO_BUFFER struct buffer payload = {0};
 	struct raft_config config;
-	world->options.leases = world->options.shares = argument_option(arguments, "leases", 0) != 0;
+	world->options.leases = argument_option(arguments, "leases", 0) != 0;
 	world->options.inflight_messages_max = (uint32_t)argument_option(arguments, "inflight", 4);
 	world->options.append_bytes_max = argument_option(arguments, "append", 1024);
 	buffer_init(&payload, NODE_PAYLOAD_MAX);
@@ -549,7 +549,7 @@ static void command_status(struct world *world, const struct arguments *argument
 			world_print_status(world, &world->nodes[id]);
 }
 
-/* log ID: the terms in the log; lease ID: how long the node's lease, or its share of one, still lasts */
+/* log ID: the terms in the log; lease ID: how long the node's lease still lasts */
 static void command_log(struct world *world, const struct arguments *arguments)
 {
 	const struct node *node = argument_node(world, arguments, 1);
@@ -562,8 +562,7 @@ static void command_log(struct world *world, const struct arguments *arguments)
 static void command_lease(struct world *world, const struct arguments *arguments)
 {
 	const struct node *node = argument_node(world, arguments, 1);
-	uint64_t until_ms =
-	    node->update.role == RAFT_LEADER ? node->update.lease_until_ms : node->update.share_until_ms;
+	uint64_t until_ms = node->update.lease_until_ms;
 	fprintf(world->out, "%ju ms\n", (uintmax_t)(until_ms > node->now_ms ? until_ms - node->now_ms : 0));
 }
 

@@ -380,9 +380,6 @@ void checker_sent(struct checker *checker, struct node *node, const struct raft_
 	checker_candidate_sent(checker, message);
 	if (message->type == RAFT_HEARTBEAT)
 		checker_heartbeat(node, message);
-	if (message->share_ms != 0)
-		checker->shares[node->id][message->to] =
-		    node->now_ms + message->share_ms * 100 / RAFT_LEASE_PERCENT + 1;
 	if (message->type == RAFT_TIMEOUT_NOW)
 		checker_leader_hands_over(checker, node, message->to);
 	checker_hash(checker, message->from << 32 ^ message->to << 24 ^ (uint64_t)message->type);
@@ -415,7 +412,6 @@ void checker_read_ends(struct checker *checker, const struct raft_read *read)
 
 void checker_crashed(struct checker *checker, uint64_t node)
 {
-	memset(checker->shares[node], 0, sizeof checker->shares[node]);
 	for (size_t i = 0; i < checker->read_count; i++)
 		if (checker->reads[i].node == node)
 			checker->reads[i].done = true;

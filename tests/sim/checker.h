@@ -24,8 +24,7 @@
  * 14. A node does not lead once a committed configuration has taken its vote, or once its clock shows that no quorum
  *     has answered within an election timeout.
  * 15. A node that has lost its log is repaired only when it has on disk all entries that were committed.
- * 16. A leader commits every entry that it may: one that a quorum has, of its own term. A member that shares the lease
- *     and lacks the entry can delay this for as long as one share.
+ * 16. A leader commits every entry that it may: one that a quorum has, of its own term.
  * 17. A node that campaigns after a pre-vote has the support of a quorum that answered after the node had asked.
  */
 #pragma once
@@ -70,12 +69,6 @@ struct checker {
 	uint64_t committed;         /* the highest index */
 	struct checker_read *reads; /* by id - 1 */
 	size_t read_count;
-	/* Until when a node delays commits for another node with a share of its lease, by the clock of the first. */
-	uint64_t shares[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1];
-	/* An entry that a leader delays for this reason although a quorum has it, and since when, by its clock. */
-	struct checker_wait {
-		uint64_t index, since_ms;
-	} waits[CHECKER_NODES_MAX + 1];
 	uint64_t trace_hash;
 	uint64_t elections, read_oks;
 };

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "raft/config.h"
-#include "raft/shares.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/coverage.h"
@@ -55,7 +54,6 @@ static bool view_agrees(const struct view *view, uint64_t index)
 void checker_leader_elected(struct checker *checker, const struct node *leader)
 {
 	memset(checker->matches[leader->id], 0, sizeof checker->matches[leader->id]);
-	checker->waits[leader->id] = (struct checker_wait){0};
 }
 
 static void leader_match_is_true(struct checker *checker, const struct node *leader, uint64_t id, uint64_t match)
@@ -122,46 +120,14 @@ static void leader_office(const struct node *leader, const struct view *view, co
 
 /* ---- 16: diligence ---- */
 
-/* A member that shares the lease may not have acknowledged the entry yet: raft/shares.h. */
-static bool leader_may_wait(const struct checker *checker, const struct node *leader, const struct view *view,
-                            uint64_t index)
+static void leader_diligence(const struct node *leader, const struct view *view, const struct raft_update *update)
 {
-	for (uint64_t id = 1; id <= CHECKER_NODES_MAX; id++) {
-		bool has = false;
-		for (size_t i = 0; i < view->count; i++)
-			has = has || (view->peers[i].id == id && view->peers[i].match >= index);
-		if (checker->shares[leader->id][id] > leader->now_ms && !has)
-			return true;
-	}
-	return false;
-}
-
-/* A delay may take as long as one share, even if members ask for more shares meanwhile. */
-static void leader_waits(struct checker *checker, const struct node *leader, uint64_t index)
-{
-	struct checker_wait *wait = &checker->waits[leader->id];
-	if (wait->index == 0)
-		*wait = (struct checker_wait){.index = index, .since_ms = leader->now_ms};
-	if (leader->now_ms > wait->since_ms + CLUSTER_ELECTION_MS / RAFT_SHARE_PART + 1)
-		verdict_fail(RULE_DILIGENCE, "leader %ju does not commit index %ju, which a quorum has for %ju ms",
-		             (uintmax_t)leader->id, (uintmax_t)wait->index,
-		             (uintmax_t)(leader->now_ms - wait->since_ms));
-}
-
-static void leader_diligence(struct checker *checker, const struct node *leader, const struct view *view,
-                             const struct raft_update *update)
-{
-	/* By now the quorum may consist of other members. */
-	if (checker->waits[leader->id].index <= update->commit || !view_agrees(view, checker->waits[leader->id].index))
-		checker->waits[leader->id] = (struct checker_wait){0};
 	for (size_t i = 0; i < view->count; i++) {
 		uint64_t match = view->peers[i].match;
 		if (match <= update->commit || !view_agrees(view, match))
 			continue;
 		if (node_log_at(&leader->log, match)->term != leader->log.term)
 			coverage_add(COVERAGE_OLD_ENTRY_WAITS);
-		else if (leader_may_wait(checker, leader, view, match))
-			leader_waits(checker, leader, match);
 		else
 			verdict_fail(RULE_DILIGENCE, "leader %ju does not commit index %ju, which a quorum has",
 			             (uintmax_t)leader->id, (uintmax_t)match);
@@ -175,5 +141,5 @@ void checker_leader_stepped(struct checker *checker, struct node *leader, const 
 	view_init(&view, leader);
 	leader_matches(checker, leader, &view, event);
 	leader_office(leader, &view, event, update);
-	leader_diligence(checker, leader, &view, update);
+	leader_diligence(leader, &view, update);
 }

@@ -174,14 +174,6 @@ static void cluster_read(struct cluster *cluster, uint64_t id)
 		                  &(struct raft_read){.read_id = read_id, .err = ERR_OK, .index = node->update.commit});
 		return;
 	}
-	if (cluster_clock_ms(cluster, id) < node->update.share_until_ms) {
-		uint64_t last = node_log_last(&node->log);
-		coverage_add(COVERAGE_READ_SHARE);
-		cluster_say(cluster, "%ju: read by its share of the lease index=%ju", (uintmax_t)id, (uintmax_t)last);
-		checker_read_ends(cluster->checker,
-		                  &(struct raft_read){.read_id = read_id, .err = ERR_OK, .index = last});
-		return;
-	}
 	cluster_step(cluster, id, (struct raft_event){.type = RAFT_EVENT_READ, .read_id = read_id});
 }
 
@@ -724,7 +716,6 @@ static void cluster_choose_options(struct cluster *cluster, struct random *dice)
 	    .append_bytes_max = 64 + random_below(dice, 1024),
 	    .uncommitted_bytes_max = 512 + random_below(dice, 8192),
 	};
-	cluster->options.shares = cluster->options.leases;
 	/* Single entries show what happens between two entries. */
 	if (dice_chance(dice, 300000))
 		cluster->options.append_bytes_max = cluster->options.inflight_messages_max = 1;

@@ -42,7 +42,6 @@ static const struct {
     {"leave_joint ", NULL, COVERAGE_LEAVE_JOINT},
     {"removed ", NULL, COVERAGE_REMOVED_LEADER},
     {"transfer_failed ", NULL, COVERAGE_TRANSFER_FAILED},
-    {"share_barred ", NULL, COVERAGE_SHARE_BARRED},
 };
 
 void coverage_share(void)

@@ -100,8 +100,6 @@
 	each(TRANSFER_TAKEN, "candidacies by transfer") \
 	each(TRANSFER_FAILED, "transfers aborted") \
 	each(READ_LEASE, "reads by lease") \
-	each(READ_SHARE, "reads by a share of the lease") \
-	each(SHARE_BARRED, "members that no longer get a share") \
 	each(READ_ROUND, "reads by a round of heartbeats") \
 	each(READ_FOLLOWER, "reads through the leader") \
 	each(READ_FAILED, "reads that must be repeated") \

@@ -236,7 +236,7 @@ static void plan_choose_rout(struct cluster *cluster, struct plan *plan)
 	plan_enable(plan, FAULT_ROUT);
 	plan_enable(plan, FAULT_HEAL);
 	plan->between_us = 3000 * CLUSTER_MS;
-	cluster->options.leases = cluster->options.shares = plan->moments[MOMENT_ROUT] = true;
+	cluster->options.leases = plan->moments[MOMENT_ROUT] = true;
 }
 
 static void plan_choose_reconfig(struct plan *plan, struct random *dice)

@@ -161,7 +161,6 @@ static struct replica_options machine_options(const struct machine *machine, str
 	    .cluster_token = "sim",
 	    .heartbeat_interval_ms = machines.plan.heartbeat_ms,
 	    .election_timeout_ms = machines.plan.election_ms,
-	    .shares_lease = !reads_stop_clocks(),
 	    .value_bytes_max = 1 << 20,
 	    .memory_bytes = MACHINE_MEMORY_BYTES,
 	    .snapshot_catchup_entries = machines.plan.catchup_entries,

@@ -306,11 +306,6 @@ void reads_begin(void)
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
 }
 
-bool reads_stop_clocks(void)
-{
-	return reads.stops_clocks;
-}
-
 bool reads_cut_nodes(void)
 {
 	return reads.cuts;

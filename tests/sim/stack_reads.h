@@ -14,8 +14,6 @@
 #include "replica/replica.h"
 
 void reads_begin(void);
-/* True: clocks stop in this run, so followers must not share the leader's lease. */
-bool reads_stop_clocks(void);
 void reads_opened(unsigned node, struct replica *replica); /* before the replica starts */
 void reads_machine_lost(unsigned node);                    /* its cache is gone */
 /* True: in this run, nodes are cut off when they have asked for leases. */

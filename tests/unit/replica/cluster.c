@@ -51,7 +51,6 @@ struct replica_options cluster_options(struct cluster *cluster, size_t node)
 	    .cluster_token = "test",
 	    .heartbeat_interval_ms = 50,
 	    .election_timeout_ms = 500,
-	    .shares_lease = true,
 	    .value_bytes_max = 1 << 20,
 	    .memory_bytes = 16 << 20,
 	    .snapshot_catchup_entries = cluster->catchup_entries,
