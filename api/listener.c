@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include "api/control/control.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/tcp.h"
 
 enum {
 	LISTENER_BACKLOG = SOMAXCONN, /* after a restart, all clients reconnect at once */
@@ -182,7 +182,6 @@ static void listener_set_options(int fd)
 	static const struct {
 		int level, name, value;
 	} options[] = {
-	    {SOL_SOCKET, SO_REUSEADDR, 1},
 	    {IPPROTO_TCP, TCP_NODELAY, 1},
 	    {SOL_SOCKET, SO_KEEPALIVE, 1},
 	    {IPPROTO_TCP, TCP_KEEPIDLE, LISTENER_PROBE_S},
@@ -195,13 +194,11 @@ static void listener_set_options(int fd)
 
 static enum err listener_bind(const struct addrinfo *info, int *ret_fd)
 {
-	int one = 1, fd = socket(info->ai_family, info->ai_socktype | SOCK_NONBLOCK | SOCK_CLOEXEC, info->ai_protocol);
-	if (fd < 0)
-		return listener_err_of_errno(errno);
+	int fd = -1, error = tcp_bind(info, TCP_SINGLE_STACK, &fd);
+	if (error != 0)
+		return listener_err_of_errno(error);
 	listener_set_options(fd);
-	if (info->ai_family == AF_INET6)
-		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof one);
-	if (bind(fd, info->ai_addr, info->ai_addrlen) == 0 && listen(fd, LISTENER_BACKLOG) == 0) {
+	if (listen(fd, LISTENER_BACKLOG) == 0) {
 		*ret_fd = fd;
 		return ERR_OK;
 	}
@@ -210,18 +207,11 @@ static enum err listener_bind(const struct addrinfo *info, int *ret_fd)
 	return err;
 }
 
-/* Returns the error of getaddrinfo(3). */
-static int listener_resolve(const struct api_address *address, struct addrinfo **ret_list)
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-	return getaddrinfo(address->host, address->port, &hints, ret_list);
-}
-
 static enum err listener_open_tcp(struct listener *listener, struct connection_set *set,
                                   const struct api_address *address)
 {
 	struct addrinfo *list;
-	int fd = -1, failure = listener_resolve(address, &list);
+	int fd = -1, failure = tcp_resolve(address->host, address->port, &list);
 	if (failure != 0) {
 		log_error("listen_failed", "address=%s:%s reason=\"%s\"", address->host, address->port,
 		          gai_strerror(failure));
@@ -250,7 +240,7 @@ size_t listener_open_others(struct listener listeners[LISTENER_OTHERS_MAX], stru
 {
 	struct addrinfo *list;
 	size_t count = 0;
-	if (address->path != NULL || listener_resolve(address, &list) != 0)
+	if (address->path != NULL || tcp_resolve(address->host, address->port, &list) != 0)
 		return 0;
 	for (const struct addrinfo *at = list; at != NULL && count < LISTENER_OTHERS_MAX; at = at->ai_next) {
 		int fd = -1;

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
@@ -18,6 +17,7 @@
 
 #include "base/directory.h"
 #include "base/memory.h"
+#include "base/tcp.h"
 #include "mountd/config/reliance.h"
 #include "mountd/copy/copy.h"
 #include "mountd/running.h"
@@ -49,26 +49,12 @@ struct preflight_port {
 	bool is_dual; /* [::] includes IPv4 here, and needs no IPv6 */
 };
 
-/* 0 or an errno. A socket that is only bound keeps no daemon from listening there. */
-static int preflight_bind(const struct addrinfo *info)
-{
-	int one = 1, fd = socket(info->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return errno;
-	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-	if (info->ai_family == AF_INET6)
-		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof one);
-	int error = bind(fd, info->ai_addr, info->ai_addrlen) == 0 ? 0 : errno;
-	close(fd);
-	return error;
-}
-
 /* A name may also have addresses that this machine lacks, such as those of IPv6. */
 static int preflight_bind_all(const struct preflight *preflight, const struct addrinfo *list, unsigned port)
 {
 	int result = EADDRNOTAVAIL;
 	for (const struct addrinfo *info = list; info != NULL; info = info->ai_next) {
-		int error = preflight_bind(info);
+		int error = tcp_probe(info, TCP_SINGLE_STACK);
 		if (error == 0 ||
 		    (error == EADDRINUSE && preflight->daemon != 0 && running_listens(preflight->daemon, port)))
 			result = 0;
@@ -80,10 +66,9 @@ static int preflight_bind_all(const struct preflight *preflight, const struct ad
 
 static enum err preflight_port(const struct preflight *preflight, const struct preflight_port *port)
 {
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
 	const char *host = port->url.host, *number = port->url.port;
 	struct addrinfo *list;
-	int error = getaddrinfo(port->is_dual && strcmp(host, "::") == 0 ? NULL : host, number, &hints, &list);
+	int error = tcp_resolve(port->is_dual && strcmp(host, "::") == 0 ? NULL : host, number, &list);
 	if (error != 0)
 		return problem_set(preflight->problem,
 		                   "%s: cannot resolve %s (%s); use one of this machine's host names or addresses",

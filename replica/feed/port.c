@@ -2,7 +2,6 @@
 #include "replica/feed/port.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "base/tcp.h"
 #include "replica/feed/socket.h"
 
 enum {
@@ -373,15 +373,11 @@ static int port_bind(struct feed_port *port, const struct addrinfo *info)
 {
 	if (port->listener_count == PORT_LISTENERS_MAX)
 		return EMFILE;
-	int fd = socket(info->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return errno;
-	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
-	if (info->ai_family == AF_INET6)
-		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){1}, sizeof(int));
-	if (bind(fd, info->ai_addr, info->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0 ||
-	    !port_watch(port, EPOLL_CTL_ADD, fd, port->listener_count, EPOLLIN)) {
-		int error = errno;
+	int fd = -1, error = tcp_bind(info, TCP_SINGLE_STACK, &fd);
+	if (error != 0)
+		return error;
+	if (listen(fd, SOMAXCONN) != 0 || !port_watch(port, EPOLL_CTL_ADD, fd, port->listener_count, EPOLLIN)) {
+		error = errno;
 		close(fd);
 		return error;
 	}
@@ -404,10 +400,9 @@ static enum err port_listen_failed(const struct url *url, int error, const char 
 /* At each address of the name that this machine has. */
 static enum err port_listen_at(struct feed_port *port, const struct url *url)
 {
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
 	struct addrinfo *list;
 	size_t before = port->listener_count;
-	int error = getaddrinfo(url->host, url->port, &hints, &list);
+	int error = tcp_resolve(url->host, url->port, &list);
 	if (error != 0)
 		return port_listen_failed(url, EADDRNOTAVAIL, gai_strerror(error));
 	for (const struct addrinfo *at = list; at != NULL && (error != EADDRINUSE || port->listener_count > before);
