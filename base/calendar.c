@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/calendar.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -44,4 +45,20 @@ struct timespec calendar_timespec(int64_t time_ns)
 	int64_t second_ns = (int64_t)CLOCK_NS_PER_S, rest_ns = time_ns % second_ns;
 	return (struct timespec){.tv_sec = time_ns / second_ns - (rest_ns < 0),
 	                         .tv_nsec = rest_ns + (rest_ns < 0 ? second_ns : 0)};
+}
+
+struct calendar_text calendar_span(int64_t span_s, enum calendar_units style)
+{
+	static const struct {
+		int64_t length_s;
+		const char *names[2];
+	} units[] = {{86400, {"days", "day"}}, {3600, {"h", "hour"}}, {60, {"min", "minute"}}, {1, {"s", "second"}}};
+	size_t at = 0;
+	while (units[at].length_s != 1 && span_s < 2 * units[at].length_s)
+		at++;
+	int64_t count = span_s / units[at].length_s;
+	struct calendar_text span;
+	snprintf(span.text, sizeof span.text, "%" PRId64 " %s%s", count, units[at].names[style],
+	         style == CALENDAR_WORDS && count != 1 ? "s" : "");
+	return span;
 }

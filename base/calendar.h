@@ -17,3 +17,8 @@ struct calendar_text calendar_local(const char *format, int64_t time_s) __attrib
 struct calendar_text calendar_rfc3339(int64_t time_ns, int digits);
 /* tv_nsec is never negative, not even before 1970. */
 struct timespec calendar_timespec(int64_t time_ns);
+
+/* A length of time in the largest unit that it has at least two of: "45 s", "12 min", "30 h", "9 days", or with
+ * CALENDAR_WORDS "1 second", "12 minutes", "30 hours". */
+enum calendar_units { CALENDAR_SYMBOLS, CALENDAR_WORDS };
+struct calendar_text calendar_span(int64_t span_s, enum calendar_units style);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/calendar.h"
 #include "base/visible.h"
 
 enum { HTML_ENTITY_BYTES_MAX = 5, HTML_EXACT_BELOW = 10000 };
@@ -61,12 +62,5 @@ const char *html_size(struct html *html, double size_bytes)
 
 const char *html_age(struct html *html, int64_t age_s)
 {
-	static const struct {
-		int64_t length_s;
-		const char *name;
-	} units[] = {{86400, "days"}, {3600, "h"}, {60, "min"}};
-	for (size_t at = 0; at < sizeof units / sizeof *units; at++)
-		if (age_s >= 2 * units[at].length_s)
-			return arena_format(html->arena, "%" PRId64 " %s", age_s / units[at].length_s, units[at].name);
-	return arena_format(html->arena, "%" PRId64 " s", age_s > 0 ? age_s : 0);
+	return arena_format(html->arena, "%s", calendar_span(age_s > 0 ? age_s : 0, CALENDAR_SYMBOLS).text);
 }

@@ -136,22 +136,9 @@ enum cli_exit moment_read_at(const struct invocation *invocation, struct arena *
 	return EXIT_OK;
 }
 
-static const char *moment_age(int64_t seconds, struct arena *arena)
-{
-	static const struct {
-		int64_t seconds;
-		const char *name;
-	} units[] = {{24 * 3600, "day"}, {3600, "hour"}, {60, "minute"}, {1, "second"}};
-	size_t at = 0;
-	while (seconds < 2 * units[at].seconds && units[at].seconds > 1)
-		at++;
-	int64_t count = seconds / units[at].seconds;
-	return arena_format(arena, "%" PRId64 " %s%s ago", count, units[at].name, count == 1 ? "" : "s");
-}
-
 const char *moment_words(int64_t time_ns, int64_t now_ns, struct arena *arena)
 {
-	return arena_format(arena, "%s, %s",
+	return arena_format(arena, "%s, %s ago",
 	                    calendar_local("%a %d %b %Y %H:%M:%S %Z", time_ns / (int64_t)CLOCK_NS_PER_S).text,
-	                    moment_age((now_ns - time_ns) / (int64_t)CLOCK_NS_PER_S, arena));
+	                    calendar_span((now_ns - time_ns) / (int64_t)CLOCK_NS_PER_S, CALENDAR_WORDS).text);
 }

@@ -6,13 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/calendar.h"
 #include "base/clock.h"
 #include "replica/health/health.h"
 
 enum {
-	FINDING_MINUTE_S = 60,
-	FINDING_HOUR_S = 60 * FINDING_MINUTE_S,
-	FINDING_DAY_S = 24 * FINDING_HOUR_S,
+	FINDING_DAY_S = 24 * 3600,
 	FINDING_BACKUP_S = 8 * FINDING_DAY_S, /* a weekly job may be a day late */
 	FINDING_QUOTA_PERCENT = 80,
 	FINDING_WRITE_MS = 200, /* two heartbeats; a disk with a moving head needs a tenth of that */
@@ -225,14 +224,7 @@ static void findings_sort(struct findings *findings)
 /* "45 s", "12 min", "30 h", "9 days" */
 static const char *diagnosis_span(const struct diagnosis *diagnosis, int64_t span_s)
 {
-	static const struct {
-		int64_t unit_s;
-		const char *name;
-	} units[] = {{FINDING_DAY_S, "days"}, {FINDING_HOUR_S, "h"}, {FINDING_MINUTE_S, "min"}, {1, "s"}};
-	size_t at = 0;
-	while (units[at].unit_s != 1 && span_s < 2 * units[at].unit_s)
-		at++;
-	return arena_format(diagnosis->arena, "%" PRId64 " %s", span_s / units[at].unit_s, units[at].name);
+	return arena_format(diagnosis->arena, "%s", calendar_span(span_s, CALENDAR_SYMBOLS).text);
 }
 
 static int64_t diagnosis_now_s(const struct diagnosis *diagnosis)

@@ -44,6 +44,18 @@ static void nanoseconds_count_forward_before_1970(void **state)
 	expect_text(calendar_rfc3339(-1, 3), "1969-12-31T23:59:59.999Z");
 }
 
+static void a_span_has_at_least_two_of_its_unit(void **state)
+{
+	expect_text(calendar_span(119, CALENDAR_SYMBOLS), "119 s");
+	expect_text(calendar_span(120, CALENDAR_SYMBOLS), "2 min");
+	expect_text(calendar_span(172799, CALENDAR_SYMBOLS), "47 h");
+	expect_text(calendar_span(172800, CALENDAR_SYMBOLS), "2 days");
+	expect_text(calendar_span(0, CALENDAR_WORDS), "0 seconds");
+	expect_text(calendar_span(1, CALENDAR_WORDS), "1 second");
+	expect_text(calendar_span(7199, CALENDAR_WORDS), "119 minutes");
+	expect_text(calendar_span(172800, CALENDAR_WORDS), "2 days");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -51,6 +63,7 @@ int main(void)
 	    cmocka_unit_test(only_local_times_follow_the_time_zone),
 	    cmocka_unit_test(a_time_without_a_year_has_no_text),
 	    cmocka_unit_test(nanoseconds_count_forward_before_1970),
+	    cmocka_unit_test(a_span_has_at_least_two_of_its_unit),
 	};
 	return UNIT_RUN(tests);
 }
