@@ -295,6 +295,7 @@ struct replica_member_status {
 	unsigned knows; /* the newest cluster version that it has reported; 0: it has not reported yet */
 	/* Why this node cannot dial it, if TLS or its version is the reason: a sentence, static. Else NULL. */
 	const char *trouble;
+	const char *remedy; /* for that trouble, if the member is running but is refused; static. Else NULL */
 	/* The cluster's version cannot be raised until this member is updated, answers, or is removed. */
 	bool holds_version;
 	bool is_late;                 /* reachable, but it has not applied what was committed REPLICA_LATE_S ago */

@@ -58,6 +58,10 @@ static void begin_tell(const struct setup *setup, const struct setup_node *node)
 		setup_print(setup,
 		            "\nThe cluster is ready when %zu of the %zu machines are running. To check: etcfs status\n",
 		            setup->count / 2 + 1, setup->count);
+	if (setup->count == 2)
+		setup_warn(setup,
+		           "\nWarning: if either of these two machines fails, the cluster stops on both. To survive a "
+		           "failure,\nadd a third machine by running this here: etcfs setup NAME=ADDRESS\n");
 }
 
 /* The configuration file is written last, so the earlier run has written all setup files. They are not written again:

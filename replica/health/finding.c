@@ -127,8 +127,10 @@ static const struct {
     [FINDING_HIDDEN_WRITERS] = {"hidden_writers", "run etcfsd in the host's PID namespace, with CAP_SYS_PTRACE"},
     [FINDING_OLD_KERNEL] = {"old_kernel",
                             "upgrade the kernel, or use 'etcfs sync' instead of the mount on that machine"},
-    [FINDING_OBSERVERS_GONE] = {"observers_gone", "start etcfsd on those machines, or run 'etcfs status' there; for a "
-                                                  "retired machine, run 'etcfs rollout --forget PROFILE/NAME'"},
+    [FINDING_OBSERVERS_GONE] =
+        {"observers_gone",
+         "start etcfsd on those machines; if it is already running, run 'etcfs health' there to check for a revoked or "
+         "expired certificate or a full disk; for a retired machine, run 'etcfs rollout --forget PROFILE/NAME'"},
     [FINDING_OBSERVERS_BEHIND] =
         {"observers_behind",
          "check their network, their disks, and the upstream that 'etcfs status' shows on each of them"},
@@ -284,9 +286,20 @@ static void diagnosis_of_silence(struct diagnosis *diagnosis, const struct repli
 	    member->heard_ns == 0 || silent_s <= 0
 	        ? arena_format(diagnosis->arena, "is not responding to %s", diagnosis->status->name)
 	        : arena_format(diagnosis->arena, "has not responded for %s", diagnosis_span(diagnosis, silent_s));
-	diagnosis_add(diagnosis, member->is_voter ? FINDING_VOTER_DOWN : FINDING_MEMBER_DOWN, member, "%s%s%s%s", since,
-	              member->holds_version ? ", which blocks the upgrade of the cluster version" : "",
-	              member->trouble != NULL ? ": " : "", member->trouble != NULL ? member->trouble : "");
+	struct finding *finding =
+	    diagnosis_add(diagnosis, member->is_voter ? FINDING_VOTER_DOWN : FINDING_MEMBER_DOWN, member, "%s%s%s%s",
+	                  since, member->holds_version ? ", which blocks the upgrade of the cluster version" : "",
+	                  member->trouble != NULL ? ": " : "", member->trouble != NULL ? member->trouble : "");
+	int64_t expiry_s = member->vitals.certificate_expiry_s;
+	if (member->remedy != NULL)
+		finding->remedy = member->remedy;
+	else if (expiry_s != 0 && expiry_s <= diagnosis_now_s(diagnosis))
+		finding->remedy =
+		    "renew that machine's expired certificate or CA, then check that etcfsd is running there";
+	else if (diagnosis->voters_heard <= diagnosis->voters / 2)
+		finding->remedy = "start etcfsd on that machine, or check that its peer port is reachable; members "
+		                  "cannot be replaced or removed without a quorum, so if most voters are lost for "
+		                  "good, see 'After losing most machines' in docs/recovery.md";
 }
 
 static void diagnosis_of_trouble(struct diagnosis *diagnosis, const struct replica_member_status *member)

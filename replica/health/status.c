@@ -22,11 +22,16 @@ static const char *status_role(int role, bool voter)
 	return "unknown";
 }
 
-static const char *status_trouble(struct replica *replica, uint64_t member)
+static struct refusal status_trouble(struct replica *replica, uint64_t member)
 {
-	return replica_refused_as_old(replica, member)
-	           ? "its etcfsd does not support the cluster version; upgrade etcfs on that machine"
-	           : transport_trouble(replica->transport, member);
+	if (replica_refused_as_old(replica, member))
+		return (struct refusal){
+		    "its etcfsd does not support the cluster version; upgrade etcfs on that machine",
+		    "upgrade etcfs on that machine (see docs/upgrade.md)"};
+	const struct refusal *trouble = transport_trouble(replica->transport, member);
+	if (trouble == NULL)
+		return (struct refusal){0};
+	return (struct refusal){trouble->reason, outage_is_network(trouble) ? NULL : trouble->remedy};
 }
 
 static struct replica_member_status status_member(struct replica *replica, const struct kv_member *known,
@@ -48,6 +53,7 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    report.is_forwarded ? report.was_late : report.applied < vitals_old_commit(&replica->reporting->vitals);
 	struct report_mark mark =
 	    report.marks.count != 0 ? report.marks.all[report.marks.count - 1] : (struct report_mark){0};
+	const struct refusal trouble = self ? (struct refusal){0} : status_trouble(replica, known->id);
 	return (struct replica_member_status){
 	    .id = known->id,
 	    .name = known->name,
@@ -85,7 +91,8 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    .is_late = reachable && is_late,
 	    .clock_ahead_ms = self ? 0 : report.clock_ahead_ms,
 	    .vitals = report.vitals,
-	    .trouble = self ? NULL : status_trouble(replica, known->id),
+	    .trouble = trouble.reason,
+	    .remedy = trouble.remedy,
 	};
 }
 

@@ -5,5 +5,6 @@
 #include "replica/peer/address.h"     /* peer URLs */
 #include "replica/peer/peer_client.h" /* one question to a node that is not known yet */
 #include "replica/peer/frame.h"       /* messages as bytes */
+#include "replica/peer/outage.h"      /* why a peer cannot be reached */
 #include "replica/peer/route.h"       /* the addresses of a name */
 #include "replica/peer/transport.h"   /* connections between members */

@@ -375,11 +375,10 @@ bool transport_reaches(struct transport *transport, uint64_t peer)
 	       (transport_sends_back(transport, peer) && inbound_reaches(transport, peer));
 }
 
-const char *transport_trouble(struct transport *transport, uint64_t peer)
+const struct refusal *transport_trouble(struct transport *transport, uint64_t peer)
 {
 	struct link *link = transport_link(transport, peer);
-	const struct refusal *trouble = link != NULL ? link_trouble(link) : NULL;
-	return trouble != NULL ? trouble->reason : NULL;
+	return link != NULL ? link_trouble(link) : NULL;
 }
 
 bool transport_is_refused(struct transport *transport)

@@ -139,8 +139,8 @@ bool transport_may_complain(struct transport *transport);
 bool transport_is_up(struct transport *transport, uint64_t peer);
 /* True if there is a connection for transport_send(), whoever has dialled it. ON_ANY_THREAD */
 bool transport_reaches(struct transport *transport, uint64_t peer);
-/* Why this peer cannot be dialled: a sentence, static. NULL: no reason is known. ON_ANY_THREAD */
-const char *transport_trouble(struct transport *transport, uint64_t peer);
+/* Why this peer cannot be dialled: static. NULL: no reason is known. ON_ANY_THREAD */
+const struct refusal *transport_trouble(struct transport *transport, uint64_t peer);
 /* True if TLS or a certificate is that reason for any peer. ON_ANY_THREAD */
 bool transport_is_refused(struct transport *transport);
 /* True if the peer has proven that it is this member and no other: it is connected over TLS, and its certificate covers

@@ -388,7 +388,7 @@ bool transport_is_refused(struct transport *transport)
 	return false;
 }
 
-const char *transport_trouble(struct transport *transport, uint64_t peer)
+const struct refusal *transport_trouble(struct transport *transport, uint64_t peer)
 {
 	(void)transport;
 	(void)peer;

@@ -113,6 +113,30 @@ static void without_a_voter_nothing_is_known_of_other_learners(void **state)
 	assert_findings(&site, "ERROR no_quorum, WARN voter_down n2");
 }
 
+static bool remedy_has(const struct site *site, const char *name, const char *words)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct findings findings = findings_of(&site->status, &arena);
+	for (const struct finding *at = findings.all; at < findings.all + findings.count; at++)
+		if (strcmp(at->name, name) == 0)
+			return strstr(at->remedy, words) != NULL;
+	return false;
+}
+
+static void the_remedy_for_a_silent_voter_can_work(void **state)
+{
+	struct site site;
+	site_init(&site, 3);
+	site.members[1].reachable = false;
+	assert_true(remedy_has(&site, "voter_down", "replace it"));
+	site.members[2].is_voter = site.status.has_quorum = false;
+	assert_true(remedy_has(&site, "voter_down", "without a quorum"));
+	site.members[1].vitals.certificate_expiry_s = NOW_S;
+	assert_true(remedy_has(&site, "voter_down", "renew"));
+	site.members[1].remedy = "give that node a new certificate";
+	assert_true(remedy_has(&site, "voter_down", "a new certificate"));
+}
+
 static void a_slow_message_is_no_wrong_clock(void **state)
 {
 	struct site site;
@@ -191,6 +215,7 @@ int main(void)
 	    cmocka_unit_test(a_member_without_a_vote_causes_no_error),
 	    cmocka_unit_test(of_a_silent_member_only_certificate_and_backup_count),
 	    cmocka_unit_test(without_a_voter_nothing_is_known_of_other_learners),
+	    cmocka_unit_test(the_remedy_for_a_silent_voter_can_work),
 	    cmocka_unit_test(a_slow_message_is_no_wrong_clock),
 	    cmocka_unit_test(the_clock_that_differs_from_most_is_wrong),
 	    cmocka_unit_test(older_programs_are_named_in_the_order_of_people),

@@ -45,10 +45,10 @@ static void other_close(struct other *other)
 /* Waits until `from` knows why it does not reach the peer. */
 static void expect_trouble(struct end *from, uint64_t peer, const char *word)
 {
-	const char *trouble = NULL;
+	const struct refusal *trouble = NULL;
 	WAIT_FOR((trouble = transport_trouble(from->transport, peer)) != NULL);
-	if (strstr(trouble, word) == NULL)
-		fail_msg("'%s' does not say '%s'", trouble, word);
+	if (strstr(trouble->reason, word) == NULL)
+		fail_msg("'%s' does not say '%s'", trouble->reason, word);
 	assert_false(transport_is_up(from->transport, peer));
 	assert_true(transport_is_refused(from->transport));
 }
