@@ -92,6 +92,7 @@ $(libreplica_feed_a_OBJECTS): replica/feed/feed.pb-c.h replica/peer/peer.pb-c.h
 libreplica_mirror_a_SOURCES = \
 	replica/mirror/filter.c replica/mirror/filter.h \
 	replica/mirror/mirror.c replica/mirror/mirror.h \
+	replica/mirror/origin.c \
 	replica/mirror/piece.c replica/mirror/piece.h \
 	replica/mirror/transfer.c
 nodist_libreplica_mirror_a_SOURCES = replica/mirror/piece.pb-c.c replica/mirror/piece.pb-c.h

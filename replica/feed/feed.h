@@ -35,6 +35,11 @@ struct feed_subject {
 	bool is_relay;
 };
 
+/* A revision, and the time at which it was committed. All zero: unknown. */
+struct feed_moment {
+	int64_t revision, time_ns;
+};
+
 /* The state of an observer's store. All zero: it is empty. */
 struct feed_position {
 	uint64_t cluster;
@@ -42,6 +47,7 @@ struct feed_position {
 	/* Only the source and the sink interpret it. It tells stores of one revision apart that need different
 	 * transfers. */
 	uint64_t tag;
+	struct feed_moment seen; /* set by the sink: a change that the store has received */
 };
 
 /* A node of the tree, as it has introduced itself. Only `subject` and `address` are proven. */
@@ -86,7 +92,8 @@ struct feed_source {
 	/* Begins a transfer from this position towards a revision that state() has returned; only a snapshot may end
 	 * beyond it. The result depends only on the arguments and the present state. *ret_transfer NULL: the position
 	 * is up to date. ERR_NOT_FOUND: this node does not have the profile. ERR_FUTURE: the position is ahead of this
-	 * node. Other errors: the disk; logged. Cheap. */
+	 * node. ERR_WRONG_CLUSTER: this cluster does not continue the position's history. Other errors: the disk;
+	 * logged. Cheap. */
 	enum err (*open)(void *argument, const struct feed_subject *subject, const struct feed_position *from,
 	                 int64_t to_revision, void **ret_transfer);
 	/* Appends the next piece to the buffer, which has room for FEED_PIECE_BYTES_MAX more. Takes a few milliseconds

@@ -57,7 +57,9 @@ void feed_message_end(struct buffer *buffer, size_t start, const struct feed_mes
 	Feed__Position position = {.base = PROTO_BASE(feed__position),
 	                           .cluster = message->position.cluster,
 	                           .revision = message->position.revision,
-	                           .tag = message->position.tag};
+	                           .tag = message->position.tag,
+	                           .seen_revision = message->position.seen.revision,
+	                           .seen_time_ns = message->position.seen.time_ns};
 	Feed__Pulse pulse = pulse_encode(&message->pulse);
 	Feed__Message fields = {.base = PROTO_BASE(feed__message),
 	                        .kind = message->kind,
@@ -123,7 +125,8 @@ static bool position_decode(const Feed__Position *fields, struct feed_position *
 {
 	if (fields == NULL || fields->revision < 0)
 		return false;
-	*position = (struct feed_position){fields->cluster, fields->revision, fields->tag};
+	*position = (struct feed_position){
+	    fields->cluster, fields->revision, fields->tag, {fields->seen_revision, fields->seen_time_ns}};
 	return true;
 }
 

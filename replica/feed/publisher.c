@@ -249,6 +249,8 @@ static enum feed_reason subscription_failed(const struct publisher *publisher, s
 		return publisher->options.driver.uplink != NULL ? FEED_REASON_NOT_RELAYED : FEED_REASON_NO_PROFILE;
 	if (err == ERR_BUSY)
 		return FEED_REASON_NOT_READY;
+	if (err == ERR_WRONG_CLUSTER)
+		return FEED_REASON_NEW_CLUSTER;
 	if (err != ERR_FUTURE)
 		return err == ERR_CONFLICT ? FEED_REASON_PROFILE_CHANGED : FEED_REASON_DISK;
 	if (subscription->ahead_until_ms == 0)

@@ -141,8 +141,9 @@ static const struct {
     [FINDING_OBSERVERS_NO_PROFILE] =
         {"observers_no_profile",
          "use 'etcfs profile add' to create their profile, or to add their paths to their relay's profile"},
-    [FINDING_OBSERVERS_AHEAD] =
-        {"observers_ahead", "on each of those machines, stop etcfsd, empty its data directory, and start it again"},
+    [FINDING_OBSERVERS_AHEAD] = {"observers_ahead",
+                                 "if the cluster lost its data, restore a backup; otherwise, on each of those "
+                                 "machines, stop etcfsd, empty its data directory, and start it again"},
     [FINDING_OBSERVERS_UNSERVED] = {"observers_unserved", "run 'etcfs status' on them to see the cause and what to do"},
     [FINDING_OBSERVERS_UNCOUNTED] = {"observers_uncounted", "lower observer-ttl or run fewer observers; if an observer "
                                                             "keeps reporting under new names, revoke its certificate"},
@@ -566,7 +567,7 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 	    [CENSUS_NO_PROFILE] = {FINDING_OBSERVERS_NO_PROFILE,
 	                           "been refused: the upstream does not have the profile"},
 	    [CENSUS_AHEAD] = {FINDING_OBSERVERS_AHEAD,
-	                      "been refused: the cluster is at an older revision, probably after a restore"},
+	                      "been refused: the cluster was restored to an older revision, or has lost its data"},
 	    [CENSUS_UNSERVED] = {FINDING_OBSERVERS_UNSERVED, "been refused: the upstream cannot serve more observers"},
 	    [CENSUS_SYNC_BEHIND] = {FINDING_SYNC_BEHIND, "a synced path that is behind"},
 	    [CENSUS_SYNC_PAUSED] = {FINDING_SYNC_PAUSED, "a paused path"},

@@ -401,3 +401,8 @@ enum err identity_check(const char *data_directory, const struct identity *store
 	         data_directory);
 	return ERR_OK;
 }
+
+bool identity_is_restored(const struct identity *identity)
+{
+	return identity->cluster != identity_cluster_id(identity);
+}

@@ -61,3 +61,6 @@ void identity_encode(const struct identity *identity, struct buffer *buffer);
  * has one member. ERR_WRONG_MEMBER, ERR_WRONG_CLUSTER, ERR_REMOVED; logged with the remedy. */
 enum err identity_check(const char *data_directory, const struct identity *stored,
                         const struct identity *derived) MUST_USE;
+
+/* True if the cluster began with a backup: then its id is random, and not derived from the initial members. */
+bool identity_is_restored(const struct identity *identity);

@@ -13,7 +13,7 @@
 
 enum {
 	MIRROR_CHANGE_BYTES_MAX = 1 << 30, /* four times the limit of a transaction; the end of a lease has none */
-	MIRROR_LABEL_BYTES = 16,           /* the cluster and the tag */
+	MIRROR_LABEL_BYTES = 32,           /* the cluster, the tag and the origin */
 };
 
 struct mirror {
@@ -48,6 +48,17 @@ uint64_t mirror_cluster_of(struct kv_view *view)
 	return cursor_u64(&cursor);
 }
 
+struct feed_moment origin_of_mirror(struct kv_view *view)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes label;
+	if (store_label(view, &arena, &label) != ERR_OK || label.size < MIRROR_LABEL_BYTES)
+		return (struct feed_moment){0};
+	struct cursor cursor = cursor_over(bytes_from(label, 2 * sizeof(uint64_t)));
+	int64_t revision = (int64_t)cursor_u64(&cursor);
+	return (struct feed_moment){revision, (int64_t)cursor_u64(&cursor)};
+}
+
 static void mirror_forget_events(struct mirror *mirror)
 {
 	arena_fini(&mirror->arena);
@@ -75,7 +86,7 @@ struct feed_position mirror_position(const struct mirror *mirror)
 	struct kv_view *view = kv_view_open(store_kv(mirror->store));
 	int64_t revision = kv_view_index(view) != 0 ? kv_view_revision(view) : 0;
 	kv_view_close(view);
-	return (struct feed_position){mirror->cluster, revision, mirror->tag};
+	return (struct feed_position){.cluster = mirror->cluster, .revision = revision, .tag = mirror->tag};
 }
 
 size_t mirror_pending_bytes(const struct mirror *mirror)
@@ -170,6 +181,8 @@ static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *pie
 		return refill != NULL ? ERR_OK : store_mirror_commit(mirror->store, &progress);
 	buffer_put_u64(&label, reached->cluster);
 	buffer_put_u64(&label, reached->tag);
+	buffer_put_u64(&label, (uint64_t)reached->origin_revision);
+	buffer_put_u64(&label, (uint64_t)reached->origin_time_ns);
 	progress.revision = reached->revision;
 	progress.label = buffer_bytes(&label);
 	mirror->refill = NULL;

@@ -20,6 +20,7 @@ struct transfer_request {
 	struct feed_subject subject;
 	struct feed_position from;
 	int64_t to_revision;
+	struct feed_moment origin; /* a relay stores it: see below */
 };
 enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;
 enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece) MUST_USE;
@@ -40,3 +41,19 @@ enum err mirror_take(struct mirror *mirror, struct bytes piece) MUST_USE;
 void mirror_forget_transfer(struct mirror *mirror);
 /* The size of the unfinished change, which is not on disk yet. */
 size_t mirror_pending_bytes(const struct mirror *mirror);
+
+/* ---- origins; ON_ANY_THREAD ---- */
+
+/*
+ * A cluster that has lost all its data directories starts again with the same id, and reuses the revision numbers. So
+ * a position does not show whether an observer's files come from the present history. Commit times do, because within
+ * one history a later revision never has an earlier time. The observer names a change that it has seen, and the
+ * upstream compares it with the *origin*: the earliest revision whose time the cluster still knows.
+ */
+struct feed_moment origin_of_member(struct kv_view *view);
+/* The origin that a relay last received from its own upstream. */
+struct feed_moment origin_of_mirror(struct kv_view *view);
+/* A change for feed_position.seen. */
+struct feed_moment origin_seen_by_mirror(struct kv_view *view);
+/* True if the two cannot be part of one history. */
+bool origin_contradicts(struct feed_moment origin, struct feed_moment seen);

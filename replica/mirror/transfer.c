@@ -271,7 +271,9 @@ enum err transfer_read(void *argument, struct buffer *buffer, struct feed_piece 
 	Mirror__Position reached = {.base = PROTO_BASE(mirror__position),
 	                            .cluster = transfer->reached.cluster,
 	                            .revision = transfer->reached.revision,
-	                            .tag = transfer->reached.tag};
+	                            .tag = transfer->reached.tag,
+	                            .origin_revision = transfer->request.origin.revision,
+	                            .origin_time_ns = transfer->request.origin.time_ns};
 	piece_put(buffer, &(Mirror__Piece){.base = PROTO_BASE(mirror__piece),
 	                                   .after = transfer->request.from.revision,
 	                                   .number = transfer->pieces++,
@@ -307,7 +309,7 @@ static enum err transfer_plan(struct transfer *transfer)
 		return ERR_FUTURE;
 	TRY(store_marks(transfer->view, &transfer->marks));
 	uint64_t tag = transfer_tag(&request->subject, &transfer->marks);
-	transfer->reached = (struct feed_position){request->cluster, from->revision, tag};
+	transfer->reached = (struct feed_position){.cluster = request->cluster, .revision = from->revision, .tag = tag};
 	transfer->last_revision = MAX(MIN(request->to_revision, newest), from->revision);
 	transfer->phase =
 	    from->revision == transfer->last_revision && from->tag == tag ? TRANSFER_DONE : TRANSFER_CHANGES;

@@ -23,7 +23,11 @@ enum {
 static struct feed_position observer_position(void *argument)
 {
 	struct replica *replica = argument;
-	return mirror_position(replica->observer->mirror);
+	struct feed_position position = mirror_position(replica->observer->mirror);
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	position.seen = origin_seen_by_mirror(view);
+	kv_view_close(view);
+	return position;
 }
 
 /* A write that fails would end the process, and with it the mount. */
@@ -52,7 +56,7 @@ static enum err observer_take(void *argument, struct bytes piece)
 	if (err == ERR_PROTOCOL)
 		log_warn("feed_unreadable", "reason=\"the upstream's data does not fit this store\" "
 		                            "remedy=\"if this repeats, upgrade etcfs on this machine\"");
-	atomic_store(&replica->cluster, observer_position(replica).cluster);
+	atomic_store(&replica->cluster, mirror_position(replica->observer->mirror).cluster);
 	barriers_applied(replica->barriers, store_applied(replica->store));
 	if (replica->upstream->server != NULL)
 		feed_server_wake(replica->upstream->server);
@@ -152,7 +156,7 @@ static enum err observer_open(struct replica *replica)
 	replica->opened_ns = clock_steady_ns();
 	replica->pending = pending_new(file.id);
 	replica->observer->mirror = mirror_open(replica->store);
-	atomic_store(&replica->cluster, observer_position(replica).cluster);
+	atomic_store(&replica->cluster, mirror_position(replica->observer->mirror).cluster);
 	replica->upstream->client = feed_client_new(&(struct feed_client_options){
 	    .self = upstream_self(replica),
 	    .upstreams = options->feed.upstreams,

@@ -52,13 +52,35 @@ static struct feed_state upstream_state(void *argument)
 	return state;
 }
 
+/* A restored cluster has no origin: an administrator chose its files, so all observers accept them. */
+static struct feed_moment upstream_origin(struct replica *replica)
+{
+	struct feed_moment origin = {0};
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	if (replica_is_observer(replica))
+		origin = origin_of_mirror(view);
+	else if (!identity_is_restored(&replica->identity))
+		origin = origin_of_member(view);
+	kv_view_close(view);
+	return origin;
+}
+
 static enum err upstream_open_transfer(void *argument, const struct feed_subject *subject,
                                        const struct feed_position *from, int64_t to_revision, void **ret_transfer)
 {
 	struct replica *replica = argument;
-	const struct transfer_request request = {replica_kv(replica), replica_place(replica).cluster_id, *subject,
-	                                         *from, to_revision};
-	return upstream_serves(replica) ? transfer_open(&request, ret_transfer) : ERR_BUSY;
+	struct transfer_request request = {.kv = replica_kv(replica),
+	                                   .cluster = replica_place(replica).cluster_id,
+	                                   .subject = *subject,
+	                                   .from = *from,
+	                                   .to_revision = to_revision};
+	if (!upstream_serves(replica))
+		return ERR_BUSY;
+	if (from->seen.revision != 0 && origin_contradicts(upstream_origin(replica), from->seen))
+		return ERR_WRONG_CLUSTER;
+	if (subject->is_relay)
+		request.origin = upstream_origin(replica);
+	return transfer_open(&request, ret_transfer);
 }
 
 static bool upstream_concerns(void *argument, const struct feed_subject *subject, struct bytes path)

@@ -121,7 +121,9 @@ const char *profile_name_of_key(struct bytes key, struct arena *arena)
 
 enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile)
 {
-	struct profile profile = {.name = profile_name_of_key(record->key, arena), .revision = record->mod_revision};
+	struct profile profile = {.name = profile_name_of_key(record->key, arena),
+	                          .revision = record->mod_revision,
+	                          .time_ns = record->time_ns};
 	struct attr attr;
 	struct bytes list, *paths = NULL;
 	if (profile.name == NULL || !record->is_folder || attr_decode(record->attr, &attr) != ERR_OK ||

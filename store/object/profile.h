@@ -21,6 +21,7 @@ struct profile {
 	const struct bytes *paths;
 	size_t path_count;
 	int64_t revision; /* of its last change; 0: it does not exist yet */
+	int64_t time_ns;  /* of that change */
 };
 
 /* The common beginning of the keys of all profiles. */

@@ -52,8 +52,9 @@ static enum err thin_take(void *argument, struct bytes bytes)
 	if (piece->n_items != 0)
 		thin->changed_ns = clock_steady_ns();
 	if (piece->reached != NULL)
-		thin->position =
-		    (struct feed_position){piece->reached->cluster, piece->reached->revision, piece->reached->tag};
+		thin->position = (struct feed_position){.cluster = piece->reached->cluster,
+		                                        .revision = piece->reached->revision,
+		                                        .tag = piece->reached->tag};
 	thin->revision = thin->position.revision;
 	return ERR_OK;
 }

@@ -15,6 +15,7 @@ import ssl
 import stat
 import threading
 
+from lib.faults import wait_finding
 from lib.harness import Worker, append, expect, load, save, scaled, sh, until
 from lib.observers import ObservedCluster, revision_of
 from lib.recorder import Recorder
@@ -269,9 +270,49 @@ def an_observer_follows_a_restored_cluster_but_never_goes_back(_):
         until(lambda: load(node / "file") == "in the backup", 20, "it has the files of the new cluster")
 
 
+def observers_keep_their_files_if_the_cluster_starts_empty(_):
+    def refused(node):
+        until(lambda: "new cluster that started empty" in node.log_tail(), 20, f"{node.name} is refused")
+        expect(load(node / "file") == "old", f"{node.name} keeps its file")
+
+    with ObservedCluster(1) as cluster:
+        member, backup = cluster[1], cluster.folder / "backup"
+        save(member / "file", "old")
+        cluster.add_profile("web", "/file")
+        member.etcfs("backup", backup)
+        relay = cluster.add_relay("web")
+        direct, below = cluster.add_observer("web"), cluster.add_observer("web", [relay])
+        member.stop()
+        member.forget()
+        member.ensure_running()
+        while revision_of(member) <= revision_of(direct):
+            member.etcfs("put", "/other", "new")
+        cluster.add_profile("web", "/file")
+        member.etcfs("compact", "--yes")
+        refused(direct)
+        refused(relay)
+        relay.stop()
+        relay.forget()
+        relay.ensure_running()
+        refused(below)
+        expect("restore a backup" in wait_finding(member, "observers_ahead", "web@"), "the member's remedy")
+        until(lambda: "restore it from a backup" in " ".join(direct.etcfs("health", status=None).split()), 20,
+              "the observer's remedy")
+
+        member.stop()
+        member.forget()
+        member.options.update(initial_cluster=None, listen_peer_urls=member.peer_url, restore=backup)
+        member.ensure_running()
+        save(member / "file", "restored")
+        for node in cluster.observers:
+            until(lambda node=node: (node / "file").exists() and load(node / "file") == "restored", 20,
+                  f"{node.name} follows the restored cluster")
+
+
 if __name__ == "__main__":
     run(ObservedCluster(1), a_secret_is_in_no_byte_of_an_observer, a_path_that_leaves_the_profile_leaves_the_disk,
         an_erased_history_is_erased_behind_a_relay, the_directories_above_a_path_protect_it,
         a_file_that_is_replaced_from_outside_is_never_missing, a_snapshot_raises_events_only_for_differences,
         the_mount_is_right_whatever_crosses_the_border, an_observer_follows_a_restored_cluster_but_never_goes_back,
+        observers_keep_their_files_if_the_cluster_starts_empty,
         needs=["setfacl"])

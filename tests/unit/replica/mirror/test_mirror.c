@@ -102,9 +102,12 @@ static int teardown(void **state)
 
 static enum err transfer_to(struct end *end, struct fixture *from, void **ret_transfer)
 {
-	return transfer_open(
-	    &(struct transfer_request){from->kv, cluster, end->subject, mirror_position(end->mirror), to_revision},
-	    ret_transfer);
+	return transfer_open(&(struct transfer_request){.kv = from->kv,
+	                                                .cluster = cluster,
+	                                                .subject = end->subject,
+	                                                .from = mirror_position(end->mirror),
+	                                                .to_revision = to_revision},
+	                     ret_transfer);
 }
 
 static struct feed_piece pass_piece(struct end *end, void *transfer)

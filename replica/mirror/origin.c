@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells a cluster that started empty from the one that an observer followed: see replica/mirror/mirror.h. */
+#include "replica/mirror/mirror.h"
+#include "store/object/profile.h"
+
+enum { ORIGIN_FIRST_CHANGE = 2 }; /* a store begins at revision 1 */
+
+/* After a compaction, the oldest known times are usually those of the two directories that every served cluster has. */
+struct feed_moment origin_of_member(struct kv_view *view)
+{
+	int64_t compacted = kv_view_compacted(view);
+	struct feed_moment origin = {.revision = compacted > ORIGIN_FIRST_CHANGE ? compacted : ORIGIN_FIRST_CHANGE};
+	if (origin.revision > kv_view_revision(view) ||
+	    kv_revision_time(view, origin.revision, &origin.time_ns) != ERR_OK)
+		return (struct feed_moment){0};
+	const struct bytes prefixes[] = {BYTES_LITERAL("/"), BYTES_LITERAL(PROFILE_PREFIX)};
+	for (size_t at = 0; at < sizeof prefixes / sizeof *prefixes; at++) {
+		struct kv_directory directory;
+		if (kv_directory(view, prefixes[at], &directory) == ERR_OK &&
+		    directory.create_revision < origin.revision)
+			origin = (struct feed_moment){directory.create_revision, directory.create_time_ns};
+	}
+	return origin;
+}
+
+/* Profiles are used because a mirror always has one, and has its exact time. Some of its other times are estimates. */
+struct feed_moment origin_seen_by_mirror(struct kv_view *view)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct profile *profiles = NULL;
+	size_t count = 0;
+	if (profile_list(view, &arena, &profiles, &count) != ERR_OK || count == 0)
+		return (struct feed_moment){0};
+	return (struct feed_moment){profiles[0].revision, profiles[0].time_ns};
+}
+
+bool origin_contradicts(struct feed_moment origin, struct feed_moment seen)
+{
+	return origin.revision >= ORIGIN_FIRST_CHANGE && origin.revision <= seen.revision &&
+	       origin.time_ns > seen.time_ns;
+}
