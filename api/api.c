@@ -59,6 +59,7 @@ struct api {
 	size_t http_count;
 	bool has_control;                /* its listener is open */
 	struct certificate *certificate; /* NULL: no address has TLS */
+	struct coordinator *coordinator;
 	struct reactor_task leave;
 	struct tick patience;
 	uint64_t leave_ns; /* when api_leave() ran */
@@ -149,6 +150,7 @@ static void api_close_listeners(struct api *api)
 
 void api_close(struct api *api)
 {
+	coordinator_free(api->coordinator);
 	api_close_listeners(api);
 	for (enum api_port port = 0; port < api->set_count; port++)
 		connection_set_fini(api_connections(api, port));
@@ -192,6 +194,8 @@ static void api_attach(struct api *api)
 	replica_add_metrics(replica, &(struct metrics_source){process_metrics, NULL});
 	replica_add_metrics(replica, &(struct metrics_source){followers_metrics, api->service.followers});
 	replica_add_status(replica, &(struct replica_status_source){followers_add_status, api->service.followers});
+	replica_add_metrics(replica, &(struct metrics_source){coordinator_metrics, api->coordinator});
+	replica_add_status(replica, &(struct replica_status_source){coordinator_add_status, api->coordinator});
 	replica_hear_inquiries(replica, &(struct replica_inquiries){rollouts_heard, api->service.rollouts});
 	if (api->certificate == NULL)
 		return;
@@ -270,6 +274,7 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	    .version = options->version,
 	};
 	api->service.request_bytes_max = api->service.proposal_bytes_max + API_AROUND_BYTES_MAX;
+	api->coordinator = coordinator_new(replica, options->control_path);
 	api_init_monitoring(api);
 	sem_init(&api->left, 0, 0);
 	err = ticks_new(reactor, &api->service.ticks);
@@ -300,7 +305,8 @@ void api_note_new_mount(struct api *api)
 
 enum err api_start(struct api *api)
 {
-	return reactor_start(api->service.reactor);
+	enum err err = reactor_start(api->service.reactor);
+	return err == ERR_OK ? coordinator_start(api->coordinator) : err;
 }
 
 /* ---- shutdown: clients get their answers, and can go to another member without loss ---- */
@@ -347,6 +353,7 @@ static void api_leave(struct reactor_task *task)
 
 void api_stop(struct api *api, bool followed)
 {
+	coordinator_stop(api->coordinator);
 	api->followed = followed;
 	api->leave.run = api_leave;
 	reactor_post(api->service.reactor, &api->leave);

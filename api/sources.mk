@@ -130,6 +130,7 @@ CONTROL_LIBS = libcontrol.a libapi-json.a libbase.a $(JANSSON_LIBS) $(PROTOBUF_C
 libapi_control_a_SOURCES = \
 	api/control/backup.c \
 	api/control/compact.c \
+	api/control/coordinator.c \
 	api/control/door.c \
 	api/control/export.c \
 	api/control/followers.c api/control/followers.h \
@@ -139,6 +140,8 @@ libapi_control_a_SOURCES = \
 	api/control/log.c \
 	api/control/member.c api/control/member.h \
 	api/control/members.c \
+	api/control/plan_change.c \
+	api/control/plans.c api/control/plans.h \
 	api/control/profiles.c \
 	api/control/observers.c api/control/observers.h \
 	api/control/rollout.c \
@@ -146,6 +149,7 @@ libapi_control_a_SOURCES = \
 	api/control/rows.c api/control/rows.h \
 	api/control/scope.h \
 	api/control/shape.c api/control/shape.h \
+	api/control/stages.c api/control/stages.h \
 	api/control/status.c \
 	api/control/sync.c \
 	api/control/trees.c api/control/trees.h \

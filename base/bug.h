@@ -69,6 +69,18 @@ enum bug {
 	BUG_FEED_ZONE_IGNORED,      /* so is one of another zone */
 	BUG_FEED_FIRST_LISTED,      /* of equal upstreams, all observers take the first */
 	BUG_FEED_LOAD_IGNORED,      /* an upstream that returns gets no observers of its equals */
+
+	/* For tests/sim/stages.c. */
+	BUG_STAGES_ANY_CHANGE_ADMITTED,     /* the machines of a stage also install a later change */
+	BUG_STAGES_SECOND_CHANGE_CONTINUES, /* a second change takes over the stage of the first */
+	BUG_STAGES_OLD_REPORT_COUNTS,       /* a report counts although it is older than the question */
+	BUG_STAGES_FAILING_MACHINE_PASSES,  /* a machine that was already failing passes its stage */
+	BUG_STAGES_SILENCE_PASSES,          /* so does a silent one */
+	BUG_STAGES_TEST_NOT_REPEATED,       /* the machines are not asked again after the bake time */
+	BUG_STAGES_OBSERVER_REVERTS,        /* an observer's report causes a revert */
+	BUG_STAGES_OUTAGE_COUNTS,           /* time without a quorum counts toward the deadlines */
+	BUG_STAGES_STALE_PLAN_STORED,       /* a decision is stored although the plan has changed since */
+	BUG_STAGES_REVERT_UNGUARDED,        /* the same, although the files have changed since */
 };
 
 #ifdef PLANT_BUGS

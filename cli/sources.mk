@@ -4,7 +4,7 @@ libcli_a_SOURCES = \
 	cli/command_help.c \
 	cli/command_line.c \
 	cli/command_options.c \
-	cli/command_table.c cli/command_table.h \
+	cli/command_table.c cli/command_table.h cli/command_table_cluster.inc \
 	cli/complete.c cli/complete.h \
 	cli/remount.c cli/remount.h \
 	cli/resolve.c \
@@ -97,7 +97,9 @@ libcli_a_SOURCES = \
 	cli/local/writer.c cli/local/writer.h \
 	cli/local/writer_file.c cli/local/writer_file.h \
 	cli/rollout/history.c cli/rollout/history.h \
+	cli/rollout/plan.c \
 	cli/rollout/rollout.c \
+	cli/rollout/staged.c cli/rollout/staged.h \
 	cli/rollout/tally.c cli/rollout/tally.h \
 	cli/rollout/verdict.c cli/rollout/verdict.h \
 	cli/sync/access.c cli/sync/access.h \

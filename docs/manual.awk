@@ -112,18 +112,31 @@ function sentence(words) {
 	return toupper(substr(words, 1, 1)) substr(words, 2) "."
 }
 
-FILENAME ~ /\.c$/ {
-	if (source != "" && /^(    (ROW\(|\{)|\};)/) {
+function read_line(line,    words, file) {
+	split(line, words, /[ "]+/)
+	if (source != "" && line ~ /^(    (ROW\(|\{)|\};)/) {
 		table[++rows] = kind
 		read_row(source)
 		source = ""
 	}
-	if (/^const struct .*\{$/)
-		kind = $3 == "option_row" ? "flags" : $3 == "command" ? "commands" : "options"
-	else if (/^\};/)
+	if (line ~ /^const struct .*\{$/)
+		kind = words[3] == "option_row" ? "flags" : words[3] == "command" ? "commands" : "options"
+	else if (line ~ /^\};/)
 		kind = ""
-	else if (kind != "")
-		source = source $0
+	else if (kind != "" && words[1] == "#include") {
+		# The included rows are in the table's own directory.
+		file = FILENAME
+		sub(/.*\//, "", words[2])
+		sub(/[^\/]*$/, words[2], file)
+		while ((getline line < file) > 0)
+			if (line ~ /^ /)
+				read_line(line)
+	} else if (kind != "")
+		source = source line
+}
+
+FILENAME ~ /\.c$/ {
+	read_line($0)
 	next
 }
 

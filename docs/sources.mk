@@ -1,7 +1,7 @@
 # The files of docs/.
 man_MANS = docs/etcfs.1 docs/etcfsd.8
 CLEANFILES += $(man_MANS)
-docs/etcfs.1: cli/command_table.c cli/command_options.c
+docs/etcfs.1: cli/command_table.c cli/command_table_cluster.inc cli/command_options.c
 docs/etcfsd.8: mountd/config/option_table.c
 $(man_MANS): %: %.in docs/manual.awk
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(AWK) -f $(srcdir)/docs/manual.awk $(filter %.c,$^) $< >$@.new && mv $@.new $@

@@ -336,6 +336,11 @@ struct replica_observing {
 	uint64_t age_ms; /* so long ago, it had all that was committed; UINT64_MAX: it has never had any files */
 };
 
+/* The numbers of staged rollouts in each state, by this member's own store. */
+struct replica_rollouts {
+	unsigned running, overdue, stopped, reverted; /* the running ones include the overdue ones */
+};
+
 struct replica_status {
 	const struct replica_observing *observing; /* NULL: it is a member. An observer knows no members */
 	uint64_t cluster_id, member_id, leader_id, term, commit, applied;
@@ -363,6 +368,7 @@ struct replica_status {
 	const char *version_warning;           /* the one of them about permissions that wait for an upgrade; or NULL */
 	const struct replica_backups *backups; /* NULL: it makes none */
 	struct replica_vitals vitals;          /* of this node */
+	struct replica_rollouts rollouts;
 	struct replica_member_status *members;
 	size_t member_count;
 	const struct census_group *groups; /* of all observers, as a member knows them */
@@ -374,7 +380,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 
 /* A part of the program that uses the replica, and adds to its status. Call replica_add_status() before
  * replica_start(); the source is asked until replica_close(). */
-enum { REPLICA_STATUS_SOURCES_MAX = 5 };
+enum { REPLICA_STATUS_SOURCES_MAX = 6 };
 struct replica_status_source {
 	/* The added texts are static or in the arena. Must be short. ON_ANY_THREAD */
 	void (*add)(void *argument, struct arena *arena, struct replica_status *status);

@@ -200,6 +200,20 @@ static void followers_changed(struct followers *followers)
 
 /* ---- reports ---- */
 
+/* A revert ends a failure within a moment, but etcfs rollout is still to show its output. So the output of a staged
+ * path is kept until the next rollout. */
+static Etcfs__Control__Followed *followed_merge(Etcfs__Control__Followed *path, const Etcfs__Control__Followed *old,
+                                                struct arena *arena)
+{
+	if (path->state == ETCFS__CONTROL__FOLLOWED_STATE__unknown)
+		return control_copy(&old->base, arena);
+	if (path->is_staged && !path->awaits_stage && path->output[0] == '\0' &&
+	    (path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ||
+	     path->state == ETCFS__CONTROL__FOLLOWED_STATE__waiting))
+		path->output = arena_format(arena, "%s", old->output);
+	return path;
+}
+
 /* A path without a state only tells that it is followed. */
 static void follower_replace(struct follower *follower, const Etcfs__Control__Follower *report)
 {
@@ -207,12 +221,11 @@ static void follower_replace(struct follower *follower, const Etcfs__Control__Fo
 	const Etcfs__Control__Follower *old = follower->report;
 	Etcfs__Control__Follower *new = control_copy(&report->base, &arena);
 	for (size_t at = 0; at < new->n_paths &&old != NULL; at++) {
-		const Etcfs__Control__Followed *path = new->paths[at];
-		for (size_t other = 0; other < old->n_paths && path->state == ETCFS__CONTROL__FOLLOWED_STATE__unknown;
-		     other++)
+		Etcfs__Control__Followed *path = new->paths[at];
+		for (size_t other = 0; other < old->n_paths; other++)
 			if (bytes_equal(proto_bytes(path->path), proto_bytes(old->paths[other]->path)) &&
 			    bytes_equal(proto_bytes(path->key), proto_bytes(old->paths[other]->key)))
-				new->paths[at] = control_copy(&old->paths[other]->base, &arena);
+				new->paths[at] = followed_merge(path, old->paths[other], &arena);
 	}
 	arena_fini(&follower->arena);
 	*follower = (struct follower){.arena = arena, .report = new, .heard_ms = clock_steady_ms()};

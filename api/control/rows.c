@@ -46,6 +46,8 @@ const struct rpc_method control_methods[] = {
     {ROW(rollout, ROOT, .begin = control_rollout, .ended = control_rollout_ended)},
     {ROW(observers, ROOT, .begin = control_observers, .ended = control_rollout_ended)},
     {ROW(rollout_forget, ROOT, .begin = control_rollout_forget), OBSERVER},
+    {READ(plans, ROOT), LONG},
+    {CHANGE(plan_change, ROOT), LONG},
     {CHANGE(lease_grant, USER)},
     {CHANGE(lease_revoke, USER), LONG},
     {CHANGE(lease_keep, USER), LONG},

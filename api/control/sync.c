@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The node's part of etcfs sync: it lists keys with all that tells who could have made them, and takes the reports. */
 #include "api/control/followers.h"
+#include "api/control/plans.h"
 #include "api/control/rows.h"
 #include "api/control/scope.h"
 #include "api/control/trees.h"
@@ -107,6 +108,29 @@ static enum err sync_add_below(struct sync_page *page, struct bytes path, const 
 	return err == ERR_OK ? sync_add_record(page, record) : err;
 }
 
+/* An invalid plan closes the gate, because the administrator relies on the stages. */
+static enum err sync_add_gate(struct sync_page *page)
+{
+	struct arena *arena = &page->call->arena;
+	struct replica_status node;
+	Etcfs__Control__PlanStatus *status;
+	enum err err =
+	    plans_find(page->view, arena_dup_string(arena, page->path), page->response->revision, arena, &status);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	replica_status(page->call->service->replica, arena, &node);
+	const char *name =
+	    node.observing != NULL ? arena_format(arena, "%s/%s", node.observing->profile, node.name) : node.name;
+	Etcfs__Control__Gate *gate = page->response->gate = arena_take(arena, sizeof *gate);
+	*gate = status->plan != NULL
+	            ? stages_gate(status->plan, status->current->hash, name)
+	            : (Etcfs__Control__Gate){.base = PROTO_BASE(etcfs__control__gate), .is_closed = true};
+	if (gate->is_closed)
+		gate->reason =
+		    arena_format(arena, "the change has not been released to this machine yet (%s)", status->text);
+	return ERR_OK;
+}
+
 enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__SyncListRequest *request = (const Etcfs__Control__SyncListRequest *)call->request;
@@ -134,6 +158,8 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 		err = control_check_profile(call, view, range.path);
 	if (err == ERR_OK)
 		err = tree_read(view, &range, &call->arena, &found);
+	if (err == ERR_OK && request->staged)
+		err = sync_add_gate(&page);
 	if (err == ERR_OK && range.after.size == 0)
 		err = sync_add_way(&page, range.path);
 	for (size_t at = 0; at < found.count && err == ERR_OK; at++)

@@ -5,6 +5,8 @@
  * The target is the newest change when the command begins. But a save on this machine may still be on its way. So the
  * target moves with the cluster until this machine's etcfs sync has answered, and no failure is final before that.
  * Observers are asked from then on.
+ *
+ * While a staged rollout is in progress, only its coordinator decides. After a revert, the target is the revert.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -19,6 +21,7 @@
 #include "cli/common/table.h"
 #include "cli/local/synced.h"
 #include "cli/rollout/history.h"
+#include "cli/rollout/staged.h"
 #include "cli/rollout/tally.h"
 
 enum {
@@ -38,6 +41,8 @@ struct rollout {
 	Etcfs__Control__RolloutRequest request;
 	struct history history;
 	struct verdict_goal goal;
+	struct staged staged;
+	uint64_t staged_ms; /* when a staged rollout was last seen in progress */
 	bool is_aimed;      /* the goal's revision stays */
 	uint64_t extra_ms;  /* of each pause, for the observers */
 	struct arena arena; /* of the summary */
@@ -84,9 +89,30 @@ static enum cli_exit rollout_ask_observers(struct rollout *rollout, struct arena
 	enum cli_exit status = observer_list_fetch(&rollout->invocation, concerned, arena, &list);
 	if (status != EXIT_OK)
 		return status;
+	for (size_t at = 0; at < list.n_observers && rollout->staged.failed != NULL; at++)
+		staged_find_output(&rollout->staged,
+		                   arena_format(arena, "%s/%s", list.observers[at]->profile, list.observers[at]->name),
+		                   list.observers[at]->report);
 	rollout->extra_ms = list.n_observers / ROLLOUT_OBSERVERS_PER_MS;
 	*ret_tally = tally_of(&list, &rollout->goal, arena);
 	return EXIT_OK;
+}
+
+/* The plans are read after the reports, so they know every change that the target includes. A failure from before this
+ * machine has published its edit is not about that edit. */
+static enum cli_exit rollout_ask_plans(struct rollout *rollout, const Etcfs__Control__RolloutResponse *response)
+{
+	struct staged *staged = &rollout->staged;
+	bool had_failed = staged->failed != NULL;
+	enum cli_exit status =
+	    rollout->is_aimed ? staged_read(staged, &rollout->invocation, rollout->goal.path) : EXIT_OK;
+	if (staged->failed != NULL && !had_failed && staged->failed->revision > rollout->goal.revision)
+		rollout->goal.revision = staged->failed->revision;
+	if (staged->progress != NULL && staged->failed == NULL)
+		rollout->staged_ms = clock_steady_ms();
+	for (size_t at = 0; at < response->n_machines; at++)
+		staged_find_output(staged, response->machines[at]->name, response->machines[at]->report);
+	return status;
 }
 
 /* Replaces the summary, unless it fails. */
@@ -100,6 +126,9 @@ static enum cli_exit rollout_ask(struct rollout *rollout)
 		return status;
 	qsort(response->machines, response->n_machines, sizeof(void *), rollout_order);
 	rollout_aim(rollout, response);
+	status = rollout_ask_plans(rollout, response);
+	if (status != EXIT_OK)
+		return status;
 	rollout->history.status = EXIT_OK;
 	summary.key = rollout->request.path;
 	summary.target = history_newest(&rollout->history, rollout->goal.path, rollout->goal.revision);
@@ -115,7 +144,9 @@ static enum cli_exit rollout_ask(struct rollout *rollout)
 	rollout->arena = arena;
 	arena = before;
 	rollout->summary = summary;
-	rollout->summary.done = rollout->is_aimed && summary.target != 0 &&
+	bool is_staging =
+	    rollout->invocation.wait && (rollout->staged.progress != NULL || rollout->staged.failed != NULL);
+	rollout->summary.done = rollout->is_aimed && summary.target != 0 && !is_staging &&
 	                        rollout_count(rollout, verdict_is_done) == summary.n_rows &&
 	                        tally_has_ended(summary.observers) && !tally_has_failed(summary.observers);
 	return EXIT_OK;
@@ -139,27 +170,54 @@ static bool rollout_is_decided(const struct rollout *rollout, uint64_t waited_ms
 	                      tally_has_ended(rollout->summary.observers);
 	bool has_failed = failures != 0 || tally_has_failed(rollout->summary.observers);
 	bool is_hopeless = rollout->summary.observers != NULL && rollout->summary.observers->n_uncounted != 0;
+	if (rollout->staged.failed != NULL &&
+	    rollout->invocation.wait) /* the machines have a moment to apply the revert, and to report that */
+		return (failures == 0 && all_have_ended) || waited_ms >= rollout_look_ms(rollout);
+	if (rollout->staged.progress != NULL && rollout->invocation.wait)
+		return false;
 	return rollout_lacks_path(rollout) || is_hopeless ||
 	       (rollout->is_aimed && (all_have_ended || (has_failed && waited_ms >= rollout_look_ms(rollout))));
 }
 
-/* After the first answer, it outlasts a restart of the daemon and an election. Without a timeout, it only looks. */
+static void rollout_show_progress(const struct rollout *rollout)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__RolloutObservers *tally = rollout->summary.observers;
+	size_t done = rollout_count(rollout, verdict_is_done), count = rollout->summary.n_rows;
+	for (size_t at = 0; tally != NULL && at < tally->n_groups; at++) {
+		done += tally->groups[at]->done;
+		count += tally->groups[at]->count;
+	}
+	const char *what = rollout->staged.progress != NULL ? rollout->staged.progress : "waiting for the machines";
+	terminal_spin(table_escape(bytes_of_string(arena_format(&arena, "%zu of %zu done; %s", done, count, what)),
+	                           TABLE_COLUMNS - 3, &arena));
+}
+
+static uint64_t rollout_limit_ms(const struct rollout *rollout, uint64_t timeout_ms)
+{
+	if (timeout_ms != 0)
+		return timeout_ms;
+	return rollout->invocation.wait ? ROLLOUT_WAIT_MS + rollout->staged.limit_ms : rollout_look_ms(rollout);
+}
+
+/* After the first answer, it outlasts a restart of the daemon and an election. */
 static enum cli_exit rollout_follow(struct rollout *rollout, uint64_t timeout_ms, struct arena *arena)
 {
 	uint64_t begun_ms = clock_steady_ms(), again_ms = ROLLOUT_AGAIN_MIN_MS;
 	struct problem problem;
+	uint64_t first_ms = rollout_limit_ms(rollout, timeout_ms);
+	rollout->staged_ms = begun_ms;
 	rollout->invocation.timeout =
-	    arena_format(arena, "%" PRIu64 "ms", timeout_ms > ROLLOUT_CALL_MS ? timeout_ms : ROLLOUT_CALL_MS);
+	    arena_format(arena, "%" PRIu64 "ms", first_ms > ROLLOUT_CALL_MS ? first_ms : ROLLOUT_CALL_MS);
 	enum cli_exit status = rollout_ask(rollout);
 	if (status != EXIT_OK)
 		return status;
 	rollout->invocation.timeout = arena_format(arena, "%dms", ROLLOUT_CALL_MS);
-	for (uint64_t waited_ms;
-	     (waited_ms = clock_steady_ms() - begun_ms) < (timeout_ms != 0 ? timeout_ms : rollout_look_ms(rollout));) {
-		if (status == EXIT_OK && rollout_is_decided(rollout, waited_ms))
+	for (uint64_t waited_ms; (waited_ms = clock_steady_ms() - begun_ms) < rollout_limit_ms(rollout, timeout_ms);) {
+		if (status == EXIT_OK && rollout_is_decided(rollout, clock_steady_ms() - rollout->staged_ms))
 			break;
 		if (waited_ms >= ROLLOUT_AGAIN_MAX_MS)
-			terminal_spin("waiting for the machines");
+			rollout_show_progress(rollout);
 		poll(NULL, 0, (int)(again_ms + rollout->extra_ms));
 		again_ms = again_ms * 2 < ROLLOUT_AGAIN_MAX_MS ? again_ms * 2 : ROLLOUT_AGAIN_MAX_MS;
 		rollout->invocation.problem = &problem;
@@ -215,9 +273,7 @@ static void rollout_print_reason(const Etcfs__Control__RolloutRow *row, struct a
 	for (size_t at = 0; at < row->n_files; at++)
 		fprintf(stderr, "  %s: %s\n", rollout_text(row->files[at]->path, arena),
 		        visible_string(row->files[at]->reason, arena));
-	char *rest = arena_format(arena, "%s", row->output);
-	for (const char *line; row->output[0] != '\0' && (line = strsep(&rest, "\n")) != NULL;)
-		fprintf(stderr, "  | %s\n", visible_string(line, arena));
+	staged_print_output(row->output, arena);
 }
 
 static void rollout_print_groups(const Etcfs__Control__RolloutObservers *tally, struct arena *arena)
@@ -298,6 +354,7 @@ static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *
 			rollout_print_reason(summary->rows[at], arena);
 	if (summary->observers != NULL)
 		rollout_explain_observers(rollout, arena);
+	staged_explain(&rollout->staged);
 	return summary->done ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -396,10 +453,11 @@ enum cli_exit command_rollout(const struct invocation *invocation, struct arena 
 	                .id = random_from_system()},
 	    .history.invocation = &rollout.invocation,
 	    .goal = {.path = scope_trim(key), .newest = history_newest, .argument = &rollout.history}};
-	enum cli_exit status =
-	    rollout_follow(&rollout, timeout_ms == 0 && invocation->wait ? ROLLOUT_WAIT_MS : timeout_ms, arena);
+	enum cli_exit status = rollout_follow(&rollout, timeout_ms, arena);
+	rollout.summary.staged = rollout.staged.plans;
 	if (status == EXIT_OK)
 		status = rollout_print(&rollout, arena);
+	staged_fini(&rollout.staged);
 	arena_fini(&rollout.arena);
 	arena_fini(&rollout.history.arena);
 	return status;

@@ -187,8 +187,9 @@ static void verdict_doubt_own_change(Etcfs__Control__RolloutRow *row, const Etcf
 {
 	if (followed->kept != 0 && verdict_is_done(row))
 		row_set(row, "held",
-		        "the cluster's version replaced a local change; run 'etcfs sync' on that machine to see which "
-		        "file, redo the change if necessary, and then run 'etcfs sync ack'");
+		        "the cluster's version replaced a local change, after a conflict or a failed test; run 'etcfs "
+		        "sync' on that machine to see which file, redo the change if necessary, and then run 'etcfs "
+		        "sync ack'");
 }
 
 static void verdict_add_store(Etcfs__Control__RolloutRow *row, const Etcfs__Control__MachineReport *report,

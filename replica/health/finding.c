@@ -38,6 +38,9 @@ enum finding_kind {
 	FINDING_SYNC_BEHIND,
 	FINDING_SYNC_PAUSED,
 	FINDING_SYNC_KEPT,
+	FINDING_ROLLOUT_STOPPED,
+	FINDING_ROLLOUT_OVERDUE,
+	FINDING_ROLLOUT_REVERTED,
 	FINDING_LAG,
 	FINDING_SLOW_DISK,
 	FINDING_CLOCK_SKEW,
@@ -106,6 +109,12 @@ static const struct {
     [FINDING_SYNC_KEPT] =
         {"sync_kept",
          "run 'etcfs sync' on that machine to list the saved edits; review them, then run 'etcfs sync ack PATH'"},
+    [FINDING_ROLLOUT_STOPPED] = {"rollout_stopped", "run 'etcfs rollout plan' to see why; then fix the files, or run "
+                                                    "'etcfs rollout abort PATH' or 'etcfs rollout promote PATH'"},
+    [FINDING_ROLLOUT_OVERDUE] = {"rollout_overdue", "run 'etcfs rollout' to see what it is waiting for; to end it, run "
+                                                    "'etcfs rollout abort PATH' or 'etcfs rollout promote --all PATH'"},
+    [FINDING_ROLLOUT_REVERTED] = {"rollout_reverted", "run 'etcfs rollout' to see the change and why it failed; then "
+                                                      "save a corrected version, or run 'etcfs rollout ack PATH'"},
     [FINDING_LAG] = {"lag", "check that machine's disk, load and network; if it was offline, wait for it to catch up"},
     [FINDING_SLOW_DISK] = {"slow_disk", "reduce other I/O on that disk, or move the data directory to a faster one"},
     [FINDING_CLOCK_SKEW] = {"clock_skew",
@@ -607,6 +616,24 @@ static const char *diagnosis_of_groups(struct diagnosis *diagnosis)
 	return count != 0 ? arena_format(diagnosis->arena, ", and %zu of %zu observers", count - gone, count) : "";
 }
 
+/* Returns the end of the summary. */
+static const char *diagnosis_of_rollouts(struct diagnosis *diagnosis)
+{
+	const struct replica_rollouts *counts = &diagnosis->status->rollouts;
+	if (counts->stopped != 0)
+		diagnosis_add(diagnosis, FINDING_ROLLOUT_STOPPED, NULL, "%u staged %s stopped", counts->stopped,
+		              counts->stopped == 1 ? "rollout has" : "rollouts have");
+	if (counts->overdue != 0)
+		diagnosis_add(diagnosis, FINDING_ROLLOUT_OVERDUE, NULL, "%u staged %s overdue", counts->overdue,
+		              counts->overdue == 1 ? "rollout is" : "rollouts are");
+	if (counts->reverted != 0)
+		diagnosis_add(diagnosis, FINDING_ROLLOUT_REVERTED, NULL, "%u staged %s reverted", counts->reverted,
+		              counts->reverted == 1 ? "rollout was" : "rollouts were");
+	return counts->running == 0 ? ""
+	                            : arena_format(diagnosis->arena, "; %u %s in progress", counts->running,
+	                                           counts->running == 1 ? "rollout" : "rollouts");
+}
+
 struct findings findings_of(const struct replica_status *status, struct arena *arena)
 {
 	struct diagnosis diagnosis = {.status = status, .arena = arena, .findings.first_to_expire = ""};
@@ -626,9 +653,10 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 	diagnosis_of_clocks(&diagnosis);
 	diagnosis_of_backups(&diagnosis);
 	diagnosis_of_room(&diagnosis);
-	const char *observers = diagnosis_of_groups(&diagnosis);
+	const char *observers = diagnosis_of_groups(&diagnosis), *rollouts = diagnosis_of_rollouts(&diagnosis);
 	findings_sort(findings);
-	findings->summary = arena_format(arena, "%zu of %zu %s%s", diagnosis.voters_heard, diagnosis.voters,
-	                                 diagnosis.voters == 1 ? "voter answers" : "voters answer", observers);
+	findings->summary =
+	    arena_format(arena, "%zu of %zu %s%s%s", diagnosis.voters_heard, diagnosis.voters,
+	                 diagnosis.voters == 1 ? "voter answers" : "voters answer", observers, rollouts);
 	return *findings;
 }

@@ -36,7 +36,8 @@ struct kept {
 static bool match_keeps(const struct tree_plan *plan, const struct tree_match *match, const struct kv_record *now)
 {
 	bool is_newer = match->part && match->part->seen != 0 && now->mod_revision > match->part->seen;
-	return now->lease != 0 || is_newer || (match->keeps_transient && kv_is_transient(plan->view, now));
+	bool is_spared = plan->spares != NULL && plan->spares(plan->argument, now->key);
+	return now->lease != 0 || is_newer || is_spared || (match->keeps_transient && kv_is_transient(plan->view, now));
 }
 
 static struct kept match_kept(const struct tree_plan *plan, const struct tree_match *match)
@@ -90,8 +91,10 @@ static enum err match_remove(struct tree_plan *plan, const struct tree_match *ma
 	struct bytes directory = match_unwanted(plan, match, kept, now->key);
 	if (directory.size == 0) {
 		++*at;
+		bool is_for_spared =
+		    plan->spares != NULL && !tree_has_prefix(match->wanted, match->wanted_count, now->key);
 		if (tree_is_directory(now->key))
-			return match->keeps_attributes ? ERR_OK : match_reset(plan, now);
+			return match->keeps_attributes || is_for_spared ? ERR_OK : match_reset(plan, now);
 		tree_plan_delete(plan, now);
 		return tree_plan_check(plan);
 	}

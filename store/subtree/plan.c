@@ -140,6 +140,14 @@ static struct kv_op *plan_op(struct tree_plan *plan, enum kv_op_kind kind)
 	return op;
 }
 
+void tree_plan_add(struct tree_plan *plan, const struct kv_txn *txn)
+{
+	for (size_t at = 0; at < txn->compare_count; at++)
+		tree_plan_compare(plan, txn->compares[at]);
+	for (size_t at = 0; at < txn->success_count; at++)
+		*plan_op(plan, txn->success[at].kind) = txn->success[at];
+}
+
 static void plan_tell(struct tree_plan *plan, enum tree_change_kind kind, struct bytes key)
 {
 	plan->changes = arena_more(plan->arena, plan->changes, plan->change_count, sizeof *plan->changes);

@@ -84,6 +84,15 @@ static void restore_drop_leased(struct tree_records *records)
 	records->count = kept;
 }
 
+static void restore_drop_spared(const struct tree_plan *plan, struct tree_records *records)
+{
+	size_t kept = 0;
+	for (size_t at = 0; at < records->count; at++)
+		if (plan->spares == NULL || !plan->spares(plan->argument, records->records[at].key))
+			records->records[kept++] = records->records[at];
+	records->count = kept;
+}
+
 /* If a value is gone, no transient key is restored or deleted. */
 static enum err restore_leave_transient(struct tree_plan *plan, const struct restore *restore, struct tree_match *match)
 {
@@ -130,6 +139,7 @@ enum err tree_restore(struct tree_plan *plan, int64_t revision)
 		                 "nothing to restore: %.*s did not exist at revision %lld, and does not exist now",
 		                 (int)plan->path.size, (const char *)plan->path.data, (long long)revision);
 	restore_drop_leased(&restore.then);
+	restore_drop_spared(plan, &restore.then);
 	struct bytes *keys = arena_zero(plan->arena, restore.then.count + 1, sizeof *keys);
 	int64_t *revisions = arena_zero(plan->arena, restore.then.count + 1, sizeof *revisions);
 	for (size_t at = 0; at < restore.then.count; at++) {

@@ -100,6 +100,8 @@ struct tree_plan {
 	int64_t now_ns;                     /* the time that changed files get */
 	uint64_t (*new_id)(void *argument); /* an id for an object that replaces another at its name; never 0 */
 	bool (*give_up)(void *argument);    /* as in tree_range */
+	/* True: tree_restore() leaves this key as it is now. May be NULL. */
+	bool (*spares)(void *argument, struct bytes key);
 	void *argument;
 	struct kv_compare *compares;
 	struct kv_op *ops;
@@ -123,6 +125,9 @@ struct tree_plan {
 void tree_plan_init(struct tree_plan *plan, struct kv_view *view, struct bytes path, struct arena *arena);
 /* Borrows from the plan. If it has no operations, there is nothing to do. */
 struct kv_txn tree_plan_txn(const struct tree_plan *plan);
+
+/* Adds the guards and the operations of a transaction without a failure branch, and borrows from them. */
+void tree_plan_add(struct tree_plan *plan, const struct kv_txn *txn);
 
 /* Restores a revision: files that were deleted since come back, and files that were added since are deleted. Keys that
  * have a lease, or had one then, are left alone. If the value of a file is gone, so are all transient keys, because

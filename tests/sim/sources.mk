@@ -125,3 +125,12 @@ tests_sim_engine_crash_LDADD = $(ENGINE_TEST_LIBS)
 tests_sim_engine_database_SOURCES = tests/unit/store/db/test_database.c $(ENGINE_SOURCES)
 tests_sim_engine_database_LDADD = $(ENGINE_TEST_LIBS)
 tests_sim_engine_database_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
+
+# The coordinator of staged rollouts, in a build of its own that can have planted bugs.
+check_PROGRAMS += tests/sim/stages
+tests_sim_stages_SOURCES = tests/sim/stages.c api/control/stages.c
+tests_sim_stages_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
+tests_sim_stages_LDADD = $(CONTROL_LIBS)
+TESTS += tests/sim/stages
+EXTRA_DIST += tests/sim/stages-many.sh
+EXHAUSTIVE_TESTS += tests/sim/stages-many.sh

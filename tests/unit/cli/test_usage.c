@@ -38,7 +38,7 @@ static const struct {
     {"NAMES", "sudo", NULL},     {"TEXT", "why", NULL},
     {"FINDING", "lag", NULL},    {"PROFILE", "web", "a/b"},
     {"ZONE", "a", "a/b"},        {"ADDRESSES", "127.0.0.1", "127.0.0.256"},
-    {"RULE", "hold", NULL},
+    {"RULE", "hold", NULL},      {"LIST", "1,all", "1,some"},
 };
 
 /* Options that a command needs besides its arguments, or that keep it from changing this machine. */
@@ -59,6 +59,7 @@ static const struct {
     {"sync resume", {"--users"}},
     {"sync ack", {"--users"}},
     {"sync remove", {"--users"}},
+    {"rollout plan", {"/p", "--stages", "1,all"}},
     {"cert init", {"--dir", "folder/ca"}},
     {"cert observer", {"--dir", "folder"}},
     {"cert relay", {"--dir", "folder", "--profile=web"}},

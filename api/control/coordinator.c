@@ -1,0 +1,453 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The thread that drives staged rollouts by the rules of api/control/stages.h. Every member reads the plans from its
+ * store for the health and the metrics, but only one acts on them: normally the leader. It collects the reports and
+ * stores its decisions through the control socket, like any client. If two members act for a moment, only the first
+ * decision is stored.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "api/control/plans.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/metric.h"
+#include "base/problem.h"
+#include "base/proto.h"
+#include "base/random.h"
+#include "base/thread.h"
+#include "base/wait.h"
+#include "replica/replica.h"
+
+#define COORDINATOR_FIRST_VERSION "0.4"
+
+enum {
+	COORDINATOR_IDLE_MS = 1000, /* between two passes without any plan, and at most during a rollout */
+	COORDINATOR_WATCH_MS = 100, /* with plans, but without a rollout */
+	COORDINATOR_BUSY_MS = 20,   /* after a decision; the pause then grows by a part of the time since */
+	COORDINATOR_BACKOFF = 10,
+	COORDINATOR_REST_MAX_MS = 10 * 1000,
+	COORDINATOR_CALL_MS = 5000,
+	COORDINATOR_READ_BYTES = 64 << 10,
+	COORDINATOR_LAYOUTS_MAX = 32,
+	COORDINATOR_LAYOUT_BYTES_MAX = 2048,
+	COORDINATOR_REASON_BYTES_MAX = 600,
+};
+
+/* What is remembered of a plan. */
+struct tracked {
+	const char *path;
+	struct stages_timers timers;
+	uint64_t question_base; /* random */
+	int64_t revision, good_revision;
+	uint64_t step_ms, rollout_ms; /* for which a change has waited: since the plan has changed, and altogether */
+};
+
+struct coordinator {
+	struct replica *replica;
+	const char *socket;
+	struct thread thread;
+	struct arena arena; /* of the next three */
+	Etcfs__Control__PlansResponse plans;
+	struct tracked *tracked;
+	struct profile *profiles;
+	size_t profile_count;
+	int64_t revision; /* of the store, when they were read */
+	uint64_t passed_ms, decided_ms;
+
+	pthread_mutex_t mutex; /* protects the rest; a leaf */
+	pthread_cond_t stop;
+	bool is_stopping;
+	int fd; /* of the call in progress, or -1 */
+	struct replica_rollouts counts;
+};
+
+/* ---- calls ---- */
+
+static bool coordinator_set_fd(struct coordinator *coordinator, int fd)
+{
+	pthread_mutex_lock(&coordinator->mutex);
+	coordinator->fd = fd;
+	bool is_stopping = coordinator->is_stopping;
+	pthread_mutex_unlock(&coordinator->mutex);
+	return !is_stopping;
+}
+
+static enum err socket_exchange(int fd, const Etcfs__Control__Call *call, struct arena *arena,
+                                ProtobufCMessage **ret_answer)
+{
+	AUTO_BUFFER struct buffer buffer;
+	struct bytes body;
+	uint8_t *piece = arena_take(arena, COORDINATOR_READ_BYTES);
+	buffer_init(&buffer, CONTROL_FRAME_HEAD_BYTES + CONTROL_FRAME_BYTES_MAX);
+	TRY(control_put_frame(&buffer, &call->base));
+	while (buffer.size != 0) {
+		ssize_t size = send(fd, buffer.data, buffer.size, MSG_NOSIGNAL);
+		if (size < 0 && errno != EINTR)
+			return ERR_UNREACHABLE;
+		buffer_consume(&buffer, (size_t)MAX(size, 0));
+	}
+	for (size_t used = 0; used == 0;) {
+		ssize_t size = recv(fd, piece, COORDINATOR_READ_BYTES, 0);
+		if (size == 0 || (size < 0 && errno != EINTR))
+			return ERR_UNREACHABLE;
+		TRY(buffer_append(&buffer, bytes_of(piece, (size_t)MAX(size, 0))));
+		TRY(control_find_frame(buffer_bytes(&buffer), &body, &used));
+	}
+	return control_unpack(&etcfs__control__answer__descriptor, body, arena, ret_answer);
+}
+
+/* ret_response is the address of a pointer to the method's response. */
+static enum err coordinator_call(struct coordinator *coordinator, const char *method, const ProtobufCMessage *request,
+                                 struct arena *arena, void *ret_response)
+{
+	const Etcfs__Control__Call call = {.base = PROTO_BASE(etcfs__control__call),
+	                                   .method = (char *)method,
+	                                   .request = proto_data(control_pack(request, arena)),
+	                                   .timeout_ms = COORDINATOR_CALL_MS};
+	ProtobufCMessage *message;
+	int fd;
+	TRY(control_connect(coordinator->socket, &fd));
+	enum err err = coordinator_set_fd(coordinator, fd) ? socket_exchange(fd, &call, arena, &message) : ERR_CANCELED;
+	coordinator_set_fd(coordinator, -1);
+	close(fd);
+	if (err != ERR_OK)
+		return err;
+	const Etcfs__Control__Answer *answer = (const Etcfs__Control__Answer *)message;
+	TRY(control_err_of_name(answer->error));
+	return control_unpack(
+	    protobuf_c_service_descriptor_get_method_by_name(&etcfs__control__node__descriptor, method)->output,
+	    proto_bytes(answer->response), arena, ret_response);
+}
+
+/* ---- reports ---- */
+
+struct survey {
+	const struct replica_status *status;
+	struct arena *arena;
+	Etcfs__Control__Plan plan; /* a copy, with the layouts of the reports */
+	struct stages_machine *machines;
+	size_t count;
+};
+
+/* Layouts stay in the plan, because their machine may be off when a change is reverted.
+ * Observers cannot use up the room for those of members. */
+static void survey_add_layout(struct survey *survey, const Etcfs__Control__Followed *followed, bool is_trusted)
+{
+	struct arena *arena = survey->arena;
+	Etcfs__Control__Plan *plan = &survey->plan;
+	const Etcfs__Control__LocalLayout layout = {.base = PROTO_BASE(etcfs__control__local_layout),
+	                                            .key = arena_dup_string(arena, proto_bytes(followed->key)),
+	                                            .path = arena_dup_string(arena, proto_bytes(followed->path)),
+	                                            .access = followed->access,
+	                                            .n_access = followed->n_access};
+	struct bytes packed = control_pack(&layout.base, arena);
+	bool is_usual = layout.n_access == 0 && strcmp(layout.path, arena_format(arena, "/etc%s", layout.key)) == 0;
+	if (followed->by != ETCFS__CONTROL__FOLLOWED_BY__sync || layout.key[0] == '\0' || is_usual ||
+	    packed.size > COORDINATOR_LAYOUT_BYTES_MAX ||
+	    plan->n_layouts >= (is_trusted ? COORDINATOR_LAYOUTS_MAX : COORDINATOR_LAYOUTS_MAX / 2))
+		return;
+	Etcfs__Control__LocalLayout **layouts = arena_zero(arena, plan->n_layouts + 1, sizeof(void *));
+	for (size_t at = 0; at < plan->n_layouts; at++) {
+		if (bytes_equal(control_pack(&plan->layouts[at]->base, arena), packed))
+			return;
+		layouts[at] = plan->layouts[at];
+	}
+	layouts[plan->n_layouts++] = control_copy(&layout.base, arena);
+	plan->layouts = layouts;
+}
+
+static void survey_add(struct survey *survey, const char *name, const Etcfs__Control__MachineReport *report)
+{
+	bool is_trusted = false;
+	for (size_t at = 0; at < survey->status->member_count; at++)
+		is_trusted |=
+		    strcmp(survey->status->members[at].name, name) == 0 && !survey->status->members[at].reads_only;
+	struct stages_machine machine = stages_judge(&survey->plan, name, is_trusted, report);
+	if (machine.standing == STANDING_FAILED)
+		machine.reason = arena_format(survey->arena, "%.*s", COORDINATOR_REASON_BYTES_MAX, machine.reason);
+	survey->machines = arena_more(survey->arena, survey->machines, survey->count, sizeof machine);
+	survey->machines[survey->count++] = machine;
+	for (size_t at = 0; report != NULL && at < report->n_paths; at++)
+		survey_add_layout(survey, report->paths[at], is_trusted);
+}
+
+/* An observer's first answer takes a moment. Until then it is busy, and not silent. */
+static void survey_add_observer(struct survey *survey, const Etcfs__Control__Observer *observer)
+{
+	survey_add(survey, arena_format(survey->arena, "%s/%s", observer->profile, observer->name),
+	           observer->gone ? NULL : observer->report);
+	if (!observer->gone && observer->report == NULL)
+		survey->machines[survey->count - 1].standing = STANDING_BUSY;
+}
+
+/* Members come first, because only their reports can be trusted. */
+static int machine_order(const void *left, const void *right)
+{
+	const struct stages_machine *one = left, *other = right;
+	return one->is_trusted != other->is_trusted ? other->is_trusted - one->is_trusted
+	                                            : strverscmp(one->name, other->name);
+}
+
+static enum err coordinator_survey(struct coordinator *coordinator, const struct tracked *tracked,
+                                   struct survey *survey)
+{
+	Etcfs__Control__RolloutRequest request = {.base = PROTO_BASE(etcfs__control__rollout_request),
+	                                          .path = proto_data(bytes_of_string(tracked->path)),
+	                                          .id = tracked->question_base + tracked->timers.question,
+	                                          .revision = tracked->timers.revision};
+	Etcfs__Control__ObserversRequest pages = {.base = PROTO_BASE(etcfs__control__observers_request),
+	                                          .rollout = &request};
+	const Etcfs__Control__RolloutResponse *members;
+	TRY(coordinator_call(coordinator, "rollout", &request.base, survey->arena, &members));
+	for (size_t at = 0; at < members->n_machines; at++)
+		if (!members->machines[at]->is_old)
+			survey_add(survey, members->machines[at]->name, members->machines[at]->report);
+	for (bool has_more = members->may_have_observers; has_more; has_more = pages.after != 0) {
+		const Etcfs__Control__ObserversResponse *page;
+		TRY(coordinator_call(coordinator, "observers", &pages.base, survey->arena, &page));
+		if (page->partial)
+			return ERR_BUSY;
+		for (size_t at = 0; at < page->n_observers; at++)
+			survey_add_observer(survey, page->observers[at]);
+		pages.after = page->next;
+	}
+	if (survey->count != 0)
+		qsort(survey->machines, survey->count, sizeof *survey->machines, machine_order);
+	return ERR_OK;
+}
+
+/* ---- decisions ---- */
+
+static bool coordinator_misses_profile(const struct coordinator *coordinator, const char *path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	for (size_t at = 0; at < coordinator->profile_count; at++)
+		if (plans_is_missing_in(&coordinator->profiles[at], path, &arena))
+			return true;
+	return false;
+}
+
+/* Storing a plan, even an unchanged one, adds it to the profiles that have got its path since. */
+static void coordinator_step(struct coordinator *coordinator, size_t place, const struct replica_status *status)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__PlanStatus *found = coordinator->plans.plans[place], *stored;
+	struct tracked *tracked = &coordinator->tracked[place];
+	struct survey survey = {.status = status, .arena = &arena, .plan = *found->plan};
+	struct stages_input input = {.plan = &survey.plan, .revision = found->revision, .current = found->current};
+	if (stages_prepare(&tracked->timers, &input))
+		input.lacks_reports = coordinator_survey(coordinator, tracked, &survey) != ERR_OK;
+	input.machines = survey.machines;
+	input.machine_count = survey.count;
+	input.now_ms = clock_steady_ms();
+	const Etcfs__Control__PlanChangeRequest *change = stages_step(&tracked->timers, &input, &arena),
+	                                        unchanged = {.base = PROTO_BASE(etcfs__control__plan_change_request),
+	                                                     .action = ETCFS__CONTROL__PLAN_ACTION__advance,
+	                                                     .plan = &survey.plan,
+	                                                     .revision = found->revision,
+	                                                     .hash = found->current->hash};
+	bool has_news =
+	    survey.plan.n_layouts != found->plan->n_layouts || coordinator_misses_profile(coordinator, found->path);
+	if ((change == NULL && !has_news) ||
+	    coordinator_call(coordinator, "plan_change", change != NULL ? &change->base : &unchanged.base, &arena,
+	                     &stored) != ERR_OK ||
+	    stored->revision == found->revision)
+		return;
+	coordinator->decided_ms = clock_steady_ms();
+	log_info("rollout", "path=%s state=%s reason=\"%s\"", stored->path, stored->state, stored->text);
+}
+
+/* The leader acts. If it runs an older release, the member with the lowest id among the others does. */
+static bool coordinator_acts(const struct replica_status *status)
+{
+	uint64_t chosen = UINT64_MAX;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		bool is_able =
+		    member->self || (member->reachable && strverscmp(member->version, COORDINATOR_FIRST_VERSION) >= 0);
+		if (is_able && member->id == status->leader_id)
+			return member->self;
+		if (is_able && !member->reads_only)
+			chosen = MIN(chosen, member->id);
+	}
+	return status->has_quorum && chosen == status->member_id;
+}
+
+/* ---- passes ---- */
+
+static enum err coordinator_read(struct coordinator *coordinator, struct kv_view *view)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Etcfs__Control__PlansResponse plans;
+	struct profile *profiles = NULL;
+	size_t profile_count = 0;
+	if (kv_view_revision(view) == coordinator->revision)
+		return ERR_OK;
+	TRY(plans_list(view, BYTES_NONE, &arena, &plans));
+	if (plans.n_plans != 0)
+		TRY(profile_list(view, &arena, &profiles, &profile_count));
+	struct tracked *tracked = arena_zero(&arena, plans.n_plans + 1, sizeof *tracked);
+	for (size_t at = 0; at < plans.n_plans; at++) {
+		tracked[at].question_base = random_from_system();
+		for (size_t old = 0; old < coordinator->plans.n_plans; old++)
+			if (strcmp(coordinator->tracked[old].path, plans.plans[at]->path) == 0)
+				tracked[at] = coordinator->tracked[old];
+		tracked[at].path = plans.plans[at]->path;
+	}
+	const struct arena old = coordinator->arena;
+	coordinator->arena = arena;
+	arena = old;
+	coordinator->plans = plans;
+	coordinator->tracked = tracked;
+	coordinator->profiles = profiles;
+	coordinator->profile_count = profile_count;
+	coordinator->revision = kv_view_revision(view);
+	return ERR_OK;
+}
+
+/* A rollout is overdue if its plan stands still, whatever the reason, or if new changes keep it from ever ending. */
+static void tracked_count(struct tracked *tracked, const Etcfs__Control__PlanStatus *found, uint64_t elapsed_ms,
+                          struct replica_rollouts *counts)
+{
+	bool runs = strcmp(found->state, "running") == 0 || strcmp(found->state, "approval") == 0;
+	int64_t good_revision = runs ? found->plan->good->revision : 0;
+	tracked->step_ms = runs && tracked->revision == found->revision ? tracked->step_ms + elapsed_ms : 0;
+	tracked->rollout_ms = runs && tracked->good_revision == good_revision ? tracked->rollout_ms + elapsed_ms : 0;
+	tracked->revision = found->revision;
+	tracked->good_revision = good_revision;
+	counts->running += runs;
+	counts->stopped += found->plan == NULL || strcmp(found->state, "stopped") == 0;
+	counts->reverted += strcmp(found->state, "reverted") == 0;
+	counts->overdue += runs && (tracked->step_ms > stages_step_limit_ms(found->plan, found->current->hash) ||
+	                            tracked->rollout_ms > found->limit_ms);
+}
+
+static void coordinator_count(struct coordinator *coordinator, const struct replica_status *status)
+{
+	struct replica_rollouts counts = {0};
+	uint64_t now_ms = clock_steady_ms();
+	uint64_t elapsed_ms = status->has_quorum ? now_ms - coordinator->passed_ms : 0;
+	coordinator->passed_ms = now_ms;
+	for (size_t at = 0; at < coordinator->plans.n_plans; at++)
+		tracked_count(&coordinator->tracked[at], coordinator->plans.plans[at], elapsed_ms, &counts);
+	pthread_mutex_lock(&coordinator->mutex);
+	coordinator->counts = counts;
+	pthread_mutex_unlock(&coordinator->mutex);
+}
+
+/* Returns the pause until the next pass. Hashing large paths takes at most a small part of the time. */
+static uint64_t coordinator_pass(struct coordinator *coordinator)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct replica_status status = {0};
+	uint64_t begun_ms = clock_steady_ms();
+	struct kv_view *view = kv_view_open(replica_kv(coordinator->replica));
+	enum err err = coordinator_read(coordinator, view);
+	kv_view_close(view);
+	uint64_t rest_ms = MIN((clock_steady_ms() - begun_ms) * COORDINATOR_BACKOFF, (uint64_t)COORDINATOR_REST_MAX_MS);
+	uint64_t pause_ms = coordinator->plans.n_plans != 0 ? COORDINATOR_WATCH_MS : COORDINATOR_IDLE_MS;
+	for (size_t at = 0; at < coordinator->plans.n_plans && err == ERR_OK; at++) {
+		const Etcfs__Control__PlanStatus *found = coordinator->plans.plans[at];
+		if (found->plan == NULL || (found->plan->stage == 0 && strcmp(found->state, "running") != 0 &&
+		                            !coordinator_misses_profile(coordinator, found->path)))
+			continue;
+		if (status.name == NULL)
+			replica_status(coordinator->replica, &arena, &status);
+		if (!coordinator_acts(&status)) {
+			coordinator->tracked[at].timers.revision = 0;
+			continue;
+		}
+		coordinator_step(coordinator, at, &status);
+		pause_ms =
+		    MIN(COORDINATOR_BUSY_MS + (clock_steady_ms() - coordinator->decided_ms) / COORDINATOR_BACKOFF,
+		        (uint64_t)COORDINATOR_IDLE_MS);
+	}
+	coordinator_count(coordinator, &status);
+	return MAX(pause_ms, rest_ms);
+}
+
+static void *coordinator_run(void *argument)
+{
+	struct coordinator *coordinator = argument;
+	for (bool is_stopping = false; !is_stopping;) {
+		uint64_t pause_ms = coordinator_pass(coordinator);
+		uint64_t until_ns = clock_steady_ns() + pause_ms * CLOCK_NS_PER_MS;
+		pthread_mutex_lock(&coordinator->mutex);
+		while (!coordinator->is_stopping && wait_until(&coordinator->stop, &coordinator->mutex, until_ns))
+			continue;
+		is_stopping = coordinator->is_stopping;
+		pthread_mutex_unlock(&coordinator->mutex);
+	}
+	return NULL;
+}
+
+/* ---- life ---- */
+
+struct coordinator *coordinator_new(struct replica *replica, const char *socket)
+{
+	struct coordinator *coordinator = memory_new(sizeof *coordinator);
+	*coordinator =
+	    (struct coordinator){.replica = replica, .socket = socket, .fd = -1, .mutex = PTHREAD_MUTEX_INITIALIZER};
+	wait_cond_init(&coordinator->stop);
+	return coordinator;
+}
+
+enum err coordinator_start(struct coordinator *coordinator)
+{
+	if (replica_is_observer(coordinator->replica))
+		return ERR_OK;
+	return thread_start(&coordinator->thread, "rollouts", coordinator_run, coordinator);
+}
+
+void coordinator_stop(struct coordinator *coordinator)
+{
+	pthread_mutex_lock(&coordinator->mutex);
+	coordinator->is_stopping = true;
+	if (coordinator->fd >= 0)
+		shutdown(coordinator->fd, SHUT_RDWR);
+	pthread_cond_signal(&coordinator->stop);
+	pthread_mutex_unlock(&coordinator->mutex);
+	thread_join(&coordinator->thread);
+}
+
+void coordinator_free(struct coordinator *coordinator)
+{
+	coordinator_stop(coordinator);
+	pthread_cond_destroy(&coordinator->stop);
+	arena_fini(&coordinator->arena);
+	free(coordinator);
+}
+
+/* ---- for other threads ---- */
+
+static struct replica_rollouts coordinator_counts(struct coordinator *coordinator)
+{
+	pthread_mutex_lock(&coordinator->mutex);
+	struct replica_rollouts counts = coordinator->counts;
+	pthread_mutex_unlock(&coordinator->mutex);
+	return counts;
+}
+
+void coordinator_add_status(void *coordinator, struct arena *arena, struct replica_status *status)
+{
+	status->rollouts = coordinator_counts(coordinator);
+}
+
+enum err coordinator_metrics(void *coordinator, struct buffer *buffer)
+{
+	const struct replica_rollouts counts = coordinator_counts(coordinator);
+	const struct metric metrics[] = {
+	    {"etcfs_rollouts_running", "gauge", "Staged rollouts that are in progress.", counts.running},
+	    {"etcfs_rollouts_overdue", "gauge", "Staged rollouts that have exceeded their deadlines.", counts.overdue},
+	    {"etcfs_rollouts_stopped", "gauge", "Staged rollouts that were stopped, but not reverted.", counts.stopped},
+	    {"etcfs_rollouts_reverted", "gauge", "Paths whose last change was reverted, until that is acknowledged.",
+	     counts.reverted},
+	};
+	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
+}

@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/control/plans.h"
+
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <openssl/sha.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/problem.h"
+#include "base/proto.h"
+#include "base/visible.h"
+#include "store/object/sync_attr.h"
+#include "store/object/xattr.h"
+#include "store/subtree/synced_key.h"
+
+enum {
+	PLANS_HASH_BYTES = 18, /* of SHA-256 */
+	PLANS_NAMES_SHOWN = 3,
+};
+
+/* ---- the files of a rollout ---- */
+
+bool plans_ignore(struct bytes key)
+{
+	static const char *const temporary[] = {CONTROL_EDITOR_FILES};
+	AUTO_ARENA struct arena arena = {0};
+	char *path = arena_format(&arena, "/etc%s", arena_dup_string(&arena, key));
+	if (scope_holds(BYTES_LITERAL(CONTROL_USERS_KEY), key) || control_access_of(path) != CONTROL_ACCESS_NONE)
+		return true;
+	for (const char *name; (name = strsep(&path, "/")) != NULL;)
+		for (size_t at = 0; at < sizeof temporary / sizeof *temporary; at++)
+			if (fnmatch(temporary[at], name, 0) == 0)
+				return true;
+	return false;
+}
+
+static bool layout_spares(const Etcfs__Control__LocalLayout *layout, struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (layout->key[0] != '/' || !scope_holds(bytes_of_string(layout->key), key))
+		return false;
+	const char *path =
+	    arena_format(&arena, "%s%s", layout->path, arena_dup_string(&arena, bytes_from(key, strlen(layout->key))));
+	bool is_access = strcmp(layout->path, CONTROL_USERS) == 0 || control_access_of(path) != CONTROL_ACCESS_NONE;
+	for (size_t at = 0; at < layout->n_access; at++)
+		is_access |= fnmatch(layout->access[at], path, FNM_PATHNAME) == 0;
+	return is_access;
+}
+
+bool plans_spare(const Etcfs__Control__Plan *plan, struct bytes key)
+{
+	bool is_spared = plans_ignore(key);
+	for (size_t at = 0; at < plan->n_layouts && !is_spared; at++)
+		is_spared = layout_spares(plan->layouts[at], key);
+	return is_spared;
+}
+
+/* ---- fingerprints ---- */
+
+struct hashing {
+	struct kv_view *view;
+	int64_t revision;
+	size_t path_size;
+	struct bytes before;                     /* the last key that was added */
+	uint8_t hashes[2][SHA256_DIGEST_LENGTH]; /* of everything so far, and of the next piece */
+};
+
+static void hashing_add(struct hashing *hashing, struct bytes piece)
+{
+	SHA256(piece.data, piece.size, hashing->hashes[1]);
+	SHA256((const uint8_t *)hashing->hashes, sizeof hashing->hashes, hashing->hashes[0]);
+}
+
+/* Times and revisions do not count, so that restored files have their old hash again. For the same reason, a directory
+ * with default attributes has the same hash with and without a record of its own. */
+static enum err hashing_add_record(struct hashing *hashing, struct kv_record record)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct synced_key key;
+	struct bytes owner;
+	for (size_t size = hashing->path_size + 1; size <= record.key.size; size++)
+		if (record.key.data[size - 1] == '/' &&
+		    !bytes_have_prefix(hashing->before, bytes_of(record.key.data, size)))
+			hashing_add(hashing, bytes_of(record.key.data, size));
+	hashing->before = record.key;
+	TRY(synced_key_of(hashing->view, &record, &key));
+	if (xattr_find(key.attr.xattrs, BYTES_LITERAL(SYNC_ATTR_OWNER), &owner) != ERR_OK)
+		owner = BYTES_LITERAL(SYNC_ATTR_ROOT);
+	bool is_trusted = synced_key_is_trusted(&key), is_directory = S_ISDIR(key.attr.mode);
+	if (key.attr.mode == ATTR_MODE_DIRECTORY && is_trusted && bytes_equal(owner, BYTES_LITERAL(SYNC_ATTR_ROOT)))
+		return ERR_OK;
+	hashing_add(hashing, record.key);
+	hashing_add(hashing, bytes_of_string(arena_format(&arena, "%o %d %s", key.attr.mode, is_trusted,
+	                                                  arena_dup_string(&arena, owner))));
+	if (is_directory || !is_trusted) /* sync never installs an untrusted file */
+		return ERR_OK;
+	TRY(kv_get_at(hashing->view, record.key, hashing->revision, &arena, &record));
+	hashing_add(hashing, record.value);
+	return ERR_OK;
+}
+
+enum err plans_fingerprint(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
+                           Etcfs__Control__Fingerprint **ret_fingerprint)
+{
+	AUTO_ARENA struct arena scratch = {0};
+	const struct tree_range range = {.path = bytes_of_string(path), .revision = revision, .max = TREE_KEYS_MAX + 1};
+	struct hashing hashing = {.view = view, .revision = revision, .path_size = range.path.size};
+	struct tree_records found;
+	TRY(tree_read(view, &range, &scratch, &found));
+	if (found.count > TREE_KEYS_MAX)
+		return ERR_LIMIT;
+	for (size_t at = 0; at < found.count; at++)
+		if (found.records[at].lease == 0 && !plans_ignore(found.records[at].key))
+			TRY(hashing_add_record(&hashing, found.records[at]));
+	Etcfs__Control__Fingerprint *fingerprint = *ret_fingerprint = arena_take(arena, sizeof *fingerprint);
+	*fingerprint =
+	    (Etcfs__Control__Fingerprint){.base = PROTO_BASE(etcfs__control__fingerprint),
+	                                  .hash = arena_zero(arena, base64_text_size(PLANS_HASH_BYTES) + 1, 1),
+	                                  .revision = revision};
+	if (hashing.before.size != 0)
+		base64_write(bytes_of(hashing.hashes[0], PLANS_HASH_BYTES), fingerprint->hash);
+	return ERR_OK;
+}
+
+/* ---- descriptions ---- */
+
+static const char *plan_stage_text(const Etcfs__Control__Plan *plan, struct arena *arena)
+{
+	const char *text = arena_format(arena, "stage %" PRIu32 " of %zu", plan->stage, plan->n_stages);
+	if (plan->phase == ETCFS__CONTROL__STAGE_PHASE__approval)
+		return arena_format(arena, "%s: waiting for approval", text);
+	if (plan->n_machines == 0)
+		return arena_format(arena, "%s: waiting for a machine that can try the change", text);
+	if (plan->stage == plan->n_stages && plan->wanted != 0)
+		return arena_format(arena, "%s: trying the change on all machines", text);
+	text = arena_format(arena, "%s: trying the change on", text);
+	for (size_t at = 0; at < plan->n_machines && at < PLANS_NAMES_SHOWN; at++)
+		text = arena_format(arena, "%s%s %s", text, at != 0 ? "," : "", plan->machines[at]);
+	return plan->n_machines > PLANS_NAMES_SHOWN
+	           ? arena_format(arena, "%s and %zu more", text, plan->n_machines - PLANS_NAMES_SHOWN)
+	           : text;
+}
+
+static const char *plan_failure_text(const Etcfs__Control__StageFailure *failure, struct arena *arena)
+{
+	const char *verb = failure->is_reverted ? "the change was reverted" : "the rollout was stopped";
+	return failure->machine[0] != '\0'
+	           ? arena_format(arena, "%s because it failed on %s: %s", verb, failure->machine, failure->reason)
+	           : arena_format(arena, "%s: %s", verb, failure->reason);
+}
+
+void plans_describe(Etcfs__Control__PlanStatus *status, struct arena *arena)
+{
+	const Etcfs__Control__Plan *plan = status->plan;
+	const char *state = "running", *text = "waiting for the rollout to begin";
+	if (plan == NULL) {
+		state = "invalid";
+		text = "the plan is invalid, or the path has too many files; replace or remove the plan with 'etcfs "
+		       "rollout plan'";
+	} else if (strcmp(plan->good->hash, status->current->hash) == 0) {
+		bool is_reverted = plan->failure != NULL && plan->failure->is_reverted;
+		state = is_reverted && !plan->failure->is_acknowledged ? "reverted" : "idle";
+		text = is_reverted ? plan_failure_text(plan->failure, arena) : "no rollout is in progress";
+	} else if (plan->trying != NULL && strcmp(plan->trying->hash, status->current->hash) == 0 &&
+	           plan->phase != ETCFS__CONTROL__STAGE_PHASE__idle) {
+		bool is_stopped = plan->phase == ETCFS__CONTROL__STAGE_PHASE__stopped;
+		state = is_stopped                                             ? "stopped"
+		        : plan->phase == ETCFS__CONTROL__STAGE_PHASE__approval ? "approval"
+		                                                               : state;
+		text = is_stopped ? plan_failure_text(plan->failure, arena) : plan_stage_text(plan, arena);
+	}
+	status->state = (char *)state;
+	status->text = (char *)visible_string(text, arena);
+	status->limit_ms = plan != NULL ? stages_limit_ms(plan) : 0;
+}
+
+/* ---- plans ---- */
+
+static bool key_is_protected(const struct synced_key *key)
+{
+	return synced_key_is_trusted(key) && (key->attr.mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+bool plans_are_protected(struct kv_view *view, int64_t revision)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct synced_key directory;
+	return synced_key_at(view, BYTES_LITERAL(CONTROL_PLANS "/"), revision, &arena, &directory) == ERR_OK &&
+	       (directory.attr.mode == 0 || key_is_protected(&directory));
+}
+
+enum err plans_find(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
+                    Etcfs__Control__PlanStatus **ret_status)
+{
+	struct kv_record record;
+	struct synced_key key;
+	ProtobufCMessage *message = NULL;
+	TRY(kv_get_at(view, bytes_of_string(control_plan_key(bytes_of_string(path), arena)), revision, arena, &record));
+	TRY(synced_key_of(view, &record, &key));
+	if (!key_is_protected(&key) || !plans_are_protected(view, revision))
+		return ERR_NOT_FOUND;
+	Etcfs__Control__PlanStatus *status = arena_take(arena, sizeof *status);
+	etcfs__control__plan_status__init(status);
+	status->path = (char *)path;
+	status->revision = record.mod_revision;
+	enum err err = plans_fingerprint(view, path, revision, arena, &status->current);
+	if (err != ERR_OK && err != ERR_LIMIT)
+		return err;
+	if (err == ERR_OK &&
+	    control_read_json(&etcfs__control__plan__descriptor, record.value, arena, &message) == ERR_OK) {
+		Etcfs__Control__Plan *plan = (Etcfs__Control__Plan *)message;
+		status->plan = stages_is_valid(plan) && strcmp(plan->path, path) == 0 ? plan : NULL;
+	}
+	plans_describe(status, arena);
+	*ret_status = status;
+	return ERR_OK;
+}
+
+/* The inverse of control_plan_key(). NULL: no path has a plan with this key. */
+static const char *plans_path_of(struct bytes key, struct arena *arena)
+{
+	char *path = arena_dup_string(arena, bytes_from(key, strlen(CONTROL_PLANS))), *end = path;
+	for (const char *at = path; *at != '\0'; at += *at == '%' && strlen(at) >= 3 ? 3 : 1)
+		*end++ = *(strncmp(at, "%2F", 3) == 0 ? "/" : at);
+	*end = '\0';
+	bool is_plan = strlen(path) > 1 && !plans_ignore(key) &&
+	               bytes_equal(key, bytes_of_string(control_plan_key(bytes_of_string(path), arena)));
+	return is_plan ? path : NULL;
+}
+
+enum err plans_list(struct kv_view *view, struct bytes path, struct arena *arena,
+                    Etcfs__Control__PlansResponse *ret_list)
+{
+	const struct tree_range range = {
+	    .path = BYTES_LITERAL(CONTROL_PLANS), .revision = kv_view_revision(view), .max = CONTROL_PAGE_MAX};
+	struct tree_records found;
+	TRY(tree_read(view, &range, arena, &found));
+	etcfs__control__plans_response__init(ret_list);
+	ret_list->plans = arena_zero(arena, PLANS_MAX, sizeof(void *));
+	for (size_t at = 0; at < found.count && ret_list->n_plans < PLANS_MAX; at++) {
+		const char *planned = plans_path_of(found.records[at].key, arena);
+		if (planned == NULL || !scope_overlaps(bytes_of_string(planned), path))
+			continue;
+		enum err err = plans_find(view, planned, range.revision, arena, &ret_list->plans[ret_list->n_plans]);
+		if (err != ERR_OK && err != ERR_NOT_FOUND)
+			return err;
+		ret_list->n_plans += err == ERR_OK;
+	}
+	return ERR_OK;
+}
+
+bool plans_is_missing_in(const struct profile *profile, const char *path, struct arena *arena)
+{
+	return profile_includes(profile, bytes_of_string(path)) &&
+	       !profile_includes(profile, bytes_of_string(control_plan_key(bytes_of_string(path), arena)));
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reads the plans of staged rollouts, and the files that they are about, from the store. A plan is a file in
+ * CONTROL_PLANS. It is ignored unless only root can have written it. On any thread.
+ */
+#pragma once
+
+#include "api/control/stages.h"
+#include "store/object/profile.h"
+
+enum { PLANS_MAX = 64 };
+
+/* The plans at, above and below a path, with the fingerprints of their files. Everything is in the arena. */
+enum err plans_list(struct kv_view *view, struct bytes path, struct arena *arena,
+                    Etcfs__Control__PlansResponse *ret_list) MUST_USE;
+/* The plan of exactly this path, as it was at a revision. ERR_NOT_FOUND. */
+enum err plans_find(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
+                    Etcfs__Control__PlanStatus **ret_status) MUST_USE;
+/* Sets `state`, `text` and `limit_ms` from the other fields. */
+void plans_describe(Etcfs__Control__PlanStatus *status, struct arena *arena);
+/* False: the directory of the plans exists, and a user other than root could change it. */
+bool plans_are_protected(struct kv_view *view, int64_t revision);
+
+/* The hash is "" if the path has no files. */
+enum err plans_fingerprint(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
+                           Etcfs__Control__Fingerprint **ret_fingerprint) MUST_USE;
+/* Whether the key is no part of any rollout: an account, an access file, or an editor's temporary file. */
+bool plans_ignore(struct bytes key);
+/* Whether a revert must leave the key alone: it is ignored, or some machine treats it as an access file. */
+bool plans_spare(const Etcfs__Control__Plan *plan, struct bytes key);
+
+/* Whether the profile includes the path, but not its plan. */
+bool plans_is_missing_in(const struct profile *profile, const char *path, struct arena *arena);

@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/control/stages.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bug.h"
+#include "base/proto.h"
+
+enum { STAGES_ALL_PERCENT = 100 };
+
+/* ---- plans ---- */
+
+static bool plan_tries(const Etcfs__Control__Plan *plan, const char *hash)
+{
+	return plan->phase != ETCFS__CONTROL__STAGE_PHASE__idle && strcmp(plan->trying->hash, hash) == 0;
+}
+
+static bool plan_names(const Etcfs__Control__Plan *plan, const char *machine)
+{
+	for (size_t at = 0; at < plan->n_machines; at++)
+		if (strcmp(plan->machines[at], machine) == 0)
+			return true;
+	return false;
+}
+
+bool stages_is_valid(const Etcfs__Control__Plan *plan)
+{
+	if (plan->n_stages == 0 || plan->n_stages > STAGES_MAX || plan->good == NULL)
+		return false;
+	const Etcfs__Control__Stage *last = plan->stages[plan->n_stages - 1];
+	bool has_stage = plan->trying != NULL && plan->stage >= 1 && plan->stage <= plan->n_stages;
+	return last->percent == STAGES_ALL_PERCENT && !last->needs_approval &&
+	       (plan->phase == ETCFS__CONTROL__STAGE_PHASE__idle || has_stage) &&
+	       (plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped || plan->failure != NULL);
+}
+
+Etcfs__Control__Gate stages_gate(const Etcfs__Control__Plan *plan, const char *hash, const char *machine)
+{
+	Etcfs__Control__Gate gate = ETCFS__CONTROL__GATE__INIT;
+	if (strcmp(plan->good->hash, hash) == 0)
+		return gate;
+	bool is_tried = HAS_BUG(STAGES_ANY_CHANGE_ADMITTED) ? plan->trying != NULL : plan_tries(plan, hash);
+	bool runs = is_tried && plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped;
+	gate.repeats_test = runs && plan_names(plan, machine);
+	gate.is_closed = !gate.repeats_test && !(runs && plan->stage == plan->n_stages && plan->wanted != 0);
+	return gate;
+}
+
+/* The machines of a stage have the timeout twice: for the installation, and for the test after the bake time. */
+static uint64_t plan_stage_ms(const Etcfs__Control__Plan *plan, uint32_t stage)
+{
+	return plan->stages[stage - 1]->needs_approval ? plan->approval_ms : 2 * plan->timeout_ms + plan->bake_ms;
+}
+
+uint64_t stages_step_limit_ms(const Etcfs__Control__Plan *plan, const char *hash)
+{
+	return STAGES_SLACK_MS + (plan_tries(plan, hash) ? plan_stage_ms(plan, plan->stage) : 0);
+}
+
+uint64_t stages_limit_ms(const Etcfs__Control__Plan *plan)
+{
+	uint64_t limit_ms = STAGES_SLACK_MS;
+	for (uint32_t stage = 1; stage <= plan->n_stages; stage++)
+		limit_ms += plan_stage_ms(plan, stage);
+	return limit_ms;
+}
+
+/* ---- moves ---- */
+
+void stages_end(Etcfs__Control__Plan *plan, Etcfs__Control__Fingerprint *good)
+{
+	if (good != plan->good || (plan->failure != NULL && !plan->failure->is_reverted))
+		plan->failure = NULL;
+	plan->good = good;
+	plan->phase = ETCFS__CONTROL__STAGE_PHASE__idle;
+	plan->trying = NULL;
+	plan->stage = plan->wanted = 0;
+	plan->n_machines = 0;
+}
+
+static void plan_enter(Etcfs__Control__Plan *plan, uint32_t stage)
+{
+	if (plan->phase == ETCFS__CONTROL__STAGE_PHASE__stopped)
+		plan->failure = NULL;
+	plan->stage = stage;
+	plan->wanted = 0;
+	if (stage > plan->n_stages)
+		stages_end(plan, plan->trying);
+	else if (plan->stages[stage - 1]->needs_approval)
+		plan->phase = ETCFS__CONTROL__STAGE_PHASE__approval;
+	else
+		plan->phase = ETCFS__CONTROL__STAGE_PHASE__running;
+}
+
+/* The machine that has stopped the rollout is left out, or it would stop the next stage, too. */
+void stages_promote(Etcfs__Control__Plan *plan, struct arena *arena)
+{
+	char **names = arena_zero(arena, plan->n_machines + 1, sizeof *names);
+	size_t count = 0;
+	for (size_t at = 0; at < plan->n_machines; at++)
+		if (plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped ||
+		    strcmp(plan->machines[at], plan->failure->machine) != 0)
+			names[count++] = plan->machines[at];
+	plan->machines = names;
+	plan->n_machines = count;
+	plan_enter(plan, plan->stage + 1);
+}
+
+void stages_stop(Etcfs__Control__Plan *plan, const char *machine, const char *reason, struct arena *arena)
+{
+	plan->failure = arena_take(arena, sizeof *plan->failure);
+	*plan->failure = (Etcfs__Control__StageFailure){.base = PROTO_BASE(etcfs__control__stage_failure),
+	                                                .machine = (char *)machine,
+	                                                .reason = (char *)reason,
+	                                                .good_revision = plan->good->revision,
+	                                                .revision = plan->trying->revision};
+	plan->phase = ETCFS__CONTROL__STAGE_PHASE__stopped;
+}
+
+bool stages_may_store(const Etcfs__Control__PlanChangeRequest *change, int64_t plan_revision, const char *hash)
+{
+	return (change->revision == plan_revision || HAS_BUG(STAGES_STALE_PLAN_STORED)) &&
+	       (strcmp(change->hash, hash) == 0 || HAS_BUG(STAGES_REVERT_UNGUARDED));
+}
+
+/* ---- reports ---- */
+
+static enum standing followed_standing(const Etcfs__Control__Followed *followed, int64_t revision)
+{
+	bool is_failing = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed ||
+	                  followed->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+	bool is_held = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__held;
+	if (!followed->is_connected)
+		return STANDING_SILENT;
+	if (!followed->is_staged)
+		return STANDING_ABSENT;
+	if (followed->is_paused)
+		return STANDING_UNFIT;
+	if ((!followed->has_answered || followed->seen < revision) && !HAS_BUG(STAGES_OLD_REPORT_COUNTS))
+		return STANDING_BUSY;
+	if (followed->awaits_stage)
+		return is_failing || is_held ? STANDING_AILING : STANDING_WAITING;
+	if (is_held || (is_failing && followed->was_failing))
+		return HAS_BUG(STAGES_FAILING_MACHINE_PASSES) ? STANDING_PASSED : STANDING_UNFIT;
+	if (is_failing)
+		return STANDING_FAILED;
+	return followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? STANDING_PASSED : STANDING_BUSY;
+}
+
+struct stages_machine stages_judge(const Etcfs__Control__Plan *plan, const char *name, bool is_trusted,
+                                   const Etcfs__Control__MachineReport *report)
+{
+	struct stages_machine machine = {name, is_trusted, STANDING_ABSENT, ""};
+	if (report == NULL || report->trouble[0] != '\0')
+		machine.standing = STANDING_SILENT;
+	for (size_t at = 0; report != NULL && report->has_gate && at < report->n_paths; at++) {
+		const Etcfs__Control__Followed *followed = report->paths[at];
+		if (followed->by != ETCFS__CONTROL__FOLLOWED_BY__sync ||
+		    !bytes_equal(proto_bytes(followed->key), bytes_of_string(plan->path)))
+			continue;
+		enum standing standing = followed_standing(followed, plan->trying->revision);
+		if (standing > machine.standing)
+			machine = (struct stages_machine){name, is_trusted, standing, followed->reason};
+	}
+	return machine;
+}
+
+/* ---- steps ---- */
+
+struct step {
+	struct stages_timers *timers;
+	const struct stages_input *input;
+	struct arena *arena;
+	Etcfs__Control__Plan *plan; /* a copy */
+	uint64_t elapsed_ms;
+	bool reverts;
+	bool *is_named;                      /* for each machine of the input */
+	size_t all[STANDING_FAILED + 1];     /* the number of machines with each standing */
+	size_t present;                      /* machines that have opted in, or may have */
+	size_t fit;                          /* named ones that can pass */
+	const struct stages_machine *failed; /* named, and trusted if there is such a one. NULL: none */
+	const struct stages_machine *late;   /* the same for those that have not passed yet */
+};
+
+static int name_order(const void *left, const void *right)
+{
+	return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static void step_blame(const struct stages_machine **blamed, const struct stages_machine *machine)
+{
+	if (*blamed == NULL || (machine->is_trusted && !(*blamed)->is_trusted))
+		*blamed = machine;
+}
+
+static void step_count(struct step *step)
+{
+	Etcfs__Control__Plan *plan = step->plan;
+	char **names = arena_zero(step->arena, plan->n_machines + step->input->machine_count + 1, sizeof *names);
+	for (size_t at = 0; at < plan->n_machines; at++)
+		names[at] = plan->machines[at];
+	qsort(names, plan->n_machines, sizeof *names, name_order);
+	plan->machines = names;
+	step->is_named = arena_zero(step->arena, step->input->machine_count + 1, sizeof *step->is_named);
+	for (size_t at = 0; at < step->input->machine_count; at++) {
+		const struct stages_machine *machine = &step->input->machines[at];
+		step->all[machine->standing]++;
+		step->present += machine->standing != STANDING_ABSENT;
+		step->is_named[at] =
+		    bsearch(&machine->name, names, plan->n_machines, sizeof *names, name_order) != NULL;
+		if (!step->is_named[at] || machine->standing == STANDING_ABSENT || machine->standing == STANDING_UNFIT)
+			continue;
+		step->fit++;
+		if (machine->standing == STANDING_FAILED)
+			step_blame(&step->failed, machine);
+		else if (machine->standing != STANDING_PASSED &&
+		         !(machine->standing == STANDING_SILENT && HAS_BUG(STAGES_SILENCE_PASSES)))
+			step_blame(&step->late, machine);
+	}
+}
+
+static bool step_fail(struct step *step, const struct stages_machine *machine, const char *reason)
+{
+	stages_stop(step->plan, machine != NULL ? machine->name : "", reason, step->arena);
+	step->reverts =
+	    machine == NULL || machine->is_trusted || step->plan->trusts_all || HAS_BUG(STAGES_OBSERVER_REVERTS);
+	return true;
+}
+
+/* Names machines with this standing until `wanted` can pass. Returns whether it has named any. */
+static bool step_name(struct step *step, enum standing standing, size_t wanted)
+{
+	size_t before = step->fit;
+	for (size_t at = 0; at < step->input->machine_count && step->fit < wanted; at++) {
+		if (step->is_named[at] || step->input->machines[at].standing != standing)
+			continue;
+		step->plan->machines[step->plan->n_machines++] = (char *)step->input->machines[at].name;
+		step->fit++;
+	}
+	return step->fit != before;
+}
+
+static bool step_fill(struct step *step)
+{
+	return step_name(step, STANDING_WAITING, step->plan->wanted) || step_name(step, STANDING_AILING, 1);
+}
+
+/* The machine where the change was made already has it, so it is not waiting, and does not count toward a stage. */
+static bool step_choose(struct step *step)
+{
+	const Etcfs__Control__Stage *stage = step->plan->stages[step->plan->stage - 1];
+	uint64_t patience_ms = step->all[STANDING_WAITING] != 0 ? STAGES_ANSWERS_MS : step->plan->timeout_ms;
+	if (step->all[STANDING_BUSY] != 0 && step->timers->waited_ms < patience_ms)
+		return false;
+	size_t answering = step->present - step->all[STANDING_SILENT];
+	size_t wanted = stage->machines + (answering * stage->percent + STAGES_ALL_PERCENT - 1) / STAGES_ALL_PERCENT;
+	wanted = wanted > step->fit ? wanted : step->fit + 1;
+	step->plan->wanted = (uint32_t)(wanted < step->fit + STAGES_NAMES_MAX ? wanted : step->fit + STAGES_NAMES_MAX);
+	step_fill(step);
+	return true;
+}
+
+/* After the bake time, the machines must pass their tests once more. */
+static bool step_has_baked(struct step *step)
+{
+	struct stages_timers *timers = step->timers;
+	if (timers->has_baked || step->plan->bake_ms == 0 || step->plan->stage == step->plan->n_stages)
+		return true;
+	timers->baked_ms += step->elapsed_ms;
+	if (timers->baked_ms < step->plan->bake_ms)
+		return false;
+	timers->has_baked = true;
+	timers->question += !HAS_BUG(STAGES_TEST_NOT_REPEATED);
+	timers->waited_ms = 0;
+	return false;
+}
+
+static bool step_pass(struct step *step)
+{
+	Etcfs__Control__Plan *plan = step->plan;
+	plan_enter(plan, step->all[STANDING_PASSED] == step->present ? (uint32_t)plan->n_stages + 1 : plan->stage + 1);
+	step->timers->waited_ms = 0;
+	if (plan->phase == ETCFS__CONTROL__STAGE_PHASE__running)
+		step_choose(step);
+	return true;
+}
+
+/* Returns whether it has changed the plan. */
+static bool step_run(struct step *step)
+{
+	Etcfs__Control__Plan *plan = step->plan;
+	bool needs_approval = plan->phase == ETCFS__CONTROL__STAGE_PHASE__approval;
+	step_count(step);
+	if (needs_approval || plan->wanted == 0 || step->late != NULL)
+		step->timers->waited_ms += step->elapsed_ms;
+	if (step->failed != NULL)
+		return step_fail(step, step->failed, step->failed->reason);
+	if (step->fit == 0 && step->all[STANDING_PASSED] == step->present)
+		return step_pass(step); /* no machine is waiting for this change */
+	if (needs_approval)
+		return step->timers->waited_ms >= plan->approval_ms &&
+		       step_fail(step, NULL, "the change was not approved in time");
+	if (plan->wanted == 0)
+		return step_choose(step);
+	if (step_fill(step))
+		return true;
+	if (step->late != NULL)
+		return step->timers->waited_ms >= plan->timeout_ms &&
+		       step_fail(step, step->late,
+		                 step->late->standing == STANDING_SILENT ? "the machine stopped responding"
+		                                                         : "the machine did not finish in time");
+	return step->all[STANDING_PASSED] != 0 && step_has_baked(step) && step_pass(step);
+}
+
+bool stages_prepare(struct stages_timers *timers, const struct stages_input *input)
+{
+	const Etcfs__Control__Plan *plan = input->plan;
+	if (timers->revision != input->revision)
+		*timers = (struct stages_timers){.revision = input->revision, .question = timers->question + 1};
+	return plan_tries(plan, input->current->hash) && plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped;
+}
+
+static bool step_decide(struct step *step)
+{
+	Etcfs__Control__Plan *plan = step->plan;
+	const char *hash = step->input->current->hash;
+	if (strcmp(plan->good->hash, hash) == 0) {
+		bool was_idle = plan->phase == ETCFS__CONTROL__STAGE_PHASE__idle;
+		stages_end(plan, plan->good);
+		return !was_idle;
+	}
+	if (plan_tries(plan, hash))
+		return plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped && !step->input->lacks_reports &&
+		       step_run(step);
+	plan->trying = step->input->current;
+	if (HAS_BUG(STAGES_SECOND_CHANGE_CONTINUES) && plan->stage != 0)
+		return true;
+	plan->n_machines = 0;
+	plan_enter(plan, 1);
+	return true;
+}
+
+Etcfs__Control__PlanChangeRequest *stages_step(struct stages_timers *timers, const struct stages_input *input,
+                                               struct arena *arena)
+{
+	struct step step = {.timers = timers, .input = input, .arena = arena};
+	uint64_t gap_ms = timers->last_ms != 0 ? input->now_ms - timers->last_ms : 0;
+	step.elapsed_ms = gap_ms < STAGES_GAP_MS || HAS_BUG(STAGES_OUTAGE_COUNTS) ? gap_ms : STAGES_GAP_MS;
+	if (!input->lacks_reports || !HAS_BUG(STAGES_OUTAGE_COUNTS))
+		timers->last_ms = input->lacks_reports ? 0 : input->now_ms;
+	step.plan = arena_take(arena, sizeof *step.plan);
+	*step.plan = *input->plan;
+	if (!step_decide(&step))
+		return NULL;
+	Etcfs__Control__PlanChangeRequest *change = arena_take(arena, sizeof *change);
+	*change = (Etcfs__Control__PlanChangeRequest){.base = PROTO_BASE(etcfs__control__plan_change_request),
+	                                              .action = step.reverts ? ETCFS__CONTROL__PLAN_ACTION__revert
+	                                                                     : ETCFS__CONTROL__PLAN_ACTION__advance,
+	                                              .plan = step.plan,
+	                                              .revision = input->revision,
+	                                              .hash = input->current->hash};
+	return change;
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/rollout/staged.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/proto.h"
+#include "base/visible.h"
+#include "cli/local/synced.h"
+
+static bool status_is(const Etcfs__Control__PlanStatus *status, const char *state)
+{
+	return strcmp(status->state, state) == 0;
+}
+
+static bool status_runs(const Etcfs__Control__PlanStatus *status)
+{
+	return status_is(status, "running") || status_is(status, "approval");
+}
+
+static const Etcfs__Control__StageFailure *status_failure(const Etcfs__Control__PlanStatus *status)
+{
+	return status->plan != NULL ? status->plan->failure : NULL;
+}
+
+/* A revert counts if nobody has acknowledged it, or if it has happened since the last call. The second condition also
+ * finds an abort, and a revert that another change has followed. */
+static bool staged_has_failed(const struct staged *staged, const Etcfs__Control__PlanStatus *status)
+{
+	const Etcfs__Control__StageFailure *failure = status_failure(status);
+	for (size_t at = 0; failure != NULL && staged->plans != NULL && at < staged->plans->n_plans; at++) {
+		const Etcfs__Control__PlanStatus *old = staged->plans->plans[at];
+		const Etcfs__Control__StageFailure *known = status_failure(old);
+		if (strcmp(old->path, status->path) == 0 && failure->is_reverted &&
+		    (known == NULL || known->revision != failure->revision))
+			return true;
+	}
+	return !status_runs(status) && !status_is(status, "idle");
+}
+
+enum cli_exit staged_read(struct staged *staged, const struct invocation *invocation, struct bytes path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__PlansRequest request = {.base = PROTO_BASE(etcfs__control__plans_request),
+	                                              .path = proto_data(path)};
+	Etcfs__Control__PlansResponse *plans;
+	if (control_access_of(arena_format(&arena, "/etc%s", arena_dup_string(&arena, path))) != CONTROL_ACCESS_NONE)
+		return EXIT_OK;
+	enum err err = client_try(invocation, "plans", &request.base, &arena, &plans);
+	if (err == ERR_UNSUPPORTED)
+		return EXIT_OK;
+	if (err != ERR_OK)
+		return command_fail_to(invocation->problem, EXIT_FAILED, "cannot read the rollout plans: %s",
+		                       err_text(err));
+	staged->progress = NULL;
+	for (size_t at = 0; at < plans->n_plans; at++) {
+		const Etcfs__Control__PlanStatus *status = plans->plans[at];
+		if (staged->failed == NULL && staged_has_failed(staged, status))
+			staged->failed = control_copy(&status->base, &staged->kept);
+		if (!status_runs(status))
+			continue;
+		staged->progress = visible_string(arena_format(&arena, "%s: %s", status->path, status->text), &arena);
+		staged->limit_ms = status->limit_ms > staged->limit_ms ? status->limit_ms : staged->limit_ms;
+	}
+	const struct arena old = staged->arena;
+	staged->arena = arena;
+	arena = old;
+	staged->plans = plans->n_plans != 0 ? plans : NULL;
+	return EXIT_OK;
+}
+
+void staged_find_output(struct staged *staged, const char *machine, const Etcfs__Control__MachineReport *report)
+{
+	const Etcfs__Control__StageFailure *failure = staged->failed != NULL ? status_failure(staged->failed) : NULL;
+	if (failure == NULL || staged->output != NULL || report == NULL || strcmp(failure->machine, machine) != 0)
+		return;
+	for (size_t at = 0; at < report->n_paths; at++)
+		if (report->paths[at]->is_staged && report->paths[at]->output[0] != '\0' &&
+		    bytes_equal(proto_bytes(report->paths[at]->key), bytes_of_string(staged->failed->path)))
+			staged->output = arena_format(&staged->kept, "%s", report->paths[at]->output);
+}
+
+void staged_print_output(const char *output, struct arena *arena)
+{
+	char *rest = arena_format(arena, "%s", output);
+	for (const char *line; output[0] != '\0' && (line = strsep(&rest, "\n")) != NULL;)
+		fprintf(stderr, "  | %s\n", visible_string(line, arena));
+}
+
+static void status_explain(const Etcfs__Control__PlanStatus *status, const char *output)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__Plan *plan = status->plan;
+	const char *path = synced_quote(visible_string(status->path, &arena), &arena);
+	command_fail(EXIT_FAILED, "%s: %s", status->path, status->text);
+	staged_print_output(output != NULL ? output : "", &arena);
+	if (plan == NULL || (plan->trying == NULL && plan->failure == NULL))
+		return;
+	bool is_over = plan->trying == NULL || (plan->failure != NULL && plan->failure->is_reverted && output != NULL);
+	int64_t revision = is_over ? plan->failure->revision : plan->trying->revision;
+	fprintf(stderr, "  to see the change: etcfs diff %" PRId64 " %" PRId64 " %s\n",
+	        is_over ? plan->failure->good_revision : plan->good->revision, revision, path);
+	if (status_is(status, "approval") || status_is(status, "stopped"))
+		fprintf(stderr,
+		        "  to continue:       etcfs rollout promote --revision %" PRId64 " %s\n"
+		        "  to revert it:      etcfs rollout abort --revision %" PRId64 " %s\n",
+		        revision, path, revision, path);
+}
+
+void staged_explain(const struct staged *staged)
+{
+	if (staged->failed != NULL)
+		status_explain(staged->failed, staged->output != NULL ? staged->output : "");
+	for (size_t at = 0; staged->plans != NULL && at < staged->plans->n_plans; at++) {
+		const Etcfs__Control__PlanStatus *status = staged->plans->plans[at];
+		if (!status_is(status, "idle") &&
+		    (staged->failed == NULL || strcmp(status->path, staged->failed->path) != 0))
+			status_explain(status, NULL);
+	}
+}
+
+void staged_fini(struct staged *staged)
+{
+	arena_fini(&staged->arena);
+	arena_fini(&staged->kept);
+}
