@@ -242,12 +242,13 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->pages = pages_new(fs);
 	fs->watchers = watchers_new(options->read_lease_ms);
 	fs->names = cached_names_new();
-	fs->cache = cache_new(fs);
+	fs->cache = cache_new(fs, (struct cache_readers){.lease = paged_lease, .end_lease = paged_end_lease});
 	fs->expirer = expirer_new(&(struct expirer_options){.mount_point = fs->options.mount_point,
 	                                                    .nodes = fs->nodes,
 	                                                    .names = fs->names,
 	                                                    .attributes = fs_attributes,
 	                                                    .begins = cache_expiry_begins,
+	                                                    .invalidate = reply_forget_name,
 	                                                    .ended = cache_continue,
 	                                                    .argument = fs});
 	struct replay_options replay = {
@@ -513,7 +514,9 @@ static uint64_t fs_pause_until_ns(const struct fs *fs)
 	return clock_steady_ns() + (write_ms < half_ms ? write_ms : half_ms) * CLOCK_NS_PER_MS;
 }
 
-_Static_assert(CACHED_NAMES_MS + 2 * CACHED_NAMES_TAKE_MS <= FS_PREPARE_MS_MAX, "by then, all names have expired");
+_Static_assert(CACHED_NAMES_DIRECTORY_MS + 2 * CACHED_NAMES_TAKE_MS <= FS_PREPARE_MS_MAX &&
+                   CACHED_NAMES_OVERDUE_MS < CACHED_NAMES_DIRECTORY_MS,
+               "by then, all names have expired");
 
 /* The next daemon would not correct what the kernel has cached. */
 bool fs_prepare_pause(struct fs *fs, uint64_t until_ns)

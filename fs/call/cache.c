@@ -18,6 +18,7 @@ struct leased {
 
 struct cache {
 	struct fs *fs;
+	struct cache_readers readers;
 	pthread_mutex_t mutex; /* protects the rest. With it, only other leaves are taken */
 	struct map leased;     /* by node id */
 	struct call *held;     /* linked by next_waiter */
@@ -34,6 +35,31 @@ static void cache_drop_long(void *argument, struct node *node)
 	reply_forget_attr(cache->fs, node_id(node));
 	node_set_asked(node); /* a watch may have been set without a request */
 	atomic_store(&cached->is_long, false);
+}
+
+static void cache_drop_one_locked(struct cache *cache, uint64_t id)
+{
+	struct leased *leased = map_remove(&cache->leased, id);
+	if (leased != NULL)
+		reply_forget_attr(cache->fs, id);
+	free(leased);
+}
+
+void cache_drop_paged(struct cache *cache, struct node *node)
+{
+	if (!fs_reads_pages(cache->fs))
+		return;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
+	cache_drop_one_locked(cache, node_id(node));
+	cache->readers.end_lease(node_get_stage(cache->fs->nodes, node));
+}
+
+/* The lease of a changed file is over. But if cache_review() dropped its attributes later, the kernel could ignore the
+ * answer with the new size. */
+static void cache_drop_changed(void *cache, struct node *node)
+{
+	cache_drop_long(cache, node);
+	cache_drop_paged(cache, node);
 }
 
 /* Drops the attributes whose lease ends by this time. The kernel counts from when a thread has taken the answer, so it
@@ -91,7 +117,7 @@ static void cache_follow_record(struct cache *cache, uint64_t record_id, int64_t
 		return;
 	const struct node_look look = node_look(cache->fs->nodes, node, &arena);
 	cached_names_doubt(cache->fs->names, look.parent_id, look.segment, revision);
-	cache_drop_long(cache, node);
+	cache_drop_changed(cache, node);
 	node_unpin(cache->fs->nodes, node);
 }
 
@@ -109,7 +135,7 @@ void cache_follow(struct cache *cache, const struct kv_change *change)
 void cache_follow_replaced(struct cache *cache, int64_t revision)
 {
 	cached_names_doubt_all(cache->fs->names, revision);
-	node_each_held(cache->fs->nodes, cache_drop_long, cache);
+	node_each_held(cache->fs->nodes, cache_drop_changed, cache);
 }
 
 /* ---- leases: rule 1 ---- */
@@ -172,7 +198,7 @@ double cache_name_s(struct call *call)
 	    !cached_names_add(fs->names, &name, call->thread, clock_steady_ms()))
 		return 0;
 	if (cache_lease_ns(call) != 0)
-		return (double)CACHED_NAMES_MS / 1000;
+		return (double)cached_names_valid_ms(&name) / 1000;
 	cached_names_doubt(fs->names, name.directory, look.segment, 0);
 	return 0;
 }
@@ -189,7 +215,7 @@ static bool cache_may_keep_attr(struct call *call)
 	       !cached_names_are_under_way(fs->names, look.id, clock_steady_ms());
 }
 
-/* The end of the attributes; 0: now; UINT64_MAX: after CACHED_NAMES_MS. Threads that drop attributes take the mutex,
+/* The end of the attributes; 0: now; UINT64_MAX: after CACHED_NAMES_FILE_MS. Threads that drop attributes take the mutex,
  * too. So they find the node, or this finds the lease gone. */
 static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 {
@@ -206,7 +232,8 @@ static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 		atomic_store(&cached->is_long, was_long);
 	}
 	uint64_t until_ns = cache_lease_ns(call);
-	if (until_ns == 0 || (file != CACHE_DIRECTORY && fs_reads_pages(call->fs))) /* then each read(2) must ask */
+	if (until_ns == 0 ||
+	    (file != CACHE_DIRECTORY && fs_reads_pages(call->fs) && !cache->readers.lease(call, until_ns)))
 		return 0;
 	struct leased *leased = map_find(&cache->leased, id);
 	if (leased == NULL)
@@ -223,7 +250,7 @@ void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_fil
 	bool keeps = call->fresh && file != CACHE_FILE_UNSAVED && cache_may_keep_attr(call);
 	uint64_t until_ns = keeps ? cache_keep_attr(call, file) : 0;
 	if (until_ns == 0 || until_ns == UINT64_MAX)
-		fuse_reply_attr(call->req, stat, until_ns == 0 ? 0 : (double)CACHED_NAMES_MS / 1000);
+		fuse_reply_attr(call->req, stat, until_ns == 0 ? 0 : (double)CACHED_NAMES_FILE_MS / 1000);
 	else
 		timed_reply_attr(call->req, stat, until_ns);
 }
@@ -378,10 +405,7 @@ void cache_expiry_begins(void *fs, uint64_t directory)
 {
 	struct cache *cache = ((struct fs *)fs)->cache;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
-	struct leased *leased = map_remove(&cache->leased, directory);
-	if (leased != NULL)
-		reply_forget_attr(fs, directory);
-	free(leased);
+	cache_drop_one_locked(cache, directory);
 }
 
 void cache_continue(void *fs)
@@ -399,10 +423,11 @@ void cache_review(struct cache *cache)
 
 /* ---- start and end ---- */
 
-struct cache *cache_new(struct fs *fs)
+struct cache *cache_new(struct fs *fs, struct cache_readers readers)
 {
 	struct cache *cache = memory_new(sizeof *cache);
 	cache->fs = fs;
+	cache->readers = readers;
 	pthread_mutex_init(&cache->mutex, NULL);
 	return cache;
 }
@@ -422,14 +447,10 @@ static void cache_close(struct cache *cache)
 	node_each_held(cache->fs->nodes, cache_drop_long, cache);
 }
 
-/* One name at a time, so that no directory is held up for long. */
 bool cache_empty(struct cache *cache, uint64_t until_ns)
 {
 	cache_close(cache);
-	for (uint64_t directory; (directory = cached_names_close(cache->fs->names)) != 0;)
-		if (!cached_names_await(cache->fs->names, directory, until_ns) || clock_steady_ns() >= until_ns)
-			return false;
-	return true;
+	return cached_names_close(cache->fs->names, until_ns);
 }
 
 void cache_stop(struct cache *cache)

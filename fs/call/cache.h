@@ -7,7 +7,8 @@
  * long, and are corrected before the kernel gets the directory's attributes again.
  *
  *   attributes of a directory, or of a file that is open or just was      until the lease ends
- *   names, and attributes of other files                                  CACHED_NAMES_MS
+ *   names of directories                                                  CACHED_NAMES_DIRECTORY_MS
+ *   names and attributes of other files                                   CACHED_NAMES_FILE_MS
  *   missing names, files with several names, unsaved content              not at all
  *
  * Rules:
@@ -37,6 +38,7 @@ struct call;
 struct fs;
 struct node;
 struct object;
+struct stage;
 
 enum {
 	/* A file that was opened in this time gets attributes as an open one does: it is likely to be opened again. */
@@ -53,11 +55,17 @@ struct cache_cover {
 	uint64_t permissions;   /* cache_permissions() in that view */
 };
 
+/* For a kernel that reads through its page cache: see fs/stage/paged.h. Both are called with the cache's mutex held. */
+struct cache_readers {
+	bool (*lease)(struct call *call, uint64_t until_ns);
+	void (*end_lease)(struct stage *stage);
+};
+
 struct cache;
-struct cache *cache_new(struct fs *fs);
+struct cache *cache_new(struct fs *fs, struct cache_readers readers);
 enum err cache_start(struct cache *cache) MUST_USE;
 /* Makes the kernel forget everything, for a daemon that follows. False: it has not finished by this time; call it
- * again. If the helper is slow or stuck, the names eventually time out, and cache_review() notices that. */
+ * again. If the helper is slow or stuck, cache_review() ends the names within about a minute. */
 bool cache_empty(struct cache *cache, uint64_t until_ns);
 /* Call it while the session is still served. */
 void cache_stop(struct cache *cache);
@@ -96,5 +104,7 @@ enum cache_file { CACHE_DIRECTORY, CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FIL
 void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file);
 /* Call it after the file has got its handle, and before the kernel gets the answer. Does not wait. */
 void cache_opened(struct cache *cache, struct node *node);
+/* Makes the kernel drop the file's leased attributes, if it reads through its page cache. Does not wait. */
+void cache_drop_paged(struct cache *cache, struct node *node);
 /* Rule 5, for the names of a parked call. Then runs the call. */
 void cache_run_removal(struct call *call);

@@ -438,6 +438,8 @@ static void call_propose(struct call *call)
 	command.txn.note = buffer_bytes(&note);
 	if (command.is_shown && !fs_reads_pages(call->fs)) /* a write of a mapping voids no answer that is under way */
 		reply_forget_attr(call->fs, node_id(call->nodes[0]));
+	else if (command.is_shown)
+		cache_drop_paged(call->fs->cache, call->nodes[0]);
 	call_arm(call);
 	if (err == ERR_OK)
 		err = replica_propose(call->fs->replica, &command, call->deadline_ns, call_proposed, call);

@@ -2,6 +2,8 @@
 #include "fs/call/reply.h"
 
 #include <errno.h>
+#include <linux/fuse.h>
+#include <sys/uio.h>
 
 #include "base/bug.h"
 #include "fs/call/folder.h"
@@ -11,6 +13,20 @@ enum { ONLY_ATTRIBUTES = -1 /* fuse_lowlevel.h: a negative offset */ };
 void reply_forget_attr(struct fs *fs, uint64_t id)
 {
 	fuse_lowlevel_notify_inval_inode(fs->session, id, ONLY_ATTRIBUTES, 0);
+}
+
+/* Older versions of libfuse and of the kernel's headers lack FUSE_EXPIRE_ONLY, which keeps the mounts on the name.
+ * Kernels before 6.2 ignore the flag. */
+bool reply_forget_name(void *fs, const struct cached_name *name)
+{
+	struct {
+		struct fuse_out_header header;
+		uint64_t directory;
+		uint32_t name_size, only_expire;
+	} notice = {{.error = FUSE_NOTIFY_INVAL_ENTRY}, name->directory, (uint32_t)strlen(name->name), 1};
+	const struct iovec parts[] = {{&notice, sizeof notice}, {(void *)name->name, notice.name_size + 1}};
+	notice.header.len = (uint32_t)(parts[0].iov_len + parts[1].iov_len);
+	return writev(fuse_session_fd(((struct fs *)fs)->session), parts, 2) >= 0 || errno == ENOENT;
 }
 
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)

@@ -5,11 +5,14 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/queue.h>
+#include <sys/stat.h>
 
+#include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "base/random.h"
 #include "base/wait.h"
 #include "fs/options.h"
 
@@ -21,6 +24,8 @@ struct name {
 	enum name_state state;
 	int32_t thread; /* that got the newest answer */
 	uint64_t added_ms;
+	uint64_t waiting_ms; /* when a sweep first found it expiring; 0: none has */
+	bool is_overdue;
 	int64_t doubted_revision;
 	LIST_ENTRY(name) in_directory;
 	TAILQ_ENTRY(name) in_queue;
@@ -43,11 +48,13 @@ struct taker {
 
 struct cached_names {
 	pthread_mutex_t mutex; /* protects all below; a leaf */
-	pthread_cond_t work, progress;
+	pthread_cond_t work, progress, overdue;
 	struct map by_name, directories;
-	struct name_queue valid, expiring; /* oldest first */
+	struct name_queue valid_directories, valid_files, expiring; /* oldest first */
+	struct random random;
+	uint64_t closed_ms; /* when a sweep first found is_closed */
 	struct taker takers[CACHED_NAMES_THREADS];
-	bool is_closed, is_stopped;
+	bool is_closed, is_stopped, wants_shrink;
 };
 
 /* ---- the tables ---- */
@@ -90,16 +97,37 @@ static bool directory_is_expiring(const struct directory *directory)
 	return directory != NULL && !LIST_EMPTY(&directory->names[NAME_EXPIRING]);
 }
 
+static bool name_is_of_file(const struct cached_name *cached)
+{
+	return !S_ISDIR(cached->type) && cached->node != cached->directory;
+}
+
+static struct name_queue *name_queue_of(struct cached_names *names, const struct name *name)
+{
+	if (name->state == NAME_EXPIRING)
+		return &names->expiring;
+	return name_is_of_file(&name->cached) ? &names->valid_files : &names->valid_directories;
+}
+
+/* Prefers a name that is not expiring yet. NULL: the table is empty. */
+static struct name *name_any(const struct cached_names *names)
+{
+	if (!TAILQ_EMPTY(&names->valid_files))
+		return TAILQ_FIRST(&names->valid_files);
+	return TAILQ_FIRST(TAILQ_EMPTY(&names->valid_directories) ? &names->expiring : &names->valid_directories);
+}
+
 static void name_move(struct cached_names *names, struct name *name, enum name_state state)
 {
 	if (name->state == NAME_EXPIRING)
 		return;
+	struct name_queue *valid = name_queue_of(names, name);
 	name->state = state;
 	LIST_REMOVE(name, in_directory);
 	LIST_INSERT_HEAD(&name->directory->names[state], name, in_directory);
 	if (state != NAME_EXPIRING)
 		return;
-	TAILQ_REMOVE(&names->valid, name, in_queue);
+	TAILQ_REMOVE(valid, name, in_queue);
 	TAILQ_INSERT_TAIL(&names->expiring, name, in_queue);
 	pthread_cond_signal(&names->work);
 }
@@ -115,7 +143,8 @@ static struct name *name_new(struct cached_names *names, const struct cached_nam
 	if (map_find(&names->by_name, name_hash(cached->directory, text)) == NULL)
 		map_set(&names->by_name, name_hash(cached->directory, text), name);
 	LIST_INSERT_HEAD(&name->directory->names[NAME_CACHED], name, in_directory);
-	TAILQ_INSERT_TAIL(&names->valid, name, in_queue);
+	struct name_queue *queue = name_queue_of(names, name);
+	TAILQ_INSERT_TAIL(queue, name, in_queue);
 	return name;
 }
 
@@ -124,7 +153,8 @@ static void name_free(struct cached_names *names, struct name *name)
 	uint64_t hash = name_hash(name->cached.directory, bytes_of_string(name->text));
 	if (map_find(&names->by_name, hash) == name)
 		map_remove(&names->by_name, hash);
-	TAILQ_REMOVE(name->state == NAME_EXPIRING ? &names->expiring : &names->valid, name, in_queue);
+	struct name_queue *queue = name_queue_of(names, name);
+	TAILQ_REMOVE(queue, name, in_queue);
 	LIST_REMOVE(name, in_directory);
 	directory_sweep(names, name->directory);
 	free(name);
@@ -143,22 +173,23 @@ struct cached_names *cached_names_new(void)
 	pthread_mutex_init(&names->mutex, NULL);
 	wait_cond_init(&names->work);
 	wait_cond_init(&names->progress);
-	TAILQ_INIT(&names->valid);
+	wait_cond_init(&names->overdue);
+	TAILQ_INIT(&names->valid_directories);
+	TAILQ_INIT(&names->valid_files);
 	TAILQ_INIT(&names->expiring);
 	return names;
 }
 
 void cached_names_free(struct cached_names *names)
 {
-	while (!TAILQ_EMPTY(&names->valid))
-		name_free(names, TAILQ_FIRST(&names->valid));
-	while (!TAILQ_EMPTY(&names->expiring))
-		name_free(names, TAILQ_FIRST(&names->expiring));
+	for (struct name *name; (name = name_any(names)) != NULL;)
+		name_free(names, name);
 	check(names->directories.count == 0);
 	map_fini(&names->by_name);
 	map_fini(&names->directories);
 	pthread_cond_destroy(&names->work);
 	pthread_cond_destroy(&names->progress);
+	pthread_cond_destroy(&names->overdue);
 	pthread_mutex_destroy(&names->mutex);
 	free(names);
 }
@@ -181,6 +212,11 @@ static bool name_is_under_way(struct cached_names *names, const struct name *nam
 	return name->thread != 0 && taker->node == name->cached.node && taker_is_busy(taker, now_ms);
 }
 
+uint64_t cached_names_valid_ms(const struct cached_name *cached)
+{
+	return name_is_of_file(cached) ? CACHED_NAMES_FILE_MS : CACHED_NAMES_DIRECTORY_MS;
+}
+
 bool cached_names_add(struct cached_names *names, const struct cached_name *cached, int32_t thread, uint64_t now_ms)
 {
 	struct bytes text = bytes_of_string(cached->name);
@@ -197,6 +233,8 @@ bool cached_names_add(struct cached_names *names, const struct cached_name *cach
 			return false;
 		name_free(names, name);
 	}
+	if (names->by_name.count >= CACHED_NAMES_KEPT)
+		pthread_cond_signal(&names->work);
 	if (names->by_name.count >= CACHED_NAMES_MAX)
 		return false;
 	name_new(names, cached, now_ms)->thread = thread;
@@ -247,19 +285,37 @@ void cached_names_unpin(struct cached_names *names, uint64_t directory)
 /* The kernel counts from the moment at which it takes the answer. */
 static bool name_is_over(const struct name *name, uint64_t now_ms)
 {
-	return now_ms > name->added_ms + CACHED_NAMES_MS + CACHED_NAMES_TAKE_MS;
+	return now_ms > name->added_ms + CACHED_NAMES_DIRECTORY_MS + CACHED_NAMES_TAKE_MS;
+}
+
+/* After cached_names_close(), each name has been waiting since then, although only one at a time is expiring. */
+static void name_review_file(struct cached_names *names, struct name *name, uint64_t now_ms)
+{
+	if (name->waiting_ms == 0)
+		name->waiting_ms = names->is_closed ? names->closed_ms : now_ms;
+	name->is_overdue = now_ms >= name->waiting_ms + CACHED_NAMES_OVERDUE_MS;
+	if (name->is_overdue)
+		pthread_cond_signal(&names->overdue);
 }
 
 void cached_names_sweep(struct cached_names *names, uint64_t now_ms)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
-	for (struct name *name = TAILQ_FIRST(&names->valid), *next; name && name_is_over(name, now_ms); name = next) {
-		next = TAILQ_NEXT(name, in_queue);
-		name_free(names, name);
+	struct name *oldest = TAILQ_FIRST(&names->valid_directories);
+	for (struct name *next; oldest != NULL && name_is_over(oldest, now_ms); oldest = next) {
+		next = TAILQ_NEXT(oldest, in_queue);
+		name_free(names, oldest);
 	}
+	if (names->is_closed && names->closed_ms == 0)
+		names->closed_ms = now_ms;
+	bool all_are_overdue = names->is_closed && now_ms >= names->closed_ms + CACHED_NAMES_OVERDUE_MS;
+	while (all_are_overdue && !TAILQ_EMPTY(&names->valid_files))
+		name_move(names, TAILQ_FIRST(&names->valid_files), NAME_EXPIRING);
 	for (struct name *name = TAILQ_FIRST(&names->expiring), *next; name != NULL; name = next) {
 		next = TAILQ_NEXT(name, in_queue);
-		if (name_is_over(name, now_ms))
+		if (name_is_of_file(&name->cached))
+			name_review_file(names, name, now_ms);
+		else if (name_is_over(name, now_ms))
 			name_free(names, name);
 	}
 	pthread_cond_broadcast(&names->progress);
@@ -285,7 +341,9 @@ void cached_names_doubt(struct cached_names *names, uint64_t directory, struct b
 void cached_names_doubt_all(struct cached_names *names, int64_t revision)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
-	for (struct name *name = TAILQ_FIRST(&names->valid); name != NULL; name = TAILQ_NEXT(name, in_queue))
+	uint64_t hash;
+	void *name;
+	for (size_t at = 0; map_next(&names->by_name, &at, &hash, &name);)
 		name_doubt(names, name, revision);
 }
 
@@ -340,15 +398,24 @@ void cached_names_expire_self(struct cached_names *names, uint64_t directory, ui
 		name_move(names, name_new(names, &self, now_ms), NAME_EXPIRING);
 }
 
-uint64_t cached_names_close(struct cached_names *names)
+bool cached_names_close(struct cached_names *names, uint64_t deadline_ns)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
-	struct name *name = TAILQ_FIRST(TAILQ_EMPTY(&names->valid) ? &names->expiring : &names->valid);
+	names->wants_shrink |= !names->is_closed && names->by_name.count > CACHED_NAMES_FEW;
 	names->is_closed = true;
-	if (name == NULL)
-		return 0;
-	name_move(names, name, NAME_EXPIRING);
-	return name->cached.directory;
+	pthread_cond_signal(&names->work);
+	while (name_any(names) != NULL)
+		if (names->is_stopped || !wait_until(&names->progress, &names->mutex, deadline_ns))
+			return false;
+	return true;
+}
+
+bool cached_names_want_shrink(struct cached_names *names)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	bool wants = names->wants_shrink;
+	names->wants_shrink = false;
+	return wants;
 }
 
 bool cached_names_are_expiring(struct cached_names *names, uint64_t directory)
@@ -366,9 +433,37 @@ bool cached_names_await(struct cached_names *names, uint64_t directory, uint64_t
 	return true;
 }
 
+static bool cached_names_are_too_many(const struct cached_names *names)
+{
+	return !names->is_stopped &&
+	       (names->is_closed ? name_any(names) != NULL : names->by_name.count > CACHED_NAMES_KEPT);
+}
+
+/* While there is a choice, skips a name that the helper might have to wait for, because its directory would be blocked
+ * in the meantime. */
+static void cached_names_evict(struct cached_names *names, uint64_t now_ms)
+{
+	if (names->is_closed) {
+		name_move(names, name_any(names), NAME_EXPIRING);
+		return;
+	}
+	size_t at = random_below(&names->random, names->by_name.capacity);
+	uint64_t hash;
+	void *found;
+	if (!map_next(&names->by_name, &at, &hash, &found))
+		return;
+	struct name *name = found;
+	if (HAS_BUG(EVICTED_NAME_KEPT))
+		name_free(names, name);
+	else if (name->directory->pins == 0 && !name_is_under_way(names, name, now_ms))
+		name_move(names, name, NAME_EXPIRING);
+}
+
 bool cached_names_next(struct cached_names *names, uint64_t now_ms, struct arena *arena, struct cached_name *ret_name)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	if (TAILQ_EMPTY(&names->expiring) && cached_names_are_too_many(names))
+		cached_names_evict(names, now_ms);
 	const struct name *name = TAILQ_FIRST(&names->expiring);
 	while (name != NULL && name_is_under_way(names, name, now_ms))
 		name = TAILQ_NEXT(name, in_queue);
@@ -425,10 +520,28 @@ bool cached_names_done(struct cached_names *names, const struct cached_name *cac
 bool cached_names_sleep(struct cached_names *names)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
-	uint64_t until_ns = TAILQ_EMPTY(&names->expiring) ? UINT64_MAX : clock_steady_ns() + CLOCK_NS_PER_MS;
+	bool is_idle = TAILQ_EMPTY(&names->expiring) && !cached_names_are_too_many(names);
+	uint64_t until_ns = is_idle ? UINT64_MAX : clock_steady_ns() + CLOCK_NS_PER_MS;
 	if (!names->is_stopped)
 		wait_until(&names->work, &names->mutex, until_ns);
 	return !names->is_stopped;
+}
+
+bool cached_names_await_overdue(struct cached_names *names, struct arena *arena, struct cached_name *ret_name)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	while (!names->is_stopped) {
+		struct name *name = TAILQ_FIRST(&names->expiring);
+		while (name != NULL && !name->is_overdue)
+			name = TAILQ_NEXT(name, in_queue);
+		if (name != NULL) {
+			name->is_overdue = false; /* if the caller fails, the next sweep offers the name again */
+			*ret_name = name_copy(name, arena);
+			return true;
+		}
+		pthread_cond_wait(&names->overdue, &names->mutex);
+	}
+	return false;
 }
 
 void cached_names_stop(struct cached_names *names)
@@ -436,5 +549,6 @@ void cached_names_stop(struct cached_names *names)
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
 	names->is_closed = names->is_stopped = true;
 	pthread_cond_broadcast(&names->work);
+	pthread_cond_broadcast(&names->overdue);
 	pthread_cond_broadcast(&names->progress);
 }

@@ -13,6 +13,12 @@
  *     make it valid again. The same thread proves it by its next request, or by sleeping or ending. Otherwise
  *     CACHED_NAMES_TAKE_MS must pass.
  *  3. A directory gets no names while one of its names expires, or while a program of this machine changes it.
+ *  4. No name is expiring for more than about a minute, even if the helper is stuck. The name of a directory times out
+ *     by then. The name of a file is valid for longer, so it becomes overdue, and is invalidated without the helper.
+ *
+ * When the table is nearly full, names are evicted: they expire like changed ones, but one at a time, and only while
+ * the helper has nothing else to do. Cache hits never reach the daemon, so it cannot know which names are in use, and
+ * chooses at random. Evicting the oldest would leave no hits at all for repeated walks of a tree that is too large.
  *
  * All functions are ON_ANY_THREAD. There is one mutex inside, a leaf.
  */
@@ -26,9 +32,13 @@
 #include "base/arena.h"
 
 enum {
-	/* The kernel asks for further names each time. A restart in place waits until all have expired. */
+	/* A restart in place waits until all have expired. If eviction falls behind, further names are not cached. */
 	CACHED_NAMES_MAX = 16384,
-	CACHED_NAMES_MS = 60000,
+	CACHED_NAMES_KEPT = CACHED_NAMES_MAX - 1024, /* eviction reduces the table to this size */
+	CACHED_NAMES_FEW = 256,
+	CACHED_NAMES_DIRECTORY_MS = 60000,
+	CACHED_NAMES_FILE_MS = 3600000, /* for all other types, too */
+	CACHED_NAMES_OVERDUE_MS = 45000,
 	CACHED_NAMES_TAKE_MS = 1000,
 	CACHED_NAMES_THREADS = 256, /* with an answer under way; if two share a slot, one name is not cached */
 };
@@ -49,7 +59,9 @@ void cached_names_free(struct cached_names *names);
 
 /* ---- caching ---- */
 
-/* True: this thread's answer may let the kernel cache the name for CACHED_NAMES_MS. */
+/* For how long the kernel may cache the name. */
+uint64_t cached_names_valid_ms(const struct cached_name *name);
+/* True: this thread's answer may let the kernel cache the name. */
 bool cached_names_add(struct cached_names *names, const struct cached_name *name, int32_t thread, uint64_t now_ms);
 /* That answer has been written. */
 void cached_names_answered(struct cached_names *names, int32_t thread, uint64_t node);
@@ -60,7 +72,7 @@ bool cached_names_are_under_way(struct cached_names *names, uint64_t node, uint6
 /* Between the two calls, a program of this machine changes the directory. The calls are counted. */
 void cached_names_pin(struct cached_names *names, uint64_t directory);
 void cached_names_unpin(struct cached_names *names, uint64_t directory);
-/* Forgets the names that have expired by their time. */
+/* Forgets the names of directories that have timed out, and finds the names of files that are overdue. */
 void cached_names_sweep(struct cached_names *names, uint64_t now_ms);
 
 /* ---- doubts ---- */
@@ -80,8 +92,11 @@ void cached_names_confirm(struct cached_names *names, const struct cached_name *
 uint64_t cached_names_expire(struct cached_names *names, uint64_t directory, const char *name);
 void cached_names_expire_in(struct cached_names *names, uint64_t directory);
 void cached_names_expire_self(struct cached_names *names, uint64_t directory, uint64_t now_ms);
-/* No name is added any more. Expires one, and returns its directory; 0: none is left. */
-uint64_t cached_names_close(struct cached_names *names);
+/* No name is added any more, and all are evicted. Waits for that. False: names are left at the deadline
+ * (clock_steady_ns), or after cached_names_stop(). */
+bool cached_names_close(struct cached_names *names, uint64_t deadline_ns);
+/* True only once: cached_names_close() has found more than CACHED_NAMES_FEW names. */
+bool cached_names_want_shrink(struct cached_names *names);
 bool cached_names_are_expiring(struct cached_names *names, uint64_t directory);
 /* Waits until no name of the directory is expiring. False: the deadline (clock_steady_ns) came first, or after
  * cached_names_stop(). */
@@ -98,4 +113,6 @@ void cached_names_put_off(struct cached_names *names, const struct cached_name *
 bool cached_names_done(struct cached_names *names, const struct cached_name *name);
 /* Sleeps until cached_names_next() may have a name. False: after cached_names_stop(). */
 bool cached_names_sleep(struct cached_names *names);
+/* Sleeps until a name is overdue, and returns it in the arena. False: after cached_names_stop(). */
+bool cached_names_await_overdue(struct cached_names *names, struct arena *arena, struct cached_name *ret_name);
 void cached_names_stop(struct cached_names *names);

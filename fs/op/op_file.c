@@ -100,6 +100,8 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 	}
 	/* If a snapshot or a compaction took the old content, a reader also needs the file that has the name now. */
 	enum verdict verdict = file_open(call, view, node);
+	if (verdict == VERDICT_GO && fs_reads_pages(fs))
+		paged_open(call, view);
 	return verdict == VERDICT_ABSENT ? call_stale_once(call, 0) : verdict;
 }
 

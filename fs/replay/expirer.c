@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -29,7 +30,7 @@ enum expirer_step { EXPIRER_IDLE, EXPIRER_SENT, EXPIRER_WALKS, EXPIRER_REACHED }
 struct expirer {
 	struct expirer_options options;
 	struct helper_process helper; /* for the thread; all threads read its pid */
-	struct thread thread;
+	struct thread thread, fallback;
 	atomic_bool works;
 	_Atomic uint64_t directory_ms; /* steady clock: see expirer_has_ended_directory() */
 	pthread_mutex_t mutex;         /* protects the rest; a leaf, except for cached_names_done() */
@@ -229,11 +230,26 @@ static bool expirer_has_taken(int32_t thread)
 	return name_end != NULL && name_end[1] == ' ' && name_end[2] != '\0' && strchr("STtZ", name_end[2]) != NULL;
 }
 
+/* The kernel forgets most nodes afterwards, so their names need no call. If this fails, the calls just take longer. */
+static enum err expirer_shrink(struct expirer *expirer)
+{
+	struct helper_call call = {.kind = HELPER_SHRINK,
+	                           .at = {.directory = NODE_ID_ROOT, .path = "", .name = ""},
+	                           .to = {.path = "", .name = ""}};
+	int error = 0;
+	enum err err = helper_process_ask(&expirer->helper, &call, &error);
+	if (error != 0)
+		log_debug("names_kept", "mount=%s reason=\"%s\"", expirer->options.mount_point, strerror(error));
+	return err;
+}
+
 /* Expires one name, or waits for one. ERR_CLOSED: the helper has ended. */
 static enum err expirer_serve(struct expirer *expirer)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct cached_name name;
+	if (cached_names_want_shrink(expirer->options.names))
+		return expirer_shrink(expirer);
 	if (!cached_names_next(expirer->options.names, clock_steady_ms(), &arena, &name)) {
 		cached_names_ask_takers(expirer->options.names, expirer_has_taken, clock_steady_ms());
 		return cached_names_sleep(expirer->options.names) ? ERR_OK : ERR_STOPPED;
@@ -263,11 +279,33 @@ static bool expirer_use_helper(struct expirer *expirer)
 	                            has_worked ? EXPIRER_AGAIN_MS : helper_process_retry_ms(&expirer->helper));
 }
 
-/* While there is no helper, nothing new is cached, and the names that are cached expire by their time. */
+/* While there is no helper, nothing new is cached. Cached names time out, or are left to the fallback. */
 static void *expirer_run(void *argument)
 {
 	role_take(&role_fuse);
 	while (expirer_use_helper(argument)) {
+	}
+	return NULL;
+}
+
+static void *expirer_run_fallback(void *argument)
+{
+	const struct expirer_options *options = &((struct expirer *)argument)->options;
+	AUTO_ARENA struct arena arena = {0};
+	struct cached_name name;
+	role_take(&role_fuse);
+	for (uint64_t quiet_ms = 0; cached_names_await_overdue(options->names, &arena, &name); arena_reset(&arena)) {
+		if (clock_steady_ms() >= quiet_ms)
+			log_warn(
+			    "names_helper_stuck",
+			    "mount=%s reason=\"the helper process has not invalidated a cached file name in %d s\" "
+			    "consequence=\"changed directories are inaccessible for that long\" "
+			    "remedy=\"check that the process etcfs-names is running\"",
+			    options->mount_point, CACHED_NAMES_OVERDUE_MS / 1000);
+		quiet_ms = clock_steady_ms() + CACHED_NAMES_OVERDUE_MS;
+		bool is_gone = HAS_BUG(OVERDUE_NAME_KEPT) || options->invalidate(options->argument, &name);
+		if (is_gone && cached_names_done(options->names, &name))
+			options->ended(options->argument);
 	}
 	return NULL;
 }
@@ -293,7 +331,8 @@ struct expirer *expirer_new(const struct expirer_options *options)
 
 enum err expirer_start(struct expirer *expirer)
 {
-	return thread_start(&expirer->thread, "expirer", expirer_run, expirer);
+	enum err err = thread_start(&expirer->fallback, "invalidator", expirer_run_fallback, expirer);
+	return err == ERR_OK ? thread_start(&expirer->thread, "expirer", expirer_run, expirer) : err;
 }
 
 void expirer_stop(struct expirer *expirer)
@@ -301,6 +340,7 @@ void expirer_stop(struct expirer *expirer)
 	cached_names_stop(expirer->options.names);
 	helper_process_stop(&expirer->helper);
 	thread_join(&expirer->thread);
+	thread_join(&expirer->fallback);
 }
 
 void expirer_free(struct expirer *expirer)

@@ -10,6 +10,10 @@
  * name has expired. Mounts on it and working directories below it stay, and no program sees ESTALE.
  *
  * If the kernel has dropped the name by itself, the helper does wait for the lock. See expirer_review().
+ *
+ * If the helper is stuck or cannot be started, a second thread falls back to FUSE_NOTIFY_INVAL_ENTRY for the names that
+ * are overdue. It gets the lock eventually, because requests that wait for names time out. This is a last resort:
+ * before Linux 6.2, it detaches whatever is mounted on the file.
  */
 #pragma once
 
@@ -24,6 +28,8 @@ struct expirer_options {
 	enum err (*attributes)(void *argument, struct node *node, struct stat *ret_stat);
 	/* The kernel must ask for the attributes of the directory again. */
 	void (*begins)(void *argument, uint64_t directory);
+	/* Sends FUSE_NOTIFY_INVAL_ENTRY. True: the kernel no longer uses the name. */
+	bool (*invalidate)(void *argument, const struct cached_name *name);
 	/* The last expiring name of a directory is done. */
 	void (*ended)(void *argument);
 	void *argument;
@@ -31,9 +37,9 @@ struct expirer_options {
 
 struct expirer;
 struct expirer *expirer_new(const struct expirer_options *options);
-/* Starts a thread and the helper, once the session is served. */
+/* Starts the threads and the helper, once the session is served. */
 enum err expirer_start(struct expirer *expirer) MUST_USE;
-/* Ends both, and the helper releases the mount. Call it while the session is still served. */
+/* Ends them, and the helper releases the mount. Call it while the session is still served. */
 void expirer_stop(struct expirer *expirer);
 void expirer_free(struct expirer *expirer);
 

@@ -55,7 +55,7 @@ enum err helper_call_decode(struct bytes encoded, struct helper_call *ret_call)
 	call.type = cursor_u32(&cursor);
 	call.has_other_names = cursor_u8(&cursor) != 0;
 	bool whole = place_decode(&cursor, &call.at) && place_decode(&cursor, &call.to);
-	if (!whole || !cursor_is_done(&cursor) || kind <= HELPER_READY || kind > HELPER_EXPIRE)
+	if (!whole || !cursor_is_done(&cursor) || kind <= HELPER_READY || kind > HELPER_SHRINK)
 		return ERR_CORRUPT;
 	call.kind = kind;
 	*ret_call = call;

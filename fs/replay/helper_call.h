@@ -37,6 +37,7 @@ enum helper_kind {
 	HELPER_STAT,   /* of `at.directory`, which may be of any type; no name */
 	HELPER_PAGES,  /* of the file `at.directory`: write what mappings have changed, then drop all pages */
 	HELPER_EXPIRE, /* open(O_PATH), close: see expirer.h */
+	HELPER_SHRINK, /* drop all unused names of the mount from the dentry cache */
 };
 
 enum {

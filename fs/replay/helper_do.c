@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -256,6 +257,17 @@ static int do_expire(int directory, const struct helper_call *call)
 	return open_close(openat(directory, call->at.name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
 }
 
+/* Reconfiguring a filesystem shrinks its dentry cache, even if no option changes (Linux: reconfigure_super()). */
+static int do_shrink(int root)
+{
+	int context = fspick(root, "", FSPICK_CLOEXEC | FSPICK_EMPTY_PATH);
+	if (context < 0)
+		return errno;
+	int error = errno_of(fsconfig(context, FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0));
+	close(context);
+	return error;
+}
+
 static int do_call(int directory, int to, const struct helper_call *call)
 {
 	switch (call->kind) {
@@ -289,6 +301,8 @@ static int do_call(int directory, int to, const struct helper_call *call)
 		return do_pages(directory);
 	case HELPER_EXPIRE:
 		return do_expire(directory, call);
+	case HELPER_SHRINK:
+		return do_shrink(directory);
 	case HELPER_READY:
 		break;
 	}

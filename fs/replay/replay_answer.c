@@ -60,6 +60,7 @@ static struct answer step_shows(const struct step *step, const struct step_place
 		return (struct answer){.what = ANSWER_ORDINARY};
 	case HELPER_READY:
 	case HELPER_EXPIRE:
+	case HELPER_SHRINK:
 		break;
 	}
 	check(!"a step of an unknown kind");

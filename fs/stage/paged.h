@@ -6,6 +6,13 @@
  *
  * Each read(2) asks for the attributes with its handle, if they are not cached (Linux: fuse_cache_read_iter()). That
  * makes the handle a reader.
+ *
+ * While the attributes are cached under a read lease, reads send no request. So:
+ *  1. They are cached only while every open handle is a reader. A handle becomes one when it is opened; if it cannot,
+ *     the attributes are dropped.
+ *  2. The readers count as reading until the lease ends or the file changes.
+ *  3. They are cached only after a reader of this content has closed the file, which proves that the kernel has the
+ *     size. A recall makes the kernel ignore an answer that is under way, and the read then uses the size from before.
  */
 #pragma once
 
@@ -35,6 +42,9 @@ struct paged {
 	uint64_t number; /* from 1 */
 	unsigned readers;
 	uint64_t until_ms;
+	/* These two outlast the readers. */
+	uint64_t leased_until_ms;
+	int64_t sized_revision; /* of the content whose size the kernel has taken */
 };
 
 enum paged_answer {
@@ -47,6 +57,12 @@ enum paged_answer {
 /* The call needs the content of its first view, which it keeps in call->revision, or a newer one. `reader` reads now;
  * may be NULL. */
 enum paged_answer paged_admit(struct call *call, struct handle *reader, struct kv_view *view);
+/* For OPEN, after paged_admit() without a reader. Makes the handle a reader, or drops the cached attributes. */
+void paged_open(struct call *call, struct kv_view *view);
+/* For GETATTR. True: the kernel may cache the attributes until this time. */
+bool paged_lease(struct call *call, uint64_t until_ns);
+/* The kernel has dropped those attributes. NULL is allowed. */
+void paged_end_lease(struct stage *stage);
 /* For the holder of a lock: the readers lose an older content at once. NULL is allowed. */
 void paged_give_way(struct stage *stage);
 /* True: the kernel is shown an older content than this node has applied. */

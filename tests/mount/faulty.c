@@ -34,6 +34,13 @@ static const char *const faulty_names[] = {
     [BUG_READERS_IGNORED] = "readers-ignored",
     [BUG_NEW_SIZE_TRUSTED] = "new-size-trusted",
     [BUG_REPLAY_PASSES_READERS] = "replay-passes-readers",
+    [BUG_EVICTED_NAME_KEPT] = "evicted-name-kept",
+    [BUG_OVERDUE_NAME_KEPT] = "overdue-name-kept",
+    [BUG_OPENED_WHILE_LEASED] = "opened-while-leased",
+    [BUG_LEASED_BESIDE_OTHERS] = "leased-beside-others",
+    [BUG_CACHED_READS_IGNORED] = "cached-reads-ignored",
+    [BUG_READERS_OUTLAST_SAVE] = "readers-outlast-save",
+    [BUG_LEASED_BEFORE_SIZED] = "leased-before-sized",
 };
 
 __attribute__((constructor)) static void faulty_plant(void)

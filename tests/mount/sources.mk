@@ -91,6 +91,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
+	tests/mount/files/test_many_names.py \
 	tests/mount/files/test_permissions_matrix.py \
 	tests/mount/files/test_read_leases_soak.py \
 	tests/mount/files/test_removed_modes.py
@@ -125,7 +126,8 @@ tests_mount_rebel_LDADD = $(etcfsd_LDADD)
 # These files replace those of the libraries.
 check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
-	fs/call/cache.c fs/call/reply.c fs/op/pages.c fs/replay/replay_run.c
+	fs/call/cache.c fs/call/reply.c fs/node/cached_names.c fs/op/pages.c fs/replay/expirer.c \
+	fs/replay/replay_run.c fs/stage/paged.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked,--wrap=object_stat,--wrap=clock_wall_ns
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the tests of the kernel's caches: each planted fault (faulty.c) must make a case fail, for the right reason."""
 
+import test_many_names as names
 import test_read_leases as leases
 import test_whole_files as whole
 from lib.cluster import FaultyCluster
@@ -20,6 +21,13 @@ FAULTS = (
     ("readers-ignored", whole.readers_beside_saves_get_whole_files, "bytes of"),
     ("new-size-trusted", whole.a_read_that_waited_for_a_reader_gets_the_new_size, "it reads"),
     ("replay-passes-readers", whole.a_mapping_follows_when_the_reader_is_done, "the mapping"),
+    ("opened-while-leased", whole.a_reader_of_cached_pages_stays_in_its_save, "it reads"),
+    ("cached-reads-ignored", whole.a_reader_of_cached_pages_stays_in_its_save, "it reads"),
+    ("leased-beside-others", whole.a_reader_that_opened_before_the_others_stays_in_its_save, "it reads"),
+    ("readers-outlast-save", whole.an_open_file_does_not_delay_readers_for_a_whole_lease, "only for a moment"),
+    ("leased-before-sized", whole.the_first_reader_of_a_save_asks_for_the_size, "requests"),
+    ("evicted-name-kept", names.a_full_table_makes_room_and_shows_no_removed_name, "are still shown"),
+    ("overdue-name-kept", names.a_stuck_helper_blocks_nothing_for_more_than_a_minute, "the old name"),
 )
 
 
@@ -33,7 +41,7 @@ def _group(bug, case, words):
             expect(False, f"{case.__name__} passes")
 
     is_found.__name__ = f"{bug.replace('-', '_')}_is_found"
-    return Group(FaultyCluster(bug, old_kernel=case in whole.CASES), is_found)
+    return Group(FaultyCluster(bug, old_kernel=case in whole.CASES + whole.LEASED_CASES), is_found)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 """A program that reads a file from its start gets one save, while another node saves in place. Before Linux 6.6, reads
 go through the kernel's page cache. The second group makes them do so on any kernel."""
 
+import contextlib
 import fcntl
 import mmap
 import os
@@ -19,6 +20,7 @@ from lib.runner import Group, run_groups
 SAVES = 30 if IS_EMULATED else 200
 TRIES = 20
 MOMENT_SECONDS = 0.2  # for which a reader stays in its content before Linux 6.6
+LEASE_SECONDS = 1  # in a SteadyCluster
 PAGE = 4096
 
 
@@ -27,10 +29,10 @@ def _open(cluster, name, text):
     return open(cluster[2] / name, "rb", buffering=0)
 
 
-def _across_a_save(cluster, name, old, new, go_on):
+def _across_a_save(cluster, name, old, new, go_on, opener=_open):
     """Reads a part of `old`, saves `new`, and returns what `go_on` reads. Tries again if the machine was too slow."""
     for _ in range(TRIES):
-        with _open(cluster, name, old) as file:
+        with opener(cluster, name, old) as file:
             began = time.monotonic()
             first = file.read(3)
             save(cluster[1] / name, new)
@@ -147,6 +149,76 @@ def readers_beside_saves_get_whole_files(cluster):
     print(f"{len(reads)} reads")
 
 
+# ---- only through the page cache, where reads send no request while the attributes are cached ----
+
+def _read_whole(path):
+    descriptor = os.open(path, os.O_RDONLY)
+    os.read(descriptor, os.fstat(descriptor).st_size)
+    os.close(descriptor)
+
+
+def _cache(node, name):
+    until(lambda: node.requests_for(_read_whole, node / name, times=20) < 2.5, 20, "a read takes two requests")
+
+
+def _open_under_a_lease(cluster, name, text):
+    """Returns when the node has a lease for the file's directory again."""
+    file, node = _open(cluster, name, text), cluster[2]
+    until(lambda: node.requests_for(os.stat, node.mount, times=20) < 0.5, 20, "the node has a lease")
+    return file
+
+
+def _expect_old_text(cluster, name, opener):
+    found = b"".join(_across_a_save(cluster, name, "old text", "the new text", lambda file: file.read(), opener))
+    expect(found == b"old text", f"it reads {found}")
+
+
+def a_reader_of_cached_pages_stays_in_its_save(cluster):
+    """The daemon has seen only the open, and that was longer ago than it waits for a reader."""
+    @contextlib.contextmanager
+    def opener(_, name, text):
+        save(cluster[1] / name, text)
+        _cache(cluster[2], name)
+        with open(cluster[2] / name, "rb", buffering=0) as file:
+            time.sleep(MOMENT_SECONDS * 1.2)
+            yield file
+
+    _expect_old_text(cluster, "cached", opener)
+
+
+def a_reader_that_opened_before_the_others_stays_in_its_save(cluster):
+    def opener(_, name, text):
+        file = _open_under_a_lease(cluster, name, text)
+        for _ in range(3):
+            _read_whole(cluster[2] / name)
+        return file
+
+    _expect_old_text(cluster, "early", opener)
+
+
+def an_open_file_does_not_delay_readers_for_a_whole_lease(cluster):
+    def is_quick():
+        save(cluster[1] / "idle", "old text")
+        time.sleep(LEASE_SECONDS * 1.2)  # so that the next lease begins now
+        began = time.monotonic()
+        _cache(cluster[2], "idle")
+        with open(cluster[2] / "idle", "rb", buffering=0):
+            save(cluster[1] / "idle", "the new text")
+            expect(load(cluster[2] / "idle") == "the new text", "a new reader gets the new save")
+        return time.monotonic() - began < LEASE_SECONDS
+
+    until(is_quick, 15, "a new reader waits only for a moment")
+
+
+def the_first_reader_of_a_save_asks_for_the_size(cluster):
+    """If that answer were cached, a recall could make the kernel ignore it, and the read would use the old size."""
+    with _open_under_a_lease(cluster, "first", "text") as file:
+        requests = cluster[2].requests_for(os.pread, file.fileno(), 99, 0)
+    expect(requests >= 0.99, f"a read takes {requests} requests")
+
+
+LEASED_CASES = (a_reader_of_cached_pages_stays_in_its_save, a_reader_that_opened_before_the_others_stays_in_its_save,
+                an_open_file_does_not_delay_readers_for_a_whole_lease, the_first_reader_of_a_save_asks_for_the_size)
 CASES = (a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
          a_reader_that_begins_again_gets_the_new_save, a_reader_that_takes_a_lock_gets_the_new_save,
          others_get_the_new_save_meanwhile, a_read_that_waited_for_a_reader_gets_the_new_size,
@@ -154,4 +226,5 @@ CASES = (a_reader_stays_in_its_save, a_reader_goes_on_into_what_was_appended,
          a_file_that_got_a_name_on_another_node_can_be_read, readers_beside_saves_get_whole_files)
 
 if __name__ == "__main__":
-    run_groups(Group(SteadyCluster(3), *CASES), Group(FaultyCluster(old_kernel=True), *CASES, label="page cache"))
+    run_groups(Group(SteadyCluster(3), *CASES),
+               Group(FaultyCluster(old_kernel=True), *CASES, *LEASED_CASES, label="page cache"))

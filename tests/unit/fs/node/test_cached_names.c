@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/node/cached_names.h"
 
+#include <sys/stat.h>
+
 #include "tests/unit/unit.h"
 
 enum { DIRECTORY = 5, OTHER = 6, NODE = 70, THREAD = 1234 };
@@ -164,31 +166,82 @@ static void a_doubt_is_ended_only_by_a_state_that_is_as_new(void **state)
 	assert_string_not_equal(next(), "");
 }
 
-static void names_are_bounded_and_end_by_their_time(void **state)
+static void names_are_bounded_and_evicted_after_the_changed_ones(void **state)
 {
 	for (int i = 0; i < CACHED_NAMES_MAX; i++)
 		assert_true(add(DIRECTORY, arena_format(&arena, "%d", i), NODE + (uint64_t)i));
 	assert_false(add(OTHER, "a", 1));
-	cached_names_expire(names, DIRECTORY, "0");
-	cached_names_sweep(names, now_ms += CACHED_NAMES_MS + CACHED_NAMES_TAKE_MS);
-	assert_false(add(OTHER, "a", 1));
+	cached_names_expire(names, DIRECTORY, "77");
+	assert_string_equal(next(), "77");
+	cached_names_pin(names, DIRECTORY);
+	assert_string_equal(next(), "");
+	cached_names_unpin(names, DIRECTORY);
+	int left = CACHED_NAMES_MAX - 1;
+	for (int tries = 0; tries < 2 * (CACHED_NAMES_MAX - CACHED_NAMES_KEPT); tries++) {
+		left -= *next() != 0;
+		assert_false(cached_names_are_expiring(names, DIRECTORY));
+	}
+	assert_int_equal(left, CACHED_NAMES_KEPT);
+	assert_true(add(OTHER, "a", 1));
+	assert_false(cached_names_close(names, 0));
+	assert_true(cached_names_want_shrink(names));
+	assert_false(cached_names_close(names, 0));
+	assert_false(cached_names_want_shrink(names));
+}
+
+/* The daemon's clock runs while the machine sleeps, but the kernel's validity does not. */
+static void only_the_names_of_directories_time_out(void **state)
+{
+	const struct cached_name directory = {.directory = DIRECTORY, .node = OTHER, .name = "d", .type = S_IFDIR};
+	assert_true(add(OTHER, "a", NODE));
+	assert_true(cached_names_add(names, &directory, THREAD, now_ms));
+	cached_names_sweep(names, now_ms += cached_names_valid_ms(&directory) + CACHED_NAMES_TAKE_MS);
+	assert_int_equal(cached_names_expire(names, DIRECTORY, "d"), OTHER);
 	cached_names_sweep(names, ++now_ms);
 	assert_false(cached_names_are_expiring(names, DIRECTORY));
-	assert_true(add(OTHER, "a", 1));
+	cached_names_sweep(names, now_ms += UINT64_C(2) * CACHED_NAMES_FILE_MS);
+	assert_int_equal(cached_names_expire(names, OTHER, "a"), NODE);
+}
+
+static void expect_overdue(const char *text)
+{
+	struct cached_name name;
+	assert_true(cached_names_await_overdue(names, &arena, &name));
+	assert_string_equal(name.name, text);
+	cached_names_done(names, &name);
+}
+
+static void the_name_of_a_file_becomes_overdue(void **state)
+{
+	assert_true(add(DIRECTORY, "a", NODE));
+	assert_true(add(OTHER, "b", NODE + 1));
+	assert_true(add(OTHER, "c", NODE + 2));
+	cached_names_expire(names, DIRECTORY, "a");
+	cached_names_sweep(names, now_ms);
+	cached_names_sweep(names, now_ms += CACHED_NAMES_OVERDUE_MS);
+	expect_overdue("a");
+	assert_false(cached_names_close(names, 0));
+	cached_names_sweep(names, now_ms);
+	cached_names_sweep(names, now_ms += CACHED_NAMES_OVERDUE_MS);
+	expect_overdue("b");
+	expect_overdue("c");
+	assert_true(cached_names_close(names, 0));
 }
 
 static void at_the_end_the_names_expire_one_by_one(void **state)
 {
 	assert_true(add(DIRECTORY, "a", NODE));
 	assert_true(add(OTHER, "b", NODE + 1));
-	assert_int_equal(cached_names_close(names), DIRECTORY);
+	struct cached_name name;
+	assert_false(cached_names_close(names, 0));
+	assert_false(cached_names_want_shrink(names));
+	assert_true(cached_names_next(names, now_ms, &arena, &name));
 	assert_false(cached_names_are_expiring(names, OTHER));
 	assert_string_equal(next(), "a");
 	assert_false(add(DIRECTORY, "a", NODE));
-	assert_int_equal(cached_names_close(names), OTHER);
-	assert_int_equal(cached_names_close(names), OTHER);
+	assert_false(cached_names_close(names, 0));
 	assert_string_equal(next(), "b");
-	assert_int_equal(cached_names_close(names), 0);
+	assert_true(cached_names_close(names, 0));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -203,7 +256,9 @@ int main(void)
 	    TEST(no_name_is_cached_whose_answer_could_not_be_followed),
 	    TEST(a_directory_that_is_being_changed_gets_no_names),
 	    TEST(a_doubt_is_ended_only_by_a_state_that_is_as_new),
-	    TEST(names_are_bounded_and_end_by_their_time),
+	    TEST(names_are_bounded_and_evicted_after_the_changed_ones),
+	    TEST(only_the_names_of_directories_time_out),
+	    TEST(the_name_of_a_file_becomes_overdue),
 	    TEST(at_the_end_the_names_expire_one_by_one),
 	};
 	return UNIT_RUN(tests);
