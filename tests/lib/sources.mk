@@ -8,6 +8,7 @@ EXTRA_DIST += \
 	tests/lib/debian.py \
 	tests/lib/dirstream.py \
 	tests/lib/disk.py \
+	tests/lib/distant.py \
 	tests/lib/etcd/__init__.py \
 	tests/lib/etcd/chance.py \
 	tests/lib/etcd/chance_differences.py \
