@@ -215,4 +215,5 @@ def the_cluster_tells_of_itself(cluster):
 if __name__ == "__main__":
     run(Cluster(3), keys_are_put_found_and_deleted, transactions_keep_the_sum, watches_tell_every_change,
         leases_take_their_keys_along, a_lock_has_one_holder, a_lock_of_one_that_is_gone_is_free_again,
-        the_cluster_tells_of_itself)
+        the_cluster_tells_of_itself,
+        exhaustive=[transactions_keep_the_sum])

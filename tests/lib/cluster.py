@@ -25,6 +25,7 @@ from lib.harness import BUILDDIR, Failure, children, errno_of, expect, of_thread
 from lib.metrics import Metrics
 
 DATA_BYTES_MAX = 2 << 30  # so that a leaking daemon is killed, and not the machine
+HEAD_BYTES = 1 << 20  # of a program; they contain the names of its libraries
 READY_SECONDS = 30
 STOP_SECONDS = 30
 STEADY_ELECTION_TIMEOUT = "5s"
@@ -78,7 +79,8 @@ def is_mounted(path):
 @functools.cache
 def is_sanitized():
     """Sanitizers map terabytes for their shadow memory, and keep freed memory."""
-    return "san.so" in sh(f"ldd '{BUILDDIR / 'etcfsd'}'")
+    with open(BUILDDIR / "etcfsd", "rb") as program:
+        return b"san.so" in program.read(HEAD_BYTES)
 
 
 class Node:

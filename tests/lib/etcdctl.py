@@ -7,9 +7,10 @@ import os
 import subprocess
 import threading
 
-from lib.harness import expect, scaled
+from lib.harness import expect, fetch, scaled
 
 SECONDS_MAX = 60
+VARIABLES = {"ETCDCTL_API": "3", "GOGC": "400"}  # garbage collection takes a quarter of a short run
 DEADLINES = f"--dial-timeout={scaled(2):g}s", f"--command-timeout={scaled(5):g}s"  # the defaults of etcdctl
 
 
@@ -17,7 +18,7 @@ def run(node, *words, status=0, value=None):
     """Returns the output (status None: any exit status). value: bytes for standard input."""
     command = ["etcdctl", "--endpoints", node.client_url, *DEADLINES, *map(str, words)]
     done = subprocess.run(command, input=b"" if value is None else value, timeout=scaled(SECONDS_MAX), check=False,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, "ETCDCTL_API": "3"})
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, **VARIABLES})
     said = done.stdout.decode(errors="surrogateescape")
     expect(status in (None, done.returncode),
            f"{node.name}$ {' '.join(command)}\n{said}(exit status {done.returncode})")
@@ -50,7 +51,9 @@ def keys(node, prefix):
 
 
 def revision(node):
-    return ask(node, "get", "nothing")["header"]["revision"]
+    """Linearizable. Cases ask for it often, and the gateway answers in a fraction of the time that etcdctl needs."""
+    answer = fetch(f"{node.client_url}/v3/kv/range", b'{"key": "bm90aGluZw=="}')
+    return int(json.loads(answer)["header"]["revision"])
 
 
 def watched(node, prefix, first, last):
@@ -59,7 +62,7 @@ def watched(node, prefix, first, last):
     command = ["etcdctl", "--endpoints", node.client_url, "watch", "--prefix", prefix, "--rev", str(first),
                "--write-out", "json"]
     events = []
-    environment = {**os.environ, "ETCDCTL_API": "3"}
+    environment = {**os.environ, **VARIABLES}
     with subprocess.Popen(command, text=True, stdout=subprocess.PIPE, env=environment) as watcher:
         killer = threading.Timer(scaled(SECONDS_MAX), watcher.kill)
         killer.start()

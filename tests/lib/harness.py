@@ -87,6 +87,13 @@ def sh(command, cwd=None, seconds=60, status=0, env=None):
     return done.stdout
 
 
+def fetch(url, data=None):
+    """The body of the answer to an HTTP request."""
+    import urllib.request  # loading it takes a third of a script's start, and most scripts never need it
+    with urllib.request.urlopen(url, data, timeout=scaled(30)) as answer:
+        return answer.read().decode()
+
+
 def spawn(command, log, **options):
     """Starts a program whose output goes to a file. It ends with the calling thread in any case."""
     return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, command)],

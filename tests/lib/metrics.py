@@ -3,9 +3,8 @@
 
 import json
 import re
-import urllib.request
 
-from lib.harness import expect, scaled
+from lib.harness import expect, fetch
 
 SAMPLE = re.compile(r"(\w+)(?:\{(.*)\})? (\S+)")
 LABEL = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*")')
@@ -13,8 +12,7 @@ LABEL = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*")')
 
 class Metrics:
     def __init__(self, node):
-        with urllib.request.urlopen(f"{node.client_url}/metrics", timeout=scaled(30)) as answer:
-            self.text = answer.read().decode()
+        self.text = fetch(f"{node.client_url}/metrics")
         self.samples = []
         for line in self.text.splitlines():
             if not line.startswith("#"):

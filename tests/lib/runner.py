@@ -76,14 +76,15 @@ def run(context, *cases, **options):
     run_groups(Group(context, *cases), **options)
 
 
-def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=SCRIPT_SECONDS_MAX, flags=()):
+def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=SCRIPT_SECONDS_MAX, flags=(), exhaustive=()):
     """Does what the command line says, and ends the script.
 
     needs: programs without which all cases are skipped. mounts: they are also skipped where root cannot mount FUSE.
     prepare: is called once before the first context; it may raise Skip. seconds: the limit for the cases of one group.
-    flags: the script's own switches, which it looks up in sys.argv."""
+    flags: the script's own switches, which it looks up in sys.argv. exhaustive: the cases that make check leaves to
+    make check-exhaustive."""
     sys.stdout.reconfigure(line_buffering=True)
-    chosen = _choose([name for group in groups for name, _ in group.cases], flags)
+    chosen = _choose(_names_of_tier(groups, exhaustive), flags)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     # Processes that a shell starts in the background ignore SIGINT, and so would our child processes.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -96,6 +97,13 @@ def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=SCRIPT_SECO
         for group in groups:
             _run_group(group, group.needed_for(chosen), report, seconds)
     _end(report.close())
+
+
+def _names_of_tier(groups, exhaustive):
+    """tests/runner/run.py sets TEST_TIER if it runs a script in two parts."""
+    cases, tier = [named for group in groups for named in group.cases], os.environ.get("TEST_TIER")
+    expect(set(exhaustive) <= {case for _, case in cases}, "each exhaustive case must be a case of a group")
+    return [name for name, case in cases if not tier or (case in exhaustive) == (tier == "exhaustive")]
 
 
 def _leave_login():

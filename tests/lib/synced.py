@@ -16,11 +16,12 @@ from lib.cluster import SteadyCluster
 from lib.harness import BUILDDIR, DROP_MOUNTS, children, expect, scaled, sh, spawn, until
 
 ARRIVAL_SECONDS = 20
-ENTER = f"""for place in etc var/lib var/spool run; do mount --bind "$0/$place" /$place || exit; done
+ENTER = f"""mount --all --fstab "$0/fstab" || exit
 [ ! -e "$0/boot_id" ] || mount --bind "$0/boot_id" /proc/sys/kernel/random/boot_id || exit
 [ -z "$DROPS_MOUNTS" ] || {DROP_MOUNTS}
 exec "$@"
 """
+OWN_PLACES = "etc", "var/lib", "var/spool", "run"
 GROUPS = {"root": 0, "adm": 4, "sudo": 27, "shadow": 42, "users": 100, "nogroup": 65534}
 
 
@@ -30,6 +31,7 @@ class Machine:
         self.etc, self.log = root / "etc", root / "log"
         for place in ("etc/ssh", "etc/default", "var/lib/home", "var/spool", "var/lib/dpkg/updates", "run", "bin"):
             (root / place).mkdir(parents=True)
+        (root / "fstab").write_text("".join(f"{root / place} /{place} none bind\n" for place in OWN_PLACES))
         (root / "bin/etcfs").symlink_to(BUILDDIR / "etcfs")
         groups = {**GROUPS, "redis": 110 + number}
         users = {"root": (0, 0), "sshd": (101, 65534), "redis": (110 + number, 110 + number), "nobody": (65534, 65534)}

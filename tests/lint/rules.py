@@ -192,10 +192,9 @@ def time_from_clock(source):
 
 
 def _calls(source, reasons):
-    pattern = re.compile(r"(?<![\w.>])(" + "|".join(reasons) + r")\s*\(")
-    for number, line in enumerate(source.code, 1):
-        for match in pattern.finditer(line):
-            yield number, f"{match.group(1)}(): {reasons[match.group(1)]}"
+    for number, name in source.calls:
+        if name in reasons:
+            yield number, f"{name}(): {reasons[name]}"
 
 
 def file_is_short(source):
@@ -260,12 +259,14 @@ def line_is_narrow(source):
 
 def nothing_left_to_do(source):
     """The code has no notes about missing work."""
-    words = "|".join(("TO" + "DO", "FIX" + "ME", "X" * 3))
+    words, conflicts = ("TO" + "DO", "FIX" + "ME", "X" * 3), ("<" * 7 + " ", ">" * 7 + " ")
+    if not any(mark in source.text for mark in words + conflicts):
+        return
     for number, line in enumerate(source.lines, 1):
-        match = re.search(rf"\b({words})\b", line)
+        match = re.search(rf"\b({'|'.join(words)})\b", line)
         if match:
             yield number, f"{match.group(1)}: finish this work"
-        if line.startswith(("<" * 7 + " ", ">" * 7 + " ")):
+        if line.startswith(conflicts):
             yield number, "a conflict of a merge is left"
 
 

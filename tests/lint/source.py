@@ -7,6 +7,7 @@ from functools import cached_property
 
 _LITERAL = r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\''
 _TOKEN = re.compile(r"/\*.*?\*/|//[^\n]*|" + _LITERAL, re.DOTALL)
+_CALL = re.compile(r"(?<![\w.>])(\w+)\s*\(")
 
 
 def _blank(match):
@@ -58,10 +59,16 @@ class Source:
         """(line, name, is_system) of each #include."""
         found = []
         for number, line in enumerate(self.lines, 1):
-            match = re.match(r'\s*#\s*include\s*([<"])([^>"]+)[>"]', line)
+            match = "include" in line and re.match(r'\s*#\s*include\s*([<"])([^>"]+)[>"]', line)
             if match:
                 found.append((number, match.group(2), match.group(1) == "<"))
         return found
+
+    @cached_property
+    def calls(self):
+        """(line, name) of each name before a parenthesis, except for members of a struct."""
+        return [(number, name) for number, line in enumerate(self.code, 1) if "(" in line
+                for name in _CALL.findall(line)]
 
     @cached_property
     def bodies(self):

@@ -44,7 +44,6 @@ MOUNT_TESTS = \
 	tests/mount/files/test_history.py \
 	tests/mount/files/test_large_files.py \
 	tests/mount/files/test_links.py \
-	tests/mount/files/test_listings.py \
 	tests/mount/files/test_lists.py \
 	tests/mount/files/test_local_certificate.py \
 	tests/mount/files/test_local_reads.py \
@@ -88,6 +87,7 @@ MOUNT_TESTS_ALONE = \
 	tests/mount/files/test_request_limit.py
 # Whole matrices and soaks, of which the tests above have a part.
 MOUNT_TESTS_EXHAUSTIVE = \
+	tests/mount/files/test_listings.py \
 	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \

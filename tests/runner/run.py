@@ -10,6 +10,7 @@ In the environment, TEST_JOBS sets how many tests run at a time. If CI is set, a
 import argparse
 import contextlib
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -20,11 +21,19 @@ from report import Result, count, read_cases, summary
 
 JOBS_MAX = 16  # more tests would use up the inotify instances of a user, 128 by default
 INTERPRETERS = {".py": [sys.executable], ".sh": ["/bin/sh"]}
+EXHAUSTIVE_MARK = re.compile(r"\bexhaustive=\[|\bUNIT_EXHAUSTIVE\(")
+
+
+def has_exhaustive_cases(source, test):
+    path = source / (test if Path(test).suffix else f"{test}.c")
+    return path.exists() and EXHAUSTIVE_MARK.search(path.read_text())
 
 
 class Run:
-    def __init__(self, source, tests):
+    def __init__(self, source, tests, tiers):
+        """tiers: for each test that runs only in part, which part: "check" or "exhaustive"."""
         self.source, self.waiting, self.running, self.results = source, list(tests), {}, []
+        self.tiers = tiers
         self.is_stopped, self._signalled = False, set()
 
     def through(self, *lanes):
@@ -60,7 +69,8 @@ class Run:
         log.unlink(missing_ok=True)
         with open(log, "ab") as file:
             # In a process group of its own, the test gets no Ctrl-C, which would interrupt its cleanup after stop().
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, process_group=0)
+            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, process_group=0,
+                                       env={**os.environ, "TEST_TIER": self.tiers.get(test, "")})
         self.running[process.pid] = process, test, log, time.monotonic()
         if self.is_stopped:  # during this start
             self.stop()
@@ -81,15 +91,20 @@ def main():
     parser.add_argument("--per-core", type=int, required=True, help="tests at a time for each processor")
     parser.add_argument("--alone", type=str.split, default=[], help="tests that run first, one for each processor")
     parser.add_argument("--quick", type=str.split, default=[], help="light tests that may run next to those")
+    parser.add_argument("--without-exhaustive", action="store_true", help="leave out the exhaustive cases of the tests")
+    parser.add_argument("--exhaustive-of", type=str.split, default=[], help="also run these tests' exhaustive cases")
     parser.add_argument("tests", nargs="*")
     options = parser.parse_args()
-    tests = list(dict.fromkeys(options.tests))
+    tiers = {test: "exhaustive" for test in options.exhaustive_of if test not in options.tests}
+    tiers |= {test: "check" for test in options.tests if options.without_exhaustive}
+    tiers = {test: tier for test, tier in tiers.items() if has_exhaustive_cases(options.source, test)}
+    tests = list(dict.fromkeys([*options.tests, *tiers]))
     if not tests:
         return 0
     cores = len(os.sched_getaffinity(0))
     jobs = max(int(os.environ.get("TEST_JOBS") or min(options.per_core * cores, JOBS_MAX)), 1)
     alone_jobs = min(jobs, cores)
-    run = Run(options.source, tests)
+    run = Run(options.source, tests, tiers)
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, run.stop)
     if set(options.alone) & set(tests):

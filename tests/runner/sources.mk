@@ -19,17 +19,22 @@ TESTS_PER_CORE = 4
 RUNNER = $(PYTHON) $(srcdir)/tests/runner/run.py --source $(srcdir) --per-core $(TESTS_PER_CORE) \
 	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)' --quick '$(QUICK_TESTS)'
 RUN_TESTS = $(AM_TESTS_ENVIRONMENT) $(RUNNER)
+# A test that is named on the command line runs all its cases, and so does every test with sanitizers.
+if !SANITIZE
+TIER_FLAGS = $(if $(filter file,$(origin TESTS)),--without-exhaustive)
+endif
+EXHAUSTIVE_TIER = TIER_FLAGS='--exhaustive-of "$(TESTS)"'
 
 .PHONY: check-changed check-quick check-exhaustive check-long check-sanitize check-sanitize-short sanitize-build
 # This replaces automake's rule. `make check` has built all programs before.
 check-TESTS: $(TESTS)
-	@$(RUN_TESTS) $(filter $(FIRST_TESTS),$(TESTS)) $(TESTS)
+	@$(RUN_TESTS) $(TIER_FLAGS) $(filter $(FIRST_TESTS),$(TESTS)) $(TESTS)
 
 check-quick:
-	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(QUICK_TESTS)'
+	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(QUICK_TESTS)' TIER_FLAGS=--without-exhaustive
 
 check-exhaustive:
-	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(EXHAUSTIVE_TESTS)' TESTS_PER_CORE=3
+	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(EXHAUSTIVE_TESTS)' $(EXHAUSTIVE_TIER) TESTS_PER_CORE=3
 
 # Repeats the tests of check and check-exhaustive that have changed since a commit, under load.
 SINCE = HEAD
@@ -41,7 +46,7 @@ check-changed:
 
 # Long tests keep a processor busy.
 check-long:
-	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(LONG_TESTS) $(EXHAUSTIVE_TESTS)' TESTS_PER_CORE=1
+	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(LONG_TESTS) $(EXHAUSTIVE_TESTS)' $(EXHAUSTIVE_TIER) TESTS_PER_CORE=1
 
 # With sanitizers, gcc gives false warnings.
 sanitize-build:

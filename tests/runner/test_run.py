@@ -3,13 +3,14 @@
 """The runner counts every case, hides no failure and no skip, and keeps its order."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-from lib.harness import expect, sh
+from lib.harness import BUILDDIR, expect, sh
 from lib.runner import run
 
 RUN = Path(__file__).resolve().with_name("run.py")
@@ -70,6 +71,20 @@ def many_skips_for_one_reason_are_counted(folder):
                       "0 passed, 0 failed, 13 skipped"])
 
 
+def the_two_tiers_together_run_each_case_once(folder):
+    script = """from contextlib import nullcontext
+from lib.runner import run
+def short(_): pass
+def long(_): pass
+run(nullcontext(), short, long, mounts=False, exhaustive""" + "=[long])"  # in one piece, it would mark this script
+    Path(folder, "marked.py").write_text(script)
+    found = {"PYTHONPATH": str(RUN.parents[1]), "BUILDDIR": str(BUILDDIR), "PYTHONDONTWRITEBYTECODE": "1"}
+    for options, cases in ((["--without-exhaustive", "marked.py"], ["short"]), (["marked.py"], ["short", "long"]),
+                           (["--exhaustive-of", "marked.py plain.sh"], ["long"])):
+        same(ran(folder, {}, *options, **found)[1][-1], f"{len(cases)} passed, 0 failed, 0 skipped")
+        same(re.findall(r"(?m)^ok +(\w+)", Path(folder, "marked.log").read_text()), cases)
+
+
 def changed_tests_are_repeated_until_one_fails(folder):
     top = Path(folder, "repository")
     git = "git -c user.name=test -c user.email=test@localhost"
@@ -120,4 +135,5 @@ if __name__ == "__main__":
     run(tempfile.TemporaryDirectory, cases_are_counted, a_skip_is_named_and_fails_in_ci,
         many_skips_for_one_reason_are_counted, changed_tests_are_repeated_until_one_fails,
         a_failure_outside_of_the_cases_counts, the_report_of_a_sanitizer_is_shown_from_its_start,
-        tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests, mounts=False)
+        tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests,
+        the_two_tiers_together_run_each_case_once, mounts=False)

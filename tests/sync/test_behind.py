@@ -98,4 +98,5 @@ def a_failed_check_is_repeated_when_another_path_changes(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"])
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"],
+        exhaustive=[a_change_that_waits_for_30_seconds_raises_the_alarm])

@@ -368,4 +368,5 @@ if __name__ == "__main__":
         the_log_shows_each_change_and_its_node, watch_shows_changes_as_they_come,
         the_hidden_directory_describes_the_node, the_daemon_refuses_wrong_flags, the_documented_program_saves_a_file,
         a_daemon_reads_settings_as_people_save_them, closed_standard_streams_stay_closed,
-        needs=["ip", "unshare", "nsenter"])
+        needs=["ip", "unshare", "nsenter"],
+        exhaustive=[the_daemon_refuses_wrong_flags])

@@ -224,4 +224,5 @@ if __name__ == "__main__":
     run(SteadyCluster(3), keys_that_fit_in_no_copy_stay_as_they_are, diff_shows_differences_like_diff_1,
         a_time_means_the_newest_revision_at_that_time, the_log_of_a_directory_has_all_changes_below_it,
         an_edit_is_one_revision, an_editor_may_have_quotes, an_edit_never_overwrites_a_change_by_others,
-        a_failed_edit_changes_nothing_and_keeps_the_copy, needs=["setfattr", "etcdctl", "setpriv", "patch"])
+        a_failed_edit_changes_nothing_and_keeps_the_copy, needs=["setfattr", "etcdctl", "setpriv", "patch"],
+        exhaustive=[keys_that_fit_in_no_copy_stay_as_they_are])

@@ -383,4 +383,5 @@ if __name__ == "__main__":
         a_user_extracts_what_a_user_may_have, an_interrupted_export_leaves_no_temporary_file,
         no_name_leads_out_of_the_directory, one_odd_key_does_not_stop_an_export, a_user_copies_what_a_user_may_read,
         a_refused_attribute_costs_no_other, one_odd_file_does_not_stop_an_import, secrets_are_left_out,
-        needs=["setfacl", "setfattr", "etcdctl", "openssl"])
+        needs=["setfacl", "setfattr", "etcdctl", "openssl"],
+        exhaustive=[a_large_tree_takes_few_revisions_and_can_be_interrupted])

@@ -116,4 +116,5 @@ def a_long_list_is_whole(cluster):
 if __name__ == "__main__":
     run(SteadyCluster(1), paths_are_added_and_removed, repeats_and_mistakes_make_no_revision,
         concurrent_additions_all_count_up_to_the_limit, the_logs_show_each_change,
-        commands_for_all_files_leave_profiles_alone, backups_keep_profiles, a_long_list_is_whole)
+        commands_for_all_files_leave_profiles_alone, backups_keep_profiles, a_long_list_is_whole,
+        exhaustive=[a_long_list_is_whole])

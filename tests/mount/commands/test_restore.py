@@ -387,4 +387,6 @@ if __name__ == "__main__":
         a_restore_too_large_for_one_revision_is_refused, a_restore_is_planned_again_after_a_change_by_others,
         a_restore_raises_events_for_the_changes_only, a_directory_is_applied_in_one_revision,
         a_directory_that_is_removed_meanwhile_does_not_come_back, apply_refuses_to_replace_objects_of_another_type,
-        apply_keeps_the_mode_of_the_root, needs=["setfattr", "etcdctl", "setpriv", "split"])
+        apply_keeps_the_mode_of_the_root, needs=["setfattr", "etcdctl", "setpriv", "split"],
+        exhaustive=[a_restore_is_planned_again_after_a_change_by_others,
+                    a_restore_too_large_for_one_revision_is_refused])

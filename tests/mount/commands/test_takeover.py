@@ -469,4 +469,5 @@ if __name__ == "__main__":
               programs_wait_until_a_daemon_has_caught_up, a_save_that_waits_for_a_quorum_survives_a_restart,
               a_new_program_at_the_same_path_takes_over,
               a_service_manager_keeps_the_mount_between_two_daemons, a_stop_after_a_restart_unmounts),
-        Group(Replaceable(3, takeover_timeout="5s"), no_program_waits_longer_than_the_takeover_timeout))
+        Group(Replaceable(3, takeover_timeout="5s"), no_program_waits_longer_than_the_takeover_timeout),
+        exhaustive=[a_program_survives_ten_restarts_under_load, mappings_lose_no_update_under_a_lock])

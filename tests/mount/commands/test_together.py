@@ -438,4 +438,6 @@ if __name__ == "__main__":
         no_attribute_is_lost_in_silence_where_the_copy_has_none, with_users_of_etcd_the_roles_decide,
         a_command_that_loses_its_copy_does_not_write_directly, without_namespaces_the_refusal_has_a_remedy,
         without_a_quorum_the_work_is_kept,
-        needs=["git", "tar", "setfacl", "setfattr", "setpriv", "unshare", "inotifywait", "etcdctl", "ssh", "strace"])
+        needs=["git", "tar", "setfacl", "setfattr", "setpriv", "unshare", "inotifywait", "etcdctl", "ssh", "strace"],
+        exhaustive=[keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them,
+                    a_user_copies_a_tree_of_several_pages_and_applies_kept_work])

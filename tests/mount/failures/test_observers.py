@@ -146,4 +146,5 @@ def a_close_is_reported_although_the_observer_was_cut_off(site):
 
 if __name__ == "__main__":
     run(Site(), each_save_is_one_event_whatever_fails, a_close_is_reported_although_the_observer_was_cut_off,
-        needs=["ip", "nsenter"])
+        needs=["ip", "nsenter"],
+        exhaustive=[each_save_is_one_event_whatever_fails])

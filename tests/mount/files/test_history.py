@@ -273,4 +273,5 @@ if __name__ == "__main__":
         only_its_owner_can_read_a_file_that_is_deleted_or_replaced_today,
         the_log_names_the_user_and_hides_private_names, a_large_directory_is_listed_whole,
         names_in_the_past_are_escaped_in_the_same_way, compacted_revisions_do_not_exist,
-        the_past_can_be_read_without_a_quorum, needs=["setfattr", "etcdctl", "setpriv"])
+        the_past_can_be_read_without_a_quorum, needs=["setfattr", "etcdctl", "setpriv"],
+        exhaustive=[a_large_directory_is_listed_whole])

@@ -318,4 +318,5 @@ if __name__ == "__main__":
         a_save_is_never_seen_in_part_under_any_name, programs_keep_links, packages_and_accounts_are_changed,
         locks_and_access_lists_belong_to_the_file_not_the_name, a_link_over_the_maximum_is_refused,
         links_survive_restarts_and_reach_nodes_that_were_away,
-        needs=["git", "rsync", "tar", "etcdctl", "dpkg-deb", "useradd", "setfacl"])
+        needs=["git", "rsync", "tar", "etcdctl", "dpkg-deb", "useradd", "setfacl"],
+        exhaustive=[a_link_over_the_maximum_is_refused])

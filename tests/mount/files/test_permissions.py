@@ -292,4 +292,5 @@ if __name__ == "__main__":
         nobody_learns_names_in_a_closed_folder, the_past_of_a_closed_folder_stays_closed,
         a_key_that_moves_into_a_folder_gets_its_permissions, a_lease_deletes_only_what_its_user_may_delete,
         keys_without_an_owner_are_their_writers, secrets_are_nobodys_to_read,
-        needs=["etcdctl", "curl", "setpriv", "ip", "unshare"], prepare=enter_own_network)
+        needs=["etcdctl", "curl", "setpriv", "ip", "unshare"], prepare=enter_own_network,
+        exhaustive=[a_group_member_gets_what_the_mount_allows])

@@ -444,4 +444,5 @@ if __name__ == "__main__":
         a_file_that_leaves_the_mounted_directory_can_come_back,
         an_append_keeps_the_lines_that_another_node_saved_in_a_new_file,
         attributes_that_stay_make_no_revision, ls_need_not_ask_each_file_for_a_label,
-        a_file_whose_unsaved_content_is_too_large_can_be_removed, needs=["etcdctl"])
+        a_file_whose_unsaved_content_is_too_large_can_be_removed, needs=["etcdctl"],
+        exhaustive=[rmdir_never_removes_another_directory_that_was_moved_there, all_nodes_can_replace_a_file_at_once])

@@ -233,4 +233,5 @@ def the_cluster_changes_back(cluster):
 if __name__ == "__main__":
     run(Changing(3), a_running_cluster_changes_to_tls, nodes_with_bad_certificates_are_refused,
         strangers_are_refused_in_the_handshake, another_ca_takes_over_without_a_restart, a_node_joins_over_tls,
-        the_cluster_changes_back, needs=["openssl"])
+        the_cluster_changes_back, needs=["openssl"],
+        exhaustive=[another_ca_takes_over_without_a_restart, the_cluster_changes_back])

@@ -112,4 +112,5 @@ def beyond_the_limit_only_the_largest_profile_suffers(_):
 
 
 if __name__ == "__main__":
-    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]))
+    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]),
+        exhaustive=[a_rollout_to_ten_thousand])

@@ -512,5 +512,6 @@ int main(void)
 	    CASE(changes_end_at_the_revision_asked_for),
 	    CASE(small_changes_come_in_transfers_of_one_piece),
 	};
+	UNIT_EXHAUSTIVE(a_mirror_has_the_files_and_the_history_of_its_profile);
 	return UNIT_RUN(tests);
 }
