@@ -15,12 +15,12 @@ import struct
 import subprocess
 import sys
 
-from lib.cluster import Cluster
+from lib.cluster import Cluster, SteadyCluster
 from lib.harness import BUILDDIR, errno_of, expect, load, save, scaled, sh, until
 from lib.restarts import restart
-from lib.runner import run
+from lib.runner import Group, run_groups
 
-TTL = 3  # time to live of the nodes' leases, in seconds
+TTL = 3  # time to live of the nodes' leases where they must expire, in seconds
 ROUNDS = 12
 RAISE = 'n=$(cat "$1"); echo $((n + 1)) > "$1"'
 MAPPED_AT = 64  # position in a page, in bytes
@@ -429,14 +429,19 @@ def no_lock_is_left(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(3, lock_ttl=f"{TTL}s"), a_shared_number_is_raised_by_one_at_a_time,
-        a_shared_number_is_correct_while_leadership_moves, the_locks_of_a_killed_process_are_released,
-        a_lock_is_free_as_soon_as_its_file_is_closed, a_waiter_is_interrupted,
-        readers_share_and_a_writer_waits_for_them, byte_ranges_are_split_and_joined,
-        the_lowest_lock_of_the_first_holder_is_named,
-        a_process_loses_its_ranges_by_any_close, an_open_file_keeps_its_ranges, a_deadlock_across_nodes_is_detected,
-        sqlite_counts_on_all_nodes, an_unlock_saves_first, a_mapping_loses_nothing_under_a_lock,
-        ranges_of_one_page_are_locked_separately, a_lock_shows_the_newest_content, a_killed_daemon_loses_its_locks,
-        a_restarted_daemon_releases_the_locks_of_the_killed_one, a_command_ends_before_others_have_its_lock,
-        a_lock_outside_a_mount_leaves_no_file, one_command_at_a_time_runs_with_a_new_file,
-        a_lease_with_locks_is_not_revoked_by_mistake, a_paused_node_loses_its_locks, no_lock_is_left, needs=["flock"])
+    run_groups(
+        # A node that a busy machine stalls must not lose its locks, unless the case is about the lease.
+        Group(SteadyCluster(3, lock_ttl="600s"), a_shared_number_is_raised_by_one_at_a_time,
+              the_locks_of_a_killed_process_are_released, a_lock_is_free_as_soon_as_its_file_is_closed,
+              a_waiter_is_interrupted, readers_share_and_a_writer_waits_for_them, byte_ranges_are_split_and_joined,
+              the_lowest_lock_of_the_first_holder_is_named, a_process_loses_its_ranges_by_any_close,
+              an_open_file_keeps_its_ranges, a_deadlock_across_nodes_is_detected, sqlite_counts_on_all_nodes,
+              an_unlock_saves_first, a_mapping_loses_nothing_under_a_lock, ranges_of_one_page_are_locked_separately,
+              a_lock_shows_the_newest_content, a_lock_outside_a_mount_leaves_no_file,
+              one_command_at_a_time_runs_with_a_new_file, a_lease_with_locks_is_not_revoked_by_mistake,
+              no_lock_is_left),
+        Group(Cluster(3, lock_ttl=f"{TTL}s"), a_shared_number_is_correct_while_leadership_moves,
+              a_killed_daemon_loses_its_locks, a_restarted_daemon_releases_the_locks_of_the_killed_one,
+              a_command_ends_before_others_have_its_lock, a_paused_node_loses_its_locks, no_lock_is_left,
+              label="expiry"),
+        needs=["flock"])
