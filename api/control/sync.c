@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The node's part of etcfs sync: it lists keys with all that tells who could have made them, and takes the reports. */
+#include <limits.h>
+
 #include "api/control/followers.h"
 #include "api/control/plans.h"
 #include "api/control/rows.h"
@@ -109,13 +111,12 @@ static enum err sync_add_below(struct sync_page *page, struct bytes path, const 
 }
 
 /* An invalid plan closes the gate, because the administrator relies on the stages. */
-static enum err sync_add_gate(struct sync_page *page)
+static enum err sync_add_gate(struct sync_page *page, struct bytes key)
 {
 	struct arena *arena = &page->call->arena;
 	struct replica_status node;
 	Etcfs__Control__PlanStatus *status;
-	enum err err =
-	    plans_find(page->view, arena_dup_string(arena, page->path), page->response->revision, arena, &status);
+	enum err err = plans_find(page->view, arena_dup_string(arena, key), page->response->revision, arena, &status);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	replica_status(page->call->service->replica, arena, &node);
@@ -158,8 +159,9 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 		err = control_check_profile(call, view, range.path);
 	if (err == ERR_OK)
 		err = tree_read(view, &range, &call->arena, &found);
-	if (err == ERR_OK && request->staged)
-		err = sync_add_gate(&page);
+	if (err == ERR_OK && request->gate_of.len != 0 &&
+	    request->gate_of.len <= NAME_MAX) /* longer keys have no plan */
+		err = sync_add_gate(&page, proto_bytes(request->gate_of));
 	if (err == ERR_OK && range.after.size == 0)
 		err = sync_add_way(&page, range.path);
 	for (size_t at = 0; at < found.count && err == ERR_OK; at++)

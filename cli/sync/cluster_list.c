@@ -204,7 +204,8 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	request->revision = lister->has_begun               ? cluster->revision
 	                    : lister->listing->only != NULL ? lister->listing->revision
 	                                                    : 0;
-	request->staged = !lister->has_begun && lister->listing->synced->is_staged;
+	const struct synced *synced = lister->listing->synced;
+	request->gate_of = proto_data(bytes_of_string(!lister->has_begun && synced->is_staged ? synced->key : ""));
 	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request->base, lister->has_begun, &arena}, &page,
 	                problem));
 	if (page->gate != NULL) {
