@@ -25,6 +25,7 @@ import bench_gluster
 import bench_memory
 import bench_observers
 import bench_short
+import bench_stages
 import bench_sync
 import bench_tls
 import etcd
@@ -34,7 +35,8 @@ from lib.harness import BUILDDIR, sh
 ROUNDS = 5
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "readers": bench_files.beside_readers, "trees": bench_files.trees, "sync": bench_sync.sync,
-        "api": bench_api.calls, "memory": bench_memory.memory, "observers": bench_observers.observers}
+        "api": bench_api.calls, "memory": bench_memory.memory, "observers": bench_observers.observers,
+        "stages": bench_stages.stages}
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,

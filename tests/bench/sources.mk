@@ -20,6 +20,7 @@ EXTRA_DIST += \
 	tests/bench/bench_observers.py \
 	tests/bench/bench_quorum.py \
 	tests/bench/bench_short.py \
+	tests/bench/bench_stages.py \
 	tests/bench/bench_sync.py \
 	tests/bench/bench_tls.py \
 	tests/bench/etcd.py \

@@ -25,5 +25,7 @@ LONG_TESTS += $(SYNC_TESTS_LONG)
 EXTRA_DIST += $(SYNC_TESTS) $(SYNC_TESTS_LONG)
 EXHAUSTIVE_TESTS += tests/sync/test_crash.py tests/sync/test_verify.py
 EXTRA_DIST += tests/sync/test_crash.py tests/sync/test_verify.py
+EXHAUSTIVE_TESTS += tests/sync/test_stages.py
+EXTRA_DIST += tests/sync/test_stages.py
 EXHAUSTIVE_TESTS += tests/sync/test_random.py tests/sync/test_random_faults.py
 EXTRA_DIST += tests/sync/test_random.py tests/sync/test_random_faults.py

@@ -22,9 +22,8 @@ CHECK = "--check '! grep -r bad /etc/app'"
 RELOAD = "--reload 'test ! -e $ROOT/broken || { cat $ROOT/broken; exit 7; }'"
 WAIT = f"--wait --timeout {int(scaled(40))}s"
 BRIEFLY = "--wait --timeout 700ms"
-NGINX = """#!/bin/sh
-[ "$1" = -t ] && exit
-[ ! -e "$ROOT/broken" ] || { echo 'invalid PID number' >&2; exit 1; }
+CURL = """#!/bin/sh
+[ ! -e /etc/nginx/broken.conf ] || { printf 'error: 502\\033[2J\\n' >&2; exit 22; }
 """
 
 
@@ -237,7 +236,8 @@ def _wait_findings(node, expected):
     def findings():
         return sorted(f"{finding['member']} {finding['name']}"
                       for finding in json.loads(node.etcfs("health", "--json", status=None))["findings"]
-                      if finding["name"] in ("held_files", "check_failed", "reload_failed", "sync_stopped"))
+                      if finding["name"] in ("held_files", "check_failed", "reload_failed", "sync_stopped",
+                                             "rollout_reverted"))
     until(lambda: findings() == expected, ARRIVAL_SECONDS, f"{node.name} has the findings {expected}")
 
 
@@ -309,33 +309,33 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
         _wait_findings(n2, [])
 
 
-def the_page_brings_a_change_to_a_few_machines_first(site):
+def the_page_stops_a_bad_change_at_the_first_machine(site):
     page = Page("docs/rollout.md")
-    (wait,), (stage, change), (forget,) = (page.take(section) for section in (
-        "Waiting for a change", "A few machines first", "Stopped syncs and watchers"))
+    (wait,), (add, plan), (forget,) = (page.take(section) for section in (
+        "Waiting for a change", "Staged rollouts", "Stopped syncs and watchers"))
     expect(all(item.has_run for item in page.items), "these are all commands of the page")
     with _following(site, 3) as (a, b, c):
         for machine in (a, b, c):
-            (machine.root / "bin/nginx").write_text(NGINX)
-            (machine.root / "bin/nginx").chmod(0o755)
+            for name, text in (("nginx", "#!/bin/sh\n"), ("curl", CURL)):
+                (machine.root / "bin" / name).write_text(text)
+                (machine.root / "bin" / name).chmod(0o755)
             machine.sh("mkdir -p nginx/conf.d; echo 'events {}' >nginx/nginx.conf")
-            machine.sh(stage.text.replace("--as /staging/nginx", "") if machine is c else stage.text)
-            machine.serve()
+            machine.sh(add.text)
+            machine.serve().settle("/etc/nginx")
+        expect("3 machines install changes in stages" in a.sh(plan.text.replace("--bake 1m", "--bake 0")), "all three")
         a.sh(wait.text)
-        expect(b.text("nginx/conf.d/quiet.conf") and not c.text("nginx/conf.d/quiet.conf"), "only the first have it")
-        (b.root / "broken").touch()
-        a.sh(f"{stage.text.strip()} --except own; touch nginx/own; install -m 640 -g redis /dev/null nginx/key")
-        script = change.text.replace("/etc.d/", f"{site[1].mount}/")
-        said = a.sh(script, status=1)
-        expect("etcfs: n2: /etc/nginx: the files were updated" in said and "| invalid PID number" in said, said)
-        expect(not (site[3] / "nginx/conf.d/uploads.conf").exists(), "the others get nothing")
-        (b.root / "broken").unlink()
-        a.sh(script)
-        expect(c.text("nginx/conf.d/uploads.conf"), "now all have it")
-        expect(c.sh("stat -c '%a %G' nginx/key") == "640 redis\n", "they have the owners that were tried")
-        expect(c.text("nginx/own") is None, "and not the files of one machine")
+        expect(c.text("nginx/conf.d/quiet.conf"), "a good change reaches all machines")
+        untouched = [(machine / "nginx").stat().st_mtime_ns for machine in (b, c)]
+        save(site[2] / "nginx/broken.conf", "")
+        said = _rollout(site[3], "--wait /nginx", status=1)
+        expect("reverted because it failed on n1" in said and "  | error: 502\\x1b[2J" in said, said)
+        expect("broken.conf" in b.sh(said.split("to see the change: ")[1], status=None), "the command shows the change")
+        expect(untouched == [(machine / "nginx").stat().st_mtime_ns for machine in (b, c)], "the others never had it")
+        expect(a.text("nginx/broken.conf") is None and not (site[1] / "nginx/broken.conf").exists(), "it is reverted")
+        _wait_findings(site[2], [" rollout_reverted"])
+        _rollout(site[2], "ack /nginx")
         c.kill()
-        _wait_states(site[1], "/nginx", ["n1 store done", "n2 store done", "n3 sync silent"])
+        _wait_states(site[1], "/nginx", ["n1 sync done", "n2 sync done", "n3 sync silent"])
         c.sh(forget.text)
         _rollout(site[1], f"{WAIT} /nginx")
 

@@ -1,0 +1,222 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Staged rollouts with real daemons: plans, approvals, reverts, and who can cause them. tests/sim/stages.c has the
+crashes and the large numbers."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import sys
+
+from lib.harness import expect, save, until
+from lib.metrics import Metrics
+from lib.observers import ObservedCluster
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Machine
+
+OPTIONS = "--staged --check '! grep -rs bad /etc/app /etc/ssh'"
+
+
+def _rollout(cluster, words, status=0):
+    return cluster.running[0].etcfs("rollout", *words.split(), status=status)
+
+
+def _plan(cluster):
+    return json.loads(_rollout(cluster, "plan --json"))["plans"][0]
+
+
+def _wait_state(cluster, state):
+    until(lambda: _plan(cluster)["state"] == state, ARRIVAL_SECONDS, f"the rollout is {state}")
+    return _plan(cluster)
+
+
+def _wait_findings(cluster, *names):
+    def found():
+        findings = json.loads(cluster[2].etcfs("health", "--json", status=None))["findings"]
+        return tuple(finding["name"] for finding in findings if finding["name"].startswith("rollout"))
+    until(lambda: found() == names, ARRIVAL_SECONDS, f"the findings are {names}")
+
+
+def _texts(machines, name="app/main"):
+    return [machine.text(name) for machine in machines]
+
+
+@contextlib.contextmanager
+def _syncing(cluster, nodes, plan, name="app", options=OPTIONS):
+    cluster.start()
+    (cluster[1] / name).mkdir(exist_ok=True)
+    save(cluster[1] / name / "main", "0")
+    cluster.settle()
+    machines = [Machine(cluster.folder / f"m{number}", node, number) for number, node in enumerate(nodes, 1)]
+    try:
+        for machine in machines:
+            (machine.root / "bin/sshd").symlink_to("/bin/true")
+            machine.sync(f"add --yes /etc/{name} {options}")
+            machine.serve()
+            until(lambda machine=machine: "sync_serves" in machine.log.read_text(), ARRIVAL_SECONDS, "it serves")
+        until(lambda: f"\n{len(nodes)} machine" in _rollout(cluster, f"plan /{name} --bake 0 {plan}"), ARRIVAL_SECONDS,
+              "all machines have opted in")
+        yield machines
+    finally:
+        cluster.start()
+        for machine in machines:
+            machine.kill()
+            until(lambda machine=machine: machine.node.etcfs("rollout", "--forget", "/", status=None).count("nothing"),
+                  ARRIVAL_SECONDS, "the node has forgotten the machine")
+            shutil.rmtree(machine.root)
+        cluster[1].etcfs("del", "--recursive", "/", status=None)
+
+
+def a_change_waits_for_approval(cluster):
+    with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
+        save(cluster[1] / "app/main", "1")
+        seen = _wait_state(cluster, "approval")["current"]["revision"]
+        expect(_texts(machines) == ["1", "0", "0"], "only the first stage has it")
+        said = _rollout(cluster, "--wait --timeout 500ms /app", status=1)
+        expect("waiting for approval" in said and "etcfs rollout promote --revision" in said, said)
+        until(lambda: "1 rollout in progress" in cluster[2].etcfs("health", status=None), ARRIVAL_SECONDS, "health")
+        expect(Metrics(cluster[2]).value("etcfs_rollouts_running") == 1, "the metric counts it")
+        _wait_findings(cluster)
+        expect("during a rollout" in _rollout(cluster, "plan --remove /app", status=1), "removing would release it")
+        save(cluster[1] / "app/main", "2")
+        _wait_state(cluster, "approval")
+        for command in ("promote", "promote --all", "abort"):
+            said = _rollout(cluster, f"{command} --revision {seen} /app", status=1)
+            expect("is not the same as at revision" in said, said)
+        save(cluster[1] / "app/.main.swp", "an editor's file is no change")
+        expect(_texts(machines) == ["2", "0", "0"], "the second change has begun at the first stage")
+        _rollout(cluster, "promote /app")
+        _rollout(cluster, "--wait /app")
+        expect(_texts(machines) == ["2"] * 3, "all have it")
+        expect("no rollout in progress" in _rollout(cluster, "abort /app", status=1), "it is too late")
+
+        save(cluster[1] / "app/main", "3")
+        _wait_state(cluster, "approval")
+        _rollout(cluster, "plan /app --stages 1,ask,all --bake 0 --approval-timeout 1s")
+        expect("not approved in time" in _rollout(cluster, "--wait /app", status=1), "the timeout reverts it")
+        machines[0].wait_for("app/main", "2")
+        expect("not approved in time" in cluster[1].etcfs("log", "--json", "--limit", "1", "/app"), "the log says why")
+        _wait_findings(cluster, "rollout_reverted")
+        _rollout(cluster, "plan --remove /app")
+        save(cluster[1] / "app/main", "4")
+        _rollout(cluster, "--wait /app")
+        _wait_findings(cluster)
+
+
+def a_revert_spares_access_files(cluster):
+    ssh = cluster[1] / "ssh"
+    for name in ("keys/anna", "keys/bob", "people/carl"):
+        (ssh / name).parent.mkdir(parents=True, exist_ok=True)
+        save(ssh / name, "one\ntwo\n")
+    save(ssh / "sshd_config", "AuthorizedKeysFile /etc/ssh/people/%u\n")
+    with _syncing(cluster, cluster.nodes[:2], "--stages ask,all", "ssh") as machines:
+        save(ssh / "main", "1")
+        save(ssh / "keys/anna", "one\n")
+        save(ssh / "people/carl", "one\n")
+        (ssh / "keys/bob").unlink()
+        _wait_state(cluster, "approval")
+        for machine in machines:
+            machine.wait_for("ssh/keys/bob", None)
+            machine.wait_for("ssh/people/carl", "one\n")
+        expect(_texts(machines, "ssh/main") == ["0", "0"], "only the revocations have passed the gate")
+        until(lambda: _plan(cluster)["plan"]["layouts"], ARRIVAL_SECONDS, "the plan knows sshd's settings")
+        _rollout(cluster, "abort /ssh")
+        _rollout(cluster, "--wait /ssh")
+        texts = [(ssh / name).read_text() for name in ("main", "keys/anna", "people/carl")]
+        expect(texts == ["0", "one\n", "one\n"] and not (ssh / "keys/bob").exists(), "the revocations stay")
+        _wait_findings(cluster)
+
+
+def an_observer_can_only_stop_a_rollout(cluster):
+    cluster.add_profile("web", "/app")
+    observers = [cluster.add_observer("web") for _ in range(2)]
+    with _syncing(cluster, observers, "--stages 1,all") as machines:
+        cluster.add_profile("late", "/app")
+        until(lambda: cluster[1].etcfs("profile", "list").count("/etcfs-rollouts/app") == 2, ARRIVAL_SECONDS,
+              "both profiles have the plan")
+        save(cluster[1] / "app/main", "bad")
+        said = _rollout(cluster, "--wait /app", status=1)
+        expect(re.search(r"stopped because it failed on web/o1: .*\n  \| /etc/app/main:bad", said), said)
+        expect((cluster[1] / "app/main").read_text() == "bad", "the change stays in the cluster")
+        _wait_findings(cluster, "rollout_stopped")
+        _rollout(cluster, "plan /app --stages 1,all --bake 0 --trust-observers")
+        save(cluster[1] / "app/main", "also bad")
+        said = _rollout(cluster, "--wait /app", status=1)
+        expect(re.search(r"reverted because it failed on web/o1: .*\n  \| /etc/app/main:also bad", said), said)
+        save(cluster[1] / "app/main", "1")
+        _rollout(cluster, "--wait /app")
+        expect(_texts(machines) == ["1", "1"], "a good change reaches both")
+        _rollout(cluster, "plan --remove /app")
+        expect("etcfs-rollouts" not in cluster[1].etcfs("profile", "list"), "the profiles lose the plan again")
+    for name in ("web", "late"):
+        cluster[1].etcfs("profile", "remove", name)
+    for observer in observers:
+        observer.ensure_stopped()
+
+
+def a_compacted_history_can_prevent_a_revert(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages ask,all") as (machine,):
+        save(cluster[1] / "other", "")
+        cluster[1].etcfs("compact", "--yes")
+        save(cluster[1] / "app/main", "1")
+        _rollout(cluster, "abort /app")
+        expect((cluster[1] / "app/main").read_text() == "0", "the oldest revision still had the good files")
+        save(cluster[1] / "app/main", "2")
+        _wait_state(cluster, "approval")
+        cluster[1].etcfs("compact", "--yes")
+        expect("no longer in the history" in _rollout(cluster, "abort /app", status=1), "now it has not")
+        _rollout(cluster, "plan /app --stages ask,all --approval-timeout 1s")
+        expect("cannot revert" in _wait_state(cluster, "stopped")["text"], "so the rollout stops")
+        _rollout(cluster, "promote --all /app")
+        machine.wait_for("app/main", "2")
+
+
+def a_new_leader_continues_and_silence_reverts(cluster):
+    with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
+        save(cluster[1] / "app/main", "1")
+        _wait_state(cluster, "approval")
+        cluster[1].etcfs("leader", "move")
+        _rollout(cluster, "promote /app")
+        _rollout(cluster, "--wait /app")
+        save(cluster[1] / "app/main", "2")
+        _wait_state(cluster, "approval")
+        machines[0].kill()
+        _rollout(cluster, "plan /app --stages 1,ask,all --stage-timeout 1s")
+        _rollout(cluster, "promote /app")
+        expect("n1: the machine stopped responding" in _wait_state(cluster, "reverted")["text"], "silence is a failure")
+        for machine in machines[1:]:
+            machine.wait_for("app/main", "1")
+
+
+def only_sound_plans_of_root_count(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages ask,all") as (machine,):
+        for path, words in (("/app/main", "overlaps /app"), ("/sudoers.d", "immediately"), ("/", "invalid path"),
+                            ("/etcfs-users", "immediately"), ("/etcfs-rollouts", "immediately"),
+                            ("/nothing", "does not exist")):
+            said = _rollout(cluster, f"plan {path} --stages 1,all", status=None)
+            expect(words in said, said)
+        for options in ("--stages 1,10%", "--stages all,all", "--stages 0,all", "--stages ,all", "--stages 101%,all",
+                        "--bake 1m", "--stages all --bake soon", "--stages all --stage-timeout 0s"):
+            _rollout(cluster, f"plan /app {options}", status=2)
+        plan = cluster[1] / "etcfs-rollouts/app"
+        text = plan.read_text()
+        save(plan, "{")
+        _wait_findings(cluster, "rollout_stopped")
+        save(cluster[1] / "app/main", "1")
+        until(lambda: "plan is invalid" in machine.sync("", status=None), ARRIVAL_SECONDS, "the machine waits")
+        save(plan, text)
+        _wait_state(cluster, "approval")
+        os.chown(plan, 1000, 1000)
+        machine.wait_for("app/main", "1")
+        os.chown(plan.parent, 1000, 1000)
+        expect("other than root" in _rollout(cluster, "plan /app --stages all", status=1), "nor can it get a new plan")
+        os.chown(plan.parent, 0, 0)
+        machine.sync("add --yes /etc/app")
+        until(lambda: "do not protect n1: it has not opted in" in _rollout(cluster, "plan /app --stages all"),
+              ARRIVAL_SECONDS, "the plan names the machine")
+
+
+if __name__ == "__main__":
+    run(ObservedCluster(3), *cases_in(sys.modules[__name__]))
