@@ -51,6 +51,23 @@ def no_answer_is_old_under_old_and_new_leaders(cluster):
               f"the kernel of {node.name} answers stat by itself")
 
 
+def no_answer_is_old_with_a_share_of_the_lease(cluster):
+    """Only earlier releases implement --share-lease. This one accepts the option, and ignores it."""
+    n1, n2, _ = cluster
+    for node in cluster:
+        node.options.update(share_lease=True, read_leases="false")
+        _install(node, former.programs(former.THIRD))
+    cluster.start()
+    with Talk(cluster.nodes, cluster.folder / "local", "talk", 1) as talk:
+        for upgraded, leader in ((None, n1), (n1, n1), (None, n2)):
+            if upgraded:
+                _replace(upgraded, BUILDDIR)
+            if cluster.leader() is not leader:
+                n1.etcfs("leader", "move", leader.name)
+            for _ in range(STEPS):
+                talk.step()
+
+
 def programs_do_not_notice_the_end_of_the_mode_open(cluster):
     """The former daemon makes threads walk their path again, and the kernel does that only once."""
     def swap():
@@ -97,6 +114,7 @@ def an_upgrade_keeps_a_mount_with_many_cached_names(cluster):
 
 if __name__ == "__main__":
     run_groups(Group(Cluster(3, starts=False), no_answer_is_old_under_old_and_new_leaders),
+               Group(Cluster(3, starts=False), no_answer_is_old_with_a_share_of_the_lease),
                Group(Cluster(3, starts=False), programs_do_not_notice_the_end_of_the_mode_open),
                Group(Cluster(1, starts=False), an_upgrade_keeps_a_mount_with_many_cached_names),
                prepare=lambda: [former.programs(release) for release in (former.SECOND, former.THIRD)])
