@@ -131,6 +131,7 @@ libreplica_a_SOURCES = \
 	replica/repair/repair_twin.c \
 	replica/repair/replaced.c replica/repair/replaced.h \
 	replica/repair/restore.c replica/repair/restore.h \
+	replica/upstream/announce.c \
 	replica/upstream/counting.c replica/upstream/counting.h \
 	replica/upstream/counting_members.c \
 	replica/upstream/counting_metrics.c \
@@ -148,6 +149,7 @@ libreplica_a_SOURCES = \
 	replica/health/status.c \
 	replica/health/vitals.c replica/health/vitals.h \
 	replica/health/writing.c \
+	replica/observer/learned.c \
 	replica/observer/observer.c replica/observer/observer.h \
 	replica/observer/report.c \
 	replica/compactor.c replica/compactor.h \

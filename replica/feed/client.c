@@ -35,7 +35,8 @@ enum {
 enum dial_state { DIAL_CLOSED, DIAL_RESOLVING, DIAL_CONNECTING, DIAL_HANDSHAKING, DIAL_OPEN };
 
 struct dial {
-	const char *url, *host;
+	char *url; /* NULL: a spare one that is not in use */
+	char host[ADDRESS_HOST_BYTES_MAX + 1];
 	struct route *route;
 	enum dial_state state;
 	uint64_t due_ms; /* while it resolves or connects */
@@ -50,7 +51,7 @@ struct feed_client {
 	struct feed_sink sink;
 	struct subscriber *subscriber;
 	struct dial *dials, *followed;
-	size_t dial_count;
+	size_t dial_count; /* the last FEED_VOTERS_MAX are spare ones */
 	uint64_t tick_ms;
 	struct thread thread;
 	int wake_fd;
@@ -261,7 +262,7 @@ static void client_send_notices(struct feed_client *client)
 /* Returns the time at which it has looked at all sockets. */
 static uint64_t client_poll(struct feed_client *client, uint64_t due_ms)
 {
-	struct pollfd fds[FEED_UPSTREAMS_MAX + 1];
+	struct pollfd fds[FEED_UPSTREAMS_MAX + FEED_VOTERS_MAX + 1];
 	size_t count = client->dial_count;
 	for (size_t at = 0; at < count; at++) {
 		const struct dial *dial = &client->dials[at];
@@ -305,6 +306,63 @@ static void *client_run(void *argument)
 	return NULL;
 }
 
+/* ---- addresses ---- */
+
+/* False: it is not a valid URL. */
+static bool dial_set_url(struct dial *dial, const char *url)
+{
+	dial->route = route_new(url);
+	if (dial->route == NULL)
+		return false;
+	dial->url = memory_dup_string(url);
+	address_next_host(url, dial->host);
+	return true;
+}
+
+static void dial_clear_url(struct dial *dial)
+{
+	route_free(dial->route);
+	free(dial->url);
+	dial->route = NULL;
+	dial->url = NULL;
+	dial->log_limit = (struct feed_log_limit){0};
+}
+
+static bool voters_have(const struct feed_voters *voters, const char *url)
+{
+	for (size_t at = 0; at < voters->count; at++)
+		if (strcmp(voters->urls[at], url) == 0)
+			return true;
+	return false;
+}
+
+static void client_add_voter(struct feed_client *client, const char *url)
+{
+	struct dial *unused = NULL;
+	for (struct dial *dial = client->dials; dial < client->dials + client->dial_count; dial++) {
+		if (dial->url == NULL)
+			unused = dial;
+		else if (strcmp(dial->url, url) == 0)
+			return;
+	}
+	if (unused != NULL && dial_set_url(unused, url))
+		subscriber_enable(client->subscriber, unused - client->dials);
+}
+
+/* A former voter stays while it is followed: it may be the only member that this observer can reach. */
+void feed_client_set_voters(struct feed_client *client, const struct feed_voters *voters)
+{
+	for (size_t at = client->dial_count - FEED_VOTERS_MAX; at < client->dial_count; at++) {
+		struct dial *dial = &client->dials[at];
+		if (dial->url == NULL || dial == client->followed || voters_have(voters, dial->url))
+			continue;
+		subscriber_disable(client->subscriber, at);
+		dial_clear_url(dial);
+	}
+	for (size_t at = 0; at < voters->count; at++)
+		client_add_voter(client, voters->urls[at]);
+}
+
 /* ---- for other threads ---- */
 
 struct feed_client *feed_client_new(const struct feed_client_options *options)
@@ -312,26 +370,22 @@ struct feed_client *feed_client_new(const struct feed_client_options *options)
 	struct feed_client *client = memory_new(sizeof *client);
 	*client = (struct feed_client){.certificate = options->certificate,
 	                               .sink = options->sink,
-	                               .dial_count = options->upstream_count,
+	                               .dial_count = options->upstream_count + FEED_VOTERS_MAX,
 	                               .wake_fd = -1,
 	                               .mutex = PTHREAD_MUTEX_INITIALIZER};
 	buffer_init(&client->notices, CLIENT_NOTICES_BYTES_MAX);
 	client->dials = arena_zero(&client->arena, client->dial_count, sizeof *client->dials);
 	for (size_t at = 0; at < client->dial_count; at++) {
 		struct dial *dial = &client->dials[at];
-		const struct url *url = &options->upstreams[at];
-		dial->url =
-		    arena_format(&client->arena, strchr(url->host, ':') != NULL ? "https://[%s]:%s" : "https://%s:%s",
-		                 url->host, url->port);
-		dial->host = arena_dup_string(&client->arena, bytes_of_string(url->host));
-		dial->route = route_new(dial->url);
-		check(dial->route != NULL);
+		if (at < options->upstream_count)
+			check(dial_set_url(dial, feed_url_text(&options->upstreams[at], &client->arena)));
 		dial->socket.fd = -1;
 		buffer_init(&dial->output, CLIENT_NOTICES_BYTES_MAX);
 	}
 	client->subscriber = subscriber_new(&(struct subscriber_options){
 	    .self = options->self,
 	    .upstream_count = options->upstream_count,
+	    .spare_count = FEED_VOTERS_MAX,
 	    .seed = random_from_system(),
 	    .age = {options->age_ms, clock_steady_ms()},
 	    .driver = {client_dial, client_send, client_close, client_attached, client},
@@ -365,7 +419,7 @@ void feed_client_free(struct feed_client *client)
 		return;
 	feed_client_stop(client);
 	for (size_t at = 0; at < client->dial_count; at++)
-		route_free(client->dials[at].route);
+		dial_clear_url(&client->dials[at]);
 	if (client->wake_fd >= 0)
 		close(client->wake_fd);
 	subscriber_free(client->subscriber);

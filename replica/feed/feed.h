@@ -24,6 +24,7 @@ enum {
 	FEED_PIECE_BYTES_MAX = FEED_PIECE_BYTES + LIMIT_ENTRY_BYTES, /* it does not cut a file */
 	FEED_NOTICE_BYTES_MAX = 256 << 10,
 	FEED_UPSTREAMS_MAX = 64,    /* of one observer */
+	FEED_VOTERS_MAX = 16,       /* whose addresses it learns, in addition */
 	FEED_OBSERVERS_MAX = 16384, /* of one upstream */
 	FEED_RELAYS_MAX = 4,        /* between a member and an observer */
 };
@@ -61,12 +62,22 @@ struct feed_peer {
 
 /* A message beside the changes. It may overtake them, and it is lost if the connection ends or is congested. Topics
  * that a node does not know are ignored. */
-enum feed_topic { FEED_TOPIC_WRITING = 1, FEED_TOPIC_CENSUS, FEED_TOPIC_ROLLOUT };
+enum feed_topic { FEED_TOPIC_WRITING = 1, FEED_TOPIC_CENSUS, FEED_TOPIC_ROLLOUT, FEED_TOPIC_VOTERS };
 struct feed_notice {
 	enum feed_topic topic;
 	struct bytes path; /* downwards: only for those whom it concerns; empty: for all */
 	struct bytes body;
 };
+
+/* The body of FEED_TOPIC_VOTERS: where the voters listen for observers. */
+struct feed_voters {
+	const char *urls[FEED_VOTERS_MAX];
+	size_t count;
+};
+/* The results are in the arena. A body that cannot be decoded has no URLs. */
+struct bytes feed_voters_encode(const struct feed_voters *voters, struct arena *arena);
+struct feed_voters feed_voters_decode(struct bytes body, struct arena *arena);
+const char *feed_url_text(const struct url *url, struct arena *arena);
 
 /* ---- an upstream ---- */
 
@@ -174,6 +185,9 @@ void feed_client_free(struct feed_client *client); /* may be NULL */
 /* Sends a copy of the notice to the upstream. False: there is none, or it is congested. ON_ANY_THREAD, until
  * feed_client_free() */
 bool feed_client_notify(struct feed_client *client, const struct feed_notice *notice);
+/* Replaces the fallback upstreams, which are used only while no configured one is reachable and up to date. Call it
+ * before the start, or from the sink's tick(). */
+void feed_client_set_voters(struct feed_client *client, const struct feed_voters *voters);
 
 struct feed_client_status {
 	bool is_attached;

@@ -187,3 +187,29 @@ enum err feed_message_take(struct bytes *input, size_t body_bytes_max, struct ar
 	*input = cursor.rest;
 	return ERR_OK;
 }
+
+/* ---- the voters' addresses ---- */
+
+const char *feed_url_text(const struct url *url, struct arena *arena)
+{
+	return arena_format(arena, strchr(url->host, ':') != NULL ? "https://[%s]:%s" : "https://%s:%s", url->host,
+	                    url->port);
+}
+
+struct bytes feed_voters_encode(const struct feed_voters *voters, struct arena *arena)
+{
+	const Feed__Voters fields = {
+	    .base = PROTO_BASE(feed__voters), .n_urls = voters->count, .urls = (char **)voters->urls};
+	uint8_t *packed = arena_take(arena, feed__voters__get_packed_size(&fields));
+	return bytes_of(packed, feed__voters__pack(&fields, packed));
+}
+
+struct feed_voters feed_voters_decode(struct bytes body, struct arena *arena)
+{
+	ProtobufCAllocator allocator = proto_allocator(arena);
+	const Feed__Voters *fields = feed__voters__unpack(&allocator, body.size, body.data);
+	struct feed_voters voters = {0};
+	for (; fields != NULL && voters.count < fields->n_urls && voters.count < FEED_VOTERS_MAX; voters.count++)
+		voters.urls[voters.count] = fields->urls[voters.count];
+	return voters;
+}

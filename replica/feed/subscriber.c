@@ -27,7 +27,8 @@ enum {
 	BALANCE_ANY_ONE_IN = 16, /* such probes may go to a worse upstream, whose zone or kind may have changed */
 	STALE_MS = 5000,
 	STALE_CUT_OFF_MS = 2000, /* an election, or a relay's search, is over by then */
-	RANK_STALE = 4,          /* is added to the rank */
+	RANK_SPARE = 4,          /* these two are added to the rank */
+	RANK_STALE = 8,
 };
 
 /*     IDLE ──> DIALLED ──> GREETED ──> OFFERED ──> FOLLOWED,  and from each back to IDLE */
@@ -35,6 +36,7 @@ enum candidate_state { CANDIDATE_IDLE, CANDIDATE_DIALLED, CANDIDATE_GREETED, CAN
 
 struct candidate {
 	enum candidate_state state;
+	bool is_spare, is_disabled;
 	bool is_wanted;          /* the search has yet to dial it */
 	unsigned rank;           /* of its last offer; 0 is the best, and is assumed before the first */
 	uint32_t lot;            /* orders equals */
@@ -69,10 +71,12 @@ struct subscriber {
 struct subscriber *subscriber_new(const struct subscriber_options *options)
 {
 	check(options->upstream_count > 0 && options->upstream_count <= FEED_UPSTREAMS_MAX);
-	struct subscriber *subscriber =
-	    memory_new(sizeof *subscriber + options->upstream_count * sizeof(struct candidate));
+	size_t count = options->upstream_count + options->spare_count;
+	struct subscriber *subscriber = memory_new(sizeof *subscriber + count * sizeof(struct candidate));
 	subscriber->options = *options;
-	subscriber->end = subscriber->candidates + options->upstream_count;
+	subscriber->end = subscriber->candidates + count;
+	for (size_t spare = options->upstream_count; spare < count; spare++)
+		subscriber_disable(subscriber, spare);
 	subscriber->age = options->age.age_ms != 0 ? options->age : (struct feed_age){.age_ms = FEED_AGE_UNKNOWN};
 	random_init(&subscriber->random, options->seed);
 	return subscriber;
@@ -161,7 +165,7 @@ static void search_begin(struct subscriber *subscriber, enum search search, uint
 	subscriber->settle_ms = subscriber->attachments == 0 ? UINT64_MAX : now_ms + SEARCH_MS;
 	subscriber->wave_size = 1;
 	for (struct candidate *at = subscriber->candidates; at < subscriber->end; at++) {
-		at->is_wanted = search == SEARCH_URGENT && at->state == CANDIDATE_IDLE;
+		at->is_wanted = search == SEARCH_URGENT && at->state == CANDIDATE_IDLE && !at->is_disabled;
 		at->lot = HAS_BUG(FEED_FIRST_LISTED) ? 0 : (uint32_t)random_next(&subscriber->random);
 	}
 }
@@ -194,7 +198,7 @@ static void probe_begin(struct subscriber *subscriber, uint64_t now_ms)
 	struct candidate *other = NULL;
 	search_begin(subscriber, SEARCH_PROBE, now_ms);
 	for (struct candidate *at = subscriber->candidates; at < subscriber->end; at++) {
-		if (at == subscriber->followed || now_ms < at->retry_ms)
+		if (at == subscriber->followed || at->is_disabled || now_ms < at->retry_ms)
 			continue;
 		if (at->rank < score)
 			at->is_wanted = balances || feed_explain(at->reason)->severity != FEED_SEVERITY_PERMANENT;
@@ -384,7 +388,7 @@ static void subscriber_take_offer(struct subscriber *subscriber, struct candidat
 	candidate->state = CANDIDATE_OFFERED;
 	candidate->reason = FEED_REASON_NONE;
 	feed_message_introduce(offer, &candidate->peer);
-	candidate->rank = peer_rank(&subscriber->options.self, &candidate->peer);
+	candidate->rank = peer_rank(&subscriber->options.self, &candidate->peer) + candidate->is_spare * RANK_SPARE;
 	candidate->pulse = offer->pulse;
 	candidate->offset_ms = (int64_t)now_ms - (int64_t)offer->pulse.clock_ms;
 	subscriber->settle_ms = MIN(subscriber->settle_ms, now_ms + FIRST_SEARCH_MS);
@@ -464,8 +468,22 @@ void subscriber_set_subject(struct subscriber *subscriber, const struct feed_sub
 		return;
 	subscriber->options.self.subject = *subject;
 	for (struct candidate *at = subscriber->candidates; at < subscriber->end; at++)
-		at->rank = 0;
+		at->rank = at->is_spare * RANK_SPARE;
 	subscriber_close_all(subscriber, FEED_REASON_NEW_SUBJECT, now_ms);
+}
+
+void subscriber_enable(struct subscriber *subscriber, size_t spare)
+{
+	subscriber->candidates[spare].is_disabled = false;
+	subscriber->candidates[spare].is_wanted = subscriber->search == SEARCH_URGENT;
+}
+
+void subscriber_disable(struct subscriber *subscriber, size_t spare)
+{
+	struct candidate *candidate = &subscriber->candidates[spare];
+	if (candidate->state != CANDIDATE_IDLE)
+		candidate_close(subscriber, candidate, FEED_REASON_NONE);
+	*candidate = (struct candidate){.is_spare = true, .is_disabled = true, .rank = RANK_SPARE};
 }
 
 struct subscriber_view subscriber_view(const struct subscriber *subscriber)

@@ -9,8 +9,9 @@
  *
  * Offers are compared by:
  *  1. fresh before stale;
- *  2. for an observer, its own zone, and then relays before members; for a relay, members, and then its own zone;
- *  3. chance in a search, and the load in a probe.
+ *  2. configured upstreams before spare ones;
+ *  3. for an observer, its own zone, and then relays before members; for a relay, members, and then its own zone;
+ *  4. chance in a search, and the load in a probe.
  */
 #pragma once
 
@@ -30,6 +31,7 @@ struct subscriber_driver {
 struct subscriber_options {
 	struct feed_peer self;
 	size_t upstream_count;
+	size_t spare_count; /* further upstreams, after those; they are disabled at first */
 	uint64_t seed;
 	struct feed_age age; /* of the sink; 0 ms: unknown */
 	struct subscriber_driver driver;
@@ -48,6 +50,9 @@ void subscriber_receive(struct subscriber *subscriber, size_t upstream, const st
 void subscriber_closed(struct subscriber *subscriber, size_t upstream, enum feed_reason reason, uint64_t now_ms);
 /* Ends all connections if it is another subject than before. */
 void subscriber_set_subject(struct subscriber *subscriber, const struct feed_subject *subject, uint64_t now_ms);
+/* Disabling a spare upstream ends its connection, and forgets what was known about it. */
+void subscriber_enable(struct subscriber *subscriber, size_t spare);
+void subscriber_disable(struct subscriber *subscriber, size_t spare);
 /* Call it after the functions above, and at the time that it returns. The subscriber must have heard of all
  * connections that had bytes at now_ms: then a slow sink is not mistaken for a silent upstream. */
 uint64_t subscriber_step(struct subscriber *subscriber, uint64_t now_ms);

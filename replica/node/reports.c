@@ -116,9 +116,12 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	    .sent_ns = status->sent_ns,
 	};
 	report.round_trip_ns = report_round_trip_ns(status, report.heard_ns);
-	if (status->census != NULL)
+	const Peer__Census *census = status->census;
+	if (census != NULL) {
 		report.census =
-		    (struct report_census){status->census->records, status->census->ttl_ms, status->census->serves};
+		    (struct report_census){census->records, census->ttl_ms, census->serves, "", census->port};
+		snprintf(report.census.host, sizeof report.census.host, "%s", census->host != NULL ? census->host : "");
+	}
 	if (status->vitals != NULL)
 		report_read_vitals(&report, status->vitals);
 	snprintf(report.version, sizeof report.version, "%s", status->version);

@@ -67,6 +67,8 @@ struct report {
 		size_t records;
 		int64_t ttl_ms; /* 0: its program is older */
 		bool serves;
+		char host[ADDRESS_HOST_BYTES_MAX + 1]; /* as in Peer__Census */
+		unsigned port;                         /* 0: it serves no observers, or its program is older */
 	} census;
 };
 

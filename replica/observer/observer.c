@@ -83,6 +83,8 @@ static void observer_heard(void *argument, const struct feed_notice *notice)
 	struct replica *replica = argument;
 	if (notice->topic == FEED_TOPIC_ROLLOUT)
 		counting_heard_question(replica, notice->body);
+	if (notice->topic == FEED_TOPIC_VOTERS)
+		observer_heard_voters(replica, notice->body);
 	if (notice->topic != FEED_TOPIC_WRITING)
 		return;
 	if (replica->upstream->server != NULL)
@@ -110,6 +112,7 @@ static void observer_tick(void *argument)
 	upstream_look_at_certificate(replica, now_ns);
 	if (noted_ms == 0 || now_ns / CLOCK_NS_PER_MS >= noted_ms + OBSERVER_NOTE_MS)
 		observer_note_time(replica);
+	observer_use_voters(replica);
 	replica_health_tell(replica, now_ns);
 	observer_report(replica);
 	counting_tick(replica);
@@ -171,6 +174,7 @@ static enum err observer_open(struct replica *replica)
 	             .tick = observer_tick,
 	             .argument = replica},
 	});
+	observer_load_voters(replica);
 	return ERR_OK;
 }
 
@@ -192,6 +196,7 @@ static void observer_close(struct replica *replica)
 {
 	feed_client_free(replica->upstream->client);
 	mirror_close(replica->observer->mirror);
+	buffer_fini(&replica->observer->voters);
 }
 
 /* ---- reads and health ---- */

@@ -11,7 +11,8 @@
 /* Used by the feed's thread alone. */
 struct observer {
 	struct mirror *mirror;
-	uint64_t noted_ms; /* when the time of DATA/observer was last written; 0: not yet */
+	uint64_t noted_ms;    /* when the time of DATA/observer was last written; 0: not yet */
+	struct buffer voters; /* the latest body of FEED_TOPIC_VOTERS */
 	/* About its reports. */
 	uint64_t run, sequence;
 	int64_t reported_ms; /* 0: the next one is due */
@@ -22,3 +23,9 @@ extern const struct replica_operations observer_operations;
 
 /* Sends a report to the upstream, if one is due. */
 void observer_report(struct replica *replica);
+
+/* ---- learned.c: the voters' addresses ---- */
+void observer_load_voters(struct replica *replica);
+void observer_heard_voters(struct replica *replica, struct bytes body);
+/* Passes them to the feed. Call it in each tick. */
+void observer_use_voters(struct replica *replica);

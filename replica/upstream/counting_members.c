@@ -60,6 +60,7 @@ Peer__Census *counting_pack(struct replica *replica, struct arena *arena)
 	                          .records = (uint32_t)counting_records(&replica->upstream->counting),
 	                          .ttl_ms = counting_ttl_ms(replica),
 	                          .serves = replica->upstream->server != NULL};
+	upstream_pack_address(replica, message);
 	return message;
 }
 

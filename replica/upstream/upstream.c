@@ -148,6 +148,7 @@ void upstream_review(struct replica *replica, uint64_t now_ns)
 		return;
 	upstream_look_at_certificate(replica, now_ns);
 	open_files_repeat(replica->upstream->open_files, now_ns / CLOCK_NS_PER_MS);
+	upstream_announce_voters(replica, now_ns);
 }
 
 /* ---- start and end ---- */

@@ -13,6 +13,8 @@ struct upstream {
 	struct open_files *open_files; /* NULL: it serves no observers, or it is a relay */
 	uint64_t looked_ns;            /* at the files of the certificate */
 	struct counting counting;
+	uint64_t announced_ns; /* about the voters' addresses; used by the keeper alone */
+	uint32_t announced_crc;
 };
 
 /* This node, by its present certificate. */
@@ -30,3 +32,9 @@ enum err upstream_metrics(struct replica *replica, struct buffer *buffer) MUST_U
 void upstream_review(struct replica *replica, uint64_t now_ns);
 /* The part of that which observers need, too. */
 void upstream_look_at_certificate(struct replica *replica, uint64_t now_ns);
+
+/* ---- announce.c ---- */
+/* Adds the address at which this member listens for observers. ON_ANY_THREAD */
+void upstream_pack_address(const struct replica *replica, Peer__Census *message);
+/* Tells this member's observers where the voters listen. By the keeper. */
+void upstream_announce_voters(struct replica *replica, uint64_t now_ns);

@@ -88,6 +88,7 @@ MOUNT_TESTS_ALONE = \
 # Whole matrices and soaks, of which the tests above have a part.
 MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_listings.py \
+	tests/mount/observers/test_voters.py \
 	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
