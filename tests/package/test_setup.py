@@ -284,6 +284,15 @@ def bad_words_are_explained(site):
 
 
 @after(the_first_machine_makes_a_file_for_each_other_one)
+def two_machines_are_warned_that_they_survive_no_failure(site):
+    for count in 2, 3:
+        folder = site.folder / f"of{count}"
+        folder.mkdir()
+        words = " ".join(f"m{at}=127.0.0.{at + 1}" for at in range(count))
+        said = sh(f"{BUILDDIR}/etcfs setup --root root --name m0 {words}", cwd=folder)
+        expect(("the cluster stops on both" in said) == (count == 2), said)
+
+
 def words_and_files_may_be_as_people_bring_them(site):
     for words in ("n1=10.0.0.1,n2=10.0.0.2", "n1=10.0.0.1, n2=10.0.0.2"):
         said = site.setup(f"--root {site.folder}/nowhere --dry-run --name n1 {words}")
@@ -409,6 +418,6 @@ if __name__ == "__main__":
         a_dead_mount_is_named_with_its_remedy, a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
-        a_machine_that_has_joined_gets_no_second_file,
+        a_machine_that_has_joined_gets_no_second_file, two_machines_are_warned_that_they_survive_no_failure,
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address,
         needs=["ip", "setpriv", "strace", "unshare"])

@@ -134,6 +134,8 @@ def a_revoked_node_is_cut_off_until_it_has_a_new_certificate(site):
           RELOAD_SECONDS, "n3 has lost the others")
     until(lambda: errno_of(save, n1 / "secret", "new") == 0, RELOAD_SECONDS, "the others go on")
     n3.etcfs("get", "--local", "/secret", status=3)
+    until(lambda: "give that node a new certificate" in " ".join(n1.etcfs("health", status=None).split()),
+          RELOAD_SECONDS, "health does not advise starting n3")
     site.wait_refused(n2, "first")
     expect("has been revoked. To issue a new one" in site.cert("renew n3", FAILED), "a renewal does not undo it")
     remedy = re.search(r"etcfs (cert node .*)", said)[1]
