@@ -30,10 +30,11 @@ const char *verify_explain(const struct verification *verification, struct arena
 {
 	const char *failure = verification->failure;
 	if (verification->phase == VERIFY_FAILING)
-		return arena_format(arena, "%s%s", failure,
-		                    verification->was_failing
-		                        ? "; the last change was not reverted, because the previous files failed too"
-		                        : "");
+		return arena_format(
+		    arena, "%s%s", failure,
+		    verification->was_failing
+		        ? "; the last change was not reverted, because the test had not passed before it either"
+		        : "");
 	if (verification->phase == VERIFY_REVERTED || verification->phase == VERIFY_REJECTED)
 		return arena_format(arena, "the change was reverted on this machine, because %s", failure);
 	if (verification->phase == VERIFY_SUSPENDED)
@@ -55,10 +56,14 @@ static void verify_move(struct round *round, enum verify_phase phase)
 
 /* ---- names ---- */
 
+static bool verify_is_urgent(const struct name *name)
+{
+	return name->access != ACCESS_NONE || name->leads_to_access || name->is_chosen;
+}
+
 static bool verify_is_exempt(const struct round *round, const struct name *name)
 {
-	return name->access != ACCESS_NONE || name->leads_to_access || name->is_chosen || name->is_unsynced ||
-	       round_is_first(round);
+	return verify_is_urgent(name) || name->is_unsynced || round_is_first(round);
 }
 
 static bool verify_has_passed(const struct name *name)
@@ -302,9 +307,9 @@ bool verify_stop_steps(struct round *round)
 	bool is_rejected = is_reverted && verify_is_same_change(round);
 	for (size_t at = 0; at < round->state.names.count; at++) {
 		struct name *name = round->state.names.all[at];
-		if (!name_is_copied(name) || verify_is_exempt(round, name))
+		if (!name_is_copied(name) || verify_is_urgent(name))
 			continue;
-		if (name->step == STEP_TAKE && is_rejected)
+		if (is_rejected && verify_is_step(round, name, STEP_TAKE))
 			name_hold_for(name, REASON_TEST, "the cluster's version failed the test on this machine");
 		else if (name->step == STEP_SEND && verify_is_stuck(name))
 			name_hold_for(
@@ -391,18 +396,21 @@ static bool verify_shows_rejection(const struct name *name)
 	return name->reason == REASON_TEST || (name->kept.text != NULL && name->kept.is_reverted);
 }
 
-/* During a stage, the record of the last change is kept, so that a repeated test can still revert it. */
+/* During a stage, the record of the last change is kept, so that a repeated test can still revert it. A first sync has no such record, but must not pass a stage without a test. Its failure says nothing about the change. */
 static void verify_settle(struct round *round)
 {
 	struct verification *verification = &round->state.verification;
 	struct names *names = &round->state.names;
 	bool is_in_stage = round_has_cluster(round) && round->cluster->gate.repeats_test;
+	bool is_untested = names_have(names, name_is_done) && !names_have(names, name_is_tested);
 	if (verification->phase == VERIFY_REJECTED && !names_have(names, verify_shows_rejection)) {
 		verify_forget_change(names);
 		verify_move(round, VERIFY_IDLE);
 	}
-	if (verification->phase == VERIFY_IDLE && is_in_stage && round->is_asked && !round->has_used_probe) {
-		verification->was_failing = verification->retries = verification->had_contact = false;
+	if (verification->phase == VERIFY_IDLE && is_in_stage && (round->is_asked || is_untested) &&
+	    !round->has_used_probe) {
+		verification->was_failing = is_untested;
+		verification->retries = verification->had_contact = false;
 		verify_move(round, VERIFY_REPEATING);
 	}
 	if (verification->phase == VERIFY_IDLE && !names_have(names, name_is_pending))

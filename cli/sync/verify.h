@@ -12,7 +12,8 @@
  * process (cli/sync/probe.h), so they never delay a round.
  *
  *  1. One change is verified at a time. Other changes to the path wait.
- *  2. Access files never wait for a test and are never reverted. Nor are the files of a first sync, a push or a pull.
+ *  2. Access files, and those of a push or a pull, never wait and are never reverted. A first sync is not reverted
+ *     either, but it waits for its stage.
  *  3. A local edit is published only in the version that has passed, and is saved in INSTALL_KEPT if it is reverted.
  *  4. Reverting needs only the local disk (cli/sync/revert.h).
  */

@@ -162,6 +162,11 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 		warn_of_reload(synced->reloads.words[at], arena);
 	if (synced_is_users(synced))
 		return;
+	if ((synced->tests.count != 0 || synced->is_staged) && control_access_of(synced->path) != CONTROL_ACCESS_NONE)
+		command_fail(EXIT_OK,
+		             "warning: --test and --staged have no effect on %s, because changes to sudo rules and SSH "
+		             "keys are never delayed or reverted",
+		             synced->path);
 	warn_of_file_type(synced->path);
 	warn_of_bound_file(synced, arena);
 	if (strcmp(synced->path, HOSTS_PATH) == 0)
@@ -178,5 +183,14 @@ void warnings_run_checks(const struct synced *synced, struct arena *arena)
 			             "warning: the check '%s' %.*s on the current files; no changes will be synced "
 			             "until it passes",
 			             command, (int)strcspn(failure, "\n"), failure);
+	}
+	for (size_t at = 0; at < synced->tests.count; at++) {
+		const char *command = synced->tests.words[at];
+		const char *failure = shell_run(&(struct shell_job){.command = command}, arena).failure;
+		if (failure != NULL)
+			command_fail(EXIT_OK,
+			             "warning: the test '%s' %s on the current files; it cannot detect a bad change "
+			             "until it passes, so fix the test or the service",
+			             command, failure);
 	}
 }

@@ -6,5 +6,5 @@
 
 /* Changes nothing, and runs none of the path's commands. */
 void warnings_print(const struct synced *synced, struct arena *arena);
-/* Runs the path's checks on the files as they are. */
+/* Runs the path's checks and tests on the files as they are. */
 void warnings_run_checks(const struct synced *synced, struct arena *arena);

@@ -68,6 +68,22 @@ def holds_stay_and_pending_changes_pass(site):
             expect((a.text(name), load(site[1] / name)) == ("ours\n", "theirs\n"), f"both sides keep their {name}")
 
 
+def a_downgrade_holds_a_path_with_a_test_and_reads_its_state(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{FILES}; etcfs sync add /etc/app --test true --staged --reload '! grep fatal /etc/app/a'")
+        a.serve().sh("echo fatal >app/a")
+        until(lambda: "sync_reverted" in load(a.log) and a.text("app/a") == "1\n", ARRIVAL_SECONDS, "it is reverted")
+        _install(a, site.programs)
+        save(site[1] / "app/b", "2\n")
+        a.serve().sync("", status=1)
+        until(lambda: "sync_held path=/etc/etcfs-sync/etc:app" in load(a.log), ARRIVAL_SECONDS, "the path is held")
+        expect(a.text("app/b") == "1\n", "no change is installed without its test")
+        a.sh("sed -i '/^test\\|^staged/d' etcfs-sync/etc:app")
+        a.wait_for("app/b", "2\n")
+        a.wait_same()
+        expect(load(site[1] / "app/a") == "1\n", "the rejected edit stays unpublished")
+
+
 def both_services_exchange_files_hosts_and_accounts(site):
     with site.machines(2) as machines:
         _install(machines[1], site.programs)

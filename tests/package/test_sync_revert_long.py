@@ -96,7 +96,8 @@ def five_machines_test_nginx_and_their_firewalls(site):
         shutil.copy(first / "root/etcfs-web.setup", observer / "root")
         observer.run("etcfs setup /root/etcfs-web.setup && systemctl enable --now etcfsd")
     for machine in site.machines:
-        machine.run(f"{nginx('return 200 first')} && {firewall('accept')} && systemctl enable --now nftables")
+        machine.run(f"{nginx('return 200 first')} && {firewall('accept')} && systemctl enable --now nftables && "
+                    "systemctl restart nginx")
         follow(site, PAGE, "Testing changes", machine=site.machines.index(machine) + 1)
         wait_for(machine, "curl -s localhost", "first")
     first.run(f"etcfs rollout plan /nginx --stages 1,50%,all --bake 3s && {WAIT}")

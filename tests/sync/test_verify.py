@@ -188,10 +188,39 @@ def a_revert_survives_a_crash_at_each_step(site):
             expect(number > 3, f"{call} was interrupted {number - 1} times")
 
 
-def accounts_cannot_be_tested_or_staged(site):
+def a_new_machine_waits_for_its_stage(site):
+    with site.syncing(1, APP, "--staged") as (a,):
+        a.settle().sh("etcfs rollout plan /app --stages ask,all --bake 0")
+        save(site[1] / "app/main", "new\n")
+        until(lambda: '"approval"' in site[1].etcfs("rollout", "plan", "--json"), SECONDS, "it needs approval")
+        a.kill()
+        a.sh("etcfs sync export >$ROOT/list; rm -r etcfs-sync /var/lib/etcfs-sync; etcfs sync import $ROOT/list")
+        a.serve()
+        _wait_logged(a, "sync_serves", 2)
+        a.sync("wait --timeout 2s", status=1)
+        path = a.paths()["/etc/app"]
+        expect((path["state"], int(path["behind_seconds"]), a.text("app/main")) == ("waiting", 0, "good\n"), str(path))
+        a.sh("etcfs rollout promote /app; etcfs sync wait; grep new app/main")
+
+
+def the_test_is_repeated_after_the_bake_time(site):
+    with site.syncing(1, APP, f"{OPTIONS} --staged") as (a,):
+        a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 5s")
+        save(site[1] / "app/main", "leaky\n")
+        _wait_logged(a, "sync_tested")
+        said = a.sh("echo bad >$ROOT/live; etcfs rollout --wait /app", status=1)
+        expect("  | bad\n" in said and _reloads(a) == ["good", "leaky", "good"], f"{_reloads(a)}:\n{said}")
+        expect("sync_reverted" in a.log.read_text(), "the machine has not waited for the cluster's revert")
+
+
+def add_says_when_a_test_would_protect_nothing(site):
     with site.machines(1) as (a,):
         for option in ("--test true", "--staged"):
             expect("never delayed or reverted" in a.sync(f"add --users {option}", status=2), option)
+        a.sh(f"{APP}; mkdir ssh/keys")
+        expect("have no effect" in a.sync("add /etc/ssh/keys --staged"), "access files are exempt")
+        expect("cannot detect a bad change" in a.sync("add /etc/app --test true --test flase"), "a typo always fails")
+        expect("/etc/app --test true --test flase\n/etc/ssh/keys --staged\n" == a.sync("list"), "both are saved")
 
 
 if __name__ == "__main__":
