@@ -5,6 +5,7 @@ file $ROOT/live, which the reload writes. tests/package/test_sync_revert_long.py
 
 import itertools
 import json
+import re
 import subprocess
 import sys
 
@@ -204,13 +205,13 @@ def a_new_machine_waits_for_its_stage(site):
 
 
 def the_test_is_repeated_after_the_bake_time(site):
-    with site.syncing(1, APP, f"{OPTIONS} --staged") as (a,):
-        a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 5s")
+    passes_three_times = "! grep leaky $ROOT/live || { echo >>$ROOT/runs; test $(wc -l <$ROOT/runs) -le 3; }"
+    with site.syncing(1, APP, f"{RELOAD} --test '{passes_three_times}' --staged") as (a,):
+        a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 1s")
         save(site[1] / "app/main", "leaky\n")
-        _wait_logged(a, "sync_tested")
-        said = a.sh("echo bad >$ROOT/live; etcfs rollout --wait /app", status=1)
-        expect("  | bad\n" in said and _reloads(a) == ["good", "leaky", "good"], f"{_reloads(a)}:\n{said}")
-        expect("sync_reverted" in a.log.read_text(), "the machine has not waited for the cluster's revert")
+        said = a.sh("etcfs rollout --wait /app", status=1)
+        expect("  | leaky\n" in said and _reloads(a) == ["good", "leaky", "good"], f"{_reloads(a)}:\n{said}")
+        expect(re.search("sync_tested.*sync_reverted", a.log.read_text(), re.DOTALL), "it passed, then reverted itself")
 
 
 def add_says_when_a_test_would_protect_nothing(site):
