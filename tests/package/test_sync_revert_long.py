@@ -138,7 +138,7 @@ def wait_rejected(machine, reverts):
           machine.run(f"etcfs sync status /etc/{RULES}", None).startswith("held") and
           "tried again" not in reason(machine, f"/etc/{RULES}"), SECONDS, f"{machine.name} has rejected the rules")
     expect("drop" not in machine.run(f"nft list ruleset; cat /etc/{RULES}"), f"{machine.name} has its old rules")
-    wait_healthy(machine)
+    wait_for(machine, "etcfs status --json", '"has_quorum": true')
 
 
 @after(five_machines_test_nginx_and_their_firewalls)
