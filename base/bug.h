@@ -42,7 +42,16 @@ enum bug {
 	BUG_READ_LEASE_BEHIND,         /* a read lease is used before the state has caught up */
 	BUG_SHOWN_FOR_LATER_LEASES,    /* a late proposal spares leases that its proposer got after it had given up */
 	BUG_SHOWN_TOO_SHORTLY,         /* a proposal spares leases that outlast its deadline */
-	BUG_COUNT,                     /* of those above. The others are for tests/mount/faulty.c */
+	BUG_SUBTREE_NOT_RECALLED,      /* a change deeper in a subtree does not recall the subtree's leases */
+	BUG_SUBTREE_BEHIND,            /* a subtree lease is used before the state has caught up */
+	BUG_SUBTREE_KEPT,              /* a holder keeps using a subtree lease that it has returned */
+	BUG_EXCLUSION_IGNORED,         /* a holder reads an excluded file under the lease */
+	BUG_EXCLUDED_FILE_CACHED,      /* caches are not told about an excluded file */
+	BUG_EXCLUDED_FILE_CREATED,     /* a put that creates an excluded file counts as overwriting it */
+	BUG_EXCLUDED_FROM_EARLIER_LEASES, /* an exclusion also counts for leases that were granted without it */
+	BUG_EXCLUSION_ENDS_BEHIND,        /* a file is covered again before the holder has applied its changes */
+	BUG_EXCLUSIONS_FOR_OLD_MEMBERS,   /* a member that does not understand exclusions gets leases with them */
+	BUG_COUNT,                        /* of those above. The others are for tests/mount/faulty.c */
 
 	BUG_CACHED_WITHOUT_LEASE,  /* fs/call/cache.h: rule 1 */
 	BUG_CACHED_AFTER_RECALL,   /* rule 2 */
@@ -52,6 +61,9 @@ enum bug {
 	BUG_OWN_NAME_KEPT,         /* rule 5 */
 	BUG_REPLAYED_NAME_KEPT,    /* rule 5 */
 	BUG_ATTRIBUTES_WITH_NAME,  /* rule 6 */
+	BUG_BUSY_NAME_KEPT,        /* rule 8 */
+	BUG_BUSY_LOOKUP_TRUSTED,   /* rule 8 */
+	BUG_ONE_LINK_LEASED,       /* a lease on one name of a hard-linked file counts for all its names */
 	BUG_READERS_IGNORED,       /* the page cache is shown a new content at once */
 	BUG_NEW_SIZE_TRUSTED,      /* the kernel is trusted to take the attributes of a read that has waited */
 	BUG_REPLAY_PASSES_READERS, /* the replay drops the pages while they are still read from the old content */

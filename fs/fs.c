@@ -416,7 +416,10 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	struct kv_observer observer = {
 	    .changed = fs_changed, .replaced = fs_replaced, .argument = fs, .leased = fs_leased};
 	replica_observe(replica, &observer);
-	replica_set_cache(replica, &(struct replica_cache){.recalled = cache_recalled, .argument = fs->cache});
+	replica_set_cache(replica, &(struct replica_cache){.recalled = cache_recalled,
+	                                                   .excluded = cache_excluded,
+	                                                   .root_size = strlen(fs->options.root_key) + 1,
+	                                                   .argument = fs->cache});
 	replica_share_writing(
 	    replica, &(struct replica_writers){.tell = fs_report_writing, .heard = fs_receive_writing, .argument = fs});
 	replica_add_metrics(replica, &(struct metrics_source){.write = counts_metrics, .argument = &fs->counts});

@@ -96,6 +96,7 @@ void replica_forget_removed(struct replica *replica, const struct kv_member_list
 
 /* ---- replica_read_leases.c ---- */
 void replica_world_recalled(void *argument); /* as loop_world.recalled */
+void replica_world_excluded(void *argument, struct bytes key);
 /* A node that stops returns its read leases first, so that no save waits for it. */
 void replica_return_read_leases(struct replica *replica);
 

@@ -127,14 +127,19 @@ enum err replica_barrier(struct replica *replica, uint64_t deadline_ns, replica_
                          bool *ret_pending) MUST_USE;
 enum err replica_barrier_wait(struct replica *replica, uint64_t deadline_ns) MUST_USE;
 
-/* Until when (clock_steady_ns) a view at this index or later shows the present state of the directory, whose key ends
- * in '/': itself, the names in it, and their records unless they are linked. 0: the caller needs a barrier, and this
- * node asks for a read lease with it. The time is void after `recalled`. ON_ANY_THREAD */
-uint64_t replica_read_lease(struct replica *replica, struct bytes directory, uint64_t index);
+/* Until when (clock_steady_ns) a view at this index or later shows the present state of the key. For a directory, whose
+ * key ends in '/', that is the directory itself and the names in it. For a file, it is the record; a hard-linked file
+ * needs this for all its names. 0: the caller needs a barrier, and this node asks for a read lease with it. The time is
+ * void after `recalled`. ON_ANY_THREAD */
+uint64_t replica_read_lease(struct replica *replica, struct bytes key, uint64_t index);
 /* A cache that answers reads until the times that replica_read_lease() has returned. */
 struct replica_cache {
 	/* These times are void. Saves wait until this returns, so it must be short. On the raft role. */
 	void (*recalled)(void *argument);
+	/* The next lease on its directory does not cover this file, and replica_read_lease() already returns 0 for it.
+	 * Forget whatever is cached about the file beyond the end of the earlier leases. On the raft role. */
+	void (*excluded)(void *argument, struct bytes key);
+	size_t root_size; /* the length of the key of the cache's top directory, which gets no subtree lease */
 	void *argument;
 };
 /* Call it before replica_start(). The function is called until replica_stop(). */
@@ -268,7 +273,8 @@ struct replica_vitals {
 	uint32_t failed_checks, failed_reloads; /* paths whose last check or reload has failed */
 	bool sync_is_stopped;                   /* etcfs sync serve or a watcher is known, but does not run */
 	uint32_t sync_behind_s;                 /* how far etcfs sync is behind; 0: not far enough for a warning */
-	uint32_t paused_paths, kept_files;      /* until etcfs sync resume, and until etcfs sync ack */
+	uint32_t unleased_ms; /* it gets no read leases, and the leader takes this long to answer; 0: no problem */
+	uint32_t paused_paths, kept_files; /* until etcfs sync resume, and until etcfs sync ack */
 };
 
 enum { REPLICA_LATE_S = 5 };

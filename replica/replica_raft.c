@@ -206,7 +206,8 @@ enum err replica_loop_new(struct replica *replica, const struct raft_start *star
 	              .first_command = replica_world_first_command,
 	              .leases = replica_world_leases,
 	              .view = replica_world_view,
-	              .recalled = replica_world_recalled},
+	              .recalled = replica_world_recalled,
+	              .excluded = replica_world_excluded},
 	};
 	return loop_new(&options, ret_loop);
 }

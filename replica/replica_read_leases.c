@@ -5,14 +5,31 @@
 #include "base/check.h"
 #include "base/clock.h"
 
-uint64_t replica_read_lease(struct replica *replica, struct bytes directory, uint64_t index)
+static void replica_renewed(void *argument, enum err err)
+{
+	(void)argument;
+	(void)err;
+}
+
+/* A follower's request travels with a barrier. A renewal has no reader that waits for one, so it starts its own. */
+static void replica_renew(struct replica *replica)
+{
+	uint64_t deadline_ns = clock_steady_ns() + replica->options.election_timeout_ms * CLOCK_NS_PER_MS;
+	bool pending = false;
+	enum err err = replica_barrier(replica, deadline_ns, replica_renewed, NULL, &pending);
+	(void)err; /* then the lease expires, and the next read asks */
+}
+
+uint64_t replica_read_lease(struct replica *replica, struct bytes key, uint64_t index)
 {
 	if (!replica_promises(replica) || !replica_serves(replica) || replica_verdict(replica) != ERR_OK)
 		return 0;
-	uint64_t until_ms = holding_find(replica->holding, directory, index, clock_steady_ms());
-	/* A follower asks with its barrier. The leader's barrier wakes nobody. */
-	if (until_ms == 0 && holding_wants(replica->holding) && atomic_load(&replica->shown.role) == RAFT_LEADER)
+	uint64_t until_ms = holding_find(replica->holding, key, index, clock_steady_ms());
+	bool renews = holding_take_renewal(replica->holding), leads = atomic_load(&replica->shown.role) == RAFT_LEADER;
+	if (leads && holding_wants(replica->holding)) /* the leader's barrier wakes nobody */
 		crew_want(replica->crew, CREW_RAFT);
+	else if (renews)
+		replica_renew(replica);
 	return until_ms * CLOCK_NS_PER_MS;
 }
 
@@ -20,6 +37,7 @@ void replica_set_cache(struct replica *replica, const struct replica_cache *cach
 {
 	check(!atomic_load(&replica->running));
 	replica->cache = *cache;
+	holding_set_root(replica->holding, cache->root_size);
 }
 
 void replica_world_recalled(void *argument)
@@ -27,6 +45,13 @@ void replica_world_recalled(void *argument)
 	const struct replica *replica = argument;
 	if (replica->cache.recalled != NULL)
 		replica->cache.recalled(replica->cache.argument);
+}
+
+void replica_world_excluded(void *argument, struct bytes key)
+{
+	const struct replica *replica = argument;
+	if (replica->cache.excluded != NULL)
+		replica->cache.excluded(replica->cache.argument, key);
 }
 
 void replica_return_read_leases(struct replica *replica)

@@ -37,6 +37,7 @@ libreplica_member_a_SOURCES = \
 
 # Read leases.
 libreplica_reads_a_SOURCES = \
+	replica/reads/busy.c replica/reads/busy.h \
 	replica/reads/footprint.c replica/reads/footprint.h \
 	replica/reads/grants.c replica/reads/grants.h \
 	replica/reads/holding.c replica/reads/holding.h \

@@ -19,9 +19,10 @@ struct leased {
 struct cache {
 	struct fs *fs;
 	struct cache_readers readers;
-	pthread_mutex_t mutex; /* protects the rest. With it, only other leaves are taken */
-	struct map leased;     /* by node id */
-	struct call *held;     /* linked by next_waiter */
+	atomic_bool was_excluded[CACHE_EXCLUDED_SLOTS]; /* by the hash of the key */
+	pthread_mutex_t mutex;                          /* protects the rest. With it, only other leaves are taken */
+	struct map leased;                              /* by node id */
+	struct call *held;                              /* linked by next_waiter */
 	bool is_closed;
 };
 
@@ -89,23 +90,32 @@ void cache_recalled(void *cache)
 
 /* ---- changes: rule 3 ---- */
 
-/* Doubts each name on the path of the key. */
-static void cache_doubt_path(struct cache *cache, struct bytes key, int64_t revision)
+/* The part of the key below the root of the mount. Empty: the key is not there. */
+static struct bytes cache_path(const struct fs *fs, struct bytes key)
+{
+	size_t root_size = strlen(fs->options.root_key);
+	bool is_below = key.size > root_size && key.data[root_size] == '/' &&
+	                memcmp(key.data, fs->options.root_key, root_size) == 0;
+	return is_below ? bytes_from(key, root_size + 1) : BYTES_NONE;
+}
+
+/* Doubts each name on the path of the key. Returns the directory that has the last one, pinned, or NULL. */
+static struct node *cache_doubt_path(struct cache *cache, struct bytes key, int64_t revision)
 {
 	struct fs *fs = cache->fs;
-	size_t root_size = strlen(fs->options.root_key);
-	if (key.size <= root_size || key.data[root_size] != '/' ||
-	    memcmp(key.data, fs->options.root_key, root_size) != 0)
-		return;
-	struct bytes rest = bytes_from(key, root_size + 1);
-	for (struct node *directory = node_find(fs->nodes, NODE_ID_ROOT), *next; directory != NULL; directory = next) {
+	struct bytes rest = cache_path(fs, key);
+	struct node *directory = rest.size != 0 ? node_find(fs->nodes, NODE_ID_ROOT) : NULL;
+	for (struct node *next; directory != NULL; directory = next) {
 		const uint8_t *slash = rest.size != 0 ? memchr(rest.data, '/', rest.size) : NULL;
 		struct bytes segment = bytes_of(rest.data, slash != NULL ? (size_t)(slash - rest.data) : rest.size);
 		cached_names_doubt(fs->names, node_id(directory), segment, revision);
-		next = slash != NULL ? node_find_child(fs->nodes, directory, segment, true) : NULL;
-		rest = bytes_from(rest, segment.size + (slash != NULL));
+		if (slash == NULL)
+			break;
+		next = node_find_child(fs->nodes, directory, segment, true);
+		rest = bytes_from(rest, segment.size + 1);
 		node_unpin(fs->nodes, directory);
 	}
+	return directory;
 }
 
 /* The record may have a name that the event does not mention: the one that was linked. */
@@ -125,7 +135,7 @@ void cache_follow(struct cache *cache, const struct kv_change *change)
 {
 	for (size_t i = 0; i < change->event_count && fs_has_leases(cache->fs); i++) {
 		const struct kv_event *event = &change->events[i];
-		cache_doubt_path(cache, event->record.key, change->revision);
+		node_unpin(cache->fs->nodes, cache_doubt_path(cache, event->record.key, change->revision));
 		cache_follow_record(cache, event->record.id, change->revision);
 		if (event->has_prev && event->prev.id != event->record.id)
 			cache_follow_record(cache, event->prev.id, change->revision);
@@ -136,6 +146,40 @@ void cache_follow_replaced(struct cache *cache, int64_t revision)
 {
 	cached_names_doubt_all(cache->fs->names, revision);
 	node_each_held(cache->fs->nodes, cache_drop_changed, cache);
+}
+
+/* ---- busy files: rule 8 ---- */
+
+static atomic_bool *cache_excluded_slot(struct cache *cache, struct bytes key)
+{
+	return &cache->was_excluded[hash_bytes(HASH_START, key) % CACHE_EXCLUDED_SLOTS];
+}
+
+bool cache_was_excluded(struct cache *cache, struct bytes key)
+{
+	return atomic_load(cache_excluded_slot(cache, key));
+}
+
+/* If this node has not applied a rename yet, the file is not found here. Then the rename doubts its name, and
+ * cache_name_is_right() does not confirm it. */
+void cache_excluded(void *argument, struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct cache *cache = argument;
+	struct fs *fs = cache->fs;
+	atomic_store(cache_excluded_slot(cache, key), true);
+	struct node *directory = cache_doubt_path(cache, key, 0);
+	if (directory == NULL)
+		return;
+	struct node *node = node_find_child(fs->nodes, directory, node_key_segment(key), false);
+	if (node != NULL)
+		cache_drop_long(cache, node);
+	pthread_mutex_lock(&cache->mutex); /* cache_keep_attr() finds the name expiring, or the earlier lease */
+	if (!HAS_BUG(BUSY_NAME_KEPT))
+		cached_names_expire(fs->names, node_id(directory), arena_dup_string(&arena, node_key_segment(key)));
+	pthread_mutex_unlock(&cache->mutex);
+	node_unpin(fs->nodes, node);
+	node_unpin(fs->nodes, directory);
 }
 
 /* ---- leases: rule 1 ---- */
@@ -153,7 +197,23 @@ static uint64_t cache_lease_ns(const struct call *call)
 	const struct cache_cover *cover = &call->cover;
 	if (HAS_BUG(CACHED_WITHOUT_LEASE) && call->has_waited)
 		return clock_steady_ns() + call->fs->options.read_lease_ms * CLOCK_NS_PER_MS;
-	return cover->directory.size != 0 ? replica_read_lease(call->fs->replica, cover->directory, cover->index) : 0;
+	return cover->key.size != 0 ? replica_read_lease(call->fs->replica, cover->key, cover->index) : 0;
+}
+
+/* Does not stop at the first name without a lease, so that one request asks for all of them. */
+static bool cache_covers_names(struct fs *fs, struct kv_view *view, const struct object *object)
+{
+	bool covers = replica_read_lease(fs->replica, object->key, kv_view_index(view)) != 0;
+	for (size_t i = 0; i < object->names.count && !HAS_BUG(ONE_LINK_LEASED); i++)
+		covers &= replica_read_lease(fs->replica, object->names.keys[i], kv_view_index(view)) != 0;
+	return covers;
+}
+
+bool cache_covers_file(struct call *call, struct kv_view *view, struct node *node)
+{
+	struct object object;
+	return fs_object(call->fs, view, node, &call->scratch, &object) == VERDICT_GO &&
+	       cache_covers_names(call->fs, view, &object);
 }
 
 bool cache_covers(struct call *call)
@@ -164,20 +224,27 @@ bool cache_covers(struct call *call)
 	if (!call->kind->is_leased || !fs_has_leases(fs) || folder_is(node_id(call->nodes[0])))
 		return false;
 	struct kv_view *view = fs_view(fs);
-	if (fs_object(fs, view, call->nodes[0], &call->arena, &object) == VERDICT_GO && object.names.count <= 1)
-		call->cover =
-		    (struct cache_cover){.directory = object.is_directory ? object.key : node_parent_key(object.key),
-		                         .index = kv_view_index(view),
-		                         .permissions = cache_permissions(&object)};
+	bool exists = fs_object(fs, view, call->nodes[0], &call->arena, &object) == VERDICT_GO;
+	if (exists && object.names.count <= 1)
+		call->cover = (struct cache_cover){object.key, kv_view_index(view), cache_permissions(&object)};
+	bool covers_links = exists && object.names.count > 1 && cache_covers_names(fs, view, &object);
 	kv_view_close(view);
-	return cache_lease_ns(call) != 0;
+	return covers_links || cache_lease_ns(call) != 0;
 }
 
 /* Changes are followed only below the root, and only by the names that the keys have. */
 static bool cache_may_keep(struct call *call, struct node *node, const struct node_look *look)
 {
-	return bytes_have_prefix(call->cover.directory, BYTES_LITERAL("/")) && look->state == NODE_LINKED &&
+	return bytes_have_prefix(call->cover.key, BYTES_LITERAL("/")) && look->state == NODE_LINKED &&
 	       look->id == look->record_id && !folder_is(node_id(node)) && expirer_works(call->fs->expirer);
+}
+
+static bool cache_covers_name(struct call *call)
+{
+	const struct call_found *found = &call->found;
+	return cache_lease_ns(call) != 0 && (S_ISDIR(found->stat.st_mode) || HAS_BUG(BUSY_NAME_KEPT) ||
+	                                     !cache_was_excluded(call->fs->cache, found->key) ||
+	                                     replica_read_lease(call->fs->replica, found->key, call->cover.index) != 0);
 }
 
 /* The name is added before the lease is checked: a change after that finds it. */
@@ -194,10 +261,10 @@ double cache_name_s(struct call *call)
 	atomic_store(&node_cached(found->node)->permissions, found->permissions);
 	if (!cache_may_keep(call, found->node, &look) || !bytes_equal(look.segment, bytes_of_string(call->name)) ||
 	    (!look.is_directory && found->stat.st_nlink != 1) ||
-	    replay_is_pending(fs->replay, name.directory, name.name) || cache_lease_ns(call) == 0 ||
+	    replay_is_pending(fs->replay, name.directory, name.name) || !cache_covers_name(call) ||
 	    !cached_names_add(fs->names, &name, call->thread, clock_steady_ms()))
 		return 0;
-	if (cache_lease_ns(call) != 0)
+	if (cache_covers_name(call))
 		return (double)cached_names_valid_ms(&name) / 1000;
 	cached_names_doubt(fs->names, name.directory, look.segment, 0);
 	return 0;
@@ -329,7 +396,9 @@ static bool cache_name_is_right(struct call *call, struct kv_view *view, const s
 	struct dentry dentry;
 	return dentry_read(view, directory, name->name, &call->scratch, &dentry) == VERDICT_GO &&
 	       dentry.kind != DENTRY_NEGATIVE && object_id(&dentry.object) == name->node &&
-	       dentry.object.names.count <= 1 && cache_permissions(&dentry.object) == name->permissions;
+	       dentry.object.names.count <= 1 && cache_permissions(&dentry.object) == name->permissions &&
+	       (dentry.object.is_directory || HAS_BUG(BUSY_NAME_KEPT) ||
+	        !cache_was_excluded(call->fs->cache, dentry.object.key));
 }
 
 static void cache_judge_doubted(struct call *call, struct kv_view *view)

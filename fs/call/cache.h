@@ -9,7 +9,7 @@
  *   attributes of a directory, or of a file that is open or just was      until the lease ends
  *   names of directories                                                  CACHED_NAMES_DIRECTORY_MS
  *   names and attributes of other files                                   CACHED_NAMES_FILE_MS
- *   missing names, files with several names, unsaved content              not at all
+ *   missing names, hard-linked and busy files, unsaved content            not at all
  *
  * Rules:
  *  1. The kernel may cache only what was read under a lease that still runs.
@@ -22,6 +22,8 @@
  *     first LOOKUP of an object (Linux: attr_version in fuse_change_attributes()).
  *  7. After an ignored answer, the kernel checks the permissions that it had before. So attributes are cached, and
  *     later dropped, only if it has the present ones.
+ *  8. Before a lease that excludes a busy file is used, the file's name begins to expire and its attributes are
+ *     dropped. Having passed the directory then proves nothing about that file, so its LOOKUP needs its own barrier.
  *
  * A call that finds the attributes of a directory in the kernel is right, because nothing that changes the directory is
  * committed until they are dropped. Any other call asks for them, and waits for a barrier and for rule 4.
@@ -46,13 +48,14 @@ enum {
 	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
 	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
 	CACHE_HELD_MS = 1500,
+	CACHE_EXCLUDED_SLOTS = 8192, /* see cache_was_excluded() */
 };
 
 /* The lease that may cover a call's first node. */
 struct cache_cover {
-	struct bytes directory; /* empty: nothing; in the call's arena */
-	uint64_t index;         /* of the view that showed the node there */
-	uint64_t permissions;   /* cache_permissions() in that view */
+	struct bytes key;     /* empty: nothing; in the call's arena */
+	uint64_t index;       /* of the view that showed the node there */
+	uint64_t permissions; /* cache_permissions() in that view */
 };
 
 /* For a kernel that reads through its page cache: see fs/stage/paged.h. Both are called with the cache's mutex held. */
@@ -76,6 +79,8 @@ void cache_free(struct cache *cache);
 void cache_review(struct cache *cache);
 /* As replica_cache.recalled. */
 void cache_recalled(void *cache);
+/* As replica_cache.excluded. */
+void cache_excluded(void *cache, struct bytes key);
 /* As in expirer_options. */
 void cache_expiry_begins(void *fs, uint64_t directory);
 /* Continues the held calls that wait no more. */
@@ -92,6 +97,10 @@ void cache_follow_replaced(struct cache *cache, int64_t revision);
 uint64_t cache_permissions(const struct object *object);
 /* Fills in call->cover. True: a lease covers the call, so it needs no barrier. */
 bool cache_covers(struct call *call);
+/* True: leases cover the record of this file in the view, at all its names. */
+bool cache_covers_file(struct call *call, struct kv_view *view, struct node *node);
+/* False: no lease has ever excluded this key. A wrong true costs a barrier, and only where there is no lease. */
+bool cache_was_excluded(struct cache *cache, struct bytes key);
 /* For the answer to a LOOKUP that has set call->found: for how many seconds the kernel may cache the name. */
 double cache_name_s(struct call *call);
 /* Holds the call while `waits` is true, which may take only leaves. False: it is not. */

@@ -345,11 +345,14 @@ static void call_ready(void *argument, enum err err)
 void call_wait_for_barrier(struct call *call)
 {
 	bool pending = false;
+	struct counts *counts = &call->fs->counts; /* the call may have ended when the barrier returns */
 	call->has_waited = true;
 	call_arm(call);
 	enum err err = replica_barrier(call->fs->replica, call->deadline_ns, call_ready, call, &pending);
 	if (err != ERR_OK || !pending)
 		call_ready(call, err);
+	else
+		atomic_fetch_add_explicit(&counts->waits, 1, memory_order_relaxed);
 }
 
 /* Without a leader, a reload may be the remedy. So each etcfsd of root counts, whoever has started it. */

@@ -88,6 +88,7 @@ struct call_kind {
 struct call_found {
 	struct node *node; /* pinned, in call->nodes */
 	struct stat stat;
+	struct bytes key;     /* of its record, in call->scratch; empty: it has none */
 	int64_t revision;     /* of the file's record */
 	uint64_t permissions; /* cache_permissions() of its record; 0: unknown */
 };

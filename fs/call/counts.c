@@ -96,6 +96,9 @@ enum err counts_metrics(void *argument, struct buffer *buffer)
 	metric_begin(&writer, "etcfs_mount_read_duration_seconds", "histogram",
 	             "Time to answer a request that reads a name, attributes, a listing or content.");
 	histogram_sample(&writer, NULL, &counts->reads, HISTOGRAM_FROM_16_US);
+	metric_begin(&writer, "etcfs_mount_read_waits_total", "counter",
+	             "Times that a request had no read lease and waited for the leader or for a commit.");
+	metric_sample(&writer, NULL, counts->waits);
 	metric_begin(&writer, "etcfs_mount_save_duration_seconds", "histogram",
 	             "Time to commit a change to content, a name or attributes.");
 	histogram_sample(&writer, NULL, &counts->saves, HISTOGRAM_FROM_125_US);

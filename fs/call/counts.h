@@ -13,7 +13,7 @@ enum {
 };
 
 struct counts {
-	atomic_uint_fast64_t requests[COUNTS_OPCODES], errors[COUNTS_ERRNOS], failed_saves;
+	atomic_uint_fast64_t requests[COUNTS_OPCODES], errors[COUNTS_ERRNOS], failed_saves, waits;
 	struct histogram reads, saves;
 };
 

@@ -37,7 +37,8 @@ enum verdict entry_of_object(struct fs *fs, struct kv_view *view, struct node *p
 	    .revision = object->is_directory ? 0 : kv_content_revision(&object->record),
 	    .view_revision = kv_view_revision(view),
 	};
-	struct call_found found = {.revision = place.revision,
+	struct call_found found = {.key = object->key,
+	                           .revision = place.revision,
 	                           .permissions = fs_has_leases(fs) ? cache_permissions(object) : 0};
 	if (object_stat(object, &found.stat) != ERR_OK)
 		return VERDICT_UNREADABLE;

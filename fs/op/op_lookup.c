@@ -2,6 +2,7 @@
 /* Requests that only read: lookup, getattr, readlink, statfs. */
 #include <errno.h>
 
+#include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "fs/call/call.h"
@@ -21,11 +22,15 @@ enum {
 
 /* ---- lookup ---- */
 
-/* No lease covers a file with several names, and requests for its lists and its target rely on the lookup. */
-static bool lookup_needs_barrier(const struct call *call)
+/* The directory's lease is not enough for a hard-linked or a busy file. Requests for the file's ACL and for a symbolic
+ * link's target rely on the lookup. */
+static bool lookup_needs_barrier(struct call *call, struct kv_view *view)
 {
-	return fs_has_leases(call->fs) && !call->has_waited && !call->is_own && !S_ISDIR(call->found.stat.st_mode) &&
-	       call->found.stat.st_nlink > 1;
+	const struct call_found *found = &call->found;
+	if (!fs_has_leases(call->fs) || call->has_waited || call->is_own || S_ISDIR(found->stat.st_mode))
+		return false;
+	bool may_be_busy = cache_was_excluded(call->fs->cache, found->key) && !HAS_BUG(BUSY_LOOKUP_TRUSTED);
+	return (found->stat.st_nlink > 1 || may_be_busy) && !cache_covers_file(call, view, found->node);
 }
 
 /* Before Linux 6.14, the request that checks a cached name has the name of the moment at which it is read. If the
@@ -43,7 +48,7 @@ static bool lookup_may_be_misnamed(struct call *call)
 static enum verdict lookup_look(struct call *call, struct kv_view *view)
 {
 	enum verdict verdict = entry_find(call->fs, view, call->nodes[0], call->name, &call->scratch, &call->found);
-	if (verdict == VERDICT_GO && lookup_needs_barrier(call)) {
+	if (verdict == VERDICT_GO && lookup_needs_barrier(call, view)) {
 		node_unpin(call->fs->nodes, call->found.node);
 		call_wait_for_barrier(call);
 		return VERDICT_WAIT;

@@ -51,6 +51,7 @@ enum finding_kind {
 	FINDING_VERSIONS,
 	FINDING_PLAIN_PORT,
 	FINDING_OPTIONS,
+	FINDING_NO_READ_LEASES,
 	FINDING_NO_EVENTS,
 	FINDING_NO_FILE_HANDLES,
 	FINDING_HIDDEN_WRITERS,
@@ -128,6 +129,9 @@ static const struct {
         {"plain_port",
          "run 'etcfs status' on that machine to see which port; then enable TLS on it, or bind it to 127.0.0.1"},
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
+    [FINDING_NO_READ_LEASES] =
+        {"no_read_leases", "if the node is overloaded, reduce its load; if it is far away, raise --election-timeout "
+                           "on all members to over ten times its round trip, or run it with --reads=local"},
     [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
                                         "etcfsd.service allows; the daemon's log shows what failed"},
     [FINDING_NO_FILE_HANDLES] =
@@ -374,6 +378,11 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	if (vitals->sync_behind_s != 0)
 		diagnosis_add(diagnosis, FINDING_SYNC_BEHIND, member, "has a synced path that is %s behind",
 		              diagnosis_span(diagnosis, vitals->sync_behind_s));
+	if (vitals->unleased_ms != 0)
+		diagnosis_add(diagnosis, FINDING_NO_READ_LEASES, member,
+		              "gets no read leases, so reads on its mount are slow (round trip to the leader: %" PRIu32
+		              " ms)",
+		              vitals->unleased_ms);
 	if (member->is_late)
 		diagnosis_add(diagnosis, FINDING_LAG, member, "is more than %d s behind in applying changes",
 		              REPLICA_LATE_S);

@@ -104,6 +104,7 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 	                                  .health = replica->operations->health(replica),
 	                                  .quota_bytes = replica->options.quota_bytes,
 	                                  .write_ms = vitals_write_ms(replica),
+	                                  .unleased_ms = holding_lack(replica->holding, clock_steady_ms()),
 	                                  .backup_s = atomic_load(&replica->reporting->vitals.backup_s),
 	                                  .has_plain_port = replica->options.has_plain_port,
 	                                  .has_doubtful_options = replica->options.has_doubtful_options};

@@ -93,6 +93,7 @@ struct loop_world {
 	                   struct kv_lease_list *ret_list);
 	struct kv_view *(*view)(void *argument); /* leader: opens a view of the applied state */
 	void (*recalled)(void *argument); /* all read leases have ended: nothing may rely on them when this returns */
+	void (*excluded)(void *argument, struct bytes key); /* as replica_cache.excluded */
 };
 
 struct loop_options {

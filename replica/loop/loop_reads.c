@@ -25,35 +25,58 @@ static uint64_t loop_now_ms(const struct loop *loop)
 
 /* ---- messages ---- */
 
-static Peer__ReadLeases *reads_pack(const struct holding_request *request, struct arena *arena)
+static Peer__ReadLeases *reads_pack(const struct read_leases *request, struct arena *arena)
 {
 	Peer__ReadLeases *message = arena_take(arena, sizeof *message);
-	*message = (Peer__ReadLeases){.base = PROTO_BASE(peer__read_leases),
-	                              .nonce = request->ask.nonce,
-	                              .number = request->ask.number,
-	                              .asked_ms = request->ask.asked_ms,
-	                              .n_directories = request->count,
-	                              .directories = arena_zero(arena, request->count, sizeof *message->directories),
-	                              .n_indexes = request->count,
-	                              .indexes = arena_zero(arena, request->count, sizeof *message->indexes)};
+	*message =
+	    (Peer__ReadLeases){.base = PROTO_BASE(peer__read_leases),
+	                       .nonce = request->ask.nonce,
+	                       .number = request->ask.number,
+	                       .asked_ms = request->ask.asked_ms,
+	                       .round_trip_ms = request->ask.round_trip_ms,
+	                       .accepts_exclusions = request->accepts_exclusions,
+	                       .is_withheld = request->is_withheld,
+	                       .n_directories = request->count,
+	                       .directories = arena_zero(arena, request->count, sizeof *message->directories),
+	                       .n_indexes = request->count,
+	                       .indexes = arena_zero(arena, request->count, sizeof *message->indexes),
+	                       .n_subtrees = request->count,
+	                       .subtrees = arena_zero(arena, request->count, sizeof *message->subtrees),
+	                       .n_excluded = request->excluded_count,
+	                       .excluded = arena_zero(arena, request->excluded_count, sizeof *message->excluded)};
 	for (size_t i = 0; i < request->count; i++) {
 		message->directories[i] = proto_data(request->leases[i].directory);
 		message->indexes[i] = request->leases[i].index;
+		message->subtrees[i] = request->leases[i].is_subtree;
 	}
+	for (size_t i = 0; i < request->excluded_count; i++)
+		message->excluded[i] = proto_data(request->excluded[i]);
 	return message;
 }
 
-/* A message that is not valid names no directory. */
-static struct holding_request reads_unpack(const Peer__ReadLeases *message, struct arena *arena)
+/* A message that is not valid names no directory. Versions before 0.4.0 send no `subtrees`. */
+static struct read_leases reads_unpack(const Peer__ReadLeases *message, struct arena *arena)
 {
-	struct holding_request request = {.ask = {message->nonce, message->number, message->asked_ms}};
+	struct read_leases request = {
+	    .ask = {message->nonce, message->number, message->asked_ms, message->round_trip_ms},
+	    .accepts_exclusions = message->accepts_exclusions,
+	    .is_withheld = message->is_withheld};
 	if (message->n_directories > READ_LEASE_ASK_MAX || message->n_indexes != message->n_directories)
 		return request;
 	request.count = message->n_directories;
 	request.leases = arena_zero(arena, request.count, sizeof *request.leases);
 	for (size_t i = 0; i < request.count; i++)
-		request.leases[i] = (struct read_lease){proto_bytes(message->directories[i]), message->indexes[i]};
+		request.leases[i] = (struct read_lease){proto_bytes(message->directories[i]), message->indexes[i],
+		                                        i < message->n_subtrees && message->subtrees[i]};
 	return request;
+}
+
+static void reads_unpack_excluded(const Peer__ReadLeases *message, struct read_leases *answer, struct arena *arena)
+{
+	answer->excluded = arena_zero(arena, message->n_excluded, sizeof *answer->excluded);
+	for (size_t i = 0; i < message->n_excluded; i++)
+		if (message->excluded[i].len != 0)
+			answer->excluded[answer->excluded_count++] = proto_bytes(message->excluded[i]);
 }
 
 /* ---- the leader ---- */
@@ -89,25 +112,26 @@ static bool reads_may_grant(struct loop *loop)
 }
 
 /* Leaves the granted leases in the request. */
-static void reads_grant(struct loop *loop, uint64_t member, struct holding_request *asked)
+static void reads_grant(struct loop *loop, uint64_t member, struct read_leases *asked, struct arena *arena)
 {
-	struct grants_request request = {member, asked->ask, asked->leases, asked->count};
-	asked->count = 0;
-	if (request.count == 0 || !reads_may_grant(loop))
+	asked->is_withheld = !reads_may_grant(loop);
+	if (asked->count == 0 || asked->is_withheld) {
+		asked->count = 0;
 		return;
+	}
+	const struct grants_request request = {member, asked, arena};
 	struct kv_view *view = loop->world.view(loop->world.argument);
 	reads_catch_up(loop, view);
 	kv_view_close(view);
 	grants_give(loop->reads.grants, &request, loop->window.next - 1, loop_now_ms(loop));
-	asked->count = request.count;
 }
 
 void loop_on_read_lease_ask(struct loop *loop, uint64_t from, const Peer__ReadLeases *ask)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct holding_request request = reads_unpack(ask, &arena);
+	struct read_leases request = reads_unpack(ask, &arena);
 	loop_append_offered(loop); /* a grant that overtakes the member's own proposals would have to be recalled */
-	reads_grant(loop, from, &request);
+	reads_grant(loop, from, &request, &arena);
 	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
 	                           .body_case = PEER__ENVELOPE__BODY_READ_LEASE_GRANT,
 	                           .read_lease_grant = reads_pack(&request, &arena)};
@@ -116,7 +140,8 @@ void loop_on_read_lease_ask(struct loop *loop, uint64_t from, const Peer__ReadLe
 
 void loop_on_read_lease_return(struct loop *loop, uint64_t from, const Peer__ReadLeases *returned)
 {
-	const struct read_lease_ask ask = {.nonce = returned->nonce, .number = returned->number};
+	const struct read_lease_ask ask = {
+	    .nonce = returned->nonce, .number = returned->number, .round_trip_ms = returned->round_trip_ms};
 	grants_returned(loop->reads.grants, from, &ask, loop_now_ms(loop));
 }
 
@@ -178,7 +203,7 @@ Peer__ReadLeases *loop_read_lease_ask(struct loop *loop)
 {
 	if (!holding_wants(loop->reads.holding))
 		return NULL;
-	const struct holding_request request = holding_ask(loop->reads.holding, loop_now_ms(loop), &loop->arena);
+	const struct read_leases request = holding_ask(loop->reads.holding, loop_now_ms(loop), &loop->arena);
 	return reads_pack(&request, &loop->arena);
 }
 
@@ -190,19 +215,29 @@ struct read_lease_ask loop_shown(struct loop *loop, const struct pending_try *tr
 	return outlasts ? holding_last_ask(loop->reads.holding) : (struct read_lease_ask){0};
 }
 
+/* The caches may hold an excluded file from earlier leases. They must forget it before the new ones are used. */
+static void reads_take(struct loop *loop, const struct read_leases *answer)
+{
+	holding_exclude(loop->reads.holding, answer, loop_now_ms(loop));
+	for (size_t i = 0; i < answer->excluded_count && !HAS_BUG(EXCLUDED_FILE_CACHED); i++)
+		loop->world.excluded(loop->world.argument, answer->excluded[i]);
+	holding_granted(loop->reads.holding, answer, loop_now_ms(loop));
+}
+
 void loop_on_read_lease_grant(struct loop *loop, uint64_t from, const Peer__ReadLeases *grant)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct holding_request answer = reads_unpack(grant, &arena);
+	struct read_leases answer = reads_unpack(grant, &arena);
+	reads_unpack_excluded(grant, &answer, &arena);
 	if (answer.count != 0)
 		atomic_store(&loop->shown->grantor, from);
-	holding_granted(loop->reads.holding, &answer, loop_now_ms(loop));
+	reads_take(loop, &answer);
 }
 
 void loop_return_read_leases(struct loop *loop, uint64_t to)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct holding_request all = {.ask = holding_give_up(loop->reads.holding)};
+	const struct read_leases all = {.ask = holding_give_up(loop->reads.holding)};
 	if (!HAS_BUG(RETURN_WITH_CACHES))
 		loop->world.recalled(loop->world.argument);
 	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
@@ -217,9 +252,9 @@ void loop_return_read_leases(struct loop *loop, uint64_t to)
 static void reads_ask_self(struct loop *loop)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct holding_request request = holding_ask(loop->reads.holding, loop_now_ms(loop), &arena);
-	reads_grant(loop, loop->member, &request);
-	holding_granted(loop->reads.holding, &request, loop_now_ms(loop));
+	struct read_leases request = holding_ask(loop->reads.holding, loop_now_ms(loop), &arena);
+	reads_grant(loop, loop->member, &request, &arena);
+	reads_take(loop, &request);
 }
 
 /* ---- a run ---- */
@@ -253,6 +288,7 @@ void loop_review_read_leases(struct loop *loop)
 {
 	struct reads *reads = &loop->reads;
 	bool leads = atomic_load(&loop->shown->role) == RAFT_LEADER;
+	grants_applied(reads->grants, loop->applied, loop_now_ms(loop));
 	if (!leads) {
 		reads->transfer_to = 0;
 		reads_unpark(loop); /* the core refuses them */

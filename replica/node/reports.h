@@ -27,7 +27,8 @@ enum {
 	EACH(makes_backups) EACH(backup_fails) EACH(copy_fails) EACH(has_plain_port) \
 	EACH(has_doubtful_options) EACH(held_files) EACH(failed_checks) EACH(failed_reloads) \
 	EACH(sync_is_stopped) EACH(sync_behind_s) EACH(paused_paths) EACH(kept_files) \
-	EACH(has_old_kernel) EACH(events_fail) EACH(lacks_file_handles) EACH(has_hidden_writers)
+	EACH(has_old_kernel) EACH(events_fail) EACH(lacks_file_handles) EACH(has_hidden_writers) \
+	EACH(unleased_ms)
 // clang-format on
 
 struct report_mark {

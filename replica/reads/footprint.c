@@ -134,6 +134,14 @@ static bool footprints_keep(struct footprints *footprints, struct kv_view *view,
 	return witness_search(footprints, view, directory);
 }
 
+bool footprints_keep_key(const struct footprints *footprints, struct kv_view *view, struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_record record;
+	return footprints->unknown_index <= kv_view_index(view) && footprints_threat(footprints, key) == NULL &&
+	       kv_look(view, key, &arena, &record) == ERR_OK;
+}
+
 bool footprints_reach(struct footprints *footprints, struct kv_view *view, struct kv_range range,
                       struct bytes directory)
 {
@@ -155,6 +163,8 @@ static void adding_range(struct adding *adding, struct kv_range range)
 {
 	struct footprint *footprint = &adding->footprint;
 	footprint->ranges = arena_more(adding->arena, footprint->ranges, footprint->count, sizeof range);
+	footprint->is_put = arena_more(adding->arena, footprint->is_put, footprint->count, sizeof(bool));
+	footprint->is_put[footprint->count] = false;
 	footprint->ranges[footprint->count++] = range;
 }
 
@@ -218,6 +228,7 @@ static void adding_op(struct adding *adding, const struct kv_op *op)
 			adding_note(adding, NOTE_LEASED, (struct kv_range){.start = op->put.key}, op->put.lease);
 		else
 			adding_range(adding, (struct kv_range){.start = op->put.key});
+		adding->footprint.is_put[adding->footprint.count - 1] = op->put.id == 0;
 		break;
 	case KV_DELETE:
 		adding_note(adding, NOTE_REMOVAL, op->del.range, 0);

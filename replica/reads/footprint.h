@@ -28,6 +28,7 @@ enum {
 /* The keys that one command may write or remove. */
 struct footprint {
 	struct kv_range *ranges;
+	bool *is_put; /* for each range: it is the key of a put that keeps the id of an existing file */
 	size_t count;
 };
 
@@ -47,5 +48,7 @@ void footprints_take_back(struct footprints *footprints);
 /* May this range of the command that was added last change the directory? */
 bool footprints_reach(struct footprints *footprints, struct kv_view *view, struct kv_range range,
                       struct bytes directory);
+/* True: the key exists in the view, and no command that was added may remove it. */
+bool footprints_keep_key(const struct footprints *footprints, struct kv_view *view, struct bytes key);
 
 bool footprint_range_has(struct kv_range range, struct bytes key);

@@ -3,16 +3,16 @@
  * The read leases that this node has granted as the leader. The caller passes the time. By the raft role alone.
  *
  * Invariants:
- *  1. No command that may change a directory is admitted from the grant of a lease on it until that lease is returned,
- *     or until read_lease_times.wait_ms has passed. This outlasts the role and the term. The one exception is a
- *     change that the holder itself already shows: grants_command.shown.
- *  2. No other entry after the index of a grant changes its directory.
+ *  1. No command that may change what a lease covers is admitted from the grant of that lease until it is returned, or
+ *     until read_lease_times.wait_ms has passed. This outlasts the role and the term. The one exception is a change
+ *     that the holder itself already shows: grants_command.shown.
+ *  2. No other entry after the index of a grant changes what it covers.
  *  3. Only the start of a member that got a lease can return it. The kernel may still answer from its caches for an
  *     earlier start.
- *  4. A directory gets no lease while it is written often, except for a member that shows all these changes. A member
- *     gets none while its leases are recalled.
- *  5. A member that holds up a command for more than a moment gets no lease for GRANTS_BAR times as long. So it costs
- *     the writers of its directories at most that part of their time, whatever it sends.
+ *  4. A busy directory gets no lease, except for a member that shows all these changes. If only a few files in it are
+ *     busy, the leases exclude these. A member gets none while its leases are recalled.
+ *  5. A member that delays a command by more than its usual round trip gets no lease for GRANTS_BAR times the excess.
+ *     The round trip that it can claim is at most read_lease_times.round_trip_max_ms.
  */
 #pragma once
 
@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "replica/reads/terms.h"
 #include "store/kv.h"
 
@@ -29,9 +30,10 @@ enum {
 	 * new lease is of use at once, even if the holder has not applied the newest entries. */
 	GRANTS_FOLLOW_TIMEOUTS = 60,
 	GRANTS_BAR = 20,
-	/* After fewer changes in a row, a directory gets leases again at once: that is when programs read it. A lock
-	 * file that comes and goes is two. */
-	GRANTS_OFTEN = 3,
+	/* A change costs readers a recall and a commit. Changes are in quick succession if the pause between them is
+	 * less than this many times that cost. */
+	GRANTS_WINDOW_COSTS = 4,
+	GRANTS_SUBTREE_TIMEOUTS = 2, /* a subtree gets no lease for so many election timeouts after a change in it */
 };
 
 struct grants;
@@ -45,15 +47,17 @@ bool grants_follow(const struct grants *grants);
 void grants_begin(struct grants *grants, uint64_t last_index);
 void grants_appended(struct grants *grants, struct kv_view *view, struct bytes command, uint64_t index);
 
+/* The log is applied up to this index. This measures how long a commit takes. */
+void grants_applied(struct grants *grants, uint64_t applied, uint64_t now_ms);
+
 struct grants_request {
 	uint64_t member;
-	struct read_lease_ask ask;
-	struct read_lease *leases;
-	size_t count;
+	struct read_leases *asked;
+	struct arena *arena; /* for the excluded keys */
 };
-/* Leaves the granted leases in the request, with their indexes. The caller makes sure that no other member can lead
- * within read_lease_times.promise_ms. */
-void grants_give(struct grants *grants, struct grants_request *request, uint64_t last_index, uint64_t now_ms);
+/* Turns the request into its answer: leaves the granted leases in it, with their indexes. The caller makes sure that no
+ * other member can lead within read_lease_times.promise_ms. */
+void grants_give(struct grants *grants, const struct grants_request *request, uint64_t last_index, uint64_t now_ms);
 /* The member uses no lease from the requests up to this one any more. */
 void grants_returned(struct grants *grants, uint64_t member, const struct read_lease_ask *ask, uint64_t now_ms);
 

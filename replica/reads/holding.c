@@ -13,28 +13,41 @@
 struct held_lease {
 	struct bytes directory;
 	uint64_t index, until_ms;
+	uint64_t subtree_index, subtree_until_ms;
 	uint64_t ask_at_ms; /* a request is under way, or was refused, before this time */
 	unsigned unused;    /* requests since its last read, */
 	uint64_t counts_ms; /* but none before this time: a request after a recall only continues the lease */
-	bool is_missed;
+	bool is_missed, wants_subtree;
+};
+
+struct exclusion {
+	struct bytes key;
+	uint64_t until_ms;
 };
 
 struct holding {
 	struct read_lease_times times;
-	uint64_t nonce;
-	atomic_bool wants;
+	uint64_t election_timeout_ms, nonce;
+	atomic_bool wants, renews;
 	pthread_mutex_t mutex; /* protects all below; a leaf */
-	struct directory_table leases;
+	struct directory_table leases, exclusions;
+	size_t root_size;
 	uint64_t asked, given_up; /* the numbers of the newest such requests */
+	uint64_t round_trip_ms;   /* the usual one */
 	unsigned slow_answers;
-	bool is_closed;
+	struct {
+		uint64_t answers, first_ms, last_ms, took_ms;
+	} lack; /* the answers in a row that came too late or were withheld */
+	bool has_answer, is_closed;
 };
 
 struct holding *holding_new(uint64_t election_timeout_ms, uint64_t nonce)
 {
 	struct holding *holding = memory_new(sizeof *holding);
 	holding->times = read_lease_times(election_timeout_ms);
+	holding->election_timeout_ms = election_timeout_ms;
 	holding->nonce = nonce;
+	holding->root_size = 1;
 	pthread_mutex_init(&holding->mutex, NULL);
 	return holding;
 }
@@ -44,30 +57,88 @@ void holding_free(struct holding *holding)
 	if (holding == NULL)
 		return;
 	directory_table_fini(&holding->leases);
+	directory_table_fini(&holding->exclusions);
 	pthread_mutex_destroy(&holding->mutex);
 	free(holding);
 }
 
-uint64_t holding_find(struct holding *holding, struct bytes directory, uint64_t index, uint64_t now_ms)
+void holding_set_root(struct holding *holding, size_t key_size)
 {
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	holding->root_size = key_size;
+}
+
+/* ---- reading ---- */
+
+/* False: a request for the directory is under way, or was just refused. */
+static bool holding_want(struct holding *holding, struct held_lease *lease, bool subtree, uint64_t now_ms)
+{
+	if (now_ms < lease->ask_at_ms)
+		return false;
+	lease->is_missed = true;
+	lease->wants_subtree |= subtree && lease->directory.size > holding->root_size;
+	atomic_store(&holding->wants, true);
+	return true;
+}
+
+/* Returns the end of a lease that a read uses, and renews the lease if it is half over. */
+static uint64_t holding_use(struct holding *holding, struct held_lease *lease, bool subtree, uint64_t now_ms)
+{
+	uint64_t until_ms = subtree ? lease->subtree_until_ms : lease->until_ms;
+	if (now_ms + holding->times.use_ms / 2 >= until_ms && !lease->is_missed &&
+	    holding_want(holding, lease, subtree, now_ms))
+		atomic_store(&holding->renews, true);
+	return until_ms;
+}
+
+/* The nearest running subtree lease at or above the directory, or NULL. */
+static struct held_lease *holding_subtree(struct holding *holding, struct bytes directory, uint64_t now_ms)
+{
+	for (; directory.size > holding->root_size;
+	     directory = read_lease_directory(bytes_of(directory.data, directory.size - 1))) {
+		struct held_lease *lease = directory_table_find(&holding->leases, directory);
+		if (lease != NULL && now_ms < lease->subtree_until_ms)
+			return lease;
+	}
+	return NULL;
+}
+
+static uint64_t holding_find_directory(struct holding *holding, struct bytes directory, uint64_t index, uint64_t now_ms)
+{
+	struct held_lease *lease = directory_table_find(&holding->leases, directory);
+	if (lease == NULL && holding->leases.count < HOLDING_DIRECTORIES_MAX)
+		lease = directory_table_add(&holding->leases, directory, sizeof *lease);
+	if (lease != NULL)
+		lease->unused = lease->counts_ms = 0;
+	if (lease != NULL && now_ms < lease->until_ms)
+		return index >= lease->index || HAS_BUG(READ_LEASE_BEHIND) ? holding_use(holding, lease, false, now_ms)
+		                                                           : 0;
+	struct held_lease *above = holding_subtree(holding, directory, now_ms);
+	if (above != NULL)
+		return index >= above->subtree_index || HAS_BUG(SUBTREE_BEHIND)
+		           ? holding_use(holding, above, true, now_ms)
+		           : 0;
+	if (lease != NULL)
+		holding_want(holding, lease, holding->round_trip_ms > holding->times.slow_ms, now_ms);
+	else
+		atomic_store(&holding->wants, true); /* requests make room */
+	return 0;
+}
+
+uint64_t holding_find(struct holding *holding, struct bytes key, uint64_t index, uint64_t now_ms)
+{
+	struct bytes directory = read_lease_directory(key);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
 	if (holding->is_closed || directory.size == 0 || directory.size > READ_LEASE_KEY_BYTES_MAX)
 		return 0;
-	struct held_lease *lease = directory_table_find(&holding->leases, directory);
-	if (lease == NULL && holding->leases.count == HOLDING_DIRECTORIES_MAX) {
-		atomic_store(&holding->wants, true); /* requests make room */
-		return 0;
-	}
-	if (lease == NULL)
-		lease = directory_table_add(&holding->leases, directory, sizeof *lease);
-	lease->unused = lease->counts_ms = 0;
-	if (now_ms < lease->until_ms)
-		return index >= lease->index || HAS_BUG(READ_LEASE_BEHIND) ? lease->until_ms : 0;
-	if (now_ms >= lease->ask_at_ms) {
-		lease->is_missed = true;
-		atomic_store(&holding->wants, true);
-	}
-	return 0;
+	uint64_t until_ms = holding_find_directory(holding, directory, index, now_ms);
+	const struct exclusion *exclusion = directory_table_find(&holding->exclusions, key);
+	return exclusion != NULL && now_ms < exclusion->until_ms && !HAS_BUG(EXCLUSION_IGNORED) ? 0 : until_ms;
+}
+
+bool holding_take_renewal(struct holding *holding)
+{
+	return atomic_load(&holding->renews) && atomic_exchange(&holding->renews, false);
 }
 
 bool holding_wants(struct holding *holding)
@@ -79,29 +150,38 @@ bool holding_wants(struct holding *holding)
 
 struct asking {
 	struct holding *holding;
-	struct holding_request request;
+	struct read_leases request;
 	size_t size_bytes;
 	uint64_t now_ms;
 	struct arena *arena;
 };
 
+/* A refused request is repeated soon, because most refusals last only for one recall. */
+static uint64_t holding_retry_ms(const struct holding *holding)
+{
+	uint64_t retry_ms = holding->times.slow_ms + 2 * holding->round_trip_ms;
+	return holding->has_answer && retry_ms < holding->times.pause_ms ? retry_ms : holding->times.pause_ms;
+}
+
 static void asking_add(struct asking *asking, struct held_lease *lease)
 {
-	struct holding_request *request = &asking->request;
+	struct read_leases *request = &asking->request;
+	bool is_subtree = lease->wants_subtree;
 	bool fits = request->count < READ_LEASE_ASK_MAX &&
 	            asking->size_bytes + lease->directory.size <= READ_LEASE_ASK_BYTES_MAX;
 	if (asking->now_ms >= lease->counts_ms) {
 		lease->unused++;
 		lease->counts_ms = asking->now_ms + asking->holding->times.use_ms;
 	}
-	lease->is_missed = false;
+	lease->is_missed = lease->wants_subtree = false;
 	if (!fits)
 		return;
-	lease->ask_at_ms = asking->now_ms + asking->holding->times.pause_ms;
+	lease->ask_at_ms = asking->now_ms + holding_retry_ms(asking->holding);
 	if (asking->holding->slow_answers == HOLDING_SLOW_MAX)
 		return;
 	asking->size_bytes += lease->directory.size;
-	request->leases[request->count++].directory = arena_dup(asking->arena, lease->directory);
+	request->leases[request->count++] =
+	    (struct read_lease){.directory = arena_dup(asking->arena, lease->directory), .is_subtree = is_subtree};
 }
 
 /* Renews a lease that has used up half of its time, or forgets the directory. */
@@ -117,13 +197,20 @@ static bool asking_renews_or_ends(void *row, void *argument)
 	return false;
 }
 
-struct holding_request holding_ask(struct holding *holding, uint64_t now_ms, struct arena *arena)
+static bool exclusion_ends(void *row, void *now_ms)
+{
+	return *(const uint64_t *)now_ms >= ((const struct exclusion *)row)->until_ms;
+}
+
+struct read_leases holding_ask(struct holding *holding, uint64_t now_ms, struct arena *arena)
 {
 	struct asking asking = {.holding = holding, .now_ms = now_ms, .arena = arena};
 	asking.request.leases = arena_zero(arena, READ_LEASE_ASK_MAX, sizeof *asking.request.leases);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
 	atomic_store(&holding->wants, false);
-	asking.request.ask = (struct read_lease_ask){holding->nonce, ++holding->asked, now_ms};
+	asking.request.ask = (struct read_lease_ask){holding->nonce, ++holding->asked, now_ms, holding->round_trip_ms};
+	asking.request.accepts_exclusions = true;
+	directory_table_sweep(&holding->exclusions, exclusion_ends, &now_ms);
 	if (holding->is_closed)
 		return asking.request;
 	for (size_t i = 0; i < holding->leases.count; i++) {
@@ -141,16 +228,65 @@ struct read_lease_ask holding_last_ask(struct holding *holding)
 	return (struct read_lease_ask){.nonce = holding->nonce, .number = holding->asked};
 }
 
-void holding_granted(struct holding *holding, const struct holding_request *answer, uint64_t now_ms)
+/* ---- answers ---- */
+
+static bool holding_has_asked(const struct holding *holding, const struct read_lease_ask *ask, uint64_t now_ms)
 {
-	const struct read_lease_ask *ask = &answer->ask;
+	return ask->nonce == holding->nonce && ask->asked_ms <= now_ms;
+}
+
+void holding_exclude(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)
+{
+	uint64_t until_ms = answer->ask.asked_ms + holding->times.use_ms;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
-	if (ask->nonce != holding->nonce || ask->asked_ms > now_ms)
-		return;
-	if (now_ms <= ask->asked_ms + holding->times.slow_ms)
+	for (size_t i = 0; i < answer->excluded_count && holding_has_asked(holding, &answer->ask, now_ms); i++) {
+		struct exclusion *exclusion = directory_table_find(&holding->exclusions, answer->excluded[i]);
+		if (exclusion == NULL)
+			exclusion = directory_table_add(&holding->exclusions, answer->excluded[i], sizeof *exclusion);
+		if (until_ms > exclusion->until_ms)
+			exclusion->until_ms = until_ms;
+	}
+}
+
+/* The usual round trip falls immediately and rises slowly, so that a stall does not count as distance. */
+static void holding_measure(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)
+{
+	uint64_t took_ms = now_ms - answer->ask.asked_ms, max_ms = holding->times.round_trip_max_ms;
+	uint64_t sample_ms = took_ms < max_ms ? took_ms : max_ms, usual_ms = holding->round_trip_ms;
+	holding->round_trip_ms =
+	    !holding->has_answer || sample_ms < usual_ms ? sample_ms : (3 * usual_ms + sample_ms) / 4;
+	holding->has_answer = true;
+	if (took_ms <= max_ms)
 		holding->slow_answers = 0;
 	else if (holding->slow_answers < HOLDING_SLOW_MAX)
 		holding->slow_answers++;
+	if (took_ms <= max_ms && !answer->is_withheld)
+		holding->lack.answers = 0;
+	else if (holding->lack.answers++ == 0)
+		holding->lack.first_ms = now_ms;
+	holding->lack.last_ms = now_ms;
+	holding->lack.took_ms = took_ms;
+}
+
+uint32_t holding_lack(struct holding *holding, uint64_t now_ms)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	uint64_t timeout_ms = holding->election_timeout_ms;
+	uint64_t timeouts =
+	    holding->slow_answers == HOLDING_SLOW_MAX ? HOLDING_LACK_FAR_TIMEOUTS : HOLDING_LACK_WITHHELD_TIMEOUTS;
+	bool lacks = holding->lack.answers >= HOLDING_LACK_ANSWERS &&
+	             holding->lack.last_ms >= holding->lack.first_ms + timeouts * timeout_ms &&
+	             now_ms < holding->lack.last_ms + HOLDING_LACK_REPORT_TIMEOUTS * timeout_ms;
+	return lacks ? (uint32_t)holding->lack.took_ms + (holding->lack.took_ms == 0) : 0;
+}
+
+void holding_granted(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)
+{
+	const struct read_lease_ask *ask = &answer->ask;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	if (!holding_has_asked(holding, ask, now_ms))
+		return;
+	holding_measure(holding, answer, now_ms);
 	if (ask->number <= holding->given_up && !HAS_BUG(GRANT_AFTER_RETURN))
 		return;
 	uint64_t until_ms = (HAS_BUG(READ_LEASE_FROM_GRANT) ? now_ms : ask->asked_ms) + holding->times.use_ms;
@@ -160,6 +296,10 @@ void holding_granted(struct holding *holding, const struct holding_request *answ
 			continue;
 		lease->index = answer->leases[i].index;
 		lease->until_ms = until_ms;
+		if (answer->leases[i].is_subtree) {
+			lease->subtree_index = lease->index;
+			lease->subtree_until_ms = until_ms;
+		}
 	}
 }
 
@@ -169,9 +309,12 @@ struct read_lease_ask holding_give_up(struct holding *holding)
 	for (size_t i = 0; i < holding->leases.count; i++) {
 		struct held_lease *lease = holding->leases.rows[i];
 		lease->until_ms = lease->ask_at_ms = 0;
+		if (!HAS_BUG(SUBTREE_KEPT))
+			lease->subtree_until_ms = 0;
 	}
 	holding->given_up = holding->asked;
-	return (struct read_lease_ask){.nonce = holding->nonce, .number = holding->asked};
+	return (struct read_lease_ask){
+	    .nonce = holding->nonce, .number = holding->asked, .round_trip_ms = holding->round_trip_ms};
 }
 
 void holding_close(struct holding *holding)

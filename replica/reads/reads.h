@@ -13,9 +13,12 @@
  *     holding_give_up()    <── recall ──    grants_next_recall()
  *                           ── return ──>   grants_returned(); the proposal is appended
  *
- * A lease covers the directory itself, the names in it, and the records of the files and directories in it. It covers
- * neither the content of its subdirectories, nor the record of a file with several names, which a put to another name
- * changes.
+ * A lease covers the directory itself, the names in it, and the records of the files and directories in it. It does not
+ * cover the content of its subdirectories. A put to one name of a hard-linked file changes the records at all its
+ * names, so a reader of such a file needs leases that cover all of them. There are two variants:
+ *
+ *  - A lease can exclude busy files (busy.h). They may be overwritten in place without a recall.
+ *  - A subtree lease also covers everything below the directory. It saves a distant member a round trip for each level.
  *
  * Messages may be lost, repeated, reordered and late. This layer has no threads, clocks or sockets.
  */

@@ -38,4 +38,5 @@ EXTRA_DIST += \
 	tests/lib/sync_oracle.py \
 	tests/lib/synced.py \
 	tests/lib/users.py \
+	tests/lib/versions.py \
 	tests/lib/watched.py

@@ -90,6 +90,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_listings.py \
 	tests/mount/observers/test_voters.py \
 	tests/mount/files/test_reads_upgrade.py \
+	tests/mount/files/test_far_reads.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
 	tests/mount/files/test_many_names.py \
@@ -104,6 +105,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/events/test_watched_long.py \
 	tests/mount/events/test_watchers.py \
 	tests/mount/failures/test_behind_long.py \
+	tests/mount/failures/test_far_reads_long.py \
 	tests/mount/failures/test_linearizable.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
@@ -127,8 +129,8 @@ tests_mount_rebel_LDADD = $(etcfsd_LDADD)
 # These files replace those of the libraries.
 check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
-	fs/call/cache.c fs/call/reply.c fs/node/cached_names.c fs/op/pages.c fs/replay/expirer.c \
-	fs/replay/replay_run.c fs/stage/paged.c
+	fs/call/cache.c fs/call/reply.c fs/node/cached_names.c fs/op/op_lookup.c fs/op/pages.c \
+	fs/replay/expirer.c fs/replay/replay_run.c fs/stage/paged.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked,--wrap=object_stat,--wrap=clock_wall_ns
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)

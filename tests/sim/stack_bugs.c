@@ -58,6 +58,15 @@ static const struct {
     {BUG_READ_LEASE_BEHIND, "read-lease-behind"},
     {BUG_SHOWN_FOR_LATER_LEASES, "shown-for-later-leases"},
     {BUG_SHOWN_TOO_SHORTLY, "shown-too-shortly"},
+    {BUG_SUBTREE_NOT_RECALLED, "subtree-not-recalled"},
+    {BUG_SUBTREE_BEHIND, "subtree-behind"},
+    {BUG_SUBTREE_KEPT, "subtree-kept"},
+    {BUG_EXCLUSION_IGNORED, "exclusion-ignored"},
+    {BUG_EXCLUDED_FILE_CACHED, "excluded-file-cached"},
+    {BUG_EXCLUDED_FILE_CREATED, "excluded-file-created"},
+    {BUG_EXCLUDED_FROM_EARLIER_LEASES, "excluded-from-earlier-leases"},
+    {BUG_EXCLUSION_ENDS_BEHIND, "exclusion-ends-behind"},
+    {BUG_EXCLUSIONS_FOR_OLD_MEMBERS, "exclusions-for-old-members"},
 };
 
 static bool bugs_is_found(size_t at)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "replica/reads/holding.h"
 #include "tests/sim/stack_checker.h"
 #include "tests/sim/stack_counters.h"
 #include "tests/sim/stack_history.h"
@@ -26,6 +27,21 @@ enum {
 	READS_SAVE_SEEDS_PPM = 300000,
 	READS_SAVE_PPM = 100000,
 	READS_SAVE_MS_MAX = 500, /* its deadline comes before or after the end of a lease */
+	READS_BUSY_SEEDS_PPM = 300000,
+	READS_BURST_MAX = 60, /* steps */
+	READS_BURST_EVERY_US = 20 * WORLD_MS,
+	READS_REST_PPM = 400000, /* a longer pause after a burst, so that the subtree gets leases again */
+	READS_REST_US = 5 * WORLD_S,
+	READS_DELETE_PPM = 20000,
+	READS_BUSY_SAVE_PPM = 700000,
+	READS_RARE_PPM = 30000,
+	READS_SKIM_PPM = 200000,
+	READS_BEHIND_ENTRIES = 10,
+	READS_QUIET_US = 2300 * WORLD_MS, /* after which a subtree gets leases */
+	READS_FAR_US = 30 * WORLD_MS,
+	READS_BURST = WORLD_NODES_MAX + 1, /* numbers of events; the others have that of a node */
+	READS_WRITE,
+	READS_CHILDREN_MAX = 1000,
 	READS_LATELY_MS = 1000,
 	READS_CUT_IN_US = 10 * WORLD_MS,      /* a round trip in calm weather */
 	READS_CUT_PAUSE_US = 1500 * WORLD_MS, /* the leader stops waiting for the node */
@@ -34,19 +50,26 @@ enum {
 	READS_STOP_APART_US = 2 * WORLD_S, /* no lease lasts from one stop of a node to the next */
 };
 
-static const char *const directories[] = {"/",         "/key/",     "/mark/",    "/failed/", "/lease/",
-                                          "/lease/1/", "/lease/2/", "/lease/3/", "/saved/"};
-enum { READS_DIRECTORIES = sizeof directories / sizeof *directories, READS_SAVED = READS_DIRECTORIES - 1 };
+static const char *const directories[] = {"/",         "/key/",     "/mark/", "/failed/",    "/lease/", "/lease/1/",
+                                          "/lease/2/", "/lease/3/", "/busy/", "/busy/deep/", "/saved/"};
+enum {
+	READS_DIRECTORIES = sizeof directories / sizeof *directories,
+	READS_SAVED = READS_DIRECTORIES - 1,
+	READS_DEEP = READS_SAVED - 1,
+	READS_BUSY = READS_DEEP - 1
+};
 
 struct cached {
 	uint64_t until_ns, index, outline;
+	uint64_t excluded; /* outline_bit() of the files that it does not cover */
 };
 
 struct reader {
 	struct cached cache[READS_DIRECTORIES];
 	struct cached orphans[READS_DIRECTORIES]; /* of the daemon before: no recall reaches them */
 	uint64_t stopped_us, stopped_term;        /* when its clock last stopped */
-	bool saves;                               /* it shows a change of READS_SAVED that is under way */
+	uint64_t kept; /* outline_bit() of the files in READS_DEEP that it does not ask for */
+	bool saves;    /* it shows a change of READS_SAVED that is under way */
 };
 
 static struct {
@@ -54,7 +77,9 @@ static struct {
 	uint64_t wanted; /* the directories that are read in this run, as bits */
 	uint64_t calls_until_us, cut_until_us;
 	unsigned cut_node, savers; /* the nodes up to this one save */
-	bool stops_clocks, transfers, cuts, calm;
+	unsigned old_node, burst;  /* the steps that are left */
+	uint64_t written_us;
+	bool stops_clocks, transfers, cuts, calm, is_busy, is_far, skims;
 } reads;
 
 static void reads_recalled(void *argument)
@@ -62,6 +87,40 @@ static void reads_recalled(void *argument)
 	struct reader *reader = argument;
 	memset(reader->cache, 0, sizeof reader->cache);
 	counters_add(COUNTER_READ_LEASE_RECALLED);
+}
+
+static void reads_excluded(void *argument, struct bytes key)
+{
+	struct reader *reader = argument;
+	struct bytes deep = bytes_of_string(directories[READS_DEEP]);
+	if (bytes_have_prefix(key, deep))
+		reader->kept &= ~outline_bit(bytes_from(key, deep.size));
+}
+
+struct read_leases real_holding_ask(struct holding *holding, uint64_t now_ms,
+                                    struct arena *arena) __asm__("__real_holding_ask");
+struct read_leases wrap_holding_ask(struct holding *holding, uint64_t now_ms,
+                                    struct arena *arena) __asm__("__wrap_holding_ask");
+struct read_leases wrap_holding_ask(struct holding *holding, uint64_t now_ms, struct arena *arena)
+{
+	struct read_leases request = real_holding_ask(holding, now_ms, arena);
+	request.accepts_exclusions &= world_node() != reads.old_node;
+	for (size_t i = 0; i < request.count; i++) {
+		request.leases[i].is_subtree &= world_node() != reads.old_node;
+		if (request.leases[i].is_subtree)
+			counters_add(COUNTER_READ_LEASE_SUBTREE);
+	}
+	return request;
+}
+
+void real_holding_exclude(struct holding *holding, const struct read_leases *answer,
+                          uint64_t now_ms) __asm__("__real_holding_exclude");
+void wrap_holding_exclude(struct holding *holding, const struct read_leases *answer,
+                          uint64_t now_ms) __asm__("__wrap_holding_exclude");
+void wrap_holding_exclude(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)
+{
+	if (world_node() != reads.old_node)
+		real_holding_exclude(holding, answer, now_ms);
 }
 
 void reads_opened(unsigned node, struct replica *replica)
@@ -72,7 +131,10 @@ void reads_opened(unsigned node, struct replica *replica)
 	if (reader->saves) /* the kernel has no attributes of that file */
 		reader->orphans[READS_SAVED] = (struct cached){0};
 	reader->saves = false;
-	replica_set_cache(replica, &(struct replica_cache){.recalled = reads_recalled, .argument = reader});
+	reader->kept = 0;
+	replica_set_cache(
+	    replica, &(struct replica_cache){
+	                 .recalled = reads_recalled, .excluded = reads_excluded, .root_size = 1, .argument = reader});
 }
 
 void reads_machine_lost(unsigned node)
@@ -102,11 +164,13 @@ static void reads_judge(unsigned node, size_t at, const struct cached *cached)
 	if (has_stopped && replica_place(replica).term != reader->stopped_term)
 		return;
 	struct kv_view *view = kv_view_open(replica_kv(replica));
-	if (outline_of(view, bytes_of_string(directories[at])) != cached->outline)
+	if (outline_without(view, bytes_of_string(directories[at]), cached->excluded) != cached->outline)
 		world_fail("n%u shows %s of index %ju under a read lease, but n%u has changed it by index %ju", node,
 		           directories[at], (uintmax_t)cached->index, best, (uintmax_t)kv_view_index(view));
 	kv_view_close(view);
 	counters_add(has_stopped ? COUNTER_READ_LEASE_STOPPED : COUNTER_READ_LEASE_USED);
+	if (cached->excluded != 0)
+		counters_add(COUNTER_READ_LEASE_PARTIAL);
 }
 
 /* ---- reading ---- */
@@ -125,16 +189,47 @@ static bool reads_renews_keys(unsigned node, size_t at)
 	       clock_steady_ns() < until_ns + READS_LATELY_MS * CLOCK_NS_PER_MS;
 }
 
+/* Finds the files that no lease covers. The others may shorten the time. */
+static uint64_t reads_find_excluded(unsigned node, size_t at, struct kv_view *view, uint64_t *until_ns)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct kv_list_request request = {.prefix = bytes_of_string(directories[at]), .max = READS_CHILDREN_MAX};
+	struct reader *reader = &reads.readers[node];
+	struct kv_child *children = NULL;
+	size_t count = 0;
+	uint64_t excluded = 0;
+	if (kv_list(view, &request, &arena, &children, &count) != ERR_OK)
+		return 0;
+	for (const struct kv_child *child = children; child < children + count; child++) {
+		uint64_t bit = outline_bit(child->name), kept = at == READS_DEEP ? bit : 0;
+		if (child->is_directory || reader->kept & kept)
+			continue;
+		const char *key =
+		    arena_format(&arena, "%s%.*s", directories[at], (int)child->name.size, child->name.data);
+		reader->kept |= kept;
+		uint64_t file_ns =
+		    replica_read_lease(machine_at(node)->replica, bytes_of_string(key), kv_view_index(view));
+		if (file_ns == 0) {
+			excluded |= bit;
+			reader->kept &= ~kept;
+		} else if (file_ns < *until_ns) {
+			*until_ns = file_ns;
+		}
+	}
+	return excluded;
+}
+
 static void reads_fill(unsigned node, size_t at)
 {
 	struct replica *replica = machine_at(node)->replica;
 	struct bytes directory = bytes_of_string(directories[at]);
 	struct kv_view *view = kv_view_open(replica_kv(replica));
 	uint64_t until_ns = replica_read_lease(replica, directory, kv_view_index(view));
+	uint64_t excluded = until_ns != 0 ? reads_find_excluded(node, at, view, &until_ns) : 0;
 	bool pending = false;
 	if (until_ns != 0)
-		reads.readers[node].cache[at] =
-		    (struct cached){until_ns, kv_view_index(view), outline_of(view, directory)};
+		reads.readers[node].cache[at] = (struct cached){until_ns, kv_view_index(view),
+		                                                outline_without(view, directory, excluded), excluded};
 	else if (replica_barrier(replica, clock_steady_ns() + READS_BARRIER_MS * CLOCK_NS_PER_MS, reads_ready, NULL,
 	                         &pending) != ERR_OK)
 		world_say(node, "a barrier is refused");
@@ -161,7 +256,8 @@ static void reads_do(unsigned node, size_t wanted)
 bool reads_is_save(const struct kv_change *change)
 {
 	return change->event_count != 0 &&
-	       bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_SAVED]));
+	       (bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_SAVED])) ||
+	        bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_BUSY])));
 }
 
 static void reads_keep(struct reader *reader)
@@ -169,7 +265,7 @@ static void reads_keep(struct reader *reader)
 	struct cached *cached = &reader->cache[READS_SAVED];
 	struct kv_view *view = kv_view_open(replica_kv(machine_at((unsigned)(reader - reads.readers))->replica));
 	cached->index = kv_view_index(view);
-	cached->outline = outline_of(view, bytes_of_string(directories[READS_SAVED]));
+	cached->outline = outline_without(view, bytes_of_string(directories[READS_SAVED]), cached->excluded);
 	kv_view_close(view);
 	counters_add(COUNTER_READ_LEASE_KEPT);
 }
@@ -210,6 +306,56 @@ static void reads_save(unsigned node)
 	if (replica_propose(replica, &command, deadline_ns, command.is_shown ? reads_saved : reads_created, reader) !=
 	    ERR_OK)
 		reader->saves = false;
+}
+
+static void reads_write(size_t at, unsigned file, bool deletes)
+{
+	AUTO_ARENA struct arena arena = {0};
+	unsigned node = checker_leader();
+	struct bytes key = bytes_of_string(arena_format(&arena, "%s%u", directories[at], file));
+	const struct kv_op op = deletes ? (struct kv_op){.kind = KV_DELETE, .del.range.start = key}
+	                                : (struct kv_op){.kind = KV_PUT, .put.key = key};
+	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
+	if (node == 0 || !machine_is_up(node))
+		return;
+	reads.written_us = world_now_us();
+	world_enter(node);
+	uint64_t deadline_ns = clock_steady_ns() + READS_BARRIER_MS * CLOCK_NS_PER_MS;
+	if (replica_propose(machine_at(node)->replica, &command, deadline_ns, reads_created, NULL) != ERR_OK)
+		world_say(node, "a write is refused");
+	world_leave();
+}
+
+/* File 0 is busy during the whole burst, and file 1 only at its start. File 1 also keeps the directory in existence. */
+static void reads_write_burst(void)
+{
+	uint64_t pause_us = READS_BURST_EVERY_US;
+	reads_write(READS_DEEP, 0, world_chance(READS_DELETE_PPM));
+	if (reads.burst > READS_BURST_MAX * 2 / 3)
+		reads_write(READS_DEEP, 1, false);
+	if (reads.savers != 0 && world_chance(READS_RARE_PPM))
+		reads_write(READS_SAVED, 1, false);
+	if (reads.burst-- == 0) {
+		reads.burst = world_below(2) == 0 ? READS_BURST_MAX : (unsigned)world_below(READS_BURST_MAX);
+		pause_us = world_chance(READS_REST_PPM) ? READS_REST_US : WORLD_S;
+	}
+	world_plan(WORLD_READS, 0, world_below(pause_us), READS_BURST, NULL);
+}
+
+/* In a run that skims, nodes seldom read the lower directory, so that only a subtree lease covers it. They do when the
+ * subtree is quiet, and a write follows, or when they are behind. */
+static void reads_do_busy(unsigned node)
+{
+	reads_do(node, reads.skims || world_below(2) == 0 ? READS_BUSY : READS_DEEP);
+	if (!reads.skims || !machine_is_up(node) || !world_chance(READS_SKIM_PPM))
+		return;
+	const struct cached *cache = reads.readers[node].cache;
+	if (world_now_us() > reads.written_us + READS_QUIET_US && clock_steady_ns() < cache[READS_BUSY].until_ns) {
+		reads_do(node, READS_DEEP);
+		world_plan(WORLD_READS, 0, 0, READS_WRITE, NULL);
+	} else if (machine_applied(node) + READS_BEHIND_ENTRIES < machine_applied(reads_most_advanced())) {
+		reads_do(node, READS_DEEP);
+	}
 }
 
 /* ---- faults ---- */
@@ -264,6 +410,18 @@ static void reads_on_time(const struct event *event)
 {
 	if (reads.calm)
 		return;
+	if (event->number == READS_BURST) {
+		reads_write_burst();
+		return;
+	}
+	if (event->number == READS_WRITE) {
+		reads_write(READS_DEEP, 1, false);
+		if (reads.written_us == 0) /* there is no leader yet */
+			world_plan(WORLD_READS, 0, READS_EVERY_US, READS_WRITE, NULL);
+		return;
+	}
+	if (reads.is_far && network_weather()->delay_us_max < READS_FAR_US)
+		network_weather()->delay_us_max = READS_FAR_US;
 	if (event->number != 0) {
 		reads_cut_off((unsigned)event->number);
 		return;
@@ -274,8 +432,11 @@ static void reads_on_time(const struct event *event)
 	}
 	for (unsigned node = 1; node <= machine_count(); node++) {
 		world_enter(node);
-		reads_do(node, node <= reads.savers ? READS_SAVED : (size_t)world_below(READS_DIRECTORIES));
-		if (node <= reads.savers && world_chance(READS_SAVE_PPM))
+		if (!reads.skims) /* each request would also renew the leases in the subtree */
+			reads_do(node, node <= reads.savers ? READS_SAVED : (size_t)world_below(READS_DIRECTORIES));
+		if (reads.is_busy)
+			reads_do_busy(node);
+		if (node <= reads.savers && world_chance(reads.is_busy ? READS_BUSY_SAVE_PPM : READS_SAVE_PPM))
 			reads_save(node);
 		world_leave();
 	}
@@ -301,8 +462,16 @@ void reads_begin(void)
 	reads.transfers = world_chance(READS_TRANSFER_SEEDS_PPM);
 	reads.cuts = world_chance(READS_CUT_SEEDS_PPM);
 	reads.savers = world_chance(READS_SAVE_SEEDS_PPM) ? 1 + (unsigned)world_below(2) : 0;
-	if (reads.cuts || reads.savers != 0)
+	reads.is_busy = !reads.cuts && world_chance(READS_BUSY_SEEDS_PPM);
+	if (reads.cuts || reads.savers != 0 || reads.is_busy)
 		reads.wanted = UINT64_MAX;
+	if (reads.is_busy) {
+		reads.is_far = world_below(2) == 0;
+		reads.skims = reads.is_far && world_below(3) != 0;
+		reads.old_node = (unsigned)world_below(WORLD_NODES_MAX);
+		reads.burst = READS_BURST_MAX;
+		world_plan(WORLD_READS, 0, 0, reads.skims ? READS_WRITE : READS_BURST, NULL);
+	}
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
 }
 

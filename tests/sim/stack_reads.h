@@ -6,6 +6,9 @@
  *  1. A read under a lease shows the directory as the most advanced node has applied it.
  *  2. The one exception is the documented one: the reader's clock has stopped, and another member leads by now.
  *  3. A node that saves a key shows the new value until it has the answer (kv_command.is_shown), and no longer.
+ *  4. A file that a lease has covered once stays in the cache until the replica excludes it.
+ *
+ * Some runs write files in bursts, with a longer round trip, and with a node that asks for leases as 0.3.0 does.
  */
 #pragma once
 

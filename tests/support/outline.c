@@ -18,7 +18,17 @@ static uint64_t outline_add_record(uint64_t hash, const struct kv_record *record
 	return record->is_linked ? hash : outline_add(hash, (uint64_t)record->mod_revision);
 }
 
+uint64_t outline_bit(struct bytes name)
+{
+	return UINT64_C(1) << crc32c(0, name) % 64;
+}
+
 uint64_t outline_of(struct kv_view *view, struct bytes directory)
+{
+	return outline_without(view, directory, 0);
+}
+
+uint64_t outline_without(struct kv_view *view, struct bytes directory, uint64_t excluded)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct kv_directory found;
@@ -39,7 +49,9 @@ uint64_t outline_of(struct kv_view *view, struct bytes directory)
 		hash = outline_add(hash, crc32c(0, children[i].name));
 		if (children[i].is_directory)
 			hash = outline_add(hash, children[i].directory.id);
-		if (!children[i].is_directory || children[i].directory.marker)
+		if (!children[i].is_directory && excluded & outline_bit(children[i].name))
+			hash = outline_add(hash, children[i].record.id);
+		else if (!children[i].is_directory || children[i].directory.marker)
 			hash = outline_add_record(hash, &children[i].record);
 	}
 	return hash | 1;

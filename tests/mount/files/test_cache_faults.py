@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the tests of the kernel's caches: each planted fault (faulty.c) must make a case fail, for the right reason."""
 
+import test_far_reads as far
 import test_many_names as names
 import test_read_leases as leases
 import test_whole_files as whole
@@ -29,6 +30,11 @@ FAULTS = (
     ("evicted-name-kept", names.a_full_table_makes_room_and_shows_no_removed_name, "are still shown"),
     ("overdue-name-kept", names.a_stuck_helper_blocks_nothing_for_more_than_a_minute, "the old name"),
 )
+FAR_FAULTS = (
+    ("busy-name-kept", far.a_busy_file_is_never_stale, "the new target"),
+    ("busy-lookup-trusted", far.a_busy_file_is_never_stale, "the new target"),
+    ("one-link-leased", far.a_hard_linked_file_is_read_without_the_leader, "the other name"),
+)
 
 
 def _group(bug, case, words):
@@ -41,8 +47,10 @@ def _group(bug, case, words):
             expect(False, f"{case.__name__} passes")
 
     is_found.__name__ = f"{bug.replace('-', '_')}_is_found"
+    if (bug, case, words) in FAR_FAULTS:
+        return Group(far.FarCluster(bug), is_found)
     return Group(FaultyCluster(bug, old_kernel=case in whole.CASES + whole.LEASED_CASES), is_found)
 
 
 if __name__ == "__main__":
-    run_groups(*(_group(*fault) for fault in FAULTS))
+    run_groups(*(_group(*fault) for fault in FAULTS + FAR_FAULTS))

@@ -9,12 +9,15 @@ import time
 
 from lib import former
 from lib.cluster import Cluster
+from lib.distant import DistantCluster
 from lib.harness import BUILDDIR, Worker, errno_of, expect, load, save, sh, until
 from lib.looks import Talk
 from lib.restarts import restart
 from lib.runner import Group, run_groups
+from lib.versions import Versions
 
 STEPS, UPGRADES, READERS = 24, 3, 3
+MIXED_SAVES = 100
 
 
 def _install(node, folder):
@@ -68,6 +71,18 @@ def no_answer_is_old_with_a_share_of_the_lease(cluster):
                 talk.step()
 
 
+def no_read_is_stale_beside_a_version_without_exclusions_and_subtrees(cluster):
+    """n1 runs version 0.3.0, and is first the leader, then a follower. The delay is enough for subtree leases."""
+    _install(cluster[1], former.programs(former.THIRD))
+    cluster.start()
+    with Versions(cluster.nodes) as versions:
+        for leader in cluster[1], cluster[2]:
+            if cluster.leader() is not leader:
+                cluster[2].etcfs("leader", "move", leader.name)
+            saves = sum(versions.floors) + MIXED_SAVES
+            until(lambda saves=saves: sum(versions.floors) > saves, 60, f"files are saved while {leader.name} leads")
+
+
 def programs_do_not_notice_the_end_of_the_mode_open(cluster):
     """The former daemon makes threads walk their path again, and the kernel does that only once."""
     def swap():
@@ -115,6 +130,8 @@ def an_upgrade_keeps_a_mount_with_many_cached_names(cluster):
 if __name__ == "__main__":
     run_groups(Group(Cluster(3, starts=False), no_answer_is_old_under_old_and_new_leaders),
                Group(Cluster(3, starts=False), no_answer_is_old_with_a_share_of_the_lease),
+               Group(DistantCluster(3, 14, starts=False),
+                     no_read_is_stale_beside_a_version_without_exclusions_and_subtrees),
                Group(Cluster(3, starts=False), programs_do_not_notice_the_end_of_the_mode_open),
                Group(Cluster(1, starts=False), an_upgrade_keeps_a_mount_with_many_cached_names),
                prepare=lambda: [former.programs(release) for release in (former.SECOND, former.THIRD)])

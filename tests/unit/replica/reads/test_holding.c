@@ -3,7 +3,16 @@
 
 #include "tests/unit/unit.h"
 
-enum { TIMEOUT_MS = 1000, USE_MS = 200, PAUSE_MS = 101, SLOW_MS = 11, NONCE = 77, INDEX = 10, REST_MS = 5000 };
+enum {
+	TIMEOUT_MS = 1000,
+	USE_MS = 200,
+	PAUSE_MS = 101,
+	FAR_MS = 60,
+	ROUND_TRIP_MAX_MS = 100,
+	NONCE = 77,
+	INDEX = 10,
+	REST_MS = 5000
+};
 
 static struct holding *holding;
 static struct arena arena;
@@ -29,7 +38,7 @@ static uint64_t find(const char *directory)
 	return holding_find(holding, bytes_of_string(directory), INDEX, now_ms);
 }
 
-static void grant(struct holding_request request)
+static void grant(struct read_leases request)
 {
 	for (size_t i = 0; i < request.count; i++)
 		request.leases[i].index = INDEX;
@@ -41,7 +50,7 @@ static size_t miss(const char *directory, uint64_t answer_ms)
 {
 	assert_int_equal(find(directory), 0);
 	assert_true(holding_wants(holding));
-	struct holding_request request = holding_ask(holding, now_ms, &arena);
+	struct read_leases request = holding_ask(holding, now_ms, &arena);
 	assert_false(holding_wants(holding));
 	now_ms += answer_ms;
 	grant(request);
@@ -56,7 +65,6 @@ static void a_lease_counts_from_its_request_and_needs_its_index(void **state)
 	assert_int_equal(holding_find(holding, BYTES_LITERAL("/a/"), INDEX - 1, now_ms), 0);
 	now_ms = until_ms - 1;
 	assert_int_equal(find("/a/"), until_ms);
-	assert_false(holding_wants(holding));
 	now_ms++;
 	assert_int_equal(find("/a/"), 0);
 }
@@ -107,7 +115,7 @@ static void a_grant_that_a_recall_has_overtaken_does_not_count(void **state)
 {
 	assert_int_equal(miss("/a/", 0), 1);
 	assert_int_equal(find("/b/"), 0);
-	struct holding_request request = holding_ask(holding, now_ms, &arena);
+	struct read_leases request = holding_ask(holding, now_ms, &arena);
 	struct read_lease_ask returned = holding_give_up(holding);
 	assert_int_equal(returned.nonce, NONCE);
 	assert_int_equal(returned.number, request.ask.number);
@@ -120,21 +128,86 @@ static void a_grant_that_a_recall_has_overtaken_does_not_count(void **state)
 static void a_grant_for_an_earlier_start_does_not_count(void **state)
 {
 	assert_int_equal(find("/a/"), 0);
-	struct holding_request request = holding_ask(holding, now_ms, &arena);
+	struct read_leases request = holding_ask(holding, now_ms, &arena);
 	request.ask.nonce++;
 	grant(request);
 	assert_int_equal(find("/a/"), 0);
 }
 
-static void a_member_that_is_far_away_asks_for_nothing_until_it_is_near(void **state)
+static void a_member_that_is_too_far_away_asks_for_nothing_until_it_is_near(void **state)
 {
 	for (int i = 0; i < HOLDING_SLOW_MAX; i++, now_ms += REST_MS)
-		assert_int_equal(miss("/a/", SLOW_MS + 1), 1);
-	assert_int_equal(miss("/a/", SLOW_MS + 1), 0);
+		assert_int_equal(miss("/a/", ROUND_TRIP_MAX_MS + 1), 1);
+	for (int i = HOLDING_SLOW_MAX; i < HOLDING_LACK_ANSWERS; i++, now_ms += REST_MS) {
+		assert_int_equal(holding_lack(holding, now_ms), 0);
+		assert_int_equal(miss("/a/", ROUND_TRIP_MAX_MS + 1), 0);
+	}
+	assert_int_equal(holding_lack(holding, now_ms), ROUND_TRIP_MAX_MS + 1);
+	assert_int_equal(holding_lack(holding, now_ms + (uint64_t)HOLDING_LACK_REPORT_TIMEOUTS * TIMEOUT_MS), 0);
+	assert_int_equal(miss("/a/", ROUND_TRIP_MAX_MS), 0);
+	assert_int_equal(holding_lack(holding, now_ms), 0);
 	now_ms += REST_MS;
-	assert_int_equal(miss("/a/", SLOW_MS), 0);
+	assert_int_equal(miss("/a/", ROUND_TRIP_MAX_MS), 1);
+}
+
+static void withheld_leases_are_reported_only_after_longer_than_one_bar(void **state)
+{
+	for (int i = 0; i <= HOLDING_LACK_WITHHELD_TIMEOUTS; i++, now_ms += TIMEOUT_MS) {
+		assert_int_equal(holding_lack(holding, now_ms), 0);
+		struct read_leases answer = holding_ask(holding, now_ms, &arena);
+		answer.is_withheld = true;
+		grant(answer);
+	}
+	assert_int_equal(holding_lack(holding, now_ms), 1);
+}
+
+static void a_lease_that_is_used_in_its_second_half_is_renewed_once(void **state)
+{
+	assert_int_equal(miss("/a/", 0), 1);
 	now_ms += REST_MS;
-	assert_int_equal(miss("/a/", SLOW_MS), 1);
+	assert_int_equal(miss("/a/", 0), 1);
+	now_ms += USE_MS / 2 - 1;
+	assert_int_not_equal(find("/a/"), 0);
+	assert_false(holding_wants(holding));
+	now_ms++;
+	for (int i = 0; i < 2; i++) {
+		assert_int_not_equal(find("/a/"), 0);
+		assert_int_equal(holding_take_renewal(holding), i == 0);
+	}
+	grant(holding_ask(holding, now_ms, &arena));
+	assert_int_equal(find("/a/"), now_ms + USE_MS);
+}
+
+static void only_a_distant_member_gets_a_subtree_and_only_until_it_has_the_directories(void **state)
+{
+	assert_int_equal(miss("/", FAR_MS), 1);
+	assert_int_equal(find("/a/"), 0);
+	grant(holding_ask(holding, now_ms, &arena)); /* so the member is near from now on */
+	assert_int_not_equal(find("/a/b/c/file"), 0);
+	assert_int_equal(find("/b/"), 0);
+	now_ms += REST_MS;
+	assert_int_equal(miss("/", 0), 4);
+	assert_int_not_equal(find("/a/b/c/"), 0);
+	assert_int_equal(find("/a/b/"), 0);
+	assert_int_equal(miss("/c/", 0), 2);
+	assert_int_equal(find("/c/d/"), 0);
+}
+
+static void an_excluded_file_is_not_covered_until_that_lease_has_expired(void **state)
+{
+	struct bytes key = BYTES_LITERAL("/a/busy");
+	assert_int_equal(find("/a/"), 0);
+	struct read_leases answer = holding_ask(holding, now_ms, &arena);
+	answer.excluded = &key;
+	answer.excluded_count = 1;
+	holding_exclude(holding, &answer, now_ms);
+	grant(answer);
+	now_ms += USE_MS - 1;
+	assert_int_not_equal(find("/a/quiet"), 0);
+	grant(holding_ask(holding, now_ms, &arena));
+	assert_int_equal(find("/a/busy"), 0);
+	now_ms++;
+	assert_int_not_equal(find("/a/busy"), 0);
 }
 
 static void a_node_that_stops_asks_for_nothing(void **state)
@@ -173,9 +246,13 @@ int main(void)
 	    TEST(recalls_in_a_row_do_not_make_a_directory_unused),
 	    TEST(a_grant_that_a_recall_has_overtaken_does_not_count),
 	    TEST(a_grant_for_an_earlier_start_does_not_count),
-	    TEST(a_member_that_is_far_away_asks_for_nothing_until_it_is_near),
+	    TEST(a_member_that_is_too_far_away_asks_for_nothing_until_it_is_near),
 	    TEST(a_node_that_stops_asks_for_nothing),
 	    TEST(requests_are_bounded_and_make_room_for_new_directories),
+	    TEST(withheld_leases_are_reported_only_after_longer_than_one_bar),
+	    TEST(a_lease_that_is_used_in_its_second_half_is_renewed_once),
+	    TEST(only_a_distant_member_gets_a_subtree_and_only_until_it_has_the_directories),
+	    TEST(an_excluded_file_is_not_covered_until_that_lease_has_expired),
 	};
 	return UNIT_RUN(tests);
 }

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Processes that save numbered versions of files, and others that read them on all nodes as fast as they can. A read
+must return a whole version that is no older than any that was saved or read before the read began."""
+
+import collections
+import errno
+import itertools
+import multiprocessing
+import os
+import random
+import time
+
+from lib.harness import expect, load, save, until
+
+SIZES = 1000  # the size of a file is its version modulo this, plus the length of the number
+DIGITS = 9
+# `saved`: another name of the same file, by which it is saved.
+File = collections.namedtuple("File", "path pause saved by_rename", defaults=(None, False))
+FILES = (File("busy", 0), File("often/busy", 0), File("often/twenty", 0.05), File("often/quiet", 1.3),
+         File("renamed/file", 0.4, by_rename=True), File("tree/a/b/file", 3), File("tree/c/d/file", 5),
+         File("links/read", 0.7, saved="other/saved"))
+BURST, BURST_PAUSE = 60, 1  # so that busy files become quiet again
+FORK = multiprocessing.get_context("fork")
+
+
+def _text(version):
+    return f"{version:0{DIGITS}}" + str(version % 10) * (version % SIZES)
+
+
+class Versions:
+    """Each file is saved on one node, and read on the others: a node shows its own saves before they are complete."""
+
+    def __init__(self, nodes):
+        self.nodes, self.ends, self.problems = nodes, FORK.RawValue("b"), FORK.SimpleQueue()
+        self.floors = FORK.RawArray("q", len(FILES))
+        self.counts = [FORK.RawValue("q") for _ in range(2 * len(nodes))]
+        self.processes = [FORK.Process(target=self._work, args=(self._save, at)) for at in range(len(FILES))]
+        self.processes += [FORK.Process(target=self._work, args=(self._read, at)) for at in range(len(self.counts))]
+
+    def __enter__(self):
+        first = self.nodes[0]
+        for file in FILES:
+            os.makedirs((first / file.path).parent, exist_ok=True)
+            save(first / file.path, _text(0))
+            if file.saved:
+                os.makedirs((first / file.saved).parent)
+                os.link(first / file.path, first / file.saved)
+        for process in self.processes:
+            process.daemon = True
+            process.start()
+        return self
+
+    def __exit__(self, kind, *_):
+        self.ends.value = True
+        if kind is None:
+            until(lambda: not any(process.is_alive() for process in self.processes), 60, "the readers have ended")
+            self.verify()
+            print(f"{self.checks} reads of {sum(self.floors)} versions")
+
+    @property
+    def checks(self):
+        return sum(count.value for count in self.counts)
+
+    def verify(self):
+        expect(self.problems.empty(), self.problems.empty() or self.problems.get())
+
+    def _work(self, work, at):
+        try:
+            work(at)
+        except Exception as error:  # the parent reports it
+            self.problems.put(repr(error))
+
+    def _save(self, at):
+        file, node = FILES[at], self.nodes[at % len(self.nodes)]
+        path = node / (file.saved or file.path)
+        for version in itertools.takewhile(lambda _: not self.ends.value, itertools.count(1)):
+            try:
+                save(f"{path}~" if file.by_rename else path, _text(version))
+                if file.by_rename:
+                    os.rename(f"{path}~", path)
+                self.floors[at] = version
+            except OSError as error:
+                expect(error.errno in (errno.EIO, errno.EROFS), f"the save of {path} fails: {error}")
+            time.sleep(file.pause + BURST_PAUSE * (version % BURST == 0))
+
+    def _read(self, reader):
+        """Each node has one reader for the busy files, which are slow, and one for the others."""
+        node, chance = self.nodes[reader // 2], random.Random(reader)
+        mine = [at for at, file in enumerate(FILES)
+                if at % len(self.nodes) != reader // 2 and (file.pause < 0.1) == reader % 2]
+        while not self.ends.value:
+            try:
+                self._check(node, chance.choice(mine), chance.random() < 0.25)
+                self.counts[reader].value += 1
+            except OSError as error:
+                expect(error.errno == errno.EIO, f"a read on {node.name} fails: {error}")
+            if chance.random() < 0.02:  # sometimes long enough for the leases to expire
+                time.sleep(0.3 if chance.random() < 0.02 else 0.001)
+
+    def _check(self, node, at, opens):
+        path, floor = f"{node.mount}/{FILES[at].path}", self.floors[at]
+        if not opens:
+            ahead = (os.stat(path).st_size - DIGITS - floor) % SIZES
+            expect(ahead <= self.floors[at] - floor + BURST, f"stat of {path} shows a version before {floor}")
+            return
+        text = load(path)
+        version = int(text[:DIGITS])
+        expect(text == _text(version), f"{path} is torn: {len(text)} bytes of version {version}")
+        expect(version >= floor, f"{path} has version {version}, not {floor}")
+        self.floors[at] = max(self.floors[at], version)
