@@ -70,6 +70,20 @@ def _write_rows(options, table, rows):
                   cpu_each(many) if "cpu" in many[0] else "")
 
 
+def in_a_container(options):
+    """The programs stay outside, as when a container provides the mount to its host."""
+    with in_use() as host, in_use(contained=True) as contained:
+        sides = Ours(host), Ours(contained)
+        settle(*sides)
+        table = Table("In a container", "the daemon's PID namespace", f"puts of {WRITERS[2]} clients, per s", "CPU µs",
+                      "`stat`, µs")
+        puts = by_turns(options.rounds, *(partial(_puts, side, WRITERS[2]) for side in sides))
+        stats = by_turns(options.rounds, *(partial(load, "stat", side.nodes()[1] / "d0000/f0000000", 1, READ_SECONDS)
+                                           for side in sides))
+        for name, put, stat in zip(("the host's", "its own"), puts, stats):
+            table.row(name, per_second(put), cpu_each(put), short(median(stat, lambda one: one["p50_us"])))
+
+
 # ---- from a save to its event ----
 
 def latency_of_events(options):
@@ -119,7 +133,7 @@ def reads(options):
 
 def _read(folder, prefix):
     """The cells of a row. The commands and the first stat begin when all read leases have ended. The kernel keeps
-    names for a minute, and the other rows can take longer, so each turn walks the tree first."""
+    the names of directories for a minute, and the other rows can take longer, so each turn walks the tree first."""
     file = folder / "d00/f0000.conf"
     seconds_of(f"ls -lR > /dev/null; {GIT} status > /dev/null", folder, prefix=prefix)
     cells = [load(kind, file, 1, READ_SECONDS, prefix)["p50_us"] for kind in ("stat", "read")]

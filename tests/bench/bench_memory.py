@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures one node with many keys, beside etcd: its memory, its disk, and the time of a start."""
+"""Measures one node with many keys, beside etcd: its memory (PSS), its disk, and the time of a start."""
 
 import json
 import os
@@ -8,7 +8,7 @@ import time
 from functools import partial
 
 from etcd import Etcd
-from figures import LONG_SECONDS, Table, by_turns, resident_mib, wait_idle
+from figures import LONG_SECONDS, Table, by_turns, proportional_mib, wait_idle
 from lib.cluster import Cluster
 from lib.harness import sh, until
 from sides import LEADER, Ours, fill, measured, rpcload
@@ -46,7 +46,7 @@ def _row(table, name, ours, theirs):
 
 def _memory_mib(side):
     wait_idle(side.pids())
-    return resident_mib(side.pids())
+    return proportional_mib(side.pids())
 
 
 def _disk_mib(folder):

@@ -69,10 +69,19 @@ def resident_mib(pids):
     return total / 1024
 
 
+def proportional_mib(pids):
+    """PSS: a page that several processes share is divided among them."""
+    return sum(int(Path(f"/proc/{pid}/smaps_rollup").read_text(encoding="ascii").split("\nPss:")[1].split()[0])
+               for pid in pids) / 1024
+
+
+def _with_descendants(pids):
+    return [found for pid in pids for found in (pid, *_with_descendants(children(pid)))]
+
+
 def daemons(cluster):
     """The pids of the daemons and their helper processes."""
-    pids = [node.process.pid for node in cluster.running]
-    return pids + [child for pid in pids for child in children(pid)]
+    return _with_descendants(node.process.pid for node in cluster.running)
 
 
 def median(rounds, key):

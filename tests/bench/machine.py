@@ -2,6 +2,8 @@
 """A cluster in the state of machines in use, and the trees that the parts put into it."""
 
 import contextlib
+import os
+import signal
 import subprocess
 import tempfile
 import time
@@ -12,7 +14,7 @@ from pathlib import Path
 import events
 from figures import LONG_SECONDS
 from lib.cluster import Cluster
-from lib.harness import Worker, sh, until
+from lib.harness import Worker, children, sh, until
 from sides import Ours, fill
 
 WATCHED = ("nginx", "systemd", "cron.d")
@@ -22,13 +24,30 @@ GIT = "GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 git"
 
 
 @contextlib.contextmanager
-def in_use(count=3, program=None, **options):
-    """Nodes with the files of fill(). Each mount was listed once, and has a watcher for each of WATCHED. `program`:
-    another etcfsd."""
-    with Cluster(count, starts=False, **options) as cluster, contextlib.ExitStack() as stack:
+def started(cluster, program, *prefix):
+    """Starts a cluster that has starts=False. `program`: another etcfsd. `prefix`: a command that runs it."""
+    with cluster:
         for node in cluster:
-            node.program = program or node.program
+            node.program, node.prefix = program or node.program, [*node.prefix, *prefix]
         cluster.start()
+        yield cluster
+
+
+def _stop_contained(cluster):
+    """unshare(1) does not pass signals on."""
+    for node in cluster.running:
+        os.kill(children(node.process.pid)[0], signal.SIGTERM)
+        node.process.wait(LONG_SECONDS)
+
+
+@contextlib.contextmanager
+def in_use(count=3, program=None, contained=False, **options):
+    """Nodes with the files of fill(). Each mount was listed once, and has a watcher for each of WATCHED. `contained`:
+    each daemon has its own PID namespace."""
+    prefix = ["unshare", "--pid", "--fork", "--kill-child"] * contained
+    with started(Cluster(count, starts=False, **options), program, *prefix) as cluster, contextlib.ExitStack() as stack:
+        if contained:
+            stack.callback(_stop_contained, cluster)
         fill(Ours(cluster))
         sh(f"mkdir saves {' '.join(WATCHED)}", cwd=cluster[1].mount)
         with ThreadPoolExecutor() as pool:

@@ -13,7 +13,7 @@ from lib.harness import BUILDDIR, expect
 
 KEYS = 10_000
 TURN_SECONDS = 1  # many short turns, because the speed of a machine drifts
-SETTLE_SECONDS = 3
+SETTLE_SECONDS, SETTLE_TURNS_MAX = 3, 60
 SECONDS_MAX = 1800
 LEADER, FOLLOWER, ALL = slice(1), slice(1, 2), slice(None)  # of addresses()
 
@@ -66,10 +66,14 @@ def fill(side, keys=KEYS):
 
 
 def settle(*sides):
-    """After a start or a listing, etcfs repeats changes until it has looked for watchers (decision 0032). etcd gets the
-    same puts."""
+    """After a start or a listing, etcfs repeats changes until it has looked for watchers (decision 0032). That takes
+    longer on a busy machine. etcd gets the same puts."""
     for side in sides:
-        measured("put", LEADER, (1, 1), side, SETTLE_SECONDS)
+        measured("put", LEADER, (1, 1), side, SETTLE_SECONDS - TURN_SECONDS)
+        helpers = [pid for node in getattr(side, "cluster", ()) for pid in node.helpers()]
+        for _ in range(SETTLE_TURNS_MAX):
+            if with_cpu(helpers, partial(measured, "put", LEADER, (1, 1), side))["cpu"] == 0:
+                break
 
 
 def turn(measure, side):

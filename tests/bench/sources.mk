@@ -13,6 +13,7 @@ EXTRA_DIST += \
 	tests/bench/bench.py \
 	tests/bench/bench_api.py \
 	tests/bench/bench_backup.py \
+	tests/bench/bench_cold.py \
 	tests/bench/bench_directories.py \
 	tests/bench/bench_files.py \
 	tests/bench/bench_gluster.py \
@@ -33,7 +34,7 @@ EXTRA_DIST += \
 # BENCH: the arguments of bench.py.
 .PHONY: bench
 bench: all tests/bench/load$(EXEEXT) tests/bench/rpcload$(EXEEXT) tests/feed/crowd$(EXEEXT) \
-		tests/support/watch$(EXEEXT)
+		tests/mount/faulty$(EXEEXT) tests/support/watch$(EXEEXT)
 	$(AM_TESTS_ENVIRONMENT) $(PYTHON) $(srcdir)/tests/bench/bench.py $(BENCH)
 
 # For use by hand: only the Raft log.
