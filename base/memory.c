@@ -8,6 +8,8 @@
 
 #include "base/check.h"
 
+enum { MEMORY_CACHED_BYTES_MAX = 1024 };
+
 static void *memory_have(void *memory)
 {
 	if (memory == NULL) {
@@ -17,9 +19,15 @@ static void *memory_have(void *memory)
 	return memory;
 }
 
+/* Before glibc 2.41, calloc() bypasses the cache of the thread, and locks an arena. The compiler would turn malloc() and
+ * memset() back into calloc(). */
 void *memory_new(size_t size_bytes)
 {
-	return memory_have(calloc(1, size_bytes != 0 ? size_bytes : 1));
+	if (size_bytes > MEMORY_CACHED_BYTES_MAX)
+		return memory_have(calloc(1, size_bytes));
+	void *memory = memory_have(malloc(size_bytes != 0 ? size_bytes : 1));
+	explicit_bzero(memory, size_bytes);
+	return memory;
 }
 
 void *memory_new_array(size_t count, size_t element_bytes)
