@@ -131,11 +131,19 @@ static void cache_follow_record(struct cache *cache, uint64_t record_id, int64_t
 	node_unpin(cache->fs->nodes, node);
 }
 
+/* True: the event can affect only the file's own name, which cache_follow_record() finds without walking the path. */
+static bool cache_event_overwrites(const struct kv_event *event)
+{
+	return event->type == KV_EVENT_PUT && event->has_prev && event->prev.id == event->record.id &&
+	       !event->record.is_linked && !event->prev.is_linked && !object_key_is_directory(event->record.key);
+}
+
 void cache_follow(struct cache *cache, const struct kv_change *change)
 {
 	for (size_t i = 0; i < change->event_count && fs_has_leases(cache->fs); i++) {
 		const struct kv_event *event = &change->events[i];
-		node_unpin(cache->fs->nodes, cache_doubt_path(cache, event->record.key, change->revision));
+		if (!cache_event_overwrites(event))
+			node_unpin(cache->fs->nodes, cache_doubt_path(cache, event->record.key, change->revision));
 		cache_follow_record(cache, event->record.id, change->revision);
 		if (event->has_prev && event->prev.id != event->record.id)
 			cache_follow_record(cache, event->prev.id, change->revision);
