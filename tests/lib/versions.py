@@ -5,6 +5,7 @@ must return a whole version that is no older than any that was saved or read bef
 import collections
 import errno
 import itertools
+import math
 import multiprocessing
 import os
 import random
@@ -30,7 +31,9 @@ def _text(version):
 class Versions:
     """Each file is saved on one node, and read on the others: a node shows its own saves before they are complete."""
 
-    def __init__(self, nodes):
+    def __init__(self, nodes, whole_seconds=math.inf):
+        """whole_seconds: a read that takes longer may be torn, as before Linux 6.6."""
+        self.whole_seconds = whole_seconds
         self.nodes, self.ends, self.problems = nodes, FORK.RawValue("b"), FORK.SimpleQueue()
         self.floors = FORK.RawArray("q", len(FILES))
         self.counts = [FORK.RawValue("q") for _ in range(2 * len(nodes))]
@@ -103,7 +106,9 @@ class Versions:
             ahead = (os.stat(path).st_size - DIGITS - floor) % SIZES
             expect(ahead <= self.floors[at] - floor + BURST, f"stat of {path} shows a version before {floor}")
             return
-        text = load(path)
+        began, text = time.monotonic(), load(path)
+        if time.monotonic() - began >= self.whole_seconds:
+            return
         version = int(text[:DIGITS])
         expect(text == _text(version), f"{path} is torn: {len(text)} bytes of version {version}")
         expect(version >= floor, f"{path} has version {version}, not {floor}")

@@ -94,6 +94,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
 	tests/mount/files/test_many_names.py \
+	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_permissions_matrix.py \
 	tests/mount/files/test_read_leases_soak.py \
 	tests/mount/files/test_removed_modes.py
