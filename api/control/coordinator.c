@@ -29,7 +29,7 @@
 enum {
 	COORDINATOR_IDLE_MS = 1000, /* between two passes without any plan, and at most during a rollout */
 	COORDINATOR_WATCH_MS = 100, /* with plans, but without a rollout */
-	COORDINATOR_BUSY_MS = 20,   /* after a decision; the pause then grows by a part of the time since */
+	COORDINATOR_BUSY_MS = 20,   /* after a decision; plus 1 ms for each machine, and a part of the time since */
 	COORDINATOR_BACKOFF = 10,
 	COORDINATOR_REST_MAX_MS = 10 * 1000,
 	COORDINATOR_CALL_MS = 5000,
@@ -44,6 +44,7 @@ struct tracked {
 	const char *path;
 	struct stages_timers timers;
 	uint64_t question_base; /* random */
+	size_t machine_count;
 	int64_t revision, good_revision;
 	uint64_t step_ms, rollout_ms; /* for which a change has waited: since the plan has changed, and altogether */
 };
@@ -200,7 +201,7 @@ static enum err coordinator_survey(struct coordinator *coordinator, const struct
 	Etcfs__Control__RolloutRequest request = {.base = PROTO_BASE(etcfs__control__rollout_request),
 	                                          .path = proto_data(bytes_of_string(tracked->path)),
 	                                          .id = tracked->question_base + tracked->timers.question,
-	                                          .revision = tracked->timers.revision};
+	                                          .revision = tracked->timers.question_revision};
 	Etcfs__Control__ObserversRequest pages = {.base = PROTO_BASE(etcfs__control__observers_request),
 	                                          .rollout = &request};
 	const Etcfs__Control__RolloutResponse *members;
@@ -244,7 +245,7 @@ static void coordinator_step(struct coordinator *coordinator, size_t place, cons
 	if (stages_prepare(&tracked->timers, &input))
 		input.lacks_reports = coordinator_survey(coordinator, tracked, &survey) != ERR_OK;
 	input.machines = survey.machines;
-	input.machine_count = survey.count;
+	input.machine_count = tracked->machine_count = survey.count;
 	input.now_ms = clock_steady_ms();
 	const Etcfs__Control__PlanChangeRequest *change = stages_step(&tracked->timers, &input, &arena),
 	                                        unchanged = {.base = PROTO_BASE(etcfs__control__plan_change_request),
@@ -364,9 +365,9 @@ static uint64_t coordinator_pass(struct coordinator *coordinator)
 			continue;
 		}
 		coordinator_step(coordinator, at, &status);
-		pause_ms =
-		    MIN(COORDINATOR_BUSY_MS + (clock_steady_ms() - coordinator->decided_ms) / COORDINATOR_BACKOFF,
-		        (uint64_t)COORDINATOR_IDLE_MS);
+		pause_ms = MIN(COORDINATOR_BUSY_MS + coordinator->tracked[at].machine_count +
+		                   (clock_steady_ms() - coordinator->decided_ms) / COORDINATOR_BACKOFF,
+		               (uint64_t)COORDINATOR_IDLE_MS);
 	}
 	coordinator_count(coordinator, &status);
 	return MAX(pause_ms, rest_ms);

@@ -201,13 +201,13 @@ static void followers_changed(struct followers *followers)
 /* ---- reports ---- */
 
 /* A revert ends a failure within a moment, but etcfs rollout is still to show its output. So the output of a staged
- * path is kept until the next rollout. */
+ * path is kept until its next failure. */
 static Etcfs__Control__Followed *followed_merge(Etcfs__Control__Followed *path, const Etcfs__Control__Followed *old,
                                                 struct arena *arena)
 {
 	if (path->state == ETCFS__CONTROL__FOLLOWED_STATE__unknown)
 		return control_copy(&old->base, arena);
-	if (path->is_staged && !path->awaits_stage && path->output[0] == '\0' &&
+	if (path->is_staged && path->output[0] == '\0' &&
 	    (path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ||
 	     path->state == ETCFS__CONTROL__FOLLOWED_STATE__waiting))
 		path->output = arena_format(arena, "%s", old->output);

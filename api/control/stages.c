@@ -151,7 +151,7 @@ static enum standing followed_standing(const Etcfs__Control__Followed *followed,
 struct stages_machine stages_judge(const Etcfs__Control__Plan *plan, const char *name, bool is_trusted,
                                    const Etcfs__Control__MachineReport *report)
 {
-	struct stages_machine machine = {name, is_trusted, STANDING_ABSENT, ""};
+	struct stages_machine machine = {.name = name, .is_trusted = is_trusted, .reason = ""};
 	if (report == NULL || report->trouble[0] != '\0')
 		machine.standing = STANDING_SILENT;
 	for (size_t at = 0; report != NULL && report->has_gate && at < report->n_paths; at++) {
@@ -160,8 +160,12 @@ struct stages_machine stages_judge(const Etcfs__Control__Plan *plan, const char 
 		    !bytes_equal(proto_bytes(followed->key), bytes_of_string(plan->path)))
 			continue;
 		enum standing standing = followed_standing(followed, plan->trying->revision);
+		/* A failed check is the reason of the files that it has put on hold. */
+		const char *reason = followed->reason[0] == '\0' && followed->n_files != 0 ? followed->files[0]->reason
+		                                                                           : followed->reason;
 		if (standing > machine.standing)
-			machine = (struct stages_machine){name, is_trusted, standing, followed->reason};
+			machine =
+			    (struct stages_machine){name, is_trusted, standing, reason, followed->output[0] != '\0'};
 	}
 	return machine;
 }
@@ -223,6 +227,8 @@ static void step_count(struct step *step)
 static bool step_fail(struct step *step, const struct stages_machine *machine, const char *reason)
 {
 	stages_stop(step->plan, machine != NULL ? machine->name : "", reason, step->arena);
+	step->plan->failure->has_output =
+	    machine != NULL && machine->standing == STANDING_FAILED && machine->has_output;
 	step->reverts =
 	    machine == NULL || machine->is_trusted || step->plan->trusts_all || HAS_BUG(STAGES_OBSERVER_REVERTS);
 	return true;
@@ -316,8 +322,12 @@ static bool step_run(struct step *step)
 bool stages_prepare(struct stages_timers *timers, const struct stages_input *input)
 {
 	const Etcfs__Control__Plan *plan = input->plan;
+	bool keeps_question = timers->keeps_question && timers->revision != 0 && plan->wanted != 0;
 	if (timers->revision != input->revision)
-		*timers = (struct stages_timers){.revision = input->revision, .question = timers->question + 1};
+		*timers = (struct stages_timers){.revision = input->revision,
+		                                 .question = timers->question + !keeps_question,
+		                                 .question_revision =
+		                                     keeps_question ? timers->question_revision : input->revision};
 	return plan_tries(plan, input->current->hash) && plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped;
 }
 
@@ -353,6 +363,7 @@ Etcfs__Control__PlanChangeRequest *stages_step(struct stages_timers *timers, con
 	*step.plan = *input->plan;
 	if (!step_decide(&step))
 		return NULL;
+	timers->keeps_question = step.plan->wanted != 0;
 	Etcfs__Control__PlanChangeRequest *change = arena_take(arena, sizeof *change);
 	*change = (Etcfs__Control__PlanChangeRequest){.base = PROTO_BASE(etcfs__control__plan_change_request),
 	                                              .action = step.reverts ? ETCFS__CONTROL__PLAN_ACTION__revert

@@ -47,6 +47,7 @@ struct stages_machine {
 	bool is_trusted; /* it is a member that may write */
 	enum standing standing;
 	const char *reason; /* of a failure */
+	bool has_output;
 };
 /* The machine's standing by its report, which is NULL if none has come. Borrows from the arguments. */
 struct stages_machine stages_judge(const Etcfs__Control__Plan *plan, const char *name, bool is_trusted,
@@ -58,6 +59,8 @@ struct stages_timers {
 	uint64_t last_ms, waited_ms, baked_ms;
 	bool has_baked;
 	uint64_t question; /* changes when the machines are to be asked again; earlier answers then no longer count */
+	int64_t question_revision; /* the machines must have it before they answer */
+	bool keeps_question;       /* this coordinator has only named more machines, so the answers stay valid */
 };
 
 struct stages_input {

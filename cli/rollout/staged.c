@@ -72,7 +72,8 @@ enum cli_exit staged_read(struct staged *staged, const struct invocation *invoca
 void staged_find_output(struct staged *staged, const char *machine, const Etcfs__Control__MachineReport *report)
 {
 	const Etcfs__Control__StageFailure *failure = staged->failed != NULL ? status_failure(staged->failed) : NULL;
-	if (failure == NULL || staged->output != NULL || report == NULL || strcmp(failure->machine, machine) != 0)
+	if (failure == NULL || !failure->has_output || staged->output != NULL || report == NULL ||
+	    strcmp(failure->machine, machine) != 0)
 		return;
 	for (size_t at = 0; at < report->n_paths; at++)
 		if (report->paths[at]->is_staged && report->paths[at]->output[0] != '\0' &&
@@ -87,35 +88,48 @@ void staged_print_output(const char *output, struct arena *arena)
 		fprintf(stderr, "  | %s\n", visible_string(line, arena));
 }
 
-static void status_explain(const Etcfs__Control__PlanStatus *status, const char *output)
+static void status_print_commands(const Etcfs__Control__PlanStatus *status, bool is_about_revert, struct arena *arena)
 {
-	AUTO_ARENA struct arena arena = {0};
 	const Etcfs__Control__Plan *plan = status->plan;
-	const char *path = synced_quote(visible_string(status->path, &arena), &arena);
-	command_fail(EXIT_FAILED, "%s: %s", status->path, status->text);
-	staged_print_output(output != NULL ? output : "", &arena);
-	if (plan == NULL || (plan->trying == NULL && plan->failure == NULL))
+	const char *path = synced_quote(visible_string(status->path, arena), arena);
+	if (plan == NULL || (!is_about_revert && plan->trying == NULL))
 		return;
-	bool is_over = plan->trying == NULL || (plan->failure != NULL && plan->failure->is_reverted && output != NULL);
-	int64_t revision = is_over ? plan->failure->revision : plan->trying->revision;
+	int64_t revision = is_about_revert ? plan->failure->revision : plan->trying->revision;
 	fprintf(stderr, "  to see the change: etcfs diff %" PRId64 " %" PRId64 " %s\n",
-	        is_over ? plan->failure->good_revision : plan->good->revision, revision, path);
-	if (status_is(status, "approval") || status_is(status, "stopped"))
+	        is_about_revert ? plan->failure->good_revision : plan->good->revision, revision, path);
+	if (!is_about_revert && !status_is(status, "running"))
 		fprintf(stderr,
 		        "  to continue:       etcfs rollout promote --revision %" PRId64 " %s\n"
 		        "  to revert it:      etcfs rollout abort --revision %" PRId64 " %s\n",
 		        revision, path, revision, path);
 }
 
+/* If another change has followed the revert, the daemon's text is about that change. */
+static void staged_explain_failure(const struct staged *staged, struct arena *arena)
+{
+	const Etcfs__Control__PlanStatus *status = staged->failed;
+	const Etcfs__Control__StageFailure *failure = status_failure(status);
+	if (status_runs(status))
+		command_fail(EXIT_FAILED, "%s: the change was reverted: %s%s%s", status->path, failure->machine,
+		             failure->machine[0] != '\0' ? ": " : "", failure->reason);
+	else
+		command_fail(EXIT_FAILED, "%s: %s", status->path, status->text);
+	staged_print_output(staged->output != NULL ? staged->output : "", arena);
+	status_print_commands(status, failure != NULL && failure->is_reverted, arena);
+}
+
 void staged_explain(const struct staged *staged)
 {
+	AUTO_ARENA struct arena arena = {0};
 	if (staged->failed != NULL)
-		status_explain(staged->failed, staged->output != NULL ? staged->output : "");
+		staged_explain_failure(staged, &arena);
 	for (size_t at = 0; staged->plans != NULL && at < staged->plans->n_plans; at++) {
 		const Etcfs__Control__PlanStatus *status = staged->plans->plans[at];
-		if (!status_is(status, "idle") &&
-		    (staged->failed == NULL || strcmp(status->path, staged->failed->path) != 0))
-			status_explain(status, NULL);
+		bool is_explained = staged->failed != NULL && strcmp(status->path, staged->failed->path) == 0;
+		if (status_is(status, "idle") || (is_explained && !status_runs(status)))
+			continue;
+		command_fail(EXIT_FAILED, "%s: %s", status->path, status->text);
+		status_print_commands(status, status_is(status, "reverted"), &arena);
 	}
 }
 

@@ -105,6 +105,24 @@ def both_services_exchange_files_hosts_and_accounts(site):
             sender.sh("etcfs rollout --wait")
 
 
+def a_plan_works_under_an_old_leader(site):
+    site[1].etcfs("leader", "move", "n2")
+    with site.machines(2) as (new, old):
+        _install(old, site.programs)
+        new.sh("mkdir app; echo 1 >app/a; etcfs sync add --yes /etc/app --staged --check '! grep -r typo /etc/app'")
+        old.sync("add --yes /etc/app")
+        new.serve().settle()
+        old.serve().settle()
+        said = site[1].etcfs("rollout", "plan", "/app", "--stages", "1,all", "--bake", "0")
+        expect("do not protect n2: it runs an older version" in said and "1 machine installs" in said, said)
+        save(site[3] / "app/a", "typo\n")
+        expect("reverted because it failed on n1" in site[1].etcfs("rollout", "--wait", "/app", status=1), "a revert")
+        old.wait_for("app/a", "1\n")
+        save(site[3] / "app/a", "2\n")
+        site[1].etcfs("rollout", "--wait", "/app")
+        expect(new.text("app/a") == old.text("app/a") == "2\n", "a good change reaches both")
+
+
 class _Mixed(Former):
     """Only n1, the node of the first machine, runs the new daemon."""
 

@@ -15,6 +15,7 @@ from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Machine
+from mount.commands.terminal import typed
 
 OPTIONS = "--staged --check '! grep -rs bad /etc/app /etc/ssh'"
 
@@ -76,6 +77,8 @@ def a_change_waits_for_approval(cluster):
         expect(_texts(machines) == ["1", "0", "0"], "only the first stage has it")
         said = _rollout(cluster, "--wait --timeout 500ms /app", status=1)
         expect("waiting for approval" in said and "etcfs rollout promote --revision" in said, said)
+        said = typed(cluster[1], "rollout", "--wait", "--timeout", "2s", "/app", status=1)
+        expect("1 of 3 done; /app: stage 2 of 3: waiting for approval" in said, f"a terminal shows the progress: {said}")
         until(lambda: "1 rollout in progress" in cluster[2].etcfs("health", status=None), ARRIVAL_SECONDS, "health")
         expect(Metrics(cluster[2]).value("etcfs_rollouts_running") == 1, "the metric counts it")
         _wait_findings(cluster)
@@ -138,13 +141,13 @@ def an_observer_can_only_stop_a_rollout(cluster):
               "both profiles have the plan")
         save(cluster[1] / "app/main", "bad")
         said = _rollout(cluster, "--wait /app", status=1)
-        expect(re.search(r"stopped because it failed on web/o1: .*\n  \| /etc/app/main:bad", said), said)
+        expect(re.search(r"stopped because it failed on web/o1: .*check.*\n  \| /etc/app/main:bad", said), said)
         expect((cluster[1] / "app/main").read_text() == "bad", "the change stays in the cluster")
         _wait_findings(cluster, "rollout_stopped")
         _rollout(cluster, "plan /app --stages 1,all --bake 0 --trust-observers")
         save(cluster[1] / "app/main", "also bad")
         said = _rollout(cluster, "--wait /app", status=1)
-        expect(re.search(r"reverted because it failed on web/o1: .*\n  \| /etc/app/main:also bad", said), said)
+        expect(re.search(r"reverted because it failed on web/o1: .*check.*\n  \| /etc/app/main:also bad", said), said)
         save(cluster[1] / "app/main", "1")
         _rollout(cluster, "--wait /app")
         expect(_texts(machines) == ["1", "1"], "a good change reaches both")
@@ -188,6 +191,41 @@ def a_new_leader_continues_and_silence_reverts(cluster):
         expect("n1: the machine stopped responding" in _wait_state(cluster, "reverted")["text"], "silence is a failure")
         for machine in machines[1:]:
             machine.wait_for("app/main", "1")
+
+
+def a_failure_during_the_bake_time_reverts(cluster):
+    test = "--staged --test '! grep -q 1 /etc/app/main || test ! -e $ROOT/leaked'"
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,all --bake 1h", options=test) as machines:
+        save(cluster[1] / "app/main", "1")
+        until(lambda: "n1      sync   /app" in (said := _rollout(cluster, "--timeout 1s /app", None)) and
+              " done\n" in said.split("n2")[0], ARRIVAL_SECONDS, "the first stage has passed")
+        (machines[0].root / "leaked").touch()
+        _rollout(cluster, "plan /app --stages 1,all --bake 1s")
+        expect("failed on n1" in _wait_state(cluster, "reverted")["text"], "the repeated test fails")
+        _rollout(cluster, "ack /app")
+        _rollout(cluster, "--wait /app")
+        expect(_texts(machines) == ["0", "0"], "both have the old file")
+
+
+def a_deleted_path_is_restored(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages ask,all") as (machine,):
+        machine.sh("install -D -m 640 -g redis app/main app/private/key; chmod 750 app/private")
+        _rollout(cluster, "--wait /app")
+        shutil.rmtree(cluster[1] / "app")
+        _rollout(cluster, "abort /app")
+        status = _plan(cluster)
+        expect(status["current"]["hash"] == status["plan"]["good"]["hash"], "the files have their old fingerprint")
+        _rollout(cluster, "--wait /app")
+        expect(machine.sh("stat -c '%a %G' app/private/key") == "640 redis\n", "the machine has kept them")
+
+
+def a_rollout_that_cannot_proceed_is_overdue(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages 1,all --stage-timeout 1s") as (machine,):
+        machine.kill()
+        save(cluster[1] / "app/main", "1")
+        until(lambda: "rollout_overdue" in cluster[2].etcfs("health", status=None), 60, "health warns")
+        machine.serve().wait_for("app/main", "1")
+        _wait_findings(cluster)
 
 
 def only_sound_plans_of_root_count(cluster):
