@@ -67,6 +67,8 @@ enum { CONTROL_SYNC_LATE_MS = 30000 /* a synced path that is further behind rais
 #define CONTROL_USERS "--users" /* in place of a local path: the accounts */
 #define CONTROL_USERS_KEY "/etcfs-users"
 #define CONTROL_PLANS "/etcfs-rollouts"
+/* Begins the reason of a failed test. The cluster's own revert names only the cause that follows. */
+#define CONTROL_REVERTED "the change was reverted locally because "
 /* Patterns of names that are never synced, so they are no part of a rollout either. */
 #define CONTROL_EDITOR_FILES ".git", "*~", ".*.sw?", "4913", ".#*", "#*#"
 

@@ -170,6 +170,8 @@ static void survey_add(struct survey *survey, const char *name, const Etcfs__Con
 		is_trusted |=
 		    strcmp(survey->status->members[at].name, name) == 0 && !survey->status->members[at].reads_only;
 	struct stages_machine machine = stages_judge(&survey->plan, name, is_trusted, report);
+	if (strncmp(machine.reason, CONTROL_REVERTED, strlen(CONTROL_REVERTED)) == 0)
+		machine.reason += strlen(CONTROL_REVERTED);
 	if (machine.standing == STANDING_FAILED)
 		machine.reason = arena_format(survey->arena, "%.*s", COORDINATOR_REASON_BYTES_MAX, machine.reason);
 	survey->machines = arena_more(survey->arena, survey->machines, survey->count, sizeof machine);

@@ -36,10 +36,11 @@ const char *verify_explain(const struct verification *verification, struct arena
 		        ? "; the last change was not reverted, because the test had not passed before it either"
 		        : "");
 	if (verification->phase == VERIFY_REVERTED || verification->phase == VERIFY_REJECTED)
-		return arena_format(arena, "the change was reverted locally because %s", failure);
+		return arena_format(arena, CONTROL_REVERTED "%s", failure);
 	if (verification->phase == VERIFY_SUSPENDED)
 		return arena_format(arena,
-		                    "the change was reverted locally because %s; reverting has not fixed the "
+		                    CONTROL_REVERTED
+		                    "%s; reverting has not fixed the "
 		                    "problem, so the change may be tried again after the machine recovers",
 		                    failure);
 	return verification->phase != VERIFY_IDLE ? "a change is being tested" : NULL;
