@@ -288,10 +288,10 @@ static bool verify_is_same_change(const struct round *round)
 	for (size_t at = 0; at < round->state.names.count; at++) {
 		const struct name *name = round->state.names.all[at];
 		bool is_offered = verify_is_step(round, name, STEP_TAKE);
-		if (name->tested.is_edit
-		        ? is_offered && !name->tested.is_incoming
-		        : is_offered != name->tested.is_incoming ||
-		              (is_offered && !version_equal(&name->tested.new, &name->at[SIDE_CLUSTER].version)))
+		if (name->tested.is_incoming && name->tested.is_edit) /* `new` is no longer the cluster's version */
+			continue;
+		if (is_offered != name->tested.is_incoming ||
+		    (is_offered && !version_equal(&name->tested.new, &name->at[SIDE_CLUSTER].version)))
 			return false;
 	}
 	return true;
@@ -397,7 +397,8 @@ static bool verify_shows_rejection(const struct name *name)
 	return name->reason == REASON_TEST || (name->kept.text != NULL && name->kept.is_reverted);
 }
 
-/* During a stage, the record of the last change is kept, so that a repeated test can still revert it. A first sync has no such record, but must not pass a stage without a test. Its failure says nothing about the change. */
+/* During a stage, the record of the last change is kept, so that a repeated test can still revert it. A first sync has
+ * no such record, but it must not pass a stage without a test. If that test fails, the change is not to blame. */
 static void verify_settle(struct round *round)
 {
 	struct verification *verification = &round->state.verification;
