@@ -125,6 +125,15 @@ def an_edit_during_a_test_gets_its_own_test(site):
             expect(published == (first if second == "fatal" else second), f"the cluster has {published}")
 
 
+def a_file_that_the_reload_generates_causes_no_loop(site):
+    with site.syncing(1, APP, "--reload 'date +%N >/etc/app/db' --test true") as (a,):
+        a.sh("echo new >app/main")
+        until(lambda: "every reload rewrites it" in a.holds().get("/etc/app/db", "") and
+              site[1].etcfs("get", "/app/main") == "new\n", 2 * SECONDS, "only the edit is published")
+        reloads = a.settle().log.read_text().count("sync_reloaded")
+        expect(a.settle().log.read_text().count("sync_reloaded") == reloads < 10, f"{reloads} reloads, and no more")
+
+
 def access_files_are_neither_delayed_nor_reverted(site):
     with site.syncing(1, f"{APP}; echo key >app/authorized_keys; echo key >app/authorized_keys2", OPTIONS) as (a,):
         sh(f"{a.root}/bin/etcfs together . sh -c 'echo slowbad >main; rm authorized_keys'", cwd=site[1] / "app")
