@@ -19,8 +19,8 @@ static void *memory_have(void *memory)
 	return memory;
 }
 
-/* Before glibc 2.41, calloc() bypasses the cache of the thread, and locks an arena. The compiler would turn malloc() and
- * memset() back into calloc(). */
+/* In older versions of glibc, calloc() bypasses the thread's cache and locks an arena. The compiler would turn malloc()
+ * and memset() back into calloc(). */
 void *memory_new(size_t size_bytes)
 {
 	if (size_bytes > MEMORY_CACHED_BYTES_MAX)

@@ -290,8 +290,8 @@ static bool cache_may_keep_attr(struct call *call)
 	       !cached_names_are_under_way(fs->names, look.id, clock_steady_ms());
 }
 
-/* The end of the attributes; 0: now; UINT64_MAX: after CACHED_NAMES_FILE_MS. Threads that drop attributes take the mutex,
- * too. So they find the node, or this finds the lease gone. */
+/* The end of the attributes; 0: now; UINT64_MAX: after CACHED_NAMES_FILE_MS. Threads that drop attributes take the
+ * mutex, too. So they find the node, or this finds the lease gone. */
 static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 {
 	struct cache *cache = call->fs->cache;

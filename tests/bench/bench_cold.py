@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures reads at a follower under the conditions of real use: far from the leader, next to a file that changes, after
-a long pause, and after a walk over many other files."""
+"""Measures reads at a follower under the conditions of real use: far from the leader, next to a file that changes,
+after a long pause, and after a walk over many other files."""
 
 import contextlib
 import itertools
