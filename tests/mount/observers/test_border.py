@@ -317,4 +317,5 @@ if __name__ == "__main__":
         observers_keep_their_files_if_the_cluster_starts_empty,
         needs=["setfacl"],
         exhaustive=[a_file_that_is_replaced_from_outside_is_never_missing,
-                    the_mount_is_right_whatever_crosses_the_border])
+                    the_mount_is_right_whatever_crosses_the_border,
+                    observers_keep_their_files_if_the_cluster_starts_empty])
