@@ -78,7 +78,7 @@ def a_change_waits_for_approval(cluster):
         said = _rollout(cluster, "--wait --timeout 500ms /app", status=1)
         expect("waiting for approval" in said and "etcfs rollout promote --revision" in said, said)
         said = typed(cluster[1], "rollout", "--wait", "--timeout", "2s", "/app", status=1)
-        expect("1 of 3 done; /app: stage 2 of 3: waiting for approval" in said, f"a terminal shows the progress: {said}")
+        expect("1 of 3 done; /app: stage 2 of 3: waiting for approval" in said, f"on a terminal: {said}")
         until(lambda: "1 rollout in progress" in cluster[2].etcfs("health", status=None), ARRIVAL_SECONDS, "health")
         expect(Metrics(cluster[2]).value("etcfs_rollouts_running") == 1, "the metric counts it")
         _wait_findings(cluster)
