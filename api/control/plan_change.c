@@ -405,6 +405,11 @@ void control_plan_change(struct rpc_call *call)
 {
 	const Etcfs__Control__PlanChangeRequest *request = (const Etcfs__Control__PlanChangeRequest *)call->request;
 	struct bytes path = bytes_of_string(request->plan != NULL ? request->plan->path : "");
+	enum err err = replica_reads_only(call->service->replica) ? ERR_READS_ONLY : rank_check_write(call);
+	if (err != ERR_OK) { /* also if the call would change nothing */
+		rpc_fail(call, err);
+		return;
+	}
 	if (path.size > NAME_MAX || !profile_path_is_valid(path) || scope_trim(path).size != path.size ||
 	    !visible_is_plain(path) || strlen(control_plan_key(path, &call->arena)) > NAME_MAX) {
 		rpc_fail(call,
