@@ -72,8 +72,7 @@ enum cli_exit staged_read(struct staged *staged, const struct invocation *invoca
 void staged_find_output(struct staged *staged, const char *machine, const Etcfs__Control__MachineReport *report)
 {
 	const Etcfs__Control__StageFailure *failure = staged->failed != NULL ? status_failure(staged->failed) : NULL;
-	if (failure == NULL || !failure->has_output || staged->output != NULL || report == NULL ||
-	    strcmp(failure->machine, machine) != 0)
+	if (failure == NULL || !failure->has_output || report == NULL || strcmp(failure->machine, machine) != 0)
 		return;
 	for (size_t at = 0; at < report->n_paths; at++)
 		if (report->paths[at]->is_staged && report->paths[at]->output[0] != '\0' &&

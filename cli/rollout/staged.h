@@ -17,7 +17,8 @@ struct staged {
 
 /* Reads the plans again. A daemon that is too old has none. */
 enum cli_exit staged_read(struct staged *staged, const struct invocation *invocation, struct bytes path) MUST_USE;
-/* Looks for the output of the failure in the report of a machine. */
+/* Looks for the output of the failure in a report. A later report replaces it, because an observer's report may be
+ * older than the failure. */
 void staged_find_output(struct staged *staged, const char *machine, const Etcfs__Control__MachineReport *report);
 /* Prints the state of each rollout that is not simply over, with what to do, on standard error. */
 void staged_explain(const struct staged *staged);
