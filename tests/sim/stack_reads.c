@@ -35,8 +35,7 @@ enum {
 	READS_DELETE_PPM = 20000,
 	READS_BUSY_SAVE_PPM = 700000,
 	READS_RARE_PPM = 30000,
-	READS_SKIM_PPM = 200000,
-	READS_BEHIND_ENTRIES = 10,
+	READS_LEFT_MS = 130,              /* of a lease: enough for a commit */
 	READS_QUIET_US = 2300 * WORLD_MS, /* after which a subtree gets leases */
 	READS_FAR_US = 30 * WORLD_MS,
 	READS_BURST = WORLD_NODES_MAX + 1, /* numbers of events; the others have that of a node */
@@ -79,6 +78,7 @@ static struct {
 	unsigned cut_node, savers; /* the nodes up to this one save */
 	unsigned old_node, burst;  /* the steps that are left */
 	uint64_t written_us;
+	struct cached skimmed; /* READS_DEEP before the last write */
 	bool stops_clocks, transfers, cuts, calm, is_busy, is_far, skims;
 } reads;
 
@@ -343,19 +343,25 @@ static void reads_write_burst(void)
 }
 
 /* In a run that skims, nodes seldom read the lower directory, so that only a subtree lease covers it. They do when the
- * subtree is quiet, and a write follows, or when they are behind. */
+ * subtree is quiet, and a write follows. A view from before the previous write must not be covered. */
 static void reads_do_busy(unsigned node)
 {
+	bool has_expired = clock_steady_ns() >= reads.readers[node].cache[READS_BUSY].until_ns;
 	reads_do(node, reads.skims || world_below(2) == 0 ? READS_BUSY : READS_DEEP);
-	if (!reads.skims || !machine_is_up(node) || !world_chance(READS_SKIM_PPM))
+	if (!reads.skims || !machine_is_up(node) || !has_expired) /* a look would renew it without the subtree */
 		return;
-	const struct cached *cache = reads.readers[node].cache;
-	if (world_now_us() > reads.written_us + READS_QUIET_US && clock_steady_ns() < cache[READS_BUSY].until_ns) {
-		reads_do(node, READS_DEEP);
-		world_plan(WORLD_READS, 0, 0, READS_WRITE, NULL);
-	} else if (machine_applied(node) + READS_BEHIND_ENTRIES < machine_applied(reads_most_advanced())) {
-		reads_do(node, READS_DEEP);
-	}
+	struct bytes top = bytes_of_string(directories[READS_BUSY]);
+	uint64_t until_ns = replica_read_lease(machine_at(node)->replica, top, UINT64_MAX);
+	if (until_ns < clock_steady_ns() + READS_LEFT_MS * CLOCK_NS_PER_MS)
+		return;
+	if (world_now_us() < reads.written_us + READS_QUIET_US)
+		return;
+	struct bytes deep = bytes_of_string(directories[READS_DEEP]);
+	if (reads.skimmed.index != 0 && replica_read_lease(machine_at(node)->replica, deep, reads.skimmed.index) != 0)
+		reads_judge(node, READS_DEEP, &reads.skimmed);
+	reads_do(node, READS_DEEP);
+	reads.skimmed = reads.readers[node].cache[READS_DEEP];
+	world_plan(WORLD_READS, 0, 0, READS_WRITE, NULL);
 }
 
 /* ---- faults ---- */
@@ -420,6 +426,8 @@ static void reads_on_time(const struct event *event)
 			world_plan(WORLD_READS, 0, READS_EVERY_US, READS_WRITE, NULL);
 		return;
 	}
+	if (reads.skims)
+		*network_weather() = (struct weather){0};
 	if (reads.is_far && network_weather()->delay_us_max < READS_FAR_US)
 		network_weather()->delay_us_max = READS_FAR_US;
 	if (event->number != 0) {
