@@ -118,6 +118,11 @@ static uint64_t holding_find_directory(struct holding *holding, struct bytes dir
 		return index >= above->subtree_index || HAS_BUG(SUBTREE_BEHIND)
 		           ? holding_use(holding, above, true, now_ms)
 		           : 0;
+	/* A walk that has paused for a moment needs its subtree again, or it would wait once for each directory. */
+	above = now_ms > holding->times.wait_ms ? holding_subtree(holding, directory, now_ms - holding->times.wait_ms)
+	                                        : NULL;
+	if (above != NULL)
+		holding_want(holding, above, true, now_ms);
 	if (lease != NULL)
 		holding_want(holding, lease, holding->round_trip_ms > holding->times.slow_ms, now_ms);
 	else

@@ -193,6 +193,15 @@ static void only_a_distant_member_gets_a_subtree_and_only_until_it_has_the_direc
 	assert_int_equal(find("/c/d/"), 0);
 }
 
+static void a_walk_that_has_paused_gets_its_subtree_again(void **state)
+{
+	assert_int_equal(miss("/", FAR_MS), 1);
+	assert_int_not_equal(miss("/a/", FAR_MS), 0);
+	now_ms += USE_MS;
+	assert_int_not_equal(miss("/a/b/", FAR_MS), 0);
+	assert_int_not_equal(find("/a/c/"), 0);
+}
+
 static void an_excluded_file_is_not_covered_until_that_lease_has_expired(void **state)
 {
 	struct bytes key = BYTES_LITERAL("/a/busy");
@@ -252,6 +261,7 @@ int main(void)
 	    TEST(withheld_leases_are_reported_only_after_longer_than_one_bar),
 	    TEST(a_lease_that_is_used_in_its_second_half_is_renewed_once),
 	    TEST(only_a_distant_member_gets_a_subtree_and_only_until_it_has_the_directories),
+	    TEST(a_walk_that_has_paused_gets_its_subtree_again),
 	    TEST(an_excluded_file_is_not_covered_until_that_lease_has_expired),
 	};
 	return UNIT_RUN(tests);
