@@ -131,7 +131,8 @@ static const struct {
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
     [FINDING_NO_READ_LEASES] =
         {"no_read_leases", "if the node is overloaded, reduce its load; if it is far away, raise --election-timeout "
-                           "on all members to over ten times its round trip, or run it with --reads=local"},
+                           "on all members to over ten times its round trip, or run it with --reads=local; if files "
+                           "in the mount's root directory change constantly, move them to a subdirectory"},
     [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
                                         "etcfsd.service allows; the daemon's log shows what failed"},
     [FINDING_NO_FILE_HANDLES] =

@@ -32,6 +32,7 @@ static void replica_read(struct replica *replica, uint64_t now_ns)
 		return;
 	if (answered)
 		atomic_store(&replica->reporting->read_asked_ns, now_ns);
+	holding_probe(replica->holding, now_ns / CLOCK_NS_PER_MS);
 	enum err err = replica_barrier(replica, now_ns + HEALTH_PATIENCE_MS * CLOCK_NS_PER_MS, replica_read_answered,
 	                               replica, &pending);
 	if (err != ERR_OK || !pending)

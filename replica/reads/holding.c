@@ -34,11 +34,13 @@ struct holding {
 	size_t root_size;
 	uint64_t asked, given_up; /* the numbers of the newest such requests */
 	uint64_t round_trip_ms;   /* the usual one */
+	uint64_t missed_ms;       /* when a read last wanted a lease */
+	uint64_t root_asked;      /* the number of the newest request that named the root */
 	unsigned slow_answers;
 	struct {
 		uint64_t answers, first_ms, last_ms, took_ms;
 	} lack; /* the answers in a row that came too late or were withheld */
-	bool has_answer, is_closed;
+	bool has_answer, is_root_refused, is_closed;
 };
 
 struct holding *holding_new(uint64_t election_timeout_ms, uint64_t nonce)
@@ -75,6 +77,7 @@ static bool holding_want(struct holding *holding, struct held_lease *lease, bool
 {
 	if (now_ms < lease->ask_at_ms)
 		return false;
+	holding->missed_ms = now_ms;
 	lease->is_missed = true;
 	lease->wants_subtree |= subtree && lease->directory.size > holding->root_size;
 	atomic_store(&holding->wants, true);
@@ -185,6 +188,8 @@ static void asking_add(struct asking *asking, struct held_lease *lease)
 	if (asking->holding->slow_answers == HOLDING_SLOW_MAX)
 		return;
 	asking->size_bytes += lease->directory.size;
+	if (lease->directory.size == asking->holding->root_size)
+		asking->holding->root_asked = request->ask.number;
 	request->leases[request->count++] =
 	    (struct read_lease){.directory = arena_dup(asking->arena, lease->directory), .is_subtree = is_subtree};
 }
@@ -196,10 +201,13 @@ static bool asking_renews_or_ends(void *row, void *argument)
 	struct asking *asking = argument;
 	if (asking->now_ms < lease->ask_at_ms || asking->now_ms + asking->holding->times.use_ms / 2 < lease->until_ms)
 		return false;
-	if (lease->unused >= HOLDING_UNUSED_MAX)
-		return asking->now_ms >= lease->until_ms;
-	asking_add(asking, lease);
-	return false;
+	if (lease->unused < HOLDING_UNUSED_MAX) {
+		asking_add(asking, lease);
+		return false;
+	}
+	if (lease->directory.size == asking->holding->root_size)
+		asking->holding->is_root_refused = false;
+	return asking->now_ms >= lease->until_ms;
 }
 
 static bool exclusion_ends(void *row, void *now_ms)
@@ -253,6 +261,15 @@ void holding_exclude(struct holding *holding, const struct read_leases *answer, 
 	}
 }
 
+/* True: the node is distant, and the last request for the root was refused. */
+static bool holding_lacks_root(struct holding *holding, const struct read_leases *answer)
+{
+	holding->is_root_refused |= answer->ask.number == holding->root_asked;
+	for (size_t i = 0; i < answer->count; i++)
+		holding->is_root_refused &= answer->leases[i].directory.size != holding->root_size;
+	return holding->is_root_refused && holding->round_trip_ms > holding->times.slow_ms;
+}
+
 /* The usual round trip falls immediately and rises slowly, so that a stall does not count as distance. */
 static void holding_measure(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)
 {
@@ -265,7 +282,7 @@ static void holding_measure(struct holding *holding, const struct read_leases *a
 		holding->slow_answers = 0;
 	else if (holding->slow_answers < HOLDING_SLOW_MAX)
 		holding->slow_answers++;
-	if (took_ms <= max_ms && !answer->is_withheld)
+	if (took_ms <= max_ms && !answer->is_withheld && !holding_lacks_root(holding, answer))
 		holding->lack.answers = 0;
 	else if (holding->lack.answers++ == 0)
 		holding->lack.first_ms = now_ms;
@@ -273,16 +290,34 @@ static void holding_measure(struct holding *holding, const struct read_leases *a
 	holding->lack.took_ms = took_ms;
 }
 
-uint32_t holding_lack(struct holding *holding, uint64_t now_ms)
+static bool holding_lacks(const struct holding *holding, uint64_t now_ms)
 {
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
 	uint64_t timeout_ms = holding->election_timeout_ms;
 	uint64_t timeouts =
 	    holding->slow_answers == HOLDING_SLOW_MAX ? HOLDING_LACK_FAR_TIMEOUTS : HOLDING_LACK_WITHHELD_TIMEOUTS;
-	bool lacks = holding->lack.answers >= HOLDING_LACK_ANSWERS &&
-	             holding->lack.last_ms >= holding->lack.first_ms + timeouts * timeout_ms &&
-	             now_ms < holding->lack.last_ms + HOLDING_LACK_REPORT_TIMEOUTS * timeout_ms;
-	return lacks ? (uint32_t)holding->lack.took_ms + (holding->lack.took_ms == 0) : 0;
+	return holding->lack.answers >= HOLDING_LACK_ANSWERS &&
+	       holding->lack.last_ms >= holding->lack.first_ms + timeouts * timeout_ms &&
+	       now_ms < holding->missed_ms + HOLDING_LACK_REPORT_TIMEOUTS * timeout_ms;
+}
+
+uint32_t holding_lack(struct holding *holding, uint64_t now_ms)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	return holding_lacks(holding, now_ms) ? (uint32_t)holding->lack.took_ms + (holding->lack.took_ms == 0) : 0;
+}
+
+/* The request names the root, because only then does the answer show whether the leader would grant it. */
+void holding_probe(struct holding *holding, uint64_t now_ms)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	if (!holding_lacks(holding, now_ms))
+		return;
+	atomic_store(&holding->wants, true);
+	for (size_t i = 0; i < holding->leases.count; i++) {
+		struct held_lease *lease = holding->leases.rows[i];
+		if (lease->directory.size == holding->root_size)
+			lease->unused = 0;
+	}
 }
 
 void holding_granted(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)

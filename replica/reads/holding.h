@@ -60,8 +60,11 @@ void holding_exclude(struct holding *holding, const struct read_leases *answer, 
 /* The second step: the granted leases can be used. */
 void holding_granted(struct holding *holding, const struct read_leases *answer, uint64_t now_ms);
 /* If the node has been reading for a while without getting any lease: how long the last answer took, at least 1 ms.
- * Otherwise 0. */
+ * Otherwise 0. For a distant node, it is enough that the root gets no lease, because every path leads through it. */
 uint32_t holding_lack(struct holding *holding, uint64_t now_ms);
+/* Call it regularly, before a barrier. While holding_lack() is not 0, this makes the node ask even if nothing is read,
+ * so that it notices when the cause has gone. */
+void holding_probe(struct holding *holding, uint64_t now_ms);
 /* Ends all leases. Returns what to tell the leader, once nothing relies on them any more. */
 struct read_lease_ask holding_give_up(struct holding *holding);
 /* The node wants no further leases. */

@@ -16,7 +16,7 @@ HOST = "127.0.0.1"
 READ_BYTES = 1 << 18
 
 
-def _forward(source, target, seconds):
+def _forward(source, target, round_trip_ms):
     """Unlike poll(2), select(2) takes timeouts of less than a millisecond."""
     queue, sources = collections.deque(), [source]
     with contextlib.suppress(OSError):
@@ -24,7 +24,7 @@ def _forward(source, target, seconds):
             timeout = max(0, queue[0][0] - time.monotonic()) if queue else None
             if select.select(sources, [], [], timeout)[0]:
                 data = source.recv(READ_BYTES)
-                queue.append((time.monotonic() + seconds, data))
+                queue.append((time.monotonic() + round_trip_ms.value / 2000, data))
                 sources = sources if data else []
             while queue and queue[0][0] <= time.monotonic():
                 target.sendall(queue.popleft()[1])
@@ -32,26 +32,27 @@ def _forward(source, target, seconds):
         target.shutdown(socket.SHUT_RDWR)
 
 
-def _connect(client, port, seconds):
+def _connect(client, port, round_trip_ms):
     with client, contextlib.suppress(OSError), socket.create_connection((HOST, port)) as server:
         for end in (client, server):
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        back = threading.Thread(target=_forward, args=(server, client, seconds), daemon=True)
+        back = threading.Thread(target=_forward, args=(server, client, round_trip_ms), daemon=True)
         back.start()
-        _forward(client, server, seconds)
+        _forward(client, server, round_trip_ms)
         back.join()
 
 
-def _serve(listener, port, seconds):
+def _serve(listener, port, round_trip_ms):
     parent = multiprocessing.parent_process().sentinel
     while parent not in select.select([listener, parent], [], [])[0]:
-        threading.Thread(target=_connect, args=(listener.accept()[0], port, seconds), daemon=True).start()
+        threading.Thread(target=_connect, args=(listener.accept()[0], port, round_trip_ms), daemon=True).start()
 
 
 class DistantCluster(Cluster):
     def __init__(self, count, round_trip_ms, starts=True, **options):
         super().__init__(count, starts=False, **options)
-        self.round_trip_ms, self.starts_later, self.proxies = round_trip_ms, starts, []
+        self.round_trip_ms = multiprocessing.RawValue("d", round_trip_ms)  # the proxies follow changes of its value
+        self.starts_later, self.proxies = starts, []
 
     def __enter__(self):
         super().__enter__()
@@ -71,7 +72,7 @@ class DistantCluster(Cluster):
         node.options["listen_peer_urls"] = f"{node.scheme}://{HOST}:{port}"
         with socket.create_server((HOST, node.peer_port)) as listener:
             proxy = multiprocessing.get_context("fork").Process(
-                target=_serve, args=(listener, port, self.round_trip_ms / 2000), daemon=True)
+                target=_serve, args=(listener, port, self.round_trip_ms), daemon=True)
             proxy.start()
         self.proxies.append(proxy)
 

@@ -165,6 +165,9 @@ def a_member_that_is_too_far_for_leases_has_a_finding(cluster):
         worker.stop()
     expect("--election-timeout" in said and "--reads=local" in said, f"the finding says what to do: {said}")
     expect(leader.name not in findings(leader, "no_read_leases"), "the leader has leases")
+    time.sleep(2)  # the last read leaves a request behind, which the node sends within a second
+    cluster.round_trip_ms.value = 0
+    until(lambda: not findings(leader, "no_read_leases"), 20, "the finding ends without another read")
 
 
 if __name__ == "__main__":

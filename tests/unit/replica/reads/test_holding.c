@@ -154,11 +154,71 @@ static void withheld_leases_are_reported_only_after_longer_than_one_bar(void **s
 {
 	for (int i = 0; i <= HOLDING_LACK_WITHHELD_TIMEOUTS; i++, now_ms += TIMEOUT_MS) {
 		assert_int_equal(holding_lack(holding, now_ms), 0);
+		assert_int_equal(find("/a/"), 0);
 		struct read_leases answer = holding_ask(holding, now_ms, &arena);
 		answer.is_withheld = true;
+		answer.count = 0;
 		grant(answer);
 	}
 	assert_int_equal(holding_lack(holding, now_ms), 1);
+}
+
+/* Reads below the root for longer than one bar. Every lease is refused. */
+static void read_below_busy_root(uint64_t answer_ms)
+{
+	for (int i = 0; i <= HOLDING_LACK_WITHHELD_TIMEOUTS; i++, now_ms += TIMEOUT_MS) {
+		assert_int_equal(find("/"), 0);
+		struct read_leases answer = holding_ask(holding, now_ms, &arena);
+		answer.count = 0;
+		now_ms += answer_ms;
+		grant(answer);
+	}
+}
+
+static void a_root_without_leases_is_reported_only_by_a_distant_member(void **state)
+{
+	read_below_busy_root(1);
+	assert_int_equal(holding_lack(holding, now_ms), 0);
+	read_below_busy_root(FAR_MS);
+	assert_int_equal(holding_lack(holding, now_ms), FAR_MS);
+	assert_int_equal(miss("/", FAR_MS), 1);
+	assert_int_equal(holding_lack(holding, now_ms), 0);
+}
+
+/* False: the node does not ask. */
+static bool probe(uint64_t answer_ms, bool is_granted)
+{
+	now_ms += TIMEOUT_MS;
+	holding_probe(holding, now_ms);
+	if (!holding_wants(holding))
+		return false;
+	struct read_leases answer = holding_ask(holding, now_ms, &arena);
+	answer.count = is_granted ? answer.count : 0;
+	now_ms += answer_ms;
+	grant(answer);
+	return true;
+}
+
+static void a_report_ends_with_its_cause_even_if_nothing_is_read(void **state)
+{
+	const uint64_t causes_ms[] = {ROUND_TRIP_MAX_MS + 1, FAR_MS};
+	for (size_t cause = 0; cause < 2; cause++) {
+		read_below_busy_root(causes_ms[cause]);
+		for (int i = 0; i < 2 * HOLDING_UNUSED_MAX; i++)
+			assert_true(probe(causes_ms[cause], false));
+		assert_int_equal(holding_lack(holding, now_ms), causes_ms[cause]);
+		assert_true(probe(FAR_MS, true));
+		assert_int_equal(holding_lack(holding, now_ms), 0);
+		assert_false(probe(FAR_MS, true));
+	}
+}
+
+static void probes_do_not_prolong_a_report(void **state)
+{
+	read_below_busy_root(FAR_MS);
+	for (int i = 0; probe(FAR_MS, false); i++)
+		assert_true(i < HOLDING_LACK_REPORT_TIMEOUTS);
+	assert_int_equal(holding_lack(holding, now_ms), 0);
 }
 
 static void a_lease_that_is_used_in_its_second_half_is_renewed_once(void **state)
@@ -259,6 +319,9 @@ int main(void)
 	    TEST(a_node_that_stops_asks_for_nothing),
 	    TEST(requests_are_bounded_and_make_room_for_new_directories),
 	    TEST(withheld_leases_are_reported_only_after_longer_than_one_bar),
+	    TEST(a_root_without_leases_is_reported_only_by_a_distant_member),
+	    TEST(a_report_ends_with_its_cause_even_if_nothing_is_read),
+	    TEST(probes_do_not_prolong_a_report),
 	    TEST(a_lease_that_is_used_in_its_second_half_is_renewed_once),
 	    TEST(only_a_distant_member_gets_a_subtree_and_only_until_it_has_the_directories),
 	    TEST(a_walk_that_has_paused_gets_its_subtree_again),
