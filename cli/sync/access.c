@@ -8,6 +8,8 @@
 #include "base/file.h"
 
 #define ACCESS_SEPARATORS " \t\r=\""
+#define ACCESS_GRANTING "AuthorizedKeysFile|AuthorizedPrincipalsFile|TrustedUserCAKeys"
+#define ACCESS_REVOKING "RevokedKeys"
 
 enum { ACCESS_CONFIG_BYTES_MAX = 1 << 20 };
 
@@ -39,10 +41,9 @@ struct setting_list access_read_sshd(const char *pattern, struct arena *arena)
 }
 
 /* Tokens such as %u become wildcards. Paths relative to a home directory never match. */
-static struct setting_list access_read_patterns(struct arena *arena)
+static struct setting_list access_read_patterns(const char *settings, struct arena *arena)
 {
-	struct setting_list paths =
-	    access_read_sshd("@(AuthorizedKeysFile|AuthorizedPrincipalsFile|TrustedUserCAKeys)", arena);
+	struct setting_list paths = access_read_sshd(arena_format(arena, "@(%s)", settings), arena);
 	for (size_t at = 0; at < paths.count; at++) {
 		char *token = arena_format(arena, "%s", paths.words[at][0] == '/' ? paths.words[at] : "");
 		paths.words[at] = token;
@@ -55,7 +56,8 @@ static struct setting_list access_read_patterns(struct arena *arena)
 /* A pattern can match inside the path if its first components match the whole path. */
 struct setting_list access_patterns_in(const struct synced *synced, struct arena *arena)
 {
-	struct setting_list all = access_read_patterns(arena), found = {.words = all.words};
+	struct setting_list all = access_read_patterns(ACCESS_GRANTING "|" ACCESS_REVOKING, arena);
+	struct setting_list found = {.words = all.words};
 	for (size_t at = 0; at < all.count && !synced_is_users(synced); at++) {
 		char *head = arena_format(arena, "%s", all.words[at]);
 		while (head[0] != '\0' && fnmatch(head, synced->path, FNM_PATHNAME) != 0)
@@ -66,25 +68,37 @@ struct setting_list access_patterns_in(const struct synced *synced, struct arena
 	return found;
 }
 
+static bool access_matches(const char *path, const struct setting_list *patterns)
+{
+	for (size_t at = 0; at < patterns->count; at++)
+		if (fnmatch(patterns->words[at], path, FNM_PATHNAME) == 0)
+			return true;
+	return false;
+}
+
 static enum access access_of(const char *path, const struct setting_list *configured)
 {
 	enum control_access_file usual = control_access_of(path);
 	if (usual != CONTROL_ACCESS_NONE)
 		return usual == CONTROL_ACCESS_SUDOERS ? ACCESS_SUDOERS : ACCESS_KEYS;
-	for (size_t at = 0; at < configured->count; at++)
-		if (fnmatch(configured->words[at], path, FNM_PATHNAME) == 0)
-			return ACCESS_KEYS;
-	return ACCESS_NONE;
+	return access_matches(path, configured) ? ACCESS_KEYS : ACCESS_NONE;
 }
 
 void access_classify(const struct synced *synced, struct names *names)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct setting_list configured = access_read_patterns(&arena);
-	for (size_t at = 0; at < names->count; at++)
-		if (!name_is_settled(names->all[at]))
-			names->all[at]->access =
-			    access_of(name_path(names->all[at], synced->path, &arena), &configured);
+	const struct setting_list configured = access_read_patterns(ACCESS_GRANTING, &arena);
+	const struct setting_list revoked = synced->is_staged || synced->tests.count != 0
+	                                        ? access_read_patterns(ACCESS_REVOKING, &arena)
+	                                        : (struct setting_list){0};
+	for (size_t at = 0; at < names->count; at++) {
+		struct name *name = names->all[at];
+		if (name_is_settled(name))
+			continue;
+		const char *path = name_path(name, synced->path, &arena);
+		name->access = access_of(path, &configured);
+		name->lists_revoked = access_matches(path, &revoked);
+	}
 }
 
 /* In sudoers, #include is a directive, and #1000 is a user. */

@@ -8,7 +8,7 @@
 #include "cli/local/synced.h"
 #include "cli/sync/names.h"
 
-/* Sets `access` of the names that are not settled. */
+/* Sets `access` and `lists_revoked` of the names that are not settled. */
 void access_classify(const struct synced *synced, struct names *names);
 /* The patterns from sshd's configuration that can match files in this path. */
 struct setting_list access_patterns_in(const struct synced *synced, struct arena *arena);

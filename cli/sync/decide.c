@@ -158,6 +158,7 @@ static void decide_prepare(struct round *round)
 		struct name *name = names->all[at];
 		name->is_chosen = decide_is_chosen(round, name);
 		name->yields = decide_yields(round, name, now_ms);
+		name->meets_after_test = verify_can_test(round, name);
 		if (name->at[SIDE_LOCAL].refusal == NULL)
 			name->at[SIDE_LOCAL].refusal = decide_refuse_local(round, name, is_reachable_here);
 		if (name->at[SIDE_CLUSTER].refusal == NULL)

@@ -97,6 +97,7 @@ struct name {
 	uint64_t size;
 	const char *skipped; /* the path of a file below it that is not synced */
 	enum access access;  /* only known unless the name is settled */
+	bool lists_revoked;  /* it is sshd's RevokedKeys file; only known unless the name is settled */
 	bool is_busy;        /* a program is writing the file, so it keeps the version that it had */
 	bool is_restless;    /* it has been changing for seconds, so other files no longer wait for it */
 	bool is_backdated;   /* its timestamp is older than the version that it had */
@@ -110,6 +111,7 @@ struct name {
 	bool is_chosen;                 /* by push or pull */
 	bool yields;                    /* the cluster wins a conflict */
 	bool has_met;                   /* both sides have made the same change */
+	bool meets_after_test;          /* a local edit must pass its test even if the cluster already has it */
 	bool is_revocation;             /* its step takes access away, so a pause does not delay it */
 	bool overrides; /* its step replaces a local change, which is kept and reported until it is acknowledged */
 	bool is_done;   /* the step was made */
@@ -222,6 +224,12 @@ static inline bool name_is_staged(const struct name *name)
 static inline bool name_is_tested(const struct name *name)
 {
 	return name->tested.is_edit || name->tested.is_incoming;
+}
+
+/* Staging or reverting it could delay or undo a revocation. */
+static inline bool name_controls_access(const struct name *name)
+{
+	return name->access != ACCESS_NONE || name->lists_revoked;
 }
 
 static inline bool name_awaits_stage(const struct name *name)

@@ -106,6 +106,29 @@ static void report_add_oldest(Etcfs__Control__Followed *path, const struct round
 	    arena);
 }
 
+static bool report_lacks_cluster_version(const struct name *name)
+{
+	return !name_is_base(name, SIDE_CLUSTER);
+}
+
+/* Whether a failure says nothing about the cluster's latest change: the service was failing before it, or the machine
+ * has installed it, and a local edit has failed since. */
+static bool report_is_unrelated(const struct round *round)
+{
+	const struct state *state = &round->state;
+	if (state->verification.phase == VERIFY_FAILING)
+		return state->verification.was_failing;
+	return round_state(round) == PATH_CHECK_FAILED && !names_have(&state->names, report_lacks_cluster_version);
+}
+
+/* During a test, it is not known yet whose fault a failure is, or whether it will last. */
+static enum path_state report_state(const struct round *round)
+{
+	enum path_state state = round_state(round);
+	bool has_failed = state == PATH_CHECK_FAILED || state == PATH_RELOAD_FAILED;
+	return has_failed && verify_is_running(&round->state.verification) ? PATH_WAITING : state;
+}
+
 /* A round that ends early, or during a test, says nothing new about revisions and questions. */
 Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs__Control__Followed *before,
                                           struct report_moment moment, struct arena *arena)
@@ -123,7 +146,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	    round_has_cluster(round) && state->revision > moment.revision ? state->revision : moment.revision;
 	bool has_ended = round->waits.reason == REASON_NONE && !verify_is_running(&state->verification);
 	etcfs__control__followed__init(path);
-	path->state = states[round_state(round)];
+	path->state = states[report_state(round)];
 	path->seen = has_ended ? seen : before->seen;
 	path->question = has_ended ? moment.question : before->question;
 	path->revision = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? path->seen : before->revision;
@@ -132,7 +155,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	if (round_output(round) != NULL)
 		path->output = arena_format(arena, "%s", round_output(round));
 	path->awaits_stage = names_have(&state->names, name_awaits_stage);
-	path->was_failing = state->verification.phase == VERIFY_FAILING && state->verification.was_failing;
+	path->was_failing = report_is_unrelated(round);
 	const struct setting_list patterns = access_patterns_in(round->synced, arena);
 	path->access = (char **)patterns.words;
 	path->n_access = patterns.count;

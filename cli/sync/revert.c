@@ -121,7 +121,7 @@ void revert_remove_copies(const struct synced *synced)
 
 static bool revert_is_swapped(const struct round *round, const struct name *name)
 {
-	return name->access == ACCESS_NONE &&
+	return !name_controls_access(name) &&
 	       (round->state.verification.swap == SWAP_TO_OLD ? name_is_tested(name) : name->tested.is_edit);
 }
 

@@ -157,6 +157,8 @@ static void rule_decide_name(struct name *name, enum side winner)
 	} else if (name->is_busy) {
 		name->step = STEP_WAIT;
 		name->hold = rule_marks[name->mark].text;
+	} else if (name->meets_after_test && name_is_same(name) && !name_is_base(name, SIDE_LOCAL)) {
+		name_wait_for(name, REASON_TEST);
 	} else if (name_is_same(name) && distrust == NULL && (name->mark != MARK_DISPLACED || name->is_chosen)) {
 		rule_meet(name);
 	} else if (name->is_chosen) {

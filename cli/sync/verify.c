@@ -39,9 +39,8 @@ const char *verify_explain(const struct verification *verification, struct arena
 		return arena_format(arena, CONTROL_REVERTED "%s", failure);
 	if (verification->phase == VERIFY_SUSPENDED)
 		return arena_format(arena,
-		                    CONTROL_REVERTED
-		                    "%s; reverting has not fixed the "
-		                    "problem, so the change may be tried again after the machine recovers",
+		                    CONTROL_REVERTED "%s; reverting has not fixed the "
+		                                     "problem, so the change may not be the cause",
 		                    failure);
 	return verification->phase != VERIFY_IDLE ? "a change is being tested" : NULL;
 }
@@ -59,7 +58,7 @@ static void verify_move(struct round *round, enum verify_phase phase)
 
 static bool verify_is_urgent(const struct name *name)
 {
-	return name->access != ACCESS_NONE || name->leads_to_access || name->is_chosen;
+	return name_controls_access(name) || name->leads_to_access || name->is_chosen;
 }
 
 static bool verify_is_exempt(const struct round *round, const struct name *name)
@@ -88,6 +87,12 @@ static bool verify_is_edit(const struct round *round, const struct name *name)
 static bool verify_is_stuck(const struct name *name)
 {
 	return name->tested.is_stuck && version_equal(&name->tested.new, &name->at[SIDE_LOCAL].version);
+}
+
+bool verify_can_test(const struct round *round, const struct name *name)
+{
+	return verify_is_needed(round, name) && name->mark == MARK_NONE && !verify_is_stuck(name) &&
+	       !generated_is_suspect(name) && !round->synced->is_receive_only;
 }
 
 static bool verify_is_step(const struct round *round, const struct name *name, enum step step)
@@ -275,7 +280,7 @@ static void verify_clear_way_for_access(const struct names *names)
 	for (size_t at = 0; at < names->count; at++) {
 		const struct name *name = names->all[at];
 		enum side target = name->step == STEP_SEND ? SIDE_CLUSTER : SIDE_LOCAL;
-		if (name->access == ACCESS_NONE || !name_is_copied(name))
+		if (!name_controls_access(name) || !name_is_copied(name))
 			continue;
 		for (struct name *above = name->parent; above != NULL; above = above->parent)
 			above->leads_to_access |= !name_exists(above, target);
@@ -378,14 +383,17 @@ enum err verify_admit(struct round *round, enum step step, struct problem *ret_p
 
 /* ---- the end of a round ---- */
 
-/* An edit is also reloaded while the cluster is unreachable, and to find out whether it is a generated file. */
+/* An edit is also reloaded while the cluster is unreachable, if the cluster already has the same version, and to find
+ * out whether it is a generated file. */
 static enum err verify_unpublished_edits(struct round *round, struct problem *problem)
 {
 	const struct names *names = &round->state.names;
 	bool is_due = false, is_experiment = generated_needs_reload(names, clock_wall_ns());
 	for (size_t at = 0; at < names->count; at++)
-		is_due |= verify_is_edit(round, names->all[at]) && !verify_is_stuck(names->all[at]) &&
-		          (generated_is_suspect(names->all[at]) ? is_experiment : round_is_offline(round));
+		is_due |=
+		    verify_is_edit(round, names->all[at]) && !verify_is_stuck(names->all[at]) &&
+		    (generated_is_suspect(names->all[at]) ? is_experiment
+		                                          : round_is_offline(round) || name_is_same(names->all[at]));
 	if (!is_due || round->synced->is_paused || verify_is_running(&round->state.verification) ||
 	    !steps_may_reload(round))
 		return ERR_OK;

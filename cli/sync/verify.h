@@ -34,6 +34,8 @@ enum err verify_end_round(struct round *round, struct problem *ret_problem) MUST
 
 /* Whether this local change must not be reloaded without a test. */
 bool verify_is_needed(const struct round *round, const struct name *name);
+/* Whether the service would test this local change now, even if there is nothing to publish. */
+bool verify_can_test(const struct round *round, const struct name *name);
 /* A result is expected soon. */
 bool verify_is_running(const struct verification *verification);
 bool verify_has_failed(const struct verification *verification);

@@ -107,7 +107,7 @@ def an_edit_is_tried_again_after_an_unrelated_outage(site):
         a.sh("echo slow >app/main")
         _wait_live(a, "slow")
         a.sh("touch $ROOT/down $ROOT/go")
-        expect("may be tried again" in _wait_failed(a, "the change was reverted"), "it says so")
+        expect("may not be the cause" in _wait_failed(a, "the change was reverted"), "it says so")
         a.sh("rm $ROOT/down")
         until(lambda: site[1].etcfs("get", "/app/main") == "slow\n", SECONDS, "the edit is published")
         a.sync("")
@@ -196,6 +196,18 @@ def a_revert_survives_a_crash_at_each_step(site):
                 if has_survived:
                     break
             expect(number > 3, f"{call} was interrupted {number - 1} times")
+
+
+def an_edit_is_tested_even_if_the_cluster_already_has_it(site):
+    with site.syncing(1, APP, f"{OPTIONS} --staged") as (a,):
+        a.settle().sh("etcfs rollout plan /app --stages ask,all --bake 0")
+        save(site[1] / "app/main", "fatal\n")
+        a.sh("echo fatal >app/main")
+        _wait_failed(a, "the change was reverted")
+        expect(a.text("app/main") == "good\n" and _saved(a) == ["fatal\n"], "the bad edit is reverted")
+        save(site[1] / "app/main", "better\n")
+        a.sh("echo better >app/main; etcfs rollout --wait /etc/app")
+        expect("sync_tested" in a.log.read_text() and _reloads(a).count("better") == 1, f"{_reloads(a)}")
 
 
 def a_new_machine_waits_for_its_stage(site):
