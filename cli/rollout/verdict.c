@@ -164,7 +164,7 @@ static void row_judge(Etcfs__Control__RolloutRow *row, const Etcfs__Control__Fol
 		row_set(row, VERDICT_WAITING, row_delay(followed));
 	if (failure == NULL)
 		return;
-	if (!verdict_is_failure(row))
+	if (!verdict_is_failure(row) && strcmp(row->reason, row_failure(followed, arena)) != 0)
 		row->reason = arena_format(arena, "%s. Its last report: %s", row->reason, row_failure(followed, arena));
 	row->output = followed->output;
 	row->files = followed->files;
