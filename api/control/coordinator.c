@@ -146,7 +146,8 @@ static void survey_add_layout(struct survey *survey, const Etcfs__Control__Follo
 	                                            .key = arena_dup_string(arena, proto_bytes(followed->key)),
 	                                            .path = arena_dup_string(arena, proto_bytes(followed->path)),
 	                                            .access = followed->access,
-	                                            .n_access = followed->n_access};
+	                                            .n_access = followed->n_access,
+	                                            .is_trusted = is_trusted || plan->trusts_all};
 	struct bytes packed = control_pack(&layout.base, arena);
 	bool is_usual = layout.n_access == 0 && strcmp(layout.path, arena_format(arena, "/etc%s", layout.key)) == 0;
 	if (followed->by != ETCFS__CONTROL__FOLLOWED_BY__sync || layout.key[0] == '\0' || is_usual ||
@@ -249,14 +250,16 @@ static void coordinator_step(struct coordinator *coordinator, size_t place, cons
 	input.machines = survey.machines;
 	input.machine_count = tracked->machine_count = survey.count;
 	input.now_ms = clock_steady_ms();
-	const Etcfs__Control__PlanChangeRequest *change = stages_step(&tracked->timers, &input, &arena),
+	bool has_new_layouts = survey.plan.n_layouts != found->plan->n_layouts; /* they can change the hashes */
+	const Etcfs__Control__PlanChangeRequest *change = has_new_layouts
+	                                                      ? NULL
+	                                                      : stages_step(&tracked->timers, &input, &arena),
 	                                        unchanged = {.base = PROTO_BASE(etcfs__control__plan_change_request),
 	                                                     .action = ETCFS__CONTROL__PLAN_ACTION__advance,
 	                                                     .plan = &survey.plan,
 	                                                     .revision = found->revision,
 	                                                     .hash = found->current->hash};
-	bool has_news =
-	    survey.plan.n_layouts != found->plan->n_layouts || coordinator_misses_profile(coordinator, found->path);
+	bool has_news = has_new_layouts || coordinator_misses_profile(coordinator, found->path);
 	if ((change == NULL && !has_news) ||
 	    coordinator_call(coordinator, "plan_change", change != NULL ? &change->base : &unchanged.base, &arena,
 	                     &stored) != ERR_OK ||

@@ -62,18 +62,26 @@ static bool change_spares(void *argument, struct bytes key)
 	return plans_spare(&((const struct plan_change *)argument)->plan, key);
 }
 
-/* The history may no longer reach back to the good revision, but its oldest revision usually has the same files.
- * Returns why the files cannot be reverted, or NULL. */
+/* The history may no longer reach back to the good revision, but its oldest revision usually has the same files. */
+static bool change_find_good(struct plan_change *change, int64_t *ret_revision)
+{
+	struct tree_plan *tree = &change->tree;
+	const Etcfs__Control__Plan *plan = &change->plan;
+	Etcfs__Control__Fingerprint *then;
+	*ret_revision = plan->good->revision;
+	if (*ret_revision < kv_view_compacted(tree->view) || *ret_revision > kv_view_revision(tree->view))
+		*ret_revision = kv_view_compacted(tree->view);
+	return plans_fingerprint(tree->view, plan, *ret_revision, tree->arena, &then) == ERR_OK &&
+	       strcmp(then->hash, plan->good->hash) == 0;
+}
+
+/* Returns why the files cannot be reverted, or NULL. */
 static const char *change_restore(struct plan_change *change)
 {
 	struct tree_plan *tree = &change->tree;
 	Etcfs__Control__Plan *plan = &change->plan;
-	Etcfs__Control__Fingerprint *then;
-	int64_t revision = plan->good->revision;
-	if (revision < kv_view_compacted(tree->view) || revision > kv_view_revision(tree->view))
-		revision = kv_view_compacted(tree->view);
-	if (plans_fingerprint(tree->view, plan->path, revision, tree->arena, &then) != ERR_OK ||
-	    strcmp(then->hash, plan->good->hash) != 0)
+	int64_t revision;
+	if (!change_find_good(change, &revision))
 		return "the previous files are no longer in the history";
 	plan->failure->good_revision = revision;
 	tree->spares = change_spares;
@@ -131,8 +139,8 @@ static enum err change_check_new(struct plan_change *change)
 	                                       .range = kv_prefix(BYTES_LITERAL(CONTROL_PLANS "/"), tree->arena),
 	                                       .number = kv_view_revision(tree->view) + 1};
 	tree_plan_add(tree, &(struct kv_txn){.compares = &no_new_plan, .compare_count = 1});
-	enum err err =
-	    plans_fingerprint(tree->view, path, kv_view_revision(tree->view), tree->arena, &change->status.current);
+	enum err err = plans_fingerprint(tree->view, &change->plan, kv_view_revision(tree->view), tree->arena,
+	                                 &change->status.current);
 	if (err == ERR_LIMIT)
 		return rpc_explain(call, err, "cannot stage %s, because it has more than %d files", path,
 		                   TREE_KEYS_MAX);
@@ -148,8 +156,8 @@ static enum err change_set(struct plan_change *change)
 	const Etcfs__Control__Plan *given = change->request->plan;
 	Etcfs__Control__Plan *plan = &change->plan;
 	if (change->status.plan == NULL) {
-		TRY(change_check_new(change));
 		plan->path = given->path;
+		TRY(change_check_new(change));
 		plan->good = change->status.current;
 		change->status.plan = plan;
 	}
@@ -191,7 +199,7 @@ static enum err change_check_rollout(struct plan_change *change)
 		return rpc_explain(change->call, ERR_CONFLICT, "%s has no rollout in progress%s%s", status->path,
 		                   change->plan.failure != NULL ? "; " : "",
 		                   change->plan.failure != NULL ? status->text : "");
-	if (revision != 0 && (plans_fingerprint(tree->view, status->path, revision, tree->arena, &seen) != ERR_OK ||
+	if (revision != 0 && (plans_fingerprint(tree->view, &change->plan, revision, tree->arena, &seen) != ERR_OK ||
 	                      strcmp(seen->hash, status->current->hash) != 0))
 		return rpc_explain(change->call, ERR_CONFLICT,
 		                   "%s is not the same as at revision %" PRId64
@@ -233,10 +241,30 @@ static enum err change_abort(struct plan_change *change)
 	                         plan->path, obstacle);
 }
 
+/* New layouts can leave more files out of the fingerprints. The coordinator finds them while it tries the current
+ * files, and decides nothing else in the same request. */
+static enum err change_add_layouts(struct plan_change *change)
+{
+	struct tree_plan *tree = &change->tree;
+	Etcfs__Control__Plan *plan = &change->plan;
+	int64_t good_revision;
+	bool has_good = change_find_good(change, &good_revision);
+	plan->layouts = change->request->plan->layouts;
+	plan->n_layouts = change->request->plan->n_layouts;
+	if (has_good)
+		TRY(plans_fingerprint(tree->view, plan, good_revision, tree->arena, &plan->good));
+	TRY(plans_fingerprint(tree->view, plan, kv_view_revision(tree->view), tree->arena, &change->status.current));
+	if (plan->trying != NULL)
+		plan->trying->hash = change->status.current->hash;
+	return ERR_OK;
+}
+
 static enum err change_advance(struct plan_change *change)
 {
 	if (!stages_may_store(change->request, change->status.revision, change->status.current->hash))
 		return rpc_explain(change->call, ERR_CONFLICT, "the plan or its files have changed in the meantime");
+	if (change->request->plan->n_layouts > change->plan.n_layouts)
+		return change_add_layouts(change);
 	change->plan = *change->request->plan;
 	if (change->request->action == ETCFS__CONTROL__PLAN_ACTION__revert && change->plan.failure != NULL &&
 	    stages_is_valid(&change->plan))

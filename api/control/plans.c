@@ -43,7 +43,8 @@ static bool layout_spares(const Etcfs__Control__LocalLayout *layout, struct byte
 	const char *path =
 	    arena_format(&arena, "%s%s", layout->path, arena_dup_string(&arena, bytes_from(key, strlen(layout->key))));
 	bool is_access = strcmp(layout->path, CONTROL_USERS) == 0 || control_access_of(path) != CONTROL_ACCESS_NONE;
-	for (size_t at = 0; at < layout->n_access; at++)
+	bool is_config = fnmatch("/etc/ssh/ssh*_config*", path, 0) == 0; /* even if /etc/ssh/%u matches it */
+	for (size_t at = 0; at < layout->n_access && !is_config; at++)
 		is_access |= fnmatch(layout->access[at], path, FNM_PATHNAME) == 0;
 	return is_access;
 }
@@ -57,6 +58,15 @@ bool plans_spare(const Etcfs__Control__Plan *plan, struct bytes key)
 }
 
 /* ---- fingerprints ---- */
+
+/* An observer's layout must not be able to exempt a file from the stages on all machines. */
+static bool plan_leaves_out(const Etcfs__Control__Plan *plan, struct bytes key)
+{
+	bool is_left_out = plans_ignore(key);
+	for (size_t at = 0; at < plan->n_layouts && !is_left_out; at++)
+		is_left_out = plan->layouts[at]->is_trusted && layout_spares(plan->layouts[at], key);
+	return is_left_out;
+}
 
 struct hashing {
 	struct kv_view *view;
@@ -100,18 +110,19 @@ static enum err hashing_add_record(struct hashing *hashing, struct kv_record rec
 	return ERR_OK;
 }
 
-enum err plans_fingerprint(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
-                           Etcfs__Control__Fingerprint **ret_fingerprint)
+enum err plans_fingerprint(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
+                           struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint)
 {
 	AUTO_ARENA struct arena scratch = {0};
-	const struct tree_range range = {.path = bytes_of_string(path), .revision = revision, .max = TREE_KEYS_MAX + 1};
+	const struct tree_range range = {
+	    .path = bytes_of_string(plan->path), .revision = revision, .max = TREE_KEYS_MAX + 1};
 	struct hashing hashing = {.view = view, .revision = revision, .path_size = range.path.size};
 	struct tree_records found;
 	TRY(tree_read(view, &range, &scratch, &found));
 	if (found.count > TREE_KEYS_MAX)
 		return ERR_LIMIT;
 	for (size_t at = 0; at < found.count; at++)
-		if (found.records[at].lease == 0 && !plans_ignore(found.records[at].key))
+		if (found.records[at].lease == 0 && !plan_leaves_out(plan, found.records[at].key))
 			TRY(hashing_add_record(&hashing, found.records[at]));
 	Etcfs__Control__Fingerprint *fingerprint = *ret_fingerprint = arena_take(arena, sizeof *fingerprint);
 	*fingerprint =
@@ -204,14 +215,16 @@ enum err plans_find(struct kv_view *view, const char *path, int64_t revision, st
 	etcfs__control__plan_status__init(status);
 	status->path = (char *)path;
 	status->revision = record.mod_revision;
-	enum err err = plans_fingerprint(view, path, revision, arena, &status->current);
-	if (err != ERR_OK && err != ERR_LIMIT)
-		return err;
-	if (err == ERR_OK &&
-	    control_read_json(&etcfs__control__plan__descriptor, record.value, arena, &message) == ERR_OK) {
+	if (control_read_json(&etcfs__control__plan__descriptor, record.value, arena, &message) == ERR_OK) {
 		Etcfs__Control__Plan *plan = (Etcfs__Control__Plan *)message;
 		status->plan = stages_is_valid(plan) && strcmp(plan->path, path) == 0 ? plan : NULL;
 	}
+	const Etcfs__Control__Plan bare = {.path = status->path};
+	enum err err = plans_fingerprint(view, status->plan ?: &bare, revision, arena, &status->current);
+	if (err == ERR_LIMIT)
+		status->plan = NULL;
+	else if (err != ERR_OK)
+		return err;
 	plans_describe(status, arena);
 	*ret_status = status;
 	return ERR_OK;
@@ -221,8 +234,11 @@ enum err plans_find(struct kv_view *view, const char *path, int64_t revision, st
 static const char *plans_path_of(struct bytes key, struct arena *arena)
 {
 	char *path = arena_dup_string(arena, bytes_from(key, strlen(CONTROL_PLANS))), *end = path;
-	for (const char *at = path; *at != '\0'; at += *at == '%' && strlen(at) >= 3 ? 3 : 1)
+	for (const char *at = path; *at != '\0';) {
+		size_t size = *at == '%' && strlen(at) >= 3 ? 3 : 1; /* before `end` overwrites it */
 		*end++ = *(strncmp(at, "%2F", 3) == 0 ? "/" : at);
+		at += size;
+	}
 	*end = '\0';
 	bool is_plan = strlen(path) > 1 && !plans_ignore(key) &&
 	               bytes_equal(key, bytes_of_string(control_plan_key(bytes_of_string(path), arena)));

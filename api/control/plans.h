@@ -21,9 +21,9 @@ void plans_describe(Etcfs__Control__PlanStatus *status, struct arena *arena);
 /* False: the directory of the plans exists, and a user other than root could change it. */
 bool plans_are_protected(struct kv_view *view, int64_t revision);
 
-/* The hash is "" if the path has no files. */
-enum err plans_fingerprint(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
-                           Etcfs__Control__Fingerprint **ret_fingerprint) MUST_USE;
+/* Of the plan's path, without the access files that its layouts name. The hash is "" if the path has no files. */
+enum err plans_fingerprint(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
+                           struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint) MUST_USE;
 /* Whether the key is no part of any rollout: an account, an access file, or an editor's temporary file. */
 bool plans_ignore(struct bytes key);
 /* Whether a revert must leave the key alone: it is ignored, or some machine treats it as an access file. */

@@ -133,6 +133,8 @@ static enum standing followed_standing(const Etcfs__Control__Followed *followed,
 	bool is_held = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__held;
 	if (!followed->is_connected)
 		return STANDING_SILENT;
+	if (followed->state == ETCFS__CONTROL__FOLLOWED_STATE__unknown && !followed->is_old)
+		return STANDING_BUSY; /* after a restart, its daemon does not know yet whether it has opted in */
 	if (!followed->is_staged)
 		return STANDING_ABSENT;
 	if (followed->is_paused)

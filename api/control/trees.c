@@ -315,6 +315,16 @@ static enum err restore_find(struct rpc_call *call, const char *text, struct pla
 	return err == ERR_OK ? kv_revision_time(view, planned->at_revision, &planned->at_time_ns) : err;
 }
 
+/* Restoring everything must not remove a rollout plan, or rewind it so that the restored files skip their stages. */
+static bool restore_spares_plan(void *argument, struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct planned *planned = ((const struct rpc_call *)argument)->state;
+	struct kv_record record;
+	return scope_holds(BYTES_LITERAL(CONTROL_PLANS), key) &&
+	       kv_get(planned->tree.view, key, &arena, &record) == ERR_OK;
+}
+
 static enum err restore_make(struct rpc_call *call, struct kv_command *ret_command)
 {
 	const Etcfs__Control__RestoreRequest *request = (const Etcfs__Control__RestoreRequest *)call->request;
@@ -326,6 +336,8 @@ static enum err restore_make(struct rpc_call *call, struct kv_command *ret_comma
 	if (err != ERR_OK)
 		return err;
 	planned_begin(call, planned, tree_path(request->path));
+	if (planned->tree.path.size == 0)
+		planned->tree.spares = restore_spares_plan;
 	err = restore_find(call, request->when, planned);
 	if (err == ERR_OK)
 		err = tree_restore(&planned->tree, planned->at_revision);

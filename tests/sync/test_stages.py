@@ -47,7 +47,7 @@ def _texts(machines, name="app/main"):
 @contextlib.contextmanager
 def _syncing(cluster, nodes, plan, name="app", options=OPTIONS):
     cluster.start()
-    (cluster[1] / name).mkdir(exist_ok=True)
+    (cluster[1] / name).mkdir(parents=True, exist_ok=True)
     save(cluster[1] / name / "main", "0")
     cluster.settle()
     machines = [Machine(cluster.folder / f"m{number}", node, number) for number, node in enumerate(nodes, 1)]
@@ -130,6 +130,79 @@ def a_revert_spares_access_files(cluster):
         texts = [(ssh / name).read_text() for name in ("main", "keys/anna", "people/carl")]
         expect(texts == ["0", "one\n", "one\n"] and not (ssh / "keys/bob").exists(), "the revocations stay")
         _wait_findings(cluster)
+
+
+def a_revocation_is_not_a_rollout(cluster):
+    ssh = cluster[1] / "ssh"
+    (ssh / "people").mkdir(parents=True)
+    save(ssh / "people/carl", "one\ntwo\n")
+    save(ssh / "revoked", "")
+    save(ssh / "sshd_config", "AuthorizedKeysFile /etc/ssh/people/%u\nRevokedKeys /etc/ssh/revoked\n")
+    with _syncing(cluster, cluster.nodes[:1], "--stages ask,all", "ssh") as (machine,):
+        save(ssh / "main", "1")
+        save(ssh / "revoked", "stolen\n")
+        machine.wait_for("ssh/revoked", "stolen\n")
+        _rollout(cluster, "plan /ssh --stages ask,all --approval-timeout 1s")
+        revision = _wait_state(cluster, "reverted")["revision"]
+        save(ssh / "people/carl", "one\n")
+        machine.wait_for("ssh/people/carl", "one\n")
+        status = _plan(cluster)
+        expect((status["state"], status["revision"]) == ("reverted", revision), f"the plan is unchanged: {status}")
+        expect((ssh / "revoked").read_text() == "stolen\n" and machine.text("ssh/main") == "0", "only main is back")
+
+
+def a_power_failure_does_not_end_a_rollout(cluster):
+    check = "! grep bad /etc/app/main || { echo >>$ROOT/runs; until test -e $ROOT/go; do sleep 0.2; done; false; }"
+    with _syncing(cluster, cluster.nodes[2:], "--stages 1,all", options=f"--staged --check '{check}'") as (machine,):
+        runs = machine.root / "runs"
+        save(cluster[1] / "app/main", "bad")
+        until(runs.exists, ARRIVAL_SECONDS, "the check runs")
+        machine.reboot().node.kill()
+        runs.unlink()
+        cluster.start()
+        machine.serve()
+        until(runs.exists, ARRIVAL_SECONDS, "the check runs again")
+        expect("stage 1 of 2" in _rollout(cluster, "--wait --timeout 2s /app", status=1), "the stage continues")
+        (machine.root / "go").touch()
+        _wait_state(cluster, "reverted")
+
+
+def a_plan_works_for_a_nested_key(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages 1,all", "prod/50%/app", "--staged") as (machine,):
+        save(cluster[1] / "prod/50%/app/main", "1")
+        machine.wait_for("prod/50%/app/main", "1")
+        expect(_wait_state(cluster, "idle")["path"] == "/prod/50%/app", "the plan is listed")
+
+
+def a_restore_of_everything_is_staged(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages ask,all") as (machine,):
+        planned = _plan(cluster)
+        save(cluster[1] / "app/main", "1")
+        _rollout(cluster, "promote --all /app")
+        machine.wait_for("app/main", "1")
+        for revision in (planned["revision"], planned["plan"]["good"]["revision"]):
+            cluster[1].etcfs("restore", "--yes", "--at", str(revision), "/")
+            _wait_state(cluster, "approval")
+            _rollout(cluster, "abort /app")
+        revision = _plan(cluster)["revision"]
+        cluster[1].etcfs("del", "--recursive", "/etcfs-rollouts")
+        cluster[1].etcfs("restore", "--yes", "--at", str(revision), "/")
+        expect(_plan(cluster)["state"] == "idle" and machine.text("app/main") == "1", "a deleted plan is restored")
+
+
+def a_local_problem_does_not_revert_a_good_change(cluster):
+    works = "'test ! -e $ROOT/stopped && ! grep fatal /etc/app/main'"
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all",
+                  options=f"{OPTIONS} --reload {works} --test {works}") as (stopped, edited):
+        (stopped.root / "stopped").touch()
+        save(cluster[1] / "app/new", "1")
+        expect(_wait_state(cluster, "approval")["plan"]["machines"] == ["n1", "n2"], "n2 has replaced n1")
+        edited.sh("echo fatal >app/main")
+        until(lambda: re.search("n2 .* check_failed", _rollout(cluster, "--timeout 1s /app", status=1)),
+              ARRIVAL_SECONDS, "the edit has failed")
+        _rollout(cluster, "plan /app --stages 1,ask,all --approval-timeout 1s")
+        said = _wait_state(cluster, "reverted")["text"]
+        expect("not approved in time" in said, f"the coordinator has not blamed the change: {said}")
 
 
 def an_observer_can_only_stop_a_rollout(cluster):
