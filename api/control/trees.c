@@ -547,6 +547,8 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	if (err != ERR_OK)
 		return err;
 	planned_begin(call, planned, path);
+	if (path.size == 0 && import != NULL && import->leaves_leased) /* a restore from a backup */
+		planned->tree.spares = restore_spares_plan;
 	planned->at_revision = kv_view_revision(planned->tree.view);
 	const struct tree_apply asked = {.wants = wants,
 	                                 .count = request->n_files,

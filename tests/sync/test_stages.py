@@ -176,12 +176,18 @@ def a_plan_works_for_a_nested_key(cluster):
 
 def a_restore_of_everything_is_staged(cluster):
     with _syncing(cluster, cluster.nodes[:1], "--stages ask,all") as (machine,):
+        backup = machine.root / "backup"
+        _rollout(cluster, "plan --remove /app")
+        cluster[1].etcfs("backup", f"{backup}.unplanned")
+        _rollout(cluster, "plan /app --stages ask,all")
+        cluster[1].etcfs("backup", str(backup))
         planned = _plan(cluster)
         save(cluster[1] / "app/main", "1")
         _rollout(cluster, "promote --all /app")
         machine.wait_for("app/main", "1")
-        for revision in (planned["revision"], planned["plan"]["good"]["revision"]):
-            cluster[1].etcfs("restore", "--yes", "--at", str(revision), "/")
+        for source in (f"--at={planned['revision']}", f"--at={planned['plan']['good']['revision']}",
+                       f"--from={backup}", f"--from={backup}.unplanned"):
+            cluster[1].etcfs("restore", "--yes", source, "/")
             _wait_state(cluster, "approval")
             _rollout(cluster, "abort /app")
         revision = _plan(cluster)["revision"]
