@@ -145,6 +145,7 @@ libapi_control_a_SOURCES = \
 	api/control/profiles.c \
 	api/control/observers.c api/control/observers.h \
 	api/control/rollout.c \
+	api/control/dial_back.c api/control/dial_back.h \
 	api/control/rosters.c api/control/rosters.h \
 	api/control/rows.c api/control/rows.h \
 	api/control/scope.h \

@@ -14,6 +14,7 @@ libbase_a_SOURCES = \
 	base/container.h \
 	base/crc32c.c base/crc32c.h \
 	base/cursor.c base/cursor.h \
+	base/dial.c base/dial.h \
 	base/directory.c base/directory.h \
 	base/err.c base/err.h \
 	base/file.c base/file.h \

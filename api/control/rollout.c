@@ -7,11 +7,14 @@
  *
  * Observers are too many for one answer. A voter collects their reports (replica/upstream/counting.h), and the command
  * reads them in pages.
+ *
+ * The same call and messages carry the requests of api/control/dial_back.h.
  */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/control/dial_back.h"
 #include "api/control/followers.h"
 #include "api/control/observers.h"
 #include "api/control/rows.h"
@@ -56,6 +59,7 @@ struct rollouts {
 	} asked[ROLLOUT_ASKED_MAX];
 	size_t asked_count; /* of all times */
 	uint64_t reader_asked_ms;
+	struct dial_backs dial_backs;
 	atomic_size_t inbox_count;
 };
 
@@ -157,6 +161,10 @@ static void rollouts_reply(struct rollouts *rollouts, const struct replica_inqui
 	const Etcfs__Control__RolloutRequest *request = (const Etcfs__Control__RolloutRequest *)message;
 	if (request->path.len > LIMIT_KEY_BYTES)
 		return;
+	if (request->dial_back) {
+		dial_back_begin(&rollouts->dial_backs, inquiry);
+		return;
+	}
 	struct replica_inquiry reply = {.member = inquiry->member, .ticket = inquiry->ticket, .is_reply = true};
 	enum asker asker =
 	    replica_is_reader(rollouts->service->replica, inquiry->member) ? ASKER_READER : ASKER_TRUSTED;
@@ -224,12 +232,12 @@ static void gather_time_out(struct tick *tick, uint64_t now_ns)
 		gather_finish_page(gather, BYTES_NONE);
 }
 
-static struct gather *gather_new(struct rpc_call *call)
+static struct gather *gather_new(struct rpc_call *call, uint64_t timeout_ms)
 {
 	struct gather *gather = call->state = arena_zero(&call->arena, 1, sizeof *gather);
 	*gather = (struct gather){.call = call, .timeout.run = gather_time_out, .ticket = random_from_system()};
 	LIST_INSERT_HEAD(&call->service->rollouts->gathers, gather, next);
-	ticks_add_at(call->service->ticks, &gather->timeout, clock_steady_ns() + ROLLOUT_REPLIES_MS * CLOCK_NS_PER_MS);
+	ticks_add_at(call->service->ticks, &gather->timeout, clock_steady_ns() + timeout_ms * CLOCK_NS_PER_MS);
 	return gather;
 }
 
@@ -281,12 +289,14 @@ static void gather_begin(struct rpc_call *call)
 	}
 	if (request->revision == 0)
 		request->revision = status.revision;
-	struct gather *gather = gather_new(call);
+	struct gather *gather = gather_new(call, request->dial_back ? DIAL_BACK_REPLY_MS : ROLLOUT_REPLIES_MS);
 	gather->response = rpc_answer_bare(call);
 	gather->response->machines = arena_zero(&call->arena, status.member_count, sizeof(void *));
 	gather->response->may_have_observers = status.may_have_observers;
+	/* A read-only member must not be able to veto a change by reporting that it cannot connect. */
 	for (size_t at = 0; at < status.member_count; at++)
-		gather_ask(gather, &status.members[at]);
+		if (!request->dial_back || !(status.members[at].self || status.members[at].reads_only))
+			gather_ask(gather, &status.members[at]);
 	gather_finish_if_whole(gather);
 }
 
@@ -303,7 +313,7 @@ void control_observers(struct rpc_call *call)
 		rpc_fail(call, err);
 		return;
 	}
-	struct gather *gather = gather_new(call);
+	struct gather *gather = gather_new(call, ROLLOUT_REPLIES_MS);
 	if (replica_list_observers(call->service->replica, gather->ticket, &query) != ERR_OK)
 		gather_finish_page(gather, BYTES_NONE);
 }
@@ -314,7 +324,9 @@ void control_rollout(struct rpc_call *call)
 	enum err err = control_check_size(call, request->path.len);
 	request->base.n_unknown_fields = 0; /* it is passed on, and must stay small */
 	request->roster = NULL;
-	if (err == ERR_OK)
+	if (err == ERR_OK && request->dial_back)
+		gather_begin(call);
+	else if (err == ERR_OK)
 		rpc_barrier(call, gather_begin);
 	else
 		rpc_fail(call, err);
@@ -399,7 +411,7 @@ void rollouts_heard(void *argument, const struct replica_inquiry *inquiry)
 struct rollouts *rollouts_new(const struct service *service)
 {
 	struct rollouts *rollouts = memory_new(sizeof *rollouts);
-	rollouts->service = service;
+	rollouts->service = rollouts->dial_backs.service = service;
 	return rollouts;
 }
 

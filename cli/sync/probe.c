@@ -2,7 +2,6 @@
 #include "cli/sync/probe.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -12,8 +11,9 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/url.h"
-#include "cli/sync/cluster.h"
+#include "base/dial.h"
+#include "base/proto.h"
+#include "cli/sync/cluster_call.h"
 
 enum {
 	PROBE_INTERVAL_MS = 1000,
@@ -52,28 +52,6 @@ static struct shell_result probe_run_tests(const struct synced *synced, const st
 
 /* ---- the connection to the cluster ---- */
 
-static bool probe_connects(const char *text, struct arena *arena)
-{
-	const struct timeval timeout = {PROBE_CONNECT_MS / 1000, PROBE_CONNECT_MS % 1000 * 1000L};
-	struct addrinfo *found;
-	struct problem ignored;
-	struct url url;
-	bool connects = false;
-	if (url_parse(text, "", arena, &url, &ignored) != ERR_OK ||
-	    getaddrinfo(url.host, url.port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0)
-		return false;
-	for (const struct addrinfo *address = found; address != NULL && !connects; address = address->ai_next) {
-		int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-		if (fd < 0)
-			continue;
-		setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-		connects = connect(fd, address->ai_addr, address->ai_addrlen) == 0;
-		close(fd);
-	}
-	freeaddrinfo(found);
-	return connects;
-}
-
 /* The URLs of the members with which this member has a working connection, including its own. */
 static struct setting_list probe_list_peers(const Etcfs__Control__StatusResponse *status, struct arena *arena)
 {
@@ -84,6 +62,36 @@ static struct setting_list probe_list_peers(const Etcfs__Control__StatusResponse
 	return setting_list(urls, arena);
 }
 
+/* Asks the other members to connect to this one. The revision keeps a 0.3.0 member from querying its followers. */
+static const Etcfs__Control__RolloutResponse *probe_dial_back(const struct invocation *invocation, struct arena *arena)
+{
+	static const Etcfs__Control__RolloutResponse nobody = ETCFS__CONTROL__ROLLOUT_RESPONSE__INIT;
+	const Etcfs__Control__RolloutRequest request = {
+	    .base = PROTO_BASE(etcfs__control__rollout_request), .revision = INT64_MAX, .dial_back = true};
+	const struct cluster_call call = {"rollout", &request.base, false, arena};
+	const Etcfs__Control__RolloutResponse *response;
+	struct cluster cluster;
+	struct problem ignored;
+	if (cluster_open(invocation, arena, &cluster, &ignored) != ERR_OK)
+		return &nobody;
+	if (cluster.status->observing != NULL || cluster_ask(&cluster, &call, &response, &ignored) != ERR_OK)
+		response = &nobody;
+	cluster_close(&cluster);
+	return response;
+}
+
+static Etcfs__Control__DialResult probe_dial_result(const Etcfs__Control__Machine *machine)
+{
+	return machine->report != NULL ? machine->report->dial_result : ETCFS__CONTROL__DIAL_RESULT__not_dialed;
+}
+
+static void probe_add_peer(struct probe_result *result, const char *peer)
+{
+	size_t size = strlen(result->peers);
+	if (size + strlen(peer) + 1 < sizeof result->peers)
+		snprintf(result->peers + size, sizeof result->peers - size, "%s,", peer);
+}
+
 static void probe_find_peers(const struct invocation *invocation, struct probe_result *result, struct arena *arena)
 {
 	struct cluster cluster;
@@ -92,10 +100,38 @@ static void probe_find_peers(const struct invocation *invocation, struct probe_r
 		return;
 	cluster_close(&cluster);
 	const struct setting_list urls = probe_list_peers(cluster.status, arena);
-	for (size_t at = 0, size = 0; at < urls.count; at++)
-		if (size + strlen(urls.words[at]) + 1 < sizeof result->peers && probe_connects(urls.words[at], arena))
-			size +=
-			    (size_t)snprintf(result->peers + size, sizeof result->peers - size, "%s,", urls.words[at]);
+	for (size_t at = 0; at < urls.count; at++)
+		if (dial_any(urls.words[at], PROBE_CONNECT_MS))
+			probe_add_peer(result, urls.words[at]);
+	const Etcfs__Control__RolloutResponse *response = probe_dial_back(invocation, arena);
+	for (size_t at = 0; at < response->n_machines; at++)
+		if (probe_dial_result(response->machines[at]) == ETCFS__CONTROL__DIAL_RESULT__connected)
+			probe_add_peer(result, arena_format(arena, "from %s", response->machines[at]->name));
+}
+
+/* False: none of the members that could connect in the baseline has replied, and *failure is unchanged. */
+static bool probe_check_inbound(const struct invocation *invocation, const char *peers, struct arena *arena,
+                                const char **failure)
+{
+	if (peers == NULL || strstr(peers, "from ") == NULL)
+		return true;
+	const Etcfs__Control__RolloutResponse *response = probe_dial_back(invocation, arena);
+	bool has_reply = false;
+	for (size_t at = 0; at < response->n_machines; at++) {
+		const Etcfs__Control__Machine *machine = response->machines[at];
+		if (strstr(peers, arena_format(arena, "from %s,", machine->name)) == NULL)
+			continue;
+		if (probe_dial_result(machine) == ETCFS__CONTROL__DIAL_RESULT__not_connected) {
+			*failure = arena_format(
+			    arena, "member %s could no longer open new connections to this machine's peer port",
+			    machine->name);
+			return true;
+		}
+		has_reply |= probe_dial_result(machine) == ETCFS__CONTROL__DIAL_RESULT__connected;
+	}
+	if (has_reply)
+		*failure = NULL;
+	return has_reply;
 }
 
 /* Most firewalls let established connections through, so a rule that blocks a peer would only take effect at the next
@@ -117,7 +153,7 @@ static const char *probe_check_contact(const struct invocation *invocation, cons
 	const struct setting_list urls = probe_list_peers(cluster.status, arena);
 	for (size_t at = 0; at < urls.count && job->peers != NULL; at++)
 		if (strstr(job->peers, arena_format(arena, "%s,", urls.words[at])) != NULL &&
-		    !probe_connects(urls.words[at], arena))
+		    !dial_any(urls.words[at], PROBE_CONNECT_MS))
 			return arena_format(arena, "this machine could no longer open new connections to %s",
 			                    urls.words[at]);
 	return NULL;
@@ -129,10 +165,13 @@ static const char *probe_wait_for_contact(const struct invocation *invocation, c
 	uint64_t now_ms = clock_steady_ms(), until_ms = now_ms + PROBE_CONTACT_MS;
 	if (now_ms < began_ms + PROBE_SETTLE_MS)
 		poll(NULL, 0, (int)(began_ms + PROBE_SETTLE_MS - now_ms));
-	for (;; poll(NULL, 0, PROBE_INTERVAL_MS)) {
+	for (const char *inbound = NULL;; poll(NULL, 0, PROBE_INTERVAL_MS)) {
 		const char *failure = probe_check_contact(invocation, synced, job, began_ms, arena);
-		if (failure == NULL || clock_steady_ms() >= until_ms)
-			return failure;
+		if (failure == NULL && probe_check_inbound(invocation, job->peers, arena, &inbound) && inbound == NULL)
+			return NULL;
+		/* Silence is not a failure, but the firewall may be dropping the replies, so check contact again. */
+		if (clock_steady_ms() >= until_ms)
+			return failure ?: inbound ?: probe_check_contact(invocation, synced, job, began_ms, arena);
 	}
 }
 

@@ -20,7 +20,7 @@ struct probe_job {
 	enum probe_kind kind;
 	uint64_t serial;
 	bool needs_contact;
-	const char *peers;          /* that must still accept new connections; NULL: none */
+	const char *peers;          /* the baseline's connections, which must still work; NULL: none */
 	struct shell_result reload; /* if it has failed, the tests do not run */
 };
 
@@ -31,8 +31,9 @@ struct probe_result {
 	bool has_lost_contact;
 	char failure[PROBE_TEXT_BYTES]; /* "": it has passed */
 	char output[CAPTURE_BYTES_MAX + PROBE_TEXT_BYTES];
-	char
-	    peers[PROBE_TEXT_BYTES]; /* of a baseline: the URLs that accept new connections, each followed by a comma */
+	/* Of a baseline: each URL that accepts new connections, and "from NAME" for each member that can connect to
+	 * this one. A comma follows each entry. */
+	char peers[4 * PROBE_TEXT_BYTES];
 };
 
 struct probe {

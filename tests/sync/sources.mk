@@ -19,6 +19,7 @@ SYNC_TESTS = \
 	tests/sync/test_users.py
 SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \
+	tests/sync/test_firewall_long.py \
 	tests/sync/test_random_long.sh
 TESTS += $(SYNC_TESTS)
 LONG_TESTS += $(SYNC_TESTS_LONG)
