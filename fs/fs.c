@@ -74,7 +74,8 @@ static uint64_t fs_follow_writing(struct fs *fs, const struct kv_change *change,
 	uint64_t file = fs_written_id(change, note);
 	if (file == 0)
 		return 0;
-	writing_ended(&fs->writing, change->proposer, file);
+	if (writing_ended(&fs->writing, change->proposer, file))
+		node_set_awaited(fs->nodes, file, false);
 	if (is_open && writing_is_closed(&fs->writing, change->proposer, file, change->index, clock_steady_ns()))
 		note->kind = note->kind == NOTE_WRITING ? NOTE_WRITE : NOTE_CREATE;
 	return note_is_of_open(note) ? file : 0;
@@ -129,6 +130,8 @@ static void fs_follow(struct fs *fs, const struct kv_change *change)
 	replay_changing(fs->replay, change, note, fs_is_own(fs, note) ? REPLAY_OWN : REPLAY_REMOTE);
 	node_follow(fs->nodes, change, note, fs_node_deleted, fs);
 	replay_changed(fs->replay);
+	if (open_file != 0)
+		node_set_awaited(fs->nodes, open_file, true);
 	/* Only now may a report close the file: its events are queued, and a new file has its node. */
 	if (open_file != 0 &&
 	    !writing_goes_on(&fs->writing, change->proposer, open_file, change->index, clock_steady_ns()))

@@ -141,6 +141,14 @@ static void nodes_unpin(struct fs *fs, struct node **nodes, size_t count)
 	free(nodes);
 }
 
+static void takeover_keep_awaited(struct fs *fs)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct writing_list awaited = writing_list_awaited(&fs->writing, &arena);
+	for (size_t i = 0; i < awaited.count; i++)
+		node_set_awaited(fs->nodes, awaited.files[i], true);
+}
+
 static bool init_load(struct fs *fs, struct cursor *cursor)
 {
 	struct bytes request = cursor_sized(cursor), answer = cursor_sized(cursor);
@@ -181,6 +189,7 @@ static struct takeover_problem takeover_load(struct fs *fs, struct cursor *curso
 	    last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
 	    (fs->options.reads != FS_READS_OPEN || walks_load(fs, cursor)) && stage_load_doubts(fs, cursor) == ERR_OK &&
 	    writing_load_awaited(&fs->writing, cursor, clock_steady_ns());
+	takeover_keep_awaited(fs);
 	nodes_unpin(fs, nodes, count);
 	if (!whole)
 		return (struct takeover_problem){.reason = "the saved state is damaged"};

@@ -198,12 +198,14 @@ bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, ui
 	return goes_on;
 }
 
-void writing_ended(struct writing *writing, uint64_t member, uint64_t file)
+bool writing_ended(struct writing *writing, uint64_t member, uint64_t file)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
 	const struct writing_file *known = map_find(&writing->files, file);
-	if (known != NULL && known->member == member)
+	bool was_due = known != NULL && known->member == member;
+	if (was_due)
 		file_forget(writing, file);
+	return was_due;
 }
 
 bool writing_receive(struct writing *writing, const struct writing_report *report, uint64_t now_ns)
@@ -260,6 +262,20 @@ void writing_save_awaited(struct writing *writing, struct buffer *buffer)
 		file_save(id, file, buffer);
 	for (size_t i = 0; i < writing->closed.count; i++)
 		file_save(writing->closed.files[i], &(struct writing_file){0}, buffer);
+}
+
+struct writing_list writing_list_awaited(struct writing *writing, struct arena *arena)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&writing->mutex);
+	struct writing_list list = {.capacity = writing->files.count + writing->closed.count};
+	uint64_t id;
+	void *file;
+	list.files = arena_zero(arena, list.capacity + 1, sizeof *list.files);
+	for (size_t at = 0; map_next(&writing->files, &at, &id, &file);)
+		list.files[list.count++] = id;
+	for (size_t i = 0; i < writing->closed.count; i++)
+		list.files[list.count++] = writing->closed.files[i];
+	return list;
 }
 
 bool writing_load_awaited(struct writing *writing, struct cursor *cursor, uint64_t now_ns)

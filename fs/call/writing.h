@@ -102,8 +102,8 @@ bool writing_is_closed(struct writing *writing, uint64_t member, uint64_t file, 
 /* A change at this index of the log says that the member keeps writing the file. False: a later report says that it
  * does not. */
 bool writing_goes_on(struct writing *writing, uint64_t member, uint64_t file, uint64_t index, uint64_t now_ns);
-/* The member has saved the file again, so no close is due for its earlier change. */
-void writing_ended(struct writing *writing, uint64_t member, uint64_t file);
+/* The member has saved the file again, so no close is due for its earlier change. False: none was due. */
+bool writing_ended(struct writing *writing, uint64_t member, uint64_t file);
 /* The member's status came. True: writing_take() has something to return. */
 bool writing_receive(struct writing *writing, const struct writing_report *report, uint64_t now_ns);
 /* The next file that another member has closed, and whose watchers here must get the close. 0: none. */
@@ -111,5 +111,7 @@ uint64_t writing_take(struct writing *writing, uint64_t now_ns);
 
 /* The closes that watchers still wait for, for the next daemon (takeover.h). They fill the rest of the cursor. */
 void writing_save_awaited(struct writing *writing, struct buffer *buffer);
+/* The files whose close is due or still to come. The list is in the arena. */
+struct writing_list writing_list_awaited(struct writing *writing, struct arena *arena);
 /* False: they are damaged. */
 bool writing_load_awaited(struct writing *writing, struct cursor *cursor, uint64_t now_ns);

@@ -416,6 +416,19 @@ void node_unpin(struct node_table *table, struct node *node)
 	node_unpin_locked(table, node);
 }
 
+void node_set_awaited(struct node_table *table, uint64_t record_id, bool is_awaited)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
+	struct node *node = map_find(&table->by_record, record_id);
+	if (node == NULL || node->is_awaited == is_awaited)
+		return;
+	node->is_awaited = is_awaited;
+	if (is_awaited)
+		node->pins++;
+	else
+		node_unpin_locked(table, node);
+}
+
 void node_count_lookup(struct node_table *table, struct node *node)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);

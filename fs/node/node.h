@@ -94,6 +94,9 @@ void node_unpin(struct node_table *table, struct node *node); /* may free it; NU
 /* Counts one more reference of the kernel. Call it before the reply, and call node_forget() if the reply failed. */
 void node_count_lookup(struct node_table *table, struct node *node);
 void node_forget(struct node_table *table, uint64_t id, uint64_t count);
+/* While another member is writing a file, its node stays even if the kernel forgets it, because the event of the close
+ * needs the file's name. The calls are not counted. A record without a node is ignored. */
+void node_set_awaited(struct node_table *table, uint64_t record_id, bool is_awaited);
 /* The kernel is told the node's attributes now, for a program. */
 void node_set_asked(struct node *node);
 /* The state of the node in the caches of the kernel: see fs/call/cache.h. */

@@ -23,9 +23,9 @@ struct node {
 	struct node_staging staging;
 	struct stage *stage;
 	struct listing *listing;
-	struct node *place_next;   /* in its slot of by_place */
-	struct node *suspect_next; /* in the table's list of suspects */
-	bool is_suspect;
+	struct node *place_next;     /* in its slot of by_place */
+	struct node *suspect_next;   /* in the table's list of suspects */
+	bool is_suspect, is_awaited; /* each has a pin */
 };
 
 struct node_table {

@@ -413,7 +413,7 @@ void replay_changed(struct replay *replay)
 	arena_fini(&replay->prepared_keys);
 }
 
-void replay_closed(struct replay *replay, uint64_t record_id)
+static void replay_queue_close(struct replay *replay, uint64_t record_id)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct node_table *nodes = replay->options.nodes;
@@ -435,4 +435,10 @@ void replay_closed(struct replay *replay, uint64_t record_id)
 	else if (prepared != NULL)
 		step_free(replay, prepared->step);
 	free(prepared);
+}
+
+void replay_closed(struct replay *replay, uint64_t record_id)
+{
+	replay_queue_close(replay, record_id);
+	node_set_awaited(replay->options.nodes, record_id, false);
 }

@@ -348,8 +348,9 @@ def a_close_is_reported_after_a_restart_in_place(cluster):
             file.write(b"all")
             os.fsync(file)
             yield
-            restart(cluster[2])
-            restart(cluster[2])
+            for _ in range(2):
+                sh(f"mount --internal-only -o remount '{cluster[2].mount}'")  # the kernel forgets the unused file
+                restart(cluster[2])
 
     for name in ("file", "new"):
         _closes_with_its_writer(cluster, restarting, name)
