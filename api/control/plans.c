@@ -245,6 +245,19 @@ static const char *plans_path_of(struct bytes key, struct arena *arena)
 	return is_plan ? path : NULL;
 }
 
+/* Such a plan has no effect, but the administrator may be relying on it. */
+static Etcfs__Control__PlanStatus *plans_describe_unprotected(const char *path, struct arena *arena)
+{
+	Etcfs__Control__PlanStatus *status = arena_take(arena, sizeof *status);
+	etcfs__control__plan_status__init(status);
+	status->path = (char *)path;
+	status->state = (char *)"invalid";
+	status->text =
+	    (char *)"changes are not staged, because users other than root can modify the plan; delete it from "
+	            "the directory " CONTROL_PLANS ", and create it again";
+	return status;
+}
+
 enum err plans_list(struct kv_view *view, struct bytes path, struct arena *arena,
                     Etcfs__Control__PlansResponse *ret_list)
 {
@@ -258,10 +271,12 @@ enum err plans_list(struct kv_view *view, struct bytes path, struct arena *arena
 		const char *planned = plans_path_of(found.records[at].key, arena);
 		if (planned == NULL || !scope_overlaps(bytes_of_string(planned), path))
 			continue;
-		enum err err = plans_find(view, planned, range.revision, arena, &ret_list->plans[ret_list->n_plans]);
-		if (err != ERR_OK && err != ERR_NOT_FOUND)
+		Etcfs__Control__PlanStatus **status = &ret_list->plans[ret_list->n_plans++];
+		enum err err = plans_find(view, planned, range.revision, arena, status);
+		if (err == ERR_NOT_FOUND)
+			*status = plans_describe_unprotected(planned, arena);
+		else if (err != ERR_OK)
 			return err;
-		ret_list->n_plans += err == ERR_OK;
 	}
 	return ERR_OK;
 }

@@ -10,7 +10,8 @@
 
 enum { PLANS_MAX = 64 };
 
-/* The plans at, above and below a path, with the fingerprints of their files. Everything is in the arena. */
+/* The plans at, above and below a path, with the fingerprints of their files. Everything is in the arena. A plan
+ * that users other than root could change is listed as invalid. */
 enum err plans_list(struct kv_view *view, struct bytes path, struct arena *arena,
                     Etcfs__Control__PlansResponse *ret_list) MUST_USE;
 /* The plan of exactly this path, as it was at a revision. ERR_NOT_FOUND. */

@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from lib.harness import expect, save, until
+from lib.harness import expect, fetch, save, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -18,6 +18,15 @@ from lib.synced import ARRIVAL_SECONDS, Machine
 from mount.commands.terminal import typed
 
 OPTIONS = "--staged --check '! grep -rs bad /etc/app /etc/ssh'"
+
+
+class _Site(ObservedCluster):
+    """n2 has a status page."""
+
+    def start(self):
+        if "listen_metrics_urls" not in self[2].options:
+            self[2].options["listen_metrics_urls"] = f"http://127.0.0.1:{self.more_ports.take()}"
+        super().start()
 
 
 def _rollout(cluster, words, status=0):
@@ -81,6 +90,7 @@ def a_change_waits_for_approval(cluster):
         expect("1 of 3 done; /app: stage 2 of 3: waiting for approval" in said, f"on a terminal: {said}")
         until(lambda: "1 rollout in progress" in cluster[2].etcfs("health", status=None), ARRIVAL_SECONDS, "health")
         expect(Metrics(cluster[2]).value("etcfs_rollouts_running") == 1, "the metric counts it")
+        expect("1 rollout in progress" in fetch(cluster[2].options["listen_metrics_urls"]), "the status page shows it")
         _wait_findings(cluster)
         expect("during a rollout" in _rollout(cluster, "plan --remove /app", status=1), "removing would release it")
         save(cluster[1] / "app/main", "2")
@@ -327,6 +337,8 @@ def only_sound_plans_of_root_count(cluster):
         _wait_state(cluster, "approval")
         os.chown(plan, 1000, 1000)
         machine.wait_for("app/main", "1")
+        _wait_findings(cluster, "rollout_stopped")
+        expect("changes are not staged" in _rollout(cluster, "plan"), "the list explains why")
         os.chown(plan.parent, 1000, 1000)
         expect("other than root" in _rollout(cluster, "plan /app --stages all", status=1), "nor can it get a new plan")
         os.chown(plan.parent, 0, 0)
@@ -336,4 +348,4 @@ def only_sound_plans_of_root_count(cluster):
 
 
 if __name__ == "__main__":
-    run(ObservedCluster(3), *cases_in(sys.modules[__name__]))
+    run(_Site(3), *cases_in(sys.modules[__name__]))
