@@ -66,6 +66,25 @@ static struct takeover_problem terms_compare(struct fs *fs, struct cursor *curso
 
 /* ---- handing over ---- */
 
+/* The kernel repeats a call only once after ESTALE. If 0.2.0 comes next, it must know which threads may be on their
+ * second walk, and how far they have come. Otherwise it would answer ESTALE again, and the program would see it. */
+static void walks_save(struct fs *fs, struct buffer *buffer)
+{
+	enum { WALK_IS_SECOND = 1 };
+	for (size_t slot = 0; slot < LAST_NODES_THREADS; slot++) {
+		const struct last_nodes_thread stale = last_nodes_slot(&fs->last_stale, slot);
+		const struct last_nodes_thread reached = last_nodes_slot(&fs->last_getattr, slot);
+		if (stale.thread <= 0 || stale.node == 0)
+			continue;
+		buffer_put_u32(buffer, (uint32_t)stale.thread);
+		buffer_put_u8(buffer, WALK_IS_SECOND);
+		buffer_put_u64(buffer, reached.thread == stale.thread ? reached.node : 0);
+		buffer_put_u64(buffer, stale.set_ns);
+		buffer_put_u64(buffer, 0); /* the system call is unknown */
+	}
+	buffer_put_u32(buffer, 0);
+}
+
 static void takeover_save(struct fs *fs, struct buffer *buffer)
 {
 	terms_save(fs, buffer);
@@ -80,7 +99,7 @@ static void takeover_save(struct fs *fs, struct buffer *buffer)
 	replay_save(fs->replay, buffer);
 	last_lookups_save(&fs->last_lookups, buffer);
 	if (fs->options.reads == FS_READS_OPEN)
-		buffer_put_u32(buffer, 0); /* see walks_load() */
+		walks_save(fs, buffer);
 	stage_save_doubts(fs, buffer);
 	if (kv_cluster_version(fs->kv) < KV_CLUSTER_WHY) /* 0.2.0 may come next, and would refuse the rest */
 		return;
