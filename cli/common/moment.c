@@ -17,6 +17,7 @@
 
 enum moment_zone { MOMENT_LOCAL, MOMENT_UTC };
 enum { MOMENT_ZONE_STEP_S = 15 * 60 }; /* time zones differ by multiples of this */
+enum { MOMENT_DAY_S = 24 * 60 * 60 };
 
 /* Runs date(1) on the text. The result is empty if date cannot read it. */
 static void moment_ask_date(const char *text, enum moment_zone zone, char *ret_ns, size_t size_max)
@@ -103,7 +104,8 @@ static void moment_say_zone(const char *text, int64_t time_ns, struct arena *are
 	}
 	moment_ask_date(text, MOMENT_UTC, digits, sizeof digits);
 	int64_t utc_s = strtoll(digits, NULL, 10) / (int64_t)CLOCK_NS_PER_S;
-	if (utc_s > 0 && llabs(utc_s - time_s) > MOMENT_ZONE_STEP_S / 2)
+	/* "04:07 UTC" names its zone, but the two results are a day apart while the local date is not that of UTC. */
+	if (utc_s > 0 && (llabs(utc_s - time_s) + MOMENT_ZONE_STEP_S / 2) % MOMENT_DAY_S >= MOMENT_ZONE_STEP_S)
 		command_fail(EXIT_OK, "note: '%s' has no time zone, so local time is assumed: %s", text, local.text);
 }
 

@@ -54,7 +54,8 @@ def a_time_without_a_zone_says_which_one_is_assumed(cluster):
         expect(text in note("EAST-5", when), f"{when}: {note('EAST-5', when)}")
         expect(note("UTC0", when) == "", f"{when} is unambiguous on a machine in UTC")
     for when in ("2020-01-02T04:07:14Z", "2020-01-02 04:07+01:00", "04:07 UTC", "-10m", "10m ago", "1 hour ago", "1"):
-        expect(note("EAST-5", when) == "", f"{when} is unambiguous")
+        for zone in ("EAST-14", "WEST+12"):  # at any time, at least one of them has a different date than UTC
+            expect(note(zone, when) == "", f"{when} is unambiguous in {zone}")
 
 
 def now_has_the_newest_save(cluster):
