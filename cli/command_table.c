@@ -339,8 +339,8 @@ const struct command commands[] = {
      "  etcfs rollout abort /nginx\n",
      command_rollout_abort},
     {"Your /etc", "rollout ack", "PATH", 1, 1, "t", "acknowledge that a change was reverted",
-     "After an automatic revert, etcfs health warns and etcfs rollout --wait fails until a new change\n"
-     "of PATH passes all stages, or until you run this command.\n"
+     "After an automatic revert, etcfs health warns and etcfs rollout --wait fails until a new version\n"
+     "of a reverted file passes all stages, or until you run this command.\n"
      "\n"
      "Example\n"
      "  etcfs rollout ack /nginx\n",

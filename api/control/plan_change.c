@@ -16,7 +16,7 @@
 #include "base/visible.h"
 #include "store/subtree/publish.h"
 
-enum { PLAN_BYTES_MAX = 1 << 20 };
+enum { PLAN_BYTES_MAX = 1 << 20, PLAN_REVERTED_KEYS_MAX = 32 };
 
 enum err control_plans(struct rpc_call *call, struct kv_view *view, void *answer)
 {
@@ -31,6 +31,7 @@ struct plan_change {
 	struct bytes message; /* the caller's */
 	/* Of the present attempt, in call->scratch: */
 	struct tree_plan tree;
+	bool has_finished;                 /* the plan is idle, and its last change was not reverted */
 	Etcfs__Control__PlanStatus status; /* with the plan to store */
 	Etcfs__Control__Plan plan;
 };
@@ -104,9 +105,37 @@ static const char *change_revert(struct plan_change *change)
 		return obstacle;
 	}
 	plan->failure->is_reverted = true;
+	plan->failure->keys = arena_zero(change->tree.arena, PLAN_REVERTED_KEYS_MAX, sizeof *plan->failure->keys);
+	plan->failure->n_keys = 0;
+	for (size_t at = 0; at < change->tree.change_count && at < PLAN_REVERTED_KEYS_MAX; at++)
+		plan->failure->keys[plan->failure->n_keys++] = proto_data(change->tree.changes[at].key);
 	stages_end(plan, plan->good);
 	change->status.current = plan->good;
 	return NULL;
+}
+
+/* Whether one of the reverted files has changed again, which is taken to be the corrected version. */
+static bool change_corrects(struct plan_change *change, const Etcfs__Control__StageFailure *failure)
+{
+	struct tree_plan *tree = &change->tree;
+	for (size_t at = 0; at < failure->n_keys; at++) {
+		const Etcfs__Control__Plan file = {
+		    .path = arena_dup_string(tree->arena, scope_trim(proto_bytes(failure->keys[at])))};
+		Etcfs__Control__Fingerprint *then, *now;
+		if (plans_fingerprint(tree->view, &file, failure->good_revision, tree->arena, &then) == ERR_OK &&
+		    plans_fingerprint(tree->view, &file, kv_view_revision(tree->view), tree->arena, &now) == ERR_OK &&
+		    strcmp(then->hash, now->hash) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* A change to other files, such as a renewed certificate, must not hide a revert that nobody has noticed yet. */
+static void change_keep_revert(struct plan_change *change, Etcfs__Control__StageFailure *failure)
+{
+	if (change->plan.failure == NULL && failure != NULL && failure->is_reverted && !failure->is_acknowledged &&
+	    !change_corrects(change, failure))
+		change->plan.failure = failure;
 }
 
 /* ---- the administrator's commands ---- */
@@ -369,7 +398,7 @@ static void change_set_message(struct plan_change *change)
 		text = "the plan was saved";
 	else if (change->request->action == ETCFS__CONTROL__PLAN_ACTION__acknowledge)
 		text = "the revert was acknowledged";
-	else if (change->status.plan != NULL && change->plan.stage == 0 && change->plan.failure == NULL)
+	else if (change->status.plan != NULL && change->has_finished)
 		text = "finished";
 	if (change->message.size == 0 && kv_cluster_version(replica_kv(call->service->replica)) >= KV_CLUSTER_WHY)
 		call->message = bytes_of_string(arena_format(&call->arena, "rollout of %s: %.*s", change->status.path,
@@ -396,6 +425,8 @@ static enum err change_plan(struct plan_change *change)
 	change->plan = found->plan != NULL ? *found->plan : (Etcfs__Control__Plan)ETCFS__CONTROL__PLAN__INIT;
 	change->status.plan = found->plan != NULL ? &change->plan : NULL;
 	TRY(change_decide(change));
+	change->has_finished = change->plan.stage == 0 && change->plan.failure == NULL;
+	change_keep_revert(change, found->plan != NULL ? found->plan->failure : NULL);
 	TRY(profile_list(tree->view, tree->arena, &profiles, &count));
 	for (size_t at = 0; at < count; at++)
 		TRY(change_update_profile(change, profiles[at], key));

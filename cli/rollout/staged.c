@@ -96,6 +96,8 @@ static void status_print_commands(const Etcfs__Control__PlanStatus *status, bool
 	int64_t revision = is_about_revert ? plan->failure->revision : plan->trying->revision;
 	fprintf(stderr, "  to see the change: etcfs diff %" PRId64 " %" PRId64 " %s\n",
 	        is_about_revert ? plan->failure->good_revision : plan->good->revision, revision, path);
+	if (status_is(status, "reverted"))
+		fprintf(stderr, "  to dismiss this:   etcfs rollout ack %s\n", path);
 	if (!is_about_revert && !status_is(status, "running"))
 		fprintf(stderr,
 		        "  to continue:       etcfs rollout promote --revision %" PRId64 " %s\n"

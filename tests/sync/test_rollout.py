@@ -5,6 +5,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import socket
 import struct
@@ -329,7 +330,7 @@ def the_page_stops_a_bad_change_at_the_first_machine(site):
         save(site[2] / "nginx/broken.conf", "")
         said = _rollout(site[3], "--wait /nginx", status=1)
         expect("reverted because it failed on n1: the test" in said and "  | error: 502\\x1b[2J" in said, said)
-        expect("broken.conf" in b.sh(said.split("to see the change: ")[1], status=None), "the command shows the change")
+        expect("broken.conf" in b.sh(re.search("to see the change: (.*)", said)[1], status=None), "it shows the change")
         expect(untouched == [(machine / "nginx").stat().st_mtime_ns for machine in (b, c)], "the others never had it")
         expect(a.text("nginx/broken.conf") is None and not (site[1] / "nginx/broken.conf").exists(), "it is reverted")
         _wait_findings(site[2], [" rollout_reverted"])

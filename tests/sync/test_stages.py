@@ -161,6 +161,20 @@ def a_revocation_is_not_a_rollout(cluster):
         expect((ssh / "revoked").read_text() == "stolen\n" and machine.text("ssh/main") == "0", "only main is back")
 
 
+def only_a_correction_clears_a_revert(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages 1,all") as (machine,):
+        save(cluster[1] / "app/main", "bad")
+        _wait_state(cluster, "reverted")
+        save(cluster[1] / "app/cert", "renewed")
+        machine.wait_for("app/cert", "renewed")
+        _wait_state(cluster, "reverted")
+        _wait_findings(cluster, "rollout_reverted")
+        expect("etcfs rollout ack /app" in _rollout(cluster, "--wait /app", status=1), "it says how to dismiss it")
+        save(cluster[1] / "app/main", "1")
+        _wait_state(cluster, "idle")
+        _wait_findings(cluster)
+
+
 def a_power_failure_does_not_end_a_rollout(cluster):
     check = "! grep bad /etc/app/main || { echo >>$ROOT/runs; until test -e $ROOT/go; do sleep 0.2; done; false; }"
     with _syncing(cluster, cluster.nodes[2:], "--stages 1,all", options=f"--staged --check '{check}'") as (machine,):
