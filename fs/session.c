@@ -52,7 +52,8 @@ static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)
 {
 	struct fs *fs = userdata;
 	size_t kept = backlog_take(fs->backlog, buffer, size);
-	if (kept == 0 && session_has_answered)
+	/* While changes are being committed, the replica needs the CPU, and polling would delay its threads. */
+	if (kept == 0 && session_has_answered && inflight_count(&fs->inflight) == 0)
 		busy_poll(fd);
 	session_has_answered = false;
 	ssize_t got = kept != 0 ? (ssize_t)kept : read(fd, buffer, size);
