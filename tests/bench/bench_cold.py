@@ -111,19 +111,26 @@ def _far(options, builds, local):
                 row("first `ls -lR` of 49 files", lambda node, number: _ms("ls -lR", node / f"listed{number}"), pause)]
 
 
+def _save_by_rename(file, text):
+    """The temporary file is in the parent directory, so that `ls -l` does not find it vanishing."""
+    temporary = file.parent.with_name("temporary")
+    save(temporary, text)
+    temporary.rename(file)
+
+
 def _busy(options, builds, local):
-    def listed(cluster, node, pause, _):
+    def listed(cluster, node, pause, write, _):
         """pause: between two saves; None: nothing is saved."""
         file = cluster.leader() / "busy/d0/f0"
         with contextlib.ExitStack() as writing:
             if pause is not None:
-                writing.callback(Worker(lambda: (save(file, "setting = off\n"), time.sleep(pause))).stop)
+                writing.callback(Worker(lambda: (write(file, "setting = off\n"), time.sleep(pause))).stop)
             time.sleep(CACHE_SECONDS / 4)
             _ms("ls -l", node / "busy/d0")
             return _ms("ls -l", node / "busy/d0")
 
-    def beside(pause):
-        return _medians(options.rounds, [partial(listed, *side, pause) for side in zip(clusters, nodes)])
+    def beside(pause, write=save):
+        return _medians(options.rounds, [partial(listed, *side, pause, write) for side in zip(clusters, nodes)])
 
     def repeated(name):
         return _medians(options.rounds, [lambda _, file=node / name: load("read", file, 1, 0.1)["p50_us"] / 1000
@@ -143,7 +150,10 @@ def _busy(options, builds, local):
         quiet = f"without saves: {short(beside(None)[0])}"
         return [linked, _row(f"`ls -l` of 100 files while one is saved {SAVES_PER_SECOND} times per second",
                              beside(1 / SAVES_PER_SECOND), quiet),
-                _row("the same while one is saved continuously", beside(0), quiet)]
+                _row("the same while one is saved continuously", beside(0), quiet),
+                _row(f"the same while one is replaced by a rename {SAVES_PER_SECOND} times per second",
+                     beside(1 / SAVES_PER_SECOND, _save_by_rename), quiet),
+                _row("the same while one is replaced continuously", beside(0, _save_by_rename), quiet)]
 
 
 def _requests(builds):
