@@ -162,8 +162,7 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync list\n",
      command_sync_list},
-    {"Your /etc", "sync add", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "SCudty",
-     "start syncing a file or directory in /etc",
+    {"Your /etc", "sync add", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "SCudty", "start syncing a file or directory",
      "Run this on each machine. The first one publishes its files: /etc/nginx gets the key /nginx.\n"
      "The others show how theirs differ and ask before replacing them; the old files are saved in\n"
      "/etc/etcfs-sync/.kept. If you decline, the differences are held. In scripts, pass --yes,\n"
@@ -183,6 +182,10 @@ const struct command commands[] = {
      "Files are replaced by an atomic rename, which a bind mount of a single file does not follow:\n"
      "mount the directory into containers. Of a symbolic link, only the link is synced.\n"
      "\n"
+     "A path outside /etc needs --as, and only root may be able to write to its parent directories.\n"
+     "Files such as resolv.conf and pam.d/sshd need --allow-system-file. SSH private keys, etcfs's\n"
+     "own files and a machine's identity are never synced.\n"
+     "\n"
      "--users syncs regular users with their passwords and groups. Memberships in system groups\n"
      "are synced only for --groups. --except then names accounts: debian,admin.\n"
      "\n"
@@ -191,6 +194,7 @@ const struct command commands[] = {
      "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
      "  etcfs sync add /etc/nginx --reload nginx --test 'curl -fsS localhost' --staged\n"
      "  etcfs sync add /etc/nginx --as /staging/nginx --except 'conf.d/local*'\n"
+     "  etcfs sync add /opt/app/conf --as /app\n"
      "  etcfs sync add --users --groups sudo\n",
      command_sync_add},
     {"Your /etc", "sync export", "", 0, 0, "", "print the list of synced paths, for use on a new machine",

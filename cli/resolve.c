@@ -83,17 +83,26 @@ static const char *resolve_slash(const char *word, const char *key, struct arena
 	return wants_slash ? arena_format(arena, "%s/", key) : key;
 }
 
-/* A path that this machine syncs stands for its key. */
+/* The key of a path that this machine syncs. NULL: it does not. */
+static const char *resolve_synced_path(const struct synced_list *list, const char *path, struct arena *arena)
+{
+	for (size_t at = list->count; at-- > 0;)
+		if (list->all[at].mistake == NULL && synced_rest(list->all[at].path, path) != NULL)
+			return arena_format(arena, "%s%s", list->all[at].key, synced_rest(list->all[at].path, path));
+	return NULL;
+}
+
+/* A path that this machine syncs stands for its key. Outside /etc, a word that is also in a synced key is that key. */
 static const char *resolve_synced(const char *word, struct arena *arena)
 {
 	struct synced_list list = {0};
 	struct problem problem;
-	if (synced_rest("/etc", word) == NULL || synced_read(arena, &list, &problem) != ERR_OK)
+	if (word[0] != '/' || synced_read(arena, &list, &problem) != ERR_OK)
 		return word;
-	for (const struct synced *synced = list.all; synced < list.all + list.count; synced++)
-		if (synced->mistake == NULL && synced_rest(synced->path, word) != NULL)
-			return arena_format(arena, "%s%s", synced->key, synced_rest(synced->path, word));
-	return word;
+	for (size_t at = 0; at < list.count && synced_rest("/etc", word) == NULL; at++)
+		if (list.all[at].mistake == NULL && synced_rest(list.all[at].key, word) != NULL)
+			return word;
+	return resolve_synced_path(&list, word, arena) ?: word;
 }
 
 /* The key for a relative path that is not on a mount. NULL: this machine does not sync it. */
@@ -105,8 +114,9 @@ static const char *resolve_synced_relative(const char *word, struct arena *arena
 	if (realpath(has_name ? resolve_directory(word, arena) : word, real) == NULL)
 		return NULL;
 	const char *path = arena_format(arena, "%s%s%s", real, has_name ? "/" : "", has_name ? last : "");
-	const char *key = resolve_synced(path, arena);
-	return key != path ? key : NULL;
+	struct synced_list list;
+	struct problem problem;
+	return synced_read(arena, &list, &problem) == ERR_OK ? resolve_synced_path(&list, path, arena) : NULL;
 }
 
 static enum cli_exit resolve_word(struct arena *arena, const char **word)

@@ -122,6 +122,7 @@ libcli_a_SOURCES = \
 	cli/sync/accounts_write.c \
 	cli/sync/add.c \
 	cli/sync/apply.c cli/sync/apply.h \
+	cli/sync/authors.c cli/sync/authors.h \
 	cli/sync/change.c cli/sync/change.h \
 	cli/sync/changes.c cli/sync/changes.h \
 	cli/sync/channel.c cli/sync/channel.h \
@@ -134,6 +135,7 @@ libcli_a_SOURCES = \
 	cli/sync/disk.c cli/sync/disk.h \
 	cli/sync/earlier.c cli/sync/earlier.h \
 	cli/sync/entry.c cli/sync/entry.h \
+	cli/sync/excluded.c cli/sync/excluded.h \
 	cli/sync/generated.c cli/sync/generated.h \
 	cli/sync/hosts.c cli/sync/hosts.h \
 	cli/sync/import.c cli/sync/import.h \
@@ -142,6 +144,7 @@ libcli_a_SOURCES = \
 	cli/sync/journal.c cli/sync/journal.h \
 	cli/sync/list.c cli/sync/list.h \
 	cli/sync/listing.c cli/sync/listing.h \
+	cli/sync/location.c cli/sync/location.h \
 	cli/sync/lost.c cli/sync/lost.h \
 	cli/sync/machine.c cli/sync/machine.h \
 	cli/sync/names.c cli/sync/names.h \
@@ -168,7 +171,8 @@ libcli_a_SOURCES = \
 	cli/sync/wait.c \
 	cli/sync/warnings.c cli/sync/warnings.h \
 	cli/sync/watches.c cli/sync/watches.h \
-	cli/sync/worker.c cli/sync/worker.h
+	cli/sync/worker.c cli/sync/worker.h \
+	cli/sync/writers.c cli/sync/writers.h
 nodist_libcli_a_SOURCES = cli/sync/state.pb-c.c cli/sync/state.pb-c.h
 BUILT_SOURCES += cli/sync/state.pb-c.c cli/sync/state.pb-c.h
 EXTRA_DIST += cli/sync/state.proto

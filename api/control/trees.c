@@ -730,7 +730,17 @@ static enum err send_make(struct rpc_call *call, struct kv_command *ret_command)
 	return planned_finish(call, err == ERR_OK ? tree_publish(&planned->tree, &asked) : err, false, ret_command);
 }
 
+/* An administrator's certificate may also send, but a login user is a fact about root on this machine. */
 void control_sync_send(struct rpc_call *call)
 {
+	const Etcfs__Control__Author *login = ((const Etcfs__Control__SyncSendRequest *)call->request)->login;
+	if (login != NULL) {
+		bool is_root =
+		    call->caller->kind == CALLER_CLIENT && call->caller->uid == 0 && !call->caller->is_certified;
+		struct caller *caller = arena_take(&call->arena, sizeof *caller);
+		*caller = *call->caller;
+		caller->login = login_user_named(is_root ? login->uid : 0, bytes_of_string(login->name));
+		call->caller = caller;
+	}
 	planned_start(call, send_make, apply_answer);
 }

@@ -27,8 +27,11 @@ struct layer {
 	struct arena arena;
 };
 
+/* No layer can cover the root, so a directory directly in it is shown with its present attributes. */
 void preview_add(struct preview *preview, const struct preview_file *file, struct arena *arena)
 {
+	if (S_ISDIR(file->mode) && strrchr(file->path, '/') == file->path)
+		return;
 	preview->files = arena_more(arena, preview->files, preview->count, sizeof *file);
 	preview->files[preview->count++] = *file;
 }

@@ -10,6 +10,11 @@
 #include "base/setting.h"
 
 #define SYNCED_DIRECTORY "/etc/etcfs-sync"
+/* The name of the file of a path outside /etc begins so. Release 0.3 would overlook a name without "etc:", and report
+ * that all is well. It holds a path with this one. */
+#define SYNCED_OUTSIDE_FILE "etc:.."
+/* Begins the names of sync's own directories at the top of other filesystems: cli/sync/install.h. */
+#define SYNCED_HIDDEN ".etcfs-sync:"
 #define SYNCED_USERS CONTROL_USERS /* in place of a path: people's accounts */
 #define SYNCED_USERS_KEY CONTROL_USERS_KEY
 
@@ -28,6 +33,7 @@ struct synced {
 	size_t except_count;
 	enum synced_conflict on_conflict;
 	bool is_receive_only, is_paused;
+	bool is_system_file; /* --allow-system-file, and the path needs it */
 	bool is_staged;      /* incoming changes wait for this machine's stage of the rollout plan */
 	bool is_imported;    /* by etcfs sync import, so the machine's own files are never published: cli/sync/join.h */
 	const char *mistake; /* in its file, with the remedy; NULL: there is none */
@@ -82,11 +88,12 @@ bool synced_equal(const struct synced *left, const struct synced *right);
 bool synced_is_current(const struct synced *synced);
 
 bool synced_is_users(const struct synced *synced);
+bool synced_is_outside_etc(const struct synced *synced);
 /* The rest after `top` of a path or key that is at or below it: "" or "/a/b". NULL: it is elsewhere. */
 const char *synced_rest(const char *top, const char *path);
 /* Whether `inner` is a part of `outer`, so that a machine cannot sync both. */
 bool synced_contains(const struct synced *outer, const struct synced *inner);
-/* Why no machine syncs this path, which is below /etc. NULL: there is no such reason. */
+/* Why no machine syncs this path, at least without --allow-system-file. NULL: there is no such reason. */
 const char *synced_never(const char *path);
 /* Why a file is skipped although version 0.3 synced it. NULL: that is not the case. */
 const char *synced_newly_skips(const struct synced *synced, const char *path);

@@ -65,7 +65,7 @@ static bool followed_skips(const Etcfs__Control__Followed *followed, struct byte
 	const struct synced synced = {.path = arena_dup_string(arena, proto_bytes(followed->path)),
 	                              .except = (const char **)followed->except,
 	                              .except_count = followed->n_except};
-	if (!followed_syncs(followed) || followed->key.len == 0 || synced_rest("/etc", synced.path) == NULL ||
+	if (!followed_syncs(followed) || followed->key.len == 0 || synced.path[0] != '/' ||
 	    !bytes_have_prefix(scope, proto_bytes(followed->key)))
 		return false;
 	char *path =

@@ -135,7 +135,9 @@ static bool accident_is_writable_by_users(const struct version *version)
 /* No package ships authorized keys, so an upgrade in the background must not hold their removal. */
 static enum mark accident_explain(const struct name *name, const struct circumstances *circumstances)
 {
-	if (accident_has_other_mount(name))
+	if (circumstances->was_exposed)
+		return MARK_EXPOSED;
+	if (accident_has_other_mount(name) || (circumstances->has_other_filesystem && !circumstances->has_rebooted))
 		return MARK_MOUNT;
 	if (circumstances->manager != MANAGER_NONE && name->access != ACCESS_KEYS)
 		return circumstances->manager == MANAGER_RPM ? MARK_RPM : MARK_DPKG;

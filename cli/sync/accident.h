@@ -15,8 +15,9 @@ struct circumstances {
 	bool was_unwatched;   /* the service was not running, or all of /etc is being restored */
 	bool is_restore;      /* it is the latter */
 	bool is_accounts;
-	bool is_full_for_users; /* only root's reserve is left */
-	int64_t full_until_ns;  /* when the disk was last known to be full; 0: it was not */
+	bool has_other_filesystem, was_exposed; /* see cli/sync/location.h */
+	bool is_full_for_users;                 /* only root's reserve is left */
+	int64_t full_until_ns;                  /* when the disk was last known to be full; 0: it was not */
 };
 
 /* After a local listing. The names are sorted. */

@@ -36,6 +36,7 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	                          .reloads = add_values(invocation->reloads),
 	                          .tests = add_values(invocation->tests),
 	                          .is_staged = invocation->staged,
+	                          .is_system_file = invocation->allow_system_file,
 	                          .except = (const char **)invocation->except,
 	                          .except_count = add_values(invocation->except).count,
 	                          .is_receive_only = invocation->receive_only};
@@ -47,6 +48,11 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 		synced->key = session_path(session, synced->key);
 	if (synced_complete(synced, session->arena, &problem) != ERR_OK || synced_check_new(synced, &problem) != ERR_OK)
 		return command_fail(EXIT_USAGE, "%s", problem.text);
+	if (invocation->allow_system_file && !synced->is_system_file)
+		command_fail(EXIT_OK,
+		             "warning: --allow-system-file has no effect on %s; it applies only to a file that you add "
+		             "by its own path",
+		             synced->path);
 	return EXIT_OK;
 }
 
@@ -305,8 +311,8 @@ static enum cli_exit add_finish(struct session *session, Etcfs__Control__SyncSum
 static enum cli_exit add_check_usage(const struct invocation *invocation)
 {
 	if ((invocation->argument_count != 0) == invocation->users)
-		return command_fail(EXIT_USAGE,
-		                    "missing path; specify paths below /etc, or --users (see 'etcfs sync add --help')");
+		return command_fail(
+		    EXIT_USAGE, "missing path; specify files or directories, or --users (see 'etcfs sync add --help')");
 	if (invocation->argument_count > 1 && invocation->as != NULL)
 		return command_fail(EXIT_USAGE, "--as can only be used with a single path");
 	return EXIT_OK;

@@ -15,6 +15,7 @@
 static struct install apply_install_of(struct round *round)
 {
 	return (struct install){.synced = round->synced,
+	                        .location = &round->location,
 	                        .names = &round->state.names,
 	                        .owners = &round->owners,
 	                        .labeler = &round->labeler};

@@ -77,7 +77,7 @@ static enum cli_exit change_check_usage(const struct invocation *invocation)
 		return command_fail(EXIT_USAGE, "--all cannot be combined with a path or --users");
 	return has_names || invocation->all
 	           ? EXIT_OK
-	           : command_fail(EXIT_USAGE, "missing path; specify a path below /etc, or --users");
+	           : command_fail(EXIT_USAGE, "missing path; specify a synced path, or --users");
 }
 
 enum cli_exit change_select(const struct invocation *invocation, struct arena *arena, struct session *session,

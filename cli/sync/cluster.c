@@ -202,6 +202,7 @@ enum err cluster_send(struct cluster *cluster, const struct cluster_change *chan
 	                                           .watched_revision =
 	                                               change->guards_all ? cluster->guarded_revision : 0,
 	                                           .empties = change->empties,
+	                                           .login = change->login,
 	                                           .cluster_id = cluster->status->cluster_id};
 	cluster_fill(change, &arena, &request);
 	const struct cluster_call call = {"sync_send", &request.base, false, &arena};

@@ -69,8 +69,9 @@ struct cluster_change {
 	struct name **sent;
 	struct bytes *contents;
 	size_t count;
-	bool guards_all; /* it also fails if another name has changed */
-	bool empties;    /* it leaves the key without files: see removal_is_confirmed */
+	bool guards_all;               /* it also fails if another name has changed */
+	bool empties;                  /* it leaves the key without files: see removal_is_confirmed */
+	Etcfs__Control__Author *login; /* as in SyncSendRequest */
 };
 /* Sets the cluster's side of the names. ERR_CONFLICT: one of them has changed since the listing. */
 enum err cluster_send(struct cluster *cluster, const struct cluster_change *change,

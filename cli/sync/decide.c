@@ -49,15 +49,26 @@ static const char *decide_refuse_local_top(struct round *round, const struct nam
 	return NULL;
 }
 
+/* Whether the cluster would let users read files that a private parent directory protects here. It would not if the
+ * synced path itself is private, as /root/.ssh is. */
+static bool decide_would_expose(const struct round *round, const struct name *name, bool is_reachable_here)
+{
+	while (name->parent != NULL)
+		name = name->parent;
+	return !is_reachable_here && round->cluster->is_reachable &&
+	       (name->at[SIDE_LOCAL].version.mode & (S_IRWXG | S_IRWXO)) != 0;
+}
+
 static const char *decide_refuse_local(struct round *round, const struct name *name, bool is_reachable_here)
 {
 	const struct cluster *cluster = round->cluster;
 	const char *refusal = decide_refuse_publishing(round);
 	if (refusal != NULL)
 		return refusal;
-	if (name_exists(name, SIDE_LOCAL) && !is_reachable_here && cluster->is_reachable)
-		return "it is in a private directory here, but all users could read it on the mount; create that "
-		       "directory on the mount with mode 700, or sync the whole directory";
+	if (name_exists(name, SIDE_LOCAL) && decide_would_expose(round, name, is_reachable_here))
+		return "it is in a private directory here, but all users could read it on the mount; run 'chmod go=' "
+		       "on "
+		       "the synced path, or put its key in a directory that has mode 700 on the mount";
 	if (S_ISREG(name->at[SIDE_LOCAL].version.mode) && name->size > cluster->file_bytes_max)
 		return arena_format(&round->arena,
 		                    "it is larger than etcfsd's --max-file-size of %" PRIu64

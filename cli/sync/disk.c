@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/metadata.h"
+#include "cli/sync/excluded.h"
 
 #define DISK_REFUSED ":refused"
 
@@ -206,6 +207,11 @@ bool disk_is_reachable(const char *path)
 
 /* ---- all files ---- */
 
+static bool disk_skips(const struct synced *synced, const char *path)
+{
+	return synced_skips(synced, path) || excluded_has_place(path);
+}
+
 bool disk_allows(const struct synced *synced, const char *name)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -215,7 +221,7 @@ bool disk_allows(const struct synced *synced, const char *name)
 	for (size_t at = 0; at < size; at++)
 		depth += name[at] == '/';
 	return depth <= DISK_DEPTH_MAX && size <= DISK_NAME_BYTES_MAX && leaf[0] != '\0' && strlen(leaf) <= NAME_MAX &&
-	       strcmp(leaf, ".") != 0 && strcmp(leaf, "..") != 0 && !synced_skips(synced, path);
+	       strcmp(leaf, ".") != 0 && strcmp(leaf, "..") != 0 && !disk_skips(synced, path);
 }
 
 static bool disk_is_fresh(const struct stat *facts)
@@ -305,12 +311,13 @@ static enum err disk_list_name(const struct disk_listing *listing, int directory
 	AUTO_ARENA struct arena arena = {0};
 	const char *top = listing->synced->path,
 	           *text = parent != NULL ? arena_format(&arena, "%s%s", parent->text, leaf) : "";
-	struct stat facts;
-	if (fstatat(directory, leaf, &facts, AT_SYMLINK_NOFOLLOW) != 0)
-		return errno == ENOENT ? ERR_OK : problem_set(problem, "%s%s: %s", top, text, strerror(errno));
+	const char *path = arena_format(&arena, "%s%s", top, text);
+	struct stat facts = {0}; /* the node's mount is not asked, because it may hang */
+	if (!excluded_has_place(path) && fstatat(directory, leaf, &facts, AT_SYMLINK_NOFOLLOW) != 0)
+		return errno == ENOENT ? ERR_OK : problem_set(problem, "%s: %s", path, strerror(errno));
 	bool is_special = disk_refuse_mode(facts.st_mode & S_IFMT) != NULL;
 	bool is_allowed = parent == NULL || (!is_special && disk_allows(listing->synced, text));
-	if (!is_allowed && (is_special || synced_skips(listing->synced, arena_format(&arena, "%s%s", top, text)))) {
+	if (!is_allowed && (is_special || disk_skips(listing->synced, path))) {
 		if (!parent->at[SIDE_LOCAL].has_skipped)
 			parent->skipped = arena_format(listing->names->arena, "%s%s", top, text);
 		parent->at[SIDE_LOCAL].has_skipped = true;

@@ -69,12 +69,10 @@ static enum cli_exit entry_check_link(const char *path)
 	if (lstat(path, &facts) != 0 || !S_ISLNK(facts.st_mode) || realpath(path, real) == NULL ||
 	    stat(real, &facts) != 0 || !S_ISDIR(facts.st_mode))
 		return EXIT_OK;
-	return command_fail(
-	    EXIT_FAILED, "%s is a symbolic link to the directory %s, so none of its files would be synced; %s", path,
-	    real,
-	    synced_rest("/etc", real) != NULL
-	        ? "add that directory instead"
-	        : "replace the link with the directory itself, and create a link at the directory's old location");
+	return command_fail(EXIT_FAILED,
+	                    "%s is a symbolic link to the directory %s, so none of its files would be synced; add that "
+	                    "directory instead%s",
+	                    path, real, synced_rest("/etc", real) != NULL ? "" : ", and choose its key with --as");
 }
 
 /* After the recipes with a link into the mount, the files are the cluster's already. */
@@ -112,7 +110,7 @@ bool entry_is_listed(const struct synced *synced, struct arena *arena)
 	return access(arena_format(arena, SYNCED_DIRECTORY "/%s", synced->file), F_OK) == 0;
 }
 
-/* Paths that could overlap have the same first name below /etc, and share a lock. Other paths do not wait. */
+/* Paths that could overlap have the same first name below /etc, or are both outside /etc, and share a lock. */
 int entry_lock(const struct synced *synced, struct arena *arena)
 {
 	const char *name = synced->file + (synced_is_users(synced) ? 0 : strlen("etc:"));

@@ -26,8 +26,17 @@ struct place {
 	struct arena arena;
 };
 
+/* A directory of sync's own at the top of the path's filesystem. */
+static const char *install_hidden(const struct install *install, const char *name, struct arena *arena)
+{
+	const char *root = install->location->root;
+	return arena_format(arena, "%s/" SYNCED_HIDDEN "%s", root[1] != '\0' ? root : "", name);
+}
+
 static const char *install_slots(const struct install *install, struct arena *arena)
 {
+	if (install->location->is_apart)
+		return install_hidden(install, install->synced->file, arena);
 	return arena_format(arena, INSTALL_WORK "/%s", install->synced->file);
 }
 
@@ -66,7 +75,7 @@ enum err install_begin(const struct install *install, struct problem *ret_proble
 	install_clear(install);
 	synced_ignore_private();
 	if (!install_make_parents(slots, 0700, NULL) || mkdir(slots, 0700) != 0)
-		return problem_set(ret_problem, "%s: %s", slots, strerror(errno));
+		return problem_set(ret_problem, "cannot create the temporary directory %s: %s", slots, strerror(errno));
 	return ERR_OK;
 }
 
@@ -124,12 +133,16 @@ enum err install_stage(const struct install *install, struct name *name, const s
 	return install_make_slot(install, name, &file, ret_problem);
 }
 
+/* If the filesystem is unmounted after this, the slots disappear with it, and so nothing is installed. */
 enum err install_end_staging(const struct install *install, struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	if (disk_sync(install_slots(install, &arena)) && disk_sync(INSTALL_WORK) && disk_sync(SYNCED_DIRECTORY))
+	const char *slots = install_slots(install, &arena);
+	TRY(location_confirm(install->synced, install->location, ret_problem));
+	if (disk_sync(slots) && (install->location->is_apart ? disk_sync(install->location->root)
+	                                                     : disk_sync(INSTALL_WORK) && disk_sync(SYNCED_DIRECTORY)))
 		return ERR_OK;
-	return problem_set(ret_problem, INSTALL_WORK ": %s", strerror(errno));
+	return problem_set(ret_problem, "%s: %s", slots, strerror(errno));
 }
 
 /* ---- one name. These return 0 if it is done, EAGAIN if it has changed, or an errno ---- */
@@ -270,8 +283,8 @@ static struct place place_of(struct install *install, struct name *name, int slo
 static const char *install_explain(int error, struct arena *arena)
 {
 	if (error == EXDEV || error == EBUSY)
-		return "it is on a different filesystem from " SYNCED_DIRECTORY
-		       ", or is a mount point, so it cannot be replaced atomically";
+		return "a separate filesystem is mounted at or above this file, so it cannot be replaced atomically; "
+		       "exclude it with --except";
 	return arena_format(arena, "cannot replace the file: %s", strerror(error));
 }
 
@@ -317,6 +330,46 @@ bool install_keep(const char **kept, const char *file, const char *path, struct 
 	return install_make_parents(copy, 0700, NULL) && link(file, copy) == 0 && disk_sync(dirname(copy));
 }
 
+static bool install_copy(const struct disk_file *file, const char *copy)
+{
+	const Etcfs__Control__ApplyFile made = {.mode = file->stat.st_mode,
+	                                        .value = proto_data(file->content),
+	                                        .uid = file->stat.st_uid,
+	                                        .gid = file->stat.st_gid,
+	                                        .accessed_ns = disk_ns(file->stat.st_atim),
+	                                        .modified_ns = disk_ns(file->stat.st_mtim)};
+	const char *leaf = strrchr(copy, '/') + 1;
+	int directory = disk_open_parent(copy);
+	bool is_made = directory >= 0 && writer_file_make(directory, leaf, &made) &&
+	               writer_file_attributes(directory, leaf, &made) && (S_ISLNK(made.mode) || disk_sync(copy));
+	int error = errno;
+	if (directory >= 0)
+		close(directory);
+	errno = error;
+	return is_made;
+}
+
+/* Saves the file in the slot. From another filesystem, it is copied. But a program that still has the file open would
+ * write to the original, and a copy would lack an ACL. Such a file stays on its filesystem, behind a symbolic link. */
+static bool place_keep(struct place *place)
+{
+	struct install *install = place->install;
+	const char *slot = install_slot(install, place->name, &place->arena);
+	struct disk_file file;
+	if (install_keep(&install->kept, slot, place->path, install->names->arena))
+		return true;
+	if (errno != EXDEV || !install->location->is_apart)
+		return false;
+	char *copy = arena_format(&place->arena, "%s%s", install->kept, place->path);
+	if (disk_read(place->slots, place->slot, install->owners, &place->arena, &file) == 0 && !file.is_busy &&
+	    file.refusal == NULL)
+		return install_copy(&file, copy) && disk_sync(dirname(copy));
+	const char *kept = arena_format(&place->arena, "%s%s", install_hidden(install, "kept", &place->arena),
+	                                strrchr(install->kept, '/'));
+	return install_keep(&kept, slot, place->path, &place->arena) &&
+	       symlink(arena_format(&place->arena, "%s%s", kept, place->path), copy) == 0 && disk_sync(dirname(copy));
+}
+
 void install_note_kept(struct name *name, const char *copy, uint64_t fingerprint, struct arena *arena)
 {
 	const char *more = name->kept.text != NULL ? "; earlier local versions are also in " INSTALL_KEPT : "";
@@ -342,7 +395,7 @@ static bool install_sweep_forced(struct place *place)
 	                 (!name->taking.keeps_old && version_equal(&file.version, &name->taking.old))))
 		return true;
 	bool exists = !is_known || file.version.mode != 0;
-	if (exists && !install_keep(&install->kept, install_slot(install, name, &place->arena), place->path, arena))
+	if (exists && !place_keep(place))
 		return false;
 	install_note_kept(name, exists ? arena_format(&place->arena, "%s%s", install->kept, place->path) : NULL,
 	                  is_known ? earlier_fingerprint(&file.version) : 0, arena);
@@ -352,7 +405,6 @@ static bool install_sweep_forced(struct place *place)
 static bool install_sweep_expected(struct place *place)
 {
 	struct name *name = place->name;
-	struct install *install = place->install;
 	uint64_t inode = name_is_directory(name) ? 0 : place_slot_inode(place);
 	bool is_staged = inode == name->taking.inode;
 	bool is_displaced = inode != 0 && !place_has(place, place->slots, place->slot,
@@ -361,9 +413,7 @@ static bool install_sweep_expected(struct place *place)
 		name->mark = MARK_DISPLACED;
 		name->step = STEP_WAIT;
 	}
-	return !(is_displaced || (inode != 0 && !is_staged && name->taking.keeps_old)) ||
-	       install_keep(&install->kept, install_slot(install, name, &place->arena), place->path,
-	                    install->names->arena);
+	return !(is_displaced || (inode != 0 && !is_staged && name->taking.keeps_old)) || place_keep(place);
 }
 
 /* A program may have opened the file just before the exchange. So the slot is read once more, as late as possible.

@@ -4,19 +4,22 @@
  *
  *     staged in slots ── checked ── the state is saved ── exchanged ── the state is saved ── the slots are removed
  *
- * A slot is a file in a directory of root's on the filesystem of /etc. One renameat2(2) exchanges it with the local
- * file, which is then in the slot, and is compared with the expected version. The slots tell how far it has come: so
- * after a crash, install_finish() completes the checked change, without the cluster.
+ * A slot is a file in a directory of root's: in SYNCED_DIRECTORY, or at the top of the path's filesystem if that is
+ * another one. One renameat2(2) exchanges it with the local file, which is then in the slot, and is compared with the
+ * expected version. The slots tell how far it has come: so after a crash, install_finish() completes the checked
+ * change, without the cluster.
  */
 #pragma once
 
 #include "base/label.h"
 #include "cli/sync/disk.h"
+#include "cli/sync/location.h"
 
 #define INSTALL_KEPT SYNCED_DIRECTORY "/.kept" /* a directory for each time that files were kept */
 
 struct install {
 	const struct synced *synced;
+	const struct location *location;
 	struct names *names;
 	struct owners *owners;
 	struct labeler *labeler;
@@ -35,7 +38,8 @@ const char *install_slot(const struct install *install, const struct name *name,
 enum err install_end_staging(const struct install *install, struct problem *ret_problem) MUST_USE;
 /* For all staged names: each is done then, or held, or waits because it has changed. */
 void install_finish(struct install *install);
-/* Gives the file a second name, as `path` below the directory *kept. If that is NULL, it is set. False: see errno. */
+/* Gives the file a second name, as `path` below the directory *kept. If that is NULL, it is set. False: see errno,
+ * which is EXDEV if the file is on another filesystem. */
 bool install_keep(const char **kept, const char *file, const char *path, struct arena *arena);
 /* Records that the cluster's version has replaced a local change. `copy` is NULL if that was a deletion. */
 void install_note_kept(struct name *name, const char *copy, uint64_t fingerprint, struct arena *arena);

@@ -28,6 +28,7 @@ Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct 
 	    .n_groups = groups.count,
 	    .on_conflict = (char *)(synced_conflict_word(synced) ?: "default"),
 	    .receive_only = synced->is_receive_only,
+	    .allow_system_file = synced->is_system_file,
 	    .paused = synced->is_paused,
 	    .error = (char *)visible_string(synced->mistake ?: "", arena),
 	};

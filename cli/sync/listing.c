@@ -8,6 +8,7 @@
 #include "cli/sync/accident.h"
 #include "cli/sync/accounts.h"
 #include "cli/sync/earlier.h"
+#include "cli/sync/excluded.h"
 #include "cli/sync/hosts.h"
 #include "cli/sync/join.h"
 #include "cli/sync/machine.h"
@@ -200,7 +201,9 @@ static enum err listing_read_files(struct round *round, struct circumstances *ci
 	struct state *state = &round->state;
 	const struct package_stamps stamps = packages_stamps();
 	circumstances->manager = packages_find_run(&state->packages);
-	if (circumstances->manager == MANAGER_NONE && circumstances->full_until_ns == 0 && scope_gather(round))
+	TRY(excluded_find_places(round, problem));
+	if (circumstances->manager == MANAGER_NONE && circumstances->full_until_ns == 0 &&
+	    !circumstances->has_other_filesystem && !circumstances->was_exposed && scope_gather(round))
 		scope_narrow(round);
 	else if (state->dormant.size != 0)
 		return scope_widen(round, problem);
@@ -213,6 +216,7 @@ static enum err listing_read_files(struct round *round, struct circumstances *ci
 	                                     .only = round->scope == SCOPE_SOME ? round->only : NULL,
 	                                     .only_count = round->only_count};
 	TRY(scope_verify(round, disk_list(&listing, problem), problem));
+	TRY(location_confirm(round->synced, &round->location, problem));
 	if (circumstances->manager == MANAGER_NONE)
 		circumstances->manager = packages_find_run(&stamps);
 	state->packages = stamps;
@@ -241,6 +245,7 @@ static enum err listing_files(struct round *round, struct circumstances *circums
 		listing_put_off(round);
 	listing_date_files(round);
 	listing_ignore_masks(round);
+	TRY(excluded_ignore_secrets(round, problem));
 	generated_note(names, &round->state.reload, clock_wall_ns());
 	return round->kind != ROUND_LOOK ? disk_flush(round->synced, names, problem) : ERR_OK;
 }
@@ -283,19 +288,36 @@ static int64_t listing_full_until_ns(const struct round *round)
 	return is_full || (noted_ns != 0 && round->was_unwatched) ? INT64_MAX : noted_ns;
 }
 
+static bool listing_has_mount_mark(const struct name *name)
+{
+	return name->mark == MARK_MOUNT;
+}
+
+/* A filesystem that hides the synced files may be there by accident, so sync must not insist on it later. */
+static void listing_remember_location(struct round *round)
+{
+	struct location *known = &round->state.location;
+	const char *root = known->root;
+	*known = round->location;
+	if (names_have(&round->state.names, listing_has_mount_mark))
+		known->root = root;
+}
+
 enum err listing_local(struct round *round, struct problem *ret_problem)
 {
 	struct state *state = &round->state;
 	const char *boot_id = machine_boot_id(&round->arena);
 	bool is_restore =
 	    round->was_unwatched ? machine_was_restored(round->synced) : machine_is_being_restored(round->synced);
-	struct circumstances circumstances = {.has_rebooted = boot_id[0] != '\0' && state->boot_id[0] != '\0' &&
-	                                                      strcmp(boot_id, state->boot_id) != 0,
-	                                      .was_unwatched = round->was_unwatched || is_restore,
-	                                      .is_restore = is_restore,
-	                                      .is_accounts = synced_is_users(round->synced),
-	                                      .is_full_for_users = machine_is_full_for_users(round->synced),
-	                                      .full_until_ns = listing_full_until_ns(round)};
+	struct circumstances circumstances = {
+	    .has_rebooted = boot_id[0] != '\0' && state->boot_id[0] != '\0' && strcmp(boot_id, state->boot_id) != 0,
+	    .was_unwatched = round->was_unwatched || is_restore,
+	    .is_restore = is_restore,
+	    .is_accounts = synced_is_users(round->synced),
+	    .has_other_filesystem = state->location.filesystem != round->location.filesystem,
+	    .was_exposed = state->location.is_exposed,
+	    .is_full_for_users = machine_is_full_for_users(round->synced),
+	    .full_until_ns = listing_full_until_ns(round)};
 	for (size_t at = 0; at < state->names.count && circumstances.has_rebooted; at++)
 		state->names.all[at]->pending_ms = state->names.all[at]->at[SIDE_LOCAL].stamp = 0;
 	TRY(circumstances.is_accounts ? listing_accounts(round, ret_problem)
@@ -305,6 +327,7 @@ enum err listing_local(struct round *round, struct problem *ret_problem)
 		state->names.all[at]->is_reloaded &= !state->names.all[at]->at[SIDE_LOCAL].has_changed;
 	if (!round_is_first(round))
 		accident_mark(&state->names, &circumstances);
+	listing_remember_location(round);
 	if (round->accounts != NULL)
 		accounts_mark_removal(&state->names, SIDE_LOCAL);
 	else
@@ -351,6 +374,18 @@ static enum err listing_read_cluster(struct round *round, bool is_other, struct 
 	return scope_verify(round, cluster_list(round->cluster, &listing, problem), problem);
 }
 
+/* A directory such as /etc/NetworkManager can contain secrets that no list of names covers. */
+static enum err listing_check_system_file(const struct round *round, struct problem *problem)
+{
+	const struct name *directory = round->synced->is_system_file ? names_find(&round->state.names, "/") : NULL;
+	if (directory == NULL || !(name_exists(directory, SIDE_LOCAL) || name_exists(directory, SIDE_CLUSTER)))
+		return ERR_OK;
+	return problem_set(
+	    problem,
+	    "it is a directory %s, but --allow-system-file applies only to single files; add each file by its own path",
+	    name_exists(directory, SIDE_LOCAL) ? "here" : "in the cluster");
+}
+
 /* Accounts begin as the union of both sides. */
 enum err listing_cluster(struct round *round, struct problem *ret_problem)
 {
@@ -368,6 +403,8 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	else
 		access_classify(round->synced, names);
 	listing_ignore_masks(round);
+	TRY(excluded_ignore_secrets(round, ret_problem));
+	TRY(listing_check_system_file(round, ret_problem));
 	if (round_is_first(round))
 		TRY(join_begin(round, ret_problem));
 	if (round_is_first(round) && round->accounts == NULL && listing_has_files(names, SIDE_LOCAL) &&

@@ -32,9 +32,12 @@ static struct synced lost_describe(const char *file, struct arena *arena)
 	char *path = arena_format(arena, "/%s", file);
 	for (char *colon = path; (colon = strchr(colon, ':')) != NULL;)
 		*colon = '/';
+	bool is_outside = strncmp(file, SYNCED_OUTSIDE_FILE ":", strlen(SYNCED_OUTSIDE_FILE ":")) == 0;
 	struct synced synced = {
 	    .file = file,
-	    .path = synced_rest("/etc", path) != NULL ? path : SYNCED_USERS,
+	    .path = is_outside                          ? path + strlen("/" SYNCED_OUTSIDE_FILE)
+	            : synced_rest("/etc", path) != NULL ? path
+	                                                : SYNCED_USERS,
 	    .mistake =
 	        "it is not being synced, because its configuration file in " SYNCED_DIRECTORY
 	        " is missing; run 'etcfs sync add' to sync the path again, or 'etcfs sync remove' to stop syncing it"};

@@ -88,17 +88,16 @@ void machine_outdate_backups(const struct synced *synced)
 		utimensat(AT_FDCWD, arena_format(&arena, SYNCED_DIRECTORY "/%s", synced->file), NULL, 0);
 }
 
-static const char *machine_directory(const struct synced *synced)
+static const char *machine_directory(const struct synced *synced, struct arena *arena)
 {
-	struct stat facts;
-	return !synced_is_users(synced) && lstat(synced->path, &facts) == 0 && S_ISDIR(facts.st_mode) ? synced->path
-	                                                                                              : "/etc";
+	return synced_is_users(synced) ? "/etc" : location_directory(synced->path, arena);
 }
 
 bool machine_is_full_for_users(const struct synced *synced)
 {
+	AUTO_ARENA struct arena arena = {0};
 	struct statvfs disk;
-	if (statvfs(machine_directory(synced), &disk) != 0)
+	if (statvfs(machine_directory(synced, &arena), &disk) != 0)
 		return false;
 	return (disk.f_bavail * disk.f_frsize < MACHINE_FULL_BYTES &&
 	        disk.f_bavail < disk.f_blocks / MACHINE_FULL_DIVISOR) ||
@@ -108,12 +107,13 @@ bool machine_is_full_for_users(const struct synced *synced)
 /* Root has a reserve on ext4, but f_bfree also counts blocks that not even root may use. So this tries it. */
 bool machine_is_full(const struct synced *synced)
 {
+	AUTO_ARENA struct arena arena = {0};
 	struct statvfs disk;
 	if (!machine_is_full_for_users(synced))
 		return false;
-	bool has_reserve =
-	    statvfs(machine_directory(synced), &disk) == 0 && disk.f_bfree * disk.f_frsize > MACHINE_FULL_BYTES;
-	int fd = has_reserve ? open(machine_directory(synced), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600) : -1;
+	const char *directory = machine_directory(synced, &arena);
+	bool has_reserve = statvfs(directory, &disk) == 0 && disk.f_bfree * disk.f_frsize > MACHINE_FULL_BYTES;
+	int fd = has_reserve ? open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600) : -1;
 	if (fd < 0)
 		return true;
 	bool is_full = fallocate(fd, 0, 0, MACHINE_FULL_BYTES) != 0;
@@ -130,13 +130,16 @@ static const char *machine_try_disk(const char *directory, struct arena *arena)
 	if (error == EROFS || error == EIO)
 		return arena_format(arena, "cannot write to %s: %s; repair or remount the filesystem", directory,
 		                    strerror(error));
-	return error == ENOSPC || file_room(directory) == 0
+	struct statvfs disk; /* some filesystems report no sizes at all */
+	return error == ENOSPC || (statvfs(directory, &disk) == 0 && disk.f_blocks != 0 && file_room(directory) == 0)
 	           ? arena_format(arena, "the filesystem containing %s is full; free up some space", directory)
 	           : NULL;
 }
 
-const char *machine_find_disk_trouble(struct arena *arena)
+const char *machine_find_disk_trouble(const struct synced *synced, struct arena *arena)
 {
 	const char *trouble = machine_try_disk(STATE_DIRECTORY, arena);
-	return trouble != NULL ? trouble : machine_try_disk("/etc", arena);
+	return trouble
+	           ?: machine_try_disk(synced_is_outside_etc(synced) ? machine_directory(synced, arena) : "/etc",
+	                               arena);
 }

@@ -23,4 +23,4 @@ void machine_outdate_backups(const struct synced *synced);
 bool machine_is_full_for_users(const struct synced *synced);
 bool machine_is_full(const struct synced *synced);
 /* Why no change could be installed or recorded now. NULL: the disks are writable. */
-const char *machine_find_disk_trouble(struct arena *arena);
+const char *machine_find_disk_trouble(const struct synced *synced, struct arena *arena);

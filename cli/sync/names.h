@@ -54,6 +54,7 @@ enum mark {
 	MARK_MOUNT,     /* a filesystem was mounted or unmounted there */
 	MARK_GENERATED, /* each reload rewrites it */
 	MARK_RPM,
+	MARK_EXPOSED, /* an ordinary user could have made the change: cli/sync/location.h */
 	MARKS,
 };
 

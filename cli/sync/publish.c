@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/sync/publish.h"
 
+#include <pwd.h>
+
 #include "base/clock.h"
+#include "base/proto.h"
 #include "cli/local/checks.h"
-#include "cli/local/secrets.h"
+#include "cli/sync/excluded.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
 #include "cli/sync/verify.h"
@@ -18,28 +21,6 @@ static bool publish_is_due(const struct name *name)
 }
 
 /* ---- before the check ---- */
-
-static void publish_hold_secrets(struct round *round)
-{
-	AUTO_ARENA struct arena arena = {0};
-	const struct names *names = &round->state.names;
-	struct secrets secrets = secrets_of_machine(round->invocation, &arena);
-	for (size_t at = 0; at < names->count; at++) {
-		struct name *name = names->all[at];
-		if (name->step != STEP_SEND || !name_exists(name, SIDE_LOCAL))
-			continue;
-		const struct walk_file file = {.path = name_path(name, round->synced->path, &arena),
-		                               .stat.st_mode = name->at[SIDE_LOCAL].version.mode};
-		const char *reason = secrets_find(&secrets, &file);
-		if (reason != NULL)
-			name_hold_for(
-			    name, REASON_ERROR,
-			    arena_format(
-			        &round->arena,
-			        "%s, which every member could read if published; exclude the file with --except",
-			        reason[0] != '\0' ? reason : "its directory contains secrets"));
-	}
-}
 
 /* Whether another part of the change may still be in the making. */
 static bool publish_is_early(const struct names *names)
@@ -143,6 +124,21 @@ static enum err publish_gather(struct round *round, struct cluster_change *chang
 	return ERR_OK;
 }
 
+/* The service always states the author, or the node would record whoever has started the service. */
+static Etcfs__Control__Author *publish_find_login(const struct round *round, const struct cluster_change *change,
+                                                  struct arena *arena)
+{
+	if (round->watcher == NULL)
+		return NULL;
+	uint32_t uid = round->watcher->find_author(round->watcher->argument, change->sent, change->count);
+	const struct passwd *user = uid != 0 ? getpwuid(uid) : NULL;
+	Etcfs__Control__Author *login = arena_take(arena, sizeof *login);
+	*login = (Etcfs__Control__Author){.base = PROTO_BASE(etcfs__control__author),
+	                                  .uid = uid,
+	                                  .name = arena_format(arena, "%s", user != NULL ? user->pw_name : "")};
+	return login;
+}
+
 static bool publish_leaves_file(const struct name *name)
 {
 	return !name_is_directory(name) && name_exists(name, name_source(name, SIDE_CLUSTER));
@@ -178,6 +174,7 @@ static enum err publish_part(struct round *round, struct problem *problem)
 	                                .empties = names_have(&state->names, publish_deletes) &&
 	                                           !names_have(&state->names, publish_leaves_file)};
 	enum err err = publish_gather(round, &change, &arena, problem);
+	change.login = publish_find_login(round, &change, &arena);
 	if (err == ERR_OK)
 		err = state_save(round->synced, state, problem);
 	bool is_tried = err == ERR_OK && change.count != 0;
@@ -218,7 +215,7 @@ static enum err publish_checked(struct round *round, struct problem *problem)
 {
 	struct names *names = &round->state.names;
 	if (round->accounts == NULL)
-		publish_hold_secrets(round);
+		excluded_hold_secrets(round);
 	if (checks_count(round->synced) != 0 || round->synced->tests.count != 0)
 		publish_keep_together(round);
 	rule_fit_tree(names);

@@ -233,8 +233,11 @@ enum err revert_finish(struct round *round, struct problem *ret_problem)
 	struct synced synced = *round->synced;
 	struct state state;
 	synced.file = arena_format(&round->arena, "revert:%s", synced.file);
-	struct install swap = {
-	    .synced = &synced, .names = &state.names, .owners = &round->owners, .labeler = &round->labeler};
+	struct install swap = {.synced = &synced,
+	                       .location = &round->location,
+	                       .names = &state.names,
+	                       .owners = &round->owners,
+	                       .labeler = &round->labeler};
 	access_classify(round->synced, &round->state.names);
 	enum err err = revert_swap(round, &swap, &state, ret_problem);
 	names_fini(&state.names);

@@ -179,6 +179,18 @@ static void round_follow_key(struct round *round)
 	state->cluster_id = "";
 }
 
+/* An exposure is recorded at once, so that the changes that a user makes during it are not published afterwards. */
+static enum err round_locate(struct round *round, struct problem *problem)
+{
+	struct state *state = &round->state;
+	enum err err = location_find(round->synced, &state->location, &round->arena, &round->location, problem);
+	if (round->location.is_exposed && round->kind != ROUND_LOOK) {
+		state->location.is_exposed = true;
+		TRY(state_save(round->synced, state, problem));
+	}
+	return err;
+}
+
 static enum err round_load(struct round *round, struct problem *problem)
 {
 	struct state *state = &round->state;
@@ -188,6 +200,7 @@ static enum err round_load(struct round *round, struct problem *problem)
 	TRY(state_load_some(round->synced, round->changes, &round->arena, state, problem));
 	join_detect_clone(state);
 	round->trouble_before = state->trouble;
+	TRY(round_locate(round, problem));
 	if (round->kind != ROUND_LOOK && names_have(&state->names, name_is_staged))
 		TRY(apply_staged(round, problem));
 	if (round->kind != ROUND_LOOK)
@@ -273,7 +286,7 @@ static void round_end_look(struct round *round)
 	struct state *state = &round->state;
 	if (round->phase != PHASE_DECIDED || !(state->reload_is_due || names_have(&state->names, name_is_copied)))
 		return;
-	const char *trouble = machine_find_disk_trouble(&round->arena);
+	const char *trouble = machine_find_disk_trouble(round->synced, &round->arena);
 	state->trouble = trouble != NULL ? (struct cause){REASON_ERROR, trouble} : round->trouble_before;
 }
 
@@ -390,7 +403,9 @@ enum err round_forget(const struct synced *synced, enum round_patience patience,
 	if (err != ERR_OK)
 		return err == ERR_BUSY ? ERR_OK : err;
 	err = synced->mistake == NULL ? round_load(&round, ret_problem) : ERR_OK;
-	if (!names_have(&round.state.names, name_is_staged)) { /* a damaged state is forgotten, too */
+	/* A damaged state is forgotten, too, and so is that of a filesystem that may never come back. */
+	if (!names_have(&round.state.names, name_is_staged) ||
+	    location_confirm(synced, &round.state.location, &(struct problem){0}) == ERR_INVALID) {
 		if (names_have(&round.state.names, name_is_done))
 			steps_reload(&round);
 		state_remove(synced);

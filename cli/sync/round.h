@@ -63,6 +63,8 @@ struct round_watcher {
 	/* `rm -r` on a mount takes a revision for each file. True: more deletions may follow these. */
 	bool (*awaits_deletions)(void *argument, size_t count);
 	void (*runs)(void *argument, unsigned count); /* so many checks or reloads begin; 0: they have ended */
+	/* The login uid of the person who has made all these local changes; 0: unknown. */
+	uint32_t (*find_author)(void *argument, struct name *const *changed, size_t count);
 	void *argument;
 };
 
@@ -87,6 +89,7 @@ struct round {
 	/* The outcome: */
 	enum round_phase phase;
 	struct state state;
+	struct location location;
 	struct cause waits, trouble_before;
 	const char *cluster_id_before;
 	enum { FILES_UNCHECKED, FILES_CHECKED, FILES_RELOADED } files; /* the local ones, as they are now */

@@ -27,6 +27,7 @@ static const struct {
         {"it was reverted to an earlier version here, and publishing it would undo later changes on all machines",
          true},
     [MARK_MOUNT] = {"it changed because a filesystem was mounted or unmounted there", true},
+    [MARK_EXPOSED] = {"it changed while users other than root could write to a parent directory", true},
     [MARK_GENERATED] = {"every reload rewrites it, so it looks like a generated file; exclude it with --except", true},
 };
 

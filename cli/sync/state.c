@@ -221,6 +221,10 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 	state->boot_id = arena_format(arena, "%s", stored->boot_id);
 	state->machine_id = arena_format(arena, "%s", stored->machine_id);
 	state->is_clone = stored->is_clone;
+	state->location =
+	    (struct location){.root = state_text(arena_dup_string(scratch, proto_bytes(stored->location_root)), arena),
+	                      .filesystem = stored->location_filesystem,
+	                      .is_exposed = stored->location_is_exposed};
 	state->first_boot_id = arena_format(arena, "%s", stored->first_boot_id);
 	state->reload = (struct reload_run){stored->reload_began_ns, stored->reload_ended_ns, stored->reload_was_quiet};
 	for (size_t at = 0; at < stored->n_table_mtimes_ns && at < TABLES; at++)
@@ -421,6 +425,9 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	                            .boot_id = (char *)state->boot_id,
 	                            .machine_id = (char *)state->machine_id,
 	                            .is_clone = state->is_clone,
+	                            .location_root = proto_data(bytes_of_string(state->location.root ?: "")),
+	                            .location_filesystem = state->location.filesystem,
+	                            .location_is_exposed = state->location.is_exposed,
 	                            .first_boot_id = (char *)state->first_boot_id,
 	                            .dpkg_ended_ns = state->packages.of[MANAGER_DPKG],
 	                            .rpm_stamp = state->packages.of[MANAGER_RPM],

@@ -6,6 +6,7 @@
 #include "cli/sync/accounts_table.h"
 #include "cli/sync/changes.h"
 #include "cli/sync/generated.h"
+#include "cli/sync/location.h"
 #include "cli/sync/packages.h"
 
 #define STATE_DIRECTORY "/var/lib/etcfs-sync"
@@ -50,6 +51,7 @@ struct state {
 	/* As of the last local listing: */
 	const char *boot_id;
 	struct package_stamps packages;
+	struct location location; /* is_exposed: at any time since */
 	int64_t table_mtimes_ns[TABLES];
 
 	bool reload_is_due;

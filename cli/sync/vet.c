@@ -62,7 +62,8 @@ static enum err vet_show(struct round *round, const struct name *name, struct pr
 	                            .uid = owner != NULL ? owner->uid : 0,
 	                            .gid = owner != NULL ? owner->gid : 0};
 	if (name_is_staged(name) && S_ISREG(version->mode))
-		file.source = install_slot(&(struct install){.synced = round->synced}, name, arena);
+		file.source =
+		    install_slot(&(struct install){.synced = round->synced, .location = &round->location}, name, arena);
 	else
 		TRY(steps_read(round, name, SIDE_CLUSTER, arena, &file.content, problem));
 	preview_add(preview, &file, arena);

@@ -5,6 +5,7 @@
 #include <glob.h>
 #include <grp.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -49,6 +50,29 @@ static void warn_of_file_type(const char *path)
 		             "warning: %s is a bind mount, which cannot be replaced; the cluster's changes will not be "
 		             "applied until you unmount it",
 		             path);
+}
+
+static bool warning_syncs(const struct synced *synced, const char *path, struct arena *arena)
+{
+	if (synced_rest(synced->path, path) == NULL)
+		return false;
+	for (char *above = arena_format(arena, "%s", path); above[0] != '\0'; *strrchr(above, '/') = '\0')
+		if (synced_skips(synced, above))
+			return false;
+	return true;
+}
+
+static void warn_of_root_keys(const struct synced *synced, struct arena *arena)
+{
+	const struct passwd *root = getpwuid(0);
+	const char *path = arena_format(arena, "%s/.ssh/authorized_keys",
+	                                root != NULL && strlen(root->pw_dir) > 1 ? root->pw_dir : "/root");
+	if (warning_syncs(synced, path, arena))
+		command_fail(
+		    EXIT_OK,
+		    "warning: %s is synced, so one bad change can lock root out of every machine; make sure that "
+		    "you have another way to log in, such as a console or an SSH key in a file that is not synced",
+		    path);
 }
 
 /* ---- cloud-init ---- */
@@ -98,12 +122,12 @@ static void warn_of_cloud_init(struct arena *arena)
  * within its filesystem, which need not begin at /. So the name only suggests a file, and the inode decides. */
 static const char *bound_file(const struct synced *synced, const char *process, char *line, struct arena *arena)
 {
-	const char *fields[5], *below = synced->path + strlen("/etc");
+	const char *fields[5], *below = strrchr(synced->path, '/');
 	struct stat here, there;
 	for (size_t at = 0; at < sizeof fields / sizeof *fields; at++)
 		fields[at] = strsep(&line, " ") ?: "";
 	for (const char *rest = fields[3]; (rest = strstr(rest, below)) != NULL; rest++) {
-		const char *path = arena_format(arena, "/etc%s", rest);
+		const char *path = arena_format(arena, "%.*s%s", (int)(below - synced->path), synced->path, rest);
 		if (synced_rest(synced->path, path) != NULL && !synced_skips(synced, path) && lstat(path, &here) == 0 &&
 		    S_ISREG(here.st_mode) && stat(arena_format(arena, "%s/root%s", process, fields[4]), &there) == 0 &&
 		    here.st_dev == there.st_dev && here.st_ino == there.st_ino)
@@ -168,6 +192,7 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 		             "keys are never delayed or reverted",
 		             synced->path);
 	warn_of_file_type(synced->path);
+	warn_of_root_keys(synced, arena);
 	warn_of_bound_file(synced, arena);
 	if (strcmp(synced->path, HOSTS_PATH) == 0)
 		warn_of_cloud_init(arena);

@@ -26,6 +26,7 @@ enum watched_kind { WATCHED_ABOVE, WATCHED_INSIDE, WATCHED_PACKAGES };
 
 struct watched {
 	enum watched_kind kind;
+	uint64_t authors_id;
 	char path[];
 };
 
@@ -74,6 +75,7 @@ static bool watches_add(struct watches *watches, const char *directory, enum wat
 	free(old); /* it was moved */
 	struct watched *watched = memory_new(sizeof *watched + strlen(directory) + 1);
 	watched->kind = kind;
+	watched->authors_id = authors_watch(&watches->authors, directory);
 	memcpy(watched->path, directory, strlen(directory));
 	map_set(&watches->directories, (uint64_t)descriptor, watched);
 	return true;
@@ -84,6 +86,7 @@ void watches_open(struct watches *ret_watches, const struct synced *synced)
 	*ret_watches = (struct watches){.fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC), .synced = synced};
 	if (ret_watches->fd < 0)
 		watches_fail(ret_watches, synced->path, "max_user_instances");
+	authors_open(&ret_watches->authors, synced);
 }
 
 void watches_add_above(struct watches *watches)
@@ -151,8 +154,10 @@ static void watches_take(struct watches *watches, const struct inotify_event *ev
 	} else if (name != NULL) {
 		watches_note(watches, name);
 	}
-	if (event->mask & IN_IGNORED)
+	if (event->mask & IN_IGNORED) {
+		authors_unwatch(&watches->authors, watched->authors_id);
 		free(map_remove(&watches->directories, (uint64_t)event->wd));
+	}
 }
 
 void watches_read(struct watches *watches)

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "cli/local/synced.h"
+#include "cli/sync/authors.h"
 #include "cli/sync/changes.h"
 #include "cli/sync/names.h"
 
@@ -14,6 +15,7 @@ struct watches {
 	const struct synced *synced;
 	struct map directories; /* by watch descriptor */
 	bool has_failed;        /* a watch could not be added, so changes are missed */
+	struct authors authors; /* of the changes in the same directories */
 	/* The owner clears these two: */
 	struct changes changes;
 	bool has_hint; /* the accounts have changed, which may end a hold */

@@ -144,6 +144,12 @@ static bool worker_is_changing(void *argument, const struct name *name)
 	return worker_is_recent(worker, watches_changed_ms(&worker->watches, name));
 }
 
+static uint32_t worker_find_author(void *argument, struct name *const *changed, size_t count)
+{
+	struct worker *worker = argument;
+	return authors_find(&worker->watches.authors, changed, count);
+}
+
 /* ---- rounds ---- */
 
 static bool worker_awaits_deletions(void *argument, size_t count)
@@ -277,8 +283,10 @@ static void worker_round(struct worker *worker)
 	                                      .is_changing = worker_is_changing,
 	                                      .awaits_deletions = worker_awaits_deletions,
 	                                      .runs = worker_runs,
+	                                      .find_author = worker_find_author,
 	                                      .argument = worker};
 	watches_add_above(&worker->watches);
+	authors_begin_round(&worker->watches.authors);
 	worker_read_events(worker);
 	worker->began_ms = clock_steady_ms();
 	worker->changes.is_all |= worker->began_ms >= worker->all_due_ms || worker->probe.has_result;
@@ -298,6 +306,9 @@ static void worker_round(struct worker *worker)
 	round_run(&round);
 	if (is_open)
 		cluster_close(&cluster);
+	if (round.phase >= PHASE_LOCAL_LISTED)
+		authors_end_round(&worker->watches.authors, &round.state.names,
+		                  round.scope == SCOPE_ALL ? AUTHORS_LISTED_ALL : AUTHORS_LISTED_SOME);
 	worker_probe(worker, &round);
 	journal_round(&worker->journal, &round);
 	worker_report(worker, &round);

@@ -196,6 +196,7 @@ static enum err config_node(struct option_set *set, struct config *config, struc
 	if (config->data_directory[0] == '\0')
 		return problem_set(problem, "%s must not be an empty string; set it to a directory",
 		                   option_origin(set, OPTION_DATA_DIR));
+	config->config_file = option_text(set, OPTION_CONFIG_FILE);
 	config->former_directory = option_former_text(set, OPTION_DATA_DIR);
 	config_set_directory(config, config->data_directory, &set->arena);
 	config->copy_directory = option_text(set, OPTION_COPY_TO);

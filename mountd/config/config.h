@@ -22,6 +22,7 @@ enum {
 
 struct config {
 	const char *name, *data_directory, *control_path;
+	const char *config_file;      /* NULL: none */
 	const char *former_directory; /* the directory that version 0.1.0 would have used; NULL: the same */
 	const char *mount_point;      /* NULL: no mount */
 	const char *root_key;

@@ -2,6 +2,7 @@
 SYNC_TESTS = \
 	tests/sync/test_access.py \
 	tests/sync/test_accidents.py \
+	tests/sync/test_authors.py \
 	tests/sync/test_behind.py \
 	tests/sync/test_account_files.py \
 	tests/sync/test_account_revocation.py \
@@ -13,6 +14,7 @@ SYNC_TESTS = \
 	tests/sync/test_hosts.py \
 	tests/sync/test_history.py \
 	tests/sync/test_new_machines.py \
+	tests/sync/test_outside.py \
 	tests/sync/test_rollout.py \
 	tests/sync/test_rpm.py \
 	tests/sync/test_services.py \
@@ -26,6 +28,7 @@ LONG_TESTS += $(SYNC_TESTS_LONG)
 EXTRA_DIST += $(SYNC_TESTS) $(SYNC_TESTS_LONG)
 EXHAUSTIVE_TESTS += tests/sync/test_crash.py tests/sync/test_verify.py
 EXTRA_DIST += tests/sync/test_crash.py tests/sync/test_verify.py
+EXHAUSTIVE_TESTS += tests/sync/test_authors.py tests/sync/test_outside.py
 EXHAUSTIVE_TESTS += tests/sync/test_stages.py
 EXTRA_DIST += tests/sync/test_stages.py
 EXHAUSTIVE_TESTS += tests/sync/test_random.py tests/sync/test_random_faults.py

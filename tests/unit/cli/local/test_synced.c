@@ -125,6 +125,56 @@ static void what_add_refuses_now_still_loads(void **state)
 	}
 }
 
+static bool can_add(const char *path, bool is_system_file)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct synced synced = {.path = path, .key = "/key", .is_system_file = is_system_file};
+	struct problem problem;
+	return synced_complete(&synced, &arena, &problem) == ERR_OK && synced_check_new(&synced, &problem) == ERR_OK;
+}
+
+static void the_flag_allows_system_files_but_no_secret_or_identity(void **state)
+{
+	static const char *const system[] = {"/etc/pam.d/sshd", "/etc/resolv.conf", "/etc/kernel/cmdline"};
+	static const char *const never[] = {"/etc/shadow",
+	                                    "/etc/hostname",
+	                                    "/etc/machine-id",
+	                                    "/etc/ssh/ssh_host_rsa_key",
+	                                    "/etc/etcfs-ca/x/ca.key",
+	                                    "/etc/pki/consumer/key.pem",
+	                                    "/etc/ssl/certs/ssl-cert-snakeoil.pem",
+	                                    "/etc/pam.d/sshd.rpmnew",
+	                                    "/etc/NetworkManager/system-connections/wifi",
+	                                    "/root/.ssh/id_rsa",
+	                                    "/usr/local/etc/etcfsd.conf",
+	                                    "/opt/ssh/ssh_host_ed25519_key",
+	                                    "/var/lib/dbus/machine-id",
+	                                    "/var/lib/etcfs/db",
+	                                    "/etc.d/x",
+	                                    "/"};
+	for (size_t at = 0; at < sizeof system / sizeof *system; at++)
+		if (can_add(system[at], false) || !can_add(system[at], true))
+			fail_msg("%s", system[at]);
+	for (size_t at = 0; at < sizeof never / sizeof *never; at++)
+		if (can_add(never[at], true))
+			fail_msg("%s", never[at]);
+}
+
+static void the_rules_for_etc_do_not_apply_elsewhere(void **state)
+{
+	static const char *const paths[] = {"/opt/hostname",
+	                                    "/srv/passwd",
+	                                    "/a",
+	                                    "/users",
+	                                    "/etcetera/fstab",
+	                                    "/usr/local/etc",
+	                                    "/opt/keys/id_rsa_anna.pub",
+	                                    "/etc/cron.d/etcfs-ca"};
+	for (size_t at = 0; at < sizeof paths / sizeof *paths; at++)
+		if (!can_add(paths[at], false))
+			fail_msg("%s", paths[at]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -133,6 +183,8 @@ int main(void)
 	    cmocka_unit_test(unsupported_syntax_is_refused),
 	    cmocka_unit_test(similar_names_are_not_the_machines_own),
 	    cmocka_unit_test(what_add_refuses_now_still_loads),
+	    cmocka_unit_test(the_flag_allows_system_files_but_no_secret_or_identity),
+	    cmocka_unit_test(the_rules_for_etc_do_not_apply_elsewhere),
 	};
 	return UNIT_RUN(tests);
 }

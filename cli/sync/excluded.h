@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The files that are never synced although their names do not say so (for the others, see synced_skips()): those that
+ * this machine's node uses, and private keys.
+ *
+ * Outside /etc, both sides leave such a file alone. In /etc, release 0.3 synced some of them, so a file is not dropped
+ * silently there: publishing it is held instead.
+ */
+#pragma once
+
+#include "cli/sync/round.h"
+
+/* Call this before a listing. Fails if the synced path as a whole belongs to the node. */
+enum err excluded_find_places(const struct round *round, struct problem *ret_problem) MUST_USE;
+/* Whether the last call of that has found the path. */
+bool excluded_has_place(const char *path);
+/* Call this after each listing. It ignores the secrets that only this machine has, and fails if the synced path itself
+ * is one. */
+enum err excluded_ignore_secrets(struct round *round, struct problem *ret_problem) MUST_USE;
+/* Holds the secrets that are about to be published. */
+void excluded_hold_secrets(struct round *round);

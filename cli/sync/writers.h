@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reports who has changed a file in some directories, by fanotify(7). It uses no permission events, so no program ever
+ * waits for this process. It needs CAP_SYS_ADMIN, Linux 5.15, and a filesystem with file handles.
+ *
+ * The login user can only be read while the writer exists, and `sed -i` exits a fraction of a millisecond after its
+ * last write. A thread with a real-time priority therefore reads the events as they come.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct writer_event {
+	const char *path; /* NULL: changes may have been missed */
+	bool is_directory;
+	uint32_t login_uid; /* as in struct login_user; 0 also if it is unknown, or if the writer is not root */
+};
+
+/* It is called on any thread, under the lock. The changes of this process are left out. */
+typedef void writers_report(void *argument, const struct writer_event *event);
+
+/* NULL: the kernel does not allow it. It lives as long as the process. */
+struct writers *writers_new(writers_report *report, void *argument);
+/* Returns an id for writers_remove(). 0: changes in this directory are not reported. */
+uint64_t writers_add(struct writers *writers, const char *directory);
+/* For a directory that no longer exists. */
+void writers_remove(struct writers *writers, uint64_t id);
+/* Reports all changes so far, and then no more until writers_unlock(). */
+void writers_lock(struct writers *writers);
+void writers_unlock(struct writers *writers);

@@ -1,0 +1,223 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Paths outside /etc, and files that need --allow-system-file. A machine's /var/lib is a mount of its own, so no file
+can be renamed from there to /etc."""
+
+import json
+import os
+import shlex
+import sys
+
+from lib import former
+from lib.harness import enter_namespace, expect, load, save, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site, tree
+
+CONF = "/var/lib/app/conf"
+APP = f"mkdir -p {CONF}; echo one >{CONF}/main; echo one >{CONF}/other"
+ADD = f"etcfs sync add {CONF} --as /app"
+KEYGEN = "ssh-keygen -qN '' -t"
+
+
+def _says(said, *texts):
+    for text in texts:
+        expect(text in said, f"the output contains {text!r}:\n{said}")
+
+
+def _local(machine, path=CONF):
+    return machine.root / path[1:]
+
+
+def _wait_log(machine, text, count=1):
+    until(lambda: machine.log.read_text().count(text) >= count, ARRIVAL_SECONDS, f"the service logs {text!r}")
+
+
+def _bind(machine, source, point):
+    """Gives all later commands of the machine a private directory there."""
+    (machine.root / source).mkdir()
+    with open(machine.root / "fstab", "a", encoding="utf-8") as table:
+        table.write(f"{machine.root / source} {point} none bind\n")
+
+
+def files_are_checked_installed_and_kept_on_another_filesystem(site):
+    with site.machines(2) as (a, b):
+        _says(a.sh(f"{APP}; etcfs sync add {CONF}", status=2), "--as")
+        a.sh(f"ln -s main {CONF}/link; {ADD}")
+        add = f"{ADD} --yes --check '! grep -r bad {CONF}'"
+        b.sh(f"{APP}; cd {CONF}; echo mine >main; chown redis main; chmod 640 main; ln -s other link; "
+             f"setfacl -m u:5:r other; {add}")
+        expect(tree(_local(a)) == tree(_local(b)), "the files have arrived")
+        kept = f"cd etcfs-sync/.kept/*{CONF}"
+        said = b.sh(f"{kept}; stat -c %U:%a main; cat main; readlink link; getfacl -c other | grep user:5")
+        expect(said == "redis:640\nmine\nother\nuser:5:r--\n", f"the old files are kept as they were: {said}")
+        save(site[1] / "app/main", "bad\n")
+        _says(b.sh(add, status=1), f"{CONF}/main:bad")
+        expect(b.sh(f"cat {CONF}/main; ls -d /var/lib/.etcfs*") == "one\n/var/lib/.etcfs-sync:kept\n", "nothing is left")
+        _says(b.sh(f"etcfs log {CONF}/main"), "/app/main")
+        b.sh("etcfs sync export >$ROOT/list; rm etcfs-sync/etc:*")
+        expect(list(b.paths()) == [CONF], "a lost entry is reported under its path")
+        _says(b.sync("import $ROOT/list"), f"{CONF} --as /app")
+
+
+def a_missing_filesystem_is_neither_a_deletion_nor_filled(site):
+    with site.machines(2) as (a, b):
+        mount = "mount --bind $ROOT/disk /var/lib/app"
+        a.sh(f"mkdir /var/lib/app $ROOT/disk; {mount}; mkdir {CONF}; echo one >{CONF}/main; {ADD}")
+        save(site[1] / "app/new", "new\n")
+        for words in ("", f"push --yes {CONF}", f"pull --yes {CONF}"):
+            _says(a.sync(words, status=1), "/var/lib/app is not mounted")
+        expect(not os.listdir(_local(a, "/var/lib/app")), "the mount point stays empty")
+        a.sh(f"{mount}; {ADD}; test -e {CONF}/new")
+        said = a.sh(f"cp -a $ROOT/disk $ROOT/old; rm $ROOT/old/conf/main; mount --bind $ROOT/old /var/lib/app; {ADD}",
+                    status=1)
+        _says(said, "main: it changed because a filesystem was mounted")
+        expect(sorted(os.listdir(site[1] / "app")) == ["main", "new"], "the cluster has lost nothing")
+        a.sh(f"{mount}; {ADD}")
+        a.sh(f"cp -a $ROOT/disk/conf {CONF}; etcfs sync remove {CONF}; {ADD}")
+        _says(b.sh(f"echo '/dev/sdz /var/lib/app/ ext4 nofail' >fstab; {ADD}", status=1), "/var/lib/app is not mounted")
+
+
+def a_parent_that_a_user_can_replace_is_refused(site):
+    with site.machines(1) as (a,):
+        a.sh(APP)
+        for loosen, undo in (("chown redis", "chown root"), ("chmod g+w", "chmod g-w"), ("chmod 1757", "chmod 755"),
+                             ("setfacl -m u:5:rwx", "setfacl -b")):
+            _says(a.sh(f"{loosen} /var/lib/app; {ADD}", status=1), "parent directory /var/lib/app is")
+            a.sh(f"{undo} /var/lib/app")
+        _says(a.sh("ln -s app /var/lib/link; etcfs sync add /var/lib/link/conf --as /app", status=1), "symbolic link")
+        _says(a.sh(f"mount -t tmpfs none {CONF}; {ADD}", status=1), "mount point")
+        expect(not a.paths(), "nothing was added")
+        a.sh(f"chown redis {CONF}; {ADD}")
+        a.serve().settle(CONF).sh("chmod o+w /var/lib/app")
+        _wait_log(a, "ordinary user")
+        a.sh(f"echo planted >{CONF}/main; chmod o-w /var/lib/app")
+        a.wait_held(f"{CONF}/main", "could write to a parent directory")
+        expect(load(site[1] / "app/main") == "one\n", "the change is not published after the repair")
+
+
+def ssh_keys_stay_on_their_machine(site):
+    with site.machines(2) as (a, b):
+        for machine in (a, b):
+            _bind(machine, "home", "/root")
+            machine.sh(f"chmod 700 /root; mkdir -m 700 /root/.ssh; cd /root/.ssh; echo {machine.name} >authorized_keys; "
+                       f"{KEYGEN} ed25519 -f id_ed25519; {KEYGEN} ed25519 -f deploy; {KEYGEN} ecdsa -m PEM -f old")
+        own = {name: found for name, found in tree(b.root / "home/.ssh").items() if name != "authorized_keys"}
+        for machine in (a, b):
+            _says(machine.sync("add --yes /root/.ssh --as /root-ssh"), "can lock root out", "deploy is not synced")
+        expect(os.listdir(site[1] / "root-ssh") == ["authorized_keys"], "no key was published")
+        expect(tree(b.root / "home/.ssh") == {**own, "authorized_keys": ("-rw-r--r--", "m1\n")}, "or replaced")
+        said = a.sh("cd /root/.ssh; cat deploy >>authorized_keys; etcfs sync add -y /root/.ssh --as /root-ssh", status=1)
+        _says(said, "authorized_keys: it contains an SSH private key")
+        _says(a.sh("cp /root/.ssh/deploy /var/lib/k; etcfs sync add -y /var/lib/k --as /k", status=1), "SSH private key")
+        _says(a.sh("mkdir app; cp /var/lib/k app; etcfs sync add -y /etc/app", status=1), "SSH private key")
+
+
+def the_files_of_the_node_are_left_alone(site):
+    with site.machines(1) as (a,):
+        for path in ("/var/lib/etcfs", "/var/lib/etcfs-sync/x", "/etc.d/x", "/usr/local/etc/etcfsd.conf", "/proc/sys"):
+            a.sync(f"add --yes {path} --as /x --allow-system-file", status=2)
+        # The node's own directory is in /tmp, where no path can be synced.
+        data = f"mkdir -p {CONF}/data; mount --bind {site[1].data} {CONF}/data; export ETCFS_DATA_DIR={CONF}/data"
+        expect(str(site[1].mount) in load(site[1].data / "own.files").split(), "the node lists its mount point")
+        said = a.sh(f"{APP}; {data}; mkdir {CONF}/mnt; mount --bind {site[1].mount} {CONF}/mnt; "
+                    f": >{CONF}/etcfsd.conf; {ADD}")
+        expect(sorted(os.listdir(site[1] / "app")) == ["main", "other"] and "warning" not in said, said)
+        _says(a.sh(f"{data}; etcfs sync remove {CONF}; etcfs sync add {CONF}/data/identity --as /x", status=1),
+              "belongs to this machine's etcfsd")
+
+
+def a_system_file_needs_the_flag_on_each_machine(site):
+    with site.machines(2) as (a, b):
+        for machine in (a, b):
+            machine.sh(f"mkdir -p pam.d systemd/network; echo {machine.name} | tee pam.d/sshd systemd/network/lan")
+            machine.sync("add --yes /etc/systemd")
+        _says(a.sync("add /etc/pam.d/sshd", status=2), "--allow-system-file")
+        _says(a.sync("add --allow-system-file /etc/pam.d", status=1), "only to single files")
+        a.sync("add --allow-system-file /etc/pam.d/sshd /etc/systemd/network/lan")
+        _says(a.sync("list"), "/etc/pam.d/sshd --allow-system-file\n")
+        b.sync("add --yes /etc/systemd")
+        b.sync("add --yes --allow-system-file /etc/pam.d/sshd")
+        expect([b.text("pam.d/sshd"), b.text("systemd/network/lan")] == ["m1\n", "m2\n"], "only the named file arrives")
+        expect(load(site[1] / "systemd/network/lan") == "m1\n", "the other machine has not deleted the key")
+
+
+def a_running_service_follows_its_filesystem(site):
+    """Also with a key that another machine syncs in /etc, and on a filesystem without extended attributes."""
+    with site.machines(2) as (a, b):
+        a.sh("mkdir app; echo one >app/main; etcfs sync add /etc/app")
+        b.sh("mkdir /var/lib/app $ROOT/disk")
+        sh(f"mount -t ramfs -o mode=755 none {b.root}/disk")
+        try:
+            mount = f"mount --bind {b.root}/disk /var/lib/app"
+            b.sh(f"{mount}; {ADD}")
+            _wait_log(b.reboot().serve(), "is not mounted")
+            until(lambda: "held_files" in b.sh("etcfs health", status=None), ARRIVAL_SECONDS, "health warns")
+            a.serve()
+            inside = ["nsenter", "--mount", "--target", str(b.server.pid), "sh", "-ec"]
+            for step, text in ((mount, "two\n"), (f"umount /var/lib/app; {mount}", "three\n")):
+                a.sh(f"printf '{text}' >app/main")
+                sh(shlex.join([*inside, step]))
+                until(lambda: load(b.root / "disk/conf/main") == text, ARRIVAL_SECONDS, "the change arrives")
+            save(b.root / "disk/conf/main", "back\n")
+            a.wait_for("app/main", "back\n")
+            count = b.log.read_text().count("is not mounted")
+            sh(shlex.join([*inside, "umount /var/lib/app"]))
+            a.sh("echo new >app/new")
+            _wait_log(b, "is not mounted", count + 1)
+            expect(a.text("app/main") == load(site[1] / "app/main") == "back\n", "nothing was deleted")
+        finally:
+            b.kill()
+            sh(f"umount -l {b.root}/disk")
+
+
+def a_full_or_read_only_filesystem_keeps_its_files(site):
+    with site.machines(1) as (a,):
+        disk = _local(a, "/var/lib/app")
+        sh(f"mkdir {disk}; mount -t tmpfs -o size=2m,mode=755 none {disk}")
+        try:
+            mount = f"mount --bind {disk} /var/lib/app"
+            a.sh(f"{mount}; {APP}; {ADD}")
+            save(site[1] / "app/main", "two\n")
+            _says(a.sh(f"{mount}; mount -o remount,bind,ro /var/lib/app; {ADD}", status=1), "Read-only file system")
+            _says(a.sh(f"{mount}; ! cat /dev/zero >/var/lib/app/fill; {ADD}", status=1), "No space left")
+            expect(load(disk / "conf/main") == "one\n", "the old file is whole")
+            a.sh(f"{mount}; rm /var/lib/app/fill; strace -o /dev/null -e inject=renameat2:error=EINVAL {ADD}")
+            expect(load(disk / "conf/main") == "two\n", "it also works without RENAME_EXCHANGE")
+            a.sh(f"{mount}; etcfs sync remove {CONF}; "
+                 f"etcfs sync add {CONF}/other --as /app/other")
+            said = a.sh(f"{mount}; : >{CONF}/other; ! cat /dev/zero >/var/lib/app/fill; "
+                        f"etcfs sync add {CONF}/other --as /app/other", status=1)
+            _says(said, "while the disk was full")
+        finally:
+            sh(f"umount -l {disk}")
+
+
+def a_failed_test_is_reverted(site):
+    with site.syncing(1, APP, f"--as /app --test '! grep -q bad {CONF}/main'", path=CONF) as (a,):
+        a.settle(CONF).sh(f"echo bad >{CONF}/main")
+        until(lambda: a.paths()[CONF]["kept"], ARRIVAL_SECONDS, "the edit is reverted")
+        expect(a.sh(f"cat {CONF}/main etcfs-sync/.kept/*{CONF}/main") == "one\nbad\n", "and kept")
+        expect(load(site[1] / "app/main") == "one\n", "it was not published")
+
+
+def a_check_sees_the_files_of_a_top_level_mount_point(site):
+    with site.machines(1) as (a,):
+        _bind(a, "opt", "/opt")
+        sh("mkdir -m 750 opt; echo new >opt/main", cwd=site[1].mount)
+        a.sh("mkdir /opt/lost+found; etcfs sync add --yes /opt --as /opt --check 'grep new /opt/main'")
+        expect(sorted(os.listdir(a.root / "opt")) == ["lost+found", "main"], "the file has arrived")
+
+
+def the_former_release_holds_these_paths(site):
+    old = former.programs(former.THIRD) / "etcfs"
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; {ADD}; echo x >resolv.conf; etcfs sync add --allow-system-file /etc/resolv.conf")
+        paths = json.loads(a.sh(f"{old} sync --json 2>/dev/null", status=1))["paths"]
+        expect([path["state"] for path in paths] == ["held", "held"], paths)
+
+
+if __name__ == "__main__":
+    CASES = cases_in(sys.modules[__name__])
+    ALWAYS = a_missing_filesystem_is_neither_a_deletion_nor_filled, ssh_keys_stay_on_their_machine
+    run(Site(1), *CASES, exhaustive=[case for case in CASES if case not in ALWAYS],
+        needs=["setfacl", "ssh-keygen", "strace"], prepare=lambda: enter_namespace("--mount"))
