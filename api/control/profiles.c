@@ -199,7 +199,7 @@ static enum err change_plan(struct rpc_call *call, struct kv_view *view, struct 
 	bool removes_all = removes && change->given.path_count == 0;
 	TRY(removes ? change_remove(call, &profile) : change_add(call, view, &profile));
 	change->response.profile = shape_profile(&profile, &call->scratch);
-	if (!change->response.changed) /* each change makes the observers fetch a snapshot */
+	if (!change->response.changed) /* each change makes the observers rebuild their stores */
 		return ERR_OK;
 	if (before.revision != 0)
 		TRY(change_check_relays(call, view, &before, removes_all ? &none : &profile));

@@ -49,6 +49,7 @@ struct feed_position {
 	 * transfers. */
 	uint64_t tag;
 	struct feed_moment seen; /* set by the sink: a change that the store has received */
+	uint64_t features;       /* the kinds of transfer that the sink understands; the source passes them on */
 };
 
 /* A node of the tree, as it has introduced itself. Only `subject` and `address` are proven. */

@@ -59,7 +59,8 @@ void feed_message_end(struct buffer *buffer, size_t start, const struct feed_mes
 	                           .revision = message->position.revision,
 	                           .tag = message->position.tag,
 	                           .seen_revision = message->position.seen.revision,
-	                           .seen_time_ns = message->position.seen.time_ns};
+	                           .seen_time_ns = message->position.seen.time_ns,
+	                           .features = message->position.features};
 	Feed__Pulse pulse = pulse_encode(&message->pulse);
 	Feed__Message fields = {.base = PROTO_BASE(feed__message),
 	                        .kind = message->kind,
@@ -125,8 +126,11 @@ static bool position_decode(const Feed__Position *fields, struct feed_position *
 {
 	if (fields == NULL || fields->revision < 0)
 		return false;
-	*position = (struct feed_position){
-	    fields->cluster, fields->revision, fields->tag, {fields->seen_revision, fields->seen_time_ns}};
+	*position = (struct feed_position){fields->cluster,
+	                                   fields->revision,
+	                                   fields->tag,
+	                                   {fields->seen_revision, fields->seen_time_ns},
+	                                   fields->features};
 	return true;
 }
 

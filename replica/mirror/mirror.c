@@ -86,7 +86,8 @@ struct feed_position mirror_position(const struct mirror *mirror)
 	struct kv_view *view = kv_view_open(store_kv(mirror->store));
 	int64_t revision = kv_view_index(view) != 0 ? kv_view_revision(view) : 0;
 	kv_view_close(view);
-	return (struct feed_position){.cluster = mirror->cluster, .revision = revision, .tag = mirror->tag};
+	return (struct feed_position){
+	    .cluster = mirror->cluster, .revision = revision, .tag = mirror->tag, .features = MIRROR_COPIES_RUNS};
 }
 
 size_t mirror_pending_bytes(const struct mirror *mirror)
@@ -138,6 +139,38 @@ static enum err mirror_take_change(struct mirror *mirror, const Mirror__Change *
 	return err;
 }
 
+static enum err mirror_copy_run(struct mirror *mirror, const Mirror__Run *run, struct kv_reading *reading)
+{
+	uint32_t count = 0, checksum = 0;
+	for (bool is_done = false; !is_done && count < run->count;) {
+		AUTO_ARENA struct arena arena = {0};
+		struct kv_response found = {0};
+		TRY(kv_reading_step(reading, 1, &arena, &found, &is_done));
+		for (size_t at = 0; at < found.record_count && count < run->count; at++, count++) {
+			checksum = piece_sum_record(checksum, &found.records[at]);
+			TRY(store_refill_record(mirror->refill, &found.records[at]));
+		}
+	}
+	return count == run->count && checksum == run->checksum ? ERR_OK : ERR_PROTOCOL;
+}
+
+static enum err mirror_take_run(struct mirror *mirror, const Mirror__Run *run)
+{
+	const struct kv_range_request request = {.range = {proto_bytes(run->first_key), BYTES_LITERAL("\0")}};
+	struct kv_view *view = kv_view_open(store_kv(mirror->store));
+	struct kv_reading *reading;
+	enum err err = ERR_PROTOCOL;
+	if (run->first_key.len <= LIMIT_KEY_BYTES && kv_reading_new(view, &request, &reading) == ERR_OK) {
+		err = mirror_copy_run(mirror, run, reading);
+		kv_reading_free(reading);
+	} else {
+		kv_view_close(view);
+	}
+	if (err != ERR_OK)
+		mirror->tag = 0; /* the store is not what the upstream assumes, so ask for all records */
+	return err;
+}
+
 static enum err mirror_take_item(struct mirror *mirror, const Mirror__Item *item)
 {
 	if (item->kind_case == MIRROR__ITEM__KIND_EVENT)
@@ -148,6 +181,8 @@ static enum err mirror_take_item(struct mirror *mirror, const Mirror__Item *item
 		const struct kv_record record = piece_record(item->record);
 		return store_refill_record(mirror->refill, &record);
 	}
+	if (item->kind_case == MIRROR__ITEM__KIND_RUN && mirror->refill != NULL)
+		return mirror_take_run(mirror, item->run);
 	if (item->kind_case == MIRROR__ITEM__KIND_DIRECTORY && mirror->refill != NULL) {
 		const struct kv_directory directory = piece_directory(item->directory);
 		return store_refill_directory(mirror->refill, proto_bytes(item->directory->prefix), &directory);

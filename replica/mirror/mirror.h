@@ -6,6 +6,9 @@
  * A transfer has the changes after the observer's revision. It is a snapshot instead if they are compacted, if the
  * profile has changed since, or if the observer's files are of another profile or cluster. So an observer that lies
  * about its position gets no history from before its present profile.
+ *
+ * A snapshot leaves out the records that the observer must have already. It names them in *runs*, and the mirror copies
+ * them from its own store. If the checksum of a run is wrong, the next snapshot has all records.
  */
 #pragma once
 

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica/mirror/piece.h"
 
+#include <endian.h>
+
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "base/proto.h"
 
 /* The numbers that have the same name in a struct and in its message. */
@@ -16,6 +19,13 @@
 	.changed_time_ns = (from)->changed_time_ns, .is_open = (from)->is_open
 #define CHANGE_NUMBERS(from)                                                                                           \
 	.revision = (from)->revision, .time_ns = (from)->time_ns, .index = (from)->index, .proposer = (from)->proposer
+
+uint32_t piece_sum_record(uint32_t checksum, const struct kv_record *record)
+{
+	const uint64_t revision = htole64((uint64_t)record->mod_revision);
+	checksum = crc32c(checksum, bytes_of(&revision, sizeof revision));
+	return crc32c(crc32c(crc32c(checksum, record->key), record->attr), record->value);
+}
 
 /* ---- packing ---- */
 
@@ -55,6 +65,13 @@ void piece_put_record(struct buffer *buffer, const struct kv_record *record)
 	Mirror__Author author;
 	Mirror__Record message = record_pack(record, &author);
 	piece_put_item(buffer, (Mirror__Item){.kind_case = MIRROR__ITEM__KIND_RECORD, .record = &message});
+}
+
+void piece_put_run(struct buffer *buffer, struct bytes first_key, uint32_t count, uint32_t checksum)
+{
+	Mirror__Run message = {
+	    .base = PROTO_BASE(mirror__run), .first_key = proto_data(first_key), .count = count, .checksum = checksum};
+	piece_put_item(buffer, (Mirror__Item){.kind_case = MIRROR__ITEM__KIND_RUN, .run = &message});
 }
 
 void piece_put_directory(struct buffer *buffer, struct bytes prefix, const struct kv_directory *directory)

@@ -19,8 +19,9 @@
 #include "store/object/object.h"
 
 enum {
-	TRANSFER_STEPS_MAX = 2048, /* for one piece: most of them may find nothing to send */
-	TRANSFER_OWN_RANGES = 2,   /* the profiles, and the marks of top directories */
+	TRANSFER_STEPS_MAX = 2048,        /* for one piece: most of them may find nothing to send */
+	TRANSFER_OWN_RANGES = 2,          /* the profiles, and the marks of top directories */
+	TRANSFER_RUN_BYTES_MAX = 1 << 20, /* of the records in one piece's runs: both ends have to read them */
 	TAG_SUBJECT_SHIFT = 32,
 };
 
@@ -43,10 +44,71 @@ struct transfer {
 	struct kv_response found;   /* by it, and not sent yet; in `step` */
 	struct buffer last_key;     /* of the last record, without the directories that were sent since */
 
+	int64_t known_revision; /* the observer can copy its records of this revision; 0: it needs all records */
+	struct {
+		struct buffer first_key;
+		uint32_t count, checksum; /* count 0: no run has begun */
+		size_t piece_bytes;       /* of all runs in this piece */
+	} run;
+
 	struct kv_changes *changes;
 	struct kv_change change; /* revision 0: between two changes */
 	size_t sent_count, inside_count;
 };
+
+/* ---- runs ---- */
+
+static struct bytes key_directory(struct bytes key)
+{
+	while (key.size != 0 && !object_key_is_directory(key))
+		key.size--;
+	return key;
+}
+
+/* A record can become linked without an event, so the observer may have it in another form. */
+static bool transfer_knows(const struct transfer *transfer, const struct kv_record *record)
+{
+	if (record->mod_revision > transfer->known_revision || record->is_linked)
+		return false;
+	int64_t since = profile_includes_since(&transfer->filter.profile, record->key);
+	return since != 0 && since <= transfer->known_revision;
+}
+
+static void transfer_end_run(struct transfer *transfer, struct buffer *buffer)
+{
+	if (transfer->run.count != 0)
+		piece_put_run(buffer, buffer_bytes(&transfer->run.first_key), transfer->run.count,
+		              transfer->run.checksum);
+	transfer->run.count = transfer->run.checksum = 0;
+	buffer_clear(&transfer->run.first_key);
+}
+
+/* The observer must not have a deleted key between the two records, so their directory has to be unchanged. */
+static bool transfer_continues_run(const struct transfer *transfer, const struct kv_record *record)
+{
+	struct bytes prefix = key_directory(record->key);
+	struct kv_directory directory;
+	if (transfer->run.count == 0 || !bytes_equal(prefix, key_directory(buffer_bytes(&transfer->run.first_key))))
+		return false;
+	return transfer->run.count > 1 || (profile_includes(&transfer->filter.profile, prefix) &&
+	                                   kv_directory(transfer->view, prefix, &directory) == ERR_OK &&
+	                                   directory.changed_revision <= transfer->known_revision);
+}
+
+static void transfer_put_record(struct transfer *transfer, const struct kv_record *record, struct buffer *buffer)
+{
+	bool is_known = transfer_knows(transfer, record);
+	if (!is_known || !transfer_continues_run(transfer, record))
+		transfer_end_run(transfer, buffer);
+	if (!is_known) {
+		piece_put_record(buffer, record);
+		return;
+	}
+	if (transfer->run.count++ == 0)
+		buffer_put(&transfer->run.first_key, record->key);
+	transfer->run.checksum = piece_sum_record(transfer->run.checksum, record);
+	transfer->run.piece_bytes += record->key.size + record->attr.size + record->value.size;
+}
 
 /* ---- a snapshot ---- */
 
@@ -129,9 +191,7 @@ static enum err transfer_find_record(struct transfer *transfer)
 /* The deepest directory of the last record that does not have the next one. Empty: none. */
 static struct bytes transfer_take_finished(struct transfer *transfer, struct bytes next_key)
 {
-	struct bytes prefix = buffer_bytes(&transfer->last_key);
-	while (prefix.size != 0 && !object_key_is_directory(prefix))
-		prefix.size--;
+	struct bytes prefix = key_directory(buffer_bytes(&transfer->last_key));
 	if (bytes_have_prefix(next_key, prefix) || !profile_includes(&transfer->filter.profile, prefix))
 		return BYTES_NONE;
 	transfer->last_key.size = prefix.size - 1;
@@ -144,6 +204,8 @@ static enum err transfer_step_records(struct transfer *transfer, struct buffer *
 	if (record == NULL && transfer->at < TRANSFER_OWN_RANGES + 2 * transfer->filter.profile.path_count)
 		return transfer_find_record(transfer);
 	struct bytes finished = transfer_take_finished(transfer, record != NULL ? record->key : BYTES_NONE);
+	if (finished.size != 0 || record == NULL)
+		transfer_end_run(transfer, buffer);
 	if (finished.size != 0) {
 		struct kv_directory directory;
 		TRY(kv_directory(transfer->view, finished, &directory));
@@ -152,7 +214,7 @@ static enum err transfer_step_records(struct transfer *transfer, struct buffer *
 		transfer->phase = TRANSFER_CHANGES;
 	} else {
 		if (filter_passes(&transfer->filter, record, &transfer->step))
-			piece_put_record(buffer, record);
+			transfer_put_record(transfer, record, buffer);
 		buffer_clear(&transfer->last_key);
 		buffer_put(&transfer->last_key, record->key);
 		transfer->found.records++;
@@ -233,8 +295,10 @@ static bool transfer_has_enough(const struct transfer *transfer, unsigned steps,
 static enum err transfer_put_items(struct transfer *transfer, struct buffer *buffer)
 {
 	size_t start = buffer->size;
+	transfer->run.piece_bytes = 0;
 	for (unsigned steps = 0;
-	     transfer->phase != TRANSFER_DONE && steps < TRANSFER_STEPS_MAX && buffer->size - start < FEED_PIECE_BYTES;
+	     transfer->phase != TRANSFER_DONE && steps < TRANSFER_STEPS_MAX &&
+	     buffer->size - start < FEED_PIECE_BYTES && transfer->run.piece_bytes < TRANSFER_RUN_BYTES_MAX;
 	     steps++) {
 		bool was_in_change = transfer->change.revision != 0;
 		enum err err = transfer_step(transfer, buffer);
@@ -247,6 +311,7 @@ static enum err transfer_put_items(struct transfer *transfer, struct buffer *buf
 		}
 		TRY(err);
 	}
+	transfer_end_run(transfer, buffer);
 	if (transfer->found.record_count == 0)
 		arena_fini(&transfer->step); /* the observer may be slow */
 	return ERR_OK;
@@ -309,12 +374,16 @@ static enum err transfer_plan(struct transfer *transfer)
 		return ERR_FUTURE;
 	TRY(store_marks(transfer->view, &transfer->marks));
 	uint64_t tag = transfer_tag(&request->subject, &transfer->marks);
-	transfer->reached = (struct feed_position){.cluster = request->cluster, .revision = from->revision, .tag = tag};
+	transfer->reached = (struct feed_position){
+	    .cluster = request->cluster, .revision = from->revision, .tag = tag, .features = from->features};
 	transfer->last_revision = MAX(MIN(request->to_revision, newest), from->revision);
 	transfer->phase =
 	    from->revision == transfer->last_revision && from->tag == tag ? TRANSFER_DONE : TRANSFER_CHANGES;
-	if (from->cluster == request->cluster && (from->tag ^ tag) >> TAG_SUBJECT_SHIFT == 0 &&
-	    from->revision >= transfer->filter.profile.revision && from->revision >= transfer->marks.compacted)
+	bool is_related = from->cluster == request->cluster && (from->tag ^ tag) >> TAG_SUBJECT_SHIFT == 0;
+	if (is_related && (from->features & MIRROR_COPIES_RUNS) != 0)
+		transfer->known_revision = from->revision;
+	if (is_related && from->revision >= transfer->filter.profile.revision &&
+	    from->revision >= transfer->marks.compacted)
 		return ERR_OK;
 	/* After an upgrade, the conversion changes permissions without events. */
 	return kv_converted(transfer->view, &converted) == ERR_OK ? ERR_BUSY : transfer_begin_snapshot(transfer);
@@ -327,6 +396,7 @@ enum err transfer_open(const struct transfer_request *request, void **ret_transf
 	transfer->view = kv_view_open(request->kv);
 	transfer->filter.is_relay = request->subject.is_relay;
 	buffer_init(&transfer->last_key, LIMIT_KEY_BYTES);
+	buffer_init(&transfer->run.first_key, LIMIT_KEY_BYTES);
 	enum err err = transfer_plan(transfer);
 	*ret_transfer = err == ERR_OK && transfer->phase != TRANSFER_DONE ? transfer : NULL;
 	if (*ret_transfer == NULL)
@@ -343,6 +413,7 @@ void transfer_close(void *argument)
 		kv_changes_close(transfer->changes);
 	kv_view_close(transfer->view);
 	buffer_fini(&transfer->last_key);
+	buffer_fini(&transfer->run.first_key);
 	arena_fini(&transfer->step);
 	arena_fini(&transfer->arena);
 	free(transfer);

@@ -12,6 +12,8 @@
 #include "store/object/xattr.h"
 
 #define PROFILE_XATTR BYTES_LITERAL("trusted.etcfs.paths") /* each path after its size */
+/* For each path, the revision that added it. 0, or no such attribute, stands for the profile's last change. */
+#define PROFILE_ADDED_XATTR BYTES_LITERAL("trusted.etcfs.added")
 
 /* ---- paths ---- */
 
@@ -26,6 +28,14 @@ bool profile_includes(const struct profile *profile, struct bytes key)
 		if (path_includes(profile->paths[at], key))
 			return true;
 	return false;
+}
+
+int64_t profile_includes_since(const struct profile *profile, struct bytes key)
+{
+	for (size_t at = 0; at < profile->stored.count; at++)
+		if (path_includes(profile->stored.paths[at], key))
+			return profile->stored.revisions[at];
+	return 0;
 }
 
 bool profile_is_below(const struct profile *profile, struct bytes prefix)
@@ -81,7 +91,8 @@ static enum err path_trim(struct bytes path, struct bytes *ret_path)
 enum err profile_normalize(struct profile *profile, struct arena *arena)
 {
 	struct bytes *paths = arena_zero(arena, profile->path_count + 1, sizeof *paths);
-	struct profile kept = {.name = profile->name, .paths = paths, .revision = profile->revision};
+	struct profile kept = {
+	    .name = profile->name, .paths = paths, .revision = profile->revision, .stored = profile->stored};
 	size_t size_bytes = 0;
 	if (!name_is_plain(profile->name))
 		return ERR_INVALID;
@@ -119,6 +130,20 @@ const char *profile_name_of_key(struct bytes key, struct arena *arena)
 	return strlen(name) == size && name_is_plain(name) ? name : NULL;
 }
 
+static struct profile_stored profile_read_stored(const struct profile *profile, struct bytes xattrs,
+                                                 struct arena *arena)
+{
+	struct bytes list;
+	struct cursor cursor =
+	    cursor_over(xattr_find(xattrs, PROFILE_ADDED_XATTR, &list) == ERR_OK ? list : BYTES_NONE);
+	int64_t *revisions = arena_zero(arena, profile->path_count + 1, sizeof *revisions);
+	for (size_t at = 0; at < profile->path_count; at++) {
+		uint64_t added = cursor_varint(&cursor);
+		revisions[at] = added != 0 && added < (uint64_t)profile->revision ? (int64_t)added : profile->revision;
+	}
+	return (struct profile_stored){profile->paths, revisions, profile->path_count};
+}
+
 enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile)
 {
 	struct profile profile = {.name = profile_name_of_key(record->key, arena),
@@ -136,6 +161,7 @@ enum err profile_of_record(const struct kv_record *record, struct arena *arena, 
 			return ERR_NOT_FOUND;
 	}
 	profile.paths = paths;
+	profile.stored = profile_read_stored(&profile, attr.xattrs, arena);
 	*ret_profile = profile;
 	return ERR_OK;
 }
@@ -188,6 +214,11 @@ struct kv_txn profile_plan_put(const struct profile *profile, struct arena *aren
 	for (size_t at = 0; at < profile->path_count; at++)
 		buffer_put_sized(&list, profile->paths[at]);
 	enum err err = xattr_edit(BYTES_NONE, PROFILE_XATTR, buffer_bytes(&list), XATTR_SET, arena, &attr.xattrs);
+	check(err == ERR_OK);
+	buffer_clear(&list);
+	for (size_t at = 0; at < profile->path_count; at++)
+		buffer_put_varint(&list, (uint64_t)profile_includes_since(profile, profile->paths[at]));
+	err = xattr_edit(attr.xattrs, PROFILE_ADDED_XATTR, buffer_bytes(&list), XATTR_SET, arena, &attr.xattrs);
 	check(err == ERR_OK);
 	const struct kv_put put = {
 	    .key = profile_key(profile->name, arena), .attr = attr_encode(&attr, arena), .closes = true};

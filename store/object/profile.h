@@ -22,6 +22,12 @@ struct profile {
 	size_t path_count;
 	int64_t revision; /* of its last change; 0: it does not exist yet */
 	int64_t time_ns;  /* of that change */
+	/* The paths as they were read from the store, each with the revision that added it. Edits leave them alone. */
+	struct profile_stored {
+		const struct bytes *paths;
+		const int64_t *revisions;
+		size_t count;
+	} stored;
 };
 
 /* The common beginning of the keys of all profiles. */
@@ -52,6 +58,9 @@ bool profile_is_touched(const struct kv_txn *txn);
 
 /* Whether the key is one of the paths, or below one. */
 bool profile_includes(const struct profile *profile, struct bytes key);
+/* The stored profile has included the key without interruption since this revision, and perhaps longer. 0: it does not
+ * include the key. */
+int64_t profile_includes_since(const struct profile *profile, struct bytes key);
 /* Whether one of the paths is below this directory, whose key ends in '/'. */
 bool profile_is_below(const struct profile *profile, struct bytes prefix);
 /* Whether it has the path, or a part of it. The empty path stands for all files. */

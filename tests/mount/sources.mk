@@ -115,6 +115,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
 	tests/mount/observers/test_census_long.py \
+	tests/mount/observers/test_growth.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
 	tests/mount/files/test_tree.py \

@@ -71,7 +71,9 @@ static struct profile profile_of(struct fixture *fixture, const char *name)
 static void profile_set(const char *name, const char *paths)
 {
 	struct bytes list[8];
-	struct profile profile = {.name = name, .paths = list, .revision = profile_of(&member, name).revision};
+	struct profile profile = profile_of(&member, name);
+	profile.paths = list;
+	profile.path_count = 0;
 	for (size_t size; (size = strcspn(paths, " ")) != 0; paths += size + (paths[size] != '\0'))
 		list[profile.path_count++] = bytes_of(paths, size);
 	assert_int_equal(profile_normalize(&profile, &member.arena), ERR_OK);
@@ -491,6 +493,105 @@ static void small_changes_come_in_transfers_of_one_piece(void **state)
 	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
 }
 
+/* ---- runs ---- */
+
+static void put_old_files(void)
+{
+	for (int count = 0; count < 60; count++)
+		fixture_put(&member, arena_format(&member.arena, "/a/%d/%d", count % 3, count), "OLD");
+	fixture_put(&member, "/d/f", "added");
+	FOLLOW(&relay, &member);
+	FOLLOW(&web, &member);
+	buffer_clear(&relay.wire);
+	buffer_clear(&web.wire);
+}
+
+static void adding_a_path_transfers_only_that_path(void **state)
+{
+	put_old_files();
+	profile_set("site", "/a /b/b /c /d");
+	profile_set("web", "/a /b/b/c /d");
+	profile_set("web", "/a /b/b/c /c /d"); /* the relay has no history of these changes */
+	FOLLOW(&relay, &member);
+	FOLLOW(&web, &relay.fixture);
+	assert_mirrors(&relay);
+	assert_mirrors(&web);
+	assert_in_range(relay.wire.size, 1, 1500);
+	assert_in_range(web.wire.size, 1, 1500);
+}
+
+static void a_run_does_not_bring_back_a_deleted_file(void **state)
+{
+	put_old_files();
+	fixture_delete(&member, "/a/0/30");
+	fixture_put(&member, "/a/1/31", "changed");
+	profile_set("web", "/a /d");
+	FOLLOW(&web, &member);
+	assert_mirrors(&web);
+	assert_false(end_has_received(&web, "OLD"));
+}
+
+static void a_path_that_was_removed_and_added_again_is_sent_again(void **state)
+{
+	put_old_files();
+	profile_set("web", "/d");
+	FOLLOW(&web, &member);
+	profile_set("web", "/a /d");
+	FOLLOW(&web, &member);
+	assert_mirrors(&web);
+}
+
+static void a_crash_among_the_runs_leaves_the_old_files(void **state)
+{
+	void *transfer;
+	put_old_files();
+	int64_t before = mirror_position(web.mirror).revision;
+	FIXTURE_OPS(&member, PUT(.key = B("/d/e"), .value = large_value()));
+	profile_set("web", "/a /d");
+	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
+	assert_false(pass_piece(&web, transfer).is_last);
+	transfer_close(transfer);
+	end_restart(&web);
+	assert_int_equal(mirror_position(web.mirror).revision, before);
+	assert_true(fixture_has(&web.fixture, "/a/0/0") && !fixture_has(&web.fixture, "/d/e"));
+	FOLLOW(&web, &member);
+	assert_mirrors(&web);
+	assert_false(end_has_received(&web, "OLD"));
+}
+
+static void a_run_that_does_not_match_causes_a_full_snapshot(void **state)
+{
+	void *transfer;
+	struct feed_piece piece;
+	put_old_files();
+	fixture_stop(&web.fixture);
+	fixture_lose_row(arena_format(&member.arena, "%s/db-2", web.fixture.directory), "/a/0/30");
+	fixture_start(&web.fixture);
+	end_restart(&web);
+	profile_set("web", "/a /d");
+	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
+	assert_int_equal(transfer_read(transfer, &web.wire, &piece), ERR_OK);
+	transfer_close(transfer);
+	assert_int_equal(mirror_take(web.mirror, buffer_bytes(&web.wire)), ERR_PROTOCOL);
+	FOLLOW(&web, &member);
+	assert_mirrors(&web);
+}
+
+static void an_older_observer_gets_no_runs(void **state)
+{
+	void *transfer;
+	struct feed_piece piece;
+	put_old_files();
+	profile_set("web", "/a /d");
+	struct transfer_request request = {
+	    .kv = member.kv, .cluster = cluster, .subject = web.subject, .from = mirror_position(web.mirror)};
+	request.from.features = 0;
+	assert_int_equal(transfer_open(&request, &transfer), ERR_OK);
+	assert_int_equal(transfer_read(transfer, &web.wire, &piece), ERR_OK);
+	transfer_close(transfer);
+	assert_true(end_has_received(&web, "OLD") && piece.reached.features == 0);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -511,7 +612,15 @@ int main(void)
 	    CASE(a_store_that_has_lost_a_row_is_replaced),
 	    CASE(changes_end_at_the_revision_asked_for),
 	    CASE(small_changes_come_in_transfers_of_one_piece),
+	    CASE(adding_a_path_transfers_only_that_path),
+	    CASE(a_run_does_not_bring_back_a_deleted_file),
+	    CASE(a_path_that_was_removed_and_added_again_is_sent_again),
+	    CASE(a_crash_among_the_runs_leaves_the_old_files),
+	    CASE(a_run_that_does_not_match_causes_a_full_snapshot),
+	    CASE(an_older_observer_gets_no_runs),
 	};
 	UNIT_EXHAUSTIVE(a_mirror_has_the_files_and_the_history_of_its_profile);
+	UNIT_EXHAUSTIVE(a_path_that_was_removed_and_added_again_is_sent_again);
+	UNIT_EXHAUSTIVE(a_crash_among_the_runs_leaves_the_old_files);
 	return UNIT_RUN(tests);
 }
