@@ -108,6 +108,8 @@ const struct command_option command_options[] = {
     {"--check", "COMMAND", 'C', 0, offsetof(struct invocation, checks),
      "only make the change if this command succeeds on the new files"},
     {"--users", NULL, 'u', 0, offsetof(struct invocation, users), "work on user accounts instead of files"},
+    {"--only", "IDS", 'Y', 0, offsetof(struct invocation, only),
+     "accept only the changes with these comma-separated IDs"},
     {"--wait", NULL, 'w', 0, offsetof(struct invocation, wait), "wait until all machines are done, or one has failed"},
     {"--observers", NULL, 'N', 0, offsetof(struct invocation, observers), "list the observers individually"},
     {"--forget", NULL, 'w', 0, offsetof(struct invocation, forget),

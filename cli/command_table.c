@@ -253,6 +253,20 @@ const struct command commands[] = {
      "  etcfs sync pull /etc/nginx\n"
      "  etcfs sync pull --all\n",
      command_sync_pull},
+    {"Your /etc", "sync accept", "[PATH]", 0, 1, "Ydty", "after a cluster restore, apply its files on all machines",
+     "After the cluster is restored from a backup, every machine puts the files that differ on hold.\n"
+     "This command shows what would change on each member and observer, including the accounts, SSH\n"
+     "keys and sudo rules that would come back. Once you confirm, the machines apply exactly those\n"
+     "changes, and save their old files in /etc/etcfs-sync/.kept. Run it on a member with write\n"
+     "access, after you have run etcfs sync push on the machine that has the newest files.\n"
+     "\n"
+     "Machines that are off stay on hold; run the command again when they are back. Exits with status\n"
+     "0 only if every machine is in sync, or with --dry-run.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync accept --dry-run\n"
+     "  etcfs sync accept --yes --only 3fa1c09b5e7d2468\n",
+     command_sync_accept},
     {"Your /etc", "sync ack", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uE",
      "acknowledge local edits that the cluster's version replaced",
      "When the cluster wins a conflict, the local version is saved in /etc/etcfs-sync/.kept and\n"

@@ -96,12 +96,14 @@ libcli_a_SOURCES = \
 	cli/local/walk.c cli/local/walk.h \
 	cli/local/writer.c cli/local/writer.h \
 	cli/local/writer_file.c cli/local/writer_file.h \
+	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \
 	cli/rollout/plan.c \
 	cli/rollout/rollout.c \
 	cli/rollout/staged.c cli/rollout/staged.h \
 	cli/rollout/tally.c cli/rollout/tally.h \
 	cli/rollout/verdict.c cli/rollout/verdict.h \
+	cli/sync/accept.c cli/sync/accept.h \
 	cli/sync/access.c cli/sync/access.h \
 	cli/sync/accident.c cli/sync/accident.h \
 	cli/sync/accounts.c cli/sync/accounts.h \

@@ -284,10 +284,12 @@ void followers_disconnect(struct followers *followers, struct follower_line *lin
 
 /* ---- questions ---- */
 
-uint64_t followers_ask(struct followers *followers, struct bytes path)
+uint64_t followers_ask(struct followers *followers, struct bytes path, Etcfs__Control__Acceptance *acceptance)
 {
-	const Etcfs__Control__Question question = {
-	    .base = PROTO_BASE(etcfs__control__question), .number = clock_steady_ns(), .path = proto_data(path)};
+	const Etcfs__Control__Question question = {.base = PROTO_BASE(etcfs__control__question),
+	                                           .number = clock_steady_ns(),
+	                                           .path = proto_data(path),
+	                                           .acceptance = acceptance};
 	for (struct follower_line *line = LIST_FIRST(&followers->lines), *next; line != NULL; line = next) {
 		next = LIST_NEXT(line, next);
 		line->ask(line, &question);

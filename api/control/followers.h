@@ -37,8 +37,8 @@ enum err followers_report(struct followers *followers, const Etcfs__Control__Fol
 void followers_connect(struct followers *followers, struct follower_line *line);
 void followers_disconnect(struct followers *followers, struct follower_line *line);
 
-/* Asks all followers about the path. Returns the number of the question. */
-uint64_t followers_ask(struct followers *followers, struct bytes path);
+/* Asks all followers about the path. Returns the number of the question. The acceptance may be NULL. */
+uint64_t followers_ask(struct followers *followers, struct bytes path, Etcfs__Control__Acceptance *acceptance);
 /* Adds copies of the reports about keys at, below or above the path. */
 void followers_describe(struct followers *followers, struct bytes path, uint64_t question, struct arena *arena,
                         Etcfs__Control__MachineReport *report);

@@ -81,7 +81,8 @@ static uint64_t rollouts_question(struct rollouts *rollouts, const Etcfs__Contro
 		rollouts->reader_asked_ms = clock_steady_ms();
 	size_t at = rollouts->asked_count++ % ROLLOUT_ASKED_MAX;
 	rollouts->asked[at].id = request->id;
-	return rollouts->asked[at].question = followers_ask(service->followers, proto_bytes(request->path));
+	return rollouts->asked[at].question = followers_ask(service->followers, proto_bytes(request->path),
+	                                                    is_reader ? NULL : request->acceptance);
 }
 
 static int64_t rollouts_revision(const struct rollouts *rollouts)
@@ -137,6 +138,8 @@ static Etcfs__Control__MachineReport *rollouts_report(struct rollouts *rollouts,
 	                   rollouts_question(rollouts, request, asker), arena, report);
 	if (replica_is_observer(replica) && report->n_paths != 0)
 		report_check_profile(report, replica, arena);
+	for (size_t at = 0; at < report->n_paths && (asker != ASKER_TRUSTED || request->acceptance == NULL); at++)
+		report->paths[at]->preview = NULL;
 	if (asker == ASKER_READER)
 		report_drop_outputs(report,
 		                    "(the output is not sent to read-only members; run this on another member)");
@@ -185,10 +188,15 @@ static void rollouts_answer(struct rollouts *rollouts, struct bytes record)
 	AUTO_ARENA struct arena arena = {0};
 	struct cursor cursor = cursor_over(record);
 	struct census_question question;
-	if (!census_question_decode(&cursor, &question))
+	ProtobufCMessage *more;
+	if (!census_question_decode(&cursor, &question) ||
+	    control_unpack(&etcfs__control__rollout_request__descriptor, question.more, &arena, &more) != ERR_OK)
 		return;
-	const Etcfs__Control__RolloutRequest request = {
-	    .path = proto_data(question.path), .id = question.id, .revision = question.revision};
+	const Etcfs__Control__RolloutRequest request = {.path = proto_data(question.path),
+	                                                .id = question.id,
+	                                                .revision = question.revision,
+	                                                .acceptance =
+	                                                    ((Etcfs__Control__RolloutRequest *)more)->acceptance};
 	Etcfs__Control__MachineReport *report =
 	    rollouts_report(rollouts, &request, question.is_of_reader ? ASKER_READER : ASKER_TRUSTED, &arena);
 	replica_answer(rollouts->service->replica, &question, control_pack(&report->base, &arena));
@@ -278,6 +286,14 @@ static void gather_ask(struct gather *gather, const struct replica_member_status
 	gather->awaited[at] = err == ERR_OK ? member->id : 0;
 }
 
+static bool status_reads_only(const struct replica_status *status)
+{
+	for (size_t at = 0; at < status->member_count; at++)
+		if (status->members[at].self)
+			return status->members[at].reads_only;
+	return false;
+}
+
 static void gather_begin(struct rpc_call *call)
 {
 	Etcfs__Control__RolloutRequest *request = (Etcfs__Control__RolloutRequest *)call->request;
@@ -285,6 +301,12 @@ static void gather_begin(struct rpc_call *call)
 	replica_status(call->service->replica, &call->arena, &status);
 	if (status.member_count == 0 || status.member_count > LIMIT_MEMBERS) {
 		rpc_fail(call, ERR_IO); /* they could not be read */
+		return;
+	}
+	if (request->acceptance != NULL && status_reads_only(&status)) {
+		rpc_fail(call, rpc_explain(call, ERR_PERMISSION,
+		                           "this member is read-only, so it cannot change files on other machines; run "
+		                           "the command on a member with write access"));
 		return;
 	}
 	if (request->revision == 0)
@@ -300,6 +322,18 @@ static void gather_begin(struct rpc_call *call)
 	gather_finish_if_whole(gather);
 }
 
+/* An acceptance is passed on, and must stay small. */
+static enum err rollout_check_acceptance(struct rpc_call *call, const Etcfs__Control__RolloutRequest *request)
+{
+	if (request == NULL || request->acceptance == NULL)
+		return ERR_OK;
+	request->acceptance->base.n_unknown_fields = 0;
+	return request->acceptance->n_ids <= CONTROL_ACCEPTED_MAX
+	           ? ERR_OK
+	           : rpc_explain(call, ERR_TOO_LARGE, "cannot accept more than %d previews at a time",
+	                         CONTROL_ACCEPTED_MAX);
+}
+
 void control_observers(struct rpc_call *call)
 {
 	const Etcfs__Control__ObserversRequest *request = (const Etcfs__Control__ObserversRequest *)call->request;
@@ -309,10 +343,15 @@ void control_observers(struct rpc_call *call)
 		query.rollout = (struct census_question){
 		    .id = rollout->id, .path = scope_trim(proto_bytes(rollout->path)), .revision = rollout->revision};
 	enum err err = control_check_size(call, query.rollout.path.size + query.forget.size);
+	if (err == ERR_OK)
+		err = rollout_check_acceptance(call, rollout);
 	if (err != ERR_OK) {
 		rpc_fail(call, err);
 		return;
 	}
+	const Etcfs__Control__RolloutRequest more = {.base = PROTO_BASE(etcfs__control__rollout_request),
+	                                             .acceptance = rollout != NULL ? rollout->acceptance : NULL};
+	query.rollout.more = control_pack(&more.base, &call->arena);
 	struct gather *gather = gather_new(call, ROLLOUT_REPLIES_MS);
 	if (replica_list_observers(call->service->replica, gather->ticket, &query) != ERR_OK)
 		gather_finish_page(gather, BYTES_NONE);
@@ -324,6 +363,8 @@ void control_rollout(struct rpc_call *call)
 	enum err err = control_check_size(call, request->path.len);
 	request->base.n_unknown_fields = 0; /* it is passed on, and must stay small */
 	request->roster = NULL;
+	if (err == ERR_OK)
+		err = rollout_check_acceptance(call, request);
 	if (err == ERR_OK && request->dial_back)
 		gather_begin(call);
 	else if (err == ERR_OK)

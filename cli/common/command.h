@@ -35,6 +35,7 @@ struct invocation {
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict;
 	const char *message;
+	const char *only;
 	const char *stages, *bake, *stage_timeout, *approval_timeout;
 	const char *account; /* the NAME after --users of log, diff and restore; NULL: all accounts */
 	/* These options can be repeated. Each array ends with a NULL. */
@@ -80,6 +81,7 @@ command_run command_sync, command_sync_add, command_sync_remove, command_sync_di
     command_sync_pull, command_sync_ack, command_sync_serve, command_rollout;
 command_run command_sync_list, command_sync_pause, command_sync_resume, command_sync_export, command_sync_import,
     command_sync_wait;
+command_run command_sync_accept;
 command_run command_rollout_plan, command_rollout_promote, command_rollout_abort, command_rollout_ack;
 command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,
     command_cert_revoke, command_cert_observer, command_cert_relay;

@@ -109,8 +109,7 @@ static bool access_is_comment(struct bytes line)
 	       (line.data[0] == '#' && !is_user && !bytes_have_prefix(line, BYTES_LITERAL("#include")));
 }
 
-/* Empty at the end. */
-static struct bytes access_next_line(struct bytes *rest)
+struct bytes access_next_line(struct bytes *rest)
 {
 	while (rest->size != 0) {
 		const uint8_t *end = memchr(rest->data, '\n', rest->size);

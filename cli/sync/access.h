@@ -15,5 +15,7 @@ struct setting_list access_patterns_in(const struct synced *synced, struct arena
 /* The values of sshd's settings whose keywords match the pattern, including those in Match blocks, which apply to some
  * users. The list does not end with NULL. */
 struct setting_list access_read_sshd(const char *pattern, struct arena *arena);
+/* Takes the next line that is not a comment off the content of an access file. Empty at the end. */
+struct bytes access_next_line(struct bytes *rest);
 /* Whether the new content of an access file only lacks lines of the old one. Comments do not count. */
 bool access_only_revokes(struct bytes old, struct bytes new);

@@ -48,6 +48,9 @@ void accounts_drop_local_seats(const struct accounts *accounts, struct names *na
 /* For a name that differs on a joining machine: whether the cluster has, or has deleted, the same account. The passwd
  * and group names that differ must have their account_line. */
 bool accounts_is_known_to_cluster(const struct accounts *accounts, const struct names *names, const struct name *name);
+/* The access that the cluster's version of a name would add to this machine, for people. NULL: none. The name must
+ * have its account_line. */
+const char *accounts_describe_grant(const struct accounts *accounts, const struct name *name);
 /* In place of rule_mark_removal(): a mass deletion removes several users and leaves no account. */
 void accounts_mark_removal(struct names *names, enum side side);
 /* After the rule: lets revocations win, and holds the steps that would harm a machine. It changes no file. */

@@ -209,3 +209,26 @@ void accounts_revoke(const struct accounts *accounts, struct names *names)
 			revoke_follow(names->all[at], accounts_find(names, parts[at].seat, TABLE_GROUP));
 	}
 }
+
+const char *accounts_describe_grant(const struct accounts *accounts, const struct name *name)
+{
+	struct arena *arena = accounts->arena;
+	const struct account_part part = accounts_part(name->text, arena);
+	const struct row *here = accounts_row(accounts, name, SIDE_LOCAL),
+	                 *there = accounts_row(accounts, name, SIDE_CLUSTER);
+	if (part.seat != NULL && name_exists(name, SIDE_CLUSTER))
+		return accounts_show(name, arena);
+	if (there == NULL || part.kind < TABLE_SHADOW)
+		return NULL;
+	if (here == NULL && part.kind == TABLE_PASSWD)
+		return arena_format(arena, "the account %s", part.account);
+	if (here == NULL && table_find(&accounts->tables[TABLE_PASSWD], part.account) == NULL)
+		return NULL;
+	if ((row_locks(here, accounts->today) & ~row_locks(there, accounts->today)) != 0)
+		return arena_format(arena, "the account %s, which has been locked or set to expire", part.account);
+	if (here == NULL || strcmp(here->fields[ROW_PASSWORD], there->fields[ROW_PASSWORD]) != 0)
+		return arena_format(arena, "an earlier password of %s", part.account);
+	if (part.kind == TABLE_PASSWD && row_id(here, ROW_GID) != row_id(there, ROW_GID))
+		return arena_format(arena, "an earlier primary group of %s", part.account);
+	return NULL;
+}

@@ -63,9 +63,10 @@ static enum err apply_stage(struct round *round, struct name *name, struct probl
 	enum err err = install_stage(&install, name, &old, content, problem);
 	if (err == ERR_NOT_FOUND)
 		name_hold_for(name, REASON_ERROR, arena_format(&round->arena, "%s", problem->text));
-	name->taking.keeps_old = name->is_chosen || name->overrides || name->is_default;
-	name->taking.is_forced = name->yields && !name->is_chosen && !name_is_directory(name) &&
-	                         (name->overrides || name_age_ms(name, clock_steady_ms()) >= ROUND_SETTLE_ACCESS_MS);
+	name->taking.keeps_old = name->is_chosen || name->overrides || name->is_default || name->is_accepted;
+	name->taking.is_forced =
+	    name->yields && !name->is_chosen && !name_is_directory(name) &&
+	    (name->overrides || (!name->is_accepted && name_age_ms(name, clock_steady_ms()) >= ROUND_SETTLE_ACCESS_MS));
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -140,9 +141,9 @@ static bool apply_overrides(const struct name *name)
 	return name->step == STEP_TAKE && name->overrides;
 }
 
-static bool apply_replaces_default(const struct name *name)
+static bool apply_keeps_quietly(const struct name *name)
 {
-	return name->step == STEP_TAKE && name->is_default;
+	return name->step == STEP_TAKE && (name->is_default || name->is_accepted);
 }
 
 /* The finding is saved first: a crash may leave one too many, but loses none. */
@@ -150,7 +151,7 @@ static enum err apply_accounts(struct round *round, struct problem *problem)
 {
 	struct state *state = &round->state;
 	bool keeps = round->choice != NULL || names_have(&state->names, apply_overrides) ||
-	             names_have(&state->names, apply_replaces_default);
+	             names_have(&state->names, apply_keeps_quietly);
 	for (size_t at = 0; at < state->names.count; at++)
 		if (apply_overrides(state->names.all[at]) && state->names.all[at]->kept.text == NULL)
 			install_note_kept(state->names.all[at], INSTALL_KEPT, 0, &round->arena);

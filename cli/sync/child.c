@@ -26,6 +26,7 @@ void child_init(struct child *child)
 {
 	*child = (struct child){.socket = -1, .heard_ms = clock_steady_ms()};
 	buffer_init(&child->outcome, CONTROL_FRAME_BYTES_MAX);
+	buffer_init(&child->acceptance, CONTROL_FRAME_BYTES_MAX);
 }
 
 void child_fini(struct child *child)
@@ -34,6 +35,7 @@ void child_fini(struct child *child)
 		close(child->socket);
 	changes_clear(&child->changes);
 	buffer_fini(&child->outcome);
+	buffer_fini(&child->acceptance);
 }
 
 /* It must not keep the sockets of the other workers open, or the watch. */
@@ -103,12 +105,14 @@ void child_notify(struct child *child, int64_t revision)
 	                             .n_names = child->changes.count,
 	                             .is_all = child->changes.is_all,
 	                             .question = child->question,
+	                             .acceptance = proto_data(buffer_bytes(&child->acceptance)),
 	                             .retry = child->retries};
 	if (!child_has_news(child) || channel_send(child->socket, &notice.base) != ERR_OK)
 		return;
 	if (!changes_are_empty(&child->changes))
 		child->notified_ms = clock_steady_ms();
 	changes_clear(&child->changes);
+	buffer_clear(&child->acceptance);
 	child->retries = false;
 }
 

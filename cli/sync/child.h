@@ -18,6 +18,7 @@ struct child {
 	/* For the next notice: */
 	struct changes changes;
 	uint64_t question;
+	struct buffer acceptance; /* packed */
 	bool retries;
 	uint64_t notified_ms; /* of a notice that it has not reacted to; 0: there is none */
 	/* Its last progress: */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "cli/sync/accept.h"
 #include "cli/sync/access.h"
 #include "cli/sync/accident.h"
 #include "cli/sync/accounts.h"
@@ -270,6 +271,7 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 {
 	struct state *state = &round->state;
 	bool has_stopped = false;
+	accept_restore(round);
 	decide_prepare(round);
 	join_yield(round);
 	if (round->watcher != NULL && !round_is_first(round) &&

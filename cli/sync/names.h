@@ -78,6 +78,7 @@ struct name {
 	bool is_reloaded;    /* a reload has seen the local version, which is not published yet */
 	bool is_unsynced;    /* it differed at the first listing of the cluster, and has been pending ever since */
 	bool is_default;     /* it is unsynced on a joining machine, so the cluster's version replaces it */
+	bool is_accepted;    /* by etcfs sync accept, so the local file is kept when it is replaced */
 	struct {
 		const char *text;     /* what happened to a local change that the cluster's replaced; NULL: nothing */
 		uint64_t fingerprint; /* of that change; 0: there were several, or it is unknown */

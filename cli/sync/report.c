@@ -159,6 +159,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	const struct setting_list patterns = access_patterns_in(round->synced, arena);
 	path->access = (char **)patterns.words;
 	path->n_access = patterns.count;
+	path->preview = round->preview != NULL ? control_copy(&round->preview->base, arena) : NULL;
 	report_add_holds(path, round, arena);
 	report_add_oldest(path, round, arena);
 	return path;

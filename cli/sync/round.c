@@ -276,6 +276,7 @@ static void round_end_name(const struct round *round, struct name *name, uint64_
 		name->pending_ms = 0;
 	else if (name->pending_ms == 0)
 		name->pending_ms = now_ms;
+	name->is_accepted &= !name_is_same(name);
 	if (name->kept.text != NULL && name->kept.fingerprint == earlier_fingerprint(&name->base))
 		name->kept.text = NULL; /* the same change has come from the cluster */
 }

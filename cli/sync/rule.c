@@ -12,7 +12,8 @@ static const struct {
 } rule_marks[MARKS] = {
     [MARK_ADDED] = {"it differed from the cluster's version when the path was added", false},
     [MARK_OTHER_CLUSTER] = {"it differs from the cluster's version, and the cluster was restored or replaced; run "
-                            "'etcfs sync push' on the machine that has the newest files",
+                            "'etcfs sync push' on the machine that has the newest files, and then "
+                            "'etcfs sync accept' on a member to update the other machines",
                             false},
     [MARK_DPKG] = {"it changed here while dpkg was running, so the change may come from a package", true},
     [MARK_RPM] = {"it changed here while rpm or dnf was running, so the change may come from a package", true},

@@ -140,11 +140,16 @@ static void serve_note_change(struct serve *serve, const Etcfs__Control__Change 
 /* The answer is a whole round. It finds a save whose event is not due yet, and repeats what has failed. */
 static void serve_note_question(struct serve *serve, const Etcfs__Control__Question *question)
 {
+	AUTO_ARENA struct arena arena = {0};
 	for (size_t at = 0; at < serve->list.count; at++) {
 		if (!scope_overlaps(bytes_of_string(serve->list.all[at].key), proto_bytes(question->path)))
 			continue;
 		serve->children[at].question = question->number;
 		serve->children[at].changes.is_all = true;
+		if (question->acceptance == NULL || question->acceptance->n_ids == 0)
+			continue;
+		buffer_clear(&serve->children[at].acceptance);
+		buffer_put(&serve->children[at].acceptance, control_pack(&question->acceptance->base, &arena));
 	}
 }
 

@@ -147,6 +147,7 @@ static void state_add(struct names *names, const Sync__Name *stored, struct aren
 	name->is_reloaded = stored->is_reloaded;
 	name->is_unsynced = stored->is_unsynced;
 	name->is_default = stored->is_default;
+	name->is_accepted = stored->is_accepted;
 	name->kept.text = state_text(stored->kept, arena);
 	name->kept.fingerprint = stored->kept_fingerprint;
 	name->taking.is_forced = stored->is_forced;
@@ -344,6 +345,7 @@ static Sync__Name *state_store_name(const struct name *name, struct arena *arena
 	    .is_reloaded = name->is_reloaded,
 	    .is_unsynced = name->is_unsynced,
 	    .is_default = name->is_default,
+	    .is_accepted = name->is_accepted,
 	    .kept = (char *)name->kept.text,
 	    .kept_fingerprint = name->kept.fingerprint,
 	    .is_forced = name->taking.is_forced,

@@ -40,6 +40,8 @@ struct worker {
 
 	bool has_watch;
 	struct report_moment moment;
+	ProtobufCMessage *acceptance; /* until a round has seen both sides; NULL: none */
+	struct arena acceptance_arena;
 	struct changes changes; /* of both sides, that no complete round has seen */
 	enum round_kind kind;
 	size_t deletions; /* in the cluster, that are not applied yet */
@@ -80,6 +82,14 @@ static void worker_retry(struct worker *worker)
 		    MIN(worker->due_ms, MAX(clock_steady_ms() + WORKER_QUIET_MS, worker->began_ms + WORKER_AGAIN_MS));
 }
 
+static void worker_set_acceptance(struct worker *worker, struct bytes packed)
+{
+	arena_fini(&worker->acceptance_arena);
+	if (packed.size == 0 || control_unpack(&etcfs__control__acceptance__descriptor, packed,
+	                                       &worker->acceptance_arena, &worker->acceptance) != ERR_OK)
+		worker->acceptance = NULL;
+}
+
 static void worker_read_notices(struct worker *worker)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -95,6 +105,8 @@ static void worker_read_notices(struct worker *worker)
 			worker->kind = ROUND_WHOLE;
 			worker->due_ms = MIN(worker->due_ms, clock_steady_ms());
 		}
+		if (notice->acceptance.len != 0)
+			worker_set_acceptance(worker, proto_bytes(notice->acceptance));
 		if (notice->retry)
 			worker_retry(worker);
 	}
@@ -302,6 +314,7 @@ static void worker_round(struct worker *worker)
 	                      .changes = &worker->changes,
 	                      .revision = worker->moment.revision,
 	                      .probed = worker->probe.has_result ? &worker->probe.result : NULL,
+	                      .acceptance = (const Etcfs__Control__Acceptance *)worker->acceptance,
 	                      .is_asked = worker->moment.question != worker->outcome->question};
 	round_run(&round);
 	if (is_open)
@@ -309,6 +322,8 @@ static void worker_round(struct worker *worker)
 	if (round.phase >= PHASE_LOCAL_LISTED)
 		authors_end_round(&worker->watches.authors, &round.state.names,
 		                  round.scope == SCOPE_ALL ? AUTHORS_LISTED_ALL : AUTHORS_LISTED_SOME);
+	if (round_has_cluster(&round))
+		worker_set_acceptance(worker, BYTES_NONE);
 	worker_probe(worker, &round);
 	journal_round(&worker->journal, &round);
 	worker_report(worker, &round);

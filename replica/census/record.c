@@ -8,7 +8,8 @@
 
 enum { RECORD_ADDRESS_BYTES_MAX = 63 };
 
-_Static_assert((int)LIMIT_KEY_BYTES <= (int)CENSUS_ANSWER_BYTES_MAX, "a question fits a record");
+_Static_assert((int)LIMIT_KEY_BYTES + CENSUS_MORE_BYTES_MAX <= (int)CENSUS_ANSWER_BYTES_MAX,
+               "a question fits a record");
 
 const char *census_flag_name(enum census_flag flag)
 {
@@ -172,6 +173,8 @@ void census_question_encode(const struct census_question *question, struct buffe
 	buffer_put_sized(buffer, question->path);
 	buffer_put_varint(buffer, (uint64_t)question->revision);
 	buffer_put_u8(buffer, question->is_of_reader);
+	if (question->more.size != 0)
+		buffer_put_sized(buffer, question->more);
 	buffer_insert_size(buffer, start);
 }
 
@@ -183,6 +186,8 @@ bool census_question_decode(struct cursor *cursor, struct census_question *ret_q
 	question.path = field_bytes(&fields, LIMIT_KEY_BYTES);
 	question.revision = field_number(&fields, INT64_MAX);
 	question.is_of_reader = cursor_u8(&fields) != 0;
+	if (fields.rest.size != 0)
+		question.more = field_bytes(&fields, CENSUS_MORE_BYTES_MAX);
 	if (!fields.bad)
 		*ret_question = question;
 	return !fields.bad;

@@ -17,6 +17,7 @@ enum {
 	CENSUS_SILENCE_MS = 25000, /* without a report, before it is gone */
 	CENSUS_MOVE_MS = 3000,     /* the same after the end of its connection: it has another upstream sooner */
 	CENSUS_ANSWER_BYTES_MAX = 16 << 10,
+	CENSUS_MORE_BYTES_MAX = 6 << 10,
 	CENSUS_RECORD_BYTES_MAX = CENSUS_ANSWER_BYTES_MAX + 1024,
 	CENSUS_BATCH_BYTES = 64 << 10, /* a message ends when it has so many */
 	CENSUS_BATCH_BYTES_MAX = CENSUS_BATCH_BYTES + CENSUS_RECORD_BYTES_MAX,
@@ -91,6 +92,7 @@ struct census_question {
 	struct bytes path;
 	int64_t revision;
 	bool is_of_reader; /* a member that only reads has asked */
+	struct bytes more; /* a packed RolloutRequest with further fields, or empty; at most CENSUS_MORE_BYTES_MAX */
 };
 void census_question_encode(const struct census_question *question, struct buffer *buffer);
 bool census_question_decode(struct cursor *cursor, struct census_question *ret_question);
