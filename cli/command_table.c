@@ -277,6 +277,23 @@ const struct command commands[] = {
      "  etcfs sync ack /etc/sudoers.d\n"
      "  etcfs sync ack --all\n",
      command_sync_ack},
+    {"Your /etc", "sync template", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "Zmty",
+     "give a synced file different values on each machine",
+     "Marks FILE as a template on all machines. Without FILE, it lists the templates. Add tags to the\n"
+     "template with etcfs edit, and each machine replaces them when it installs the file:\n"
+     "\n"
+     "  {{etcfs hostname}}                the host name\n"
+     "  {{etcfs shortname}}               the host name up to the first dot\n"
+     "  {{etcfs address 10.0.0.0/24}}     the machine's address in this network\n"
+     "  {{etcfs choose lb1=150 *=100}}    the value of the first pattern that matches the host name\n"
+     "\n"
+     "You can still edit the installed file on any machine, except for the lines that have tags. If a\n"
+     "machine cannot render the template, it keeps its old file, and etcfs sync names the line.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs sync template /etc/postfix/main.cf\n"
+     "  etcfs edit /etc/postfix/main.cf\n",
+     command_sync_template},
     {"Your /etc", "sync pause", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uE",
      "work on a path without affecting other machines",
      "Stops publishing local edits and applying the cluster's changes until you run etcfs sync\n"

@@ -93,6 +93,8 @@ libcli_a_SOURCES = \
 	cli/local/shell.c cli/local/shell.h \
 	cli/local/sudoers.c cli/local/sudoers.h \
 	cli/local/synced.c cli/local/synced.h \
+	cli/local/template.c cli/local/template.h \
+	cli/local/template_facts.c cli/local/template_facts.h \
 	cli/local/walk.c cli/local/walk.h \
 	cli/local/writer.c cli/local/writer.h \
 	cli/local/writer_file.c cli/local/writer_file.h \
@@ -167,6 +169,8 @@ libcli_a_SOURCES = \
 	cli/sync/state.c cli/sync/state.h \
 	cli/sync/status.c \
 	cli/sync/steps.c cli/sync/steps.h \
+	cli/sync/template_command.c \
+	cli/sync/template_steps.c cli/sync/template_steps.h \
 	cli/sync/unit.c cli/sync/unit.h \
 	cli/sync/verify.c cli/sync/verify.h \
 	cli/sync/vet.c cli/sync/vet.h \

@@ -80,7 +80,7 @@ command_run command_backup, command_backup_check, command_backup_ls, command_bac
 command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
     command_sync_pull, command_sync_ack, command_sync_serve, command_rollout;
 command_run command_sync_list, command_sync_pause, command_sync_resume, command_sync_export, command_sync_import,
-    command_sync_wait;
+    command_sync_wait, command_sync_template;
 command_run command_sync_accept;
 command_run command_rollout_plan, command_rollout_promote, command_rollout_abort, command_rollout_ack;
 command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,

@@ -14,6 +14,8 @@
 #include "cli/common/client.h"
 #include "cli/common/tree_client.h"
 #include "cli/local/checks.h"
+#include "cli/local/template_facts.h"
+#include "store/object/sync_attr.h"
 
 /* The files of a request, and what it changes. */
 struct checked {
@@ -25,6 +27,8 @@ struct checked {
 	struct checked_change {
 		const char *key;                       /* without a '/' at its end */
 		const Etcfs__Control__ApplyFile *file; /* NULL: it is removed */
+		enum { CHECKED_PLAIN, CHECKED_RENDERED, CHECKED_UNRENDERABLE } kind;
+		struct bytes rendered;
 	} * changes;
 	size_t change_count;
 	struct synced_list guarded; /* without --check: the synced paths at `top` that have checks */
@@ -41,7 +45,8 @@ static void checked_add(struct checked *checked, struct bytes name, const Etcfs_
 {
 	checked->changes =
 	    arena_more(checked->arena, checked->changes, checked->change_count, sizeof *checked->changes);
-	checked->changes[checked->change_count++] = (struct checked_change){checked_key(checked, name), file};
+	checked->changes[checked->change_count++] =
+	    (struct checked_change){.key = checked_key(checked, name), .file = file};
 }
 
 static int checked_order(const void *name, const void *file)
@@ -96,6 +101,10 @@ static struct preview checked_preview(const struct checked *checked, const struc
 			shown.source =
 			    checked_path(checked, place, checked_key(checked, proto_bytes(change->file->link_to)));
 		shown.content = file != NULL ? proto_bytes(file->value) : BYTES_NONE;
+		if (place->synced != NULL && change->kind == CHECKED_UNRENDERABLE)
+			continue;
+		if (place->synced != NULL && change->kind == CHECKED_RENDERED)
+			shown.content = change->rendered;
 		if (shown.path != NULL &&
 		    (shown.mode == 0 || S_ISREG(shown.mode) || S_ISDIR(shown.mode) || S_ISLNK(shown.mode)))
 			preview_add(&preview, &shown, checked->arena);
@@ -165,9 +174,48 @@ static enum cli_exit checked_run_path(const struct checked *checked, const struc
 	    synced->path, result.failure);
 }
 
+static bool checked_has_mark(Etcfs__Control__Xattr *const *xattrs, size_t count)
+{
+	for (size_t at = 0; at < count; at++)
+		if (bytes_equal(proto_bytes(xattrs[at]->name), BYTES_LITERAL(SYNC_ATTR_OWNER)))
+			return bytes_have_prefix(proto_bytes(xattrs[at]->value), BYTES_LITERAL(SYNC_ATTR_TEMPLATE));
+	return false;
+}
+
+/* The checks see a template as sync would install it on this machine. */
+static enum cli_exit checked_render(const struct checked *checked, struct checked_change *change)
+{
+	const Etcfs__Control__ApplyFile *file = change->file;
+	struct tree_listing now;
+	struct problem problem;
+	if (file == NULL || !S_ISREG(file->mode) || !template_has_tags(proto_bytes(file->value)))
+		return EXIT_OK;
+	enum cli_exit status = tree_list(checked->invocation, change->key, NULL, checked->arena, &now);
+	const Etcfs__Control__TreeEntry *entry =
+	    status == EXIT_OK ? tree_find(&now, bytes_of_string(change->key)) : NULL;
+	if (status != EXIT_OK || !(checked_has_mark(file->xattrs, file->n_xattrs) ||
+	                           (entry != NULL && checked_has_mark(entry->xattrs, entry->n_xattrs))))
+		return status;
+	enum err err = template_render(proto_bytes(file->value), template_facts_read(checked->arena), checked->arena,
+	                               &change->rendered, &problem);
+	const char *key = visible_string(change->key, checked->arena);
+	change->kind = err == ERR_OK ? CHECKED_RENDERED : CHECKED_UNRENDERABLE;
+	if (err == ERR_INVALID)
+		return command_fail(EXIT_FAILED, "nothing was changed, because the template %s is invalid: %s", key,
+		                    problem.text);
+	if (err != ERR_OK)
+		command_fail(EXIT_OK, "warning: the template %s cannot be rendered here, so it was not checked: %s",
+		             key, problem.text);
+	return EXIT_OK;
+}
+
 static enum cli_exit checked_run(const struct checked *checked)
 {
-	enum cli_exit status = checked->invocation->checks[0] != NULL ? checked_run_given(checked) : EXIT_OK;
+	enum cli_exit status = EXIT_OK;
+	for (size_t at = 0; at < checked->change_count && status == EXIT_OK; at++)
+		status = checked_render(checked, &checked->changes[at]);
+	if (status == EXIT_OK && checked->invocation->checks[0] != NULL)
+		status = checked_run_given(checked);
 	for (size_t at = 0; at < checked->guarded.count && status == EXIT_OK; at++)
 		status = checked_run_path(checked, &checked->guarded.all[at]);
 	return status;
@@ -202,6 +250,15 @@ static bool checked_has_checks(const struct checked *checked)
 	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0;
 }
 
+/* The syntax of a template is checked even if its path has no checks. */
+static bool checked_has_tags(const struct invocation *invocation, Etcfs__Control__ApplyFile *const *files, size_t count)
+{
+	for (size_t at = 0; at < count && !invocation->dry_run && checked_knows_paths(invocation); at++)
+		if (template_has_tags(proto_bytes(files[at]->value)))
+			return true;
+	return false;
+}
+
 static struct bytes checked_name(const struct checked *checked, ProtobufCBinaryData key)
 {
 	return bytes_part(proto_bytes(key), strlen(checked->top) + 1, key.len);
@@ -225,7 +282,7 @@ enum cli_exit checked_apply(const struct invocation *invocation, Etcfs__Control_
 	struct checked checked = checked_of(invocation, request->path, arena);
 	Etcfs__Control__ApplyRequest dry = *request;
 	const Etcfs__Control__ApplyResponse *plan;
-	if (!checked_has_checks(&checked))
+	if (!checked_has_checks(&checked) && !checked_has_tags(invocation, request->files, request->n_files))
 		return EXIT_OK;
 	dry.dry_run = true;
 	enum cli_exit status = client_ask(invocation, "apply", &dry.base, arena, &plan);
@@ -270,6 +327,8 @@ static enum cli_exit checked_add_restored(struct checked *checked, const struct 
 		status = tree_content(checked->invocation, key, past->revision, checked->arena, &content);
 	file->mode = entry != NULL ? entry->mode : 0;
 	file->value = proto_data(content);
+	file->xattrs = entry != NULL ? entry->xattrs : NULL;
+	file->n_xattrs = entry != NULL ? entry->n_xattrs : 0;
 	checked_add(checked, checked_name(checked, key), entry != NULL ? file : NULL);
 	return status;
 }
@@ -299,7 +358,7 @@ enum cli_exit checked_amend(const struct invocation *invocation, const Etcfs__Co
                             struct arena *arena)
 {
 	struct checked checked = checked_of(invocation, request->path, arena);
-	if (!checked_has_checks(&checked))
+	if (!checked_has_checks(&checked) && !checked_has_tags(invocation, request->files, request->n_files))
 		return EXIT_OK;
 	checked.files = request->files;
 	checked.file_count = request->n_files;

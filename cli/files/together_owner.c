@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/proto.h"
+#include "store/object/sync_attr.h"
 
 #define LIST_ACCESS BYTES_LITERAL("system.posix_acl_access")
 #define LIST_DEFAULT BYTES_LITERAL("system.posix_acl_default")
@@ -177,13 +178,24 @@ void owner_pass_user_xattrs(const struct owner *owner, const Etcfs__Control__App
 			           arena);
 }
 
+static void owner_pass_template_mark(const Etcfs__Control__ApplyFile *from, struct arena *arena,
+                                     Etcfs__Control__ApplyFile *file)
+{
+	struct bytes name = BYTES_LITERAL(SYNC_ATTR_OWNER), value = xattrs_value(from, name);
+	if (S_ISREG(file->mode) && xattrs_find(file, name) == NULL &&
+	    bytes_have_prefix(value, BYTES_LITERAL(SYNC_ATTR_TEMPLATE)))
+		xattrs_set(file, name, value, arena);
+}
+
 /* Editors and sed -i give the new file the mode, group and list of the one that it replaces. In the copy they could
  * pass on only the mode and a part of the list. Some also pass on user.* attributes, if they see them. */
 void owner_inherit(const struct owner *owner, const Etcfs__Control__ApplyFile *parent,
                    const struct owner_file *replaced, struct arena *arena, Etcfs__Control__ApplyFile *file)
 {
-	if (replaced != NULL)
+	if (replaced != NULL) {
 		owner_pass_user_xattrs(owner, replaced->real, arena, file);
+		owner_pass_template_mark(replaced->real, arena, file);
+	}
 	if (!owner->is_alone)
 		return;
 	bool succeeds = replaced != NULL && replaced->shown->mode == file->mode &&

@@ -8,6 +8,7 @@
 #include "store/kv.h"
 #include "store/object/sync_attr.h"
 #include "cli/sync/cluster_call.h"
+#include "cli/sync/template_steps.h"
 #include "base/check.h"
 
 enum {
@@ -120,24 +121,48 @@ static ProtobufCBinaryData cluster_name(const struct name *name)
 	return proto_data(bytes_of_string(name->parent != NULL ? name->text + 1 : name->text));
 }
 
+static void cluster_add_xattr(Etcfs__Control__ApplyFile *file, const char *name, const char *value, struct arena *arena)
+{
+	Etcfs__Control__Xattr *xattr = arena_take(arena, sizeof *xattr);
+	*xattr = (Etcfs__Control__Xattr){.base = PROTO_BASE(etcfs__control__xattr),
+	                                 .name = proto_data(bytes_of_string(name)),
+	                                 .value = proto_data(bytes_of_string(value))};
+	file->xattrs = arena_more(arena, file->xattrs, file->n_xattrs, sizeof(void *));
+	file->xattrs[file->n_xattrs++] = xattr;
+}
+
+/* It has no name yet. The attributes are in the order of their names. */
+static Etcfs__Control__ApplyFile *cluster_marked_file(const struct cluster_marking *marking, struct arena *arena)
+{
+	int64_t now_ns = clock_wall_ns();
+	Etcfs__Control__ApplyFile *file = arena_take(arena, sizeof *file);
+	*file = (Etcfs__Control__ApplyFile){.base = PROTO_BASE(etcfs__control__apply_file),
+	                                    .mode = marking->version.mode,
+	                                    .value = proto_data(marking->content),
+	                                    .accessed_ns = now_ns,
+	                                    .modified_ns = now_ns};
+	if (!marking->is_template && S_ISREG(file->mode) && template_has_tags(marking->content))
+		cluster_add_xattr(file, SYNC_ATTR_LITERAL, "1", arena);
+	cluster_add_xattr(
+	    file, SYNC_ATTR_OWNER,
+	    arena_format(arena, "%s%s", marking->is_template ? SYNC_ATTR_TEMPLATE : "", marking->version.owner), arena);
+	return file;
+}
+
+static bool cluster_sends_template(const struct name *name)
+{
+	return name->templating == TEMPLATING_TEMPLATE && name->rendition != NULL &&
+	       S_ISREG(name->at[SIDE_LOCAL].version.mode);
+}
+
 static Etcfs__Control__ApplyFile *cluster_file(const struct name *name, struct bytes content, struct arena *arena)
 {
-	const struct version *version = &name->at[SIDE_LOCAL].version;
-	int64_t now_ns = clock_wall_ns();
-	Etcfs__Control__Xattr *owner = arena_take(arena, sizeof *owner), **xattrs = arena_take(arena, sizeof(void *));
-	Etcfs__Control__ApplyFile *file = arena_take(arena, sizeof *file);
-	*owner = (Etcfs__Control__Xattr){.base = PROTO_BASE(etcfs__control__xattr),
-	                                 .name = proto_data(BYTES_LITERAL(SYNC_ATTR_OWNER)),
-	                                 .value = proto_data(bytes_of_string(version->owner))};
-	*xattrs = owner;
-	*file = (Etcfs__Control__ApplyFile){.base = PROTO_BASE(etcfs__control__apply_file),
-	                                    .name = cluster_name(name),
-	                                    .mode = version->mode,
-	                                    .value = proto_data(content),
-	                                    .accessed_ns = now_ns,
-	                                    .modified_ns = now_ns,
-	                                    .xattrs = xattrs,
-	                                    .n_xattrs = 1};
+	const struct cluster_marking marking = {.version = name->at[SIDE_LOCAL].version,
+	                                        .content =
+	                                            cluster_sends_template(name) ? name->rendition->merged : content,
+	                                        .is_template = cluster_sends_template(name)};
+	Etcfs__Control__ApplyFile *file = cluster_marked_file(&marking, arena);
+	file->name = cluster_name(name);
 	return file;
 }
 
@@ -215,9 +240,26 @@ enum err cluster_send(struct cluster *cluster, const struct cluster_change *chan
 		cluster->guarded_revision = response->revision;
 	for (size_t at = 0; at < change->count; at++) {
 		struct name *name = change->sent[at];
+		name->templating = cluster_sends_template(name) ? TEMPLATING_TEMPLATE : TEMPLATING_NONE;
 		name_finish(name, SIDE_LOCAL);
 		name->sending.is_open = false;
 		name->at[SIDE_CLUSTER].stamp = name_exists(name, SIDE_CLUSTER) ? (uint64_t)response->revision : 0;
 	}
 	return ERR_OK;
+}
+
+/* If the request's path is the file itself, the key keeps its inode, so a program that has it open is not disturbed. */
+enum err cluster_mark(struct cluster *cluster, const struct cluster_marking *marking, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__ApplyResponse *response;
+	Etcfs__Control__ApplyFile *file = cluster_marked_file(marking, &arena);
+	const Etcfs__Control__SyncSendRequest request = {.base = PROTO_BASE(etcfs__control__sync_send_request),
+	                                                 .path = proto_data(bytes_of_string(marking->key)),
+	                                                 .files = &file,
+	                                                 .n_files = 1,
+	                                                 .base_revision = cluster->revision,
+	                                                 .cluster_id = cluster->status->cluster_id};
+	return cluster_ask(cluster, &(struct cluster_call){"sync_send", &request.base, false, &arena}, &response,
+	                   ret_problem);
 }

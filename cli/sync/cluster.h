@@ -19,9 +19,10 @@ struct cluster {
 	int64_t revision;
 	int64_t guarded_revision; /* up to here, the only later changes are those sent with guards_all */
 	uint64_t file_bytes_max;
-	bool is_reachable;         /* all users may pass the directories above the key */
-	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
-	const char *warning;       /* about a key that is no longer synced; NULL: there is none */
+	const struct template_facts *facts; /* NULL: it has found no template */
+	bool is_reachable;                  /* all users may pass the directories above the key */
+	bool was_emptied;                   /* etcfs sync has removed the last file of the key at some time */
+	const char *warning;                /* about a key that is no longer synced; NULL: there is none */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
 	struct {
 		bool is_closed;     /* a staged rollout has not reached this machine yet */
@@ -75,4 +76,14 @@ struct cluster_change {
 };
 /* Sets the cluster's side of the names. ERR_CONFLICT: one of them has changed since the listing. */
 enum err cluster_send(struct cluster *cluster, const struct cluster_change *change,
+                      struct problem *ret_problem) MUST_USE;
+
+struct cluster_marking {
+	const char *key;
+	struct version version; /* its mode and owner */
+	struct bytes content;   /* that the key has */
+	bool is_template;
+};
+/* Changes the attributes of a key in place. ERR_CONFLICT: the key has changed since the listing. */
+enum err cluster_mark(struct cluster *cluster, const struct cluster_marking *marking,
                       struct problem *ret_problem) MUST_USE;

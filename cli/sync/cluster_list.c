@@ -7,6 +7,7 @@
 #include "base/metadata.h"
 #include "base/proto.h"
 #include "cli/sync/cluster_call.h"
+#include "cli/sync/template_steps.h"
 #include "store/object/sync_attr.h"
 
 /* In the stamp of a removed name, together with the last revision at which this machine saw it change. */
@@ -71,6 +72,17 @@ static enum err cluster_check_way(struct cluster *cluster, const Etcfs__Control_
 	           : ERR_OK;
 }
 
+/* Takes the mark off the owner. */
+static enum template_mark cluster_take_mark(const Etcfs__Control__SyncEntry *entry, const char **owner,
+                                            struct arena *arena)
+{
+	if (!bytes_have_prefix(bytes_of_string(*owner), BYTES_LITERAL(SYNC_ATTR_TEMPLATE)))
+		return cluster_xattr(entry, SYNC_ATTR_LITERAL, arena) != NULL ? TEMPLATE_LITERAL : TEMPLATE_UNMARKED;
+	*owner += strlen(SYNC_ATTR_TEMPLATE);
+	return TEMPLATE_MARKED;
+}
+
+/* A template is rendered at every listing, because the machine may have changed even if the key has not. */
 static enum err cluster_add(struct cluster *cluster, const struct cluster_listing *listing, struct name *name,
                             const Etcfs__Control__SyncEntry *entry, struct problem *problem)
 {
@@ -81,14 +93,20 @@ static enum err cluster_add(struct cluster *cluster, const struct cluster_listin
 	const char *stated = cluster_xattr(entry, SYNC_ATTR_OWNER, &arena),
 	           *text = stated != NULL ? stated : SYNC_ATTR_ROOT;
 	copy->lacks_owner = stated == NULL;
+	enum template_mark mark = cluster_take_mark(entry, &text, &arena);
 	const struct owner *owner = owners_find(listing->owners, text);
 	version.mode = S_ISLNK(entry->mode) ? S_IFLNK | ACCESSPERMS : entry->mode;
 	version.owner = owner != NULL ? owner->text : arena_format(listing->names->arena, "%s", text);
 	copy->refusal = cluster_distrust(entry, &arena);
-	bool is_known = !S_ISDIR(entry->mode) && copy->stamp == (uint64_t)entry->revision;
+	bool is_known = !S_ISDIR(entry->mode) && copy->stamp == (uint64_t)entry->revision && mark != TEMPLATE_MARKED &&
+	                name->templating == TEMPLATING_NONE;
 	if (!is_known && !S_ISDIR(entry->mode))
 		TRY(cluster_read(cluster, arena_dup_string(&arena, proto_bytes(entry->key)), &arena, &content,
 		                 problem));
+	if (!S_ISREG(entry->mode) || synced_is_users(listing->synced))
+		name->templating = TEMPLATING_NONE;
+	else if (!is_known)
+		content = template_list(cluster, name, mark, content, listing->names->arena);
 	if (!is_known)
 		version_set_content(&version, listing->filter != NULL && S_ISREG(entry->mode)
 		                                  ? listing->filter(content, &arena)
@@ -246,6 +264,7 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 		return problem_of(ERR_STALE_SESSION, ret_problem, "the node has not connected to its cluster yet");
 	cluster->is_reachable = true;
 	cluster->warning = NULL;
+	cluster->facts = NULL;
 	memset(&cluster->gate, 0, sizeof cluster->gate);
 	if (listing->only == NULL)
 		TRY(lister_read(&lister, key, ret_problem));

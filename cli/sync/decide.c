@@ -15,6 +15,7 @@
 #include "cli/sync/join.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/template_steps.h"
 #include "cli/sync/verify.h"
 
 /* ---- versions that cannot be copied. These return the reason, or NULL ---- */
@@ -107,6 +108,8 @@ static const char *decide_refuse_cluster(struct round *round, const struct name 
 	if (is_reachable_here && !round->cluster->is_reachable)
 		return "it is in a private directory in the cluster, but all users could read it here; run 'chmod 700' "
 		       "on the local directory";
+	if (template_refuse(name) != NULL)
+		return template_refuse(name);
 	if (name_is_same(name) || (name_is_base(name, SIDE_CLUSTER) && !name->is_chosen))
 		return NULL;
 	if (owners_find(&round->owners, version->owner) == NULL)
@@ -288,6 +291,7 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
 		has_stopped |= name_is_copied(name) && decide_stop(round, name, awaits_packages);
+		has_stopped |= name->step == STEP_SEND && !template_admit_edit(round, name);
 		state->reload_is_due |= name->has_met && !name->is_reloaded && !round_is_first(round);
 		/* After a reboot or an upgrade, a hold has no age, but it is older than the changes found now. */
 		if (name->pending_ms == 0 && name_is_pending(name))

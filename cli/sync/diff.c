@@ -7,6 +7,7 @@
 #include "cli/files/difference.h"
 #include "cli/files/lines.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/template_steps.h"
 
 static const char *diff_describe(const struct version *version, struct arena *arena)
 {
@@ -30,6 +31,16 @@ static bool diff_is_private(const struct round *look, const struct name *name, e
 	       memmem(content.data, content.size, key, strlen(key)) != NULL;
 }
 
+static const char *diff_place(const struct name *name, enum side side)
+{
+	if (side == SIDE_LOCAL)
+		return "here";
+	if (name->rendition == NULL || name->templating != TEMPLATING_TEMPLATE)
+		return "in the cluster";
+	return name->rendition->failure == NULL ? "in the cluster, rendered for this machine"
+	                                        : "in the cluster, a template that cannot be rendered here";
+}
+
 static enum cli_exit diff_print_name(struct round *look, const struct name *name, enum diff_contents contents)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -38,8 +49,7 @@ static enum cli_exit diff_print_name(struct round *look, const struct name *name
 	struct problem problem;
 	for (enum side side = 0; side < SIDES; side++) {
 		versions[side] = diff_describe(&name->at[side].version, &arena);
-		sides[side].label =
-		    arena_format(&arena, "%s (%s)", shown, side == SIDE_LOCAL ? "here" : "in the cluster");
+		sides[side].label = arena_format(&arena, "%s (%s)", shown, diff_place(name, side));
 		if (steps_read(look, name, side, &arena, &sides[side].content, &problem) != ERR_OK)
 			return command_fail(EXIT_FAILED, "%s", problem.text);
 	}

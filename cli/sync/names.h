@@ -63,6 +63,13 @@ enum step { STEP_NONE, STEP_SEND, STEP_TAKE, STEP_WAIT, STEP_HOLD };
 /* Access files decide who may log in or become root: cli/sync/access.h. */
 enum access { ACCESS_NONE, ACCESS_SUDOERS, ACCESS_KEYS };
 
+/* See cli/sync/template_steps.h. The numbers are stored in the state file. */
+enum templating {
+	TEMPLATING_NONE,
+	TEMPLATING_TEMPLATE,
+	TEMPLATING_UNDECIDED, /* the key has tags, but says neither that it is a template nor that they are text */
+};
+
 struct name {
 	const char *text;
 	struct name *parent; /* NULL for the top */
@@ -92,6 +99,9 @@ struct name {
 	} tested;
 	bool has_passed;       /* an unpublished local edit has passed the test */
 	struct version passed; /* the version of that edit */
+
+	enum templating templating;  /* when the cluster last had the file */
+	struct rendition *rendition; /* NULL: it is an ordinary file, or this round has not listed it */
 
 	/* From the local listing of this round: */
 	struct version before;      /* the local version at the listing before */

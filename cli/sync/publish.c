@@ -9,6 +9,7 @@
 #include "cli/sync/excluded.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
+#include "cli/sync/template_steps.h"
 #include "cli/sync/verify.h"
 #include "cli/sync/vet.h"
 
@@ -240,6 +241,8 @@ enum err publish_steps(struct round *round, struct problem *ret_problem)
 {
 	struct names *names = &round->state.names;
 	enum err err = names_have(names, publish_is_due) ? publish_checked(round, ret_problem) : ERR_OK;
+	if (err == ERR_OK)
+		template_restore_marks(round);
 	if (err != ERR_OK && round_is_first(round) && !names_have(names, name_is_done)) {
 		round->state.cluster_id = "";
 		return err;

@@ -171,6 +171,7 @@ static void round_follow_key(struct round *round)
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
 		name->base = (struct version){0};
+		name->templating = TEMPLATING_NONE;
 		name->sending.is_open = name->is_default = name->has_passed = false;
 		memset(&name->tested, 0, sizeof name->tested);
 	}

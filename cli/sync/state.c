@@ -148,6 +148,7 @@ static void state_add(struct names *names, const Sync__Name *stored, struct aren
 	name->is_unsynced = stored->is_unsynced;
 	name->is_default = stored->is_default;
 	name->is_accepted = stored->is_accepted;
+	name->templating = stored->templating <= TEMPLATING_UNDECIDED ? stored->templating : TEMPLATING_UNDECIDED;
 	name->kept.text = state_text(stored->kept, arena);
 	name->kept.fingerprint = stored->kept_fingerprint;
 	name->taking.is_forced = stored->is_forced;
@@ -346,6 +347,7 @@ static Sync__Name *state_store_name(const struct name *name, struct arena *arena
 	    .is_unsynced = name->is_unsynced,
 	    .is_default = name->is_default,
 	    .is_accepted = name->is_accepted,
+	    .templating = name->templating,
 	    .kept = (char *)name->kept.text,
 	    .kept_fingerprint = name->kept.fingerprint,
 	    .is_forced = name->taking.is_forced,
@@ -394,7 +396,7 @@ static int64_t state_horizon_ns(const struct names *names)
 static bool state_is_dormant(const struct state *state, const struct name *name, int64_t now_ns)
 {
 	return name->parent != NULL && !name_is_directory(name) && name_is_settled(name) && name->kept.text == NULL &&
-	       !generated_needs(name, &state->reload, now_ns);
+	       name->templating == TEMPLATING_NONE && !generated_needs(name, &state->reload, now_ns);
 }
 
 /* The names are packed one by one, because their messages together would take as much memory as the round. */

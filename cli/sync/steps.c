@@ -8,6 +8,7 @@
 #include "cli/local/reload.h"
 #include "cli/sync/accounts.h"
 #include "cli/sync/hosts.h"
+#include "cli/sync/template_steps.h"
 #include "cli/sync/verify.h"
 
 size_t steps_count(const struct names *names, enum step step)
@@ -25,6 +26,12 @@ enum err steps_read(struct round *round, const struct name *name, enum side side
 	*ret_content = BYTES_NONE;
 	if (!name_exists(name, side) || name_is_directory(name))
 		return ERR_OK;
+	if (side == SIDE_CLUSTER && name->templating != TEMPLATING_NONE) {
+		if (name->rendition == NULL)
+			return problem_of(ERR_BUSY, ret_problem, "a template has not been rendered yet");
+		*ret_content = name->rendition->content;
+		return ERR_OK;
+	}
 	if (side == SIDE_CLUSTER)
 		return cluster_read(round->cluster, name_path(name, round->synced->key, arena), arena, ret_content,
 		                    ret_problem);

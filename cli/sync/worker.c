@@ -8,11 +8,13 @@
 
 #include "base/clock.h"
 #include "base/proto.h"
+#include "cli/local/template_facts.h"
 #include "cli/sync/channel.h"
 #include "cli/sync/journal.h"
 #include "cli/sync/machine.h"
 #include "cli/sync/report.h"
 #include "cli/sync/service.pb-c.h"
+#include "cli/sync/template_steps.h"
 #include "cli/sync/verify.h"
 #include "cli/sync/watches.h"
 
@@ -44,7 +46,9 @@ struct worker {
 	struct arena acceptance_arena;
 	struct changes changes; /* of both sides, that no complete round has seen */
 	enum round_kind kind;
-	size_t deletions; /* in the cluster, that are not applied yet */
+	bool has_templates;
+	uint32_t facts_checksum; /* from before they were last rendered */
+	size_t deletions;        /* in the cluster, that are not applied yet */
 	uint64_t first_deletion_ms, last_deletion_ms;
 
 	uint64_t began_ms, command_ms; /* of the present round, and of its check or reload */
@@ -239,6 +243,8 @@ static void worker_plan(struct worker *worker, const struct round *round)
 		changes_clear(&worker->changes);
 		worker->kind = ROUND_LOCAL;
 	}
+	if (is_listed)
+		worker->has_templates = names_have(&state->names, template_is_in_use);
 	if (round->phase >= PHASE_DECIDED)
 		worker->deletions = names_count_deleted(&state->names);
 	if (names_have(&state->names, name_is_done))
@@ -344,6 +350,18 @@ static bool worker_is_over(const struct worker *worker)
 	return worker->socket < 0 && (worker->first_event_ms == 0 || clock_steady_ms() >= worker->stop_ms);
 }
 
+/* This runs at least every WORKER_REPORT_MS. */
+static void worker_follow_facts(struct worker *worker)
+{
+	uint32_t checksum = template_facts_checksum();
+	if (checksum == worker->facts_checksum)
+		return;
+	worker->facts_checksum = checksum;
+	worker->changes.is_all = true;
+	worker->kind = ROUND_WHOLE;
+	worker->due_ms = MIN(worker->due_ms, clock_steady_ms());
+}
+
 static void worker_wait(struct worker *worker)
 {
 	struct pollfd ends[] = {{.fd = worker->watches.fd, .events = POLLIN},
@@ -360,6 +378,8 @@ static void worker_wait(struct worker *worker)
 		worker->due_ms =
 		    MIN(worker->due_ms, clock_steady_ms() + (worker->probe.has_result ? 0 : WORKER_AGAIN_MS));
 	}
+	if (worker->has_templates)
+		worker_follow_facts(worker);
 	if (worker->watches.has_hint)
 		worker_retry(worker);
 	worker->watches.has_hint = false;

@@ -135,6 +135,8 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 	if (CALL_AS(names_call, call)->mode == PLAN_EXCHANGE)
 		plan->version = kv_cluster_version(call->fs->kv);
 	verdict = plan_rename(plan, &from, &to, CALL_AS(names_call, call)->mode, fs_now_ns(call->fs));
+	if (verdict == VERDICT_GO && call->caller.uid == 0)
+		plan_keep_template(plan, &to);
 	if (verdict == VERDICT_GO && to.kind == DENTRY_FILE)
 		names_begin_unlinking(call, &to.object);
 	return verdict;

@@ -197,6 +197,7 @@ static enum verdict commit_plan_creation(struct call *call, struct kv_view *view
 	commit->content = working_copy_content(&stage->copy);
 	struct attr attr = stage->attr;
 	acl_follow_mode(&attr, &call->scratch);
+	plan_find_template(view, &dentry, &attr, &call->scratch);
 	struct plan_make make = {.kind = stage->stays_open ? NOTE_CREATE_WRITING : NOTE_CREATE,
 	                         .id = commit->id,
 	                         .value = commit->content,

@@ -14,6 +14,7 @@ libobject_a_SOURCES = \
 	store/object/plan_make.c \
 	store/object/plan_remove.c \
 	store/object/plan_rename.c \
+	store/object/plan_template.c \
 	store/object/profile.c store/object/profile.h \
 	store/object/root.c store/object/root.h \
 	store/object/sync_attr.c store/object/sync_attr.h \

@@ -12,6 +12,9 @@
 
 #define SYNC_ATTR_OWNER "trusted.etcfs.owner" /* "user:group" */
 #define SYNC_ATTR_ROOT "root:root"
+/* Before "user:group", it marks a template. Version 0.3 finds no such user, so it holds the file. */
+#define SYNC_ATTR_TEMPLATE "etcfs-0.4-template:"
+#define SYNC_ATTR_LITERAL "trusted.etcfs.literal"  /* the content has tags, but they are meant as text */
 #define SYNC_ATTR_REMOVAL "trusted.etcfs.removed." /* the prefix of sync_attr_removal() */
 
 enum { SYNC_ATTR_GID = 65535 /* never assigned, because it is -1 as a 16-bit id */ };
@@ -23,3 +26,6 @@ uint32_t sync_attr_stored_gid(const struct attr *attr);
 /* The name of the attribute "CLUSTER:REVISION", which says that the files that the synced path had at that revision
  * were removed on purpose. It is on the path's directory, or on the one above if the path itself was removed. */
 const char *sync_attr_removal(struct bytes path, struct arena *arena);
+
+/* If root's new file takes the place of a template, it gets that template's mark and owner. False: it is unchanged. */
+bool sync_attr_inherit_template(const struct attr *replaced, struct attr *attr, struct arena *arena);

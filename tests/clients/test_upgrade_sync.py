@@ -9,6 +9,7 @@ from lib import former
 from lib.harness import BUILDDIR, expect, load, save, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
+from sync.named import edit, named_machines
 from test_upgrade import Former
 
 FILES = "mkdir app; for name in a b c d e; do echo 1 >app/$name; done; useradd -p hash -G sudo boss"
@@ -121,6 +122,30 @@ def a_plan_works_under_an_old_leader(site):
         save(site[3] / "app/a", "2\n")
         site[1].etcfs("rollout", "--wait", "/app")
         expect(new.text("app/a") == old.text("app/a") == "2\n", "a good change reaches both")
+
+
+def the_old_service_holds_a_template_until_it_is_upgraded(site):
+    with named_machines(site, 2) as (new, old):
+        _install(old, site.programs)
+        new.sh("mkdir app; echo id >app/a; echo 1 >app/b; etcfs sync add /etc/app")
+        old.sync("add --yes /etc/app")
+        old.serve().settle()
+        new.serve().sync("template /etc/app/a")
+        edit(new, "/etc/app/a", "s/id/id {{etcfs shortname}}/")
+        new.wait_for("app/a", "id lb1\n")
+        rest = ""
+        for number, script in enumerate(("echo 2 >>app/a", f"sed -i '$a3' {site[1] / 'app'}/a",
+                                         f"cd {site[1] / 'app'}; mv a a~; (cat a~; echo 4) >a; rm a~"), 2):
+            new.sh(script)
+            new.wait_for("app/a", "id lb1\n" + (rest := f"{rest}{number}\n"))
+            new.sh(f"echo {number} >app/b")
+            old.wait_for("app/b", f"{number}\n")
+            old.wait_held("/etc/app/a", "etcfs-0.4-template")
+            old.sync("pull /etc/app/a", status=1)
+            expect(old.text("app/a") == "id\n", f"the old machine keeps its file after: {script}")
+        _install(old, BUILDDIR)
+        old.serve().wait_for("app/a", "id lb2\n" + rest)
+        old.wait_same()
 
 
 class _Mixed(Former):

@@ -13,6 +13,7 @@ FUZZ_TARGETS = \
 	tests/fuzz/fuzz_port \
 	tests/fuzz/fuzz_rpc \
 	tests/fuzz/fuzz_snapshot \
+	tests/fuzz/fuzz_template \
 	tests/fuzz/fuzz_text \
 	tests/fuzz/fuzz_token \
 	tests/fuzz/fuzz_wire
@@ -66,6 +67,9 @@ tests_fuzz_fuzz_snapshot_SOURCES = tests/fuzz/fuzz_snapshot.c tests/fuzz/fuzz.h 
 	tests/unit/store/backup/etcd/small.c tests/unit/store/backup/etcd/small.h
 tests_fuzz_fuzz_snapshot_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_snapshot_LDADD = $(FUZZ_MAIN) $(BACKUP_ETCD_LIBS)
+tests_fuzz_fuzz_template_SOURCES = tests/fuzz/fuzz_template.c $(FUZZ_ROWS)
+tests_fuzz_fuzz_template_LDFLAGS = $(FUZZ_LINK)
+tests_fuzz_fuzz_template_LDADD = $(FUZZ_MAIN) $(CLI_LIBS)
 tests_fuzz_fuzz_text_SOURCES = tests/fuzz/fuzz_text.c $(FUZZ_ROWS)
 tests_fuzz_fuzz_text_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_text_LDADD = $(FUZZ_MAIN) $(CLI_LIBS)

@@ -176,7 +176,8 @@ def the_files_of_cloud_init_stay_local(site):
 
 
 def every_block_was_run(_):
-    expect_all_run([PAGE], {})
+    expect_all_run([PAGE], {"etcfs sync add /etc/keepalived": "tests/sync/test_templates_long.py",
+                            "etcfs sync add --yes /etc/keepalived": "tests/sync/test_templates_long.py"})
 
 
 CASES = (three_machines_are_a_cluster, after(three_machines_are_a_cluster)(the_tutorial_works_as_written),

@@ -22,7 +22,8 @@ SYNC_TESTS = \
 SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \
 	tests/sync/test_firewall_long.py \
-	tests/sync/test_random_long.sh
+	tests/sync/test_random_long.sh \
+	tests/sync/test_templates_long.py
 TESTS += $(SYNC_TESTS)
 LONG_TESTS += $(SYNC_TESTS_LONG)
 EXTRA_DIST += $(SYNC_TESTS) $(SYNC_TESTS_LONG)
@@ -33,3 +34,5 @@ EXHAUSTIVE_TESTS += tests/sync/test_accept.py tests/sync/test_stages.py
 EXTRA_DIST += tests/sync/test_accept.py tests/sync/test_stages.py
 EXHAUSTIVE_TESTS += tests/sync/test_random.py tests/sync/test_random_faults.py
 EXTRA_DIST += tests/sync/test_random.py tests/sync/test_random_faults.py
+EXHAUSTIVE_TESTS += tests/sync/test_templates.py
+EXTRA_DIST += tests/sync/test_templates.py tests/sync/named.py

@@ -4,6 +4,7 @@ CLI_TESTS = \
 	tests/unit/cli/files/test_lines \
 	tests/unit/cli/local/test_local \
 	tests/unit/cli/local/test_synced \
+	tests/unit/cli/local/test_template \
 	tests/unit/cli/cluster/test_member_note \
 	tests/unit/cli/common/test_moment \
 	tests/unit/cli/common/test_table \
@@ -30,4 +31,5 @@ tests_unit_cli_sync_test_hosts_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_rollout_test_tally_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_rollout_test_verdict_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_sync_test_accident_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
+tests_unit_cli_local_test_template_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_sync_test_rule_LDADD = $(CLI_LIBS) $(UNIT_LIBS)

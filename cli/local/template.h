@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The text of templates: renders one for a machine, and merges an edit of the rendered file back into it. It is pure.
+ *
+ *     {{etcfs hostname}}   {{etcfs shortname}}   {{etcfs address 10.0.0.0/24}}   {{etcfs choose lb1=150 *=100}}
+ *
+ * Invariants:
+ *  1. A tag and its value are within one line, so line N of a template becomes line N of the file.
+ *  2. A merged template renders to the edited file, byte for byte.
+ *  3. It has exactly the same lines with tags as before, so an edit never changes the values of another machine.
+ */
+#pragma once
+
+#include "base/arena.h"
+#include "base/problem.h"
+
+enum { TEMPLATE_TAGS_MAX = 1000 /* a merge searches the whole file for each */ };
+
+/* All that a template can learn about a machine. */
+struct template_facts {
+	const char *host_name;
+	struct template_address {
+		int family; /* AF_INET or AF_INET6 */
+		uint8_t bytes[16];
+	} * addresses;
+	size_t address_count;
+};
+
+bool template_has_tags(struct bytes text);
+
+/* Each problem names the line. ERR_INVALID: no machine can render it. ERR_NOT_FOUND: this machine has no value. */
+enum err template_render(struct bytes source, const struct template_facts *facts, struct arena *arena,
+                         struct bytes *ret_content, struct problem *ret_problem) MUST_USE;
+
+struct template_edit {
+	struct bytes source, edited;
+	const struct template_facts *facts;
+	bool allows_own_values; /* a new line may contain the machine's name, or an address that a tag has found */
+};
+/* ERR_EXISTS: a new line has such a value. ERR_CONFLICT: the edit involves a tag. Also the errors of rendering. */
+enum err template_merge(const struct template_edit *edit, struct arena *arena, struct bytes *ret_source,
+                        struct problem *ret_problem) MUST_USE;

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs sync template: lists the templates, or changes the mark of a key. It never changes the key's content. */
+#include "base/proto.h"
+#include "base/visible.h"
+#include "cli/common/message.h"
+#include "cli/local/template_facts.h"
+#include "cli/sync/access.h"
+#include "cli/sync/session.h"
+#include "cli/sync/template_steps.h"
+
+static void marking_list(const struct round *look, struct session *session, Etcfs__Control__SyncTemplates *output)
+{
+	for (size_t at = 0; at < look->state.names.count; at++) {
+		if (!template_is_in_use(look->state.names.all[at]))
+			continue;
+		const char *path = round_show(look, look->state.names.all[at], session->arena);
+		output->paths = arena_more(session->arena, output->paths, output->n_paths, sizeof *output->paths);
+		output->paths[output->n_paths++] = (char *)visible_string(path, session->arena);
+		if (!session->invocation->json)
+			puts(output->paths[output->n_paths - 1]);
+	}
+}
+
+/* access_classify() skips settled names, and looks for RevokedKeys only in paths that have stages or tests. */
+static bool marking_controls_access(struct round *look, struct name *name)
+{
+	struct synced staged = *look->synced;
+	staged.is_staged = true;
+	name->base = VERSION_UNKNOWN;
+	access_classify(&staged, &look->state.names);
+	return name_controls_access(name);
+}
+
+static enum err marking_check(struct session *session, struct round *look, struct name *name,
+                              const struct cluster_marking *marking, struct problem *problem)
+{
+	const char *refusal = name->at[SIDE_CLUSTER].refusal;
+	struct bytes content;
+	if (refusal != NULL && refusal != template_refuse(name))
+		return problem_set(problem, "%s", refusal);
+	if (look->synced->is_receive_only)
+		return problem_set(problem,
+		                   "the path was added with --receive-only; run this command on another machine");
+	if (!marking->is_template && template_has_tags(marking->content) &&
+	    !session_confirms(session, "The file contains tags, which all machines will install as text. Continue?"))
+		return problem_set(problem, "it still contains tags; remove them with 'etcfs edit', or pass --yes to "
+		                            "install them as text on all machines");
+	if (!marking->is_template)
+		return ERR_OK;
+	if (marking_controls_access(look, name))
+		return problem_set(problem,
+		                   "sudo rules and lists of SSH keys cannot be templates, because an error in the "
+		                   "template would keep a revocation from taking effect");
+	enum err err =
+	    template_render(marking->content, template_facts_read(session->arena), session->arena, &content, problem);
+	return err == ERR_INVALID ? err : ERR_OK;
+}
+
+static enum err marking_change(struct session *session, struct round *look, const char *below, struct problem *problem)
+{
+	struct name *name = names_find(&look->state.names, below);
+	if (name == NULL || !S_ISREG(name->at[SIDE_CLUSTER].version.mode) || look->accounts != NULL)
+		return problem_set(problem, "it is not a regular file in the cluster; specify a single file that has "
+		                            "been published");
+	struct cluster_marking marking = {.key = name_path(name, look->synced->key, session->arena),
+	                                  .version = name->at[SIDE_CLUSTER].version,
+	                                  .is_template = !session->invocation->remove};
+	bool is_marked = name->rendition != NULL && !name->rendition->lacks_mark;
+	if (marking.is_template ? is_marked : name->rendition == NULL)
+		return ERR_OK;
+	const struct version *local = &name->at[SIDE_LOCAL].version;
+	if (name->at[SIDE_CLUSTER].lacks_owner && local->mode != 0 && owners_find(&look->owners, local->owner) != NULL)
+		marking.version.owner = local->owner;
+	TRY(cluster_read(look->cluster, marking.key, session->arena, &marking.content, problem));
+	TRY(marking_check(session, look, name, &marking, problem));
+	TRY(cluster_mark(look->cluster, &marking, problem));
+	session->has_changed = true;
+	return ERR_OK;
+}
+
+static enum cli_exit marking_run(struct session *session, struct round *look, const char *below)
+{
+	struct arena *arena = session->arena;
+	const char *path = visible_string(arena_format(arena, "%s%s", look->synced->path, below), arena);
+	struct problem problem;
+	if (marking_change(session, look, below, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s was not changed: %s", path, problem.text);
+	if (!session->invocation->json && session->invocation->remove)
+		printf("%s is an ordinary file\n", path);
+	else if (!session->invocation->json)
+		printf("%s is a template; to add or change tags, run: etcfs edit %s\n", path,
+		       synced_quote(path, arena));
+	return EXIT_OK;
+}
+
+enum cli_exit command_sync_template(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__SyncTemplates output = ETCFS__CONTROL__SYNC_TEMPLATES__INIT;
+	struct session session;
+	struct selection *selections = NULL;
+	size_t count = 0;
+	if (invocation->remove && invocation->argument_count == 0)
+		return command_fail(EXIT_USAGE,
+		                    "missing file; specify the template to turn back into an ordinary file");
+	enum cli_exit status = session_open(invocation, arena, &session);
+	if (status == EXIT_OK)
+		status = message_check(invocation, arena);
+	if (status == EXIT_OK)
+		status = session_select(&session, &selections, &count);
+	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
+		struct round look;
+		session_run(&session, selections[at].synced, ROUND_LOOK, NULL, &look);
+		status = session_check(&look, selections[at].below);
+		if (status == EXIT_OK && invocation->argument_count == 0)
+			marking_list(&look, &session, &output);
+		else if (status == EXIT_OK)
+			status = marking_run(&session, &look, selections[at].below);
+		round_fini(&look);
+	}
+	output.changed = session.has_changed;
+	session_close(&session);
+	if (invocation->json && status == EXIT_OK)
+		control_print_json(stdout, &output.base, CONTROL_INDENTED);
+	return status;
+}

@@ -1,0 +1,208 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Templates: each machine gets its own values, edits flow back, and neither tags nor values reach the wrong machine."""
+
+import contextlib
+import json
+import os
+import sys
+
+from lib.harness import expect, load, save, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site
+from sync.named import edit, named_machines
+
+FILE, KEY = "/etc/app/conf", "/app/conf"
+SOURCE = "id {{etcfs shortname}}\nsrc {{etcfs address 10.0.0.0/24}}\npriority {{etcfs choose lb1=150 lb*=100}}\n"
+CHECK = "--check '! grep -e bad -e {{ /etc/app/conf'"
+
+
+def _rendered(number, rest=""):
+    return f"id lb{number}\nsrc 10.0.0.{number}\npriority {150 if number == 1 else 100}\n{rest}"
+
+
+def _wait_all(machines, rest):
+    for number, machine in enumerate(machines, 1):
+        machine.wait_for("app/conf", _rendered(number, rest))
+
+
+def _is_marked(site):
+    with contextlib.suppress(OSError):
+        return os.getxattr(site[1] / "app/conf", "trusted.etcfs.owner").startswith(b"etcfs-0.4-template:")
+    return False
+
+
+@contextlib.contextmanager
+def _sharing(site, count, options=""):
+    with named_machines(site, count) as machines:
+        machines[0].sh(f"mkdir app; echo old >app/conf; touch app/other; etcfs sync add /etc/app {options}; "
+                       f"etcfs sync template {FILE}; printf '{SOURCE}' | etcfs put {KEY}")
+        for machine in machines:
+            machine.sync(f"add --yes /etc/app {options}")
+            machine.serve()
+        _wait_all(machines, "")
+        yield machines
+        for machine in machines:  # or later rollouts would wait for it
+            machine.kill()
+            machine.sync("remove /etc/app")
+
+
+def an_edit_flows_back_into_the_template(site):
+    with _sharing(site, 3, CHECK) as machines:
+        a, b, _ = machines
+        b.sh("echo one >>app/conf; chown root:redis app/conf")
+        _wait_all(machines, "one\n")
+        expect(load(site[1] / "app/conf") == SOURCE + "one\n", "the cluster has the tags")
+        expect(a.sh("stat -c %G app/conf") == "redis\n", "the group is synced")
+        for machine in machines:  # the same edit everywhere, as Ansible makes it
+            machine.kill()
+            machine.sh("sed -i s/one/two/ app/conf")
+        for machine in machines:
+            machine.serve()
+        a.sh("etcfs rollout --wait")
+        expect(load(site[1] / "app/conf") == SOURCE + "two\n", "it is published without a conflict")
+        expect(a.sync("template") == FILE + "\n", "it is listed")
+        expect(not json.loads(a.sync(f"template --json {FILE}"))["changed"], "marking it again changes nothing")
+        expect(" id {{etcfs shortname}}\n" in a.sh(f"etcfs log --patch {FILE}").replace("+", " "), "the log has tags")
+
+
+def a_machines_values_are_not_published(site):
+    with _sharing(site, 2) as (a, b):
+        a.sh("sed -i s/150/200/ app/conf")
+        a.wait_held(FILE, "line 3 has a per-machine value")
+        expect(f"etcfs edit {KEY}" in a.sync(f"push {FILE}", status=1), "push is refused, with the command to use")
+        expect("-priority 150\n+priority 200\n" in a.sync("diff", status=1), "diff compares rendered files")
+        edit(a, FILE, "s/150/200/")
+        a.wait_same()
+        a.sh("echo peer 10.0.0.1 >>app/conf")
+        a.wait_held(FILE, "own name or address")
+        a.sync(f"push {FILE}")
+        b.wait_for("app/conf", _rendered(2, "peer 10.0.0.1\n"))
+        b.sh("mv app/conf $ROOT")
+        b.wait_held(FILE, "was deleted or replaced here")
+        b.sh("mv $ROOT/conf app")
+        b.wait_same()
+        b.kill()
+        b.sh(f"echo more >>app/conf; etcfs del {KEY}")
+        expect("template is missing" in b.sync(f"push {FILE}", status=1), "push does not publish the output")
+
+
+def a_new_name_or_address_is_rendered_but_not_published(site):
+    with _sharing(site, 1) as (a,):
+        revision = site[1].etcfs("log", KEY)
+        a.sh("ip address add 10.0.0.100/24 dev lo; ip address add 10.0.0.101/32 dev lo; hostname lb7")
+        a.wait_for("app/conf", renamed := "id lb7\nsrc 10.0.0.1\npriority 100\n")
+        a.sh("ip address flush dev lo to 10.0.0.0/24")
+        expect("line 2: this machine has no address" in a.sh("etcfs rollout --wait", status=1), "it is reported")
+        expect(a.text("app/conf") == renamed, "the old file stays")
+        a.sh("ip address add 10.0.0.7/32 dev lo valid_lft 900 preferred_lft 900")  # as from DHCP
+        a.wait_for("app/conf", _rendered(7))
+        a.wait_same()
+        expect(site[1].etcfs("log", KEY) == revision, "nothing was published")
+        a.sh("ip address add fd00::7/64 dev lo; ip address add fd00::100/128 dev lo; "
+             "ip address add fd00::8/64 dev lo preferred_lft 0")
+        edit(a, FILE, "$a{{etcfs address fd00::/64}}")
+        a.wait_for("app/conf", _rendered(7, "fd00::7\n"))
+
+
+def a_broken_template_does_not_block_a_revocation(site):
+    with _sharing(site, 2) as (a, b):
+        a.sh("printf 'anna\\nbert\\n' >app/authorized_keys")
+        b.wait_for("app/authorized_keys", "anna\nbert\n")
+        expect("cannot be templates" in a.sync("template /etc/app/authorized_keys", status=1), "access files")
+        expect("line 1: invalid tag" in edit(a, FILE, "s/shortname/nonsense/", status=1), "even without a check")
+        save(site[1] / "app/conf", SOURCE.replace("shortname", "nonsense"))
+        b.wait_held(FILE, "line 1: invalid tag")
+        b.sync("pull /etc/app", status=1)
+        save(site[1] / "app/authorized_keys", "anna\n# {{etcfs nonsense}}\n")
+        b.wait_for("app/authorized_keys", "anna\n# {{etcfs nonsense}}\n")
+        b.sh("echo -n >app/authorized_keys")
+        a.wait_for("app/authorized_keys", "")
+        expect(b.text("app/conf") == _rendered(2), "the old file stays")
+
+
+def content_alone_makes_no_template(site):
+    with _sharing(site, 2) as (a, b):
+        a.sh(f"printf '{SOURCE}' >app/text")
+        b.wait_for("app/text", SOURCE)
+        save(site[1] / "app/new", SOURCE)
+        b.wait_held("/etc/app/new", "is not marked as a template")
+        b.sync("template --off /etc/app/new", status=1)
+        b.sync("template --off --yes /etc/app/new")
+        a.wait_for("app/new", SOURCE)
+        b.sync("template /etc/app/new")
+        a.wait_for("app/new", _rendered(1))
+        edit(a, "/etc/app/new", "s/{{.*}}/same/")
+        a.sync("template --off /etc/app/new")
+        b.wait_for("app/new", "id same\nsrc same\npriority same\n")
+        expect(a.sync("template") == FILE + "\n", "only the first template is left")
+
+
+def the_mark_survives_every_way_of_saving(site):
+    with _sharing(site, 1, CHECK) as (a,):
+        place, rest = site[1] / "app", ""
+        # The first ones keep the mark even if no sync service runs. After the others, the service puts it back.
+        for number, (keeps, script) in enumerate((
+                (True, "sed -i '$aLINE' conf"),
+                (True, "mv conf conf~; (cat conf~; echo LINE) >conf; rm conf~"),
+                (True, "etcfs together --check true . sed -i '$aLINE' conf"),
+                (True, f"(cat conf; echo LINE) >$ROOT/new; etcfs put {KEY} <$ROOT/new"),
+                (True, "cp -r . $ROOT/copy; echo LINE >>$ROOT/copy/conf; etcfs apply --yes $ROOT/copy --to /app"),
+                (True, "etcfs export /app $ROOT/out; echo LINE >>$ROOT/out/conf; rm conf; "
+                       "etcfs apply --yes --archive $ROOT/out --to /app"),
+                (True, "echo LINE >>conf; etcfs backup $ROOT/backup; rm conf; "
+                       f"etcfs restore --yes --from $ROOT/backup {KEY}"),
+                (False, "(cat conf; echo LINE) >$ROOT/new; install -m 644 $ROOT/new conf"))):
+            a.kill()
+            a.sh(f"cd {place}; {script.replace('LINE', f'line{number}')}")
+            expect(_is_marked(site) == keeps, f"the mark after: {script}")
+            a.serve().wait_for("app/conf", _rendered(1, rest := f"{rest}line{number}\n"))
+            until(lambda: _is_marked(site), ARRIVAL_SECONDS, "the key is marked")
+        sh(f"setpriv --reuid 65534 --regid 65534 --clear-groups sh -c '! echo x >>{place}/conf'")
+
+
+def checks_and_restore_see_the_rendered_file(site):
+    with _sharing(site, 2, CHECK) as machines:
+        a, b = machines
+        good = json.loads(a.sh("etcfs status --json"))["revision"]
+        expect("nothing was changed" in edit(a, FILE, "s/150/bad/", status=1), "the check sees this machine's value")
+        expect("line 3: invalid choice" in edit(a, FILE, "s/150/1 2/", status=1), "a syntax error is refused")
+        edit(a, FILE, "s/=100/=bad/;$anew")
+        a.wait_for("app/conf", _rendered(1, "new\n"))
+        expect("check_failed" in a.sh("etcfs rollout --wait", status=1), "the check fails on the other machine")
+        expect(b.text("app/conf") == _rendered(2), "which keeps its file")
+        a.sh(f"etcfs restore --yes --at {good} {FILE}; etcfs rollout --wait")
+        _wait_all(machines, "")
+        expect(_is_marked(site), "it is still a template")
+
+
+def a_failed_test_reverts_a_staged_template(site):
+    with _sharing(site, 2, "--staged --test '! grep fatal /etc/app/conf'") as machines:
+        a, b = machines
+        a.sh("etcfs rollout --wait; etcfs rollout plan /app --stages 1,all --bake 0")
+        b.sh("echo one >>app/conf; etcfs rollout --wait")
+        _wait_all(machines, "one\n")
+        edit(a, FILE, "s/=100/=fatal/;$atwo")
+        expect("reverted because it failed on n2" in a.sh("etcfs rollout --wait", status=1), "the rollout fails")
+        _wait_all(machines, "one\n")
+        expect(load(site[1] / "app/conf") == SOURCE + "one\n" and _is_marked(site), "the template is back")
+        a.sh("etcfs rollout ack /app; etcfs rollout plan --remove /app")
+
+
+def a_new_machine_and_a_package_upgrade(site):
+    with named_machines(site, 2) as (a, b):
+        a.sh(f"echo old >conf; etcfs sync add /etc/conf; etcfs sync template /etc/conf; "
+             f"printf '{SOURCE}' | etcfs put /conf; etcfs sync export >{b.root}/list")
+        b.sh("echo default >conf; hostname localhost; etcfs sync import $ROOT/list")
+        b.serve().wait_held("/etc/conf", "no valid host name")
+        b.sh("hostname lb2; etcfs sync wait")
+        expect(b.text("conf") == _rendered(2), "the first sync waits for the name")
+        b.kill()
+        b.sh("echo added >>conf; echo >>/var/lib/dpkg/status")
+        b.serve().wait_held("/etc/conf", "dpkg")
+        b.sync("push /etc/conf")
+        expect(load(site[1] / "conf") == SOURCE + "added\n", "push merges the package's change into the template")
+
+
+if __name__ == "__main__":
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["ip", "nsenter", "hostname"])
