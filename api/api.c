@@ -151,6 +151,7 @@ static void api_close_listeners(struct api *api)
 void api_close(struct api *api)
 {
 	coordinator_free(api->coordinator);
+	control_crl_free(api->service.crl);
 	api_close_listeners(api);
 	for (enum api_port port = 0; port < api->set_count; port++)
 		connection_set_fini(api_connections(api, port));
@@ -196,6 +197,7 @@ static void api_attach(struct api *api)
 	replica_add_status(replica, &(struct replica_status_source){followers_add_status, api->service.followers});
 	replica_add_metrics(replica, &(struct metrics_source){coordinator_metrics, api->coordinator});
 	replica_add_status(replica, &(struct replica_status_source){coordinator_add_status, api->coordinator});
+	replica_add_status(replica, &(struct replica_status_source){control_crl_add_status, api->service.crl});
 	replica_hear_inquiries(replica, &(struct replica_inquiries){rollouts_heard, api->service.rollouts});
 	if (api->certificate == NULL)
 		return;
@@ -223,6 +225,14 @@ static enum err api_open_gate(struct api *api, const struct api_options *options
 	                                  .tokens_path = options->tokens_path,
 	                                  .key_path = options->key_path};
 	return gate_new(&api->service, &gate, &api->service.gate);
+}
+
+static void api_make_threads(struct api *api, const struct api_options *options)
+{
+	const struct control_crl_options crl = {options->published, options->node_certificate,
+	                                        options->crl_directories};
+	api->coordinator = coordinator_new(api->service.replica, options->control_path);
+	api->service.crl = control_crl_new(api->service.replica, &crl);
 }
 
 enum err api_open(const struct api_options *options, struct replica *replica, struct api **ret_api)
@@ -274,7 +284,7 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	    .version = options->version,
 	};
 	api->service.request_bytes_max = api->service.proposal_bytes_max + API_AROUND_BYTES_MAX;
-	api->coordinator = coordinator_new(replica, options->control_path);
+	api_make_threads(api, options);
 	api_init_monitoring(api);
 	sem_init(&api->left, 0, 0);
 	err = ticks_new(reactor, &api->service.ticks);
@@ -298,6 +308,11 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	return ERR_OK;
 }
 
+struct tls_published *api_load_published(const char *const *directories)
+{
+	return control_crl_load(directories);
+}
+
 void api_note_new_mount(struct api *api)
 {
 	api->service.has_new_mount = true;
@@ -306,6 +321,8 @@ void api_note_new_mount(struct api *api)
 enum err api_start(struct api *api)
 {
 	enum err err = reactor_start(api->service.reactor);
+	if (err == ERR_OK)
+		err = control_crl_start(api->service.crl);
 	return err == ERR_OK ? coordinator_start(api->coordinator) : err;
 }
 
@@ -354,6 +371,7 @@ static void api_leave(struct reactor_task *task)
 void api_stop(struct api *api, bool followed)
 {
 	coordinator_stop(api->coordinator);
+	control_crl_stop(api->service.crl);
 	api->followed = followed;
 	api->leave.run = api_leave;
 	reactor_post(api->service.reactor, &api->leave);

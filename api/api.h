@@ -32,7 +32,12 @@ struct api_options {
 	size_t listen_count;
 	const struct tls_options *tls;      /* for the addresses that want it; NULL: none does; must outlive the api */
 	struct tls_files *peer_certificate; /* see tls_files_follow(); may be NULL */
-	bool names_users;                   /* the common name in a client's certificate is the client's user */
+	/* The published revocation lists, or NULL; the directories that have copies of them, up to a NULL; and the
+	 * certificate that this node shows to other nodes, or NULL. All must outlive the api. */
+	struct tls_published *published;
+	const char *const *crl_directories;
+	struct tls_files *node_certificate;
+	bool names_users; /* the common name in a client's certificate is the client's user */
 	/* Certificates with these common names are administrators'. Ends with NULL; may be NULL; lent. */
 	const char *const *admin_names;
 	uint64_t read_timeout_ms, write_timeout_ms, election_timeout_ms;
@@ -72,6 +77,8 @@ struct api_options {
  * The options are borrowed for the call, except those that must outlive the api: origins, hosts, warnings, version,
  * tls, spool, tokens_path, followers_path and rosters_path. */
 enum err api_open(const struct api_options *options, struct replica *replica, struct api **ret_api) MUST_USE;
+/* Reads the copies of the published revocation lists. Freed with tls_published_free(). */
+struct tls_published *api_load_published(const char *const *directories);
 /* For the status: this daemon does not continue the mount of an earlier one. Call it before api_start(). */
 void api_note_new_mount(struct api *api);
 /* Binds later, before api_start(), if the options had no address. The same errors. */

@@ -88,6 +88,8 @@ enum err certificate_open(struct service *service, const struct certificate_port
 	if (err != ERR_OK)
 		return err;
 	tls_files_follow(files, options->peer_certificate);
+	if (options->published != NULL)
+		tls_files_heed(files, options->published);
 	struct certificate *certificate = memory_new(sizeof *certificate);
 	certificate->service = service;
 	certificate->ports = *ports;

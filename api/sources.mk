@@ -131,6 +131,7 @@ libapi_control_a_SOURCES = \
 	api/control/backup.c \
 	api/control/compact.c \
 	api/control/coordinator.c \
+	api/control/crl.c \
 	api/control/door.c \
 	api/control/export.c \
 	api/control/followers.c api/control/followers.h \

@@ -259,7 +259,8 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
 		command_print_help(command, stderr);
 		return EXIT_USAGE;
 	}
-	if (command != NULL && !invocation.help && invocation.argument_count < command->arguments_min)
+	bool needs_arguments = !invocation.help && !invocation.publish;
+	if (command != NULL && needs_arguments && invocation.argument_count < command->arguments_min)
 		return command_fail(EXIT_USAGE, "usage: etcfs %s %s; see 'etcfs %s --help'", command->name,
 		                    command->arguments, command->name);
 	*ret_invocation = invocation;

@@ -172,6 +172,9 @@
      "  etcfs setup --observer web\n"
      "  etcfs setup --relay site --zone rack1 r1=10.0.1.5\n"
      "\n"
+     "To give an observer its own certificate, so that you can revoke it alone:\n"
+     "  etcfs setup --observer web --name web7\n"
+     "\n"
      "To make the new machines sync the same paths as an existing one (see etcfs sync import --help):\n"
      "  etcfs sync export > web.list\n"
      "  etcfs setup --observer web --sync-list web.list\n"
@@ -186,9 +189,9 @@
      command_setup},
     {"Setup", "cert", "COMMAND", 0, 0, "", "create, list, renew and revoke certificates",
      "Manages a private CA that issues certificates for nodes and users. etcfs setup does this for\n"
-     "you, so you mostly need these commands for users, renewals and revocations. They work without\n"
-     "etcfsd. Keep the CA directory (--dir) on one machine: anyone with its ca.key can issue\n"
-     "certificates.\n"
+     "you, so you mostly need these commands for users, renewals and revocations. Only revoke\n"
+     "--publish needs etcfsd. Keep the CA directory (--dir) on one machine: anyone with its ca.key can\n"
+     "issue certificates.\n"
      "\n"
      "Example\n"
      "  etcfs cert init\n"
@@ -227,14 +230,19 @@
      "  etcfs cert user --admin bob\n"
      "  etcfs --endpoint https://10.0.0.1:2379 --certificates certificates/alice status\n",
      command_cert_user},
-    {"Setup", "cert observer", "PROFILE", 1, 1, "D", "issue a certificate for the observers of a profile",
+    {"Setup", "cert observer", "PROFILE [NAME...]", 1, COMMAND_ARGUMENTS_MAX, "D",
+     "issue certificates for the observers of a profile",
      "Writes node.crt, node.key and ca.crt to the subdirectory PROFILE of the CA directory, for use\n"
      "with etcfsd --observe URL --certificates DIR. The certificate only gives access to the files of\n"
      "the profile. All its observers share it, so you can put it in a machine image. A profile cannot\n"
      "have the same name as a node, relay or user.\n"
      "\n"
-     "Example\n"
-     "  etcfs cert observer web\n",
+     "With names, each of these machines gets its own certificate in the subdirectory NAME instead.\n"
+     "You can then revoke one machine without affecting the others.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs cert observer web\n"
+     "  etcfs cert observer web web7 web8\n",
      command_cert_observer},
     {"Setup", "cert relay", "NAME HOST...", 2, COMMAND_ARGUMENTS_MAX, "DI", "issue a certificate for a relay",
      "A relay is an observer that serves other observers. It receives the files of --profile, and can\n"
@@ -262,15 +270,19 @@
      "  etcfs cert renew\n"
      "  etcfs cert renew n1 alice\n",
      command_cert_renew},
-    {"Setup", "cert revoke", "NAME...", 1, COMMAND_ARGUMENTS_MAX, "D", "revoke all certificates of a node or user",
-     "Adds every certificate ever issued for these names to crl.pem in the CA directory. Copy that\n"
-     "file to the --certificates directory of every node and observer; they reject the certificates\n"
-     "within seconds. The list does not expire. Revoking a profile name disconnects all its\n"
-     "observers.\n"
+    {"Setup", "cert revoke", "NAME...", 1, COMMAND_ARGUMENTS_MAX, "DZdy", "revoke all certificates of a node or user",
+     "Adds every certificate ever issued for these names to crl.pem in the CA directory. Revoking a\n"
+     "profile name disconnects all observers that share its certificate. A revocation cannot be\n"
+     "undone, but you can issue a new certificate for the same name.\n"
      "\n"
-     "A revocation cannot be undone, but etcfs cert node or etcfs cert user can issue a new\n"
-     "certificate for the same name.\n"
+     "With --publish, the cluster distributes the list to all members, relays and observers. The\n"
+     "command first shows which of them will be disconnected, and refuses to break the quorum. It\n"
+     "fails if a member or relay responds but does not enforce the list. Without names, --publish\n"
+     "distributes the existing list.\n"
      "\n"
-     "Example\n"
-     "  etcfs cert revoke bob\n",
+     "Without --publish, copy crl.pem to the --certificates directory of every node and observer.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs cert revoke --publish bob\n"
+     "  etcfs cert revoke --publish --former n2\n",
      command_cert_revoke},

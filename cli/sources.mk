@@ -11,6 +11,7 @@ libcli_a_SOURCES = \
 	cli/cluster/cert.c cli/cluster/cert.h \
 	cli/cluster/cert_issued.c \
 	cli/cluster/cert_observer.c \
+	cli/cluster/cert_publish.c \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/profiles.c \
@@ -28,6 +29,7 @@ libcli_a_SOURCES = \
 	cli/cluster/setup_sync.c \
 	cli/cluster/setup_tell.c \
 	cli/cluster/setup_use.c \
+	cli/cluster/show_cas.c cli/cluster/show_cas.h \
 	cli/cluster/show_health.c cli/cluster/show_health.h \
 	cli/cluster/show_observers.c cli/cluster/show_observers.h \
 	cli/cluster/show_status.c \

@@ -26,9 +26,11 @@ struct node {
 	struct replica *replica;            /* these are NULL until they are open */
 	struct tls_files *peer_certificate; /* also NULL without --peer-cert-file */
 	struct tls_files *feed_certificate; /* also NULL without a feed */
-	struct audit *audit;                /* also NULL without --audit-log */
-	struct schedule *schedule;          /* also NULL without --backup-dir */
-	struct copy *copy;                  /* also NULL without --copy-to */
+	struct tls_published *published;    /* also NULL without any certificate */
+	const char *crl_directories[3];
+	struct audit *audit;       /* also NULL without --audit-log */
+	struct schedule *schedule; /* also NULL without --backup-dir */
+	struct copy *copy;         /* also NULL without --copy-to */
 	struct api *api;
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
@@ -88,6 +90,20 @@ static enum err node_open_feed_certificate(const struct config *config, struct n
 	                   &node->feed_certificate));
 	tls_files_follow(node->feed_certificate, node->peer_certificate);
 	return ERR_OK;
+}
+
+/* The copy beside the certificate outlives the data directory, which is emptied when a cluster is restored. */
+static void node_open_published(const struct config *config, struct node *node)
+{
+	if (node->peer_certificate == NULL && node->feed_certificate == NULL && !config->has_tls_port)
+		return;
+	node->crl_directories[0] = config->data_directory;
+	node->crl_directories[1] = config->certificates;
+	node->published = api_load_published(node->crl_directories);
+	if (node->peer_certificate != NULL)
+		tls_files_heed(node->peer_certificate, node->published);
+	if (node->feed_certificate != NULL)
+		tls_files_heed(node->feed_certificate, node->published);
 }
 
 static enum err node_open_replica(const struct config *config, const struct node_patience *patience, struct node *node)
@@ -170,6 +186,9 @@ static enum err node_open_api(const struct config *config, struct node *node)
 	    .listen_count = count,
 	    .tls = config->has_tls_port ? &config->tls : NULL,
 	    .peer_certificate = node->peer_certificate,
+	    .published = node->published,
+	    .crl_directories = node->crl_directories,
+	    .node_certificate = node->peer_certificate != NULL ? node->peer_certificate : node->feed_certificate,
 	    .names_users = config->client_cert_auth,
 	    .admin_names = config->admin_names,
 	    .read_timeout_ms = config->read_timeout_ms,
@@ -280,8 +299,10 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 		err = peers_open_certificate(config, &node->peer_certificate);
 	if (err == ERR_OK && config->has_feed)
 		err = node_open_feed_certificate(config, node);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
+		node_open_published(config, node);
 		err = node_open_replica(config, patience, node);
+	}
 	if (err == ERR_OK)
 		secret_files_write(config);
 	if (err == ERR_OK && config->audit_log != NULL)
@@ -453,6 +474,8 @@ static void node_close(struct node *node)
 	}
 	tls_files_close(node->feed_certificate);
 	tls_files_close(node->peer_certificate);
+	if (node->published != NULL)
+		tls_published_free(node->published);
 	free(node);
 }
 

@@ -82,6 +82,9 @@ void replica_set_seal_key(struct replica *replica, const uint8_t *key);
  * leases, changes of other members and of the leader are refused with ERR_READS_ONLY. ON_ANY_THREAD */
 bool replica_reads_only(struct replica *replica);
 
+/* As kv_command.quota_bytes: the quota does not apply. The caller must propose the end of any quota alarm first. */
+#define REPLICA_BEYOND_QUOTA UINT64_MAX
+
 /* Fills in the command's session fields; borrows its bytes for the call. Retries over changes of leader with the same
  * session and sequence until deadline_ns (clock_steady_ns). A command that is committed by then is answered once it is
  * applied here, however long that takes. Refused at once (and done never runs): ERR_BUSY, ERR_STOPPED, ERR_DAMAGED (see
@@ -265,7 +268,11 @@ struct replica_vitals {
 	int64_t clock_behind_ms;      /* it is at least this far behind the clock of another member */
 	int64_t certificate_expiry_s; /* the first of its certificates and their CAs, since 1970; 0: it has none */
 	bool certificate_expires_soon, certificate_is_unfit, crl_is_overdue;
-	int64_t backup_s; /* when its newest backup began, since 1970; 0: it has made none */
+	struct tls_identity certificate; /* the one that it shows to other nodes */
+	int64_t crl_revision;            /* of the published revocation list that it enforces; 0: none */
+	bool enforces_crl;               /* that list is the one in its own store; not sent to other members */
+	bool crl_is_unpublished;         /* it has received a list that its store lacks */
+	int64_t backup_s;                /* when its newest backup began, since 1970; 0: it has made none */
 	bool makes_backups, backup_fails, copy_fails;
 	bool has_plain_port, has_doubtful_options;
 	bool has_old_kernel, events_fail, lacks_file_handles, has_hidden_writers; /* see fs/environment.h */
@@ -369,6 +376,9 @@ struct replica_status {
 	bool snapshot_busy;
 	uint64_t snapshot_done_bytes, snapshot_total_bytes;
 	int64_t certificate_expiry_s; /* of the peer certificate, since 1970; 0: there is none */
+	int64_t crl_revision;         /* of the published revocation list; 0: there is none */
+	const char **cas;             /* see tls_context_cas() */
+	size_t ca_count;
 	/* Problems that harm no reads and writes, each on a line, with the remedy. NULL: there are none. */
 	const char *warnings;
 	const char *version_warning;           /* the one of them about permissions that wait for an upgrade; or NULL */
@@ -386,7 +396,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 
 /* A part of the program that uses the replica, and adds to its status. Call replica_add_status() before
  * replica_start(); the source is asked until replica_close(). */
-enum { REPLICA_STATUS_SOURCES_MAX = 6 };
+enum { REPLICA_STATUS_SOURCES_MAX = 8 };
 struct replica_status_source {
 	/* The added texts are static or in the arena. Must be short. ON_ANY_THREAD */
 	void (*add)(void *argument, struct arena *arena, struct replica_status *status);

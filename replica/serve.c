@@ -60,10 +60,13 @@ static enum err replica_add_proposal(struct replica *replica, const struct kv_co
                                      replica_proposed done, void *argument)
 {
 	struct kv_command own = *command;
-	own.quota_bytes = replica->options.quota_bytes;
+	bool is_exempt = command->quota_bytes == REPLICA_BEYOND_QUOTA;
+	own.quota_bytes = is_exempt ? 0 : replica->options.quota_bytes;
 	enum err err = replica_refuses_changes(replica);
 	if (err == ERR_OK)
 		err = store_admit(replica->store, &own);
+	if (err == ERR_QUOTA && is_exempt)
+		err = ERR_OK;
 	if (err == ERR_OK && !replica_disk_takes(replica, store_put_bytes(&own)))
 		err = ERR_NO_SPACE;
 	return err == ERR_OK ? pending_add(replica->pending, &own, deadline_ns, done, argument) : err;

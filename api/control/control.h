@@ -105,11 +105,23 @@ struct coordinator *coordinator_new(struct replica *replica, const char *socket)
 enum err coordinator_start(struct coordinator *coordinator) MUST_USE;
 void coordinator_stop(struct coordinator *coordinator);
 void coordinator_free(struct coordinator *coordinator);
+/* The thread that distributes revocation lists (api/control/crl.c). */
+struct control_crl_options {
+	struct tls_published *published; /* NULL: this node has no certificate */
+	struct tls_files *certificate;   /* the one for other nodes; may be NULL */
+	const char *const *directories;  /* in which it keeps copies of the lists; ends with NULL */
+};
+struct tls_published *control_crl_load(const char *const *directories);
+struct crl *control_crl_new(struct replica *replica, const struct control_crl_options *options);
+enum err control_crl_start(struct crl *crl) MUST_USE;
+void control_crl_stop(struct crl *crl);
+void control_crl_free(struct crl *crl);
 /* For replica_add_status(), replica_add_metrics() and replica_hear_inquiries(). ON_ANY_THREAD */
 void followers_add_status(void *followers, struct arena *arena, struct replica_status *status);
 enum err followers_metrics(void *followers, struct buffer *buffer) MUST_USE;
 void coordinator_add_status(void *coordinator, struct arena *arena, struct replica_status *status);
 enum err coordinator_metrics(void *coordinator, struct buffer *buffer) MUST_USE;
+void control_crl_add_status(void *crl, struct arena *arena, struct replica_status *status);
 void rollouts_heard(void *rollouts, const struct replica_inquiry *inquiry);
 
 /* Whether it follows keys at or below the path. *ret_scope is the top of those. */

@@ -30,6 +30,8 @@ static Etcfs__Control__ObserverGroup *observers_group(const struct census_group 
 	    .sync_behind = group->flagged[CENSUS_SYNC_BEHIND],
 	    .sync_paused = group->flagged[CENSUS_SYNC_PAUSED],
 	    .sync_kept = group->flagged[CENSUS_SYNC_KEPT],
+	    .crl_missing = group->flagged[CENSUS_CRL_MISSING],
+	    .crl_unpublished = group->flagged[CENSUS_CRL_UNPUBLISHED],
 	};
 	return message;
 }
@@ -63,6 +65,9 @@ static Etcfs__Control__Observer *observers_one(const struct census_report *repor
 	    .revision = report->revision,
 	    .age_ms = census_report_age_ms(report),
 	    .silent_ms = report->silent_ms,
+	    .certificate_serial = shape_string(report->certificate.serial, arena),
+	    .certificate_ca = shape_string(report->certificate.ca, arena),
+	    .enforces_crl = (report->flags & CENSUS_ENFORCES_CRL) != 0,
 	};
 	for (enum census_flag flag = 0; flag < CENSUS_FLAGS; flag++)
 		if ((report->flags & CENSUS_BIT(flag)) != 0)

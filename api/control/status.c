@@ -54,6 +54,9 @@ static Etcfs__Control__Member *status_member(const struct replica_member_status 
 	    .holds_version = member->holds_version,
 	    .trouble = shape_string(member->trouble != NULL ? member->trouble : "", arena),
 	    .reads_only = member->reads_only,
+	    .certificate_serial = shape_string(member->vitals.certificate.serial, arena),
+	    .certificate_ca = shape_string(member->vitals.certificate.ca, arena),
+	    .crl_revision = member->vitals.crl_revision,
 	};
 	return message;
 }
@@ -278,6 +281,8 @@ void control_status(struct rpc_call *call)
 	    .cluster_version = status.cluster_version,
 	    .backup = status_backup(status.backups, arena),
 	    .health = status_health(&status, arena),
+	    .trusted_cas = (char **)status.cas,
+	    .n_trusted_cas = status.ca_count,
 	    .members = arena_take(arena, status.member_count * sizeof(Etcfs__Control__Member *)),
 	};
 	for (size_t at = 0; at < status.member_count; at++)

@@ -13,6 +13,7 @@
 #include "api/service/ticks.h"
 #include "replica/replica.h"
 
+struct crl;
 struct events;
 struct exchange_routes;
 struct followers;
@@ -70,6 +71,7 @@ struct service {
 	const char *mount_point, *mount_key;  /* NULL: there is no mount */
 	struct followers *followers;
 	struct rollouts *rollouts;
+	struct crl *crl;
 	struct rosters *rosters;      /* NULL on an observer, and without a file for them */
 	bool has_new_mount;           /* programs have lost their files since the daemon before */
 	int64_t certificate_expiry_s; /* of the client port, since 1970; 0: it has no certificate */

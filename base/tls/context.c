@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -22,6 +23,7 @@ enum {
 	CONTEXT_FILES_OF_PAIR = 2, /* the certificate and its key come first */
 	CONTEXT_RESUME_S = 300,    /* the life of a ticket */
 	CONTEXT_CHAIN_MAX = 8,
+	CONTEXT_TICKET_KEYS_BYTES = 80,
 };
 
 struct file_stamp {
@@ -38,6 +40,7 @@ struct tls_context {
 	struct file_stamp stamps[CONTEXT_FILES];
 	struct chain_expiry expiry;
 	int64_t crl_due_s; /* of several lists, the earliest */
+	unsigned generation;
 };
 
 /* ---- files ---- */
@@ -68,7 +71,8 @@ bool tls_context_is_current(const struct tls_context *context)
 bool tls_context_judges_as(const struct tls_context *context, const struct tls_context *other)
 {
 	size_t size = (CONTEXT_FILES - CONTEXT_FILES_OF_PAIR) * sizeof *context->stamps;
-	return memcmp(context->stamps + CONTEXT_FILES_OF_PAIR, other->stamps + CONTEXT_FILES_OF_PAIR, size) == 0;
+	return context->generation == other->generation &&
+	       memcmp(context->stamps + CONTEXT_FILES_OF_PAIR, other->stamps + CONTEXT_FILES_OF_PAIR, size) == 0;
 }
 
 static enum err context_problem(struct problem *problem, const char *file, const char *what)
@@ -367,6 +371,32 @@ enum err tls_context_new(const struct tls_options *options, struct tls_context *
 		context->expiry = chain_find_expiry(context->ssl, options);
 	*ret_context = context;
 	return ERR_OK;
+}
+
+struct tls_context *tls_context_fork(const struct tls_context *context)
+{
+	struct tls_context *fork = memory_new(sizeof *fork);
+	unsigned char keys[CONTEXT_TICKET_KEYS_BYTES];
+	*fork = (struct tls_context){.references = 1,
+	                             .ssl = context->ssl,
+	                             .options = context->options,
+	                             .expiry = context->expiry,
+	                             .crl_due_s = context->crl_due_s};
+	memcpy(fork->stamps, context->stamps, sizeof fork->stamps);
+	bool good = SSL_CTX_up_ref(fork->ssl) == 1 && RAND_bytes(keys, sizeof keys) == 1 &&
+	            SSL_CTX_set_tlsext_ticket_keys(fork->ssl, keys, sizeof keys) == 1;
+	check(good);
+	return fork;
+}
+
+unsigned tls_context_generation(const struct tls_context *context)
+{
+	return context->generation;
+}
+
+void tls_context_set_generation(struct tls_context *context, unsigned generation)
+{
+	context->generation = generation;
 }
 
 struct tls_context *tls_context_ref(struct tls_context *context)

@@ -100,6 +100,28 @@ static size_t crl_read_next(struct bytes rest, STACK_OF(X509_CRL) * lists)
 	return size;
 }
 
+size_t crl_read(struct bytes content, STACK_OF(X509_CRL) * lists)
+{
+	size_t done = 0;
+	for (size_t size = 1; size != 0 && done < content.size; done += size)
+		size = crl_read_next(bytes_from(content, done), lists);
+	return done;
+}
+
+bool crl_is_signed_by(X509_CRL *list, X509 *ca)
+{
+	bool is_signed = X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca)) == 0 &&
+	                 X509_CRL_verify(list, X509_get0_pubkey(ca)) == 1;
+	ERR_clear_error();
+	return is_signed;
+}
+
+bool crl_has(X509_CRL *list, const ASN1_INTEGER *serial)
+{
+	X509_REVOKED *entry;
+	return X509_CRL_get0_by_serial(list, &entry, serial) != 0;
+}
+
 bool crl_is_absent(const char *path)
 {
 	struct stat status;
@@ -113,9 +135,7 @@ enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct prob
 	enum err err = file_read(path, CRL_FILE_BYTES_MAX, &arena, &content);
 	if (err != ERR_OK)
 		return problem_set(ret_problem, "%s: cannot read the file: %s", path, err_text(err));
-	size_t done = 0;
-	for (size_t size = 1; size != 0 && done < content.size; done += size)
-		size = crl_read_next(bytes_from(content, done), lists);
+	size_t done = crl_read(content, lists);
 	if (sk_X509_CRL_num(lists) <= 0)
 		return problem_set(ret_problem, "%s: not a certificate revocation list (CRL)", path);
 	if (done < content.size)

@@ -2,6 +2,7 @@
 /* The files of a certificate, which are replaced while they are in use. */
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,8 +22,10 @@ enum {
 struct tls_files {
 	const struct tls_options *options;
 	const char *refusers;
-	struct tls_files *peers; /* has the hosts that are required: this one itself, or another one */
-	pthread_mutex_t mutex;   /* protects the next three; a leaf */
+	struct tls_files *peers;         /* has the hosts that are required: this one itself, or another one */
+	struct tls_published *published; /* may be NULL */
+	atomic_uint renewals;
+	pthread_mutex_t mutex; /* protects the next three; a leaf */
 	struct tls_context *context;
 	char *hosts;            /* see tls_files_require() */
 	struct problem refusal; /* why the changed files are not used, once that was logged; else "" */
@@ -168,13 +171,14 @@ static void files_complain(struct tls_files *files, const struct problem *proble
 
 static void files_use(struct tls_files *files, struct tls_context *context)
 {
+	if (files->published != NULL)
+		published_apply(files->published, context);
 	pthread_mutex_lock(&files->mutex);
 	struct tls_context *former = files->context;
 	files->context = context;
 	pthread_mutex_unlock(&files->mutex);
 	tls_context_unref(former);
-	files->warn_ns = files->crl_warn_ns = 0;
-	log_info("certificate_replaced", "file=%s", files->options->cert_file);
+	atomic_fetch_add(&files->renewals, 1);
 }
 
 /* Open connections would hide the mistake until the next restart. */
@@ -205,16 +209,34 @@ static struct tls_context *files_read(struct tls_files *files)
 bool tls_files_look(struct tls_files *files)
 {
 	bool is_current = tls_context_is_current(files->context);
-	struct tls_context *context = is_current ? NULL : files_read(files);
-	if (context != NULL)
-		files_use(files, context);
+	bool lacks_lists = files->published != NULL &&
+	                   published_generation(files->published) != tls_context_generation(files->context);
+	struct tls_context *context = is_current && !lacks_lists ? NULL : files_read(files);
+	if (context != NULL || lacks_lists) /* unusable files must not block a revocation */
+		files_use(files, context != NULL ? context : tls_context_fork(files->context));
+	if (context != NULL && !is_current) {
+		files->warn_ns = files->crl_warn_ns = 0;
+		log_info("certificate_replaced", "file=%s", files->options->cert_file);
+	}
 	if (is_current || context != NULL) {
 		files->seen.text[0] = '\0';
 		files_set_refusal(files, &files->seen);
 	}
 	files_warn(files);
 	files_warn_crl(files);
-	return context != NULL;
+	return context != NULL || lacks_lists;
+}
+
+void tls_files_heed(struct tls_files *files, struct tls_published *published)
+{
+	files->published = published;
+	published_add_user(published, files);
+	published_apply(published, files->context);
+}
+
+unsigned tls_files_renewals(struct tls_files *files)
+{
+	return atomic_load(&files->renewals);
 }
 
 void tls_files_require(struct tls_files *files, const char *hosts)

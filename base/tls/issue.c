@@ -539,7 +539,12 @@ enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, 
 
 const char *issue_serial(const X509 *certificate, struct arena *arena)
 {
-	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), NULL);
+	return issue_number(X509_get0_serialNumber(certificate), arena);
+}
+
+const char *issue_number(const ASN1_INTEGER *integer, struct arena *arena)
+{
+	BIGNUM *number = ASN1_INTEGER_to_BN(integer, NULL);
 	char *digits = number != NULL ? BN_bn2hex(number) : NULL;
 	check(digits != NULL);
 	const char *serial = arena_dup_string(arena, bytes_of_string(digits));

@@ -19,7 +19,9 @@ struct survey {
 	const char *directory;
 	struct arena *arena;
 	struct issue_ca ca;
-	STACK_OF(X509_CRL) * crls; /* of all CAs in the file */
+	STACK_OF(X509_CRL) * crls;                  /* of all CAs in the file, and then the published ones of this CA */
+	int file_count;                             /* of those from the file */
+	const struct issued_revocation *revocation; /* NULL: it only reads */
 	struct issued_list list;
 };
 
@@ -32,10 +34,10 @@ static void survey_fini(struct survey *survey)
 
 /* ---- certificates ---- */
 
-static bool survey_has_revoked(const struct survey *survey, X509 *certificate)
+static bool survey_has_revoked(const struct survey *survey, X509 *certificate, int first_list)
 {
 	X509_REVOKED *entry;
-	for (int at = 0; at < sk_X509_CRL_num(survey->crls); at++)
+	for (int at = first_list; at < sk_X509_CRL_num(survey->crls); at++)
 		if (X509_CRL_get0_by_cert(sk_X509_CRL_value(survey->crls, at), &entry, certificate) == 1)
 			return true;
 	return false;
@@ -58,7 +60,8 @@ static void survey_add(struct survey *survey, X509 *certificate, const char *fil
 	                      .file = file,
 	                      .serial = issue_serial(certificate, arena),
 	                      .expiry_s = chain_seconds(X509_get0_notAfter(certificate)),
-	                      .is_revoked = survey_has_revoked(survey, certificate)};
+	                      .is_revoked = survey_has_revoked(survey, certificate, 0),
+	                      .is_published = survey_has_revoked(survey, certificate, survey->file_count)};
 	free(name);
 	item.host_count = issue_hosts(certificate, arena, item.hosts);
 	item.kind = survey_kind(survey, certificate, item.host_count);
@@ -145,6 +148,16 @@ static void survey_sort(struct survey *survey)
 	survey->list.count = kept;
 }
 
+static void survey_add_published(struct survey *survey)
+{
+	survey->file_count = sk_X509_CRL_num(survey->crls);
+	if (survey->revocation != NULL)
+		crl_read(survey->revocation->published, survey->crls);
+	for (int at = sk_X509_CRL_num(survey->crls); at-- > survey->file_count;)
+		if (!crl_is_signed_by(sk_X509_CRL_value(survey->crls, at), survey->ca.certificate))
+			X509_CRL_free(sk_X509_CRL_delete(survey->crls, at));
+}
+
 static enum err survey_read(struct survey *survey, struct problem *problem)
 {
 	const char *path = arena_format(survey->arena, "%s/" TLS_CRL_NAME, survey->directory);
@@ -153,6 +166,7 @@ static enum err survey_read(struct survey *survey, struct problem *problem)
 	check(survey->crls != NULL);
 	if (!crl_is_absent(path) && crl_read_file(path, survey->crls, &cause) != ERR_OK)
 		return problem_set(problem, "%s. Restore it from the copy on one of the nodes", cause.text);
+	survey_add_published(survey);
 	survey_add(survey, survey->ca.certificate, arena_format(survey->arena, "%s/" ISSUE_CA_CERT, survey->directory));
 	survey_walk(survey, survey->directory, survey_read_directory);
 	survey_sort(survey);
@@ -201,6 +215,15 @@ static enum err revocation_check_former(const struct survey *survey, struct prob
 	                   survey->directory, sign);
 }
 
+static bool revocation_repeats(const struct survey *survey, int list, const X509_REVOKED *entry)
+{
+	while (list-- > 0)
+		if (revocation_is_own(survey, sk_X509_CRL_value(survey->crls, list)) &&
+		    crl_has(sk_X509_CRL_value(survey->crls, list), X509_REVOKED_get0_serialNumber(entry)))
+			return true;
+	return false;
+}
+
 /* Takes the entries of the CA's former lists. Returns the highest of their numbers. */
 static long revocation_inherit(const struct survey *survey, X509_CRL *crl)
 {
@@ -211,8 +234,10 @@ static long revocation_inherit(const struct survey *survey, X509_CRL *crl)
 			continue;
 		STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(former);
 		for (int entry = 0; entry < sk_X509_REVOKED_num(entries); entry++) {
-			int good = X509_CRL_add0_revoked(crl, X509_REVOKED_dup(sk_X509_REVOKED_value(entries, entry)));
-			check(good == 1);
+			const X509_REVOKED *one = sk_X509_REVOKED_value(entries, entry);
+			bool good = revocation_repeats(survey, at, one) ||
+			            X509_CRL_add0_revoked(crl, X509_REVOKED_dup(one)) == 1;
+			check(good);
 		}
 		ASN1_INTEGER *number = X509_CRL_get_ext_d2i(former, NID_crl_number, NULL, NULL);
 		highest = ASN1_INTEGER_get(number) > highest ? ASN1_INTEGER_get(number) : highest;
@@ -238,17 +263,26 @@ static void revocation_add(X509_CRL *crl, const char *serial_text)
 /* Those that have expired, too: a clock may be wrong, and a renewal must know that the name is not wanted. */
 static enum err revocation_add_name(struct survey *survey, X509_CRL *crl, const char *name, struct problem *problem)
 {
-	bool is_known = false;
+	bool is_known = false, is_spared = false;
 	for (size_t at = 1; at < survey->list.count; at++) {
 		struct issued *item = &survey->list.items[at];
 		if (strcmp(item->name, name) != 0 || item->has_other_ca)
 			continue;
+		if (item->is_current && survey->revocation->spares_current) {
+			is_spared = true;
+			continue;
+		}
 		if (!item->is_revoked)
 			revocation_add(crl, item->serial);
 		item->is_revoked = is_known = true;
 	}
 	if (is_known)
 		return ERR_OK;
+	if (is_spared)
+		return problem_set(problem,
+		                   "'%.80s' has no former certificate, so nothing was revoked; issue a new certificate "
+		                   "first, or omit --former to revoke the current one",
+		                   name);
 	return problem_set(problem,
 	                   "the CA in %s has no certificate for '%.80s', so nothing was revoked; run 'etcfs cert list' "
 	                   "to see the names. If you have the certificate, copy it to %s/former.crt, and try again",
@@ -278,12 +312,12 @@ static enum err revocation_sign(const struct survey *survey, X509_CRL *crl, long
 	return problem_set(problem, "cannot sign with the CA key in %s; use an ECDSA or RSA key", survey->directory);
 }
 
-static struct bytes revocation_encode(const struct survey *survey, const X509_CRL *crl)
+static struct bytes revocation_encode(const struct survey *survey, const X509_CRL *crl, STACK_OF(X509_CRL) * others)
 {
 	BIO *out = BIO_new(BIO_s_mem());
 	bool good = out != NULL && PEM_write_bio_X509_CRL(out, crl) == 1;
-	for (int at = 0; at < sk_X509_CRL_num(survey->crls) && good; at++) {
-		const X509_CRL *other = sk_X509_CRL_value(survey->crls, at);
+	for (int at = 0; at < sk_X509_CRL_num(others) && good; at++) {
+		const X509_CRL *other = sk_X509_CRL_value(others, at);
 		good = revocation_is_own(survey, other) || PEM_write_bio_X509_CRL(out, other) == 1;
 	}
 	check(good);
@@ -307,29 +341,50 @@ static enum err revocation_write(const struct survey *survey, struct bytes text,
 	return ERR_OK;
 }
 
-static enum err revocation_make(struct survey *survey, X509_CRL *crl, const char *const *names, size_t name_count,
-                                struct problem *problem)
+static void revocation_describe(struct survey *survey, X509_CRL *crl)
 {
+	STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
+	struct issued_list *list = &survey->list;
+	list->crl = revocation_encode(survey, crl, NULL);
+	for (int at = 0; at < sk_X509_REVOKED_num(entries); at++) {
+		list->revoked = arena_more(survey->arena, list->revoked, list->revoked_count, sizeof *list->revoked);
+		list->revoked[list->revoked_count++] =
+		    issue_number(X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, at)), survey->arena);
+	}
+}
+
+static enum err revocation_make(struct survey *survey, X509_CRL *crl, struct problem *problem)
+{
+	const struct issued_revocation *revocation = survey->revocation;
 	TRY(issue_ca_open(survey->directory, &survey->ca, problem));
 	TRY(survey_read(survey, problem));
 	TRY(revocation_check_former(survey, problem));
 	long former_number = revocation_inherit(survey, crl);
-	for (size_t at = 0; at < name_count; at++)
-		TRY(revocation_add_name(survey, crl, names[at], problem));
+	for (size_t at = 0; at < revocation->name_count; at++)
+		TRY(revocation_add_name(survey, crl, revocation->names[at], problem));
 	TRY(revocation_sign(survey, crl, former_number, problem));
-	return revocation_write(survey, revocation_encode(survey, crl), problem);
+	revocation_describe(survey, crl);
+	return revocation->is_dry_run ? ERR_OK
+	                              : revocation_write(survey, revocation_encode(survey, crl, survey->crls), problem);
 }
 
-enum err issued_revoke(const char *directory, const char *const *names, size_t name_count, struct arena *arena,
-                       struct issued_list *ret_list, struct problem *ret_problem)
+enum err issued_revoke_some(const struct issued_revocation *revocation, struct arena *arena,
+                            struct issued_list *ret_list, struct problem *ret_problem)
 {
-	struct survey survey = {.directory = directory, .arena = arena};
+	struct survey survey = {.directory = revocation->directory, .arena = arena, .revocation = revocation};
 	X509_CRL *crl = X509_CRL_new();
 	check(crl != NULL);
-	enum err err = revocation_make(&survey, crl, names, name_count, ret_problem);
+	enum err err = revocation_make(&survey, crl, ret_problem);
 	if (err == ERR_OK)
 		*ret_list = survey.list;
 	X509_CRL_free(crl);
 	survey_fini(&survey);
 	return err;
+}
+
+enum err issued_revoke(const char *directory, const char *const *names, size_t name_count, struct arena *arena,
+                       struct issued_list *ret_list, struct problem *ret_problem)
+{
+	const struct issued_revocation revocation = {.directory = directory, .names = names, .name_count = name_count};
+	return issued_revoke_some(&revocation, arena, ret_list, ret_problem);
 }

@@ -41,6 +41,7 @@ struct issued {
 	int64_t expiry_s;
 	bool is_current; /* it is the CA, NAME/node.crt or NAME/user.crt */
 	bool is_revoked;
+	bool is_published; /* it is revoked by issued_revocation.published */
 	bool has_other_ca;
 };
 
@@ -48,6 +49,10 @@ struct issued_list {
 	struct issued *items; /* the CA, then by name, and of each name the current ones first */
 	size_t count;
 	const char *unread; /* a file or a directory that was skipped because it cannot be read; NULL: none */
+	/* Only after a revocation: the CA's own list as PEM, and all serial numbers in it. */
+	struct bytes crl;
+	const char **revoked;
+	size_t revoked_count;
 };
 
 /* In the arena. It needs no key. ERR_INVALID with the problem. */
@@ -57,3 +62,17 @@ enum err issued_read(const char *directory, struct arena *arena, struct issued_l
  * is new. *ret_list: as issued_read() after that. ERR_INVALID with the problem, also if a name has no certificate. */
 enum err issued_revoke(const char *directory, const char *const *names, size_t name_count, struct arena *arena,
                        struct issued_list *ret_list, struct problem *ret_problem) MUST_USE;
+
+struct issued_revocation {
+	const char *directory;
+	const char *const *names;
+	size_t name_count;
+	bool spares_current;
+	bool is_dry_run; /* nothing is written */
+	/* Lists from the cluster. The new list gets the entries of those that this CA has signed, because its directory
+	 * may be an old copy. */
+	struct bytes published;
+};
+/* As issued_revoke(), with more choices. */
+enum err issued_revoke_some(const struct issued_revocation *revocation, struct arena *arena,
+                            struct issued_list *ret_list, struct problem *ret_problem) MUST_USE;

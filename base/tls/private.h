@@ -9,6 +9,12 @@
 #include "base/tls/tls.h"
 
 SSL_CTX *tls_context_ssl(const struct tls_context *context);
+/* Of the published lists that it has. */
+unsigned tls_context_generation(const struct tls_context *context);
+void tls_context_set_generation(struct tls_context *context, unsigned generation);
+/* Another context with the same OpenSSL context, whose sessions can no longer be resumed. */
+struct tls_context *tls_context_fork(const struct tls_context *context);
+unsigned tls_files_renewals(struct tls_files *files); /* how often the context was replaced */
 /* As tls_is_trusted(). `others`: the intermediates, or NULL. */
 bool tls_context_trusts(const struct tls_context *context, X509 *certificate, STACK_OF(X509) * others);
 SSL *tls_session(const struct tls *tls);
@@ -35,6 +41,10 @@ int chain_add_namesake(int is_good, X509_STORE_CTX *judge);
 /* ---- crl.c ---- */
 /* Appends all lists of the file, and on failure perhaps some. ERR_INVALID with the problem. */
 enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem) MUST_USE;
+/* Appends the lists up to the first damage. Returns the number of bytes before it. */
+size_t crl_read(struct bytes content, STACK_OF(X509_CRL) * lists);
+bool crl_is_signed_by(X509_CRL *list, X509 *ca);
+bool crl_has(X509_CRL *list, const ASN1_INTEGER *serial);
 /* False for a link that leads nowhere, and for a file that cannot be looked at: a list may be meant there. */
 bool crl_is_absent(const char *path);
 /* ---- expiry.c ---- */
@@ -57,6 +67,7 @@ void issue_ca_close(struct issue_ca *ca);
 enum err issue_write_crl(const char *directory, struct bytes text, struct problem *ret_problem) MUST_USE;
 X509 *issue_read_certificate(const char *path);                         /* NULL: there is none */
 const char *issue_serial(const X509 *certificate, struct arena *arena); /* hexadecimal */
+const char *issue_number(const ASN1_INTEGER *integer, struct arena *arena);
 /* Its host names and addresses, in the arena. Returns their number. */
 size_t issue_hosts(const X509 *certificate, struct arena *arena, const char *hosts[ISSUE_HOSTS_MAX]);
 /* ---- mistake.c ---- */
@@ -76,6 +87,11 @@ int mistake_no_password(char *room, int size, int writes, void *argument);
 /* Whether it has one of these uses, even if observer_read() refuses it. */
 bool observer_is_meant(const X509 *certificate);
 bool observer_read(const X509 *certificate, struct tls_observer *ret_observer);
+/* ---- published.c ---- */
+void published_add_user(struct tls_published *published, struct tls_files *files);
+unsigned published_generation(struct tls_published *published);
+/* Adds the lists that one of the context's CAs has signed, and sets its generation. */
+void published_apply(struct tls_published *published, struct tls_context *context);
 /* ---- suites.c: ERR_INVALID with the problem ---- */
 /* Call it after the versions are set: suites of TLS 1.3 alone turn off TLS 1.2. */
 enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;

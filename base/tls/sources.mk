@@ -8,6 +8,7 @@ libtls_a_SOURCES = \
 	base/tls/expiry.c \
 	base/tls/fault.c \
 	base/tls/files.c \
+	base/tls/identity.c \
 	base/tls/issue.c base/tls/issue.h \
 	base/tls/issued.c base/tls/issued.h \
 	base/tls/mistake.c \
@@ -15,6 +16,7 @@ libtls_a_SOURCES = \
 	base/tls/observer.c \
 	base/tls/pem.c base/tls/pem.h \
 	base/tls/private.h \
+	base/tls/published.c \
 	base/tls/sign.c base/tls/sign.h \
 	base/tls/suites.c \
 	base/tls/tls.c base/tls/tls.h

@@ -31,6 +31,8 @@ enum {
 	TLS_READ_BYTES_MAX = TLS_RECEIVE_BYTES_MAX + 2 * TLS_RECORD_BYTES_MAX,
 	TLS_SEALED_BYTES_MAX = 256 << 10, /* of output: a client may ask for answers that it does not read */
 	TLS_NAMES_BYTES_MAX = 512,
+	TLS_SERIAL_BYTES_MAX = 40, /* hexadecimal digits; RFC 5280 §4.1.2.2 */
+	TLS_CA_BYTES_MAX = 64,
 	TLS_COMMON_NAME_BYTES_MAX = 1024, /* as for a user of etcd; X.520 allows 64 characters */
 };
 
@@ -80,6 +82,16 @@ int64_t tls_context_crl_due_s(const struct tls_context *context);
 
 /* Whether it has the same CAs and the same list of revoked certificates as another one of these options. */
 bool tls_context_judges_as(const struct tls_context *context, const struct tls_context *other);
+
+/* Tells certificates apart. All is empty if the certificate is not known. */
+struct tls_identity {
+	char serial[TLS_SERIAL_BYTES_MAX + 1];
+	char ca[TLS_CA_BYTES_MAX + 1]; /* the issuer's common name */
+};
+struct tls_identity tls_context_identity(const struct tls_context *context);
+/* The names of the CAs in its file that issue certificates, with the newest one last. Returns their number. */
+size_t tls_context_cas(const struct tls_context *context, struct arena *arena, const char ***ret_names);
+
 /* ---- files that are replaced while they are in use ---- */
 
 struct tls_files;
@@ -109,6 +121,38 @@ struct tls_files_state {
 };
 /* On any thread. */
 struct tls_files_state tls_files_state(struct tls_files *files, struct arena *arena);
+
+/* ---- published revocation lists ---- */
+
+/* The lists that a node has received from its cluster. They apply in addition to tls_options.crl_file.
+ *
+ * Invariants:
+ *  1. A list counts only if a CA that the node trusts has signed it. Anything else is ignored.
+ *  2. A list is only replaced by one of the same CA that has all its entries. Numbers and dates play no part. */
+struct tls_published;
+
+/* These four are for the start and the end. tls_published_load() takes an earlier result of tls_published_text(). */
+struct tls_published *tls_published_new(void);
+void tls_published_free(struct tls_published *published);
+void tls_published_load(struct tls_published *published, struct bytes text);
+/* Call it before the files are used, and after the last load. Each look then also finds new lists. */
+void tls_files_heed(struct tls_files *files, struct tls_published *published);
+
+/* The rest may be called on any thread. Results are PEM, in the arena. */
+struct bytes tls_published_text(struct tls_published *published, struct arena *arena);
+/* Whether the text has a list that counts. */
+bool tls_published_accepts(struct tls_published *published, struct bytes text);
+struct tls_published_merge {
+	size_t valid_count;     /* of the lists in the text */
+	bool has_news;          /* for the node */
+	struct bytes completed; /* the text's lists, and those of the node that it lacks; empty: it lacks none */
+};
+struct tls_published_merge tls_published_merge(struct tls_published *published, struct bytes text, struct arena *arena);
+struct tls_published_state {
+	bool is_enforced; /* by the present contexts of all files */
+	uint64_t changes; /* grows whenever a merge of the same text could have another result */
+};
+struct tls_published_state tls_published_state(struct tls_published *published);
 
 /* ---- sessions ---- */
 
@@ -180,6 +224,7 @@ int64_t tls_other_expiry_s(const struct tls *tls);
 bool tls_is_past(int64_t expiry_s);
 /* Whether the other side's certificate covers this host name or IP address. Common names do not count. */
 bool tls_covers(const struct tls *tls, const char *host);
+struct tls_identity tls_other_identity(const struct tls *tls);
 /* The protocol that ALPN chose; empty: none. */
 struct bytes tls_protocol(const struct tls *tls);
 

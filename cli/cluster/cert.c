@@ -141,6 +141,8 @@ enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct pro
 	enum issued_kind observing = node->host_count > 0 ? ISSUED_RELAY : ISSUED_OBSERVER;
 	TRY(cert_check_name(node->ca_directory, node->name, node->profile != NULL ? observing : ISSUED_NODE,
 	                    ret_problem));
+	if (node->profile != NULL && observing == ISSUED_OBSERVER)
+		TRY(cert_check_observer(node, ret_problem));
 	if (issue_replaces_admin(&(struct issue_request){.directory = node->directory, .stem = "user"}))
 		return cert_refuse_shared(node->directory, ret_problem);
 	return issue_pair(&request, &node->expiry_s, ret_problem);

@@ -41,6 +41,16 @@ enum err cert_check_profile(const char *profile, struct problem *ret_problem) MU
 enum err cert_check_name(const char *ca_directory, const char *name, enum issued_kind kind,
                          struct problem *ret_problem) MUST_USE;
 
+/* ERR_INVALID with the problem: an observer of another profile has this name. */
+enum err cert_check_observer(const struct cert_node *observer, struct problem *ret_problem) MUST_USE;
+
+/* Fails, with a message, if a file was skipped. */
+enum cli_exit cert_report_unread(const struct issued_list *list);
+/* Prints how many certificates of each given name are revoked. */
+void cert_tell_revoked(const struct invocation *invocation, const struct issued_list *list, struct arena *arena);
+enum cli_exit cert_publish(const struct invocation *invocation, struct issued_revocation revocation,
+                           struct arena *arena);
+
 /* Where the CA is. */
 const char *cert_directory(const struct invocation *invocation);
 /* The words to add to the next commands: " --dir DIR", or "". */

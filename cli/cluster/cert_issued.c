@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcfs cert list, renew and revoke: the commands for certificates that exist. They talk to no daemon. */
+/* etcfs cert list, renew and revoke: the commands for certificates that exist. Only --publish talks to a daemon. */
 #include <string.h>
 
 #include "api/control/control.h"
@@ -46,7 +46,7 @@ static const char *cert_machine(const struct issued *node, struct arena *arena)
 }
 
 /* One damaged file does not hold up the work on the others, but the command fails after it. */
-static enum cli_exit cert_report_unread(const struct issued_list *list)
+enum cli_exit cert_report_unread(const struct issued_list *list)
 {
 	if (list->unread == NULL)
 		return EXIT_OK;
@@ -84,9 +84,17 @@ enum err cert_check_name(const char *ca_directory, const char *name, enum issued
 	return ERR_OK;
 }
 
+static bool cert_is_shared(const struct issued *item)
+{
+	return item->kind == ISSUED_OBSERVER && strcmp(item->name, item->profile) == 0;
+}
+
 /* The command that makes a certificate like this one. */
 static const char *cert_command(const struct invocation *invocation, const struct issued *item, struct arena *arena)
 {
+	if (item->kind == ISSUED_OBSERVER && !cert_is_shared(item))
+		return arena_format(arena, "etcfs cert observer%s %s %s", cert_option(invocation, arena), item->profile,
+		                    item->name);
 	const char *command =
 	    arena_format(arena, "etcfs cert %s%s %s", item->kind == ISSUED_ADMIN ? "user" : cert_kinds[item->kind],
 	                 cert_option(invocation, arena), item->name);
@@ -149,8 +157,9 @@ static void list_print(const struct issued_list *list, struct arena *arena)
 		for (size_t host = 0; host < item->host_count; host++)
 			hosts = arena_format(arena, "%s%s%s", hosts, host > 0 ? "," : "", item->hosts[host]);
 		table_add(&table, item->name);
-		table_add(&table, item->kind == ISSUED_RELAY ? arena_format(arena, "relay:%s", item->profile)
-		                                             : cert_kinds[item->kind]);
+		table_add(&table, item->profile != NULL && !cert_is_shared(item)
+		                      ? arena_format(arena, "%s:%s", cert_kinds[item->kind], item->profile)
+		                      : cert_kinds[item->kind]);
 		table_add(&table, cert_day(item->expiry_s, arena));
 		table_add_coloured(&table,
 		                   arena_format(arena, "%s%s", cert_state(item), item->is_current ? "" : ", former"),
@@ -228,7 +237,7 @@ static enum cli_exit renew_one(const char *ca_directory, const struct issued *it
 	const char *directory = visible_string(request.directory, arena);
 	terminal_print("The %s %s has a new certificate, valid until %s. ", cert_kinds[item->kind],
 	               visible_string(item->name, arena), cert_day(expiry_s, arena));
-	if (item->kind == ISSUED_OBSERVER)
+	if (cert_is_shared(item))
 		terminal_print("Copy it to each observer, and into their machine image:\n"
 		               "  scp %s/node.* OBSERVER:" SETUP_CERTIFICATES "/\n",
 		               directory);
@@ -271,6 +280,17 @@ enum cli_exit command_cert_renew(const struct invocation *invocation, struct are
 
 /* ---- revoke ---- */
 
+static void revoke_tell_own_certificates(const struct issued_list *list, const char *profile)
+{
+	for (const struct issued *item = list->items + 1; item < list->items + list->count; item++)
+		if (item->kind == ISSUED_OBSERVER && !item->is_revoked && !cert_is_shared(item) &&
+		    strcmp(item->profile, profile) == 0) {
+			terminal_print(
+			    "  Observers that have their own certificates keep their access; see 'etcfs cert list'.\n");
+			return;
+		}
+}
+
 static void revoke_tell_name(const struct invocation *invocation, const struct issued_list *list, const char *name,
                              struct arena *arena)
 {
@@ -278,7 +298,7 @@ static void revoke_tell_name(const struct invocation *invocation, const struct i
 	const struct issued *daemon = NULL;
 	for (size_t at = 1; at < list->count; at++) {
 		const struct issued *item = &list->items[at];
-		if (strcmp(item->name, name) != 0)
+		if (strcmp(item->name, name) != 0 || (invocation->former && item->is_current))
 			continue;
 		if (!item->is_revoked)
 			terminal_print("%s remains valid: only the CA that issued it can revoke it.\n",
@@ -289,7 +309,11 @@ static void revoke_tell_name(const struct invocation *invocation, const struct i
 	}
 	terminal_print("%zu certificate%s of %s %s revoked.\n", count, count > 1 ? "s" : "", name,
 	               count > 1 ? "are" : "is");
-	if (daemon != NULL && daemon->kind == ISSUED_OBSERVER)
+	if (daemon != NULL && cert_is_shared(daemon))
+		revoke_tell_own_certificates(list, name);
+	if (invocation->publish || invocation->former)
+		return;
+	if (daemon != NULL && cert_is_shared(daemon))
 		terminal_print("  This disconnects all observers of the profile. They keep their current files.\n"
 		               "  To keep some of them connected, first give them a new certificate: %s\n",
 		               cert_command(invocation, daemon, arena));
@@ -298,6 +322,12 @@ static void revoke_tell_name(const struct invocation *invocation, const struct i
 		               "member remove %s\n"
 		               "  If it should stay, first give it a new certificate: etcfs cert node%s %s\n",
 		               name, name, cert_option(invocation, arena), name);
+}
+
+void cert_tell_revoked(const struct invocation *invocation, const struct issued_list *list, struct arena *arena)
+{
+	for (size_t at = 0; at < invocation->argument_count; at++)
+		revoke_tell_name(invocation, list, invocation->arguments[at], arena);
 }
 
 static void revoke_tell_copies(const char *directory, const struct issued_list *list, struct arena *arena)
@@ -335,11 +365,18 @@ enum cli_exit command_cert_revoke(const struct invocation *invocation, struct ar
 	const char *directory = cert_directory(invocation);
 	struct issued_list list;
 	struct problem problem;
-	if (issued_revoke(directory, invocation->arguments, invocation->argument_count, arena, &list, &problem) !=
-	    ERR_OK)
+	const struct issued_revocation revocation = {.directory = directory,
+	                                             .names = invocation->arguments,
+	                                             .name_count = invocation->argument_count,
+	                                             .spares_current = invocation->former};
+	if (invocation->publish)
+		return cert_publish(invocation, revocation, arena);
+	if (invocation->dry_run || invocation->timeout != NULL)
+		return command_fail(EXIT_USAGE, "%s requires --publish",
+		                    invocation->dry_run ? "--dry-run" : "--timeout");
+	if (issued_revoke_some(&revocation, arena, &list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	for (size_t at = 0; at < invocation->argument_count; at++)
-		revoke_tell_name(invocation, &list, invocation->arguments[at], arena);
+	cert_tell_revoked(invocation, &list, arena);
 	revoke_tell_copies(directory, &list, arena);
 	revoke_tell_observers(invocation, &list);
 	return cert_report_unread(&list);

@@ -14,6 +14,44 @@ enum err cert_check_profile(const char *profile, struct problem *ret_problem)
 	return problem_set(ret_problem, "'%.80s' is not a valid profile name: " NAME_PLAIN_RULE, profile);
 }
 
+enum err cert_check_observer(const struct cert_node *observer, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct issued_list list;
+	TRY(issued_read(observer->ca_directory, &arena, &list, ret_problem));
+	for (const struct issued *item = list.items + 1; item < list.items + list.count; item++)
+		if (item->kind == ISSUED_OBSERVER && !item->is_revoked && !item->has_other_ca &&
+		    strcmp(item->name, observer->name) == 0 && strcmp(item->profile, observer->profile) != 0)
+			return problem_set(
+			    ret_problem,
+			    "%s already has a certificate for the profile %s (%s); choose a different name, "
+			    "or revoke that certificate first",
+			    item->name, item->profile, item->file);
+	return ERR_OK;
+}
+
+static enum cli_exit observer_issue_each(const struct invocation *invocation, struct arena *arena)
+{
+	const char *profile = invocation->arguments[0];
+	struct problem problem;
+	for (size_t at = 1; at < invocation->argument_count; at++)
+		if (!name_is_plain(invocation->arguments[at]))
+			return command_fail(EXIT_USAGE, "'%.80s' is not a valid node name: " NAME_PLAIN_RULE,
+			                    invocation->arguments[at]);
+	for (size_t at = 1; at < invocation->argument_count; at++) {
+		struct cert_node node = {
+		    .name = invocation->arguments[at], .profile = profile, .ca_directory = cert_directory(invocation)};
+		if (cert_node_issue(&node, arena, &problem) != ERR_OK)
+			return command_fail(EXIT_FAILED, "%s", problem.text);
+		terminal_print("%s contains the certificate for the observer %s of the profile %s, valid until %s.\n",
+		               node.directory, node.name, profile, cert_day(node.expiry_s, arena));
+	}
+	terminal_print("\nCopy each directory to " SETUP_CERTIFICATES " on its machine. If a machine is stolen, run:\n"
+	               "  etcfs cert revoke%s --publish NAME\n",
+	               cert_option(invocation, arena));
+	return EXIT_OK;
+}
+
 enum cli_exit command_cert_observer(const struct invocation *invocation, struct arena *arena)
 {
 	const char *profile = invocation->arguments[0];
@@ -21,6 +59,8 @@ enum cli_exit command_cert_observer(const struct invocation *invocation, struct 
 	struct problem problem;
 	if (cert_check_profile(profile, &problem) != ERR_OK)
 		return command_fail(EXIT_USAGE, "%s", problem.text);
+	if (invocation->argument_count > 1)
+		return observer_issue_each(invocation, arena);
 	if (cert_node_issue(&node, arena, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	terminal_print("%s contains the certificate for all observers of the profile %s, valid until %s.\n"

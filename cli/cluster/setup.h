@@ -13,8 +13,9 @@ struct setup_member {
 	const char *name;
 	struct url url; /* has no host if this stands for all observers of a profile */
 	enum setup_place place;
-	const char *file; /* for its machine, unless it is this one */
-	bool has_joined;  /* according to the local daemon */
+	const char *file;        /* for its machine, unless it is this one */
+	bool has_joined;         /* according to the local daemon */
+	const char *lost_serial; /* of the certificate on the unreachable machine that it replaces, or NULL */
 };
 
 struct setup {

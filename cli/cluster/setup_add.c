@@ -69,6 +69,14 @@ static bool member_has_url(const Etcfs__Control__Member *member, const struct ur
 	return false;
 }
 
+static const Etcfs__Control__Member *members_find_replaced(const Etcfs__Control__StatusResponse *list, const char *word)
+{
+	for (size_t at = 0; list != NULL && at < list->n_members; at++)
+		if (quantity_id(word) == quantity_id(list->members[at]->id))
+			return list->members[at];
+	return members_find(list, word);
+}
+
 /* Refuses a name that is taken, and sets member->has_joined. */
 static enum err add_check_name(struct setup *setup, const struct setup_node *own, struct setup_member *member)
 {
@@ -82,8 +90,11 @@ static enum err add_check_name(struct setup *setup, const struct setup_node *own
 	member->has_joined = is_same && has_started && (known->reads_only || !setup->invocation->read_only) &&
 	                     (replace == NULL ||
 	                      (quantity_id(replace) != quantity_id(known->id) && members_find(list, replace) == NULL));
-	if (replace != NULL)
+	if (replace != NULL) {
+		const Etcfs__Control__Member *lost = members_find_replaced(list, replace);
+		member->lost_serial = lost != NULL && !lost->reachable ? lost->certificate_serial : NULL;
 		return ERR_OK;
+	}
 	bool is_initial = strstr(arena_format(setup->arena, ",%s", own->initial_cluster ?: ""),
 	                         arena_format(setup->arena, ",%s=", name)) != NULL;
 	bool is_own = own->name != NULL && strcmp(own->name, name) == 0;
@@ -211,6 +222,21 @@ static void add_tell_readers(const struct setup *setup)
 	                   "  etcfs member add NAME https://ADDRESS:" SETUP_PORT "\n");
 }
 
+static void add_offer_revocation(const struct setup *setup, const struct setup_node *own)
+{
+	const Etcfs__Control__Member *lost =
+	    members_find_replaced(add_ask_members(setup, own), setup->invocation->replace);
+	const char *name = lost != NULL ? lost->name : setup->invocation->replace;
+	setup_print(
+	    setup,
+	    "\nThe old machine's certificate is still valid. To revoke it without affecting the new machine, run\n"
+	    "this %s:\n"
+	    "  etcfs cert revoke%s --publish%s %s\n",
+	    lost != NULL && !lost->reachable ? "now" : "after the new machine has joined",
+	    cert_option(setup->invocation, setup->arena), strcmp(name, setup->members[0].name) == 0 ? " --former" : "",
+	    name);
+}
+
 /* Other machines get files. */
 static enum err add_others(struct setup *setup, const struct setup_node *own, const struct url *join)
 {
@@ -267,5 +293,8 @@ enum err setup_add(struct setup *setup)
 		struct setup_node node = add_node(setup, setup->self, &own, &member);
 		TRY(add_self(setup, &node));
 	}
-	return add_others(setup, &own, &member);
+	TRY(add_others(setup, &own, &member));
+	if (setup->invocation->replace != NULL && !setup->invocation->dry_run && !setup->members[0].has_joined)
+		add_offer_revocation(setup, &own);
+	return ERR_OK;
 }

@@ -89,7 +89,8 @@ static bool certificate_has_files(const struct setup *setup, const char *name)
 	       !ca_has(setup, arena_format(arena, "%s/node.crt.new", name));
 }
 
-static bool certificate_is_reusable(const struct setup *setup, const struct cert_node *wanted)
+static bool certificate_is_reusable(const struct setup *setup, const struct setup_member *member,
+                                    const struct cert_node *wanted)
 {
 	struct issued_list list = {0};
 	struct problem ignored;
@@ -105,7 +106,8 @@ static bool certificate_is_reusable(const struct setup *setup, const struct cert
 		/* A replacement must not inherit addresses that may now belong to other machines. */
 		bool has_extra_hosts = setup->invocation->replace != NULL && issued->host_count > wanted->host_count;
 		bool lasts = issued->expiry_s > soon_s || issued->expiry_s == list.items[0].expiry_s;
-		return lasts && !has_extra_hosts && !issued->is_revoked && !issued->has_other_ca &&
+		bool is_lost = strcmp(issued->serial, member->lost_serial ?: "") == 0;
+		return lasts && !is_lost && !has_extra_hosts && !issued->is_revoked && !issued->has_other_ca &&
 		       strcmp(issued->profile ?: "", wanted->profile ?: "") == 0 && certificate_covers(issued, wanted);
 	}
 	return false;
@@ -129,7 +131,7 @@ enum err setup_make_file(struct setup *setup, const struct setup_member *member,
 {
 	struct cert_node certificate = certificate_of(setup, member);
 	/* A machine's previous key may be on a lost disk, so only the observers' shared key is reused. */
-	if (member->url.host != NULL || !certificate_is_reusable(setup, &certificate)) {
+	if (member->url.host != NULL || !certificate_is_reusable(setup, member, &certificate)) {
 		TRY(cert_node_issue(&certificate, setup->arena, &setup->problem));
 		setup->changed = true;
 	}
@@ -158,7 +160,7 @@ static bool setup_file_is_current(const struct setup *setup, const struct setup_
 		return false;
 	if (!ca_has(setup, ISSUE_CA_KEY))
 		return true;
-	if (!certificate_is_reusable(setup, &certificate) ||
+	if (!certificate_is_reusable(setup, member, &certificate) ||
 	    setup_file_make(node, ca_path(setup, member->name), setup->arena, &wanted, &ignored) != ERR_OK)
 		return false;
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS; part++)

@@ -134,11 +134,14 @@ enum err setup_read_observer_options(struct setup *setup)
 		TRY(upstreams_read(setup));
 	if (setup->profile == NULL)
 		return ERR_OK;
-	if (given->read_only || given->join != NULL || given->replace != NULL || given->name != NULL)
-		return problem_set(
-		    &setup->problem,
-		    "--read-only, --join, --replace and --name cannot be used when setting up an observer or relay; "
-		    "use --observe to choose the nodes that an observer or relay connects to");
+	if (given->read_only || given->join != NULL || given->replace != NULL ||
+	    (given->name != NULL && given->relay != NULL))
+		return problem_set(&setup->problem,
+		                   "--read-only, --join and --replace cannot be used when setting up an observer or "
+		                   "relay, and --name cannot be used with --relay; "
+		                   "use --observe to choose the nodes that an observer or relay connects to");
+	if (given->name != NULL && !name_is_plain(given->name))
+		return problem_set(&setup->problem, "'%.80s' is not a valid node name: " NAME_PLAIN_RULE, given->name);
 	if (given->observer != NULL && (given->relay != NULL || given->argument_count > 0))
 		return problem_set(&setup->problem,
 		                   "--observer cannot be combined with NAME=ADDRESS, a setup file or --relay: it "
@@ -172,6 +175,7 @@ static enum err observers_write_file(struct setup *setup, const struct setup_nod
 	struct setup_node node = {.data_directory = SETUP_DATA_DIRECTORY,
 	                          .mount = setup->invocation->mount ?: own->mount ?: SETUP_MOUNT,
 	                          .certificates = SETUP_CERTIFICATES,
+	                          .name = setup->invocation->name,
 	                          .observe = setup->upstreams,
 	                          .zone = setup->invocation->zone};
 	if (machine->url.host != NULL) {
@@ -186,6 +190,17 @@ static enum err observers_write_file(struct setup *setup, const struct setup_nod
 static void observers_tell(const struct setup *setup)
 {
 	const char *file = setup->members[0].file;
+	if (setup->invocation->name != NULL) {
+		setup_print(
+		    setup,
+		    "The observer %s gets its own certificate for the profile %s, and connects to one of:\n  %s\n",
+		    setup->invocation->name, setup->profile, setup->upstreams);
+		setup_print(setup,
+		            "\nInstall etcfs on that machine, copy %s there, and run:\n  etcfs setup %s\n"
+		            "Keep the file secret: anyone who has it can read the profile's files.\n",
+		            file, file);
+		return;
+	}
 	setup_print(setup,
 	            "%s is the setup file for all observers with the profile %s. Each observer connects to one of:\n"
 	            "  %s\n\n"
@@ -214,7 +229,7 @@ enum err setup_add_observers(struct setup *setup)
 {
 	struct setup_node own = {0};
 	if (setup->invocation->observer != NULL)
-		setup->members[setup->count++].name = setup->profile;
+		setup->members[setup->count++].name = setup->invocation->name ?: setup->profile;
 	if (access(setup_file_name(setup->members[0].name, setup->arena), F_OK) != 0)
 		TRY(setup_check_ca(setup));
 	if (setup_machine_is_set_up(&setup->machine))

@@ -6,6 +6,7 @@
 
 #include "base/visible.h"
 #include "cli/cluster/member_note.h"
+#include "cli/cluster/show_cas.h"
 #include "cli/cluster/show_health.h"
 #include "cli/cluster/show_observers.h"
 #include "cli/common/client.h"
@@ -92,7 +93,6 @@ static void status_print_head(const Etcfs__Control__StatusResponse *status, stru
 	if (status->snapshot_busy)
 		printf("receiving a snapshot: %" PRIu64 " of %" PRIu64 " bytes\n", status->snapshot_done_bytes,
 		       status->snapshot_total_bytes);
-	putchar('\n');
 }
 
 /* Leaves out the last column if no member has a note. */
@@ -227,15 +227,23 @@ static void status_show_members(const Etcfs__Control__StatusResponse *status, st
 }
 
 /* A pipe gets what scripts have always read. */
-static void status_print(const Etcfs__Control__StatusResponse *status, struct arena *arena)
+static void status_print(const struct invocation *invocation, const Etcfs__Control__StatusResponse *status,
+                         struct arena *arena)
 {
+	const char **cas = NULL;
+	size_t ca_count = cas_describe(invocation, status, arena, &cas);
 	if (isatty(STDOUT_FILENO) != 1 || status->health == NULL) {
 		status_print_head(status, arena);
+		for (size_t at = 0; at < ca_count; at++)
+			puts(cas[at]);
+		putchar('\n');
 		status_print_members(status, arena);
 		return;
 	}
 	health_print(status->health, arena);
 	status_show_node(status, arena);
+	for (size_t at = 0; at < ca_count; at++)
+		status_show("CA", COLOUR_NONE, cas[at], arena);
 	putchar('\n');
 	status_show_members(status, arena);
 }
@@ -254,7 +262,7 @@ enum cli_exit command_status(const struct invocation *invocation, struct arena *
 	else if (response->observing != NULL && response->health != NULL)
 		status_show_observer(response, arena);
 	else
-		status_print(response, arena);
+		status_print(invocation, response, arena);
 	if (!invocation->json && response->health != NULL)
 		observers_print_groups(response->health->observers, arena);
 	return response->has_quorum ? EXIT_OK : EXIT_FAILED;

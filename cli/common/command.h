@@ -44,6 +44,7 @@ struct invocation {
 	const char *tests[COMMAND_ARGUMENTS_MAX + 1];
 	bool receive_only, staged, all, allow_system_file;
 	bool with_secrets, users, wait, forget, observers, trust_observers;
+	bool publish, former;
 	bool history, etcd, bare, patch;
 	bool takes_local; /* the command has --local */
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;

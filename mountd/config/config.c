@@ -468,6 +468,7 @@ static enum err config_tls(struct option_set *set, struct config *config, struct
 	                            .crl_file = option_text(set, OPTION_CLIENT_CRL_FILE),
 	                            .ciphers = option_text(set, OPTION_CIPHER_SUITES),
 	                            .protocols = "\x02h2\x08http/1.1"};
+	config->certificates = option_text(set, OPTION_CERTIFICATES);
 	config->client_cert_auth = option_is_true(set, OPTION_CLIENT_CERT_AUTH);
 	if (config->has_tls_port && config->is_observer && tls->cert_file == NULL)
 		return problem_set(problem,

@@ -63,6 +63,7 @@ struct config {
 	struct url listen_metrics[CONFIG_METRICS_URLS_MAX];
 	size_t listen_metrics_count;
 	bool has_tls_port;                                       /* one of all these is https */
+	const char *certificates;                                /* the directory; NULL: none is given */
 	struct tls_options tls;                                  /* of these */
 	bool client_cert_auth;                                   /* as names_users in struct api_options */
 	const char *const *admin_names;                          /* as in struct api_options */

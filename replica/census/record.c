@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica/census/record.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/limits.h"
@@ -28,6 +29,8 @@ const char *census_flag_name(enum census_flag flag)
 	    [CENSUS_SYNC_BEHIND] = "sync_behind",
 	    [CENSUS_SYNC_PAUSED] = "sync_paused",
 	    [CENSUS_SYNC_KEPT] = "sync_kept",
+	    [CENSUS_CRL_MISSING] = "crl_missing",
+	    [CENSUS_CRL_UNPUBLISHED] = "crl_unpublished",
 	};
 	return names[flag];
 }
@@ -108,6 +111,8 @@ void census_report_encode(const struct census_report *report, struct buffer *buf
 	buffer_put_varint(buffer, (uint64_t)report->valid_ms);
 	buffer_put_sized(buffer, report->answer);
 	buffer_put_u8(buffer, report->is_forgotten);
+	text_put(buffer, report->certificate.serial);
+	text_put(buffer, report->certificate.ca);
 	buffer_insert_size(buffer, start);
 }
 
@@ -130,6 +135,12 @@ bool census_report_decode(struct cursor *cursor, struct arena *arena, struct cen
 	report.valid_ms = field_number(&fields, CENSUS_SILENCE_MS);
 	report.answer = field_bytes(&fields, CENSUS_ANSWER_BYTES_MAX);
 	report.is_forgotten = cursor_u8(&fields) != 0;
+	if (fields.rest.size != 0) {
+		struct tls_identity *certificate = &report.certificate;
+		snprintf(certificate->serial, sizeof certificate->serial, "%s",
+		         field_text(&fields, TLS_SERIAL_BYTES_MAX, arena));
+		snprintf(certificate->ca, sizeof certificate->ca, "%s", field_text(&fields, TLS_CA_BYTES_MAX, arena));
+	}
 	if (!fields.bad)
 		*ret_report = report;
 	return !fields.bad;

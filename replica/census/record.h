@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/cursor.h"
+#include "base/tls/tls.h"
 
 enum {
 	CENSUS_OBSERVERS_MAX = 32768,
@@ -43,9 +44,14 @@ enum census_flag {
 	CENSUS_SYNC_BEHIND,
 	CENSUS_SYNC_PAUSED,
 	CENSUS_SYNC_KEPT,
+	CENSUS_CRL_MISSING, /* set by the table alone */
+	CENSUS_CRL_UNPUBLISHED,
 	CENSUS_FLAGS,
 };
 #define CENSUS_BIT(flag) (1u << (flag))
+/* The observer enforces the published revocation list as of its revision. This is among the flags because older nodes
+ * pass those on. */
+#define CENSUS_ENFORCES_CRL CENSUS_BIT(29)
 const char *census_flag_name(enum census_flag flag); /* such as "reload_failed" */
 
 /* The name is part of it, because clones of an image have the same id. All is empty if the sender means itself. */
@@ -67,7 +73,8 @@ struct census_report {
 	int64_t age_ms, up_ms; /* of its files, and since its start */
 	int64_t silent_ms;     /* since the report */
 	int64_t valid_ms;      /* so long after the report, it is gone */
-	struct bytes answer;   /* only in a page for a rollout; empty: none has come */
+	struct tls_identity certificate;
+	struct bytes answer; /* only in a page for a rollout; empty: none has come */
 };
 /* The age of its files. Once the next report is overdue, or its connection has ended, the silence counts, too. */
 int64_t census_report_age_ms(const struct census_report *report);

@@ -30,6 +30,7 @@ struct census_entry {
 
 struct census {
 	uint64_t seed, first_place, last_place, questions;
+	int64_t crl_revision;
 	int64_t now_ms, ttl_ms;
 	struct map entries, profiles; /* by their hashes */
 	struct census_entries all, news;
@@ -70,11 +71,20 @@ static bool entry_is_gone(const struct census *census, const struct census_entry
 	return census->now_ms >= entry->heard_ms + entry->report.valid_ms;
 }
 
+/* An observer that has just started gets some time, but a relay that lacks the list would serve revoked observers. */
+static bool report_lacks_crl(const struct census *census, const struct census_report *report)
+{
+	bool is_starting = !report->is_relay && report->up_ms < CENSUS_REPORT_MS;
+	return census->crl_revision != 0 && report->revision != 0 && !is_starting &&
+	       ((report->flags & CENSUS_ENFORCES_CRL) == 0 || report->revision < census->crl_revision);
+}
+
 /* Of one that is gone, only the certificate still counts: it may be the reason. */
 static struct census_report entry_report(const struct census *census, const struct census_entry *entry)
 {
 	struct census_report report = entry->report;
 	report.silent_ms = census->now_ms - entry->heard_ms;
+	report.flags |= report_lacks_crl(census, &report) ? CENSUS_BIT(CENSUS_CRL_MISSING) : 0;
 	if (entry_is_gone(census, entry))
 		report.flags = CENSUS_BIT(CENSUS_GONE) | (report.flags & CENSUS_BIT(CENSUS_EXPIRING));
 	return report;
@@ -96,7 +106,7 @@ static void entry_set(struct census *census, struct census_entry *entry, const s
 	entry_set_forgotten(census, entry, report->is_forgotten);
 	*own = *report;
 	own->answer = BYTES_NONE;
-	own->flags &= ~CENSUS_BIT(CENSUS_GONE);
+	own->flags &= ~(CENSUS_BIT(CENSUS_GONE) | CENSUS_BIT(CENSUS_CRL_MISSING));
 	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++)
 		size += strlen(*texts[at]) + 1;
 	char *end = entry->strings = memory_resize(entry->strings, size, 1);
@@ -417,6 +427,11 @@ void census_set_time(struct census *census, int64_t now_ms)
 void census_set_ttl(struct census *census, int64_t ttl_ms)
 {
 	census->ttl_ms = ttl_ms;
+}
+
+void census_set_crl(struct census *census, int64_t revision)
+{
+	census->crl_revision = revision;
 }
 
 struct census *census_new(uint64_t seed)

@@ -27,6 +27,8 @@ uint64_t census_hash(const struct census *census, const struct census_key *key);
 /* Sets the time for all other calls. It never goes back. */
 void census_set_time(struct census *census, int64_t now_ms);
 void census_set_ttl(struct census *census, int64_t ttl_ms);
+/* The revision of the published revocation list, or 0. Observers that do not enforce it get CENSUS_CRL_MISSING. */
+void census_set_crl(struct census *census, int64_t revision);
 /* Forgets observers, by invariant 1. Visits all. */
 void census_expire(struct census *census);
 

@@ -59,6 +59,7 @@ struct feed_peer {
 	char zone[NAME_PLAIN_BYTES_MAX + 1]; /* "": none */
 	struct feed_subject subject;         /* of a member: all zero */
 	char address[64];                    /* without the port */
+	struct tls_identity certificate;
 };
 
 /* A message beside the changes. It may overtake them, and it is lost if the connection ends or is congested. Topics

@@ -78,8 +78,10 @@ struct feed_peer feed_socket_peer(const struct feed_socket *socket)
 	struct tls_observer observer;
 	struct sockaddr_storage address;
 	socklen_t size = sizeof address;
-	if (feed_socket_is_secure(socket) && tls_other_observer(socket->tls, &observer))
+	if (feed_socket_is_secure(socket) && tls_other_observer(socket->tls, &observer)) {
 		peer.subject = feed_subject_of(&observer);
+		peer.certificate = tls_other_identity(socket->tls);
+	}
 	if (getpeername(socket->fd, (struct sockaddr *)&address, &size) == 0)
 		getnameinfo((struct sockaddr *)&address, size, peer.address, sizeof peer.address, NULL, 0,
 		            NI_NUMERICHOST);

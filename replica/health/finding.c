@@ -31,6 +31,8 @@ enum finding_kind {
 	FINDING_CERTIFICATE_EXPIRY,
 	FINDING_CERTIFICATE_UNFIT,
 	FINDING_CRL_OVERDUE,
+	FINDING_CRL_MISSING,
+	FINDING_CRL_UNPUBLISHED,
 	FINDING_RELOAD_FAILED,
 	FINDING_CHECK_FAILED,
 	FINDING_HELD_FILES,
@@ -93,6 +95,11 @@ static const struct {
                                     "cert renew' on the machine that has the CA, and copy the new files over"},
     [FINDING_CERTIFICATE_UNFIT] = {"certificate_unfit", FINDING_ASK_THERE},
     [FINDING_CRL_OVERDUE] = {"crl_overdue", "install a newer certificate revocation list on that machine"},
+    [FINDING_CRL_MISSING] = {"crl_missing",
+                             "nodes that run 0.3.0 or older ignore a published list, so upgrade them, or "
+                             "copy crl.pem from the CA directory to their --certificates directory; "
+                             "for other causes, see docs/security.md"},
+    [FINDING_CRL_UNPUBLISHED] = {"crl_unpublished", "run 'etcfs cert revoke --publish' on the machine that has the CA"},
     [FINDING_RELOAD_FAILED] = {"reload_failed",
                                FINDING_ASK_ROLLOUT "or fix the service and restart its watcher, if it has one",
                                .needs_member = true},
@@ -349,6 +356,10 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	} flags[] = {
 	    {vitals->certificate_is_unfit, FINDING_CERTIFICATE_UNFIT, "has a problem with its TLS certificate files"},
 	    {vitals->crl_is_overdue, FINDING_CRL_OVERDUE, "has an out-of-date certificate revocation list"},
+	    {diagnosis->status->crl_revision > vitals->crl_revision, FINDING_CRL_MISSING,
+	     "has not confirmed the latest revocation list, so it may accept revoked certificates"},
+	    {vitals->crl_is_unpublished, FINDING_CRL_UNPUBLISHED,
+	     "has revocations that are missing from the cluster's list"},
 	    {vitals->sync_is_stopped, FINDING_SYNC_STOPPED, "has a sync service or watcher that is not running"},
 	    {vitals->backup_fails, FINDING_BACKUP_FAILING, "has missed its last automatic backup"},
 	    {vitals->copy_fails, FINDING_COPY_FAILING, "cannot update its local copy"},
@@ -591,6 +602,9 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 	    [CENSUS_SYNC_BEHIND] = {FINDING_SYNC_BEHIND, "a synced path that is behind"},
 	    [CENSUS_SYNC_PAUSED] = {FINDING_SYNC_PAUSED, "a paused path"},
 	    [CENSUS_SYNC_KEPT] = {FINDING_SYNC_KEPT, "overridden local edits"},
+	    [CENSUS_CRL_MISSING] = {FINDING_CRL_MISSING, "not confirmed the latest revocation list"},
+	    [CENSUS_CRL_UNPUBLISHED] = {FINDING_CRL_UNPUBLISHED,
+	                                "revocations that are missing from the cluster's list"},
 	};
 	const char *name = arena_format(diagnosis->arena, "%s@%s", group->profile, group->zone);
 	const char *zone = group->zone[0] != '\0' ? arena_format(diagnosis->arena, " in zone %s", group->zone) : "";

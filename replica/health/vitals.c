@@ -9,6 +9,7 @@
 #include "base/quantity.h"
 #include "replica/health/health.h"
 #include "replica/node/node.h"
+#include "replica/upstream/upstream.h"
 
 #define VITALS_BACKUP_FILE "backup.time"
 enum { VITALS_BACKUP_BYTES_MAX = 32, VITALS_BACKUP_MODE = 0600 };
@@ -138,6 +139,7 @@ void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena
 	vitals->samples[0] = sample;
 	vitals->told = status.vitals;
 	pthread_mutex_unlock(&vitals->mutex);
+	counting_set_crl(replica, status.crl_revision);
 }
 
 uint64_t vitals_old_commit(struct vitals *vitals)
@@ -159,6 +161,8 @@ Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 	*message = (Peer__Vitals){.base = PROTO_BASE(peer__vitals),
 	                          .time_ns = clock_wall_ns(),
 	                          .health = replica->operations->health(replica),
+	                          .certificate_serial = arena_format(arena, "%s", told.certificate.serial),
+	                          .certificate_ca = arena_format(arena, "%s", told.certificate.ca),
 #define COPY(field) .field = told.field,
 	                          REPORT_VITALS(COPY)
 #undef COPY

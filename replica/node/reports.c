@@ -82,6 +82,9 @@ static void report_read_vitals(struct report *report, const Peer__Vitals *sent)
 #undef COPY
 	};
 	report->vitals.certificate_expiry_s = report_time_s(sent->certificate_expiry_s);
+	struct tls_identity *certificate = &report->vitals.certificate;
+	snprintf(certificate->serial, sizeof certificate->serial, "%s", sent->certificate_serial);
+	snprintf(certificate->ca, sizeof certificate->ca, "%s", sent->certificate_ca);
 	report->vitals.backup_s = report_time_s(sent->backup_s);
 	report->clock_ahead_ms =
 	    sent->time_ns / (int64_t)CLOCK_NS_PER_MS - report->heard_wall_ns / (int64_t)CLOCK_NS_PER_MS;

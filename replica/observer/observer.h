@@ -17,6 +17,7 @@ struct observer {
 	uint64_t run, sequence;
 	int64_t reported_ms; /* 0: the next one is due */
 	unsigned reported_flags;
+	int64_t reported_crl; /* see replica_vitals.crl_revision */
 };
 
 extern const struct replica_operations observer_operations;

@@ -18,8 +18,9 @@ static unsigned report_flags(const struct replica_vitals *vitals)
 	    [CENSUS_SYNC_BEHIND] = vitals->sync_behind_s != 0,
 	    [CENSUS_SYNC_PAUSED] = vitals->paused_paths != 0,
 	    [CENSUS_SYNC_KEPT] = vitals->kept_files != 0,
+	    [CENSUS_CRL_UNPUBLISHED] = vitals->crl_is_unpublished,
 	};
-	unsigned flags = 0;
+	unsigned flags = vitals->enforces_crl ? CENSUS_ENFORCES_CRL : 0;
 	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++)
 		flags |= holds[flag] ? CENSUS_BIT(flag) : 0;
 	return flags;
@@ -37,6 +38,10 @@ static struct census_report report_measure(struct replica *replica)
 	report.age_ms = age_ms != FEED_AGE_UNKNOWN ? (int64_t)age_ms : report.up_ms;
 	bool is_behind = report.age_ms > HEALTH_AGE_MS && report.up_ms > HEALTH_AGE_MS;
 	report.flags = report_flags(&status.vitals) | (is_behind ? CENSUS_BIT(CENSUS_BEHIND) : 0);
+	report.certificate = status.vitals.certificate;
+	if (replica->observer->reported_crl != status.vitals.crl_revision)
+		replica->observer->reported_ms = 0;
+	replica->observer->reported_crl = status.vitals.crl_revision;
 	return report;
 }
 

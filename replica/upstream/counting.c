@@ -54,6 +54,13 @@ int64_t counting_ttl_ms(const struct replica *replica)
 	return ttl_s < CENSUS_SPAN_MS_MAX / CLOCK_MS_PER_S ? (int64_t)(ttl_s * CLOCK_MS_PER_S) : CENSUS_SPAN_MS_MAX;
 }
 
+void counting_set_crl(struct replica *replica, int64_t revision)
+{
+	counting_lock(&replica->upstream->counting);
+	census_set_crl(replica->upstream->counting.table, revision);
+	counting_unlock(&replica->upstream->counting);
+}
+
 /* ---- an upstream ---- */
 
 /* The next report of each observer makes up for a batch that is lost. */
@@ -120,6 +127,8 @@ static void counting_stamp(const struct replica *replica, const struct feed_peer
 	report->upstream = replica->options.name;
 	report->is_relay = sender->subject.is_relay;
 	report->is_overflow = false;
+	if (report->certificate.serial[0] == '\0') /* otherwise it may be newer than the connection's */
+		report->certificate = sender->certificate;
 	report->silent_ms = 0;
 	report->valid_ms = CENSUS_SILENCE_MS;
 }

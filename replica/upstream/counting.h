@@ -55,6 +55,8 @@ void counting_tick(struct replica *replica);
 void counting_send_news(struct replica *replica);
 /* False: the batch of reports was not sent. ON_ANY_THREAD */
 bool counting_send_batch(struct replica *replica, struct bytes batch);
+/* See census_set_crl(). ON_ANY_THREAD */
+void counting_set_crl(struct replica *replica, int64_t revision);
 /* By its options. */
 int64_t counting_ttl_ms(const struct replica *replica);
 /* Completes the key of a record that this node has sent. False: it may not speak for that observer. `covered` remembers

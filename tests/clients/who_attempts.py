@@ -108,6 +108,7 @@ FILES = [
     Attempt("Node.plans", ALL_FILES, REST, {}),
     _change("Node.plan_change", ALL_FILES, REST, {"action": "acknowledge", "plan": {"path": "/shared"}},
             passes=("has no rollout plan",)),
+    _change("Node.crl", ALL_FILES, REST, {}),
     Attempt("Node.observers", ALL_FILES, REST, {}),
     Attempt("Node.rollout_forget", ALL_FILES, REST, {"path": "/shared"}),
     _change("Node.import", ALL_FILES, REST, _new_file),

@@ -34,6 +34,7 @@ EXTRA_DIST += \
 	tests/lib/observers.py \
 	tests/lib/recorder.py \
 	tests/lib/restarts.py \
+	tests/lib/revocations.py \
 	tests/lib/runner.py \
 	tests/lib/sync_oracle.py \
 	tests/lib/synced.py \

@@ -88,6 +88,7 @@ MOUNT_TESTS_ALONE = \
 # Whole matrices and soaks, of which the tests above have a part.
 MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_listings.py \
+	tests/mount/observers/test_published_crl.py \
 	tests/mount/observers/test_voters.py \
 	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/files/test_far_reads.py \
@@ -116,6 +117,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/files/test_model.py \
 	tests/mount/observers/test_census_long.py \
 	tests/mount/observers/test_growth.py \
+	tests/mount/observers/test_published_crl_long.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
 	tests/mount/files/test_tree.py \

@@ -236,7 +236,7 @@ def a_site_makes_its_own_certificates(site):
     for item in make:
         paste(site[8], item.text)
     site[8].run("ls certificates/n1/node.key certificates/alice/user.key")
-    for section in ("Listing and renewing", "Revoking a certificate"):
+    for section in ("Listing and renewing", "Distributing the list by hand"):
         follow(site, SECURITY, section, machine=8)
     said = site[8].run("cd certificates && openssl verify -crl_check -CAfile ca.crt -CRLfile crl.pem */user.crt", 2)
     expect("alice/user.crt: OK" in said and "certificate revoked" in said, said)
@@ -304,6 +304,7 @@ def every_command_was_run(_):
         "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
         "{": "an example of a log",
         "/var/log/etcfs-audit.log {": "a file for logrotate: test_packages_long.py",
+        "etcfs cert revoke --publish": "tests/mount/observers/test_published_crl.py",
         "arc=": "tests/clients/test_who_observes.py",
         "rule_files:": "a file for Prometheus: tests/clients/test_prometheus_long.py",
         "journalctl": "needs systemd: test_packages_long.py"})

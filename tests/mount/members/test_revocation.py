@@ -199,6 +199,31 @@ def wrong_uses_of_read_only_are_explained(site):
     expect(not list(site.folder.glob("**/*n9*")) and "n9" not in site[1].members(), "nothing was made")
 
 
+def a_replacement_offers_to_revoke_only_the_old_certificate(site):
+    site.cert("init", ca="lost")
+    site.cert("node n8 127.0.0.18", ca="lost")
+    setup = f"setup --root safe --dir lost --join {site[2].peer_url} --replace n8"
+    expect("etcfs cert revoke --dir lost --publish n8\n" in site.etcfs(f"{setup} n7=127.0.0.17"), "under another name")
+    expect("no former certificate" in site.cert("revoke --former n8", FAILED, "lost"), "n8 has only one")
+    expect("--publish --former n8\n" in site.etcfs(f"{setup} n8=127.0.0.18"), "under the same name")
+    site.cert("revoke --former n8", ca="lost")
+    expect([item["revoked"] for item in site.listed("n8", "lost")] == [False, True], "the new one stays valid")
+
+
+def an_observer_can_have_its_own_certificate(site):
+    site.cert("init", ca="own")
+    site.cert("observer web", ca="own")
+    site.cert("observer web web1", ca="own")
+    site.etcfs("setup --root safe --dir own --observer web --name web2 --observe 127.0.0.11")
+    expect("name = web2" in load(site.folder / "etcfs-web2.setup"), "the setup file names its machine")
+    expect("already has a certificate for the profile web" in site.cert("observer db web", FAILED, "own"), "taken")
+    expect("keep their access" in site.cert("revoke web", ca="own"), "the profile's name is not all observers")
+    expect("all observers" not in site.cert("revoke web1", ca="own"), "only one machine is affected")
+    expect("cert observer --dir own web web1" in site.cert("renew web1", FAILED, "own"), "the remedy has the profile")
+    expect([(item["profile"], item["revoked"]) for item in site.listed("web2", "own")] == [("web", False)], "web2")
+    expect("usage: etcfs cert revoke NAME" in site.cert("revoke", USAGE, "own"), "names are needed without --publish")
+
+
 def a_machine_without_the_ca_is_sent_to_it(site):
     for words in ("list", "renew", "revoke n2", "node n2 127.0.0.12"):
         expect("on the machine that has the CA" in (said := site.cert(words, FAILED, "nowhere")), said)
@@ -279,5 +304,6 @@ if __name__ == "__main__":
         a_revoked_node_is_cut_off_until_it_has_a_new_certificate, a_machine_of_setup_read_only_cannot_save,
         a_later_machine_is_told_how_it_may_write, without_a_daemon_the_operator_adds_the_member,
         wrong_uses_of_read_only_are_explained, a_machine_without_the_ca_is_sent_to_it,
+        a_replacement_offers_to_revoke_only_the_old_certificate, an_observer_can_have_its_own_certificate,
         without_names_those_that_expire_soon_are_renewed, the_end_of_the_ca_is_announced,
         a_list_of_openssl_is_continued, revocations_at_the_same_time_all_count, needs=["openssl"])

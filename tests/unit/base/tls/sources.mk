@@ -7,6 +7,7 @@ TLS_TESTS = \
 	tests/unit/base/tls/test_issue \
 	tests/unit/base/tls/test_observer \
 	tests/unit/base/tls/test_peers \
+	tests/unit/base/tls/test_published \
 	tests/unit/base/tls/test_sign \
 	tests/unit/base/tls/test_tls
 check_PROGRAMS += $(TLS_TESTS)
@@ -18,5 +19,6 @@ tests_unit_base_tls_test_files_LDADD = libcertificates.a $(TLS_LIBS) libbase.a $
 tests_unit_base_tls_test_issue_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_observer_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_peers_LDADD = libcertificates.a $(TLS_LIBS) libbase.a $(UNIT_LIBS)
+tests_unit_base_tls_test_published_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_sign_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_base_tls_test_tls_LDADD = $(TLS_LIBS) libbase.a $(UNIT_LIBS)

@@ -1,0 +1,158 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""`etcfs cert revoke --publish`: the list reaches every node, and nothing takes it back."""
+
+import os
+import shutil
+
+from lib.cluster import READY_SECONDS
+from lib.harness import errno_of, expect, load, save, until
+from lib.observers import ObservedCluster
+from lib.revocations import add_own_observer, findings, observers, publish, wait_refused
+from lib.runner import Group, after, run_groups
+
+CRL, COPY = "etcfs-crl.pem", "published-crl.pem"
+FAILED = 1
+
+
+def published(node):
+    return node.etcfs("get", f"/{CRL}", status=None)
+
+
+def wait_published(node, text):
+    until(lambda: published(node) == text, READY_SECONDS, "the file has the newest list")
+
+
+def the_quorum_is_protected(cluster):
+    until(lambda: all(member["certificate_serial"] for member in cluster[1].members().values()), READY_SECONDS,
+          "all members have reported their certificates")
+    said = publish(cluster, "n2", "n3", status=FAILED)
+    expect("voter n2 (" in said and "voter n3 (" in said and "only 1 of 3 voters" in said, said)
+    expect("will be disconnected" in publish(cluster, "--dry-run", "n3"), "one voter may go")
+    cluster.cert("node", "n2")
+    cluster[3].stop()
+    until(lambda: not cluster[1].members()["n3"]["reachable"], READY_SECONDS, "n3 is missed")
+    expect("only 1 of 3 voters" in publish(cluster, "--former", "n2", status=FAILED), "n2 still uses the old one")
+    cluster[3].start().wait_ready()
+    expect(not (cluster.certificates / "crl.pem").exists(), "nothing was revoked")
+
+
+def one_observer_behind_a_relay_is_disconnected(cluster):
+    cluster.add_profile("web", "/app")
+    cluster.add_profile("site", "/app")
+    relay = cluster.add_relay("site", [cluster[2]])
+    stolen, other = (add_own_observer(cluster, "web", [relay]) for _ in range(2))
+    shutil.copytree(cluster.certificates, cluster.folder / "old-ca")
+    save(cluster.folder / "revision", str(cluster[1].status()["revision"]))
+    said = publish(cluster, stolen.name)
+    expect(f"observer {stolen.name} (127.0.0.1) will be" in said and said.count("disconnected") == 1, said)
+    wait_refused(stolen)
+    save(cluster[1] / "app", "secret")
+    cluster.settle(other)
+    expect(load(other / "app") == "secret" and not (stolen / "app").exists(), "only the other observer gets it")
+    until(lambda: observers(cluster)[other.name]["enforces_crl"] and not findings(cluster[1], "crl_missing"),
+          READY_SECONDS, "all have the list")
+
+
+@after(one_observer_behind_a_relay_is_disconnected)
+def the_file_is_repaired(cluster):
+    n1, newest = cluster[1], published(cluster[1])
+    for damage in (lambda: n1.etcfs("restore", "/", "--at", load(cluster.folder / "revision"), "--yes"),
+                   lambda: save(n1 / CRL, "nonsense"), lambda: n1.etcfs("del", f"/{CRL}")):
+        damage()
+        wait_published(n1, newest)
+    cluster.add_profile("later", "/other")
+    until(lambda: n1.etcfs("profile", "list").count(CRL) == 3, READY_SECONDS, "a new profile gets the list")
+
+
+@after(one_observer_behind_a_relay_is_disconnected)
+def an_old_copy_of_the_ca_undoes_nothing(cluster):
+    relay, stolen, _ = cluster.observers
+    cluster.cert("user", "--dir", "old-ca", "bob")
+    publish(cluster, "--dir", "old-ca", "bob")
+    expect(cluster.cert("list", "--dir", "old-ca").count("revoked") == 2, "the copy has learned the earlier revocation")
+    for node in (stolen, relay):
+        node.stop()
+    relay.options["observe"] = f"https://127.0.0.1:{stolen.peer_port}"  # Nobody listens there.
+    relay.forget()
+    relay.start()
+    stolen.ensure_running()
+    wait_refused(stolen)
+    for node in cluster.observers:
+        node.stop()
+
+
+def a_revoked_voter_is_disconnected(cluster):
+    expect("voter n3 (" in publish(cluster, "n3"), "it is named")
+    until(lambda: "revoked" in cluster[1].members()["n3"]["trouble"], READY_SECONDS, "n3 is refused")
+    save(cluster[2] / "after", "new")
+    cluster[3].etcfs("get", "--local", "/after", status=3)
+
+
+def another_ca_cannot_publish(cluster):
+    for words in (["init"], ["user", "eve"]):
+        cluster.cert(*words, "--dir", "foreign")
+    said = publish(cluster, "--dir", "foreign", "eve", status=FAILED)
+    expect("does not trust the CA" in said and not (cluster.folder / "foreign/crl.pem").exists(), said)
+
+
+def a_full_quota_does_not_block_it(cluster):
+    n1 = cluster[1]
+    n1.etcfs("backup", cluster.folder / "backup")
+    cluster.add_profile("web", "/app")
+    for name in ("a", "b"):
+        save(n1 / name, "x" * 800000)
+    n1.stop()
+    n1.options["quota_backend_bytes"] = "1MiB"
+    n1.start().wait_ready()
+    expect(errno_of(save, n1 / "more", "x" * 1000) != 0 and n1.status()["alarms"], "the alarm is raised")
+    cluster.cert("observer", "web")
+    publish(cluster, "web")
+    expect(errno_of(save, n1 / "more", "x" * 1000) != 0, "the quota still applies to others")
+
+
+@after(a_full_quota_does_not_block_it)
+def a_restored_cluster_keeps_the_list(cluster):
+    n1, newest = cluster[1], published(cluster[1])
+    n1.stop()
+    n1.forget()
+    n1.options.update(initial_cluster=None, listen_peer_urls=n1.peer_url, restore=cluster.folder / "backup")
+    wait_published(n1.start().wait_ready(), newest)
+
+
+def only_root_can_publish_by_writing_the_file(cluster):
+    n1 = cluster[1]
+    cluster.cert("user", "carol")
+    cluster.cert("revoke", "carol")
+    save(n1 / "draft", load(cluster.certificates / "crl.pem"))
+    os.chown(n1 / "draft", 1000, 1000)
+    os.rename(n1 / "draft", n1 / CRL)
+    until(lambda: n1.members()["n1"]["crl_revision"] >= n1.status()["revision"], READY_SECONDS, "n1 has seen the file")
+    expect(not (n1.data / COPY).exists(), "the list of another user is ignored")
+    os.chown(n1 / CRL, 0, 0)
+    until((n1.data / COPY).exists, READY_SECONDS, "root's list is accepted")
+
+
+def status_shows_who_uses_the_old_ca(cluster):
+    n1 = cluster[1]
+    cluster.add_profile("db", "/db")
+    observer = cluster.add_observer("db")
+    expect("old CA" not in n1.etcfs("status"), "there is no rotation")
+    for words in (["init"], ["node", "n1"], ["observer", "db"]):
+        cluster.cert(*words, "--dir", "next")
+    for node in (n1, observer):
+        save(node.certificates / "ca.crt", load(cluster.certificates / "ca.crt") + load(cluster.folder / "next/ca.crt"))
+    for node, name, users in ((n1, "n1", f"n1, db/{observer.name}"), (observer, "db", f"db/{observer.name}")):
+        until(lambda users=users: f"is still used by {users}\n" in n1.etcfs("status"), READY_SECONDS, users)
+        for file in ("node.key", "node.crt"):
+            shutil.copy(cluster.folder / "next" / name / file, node.certificates)
+    until(lambda: "is not used by any" in n1.etcfs("status"), READY_SECONDS, "the old CA can be removed")
+
+
+if __name__ == "__main__":
+    run_groups(
+        Group(ObservedCluster(3), the_quorum_is_protected, one_observer_behind_a_relay_is_disconnected,
+              the_file_is_repaired, an_old_copy_of_the_ca_undoes_nothing, a_revoked_voter_is_disconnected),
+        Group(ObservedCluster(1), another_ca_cannot_publish, a_full_quota_does_not_block_it,
+              a_restored_cluster_keeps_the_list),
+        Group(ObservedCluster(1), only_root_can_publish_by_writing_the_file, status_shows_who_uses_the_old_ca))
