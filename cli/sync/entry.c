@@ -87,6 +87,11 @@ enum cli_exit entry_check(const struct session *session, const struct synced *sy
 	if (synced_is_users(synced) && command_is_path("/etc"))
 		return command_fail(
 		    EXIT_FAILED, "--users is not needed: /etc is an etcfs mount, so the accounts are already shared");
+	if (command_is_path(SYNCED_DIRECTORY))
+		return command_fail(EXIT_FAILED,
+		                    "cannot sync %s: /etc is an etcfs mount, so this machine cannot keep its own sync "
+		                    "settings; move the files to /etc, and link to them",
+		                    synced->path);
 	for (const struct synced *other = session->list.all; other < session->list.all + session->list.count; other++) {
 		bool overlaps = synced_contains(other, synced) || synced_contains(synced, other);
 		if (other->mistake == NULL && strcmp(other->path, synced->path) != 0 &&

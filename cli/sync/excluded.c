@@ -40,19 +40,23 @@ static void excluded_add_mounts(const char *top)
 		endmntent(table);
 }
 
-/* The list of mountd/config/secret_files.h. An older daemon has none. */
-static void excluded_add_node(const char *top, const char *data_directory)
+/* The list of mountd/config/secret_files.h. An older daemon has none, but secrets_find() still
+ * recognizes its data directory. */
+static void excluded_add_node(const struct synced *synced, const char *data_directory)
 {
 	AUTO_ARENA struct arena arena = {0};
 	char real[PATH_MAX];
 	struct bytes list;
-	if (realpath(data_directory, real) == NULL)
+	if (realpath(data_directory, real) == NULL ||
+	    file_read(arena_format(&arena, "%s/own.files", real), EXCLUDED_LIST_BYTES_MAX, &arena, &list) != ERR_OK)
 		return;
-	excluded_add_place(top, real);
-	if (file_read(arena_format(&arena, "%s/own.files", real), EXCLUDED_LIST_BYTES_MAX, &arena, &list) != ERR_OK)
-		return;
-	for (char *rest = arena_format(&arena, "%s", arena_dup_string(&arena, list)); rest != NULL;)
-		excluded_add_place(top, strsep(&rest, "\n"));
+	excluded_add_place(synced->path, real);
+	char *rest = arena_format(&arena, "%s", arena_dup_string(&arena, list));
+	for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const char *kind = strsep(&line, " ");
+		if (line != NULL && (strcmp(kind, "node") == 0 || synced_is_outside_etc(synced)))
+			excluded_add_place(synced->path, line);
+	}
 }
 
 enum err excluded_find_places(const struct round *round, struct problem *ret_problem)
@@ -61,10 +65,8 @@ enum err excluded_find_places(const struct round *round, struct problem *ret_pro
 	arena_fini(&excluded_arena);
 	excluded_arena = (struct arena){0};
 	excluded_places = (struct setting_list){0};
-	if (!synced_is_outside_etc(round->synced))
-		return ERR_OK;
 	excluded_add_mounts(top);
-	excluded_add_node(top, client_data_directory(round->invocation, &excluded_arena));
+	excluded_add_node(round->synced, client_data_directory(round->invocation, &excluded_arena));
 	for (size_t at = 0; at < excluded_places.count; at++)
 		if (synced_rest(excluded_places.words[at], top) != NULL)
 			return problem_set(ret_problem,

@@ -3,8 +3,8 @@
  * The files that are never synced although their names do not say so (for the others, see synced_skips()): those that
  * this machine's node uses, and private keys.
  *
- * Outside /etc, both sides leave such a file alone. In /etc, release 0.3 synced some of them, so a file is not dropped
- * silently there: publishing it is held instead.
+ * Both sides leave such a file alone. But release 0.3 synced keys and certificates in /etc, and sync must not drop them
+ * silently. There, a certificate is therefore still synced, and publishing a private key is held.
  */
 #pragma once
 

@@ -50,9 +50,9 @@ static enum err location_check_parent(const char *parent, struct location *locat
 		return ERR_OK;
 	return problem_set(problem,
 	                   "its parent directory %s is %s, so an ordinary user could replace the path and change it on "
-	                   "all machines; run '%s %s', or sync a different path",
+	                   "all machines; correct the %s, or move the files to a place that only root can write to",
 	                   parent, facts.stx_uid != 0 ? "not owned by root" : "writable by users other than root",
-	                   facts.stx_uid != 0 ? "chown root" : "chmod go-w", parent);
+	                   facts.stx_uid != 0 ? "directory's owner" : "directory's mode or ACL");
 }
 
 static enum err location_check_parents(const char *path, struct location *location, struct problem *problem)

@@ -9,37 +9,42 @@
 #include "store/backup/backup.h"
 
 /* The name as it is, and where it leads. The mount point is not followed, because nobody serves the mount yet. */
-static const char *own_files_describe(const struct config *config, const char *path, struct arena *arena)
+static const char *own_files_describe(const struct config *config, const char *kind, const char *path,
+                                      struct arena *arena)
 {
 	char real[PATH_MAX];
 	if (path == NULL || realpath(dirname(arena_format(arena, "%s", path)), real) == NULL)
 		return "";
-	const char *name =
-	    arena_format(arena, "%s/%s\n", real[1] != '\0' ? real : "", basename(arena_format(arena, "%s", path)));
-	return path != config->mount_point && realpath(path, real) != NULL ? arena_format(arena, "%s%s\n", name, real)
-	                                                                   : name;
+	const char *line = arena_format(arena, "%s %s/%s\n", kind, real[1] != '\0' ? real : "",
+	                                basename(arena_format(arena, "%s", path)));
+	bool is_found = path != config->mount_point && realpath(path, real) != NULL;
+	return is_found ? arena_format(arena, "%s%s %s\n", line, kind, real) : line;
 }
 
+/* Revocation lists are left out, because sync is a good way to distribute them. */
 static void own_files_write(const struct config *config, const struct tls_options *peers)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const char *const paths[] = {config->config_file,
-	                             config->mount_point,
-	                             config->copy_directory,
-	                             config->backup_directory,
-	                             config->backup_passphrase_file,
-	                             config->token_key.private_file,
-	                             config->tls.cert_file,
-	                             config->tls.key_file,
-	                             config->tls.ca_file,
-	                             config->tls.crl_file,
-	                             peers->cert_file,
-	                             peers->key_file,
-	                             peers->ca_file,
-	                             peers->crl_file};
+	const struct {
+		const char *kind, *path;
+	} files[] = {
+	    {"node", config->config_file},
+	    {"node", config->mount_point},
+	    {"node", config->copy_directory},
+	    {"node", config->backup_directory},
+	    {"credential", config->backup_passphrase_file},
+	    {"credential", config->token_key.private_file},
+	    {"credential", config->tls.cert_file},
+	    {"credential", config->tls.key_file},
+	    {"credential", config->tls.ca_file},
+	    {"credential", peers->cert_file},
+	    {"credential", peers->key_file},
+	    {"credential", peers->ca_file},
+	};
 	const char *text = "";
-	for (size_t at = 0; at < sizeof paths / sizeof *paths; at++)
-		text = arena_format(&arena, "%s%s", text, own_files_describe(config, paths[at], &arena));
+	for (size_t at = 0; at < sizeof files / sizeof *files; at++)
+		text = arena_format(&arena, "%s%s", text,
+		                    own_files_describe(config, files[at].kind, files[at].path, &arena));
 	enum err err =
 	    file_replace(arena_format(&arena, "%s/own.files", config->data_directory), bytes_of_string(text), 0600);
 	(void)err; /* logged */

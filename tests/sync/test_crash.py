@@ -104,6 +104,22 @@ def an_edit_after_the_crash_is_not_lost(site):
     _at_each_call(site, lambda machine: _begin(site, machine, there="echo 2 >main"), judge)
 
 
+def a_replaced_file_on_another_filesystem_is_not_lost(site):
+    """The machine's /var/lib is a mount of its own, so the old file has to be copied to .kept."""
+    pull = "pull --yes /var/lib/app"
+
+    def prepare(machine):
+        machine.sh("mkdir /var/lib/app; echo 1 >/var/lib/app/main; etcfs sync add /var/lib/app --as /app; "
+                   "echo mine >/var/lib/app/main")
+        sh("echo 2 >main", cwd=site[1] / "app")
+
+    def judge(machine, _):
+        expect(machine.sh("cat /var/lib/app/main") in ("mine\n", "2\n"), "the file is the old one or the new one")
+        machine.sync(pull)
+        machine.sh("grep -x 2 /var/lib/app/main; grep -x mine etcfs-sync/.kept/*/var/lib/app/main")
+    _at_each_call(site, prepare, judge, pull)
+
+
 def accounts_are_completed(site):
     def prepare(machine):
         machine.sh("useradd -G sudo alice; useradd bob")
@@ -122,5 +138,6 @@ def accounts_are_completed(site):
 if __name__ == "__main__":
     run(Site(1), a_take_is_completed_without_the_node, a_bad_file_is_never_in_force, a_send_is_completed,
         an_edit_that_is_undone_after_the_crash_stays_undone, an_edit_after_the_crash_is_not_lost,
-        accounts_are_completed, needs=["strace", "useradd"], flags=["--all"],
+        a_replaced_file_on_another_filesystem_is_not_lost, accounts_are_completed,
+        needs=["strace", "useradd"], flags=["--all"],
         **{"seconds": 3600} if "--all" in sys.argv else {})

@@ -52,7 +52,8 @@ def files_are_checked_installed_and_kept_on_another_filesystem(site):
         expect(said == "redis:640\nmine\nother\nuser:5:r--\n", f"the old files are kept as they were: {said}")
         save(site[1] / "app/main", "bad\n")
         _says(b.sh(add, status=1), f"{CONF}/main:bad")
-        expect(b.sh(f"cat {CONF}/main; ls -d /var/lib/.etcfs*") == "one\n/var/lib/.etcfs-sync:kept\n", "nothing is left")
+        said = b.sh(f"cat {CONF}/main; ls -d /var/lib/.etcfs*")
+        expect(said == "one\n/var/lib/.etcfs-sync:kept\n", f"no candidate is left behind: {said}")
         _says(b.sh(f"etcfs log {CONF}/main"), "/app/main")
         b.sh("etcfs sync export >$ROOT/list; rm etcfs-sync/etc:*")
         expect(list(b.paths()) == [CONF], "a lost entry is reported under its path")
@@ -99,17 +100,19 @@ def ssh_keys_stay_on_their_machine(site):
     with site.machines(2) as (a, b):
         for machine in (a, b):
             _bind(machine, "home", "/root")
-            machine.sh(f"chmod 700 /root; mkdir -m 700 /root/.ssh; cd /root/.ssh; echo {machine.name} >authorized_keys; "
-                       f"{KEYGEN} ed25519 -f id_ed25519; {KEYGEN} ed25519 -f deploy; {KEYGEN} ecdsa -m PEM -f old")
+            machine.sh(f"chmod 700 /root; mkdir -m 700 /root/.ssh; cd /root/.ssh; "
+                       f"echo {machine.name} >authorized_keys; {KEYGEN} ed25519 -f id_ed25519; "
+                       f"{KEYGEN} ed25519 -f deploy; {KEYGEN} ecdsa -m PEM -f old")
         own = {name: found for name, found in tree(b.root / "home/.ssh").items() if name != "authorized_keys"}
         for machine in (a, b):
             _says(machine.sync("add --yes /root/.ssh --as /root-ssh"), "can lock root out", "deploy is not synced")
         expect(os.listdir(site[1] / "root-ssh") == ["authorized_keys"], "no key was published")
         expect(tree(b.root / "home/.ssh") == {**own, "authorized_keys": ("-rw-r--r--", "m1\n")}, "or replaced")
-        said = a.sh("cd /root/.ssh; cat deploy >>authorized_keys; etcfs sync add -y /root/.ssh --as /root-ssh", status=1)
-        _says(said, "authorized_keys: it contains an SSH private key")
-        _says(a.sh("cp /root/.ssh/deploy /var/lib/k; etcfs sync add -y /var/lib/k --as /k", status=1), "SSH private key")
-        _says(a.sh("mkdir app; cp /var/lib/k app; etcfs sync add -y /etc/app", status=1), "SSH private key")
+        a.sh("mkdir app; cd /root/.ssh; cat deploy >>authorized_keys; cp deploy /var/lib; cp deploy /etc/app")
+        for words in ("/root/.ssh --as /root-ssh", "/var/lib/deploy --as /deploy", "/etc/app"):
+            _says(a.sync(f"add --yes {words}", status=1), "it contains an SSH private key")
+        save(site[1] / "app/deploy", b.sh("cat /root/.ssh/deploy"))
+        a.sync("push --yes /etc/app")  # a key that was shared on purpose can be replaced
 
 
 def the_files_of_the_node_are_left_alone(site):
@@ -118,12 +121,17 @@ def the_files_of_the_node_are_left_alone(site):
             a.sync(f"add --yes {path} --as /x --allow-system-file", status=2)
         # The node's own directory is in /tmp, where no path can be synced.
         data = f"mkdir -p {CONF}/data; mount --bind {site[1].data} {CONF}/data; export ETCFS_DATA_DIR={CONF}/data"
-        expect(str(site[1].mount) in load(site[1].data / "own.files").split(), "the node lists its mount point")
+        expect(f"node {site[1].mount}\n" in load(site[1].data / "own.files"), "the node lists its mount point")
+        with open(site[1].data / "own.files", "a", encoding="utf-8") as own:
+            own.write(f"credential {CONF}/node.crt\ncredential /etc/app/shared.crt\nnode /etc/app/node.conf\n")
+        a.sh("mkdir app; touch app/shared.crt app/node.conf; etcfs sync add /etc/app --as /in-etc")
+        expect(os.listdir(site[1] / "in-etc") == ["shared.crt"], "in /etc, a certificate is still synced")
         said = a.sh(f"{APP}; {data}; mkdir {CONF}/mnt; mount --bind {site[1].mount} {CONF}/mnt; "
-                    f": >{CONF}/etcfsd.conf; {ADD}")
+                    f"touch {CONF}/etcfsd.conf {CONF}/node.crt; {ADD}")
         expect(sorted(os.listdir(site[1] / "app")) == ["main", "other"] and "warning" not in said, said)
         _says(a.sh(f"{data}; etcfs sync remove {CONF}; etcfs sync add {CONF}/data/identity --as /x", status=1),
               "belongs to this machine's etcfsd")
+        _says(a.sh(f"mount --bind {site[1].mount} /etc; {ADD}", status=1), "/etc is an etcfs mount")
 
 
 def a_system_file_needs_the_flag_on_each_machine(site):
@@ -194,10 +202,23 @@ def a_full_or_read_only_filesystem_keeps_its_files(site):
 
 def a_failed_test_is_reverted(site):
     with site.syncing(1, APP, f"--as /app --test '! grep -q bad {CONF}/main'", path=CONF) as (a,):
-        a.settle(CONF).sh(f"echo bad >{CONF}/main")
+        a.settle(CONF).sh(f"{KEYGEN} ed25519 -f {CONF}/key; echo bad >{CONF}/main")
         until(lambda: a.paths()[CONF]["kept"], ARRIVAL_SECONDS, "the edit is reverted")
         expect(a.sh(f"cat {CONF}/main etcfs-sync/.kept/*{CONF}/main") == "one\nbad\n", "and kept")
         expect(load(site[1] / "app/main") == "one\n", "it was not published")
+        expect((_local(a) / "key").exists(), "the private key had no part in the change")
+
+
+def a_writer_of_a_replaced_file_loses_nothing(site):
+    """An access file is replaced even while it is open, so a copy in .kept would miss the later writes."""
+    keys = f"{CONF}/authorized_keys"
+    with site.syncing(1, f"{APP}; echo old >{keys}", "--as /app", path=CONF) as (a,):
+        a.settle(CONF)
+        with open(_local(a, keys), "a", encoding="ascii") as writer:
+            save(site[1] / "app/authorized_keys", "")
+            until(lambda: a.paths()[CONF]["kept"], ARRIVAL_SECONDS, "the revocation is applied")
+            writer.write("late\n")
+        expect(a.sh(f"cat {keys} etcfs-sync/.kept/*{keys}") == "old\nlate\n", "the write is in the saved file")
 
 
 def a_check_sees_the_files_of_a_top_level_mount_point(site):

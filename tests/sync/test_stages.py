@@ -54,7 +54,7 @@ def _texts(machines, name="app/main"):
 
 
 @contextlib.contextmanager
-def _syncing(cluster, nodes, plan, name="app", options=OPTIONS):
+def _syncing(cluster, nodes, plan, name="app", options=OPTIONS, top="/etc"):
     cluster.start()
     (cluster[1] / name).mkdir(parents=True, exist_ok=True)
     save(cluster[1] / name / "main", "0")
@@ -63,7 +63,7 @@ def _syncing(cluster, nodes, plan, name="app", options=OPTIONS):
     try:
         for machine in machines:
             (machine.root / "bin/sshd").symlink_to("/bin/true")
-            machine.sync(f"add --yes /etc/{name} {options}")
+            machine.sync(f"add --yes {top}/{name} {options}")
             machine.serve()
             until(lambda machine=machine: "sync_serves" in machine.log.read_text(), ARRIVAL_SECONDS, "it serves")
         until(lambda: f"\n{len(nodes)} machine" in _rollout(cluster, f"plan /{name} --bake 0 {plan}"), ARRIVAL_SECONDS,
@@ -77,6 +77,18 @@ def _syncing(cluster, nodes, plan, name="app", options=OPTIONS):
                   ARRIVAL_SECONDS, "the node has forgotten the machine")
             shutil.rmtree(machine.root)
         cluster[1].etcfs("del", "--recursive", "/", status=None)
+
+
+def a_path_outside_etc_is_staged_but_its_ssh_keys_are_not(cluster):
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options="--staged --as /app",
+                  top="/var/lib") as machines:
+        save(cluster[1] / "app/main", "1")
+        _wait_state(cluster, "approval")
+        save(cluster[1] / "app/authorized_keys", "key")
+        machines[1].wait_for("../var/lib/app/authorized_keys", "key")
+        expect(_texts(machines, "../var/lib/app/main") == ["1", "0"], "only the first stage has the other file")
+        _rollout(cluster, "promote /app")
+        machines[1].wait_for("../var/lib/app/main", "1")
 
 
 def a_change_waits_for_approval(cluster):
