@@ -150,6 +150,7 @@ def the_mark_survives_every_way_of_saving(site):
                 (True, "cp -r . $ROOT/copy; echo LINE >>$ROOT/copy/conf; etcfs apply --yes $ROOT/copy --to /app"),
                 (True, "etcfs export /app $ROOT/out; echo LINE >>$ROOT/out/conf; rm conf; "
                        "etcfs apply --yes --archive $ROOT/out --to /app"),
+                (True, "echo LINE >>$ROOT/out/conf; rm conf other; etcfs import $ROOT/out --to /app"),
                 (True, "echo LINE >>conf; etcfs backup $ROOT/backup; rm conf; "
                        f"etcfs restore --yes --from $ROOT/backup {KEY}"),
                 (False, "(cat conf; echo LINE) >$ROOT/new; install -m 644 $ROOT/new conf"))):
