@@ -124,6 +124,7 @@ EXTRA_DIST += api/control/control.proto api/control/output.proto api/control/rol
 libcontrol_a_SOURCES = \
 	api/control/control.c api/control/control.h \
 	api/control/names.c \
+	api/control/observer_names.c \
 	api/control/socket.c
 nodist_libcontrol_a_SOURCES = $(CONTROL_PROTO)
 CONTROL_LIBS = libcontrol.a libapi-json.a libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)

@@ -72,6 +72,8 @@ const struct command_option command_options[] = {
     {"--observe", "ADDRESSES", 's', 0, offsetof(struct invocation, observe),
      "the members or relays to connect to (default: the voters)"},
     {"--zone", "ZONE", 's', 0, offsetof(struct invocation, zone), "the rack or site of the machines"},
+    {"--ephemeral", NULL, 's', 0, offsetof(struct invocation, ephemeral),
+     "observers sign off when their machine is powered off"},
     {"--root", "DIR", 's', 0, offsetof(struct invocation, root), "set up a machine image in this directory instead"},
     {"--sync-list", "FILE", 's', 0, offsetof(struct invocation, sync_list),
      "put this list from etcfs sync export into the setup files"},

@@ -331,7 +331,7 @@ const struct command commands[] = {
      "\n"
      "Exits with status 0 only if every machine is done; an unresponsive one counts as not done.\n"
      "--wait waits up to 3 minutes, or until one fails. To drop a retired observer from the count,\n"
-     "run etcfs rollout --forget PROFILE/NAME.\n"
+     "run etcfs rollout --forget PROFILE/NAME. Patterns such as 'web/*' match only those that are gone.\n"
      "\n"
      "If PATH has a plan (see etcfs rollout plan), --wait also waits for its stages, and exits with\n"
      "status 1 if the change was stopped or reverted.\n"

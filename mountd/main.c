@@ -389,6 +389,16 @@ static int main_run(struct option_set *options, const struct config *config, str
 	return main_exit_status(err);
 }
 
+static int main_sign_off(const struct config *config)
+{
+	log_level_set(config->log_level);
+	log_name_set(config->name);
+	role_take(&role_main);
+	umask(077);
+	signal(SIGPIPE, SIG_IGN);
+	return main_exit_status(node_sign_off(config));
+}
+
 static enum err main_read_secrets(struct option_set *options, struct config *config, struct problem *problem)
 {
 	if (config_check_certificate(config, problem) == ERR_OK)
@@ -474,6 +484,8 @@ static int main_configure(struct option_set *options, const struct fs_takeover *
 	config_find_overridden(options);
 	config_find_data(config, &options->arena);
 	site_find_data(options, config);
+	if (option_is_true(options, OPTION_SIGN_OFF))
+		return EXIT_SUCCESS;
 	return main_only_checks(options) ? main_check(options, config, problem)
 	                                 : main_prepare(options, takeover, config, problem);
 }
@@ -506,6 +518,8 @@ static int main_with_options(struct option_set *options, struct fs_takeover *tak
 		return status;
 	if (status == EXIT_SUCCESS && option_is_true(options, OPTION_SHOW_COPY))
 		return main_exit_status(shown_put(&config));
+	if (status == EXIT_SUCCESS && option_is_true(options, OPTION_SIGN_OFF))
+		return main_sign_off(&config);
 	if (status == EXIT_SUCCESS)
 		return main_run(options, &config, takeover, argv);
 	fprintf(stderr, "etcfsd: %s\n", visible_string(problem.text, &options->arena));

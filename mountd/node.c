@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/node.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "api/api.h"
+#include "base/clock.h"
 #include "base/label.h"
 #include "base/log.h"
 #include "raft/raft.h"
@@ -477,6 +479,42 @@ static void node_close(struct node *node)
 	if (node->published != NULL)
 		tls_published_free(node->published);
 	free(node);
+}
+
+static enum err node_await_sign_off(struct replica *replica)
+{
+	enum { LIMIT_MS = 10000, LOOK_MS = 50 };
+	for (uint64_t until_ms = clock_steady_ms() + LIMIT_MS; clock_steady_ms() < until_ms; poll(NULL, 0, LOOK_MS)) {
+		if (replica_has_signed_off(replica)) {
+			log_info("signed_off", "reason=\"rollouts no longer wait for this machine\"");
+			return ERR_OK;
+		}
+	}
+	log_error("sign_off_failed", "reason=\"no upstream has accepted the connection\" remedy=\"run 'etcfs rollout "
+	                             "--forget PROFILE/NAME' on a member, or wait for this observer to expire\"");
+	return ERR_TIMEOUT;
+}
+
+enum err node_sign_off(const struct config *config)
+{
+	if (!config->feed.is_ephemeral) {
+		log_info("sign_off_skipped", "reason=\"this node is not an ephemeral observer\"");
+		return ERR_OK;
+	}
+	struct config leaving = *config;
+	struct node *node = memory_new(sizeof *node);
+	leaving.feed.signs_off = true;
+	leaving.feed.listen_count = 0;
+	enum err err = node_open_feed_certificate(&leaving, node);
+	if (err == ERR_OK)
+		err = node_open_replica(&leaving, &(struct node_patience){0}, node);
+	if (err == ERR_OK)
+		err = replica_start(node->replica);
+	node->replica_started = err == ERR_OK;
+	if (err == ERR_OK)
+		err = node_await_sign_off(node->replica);
+	node_free(node);
+	return err;
 }
 
 void node_free(struct node *node)

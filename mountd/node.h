@@ -27,6 +27,8 @@ enum err node_check_identity(const struct config *config) MUST_USE;
  * a failure, the caller keeps what is left of it. Free *ret_node with node_free(); the config is lent until then. */
 enum err node_open(const struct config *config, const struct node_patience *patience, struct fs_takeover *takeover,
                    struct node **ret_node) MUST_USE;
+/* For --sign-off, instead of node_open(). Logged. ERR_TIMEOUT: no upstream has responded. */
+enum err node_sign_off(const struct config *config) MUST_USE;
 enum err node_start(struct node *node) MUST_USE;
 /* Whether this node's reads and writes work, or with --reads=local, whether it has data to show. Stays true from
  * then on. Asks the cluster if it does not know. Call it also afterwards: it keeps --root-key protected. If the local

@@ -80,7 +80,8 @@ after_install() {
 # Stops the daemon, and turns the mount point back into an ordinary directory.
 before_removal() {
 	if has_systemd; then
-		control_units stop 'etcfs-reload@*.service' etcfs-sync.service etcfs-copy.service etcfsd.service || true
+		control_units stop 'etcfs-reload@*.service' etcfs-sync.service etcfs-copy.service etcfsd.service \
+			etcfs-sign-off.service || true
 	fi
 	if directory=$(path_of mount) && [ -n "$directory" ]; then
 		# A killed daemon leaves a dead mount on an immutable directory, and --copy-to mounts a copy.

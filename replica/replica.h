@@ -223,6 +223,7 @@ enum replica_topic {
 	REPLICA_TOPIC_PAGE,
 	REPLICA_TOPIC_QUESTION,
 	REPLICA_TOPIC_ANSWERS,
+	REPLICA_TOPIC_DISPLACED,
 };
 
 /* A question to another member about its machine, or the reply. It may be lost. */
@@ -245,6 +246,8 @@ enum err replica_send_inquiry(struct replica *replica, const struct replica_inqu
 /* On a member. The page is heard as a reply with this ticket and REPLICA_TOPIC_PAGE, perhaps during the call. Errors as
  * above. ON_ANY_THREAD */
 enum err replica_list_observers(struct replica *replica, uint64_t ticket, const struct census_query *query) MUST_USE;
+/* On an observer with options.feed.signs_off: whether an upstream has received the sign-off. ON_ANY_THREAD */
+bool replica_has_signed_off(struct replica *replica);
 /* On an observer, which has heard the question as REPLICA_TOPIC_QUESTION. ON_ANY_THREAD */
 void replica_answer(struct replica *replica, const struct census_question *question, struct bytes body);
 
@@ -282,6 +285,7 @@ struct replica_vitals {
 	uint32_t sync_behind_s;                 /* how far etcfs sync is behind; 0: not far enough for a warning */
 	uint32_t unleased_ms; /* it gets no read leases, and the leader takes this long to answer; 0: no problem */
 	uint32_t paused_paths, kept_files; /* until etcfs sync resume, and until etcfs sync ack */
+	uint32_t synced_paths;             /* 0: none, or its program is older */
 };
 
 enum { REPLICA_LATE_S = 5 };
@@ -342,6 +346,7 @@ struct replica_backups {
 struct replica_observing {
 	const char *profile, *zone; /* zone "": none */
 	bool is_relay;
+	uint32_t tag;              /* see census_tag() */
 	const struct bytes *paths; /* of the profile, as far as it knows them */
 	size_t path_count;
 	const char *upstream, *upstream_zone; /* NULL: it follows none */

@@ -203,6 +203,7 @@ enum err replica_loop_new(struct replica *replica, const struct raft_start *star
 	              .config_changed = replica_world_config_changed,
 	              .members = replica_world_members,
 	              .unheld = replica_world_unheld,
+	              .lacks_census = counting_is_awaited,
 	              .first_command = replica_world_first_command,
 	              .leases = replica_world_leases,
 	              .view = replica_world_view,

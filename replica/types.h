@@ -44,6 +44,8 @@ struct replica_feed {
 	struct tls_files *certificate; /* made with tls_options.for_feed; NULL: there are no URLs */
 	const char *zone;              /* NULL: none */
 	uint64_t forget_s;             /* an observer that is gone for so long is not counted; 0: the default, 1 h */
+	bool is_ephemeral;             /* an observer whose machine may disappear for good */
+	bool signs_off;                /* it takes no changes, and only reports that its machine is shutting down */
 };
 
 struct replica_options {

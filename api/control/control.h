@@ -80,6 +80,16 @@ const char *control_plan_key(struct bytes key, struct arena *arena);
 enum control_access_file { CONTROL_ACCESS_NONE, CONTROL_ACCESS_SUDOERS, CONTROL_ACCESS_KEYS };
 enum control_access_file control_access_of(const char *path);
 
+/* ---- api/control/observer_names.c ---- */
+
+/* Sets has_namesake. Reorders the list. */
+void control_mark_namesakes(Etcfs__Control__Observer **observers, size_t count);
+/* For people: PROFILE/NAME, with @ADDRESS if it has a namesake. */
+char *control_observer_label(const Etcfs__Control__Observer *observer, struct arena *arena);
+/* For the plan of a staged rollout: PROFILE/NAME#TAG, or without a tag PROFILE/NAME. */
+char *control_observer_key(const char *profile, const char *name, uint32_t tag, struct arena *arena);
+bool control_observer_has(const Etcfs__Control__Observer *observer, const char *trouble);
+
 /* On the client port, a GET of this path with this Upgrade header begins the protocol. */
 #define CONTROL_PATH "/etcfs/control"
 #define CONTROL_UPGRADE "etcfs-control"

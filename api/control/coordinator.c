@@ -184,9 +184,11 @@ static void survey_add(struct survey *survey, const char *name, const Etcfs__Con
 /* An observer's first answer takes a moment. Until then it is busy, and not silent. */
 static void survey_add_observer(struct survey *survey, const Etcfs__Control__Observer *observer)
 {
-	survey_add(survey, arena_format(survey->arena, "%s/%s", observer->profile, observer->name),
-	           observer->gone ? NULL : observer->report);
-	if (!observer->gone && observer->report == NULL)
+	bool is_silent = observer->gone || control_observer_has(observer, "cloned");
+	survey_add(survey, control_observer_key(observer->profile, observer->name, observer->tag, survey->arena),
+	           is_silent ? NULL : observer->report);
+	survey->machines[survey->count - 1].label = control_observer_label(observer, survey->arena);
+	if (!is_silent && observer->report == NULL)
 		survey->machines[survey->count - 1].standing = STANDING_BUSY;
 }
 
@@ -208,6 +210,8 @@ static enum err coordinator_survey(struct coordinator *coordinator, const struct
 	Etcfs__Control__ObserversRequest pages = {.base = PROTO_BASE(etcfs__control__observers_request),
 	                                          .rollout = &request};
 	const Etcfs__Control__RolloutResponse *members;
+	Etcfs__Control__Observer **observers = NULL;
+	size_t count = 0;
 	TRY(coordinator_call(coordinator, "rollout", &request.base, survey->arena, &members));
 	for (size_t at = 0; at < members->n_machines; at++)
 		if (!members->machines[at]->is_old)
@@ -217,10 +221,15 @@ static enum err coordinator_survey(struct coordinator *coordinator, const struct
 		TRY(coordinator_call(coordinator, "observers", &pages.base, survey->arena, &page));
 		if (page->partial)
 			return ERR_BUSY;
-		for (size_t at = 0; at < page->n_observers; at++)
-			survey_add_observer(survey, page->observers[at]);
+		for (size_t at = 0; at < page->n_observers; at++) {
+			observers = arena_more(survey->arena, observers, count, sizeof(void *));
+			observers[count++] = page->observers[at];
+		}
 		pages.after = page->next;
 	}
+	control_mark_namesakes(observers, count);
+	for (size_t at = 0; at < count; at++)
+		survey_add_observer(survey, observers[at]);
 	if (survey->count != 0)
 		qsort(survey->machines, survey->count, sizeof *survey->machines, machine_order);
 	return ERR_OK;

@@ -41,7 +41,7 @@ struct followers {
 	_Atomic uint32_t held_files, failed_checks, failed_reloads;
 	_Atomic uint32_t sync_holds; /* as etcfs sync counts them: also its failed reloads */
 	_Atomic uint64_t stopped_ms; /* from when on one counts as stopped; UINT64_MAX: all run */
-	_Atomic uint32_t paused_paths, kept_files;
+	_Atomic uint32_t synced_paths, paused_paths, kept_files;
 	_Atomic uint64_t behind_ms;            /* the highest that was reported */
 	_Atomic uint64_t heard_ms, overdue_ms; /* the last report of etcfs sync, and when its silence is a hang */
 };
@@ -126,6 +126,7 @@ static void followers_count_sync(struct followers *followers)
 		overdue_ms = sync->heard_ms + (uint64_t)sync->report->interval_ms * FOLLOWER_MISSED_REPORTS_MAX;
 		atomic_store(&followers->heard_ms, sync->heard_ms);
 	}
+	atomic_store(&followers->synced_paths, sync != NULL ? (uint32_t)sync->report->n_paths : 0);
 	atomic_store(&followers->paused_paths, paused);
 	atomic_store(&followers->kept_files, kept);
 	atomic_store(&followers->behind_ms, behind_ms);
@@ -443,6 +444,7 @@ void followers_add_status(void *argument, struct arena *arena, struct replica_st
 	status->vitals.failed_checks = atomic_load(&followers->failed_checks);
 	status->vitals.failed_reloads = atomic_load(&followers->failed_reloads);
 	status->vitals.sync_is_stopped = clock_steady_ms() >= atomic_load(&followers->stopped_ms);
+	status->vitals.synced_paths = atomic_load(&followers->synced_paths);
 	status->vitals.paused_paths = atomic_load(&followers->paused_paths);
 	status->vitals.kept_files = atomic_load(&followers->kept_files);
 	struct sync_lag lag = followers_lag(followers);

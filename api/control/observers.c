@@ -32,6 +32,7 @@ static Etcfs__Control__ObserverGroup *observers_group(const struct census_group 
 	    .sync_kept = group->flagged[CENSUS_SYNC_KEPT],
 	    .crl_missing = group->flagged[CENSUS_CRL_MISSING],
 	    .crl_unpublished = group->flagged[CENSUS_CRL_UNPUBLISHED],
+	    .cloned = group->flagged[CENSUS_CLONED],
 	};
 	return message;
 }
@@ -60,6 +61,8 @@ static Etcfs__Control__Observer *observers_one(const struct census_report *repor
 	    .address = (char *)report->address,
 	    .upstream = (char *)report->upstream,
 	    .relay = report->is_relay,
+	    .ephemeral = (report->flags & CENSUS_EPHEMERAL) != 0,
+	    .tag = census_tag(report->key.id),
 	    .gone = (report->flags & CENSUS_BIT(CENSUS_GONE)) != 0,
 	    .troubles = arena_zero(arena, CENSUS_FLAGS, sizeof(char *)),
 	    .revision = report->revision,

@@ -147,7 +147,8 @@ static const char *plan_stage_text(const Etcfs__Control__Plan *plan, struct aren
 		return arena_format(arena, "%s: trying the change on all machines", text);
 	text = arena_format(arena, "%s: trying the change on", text);
 	for (size_t at = 0; at < plan->n_machines && at < PLANS_NAMES_SHOWN; at++)
-		text = arena_format(arena, "%s%s %s", text, at != 0 ? "," : "", plan->machines[at]);
+		text = arena_format(arena, "%s%s %.*s", text, at != 0 ? "," : "", (int)strcspn(plan->machines[at], "#"),
+		                    plan->machines[at]);
 	return plan->n_machines > PLANS_NAMES_SHOWN
 	           ? arena_format(arena, "%s and %zu more", text, plan->n_machines - PLANS_NAMES_SHOWN)
 	           : text;

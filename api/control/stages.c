@@ -100,7 +100,7 @@ void stages_promote(Etcfs__Control__Plan *plan, struct arena *arena)
 	size_t count = 0;
 	for (size_t at = 0; at < plan->n_machines; at++)
 		if (plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped ||
-		    strcmp(plan->machines[at], plan->failure->machine) != 0)
+		    strcmp(plan->machines[at], plan->failure->machine_key) != 0)
 			names[count++] = plan->machines[at];
 	plan->machines = names;
 	plan->n_machines = count;
@@ -112,6 +112,7 @@ void stages_stop(Etcfs__Control__Plan *plan, const char *machine, const char *re
 	plan->failure = arena_take(arena, sizeof *plan->failure);
 	*plan->failure = (Etcfs__Control__StageFailure){.base = PROTO_BASE(etcfs__control__stage_failure),
 	                                                .machine = (char *)machine,
+	                                                .machine_key = (char *)machine,
 	                                                .reason = (char *)reason,
 	                                                .good_revision = plan->good->revision,
 	                                                .revision = plan->trying->revision};
@@ -166,8 +167,8 @@ struct stages_machine stages_judge(const Etcfs__Control__Plan *plan, const char 
 		const char *reason = followed->reason[0] == '\0' && followed->n_files != 0 ? followed->files[0]->reason
 		                                                                           : followed->reason;
 		if (standing > machine.standing)
-			machine =
-			    (struct stages_machine){name, is_trusted, standing, reason, followed->output[0] != '\0'};
+			machine = (struct stages_machine){
+			    name, is_trusted, standing, reason, followed->output[0] != '\0', NULL};
 	}
 	return machine;
 }
@@ -229,6 +230,8 @@ static void step_count(struct step *step)
 static bool step_fail(struct step *step, const struct stages_machine *machine, const char *reason)
 {
 	stages_stop(step->plan, machine != NULL ? machine->name : "", reason, step->arena);
+	if (machine != NULL && machine->label != NULL)
+		step->plan->failure->machine = (char *)machine->label;
 	step->plan->failure->has_output =
 	    machine != NULL && machine->standing == STANDING_FAILED && machine->has_output;
 	step->reverts =

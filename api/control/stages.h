@@ -48,6 +48,7 @@ struct stages_machine {
 	enum standing standing;
 	const char *reason; /* of a failure */
 	bool has_output;
+	const char *label; /* for people; NULL: the name */
 };
 /* The machine's standing by its report, which is NULL if none has come. Borrows from the arguments. */
 struct stages_machine stages_judge(const Etcfs__Control__Plan *plan, const char *name, bool is_trusted,

@@ -120,12 +120,16 @@ static enum err sync_add_gate(struct sync_page *page, struct bytes key)
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	replica_status(page->call->service->replica, arena, &node);
-	const char *name =
-	    node.observing != NULL ? arena_format(arena, "%s/%s", node.observing->profile, node.name) : node.name;
+	const struct replica_observing *own = node.observing;
+	const char *name = own != NULL ? control_observer_key(own->profile, node.name, own->tag, arena) : node.name;
 	Etcfs__Control__Gate *gate = page->response->gate = arena_take(arena, sizeof *gate);
 	*gate = status->plan != NULL
 	            ? stages_gate(status->plan, status->current->hash, name)
 	            : (Etcfs__Control__Gate){.base = PROTO_BASE(etcfs__control__gate), .is_closed = true};
+	/* A coordinator that gets its list of observers from an older voter knows no tags. */
+	if (gate->is_closed && own != NULL && status->plan != NULL)
+		*gate = stages_gate(status->plan, status->current->hash,
+		                    control_observer_key(own->profile, node.name, 0, arena));
 	if (gate->is_closed)
 		gate->reason =
 		    arena_format(arena, "the change has not been released to this machine yet (%s)", status->text);

@@ -5,6 +5,7 @@
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "api/page/graph.h"
 #include "api/page/html.h"
@@ -97,6 +98,26 @@ static void page_put_quota(struct html *html, const struct replica_status *statu
 	         html_size(html, quota_bytes), (uint64_t)percent, percent);
 }
 
+/* ---- backups and certificates ---- */
+
+static void page_put_dates(struct html *html, const struct replica_status *status, const struct findings *findings)
+{
+	int64_t now_s = page_seconds(status->now_ns), expiry_s = findings->first_expiry_s;
+	const char *backup = findings->backup_s == 0 ? "none reported"
+	                                             : arena_format(html->arena, "%s ago",
+	                                                            html_age(html, MAX(now_s - findings->backup_s, 0)));
+	if (status->observing == NULL)
+		html_put(html, "<section id='backup'><header><h2>Last backup</h2><p>%s</p></header></section>\n",
+		         backup);
+	if (expiry_s != 0)
+		html_put(html,
+		         "<section id='expiry'><header><h2>Next certificate to expire</h2>"
+		         "<p>on <bdi>%s</bdi>: %s %s%s (%s)</p></header></section>\n",
+		         html_text(html, findings->first_to_expire), expiry_s > now_s ? "expires in" : "expired",
+		         html_age(html, llabs(expiry_s - now_s)), expiry_s > now_s ? "" : " ago",
+		         calendar_utc("%Y-%m-%d", expiry_s).text);
+}
+
 /* ---- members ---- */
 
 /* Voters come first, then the members that need attention, so that a long list does not hide them. */
@@ -132,6 +153,30 @@ static const char *page_member_role(const struct replica_member_status *member)
 	return member->is_voter ? "voter" : "learner";
 }
 
+static const char *page_member_sync(struct html *html, const struct replica_member_status *member)
+{
+	const struct replica_vitals *vitals = &member->vitals;
+	const struct {
+		bool holds;
+		const char *text;
+	} states[] = {
+	    {vitals->sync_is_stopped, "stopped"},           {vitals->failed_checks != 0, "check failed"},
+	    {vitals->failed_reloads != 0, "reload failed"}, {vitals->held_files != 0, "files on hold"},
+	    {vitals->sync_behind_s != 0, "behind"},         {vitals->paused_paths != 0, "paused"},
+	    {vitals->kept_files != 0, "edits overridden"},
+	};
+	const char *text = NULL;
+	if (!member->reachable)
+		return "–";
+	for (size_t at = 0; at < sizeof states / sizeof *states; at++)
+		if (states[at].holds)
+			text =
+			    text != NULL ? arena_format(html->arena, "%s, %s", text, states[at].text) : states[at].text;
+	if (text != NULL)
+		return arena_format(html->arena, "<span class='WARN'>%s %s</span>", page_signs[FINDING_WARN], text);
+	return vitals->synced_paths != 0 ? "in sync" : "–";
+}
+
 static void page_put_member(struct html *html, const struct replica_member_status *member, int64_t now_ns)
 {
 	enum finding_level level = member->reachable ? FINDING_OK : FINDING_ERROR;
@@ -139,11 +184,11 @@ static void page_put_member(struct html *html, const struct replica_member_statu
 	const char *name = member->name[0] != '\0' ? member->name : arena_format(html->arena, "%" PRIx64, member->id);
 	html_put(html,
 	         "<tr class='%s%s'><td><bdi>%s</bdi>%s</td><td class='state'>%s %s</td><td>%s</td>"
-	         "<td class='lag'>%s</td><td><bdi>%s</bdi></td></tr>\n",
+	         "<td class='lag'>%s</td><td class='sync'>%s</td><td><bdi>%s</bdi></td></tr>\n",
 	         finding_level_name(level), member->reachable ? "" : " silent", html_text(html, name),
 	         member->self ? " <small>this node</small>" : "", page_signs[level],
 	         page_member_state(html, member, now_ns), html_text(html, page_member_role(member)),
-	         member->heard_ns != 0 ? html_count(html, (double)member->lag) : "–",
+	         member->heard_ns != 0 ? html_count(html, (double)member->lag) : "–", page_member_sync(html, member),
 	         member->version[0] != '\0' ? html_text(html, member->version) : "–");
 }
 
@@ -160,7 +205,7 @@ static void page_put_members(struct html *html, const struct replica_status *sta
 	html_put(html,
 	         "<section id='members'><header><h2>Members</h2><p>%zu of %zu reachable</p></header>\n"
 	         "<div class='card'><table><thead><tr><th>Name</th><th>State</th><th>Role</th><th class='lag'>Lag</th>"
-	         "<th>Version</th></tr></thead><tbody>\n",
+	         "<th>Sync</th><th>Version</th></tr></thead><tbody>\n",
 	         reachable, count);
 	for (size_t at = 0; at < count; at++)
 		page_put_member(html, &members[at], status->now_ns);
@@ -214,6 +259,7 @@ enum err page_write(const struct replica_status *status, const struct findings *
 		graphs_put(&html, hour);
 		page_put_quota(&html, status, findings);
 	}
+	page_put_dates(&html, status, findings);
 	page_put_members(&html, status);
 	page_put_groups(&html, status);
 	page_put_foot(&html, status);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The page at / of the metrics port: the verdict, the findings, the last hour, the quota and the members, as this node
- * knows them. It is one answer with HTML and inline SVG, without a script, and needs no quorum.
+ * The page at / of the metrics port: the verdict, the findings, the last hour, the quota, the last backup, the next
+ * certificate to expire and the members, as this node knows them. It is one answer with HTML and inline SVG, without a
+ * script, and needs no quorum.
  *
  * Everybody who reaches the port can read it. So it shows no name of a file, a key or a directory, and thus none of the
  * warnings of the status.

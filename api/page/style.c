@@ -73,4 +73,5 @@ const char page_style[] =
     "tbody tr{display:grid;grid-template-columns:auto auto 1fr auto;gap:0 12px;padding:10px 16px}\n"
     "tbody tr:first-child{border:0}td{padding:0}td:first-child{grid-column:span 3}.state{text-align:right}\n"
     "td:nth-child(n+3){font-size:12px;color:var(--quiet)}td:last-child{grid-column:span 2}\n"
+    "td.sync{order:1;grid-column:span 4}td.sync::before{content:'sync: '}\n"
     "td.lag::before{content:'lag '}}\n";

@@ -68,10 +68,9 @@ static enum err setup_run(struct setup *setup)
 	if (has_file)
 		return setup_use(setup);
 	setup->status = EXIT_USAGE;
-	if (setup->upstreams != NULL && setup->profile == NULL)
-		return problem_set(
-		    &setup->problem,
-		    "--observe requires --observer PROFILE, --relay PROFILE, or a setup file for an observer or relay");
+	if ((setup->upstreams != NULL || invocation->ephemeral) && setup->profile == NULL)
+		return problem_set(&setup->problem, "%s" SETUP_NEEDS_OBSERVER,
+		                   invocation->ephemeral ? "--ephemeral" : "--observe");
 	TRY(setup_members_read(setup));
 	setup->status = EXIT_FAILED;
 	if (setup->profile != NULL)

@@ -18,6 +18,8 @@ struct setup_member {
 	const char *lost_serial; /* of the certificate on the unreachable machine that it replaces, or NULL */
 };
 
+#define SETUP_NEEDS_OBSERVER " requires --observer PROFILE, --relay PROFILE, or a setup file for an observer or relay"
+
 struct setup {
 	const struct invocation *invocation;
 	struct arena *arena;

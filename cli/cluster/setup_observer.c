@@ -153,21 +153,36 @@ enum err setup_read_observer_options(struct setup *setup)
 	return cert_check_profile(setup->profile, &setup->problem);
 }
 
-static void observers_warn_of_profile(const struct setup *setup, const struct setup_node *own)
+/* False if no member on this machine can tell. */
+static bool observers_lack_profile(const struct setup *setup, const struct setup_node *own)
 {
 	Etcfs__Control__ProfilesRequest request = ETCFS__CONTROL__PROFILES_REQUEST__INIT;
 	const Etcfs__Control__ProfilesResponse *page;
 	do {
 		if (!observers_ask(setup, own, "profiles", &request.base, &page))
-			return;
+			return false;
 		for (size_t at = 0; at < page->n_profiles; at++) {
 			request.after = page->profiles[at]->name;
 			if (strcmp(request.after, setup->profile) == 0)
-				return;
+				return false;
 		}
 	} while (page->more && page->n_profiles > 0);
-	command_fail(EXIT_OK, "warning: profile %s does not exist yet; to create it, run: etcfs profile add %s PATH...",
-	             setup->profile, setup->profile);
+	return true;
+}
+
+/* A mistyped profile must not get a certificate. If the certificate exists already, the name was intended. */
+static enum err observers_check_profile(struct setup *setup, const struct setup_node *own)
+{
+	if (!observers_lack_profile(setup, own))
+		return ERR_OK;
+	const char *text =
+	    arena_format(setup->arena, "profile %s does not exist; to create it, run: etcfs profile add %s PATH...",
+	                 setup->profile, setup->profile);
+	const char *issued = arena_format(setup->arena, "%s/%s", setup->ca_directory, setup->members[0].name);
+	if (!setup->invocation->dry_run && access(issued, F_OK) != 0)
+		return problem_set(&setup->problem, "%s", text);
+	command_fail(EXIT_OK, "warning: %s", text);
+	return ERR_OK;
 }
 
 static enum err observers_write_file(struct setup *setup, const struct setup_node *own, struct setup_member *machine)
@@ -177,7 +192,8 @@ static enum err observers_write_file(struct setup *setup, const struct setup_nod
 	                          .certificates = SETUP_CERTIFICATES,
 	                          .name = setup->invocation->name,
 	                          .observe = setup->upstreams,
-	                          .zone = setup->invocation->zone};
+	                          .zone = setup->invocation->zone,
+	                          .ephemeral = setup->invocation->ephemeral ? "true" : NULL};
 	if (machine->url.host != NULL) {
 		struct url url =
 		    setup_address_is_number(machine->url.host) ? machine->url : setup_address_any(&machine->url);
@@ -235,7 +251,7 @@ enum err setup_add_observers(struct setup *setup)
 	if (setup_machine_is_set_up(&setup->machine))
 		TRY(setup_read_own(setup, "run this command as root", &own));
 	TRY(setup->upstreams == NULL ? upstreams_find(setup, &own) : upstreams_check(setup, &own));
-	observers_warn_of_profile(setup, &own);
+	TRY(observers_check_profile(setup, &own));
 	for (size_t at = 0; at < setup->count; at++)
 		TRY(observers_write_file(setup, &own, &setup->members[at]));
 	if (setup->invocation->dry_run)
@@ -258,6 +274,7 @@ enum err setup_adapt_observer(struct setup *setup, struct setup_node *node)
 	if (name != NULL && !name_is_plain(name))
 		return problem_set(&setup->problem, "'%.80s' is not a valid node name: " NAME_PLAIN_RULE, name);
 	node->name = name ?: node->name;
+	node->ephemeral = setup->invocation->ephemeral ? "true" : node->ephemeral;
 	node->observe = setup->upstreams ?: node->observe;
 	if (node->listen_observer_url == NULL || setup->machine.root[0] != '\0' ||
 	    setup_machine_is_set_up(&setup->machine))

@@ -41,6 +41,7 @@ static const char *repeat_find_difference(const struct setup *setup, const struc
 	    {"the peer URL", setup_node_url(had, arena), setup_node_url(is_guess ? had : wanted, arena)},
 	    {"mount", had->mount, wanted->mount},
 	    {"zone", had->zone, wanted->zone},
+	    {"ephemeral", had->ephemeral, wanted->ephemeral},
 	};
 	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++)
 		if (!values_are_equal(rows[at].had, rows[at].wanted, arena))

@@ -47,6 +47,8 @@ static enum err use_check(struct setup *setup, struct setup_node *node)
 		        &setup->problem,
 		        "%s is the setup file for %s, but --name is %s; use the matching setup file, or correct --name",
 		        setup->invocation->arguments[0], node->name, name));
+	if (setup->invocation->ephemeral && node->observe == NULL)
+		return setup_misused(setup, problem_set(&setup->problem, "--ephemeral" SETUP_NEEDS_OBSERVER));
 	TRY(node->observe != NULL ? setup_adapt_observer(setup, node) : use_adapt_member(setup, node));
 	if (setup->invocation->zone != NULL)
 		node->zone = setup->invocation->zone;

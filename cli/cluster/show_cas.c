@@ -30,9 +30,7 @@ static const char *cas_users(const Etcfs__Control__StatusResponse *status,
 			users_add(&users, status->members[at]->name, arena);
 	for (size_t at = 0; at < list->n_observers; at++)
 		if (strcmp(list->observers[at]->certificate_ca, ca) == 0)
-			users_add(&users,
-			          arena_format(arena, "%s/%s", list->observers[at]->profile, list->observers[at]->name),
-			          arena);
+			users_add(&users, control_observer_label(list->observers[at], arena), arena);
 	if (users.count > CAS_NAMES_MAX)
 		return arena_format(arena, "%s and %zu more", users.names, users.count - CAS_NAMES_MAX);
 	return users.count != 0 ? users.names : NULL;

@@ -32,6 +32,7 @@ struct invocation {
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
 	const char *name, *mount, *join, *replace, *root, *sync_list;
 	const char *profile, *observer, *relay, *observe, *zone;
+	bool ephemeral;
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict;
 	const char *message;

@@ -10,7 +10,8 @@ static int observer_compare(const void *left, const void *right)
 	                               *other = *(Etcfs__Control__Observer *const *)right;
 	int order = strverscmp(one->profile, other->profile);
 	order = order != 0 ? order : strverscmp(one->zone, other->zone);
-	return order != 0 ? order : strverscmp(one->name, other->name);
+	order = order != 0 ? order : strverscmp(one->name, other->name);
+	return order != 0 ? order : strverscmp(one->address, other->address);
 }
 
 static void observer_list_add(Etcfs__Control__ObserversResponse *list, const Etcfs__Control__ObserversResponse *page,
@@ -39,6 +40,7 @@ enum cli_exit observer_list_fetch(const struct invocation *invocation, Etcfs__Co
 		observer_list_add(&list, page, arena);
 		request.after = page->next;
 	} while (request.after != 0);
+	control_mark_namesakes(list.observers, list.n_observers);
 	if (list.n_observers > 1)
 		qsort(list.observers, list.n_observers, sizeof(void *), observer_compare);
 	*ret_list = list;

@@ -23,6 +23,7 @@ static const struct setup_row {
     {"observe", offsetof(struct setup_node, observe)},
     {"listen-observer-urls", offsetof(struct setup_node, listen_observer_url)},
     {"zone", offsetof(struct setup_node, zone)},
+    {"ephemeral", offsetof(struct setup_node, ephemeral)},
 };
 
 enum { SETUP_ROWS = sizeof setup_rows / sizeof *setup_rows };

@@ -22,7 +22,7 @@ struct setup_node {
 	const char *listen_peer_url, *advertise_peer_url;
 	const char *initial_cluster, *initial_cluster_state;
 	const char *join, *replace;
-	const char *observe, *listen_observer_url, *zone;
+	const char *observe, *listen_observer_url, *zone, *ephemeral;
 	const char *other; /* an option that is not among these, if the text that was read has one */
 };
 

@@ -139,8 +139,7 @@ static enum cli_exit survey_ask(struct survey *survey, const struct invocation *
 	for (size_t at = 0; at < list.n_observers; at++) {
 		const Etcfs__Control__Observer *observer = list.observers[at];
 		survey->awaits_report |= observer->report == NULL && !observer->gone;
-		survey_add(survey, arena_format(&survey->arena, "%s/%s", observer->profile, observer->name),
-		           observer->report);
+		survey_add(survey, control_observer_label(observer, &survey->arena), observer->report);
 	}
 	if (list.partial || list.n_uncounted != 0)
 		survey_add_problem(survey, "observers", OBSERVERS_PARTIAL);

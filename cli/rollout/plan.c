@@ -155,9 +155,7 @@ static enum cli_exit plan_check_coverage(const struct invocation *invocation, co
 	for (size_t at = 0; at < members->n_machines; at++)
 		coverage_add(&coverage, members->machines[at]->name, members->machines[at]->report);
 	for (size_t at = 0; at < list.n_observers; at++)
-		coverage_add(&coverage,
-		             arena_format(arena, "%s/%s", list.observers[at]->profile, list.observers[at]->name),
-		             list.observers[at]->report);
+		coverage_add(&coverage, control_observer_label(list.observers[at], arena), list.observers[at]->report);
 	if (coverage.unprotected > PLAN_WARNINGS_MAX)
 		command_fail(EXIT_OK, "warning: and %zu more", coverage.unprotected - PLAN_WARNINGS_MAX);
 	if (list.partial)

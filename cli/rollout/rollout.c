@@ -90,8 +90,7 @@ static enum cli_exit rollout_ask_observers(struct rollout *rollout, struct arena
 	if (status != EXIT_OK)
 		return status;
 	for (size_t at = 0; at < list.n_observers && rollout->staged.failed != NULL; at++)
-		staged_find_output(&rollout->staged,
-		                   arena_format(arena, "%s/%s", list.observers[at]->profile, list.observers[at]->name),
+		staged_find_output(&rollout->staged, control_observer_label(list.observers[at], arena),
 		                   list.observers[at]->report);
 	rollout->extra_ms = list.n_observers / ROLLOUT_OBSERVERS_PER_MS;
 	*ret_tally = tally_of(&list, &rollout->goal, arena);
@@ -374,6 +373,10 @@ static enum cli_exit rollout_forget_observer(const struct invocation *invocation
 		*count += list.observers[at]->gone;
 	if (status != EXIT_OK)
 		status = EXIT_NOT_FOUND;
+	else if (list.n_observers > 1 && *count == 0)
+		status = command_fail_to(problem, EXIT_FAILED,
+		                         "nothing to forget: all %zu observers that match %s are still reporting",
+		                         list.n_observers, shown);
 	else if (list.n_observers != 0 && *count == 0)
 		status = command_fail_to(problem, EXIT_FAILED,
 		                         "cannot forget the observer %s, because it is still reporting; stop etcfsd on "

@@ -36,7 +36,8 @@ static char *observer_silence(const Etcfs__Control__Observer *observer, struct a
 	if (observer->gone)
 		return arena_format(arena,
 		                    "the observer has not reported recently (last seen %" PRId64
-		                    " s ago, via %s); start etcfsd on %s, or run 'etcfs status' there. If the machine "
+		                    " s ago, via %s); run 'etcfs status' on %s to see whether etcfsd is running and "
+		                    "can connect. If the machine "
 		                    "is retired, run: etcfs rollout --forget %s/%s",
 		                    observer->silent_ms / (int64_t)CLOCK_MS_PER_S, observer->upstream,
 		                    observer->address, observer->profile,
@@ -44,6 +45,11 @@ static char *observer_silence(const Etcfs__Control__Observer *observer, struct a
 	if (observer_refusal(observer) != NULL)
 		return arena_format(arena, "the observer is running on %s, but %s refuses its connection: %s",
 		                    observer->address, observer->upstream, observer_refusal(observer));
+	if (control_observer_has(observer, "cloned"))
+		return arena_format(arena,
+		                    "several machines, including %s, share this observer's name and data directory, so "
+		                    "their results cannot be told apart; run 'etcfs health' to see what to do",
+		                    observer->address);
 	if (observer->report == NULL)
 		return arena_format(arena,
 		                    "the observer has not responded; run 'etcfs status' on %s and on its upstream %s",
@@ -58,7 +64,7 @@ static void tally_judge(Etcfs__Control__RolloutSummary *rows, const Etcfs__Contr
 	Etcfs__Control__MachineReport instead = ETCFS__CONTROL__MACHINE_REPORT__INIT;
 	const struct verdict_goal whole = {goal->path, goal->revision, tally_newest, (void *)goal};
 	Etcfs__Control__Machine machine = {.base = PROTO_BASE(etcfs__control__machine),
-	                                   .name = arena_format(arena, "%s/%s", observer->profile, observer->name),
+	                                   .name = control_observer_label(observer, arena),
 	                                   .report = &instead};
 	char *silence = observer_silence(observer, arena);
 	if (silence != NULL)

@@ -112,7 +112,13 @@ static enum err observers_feed(struct option_set *set, struct replica_feed *feed
 		return problem_set(
 		    problem, "%s: invalid duration '%.80s'; must be at least one second (for example, 10m or 24h)",
 		    option_origin(set, OPTION_OBSERVER_TTL), ttl);
-	feed->forget_s = ttl_ms / CLOCK_MS_PER_S;
+	feed->forget_s = option_is_given(set, OPTION_OBSERVER_TTL) ? ttl_ms / CLOCK_MS_PER_S : 0;
+	feed->is_ephemeral = option_is_true(set, OPTION_EPHEMERAL);
+	if (feed->is_ephemeral && feed->upstream_count == 0)
+		return problem_set(problem,
+		                   "%s requires --observe, because only an observer can sign off; to retire a member, "
+		                   "run 'etcfs member remove'",
+		                   option_origin(set, OPTION_EPHEMERAL));
 	return ERR_OK;
 }
 

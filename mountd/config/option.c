@@ -170,7 +170,8 @@ static enum err option_read_flags(struct option_set *set, int argc, const char *
 bool option_runs_no_daemon(enum option option)
 {
 	return option == OPTION_HELP || option == OPTION_HELP_ALL || option == OPTION_VERSION ||
-	       option == OPTION_CHECK || option == OPTION_RELOAD || option == OPTION_SHOW_COPY;
+	       option == OPTION_CHECK || option == OPTION_RELOAD || option == OPTION_SHOW_COPY ||
+	       option == OPTION_SIGN_OFF;
 }
 
 /* ---- the environment ---- */

@@ -214,7 +214,12 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Observers prefer upstreams in their own zone, and `etcfs status` groups observers by zone."),
     ROW(OBSERVER_TTL, "observer-ttl", "TIME", "1h", OBSERVERS,
         "How long the cluster remembers an observer that has stopped reporting; at least 1s.\n"
-        "The lowest value among the voters applies."),
+        "The lowest value among the voters applies. If no voter sets this option, observers do not expire\n"
+        "while more than half of their profile's permanent observers are gone."),
+    ROW(EPHEMERAL, "ephemeral", NULL, "false", OBSERVERS,
+        "This observer's machine is temporary, as in an autoscaling group.\n"
+        "When the machine is powered off, the observer signs off (see --sign-off), and rollouts no longer\n"
+        "wait for it. Stopping the daemon or rebooting the machine does not sign it off."),
 
     ROW(CERTIFICATES, "certificates", "DIR", NULL, CLIENTS,
         "Directory created by `etcfs cert`.\n"
@@ -358,6 +363,11 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "about to take it over. The next daemon replaces the copy with the real mount once it has a\n"
         "quorum. etcfsd.service runs this after the daemon exits, and etcfs-copy.service runs it early\n"
         "during boot."),
+    ROW(SIGN_OFF, "sign-off", NULL, "false", PROGRAM,
+        "Tell the cluster that this ephemeral observer's machine is going away, and exit.\n"
+        "Stop the daemon first, and pass the same flags as for the daemon. This does nothing without\n"
+        "--ephemeral, and exits with status 1 if no upstream responds within 10 seconds.\n"
+        "etcfs-sign-off.service runs it when the machine is powered off."),
     ROW(CHECK, "check", NULL, "false", PROGRAM,
         "Check the configuration, and exit.\n"
         "It exits with status 0 if nothing is wrong, or prints the problem and exits with status 2. It\n"

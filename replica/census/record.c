@@ -31,6 +31,7 @@ const char *census_flag_name(enum census_flag flag)
 	    [CENSUS_SYNC_KEPT] = "sync_kept",
 	    [CENSUS_CRL_MISSING] = "crl_missing",
 	    [CENSUS_CRL_UNPUBLISHED] = "crl_unpublished",
+	    [CENSUS_CLONED] = "cloned",
 	};
 	return names[flag];
 }

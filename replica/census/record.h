@@ -46,12 +46,16 @@ enum census_flag {
 	CENSUS_SYNC_KEPT,
 	CENSUS_CRL_MISSING, /* set by the table alone */
 	CENSUS_CRL_UNPUBLISHED,
+	CENSUS_CLONED, /* set by a table: several running machines share this record */
 	CENSUS_FLAGS,
 };
 #define CENSUS_BIT(flag) (1u << (flag))
 /* The observer enforces the published revocation list as of its revision. This is among the flags because older nodes
  * pass those on. */
 #define CENSUS_ENFORCES_CRL CENSUS_BIT(29)
+/* These two are among the flags for the same reason. */
+#define CENSUS_EPHEMERAL CENSUS_BIT(30)
+#define CENSUS_SIGNED_OFF CENSUS_BIT(31)
 const char *census_flag_name(enum census_flag flag); /* such as "reload_failed" */
 
 /* The name is part of it, because clones of an image have the same id. All is empty if the sender means itself. */
@@ -59,6 +63,12 @@ struct census_key {
 	const char *profile, *name;
 	uint64_t id;
 };
+
+/* The part of an id that may be shown. It identifies the machine in a staged rollout. */
+static inline uint32_t census_tag(uint64_t id)
+{
+	return (uint32_t)(id >> 32);
+}
 
 /* Only the profile, the address and is_relay are proven. The profile and the zone are plain names, or "". */
 struct census_report {
@@ -117,7 +127,7 @@ struct census_query {
 	uint64_t after; /* `next` of the page before; 0: the first page */
 	/* With an id: only those whose profile has the path, with their answers. The first page asks them again. */
 	struct census_question rollout;
-	struct bytes forget; /* PROFILE/NAME: only these. Those that are gone are listed for the last time. */
+	struct bytes forget; /* a pattern for PROFILE/NAME[@ADDRESS]: list only these, and forget the gone ones */
 };
 void census_query_encode(const struct census_query *query, struct buffer *buffer);
 bool census_query_decode(struct cursor *cursor, struct census_query *ret_query);

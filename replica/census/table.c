@@ -3,11 +3,15 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include "base/map.h"
 #include "base/memory.h"
 #include "base/random.h"
+
+/* A voter that was down for less than this cannot bring back missing observers that were forgotten in the meantime. */
+enum { CENSUS_TOMBSTONE_MS = 7 * 24 * 3600 * 1000 };
 
 TAILQ_HEAD(census_entries, census_entry);
 
@@ -15,6 +19,7 @@ struct census_profile {
 	uint64_t hash;
 	struct census_entries observers; /* the one with the oldest report first */
 	size_t count;
+	ptrdiff_t surplus; /* in census_expire(): its permanent observers that report, minus those that are gone */
 };
 
 struct census_entry {
@@ -25,6 +30,8 @@ struct census_entry {
 	uint64_t hash, place, answers;
 	uintptr_t link;
 	int64_t heard_ms;
+	int64_t born_ms;         /* the earliest known start of a run with this key; INT64_MAX: none */
+	int64_t cloned_until_ms; /* an earlier run with the same key counts as running until then */
 	bool is_news;
 };
 
@@ -32,6 +39,9 @@ struct census {
 	uint64_t seed, first_place, last_place, questions;
 	int64_t crl_revision;
 	int64_t now_ms, ttl_ms;
+	bool keeps_missing;
+	uint64_t *displaced;
+	size_t displaced_count;
 	struct map entries, profiles; /* by their hashes */
 	struct census_entries all, news;
 	struct census_stats stats;
@@ -85,9 +95,35 @@ static struct census_report entry_report(const struct census *census, const stru
 	struct census_report report = entry->report;
 	report.silent_ms = census->now_ms - entry->heard_ms;
 	report.flags |= report_lacks_crl(census, &report) ? CENSUS_BIT(CENSUS_CRL_MISSING) : 0;
+	if (census->now_ms < entry->cloned_until_ms)
+		report.flags |= CENSUS_BIT(CENSUS_CLONED);
 	if (entry_is_gone(census, entry))
-		report.flags = CENSUS_BIT(CENSUS_GONE) | (report.flags & CENSUS_BIT(CENSUS_EXPIRING));
+		report.flags = CENSUS_BIT(CENSUS_GONE) |
+		               (report.flags & (CENSUS_BIT(CENSUS_EXPIRING) | CENSUS_EPHEMERAL | CENSUS_SIGNED_OFF));
 	return report;
+}
+
+/* Tombstones and refusals have made-up runs, which have no start. */
+static bool report_has_start(const struct census_report *report)
+{
+	return !report->is_forgotten && report->up_ms != CENSUS_SPAN_MS_MAX;
+}
+
+static bool report_is_permanent(const struct census_report *report)
+{
+	return !report->is_overflow && (report->flags & CENSUS_EPHEMERAL) == 0;
+}
+
+/* Whether invariant 4 applies to it. */
+static bool census_may_keep(const struct census *census, const struct census_report *report)
+{
+	return census->keeps_missing && report_is_permanent(report) && !report->is_forgotten;
+}
+
+static bool census_has_expired(const struct census *census, const struct census_report *report)
+{
+	bool is_lasting = census->keeps_missing && report_is_permanent(report) && report->is_forgotten;
+	return report->silent_ms >= report->valid_ms + (is_lasting ? CENSUS_TOMBSTONE_MS : census->ttl_ms);
 }
 
 static void entry_set_forgotten(struct census *census, struct census_entry *entry, bool is_forgotten)
@@ -116,6 +152,8 @@ static void entry_set(struct census *census, struct census_entry *entry, const s
 		end += size;
 	}
 	entry->heard_ms = census->now_ms - report->silent_ms;
+	if (report_has_start(report))
+		entry->born_ms = MIN(entry->born_ms, entry->heard_ms - report->up_ms);
 	entry->link = 0;
 	if (entry->profile == NULL)
 		return;
@@ -147,7 +185,7 @@ static void news_remove(struct census *census, struct census_entry *entry)
 static struct census_entry *entry_add(struct census *census, uint64_t hash)
 {
 	struct census_entry *entry = memory_new(sizeof *entry);
-	*entry = (struct census_entry){.hash = hash, .place = ++census->last_place};
+	*entry = (struct census_entry){.hash = hash, .place = ++census->last_place, .born_ms = INT64_MAX};
 	map_set(&census->entries, hash, entry);
 	TAILQ_INSERT_TAIL(&census->all, entry, in_all);
 	census->stats.generation++;
@@ -237,14 +275,50 @@ static bool census_make_room(struct census *census, uint64_t profile_hash)
 
 /* ---- reports ---- */
 
+static void census_displace(struct census *census, const struct census_report *earlier)
+{
+	bool may_run = earlier->valid_ms == CENSUS_SILENCE_MS && earlier->silent_ms < earlier->valid_ms;
+	if (!may_run || census->displaced_count == CENSUS_DISPLACED_MAX)
+		return;
+	census->displaced = memory_resize(census->displaced, census->displaced_count + 1, sizeof(uint64_t));
+	census->displaced[census->displaced_count++] = earlier->run;
+}
+
+/* A report that is only late is a little newer than the next start. One that is much newer comes from a clone. */
+static void entry_note_clone(struct census *census, struct census_entry *entry, const struct census_report *earlier)
+{
+	int64_t reported_ms = census->now_ms - earlier->silent_ms;
+	if (reported_ms < entry->heard_ms - entry->report.up_ms + CENSUS_MOVE_MS ||
+	    reported_ms + earlier->valid_ms <= MAX(entry->cloned_until_ms, census->now_ms))
+		return;
+	if (census->now_ms >= entry->cloned_until_ms)
+		news_add(census, entry, CENSUS_UPDATED);
+	entry->cloned_until_ms = reported_ms + earlier->valid_ms;
+}
+
+/* Whether the report, which is of another run, replaces the entry: see invariant 5. */
+static bool entry_yields(struct census *census, struct census_entry *entry, const struct census_report *report)
+{
+	const struct census_report own = entry_report(census, entry);
+	if (!report_has_start(&own) || !report_has_start(report))
+		return report->silent_ms <= own.silent_ms;
+	bool is_later = report->silent_ms + report->up_ms <= own.silent_ms + own.up_ms;
+	census_displace(census, is_later ? &own : report);
+	if (!is_later)
+		entry_note_clone(census, entry, report);
+	return is_later;
+}
+
 static enum census_outcome entry_update(struct census *census, struct census_entry *entry,
                                         const struct census_report *report)
 {
 	struct census_report *own = &entry->report;
-	if (report->run == own->run && report->sequence == own->sequence && report->valid_ms < own->valid_ms)
+	bool is_same = report->run == own->run && report->sequence == own->sequence;
+	if (is_same && report->valid_ms < own->valid_ms)
 		own->valid_ms = report->valid_ms;
-	else if (report->run == own->run ? report->sequence > own->sequence
-	                                 : census->now_ms - report->silent_ms >= entry->heard_ms)
+	else if (is_same && (report->flags & ~own->flags & CENSUS_BIT(CENSUS_CLONED)) != 0)
+		own->flags |= CENSUS_BIT(CENSUS_CLONED);
+	else if (report->run == own->run ? report->sequence > own->sequence : entry_yields(census, entry, report))
 		entry_set(census, entry, report);
 	else
 		return CENSUS_IGNORED;
@@ -253,13 +327,20 @@ static enum census_outcome entry_update(struct census *census, struct census_ent
 
 enum census_outcome census_merge(struct census *census, const struct census_report *report)
 {
+	struct census_report tombstone;
+	if ((report->flags & CENSUS_SIGNED_OFF) != 0 && !report->is_forgotten) {
+		tombstone = *report;
+		tombstone.is_forgotten = true;
+		tombstone.sequence++; /* so that it replaces the report on an older voter, too */
+		report = &tombstone;
+	}
 	if (report->key.profile[0] == '\0')
 		return CENSUS_IGNORED;
 	uint64_t hash = census_hash(census, &report->key), profile = census_profile_hash(census, report->key.profile);
 	struct census_entry *entry = map_find(&census->entries, hash);
 	if (entry != NULL && !report->is_overflow)
 		return entry_update(census, entry, report);
-	if (report->silent_ms >= report->valid_ms + census->ttl_ms)
+	if (census_has_expired(census, report) && !census_may_keep(census, report))
 		return CENSUS_IGNORED;
 	if (report->is_overflow || !census_make_room(census, profile)) {
 		census_overflow(census, report);
@@ -297,6 +378,15 @@ void census_leave(struct census *census, const struct census_key *key, uintptr_t
 		entry->report.valid_ms = valid_ms;
 	entry->link = 0;
 	news_add(census, entry, CENSUS_UPDATED);
+}
+
+size_t census_take_displaced(struct census *census, uint64_t ret_runs[CENSUS_DISPLACED_MAX])
+{
+	size_t count = census->displaced_count;
+	for (size_t at = 0; at < count; at++)
+		ret_runs[at] = census->displaced[at];
+	census->displaced_count = 0;
+	return count;
 }
 
 bool census_take_news(struct census *census, struct buffer *buffer)
@@ -358,6 +448,13 @@ static uint64_t entry_machine(const struct census *census, const struct census_e
 	return hash_add_text(census_hash(census, &kept), entry->report.address);
 }
 
+/* The time at which its connection ended, or else that of its last report. */
+static int64_t entry_last_ms(const struct census_entry *entry)
+{
+	bool has_left = report_has_start(&entry->report) && entry->report.valid_ms < CENSUS_SILENCE_MS;
+	return entry->heard_ms + (has_left ? entry->report.valid_ms - CENSUS_MOVE_MS : 0);
+}
+
 /* Two data directories that were in use at the same time are different machines, behind one address. */
 static void census_drop_predecessors(struct census *census, enum renewal renewal)
 {
@@ -369,22 +466,38 @@ static void census_drop_predecessors(struct census *census, enum renewal renewal
 	for (entry = TAILQ_FIRST(&census->all); entry != NULL && gone.count != 0; entry = TAILQ_NEXT(entry, in_all)) {
 		uint64_t machine = entry_machine(census, entry, renewal);
 		const struct census_entry *old = map_find(&gone, machine);
-		int64_t since_ms = entry->heard_ms - (renewal == RENEWAL_DATA ? entry->report.up_ms : 0);
-		if (old != NULL && !entry_is_gone(census, entry) && since_ms > old->heard_ms)
+		if (old == NULL || entry_is_gone(census, entry) || entry->report.is_forgotten)
+			continue;
+		if (renewal == RENEWAL_DATA ? entry->born_ms != INT64_MAX && entry->born_ms > entry_last_ms(old)
+		                            : entry->heard_ms > old->heard_ms)
 			entry_remove(census, map_remove(&gone, machine));
 	}
 	map_fini(&gone);
 }
 
+static void census_count_surplus(struct census *census)
+{
+	uint64_t hash;
+	void *profile;
+	for (size_t at = 0; map_next(&census->profiles, &at, &hash, &profile);)
+		((struct census_profile *)profile)->surplus = 0;
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all))
+		if (census_may_keep(census, &entry->report))
+			entry->profile->surplus += entry_is_gone(census, entry) ? -1 : 1;
+}
+
 void census_expire(struct census *census)
 {
-	for (struct census_entry *entry = TAILQ_FIRST(&census->all), *next; entry != NULL; entry = next) {
-		next = TAILQ_NEXT(entry, in_all);
-		if (census->now_ms >= entry->heard_ms + entry->report.valid_ms + census->ttl_ms)
-			entry_remove(census, entry);
-	}
 	census_drop_predecessors(census, RENEWAL_DATA);
 	census_drop_predecessors(census, RENEWAL_PROFILE);
+	census_count_surplus(census);
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all), *next; entry != NULL; entry = next) {
+		next = TAILQ_NEXT(entry, in_all);
+		const struct census_report report = entry_report(census, entry);
+		if (census_has_expired(census, &report) &&
+		    !(census_may_keep(census, &report) && entry->profile->surplus < 0))
+			entry_remove(census, entry);
+	}
 }
 
 /* ---- reading ---- */
@@ -434,6 +547,11 @@ void census_set_crl(struct census *census, int64_t revision)
 	census->crl_revision = revision;
 }
 
+void census_set_keeps_missing(struct census *census, bool keeps_missing)
+{
+	census->keeps_missing = keeps_missing;
+}
+
 struct census *census_new(uint64_t seed)
 {
 	struct census *census = memory_new(sizeof *census);
@@ -453,5 +571,6 @@ void census_free(struct census *census)
 	}
 	map_fini(&census->entries);
 	map_fini(&census->profiles);
+	free(census->displaced);
 	free(census);
 }

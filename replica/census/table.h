@@ -7,14 +7,18 @@
  *     new data directory or profile, or to make room. One that is forgotten stays as a tombstone.
  *  2. Only the largest profile makes room, so no profile can push a smaller one out.
  *  3. An observer that finds no room leaves an overflow record of its profile, which stays as long as it would have.
+ *  4. With census_set_keeps_missing(), no permanent observer expires while most of those in its profile are gone.
+ *  5. Of two runs with the same key, the one that started later owns the record. The earlier one has normally ended.
+ *     If it has not, the data directory was copied, and census_take_displaced() lets that run find out.
  */
 #pragma once
 
 #include "replica/census/record.h"
 
 enum {
-	CENSUS_PROFILES_MAX = 8192, /* twice those of a cluster: observers of removed ones count for a while */
-	CENSUS_CREDIT_MAX = 64,     /* questions that an observer may answer late */
+	CENSUS_PROFILES_MAX = 8192,  /* twice those of a cluster: observers of removed ones count for a while */
+	CENSUS_CREDIT_MAX = 64,      /* questions that an observer may answer late */
+	CENSUS_DISPLACED_MAX = 4096, /* further runs are noted again with their next report */
 };
 
 struct census;
@@ -29,6 +33,7 @@ void census_set_time(struct census *census, int64_t now_ms);
 void census_set_ttl(struct census *census, int64_t ttl_ms);
 /* The revision of the published revocation list, or 0. Observers that do not enforce it get CENSUS_CRL_MISSING. */
 void census_set_crl(struct census *census, int64_t revision);
+void census_set_keeps_missing(struct census *census, bool keeps_missing);
 /* Forgets observers, by invariant 1. Visits all. */
 void census_expire(struct census *census);
 
@@ -42,6 +47,9 @@ bool census_has(const struct census *census, const struct census_key *key);
 void census_leave(struct census *census, const struct census_key *key, uintptr_t link);
 /* If the observer is gone, its record becomes a tombstone, and news. Allowed during a walk. */
 void census_forget(struct census *census, const struct census_key *key);
+
+/* Returns the number of runs that have lost their record to a later run, but are not known to have ended. */
+size_t census_take_displaced(struct census *census, uint64_t ret_runs[CENSUS_DISPLACED_MAX]);
 
 /* Moves a batch of news into the empty buffer, new observers first. False: there is none. */
 bool census_take_news(struct census *census, struct buffer *buffer);

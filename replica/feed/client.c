@@ -27,6 +27,7 @@ enum {
 	CLIENT_TICK_MS = 1000,
 	CLIENT_TICK_SLACK_MS = 250, /* a heartbeat comes within it, and saves a wake-up */
 	CLIENT_NOTICES_BYTES_MAX = 4 << 20,
+	CLIENT_SPARES = FEED_VOTERS_MAX + 1,
 	DIAL_CONNECT_MS = 1500,     /* the kernel repeats its SYN after a second, and then ever more rarely */
 	DIAL_CONNECT_NEXT_MS = 400, /* if the name has another address */
 };
@@ -51,7 +52,9 @@ struct feed_client {
 	struct feed_sink sink;
 	struct subscriber *subscriber;
 	struct dial *dials, *followed;
-	size_t dial_count; /* the last FEED_VOTERS_MAX are spare ones */
+	size_t dial_count;   /* the configured upstreams, then the spare ones: FEED_VOTERS_MAX voters, and `second` */
+	struct dial *second; /* see client_review_second() */
+	uint64_t next_id;    /* of feed_client_reconnect(); 0: it was not called */
 	uint64_t tick_ms;
 	struct thread thread;
 	int wake_fd;
@@ -230,82 +233,6 @@ static void dial_step(struct feed_client *client, struct dial *dial, int events,
 	}
 }
 
-/* ---- the thread ---- */
-
-static void client_check_certificates(struct feed_client *client)
-{
-	struct tls_context *context = tls_files_context(client->certificate);
-	struct tls_observer own;
-	if (tls_context_observer(context, &own)) {
-		struct feed_subject subject = feed_subject_of(&own);
-		subscriber_set_subject(client->subscriber, &subject, clock_steady_ms());
-	}
-	for (struct dial *dial = client->dials; dial < client->dials + client->dial_count; dial++)
-		if (dial->state == DIAL_OPEN)
-			dial_fail(client, dial, feed_socket_verify(&dial->socket, context));
-	tls_context_unref(context);
-}
-
-static void client_send_notices(struct feed_client *client)
-{
-	struct dial *dial = client->followed;
-	if (dial == NULL || dial->output.size != 0)
-		return;
-	pthread_mutex_lock(&client->mutex);
-	struct buffer empty = dial->output;
-	dial->output = client->notices;
-	client->notices = empty;
-	pthread_mutex_unlock(&client->mutex);
-	dial_flush(dial);
-}
-
-/* Returns the time at which it has looked at all sockets. */
-static uint64_t client_poll(struct feed_client *client, uint64_t due_ms)
-{
-	struct pollfd fds[FEED_UPSTREAMS_MAX + FEED_VOTERS_MAX + 1];
-	size_t count = client->dial_count;
-	for (size_t at = 0; at < count; at++) {
-		const struct dial *dial = &client->dials[at];
-		bool writes =
-		    dial->state == DIAL_CONNECTING || dial->output.size != 0 || feed_socket_is_congested(&dial->socket);
-		fds[at] = (struct pollfd){.fd = dial->socket.fd, .events = writes ? POLLIN | POLLOUT : POLLIN};
-		if (dial->state == DIAL_RESOLVING || dial->state == DIAL_CONNECTING)
-			due_ms = MIN(due_ms, dial->due_ms);
-	}
-	fds[count] = (struct pollfd){.fd = client->wake_fd, .events = POLLIN};
-	while (poll(fds, count + 1, feed_timeout_ms(due_ms)) < 0 && errno == EINTR)
-		continue;
-	uint64_t now_ms = clock_steady_ms();
-	if (fds[count].revents != 0)
-		eventfd_read(client->wake_fd, &(eventfd_t){0});
-	for (size_t at = 0; at < count; at++)
-		dial_step(client, &client->dials[at], fds[at].revents, now_ms);
-	return now_ms;
-}
-
-static void *client_run(void *argument)
-{
-	struct feed_client *client = argument;
-	role_take(&role_apply);
-	for (uint64_t now_ms = clock_steady_ms(); !atomic_load(&client->is_stopping);) {
-		bool ticks = now_ms >= client->tick_ms;
-		if (ticks)
-			client_check_certificates(client);
-		uint64_t due_ms = subscriber_step(client->subscriber, now_ms);
-		client_publish(client);
-		if (ticks) {
-			client->tick_ms = now_ms + CLIENT_TICK_MS;
-			client->sink.tick(client->sink.argument);
-		}
-		client_send_notices(client);
-		now_ms = client_poll(client, MIN(due_ms, client->tick_ms + CLIENT_TICK_SLACK_MS));
-	}
-	for (size_t at = 0; at < client->dial_count; at++)
-		if (client->dials[at].state != DIAL_CLOSED)
-			subscriber_closed(client->subscriber, at, FEED_REASON_NONE, clock_steady_ms());
-	return NULL;
-}
-
 /* ---- addresses ---- */
 
 /* False: it is not a valid URL. */
@@ -339,7 +266,7 @@ static bool voters_have(const struct feed_voters *voters, const char *url)
 static void client_add_voter(struct feed_client *client, const char *url)
 {
 	struct dial *unused = NULL;
-	for (struct dial *dial = client->dials; dial < client->dials + client->dial_count; dial++) {
+	for (struct dial *dial = client->dials; dial < client->second; dial++) {
 		if (dial->url == NULL)
 			unused = dial;
 		else if (strcmp(dial->url, url) == 0)
@@ -352,7 +279,7 @@ static void client_add_voter(struct feed_client *client, const char *url)
 /* A former voter stays while it is followed: it may be the only member that this observer can reach. */
 void feed_client_set_voters(struct feed_client *client, const struct feed_voters *voters)
 {
-	for (size_t at = client->dial_count - FEED_VOTERS_MAX; at < client->dial_count; at++) {
+	for (size_t at = client->dial_count - CLIENT_SPARES; &client->dials[at] != client->second; at++) {
 		struct dial *dial = &client->dials[at];
 		if (dial->url == NULL || dial == client->followed || voters_have(voters, dial->url))
 			continue;
@@ -363,6 +290,107 @@ void feed_client_set_voters(struct feed_client *client, const struct feed_voters
 		client_add_voter(client, voters->urls[at]);
 }
 
+/* A DNS name or a load balancer may stand for several upstreams. So while the followed one is stale, its URL is also a
+ * spare upstream. Each probe of that spare tries the name's next address, or lets the balancer choose again. */
+static void client_review_second(struct feed_client *client)
+{
+	struct dial *second = client->second;
+	const char *url = client->followed != NULL && client->view.is_stale ? client->followed->url : NULL;
+	if (second == client->followed)
+		return;
+	if (second->url != NULL && (url == NULL || strcmp(url, second->url) != 0)) {
+		subscriber_disable(client->subscriber, second - client->dials);
+		dial_clear_url(second);
+	}
+	if (second->url == NULL && url != NULL && dial_set_url(second, url))
+		subscriber_enable(client->subscriber, second - client->dials);
+}
+
+/* ---- the thread ---- */
+
+static void client_check_certificates(struct feed_client *client)
+{
+	struct tls_context *context = tls_files_context(client->certificate);
+	struct tls_observer own;
+	if (tls_context_observer(context, &own)) {
+		struct feed_subject subject = feed_subject_of(&own);
+		subscriber_set_subject(client->subscriber, &subject, clock_steady_ms());
+	}
+	for (struct dial *dial = client->dials; dial < client->dials + client->dial_count; dial++)
+		if (dial->state == DIAL_OPEN)
+			dial_fail(client, dial, feed_socket_verify(&dial->socket, context));
+	tls_context_unref(context);
+}
+
+static void client_send_notices(struct feed_client *client)
+{
+	struct dial *dial = client->followed;
+	if (dial == NULL || dial->output.size != 0)
+		return;
+	pthread_mutex_lock(&client->mutex);
+	struct buffer empty = dial->output;
+	dial->output = client->notices;
+	client->notices = empty;
+	pthread_mutex_unlock(&client->mutex);
+	dial_flush(dial);
+}
+
+/* Returns the time at which it has looked at all sockets. */
+static uint64_t client_poll(struct feed_client *client, uint64_t due_ms)
+{
+	struct pollfd fds[FEED_UPSTREAMS_MAX + CLIENT_SPARES + 1];
+	size_t count = client->dial_count;
+	for (size_t at = 0; at < count; at++) {
+		const struct dial *dial = &client->dials[at];
+		bool writes =
+		    dial->state == DIAL_CONNECTING || dial->output.size != 0 || feed_socket_is_congested(&dial->socket);
+		fds[at] = (struct pollfd){.fd = dial->socket.fd, .events = writes ? POLLIN | POLLOUT : POLLIN};
+		if (dial->state == DIAL_RESOLVING || dial->state == DIAL_CONNECTING)
+			due_ms = MIN(due_ms, dial->due_ms);
+	}
+	fds[count] = (struct pollfd){.fd = client->wake_fd, .events = POLLIN};
+	while (poll(fds, count + 1, feed_timeout_ms(due_ms)) < 0 && errno == EINTR)
+		continue;
+	uint64_t now_ms = clock_steady_ms();
+	if (fds[count].revents != 0)
+		eventfd_read(client->wake_fd, &(eventfd_t){0});
+	for (size_t at = 0; at < count; at++)
+		dial_step(client, &client->dials[at], fds[at].revents, now_ms);
+	return now_ms;
+}
+
+static void *client_run(void *argument)
+{
+	struct feed_client *client = argument;
+	role_take(&role_apply);
+	for (uint64_t now_ms = clock_steady_ms(); !atomic_load(&client->is_stopping);) {
+		bool ticks = now_ms >= client->tick_ms;
+		if (client->next_id != 0)
+			subscriber_restart(client->subscriber, client->next_id, now_ms);
+		client->next_id = 0;
+		client_review_second(client);
+		if (ticks)
+			client_check_certificates(client);
+		uint64_t due_ms = subscriber_step(client->subscriber, now_ms);
+		client_publish(client);
+		if (ticks) {
+			client->tick_ms = now_ms + CLIENT_TICK_MS;
+			client->sink.tick(client->sink.argument);
+		}
+		client_send_notices(client);
+		now_ms = client_poll(client, MIN(due_ms, client->tick_ms + CLIENT_TICK_SLACK_MS));
+	}
+	for (size_t at = 0; at < client->dial_count; at++)
+		if (client->dials[at].state != DIAL_CLOSED)
+			subscriber_closed(client->subscriber, at, FEED_REASON_NONE, clock_steady_ms());
+	return NULL;
+}
+
+void feed_client_reconnect(struct feed_client *client, uint64_t id)
+{
+	client->next_id = id;
+}
+
 /* ---- for other threads ---- */
 
 struct feed_client *feed_client_new(const struct feed_client_options *options)
@@ -370,11 +398,12 @@ struct feed_client *feed_client_new(const struct feed_client_options *options)
 	struct feed_client *client = memory_new(sizeof *client);
 	*client = (struct feed_client){.certificate = options->certificate,
 	                               .sink = options->sink,
-	                               .dial_count = options->upstream_count + FEED_VOTERS_MAX,
+	                               .dial_count = options->upstream_count + CLIENT_SPARES,
 	                               .wake_fd = -1,
 	                               .mutex = PTHREAD_MUTEX_INITIALIZER};
 	buffer_init(&client->notices, CLIENT_NOTICES_BYTES_MAX);
 	client->dials = arena_zero(&client->arena, client->dial_count, sizeof *client->dials);
+	client->second = &client->dials[client->dial_count - 1];
 	for (size_t at = 0; at < client->dial_count; at++) {
 		struct dial *dial = &client->dials[at];
 		if (at < options->upstream_count)
@@ -385,7 +414,7 @@ struct feed_client *feed_client_new(const struct feed_client_options *options)
 	client->subscriber = subscriber_new(&(struct subscriber_options){
 	    .self = options->self,
 	    .upstream_count = options->upstream_count,
-	    .spare_count = FEED_VOTERS_MAX,
+	    .spare_count = CLIENT_SPARES,
 	    .seed = random_from_system(),
 	    .age = {options->age_ms, clock_steady_ms()},
 	    .driver = {client_dial, client_send, client_close, client_attached, client},
@@ -451,6 +480,7 @@ struct feed_uplink feed_client_uplink(struct feed_client *client)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&client->mutex);
 	struct feed_uplink uplink = client->view.uplink;
+	uplink.own_id = client->view.status.id;
 	uplink.age_ms = feed_age_at(client->view.age, clock_steady_ms());
 	return uplink;
 }

@@ -64,7 +64,13 @@ struct feed_peer {
 
 /* A message beside the changes. It may overtake them, and it is lost if the connection ends or is congested. Topics
  * that a node does not know are ignored. */
-enum feed_topic { FEED_TOPIC_WRITING = 1, FEED_TOPIC_CENSUS, FEED_TOPIC_ROLLOUT, FEED_TOPIC_VOTERS };
+enum feed_topic {
+	FEED_TOPIC_WRITING = 1,
+	FEED_TOPIC_CENSUS,
+	FEED_TOPIC_ROLLOUT,
+	FEED_TOPIC_VOTERS,
+	FEED_TOPIC_DISPLACED,
+};
 struct feed_notice {
 	enum feed_topic topic;
 	struct bytes path; /* downwards: only for those whom it concerns; empty: for all */
@@ -80,6 +86,10 @@ struct feed_voters {
 struct bytes feed_voters_encode(const struct feed_voters *voters, struct arena *arena);
 struct feed_voters feed_voters_decode(struct bytes body, struct arena *arena);
 const char *feed_url_text(const struct url *url, struct arena *arena);
+
+/* The body of FEED_TOPIC_DISPLACED: see census_take_displaced(). The result is in the arena. */
+struct bytes feed_runs_encode(const uint64_t *runs, size_t count, struct arena *arena);
+bool feed_runs_include(struct bytes body, uint64_t run);
 
 /* ---- an upstream ---- */
 
@@ -158,7 +168,8 @@ struct feed_server_stats feed_server_stats(struct feed_server *server); /* ON_AN
 /* All functions run on the client's thread, which has the apply role. They may wait for the disk for seconds. */
 struct feed_sink {
 	struct feed_position (*position)(void *argument);
-	/* After an error, which is logged, the client ends the connection, and dials again after a pause. */
+	/* After an error, which is logged, the client ends the connection, and dials again after a pause. After
+	 * ERR_NO_SPACE, it stays connected so that notices still pass, and drops all pieces until it reconnects. */
 	enum err (*take)(void *argument, struct bytes piece);
 	/* The upstream is gone or was left: forget an unfinished transfer. */
 	void (*detached)(void *argument);
@@ -190,9 +201,13 @@ bool feed_client_notify(struct feed_client *client, const struct feed_notice *no
 /* Replaces the fallback upstreams, which are used only while no configured one is reachable and up to date. Call it
  * before the start, or from the sink's tick(). */
 void feed_client_set_voters(struct feed_client *client, const struct feed_voters *voters);
+/* Starts over with a new connection, on which the observer has this id. Call it from a function of the sink. */
+void feed_client_reconnect(struct feed_client *client, uint64_t id);
 
 struct feed_client_status {
+	uint64_t id; /* of this observer */
 	bool is_attached;
+	bool is_responding;        /* the upstream has sent something within the last second */
 	struct feed_peer upstream; /* if attached */
 	int64_t upstream_revision;
 	/* So long ago, the sink had all that was committed. May be FEED_AGE_UNKNOWN. */

@@ -217,3 +217,23 @@ struct feed_voters feed_voters_decode(struct bytes body, struct arena *arena)
 		voters.urls[voters.count] = fields->urls[voters.count];
 	return voters;
 }
+
+/* ---- displaced runs ---- */
+
+struct bytes feed_runs_encode(const uint64_t *runs, size_t count, struct arena *arena)
+{
+	const Feed__Runs fields = {.base = PROTO_BASE(feed__runs), .n_runs = count, .runs = (uint64_t *)runs};
+	uint8_t *packed = arena_take(arena, feed__runs__get_packed_size(&fields));
+	return bytes_of(packed, feed__runs__pack(&fields, packed));
+}
+
+bool feed_runs_include(struct bytes body, uint64_t run)
+{
+	AUTO_ARENA struct arena arena = {0};
+	ProtobufCAllocator allocator = proto_allocator(&arena);
+	const Feed__Runs *fields = feed__runs__unpack(&allocator, body.size, body.data);
+	for (size_t at = 0; fields != NULL && at < fields->n_runs; at++)
+		if (fields->runs[at] == run)
+			return true;
+	return false;
+}

@@ -38,6 +38,7 @@ struct feed_uplink {
 	bool is_cut_off;                  /* it, or a node above it, has no leader or no upstream */
 	uint64_t relays[FEED_RELAYS_MAX]; /* the ids, from the top down */
 	size_t relay_count;
+	uint64_t own_id; /* of a relay, which may get a new one while it runs; not sent */
 };
 
 /* An upstream's report on itself. */

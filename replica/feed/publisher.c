@@ -100,7 +100,7 @@ static void publisher_refresh(struct publisher *publisher)
 	if (options->driver.uplink != NULL) {
 		*uplink = options->driver.uplink(options->driver.argument);
 		uplink->relay_count = MIN(uplink->relay_count + 1, FEED_RELAYS_MAX);
-		uplink->relays[uplink->relay_count - 1] = options->self.id;
+		uplink->relays[uplink->relay_count - 1] = uplink->own_id ?: options->self.id;
 	}
 	struct feed_state state = options->source.state(options->source.argument);
 	if (options->driver.uplink == NULL)

@@ -56,6 +56,7 @@ struct subscriber {
 	struct candidate *followed; /* NULL: none */
 	uint64_t heard_ms, alive_ms, attachments;
 	bool is_in_transfer;
+	bool drops_pieces; /* of this connection, because the sink is full */
 	struct feed_age age;
 
 	enum search search;
@@ -312,7 +313,7 @@ static void search_accept(struct subscriber *subscriber, struct candidate *offer
 	offer->state = CANDIDATE_FOLLOWED;
 	subscriber->followed = offer;
 	subscriber->heard_ms = subscriber->alive_ms = now_ms;
-	subscriber->is_in_transfer = false;
+	subscriber->is_in_transfer = subscriber->drops_pieces = false;
 	subscriber->attachments++;
 	subscriber->probes = 0;
 	balance_schedule(subscriber, now_ms);
@@ -404,7 +405,7 @@ static void subscriber_take_heartbeat(struct subscriber *subscriber, const struc
 	followed->offset_ms = HAS_BUG(FEED_AGE_FROM_ARRIVAL) ? offset_ms : MIN(followed->offset_ms + 1, offset_ms);
 	followed->pulse = *pulse;
 	uint64_t age_ms = feed_age_at((struct feed_age){pulse->stream_age_ms, 0}, offset_ms - followed->offset_ms);
-	if (age_ms < feed_age_at(subscriber->age, now_ms))
+	if (age_ms < feed_age_at(subscriber->age, now_ms) && !subscriber->drops_pieces)
 		subscriber->age = (struct feed_age){age_ms, now_ms};
 	if (!was_stale && candidate_is_stale(followed)) {
 		subscriber->probes = 0;
@@ -427,7 +428,12 @@ static void subscriber_take_piece(struct subscriber *subscriber, const struct fe
 {
 	const struct feed_sink *sink = &subscriber->options.sink;
 	subscriber->is_in_transfer = !piece->is_last;
-	if (sink->take(sink->argument, piece->body) != ERR_OK) {
+	if (subscriber->drops_pieces)
+		return;
+	enum err err = sink->take(sink->argument, piece->body);
+	if (err == ERR_NO_SPACE) {
+		subscriber->drops_pieces = true;
+	} else if (err != ERR_OK) {
 		uint64_t pause_ms =
 		    subscriber_backoff_ms(subscriber, RETRY_SINK_MS, subscriber->sink_failures++, RETRY_SINK_MS_MAX);
 		subscriber_close_all(subscriber, FEED_REASON_SINK, now_ms + pause_ms);
@@ -472,6 +478,12 @@ void subscriber_set_subject(struct subscriber *subscriber, const struct feed_sub
 	subscriber_close_all(subscriber, FEED_REASON_NEW_SUBJECT, now_ms);
 }
 
+void subscriber_restart(struct subscriber *subscriber, uint64_t id, uint64_t now_ms)
+{
+	subscriber->options.self.id = id;
+	subscriber_close_all(subscriber, FEED_REASON_NONE, now_ms);
+}
+
 void subscriber_enable(struct subscriber *subscriber, size_t spare)
 {
 	subscriber->candidates[spare].is_disabled = false;
@@ -491,12 +503,15 @@ struct subscriber_view subscriber_view(const struct subscriber *subscriber)
 	struct subscriber_view view = {
 	    .status.attachments = subscriber->attachments, .uplink.is_cut_off = true, .age = subscriber->age};
 	const struct candidate *followed = subscriber->followed;
+	view.status.id = subscriber->options.self.id;
 	if (followed != NULL) {
+		view.is_stale = candidate_is_stale(followed);
 		view.status.is_attached = true;
+		view.status.is_responding = subscriber->search != SEARCH_URGENT;
 		view.status.upstream = followed->peer;
 		view.status.upstream_revision = followed->pulse.revision;
 		view.uplink = followed->pulse.uplink;
-		view.uplink.is_cut_off |= subscriber->search == SEARCH_URGENT;
+		view.uplink.is_cut_off |= subscriber->search == SEARCH_URGENT || subscriber->drops_pieces;
 		return view;
 	}
 	const struct feed_explanation *worst = feed_explain(FEED_REASON_NONE);

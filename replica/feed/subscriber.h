@@ -50,6 +50,8 @@ void subscriber_receive(struct subscriber *subscriber, size_t upstream, const st
 void subscriber_closed(struct subscriber *subscriber, size_t upstream, enum feed_reason reason, uint64_t now_ms);
 /* Ends all connections if it is another subject than before. */
 void subscriber_set_subject(struct subscriber *subscriber, const struct feed_subject *subject, uint64_t now_ms);
+/* Ends all connections, and uses this id from now on. */
+void subscriber_restart(struct subscriber *subscriber, uint64_t id, uint64_t now_ms);
 /* Disabling a spare upstream ends its connection, and forgets what was known about it. */
 void subscriber_enable(struct subscriber *subscriber, size_t spare);
 void subscriber_disable(struct subscriber *subscriber, size_t spare);
@@ -61,6 +63,7 @@ uint64_t subscriber_step(struct subscriber *subscriber, uint64_t now_ms);
 struct subscriber_view {
 	struct feed_client_status status;
 	struct feed_uplink uplink;
+	bool is_stale;       /* the upstream that it follows */
 	struct feed_age age; /* of the sink; the ages in the other two are not set */
 };
 struct subscriber_view subscriber_view(const struct subscriber *subscriber);

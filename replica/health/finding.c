@@ -65,6 +65,7 @@ enum finding_kind {
 	FINDING_OBSERVERS_NO_PROFILE,
 	FINDING_OBSERVERS_AHEAD,
 	FINDING_OBSERVERS_UNSERVED,
+	FINDING_OBSERVERS_CLONED,
 	FINDING_OBSERVERS_UNCOUNTED,
 	FINDING_KINDS,
 };
@@ -150,8 +151,9 @@ static const struct {
                             "upgrade the kernel, or use 'etcfs sync' instead of the mount on that machine"},
     [FINDING_OBSERVERS_GONE] =
         {"observers_gone",
-         "start etcfsd on those machines; if it is already running, run 'etcfs health' there to check for a revoked or "
-         "expired certificate or a full disk; for a retired machine, run 'etcfs rollout --forget PROFILE/NAME'"},
+         "start etcfsd on those machines if it is stopped; if it is running, run 'etcfs health' there to see why it "
+         "cannot connect (for example, a revoked or expired certificate); to remove retired machines, run 'etcfs "
+         "rollout --forget PROFILE/NAME', where NAME can be a pattern"},
     [FINDING_OBSERVERS_BEHIND] =
         {"observers_behind",
          "check their network, their disks, and the upstream that 'etcfs status' shows on each of them"},
@@ -166,6 +168,9 @@ static const struct {
                                  "if the cluster lost its data, restore a backup; otherwise, on each of those "
                                  "machines, stop etcfsd, empty its data directory, and start it again"},
     [FINDING_OBSERVERS_UNSERVED] = {"observers_unserved", "run 'etcfs status' on them to see the cause and what to do"},
+    [FINDING_OBSERVERS_CLONED] = {"observers_cloned",
+                                  "upgrade etcfs on the clones and their relays, or give each clone its own name or an "
+                                  "empty data directory"},
     [FINDING_OBSERVERS_UNCOUNTED] = {"observers_uncounted", "lower observer-ttl or run fewer observers; if an observer "
                                                             "keeps reporting under new names, revoke its certificate"},
 };
@@ -605,6 +610,7 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 	    [CENSUS_CRL_MISSING] = {FINDING_CRL_MISSING, "not confirmed the latest revocation list"},
 	    [CENSUS_CRL_UNPUBLISHED] = {FINDING_CRL_UNPUBLISHED,
 	                                "revocations that are missing from the cluster's list"},
+	    [CENSUS_CLONED] = {FINDING_OBSERVERS_CLONED, "a clone that runs with the same name and data directory"},
 	};
 	const char *name = arena_format(diagnosis->arena, "%s@%s", group->profile, group->zone);
 	const char *zone = group->zone[0] != '\0' ? arena_format(diagnosis->arena, " in zone %s", group->zone) : "";

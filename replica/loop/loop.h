@@ -86,6 +86,8 @@ struct loop_world {
 	/* Leader: why this member (0: a new one) could not be kept from changing something, with the remedy. NULL: it
 	 * can be. May use the arena. */
 	const char *(*unheld)(void *argument, uint64_t member, struct arena *arena);
+	/* Leader: as in struct roster_member. The function may be NULL. */
+	bool (*lacks_census)(void *argument, uint64_t member);
 	/* Leader of an empty log: the command that takes the place of its no-op. Taken. NULL: there is none. */
 	struct blob *(*first_command)(void *argument);
 	/* Leader: as kv_leases(), from the applied state. */

@@ -220,6 +220,8 @@ static enum err loop_roster(struct loop *loop, struct arena *arena, struct roste
 		for (size_t j = 0; j < peer_count; j++)
 			if (peers[j].id == id)
 				roster_see(&members[i], &peers[j], loop, status.last_index);
+		if (members[i].known.replaces != 0 && members[i].heard && loop->world.lacks_census != NULL)
+			members[i].lacks_census = loop->world.lacks_census(loop->world.argument, id);
 	}
 	*ret_roster = (struct roster){.members = members, .count = config->count, .voters_max = loop->voters_max};
 	return ERR_OK;

@@ -150,7 +150,8 @@ static bool roster_next_replacement(const struct roster *roster, struct roster_s
 	char why[ROSTER_WHY_BYTES];
 	for (size_t i = 0; i < roster->count; i++) {
 		const struct roster_member *member = &roster->members[i];
-		if (member->known.replaces == 0 || member->voter || !roster_member_is_ready(member))
+		if (member->known.replaces == 0 || member->voter || member->lacks_census ||
+		    !roster_member_is_ready(member))
 			continue;
 		roster_replace(roster, member, step);
 		if (roster_is_safe(roster, step, why))

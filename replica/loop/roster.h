@@ -42,7 +42,8 @@ struct roster_member {
 	/* It is fetching a snapshot. Until the snapshot is installed, it acknowledges nothing, and does not vote if its
 	 * log is damaged. */
 	bool fetches;
-	uint64_t lag; /* entries that it may lack; UINT64_MAX: unknown in this term */
+	bool lacks_census; /* it replaces a member, but has not received the list of observers yet */
+	uint64_t lag;      /* entries that it may lack; UINT64_MAX: unknown in this term */
 };
 
 struct roster {

@@ -121,8 +121,9 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	report.round_trip_ns = report_round_trip_ns(status, report.heard_ns);
 	const Peer__Census *census = status->census;
 	if (census != NULL) {
-		report.census =
-		    (struct report_census){census->records, census->ttl_ms, census->serves, "", census->port};
+		report.census = (struct report_census){census->records,       census->ttl_ms,  census->serves,
+		                                       census->keeps_missing, census->is_heir, "",
+		                                       census->port};
 		snprintf(report.census.host, sizeof report.census.host, "%s", census->host != NULL ? census->host : "");
 	}
 	if (status->vitals != NULL)

@@ -28,7 +28,7 @@ enum {
 	EACH(has_doubtful_options) EACH(held_files) EACH(failed_checks) EACH(failed_reloads) \
 	EACH(sync_is_stopped) EACH(sync_behind_s) EACH(paused_paths) EACH(kept_files) \
 	EACH(has_old_kernel) EACH(events_fail) EACH(lacks_file_handles) EACH(has_hidden_writers) \
-	EACH(unleased_ms) EACH(crl_revision) EACH(crl_is_unpublished)
+	EACH(unleased_ms) EACH(crl_revision) EACH(crl_is_unpublished) EACH(synced_paths)
 // clang-format on
 
 struct report_mark {
@@ -67,7 +67,7 @@ struct report {
 	struct report_census {
 		size_t records;
 		int64_t ttl_ms; /* 0: its program is older */
-		bool serves;
+		bool serves, keeps_missing, is_heir;
 		char host[ADDRESS_HOST_BYTES_MAX + 1]; /* as in Peer__Census */
 		unsigned port;                         /* 0: it serves no observers, or its program is older */
 	} census;

@@ -14,6 +14,8 @@
 
 enum {
 	OBSERVER_NOTE_MS = 60000,
+	OBSERVER_RETRY_MS = 10 * 60 * 1000, /* with a full disk: the profile may have become smaller */
+	OBSERVER_SIGN_OFF_MS = 1500,    /* a report gets no reply, so the upstream must still respond this much later */
 	OBSERVER_ROOM_BYTES = 16 << 20, /* for the next file of the store's log, and a flush */
 	OBSERVER_COPIES = 3, /* of a piece on the disk: in that log, in a table, and while this is rewritten */
 };
@@ -37,20 +39,37 @@ static bool observer_has_room(struct replica *replica, size_t piece_bytes)
 	uint64_t room = file_room(replica->options.data_directory);
 	uint64_t needed = OBSERVER_ROOM_BYTES + OBSERVER_COPIES * bytes + replica->options.memory_bytes;
 	bool has_room = room >= needed;
-	if (!has_room)
-		log_warn("disk_full",
-		         "path=%s free_bytes=%" PRIu64
-		         " remedy=\"free up enough space on this disk for the profile's files, plus %" PRIu64
-		         " MiB; no data has been lost\"",
-		         replica->options.data_directory, room, (needed >> 20) + 1);
 	atomic_store(&replica->disk_full, !has_room);
-	return has_room;
+	if (has_room)
+		return true;
+	log_warn("disk_full",
+	         "path=%s free_bytes=%" PRIu64
+	         " remedy=\"free up enough space on this disk for the profile's files, plus %" PRIu64
+	         " MiB; no data has been lost\"",
+	         replica->options.data_directory, room, (needed >> 20) + 1);
+	/* Dropping an unfinished snapshot frees space, but the same snapshot would only fill it again. */
+	mirror_forget_transfer(replica->observer->mirror);
+	room = file_room(replica->options.data_directory);
+	replica->observer->retry_bytes = room < needed ? needed : room + OBSERVER_ROOM_BYTES;
+	replica->observer->retry_ms = clock_steady_ms() + OBSERVER_RETRY_MS;
+	return false;
+}
+
+static void observer_review_room(struct replica *replica)
+{
+	struct observer *observer = replica->observer;
+	if (observer->retry_ms == 0 || (clock_steady_ms() < observer->retry_ms &&
+	                                file_room(replica->options.data_directory) < observer->retry_bytes))
+		return;
+	observer->retry_ms = 0;
+	feed_client_reconnect(replica->upstream->client, observer->id);
 }
 
 static enum err observer_take(void *argument, struct bytes piece)
 {
 	struct replica *replica = argument;
-	if (!observer_has_room(replica, piece.size))
+	if (replica->options.feed.signs_off || replica->observer->retry_ms != 0 ||
+	    !observer_has_room(replica, piece.size))
 		return ERR_NO_SPACE;
 	enum err err = mirror_take(replica->observer->mirror, piece);
 	if (err == ERR_PROTOCOL)
@@ -72,6 +91,9 @@ static void observer_detached(void *argument)
 static void observer_attached(void *argument, const struct feed_peer *upstream)
 {
 	struct replica *replica = argument;
+	replica->observer->attached_ms = clock_steady_ms();
+	if (replica->observer->run_ns == 0)
+		replica->observer->run_ns = clock_steady_ns();
 	replica->observer->reported_ms = 0;
 	observer_report(replica);
 	replica->observer->reported_ms = 0; /* the next tick reports again, when it has caught up */
@@ -85,6 +107,8 @@ static void observer_heard(void *argument, const struct feed_notice *notice)
 		counting_heard_question(replica, notice->body);
 	if (notice->topic == FEED_TOPIC_VOTERS)
 		observer_heard_voters(replica, notice->body);
+	if (notice->topic == FEED_TOPIC_DISPLACED)
+		observer_heard_displaced(replica, notice->body);
 	if (notice->topic != FEED_TOPIC_WRITING)
 		return;
 	if (replica->upstream->server != NULL)
@@ -112,6 +136,10 @@ static void observer_tick(void *argument)
 	upstream_look_at_certificate(replica, now_ns);
 	if (noted_ms == 0 || now_ns / CLOCK_NS_PER_MS >= noted_ms + OBSERVER_NOTE_MS)
 		observer_note_time(replica);
+	if (feed_client_status(replica->upstream->client).is_responding &&
+	    now_ns / CLOCK_NS_PER_MS >= replica->observer->attached_ms + OBSERVER_SIGN_OFF_MS)
+		atomic_store(&replica->observer->has_signed_off, replica->options.feed.signs_off);
+	observer_review_room(replica);
 	observer_use_voters(replica);
 	replica_health_tell(replica, now_ns);
 	observer_report(replica);
@@ -156,7 +184,8 @@ static enum err observer_open(struct replica *replica)
 	TRY(err == ERR_NOT_FOUND ? observer_file_create(options->data_directory, &file) : err);
 	TRY(observer_open_store(replica));
 	replica->identity = (struct identity){.member = file.id, .name = options->name};
-	replica->opened_ns = clock_steady_ns();
+	replica->opened_ns = replica->observer->run_ns = clock_steady_ns();
+	replica->observer->id = file.id;
 	replica->pending = pending_new(file.id);
 	replica->observer->mirror = mirror_open(replica->store);
 	atomic_store(&replica->cluster, mirror_position(replica->observer->mirror).cluster);
@@ -258,6 +287,7 @@ static void observer_describe(struct replica *replica, struct kv_view *view, str
 	    .profile = arena_format(arena, "%s", self.subject.profile),
 	    .zone = arena_format(arena, "%s", self.zone),
 	    .is_relay = self.subject.is_relay,
+	    .tag = census_tag(feed.id),
 	    .paths = profile.paths,
 	    .path_count = profile.path_count,
 	    .upstream = feed.is_attached ? arena_format(arena, "%s", feed.upstream.name) : NULL,

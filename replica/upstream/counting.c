@@ -89,6 +89,33 @@ void counting_send_news(struct replica *replica)
 	}
 }
 
+void counting_pass_displaced(struct replica *replica, struct bytes runs)
+{
+	if (replica->upstream->server != NULL)
+		feed_server_notify(replica->upstream->server,
+		                   &(struct feed_notice){.topic = FEED_TOPIC_DISPLACED, .body = runs});
+}
+
+/* Each voter gets all reports, and finds these runs itself. A learner knows only its own observers. */
+void counting_send_displaced(struct replica *replica)
+{
+	AUTO_ARENA struct arena arena = {0};
+	uint64_t runs[CENSUS_DISPLACED_MAX];
+	counting_lock(&replica->upstream->counting);
+	size_t count = census_take_displaced(replica->upstream->counting.table, runs);
+	counting_unlock(&replica->upstream->counting);
+	if (count == 0)
+		return;
+	struct bytes body = feed_runs_encode(runs, count, &arena);
+	counting_pass_displaced(replica, body);
+	if (replica_is_observer(replica))
+		return;
+	const struct counting_peers peers = counting_peers(replica);
+	for (size_t at = 0; at < peers.upstream_count; at++)
+		if (!replica_is_voter(replica, peers.upstreams[at]))
+			counting_send(replica, peers.upstreams[at], REPLICA_TOPIC_DISPLACED, body);
+}
+
 static struct census_key counting_key(const struct feed_peer *observer)
 {
 	return (struct census_key){observer->subject.profile, observer->name, observer->id};
@@ -170,7 +197,7 @@ void counting_heard_below(struct replica *replica, const struct feed_peer *sende
 	bool is_urgent = false;
 	for (struct census_report report; census_report_decode(&cursor, &arena, &report);) {
 		bool is_own = report.key.profile[0] == '\0';
-		report.is_forgotten = false; /* only members forget */
+		report.is_forgotten = false; /* only members forget, unless the observer signs off */
 		if (is_own)
 			counting_stamp(replica, sender, &report);
 		if (counting_vouch(replica, sender, &covered, &report.key) ||
@@ -238,5 +265,6 @@ void counting_tick(struct replica *replica)
 	census_expire(counting->table);
 	counting_unlock(counting);
 	counting_send_news(replica);
+	counting_send_displaced(replica);
 	counting_send_answers(replica);
 }

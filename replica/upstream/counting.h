@@ -24,13 +24,15 @@
 #include "replica/replica.h"
 
 struct counting {
-	pthread_mutex_t mutex; /* protects the next seven; a leaf */
+	pthread_mutex_t mutex; /* protects the next nine; a leaf */
 	struct census *table;
 	struct polls polls;
 	struct buffer groups;  /* of the table, or from a voter */
 	struct buffer answers; /* on their way to one collector */
 	uint64_t collector;
 	int64_t answered_ms, complained_ms;
+	uint64_t heir; /* see counting_is_awaited() */
+	int64_t heir_until_ms;
 
 	/* Used by the keeper alone, or on an observer by the feed's thread: */
 	int64_t summed_ms, saved_ms, repeated_ms;
@@ -57,6 +59,10 @@ void counting_send_news(struct replica *replica);
 bool counting_send_batch(struct replica *replica, struct bytes batch);
 /* See census_set_crl(). ON_ANY_THREAD */
 void counting_set_crl(struct replica *replica, int64_t revision);
+/* Sends the runs of census_take_displaced() down the tree. Call it in each round. */
+void counting_send_displaced(struct replica *replica);
+/* Passes such runs, from a voter or the upstream, on to this node's observers. ON_ANY_THREAD */
+void counting_pass_displaced(struct replica *replica, struct bytes runs);
 /* By its options. */
 int64_t counting_ttl_ms(const struct replica *replica);
 /* Completes the key of a record that this node has sent. False: it may not speak for that observer. `covered` remembers
@@ -67,13 +73,18 @@ bool counting_vouch(struct replica *replica, const struct feed_peer *sender, str
 /* ---- counting_members.c: between members, and on their disks ---- */
 /* The other members that take part, by their recent reports. */
 struct counting_peers {
-	uint64_t voters[LIMIT_MEMBERS], upstreams[LIMIT_MEMBERS];
+	uint64_t voters[LIMIT_MEMBERS]; /* and learners that are replacing a member */
+	uint64_t upstreams[LIMIT_MEMBERS];
 	size_t voter_count, upstream_count;
 	size_t records_min, records_max; /* in the tables of these voters */
 	uint64_t source;                 /* the voter that a learner asks; 0: this node uses its own table */
 	int64_t ttl_ms;                  /* the shortest one of these voters and this node */
+	bool keeps_missing;              /* this node is one of them, and they all have the default time to live */
 };
 struct counting_peers counting_peers(struct replica *replica);
+/* For loop_world.lacks_census. The census is not in the log, so a replacement waits a moment to receive it: the member
+ * that it replaces may be the only one that has it. */
+bool counting_is_awaited(void *argument, uint64_t member);
 /* The message may be lost. */
 void counting_send(struct replica *replica, uint64_t member, enum replica_topic topic, struct bytes body);
 void counting_heard_member(struct replica *replica, const struct replica_inquiry *inquiry);

@@ -15,14 +15,22 @@ enum {
 	COUNTING_PAUSE_MS = 1000,
 	COUNTING_RECORDS_PER_MS = 2,
 	COUNTING_REFRESH_MS = 60000, /* and at most so long */
+	COUNTING_HEIR_MS = 5000,     /* the longest delay of a replacement */
 	COUNTING_FILE_BYTES_MAX = 64 << 20,
 	COUNTING_FILE_MODE = 0600,
 };
 
+static bool counting_is_heir(struct replica *replica)
+{
+	return replica->options.replace != NULL && !replica_is_reader(replica, replica->identity.member);
+}
+
 struct counting_peers counting_peers(struct replica *replica)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct counting_peers peers = {.records_min = SIZE_MAX, .ttl_ms = counting_ttl_ms(replica)};
+	struct counting_peers peers = {.records_min = SIZE_MAX,
+	                               .ttl_ms = counting_ttl_ms(replica),
+	                               .keeps_missing = replica->options.feed.forget_s == 0};
 	struct report *reports;
 	size_t count = reports_all(replica->reports, &arena, &reports);
 	for (size_t at = 0; at < count && at < LIMIT_MEMBERS; at++) {
@@ -31,17 +39,23 @@ struct counting_peers counting_peers(struct replica *replica)
 			continue;
 		if (one->census.serves)
 			peers.upstreams[peers.upstream_count++] = one->member;
-		if (!replica_is_voter(replica, one->member))
+		bool is_voter = replica_is_voter(replica, one->member);
+		if (!is_voter && !one->census.is_heir)
 			continue;
 		peers.voters[peers.voter_count++] = one->member;
 		peers.records_min = one->census.records < peers.records_min ? one->census.records : peers.records_min;
-		peers.records_max = one->census.records > peers.records_max ? one->census.records : peers.records_max;
 		peers.ttl_ms = one->census.ttl_ms < peers.ttl_ms ? one->census.ttl_ms : peers.ttl_ms;
+		peers.keeps_missing &= one->census.keeps_missing;
+		if (!is_voter)
+			continue;
+		peers.records_max = one->census.records > peers.records_max ? one->census.records : peers.records_max;
 		if (peers.source == 0 || one->member == atomic_load(&replica->shown.leader))
 			peers.source = one->member;
 	}
 	if (replica_is_voter(replica, replica->identity.member))
 		peers.source = 0;
+	else if (!counting_is_heir(replica))
+		peers.keeps_missing = false;
 	return peers;
 }
 
@@ -53,12 +67,31 @@ static size_t counting_records(struct counting *counting)
 	return stats.records;
 }
 
+bool counting_is_awaited(void *argument, uint64_t member)
+{
+	struct replica *replica = argument;
+	struct counting *counting = &replica->upstream->counting;
+	struct report report = {0};
+	bool has_reported = reports_find(replica->reports, member, &report);
+	int64_t now_ms = counting_lock(counting);
+	if (member != counting->heir && now_ms >= counting->heir_until_ms + COUNTING_HEIR_MS) {
+		counting->heir = member;
+		counting->heir_until_ms = now_ms + COUNTING_HEIR_MS;
+	}
+	bool may_wait =
+	    now_ms < counting->heir_until_ms && report.census.records < census_stats(counting->table).records;
+	counting_unlock(counting);
+	return may_wait && (!has_reported || report.census.is_heir);
+}
+
 Peer__Census *counting_pack(struct replica *replica, struct arena *arena)
 {
 	Peer__Census *message = arena_take(arena, sizeof *message);
 	*message = (Peer__Census){.base = PROTO_BASE(peer__census),
 	                          .records = (uint32_t)counting_records(&replica->upstream->counting),
 	                          .ttl_ms = counting_ttl_ms(replica),
+	                          .keeps_missing = replica->options.feed.forget_s == 0,
+	                          .is_heir = counting_is_heir(replica),
 	                          .serves = replica->upstream->server != NULL};
 	upstream_pack_address(replica, message);
 	return message;
@@ -141,6 +174,8 @@ void counting_heard_member(struct replica *replica, const struct replica_inquiry
 		counting_heard_question(replica, inquiry->body);
 	else if (topic == REPLICA_TOPIC_ANSWERS)
 		counting_heard_answers(replica, NULL, inquiry->body);
+	else if (topic == REPLICA_TOPIC_DISPLACED)
+		counting_pass_displaced(replica, inquiry->body);
 }
 
 /* ---- the file: the wall clock in milliseconds, the reports with their size, and their checksum ---- */
@@ -205,6 +240,7 @@ static void counting_sum(struct replica *replica, const struct counting_peers *p
 	bool asks = peers->source != 0 && peers->records_max != 0;
 	counting->summed_ms = counting_lock(counting);
 	census_set_ttl(counting->table, peers->ttl_ms);
+	census_set_keeps_missing(counting->table, peers->keeps_missing);
 	census_expire(counting->table);
 	polls_expire(&counting->polls, counting->summed_ms);
 	counting->summed_generation = census_stats(counting->table).generation;
@@ -247,5 +283,6 @@ void counting_review(struct replica *replica)
 		counting_preserve(replica, &peers, now_ms);
 	}
 	counting_send_news(replica);
+	counting_send_displaced(replica);
 	counting_send_answers(replica);
 }

@@ -2,6 +2,8 @@
 /* Pages of observers, and the questions and answers of rollouts: see replica/upstream/counting.h. */
 #include "replica/upstream/upstream.h"
 
+#include <fnmatch.h>
+
 #include "base/check.h"
 #include "base/random.h"
 #include "store/object/profile.h"
@@ -159,19 +161,30 @@ static bool listing_choose(struct listing *listing, struct replica *replica, con
 	return is_known;
 }
 
-static bool listing_wants(const struct listing *listing, const struct census_report *report)
+/* A name may contain characters that are special in a pattern. */
+static bool listing_matches(const struct listing *listing, const struct census_report *report)
 {
 	AUTO_ARENA struct arena arena = {0};
+	const char *pattern = arena_dup_string(&arena, listing->forget);
+	const char *name = arena_format(&arena, "%s/%s", report->key.profile, report->key.name);
+	if (strcmp(pattern, name) == 0)
+		return true;
+	if (strchr(pattern, '@') != NULL)
+		name = arena_format(&arena, "%s@%s", name, report->address);
+	return fnmatch(pattern, name, 0) == 0;
+}
+
+static bool listing_wants(const struct listing *listing, const struct census_report *report)
+{
 	const struct census_key *key = &report->key;
 	if (report->is_forgotten)
 		return false;
 	if (listing->forget.size != 0)
-		return bytes_equal(listing->forget,
-		                   bytes_of_string(arena_format(&arena, "%s/%s", key->profile, key->name)));
+		return listing_matches(listing, report);
 	return listing->poll == NULL || map_find(&listing->profiles, listing_hash(listing, key->profile)) != NULL;
 }
 
-/* The ids stay here: with one, a machine of the same profile could speak for its owner. */
+/* Only the tags leave this node: with a whole id, a machine of the same profile could speak for its owner. */
 static void listing_fill(struct listing *listing, uint64_t after)
 {
 	struct census_walk walk;
@@ -186,7 +199,7 @@ static void listing_fill(struct listing *listing, uint64_t after)
 			census_forget(listing->table, &report.key);
 		if (listing->poll != NULL)
 			report.answer = poll_answer(listing->poll, census_hash(listing->table, &report.key));
-		report.key.id = 0;
+		report.key.id = (uint64_t)census_tag(report.key.id) << 32;
 		census_report_encode(&report, &listing->reports);
 		listing->head.next = listing->reports.size >= CENSUS_BATCH_BYTES ? walk.place : 0;
 	}

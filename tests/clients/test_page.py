@@ -54,7 +54,7 @@ def texts(page, tag):
 
 
 def members_of(node):
-    """By name: state, role, lag, version."""
+    """By name: state, role, lag, sync, version."""
     rows = [texts(row, "td") for row in re.findall(r"<tr class.*", page_of(node))]
     return {name.removesuffix(" this node"): rest for name, *rest in rows}
 

@@ -12,6 +12,7 @@ Observers and relays are Nodes called o1, r2, ... They are in cluster.observers,
 """
 
 import contextlib
+import shlex
 import shutil
 
 from lib.cluster import READY_SECONDS, STEADY_ELECTION_TIMEOUT, Node, Ports, SteadyCluster
@@ -116,6 +117,12 @@ class ObservedCluster(SteadyCluster):
         self._listen(node, node.peer_port)
         node.options.update(options)
         return node.ensure_running() if starts else node
+
+    @staticmethod
+    def sign_off(node, status=0):
+        """Does what a machine with systemd does when it is powered off."""
+        node.ensure_stopped()
+        return sh(shlex.join(node.command(sign_off=True)), status=status)
 
     def settle(self, *observers, seconds=READY_SECONDS):
         """Waits until these observers, or all that run, have the members' present revision."""

@@ -118,6 +118,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/observers/test_census_long.py \
 	tests/mount/observers/test_growth.py \
 	tests/mount/observers/test_published_crl_long.py \
+	tests/mount/observers/test_life_cycle.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
 	tests/mount/files/test_tree.py \

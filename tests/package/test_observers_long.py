@@ -102,6 +102,25 @@ def upgrades_keep_the_stream_and_the_open_files(site):
     expect(log.read_text() == "kept\n", f"the file was still open: {log.read_text()}")
 
 
+@after(upgrades_keep_the_stream_and_the_open_files)
+def an_ephemeral_observer_signs_off_only_at_power_off(site):
+    machine = site[2]
+
+    def is_listed():
+        return " web " in site[1].run("etcfs status --observers")
+    machine.run("echo 'ephemeral = true' >>/etc/etcfsd.conf && systemctl restart etcfsd")
+    expect("ssh.service" in machine.run("systemctl show --property Before etcfs-sign-off"), "sshd stops first")
+    machine.run("systemctl stop etcfsd && systemctl restart etcfs-sign-off")
+    expect(is_listed(), "stopping the daemon is no sign-off")
+    machine.run("systemctl start etcfsd")
+    machine.stop("reboot")
+    expect(is_listed(), "a reboot is no sign-off")
+    machine.boot()
+    machine.stop()
+    expect(not is_listed(), "it has signed off")
+    site[1].run("etcfs rollout --wait /nginx")
+
+
 @after(a_member_has_the_files_of_its_etc)
 def an_observer_mounts_all_of_etc(site):
     machine = site[3]
@@ -152,7 +171,8 @@ def without_passwd_in_its_profile_it_boots_with_its_own_etc(site):
 if __name__ == "__main__":
     cases = (a_member_has_the_files_of_its_etc, the_unit_has_descriptors_for_the_most_observers,
              the_services_of_an_observer_follow_their_files, an_observer_boots_and_serves_without_an_upstream,
-             upgrades_keep_the_stream_and_the_open_files, an_observer_mounts_all_of_etc,
-             an_empty_etc_comes_back_with_its_path, without_passwd_in_its_profile_it_boots_with_its_own_etc)
+             upgrades_keep_the_stream_and_the_open_files, an_ephemeral_observer_signs_off_only_at_power_off,
+             an_observer_mounts_all_of_etc, an_empty_etc_comes_back_with_its_path,
+             without_passwd_in_its_profile_it_boots_with_its_own_etc)
     run_groups(*(Group(partial(Packages, suite), *cases, label=suite) for suite in SUITES), seconds=PATIENCE,
                needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"], prepare=need_control_groups)

@@ -373,5 +373,21 @@ def only_sound_plans_of_root_count(cluster):
               ARRIVAL_SECONDS, "the plan names the machine")
 
 
+def a_stage_takes_one_of_two_observers_with_the_same_name(cluster):
+    cluster.add_profile("alike", "/app")
+    observers = [cluster.add_observer("alike", name="localhost") for _ in range(2)]
+    with _syncing(cluster, observers, "--stages 1,ask,all") as machines:
+        save(cluster[1] / "app/main", "1")
+        expect(len(_wait_state(cluster, "approval")["plan"]["machines"]) == 1, "one machine is named")
+        _rollout(cluster, "--timeout 1s /app", status=1)
+        expect(sorted(_texts(machines)) == ["0", "1"], "only that machine has the change")
+        save(cluster[1] / "app/main", "bad")
+        said = _rollout(cluster, "--wait /app", status=1)
+        expect(re.search(r"failed on alike/localhost@127.0.0.1: .*check.*\n  \| /etc/app/main:bad", said), said)
+    cluster[1].etcfs("profile", "remove", "alike")
+    for observer in observers:
+        observer.ensure_stopped()
+
+
 if __name__ == "__main__":
-    run(_Site(3), *cases_in(sys.modules[__name__]))
+    run(_Site(3), *cases_in(sys.modules[__name__]), exhaustive=[a_stage_takes_one_of_two_observers_with_the_same_name])

@@ -157,6 +157,31 @@ static void voters_come_first_and_then_members_in_trouble(void **state)
 	after(after(after(rest, ">n2<"), " reachable</td><td>read-only<"), ">n10<");
 }
 
+static void each_member_has_its_sync_state(void **state)
+{
+	struct world *world = *state;
+	world->status.member_count = 4;
+	world->members[0].vitals = (struct replica_vitals){.synced_paths = 1};
+	world->members[1].vitals = (struct replica_vitals){.synced_paths = 1, .held_files = 2, .paused_paths = 1};
+	world->members[3].vitals = world->members[0].vitals;
+	world->members[3].reachable = false;
+	const char *rest = after(after(page_of(world), "'sync'>in sync<"), " files on hold, paused<");
+	assert_int_equal(count_of(rest, "'sync'>–<"), 2);
+}
+
+static void the_last_backup_and_the_next_expiry_are_shown(void **state)
+{
+	struct world *world = *state;
+	int64_t now_s = NOW_NS / CLOCK_NS_PER_S;
+	assert_int_equal(count_of(after(page_of(world), "Last backup</h2><p>none reported"), "certificate"), 0);
+	world->findings.backup_s = now_s - 600;
+	world->findings.first_expiry_s = now_s + INT64_C(20) * 24 * 3600;
+	world->findings.first_to_expire = "<n2>";
+	after(after(page_of(world), "<p>10 min ago<"), "n2&#62;</bdi>: expires in 20 days (");
+	world->findings.first_expiry_s = now_s - 600;
+	after(page_of(world), ": expired 10 min ago (");
+}
+
 static void the_quota_is_a_share_or_no_limit(void **state)
 {
 	struct world *world = *state;
@@ -219,6 +244,8 @@ int main(void)
 	    TEST(the_largest_cluster_with_the_longest_texts_fits),
 	    TEST(a_page_that_does_not_fit_is_an_error),
 	    TEST(voters_come_first_and_then_members_in_trouble),
+	    TEST(each_member_has_its_sync_state),
+	    TEST(the_last_backup_and_the_next_expiry_are_shown),
 	    TEST(the_quota_is_a_share_or_no_limit),
 	    TEST(bars_have_their_place_and_a_round_scale),
 	    TEST(minutes_without_a_measurement_are_hatched),

@@ -135,6 +135,123 @@ static void only_a_later_start_at_the_same_address_replaces_a_machine(void **sta
 	table_free(table);
 }
 
+static void the_restart_of_a_namesake_replaces_no_machine(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("web", 1), beside = report;
+	hear(table, report);
+	census_set_time(table, 1000);
+	beside.key.id++;
+	hear(table, beside);
+	census_set_time(table, 2000);
+	census_leave(table, &report.key, LINK);
+	census_set_time(table, CENSUS_REPORT_MS);
+	beside.run++;
+	hear(table, beside);
+	assert_string_equal(sums_at(table, CENSUS_REPORT_MS), "web 2-1 ");
+	table_free(table);
+}
+
+static void most_of_a_profile_stays_missing_until_it_returns(void **state)
+{
+	struct census *table = table_new(1), *successor = table_new(2);
+	struct census_report survivor = report_of("web", 0), temporary = report_of("web", 9);
+	int64_t late_ms = CENSUS_SILENCE_MS + TTL_MS;
+	census_set_keeps_missing(table, true);
+	census_set_keeps_missing(successor, true);
+	for (size_t at = 0; at < 3; at++)
+		hear(table, report_of("web", at));
+	temporary.flags = CENSUS_EPHEMERAL;
+	hear(table, temporary);
+	census_set_time(table, late_ms);
+	survivor.sequence++;
+	hear(table, survivor);
+	assert_string_equal(sums_at(table, late_ms), "web 3-2 ");
+	pass_news(table, successor);
+	assert_string_equal(sums_at(successor, 0), "web 3-2 ");
+	hear(table, temporary);
+	assert_string_equal(sums_at(table, late_ms), "web 4-2 ");
+	hear(table, report_of("web", 3));
+	assert_string_equal(sums_at(table, late_ms), "web 3-0 ");
+	census_set_keeps_missing(successor, false);
+	assert_string_equal(sums_at(successor, 0), "web 1-0 ");
+	census_free(successor);
+	table_free(table);
+}
+
+static void a_voter_that_was_away_does_not_bring_back_the_forgotten(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("web", 1);
+	census_set_keeps_missing(table, true);
+	hear(table, report);
+	census_set_time(table, CENSUS_SILENCE_MS);
+	census_forget(table, &report.key);
+	report.silent_ms = INT64_C(10) * TTL_MS;
+	assert_string_equal(sums_at(table, report.silent_ms), "");
+	assert_int_equal(census_merge(table, &report), CENSUS_IGNORED);
+	table_free(table);
+}
+
+static void a_sign_off_lasts_until_the_next_start(void **state)
+{
+	struct census *relay = table_new(1), *table = table_new(2);
+	struct census_report report = report_of("web", 1), leaving = report;
+	hear(table, report);
+	leaving.run++;
+	leaving.flags = CENSUS_EPHEMERAL | CENSUS_SIGNED_OFF;
+	hear(relay, leaving);
+	pass_news(relay, table);
+	report.silent_ms = 1;
+	assert_int_equal(hear(table, report), CENSUS_IGNORED);
+	assert_string_equal(sums_at(table, 10), "");
+	hear(table, report);
+	assert_string_equal(sums_at(table, 10), "web 1-0 ");
+	census_free(relay);
+	table_free(table);
+}
+
+static void of_two_running_clones_the_earlier_one_is_told(void **state)
+{
+	struct census *table = table_new(1), *voter = table_new(2);
+	struct census_report first = report_of("web", 1), second = first;
+	const struct census_group *group;
+	uint64_t runs[CENSUS_DISPLACED_MAX];
+	hear(table, first);
+	census_set_time(table, 1000);
+	second.run++;
+	hear(table, second);
+	pass_news(table, voter);
+	assert_true(census_take_displaced(table, runs) == 1 && runs[0] == first.run);
+	assert_true(groups_at(table, CENSUS_REPORT_MS, &group) == 1 && group->flagged[CENSUS_CLONED] == 0);
+	first.up_ms = CENSUS_REPORT_MS;
+	assert_int_equal(hear(table, first), CENSUS_IGNORED);
+	assert_true(census_take_displaced(table, runs) == 1 && runs[0] == first.run);
+	pass_news(table, voter);
+	assert_true(groups_at(voter, 0, &group) == 1 && group->flagged[CENSUS_CLONED] == 1);
+	census_free(voter);
+	table_free(table);
+}
+
+static void a_restart_at_another_address_is_no_clone(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("web", 1), restarted = report;
+	const struct census_group *group;
+	uint64_t runs[CENSUS_DISPLACED_MAX];
+	hear(table, report);
+	census_leave(table, &report.key, LINK);
+	census_set_time(table, 1000);
+	restarted.run++;
+	restarted.address = "10.0.0.2";
+	hear(table, restarted);
+	assert_int_equal(census_take_displaced(table, runs), 0);
+	report.up_ms = 900; /* its last report arrives late */
+	assert_int_equal(hear(table, report), CENSUS_IGNORED);
+	assert_true(groups_at(table, 1000, &group) == 1 && group->count == 1 && group->flagged[CENSUS_CLONED] == 0);
+	table_free(table);
+}
+
 static void a_talkative_observer_causes_no_more_messages(void **state)
 {
 	struct census *table = table_new(1), *voter = table_new(2);
@@ -225,6 +342,12 @@ int main(void)
 	    cmocka_unit_test(the_late_word_of_a_former_upstream_does_not_count),
 	    cmocka_unit_test(a_restart_begins_a_new_sequence),
 	    cmocka_unit_test(only_a_later_start_at_the_same_address_replaces_a_machine),
+	    cmocka_unit_test(the_restart_of_a_namesake_replaces_no_machine),
+	    cmocka_unit_test(most_of_a_profile_stays_missing_until_it_returns),
+	    cmocka_unit_test(a_voter_that_was_away_does_not_bring_back_the_forgotten),
+	    cmocka_unit_test(a_sign_off_lasts_until_the_next_start),
+	    cmocka_unit_test(of_two_running_clones_the_earlier_one_is_told),
+	    cmocka_unit_test(a_restart_at_another_address_is_no_clone),
 	    cmocka_unit_test(a_talkative_observer_causes_no_more_messages),
 	    cmocka_unit_test(a_full_table_refuses_only_the_largest_profile),
 	    cmocka_unit_test(many_zones_and_profiles_share_groups),
