@@ -70,6 +70,8 @@ static struct replica_options node_replica_options(const struct config *config)
 	    .quota_bytes = config->quota_bytes,
 	    .compaction = config->compaction,
 	    .compaction_retention = config->compaction_retention,
+	    .history_ms = config->history_ms,
+	    .history_bytes = config->history_bytes,
 	    .memory_bytes = config->memory_bytes,
 	    .snapshot_catchup_entries = config->snapshot_count,
 	    .has_plain_port = config->has_plain_port,

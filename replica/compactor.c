@@ -2,16 +2,29 @@
 #include "replica/compactor.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/log.h"
+
+enum { COMPACTOR_FULL_PARTS = 10 }; /* with less than this fraction of --history-bytes left, the size is the limit */
+
+static bool compactor_has_retention(const struct compactor *compactor)
+{
+	return compactor->kind != REPLICA_COMPACT_NEVER && compactor->retention != 0;
+}
+
+static bool compactor_keeps_files(const struct compactor *compactor, struct kv_view *view)
+{
+	return compactor->history_ms != 0 && kv_rules_version(view) >= KV_CLUSTER_KEPT;
+}
 
 static uint64_t compactor_step_ms(const struct compactor *compactor)
 {
 	if (compactor->kind == REPLICA_COMPACT_BY_REVISIONS)
 		return COMPACTOR_REVISIONS_MS;
-	uint64_t part_ms = compactor->retention / COMPACTOR_PARTS;
-	return part_ms < COMPACTOR_STEP_MS_MAX ? part_ms : COMPACTOR_STEP_MS_MAX;
+	uint64_t period_ms = compactor_has_retention(compactor) ? compactor->retention : compactor->history_ms;
+	return MIN(period_ms / COMPACTOR_PARTS, COMPACTOR_STEP_MS_MAX);
 }
 
 static bool compactor_is_due(uint64_t *last_ns, uint64_t now_ns, uint64_t step_ms)
@@ -22,51 +35,106 @@ static bool compactor_is_due(uint64_t *last_ns, uint64_t now_ns, uint64_t step_m
 	return true;
 }
 
-static int64_t compactor_by_time(const struct compactor *compactor, struct kv_view *view, int64_t wall_ns)
+static int64_t compactor_by_time(struct kv_view *view, int64_t wall_ns, uint64_t age_ms)
 {
 	int64_t revision = 0;
-	enum err err = kv_revision_at(view, wall_ns - (int64_t)(compactor->retention * CLOCK_NS_PER_MS), &revision);
+	enum err err = kv_revision_at(view, wall_ns - (int64_t)(age_ms * CLOCK_NS_PER_MS), &revision);
 	return err == ERR_OK ? revision : 0; /* nothing is that old, or an error was logged */
 }
 
-static int64_t compactor_by_revisions(const struct compactor *compactor, struct kv_view *view)
+static int64_t compactor_by_retention(const struct compactor *compactor, struct kv_view *view, int64_t wall_ns)
 {
 	int64_t revision = kv_view_revision(view);
+	if (!compactor_has_retention(compactor))
+		return 0;
+	if (compactor->kind == REPLICA_COMPACT_BY_TIME)
+		return compactor_by_time(view, wall_ns, compactor->retention);
 	return compactor->retention < (uint64_t)revision ? revision - (int64_t)compactor->retention : 0;
 }
 
-/* Estimates the size of the history from the files on disk. If it is too large, halves the part up to `last`. */
-static int64_t compactor_shortened(struct compactor *compactor, struct kv_view *view, int64_t last, uint64_t steady_ns)
+/* The end of the history that is only for files, as far as etcd's clients have lost it already. */
+static int64_t compactor_files_end(const struct compactor *compactor, struct kv_view *view)
+{
+	int64_t compacted = kv_view_etcd_compacted(view), expired = MAX(compactor->by_retention, compactor->by_quota);
+	return compactor_has_retention(compactor) ? MIN(expired, compacted) : compacted;
+}
+
+void compactor_review(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
+{
+	bool is_due = compactor_is_due(&compactor->looked_ns, steady_ns, compactor_step_ms(compactor));
+	/* The leader looks at other times. Observers must not wait for this member's next look to follow it. */
+	if (is_due || compactor->etcd_compacted != kv_view_etcd_compacted(view))
+		compactor->for_observers = MAX(compactor_by_retention(compactor, view, wall_ns), compactor->by_quota);
+	compactor->etcd_compacted = kv_view_etcd_compacted(view);
+	if (is_due) {
+		compactor->by_retention = compactor_by_retention(compactor, view, wall_ns);
+		compactor->by_age =
+		    compactor->history_ms != 0 ? compactor_by_time(view, wall_ns, compactor->history_ms) : 0;
+	}
+	if (compactor_keeps_files(compactor, view))
+		history_meter_step(&compactor->meter, view, compactor_files_end(compactor, view));
+}
+
+/* Estimates the size of the history from the files on disk. If it is too large, the older half expires. */
+static void compactor_shorten(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns)
 {
 	struct kv_stats stats;
-	if (compactor->quota_bytes == 0 || last <= kv_view_compacted(view) ||
+	bool keeps_files = compactor_keeps_files(compactor, view);
+	int64_t first = MAX(kv_view_compacted(view), keeps_files ? MAX(compactor_files_end(compactor, view), 0) : 0);
+	/* Without a retention, clients that compact must still be able to keep the disk from filling. */
+	int64_t last = compactor_has_retention(compactor) ? kv_view_revision(view) : kv_view_etcd_compacted(view);
+	if (compactor->quota_bytes == 0 || last <= first ||
 	    !compactor_is_due(&compactor->measured_ns, steady_ns, COMPACTOR_MEASURE_MS) ||
 	    kv_stats(view, &stats) != ERR_OK)
-		return 0;
+		return;
 	uint64_t most = stats.frame_bytes + (uint64_t)stats.value_bytes + COMPACTOR_QUOTAS * compactor->quota_bytes;
-	if (stats.disk_bytes <= most)
-		return 0;
-	int64_t first = kv_view_compacted(view) > 0 ? kv_view_compacted(view) : 0;
-	int64_t half = first + (last - first) / 2;
+	if (stats.disk_bytes <= most + (keeps_files ? compactor->meter.bytes_max : 0))
+		return;
+	compactor->by_quota = first + (last - first) / 2;
 	log_warn("history_shortened",
 	         "disk_bytes=%" PRIu64 " live_bytes=%" PRId64 " to=%" PRId64
 	         " reason=\"history takes more than %d times the quota\" remedy=\"none needed; "
 	         "a larger --quota-backend-bytes keeps more\"",
-	         stats.disk_bytes, stats.value_bytes, half, COMPACTOR_QUOTAS);
-	return half;
+	         stats.disk_bytes, stats.value_bytes, compactor->by_quota, COMPACTOR_QUOTAS);
 }
 
-int64_t compactor_target(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
+static struct compaction compactor_choose(const struct compactor *compactor, struct kv_view *view)
 {
-	int64_t target = 0;
-	bool has_retention = compactor->kind != REPLICA_COMPACT_NEVER && compactor->retention != 0;
-	if (has_retention && compactor_is_due(&compactor->looked_ns, steady_ns, compactor_step_ms(compactor)))
-		target = compactor->kind == REPLICA_COMPACT_BY_TIME ? compactor_by_time(compactor, view, wall_ns)
-		                                                    : compactor_by_revisions(compactor, view);
-	/* Without a retention, clients that compact must still be able to keep the disk from filling. */
-	int64_t last = has_retention ? kv_view_revision(view) : kv_view_etcd_compacted(view);
-	int64_t shortened = compactor_shortened(compactor, view, last, steady_ns);
-	if (shortened > target)
-		target = shortened;
-	return target > 1 && target > kv_view_compacted(view) ? target : 0;
+	int64_t revision = MAX(compactor->by_retention, compactor->by_quota);
+	if (compactor_keeps_files(compactor, view)) {
+		if (revision > MAX(kv_view_etcd_compacted(view), 1))
+			return (struct compaction){.revision = revision, .keeps_files = true};
+		revision = MIN(MAX(compactor->by_age, compactor->meter.excess), compactor_files_end(compactor, view));
+	}
+	return (struct compaction){.revision = revision > MAX(kv_view_compacted(view), 1) ? revision : 0};
+}
+
+struct compaction compactor_target(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns)
+{
+	compactor_shorten(compactor, view, steady_ns);
+	struct compaction next = compactor_choose(compactor, view);
+	if (next.revision == 0)
+		return next;
+	/* The last proposal may be under way, or an alarm may refuse it. Repeat it only after a while. */
+	if (next.revision != compactor->proposed.revision || next.keeps_files != compactor->proposed.keeps_files)
+		compactor->proposed_ns = 0;
+	compactor->proposed = next;
+	uint64_t pause_ms = MIN(compactor_step_ms(compactor), COMPACTOR_MEASURE_MS) ?: COMPACTOR_MEASURE_MS;
+	return compactor_is_due(&compactor->proposed_ns, steady_ns, pause_ms) ? next : (struct compaction){0};
+}
+
+enum replica_history_limit compactor_limit(const struct compactor *compactor, struct kv_view *view)
+{
+	const struct history_meter *meter = &compactor->meter;
+	bool is_longer = compactor->kind == REPLICA_COMPACT_BY_TIME ? compactor->history_ms > compactor->retention
+	                                                            : compactor->history_ms != 0;
+	if (!compactor_has_retention(compactor) && (!is_longer || kv_view_etcd_compacted(view) < 0))
+		return REPLICA_HISTORY_UNLIMITED;
+	if (!is_longer)
+		return REPLICA_HISTORY_RETENTION;
+	if (!compactor_keeps_files(compactor, view))
+		return REPLICA_HISTORY_VERSION;
+	bool was_cut = meter->excess > 1 && meter->excess >= kv_view_compacted(view);
+	bool is_full = meter->bytes > meter->bytes_max - meter->bytes_max / COMPACTOR_FULL_PARTS;
+	return was_cut || is_full ? REPLICA_HISTORY_SIZE : REPLICA_HISTORY_AGE;
 }

@@ -1,12 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides how much history a leader keeps: the revision up to which it compacts. The caller passes the time. The log of
- * changes has the time of each change, so the decision does not depend on how long this leader has led, or run.
+ * Decides how much history the cluster keeps. The caller passes the time. The log of changes has the time of each
+ * change, so the decision does not depend on how long this leader has led, or run.
+ *
+ *   compacted               expired                revision
+ *       |--- only for files ---|--- for everybody ---|
+ *         --history and           --auto-compaction-retention,
+ *         --history-bytes         or less at twice the quota
+ *
+ * The leader compacts up to `expired` as an etcd client would, so files keep their history (store/kv.h). A full
+ * compaction follows when the part before `expired` gets too old or too large, and never goes beyond `expired`. Without
+ * --history, and below KV_CLUSTER_KEPT, there is only a full compaction up to `expired`.
  *
  * Source: etcd v3compactor (periodic.go, revision.go).
  */
 #pragma once
 
+#include "replica/history_meter.h"
 #include "replica/replica.h"
 
 enum {
@@ -15,18 +25,33 @@ enum {
 	COMPACTOR_PARTS = 10,
 	COMPACTOR_STEP_MS_MAX = 6 * 60 * 1000,
 	COMPACTOR_REVISIONS_MS = 5 * 60 * 1000, /* by revisions: as etcd */
-	/* If history takes more disk space than this many times the quota, its older half is removed. This is checked
-	 * at this interval. */
+	/* If history takes more disk space than this many times the quota, its older half expires. This is checked at
+	 * this interval. */
 	COMPACTOR_QUOTAS = 2,
 	COMPACTOR_MEASURE_MS = 60 * 1000,
+};
+
+struct compaction {
+	int64_t revision; /* 0: nothing to do now */
+	bool keeps_files;
 };
 
 struct compactor {
 	enum replica_compaction kind;
 	uint64_t retention;   /* milliseconds, or revisions */
 	uint64_t quota_bytes; /* 0: there is none, and history may take any space */
-	uint64_t looked_ns, measured_ns;
+	uint64_t history_ms;  /* 0: files have no more history than the retention */
+	struct history_meter meter;
+	/* The revisions that the retention, twice the quota, and history_ms ask for. */
+	int64_t by_retention, by_quota, by_age;
+	int64_t for_observers, etcd_compacted; /* see store_marks(); the second one at that time */
+	struct compaction proposed;
+	uint64_t looked_ns, measured_ns, proposed_ns;
 };
 
-/* The revision to compact to; 0: nothing to do now. */
-int64_t compactor_target(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns);
+/* Call it a few times a second on every member. */
+void compactor_review(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns);
+/* Call it on the leader after compactor_review(). */
+struct compaction compactor_target(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns);
+/* The limit that the history has reached, or will reach unless it grows too large. */
+enum replica_history_limit compactor_limit(const struct compactor *compactor, struct kv_view *view);

@@ -51,7 +51,9 @@ static struct replica *replica_new(const struct replica_options *options)
 	replica->started_ns = clock_wall_ns();
 	replica->driver->compactor = (struct compactor){.kind = options->compaction,
 	                                                .retention = options->compaction_retention,
-	                                                .quota_bytes = options->quota_bytes};
+	                                                .quota_bytes = options->quota_bytes,
+	                                                .history_ms = options->history_ms,
+	                                                .meter.bytes_max = options->history_bytes};
 	pthread_mutex_init(&replica->jobs_mutex, NULL);
 	pthread_mutex_init(&replica->facts_mutex, NULL);
 	replica_leases_init(replica);

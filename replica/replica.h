@@ -363,6 +363,7 @@ struct replica_status {
 	const struct replica_observing *observing; /* NULL: it is a member. An observer knows no members */
 	uint64_t cluster_id, member_id, leader_id, term, commit, applied;
 	int64_t revision, compacted;
+	struct replica_history history; /* of a member */
 	const char *name;
 	unsigned cluster_version; /* enum kv_cluster_version; 0: the cluster is new, and has none yet */
 	bool reads_only;          /* see replica_reads_only() */

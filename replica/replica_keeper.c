@@ -263,13 +263,24 @@ static void keeper_publish(struct replica *replica, struct arena *arena)
 
 static void keeper_compact(struct replica *replica, uint64_t now_ns)
 {
-	struct kv_command command = {.kind = KV_COMMAND_COMPACT};
-	if (atomic_load(&replica->shown.leader) != replica->identity.member || atomic_load(&replica->differs))
+	struct compactor *compactor = &replica->driver->compactor;
+	struct compaction compaction = {0};
+	if (atomic_load(&replica->differs))
 		return;
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
-	command.compact.revision = compactor_target(&replica->driver->compactor, view, now_ns, clock_wall_ns());
+	compactor_review(compactor, view, now_ns, clock_wall_ns());
+	atomic_store(&replica->history.expired, compactor->for_observers);
+	atomic_store(&replica->history.limit, compactor_limit(compactor, view));
+	atomic_store(&replica->history.bytes, compactor->meter.bytes);
+	if (atomic_load(&replica->shown.leader) == replica->identity.member &&
+	    !atomic_load(&replica->driver->compact.under_way))
+		compaction = compactor_target(compactor, view, now_ns);
 	kv_view_close(view);
-	if (command.compact.revision != 0)
+	/* The caller is root without roles, whom every member lets compact. */
+	const struct kv_command command = {.kind = KV_COMMAND_COMPACT,
+	                                   .caller.kind = compaction.keeps_files ? CALLER_CLIENT : CALLER_ETCFS,
+	                                   .compact.revision = compaction.revision};
+	if (compaction.revision != 0)
 		replica_propose_internal(replica, &replica->driver->compact, &command);
 }
 

@@ -26,6 +26,22 @@ enum replica_compaction {
 	REPLICA_COMPACT_BY_REVISIONS, /* all but the newest compaction_retention revisions */
 };
 
+/* What limits the history of files. */
+enum replica_history_limit {
+	REPLICA_HISTORY_UNLIMITED,
+	REPLICA_HISTORY_RETENTION, /* compaction_retention */
+	REPLICA_HISTORY_VERSION,   /* the same, until the cluster's version allows more */
+	REPLICA_HISTORY_AGE,       /* history_ms */
+	REPLICA_HISTORY_SIZE,      /* history_bytes */
+};
+
+struct replica_history {
+	enum replica_history_limit limit;
+	uint64_t limit_ms, limit_revisions, limit_bytes; /* the value of that limit; the other two are 0 */
+	int64_t since_ns; /* the time of the oldest revision; 0: there is no change yet */
+	uint64_t bytes;   /* that count against history_bytes */
+};
+
 /* A backup, as the beginning of a new cluster. */
 struct replica_restore {
 	const char *file;                   /* or the URL of the server */
@@ -84,7 +100,8 @@ struct replica_options {
 	uint64_t quota_bytes;
 	enum replica_compaction compaction; /* done while this node leads */
 	uint64_t compaction_retention;
-	size_t memory_bytes; /* of the store */
+	uint64_t history_ms, history_bytes; /* files keep more history than that: replica/compactor.h; 0 ms: no more */
+	size_t memory_bytes;                /* of the store */
 	/* Entries of the log, kept for members that are behind; 0: the default, 100000. */
 	uint64_t snapshot_catchup_entries;
 	const char *version;                       /* of the program, for status */

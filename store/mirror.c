@@ -23,13 +23,16 @@ enum err store_label(struct kv_view *view, struct arena *arena, struct bytes *re
 	return view_get(view, FAMILY_META, layout_config(), arena, ret_label);
 }
 
-enum err store_marks(struct kv_view *view, struct store_marks *ret_marks)
+enum err store_marks(struct kv_view *view, int64_t expired, struct store_marks *ret_marks)
 {
 	const struct state *state = &view->state;
-	*ret_marks = (struct store_marks){.compacted = state->compacted,
+	int64_t compacted = expired < state->client_compacted ? expired : state->client_compacted;
+	if (compacted <= 1 || compacted < state->compacted)
+		compacted = state->compacted;
+	*ret_marks = (struct store_marks){.compacted = compacted,
 	                                  .erase_index = state->erase_index,
 	                                  .users = 2 * (uint64_t)state->users_revision + state->users_are_enabled};
-	return kv_revision_time(view, state->compacted, &ret_marks->compacted_time_ns);
+	return kv_revision_time(view, compacted, &ret_marks->compacted_time_ns);
 }
 
 /* ---- records ---- */

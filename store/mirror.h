@@ -21,7 +21,9 @@ struct store_marks {
 	uint64_t erase_index;
 	uint64_t users; /* twice their revision, and 1 more while they are enabled */
 };
-enum err store_marks(struct kv_view *view, struct store_marks *ret_marks) MUST_USE; /* ON_ANY_THREAD */
+/* The marks for a mirror of this state. A mirror does not keep the history up to `expired` if this store has it only
+ * for files. ON_ANY_THREAD */
+enum err store_marks(struct kv_view *view, int64_t expired, struct store_marks *ret_marks) MUST_USE;
 /* The store_progress.label that was committed with the state in the view. ERR_NOT_FOUND. ON_ANY_THREAD */
 enum err store_label(struct kv_view *view, struct arena *arena, struct bytes *ret_label) MUST_USE;
 

@@ -15,7 +15,7 @@ static const char *const compact_copies[] = {
     "snapshots/ and replaced/ in a data directory, if they are not empty",
     "the stores of removed members, and of members that are down or busy until they catch up",
     "backups and etcd snapshots, including automatic ones",
-    "outdated local copies (--copy-to), and anything that was exported or read",
+    "outdated local copies (--copy-to), git exports (log --git), and anything else that was exported or read",
     "freed disk blocks, and filesystem snapshots",
     "every member's store, because the cluster version is below 10; compact again after upgrading",
 };

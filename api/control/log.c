@@ -170,6 +170,17 @@ static enum err log_seek(struct log_reading *reading, int64_t *revision)
 	return ERR_OK;
 }
 
+/* After a page without a match, skips the rest of the long history that is only for files. */
+static enum err log_skip(struct log_reading *reading, Etcfs__Control__LogResponse *response)
+{
+	int64_t revision = response->next - 1;
+	if (response->n_changes != 0 || revision <= 0 || revision >= kv_view_etcd_compacted(reading->view))
+		return ERR_OK;
+	TRY(log_seek(reading, &revision));
+	response->next = revision > 0 ? revision + 1 : 0;
+	return ERR_OK;
+}
+
 enum err control_log(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__LogRequest *request = (const Etcfs__Control__LogRequest *)call->request;
@@ -194,6 +205,8 @@ enum err control_log(struct rpc_call *call, struct kv_view *view, void *answer)
 		err = log_seek(&reading, &from);
 	if (err == ERR_OK)
 		err = log_gather(&reading, from, max, response);
+	if (err == ERR_OK && is_root && !request->seeks && request->after.len == 0)
+		err = log_skip(&reading, response);
 	kv_reader_free(reading.reader);
 	kv_changes_close(reading.log);
 	return err;

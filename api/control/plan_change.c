@@ -63,17 +63,23 @@ static bool change_spares(void *argument, struct bytes key)
 	return plans_spare(&((const struct plan_change *)argument)->plan, key);
 }
 
-/* The history may no longer reach back to the good revision, but its oldest revision usually has the same files. */
+/* The history may no longer reach back to the good revision, but its oldest revision usually has the same files. Old
+ * contents of shared keys are only there as far back as etcd's clients can read. */
 static bool change_find_good(struct plan_change *change, int64_t *ret_revision)
 {
 	struct tree_plan *tree = &change->tree;
 	const Etcfs__Control__Plan *plan = &change->plan;
-	Etcfs__Control__Fingerprint *then;
-	*ret_revision = plan->good->revision;
-	if (*ret_revision < kv_view_compacted(tree->view) || *ret_revision > kv_view_revision(tree->view))
-		*ret_revision = kv_view_compacted(tree->view);
-	return plans_fingerprint(tree->view, plan, *ret_revision, tree->arena, &then) == ERR_OK &&
-	       strcmp(then->hash, plan->good->hash) == 0;
+	int64_t oldest = kv_view_compacted(tree->view), good = plan->good->revision;
+	const int64_t revisions[] = {good < oldest || good > kv_view_revision(tree->view) ? oldest : good,
+	                             kv_view_etcd_compacted(tree->view)};
+	for (size_t at = 0; at < sizeof revisions / sizeof *revisions; at++) {
+		Etcfs__Control__Fingerprint *then;
+		*ret_revision = revisions[at];
+		if (plans_fingerprint(tree->view, plan, *ret_revision, tree->arena, &then) == ERR_OK &&
+		    strcmp(then->hash, plan->good->hash) == 0)
+			return true;
+	}
+	return false;
 }
 
 /* Returns why the files cannot be reverted, or NULL. */

@@ -217,6 +217,26 @@ static Etcfs__Control__Health *status_health(const struct replica_status *status
 	return message;
 }
 
+static Etcfs__Control__HistoryStatus *status_history(const struct replica_history *history, struct arena *arena)
+{
+	static const char *const limits[] = {[REPLICA_HISTORY_UNLIMITED] = "none",
+	                                     [REPLICA_HISTORY_RETENTION] = "retention",
+	                                     [REPLICA_HISTORY_VERSION] = "cluster_version",
+	                                     [REPLICA_HISTORY_AGE] = "age",
+	                                     [REPLICA_HISTORY_SIZE] = "size"};
+	Etcfs__Control__HistoryStatus *message = arena_take(arena, sizeof *message);
+	*message = (Etcfs__Control__HistoryStatus){
+	    .base = PROTO_BASE(etcfs__control__history_status),
+	    .since = shape_time(history->since_ns, arena),
+	    .limit = shape_string(limits[history->limit], arena),
+	    .limit_ms = history->limit_ms,
+	    .limit_revisions = history->limit_revisions,
+	    .limit_bytes = history->limit_bytes,
+	    .bytes = history->bytes,
+	};
+	return message;
+}
+
 static enum err status_check_finding(struct rpc_call *call, const char *name)
 {
 	const char **known = NULL;
@@ -283,6 +303,7 @@ void control_status(struct rpc_call *call)
 	    .health = status_health(&status, arena),
 	    .trusted_cas = (char **)status.cas,
 	    .n_trusted_cas = status.ca_count,
+	    .history = status.observing == NULL ? status_history(&status.history, arena) : NULL,
 	    .members = arena_take(arena, status.member_count * sizeof(Etcfs__Control__Member *)),
 	};
 	for (size_t at = 0; at < status.member_count; at++)

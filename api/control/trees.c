@@ -154,6 +154,7 @@ static enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, co
 	    .revision = record->mod_revision,
 	    .time = shape_time(record->time_ns, arena),
 	    .too_old = record->is_gone,
+	    .leased = record->lease != 0,
 	};
 	*ret_entry = entry;
 	return tree_shape_xattrs(call, view, attr.xattrs, &entry->n_xattrs, &entry->xattrs);
@@ -171,6 +172,10 @@ static enum err tree_list(struct rpc_call *call, struct kv_view *view, Etcfs__Co
 	if (err == ERR_OK)
 		err = tree_find_when(call, view, request->when, &response->revision);
 	range.revision = response->revision;
+	int64_t time_ns = 0;
+	if (err == ERR_OK)
+		err = kv_revision_time(view, range.revision, &time_ns);
+	response->time = shape_time(time_ns, &call->arena);
 	struct tree_sights sights = tree_sights_of(call, view, range.path, range.revision);
 	if (err == ERR_OK)
 		err = tree_sights_check(call, &sights, tree_with(range.path, '/', &call->arena));

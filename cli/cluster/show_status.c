@@ -166,6 +166,33 @@ static void status_show_observer(const Etcfs__Control__StatusResponse *status, s
 	status_show_warnings(status, arena);
 }
 
+/* "365d", as in the options */
+static const char *status_duration(uint64_t time_ms, struct arena *arena)
+{
+	static const struct {
+		uint64_t ms;
+		const char *name;
+	} units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+	size_t at = 0;
+	while (time_ms % units[at].ms != 0)
+		at++;
+	return arena_format(arena, "%" PRIu64 "%s", time_ms / units[at].ms, units[at].name);
+}
+
+static const char *status_history_limit(const Etcfs__Control__HistoryStatus *history, struct arena *arena)
+{
+	if (strcmp(history->limit, "none") == 0)
+		return "no limit";
+	if (strcmp(history->limit, "size") == 0)
+		return arena_format(arena, "limited to %s by --history-bytes", table_size(history->limit_bytes, arena));
+	const char *by = strcmp(history->limit, "age") == 0         ? "by --history"
+	                 : strcmp(history->limit, "retention") == 0 ? "by --auto-compaction-retention"
+	                                                            : "until all members are upgraded";
+	if (history->limit_revisions != 0)
+		return arena_format(arena, "limited to %" PRIu64 " revisions %s", history->limit_revisions, by);
+	return arena_format(arena, "limited to %s %s", status_duration(history->limit_ms, arena), by);
+}
+
 static void status_show_node(const Etcfs__Control__StatusResponse *status, struct arena *arena)
 {
 	const char *version = status->cluster_version != 0
@@ -175,6 +202,11 @@ static void status_show_node(const Etcfs__Control__StatusResponse *status, struc
 	            arena_format(arena, "%s, %s, revision %" PRId64 ", term %" PRIu64 "%s", status->cluster_id, version,
 	                         status->revision, status->term, status->users_enabled ? "; users are enabled" : ""),
 	            arena);
+	if (status->history != NULL && status->history->since[0] != '\0')
+		status_show("history", COLOUR_NONE,
+		            arena_format(arena, "since %.16s; %s", table_time(status->history->since, arena),
+		                         status_history_limit(status->history, arena)),
+		            arena);
 	if (status->backup != NULL)
 		status_show("backups", COLOUR_NONE,
 		            arena_format(arena, "of this node: %s; the next one is due at %s",

@@ -229,6 +229,26 @@ static enum err config_age(struct option_set *set, const char *text, uint64_t *r
 	    option_origin(set, OPTION_COMPACTION_RETENTION), text);
 }
 
+/* A retention that was set explicitly also applies to files, unless --history is set too. */
+static enum err config_history(struct option_set *set, struct config *config, struct problem *problem)
+{
+	const char *text = option_text(set, OPTION_HISTORY);
+	if (text == NULL) {
+		bool has_retention = option_is_given(set, OPTION_COMPACTION_RETENTION) ||
+		                     config->compaction == REPLICA_COMPACT_BY_REVISIONS;
+		text = has_retention ? "0" : "365d";
+	}
+	if (strcmp(text, "0") != 0 && quantity_duration_ms(text, &config->history_ms) != ERR_OK)
+		return problem_set(problem,
+		                   "%s: invalid duration '%s'; must have a unit (for example, 90d or 72h), or be 0",
+		                   option_origin(set, OPTION_HISTORY), text);
+	TRY(config_bytes(set, OPTION_HISTORY_BYTES, &config->history_bytes, problem));
+	if (config->history_bytes == 0)
+		return problem_set(problem, "%s must not be 0; to keep no extra history for files, set --history to 0",
+		                   option_origin(set, OPTION_HISTORY_BYTES));
+	return ERR_OK;
+}
+
 static enum err config_compaction(struct option_set *set, struct config *config, struct problem *problem)
 {
 	static const char *const modes[] = {"periodic", "revision", NULL};
@@ -246,7 +266,7 @@ static enum err config_compaction(struct option_set *set, struct config *config,
 		                   option_origin(set, OPTION_COMPACTION_RETENTION), text);
 	if (config->compaction_retention == 0)
 		config->compaction = REPLICA_COMPACT_NEVER;
-	return ERR_OK;
+	return config_history(set, config, problem);
 }
 
 static enum err config_times(struct option_set *set, struct config *config, struct problem *problem)

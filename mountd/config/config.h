@@ -51,6 +51,7 @@ struct config {
 	uint64_t quota_bytes;
 	enum replica_compaction compaction;
 	uint64_t compaction_retention; /* milliseconds, or revisions */
+	uint64_t history_ms, history_bytes;
 	size_t memory_bytes;
 
 	bool is_observer;

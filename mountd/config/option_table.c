@@ -88,6 +88,17 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "only deletions and changes that do not grow the store are allowed. The alarm clears when a\n"
         "sixteenth of the quota is free again, when the quota is raised on the leader or on the member\n"
         "that raised the alarm, or when you run `etcdctl alarm disarm`."),
+    ROW(HISTORY, "history", "TIME", NULL, NODE,
+        "How long to keep old versions of files (default 365d).\n"
+        "This extends --auto-compaction-retention for files, but not for etcd clients or observers, and\n"
+        "never shortens it. With 0, files have the same history as etcd clients. That is the default if\n"
+        "you set --auto-compaction-retention or the `revision` mode. The leader's setting applies, so use\n"
+        "the same value on every node. See docs/history.md."),
+    ROW(HISTORY_BYTES, "history-bytes", "SIZE", "512MiB", NODE,
+        "Maximum size of the extra history that --history keeps.\n"
+        "When the limit is reached, the oldest revisions are removed. Sizes are counted before\n"
+        "compression, and every revision counts as at least 512 bytes, including those of etcd clients.\n"
+        "The history does not count toward the quota."),
     ROW(COMPACTION_MODE, "auto-compaction-mode", "MODE", "periodic", NODE,
         "Limit the history by age (`periodic`) or by number of revisions (`revision`).\n"
         "The leader's setting applies to all nodes. Current keys are never removed, however old they are."),
@@ -96,10 +107,12 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "`periodic`: a duration such as 30m, or a number of hours (default 24h). History may be kept up\n"
         "to 10% longer, but at most six minutes longer.\n"
         "`revision`: a number of revisions (default 1000000), checked every five minutes.\n"
+        "By default, files keep a longer history; see --history.\n"
         "\n"
         "If the history takes up more than twice the quota on the leader's disk, the leader discards its\n"
         "older half, once a minute, unless the quota is 0. A retention of 0 keeps all history, and the\n"
-        "leader then discards only what a client has compacted."),
+        "leader then discards only what a client has compacted. With --history, the threshold is higher by\n"
+        "--history-bytes, and files keep their old versions as far as that size allows."),
     ROW(MEMORY, "memory", "SIZE", "64MiB", NODE,
         "Memory for the store's caches. The minimum is 8MiB, which is also the default on observers."),
     ROW(COPY_TO, "copy-to", "DIR", NULL, NODE,
@@ -334,7 +347,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "The oldest is removed only after a new one is complete, so the disk needs room for one extra. If\n"
         "you lower the number, the surplus backups are removed before the next one is written."),
     ROW(BACKUP_HISTORY, "backup-history", NULL, "false", BACKUPS,
-        "Include the history that --auto-compaction-retention keeps."),
+        "Include the history, which by default covers up to a year; see --history."),
     ROW(BACKUP_PASSPHRASE_FILE, "backup-passphrase-file", "FILE", NULL, BACKUPS,
         "Encrypt backups with the passphrase in this file.\n"
         "Keep a copy of the passphrase elsewhere, because the backups are unreadable without it. The file\n"

@@ -166,6 +166,25 @@ static void status_members(struct replica *replica, struct kv_view *view, struct
 	status_version(status);
 }
 
+static struct replica_history status_history(struct replica *replica, struct kv_view *view)
+{
+	const struct replica_options *options = &replica->options;
+	struct replica_history history = {.limit = atomic_load(&replica->history.limit),
+	                                  .bytes = atomic_load(&replica->history.bytes)};
+	int64_t oldest = kv_view_compacted(view) > 1 ? kv_view_compacted(view) : 2; /* no change has made revision 1 */
+	if (oldest > kv_view_revision(view) || kv_revision_time(view, oldest, &history.since_ns) != ERR_OK)
+		history.since_ns = 0;
+	if (history.limit == REPLICA_HISTORY_AGE)
+		history.limit_ms = options->history_ms;
+	else if (history.limit == REPLICA_HISTORY_SIZE)
+		history.limit_bytes = options->history_bytes;
+	else if (options->compaction == REPLICA_COMPACT_BY_TIME)
+		history.limit_ms = options->compaction_retention;
+	else
+		history.limit_revisions = options->compaction_retention;
+	return history;
+}
+
 void member_describe(struct replica *replica, struct kv_view *view, struct arena *arena, struct replica_status *status)
 {
 	const struct snapshots_progress progress = snapshots_progress(replica->snapshots);
@@ -173,6 +192,7 @@ void member_describe(struct replica *replica, struct kv_view *view, struct arena
 	status->snapshot_done_bytes = progress.done_bytes;
 	status->snapshot_total_bytes = progress.total_bytes;
 	status->has_quorum = atomic_load(&replica->shown.leader) != 0;
+	status->history = status_history(replica, view);
 	status_members(replica, view, arena, status);
 	counting_describe(replica, arena, status);
 }

@@ -23,6 +23,7 @@ struct transfer_request {
 	struct feed_subject subject;
 	struct feed_position from;
 	int64_t to_revision;
+	int64_t expired;           /* see store_marks() */
 	struct feed_moment origin; /* a relay stores it: see below */
 };
 enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;

@@ -372,7 +372,7 @@ static enum err transfer_plan(struct transfer *transfer)
 	TRY(profile_find(transfer->view, request->subject.profile, &transfer->arena, &transfer->filter.profile));
 	if (from->revision > newest)
 		return ERR_FUTURE;
-	TRY(store_marks(transfer->view, &transfer->marks));
+	TRY(store_marks(transfer->view, request->expired, &transfer->marks));
 	uint64_t tag = transfer_tag(&request->subject, &transfer->marks);
 	transfer->reached = (struct feed_position){
 	    .cluster = request->cluster, .revision = from->revision, .tag = tag, .features = from->features};

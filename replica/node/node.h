@@ -105,6 +105,11 @@ struct replica {
 	struct replica_writers writers;
 	struct replica_inquiries inquiries;
 	atomic_bool running, differs, disk_full;
+	struct {                         /* from the keeper of a member: replica/compactor.h */
+		_Atomic int64_t expired; /* see store_marks() */
+		atomic_int limit;        /* enum replica_history_limit */
+		_Atomic uint64_t bytes;
+	} history;
 	atomic_bool confirmed;                 /* the node may make promises to others: replica/member/standing.h */
 	atomic_bool has_twin;                  /* the node makes no promises to others: replica/member/twin.h */
 	atomic_int verdict;                    /* enum err; see replica_verdict() */

@@ -144,6 +144,11 @@ static void audit_read(struct replica *replica, uint64_t now_ns)
 void audit_go_on(struct replica *replica, uint64_t now_ns)
 {
 	struct audit *audit = &replica->repair->audit;
+	/* A round over a long history takes minutes, and `etcfs compact` would wait for its view. */
+	bool is_erasing = kv_is_erasing(store_kv(replica->store));
+	if (is_erasing && !audit->was_erasing)
+		audit_drop(audit);
+	audit->was_erasing = is_erasing;
 	audit_measure(replica, now_ns);
 	if (atomic_load(&replica->shown.leader) == replica->identity.member)
 		audit_name(replica, now_ns);

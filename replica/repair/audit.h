@@ -34,6 +34,7 @@ struct audit {
 	uint64_t began_ns, done_ns;
 	uint64_t last_seen, last_seen_ns, per_s; /* growth of the log */
 	bool is_measured;
+	bool was_erasing; /* kv_is_erasing() in the last call */
 	/* Protected by the mutex of the facts. */
 	struct report_marks marks; /* of this node */
 };

@@ -73,7 +73,8 @@ static enum err upstream_open_transfer(void *argument, const struct feed_subject
 	                                   .cluster = replica_place(replica).cluster_id,
 	                                   .subject = *subject,
 	                                   .from = *from,
-	                                   .to_revision = to_revision};
+	                                   .to_revision = to_revision,
+	                                   .expired = atomic_load(&replica->history.expired)};
 	if (!upstream_serves(replica))
 		return ERR_BUSY;
 	if (from->seen.revision != 0 && origin_contradicts(upstream_origin(replica), from->seen))

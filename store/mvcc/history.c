@@ -13,7 +13,11 @@
 
 #include "base/cursor.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/memory.h"
+#include "base/problem.h"
+
+enum { CHANGES_EVENT_BYTES = 64 }; /* the numbers of an event and of its previous record */
 
 struct kv_changes {
 	struct kv_view *view;
@@ -23,6 +27,7 @@ struct kv_changes {
 	int64_t revision;
 	struct cursor events; /* the rest of the row */
 	size_t events_left;
+	struct bytes drops; /* the contents that no record has after this change */
 	struct arena arena; /* for one search */
 };
 
@@ -64,7 +69,6 @@ static enum err changes_fail(const struct kv_changes *changes, enum err err)
 static enum err changes_look(struct kv_changes *changes, struct kv_change *ret_change)
 {
 	struct kv_change change;
-	struct bytes drops;
 	changes->events_left = 0;
 	if (!walk_at_row(&changes->rows)) {
 		enum err err = walk_err(&changes->rows);
@@ -74,7 +78,7 @@ static enum err changes_look(struct kv_changes *changes, struct kv_change *ret_c
 	if (changes->revision < changes->compacted)
 		return ERR_COMPACTED;
 	changes->events = cursor_over(walk_value(&changes->rows));
-	enum err err = row_change_head_decode(&changes->events, &change, &drops);
+	enum err err = row_change_head_decode(&changes->events, &change, &changes->drops);
 	if (err != ERR_OK)
 		return changes_fail(changes, err);
 	change.revision = changes->revision;
@@ -187,6 +191,42 @@ enum err kv_changes_prev(struct kv_changes *changes, struct arena *arena, struct
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return changes_fail(changes, err);
 	return ERR_OK;
+}
+
+/* ---- sizes ---- */
+
+/* A content counts only when its last record goes, because a rename or a chmod shares it between versions. */
+static enum err changes_measure_event(struct kv_changes *changes, struct map *dropped, uint64_t *bytes)
+{
+	struct kv_event event;
+	struct kv_record prev;
+	TRY(kv_changes_event(changes, &event));
+	*bytes += CHANGES_EVENT_BYTES + event.record.key.size;
+	arena_reset(&changes->arena);
+	enum err err = changes_before(changes, &changes->arena, &event, &prev);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : changes_fail(changes, err);
+	bool frees_value = !prev.is_gone && (prev.content == 0 || map_remove(dropped, prev.content) != NULL);
+	*bytes += prev.attr.size + (frees_value ? prev.value.size : 0);
+	return ERR_OK;
+}
+
+enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *change, uint64_t *ret_bytes)
+{
+	struct map dropped = {0};
+	uint64_t bytes = change->note.size + change->message.size;
+	enum err err = ERR_OK;
+	for (struct cursor drops = cursor_over(changes->drops); drops.rest.size != 0;) {
+		uint64_t content = cursor_u64(&drops);
+		if (content != 0)
+			map_set(&dropped, content, changes);
+	}
+	while (err == ERR_OK && changes->events_left != 0)
+		err = changes_measure_event(changes, &dropped, &bytes);
+	map_fini(&dropped);
+	if (err == ERR_OK)
+		*ret_bytes = bytes;
+	return err;
 }
 
 /* ---- by time ---- */

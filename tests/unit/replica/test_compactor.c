@@ -2,9 +2,11 @@
 #include "replica/compactor.h"
 
 #include "base/clock.h"
+#include "store/mirror.h"
 #include "tests/unit/store/fixture.h"
 
 enum { HOUR_MS = 3600 * 1000, MINUTE_MS = 60 * 1000 };
+#define DAY_MS (UINT64_C(24) * HOUR_MS)
 #define START_NS (INT64_C(1000) * 24 * HOUR_MS * (int64_t)CLOCK_NS_PER_MS)
 
 static int setup(void **state)
@@ -33,12 +35,66 @@ static void put_at(struct fixture *f, uint64_t after_ms)
 	assert_int_equal(fixture_put(f, "/a", "x"), ERR_OK);
 }
 
-static int64_t target(struct fixture *f, struct compactor *compactor, uint64_t after_ms)
+static struct compaction next(struct fixture *f, struct compactor *compactor, uint64_t after_ms)
 {
 	struct kv_view *view = kv_view_open(f->kv);
-	int64_t revision = compactor_target(compactor, view, (1 + after_ms) * CLOCK_NS_PER_MS, wall_ns(after_ms));
+	compactor_review(compactor, view, (1 + after_ms) * CLOCK_NS_PER_MS, wall_ns(after_ms));
+	struct compaction compaction = compactor_target(compactor, view, (1 + after_ms) * CLOCK_NS_PER_MS);
 	kv_view_close(view);
-	return revision;
+	return compaction;
+}
+
+/* Of a full compaction. */
+static int64_t target(struct fixture *f, struct compactor *compactor, uint64_t after_ms)
+{
+	struct compaction compaction = next(f, compactor, after_ms);
+	assert_false(compaction.keeps_files);
+	return compaction.revision;
+}
+
+struct outcome {
+	int64_t compacted, etcd_compacted, for_observers;
+	enum replica_history_limit limit;
+};
+
+/* Applies what a leader proposes, until it has nothing more to do. */
+static struct outcome lead(struct fixture *f, struct compactor *compactor, uint64_t after_ms)
+{
+	struct store_marks marks;
+	for (struct compaction compaction; (compaction = next(f, compactor, after_ms)).revision != 0;)
+		kv_result_free(fixture_apply(
+		    f, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
+		                            .caller.kind = compaction.keeps_files ? CALLER_CLIENT : CALLER_ETCFS,
+		                            .compact.revision = compaction.revision}));
+	struct kv_view *view = kv_view_open(f->kv);
+	assert_int_equal(store_marks(view, compactor->for_observers, &marks), ERR_OK);
+	struct outcome outcome = {kv_view_compacted(view), kv_view_etcd_compacted(view), marks.compacted,
+	                          compactor_limit(compactor, view)};
+	kv_view_close(view);
+	return outcome;
+}
+
+static void assert_outcome(struct outcome got, struct outcome wanted)
+{
+	assert_int_equal(got.compacted, wanted.compacted);
+	assert_int_equal(got.etcd_compacted, wanted.etcd_compacted);
+	assert_int_equal(got.for_observers, wanted.for_observers);
+	assert_int_equal(got.limit, wanted.limit);
+}
+
+static struct compactor usual(uint64_t bytes_max)
+{
+	return (struct compactor){.kind = REPLICA_COMPACT_BY_TIME,
+	                          .retention = DAY_MS,
+	                          .history_ms = 365 * DAY_MS,
+	                          .meter.bytes_max = bytes_max};
+}
+
+static void compact_as_client(struct fixture *f, int64_t revision)
+{
+	kv_result_free(fixture_apply(f, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
+	                                                     .caller.kind = CALLER_CLIENT,
+	                                                     .compact.revision = revision}));
 }
 
 static void what_is_older_than_the_retention_goes(void **state)
@@ -58,7 +114,7 @@ static void what_is_older_than_the_retention_goes(void **state)
 	assert_int_equal(target(f, &compactor, 14 * MINUTE_MS - 1), 0); /* the compaction is done */
 	assert_int_equal(target(f, &compactor, 16 * MINUTE_MS), 5);
 	fixture_reopen(f); /* the state contains the times */
-	compactor.looked_ns = 0;
+	compactor = (struct compactor){.kind = compactor.kind, .retention = compactor.retention};
 	assert_int_equal(target(f, &compactor, 16 * MINUTE_MS), 5);
 }
 
@@ -118,6 +174,7 @@ static void history_that_fills_the_disk_loses_its_older_half(void **state)
 	compactor.retention = 24 * HOUR_MS;                            /* however rarely the age is checked */
 	compactor.looked_ns = 2 * MINUTE_MS * CLOCK_NS_PER_MS;
 	assert_int_equal(target(f, &compactor, 3 * MINUTE_MS), 7);
+	assert_int_equal(fixture_compact(f, 7), ERR_OK);
 	compactor.quota_bytes = 1 << 30;
 	assert_int_equal(target(f, &compactor, 6 * MINUTE_MS), 0);
 }
@@ -136,6 +193,88 @@ static void without_a_retention_only_what_a_client_has_compacted_is_shortened(vo
 	assert_int_equal(target(f, &compactor, 2 * MINUTE_MS), 4);
 }
 
+static void files_keep_a_year_and_everybody_else_a_day(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(1 << 20);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (uint64_t day = 0; day <= 400; day += 100)
+		put_at(f, day * DAY_MS); /* 2 … 6 */
+	assert_outcome(lead(f, &compactor, 364 * DAY_MS), (struct outcome){-1, 5, 5, REPLICA_HISTORY_AGE});
+	assert_outcome(lead(f, &compactor, 400 * DAY_MS), (struct outcome){2, 5, 5, REPLICA_HISTORY_AGE});
+	assert_outcome(lead(f, &compactor, 465 * DAY_MS), (struct outcome){3, 6, 6, REPLICA_HISTORY_AGE});
+}
+
+static void an_older_cluster_keeps_only_the_retention(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(1 << 20);
+	put_at(f, 0);
+	put_at(f, 0);
+	assert_outcome(lead(f, &compactor, DAY_MS), (struct outcome){3, 3, 3, REPLICA_HISTORY_VERSION});
+}
+
+static void no_limit_shortens_the_retention_even_if_a_client_compacts(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(1);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (uint64_t hour = 0; hour < 5; hour++)
+		put_at(f, hour * HOUR_MS); /* 2 … 6 */
+	compact_as_client(f, 6);
+	assert_outcome(lead(f, &compactor, DAY_MS + HOUR_MS), (struct outcome){3, 6, 3, REPLICA_HISTORY_SIZE});
+	compactor = usual(1 << 20);
+	compactor.history_ms = HOUR_MS;
+	assert_outcome(lead(f, &compactor, DAY_MS + 2 * HOUR_MS), (struct outcome){4, 6, 4, REPLICA_HISTORY_RETENTION});
+}
+
+static void old_contents_count_once_against_the_size(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(35000);
+	char *large = memset(arena_zero(&f->arena, 10001, 1), 'x', 10000);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	f->time_ns = wall_ns(0);
+	for (int i = 0; i < 10; i++)
+		assert_int_equal(fixture_put(f, "/a", large), ERR_OK); /* 2 … 11 */
+	assert_outcome(lead(f, &compactor, 2 * DAY_MS), (struct outcome){8, 11, 11, REPLICA_HISTORY_SIZE});
+	assert_int_equal(FIXTURE_OPS(f, MOVE("/a", "/b")), ERR_OK);
+	assert_int_equal(FIXTURE_OPS(f, MOVE("/b", "/a")), ERR_OK);
+	assert_int_equal(lead(f, &compactor, 3 * DAY_MS).compacted, 8);
+	compactor = usual(35000); /* a new leader, however large RocksDB's files still are */
+	assert_int_equal(lead(f, &compactor, 4 * DAY_MS).compacted, 8);
+	assert_int_equal(fixture_delete(f, "/a"), ERR_OK);
+	assert_int_equal(lead(f, &compactor, 5 * DAY_MS).compacted, 9);
+}
+
+static void small_changes_count_too(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(UINT64_C(10) * METER_CHANGE_BYTES_MIN);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (int i = 0; i < 30; i++)
+		put_at(f, 0); /* 2 … 31 */
+	assert_outcome(lead(f, &compactor, 2 * DAY_MS), (struct outcome){21, 31, 31, REPLICA_HISTORY_SIZE});
+	assert_int_equal(fixture_compact(f, 31), ERR_OK);
+	assert_outcome(lead(f, &compactor, 3 * DAY_MS), (struct outcome){31, 31, 31, REPLICA_HISTORY_AGE});
+	assert_int_equal(compactor.meter.bytes, 0);
+}
+
+static void twice_the_quota_is_on_top_of_the_history_of_files(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(1 << 20);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (int i = 0; i < 9; i++)
+		put_at(f, 0); /* 2 … 10 */
+	fixture_reopen(f);    /* the history is on disk */
+	compactor.quota_bytes = 1;
+	assert_outcome(lead(f, &compactor, 0), (struct outcome){-1, -1, -1, REPLICA_HISTORY_AGE});
+	compactor = usual(UINT64_C(2) * METER_CHANGE_BYTES_MIN);
+	compactor.quota_bytes = 1;
+	assert_outcome(lead(f, &compactor, 0), (struct outcome){3, 5, 5, REPLICA_HISTORY_SIZE});
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -145,6 +284,12 @@ int main(void)
 	    TEST(it_is_looked_at_in_steps),
 	    TEST(so_many_revisions_are_kept),
 	    TEST(never_is_never),
+	    TEST(files_keep_a_year_and_everybody_else_a_day),
+	    TEST(an_older_cluster_keeps_only_the_retention),
+	    TEST(no_limit_shortens_the_retention_even_if_a_client_compacts),
+	    TEST(old_contents_count_once_against_the_size),
+	    TEST(small_changes_count_too),
+	    TEST(twice_the_quota_is_on_top_of_the_history_of_files),
 	    TEST(history_that_fills_the_disk_loses_its_older_half),
 	};
 	return UNIT_RUN(tests);

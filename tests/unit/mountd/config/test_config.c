@@ -364,7 +364,7 @@ static void times_and_sizes_have_bounds(void **state)
 	assert_int_equal(config.txn_ops_max, 1000);
 }
 
-static void history_is_kept_for_a_day_unless_told_otherwise(void **state)
+static void clients_keep_a_day_and_files_a_year_by_default(void **state)
 {
 	assert_int_equal(MAKE("--name", "b"), ERR_OK);
 	assert_int_equal(config.compaction, REPLICA_COMPACT_BY_TIME);
@@ -382,6 +382,18 @@ static void history_is_kept_for_a_day_unless_told_otherwise(void **state)
 	assert_int_equal(config.compaction_retention, 500);
 	refused(MAKE("--auto-compaction-mode", "revision", "--auto-compaction-retention", "1h"), "number of revisions");
 	refused(MAKE("--auto-compaction-retention", "soon"), "invalid retention period");
+	assert_int_equal(MAKE("--auto-compaction-mode", "periodic"), ERR_OK);
+	assert_int_equal(config.history_ms, UINT64_C(365) * 24 * 3600 * 1000);
+	assert_int_equal(MAKE("--auto-compaction-retention", "24h"), ERR_OK);
+	assert_int_equal(config.history_ms, 0);
+	assert_int_equal(MAKE("--auto-compaction-mode", "revision"), ERR_OK);
+	assert_int_equal(config.history_ms, 0);
+	assert_int_equal(MAKE("--auto-compaction-retention", "1h", "--history", "2h"), ERR_OK);
+	assert_int_equal(config.history_ms, 2 * 3600 * 1000);
+	assert_int_equal(MAKE("--history", "0"), ERR_OK);
+	assert_int_equal(config.history_ms, 0);
+	refused(MAKE("--history", "90"), "must have a unit");
+	refused(MAKE("--history-bytes", "0"), "must not be 0");
 	refused(MAKE("--auto-compaction-mode", "never"), "periodic, revision");
 }
 
@@ -757,7 +769,7 @@ int main(void)
 	    CASE(flags_of_tls_fit_together),
 	    CASE(tokens_are_simple_or_for_the_web),
 	    CASE(times_and_sizes_have_bounds),
-	    CASE(history_is_kept_for_a_day_unless_told_otherwise),
+	    CASE(clients_keep_a_day_and_files_a_year_by_default),
 	    CASE(a_joiner_knows_one_member_and_itself),
 	    CASE(it_is_known_whether_a_cluster_and_a_url_were_named),
 	    CASE(a_joiner_is_called_as_its_machine),

@@ -235,7 +235,7 @@ static void assert_mirrors(struct end *end)
 	assert_same_at(own, full, &profile, some);
 	assert_int_equal(kv_revision_time(own, some, &time_ns), ERR_OK);
 	assert_linked(own);
-	assert_true(store_marks(own, &got) == ERR_OK && store_marks(full, &wanted) == ERR_OK);
+	assert_true(store_marks(own, 0, &got) == ERR_OK && store_marks(full, 0, &wanted) == ERR_OK);
 	assert_int_equal(got.users, wanted.users);
 	assert_int_equal(got.erase_index, wanted.erase_index);
 	kv_view_close(own);

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Measures the history, and finds the revision up to which it must be compacted to fit its size limit.
+ *
+ * The size of RocksDB's files is no use for this: on a quiet cluster they can keep deleted rows for months, so one cut
+ * would follow another until nothing is left. Instead, each member reads each change once, and adds up the sizes in
+ * memory. After a start it reads the history again, in small steps.
+ */
+#pragma once
+
+#include "store/kv.h"
+
+enum {
+	/* A smaller change counts as this much. That also limits the number of revisions, and with it the time for a
+	 * search or a scrub. */
+	METER_CHANGE_BYTES_MIN = 512,
+	METER_SPANS = 256,        /* the history is cut in parts of at least this fraction of the limit */
+	METER_STEP_EVENTS = 4000, /* for one call, or one larger change */
+};
+
+/* Consecutive changes, up to `last`. */
+struct meter_span {
+	int64_t last;
+	uint64_t bytes;
+};
+
+struct history_meter {
+	uint64_t bytes_max;                       /* the limit */
+	struct meter_span spans[METER_SPANS + 2]; /* the oldest first */
+	size_t count;
+	uint64_t bytes;   /* of all spans */
+	int64_t measured; /* the newest revision that was counted or skipped */
+	int64_t excess;   /* the changes up to this revision do not fit; 0: all do */
+};
+
+/* Counts some more of the changes up to `until`, which must not be after kv_view_etcd_compacted(). */
+void history_meter_step(struct history_meter *meter, struct kv_view *view, int64_t until);

@@ -1,0 +1,75 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Files keep their history after the retention has ended it for etcd's clients and for observers."""
+
+import errno
+import json
+import os
+
+from lib import etcdctl
+from lib.harness import errno_of, expect, load, save, until
+from lib.observers import ObservedCluster
+from lib.runner import run
+
+HISTORY_BYTES, FILE_BYTES = 6 << 20, 256 << 10
+
+
+def expire(cluster):
+    """Waits until the retention has passed for all changes."""
+    node = cluster[1]
+    save(node / "clock", "tick")
+    before = etcdctl.revision(node) - 1
+    until(lambda: "has been compacted" in etcdctl.run(node, "get", "/clock", "--rev", before, status=None), 20,
+          "etcd's clients have lost the history")
+
+
+def only_the_files_of_members_outlast_the_retention(cluster):
+    node = cluster[1]
+    cluster.add_profile("web", "/web")
+    observer = cluster.add_observer("web")
+    (node / "web").mkdir()
+    save(node / "web/site", "old")
+    old = etcdctl.put(node, "/registry/pod", b"old")
+    save(node / "web/site", "new")
+    etcdctl.put(node, "/registry/pod", b"new")
+    expire(cluster)
+    until(lambda: errno_of(os.stat, observer / f".etcfs/at/{old}") == errno.ENODATA, 20, "the observer has compacted")
+    expect(load(node / f".etcfs/at/{old}/web/site") == "old", "the member has the old file")
+    expect("shorter history" in node.etcfs("get", "--revision", old, "/registry/pod", status=1), "but no old value")
+    node.etcfs("restore", "--at", old, "/web/site")
+    until(lambda: load(observer / "web/site") == "old", 20, "the observer follows")
+    history = node.status()["history"]
+    expect((history["limit"], history["limit_ms"]) == ("age", 3600 * 1000), history)
+    expect("run this command on a member" in observer.etcfs("log", "--git", cluster.folder / "git", status=1), "git")
+
+
+def the_log_finds_old_changes_behind_many_others(cluster):
+    node, revisions = cluster[1], []
+    for step in (lambda: save(node / "rare", "text"), (node / "rare").unlink):
+        step()
+        revisions.insert(0, etcdctl.revision(node))
+        for number in range(2100):
+            save(node / "busy", str(number))
+    expire(cluster)
+    found = [json.loads(line)["revision"] for line in node.etcfs("log", "--json", "/rare").splitlines()]
+    expect(found[:2] == revisions, f"{found} begins with {revisions}")
+
+
+def the_size_limits_the_history_without_an_alarm(cluster):
+    node, revisions = cluster[1], []
+    for _ in range(2 * HISTORY_BYTES // FILE_BYTES):
+        (node / "large").write_bytes(os.urandom(FILE_BYTES))
+        revisions.append(etcdctl.revision(node))
+    expire(cluster)
+    kept = revisions[-HISTORY_BYTES // FILE_BYTES]
+    until(lambda: node.status()["compacted_revision"] >= kept, 20, "the oldest versions are removed")
+    status = node.status()
+    expect(status["compacted_revision"] == kept, f"the history begins with {kept}: {status}")
+    expect(status["history"]["limit"] == "size" and not status["alarms"], status)
+
+
+if __name__ == "__main__":
+    run(ObservedCluster(1, auto_compaction_retention="1s", history="1h", history_bytes=HISTORY_BYTES,
+                        quota_backend_bytes="4MiB"),
+        only_the_files_of_members_outlast_the_retention, the_log_finds_old_changes_behind_many_others,
+        the_size_limits_the_history_without_an_alarm, needs=["etcdctl"])
