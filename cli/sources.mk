@@ -56,9 +56,12 @@ libcli_a_SOURCES = \
 	cli/files/export.c \
 	cli/files/extraction.c cli/files/extraction.h \
 	cli/files/foreign.c cli/files/foreign.h \
+	cli/files/git_commit.c cli/files/git_commit.h \
+	cli/files/git_export.c cli/files/git_export.h \
+	cli/files/git_repository.c cli/files/git_repository.h \
 	cli/files/import.c \
 	cli/files/lines.c cli/files/lines.h \
-	cli/files/log.c \
+	cli/files/log.c cli/files/log.h \
 	cli/files/patch.c cli/files/patch.h \
 	cli/files/restore_accounts.c \
 	cli/files/restore_backup.c \

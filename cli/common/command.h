@@ -35,8 +35,8 @@ struct invocation {
 	bool ephemeral;
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict;
-	const char *message;
 	const char *only;
+	const char *message, *git;
 	const char *stages, *bake, *stage_timeout, *approval_timeout;
 	const char *account; /* the NAME after --users of log, diff and restore; NULL: all accounts */
 	/* These options can be repeated. Each array ends with a NULL. */

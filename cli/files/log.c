@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcfs log: a line for each event, or a line of JSON for each change. */
+#include "cli/files/log.h"
+
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,6 +9,7 @@
 #include "base/visible.h"
 #include "cli/common/client.h"
 #include "cli/files/account_keys.h"
+#include "cli/files/git_export.h"
 #include "cli/files/patch.h"
 #include "cli/keys/show_changes.h"
 
@@ -30,9 +32,8 @@ static void log_print_lines(const Etcfs__Control__Change *change, struct arena *
 	log_print_message(proto_bytes(change->message), arena);
 }
 
-/* An answer has only some events of a large change. This adds the others, in the arena. */
-static enum cli_exit log_complete(const struct invocation *invocation, Etcfs__Control__LogRequest request,
-                                  Etcfs__Control__Change *change, struct arena *arena)
+enum cli_exit log_complete(const struct invocation *invocation, Etcfs__Control__LogRequest request,
+                           Etcfs__Control__Change *change, struct arena *arena)
 {
 	const Etcfs__Control__Change *part = change;
 	Etcfs__Control__Event **events = NULL;
@@ -118,6 +119,8 @@ enum cli_exit command_log(const struct invocation *invocation, struct arena *are
 {
 	Etcfs__Control__LogRequest request = ETCFS__CONTROL__LOG_REQUEST__INIT;
 	int64_t wanted = LOG_CHANGES_DEFAULT, shown = 0;
+	if (invocation->git != NULL)
+		return git_export(invocation, arena);
 	if (invocation->patch && invocation->json)
 		return command_fail(EXIT_USAGE, "--patch and --json cannot be used together");
 	enum cli_exit status =

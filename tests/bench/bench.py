@@ -23,6 +23,7 @@ import bench_cold
 import bench_directories
 import bench_files
 import bench_gluster
+import bench_history
 import bench_memory
 import bench_observers
 import bench_short
@@ -37,7 +38,7 @@ ROUNDS = 5
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "cold": bench_cold.cold, "readers": bench_files.beside_readers, "container": bench_files.in_a_container,
         "trees": bench_files.trees, "sync": bench_sync.sync, "api": bench_api.calls, "memory": bench_memory.memory,
-        "observers": bench_observers.observers, "stages": bench_stages.stages}
+        "observers": bench_observers.observers, "stages": bench_stages.stages, "history": bench_history.history}
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,

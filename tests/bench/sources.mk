@@ -17,6 +17,7 @@ EXTRA_DIST += \
 	tests/bench/bench_directories.py \
 	tests/bench/bench_files.py \
 	tests/bench/bench_gluster.py \
+	tests/bench/bench_history.py \
 	tests/bench/bench_memory.py \
 	tests/bench/bench_observers.py \
 	tests/bench/bench_quorum.py \

@@ -13,6 +13,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_get_and_ls.py \
 	tests/mount/commands/test_import.py \
 	tests/mount/commands/test_log.py \
+	tests/mount/commands/test_log_git.py \
 	tests/mount/commands/test_mount_etc.py \
 	tests/mount/commands/test_new_options.py \
 	tests/mount/commands/test_own_mount.py \
@@ -94,6 +95,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_far_reads.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
+	tests/mount/files/test_long_history.py \
 	tests/mount/files/test_many_names.py \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_permissions_matrix.py \

@@ -117,6 +117,9 @@ def a_change_is_seen_and_undone(site):
     expect(content() == "worker_processes 4;\n", "the old file is back")
     follow(site, HISTORY, "Changing many files atomically", machine=1)
     expect(site[3].run("cat /etc.d/nginx/*") == "gzip on;\nworker_processes 16;\n", "both changes were saved")
+    export, blame = HISTORY.take("Exporting the history to git")
+    expect("new commits" in paste_since(site, [export], old), "the history is exported")
+    expect("worker_processes 16;" in paste_since(site, [blame], old), "git has the file")
 
 
 def a_watcher_sees_the_save_of_another_machine(site):
@@ -318,5 +321,5 @@ if __name__ == "__main__":
         a_fourth_machine_joins, some_members_only_read,
         a_node_restarts_in_place, a_node_keeps_a_copy, a_site_makes_its_own_certificates,
         clients_have_several_ways_in, programs_read_what_the_pages_describe, users_have_roles, every_command_was_run,
-        needs=["ip", "unshare", "nsenter", "setpriv", "etcdctl", "curl", "zstd", "inotifywait", "/usr/bin/python3"],
-        seconds=PATIENCE)
+        needs=["ip", "unshare", "nsenter", "setpriv", "etcdctl", "curl", "git", "zstd", "inotifywait",
+               "/usr/bin/python3"], seconds=PATIENCE)

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The bare repository of etcfs log --git, and the git processes that work in it. All errors are printed. */
+#pragma once
+
+#include <sys/types.h>
+
+#include "cli/common/command.h"
+
+#define GIT_BRANCH "etcfs"
+#define GIT_REF "refs/heads/" GIT_BRANCH
+
+struct git_repository {
+	const char *path;
+	int directory;  /* locked, also by a git process that outlives this one */
+	FILE *stream;   /* the input of git fast-import */
+	pid_t importer; /* its process */
+};
+
+/* Creates the repository if the directory is missing or empty. Waits for another export to it. */
+enum cli_exit git_repository_open(const char *path, struct git_repository *ret_repository) MUST_USE;
+void git_repository_close(struct git_repository *repository);
+/* The committer's name, a newline, and the message of the branch's last commit. If there is no such branch yet, the
+ * text is empty, and the directory is made private. */
+enum cli_exit git_repository_tip(const struct git_repository *repository, struct arena *arena,
+                                 const char **ret_text) MUST_USE;
+
+/* The branch moves only at a checkpoint and at the end, so it never has half a commit. */
+enum cli_exit git_import_begin(struct git_repository *repository) MUST_USE;
+enum cli_exit git_import_end(struct git_repository *repository) MUST_USE;

@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Measures a cluster with a year of history, beside one that has the same files and no history.
+
+One node saves the files of each month with its clock set back to that month. Then two members join it.
+"""
+
+import glob
+import multiprocessing
+import os
+import random
+import statistics
+import time
+from functools import partial
+
+from figures import Table, cpu_seconds, daemons, per_second, ratio, resident_mib
+from lib.cluster import SteadyCluster
+from lib.harness import expect, save, sh, until
+from sides import LEADER, Ours, measured, settle, turns
+
+SAVES_A_DAY = (100, 1000)
+DIRECTORIES, FILES, LINES = 100, 20, 32  # a file has about 1 KiB
+MONTHS, WRITERS = 12, 12
+RENAMED_EVERY = 10  # so many saves go through a temporary file with a new name, as with sed -i
+HISTORY_BYTES = "2GiB"  # so that the larger history is kept whole
+IDLE_SECONDS, LONG_SECONDS = 5, 600
+
+
+def _write(node, month, count, writer):
+    """Each writer has its own directories."""
+    chance = random.Random(f"{month} {writer}")
+    for number in range(count):
+        directory = node / f"etc/d{chance.randrange(writer, DIRECTORIES, WRITERS)}"
+        path, text = directory / f"f{chance.randrange(FILES)}", _text(chance)
+        if number % RENAMED_EVERY:
+            save(path, text)
+        else:
+            save(directory / f"sed{month}-{number}", text)
+            os.rename(directory / f"sed{month}-{number}", path)
+
+
+def _text(chance):
+    return "".join(f"the_option_number_{line} = {chance.getrandbits(32):x}\n" for line in range(LINES))
+
+
+def _create(node):
+    chance, tree = random.Random(0), node.folder / "tree"
+    for directory in range(DIRECTORIES):
+        (tree / f"d{directory}").mkdir(parents=True)
+        for file in range(FILES):
+            save(tree / f"d{directory}/f{file}", _text(chance))
+    save(tree / "rare", "never changed")
+    node.etcfs("import", "--to", "/etc", tree)
+
+
+def _live_a_year(node, saves):
+    libraries, usual = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1"), node.prefix
+    expect(libraries, "not installed: faketime")
+    for month in range(MONTHS):
+        node.prefix = [*usual, "env", f"LD_PRELOAD={libraries[0]}", f"FAKETIME=-{360 - 30 * month}d",
+                       "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0", "NO_FAKE_STAT=1"]
+        node.start().wait_ready()
+        if month == 0:
+            _create(node)
+        writers = [multiprocessing.Process(target=_write, args=(node, month, -(-saves // MONTHS // WRITERS), writer))
+                   for writer in range(WRITERS)]
+        for writer in writers:
+            writer.start()
+        for writer in writers:
+            writer.join()
+        expect(not any(writer.exitcode for writer in writers), "a writer has failed")
+        node.stop()
+    node.prefix = usual
+
+
+def _timed(action):
+    began = time.monotonic()
+    action()
+    return time.monotonic() - began
+
+
+def _grow(cluster):
+    """Returns the time until two more members have all data, and vote."""
+    first = cluster[1].start().wait_ready()
+
+    def join():
+        for node in [cluster.join(first), cluster.join(first)]:
+            node.wait_ready(LONG_SECONDS)
+        cluster.wait_voters(*cluster, seconds=LONG_SECONDS)
+    return _timed(join)
+
+
+def _commands(options, node):
+    commands = {"`log` of a directory": ("log", "/etc/d7"),
+                "`log` of a file that last changed a year ago": ("log", "/etc/rare"),
+                "`log` of all changes of a file": ("log", "--limit", 10**6, "/etc/d7/f7"),
+                "`restore --at -180d --dry-run` of all files": ("restore", "--at", "-180d", "--dry-run", "/etc"),
+                "`backup`": ("backup", node.folder / "backup")}
+    found = {f"{name}, s": statistics.median(_timed(partial(node.etcfs, *words)) for _ in range(options.rounds))
+             for name, words in commands.items()}
+    found["`restore --at -180d` of a directory, s"] = _timed(partial(node.etcfs, "restore", "--at", "-180d", "/etc/d8"))
+    found["`backup --history`, s"] = _timed(
+        partial(node.etcfs, "backup", "--history", node.folder / "backup", seconds=LONG_SECONDS))
+    found["first `log --git` of a directory, s"] = _timed(
+        partial(node.etcfs, "log", "--git", node.folder / "git", "/etc/d7", seconds=LONG_SECONDS))
+    return {name: f"{seconds:.2f}" for name, seconds in found.items()}
+
+
+def _counted_bytes(node):
+    """After its start, a node needs a while to measure the history."""
+    def settled():
+        before = node.status()["history"]["bytes"]
+        time.sleep(1)
+        return node.status()["history"]["bytes"] == before
+    until(settled, LONG_SECONDS, f"{node.name} has measured its history")
+    return int(node.status()["history"]["bytes"])
+
+
+def _costs(cluster):
+    node = cluster[1]
+    counted = [_counted_bytes(member) for member in cluster][0]
+    before = cpu_seconds(daemons(cluster))
+    time.sleep(IDLE_SECONDS)
+    idle = (cpu_seconds(daemons(cluster)) - before) / IDLE_SECONDS / len(cluster.nodes)
+    return {"revisions": f"{int(node.status()['revision']):,}",
+            "size as `--history-bytes` counts it, MiB": f"{counted / 2**20:,.0f}",
+            "store on disk, MiB": sh(f"du -sm --exclude reserve '{node.data}/store'").split()[0],
+            "memory of a member, MiB": f"{resident_mib([node.process.pid]):,.0f}",
+            "CPU of an idle member, % of a core": f"{100 * idle:.1f}"}
+
+
+def _column(options, saves, plain):
+    with SteadyCluster(1, starts=False, history_bytes=HISTORY_BYTES) as cluster:
+        _live_a_year(cluster[1], saves)
+        joined = _grow(cluster)
+        column = {**_commands(options, cluster[1]), **_costs(cluster), "two members join, s": f"{joined:.1f}"}
+        sides = Ours(cluster), plain
+        settle(*sides)
+        ours, theirs = turns(options, sides, partial(measured, "put", LEADER, (10, 10)))
+    return {**column, "puts/s of 100 clients": per_second(ours), "puts/s without history": per_second(theirs),
+            "ratio": ratio(ours, theirs)}
+
+
+def history(options):
+    columns = []
+    for saves in SAVES_A_DAY:
+        with SteadyCluster(3, history=0) as plain:
+            _create(plain[1])
+            columns.append(_column(options, 365 * saves // options.divisor, Ours(plain)))
+    table = Table(f"A year of history of {DIRECTORIES * FILES:,} files of 1 KiB, on three members", "",
+                  *(f"{saves // options.divisor:,} saves a day" for saves in SAVES_A_DAY))
+    for name in columns[0]:
+        table.row(name, *(column[name] for column in columns))
