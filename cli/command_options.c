@@ -112,7 +112,7 @@ const struct command_option command_options[] = {
     {"--on-conflict", "RULE", 'S', 0, offsetof(struct invocation, on_conflict),
      "hold: wait for push or pull; cluster: the cluster wins"},
     {"--all", NULL, 'E', 0, offsetof(struct invocation, all), "everything that this machine syncs, including accounts"},
-    {"--off", NULL, 'Z', 0, offsetof(struct invocation, remove), "turn the template back into an ordinary file"},
+    {"--off", NULL, 'J', 0, offsetof(struct invocation, remove), "turn the template back into an ordinary file"},
     {"--check", "COMMAND", 'C', 0, offsetof(struct invocation, checks),
      "only make the change if this command succeeds on the new files"},
     {"--users", NULL, 'u', 0, offsetof(struct invocation, users), "work on user accounts instead of files"},

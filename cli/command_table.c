@@ -277,7 +277,7 @@ const struct command commands[] = {
      "  etcfs sync ack /etc/sudoers.d\n"
      "  etcfs sync ack --all\n",
      command_sync_ack},
-    {"Your /etc", "sync template", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "Zmty",
+    {"Your /etc", "sync template", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "Jmty",
      "give a synced file different values on each machine",
      "Marks FILE as a template on all machines. Without FILE, it lists the templates. Add tags to the\n"
      "template with etcfs edit, and each machine replaces them when it installs the file:\n"
