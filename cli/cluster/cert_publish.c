@@ -52,7 +52,7 @@ static bool machine_may_use(const struct machine *machine, const struct issued *
 		    strstr(machine->address, arena_format(arena, "[%s]", item->hosts[at])) != NULL)
 			return true;
 	return strcmp(item->name, machine->name) == 0 ||
-	       (item->kind == ISSUED_OBSERVER && strcmp(item->name, item->profile) == 0);
+	       (item->kind == ISSUED_OBSERVER && strcmp(item->name, item->profile ?: "") == 0);
 }
 
 /* Without a serial number, it assumes that the machine uses any certificate that this publication revokes. */
@@ -82,6 +82,17 @@ static enum cli_exit publication_survey(struct publication *publication, struct 
 
 /* ---- before ---- */
 
+static void publication_tell_downstream(const struct publication *publication, const char *upstream)
+{
+	size_t count = 0;
+	for (size_t at = 0; at < publication->observers.n_observers; at++)
+		count += !publication->observers.observers[at]->gone &&
+		         strcmp(publication->observers.observers[at]->upstream, upstream) == 0;
+	if (count != 0)
+		terminal_print("  It serves %zu observer%s, which will need another upstream.\n", count,
+		               count > 1 ? "s" : "");
+}
+
 static bool publication_tell_machine(const struct publication *publication, const struct machine *machine,
                                      const char *kind)
 {
@@ -92,6 +103,8 @@ static bool publication_tell_machine(const struct publication *publication, cons
 		               machine->serial[0] != '\0'
 		                   ? "will be disconnected"
 		                   : "may be disconnected; it is not known which certificate it uses");
+		if (strcmp(kind, "observer") != 0)
+			publication_tell_downstream(publication, machine->name);
 		return true;
 	}
 	for (size_t at = 0; at < invocation->argument_count && machine->serial[0] != '\0'; at++)

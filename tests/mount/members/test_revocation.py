@@ -210,6 +210,27 @@ def a_replacement_offers_to_revoke_only_the_old_certificate(site):
     expect([item["revoked"] for item in site.listed("n8", "lost")] == [False, True], "the new one stays valid")
 
 
+def a_published_list_reaches_the_client_ports(site):
+    site.cert("user grace")
+    site.ask(site[3], "ca/grace")
+    site.cert(f"revoke --publish --timeout {int(scaled(RELOAD_SECONDS))}s --data-dir {site[1].data} grace")
+    for node in site.running:
+        expect("revoked" in site.ask(node, "ca/grace", None), f"{node.name} refuses the user")
+
+
+def the_key_of_a_lost_machine_is_not_reused(site):
+    n1, _, n3 = site.nodes[:3]
+    replace = f"--replace n3 {n3.peer}"
+    expect("after the new machine has joined" in site.setup(replace), "n3 is still running")
+    serial = site.listed("n3")[0]["serial"]
+    sh(f"cp ca/n3/node.* {n3.folder / CERTIFICATES}/", cwd=site.folder)
+    until(lambda: n1.members()["n3"]["certificate_serial"] == serial, RELOAD_SECONDS, "n3 uses the setup file's key")
+    n3.stop()
+    until(lambda: not n1.members()["n3"]["reachable"], RELOAD_SECONDS, "n3 is missed")
+    expect("this now" in site.setup(replace) and site.listed("n3")[0]["serial"] != serial, "the file has a new key")
+    n3.start().wait_ready()
+
+
 def an_observer_can_have_its_own_certificate(site):
     site.cert("init", ca="own")
     site.cert("observer web", ca="own")
@@ -306,4 +327,6 @@ if __name__ == "__main__":
         wrong_uses_of_read_only_are_explained, a_machine_without_the_ca_is_sent_to_it,
         a_replacement_offers_to_revoke_only_the_old_certificate, an_observer_can_have_its_own_certificate,
         without_names_those_that_expire_soon_are_renewed, the_end_of_the_ca_is_announced,
-        a_list_of_openssl_is_continued, revocations_at_the_same_time_all_count, needs=["openssl"])
+        a_list_of_openssl_is_continued, revocations_at_the_same_time_all_count,
+        a_published_list_reaches_the_client_ports, the_key_of_a_lost_machine_is_not_reused, needs=["openssl"],
+        exhaustive=[a_published_list_reaches_the_client_ports, the_key_of_a_lost_machine_is_not_reused])

@@ -44,6 +44,7 @@ def one_observer_behind_a_relay_is_disconnected(cluster):
     stolen, other = (add_own_observer(cluster, "web", [relay]) for _ in range(2))
     shutil.copytree(cluster.certificates, cluster.folder / "old-ca")
     save(cluster.folder / "revision", str(cluster[1].status()["revision"]))
+    expect("It serves 2 observers" in publish(cluster, "--dry-run", relay.name), "they would lose their upstream")
     said = publish(cluster, stolen.name)
     expect(f"observer {stolen.name} (127.0.0.1) will be" in said and said.count("disconnected") == 1, said)
     wait_refused(stolen)
