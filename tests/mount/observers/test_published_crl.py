@@ -57,7 +57,7 @@ def one_observer_behind_a_relay_is_disconnected(cluster):
 
 @after(one_observer_behind_a_relay_is_disconnected)
 def the_file_is_repaired(cluster):
-    n1, newest = cluster[1], published(cluster[1])
+    n1, newest = cluster[1], load(cluster[1] / CRL)
     for damage in (lambda: n1.etcfs("restore", "/", "--at", load(cluster.folder / "revision"), "--yes"),
                    lambda: save(n1 / CRL, "nonsense"), lambda: n1.etcfs("del", f"/{CRL}")):
         damage()
@@ -114,7 +114,7 @@ def a_full_quota_does_not_block_it(cluster):
 
 @after(a_full_quota_does_not_block_it)
 def a_restored_cluster_keeps_the_list(cluster):
-    n1, newest = cluster[1], published(cluster[1])
+    n1, newest = cluster[1], load(cluster[1] / CRL)
     n1.stop()
     n1.forget()
     n1.options.update(initial_cluster=None, listen_peer_urls=n1.peer_url, restore=cluster.folder / "backup")
