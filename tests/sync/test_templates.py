@@ -89,6 +89,7 @@ def a_machines_values_are_not_published(site):
 
 def a_new_name_or_address_is_rendered_but_not_published(site):
     with _sharing(site, 1) as (a,):
+        a.settle()
         revision = site[1].etcfs("log", KEY)
         a.sh("ip address add 10.0.0.100/24 dev lo; ip address add 10.0.0.101/32 dev lo; hostname lb7")
         a.wait_for("app/conf", renamed := "id lb7\nsrc 10.0.0.1\npriority 100\n")
