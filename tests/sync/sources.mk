@@ -22,6 +22,7 @@ SYNC_TESTS = \
 SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \
 	tests/sync/test_firewall_long.py \
+	tests/sync/test_fleet_long.py \
 	tests/sync/test_random_long.sh \
 	tests/sync/test_templates_long.py
 TESTS += $(SYNC_TESTS)
