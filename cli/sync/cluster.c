@@ -258,6 +258,7 @@ enum err cluster_mark(struct cluster *cluster, const struct cluster_marking *mar
 	                                                 .path = proto_data(bytes_of_string(marking->key)),
 	                                                 .files = &file,
 	                                                 .n_files = 1,
+	                                                 .login = marking->login,
 	                                                 .base_revision = cluster->revision,
 	                                                 .cluster_id = cluster->status->cluster_id};
 	return cluster_ask(cluster, &(struct cluster_call){"sync_send", &request.base, false, &arena}, &response,

@@ -83,6 +83,7 @@ struct cluster_marking {
 	struct version version; /* its mode and owner */
 	struct bytes content;   /* that the key has */
 	bool is_template;
+	Etcfs__Control__Author *login; /* as in SyncSendRequest */
 };
 /* Changes the attributes of a key in place. ERR_CONFLICT: the key has changed since the listing. */
 enum err cluster_mark(struct cluster *cluster, const struct cluster_marking *marking,

@@ -283,8 +283,8 @@ static struct place place_of(struct install *install, struct name *name, int slo
 static const char *install_explain(int error, struct arena *arena)
 {
 	if (error == EXDEV || error == EBUSY)
-		return "a separate filesystem is mounted at or above this file, so it cannot be replaced atomically; "
-		       "exclude it with --except";
+		return "it is a mount point, or is on a separately mounted filesystem, so it cannot be replaced "
+		       "atomically; unmount it, or exclude it with --except";
 	return arena_format(arena, "cannot replace the file: %s", strerror(error));
 }
 

@@ -106,10 +106,12 @@ void template_restore_marks(struct round *round)
 		    !name->rendition->lacks_mark || name->rendition->source.size == 0 || name->is_done)
 			continue;
 		const struct version *local = &name->at[SIDE_LOCAL].version;
+		Etcfs__Control__Author nobody = ETCFS__CONTROL__AUTHOR__INIT;
 		struct cluster_marking marking = {.key = name_path(name, round->synced->key, &round->arena),
 		                                  .version = name->at[SIDE_CLUSTER].version,
 		                                  .content = name->rendition->source,
-		                                  .is_template = true};
+		                                  .is_template = true,
+		                                  .login = &nobody};
 		if (local->mode != 0 && owners_find(&round->owners, local->owner) != NULL)
 			marking.version.owner = local->owner;
 		enum err err = cluster_mark(round->cluster, &marking, &problem);

@@ -239,6 +239,6 @@ def the_former_release_holds_these_paths(site):
 
 if __name__ == "__main__":
     CASES = cases_in(sys.modules[__name__])
-    ALWAYS = a_missing_filesystem_is_neither_a_deletion_nor_filled, ssh_keys_stay_on_their_machine
-    run(Site(1), *CASES, exhaustive=[case for case in CASES if case not in ALWAYS],
+    ALWAYS = a_missing_filesystem_is_neither_a_deletion_nor_filled
+    run(Site(1), *CASES, exhaustive=[case for case in CASES if case is not ALWAYS],
         needs=["setfacl", "ssh-keygen", "strace"], prepare=lambda: enter_namespace("--mount"))
