@@ -114,4 +114,5 @@ def keepalived_has_each_machines_priority(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["ip", "nsenter", "apt-get", "dpkg-deb"], prepare=_unpack)
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["ip", "nsenter", "apt-get", "dpkg-deb"], prepare=_unpack,
+        seconds=900)  # each `postfix check` starts many processes
