@@ -69,8 +69,7 @@ static const char *decide_refuse_local(struct round *round, const struct name *n
 		return refusal;
 	if (name_exists(name, SIDE_LOCAL) && decide_would_expose(round, name, is_reachable_here))
 		return "it is in a private directory here, but all users could read it on the mount; run 'chmod go=' "
-		       "on "
-		       "the synced path, or put its key in a directory that has mode 700 on the mount";
+		       "on the synced path, or put its key in a directory that has mode 700 on the mount";
 	if (S_ISREG(name->at[SIDE_LOCAL].version.mode) && name->size > cluster->file_bytes_max)
 		return arena_format(&round->arena,
 		                    "it is larger than etcfsd's --max-file-size of %" PRIu64

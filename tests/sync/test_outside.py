@@ -115,6 +115,16 @@ def ssh_keys_stay_on_their_machine(site):
         a.sync("push --yes /etc/app")  # a key that was shared on purpose can be replaced
 
 
+def a_held_private_key_does_not_delay_a_revocation(site):
+    with site.machines(1) as (a,):
+        add = "etcfs sync add --yes /etc/app --check true"
+        a.sh(f"mkdir app; echo old | tee app/authorized_keys app/main; {add}")
+        a.sh(f"{KEYGEN} ed25519 -f $ROOT/key; cp $ROOT/key app; : >app/authorized_keys; {add}", status=1)
+        expect(load(site[1] / "app/authorized_keys") == "", "the revocation is published")
+        a.sh(f"echo new >app/main; {add}", status=1)
+        expect(load(site[1] / "app/main") == "new\n" and list(a.holds()) == ["/etc/app/key"], "so are later edits")
+
+
 def the_files_of_the_node_are_left_alone(site):
     with site.machines(1) as (a,):
         for path in ("/var/lib/etcfs", "/var/lib/etcfs-sync/x", "/etc.d/x", "/usr/local/etc/etcfsd.conf", "/proc/sys"):
