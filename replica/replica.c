@@ -54,6 +54,8 @@ static struct replica *replica_new(const struct replica_options *options)
 	                                                .quota_bytes = options->quota_bytes,
 	                                                .history_ms = options->history_ms,
 	                                                .meter.bytes_max = options->history_bytes};
+	if (options->compaction != REPLICA_COMPACT_NEVER) /* until the keeper has looked */
+		replica->history.limit = options->history_ms != 0 ? REPLICA_HISTORY_AGE : REPLICA_HISTORY_RETENTION;
 	pthread_mutex_init(&replica->jobs_mutex, NULL);
 	pthread_mutex_init(&replica->facts_mutex, NULL);
 	replica_leases_init(replica);

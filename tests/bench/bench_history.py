@@ -4,10 +4,12 @@
 One node saves the files of each month with its clock set back to that month. Then two members join it.
 """
 
+import base64
 import glob
 import multiprocessing
 import os
 import random
+import socket
 import statistics
 import time
 from functools import partial
@@ -20,7 +22,7 @@ from sides import LEADER, Ours, measured, settle, turns
 SAVES_A_DAY = (100, 1000)
 DIRECTORIES, FILES, LINES = 100, 20, 32  # a file has about 1 KiB
 MONTHS, WRITERS = 12, 12
-RENAMED_EVERY = 10  # so many saves go through a temporary file with a new name, as with sed -i
+RENAMED_EVERY = 10  # one in so many saves goes through a temporary file with a new name, as with sed -i
 HISTORY_BYTES = "2GiB"  # so that the larger history is kept whole
 IDLE_SECONDS, LONG_SECONDS = 5, 600
 
@@ -28,14 +30,26 @@ IDLE_SECONDS, LONG_SECONDS = 5, 600
 def _write(node, month, count, writer):
     """Each writer has its own directories."""
     chance = random.Random(f"{month} {writer}")
-    for number in range(count):
-        directory = node / f"etc/d{chance.randrange(writer, DIRECTORIES, WRITERS)}"
-        path, text = directory / f"f{chance.randrange(FILES)}", _text(chance)
-        if number % RENAMED_EVERY:
-            save(path, text)
-        else:
-            save(directory / f"sed{month}-{number}", text)
-            os.rename(directory / f"sed{month}-{number}", path)
+    with socket.create_connection((node.host, node.client_port)) as connection:
+        for number in range(count):
+            directory = f"etc/d{chance.randrange(writer, DIRECTORIES, WRITERS)}"
+            name, text = f"{directory}/f{chance.randrange(FILES)}", _text(chance)
+            if number % RENAMED_EVERY:
+                _put(connection, f"/{name}", text)
+            else:
+                save(temporary := node / f"{directory}/sed{month}-{number}", text)
+                os.rename(temporary, node / name)
+
+
+def _put(connection, key, text):
+    """It leaves the same history as a save of the existing file, in a fraction of the time."""
+    body = b'{"key":"%s","value":"%s"}' % (base64.b64encode(key.encode()), base64.b64encode(text.encode()))
+    head = b"POST /v3/kv/put HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: %d\r\n\r\n" % len(body)
+    connection.sendall(head + body)
+    answer = b""
+    while not answer.rstrip().endswith(b"}}"):
+        answer += (more := connection.recv(4096))
+        expect(more and answer.startswith(b"HTTP/1.1 200"), f"a put has failed: {answer}")
 
 
 def _text(chance):
