@@ -19,7 +19,6 @@
 #include "store/subtree/publish.h"
 #include "store/subtree/synced_key.h"
 
-#define CRL_KEY "/etcfs-crl.pem"
 #define CRL_COPY "published-crl.pem"
 
 enum {

@@ -320,14 +320,15 @@ static enum err restore_find(struct rpc_call *call, const char *text, struct pla
 	return err == ERR_OK ? kv_revision_time(view, planned->at_revision, &planned->at_time_ns) : err;
 }
 
-/* Restoring everything must not remove a rollout plan, or rewind it so that the restored files skip their stages. */
-static bool restore_spares_plan(void *argument, struct bytes key)
+/* Replacing the whole tree must not delete or rewind the files that etcfs maintains. Without its current plan, a change
+ * would skip its stages. */
+static bool planned_spares_own(void *argument, struct bytes key)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const struct planned *planned = ((const struct rpc_call *)argument)->state;
 	struct kv_record record;
-	return scope_holds(BYTES_LITERAL(CONTROL_PLANS), key) &&
-	       kv_get(planned->tree.view, key, &arena, &record) == ERR_OK;
+	return (scope_holds(BYTES_LITERAL(CONTROL_PLANS), key) || bytes_equal(key, BYTES_LITERAL(CRL_KEY))) &&
+	       kv_look(planned->tree.view, key, &arena, &record) == ERR_OK;
 }
 
 static enum err restore_make(struct rpc_call *call, struct kv_command *ret_command)
@@ -342,7 +343,7 @@ static enum err restore_make(struct rpc_call *call, struct kv_command *ret_comma
 		return err;
 	planned_begin(call, planned, tree_path(request->path));
 	if (planned->tree.path.size == 0)
-		planned->tree.spares = restore_spares_plan;
+		planned->tree.spares = planned_spares_own;
 	err = restore_find(call, request->when, planned);
 	if (err == ERR_OK)
 		err = tree_restore(&planned->tree, planned->at_revision);
@@ -552,8 +553,9 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	if (err != ERR_OK)
 		return err;
 	planned_begin(call, planned, path);
-	if (path.size == 0 && import != NULL && import->leaves_leased) /* a restore from a backup */
-		planned->tree.spares = restore_spares_plan;
+	planned->tree.spares = path.size == 0 ? planned_spares_own : NULL;
+	for (size_t at = 0; at < request->n_files && path.size == 0; at++)
+		wants[at].is_left |= planned_spares_own(call, wants[at].key);
 	planned->at_revision = kv_view_revision(planned->tree.view);
 	const struct tree_apply asked = {.wants = wants,
 	                                 .count = request->n_files,

@@ -33,13 +33,6 @@ static bool restoring_is_same(const struct restoring *restoring, const struct kv
 	       strcmp(now->time, saved_time_exact(record->time_ns, scratch)) == 0;
 }
 
-/* Restoring everything must not rewind a rollout plan: it would resume a rollout that has ended. */
-static bool restoring_spares_plan(const struct restoring *restoring, const struct kv_record *record)
-{
-	return strcmp(restoring->path, "/") == 0 && bytes_have_prefix(record->key, BYTES_LITERAL(CONTROL_PLANS "/")) &&
-	       tree_find(&restoring->now, record->key) != NULL;
-}
-
 /* Keys that had a lease stay away: nobody would keep it alive now. */
 static enum cli_exit restoring_add(void *argument, const struct kv_record *record, struct arena *scratch)
 {
@@ -48,7 +41,7 @@ static enum cli_exit restoring_add(void *argument, const struct kv_record *recor
 	Etcfs__Control__ApplyFile *file;
 	if (record->lease != 0)
 		return EXIT_OK;
-	bool is_same = restoring_is_same(restoring, record, scratch) || restoring_spares_plan(restoring, record);
+	bool is_same = restoring_is_same(restoring, record, scratch);
 	enum cli_exit status = saved_file(is_same ? NULL : restoring->backup, restoring->path, record, scratch, &file);
 	if (status != EXIT_OK)
 		return status;
