@@ -231,8 +231,7 @@ enum err plans_find(struct kv_view *view, const char *path, int64_t revision, st
 	return ERR_OK;
 }
 
-/* The inverse of control_plan_key(). NULL: no path has a plan with this key. */
-static const char *plans_path_of(struct bytes key, struct arena *arena)
+const char *plans_path_of(struct bytes key, struct arena *arena)
 {
 	char *path = arena_dup_string(arena, bytes_from(key, strlen(CONTROL_PLANS))), *end = path;
 	for (const char *at = path; *at != '\0';) {

@@ -17,6 +17,8 @@ enum err plans_list(struct kv_view *view, struct bytes path, struct arena *arena
 /* The plan of exactly this path, as it was at a revision. ERR_NOT_FOUND. */
 enum err plans_find(struct kv_view *view, const char *path, int64_t revision, struct arena *arena,
                     Etcfs__Control__PlanStatus **ret_status) MUST_USE;
+/* The inverse of control_plan_key(), for a key in CONTROL_PLANS. NULL: no path has a plan with this key. */
+const char *plans_path_of(struct bytes key, struct arena *arena);
 /* Sets `state`, `text` and `limit_ms` from the other fields. */
 void plans_describe(Etcfs__Control__PlanStatus *status, struct arena *arena);
 /* False: the directory of the plans exists, and a user other than root could change it. */

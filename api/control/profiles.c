@@ -2,6 +2,7 @@
 /* The methods that list and change the profiles of observers. */
 #include <string.h>
 
+#include "api/control/plans.h"
 #include "api/control/rows.h"
 #include "api/control/scope.h"
 #include "api/control/shape.h"
@@ -11,6 +12,31 @@
 #include "store/subtree/tree.h"
 
 enum { PROFILES_PAGE = 256, PROFILES_WARNINGS_MAX = 32 };
+
+/* Whether etcfs itself keeps the path in the profile: the revocation list, or the rollout plan of an included path. */
+static bool path_is_automatic(struct kv_view *view, const struct profile *profile, struct bytes path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *planned =
+	    bytes_have_prefix(path, BYTES_LITERAL(CONTROL_PLANS "/")) ? plans_path_of(path, &arena) : NULL;
+	if (planned == NULL)
+		return bytes_equal(path, BYTES_LITERAL(CRL_KEY));
+	return profile_includes(profile, bytes_of_string(planned)) &&
+	       kv_look(view, path, &arena, &(struct kv_record){0}) == ERR_OK;
+}
+
+/* Omits the automatic paths, so that a script can compare the rest with the paths that it wants. */
+static Etcfs__Control__Profile *profile_show(struct kv_view *view, const struct profile *profile, struct arena *arena)
+{
+	struct bytes *paths = arena_zero(arena, profile->path_count + 1, sizeof *paths);
+	struct profile shown = *profile;
+	shown.paths = paths;
+	shown.path_count = 0;
+	for (size_t at = 0; at < profile->path_count; at++)
+		if (!path_is_automatic(view, profile, profile->paths[at]))
+			paths[shown.path_count++] = profile->paths[at];
+	return shape_profile(&shown, arena);
+}
 
 enum err control_profiles(struct rpc_call *call, struct kv_view *view, void *answer)
 {
@@ -22,7 +48,7 @@ enum err control_profiles(struct rpc_call *call, struct kv_view *view, void *ans
 	response->profiles = arena_zero(&call->arena, PROFILES_PAGE, sizeof(void *));
 	for (; at < count && response->n_profiles < PROFILES_PAGE; at++)
 		if (strcmp(all[at].name, after) > 0)
-			response->profiles[response->n_profiles++] = shape_profile(&all[at], &call->arena);
+			response->profiles[response->n_profiles++] = profile_show(view, &all[at], &call->arena);
 	response->more = at < count;
 	return ERR_OK;
 }
@@ -104,13 +130,19 @@ static enum err change_add(struct rpc_call *call, struct kv_view *view, struct p
 }
 
 /* A removal without effect is an error: the administrator believes that observers no longer get the path. */
-static enum err change_remove_path(struct rpc_call *call, struct profile *profile, struct bytes path)
+static enum err change_remove_path(struct rpc_call *call, struct kv_view *view, struct profile *profile,
+                                   struct bytes path)
 {
 	struct bytes *kept = arena_zero(&call->scratch, profile->path_count + 1, sizeof *kept);
 	const char *shown = visible_line(path, &call->scratch);
 	size_t count = 0;
+	if (profile_includes(profile, path) && path_is_automatic(view, profile, path))
+		return rpc_explain(call, ERR_INVALID,
+		                   "cannot remove %.200s from the profile, because etcfs adds it automatically for the "
+		                   "observers that need it",
+		                   shown);
 	for (size_t at = 0; at < profile->path_count; at++) {
-		if (scope_holds(path, profile->paths[at]))
+		if (scope_holds(path, profile->paths[at]) && !path_is_automatic(view, profile, profile->paths[at]))
 			continue;
 		if (scope_holds(profile->paths[at], path))
 			return rpc_explain(call, ERR_INVALID,
@@ -129,14 +161,30 @@ static enum err change_remove_path(struct rpc_call *call, struct profile *profil
 	return ERR_OK;
 }
 
-static enum err change_remove(struct rpc_call *call, struct profile *profile)
+/* A plan is removed together with its path. Otherwise, a relay would need the plan to serve this profile. */
+static void profile_drop_plans(struct kv_view *view, const struct profile *before, struct profile *profile,
+                               struct arena *arena)
+{
+	struct bytes *kept = arena_zero(arena, profile->path_count + 1, sizeof *kept);
+	size_t count = 0;
+	for (size_t at = 0; at < profile->path_count; at++)
+		if (path_is_automatic(view, profile, profile->paths[at]) ||
+		    !path_is_automatic(view, before, profile->paths[at]))
+			kept[count++] = profile->paths[at];
+	profile->paths = kept;
+	profile->path_count = count;
+}
+
+static enum err change_remove(struct rpc_call *call, struct kv_view *view, struct profile *profile)
 {
 	struct profile_change *change = call->state;
+	const struct profile before = *profile;
 	if (profile->revision == 0)
 		return rpc_explain(call, ERR_NOT_FOUND, "the profile %s does not exist; see 'etcfs profile list'",
 		                   profile->name);
 	for (size_t at = 0; at < change->given.path_count; at++)
-		TRY(change_remove_path(call, profile, change->given.paths[at]));
+		TRY(change_remove_path(call, view, profile, change->given.paths[at]));
+	profile_drop_plans(view, &before, profile, &call->scratch);
 	change->response.changed = true;
 	return ERR_OK;
 }
@@ -197,8 +245,8 @@ static enum err change_plan(struct rpc_call *call, struct kv_view *view, struct 
 		return err;
 	const struct profile before = profile, none = {.name = profile.name};
 	bool removes_all = removes && change->given.path_count == 0;
-	TRY(removes ? change_remove(call, &profile) : change_add(call, view, &profile));
-	change->response.profile = shape_profile(&profile, &call->scratch);
+	TRY(removes ? change_remove(call, view, &profile) : change_add(call, view, &profile));
+	change->response.profile = profile_show(view, &profile, &call->scratch);
 	if (!change->response.changed) /* each change makes the observers rebuild their stores */
 		return ERR_OK;
 	if (before.revision != 0)

@@ -252,8 +252,8 @@ def an_observer_can_only_stop_a_rollout(cluster):
     observers = [cluster.add_observer("web") for _ in range(2)]
     with _syncing(cluster, observers, "--stages 1,all") as machines:
         cluster.add_profile("late", "/app")
-        until(lambda: cluster[1].etcfs("profile", "list").count("/etcfs-rollouts/app") == 2, ARRIVAL_SECONDS,
-              "both profiles have the plan")
+        until(lambda: "profile late: /app /etcfs-rollouts/app" in cluster[1].etcfs("log"), ARRIVAL_SECONDS,
+              "the new profile has the plan")
         save(cluster[1] / "app/main", "bad")
         said = _rollout(cluster, "--wait /app", status=1)
         expect(re.search(r"stopped because it failed on web/o1: .*check.*\n  \| /etc/app/main:bad", said), said)
