@@ -20,7 +20,8 @@ struct publication {
 	const Etcfs__Control__StatusResponse *status;
 	Etcfs__Control__ObserversResponse observers;
 	struct issued_list list;
-	bool cuts_off_node; /* the one that this command talks to */
+	bool cuts_off_node;  /* the one that this command talks to */
+	const char *escaped; /* a named machine whose certificate is not among the revoked ones, or NULL */
 };
 
 /* A member, a relay or an observer. */
@@ -28,18 +29,20 @@ struct machine {
 	const char *name, *serial, *ca; /* the last two are "" if an older etcfs does not report them */
 	const char *profile;            /* NULL: it is a member */
 	const char *address;
+	bool is_offline;
 };
 
 static struct machine machine_of_member(const Etcfs__Control__Member *member)
 {
-	return (struct machine){member->name, member->certificate_serial, member->certificate_ca, NULL,
-	                        member->peer_urls};
+	return (struct machine){member->name, member->certificate_serial, member->certificate_ca,
+	                        NULL,         member->peer_urls,          !member->reachable};
 }
 
 static struct machine machine_of_observer(const Etcfs__Control__Observer *observer)
 {
-	return (struct machine){observer->name, observer->certificate_serial, observer->certificate_ca,
-	                        observer->profile, observer->address};
+	return (struct machine){observer->name,           observer->certificate_serial,
+	                        observer->certificate_ca, observer->profile,
+	                        observer->address,        observer->gone};
 }
 
 /* Every certificate of a node begins with the same few hosts. */
@@ -93,31 +96,55 @@ static void publication_tell_downstream(const struct publication *publication, c
 		               count > 1 ? "s" : "");
 }
 
-static bool publication_tell_machine(const struct publication *publication, const struct machine *machine,
-                                     const char *kind)
+static bool machine_was_revoked_earlier(const struct publication *publication, const struct machine *machine)
 {
-	const struct invocation *invocation = publication->invocation;
+	const struct issued_list *list = &publication->list;
+	for (size_t at = 1; at < list->count; at++)
+		if (list->items[at].is_published && strcmp(list->items[at].serial, machine->serial) == 0)
+			return true;
+	return false;
+}
+
+/* A user may have the same name as a machine. */
+static bool machine_is_named(const struct publication *publication, const struct machine *machine)
+{
+	const struct issued_list *list = &publication->list;
+	bool is_given = false, is_issued = false;
+	for (size_t at = 0; at < publication->invocation->argument_count; at++)
+		is_given |= strcmp(publication->invocation->arguments[at], machine->name) == 0;
+	for (size_t at = 1; at < list->count && is_given; at++)
+		is_issued |=
+		    issued_is_for_daemon(list->items[at].kind) && strcmp(list->items[at].name, machine->name) == 0;
+	return is_issued;
+}
+
+static bool publication_tell_machine(struct publication *publication, const struct machine *machine, const char *kind)
+{
 	const char *name = visible_string(machine->name, publication->arena);
+	if (machine_was_revoked_earlier(publication, machine))
+		return false;
 	if (machine_is_revoked(publication, machine)) {
 		terminal_print("The %s %s (%s) %s.\n", kind, name, visible_string(machine->address, publication->arena),
-		               machine->serial[0] != '\0'
-		                   ? "will be disconnected"
-		                   : "may be disconnected; it is not known which certificate it uses");
+		               machine->serial[0] == '\0'
+		                   ? "may be disconnected; it is not known which certificate it uses"
+		               : machine->is_offline ? "is offline, and will not be able to reconnect"
+		                                     : "will be disconnected");
 		if (strcmp(kind, "observer") != 0)
 			publication_tell_downstream(publication, machine->name);
 		return true;
 	}
-	for (size_t at = 0; at < invocation->argument_count && machine->serial[0] != '\0'; at++)
-		if (strcmp(invocation->arguments[at], machine->name) == 0)
-			terminal_print(
-			    "The %s %s stays connected, because it uses another certificate (%s, from %s).\n", kind,
-			    name, visible_string(machine->serial, publication->arena),
-			    visible_string(machine->ca, publication->arena));
+	if (machine->serial[0] == '\0' || !machine_is_named(publication, machine))
+		return false;
+	terminal_print("The %s %s keeps its access, because it uses another certificate (%s, from %s).\n", kind, name,
+	               visible_string(machine->serial, publication->arena),
+	               visible_string(machine->ca, publication->arena));
+	if (!publication->invocation->former)
+		publication->escaped = name;
 	return false;
 }
 
 /* Returns the number of machines that will be disconnected. */
-static size_t publication_tell(const struct publication *publication)
+static size_t publication_tell(struct publication *publication)
 {
 	size_t count = 0;
 	for (size_t at = 0; at < publication->status->n_members; at++) {
@@ -128,14 +155,12 @@ static size_t publication_tell(const struct publication *publication)
 	for (size_t at = 0; at < publication->observers.n_observers; at++) {
 		const Etcfs__Control__Observer *observer = publication->observers.observers[at];
 		const struct machine machine = machine_of_observer(observer);
-		if (!observer->gone)
-			count +=
-			    publication_tell_machine(publication, &machine, observer->relay ? "relay" : "observer");
+		count += publication_tell_machine(publication, &machine, observer->relay ? "relay" : "observer");
 	}
 	if (publication->observers.partial)
 		command_fail(EXIT_OK, "warning: " OBSERVERS_PARTIAL);
 	else if (count == 0)
-		terminal_print("No connected member, relay or observer is affected.\n");
+		terminal_print("No known member, relay or observer is affected.\n");
 	fflush(stdout);
 	return count;
 }
@@ -207,8 +232,9 @@ static enum cli_exit publication_await_nodes(struct publication *publication, in
 	for (;; poll(NULL, 0, PUBLISH_POLL_MS)) {
 		AUTO_ARENA struct arena arena = {0};
 		enum cli_exit status = publication_survey(publication, &arena);
-		if (status != EXIT_OK)
-			return status;
+		if (status != EXIT_OK) /* for example, the administrator's own certificate was revoked */
+			return command_fail(status, "the list is published; to check that all nodes enforce it, run "
+			                            "'etcfs health' on a member");
 		const char *lacking = publication_lacking(publication, revision, &arena);
 		bool is_done = lacking[0] == '\0' && !publication->observers.partial;
 		if (!is_done && clock_steady_ms() < until_ms)
@@ -310,5 +336,13 @@ enum cli_exit cert_publish(const struct invocation *invocation, struct issued_re
 	cert_tell_revoked(invocation, &publication.list, arena);
 	fflush(stdout);
 	status = publication_send(&publication, wait_ms != 0 ? wait_ms : PUBLISH_WAIT_MS);
+	fflush(stdout);
+	if (status == EXIT_OK && publication.escaped != NULL)
+		status =
+		    command_fail(EXIT_FAILED,
+		                 "%s still has access, because the certificate that it uses was not revoked. If it "
+		                 "shares its profile's certificate, revoke the profile's name; if the certificate "
+		                 "is from another CA, pass that CA's directory with --dir",
+		                 publication.escaped);
 	return cert_report_unread(&publication.list) != EXIT_OK ? EXIT_FAILED : status;
 }

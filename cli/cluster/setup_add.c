@@ -222,19 +222,35 @@ static void add_tell_readers(const struct setup *setup)
 	                   "  etcfs member add NAME https://ADDRESS:" SETUP_PORT "\n");
 }
 
+/* Whether the CA has issued a certificate that only the old machine can have, and that is not revoked yet. */
+static bool add_finds_old_certificate(const struct setup *setup, const char *name, bool keeps_name)
+{
+	struct issued_list list;
+	struct problem ignored;
+	if (issued_read(setup->ca_directory, setup->arena, &list, &ignored) != ERR_OK)
+		return false;
+	for (const struct issued *item = list.items + 1; item < list.items + list.count; item++)
+		if (strcmp(item->name, name) == 0 && !item->is_revoked && !item->has_other_ca &&
+		    !(keeps_name && item->is_current))
+			return true;
+	return false;
+}
+
 static void add_offer_revocation(const struct setup *setup, const struct setup_node *own)
 {
 	const Etcfs__Control__Member *lost =
 	    members_find_replaced(add_ask_members(setup, own), setup->invocation->replace);
 	const char *name = lost != NULL ? lost->name : setup->invocation->replace;
+	bool keeps_name = strcmp(name, setup->members[0].name) == 0;
+	if (!add_finds_old_certificate(setup, name, keeps_name))
+		return;
 	setup_print(
 	    setup,
 	    "\nThe old machine's certificate is still valid. To revoke it without affecting the new machine, run\n"
 	    "this %s:\n"
 	    "  etcfs cert revoke%s --publish%s %s\n",
 	    lost != NULL && !lost->reachable ? "now" : "after the new machine has joined",
-	    cert_option(setup->invocation, setup->arena), strcmp(name, setup->members[0].name) == 0 ? " --former" : "",
-	    name);
+	    cert_option(setup->invocation, setup->arena), keeps_name ? " --former" : "", name);
 }
 
 /* Other machines get files. */

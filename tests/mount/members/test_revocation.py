@@ -208,6 +208,8 @@ def a_replacement_offers_to_revoke_only_the_old_certificate(site):
     expect("--publish --former n8\n" in site.etcfs(f"{setup} n8=127.0.0.18"), "under the same name")
     site.cert("revoke --former n8", ca="lost")
     expect([item["revoked"] for item in site.listed("n8", "lost")] == [False, True], "the new one stays valid")
+    site.cert("revoke n8", ca="lost")
+    expect("still valid" not in site.etcfs(f"{setup} n8=127.0.0.18"), "it was revoked before the replacement")
 
 
 def a_published_list_reaches_the_client_ports(site):

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`etcfs cert revoke --publish`: the list reaches every node, and nothing takes it back."""
 
+import json
 import os
 import shutil
 
@@ -58,12 +59,12 @@ def one_observer_behind_a_relay_is_disconnected(cluster):
 @after(one_observer_behind_a_relay_is_disconnected)
 def the_file_is_repaired(cluster):
     n1, newest = cluster[1], load(cluster[1] / CRL)
-    for damage in (lambda: n1.etcfs("restore", "/", "--at", load(cluster.folder / "revision"), "--yes"),
+    for damage in (lambda: n1.etcfs("restore", f"/{CRL}", "--at", load(cluster.folder / "revision"), "--yes"),
                    lambda: save(n1 / CRL, "nonsense"), lambda: n1.etcfs("del", f"/{CRL}")):
         damage()
         wait_published(n1, newest)
     cluster.add_profile("later", "/other")
-    until(lambda: n1.etcfs("profile", "list").count(CRL) == 3, READY_SECONDS, "a new profile gets the list")
+    until(lambda: f"profile later: /{CRL}" in n1.etcfs("log"), READY_SECONDS, "a new profile gets the list")
 
 
 @after(one_observer_behind_a_relay_is_disconnected)
@@ -150,10 +151,55 @@ def status_shows_who_uses_the_old_ca(cluster):
     until(lambda: "is not used by any" in n1.etcfs("status"), READY_SECONDS, "the old CA can be removed")
 
 
+def replacing_the_whole_tree_spares_the_list_and_the_plans(cluster):
+    n1, before, stale = cluster[1], cluster.folder / "before", cluster.folder / "stale"
+    save(n1 / "app", "1")
+    n1.etcfs("export", "/", before)
+    revision = n1.status()["revision"]
+    for name, stages in (("anna", "1,all"), ("bert", "1,ask,all")):
+        cluster.cert("user", name)
+        publish(cluster, name)
+        n1.etcfs("rollout", "plan", "/app", "--stages", stages)
+        if not stale.exists():
+            n1.etcfs("export", "/", stale)
+    for words in (["restore", "/", "--at", str(revision)], ["apply", "--delete", before], ["apply", stale],
+                  ["import", "--delete", before], ["import", stale]):
+        expect("/etcfs-" not in (said := n1.etcfs(*words, "--yes")), f"{words}: {said}")
+    expect("1,ask,all" in n1.etcfs("rollout", "plan"), "the plan is still in force")
+
+
+@after(replacing_the_whole_tree_spares_the_list_and_the_plans)
+def scripts_see_only_their_own_paths_in_a_profile(cluster):
+    n1 = cluster[1]
+    cluster.add_profile("web", "/app", "/other")
+    observer = cluster.add_observer("web")
+    until(lambda: (observer / CRL).exists() and (observer / "etcfs-rollouts/app").exists(), READY_SECONDS,
+          "the observer has the list and the plan")
+    expect(len(json.loads(n1.etcfs("profile", "list", "--json"))["paths"]) == 2, n1.etcfs("profile", "list"))
+    for path in (f"/{CRL}", "/etcfs-rollouts/app"):
+        expect("automatically" in n1.etcfs("profile", "remove", "web", path, status=None), path)
+    n1.etcfs("profile", "remove", "web", "/app")
+    expect(f"profile web: /{CRL} /other " in n1.etcfs("log", "--limit", "1"), "the plan has left with its path")
+
+
+def machines_that_are_offline_or_keep_their_access_are_named(cluster):
+    cluster.add_profile("db", "/db")
+    shared, off = cluster.add_observer("db"), add_own_observer(cluster, "db", [cluster[1]])
+    until(lambda: shared.name in observers(cluster), READY_SECONDS, f"{shared.name} has reported")
+    cluster.cert("observer", "db", shared.name)  # It is never installed.
+    expect(f"{shared.name} still has access" in publish(cluster, shared.name, status=FAILED), "it is no success")
+    off.stop()
+    until(lambda: observers(cluster)[off.name]["gone"], READY_SECONDS, f"{off.name} is missed")
+    expect(f"{off.name} (127.0.0.1) is offline" in publish(cluster, off.name), "it is named")
+    expect(off.name not in publish(cluster, "--dry-run", "db"), "a later revocation does not name it again")
+
+
 if __name__ == "__main__":
     run_groups(
         Group(ObservedCluster(3), the_quorum_is_protected, one_observer_behind_a_relay_is_disconnected,
               the_file_is_repaired, an_old_copy_of_the_ca_undoes_nothing, a_revoked_voter_is_disconnected),
         Group(ObservedCluster(1), another_ca_cannot_publish, a_full_quota_does_not_block_it,
               a_restored_cluster_keeps_the_list),
-        Group(ObservedCluster(1), only_root_can_publish_by_writing_the_file, status_shows_who_uses_the_old_ca))
+        Group(ObservedCluster(1), only_root_can_publish_by_writing_the_file, status_shows_who_uses_the_old_ca),
+        Group(ObservedCluster(1), replacing_the_whole_tree_spares_the_list_and_the_plans,
+              scripts_see_only_their_own_paths_in_a_profile, machines_that_are_offline_or_keep_their_access_are_named))
