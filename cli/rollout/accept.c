@@ -32,6 +32,7 @@ struct survey {
 	Etcfs__Control__AcceptSummary summary;
 	struct map groups; /* by ID */
 	bool awaits_sync, awaits_report;
+	bool is_synced; /* some machine syncs the path */
 	size_t observer_count;
 	struct arena arena;
 };
@@ -108,6 +109,7 @@ static void survey_add(struct survey *survey, char *machine, const Etcfs__Contro
 		if (path->by != ETCFS__CONTROL__FOLLOWED_BY__sync)
 			continue;
 		const char *reason = survey_explain(path, &survey->arena);
+		survey->is_synced = true;
 		survey->awaits_sync |= path->is_connected && !path->has_answered;
 		survey->awaits_report |= !path->is_connected;
 		if (reason != NULL)
@@ -297,6 +299,11 @@ enum cli_exit command_sync_accept(const struct invocation *invocation, struct ar
 	if (client_timeout(invocation->timeout, &timeout_ms) != EXIT_OK)
 		return EXIT_USAGE;
 	enum cli_exit status = survey_take(&before, invocation, &none, timeout_ms);
+	if (status == EXIT_OK && invocation->argument_count != 0 && !before.is_synced && before.summary.n_problems == 0)
+		status = command_fail(EXIT_NOT_FOUND,
+		                      "no machine syncs %s; specify the path in the cluster, such as /nginx for "
+		                      "/etc/nginx, or omit it to cover all paths",
+		                      visible_string(invocation->arguments[0], arena));
 	if (status == EXIT_OK)
 		status = accept_choose(&before, invocation->only);
 	for (size_t at = 0; status == EXIT_OK && !invocation->json && at < before.summary.n_groups; at++)
