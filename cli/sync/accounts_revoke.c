@@ -228,6 +228,8 @@ const char *accounts_describe_grant(const struct accounts *accounts, const struc
 		return arena_format(arena, "the account %s, which has been locked or set to expire", part.account);
 	if (here == NULL || strcmp(here->fields[ROW_PASSWORD], there->fields[ROW_PASSWORD]) != 0)
 		return arena_format(arena, "an earlier password of %s", part.account);
+	if (part.kind == TABLE_PASSWD && row_id(here, ROW_ID) != row_id(there, ROW_ID))
+		return arena_format(arena, "an earlier user ID of %s", part.account);
 	if (part.kind == TABLE_PASSWD && row_id(here, ROW_GID) != row_id(there, ROW_GID))
 		return arena_format(arena, "an earlier primary group of %s", part.account);
 	return NULL;

@@ -102,7 +102,7 @@ def returning_access_is_shown_before_it_is_accepted(_):
         expect("no machine reports" in _accept(cluster), "there is nothing to accept yet")
         _backup(cluster)
         member.sh("echo new >app/main; echo added >app/added; sed -i /stolen/d ssh/keys/anna; usermod -p two anna; "
-                  "userdel bert; usermod -L carl; gpasswd -d dora sudo; useradd emil")
+                  "userdel bert; usermod -L carl; gpasswd -d dora sudo; useradd emil; usermod -u 2000 dora")
         cluster[1].etcfs("rollout", "--wait")
         off.node.stop()
         _restore(cluster)
@@ -110,6 +110,7 @@ def returning_access_is_shown_before_it_is_accepted(_):
         said = _accept(cluster, status=1)
         expect(sorted(re.findall("restores access: (.*)", said)) == [
             f"/etc/ssh/keys/anna: ssh-ed25519 {FINGERPRINT} stolen@laptop", "an earlier password of anna",
+            "an earlier user ID of dora",
             "bert in group sudo", "dora in group sudo", "the account bert",
             "the account carl, which has been locked or set to expire"], said)
         for text in ("/etc/app on n1, web/o1, web/o4", "delete /etc/app/added", "delete emil in /etc/passwd", "--yes"):
