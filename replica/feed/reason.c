@@ -30,10 +30,10 @@ static const struct feed_explanation explanations[FEED_REASONS] = {
          "profile, or to add the path to the relay's profile"},
     [FEED_REASON_NEW_CLUSTER] =
         {FEED_SEVERITY_PERMANENT,
-         "the upstream belongs to a new cluster that started empty, so the observer is keeping the previous cluster's "
-         "files",
-         "if the cluster lost its data, restore it from a backup; to replace the observer's files with those of the "
-         "new cluster, stop etcfsd on the observer, empty its data directory, and start it again"},
+         "the upstream belongs to a new cluster that started empty, or to one whose disks were rolled back, so the "
+         "observer is keeping its files",
+         "if the cluster lost its data, restore it from a backup; to replace the observer's files with the cluster's "
+         "current files, stop etcfsd on the observer, empty its data directory, and start it again"},
     [FEED_REASON_PROFILE_CHANGED] = {FEED_SEVERITY_NETWORK, "the profile changed during a transfer",
                                      "wait for the observer to reconnect"},
     [FEED_REASON_UNKNOWN] = {FEED_SEVERITY_TRANSIENT,

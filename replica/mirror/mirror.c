@@ -13,7 +13,9 @@
 
 enum {
 	MIRROR_CHANGE_BYTES_MAX = 1 << 30, /* four times the limit of a transaction; the end of a lease has none */
-	MIRROR_LABEL_BYTES = 32,           /* the cluster, the tag and the origin */
+	MIRROR_LABEL_ORIGIN = 16,          /* the label has the cluster, the tag, and two moments at these offsets */
+	MIRROR_LABEL_REACHED = 32,
+	MIRROR_LABEL_BYTES = 48,
 };
 
 struct mirror {
@@ -48,15 +50,25 @@ uint64_t mirror_cluster_of(struct kv_view *view)
 	return cursor_u64(&cursor);
 }
 
-struct feed_moment origin_of_mirror(struct kv_view *view)
+static struct feed_moment mirror_moment(struct kv_view *view, size_t offset)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct bytes label;
-	if (store_label(view, &arena, &label) != ERR_OK || label.size < MIRROR_LABEL_BYTES)
+	if (store_label(view, &arena, &label) != ERR_OK || label.size < offset + 2 * sizeof(uint64_t))
 		return (struct feed_moment){0};
-	struct cursor cursor = cursor_over(bytes_from(label, 2 * sizeof(uint64_t)));
+	struct cursor cursor = cursor_over(bytes_from(label, offset));
 	int64_t revision = (int64_t)cursor_u64(&cursor);
 	return (struct feed_moment){revision, (int64_t)cursor_u64(&cursor)};
+}
+
+struct feed_moment origin_of_mirror(struct kv_view *view)
+{
+	return mirror_moment(view, MIRROR_LABEL_ORIGIN);
+}
+
+struct feed_moment origin_reached_by_mirror(struct kv_view *view)
+{
+	return mirror_moment(view, MIRROR_LABEL_REACHED);
 }
 
 static void mirror_forget_events(struct mirror *mirror)
@@ -218,6 +230,8 @@ static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *pie
 	buffer_put_u64(&label, reached->tag);
 	buffer_put_u64(&label, (uint64_t)reached->origin_revision);
 	buffer_put_u64(&label, (uint64_t)reached->origin_time_ns);
+	buffer_put_u64(&label, (uint64_t)reached->revision);
+	buffer_put_u64(&label, (uint64_t)reached->time_ns);
 	progress.revision = reached->revision;
 	progress.label = buffer_bytes(&label);
 	mirror->refill = NULL;

@@ -25,6 +25,7 @@ struct transfer_request {
 	int64_t to_revision;
 	int64_t expired;           /* see store_marks() */
 	struct feed_moment origin; /* a relay stores it: see below */
+	bool is_from_mirror;       /* `kv` is a relay's store */
 };
 enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;
 enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece) MUST_USE;
@@ -53,11 +54,18 @@ size_t mirror_pending_bytes(const struct mirror *mirror);
  * a position does not show whether an observer's files come from the present history. Commit times do, because within
  * one history a later revision never has an earlier time. The observer names a change that it has seen, and the
  * upstream compares it with the *origin*: the earliest revision whose time the cluster still knows.
+ *
+ * A cluster whose disks were rolled back keeps its origin, but also reuses revision numbers. So the observer names its
+ * latest revision if it knows that revision's time, and the upstream looks the revision up in its own history.
  */
 struct feed_moment origin_of_member(struct kv_view *view);
 /* The origin that a relay last received from its own upstream. */
 struct feed_moment origin_of_mirror(struct kv_view *view);
+/* The revision that a mirror's last complete transfer reached, and an upper bound of its time. Time 0: unknown. */
+struct feed_moment origin_reached_by_mirror(struct kv_view *view);
 /* A change for feed_position.seen. */
 struct feed_moment origin_seen_by_mirror(struct kv_view *view);
+/* The revision, with a lower bound of its time. All zero: it is not in the history. */
+struct feed_moment origin_at(struct kv_view *view, int64_t revision);
 /* True if the two cannot be part of one history. */
 bool origin_contradicts(struct feed_moment origin, struct feed_moment seen);

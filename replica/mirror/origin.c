@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells a cluster that started empty from the one that an observer followed: see replica/mirror/mirror.h. */
+/* Tells a cluster that has lost data from the one that an observer followed: see replica/mirror/mirror.h. */
 #include "replica/mirror/mirror.h"
 #include "store/object/profile.h"
 
@@ -9,10 +9,7 @@ enum { ORIGIN_FIRST_CHANGE = 2 }; /* a store begins at revision 1 */
 struct feed_moment origin_of_member(struct kv_view *view)
 {
 	int64_t compacted = kv_view_compacted(view);
-	struct feed_moment origin = {.revision = compacted > ORIGIN_FIRST_CHANGE ? compacted : ORIGIN_FIRST_CHANGE};
-	if (origin.revision > kv_view_revision(view) ||
-	    kv_revision_time(view, origin.revision, &origin.time_ns) != ERR_OK)
-		return (struct feed_moment){0};
+	struct feed_moment origin = origin_at(view, compacted > ORIGIN_FIRST_CHANGE ? compacted : ORIGIN_FIRST_CHANGE);
 	const struct bytes prefixes[] = {BYTES_LITERAL("/"), BYTES_LITERAL(PROFILE_PREFIX)};
 	for (size_t at = 0; at < sizeof prefixes / sizeof *prefixes; at++) {
 		struct kv_directory directory;
@@ -23,9 +20,21 @@ struct feed_moment origin_of_member(struct kv_view *view)
 	return origin;
 }
 
-/* Profiles are used because a mirror always has one, and has its exact time. Some of its other times are estimates. */
+struct feed_moment origin_at(struct kv_view *view, int64_t revision)
+{
+	struct feed_moment moment = {.revision = revision};
+	if (revision < ORIGIN_FIRST_CHANGE || revision < kv_view_compacted(view) || revision > kv_view_revision(view) ||
+	    kv_revision_time(view, revision, &moment.time_ns) != ERR_OK)
+		return (struct feed_moment){0};
+	return moment;
+}
+
+/* An older upstream sends no time. Then a profile is used, because a mirror always has one, and has its exact time. */
 struct feed_moment origin_seen_by_mirror(struct kv_view *view)
 {
+	const struct feed_moment reached = origin_reached_by_mirror(view);
+	if (reached.time_ns != 0)
+		return reached;
 	AUTO_ARENA struct arena arena = {0};
 	struct profile *profiles = NULL;
 	size_t count = 0;

@@ -327,6 +327,15 @@ static enum err transfer_check_profile(struct transfer *transfer)
 	return err == ERR_OK && now.revision == transfer->filter.profile.revision ? ERR_OK : ERR_CONFLICT;
 }
 
+/* A relay's own times are only lower bounds, so it passes on the upper bound that it has received. */
+static int64_t transfer_reached_time_ns(const struct transfer *transfer)
+{
+	int64_t revision = transfer->reached.revision;
+	const struct feed_moment moment = transfer->request.is_from_mirror ? origin_reached_by_mirror(transfer->view)
+	                                                                   : origin_at(transfer->view, revision);
+	return moment.revision >= revision ? moment.time_ns : 0;
+}
+
 enum err transfer_read(void *argument, struct buffer *buffer, struct feed_piece *ret_piece)
 {
 	struct transfer *transfer = argument;
@@ -338,7 +347,8 @@ enum err transfer_read(void *argument, struct buffer *buffer, struct feed_piece 
 	                            .revision = transfer->reached.revision,
 	                            .tag = transfer->reached.tag,
 	                            .origin_revision = transfer->request.origin.revision,
-	                            .origin_time_ns = transfer->request.origin.time_ns};
+	                            .origin_time_ns = transfer->request.origin.time_ns,
+	                            .time_ns = is_last ? transfer_reached_time_ns(transfer) : 0};
 	piece_put(buffer, &(Mirror__Piece){.base = PROTO_BASE(mirror__piece),
 	                                   .after = transfer->request.from.revision,
 	                                   .number = transfer->pieces++,

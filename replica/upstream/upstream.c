@@ -65,6 +65,15 @@ static struct feed_moment upstream_origin(struct replica *replica)
 	return origin;
 }
 
+static bool upstream_has_diverged(struct replica *replica, const struct feed_position *from)
+{
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	bool has_diverged = from->cluster == replica_cluster_of(replica, view) &&
+	                    origin_contradicts(origin_at(view, from->seen.revision), from->seen);
+	kv_view_close(view);
+	return has_diverged || origin_contradicts(upstream_origin(replica), from->seen);
+}
+
 static enum err upstream_open_transfer(void *argument, const struct feed_subject *subject,
                                        const struct feed_position *from, int64_t to_revision, void **ret_transfer)
 {
@@ -74,10 +83,11 @@ static enum err upstream_open_transfer(void *argument, const struct feed_subject
 	                                   .subject = *subject,
 	                                   .from = *from,
 	                                   .to_revision = to_revision,
-	                                   .expired = atomic_load(&replica->history.expired)};
+	                                   .expired = atomic_load(&replica->history.expired),
+	                                   .is_from_mirror = replica_is_observer(replica)};
 	if (!upstream_serves(replica))
 		return ERR_BUSY;
-	if (from->seen.revision != 0 && origin_contradicts(upstream_origin(replica), from->seen))
+	if (from->seen.revision != 0 && upstream_has_diverged(replica, from))
 		return ERR_WRONG_CLUSTER;
 	if (subject->is_relay)
 		request.origin = upstream_origin(replica);
