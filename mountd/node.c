@@ -7,6 +7,7 @@
 
 #include "api/api.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/label.h"
 #include "base/log.h"
 #include "raft/raft.h"
@@ -288,6 +289,20 @@ static enum err node_prepare_mount_point(const struct config *config, struct fs_
 	return err;
 }
 
+/* The name defaults to the host name, which may have changed by the time that the observer signs off. */
+static const char *node_name_path(const struct config *config, struct arena *arena)
+{
+	return arena_format(arena, "%s/name", config->data_directory);
+}
+
+static void node_save_name(const struct config *config)
+{
+	enum { MODE = 0600 };
+	AUTO_ARENA struct arena arena = {0};
+	enum err err = file_replace(node_name_path(config, &arena), bytes_of_string(config->name), MODE);
+	(void)err; /* logged; the sign-off then uses the configured name */
+}
+
 enum err node_open(const struct config *config, const struct node_patience *patience, struct fs_takeover *takeover,
                    struct node **ret_node)
 {
@@ -309,6 +324,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 	}
 	if (err == ERR_OK)
 		secret_files_write(config);
+	if (err == ERR_OK && config->feed.is_ephemeral)
+		node_save_name(config);
 	if (err == ERR_OK && config->audit_log != NULL)
 		node->audit = audit_new(&audit, node->replica);
 	if (err == ERR_OK && config->copy_directory != NULL)
@@ -503,7 +520,18 @@ enum err node_sign_off(const struct config *config)
 		log_info("sign_off_skipped", "reason=\"this node is not an ephemeral observer\"");
 		return ERR_OK;
 	}
+	if (!config_holds_node(config->data_directory)) {
+		log_error("sign_off_failed",
+		          "path=%s reason=\"no observer has run with this data directory\" remedy=\"pass the same "
+		          "options as for the daemon\"",
+		          config->data_directory);
+		return ERR_NOT_FOUND;
+	}
+	AUTO_ARENA struct arena arena = {0};
 	struct config leaving = *config;
+	struct bytes name;
+	if (file_read(node_name_path(config, &arena), NAME_BYTES_MAX, &arena, &name) == ERR_OK && name.size != 0)
+		leaving.name = arena_dup_string(&arena, name);
 	struct node *node = memory_new(sizeof *node);
 	leaving.feed.signs_off = true;
 	leaving.feed.listen_count = 0;

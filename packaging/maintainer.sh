@@ -71,6 +71,9 @@ reload_daemon() {
 after_install() {
 	has_systemd || return 0
 	systemctl --system daemon-reload || true
+	# Unlike a start, a reload does not pull in this unit, which 0.3.0 did not have. Starting it runs no program.
+	[ "$(systemctl show --property ActiveState --value etcfsd.service)" = inactive ] ||
+		systemctl start --no-block etcfs-sign-off.service || true
 	reload_daemon "etcfsd${1:+ $1}" "$2"
 	! systemctl --quiet is-enabled etcfs-sync.service 2>/dev/null ||
 		control_units restart etcfs-sync.service || true

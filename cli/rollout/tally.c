@@ -29,8 +29,17 @@ static const char *observer_refusal(const Etcfs__Control__Observer *observer)
 	return strcmp(trouble, "unserved") == 0 ? "run 'etcfs status' on the observer to see why" : NULL;
 }
 
-/* NULL: its report counts. Members that have crashed may have lost its last reports. An observer chooses its name,
- * so only a plain one becomes part of a command. */
+/* An observer chooses its name, and a relay can choose the address, so only plain ones become part of a command. */
+static const char *observer_forget_name(const Etcfs__Control__Observer *observer, struct arena *arena)
+{
+	const char *address = observer->address;
+	bool is_plain = address[strspn(address, "0123456789abcdef.:")] == '\0';
+	const char *name =
+	    arena_format(arena, "%s/%s", observer->profile, name_is_plain(observer->name) ? observer->name : "NAME");
+	return observer->has_namesake ? arena_format(arena, "%s@%s", name, is_plain ? address : "ADDRESS") : name;
+}
+
+/* NULL: its report counts. Members that have crashed may have lost its last reports. */
 static char *observer_silence(const Etcfs__Control__Observer *observer, struct arena *arena)
 {
 	if (observer->gone)
@@ -38,10 +47,9 @@ static char *observer_silence(const Etcfs__Control__Observer *observer, struct a
 		                    "the observer has not reported recently (last seen %" PRId64
 		                    " s ago, via %s); run 'etcfs status' on %s to see whether etcfsd is running and "
 		                    "can connect. If the machine "
-		                    "is retired, run: etcfs rollout --forget %s/%s",
+		                    "is retired, run: etcfs rollout --forget %s",
 		                    observer->silent_ms / (int64_t)CLOCK_MS_PER_S, observer->upstream,
-		                    observer->address, observer->profile,
-		                    name_is_plain(observer->name) ? observer->name : "NAME");
+		                    observer->address, observer_forget_name(observer, arena));
 	if (observer_refusal(observer) != NULL)
 		return arena_format(arena, "the observer is running on %s, but %s refuses its connection: %s",
 		                    observer->address, observer->upstream, observer_refusal(observer));

@@ -94,6 +94,7 @@ def upgrades_keep_the_stream_and_the_open_files(site):
     wait_for(site[2], "cat /etc.d/web/open", "kept")
     reader = site[2].start("exec 3</etc.d/web/open; touch /run/opened; read line; cat <&3", log)
     wait_for(site[2], "ls /run", "opened")
+    site[2].run("systemctl stop etcfs-sign-off")  # as on a machine that was booted with 0.3.0
     for machine in (site[1], site[2]):
         site.install(machine, package)
         expect(runs_the_installed_program(machine), f"the new program runs on {machine.name}")
@@ -108,7 +109,8 @@ def an_ephemeral_observer_signs_off_only_at_power_off(site):
 
     def is_listed():
         return " web " in site[1].run("etcfs status --observers")
-    machine.run("echo 'ephemeral = true' >>/etc/etcfsd.conf && systemctl restart etcfsd")
+    machine.run("echo 'ephemeral = true' >>/etc/etcfsd.conf && systemctl reload etcfsd")
+    expect(machine.run("systemctl is-active etcfs-sign-off") == "active\n", "the upgrade has started the unit")
     expect("ssh.service" in machine.run("systemctl show --property Before etcfs-sign-off"), "sshd stops first")
     machine.run("systemctl stop etcfsd && systemctl restart etcfs-sign-off")
     expect(is_listed(), "stopping the daemon is no sign-off")

@@ -1,12 +1,13 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Observers that are lost, sign off, are cloned, sit behind a load balancer, or have a full disk."""
+"""Observers that are lost, sign off, are cloned, outlive a rollback, sit behind a balancer, or have a full disk."""
 
 import contextlib
 import itertools
 import json
 import os
 import select
+import shlex
 import shutil
 import socket
 import socketserver
@@ -103,7 +104,11 @@ def only_a_sign_off_ends_the_wait_for_an_ephemeral_observer(_):
         expect("sign_off_skipped" in site.sign_off(permanent), "a permanent observer does not sign off")
         temporary.stop()
         _wait_listed(site[1], "o2 gone", "o3 gone", "r1")
-        expect("signed_off" in site.sign_off(temporary), "it says so")
+        expect("no observer has run" in sh(shlex.join(temporary.command(sign_off=True, data_dir=site.folder / "other")),
+                                           status=3), "it does not sign off with a new id")
+        temporary.options["name"] = "renamed"
+        expect("signed_off" in site.sign_off(temporary), "it signs off under the name that the daemon had")
+        temporary.options["name"] = "o3"
         _wait_listed(site[1], "o2 gone", "r1")
         expect("matches no observer" in rollout(site[1], "--forget web/*@10.*", 3), "another address")
         rollout(site[1], "--forget */*@127.*")
@@ -140,7 +145,10 @@ def clones_are_counted_separately_and_a_restart_is_no_clone(_):
         original.ensure_running()
         expect(len({load(node.data / "observer") for node in (original, *clones)}) == 4, "each has saved its own id")
         clones[0].kill()
-        expect("etcfs: web/o2@127.0.0.1: " in rollout(site[1], "--timeout 1s /app", 1), "the dead clone is missed")
+        until(lambda: any(one.get("gone") for one in _listed(site[1])), FINDING_SECONDS, "the dead clone is gone")
+        said = rollout(site[1], "--timeout 1s /app", 1)
+        expect("etcfs: web/o2@127.0.0.1: " in said, "the dead clone is missed")
+        expect("--forget web/o2@127.0.0.1" in said, "the remedy does not forget its namesakes")
 
 
 def the_third_release_works_alongside(_):
@@ -160,6 +168,30 @@ def the_third_release_works_alongside(_):
             node.ensure_running()
         expect("upgrade etcfs" in wait_finding(site[2], "observers_cloned", "web@"), "the remedy")
         expect("cannot be told apart" in rollout(site[2], "--timeout 1s /app", 1), "no success")
+
+
+def observers_do_not_skip_the_changes_of_a_cluster_that_was_rolled_back(_):
+    with _site() as site:
+        member, relay, snapshot = site[1], site.add_relay("web"), site.folder / "snapshot"
+        observers = [site.add_observer("web"), site.add_observer("web", [relay])]
+        member.stop()
+        shutil.copytree(member.data, snapshot, ignore=shutil.ignore_patterns("*.sock"))
+        member.ensure_running()
+        for _ in range(3):
+            member.etcfs("put", "/outside", "lost")
+        site.settle()
+        for node in (*observers, relay, member):
+            node.stop()
+        shutil.rmtree(member.data)
+        snapshot.rename(member.data)
+        member.ensure_running()
+        for text in "234":
+            member.etcfs("put", "/app/main", text)
+        relay.forget()
+        for node in (relay, *observers):
+            node.ensure_running()
+        _wait_listed(member, "o2 ahead", "o3 ahead", "r1")
+        rollout(member, "--timeout 500ms /app", 1)
 
 
 @contextlib.contextmanager
