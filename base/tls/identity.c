@@ -48,6 +48,16 @@ static X509 *identity_find_issuing(STACK_OF(X509) * all, const X509_NAME *name)
 	return ca;
 }
 
+/* Such a name is listed twice, because it does not identify a CA. */
+static bool identity_has_namesake(STACK_OF(X509) * all, const X509 *ca)
+{
+	for (int at = 0; at < sk_X509_num(all); at++)
+		if (X509_subject_name_cmp(sk_X509_value(all, at), ca) == 0 &&
+		    EVP_PKEY_eq(X509_get0_pubkey(sk_X509_value(all, at)), X509_get0_pubkey(ca)) != 1)
+			return true;
+	return false;
+}
+
 /* The list for clients has the names in the order of the file, which decides between CAs of the same age. */
 size_t tls_context_cas(const struct tls_context *context, struct arena *arena, const char ***ret_names)
 {
@@ -71,6 +81,10 @@ size_t tls_context_cas(const struct tls_context *context, struct arena *arena, c
 			place--;
 		}
 		names[place] = name;
+		if (!identity_has_namesake(all, ca))
+			continue;
+		names = arena_more(arena, names, count, sizeof *names);
+		memmove(names + place + 1, names + place, (count++ - place) * sizeof *names);
 	}
 	sk_X509_pop_free(all, X509_free);
 	*ret_names = names;

@@ -51,6 +51,12 @@ size_t cas_describe(const struct invocation *invocation, const Etcfs__Control__S
 	const char *unknown = cas_users(status, &list, "", arena);
 	size_t count = 0;
 	for (; count + 1 < status->n_trusted_cas; count++) {
+		if (strcmp(status->trusted_cas[count], status->trusted_cas[count + 1]) == 0) {
+			lines[count] = arena_format(
+			    arena, "several trusted CAs are named '%s', so it is not known which one each node uses",
+			    visible_string(status->trusted_cas[count], arena));
+			continue;
+		}
 		const char *users = cas_users(status, &list, status->trusted_cas[count], arena);
 		const char *none = unknown == NULL && is_complete ? "is not used by any member, relay or observer"
 		                                                  : "has no known users";

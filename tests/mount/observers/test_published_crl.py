@@ -7,7 +7,7 @@ import os
 import shutil
 
 from lib.cluster import READY_SECONDS
-from lib.harness import errno_of, expect, load, save, until
+from lib.harness import errno_of, expect, load, save, sh, until
 from lib.observers import ObservedCluster
 from lib.revocations import add_own_observer, findings, observers, publish, wait_refused
 from lib.runner import Group, after, run_groups
@@ -149,6 +149,11 @@ def status_shows_who_uses_the_old_ca(cluster):
         for file in ("node.key", "node.crt"):
             shutil.copy(cluster.folder / "next" / name / file, node.certificates)
     until(lambda: "is not used by any" in n1.etcfs("status"), READY_SECONDS, "the old CA can be removed")
+    name = n1.status()["trusted_cas"][-1]
+    sh("cp next/ca.crt both.crt && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+       f"-keyout same.key -subj '/CN={name}' >>both.crt", cwd=cluster.folder)
+    shutil.copy(cluster.folder / "both.crt", n1.certificates / "ca.crt")
+    until(lambda: "several trusted CAs are named" in n1.etcfs("status"), READY_SECONDS, "namesakes are reported")
 
 
 def replacing_the_whole_tree_spares_the_list_and_the_plans(cluster):
@@ -202,4 +207,5 @@ if __name__ == "__main__":
               a_restored_cluster_keeps_the_list),
         Group(ObservedCluster(1), only_root_can_publish_by_writing_the_file, status_shows_who_uses_the_old_ca),
         Group(ObservedCluster(1), replacing_the_whole_tree_spares_the_list_and_the_plans,
-              scripts_see_only_their_own_paths_in_a_profile, machines_that_are_offline_or_keep_their_access_are_named))
+              scripts_see_only_their_own_paths_in_a_profile, machines_that_are_offline_or_keep_their_access_are_named),
+        needs=["openssl"])
