@@ -419,8 +419,9 @@ static enum cli_exit rollout_forget(const struct invocation *invocation, const c
 		return command_fail(found, "%s", problem.text);
 	if (response->forgotten == 0)
 		return command_fail(EXIT_NOT_FOUND,
-		                    "nothing to forget: this machine has no stopped sync service or watcher for %s",
-		                    visible_string(key, arena));
+		                    "nothing to forget: this machine has no stopped sync service or watcher for %s%s",
+		                    visible_string(key, arena),
+		                    key[0] != '/' ? "; to forget observers, use PROFILE/NAME, such as 'web/*'" : "");
 	if (invocation->json)
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
 	return EXIT_OK;

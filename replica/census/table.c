@@ -140,7 +140,10 @@ static void entry_set(struct census *census, struct census_entry *entry, const s
 	const char **texts[] = {&own->key.profile, &own->key.name, &own->zone, &own->address, &own->upstream};
 	size_t size = 0;
 	entry_set_forgotten(census, entry, report->is_forgotten);
+	/* An upstream that refuses an observer does not know whether it is ephemeral. */
+	unsigned kept = census->keeps_missing && !report_has_start(report) ? own->flags & CENSUS_EPHEMERAL : 0;
 	*own = *report;
+	own->flags |= kept;
 	own->answer = BYTES_NONE;
 	own->flags &= ~(CENSUS_BIT(CENSUS_GONE) | CENSUS_BIT(CENSUS_CRL_MISSING));
 	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++)

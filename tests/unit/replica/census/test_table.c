@@ -193,6 +193,21 @@ static void a_voter_that_was_away_does_not_bring_back_the_forgotten(void **state
 	table_free(table);
 }
 
+static void a_refused_ephemeral_observer_still_expires(void **state)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("web", 1), refusal = report;
+	census_set_keeps_missing(table, true);
+	report.flags = CENSUS_EPHEMERAL;
+	hear(table, report);
+	refusal.run++;
+	refusal.up_ms = CENSUS_SPAN_MS_MAX;
+	refusal.flags = CENSUS_BIT(CENSUS_NO_PROFILE);
+	assert_int_equal(hear(table, refusal), CENSUS_UPDATED);
+	assert_string_equal(sums_at(table, CENSUS_SILENCE_MS + TTL_MS), "");
+	table_free(table);
+}
+
 static void a_sign_off_lasts_until_the_next_start(void **state)
 {
 	struct census *relay = table_new(1), *table = table_new(2);
@@ -345,6 +360,7 @@ int main(void)
 	    cmocka_unit_test(the_restart_of_a_namesake_replaces_no_machine),
 	    cmocka_unit_test(most_of_a_profile_stays_missing_until_it_returns),
 	    cmocka_unit_test(a_voter_that_was_away_does_not_bring_back_the_forgotten),
+	    cmocka_unit_test(a_refused_ephemeral_observer_still_expires),
 	    cmocka_unit_test(a_sign_off_lasts_until_the_next_start),
 	    cmocka_unit_test(of_two_running_clones_the_earlier_one_is_told),
 	    cmocka_unit_test(a_restart_at_another_address_is_no_clone),
