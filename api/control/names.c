@@ -11,11 +11,12 @@ enum control_access_file control_access_of(const char *path)
 		const char *pattern;
 		enum control_access_file kind;
 	} usual[] = {
-	    {"/etc/sudoers", CONTROL_ACCESS_SUDOERS},
-	    {"/etc/sudoers[.-]*", CONTROL_ACCESS_SUDOERS},
+	    {"*/etc/sudoers", CONTROL_ACCESS_SUDOERS},
+	    {"*/etc/sudoers[.-]*", CONTROL_ACCESS_SUDOERS},
 	    {"/etc/ssh/keys", CONTROL_ACCESS_KEYS},
 	    {"*/authorized[_-]keys*", CONTROL_ACCESS_KEYS},
 	    {"/etc/ssh/auth*_principals*", CONTROL_ACCESS_KEYS},
+	    {"*/.ssh/auth*_principals*", CONTROL_ACCESS_KEYS},
 	};
 	for (size_t at = 0; at < sizeof usual / sizeof *usual; at++)
 		if (fnmatch(usual[at].pattern, path, FNM_LEADING_DIR) == 0)

@@ -98,6 +98,7 @@ static const struct synced_rule synced_outside[] = {
      PATTERNS("krb5.keytab", "/var/lib/systemd", "/var/lib/NetworkManager", "/var/lib/sss", "/var/lib/cloud",
               "/var/backups")},
     {"it identifies this machine", PATTERNS("machine-id")},
+    {"it is a temporary file created by visudo", PATTERNS("sudoers.tmp", "/usr/local/etc/sudoers.d/*.tmp")},
     {"it is the database of this machine's packages", PATTERNS("/var/lib/dpkg", "/var/lib/rpm", "/usr/lib/sysimage")},
     {"it belongs to this machine's kernel, boot loader or filesystem",
      PATTERNS("/proc", "/sys", "/dev", "/run", "/boot", "lost+found")},

@@ -3,6 +3,7 @@
 
 #include <fnmatch.h>
 #include <glob.h>
+#include <pwd.h>
 #include <string.h>
 
 #include "base/file.h"
@@ -40,12 +41,22 @@ struct setting_list access_read_sshd(const char *pattern, struct arena *arena)
 	return values;
 }
 
-/* Tokens such as %u become wildcards. Paths relative to a home directory never match. */
+/* Root's home directory is the only one in which a path can be synced. */
+static char *access_make_absolute(const char *path, struct arena *arena)
+{
+	if (path[0] == '/' || strcasecmp(path, "none") == 0)
+		return arena_format(arena, "%s", path[0] == '/' ? path : "");
+	const struct passwd *root = getpwuid(0);
+	return arena_format(arena, "%s/%s", root != NULL && strlen(root->pw_dir) > 1 ? root->pw_dir : "/root",
+	                    strncmp(path, "%h/", strlen("%h/")) == 0 ? path + strlen("%h/") : path);
+}
+
+/* Tokens such as %u become wildcards. */
 static struct setting_list access_read_patterns(const char *settings, struct arena *arena)
 {
 	struct setting_list paths = access_read_sshd(arena_format(arena, "@(%s)", settings), arena);
 	for (size_t at = 0; at < paths.count; at++) {
-		char *token = arena_format(arena, "%s", paths.words[at][0] == '/' ? paths.words[at] : "");
+		char *token = access_make_absolute(paths.words[at], arena);
 		paths.words[at] = token;
 		while ((token = strchr(token, '%')) != NULL && token[1] != '\0')
 			token[0] = token[1] = '*';

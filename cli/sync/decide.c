@@ -52,9 +52,12 @@ static const char *decide_refuse_local_top(struct round *round, const struct nam
 }
 
 /* Whether the cluster would let users read files that a private parent directory protects here. It would not if the
- * synced path itself is private, as /root/.ssh is. */
+ * synced path itself is private, as /root/.ssh is. Authorized keys are public keys, so a revocation does not wait just
+ * because the file was rewritten with the default mode. */
 static bool decide_would_expose(const struct round *round, const struct name *name, bool is_reachable_here)
 {
+	if (name->access == ACCESS_KEYS && name->base.mode != 0)
+		return false;
 	while (name->parent != NULL)
 		name = name->parent;
 	return !is_reachable_here && round->cluster->is_reachable &&

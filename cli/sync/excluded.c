@@ -107,6 +107,15 @@ static bool excluded_is_ssh_key(const char *path, struct bytes content, struct o
 	        excluded_has_public_key(path, owners));
 }
 
+/* If a renamed key were left out, the other machines would only delete it under its old name. */
+static bool excluded_is_published(const struct names *names, const struct name *name)
+{
+	for (size_t at = 0; at < names->count; at++)
+		if (version_has_content_of(&names->all[at]->at[SIDE_CLUSTER].version, &name->at[SIDE_LOCAL].version))
+			return true;
+	return false;
+}
+
 /* NULL: it is no secret. An SSH key that the cluster already has was put there on purpose, and can be replaced. */
 static const char *excluded_find_secret(struct round *round, struct secrets *secrets, const struct name *name)
 {
@@ -119,7 +128,8 @@ static const char *excluded_find_secret(struct round *round, struct secrets *sec
 	if (reason != NULL)
 		return reason[0] != '\0' ? reason : "its directory contains secrets";
 	if (disk_read_path(path, &round->owners, &arena, &file) != 0 ||
-	    !excluded_is_ssh_key(path, file.content, &round->owners))
+	    !excluded_is_ssh_key(path, file.content, &round->owners) ||
+	    excluded_is_published(&round->state.names, name))
 		return NULL;
 	bool is_known = steps_read(round, name, SIDE_CLUSTER, &arena, &published, &(struct problem){0}) == ERR_OK &&
 	                excluded_is_ssh_key(path, published, &round->owners);

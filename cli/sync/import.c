@@ -11,6 +11,7 @@
 #include "cli/sync/entry.h"
 #include "cli/sync/list.h"
 #include "cli/sync/unit.h"
+#include "cli/sync/warnings.h"
 
 enum err import_read(const char *path, struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
 {
@@ -85,6 +86,8 @@ static enum cli_exit import_one(struct session *session, struct synced *synced)
 	const char *verb = invocation->dry_run ? (is_listed ? "to update" : "to add") : is_listed ? "updated" : "added";
 	enum cli_exit status = invocation->dry_run ? EXIT_OK : import_write(session, synced);
 	session->has_changed |= !is_current;
+	if (!is_listed)
+		warnings_print_root_keys(synced, session->arena);
 	if (status == EXIT_OK && !invocation->json)
 		printf("%-9s %s\n", is_current ? "unchanged" : verb, list_line(synced, session->arena));
 	return status;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/sync/location.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <libgen.h>
 #include <limits.h>
 #include <mntent.h>
@@ -97,7 +99,7 @@ static bool location_lacks(const char *path, const struct location *location, co
 	       !(location_stat(point, &facts) && (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
 }
 
-/* A new machine has never seen the filesystem, so only fstab can tell that one is missing. */
+/* A new machine has never seen the filesystem, so only its configuration can tell that one is missing. */
 static enum err location_check_fstab(const char *path, const struct location *location, struct problem *problem)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -119,11 +121,52 @@ static enum err location_check_fstab(const char *path, const struct location *lo
 	return err;
 }
 
+/* As `systemd-escape --path` does it. */
+static const char *location_unit_name(const char *point, struct arena *arena)
+{
+	const char *name = "";
+	for (const char *at = point + 1; *at != '\0'; at++) {
+		bool is_plain = isalnum((unsigned char)*at) || strchr(at == point + 1 ? ":_" : ":_.", *at) != NULL;
+		name = is_plain || *at == '/' ? arena_format(arena, "%s%c", name, *at == '/' ? '-' : *at)
+		                              : arena_format(arena, "%s\\x%02x", name, (unsigned char)*at);
+	}
+	return name;
+}
+
+/* Finds the administrator's units and the enabled ones. A masked unit is not a regular file. */
+static enum err location_check_unit(const char *point, struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	enum err err = ERR_OK;
+	struct stat facts;
+	glob_t found = {0};
+	glob(arena_format(&arena, "/etc/systemd/system/{,*.wants/,*.requires/}%s.mount",
+	                  location_unit_name(point, &arena)),
+	     GLOB_BRACE | GLOB_NOESCAPE, NULL, &found);
+	if (found.gl_pathc != 0 && stat(found.gl_pathv[0], &facts) == 0 && S_ISREG(facts.st_mode))
+		err = problem_set(problem,
+		                  "the filesystem %s is not mounted; mount it, or remove %s if it is no longer used",
+		                  point, found.gl_pathv[0]);
+	globfree(&found);
+	return err;
+}
+
+static enum err location_check_units(const char *path, const struct location *location, struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	for (char *point = arena_format(&arena, "%s", path); point[0] != '\0'; *strrchr(point, '/') = '\0')
+		if (location_lacks(path, location, point))
+			TRY(location_check_unit(point, problem));
+	return ERR_OK;
+}
+
 static enum err location_check_filesystem(const char *path, const struct location *known,
                                           const struct location *location, struct problem *problem)
 {
 	TRY(location_check_fstab(path, location, problem));
-	if (known->root != NULL && location_lacks(path, location, known->root))
+	if (known->root == NULL)
+		return location_check_units(path, location, problem);
+	if (location_lacks(path, location, known->root))
 		return problem_set(problem,
 		                   "the filesystem %s is not mounted; mount it, or, if you have moved the files to "
 		                   "another filesystem, run 'etcfs sync remove %s' and add the path again",

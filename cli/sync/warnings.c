@@ -62,7 +62,7 @@ static bool warning_syncs(const struct synced *synced, const char *path, struct 
 	return true;
 }
 
-static void warn_of_root_keys(const struct synced *synced, struct arena *arena)
+void warnings_print_root_keys(const struct synced *synced, struct arena *arena)
 {
 	const struct passwd *root = getpwuid(0);
 	const char *path = arena_format(arena, "%s/.ssh/authorized_keys",
@@ -192,7 +192,7 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 		             "keys are never delayed or reverted",
 		             synced->path);
 	warn_of_file_type(synced->path);
-	warn_of_root_keys(synced, arena);
+	warnings_print_root_keys(synced, arena);
 	warn_of_bound_file(synced, arena);
 	if (strcmp(synced->path, HOSTS_PATH) == 0)
 		warn_of_cloud_init(arena);

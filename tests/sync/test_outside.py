@@ -78,6 +78,18 @@ def a_missing_filesystem_is_neither_a_deletion_nor_filled(site):
         _says(b.sh(f"echo '/dev/sdz /var/lib/app/ ext4 nofail' >fstab; {ADD}", status=1), "/var/lib/app is not mounted")
 
 
+def a_new_machine_waits_for_its_mount_unit(site):
+    unit = "systemd/system/var-lib-my\\x2dapp.mount"
+    add = "etcfs sync add /var/lib/my-app/conf --as /app"
+    with site.machines(1) as (a,):
+        sh("mkdir app; echo one >app/main", cwd=site[1].mount)
+        a.sh(f"mkdir -p systemd/system /var/lib/my-app $ROOT/disk; touch '{unit}'")
+        _says(a.sh(add, status=1), "/var/lib/my-app is not mounted", unit)
+        expect(not os.listdir(_local(a, "/var/lib/my-app")), "the mount point stays empty")
+        a.sh(f"mount --bind $ROOT/disk /var/lib/my-app; {add}; test -e $ROOT/disk/conf/main")
+        a.sh(f"etcfs sync remove /var/lib/my-app/conf; ln -sf /dev/null '{unit}'; {add}")
+
+
 def a_parent_that_a_user_can_replace_is_refused(site):
     with site.machines(1) as (a,):
         a.sh(APP)
@@ -123,6 +135,47 @@ def a_held_private_key_does_not_delay_a_revocation(site):
         expect(load(site[1] / "app/authorized_keys") == "", "the revocation is published")
         a.sh(f"echo new >app/main; {add}", status=1)
         expect(load(site[1] / "app/main") == "new\n" and list(a.holds()) == ["/etc/app/key"], "so are later edits")
+
+
+def a_revocation_is_published_although_the_file_became_readable(site):
+    keys = "/root/.ssh/authorized_keys"
+    add = f"etcfs sync add --yes {keys} --as /root-keys"
+    with site.machines(2) as (a, b):
+        for machine in (a, b):
+            _bind(machine, "home", "/root")
+            machine.sh("chmod 700 /root")
+        a.sh(f"mkdir -m 700 /root/.ssh; printf 'anna\\nbert\\n' >{keys}")
+        _says(a.sh(add, status=1), "private directory")
+        a.sh(f"chmod 600 {keys}; {add}; etcfs sync export >{b.root}/list")
+        a.sh(f"grep -v bert {keys} >{keys}.new; mv {keys}.new {keys}; {add}")
+        expect(load(site[1] / "root-keys") == "anna\n", "the revocation is published")
+        _says(b.sync("import $ROOT/list"), "can lock root out")
+
+
+def a_private_key_that_the_former_release_synced_can_be_renamed(site):
+    old = former.programs(former.THIRD) / "etcfs"
+    with site.machines(2) as (a, b):
+        a.sh(f"mkdir app; echo one >app/main; {KEYGEN} ed25519 -f app/key")
+        for machine in (a, b):
+            machine.sh(f"{old} sync add --yes /etc/app")
+        for change in ("true", f"rm app/key*; {KEYGEN} ed25519 -f app/key", "mv app/key app/deploy"):
+            a.sh(f"{change}; etcfs sync add --yes /etc/app")
+            b.sync("add /etc/app")
+            expect(tree(a / "app") == tree(b / "app"), f"both machines have the key after {change}")
+
+
+def access_files_outside_etc_are_recognized(site):
+    """The cluster's version of an access file wins a conflict."""
+    with site.machines(1) as (a,):
+        _bind(a, "home", "/root")
+        a.sh("chmod 755 /root; mkdir -p /root/.ssh /var/lib/etc/sudoers.d; "
+             "echo AuthorizedKeysFile .ssh/admins %h/.ssh/others >ssh/sshd_config")
+        for path in ("/var/lib/etc/sudoers.d/bert", "/root/.ssh/admins", "/root/.ssh/others"):
+            add = f"etcfs sync add {path} --as /{os.path.basename(path)}"
+            a.sh(f"echo '#1' >{path}; {add}; echo '#2' >>{path}")
+            save(site[1] / os.path.basename(path), "")
+            a.sh(add, status=None)
+            expect(a.sh(f"cat {path}") == "", f"the revocation in {path} is applied")
 
 
 def the_files_of_the_node_are_left_alone(site):

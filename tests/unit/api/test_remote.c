@@ -281,6 +281,27 @@ static void a_watch_and_the_log_leave_out(void **state)
 	assert_int_equal(changes->n_changes, 2);
 }
 
+static void only_local_root_can_state_a_login_user(void **state)
+{
+	static const struct caller admin = {.kind = CALLER_CLIENT, .is_certified = true};
+	struct fixture *fixture = fixture_of(state);
+	const Etcfs__Control__LogRequest log = ETCFS__CONTROL__LOG_REQUEST__INIT;
+	Etcfs__Control__Author anna = {.base = PROTO_BASE(etcfs__control__author), .name = (char *)"anna", .uid = 1001};
+	Etcfs__Control__ApplyFile file = {.base = PROTO_BASE(etcfs__control__apply_file), .mode = 0100644},
+	                          *files = &file;
+	Etcfs__Control__SyncSendRequest send = {
+	    .base = PROTO_BASE(etcfs__control__sync_send_request), .n_files = 1, .files = &files, .login = &anna};
+	for (int is_local = 0; is_local < 2; is_local++) {
+		caller = is_local ? &root : &admin;
+		send.path = proto_data(B(is_local ? "/local" : "/remote"));
+		send.base_revision = 1;
+		assert_string_equal(detail_of(fixture, "sync_send", &send), "");
+		const Etcfs__Control__LogResponse *changes = fixture_response(
+		    fixture, fixture_ask(fixture, "log", false, &log), &etcfs__control__log_response__descriptor);
+		assert_int_equal(changes->changes[0]->login != NULL, is_local);
+	}
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, fixture_end)
 
 int main(void)
@@ -294,6 +315,7 @@ int main(void)
 	    CASE(each_key_is_judged),
 	    CASE(an_export_conceals_names_wherever_it_begins),
 	    CASE(a_watch_and_the_log_leave_out),
+	    CASE(only_local_root_can_state_a_login_user),
 	};
 	return UNIT_RUN(tests);
 }
