@@ -2,6 +2,7 @@
 #include "cli/sync/rule.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/check.h"
 #include "cli/sync/earlier.h"
@@ -207,11 +208,24 @@ static void rule_keep_directory(struct name *directory, const struct name *child
 	}
 }
 
+/* The directory's new mode cannot be published, but it has not let anybody else write there. */
+static bool rule_has_harmless_mode(const struct name *directory)
+{
+	const struct copy *local = &directory->at[SIDE_LOCAL];
+	return directory->mark == MARK_NONE && local->refusal != NULL && local->version.mode != 0 &&
+	       directory->base.mode != 0 && name_is_base(directory, SIDE_CLUSTER) &&
+	       (local->version.mode & (S_IWGRP | S_IWOTH)) == 0 &&
+	       strcmp(local->version.owner, directory->base.owner) == 0;
+}
+
 /* A local chmod or chown of a directory does not keep the cluster's changes from the access files in it. */
 static bool rule_passes(const struct name *name, const struct name *above)
 {
 	if (above->at[SIDE_CLUSTER].refusal != NULL)
 		return false;
+	if (name->step == STEP_SEND && name->access == ACCESS_KEYS && name->base.mode != 0 &&
+	    rule_has_harmless_mode(above))
+		return true;
 	return name->is_chosen || (name->yields && name->step == STEP_TAKE && name_exists(above, SIDE_LOCAL) &&
 	                           name_is_base(above, SIDE_CLUSTER) &&
 	                           (above->mark == MARK_NONE || rule_marks[above->mark].is_local_change));

@@ -150,6 +150,10 @@ def a_revocation_is_published_although_the_file_became_readable(site):
         a.sh(f"grep -v bert {keys} >{keys}.new; mv {keys}.new {keys}; {add}")
         expect(load(site[1] / "root-keys") == "anna\n", "the revocation is published")
         _says(b.sync("import $ROOT/list"), "can lock root out")
+        add = "etcfs sync add --yes /root/.ssh --as /root-ssh"
+        a.sh(f"etcfs sync remove {keys}; {add}")
+        a.sh(f"chmod 755 /root/.ssh; : >{keys}; echo secret >/root/.ssh/config; {add}", status=1)
+        expect(tree(site[1] / "root-ssh") == {"authorized_keys": ("-rw-r--r--", "")}, "a held directory lets it pass")
 
 
 def a_private_key_that_the_former_release_synced_can_be_renamed(site):
