@@ -35,6 +35,7 @@ EXTRA_DIST += \
 	docs/software.md \
 	docs/sync-reference.md \
 	docs/sync.md \
+	docs/templates.md \
 	docs/troubleshooting.md \
 	docs/tutorial.md \
 	docs/upgrade.md \
