@@ -59,6 +59,23 @@ static int64_t compactor_files_end(const struct compactor *compactor, struct kv_
 	return compactor_has_retention(compactor) ? MIN(expired, compacted) : compacted;
 }
 
+/* Nobody may be there to contradict a wall clock that is years ahead. So the history of files ages at most twice as fast
+ * as the steady clock runs, after a head start for the time that the node was down. */
+static int64_t compactor_by_age(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
+{
+	if (compactor->began_ns == 0) {
+		int64_t revision = kv_view_revision(view);
+		compactor->began_ns = steady_ns;
+		if (revision <= 1 || kv_revision_time(view, revision, &compactor->began_wall_ns) != ERR_OK)
+			compactor->began_wall_ns = wall_ns;
+	}
+	uint64_t most_ns =
+	    2 * (steady_ns - compactor->began_ns) + compactor->history_ms / COMPACTOR_PARTS * CLOCK_NS_PER_MS;
+	if (wall_ns - compactor->began_wall_ns > (int64_t)most_ns)
+		wall_ns = compactor->began_wall_ns + (int64_t)most_ns;
+	return compactor_by_time(view, wall_ns, compactor->history_ms);
+}
+
 void compactor_review(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
 {
 	bool is_due = compactor_is_due(&compactor->looked_ns, steady_ns, compactor_step_ms(compactor));
@@ -68,8 +85,7 @@ void compactor_review(struct compactor *compactor, struct kv_view *view, uint64_
 	compactor->etcd_compacted = kv_view_etcd_compacted(view);
 	if (is_due) {
 		compactor->by_retention = compactor_by_retention(compactor, view, wall_ns);
-		compactor->by_age =
-		    compactor->history_ms != 0 ? compactor_by_time(view, wall_ns, compactor->history_ms) : 0;
+		compactor->by_age = compactor->history_ms ? compactor_by_age(compactor, view, steady_ns, wall_ns) : 0;
 	}
 	if (compactor_keeps_files(compactor, view))
 		history_meter_step(&compactor->meter, view, compactor_files_end(compactor, view));

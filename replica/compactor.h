@@ -45,6 +45,8 @@ struct compactor {
 	/* The revisions that the retention, twice the quota, and history_ms ask for. */
 	int64_t by_retention, by_quota, by_age;
 	int64_t for_observers, etcd_compacted; /* see store_marks(); the second one at that time */
+	int64_t began_wall_ns;                 /* the time of the newest change at the first look, */
+	uint64_t began_ns;                     /* and the steady clock then */
 	struct compaction proposed;
 	uint64_t looked_ns, measured_ns, proposed_ns;
 };

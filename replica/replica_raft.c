@@ -305,7 +305,7 @@ void replica_raft(void *argument)
 	}
 	uint64_t written = atomic_load(&replica->driver->written), applied = atomic_load(&replica->applied);
 	uint64_t now_ns = clock_steady_ns(); /* read the clock after all inputs of this run have arrived */
-	loop_now(replica->loop, now_ns, clock_wall_ns());
+	loop_now(replica->loop, now_ns, vitals_wall_ns(&replica->reporting->vitals));
 	loop_applies(replica->loop, !atomic_load(&replica->differs));
 	/* Changes of leases up to `applied`; do this before the letters, which may refer to them. */
 	replica_leases_told(replica);

@@ -121,12 +121,40 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 		                                           status);
 }
 
+/* An old report is as good as a fresh one, because the steady clock has kept running. */
+static int64_t vitals_others_clock_ns(struct replica *replica, struct arena *arena)
+{
+	struct report *reports;
+	int64_t latest_ns = 0;
+	for (size_t at = reports_all(replica->reports, arena, &reports); at-- > 0;) {
+		const struct report *report = &reports[at];
+		int64_t clock_ns;
+		if (report->vitals.is_known && !replica_is_reader(replica, report->member) &&
+		    !__builtin_mul_overflow(report->clock_ahead_ms, (int64_t)CLOCK_NS_PER_MS, &clock_ns) &&
+		    !__builtin_add_overflow(clock_ns, report->heard_wall_ns - (int64_t)report->heard_ns, &clock_ns) &&
+		    clock_ns > latest_ns)
+			latest_ns = clock_ns;
+	}
+	return latest_ns;
+}
+
+int64_t vitals_wall_ns(struct vitals *vitals)
+{
+	int64_t wall_ns = clock_wall_ns(), others_ns = atomic_load(&vitals->others_clock_ns);
+	int64_t own_ns = wall_ns - (int64_t)clock_steady_ns();
+	bool is_ahead = others_ns != 0 && own_ns - VITALS_AHEAD_MS_MAX * (int64_t)CLOCK_NS_PER_MS > others_ns;
+	return is_ahead ? wall_ns - (own_ns - others_ns) : wall_ns;
+}
+
 void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
 	struct vitals *vitals = &replica->reporting->vitals;
 	struct replica_status status = {0};
 	struct report *reports;
-	if (now_ns - vitals->sampled_ns < VITALS_EVERY_MS * CLOCK_NS_PER_MS)
+	bool is_due = now_ns - vitals->sampled_ns >= VITALS_EVERY_MS * CLOCK_NS_PER_MS;
+	if (is_due || atomic_load(&vitals->others_clock_ns) == 0)
+		atomic_store(&vitals->others_clock_ns, vitals_others_clock_ns(replica, arena));
+	if (!is_due)
 		return;
 	vitals->sampled_ns = now_ns;
 	struct vitals_sample sample = vitals_sample_disk(replica);

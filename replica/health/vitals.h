@@ -9,6 +9,7 @@
 
 enum {
 	VITALS_EVERY_MS = 1000,
+	VITALS_AHEAD_MS_MAX = 10 * 60 * 1000,
 	VITALS_SAMPLES = 15,         /* the time over which the disk is judged */
 	VITALS_WRITING_MS_MIN = 1000 /* if all writes of that time took less, the disk has held nobody up */
 };
@@ -23,6 +24,7 @@ struct vitals {
 	struct vitals_sample samples[VITALS_SAMPLES]; /* the newest first */
 	struct replica_vitals told;                   /* as of the newest sample */
 	_Atomic int64_t backup_s;                     /* see replica_note_backup() */
+	_Atomic int64_t others_clock_ns;              /* their latest wall clock less the steady one; 0: unknown */
 	int64_t saved_backup_s;                       /* used by the keeper alone */
 	uint64_t sampled_ns;                          /* the same */
 };
@@ -37,6 +39,9 @@ void vitals_save(struct replica *replica, struct arena *arena);
 void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena);
 /* Fills in the vitals, the warnings and the backups of the status. ON_ANY_THREAD */
 void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status);
+/* The time for log entries and for compaction, neither of which can be taken back. It is this node's wall clock, unless
+ * that is more than VITALS_AHEAD_MS_MAX ahead of all other members' clocks. ON_ANY_THREAD */
+int64_t vitals_wall_ns(struct vitals *vitals);
 /* An index that was committed REPLICA_LATE_S ago. ON_ANY_THREAD */
 uint64_t vitals_old_commit(struct vitals *vitals);
 

@@ -71,6 +71,19 @@ def a_clock_is_ahead_or_behind(cluster):
     wait_ended(cluster[1], "clock_skew")
 
 
+def a_leaders_clock_jumps_years_ahead(cluster):
+    leader = cluster.leader()
+    save(leader / "before", "old")
+    set_clock(leader, 5 * 365 * DAY_S)
+    save(leader / "during", "new")
+    wait_finding(leader, "clock_skew", leader.name)
+    set_clock(leader, 0)
+    save(leader / "after", "new")
+    expect("after" in leader.etcfs("ls", "--at", time.strftime("%FT%T", time.gmtime(time.time() + 60)), "/"),
+           "later changes have the right time")
+    wait_ended(leader, "clock_skew")
+
+
 def a_stalled_disk_makes_its_member_lag(cluster):
     n1, n2, n3 = cluster
     with stalled(n3):
@@ -162,7 +175,7 @@ if __name__ == "__main__":
     run_groups(Group(WithClocks(3), a_dead_voter_is_named_by_all_others, a_member_that_is_gone_is_removed,
                      too_few_members_vote, a_clock_is_ahead_or_behind, backups_are_missing_or_old,
                      an_alarm_by_hand_is_an_error, a_stalled_disk_makes_its_member_lag,
-                     a_slow_disk_is_found_by_its_mean),
+                     a_slow_disk_is_found_by_its_mean, a_leaders_clock_jumps_years_ahead),
                Group(Cluster(3, quota_backend_bytes=f"{QUOTA_KIB}KiB"), the_quota_is_near_and_then_reached,
                      without_a_quorum_the_last_node_tells, reports_go_on_after_a_restart_in_place),
                needs=["curl", "etcdctl", "strace"])

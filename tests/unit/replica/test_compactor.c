@@ -205,6 +205,23 @@ static void files_keep_a_year_and_everybody_else_a_day(void **state)
 	assert_outcome(lead(f, &compactor, 465 * DAY_MS), (struct outcome){3, 6, 6, REPLICA_HISTORY_AGE});
 }
 
+static void a_clock_that_is_years_ahead_does_not_age_the_files(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(1 << 20);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (uint64_t day = 0; day <= 300; day += 100)
+		put_at(f, day * DAY_MS); /* 2 … 5 */
+	struct kv_view *view = kv_view_open(f->kv);
+	for (uint64_t day = 0; day <= 10; day++) {
+		compactor_review(&compactor, view, (1 + day * DAY_MS) * CLOCK_NS_PER_MS, wall_ns(3000 * DAY_MS));
+		assert_int_equal(compactor.by_age, 1);
+	}
+	compactor_review(&compactor, view, 100 * DAY_MS * CLOCK_NS_PER_MS, wall_ns(400 * DAY_MS));
+	assert_int_equal(compactor.by_age, 2); /* the clock is right again */
+	kv_view_close(view);
+}
+
 static void an_older_cluster_keeps_only_the_retention(void **state)
 {
 	struct fixture *f = *state;
@@ -285,6 +302,7 @@ int main(void)
 	    TEST(so_many_revisions_are_kept),
 	    TEST(never_is_never),
 	    TEST(files_keep_a_year_and_everybody_else_a_day),
+	    TEST(a_clock_that_is_years_ahead_does_not_age_the_files),
 	    TEST(an_older_cluster_keeps_only_the_retention),
 	    TEST(no_limit_shortens_the_retention_even_if_a_client_compacts),
 	    TEST(old_contents_count_once_against_the_size),
