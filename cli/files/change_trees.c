@@ -225,12 +225,12 @@ void trees_print_applied(const struct invocation *invocation, const Etcfs__Contr
 }
 
 static enum cli_exit apply_send(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
-                                const Etcfs__Control__ApplyResponse *report, struct arena *arena)
+                                const Etcfs__Control__ApplyResponse *report, bool keeps_tags, struct arena *arena)
 {
 	const Etcfs__Control__ApplyResponse *response;
 	request->uid = geteuid();
 	request->gid = getegid();
-	enum cli_exit status = checked_apply(invocation, request, arena);
+	enum cli_exit status = checked_apply(invocation, request, keeps_tags, arena);
 	if (status == EXIT_OK)
 		status = client_ask(invocation, "apply", &request->base, arena, &response);
 	if (status != EXIT_OK)
@@ -245,7 +245,7 @@ static enum cli_exit apply_send(const struct invocation *invocation, Etcfs__Cont
 enum cli_exit trees_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
                           struct arena *arena)
 {
-	return apply_send(invocation, request, &(Etcfs__Control__ApplyResponse){0}, arena);
+	return apply_send(invocation, request, &(Etcfs__Control__ApplyResponse){0}, false, arena);
 }
 
 /* The revision has changed the times of the directories. So this sends the directories again, alone. */
@@ -279,7 +279,7 @@ enum cli_exit command_apply(const struct invocation *invocation, struct arena *a
 	if (status == EXIT_OK && trees_asks_first(invocation))
 		status = apply_confirm(invocation, &request, arena);
 	if (status == EXIT_OK)
-		status = apply_send(invocation, &request, &report, arena);
+		status = apply_send(invocation, &request, &report, true, arena);
 	if (status == EXIT_OK && request.archive && !request.dry_run)
 		status = apply_directory_times(invocation, &request, arena);
 	if (status == EXIT_OK)

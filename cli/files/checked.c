@@ -12,7 +12,9 @@
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/common/client.h"
+#include "cli/common/terminal.h"
 #include "cli/common/tree_client.h"
+#include "cli/files/trees.h"
 #include "cli/local/checks.h"
 #include "cli/local/template_facts.h"
 #include "store/object/sync_attr.h"
@@ -31,7 +33,8 @@ struct checked {
 		struct bytes rendered;
 	} * changes;
 	size_t change_count;
-	struct synced_list guarded; /* without --check: the synced paths at `top` that have checks */
+	struct synced_list guarded;    /* without --check: the synced paths at `top` that have checks */
+	struct tree_listing templates; /* at `top`, if they must keep their tags */
 };
 
 static const char *checked_key(const struct checked *checked, struct bytes name)
@@ -209,9 +212,53 @@ static enum cli_exit checked_render(const struct checked *checked, struct checke
 	return EXIT_OK;
 }
 
+static enum cli_exit checked_find_templates(struct checked *checked, ProtobufCBinaryData path)
+{
+	struct tree_listing now = {0}, *templates = &checked->templates;
+	enum cli_exit status = EXIT_OK;
+	if (checked_knows_paths(checked->invocation))
+		status = tree_list(checked->invocation, arena_dup_string(checked->arena, proto_bytes(path)), NULL,
+		                   checked->arena, &now);
+	*templates = (struct tree_listing){.entries = now.entries, .revision = now.revision};
+	for (size_t at = 0; at < now.count; at++)
+		if (checked_has_mark(now.entries[at]->xattrs, now.entries[at]->n_xattrs))
+			templates->entries[templates->count++] = now.entries[at];
+	return status;
+}
+
+/* A version from before the tags, or a copy of an installed file, has the values of one machine. */
+static enum cli_exit checked_keep_tags(const struct checked *checked)
+{
+	const struct invocation *invocation = checked->invocation;
+	bool loses_tags = false;
+	for (size_t at = 0; at < checked->change_count; at++) {
+		const struct checked_change *change = &checked->changes[at];
+		const Etcfs__Control__TreeEntry *entry = tree_find(&checked->templates, bytes_of_string(change->key));
+		struct bytes now;
+		if (entry == NULL || change->file == NULL || template_has_tags(proto_bytes(change->file->value)))
+			continue;
+		enum cli_exit status =
+		    tree_content(invocation, entry->key, checked->templates.revision, checked->arena, &now);
+		if (status != EXIT_OK)
+			return status;
+		if (!template_has_tags(now))
+			continue;
+		loses_tags = true;
+		command_fail(EXIT_OK,
+		             "warning: the template %s is being replaced by a version without tags, which gives all "
+		             "machines the same values",
+		             visible_string(change->key, checked->arena));
+	}
+	if (!loses_tags || invocation->yes || invocation->dry_run)
+		return EXIT_OK;
+	if (trees_asks_first(invocation))
+		return terminal_confirm("Continue?") ? EXIT_OK : trees_declined();
+	return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to remove the template's tags anyway");
+}
+
 static enum cli_exit checked_run(const struct checked *checked)
 {
-	enum cli_exit status = EXIT_OK;
+	enum cli_exit status = checked_keep_tags(checked);
 	for (size_t at = 0; at < checked->change_count && status == EXIT_OK; at++)
 		status = checked_render(checked, &checked->changes[at]);
 	if (status == EXIT_OK && checked->invocation->checks[0] != NULL)
@@ -247,7 +294,7 @@ static struct checked checked_of(const struct invocation *invocation, ProtobufCB
 
 static bool checked_has_checks(const struct checked *checked)
 {
-	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0;
+	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0 || checked->templates.count != 0;
 }
 
 /* The syntax of a template is checked even if its path has no checks. */
@@ -276,16 +323,18 @@ static void checked_add_plan(struct checked *checked, Etcfs__Control__PlannedCha
 	}
 }
 
-enum cli_exit checked_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+enum cli_exit checked_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request, bool keeps_tags,
                             struct arena *arena)
 {
 	struct checked checked = checked_of(invocation, request->path, arena);
 	Etcfs__Control__ApplyRequest dry = *request;
 	const Etcfs__Control__ApplyResponse *plan;
-	if (!checked_has_checks(&checked) && !checked_has_tags(invocation, request->files, request->n_files))
-		return EXIT_OK;
+	enum cli_exit status = keeps_tags ? checked_find_templates(&checked, request->path) : EXIT_OK;
+	if (status != EXIT_OK ||
+	    (!checked_has_checks(&checked) && !checked_has_tags(invocation, request->files, request->n_files)))
+		return status;
 	dry.dry_run = true;
-	enum cli_exit status = client_ask(invocation, "apply", &dry.base, arena, &plan);
+	status = client_ask(invocation, "apply", &dry.base, arena, &plan);
 	if (status != EXIT_OK)
 		return status;
 	checked.files = request->files;
@@ -302,12 +351,13 @@ enum cli_exit checked_import(const struct invocation *invocation, const Etcfs__C
 	struct checked checked = checked_of(invocation, request->path, arena);
 	Etcfs__Control__ImportRequest dry = *request;
 	const Etcfs__Control__ImportResponse *plan;
-	if (!checked_has_checks(&checked))
-		return EXIT_OK;
+	enum cli_exit status = checked_find_templates(&checked, request->path);
+	if (status != EXIT_OK || !checked_has_checks(&checked))
+		return status;
 	dry.dry_run = true;
 	checked.files = request->files;
 	checked.file_count = request->n_files;
-	enum cli_exit status = client_ask(invocation, "import", &dry.base, arena, &plan);
+	status = client_ask(invocation, "import", &dry.base, arena, &plan);
 	if (status != EXIT_OK)
 		return status;
 	checked_add_plan(&checked, plan->changes, plan->n_changes);
@@ -340,10 +390,11 @@ enum cli_exit checked_restore(const struct invocation *invocation, Etcfs__Contro
 	Etcfs__Control__RestoreRequest dry = *request;
 	const Etcfs__Control__RestoreResponse *plan;
 	struct tree_listing past;
-	if (!checked_has_checks(&checked))
-		return EXIT_OK;
+	enum cli_exit status = checked_find_templates(&checked, request->path);
+	if (status != EXIT_OK || !checked_has_checks(&checked))
+		return status;
 	dry.dry_run = true;
-	enum cli_exit status = client_ask(invocation, "restore", &dry.base, arena, &plan);
+	status = client_ask(invocation, "restore", &dry.base, arena, &plan);
 	if (status != EXIT_OK)
 		return status;
 	request->when = arena_format(arena, "%" PRId64, plan->at_revision);

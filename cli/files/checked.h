@@ -16,8 +16,9 @@ bool checked_knows_paths(const struct invocation *invocation);
 
 /* These print why a check has failed. */
 
-/* After --check, the request fails if somebody else changes the files that were checked. */
-enum cli_exit checked_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+/* After --check, the request fails if somebody else changes the files that were checked. keeps_tags: as in a restore,
+ * the user must confirm that a template loses all its tags. */
+enum cli_exit checked_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request, bool keeps_tags,
                             struct arena *arena) MUST_USE;
 enum cli_exit checked_amend(const struct invocation *invocation, const Etcfs__Control__AmendRequest *request,
                             struct arena *arena) MUST_USE;

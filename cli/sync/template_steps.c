@@ -73,6 +73,28 @@ static void template_merge_edit(struct round *round, struct name *name)
 		                                      : ", and run 'etcfs sync pull' to discard the local edit"));
 }
 
+static const char template_copy_hold[] =
+    "it was copied or renamed from a file that has this machine's values from a template; copy or rename the template "
+    "on the mount instead, or run 'etcfs sync push' to give all machines these same values";
+
+/* The copy stays on hold if it is edited afterwards. */
+static bool template_is_copy(const struct round *round, const struct name *copy)
+{
+	const struct names *names = &round->state.names;
+	if (copy->is_chosen || name_controls_access(copy))
+		return false;
+	if (copy->hold_before != NULL && strcmp(copy->hold_before, template_copy_hold) == 0)
+		return true;
+	for (size_t at = 0; at < names->count && round->cluster->facts != NULL; at++) {
+		const struct name *name = names->all[at];
+		if (name->rendition != NULL && !bytes_equal(name->rendition->source, name->rendition->content) &&
+		    version_has_content_of(&copy->at[SIDE_LOCAL].version, &name->at[SIDE_CLUSTER].version) &&
+		    !version_has_content_of(&copy->at[SIDE_LOCAL].version, &copy->base))
+			return true;
+	}
+	return false;
+}
+
 /* If the file could be moved away and back, it would return as an ordinary file with this machine's values. */
 bool template_admit_edit(struct round *round, struct name *name)
 {
@@ -86,6 +108,8 @@ bool template_admit_edit(struct round *round, struct name *name)
 		name_hold(name,
 		          "its template is missing from the cluster, and the local file has this machine's values; "
 		          "bring the template back with 'etcfs restore', or recreate it with 'etcfs edit'");
+	else if (is_file && template_is_copy(round, name))
+		name_hold(name, template_copy_hold);
 	else if (!is_file && template_is_in_use(name) && !name->is_chosen && !name_controls_access(name))
 		name_hold(name,
 		          "it comes from a template, and was deleted or replaced here; run 'etcfs sync pull' to get "

@@ -8,6 +8,7 @@ import os
 import sys
 
 from lib.harness import expect, load, save, sh, until
+from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site
 from sync.named import edit, named_machines
@@ -85,6 +86,49 @@ def a_machines_values_are_not_published(site):
         b.kill()
         b.sh(f"echo more >>app/conf; etcfs del {KEY}")
         expect("template is missing" in b.sync(f"push {FILE}", status=1), "push does not publish the output")
+
+
+def a_renamed_file_keeps_its_values_to_itself(site):
+    with _sharing(site, 2) as (a, b):
+        a.sh("mv app/conf app/moved")
+        a.wait_held("/etc/app/moved", "copied or renamed")
+        a.sh("echo more >>app/moved; echo later >app/other")
+        b.wait_for("app/other", "later\n")
+        expect(not (site[1] / "app/moved").exists(), "an edit does not end the hold")
+        a.sync("push /etc/app/moved")
+        b.wait_for("app/moved", _rendered(1, "more\n"))
+
+
+def removing_all_tags_needs_a_confirmation(site):
+    with _sharing(site, 1) as (a,):
+        first = json.loads(site[1].etcfs("log", "--json", KEY).splitlines()[1])["revision"]
+        a.sh(f"etcfs restore --yes --at {first} {KEY}; etcfs backup $ROOT/old; printf '{SOURCE}' | etcfs put {KEY}; "
+             "cp -r app $ROOT/copy")
+        a.sh("echo copied >$ROOT/copy/conf")
+        for command in (f"restore --at {first} /app", "restore --from $ROOT/old /app", "apply $ROOT/copy --to /app"):
+            expect("without tags" in a.sh(f"etcfs {command} --dry-run 2>&1"), f"a dry run warns: {command}")
+            expect("pass --yes" in a.sh(f"etcfs {command}", status=1), f"it is refused: {command}")
+        _wait_all([a], "")
+
+
+def an_observer_renders_its_own_values(site):
+    with ObservedCluster(1) as cluster:
+        cluster.add_profile("web", "/app")
+        both = Site(0)
+        both.folder, both.nodes = cluster.folder, [cluster[1], cluster.add_observer("web")]
+        with named_machines(both, 2) as (a, b):
+            a.sh(f"mkdir app; echo old >app/conf; etcfs sync add /etc/app; etcfs sync template {FILE}; "
+                 f"printf '{SOURCE}' | etcfs put {KEY}")
+            cluster.settle(b.node)
+            b.sync("add --yes /etc/app")
+            a.serve()
+            b.serve()
+            _wait_all([a, b], "")
+            a.sh("echo one >>app/conf")
+            _wait_all([a, b], "one\n")
+            b.sh("hostname db1")
+            b.wait_held(FILE, "no pattern matches")
+            expect("no pattern matches" in a.sh("etcfs rollout --wait", status=1), "the members learn of it")
 
 
 def a_new_name_or_address_is_rendered_but_not_published(site):
