@@ -11,6 +11,7 @@
 #include "cli/files/git_export.h"
 
 #include <inttypes.h>
+#include <libgen.h>
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +29,7 @@
 #include "cli/files/git_repository.h"
 #include "cli/files/log.h"
 #include "cli/keys/show_changes.h"
+#include "cli/local/synced.h"
 
 enum {
 	EXPORT_CHECKPOINT_COMMITS = 2000, /* an interrupted export loses at most so many */
@@ -500,6 +502,30 @@ static enum cli_exit export_run(struct git_export *export, const struct invocati
 	return EXIT_OK;
 }
 
+/* A repository in the cluster would spread all secrets to whoever gets that path, and each export would contain the one
+ * before it. */
+static enum cli_exit export_check_place(const char *directory, const char *mount, struct arena *arena)
+{
+	AUTO_FREE char *place =
+	    realpath(directory, NULL) ?: realpath(dirname(arena_format(arena, "%s", directory)), NULL);
+	struct synced_list list = {0};
+	struct problem problem;
+	if (place == NULL)
+		return EXIT_OK; /* it cannot be created either */
+	const char *top = mount[0] != '\0' && synced_rest(mount, place) != NULL ? mount : NULL;
+	if (synced_read(arena, &list, &problem) != ERR_OK)
+		list.count = 0;
+	for (size_t at = 0; at < list.count; at++)
+		if (list.all[at].mistake == NULL && synced_rest(list.all[at].path, place) != NULL)
+			top = list.all[at].path;
+	if (top == NULL)
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "cannot export to %s, because files in %s are shared with other machines, and the "
+	                    "repository contains secrets; choose a local directory",
+	                    directory, visible_string(top, arena));
+}
+
 static enum cli_exit export_check_request(const struct invocation *invocation, struct bytes path, struct arena *arena)
 {
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
@@ -510,8 +536,10 @@ static enum cli_exit export_check_request(const struct invocation *invocation, s
 	if (path.size != 0 && path.data[0] != '/')
 		return command_fail(EXIT_USAGE, "--git only exports files, so the key must begin with a slash");
 	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &node);
-	if (status != EXIT_OK || node->history != NULL)
+	if (status != EXIT_OK)
 		return status;
+	if (node->history != NULL)
+		return export_check_place(invocation->git, client_is_remote(invocation) ? "" : node->mount, arena);
 	return command_fail(EXIT_FAILED, "%s",
 	                    node->observing != NULL
 	                        ? "an observer has only part of the history; run this command on a member"

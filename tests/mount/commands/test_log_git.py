@@ -203,6 +203,7 @@ def mistakes_are_explained(cluster):
     export = Export(cluster, "missing")
     expect("requires git" in sh(" ".join(map(str, export.command)).join(("PATH=/nowhere ", "")), status=1), "no git")
     expect("no files to export at /missing" in export.run(status=3), "a mistyped path")
+    expect("shared with other machines" in export.node.etcfs("log", "--git", export.node / "git", status=1), "mount")
     expect("cannot be combined" in export.run("--limit", 1, status=2), "a limit")
     with socket.socket(socket.AF_UNIX) as file:
         file.bind(str(cluster.folder / "socket"))
