@@ -59,8 +59,8 @@ static int64_t compactor_files_end(const struct compactor *compactor, struct kv_
 	return compactor_has_retention(compactor) ? MIN(expired, compacted) : compacted;
 }
 
-/* Nobody may be there to contradict a wall clock that is years ahead. So the history of files ages at most twice as fast
- * as the steady clock runs, after a head start for the time that the node was down. */
+/* Nobody may be there to contradict a wall clock that is years ahead. So the history of files ages at most twice as
+ * fast as the steady clock runs, after a head start for the time that the node was down. */
 static int64_t compactor_by_age(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
 {
 	if (compactor->began_ns == 0) {

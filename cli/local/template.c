@@ -295,6 +295,22 @@ static size_t text_find(const struct text *text, size_t from, struct bytes body)
 	return from;
 }
 
+bool template_has_values(struct bytes source, struct bytes content, struct bytes text)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct text tagged = text_split(source, &arena), rendered = text_split(content, &arena),
+	            other = text_split(text, &arena);
+	bool has_one = false;
+	for (size_t at = 0; at < tagged.count; at++) {
+		if (!template_has_tags(tagged.lines[at].body) || text_skip_blanks(rendered.lines[at].body).size == 0)
+			continue;
+		if (text_find(&other, 0, rendered.lines[at].body) == other.count)
+			return false;
+		has_one = true;
+	}
+	return has_one;
+}
+
 static bool lines_are_equal(const struct line *left, const struct line *right, size_t count)
 {
 	for (size_t at = 0; at < count; at++)
@@ -362,8 +378,7 @@ static enum err merge_refuse_value(const struct merge *merge, const char *value)
 		if ((old = text_find(&merge->rendered, old, line->body)) == merge->rendered.count &&
 		    (old = text_find(&merge->rendered, 0, line->body)) == merge->rendered.count)
 			return problem_of(ERR_EXISTS, merge->problem,
-			                  "the edit adds this machine's own name or address (%s) in line %zu", value,
-			                  at + 1);
+			                  "line %zu adds this machine's own name or address (%s)", at + 1, value);
 	}
 	return ERR_OK;
 }

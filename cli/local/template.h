@@ -32,6 +32,9 @@ bool template_has_tags(struct bytes text);
 enum err template_render(struct bytes source, const struct template_facts *facts, struct arena *arena,
                          struct bytes *ret_content, struct problem *ret_problem) MUST_USE;
 
+/* True if the text has every line that a tag has filled in, given a template and what it renders to. */
+bool template_has_values(struct bytes source, struct bytes content, struct bytes text);
+
 struct template_edit {
 	struct bytes source, edited;
 	const struct template_facts *facts;

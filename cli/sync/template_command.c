@@ -5,6 +5,7 @@
 #include "cli/common/message.h"
 #include "cli/local/template_facts.h"
 #include "cli/sync/access.h"
+#include "cli/sync/hosts.h"
 #include "cli/sync/session.h"
 #include "cli/sync/template_steps.h"
 
@@ -47,6 +48,9 @@ static enum err marking_check(struct session *session, struct round *look, struc
 		                            "install them as text on all machines");
 	if (!marking->is_template)
 		return ERR_OK;
+	if (strcmp(name_path(name, look->synced->path, session->arena), HOSTS_PATH) == 0)
+		return problem_set(problem, "it cannot be a template, because sync already keeps each machine's own "
+		                            "names on its loopback lines; list all other addresses in the shared file");
 	if (marking_controls_access(look, name))
 		return problem_set(problem,
 		                   "sudo rules and lists of SSH keys cannot be templates, because an error in the "

@@ -66,33 +66,42 @@ static void template_merge_edit(struct round *round, struct name *name)
 	}
 	enum err err = template_merge(&edit, arena, &name->rendition->merged, &problem);
 	if (err != ERR_OK)
-		name_hold(name, arena_format(
-		                    arena, "it comes from a template, and %s; make the change with 'etcfs edit %s'%s",
-		                    problem.text, synced_quote(key, arena),
-		                    err == ERR_EXISTS ? ", or run 'etcfs sync push' to give all machines that same line"
-		                                      : ", and run 'etcfs sync pull' to discard the local edit"));
+		name_hold(name,
+		          arena_format(
+		              arena,
+		              "the edit cannot be merged into its template: %s; make the change with 'etcfs edit %s'%s",
+		              problem.text, synced_quote(key, arena),
+		              err == ERR_EXISTS ? ", or run 'etcfs sync push' to give all machines that same line"
+		                                : ", then run 'etcfs sync pull' to discard the local edit"));
 }
 
-static const char template_copy_hold[] =
-    "it was copied or renamed from a file that has this machine's values from a template; copy or rename the template "
-    "on the mount instead, or run 'etcfs sync push' to give all machines these same values";
-
-/* The copy stays on hold if it is edited afterwards. */
-static bool template_is_copy(const struct round *round, const struct name *copy)
+/* A new file that was renamed or copied from a template's output, and perhaps edited since. */
+static void template_hold_copy(struct round *round, struct name *copy)
 {
+	AUTO_ARENA struct arena arena = {0};
 	const struct names *names = &round->state.names;
-	if (copy->is_chosen || name_controls_access(copy))
-		return false;
-	if (copy->hold_before != NULL && strcmp(copy->hold_before, template_copy_hold) == 0)
-		return true;
-	for (size_t at = 0; at < names->count && round->cluster->facts != NULL; at++) {
-		const struct name *name = names->all[at];
-		if (name->rendition != NULL && !bytes_equal(name->rendition->source, name->rendition->content) &&
-		    version_has_content_of(&copy->at[SIDE_LOCAL].version, &name->at[SIDE_CLUSTER].version) &&
-		    !version_has_content_of(&copy->at[SIDE_LOCAL].version, &copy->base))
-			return true;
+	struct problem problem;
+	struct bytes text;
+	if (round->cluster->facts == NULL || name_exists(copy, SIDE_CLUSTER) || copy->is_chosen ||
+	    name_controls_access(copy))
+		return;
+	if (steps_read(round, copy, SIDE_LOCAL, &arena, &text, &problem) != ERR_OK) {
+		name_wait_for(copy, REASON_NONE);
+		return;
 	}
-	return false;
+	for (size_t at = 0; at < names->count && copy->step == STEP_SEND; at++) {
+		const struct rendition *rendition = names->all[at]->rendition;
+		if (rendition == NULL || rendition->failure != NULL ||
+		    !template_has_values(rendition->source, rendition->content, text))
+			continue;
+		const char *key = name_path(names->all[at], round->synced->key, &arena);
+		name_hold(copy,
+		          arena_format(&round->arena,
+		                       "it contains this machine's values from the template %s; copy or rename the "
+		                       "template on the mount instead, or run 'etcfs sync push' to give all "
+		                       "machines these same values",
+		                       synced_quote(key, &arena)));
+	}
 }
 
 /* If the file could be moved away and back, it would return as an ordinary file with this machine's values. */
@@ -108,9 +117,9 @@ bool template_admit_edit(struct round *round, struct name *name)
 		name_hold(name,
 		          "its template is missing from the cluster, and the local file has this machine's values; "
 		          "bring the template back with 'etcfs restore', or recreate it with 'etcfs edit'");
-	else if (is_file && template_is_copy(round, name))
-		name_hold(name, template_copy_hold);
-	else if (!is_file && template_is_in_use(name) && !name->is_chosen && !name_controls_access(name))
+	else if (is_file)
+		template_hold_copy(round, name);
+	else if (template_is_in_use(name) && !name->is_chosen && !name_controls_access(name))
 		name_hold(name,
 		          "it comes from a template, and was deleted or replaced here; run 'etcfs sync pull' to get "
 		          "it back, or 'etcfs sync push' to delete the template on all machines");

@@ -64,6 +64,7 @@ def an_edit_flows_back_into_the_template(site):
         expect(load(site[1] / "app/conf") == SOURCE + "two\n", "it is published without a conflict")
         expect(a.sync("template") == FILE + "\n", "it is listed")
         expect(not json.loads(a.sync(f"template --json {FILE}"))["changed"], "marking it again changes nothing")
+        expect("shared with other machines" in a.sh("etcfs log --git app/git", status=1), "no export is synced")
         expect(" id {{etcfs shortname}}\n" in a.sh(f"etcfs log --patch {FILE}").replace("+", " "), "the log has tags")
 
 
@@ -91,7 +92,7 @@ def a_machines_values_are_not_published(site):
 def a_renamed_file_keeps_its_values_to_itself(site):
     with _sharing(site, 2) as (a, b):
         a.sh("mv app/conf app/moved")
-        a.wait_held("/etc/app/moved", "copied or renamed")
+        a.wait_held("/etc/app/moved", f"values from the template {KEY}")
         a.sh("echo more >>app/moved; echo later >app/other")
         b.wait_for("app/other", "later\n")
         expect(not (site[1] / "app/moved").exists(), "an edit does not end the hold")
@@ -155,6 +156,9 @@ def a_broken_template_does_not_block_a_revocation(site):
         a.sh("printf 'anna\\nbert\\n' >app/authorized_keys")
         b.wait_for("app/authorized_keys", "anna\nbert\n")
         expect("cannot be templates" in a.sync("template /etc/app/authorized_keys", status=1), "access files")
+        expect("cannot be a template" in a.sh("etcfs sync add /etc/hosts; etcfs sync template /etc/hosts", status=1),
+               "a tag on a loopback line would never be installed")
+        a.sync("remove /etc/hosts")
         expect("line 1: invalid tag" in edit(a, FILE, "s/shortname/nonsense/", status=1), "even without a check")
         save(site[1] / "app/conf", SOURCE.replace("shortname", "nonsense"))
         b.wait_held(FILE, "line 1: invalid tag")

@@ -286,7 +286,7 @@ def an_archive_keeps_what_a_copy_keeps(cluster):
 
 
 def a_directory_that_is_removed_meanwhile_does_not_come_back(cluster):
-    """A second request sets the times of directories. This test changes the tree between the two."""
+    """After the listing and the change, a third request sets the times of directories. The tree changes before it."""
     n1, source = cluster[1], cluster.folder / "meanwhile"
     sh(f"mkdir -p '{source}'/gone/too '{source}'/stays"
        f" && touch -d 2001-02-03T04:05:06Z '{source}'/gone '{source}'/stays")
@@ -300,7 +300,7 @@ def a_directory_that_is_removed_meanwhile_does_not_come_back(cluster):
 
 
 class Between:
-    """A control socket that passes each connection on to the socket of a node. Before the second one, it calls a
+    """A control socket that passes each connection on to the socket of a node. Before the third one, it calls a
     function."""
 
     def __init__(self, path, folder, function):
@@ -325,7 +325,7 @@ class Between:
                 client, _ = self._listener.accept()
             except OSError:
                 return
-            if count == 2:
+            if count == 3:
                 self._function()
             with client, socket.socket(socket.AF_UNIX) as node:
                 node.connect(str(self._path))

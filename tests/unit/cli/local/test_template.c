@@ -118,8 +118,9 @@ static void an_edit_that_involves_a_tag_is_refused(void **state)
 
 static void a_new_line_must_not_name_the_machine(void **state)
 {
-	merges("a\n", "a\nname LB1.example.org\n", ERR_EXISTS, "(lb1) in line 2");
-	merges("{{etcfs address 10.0.0.0/24}}\n", "10.0.0.1\nbind 10.0.0.1:80\n", ERR_EXISTS, "(10.0.0.1) in line 2");
+	merges("a\n", "a\nname LB1.example.org\n", ERR_EXISTS, "line 2 adds this machine's own name or address (lb1)");
+	merges("{{etcfs address 10.0.0.0/24}}\n", "10.0.0.1\nbind 10.0.0.1:80\n", ERR_EXISTS,
+	       "line 2 adds this machine's own name or address (10.0.0.1)");
 	merges("peer lb1\n", "lb10 lb1_x\npeer lb1\n", ERR_OK, "lb10 lb1_x\npeer lb1\n");
 }
 
