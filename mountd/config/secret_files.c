@@ -8,11 +8,16 @@
 #include "base/file.h"
 #include "store/backup/backup.h"
 
-/* The name as it is, and where it leads. The mount point is not followed, because nobody serves the mount yet. */
+/* The name as it is, and where it leads. The mount point is not followed, because nobody serves the mount yet. The
+ * backup directory is not looked at, because its disk may hang. */
 static const char *own_files_describe(const struct config *config, const char *kind, const char *path,
                                       struct arena *arena)
 {
 	char real[PATH_MAX];
+	if (path != NULL && path == config->backup_directory) {
+		size_t size = strlen(path);
+		return arena_format(arena, "%s %.*s\n", kind, (int)size - (size > 1 && path[size - 1] == '/'), path);
+	}
 	if (path == NULL || realpath(dirname(arena_format(arena, "%s", path)), real) == NULL)
 		return "";
 	const char *line = arena_format(arena, "%s %s/%s\n", kind, real[1] != '\0' ? real : "",

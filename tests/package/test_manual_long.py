@@ -117,6 +117,7 @@ def a_change_is_seen_and_undone(site):
     expect(content() == "worker_processes 4;\n", "the old file is back")
     follow(site, HISTORY, "Changing many files atomically", machine=1)
     expect(site[3].run("cat /etc.d/nginx/*") == "gzip on;\nworker_processes 16;\n", "both changes were saved")
+    site[1].run("mkdir -p /srv")
     export, blame = HISTORY.take("Exporting the history to git")
     expect("new commits" in paste_since(site, [export], old), "the history is exported")
     expect("worker_processes 16;" in paste_since(site, [blame], old), "git has the file")
