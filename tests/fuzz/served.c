@@ -79,6 +79,7 @@ static void served_begin(void)
 	service->request_bytes_max = service->value_bytes_max = SERVED_REQUEST_BYTES_MAX;
 	const struct gate_options gate = {.password_cost = SERVED_PASSWORD_COST};
 	check(gate_new(service, &gate, &service->gate) == ERR_OK);
+	service->crl = control_crl_new(service->replica, &(struct control_crl_options){0});
 	service->range_counts = range_counts_new();
 	service->rpc_counts = rpc_counts_new();
 	service->proposal_bytes_max = SERVED_REQUEST_BYTES_MAX;

@@ -184,7 +184,7 @@ def add_warns_of_bind_mounted_files(site):
 
 
 def the_recipe_after_a_restore_keeps_a_removed_user_out(site):
-    compare, push, pull = (item.text for item in Page("docs/recovery.md").take("Synced files after a restore"))
+    compare, push, _, pull = (item.text for item in Page("docs/recovery.md").take("Synced files after a restore"))
     add = "etcfs sync add --yes /etc/ssh/keys /etc/sudoers.d; etcfs sync add --yes --users"
     with site.machines(2) as (newest, behind), Site(1) as restored:
         newest.sh("mkdir ssh/keys sudoers.d; for name in anna bert; do useradd $name; echo key >ssh/keys/$name;"
