@@ -256,7 +256,8 @@ def a_full_or_read_only_filesystem_keeps_its_files(site):
             _says(a.sh(f"{mount}; mount -o remount,bind,ro /var/lib/app; {ADD}", status=1), "Read-only file system")
             _says(a.sh(f"{mount}; ! cat /dev/zero >/var/lib/app/fill; {ADD}", status=1), "No space left")
             expect(load(disk / "conf/main") == "one\n", "the old file is whole")
-            a.sh(f"{mount}; rm /var/lib/app/fill; strace -o /dev/null -e inject=renameat2:error=EINVAL {ADD}")
+            a.sh(f"{mount}; rm /var/lib/app/fill; "  # LeakSanitizer does not work under strace
+             f"ASAN_OPTIONS=detect_leaks=0 strace -o /dev/null -e inject=renameat2:error=EINVAL {ADD}")
             expect(load(disk / "conf/main") == "two\n", "it also works without RENAME_EXCHANGE")
             a.sh(f"{mount}; etcfs sync remove {CONF}; "
                  f"etcfs sync add {CONF}/other --as /app/other")
