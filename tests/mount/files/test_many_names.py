@@ -94,10 +94,12 @@ def a_stuck_helper_blocks_nothing_for_more_than_a_minute(cluster):
         os.kill(helper, signal.SIGCONT)
     expect(reader.logged("names_helper_stuck") == 1, "the log says what happened")
     restarted.wait_logged(" taken_over ", starts)
-    until(restarted.helpers, 20, "the new daemon has started its helper")
+    # Until its first call, etcfs-names has the name of the other helper, and would be stopped with it.
+    until(lambda: restarted.helpers("etcfs-names") and restarted.helpers(), 20, "the new daemon has both helpers")
     with restarted.without_replay():
         os.unlink(n1 / "other")
-        expect(errno_of(os.open, restarted / "other", os.O_PATH) == errno.ENOENT, "the old name is gone afterwards")
+        error = errno_of(os.open, restarted / "other", os.O_PATH)
+        expect(error == errno.ENOENT, f"the old name is gone afterwards: errno {error}")
     _cache(reader, "stuck/moved")
 
 
