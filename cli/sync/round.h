@@ -80,11 +80,11 @@ struct round {
 	const struct round_watcher *watcher; /* NULL: a command runs the round */
 	bool is_adding;     /* for etcfs sync add, which may be the first to publish an imported path */
 	bool was_unwatched; /* no service has seen the local changes as they were made */
+	bool is_asked;      /* the round answers a new question of the node */
 	/* Not NULL: no other file has changed, either here or in the cluster up to `revision`. */
 	const struct changes *changes;
 	int64_t revision;
 	const struct probe_result *probed;            /* NULL: no test has finished */
-	bool is_asked;                                /* the round answers a new question of the node */
 	const Etcfs__Control__Acceptance *acceptance; /* see cli/sync/accept.h; NULL: none */
 
 	/* The outcome: */
@@ -97,8 +97,8 @@ struct round {
 	const char *kept;                  /* the directory with replaced files; NULL: none were kept */
 	const char *warning;               /* NULL: none */
 	const char *reload_failure;        /* NULL: no reload has failed in this round */
-	bool has_used_probe, has_baseline; /* see cli/sync/verify.c */
 	Etcfs__Control__Preview *preview;  /* NULL: no file can be accepted */
+	bool has_used_probe, has_baseline; /* see cli/sync/verify.c */
 	bool is_unpublished; /* the machine is joining, and the cluster does not have the path: cli/sync/join.h */
 
 	/* SCOPE_SOME lists only `only`. If that turns out to be too little, the round begins again. */
