@@ -21,6 +21,7 @@ struct sync_page {
 	Etcfs__Control__SyncListResponse *response;
 	struct bytes path;
 	struct bytes before; /* the key before the next one */
+	bool omits_root;     /* leave out the keys that root owns */
 };
 
 /* A file whose key names no owner gets the owner of the local file that it replaces. That is meant for root's editors,
@@ -48,6 +49,8 @@ static enum err sync_add(struct sync_page *page, struct synced_key *key)
 	struct arena *arena = &page->call->arena;
 	Etcfs__Control__SyncListResponse *response = page->response;
 	struct synced_key twin = {0};
+	if (page->omits_root && key->attr.uid == 0)
+		return ERR_OK;
 	if (synced_key_is_trusted(key))
 		TRY(sync_fix_owner(page, key));
 	else if (key->record.key.size > 1)
@@ -168,8 +171,10 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 		err = sync_add_gate(&page, proto_bytes(request->gate_of));
 	if (err == ERR_OK && range.after.size == 0)
 		err = sync_add_way(&page, range.path);
-	for (size_t at = 0; at < found.count && err == ERR_OK; at++)
+	for (size_t at = 0; at < found.count && err == ERR_OK; at++) {
+		page.omits_root = request->only_users && at + 1 < found.count; /* the next page begins after the last */
 		err = sync_add_below(&page, range.path, &found.records[at]);
+	}
 	page.response->more = found.count == range.max;
 	kv_changes_close(page.log);
 	return err;

@@ -45,8 +45,8 @@ static void foreign_note(struct foreign *foreign, const Etcfs__Control__SyncEntr
  * tree can have any size, so only one page is kept in memory. */
 static void foreign_search(struct foreign *foreign, struct bytes path, struct arena *arena)
 {
-	Etcfs__Control__SyncListRequest request = {.base = PROTO_BASE(etcfs__control__sync_list_request),
-	                                           .path = proto_data(path)};
+	Etcfs__Control__SyncListRequest request = {
+	    .base = PROTO_BASE(etcfs__control__sync_list_request), .path = proto_data(path), .only_users = true};
 	for (bool more = true; more;) {
 		AUTO_ARENA struct arena page_arena = {0};
 		const Etcfs__Control__SyncListResponse *page;

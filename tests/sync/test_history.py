@@ -62,6 +62,10 @@ def import_and_apply_name_the_files_of_other_users(site):
                                 ("import --delete new/app --to /app", [])):
             said = a.sh(f"etcfs {command}")
             expect([line.split()[2] for line in said.splitlines() if "UID 77" in line] == wanted, f"{command}: {said}")
+        a.sh("mkdir many; cd many; seq 1000 | xargs touch")
+        sh("mkdir many; touch many/planted; chown 77 many/planted", cwd=site[1].mount)
+        said = a.sh("etcfs apply many --to /many")
+        expect("/many/planted" in said and said.count("UID 77") == 1, f"after a full page of root's files: {said}")
 
 
 def log_and_diff_show_one_account(site):
