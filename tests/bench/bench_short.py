@@ -5,8 +5,8 @@ import contextlib
 import itertools
 from functools import partial
 
-from figures import Table, load, median, seconds_of, short, tmpfs
-from lib.harness import BUILDDIR, save
+from figures import LONG_SECONDS, Table, load, median, seconds_of, short, tmpfs
+from lib.harness import BUILDDIR, save, until
 from machine import follower_with, in_use, make_project, reading
 from sides import ALL, FOLLOWER, LEADER, TURN_SECONDS, Ours, measured, saves, settle, turns
 
@@ -22,12 +22,20 @@ def short_form(options):
         sides = [Ours(stack.enter_context(in_use(program=build / "etcfsd"))) for build in builds]
         for side in sides:
             follower_with(side.cluster, project)
+        _wait_for_flush(sides)
         settle(*sides)
         former = ("former", "this : former", "in single turns", "CPU, this : former") if options.former else ()
         table = Table("Short form", "time for each, µs", "this build", *former)
         for name, measure in _measures(project, files, NEW_FILES // options.divisor).items():
             ours, *others = turns(options, sides, measure)
             table.row(name, short(median(ours, _each_us)), *(_compared(ours, *others) if others else ()))
+
+
+def _wait_for_flush(sides):
+    """A store moves its keys from memory to table files after a minute, and reads are slower from then on. Without
+    this wait, the side that started first would have done so, and the other would not."""
+    until(lambda: all(any(node.data.glob("store/*/*.sst")) for side in sides for node in side.cluster), LONG_SECONDS,
+          "all stores have table files")
 
 
 def _measures(project, files, new_files):
