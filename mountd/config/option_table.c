@@ -130,7 +130,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(KEEP_REVISIONS, "keep-revisions", NULL, "false", CLUSTER,
         "With --restore: keep the revision numbers and the history in the backup.\n"
         "Use this only if the old cluster was stopped and nothing changed after the backup. Watches then\n"
-        "resume where they left off. Without this flag, the revision jumps by 1,000,000,000, and watches\n"
+        "resume where they left off. Without this flag, the revision number jumps far ahead, and watches\n"
         "on older revisions are canceled."),
     ROW(RESTORE_PASSPHRASE_FILE, "restore-passphrase-file", "FILE", NULL, CLUSTER,
         "With --restore: the passphrase of an encrypted backup, or the password of --restore-user.\n"

@@ -24,6 +24,7 @@ enum {
 struct fill {
 	struct founding founding;
 	enum load_revisions revisions;
+	int64_t now_ns;
 	uint64_t accounts, contents;
 	bool has_root, has_changes;
 	struct row_secret common;
@@ -43,6 +44,7 @@ enum err fill_open(const struct load_options *options, int64_t compacted, struct
 		return err;
 	}
 	fill->revisions = options->revisions;
+	fill->now_ns = options->now_ns;
 	struct state *state = &fill_batch(fill)->state;
 	state->index = state->term = 1;
 	state->time_ns = options->now_ns;
@@ -295,7 +297,7 @@ static enum err fill_end(struct fill *fill, int64_t revision)
 		return fill_skip(fill, revision);
 	if (revision > FOUNDING_REVISION_MAX)
 		return ERR_CORRUPT;
-	founding_raise(&fill->founding, revision + LOAD_REVISION_GAP);
+	founding_raise(&fill->founding, load_first_revision(revision, 0, fill->now_ns));
 	return ERR_OK;
 }
 

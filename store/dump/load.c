@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
+#include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -17,6 +19,8 @@
  * programs that remember an inode number would take a new file for one of those. */
 #define LOST_IDS (INT64_C(1) << 32)
 enum { LOST_SESSIONS = 1000 /* each start of a daemon is one */ };
+/* A cluster that is only so far ahead of the clock may just have had a burst of changes after its restore. */
+enum { BURST_REVISIONS = 10000 };
 #define NUMBER_MAX (UINT64_C(1) << 62)
 
 struct leases {
@@ -405,9 +409,28 @@ static enum err load_check(struct load *load)
 	return ERR_CORRUPT;
 }
 
+static int64_t clock_revision(int64_t time_ns)
+{
+	return time_ns / (int64_t)CLOCK_NS_PER_MS - LOAD_EPOCH_MS;
+}
+
+int64_t load_first_revision(int64_t revision, int64_t changed_ns, int64_t now_ns)
+{
+	int64_t now = clock_revision(now_ns), changed = changed_ns != 0 ? clock_revision(changed_ns) : now;
+	if (now < LOAD_REVISION_GAP || now > FOUNDING_REVISION_MAX / 2)
+		return revision + LOAD_REVISION_GAP;
+	if (now < changed)
+		return MAX(now, revision + LOAD_REVISION_GAP);
+	changed = MAX(changed, 0);
+	if (revision < now && revision <= changed + BURST_REVISIONS)
+		return now;
+	return revision + LOAD_REVISION_GAP + (now - changed);
+}
+
 static void load_raise(struct load *load)
 {
 	struct state *state = load_state(load);
+	int64_t first = load_first_revision(state->revision, state->time_ns, load->now_ns);
 	if (state->time_ns < load->now_ns)
 		state->time_ns = load->now_ns;
 	if (load->revisions == LOAD_REVISIONS_KEPT)
@@ -415,7 +438,7 @@ static void load_raise(struct load *load)
 	state->next_id += LOST_IDS;
 	if (load->founding.session != 0)
 		load->founding.session += LOST_SESSIONS;
-	founding_raise(&load->founding, state->revision + LOAD_REVISION_GAP);
+	founding_raise(&load->founding, first);
 }
 
 enum err load_finish(struct load *load, struct load_place *ret_place)

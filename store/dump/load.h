@@ -15,9 +15,18 @@
 
 #include "store/dump/dump.h"
 
-/* The first revision after a loss is this far above the last one in the backup, because the lost cluster may have given
- * out revisions that the backup lacks. etcd's documentation recommends the same distance. */
+/* The distance that etcd's documentation recommends for the revisions that a backup lacks. */
 #define LOAD_REVISION_GAP INT64_C(1000000000)
+/* 2025-01-01T00:00Z */
+#define LOAD_EPOCH_MS INT64_C(1735689600000)
+
+/*
+ * The first revision after a loss. It must exceed all revisions of the lost cluster, and of every cluster that was
+ * restored since, from whichever backup. Only the clock orders those, so the revision is the number of milliseconds
+ * since LOAD_EPOCH_MS. If the backup shows that its cluster was ahead of that clock, or if the clock is wrong, the
+ * revision is at least LOAD_REVISION_GAP above the backup's. `changed_ns` is the backup's last commit time, or 0.
+ */
+int64_t load_first_revision(int64_t revision, int64_t changed_ns, int64_t now_ns);
 
 enum load_revisions {
 	/* After a loss. Everything up to the new revision counts as compacted, so that watchers list

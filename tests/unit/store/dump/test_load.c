@@ -516,12 +516,36 @@ static void rows_that_do_not_fit_together_are_refused(void **state)
 	assert_true(loaded < tries / 2); /* a bit of a value or a time can be any */
 }
 
+static int64_t clock_ns(int64_t revision)
+{
+	return (LOAD_EPOCH_MS + revision) * 1000000;
+}
+
+static void a_later_restore_gets_a_higher_revision(void **state)
+{
+	const int64_t day = INT64_C(86400000), now = 700 * day, gap = LOAD_REVISION_GAP;
+	assert_int_equal(load_first_revision(500, clock_ns(now - day), clock_ns(now)), now);
+	assert_int_equal(load_first_revision(500, 0, clock_ns(now)), now);
+	/* a backup of the cluster that was restored a minute ago */
+	assert_int_equal(load_first_revision(now + 50, clock_ns(now + 1), clock_ns(now + 60000)), now + 60000);
+	/* that cluster is faster than the clock */
+	assert_int_equal(load_first_revision(now + 2 * day, clock_ns(now + day), clock_ns(now + 3 * day)),
+	                 now + 4 * day + gap);
+	assert_int_equal(load_first_revision(2 * now, 0, clock_ns(now)), 2 * now + gap);
+	/* one of the clocks is wrong */
+	assert_int_equal(load_first_revision(now - 1, clock_ns(now + day), clock_ns(now)), now - 1 + gap);
+	assert_int_equal(load_first_revision(500, clock_ns(now + day), clock_ns(now)), now);
+	assert_int_equal(load_first_revision(500, clock_ns(now), 1), 500 + gap);
+	assert_int_equal(load_first_revision(500, clock_ns(now), clock_ns(50 * now)), 500 + gap);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_copy_with_history_is_the_same_and_stays_so),
 	    FIXTURE_TEST(without_history_the_past_is_compacted),
 	    FIXTURE_TEST(after_a_loss_revisions_begin_above),
+	    cmocka_unit_test(a_later_restore_gets_a_higher_revision),
 	    FIXTURE_TEST(numbers_in_ids_are_not_used_again),
 	    FIXTURE_TEST(the_new_member_is_alone),
 	    FIXTURE_TEST(locks_of_its_nodes_are_free),
