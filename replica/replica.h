@@ -261,6 +261,14 @@ struct replica_place replica_place(struct replica *replica);
 /* The cluster whose state the view shows; 0: unknown. After a restore, an observer has the new state a moment before
  * replica_place() has the new id. ON_ANY_THREAD */
 uint64_t replica_cluster_of(struct replica *replica, struct kv_view *view);
+/* A revision, and an upper bound of its commit time. Time 0: unknown. */
+struct replica_moment {
+	int64_t revision, time_ns;
+};
+/* What a reader of this view should remember, to detect a rollback of the cluster's disks. ON_ANY_THREAD */
+struct replica_moment replica_moment_of(struct replica *replica, struct kv_view *view);
+/* True if this history cannot include that moment, which must come from a cluster with the same id. ON_ANY_THREAD */
+bool replica_has_lost(struct replica *replica, struct kv_view *view, struct replica_moment seen);
 
 /* The facts that a member reports for the findings (replica/finding.h). Status sources fill in their parts. */
 struct replica_vitals {

@@ -95,6 +95,7 @@ libreplica_mirror_a_SOURCES = \
 	replica/mirror/mirror.c replica/mirror/mirror.h \
 	replica/mirror/origin.c \
 	replica/mirror/piece.c replica/mirror/piece.h \
+	replica/mirror/timeline.c replica/mirror/timeline.h \
 	replica/mirror/transfer.c
 nodist_libreplica_mirror_a_SOURCES = replica/mirror/piece.pb-c.c replica/mirror/piece.pb-c.h
 BUILT_SOURCES += replica/mirror/piece.pb-c.c replica/mirror/piece.pb-c.h

@@ -139,6 +139,18 @@ static enum err sync_add_gate(struct sync_page *page, struct bytes key)
 	return ERR_OK;
 }
 
+static enum err sync_check_history(struct sync_page *page, const Etcfs__Control__SyncListRequest *request)
+{
+	struct replica *replica = page->call->service->replica;
+	const struct replica_moment seen = {request->seen_revision, request->seen_time_ns};
+	if (seen.time_ns != 0 && replica_has_lost(replica, page->view, seen))
+		return rpc_explain(page->call, ERR_WRONG_CLUSTER, "the cluster was rolled back, or has lost its data");
+	const struct replica_moment now = replica_moment_of(replica, page->view);
+	page->response->seen_revision = now.revision;
+	page->response->seen_time_ns = now.time_ns;
+	return ERR_OK;
+}
+
 enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__SyncListRequest *request = (const Etcfs__Control__SyncListRequest *)call->request;
@@ -160,6 +172,8 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 	enum err err = tree_check_path(call, request->path);
 	if (err == ERR_OK)
 		err = tree_check_cluster(call, view, request->cluster_id);
+	if (err == ERR_OK)
+		err = sync_check_history(&page, request);
 	if (err == ERR_OK)
 		err = control_check_size(call, request->after.len);
 	if (err == ERR_OK) /* the machine would take the missing files for removed ones */

@@ -23,7 +23,7 @@ static const char *observer_refusal(const Etcfs__Control__Observer *observer)
 		return "the relay's profile does not include all of the observer's paths; add them with 'etcfs profile "
 		       "add'";
 	if (strcmp(trouble, "ahead") == 0)
-		return "the observer is ahead of the cluster, perhaps because the cluster was restored or lost its "
+		return "the observer is ahead of the cluster, perhaps because the cluster was rolled back or lost its "
 		       "data; if data was lost, restore a backup; otherwise stop etcfsd on the observer, empty its "
 		       "data directory, and start it again";
 	return strcmp(trouble, "unserved") == 0 ? "run 'etcfs status' on the observer to see why" : NULL;

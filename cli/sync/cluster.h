@@ -17,7 +17,8 @@ struct cluster {
 	int64_t sent_revision; /* a listing shows the last change that was sent only from this revision on */
 	/* Of the last listing: */
 	int64_t revision;
-	int64_t guarded_revision; /* up to here, the only later changes are those sent with guards_all */
+	int64_t seen_revision, seen_time_ns; /* for the next cluster_listing */
+	int64_t guarded_revision;            /* up to here, the only later changes are those sent with guards_all */
 	uint64_t file_bytes_max;
 	const struct template_facts *facts; /* NULL: it has found no template */
 	bool is_reachable;                  /* all users may pass the directories above the key */
@@ -54,9 +55,11 @@ struct cluster_listing {
 	struct name *const *only;
 	size_t only_count;
 	int64_t revision;
+	int64_t seen_revision, seen_time_ns; /* from an earlier listing of this cluster; time 0: none */
 };
 /* Reads only contents whose revision is new. A removed name keeps a stamp while it has a base: save it.
- * ERR_STALE_SESSION: the status is that of another cluster, so open the connection again. */
+ * ERR_STALE_SESSION: the status is that of another cluster, so open the connection again.
+ * ERR_WRONG_CLUSTER: the cluster was rolled back since that earlier listing. */
 enum err cluster_list(struct cluster *cluster, const struct cluster_listing *listing,
                       struct problem *ret_problem) MUST_USE;
 /* As it was at the last listing. */

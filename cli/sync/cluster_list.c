@@ -224,6 +224,8 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	                                                    : 0;
 	const struct synced *synced = lister->listing->synced;
 	request->gate_of = proto_data(bytes_of_string(!lister->has_begun && synced->is_staged ? synced->key : ""));
+	request->seen_revision = lister->listing->seen_revision;
+	request->seen_time_ns = lister->has_begun ? 0 : lister->listing->seen_time_ns;
 	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request->base, lister->has_begun, &arena}, &page,
 	                problem));
 	if (page->gate != NULL) {
@@ -233,6 +235,8 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	}
 	lister->has_begun = true;
 	cluster->revision = cluster->guarded_revision = page->revision;
+	cluster->seen_revision = page->seen_revision;
+	cluster->seen_time_ns = page->seen_time_ns;
 	cluster->file_bytes_max = page->file_bytes_max;
 	for (size_t at = 0; at < page->n_entries; at++) {
 		lister_note_removal(lister, page->entries[at], &arena);

@@ -365,7 +365,9 @@ static enum err listing_read_cluster(struct round *round, bool is_other, struct 
 	                                        .filter = listing_has_hosts(round) ? hosts_shared : NULL,
 	                                        .only = round->scope == SCOPE_SOME ? round->only : NULL,
 	                                        .only_count = round->only_count,
-	                                        .revision = round->scope == SCOPE_SOME ? round->revision : 0};
+	                                        .revision = round->scope == SCOPE_SOME ? round->revision : 0,
+	                                        .seen_revision = round->state.seen_revision,
+	                                        .seen_time_ns = is_other ? 0 : round->state.seen_time_ns};
 	bool may_be_other = is_other || round->cluster->status->revision < round->state.revision;
 	if (may_be_other && round->scope == SCOPE_SOME)
 		return scope_widen(round, problem);
@@ -397,7 +399,12 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	if (status->observing != NULL ? !status->observing->has_files : !status->has_quorum)
 		return problem_of(ERR_NO_LEADER, ret_problem, "%s", status->trouble);
 	bool is_other = strcmp(state->cluster_id, status->cluster_id) != 0;
-	TRY(listing_read_cluster(round, is_other, ret_problem));
+	enum err err = listing_read_cluster(round, is_other, ret_problem);
+	if (err == ERR_WRONG_CLUSTER) { /* it was rolled back, which is treated like a restore */
+		is_other = true;
+		err = listing_read_cluster(round, is_other, ret_problem);
+	}
+	TRY(err);
 	if (round->accounts != NULL)
 		accounts_drop_local_seats(round->accounts, names);
 	else
@@ -414,6 +421,8 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 		rule_mark_differences(names, MARK_OTHER_CLUSTER);
 	state->cluster_id = arena_format(&round->arena, "%s", status->cluster_id);
 	state->revision = round->cluster->revision;
+	state->seen_revision = round->cluster->seen_revision;
+	state->seen_time_ns = round->cluster->seen_time_ns;
 	state->sent_revision = 0;
 	return ERR_OK;
 }

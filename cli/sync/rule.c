@@ -12,8 +12,8 @@ static const struct {
 	bool is_local_change; /* it ends when the local file is the base again, and a new change can win over it */
 } rule_marks[MARKS] = {
     [MARK_ADDED] = {"it differed from the cluster's version when the path was added", false},
-    [MARK_OTHER_CLUSTER] = {"it differs from the cluster's version, and the cluster was restored or replaced; run "
-                            "'etcfs sync push' on the machine that has the newest files, and then "
+    [MARK_OTHER_CLUSTER] = {"it differs from the cluster's version, and the cluster was restored, rolled back or "
+                            "replaced; run 'etcfs sync push' on the machine that has the newest files, and then "
                             "'etcfs sync accept' on a member to update the other machines",
                             false},
     [MARK_DPKG] = {"it changed here while dpkg was running, so the change may come from a package", true},

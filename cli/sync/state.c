@@ -216,6 +216,8 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 	state->key = arena_format(arena, "%s", stored->key);
 	state->cluster_id = arena_format(arena, "%s", stored->cluster_id);
 	state->revision = stored->revision;
+	state->seen_revision = stored->seen_revision;
+	state->seen_time_ns = stored->seen_time_ns;
 	state->sent_revision = stored->sent_revision;
 	state->packages.of[MANAGER_DPKG] = stored->dpkg_ended_ns;
 	state->packages.of[MANAGER_RPM] = stored->rpm_stamp;
@@ -425,6 +427,8 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	                            .key = (char *)state->key,
 	                            .cluster_id = (char *)state->cluster_id,
 	                            .revision = state->revision,
+	                            .seen_revision = state->seen_revision,
+	                            .seen_time_ns = state->seen_time_ns,
 	                            .sent_revision = state->sent_revision,
 	                            .boot_id = (char *)state->boot_id,
 	                            .machine_id = (char *)state->machine_id,

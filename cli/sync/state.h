@@ -41,13 +41,14 @@ struct verification {
 
 struct state {
 	struct names names;
-	struct bytes dormant;         /* the names that state_load_some() has left packed */
-	const char *key, *cluster_id; /* to which the bases belong; "": the cluster was never listed */
-	int64_t revision;             /* of the last listing */
-	int64_t sent_revision;        /* of a change that was published after that listing; 0: none was */
-	const char *machine_id;       /* of the machine that this state describes; "": unknown */
-	bool is_clone;                /* the state of another machine was found here, and discarded */
-	const char *first_boot_id;    /* during which the cluster first answered; "": it never has, or unknown */
+	struct bytes dormant;                /* the names that state_load_some() has left packed */
+	const char *key, *cluster_id;        /* to which the bases belong; "": the cluster was never listed */
+	int64_t revision;                    /* of the last listing */
+	int64_t seen_revision, seen_time_ns; /* from that listing, to detect a rollback; time 0: unknown */
+	int64_t sent_revision;               /* of a change that was published after that listing; 0: none was */
+	const char *machine_id;              /* of the machine that this state describes; "": unknown */
+	bool is_clone;                       /* the state of another machine was found here, and discarded */
+	const char *first_boot_id;           /* during which the cluster first answered; "": it never has, or unknown */
 	/* As of the last local listing: */
 	const char *boot_id;
 	struct package_stamps packages;

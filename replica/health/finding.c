@@ -602,7 +602,7 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 	    [CENSUS_NO_PROFILE] = {FINDING_OBSERVERS_NO_PROFILE,
 	                           "been refused: the upstream does not have the profile"},
 	    [CENSUS_AHEAD] = {FINDING_OBSERVERS_AHEAD,
-	                      "been refused: the cluster was restored to an older revision, or has lost its data"},
+	                      "been refused: the cluster was rolled back to an older revision, or has lost its data"},
 	    [CENSUS_UNSERVED] = {FINDING_OBSERVERS_UNSERVED, "been refused: the upstream cannot serve more observers"},
 	    [CENSUS_SYNC_BEHIND] = {FINDING_SYNC_BEHIND, "a synced path that is behind"},
 	    [CENSUS_SYNC_PAUSED] = {FINDING_SYNC_PAUSED, "a paused path"},

@@ -15,7 +15,8 @@ enum {
 	MIRROR_CHANGE_BYTES_MAX = 1 << 30, /* four times the limit of a transaction; the end of a lease has none */
 	MIRROR_LABEL_ORIGIN = 16,          /* the label has the cluster, the tag, and two moments at these offsets */
 	MIRROR_LABEL_REACHED = 32,
-	MIRROR_LABEL_BYTES = 48,
+	MIRROR_LABEL_TIMELINE = 48, /* any number of moments follow */
+	MIRROR_LABEL_BYTES_MAX = MIRROR_LABEL_TIMELINE + TIMELINE_MOMENTS_MAX * sizeof(struct feed_moment),
 };
 
 struct mirror {
@@ -69,6 +70,21 @@ struct feed_moment origin_of_mirror(struct kv_view *view)
 struct feed_moment origin_reached_by_mirror(struct kv_view *view)
 {
 	return mirror_moment(view, MIRROR_LABEL_REACHED);
+}
+
+void timeline_of_mirror(struct kv_view *view, struct timeline_moments *ret_moments)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes label;
+	ret_moments->count = 0;
+	if (store_label(view, &arena, &label) != ERR_OK || label.size < MIRROR_LABEL_TIMELINE ||
+	    label.size > MIRROR_LABEL_BYTES_MAX)
+		return;
+	struct cursor cursor = cursor_over(bytes_from(label, MIRROR_LABEL_TIMELINE));
+	while (ret_moments->count < (label.size - MIRROR_LABEL_TIMELINE) / sizeof(struct feed_moment)) {
+		int64_t revision = (int64_t)cursor_u64(&cursor);
+		ret_moments->all[ret_moments->count++] = (struct feed_moment){revision, (int64_t)cursor_u64(&cursor)};
+	}
 }
 
 static void mirror_forget_events(struct mirror *mirror)
@@ -216,6 +232,21 @@ static enum err mirror_begin_piece(struct mirror *mirror, const Mirror__Piece *p
 	                                                                                                 : ERR_PROTOCOL;
 }
 
+/* A later release may send more moments. */
+static void mirror_put_timeline(const struct mirror *mirror, const Mirror__Position *reached, struct buffer *label)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes before;
+	for (size_t at = 0; at < reached->n_timeline && label->size < MIRROR_LABEL_BYTES_MAX; at++)
+		buffer_put_u64(label, (uint64_t)reached->timeline[at]);
+	if (reached->n_timeline != 0 || reached->cluster != mirror->cluster)
+		return;
+	struct kv_view *view = kv_view_open(store_kv(mirror->store));
+	if (store_label(view, &arena, &before) == ERR_OK && before.size > MIRROR_LABEL_TIMELINE)
+		buffer_put(label, bytes_part(before, MIRROR_LABEL_TIMELINE, MIRROR_LABEL_BYTES_MAX - label->size));
+	kv_view_close(view);
+}
+
 /* `reached` NULL: the transfer is not complete. Its whole changes count all the same. */
 static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *piece, const Mirror__Position *reached)
 {
@@ -223,7 +254,7 @@ static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *pie
 	struct store_refill *refill = mirror->refill;
 	struct store_progress progress = {
 	    .marks = {piece->compacted, piece->compacted_time_ns, piece->erase_index, piece->users}};
-	buffer_init(&label, MIRROR_LABEL_BYTES);
+	buffer_init(&label, MIRROR_LABEL_BYTES_MAX);
 	if (reached == NULL)
 		return refill != NULL ? ERR_OK : store_mirror_commit(mirror->store, &progress);
 	buffer_put_u64(&label, reached->cluster);
@@ -232,6 +263,7 @@ static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *pie
 	buffer_put_u64(&label, (uint64_t)reached->origin_time_ns);
 	buffer_put_u64(&label, (uint64_t)reached->revision);
 	buffer_put_u64(&label, (uint64_t)reached->time_ns);
+	mirror_put_timeline(mirror, reached, &label);
 	progress.revision = reached->revision;
 	progress.label = buffer_bytes(&label);
 	mirror->refill = NULL;

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "replica/feed/feed.h"
+#include "replica/mirror/timeline.h"
 #include "store/store.h"
 
 /* ---- as in struct feed_source ---- */
@@ -25,7 +26,8 @@ struct transfer_request {
 	int64_t to_revision;
 	int64_t expired;           /* see store_marks() */
 	struct feed_moment origin; /* a relay stores it: see below */
-	bool is_from_mirror;       /* `kv` is a relay's store */
+	struct timeline_moments timeline;
+	bool is_from_mirror; /* `kv` is a relay's store */
 };
 enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;
 enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece) MUST_USE;
@@ -56,11 +58,15 @@ size_t mirror_pending_bytes(const struct mirror *mirror);
  * upstream compares it with the *origin*: the earliest revision whose time the cluster still knows.
  *
  * A cluster whose disks were rolled back keeps its origin, but also reuses revision numbers. So the observer names its
- * latest revision if it knows that revision's time, and the upstream looks the revision up in its own history.
+ * latest revision if it knows that revision's time, and the upstream looks the revision up in its own history. If
+ * the history no longer has the revision, or has only a lower bound of its time, the timeline decides.
  */
+enum { ORIGIN_FIRST_CHANGE = 2 }; /* a store begins at revision 1 */
 struct feed_moment origin_of_member(struct kv_view *view);
 /* The origin that a relay last received from its own upstream. */
 struct feed_moment origin_of_mirror(struct kv_view *view);
+/* The timeline that a mirror last received. */
+void timeline_of_mirror(struct kv_view *view, struct timeline_moments *ret_moments);
 /* The revision that a mirror's last complete transfer reached, and an upper bound of its time. Time 0: unknown. */
 struct feed_moment origin_reached_by_mirror(struct kv_view *view);
 /* A change for feed_position.seen. */

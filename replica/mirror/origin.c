@@ -3,8 +3,6 @@
 #include "replica/mirror/mirror.h"
 #include "store/object/profile.h"
 
-enum { ORIGIN_FIRST_CHANGE = 2 }; /* a store begins at revision 1 */
-
 /* After a compaction, the oldest known times are usually those of the two directories that every served cluster has. */
 struct feed_moment origin_of_member(struct kv_view *view)
 {

@@ -336,6 +336,24 @@ static int64_t transfer_reached_time_ns(const struct transfer *transfer)
 	return moment.revision >= revision ? moment.time_ns : 0;
 }
 
+/* A relay already has the timeline up to its last complete transfer. An observer needs only the part before its own
+ * history. */
+static void transfer_add_timeline(struct transfer *transfer, Mirror__Position *reached)
+{
+	const struct timeline_moments *timeline = &transfer->request.timeline;
+	const struct feed_position *from = &transfer->request.from;
+	int64_t known = transfer->is_snapshot       ? 0
+	                : transfer->filter.is_relay ? from->seen.revision ?: from->revision
+	                                            : INT64_MAX;
+	if (timeline->count == 0 || timeline->all[timeline->count - 1].revision <= known)
+		return;
+	reached->timeline = arena_zero(&transfer->arena, timeline->count, sizeof *timeline->all);
+	for (size_t at = 0; at < timeline->count; at++) {
+		reached->timeline[reached->n_timeline++] = timeline->all[at].revision;
+		reached->timeline[reached->n_timeline++] = timeline->all[at].time_ns;
+	}
+}
+
 enum err transfer_read(void *argument, struct buffer *buffer, struct feed_piece *ret_piece)
 {
 	struct transfer *transfer = argument;
@@ -349,6 +367,8 @@ enum err transfer_read(void *argument, struct buffer *buffer, struct feed_piece 
 	                            .origin_revision = transfer->request.origin.revision,
 	                            .origin_time_ns = transfer->request.origin.time_ns,
 	                            .time_ns = is_last ? transfer_reached_time_ns(transfer) : 0};
+	if (is_last)
+		transfer_add_timeline(transfer, &reached);
 	piece_put(buffer, &(Mirror__Piece){.base = PROTO_BASE(mirror__piece),
 	                                   .after = transfer->request.from.revision,
 	                                   .number = transfer->pieces++,

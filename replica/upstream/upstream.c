@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/memory.h"
 #include "replica/mirror/mirror.h"
 #include "store/object/note.h"
 #include "store/object/profile.h"
@@ -65,11 +66,41 @@ static struct feed_moment upstream_origin(struct replica *replica)
 	return origin;
 }
 
+static void upstream_timeline(struct replica *replica, struct kv_view *view, struct timeline_moments *ret_moments)
+{
+	ret_moments->count = 0;
+	if (replica_is_observer(replica)) {
+		timeline_of_mirror(view, ret_moments);
+	} else if (replica->upstream->timeline != NULL) {
+		timeline_extend(replica->upstream->timeline, view);
+		timeline_copy(replica->upstream->timeline, ret_moments);
+	}
+}
+
+struct replica_moment replica_moment_of(struct replica *replica, struct kv_view *view)
+{
+	const struct feed_moment moment =
+	    replica_is_observer(replica) ? origin_reached_by_mirror(view) : origin_at(view, kv_view_revision(view));
+	return (struct replica_moment){moment.revision, moment.time_ns};
+}
+
+bool replica_has_lost(struct replica *replica, struct kv_view *view, struct replica_moment seen)
+{
+	const struct feed_moment moment = {seen.revision, seen.time_ns};
+	struct timeline_moments timeline;
+	bool has_lost = origin_contradicts(origin_at(view, seen.revision), moment);
+	upstream_timeline(replica, view, &timeline);
+	for (size_t at = 0; at < timeline.count; at++)
+		has_lost |= origin_contradicts(timeline.all[at], moment);
+	return has_lost;
+}
+
 static bool upstream_has_diverged(struct replica *replica, const struct feed_position *from)
 {
 	struct kv_view *view = kv_view_open(replica_kv(replica));
-	bool has_diverged = from->cluster == replica_cluster_of(replica, view) &&
-	                    origin_contradicts(origin_at(view, from->seen.revision), from->seen);
+	bool has_diverged =
+	    from->cluster == replica_cluster_of(replica, view) &&
+	    replica_has_lost(replica, view, (struct replica_moment){from->seen.revision, from->seen.time_ns});
 	kv_view_close(view);
 	return has_diverged || origin_contradicts(upstream_origin(replica), from->seen);
 }
@@ -91,6 +122,9 @@ static enum err upstream_open_transfer(void *argument, const struct feed_subject
 		return ERR_WRONG_CLUSTER;
 	if (subject->is_relay)
 		request.origin = upstream_origin(replica);
+	struct kv_view *view = kv_view_open(request.kv);
+	upstream_timeline(replica, view, &request.timeline);
+	kv_view_close(view);
 	return transfer_open(&request, ret_transfer);
 }
 
@@ -134,6 +168,7 @@ static void upstream_changed(void *argument, const struct kv_change *change)
 {
 	struct replica *replica = argument;
 	struct note note;
+	timeline_note(replica->upstream->timeline, (struct feed_moment){change->revision, change->time_ns});
 	if (change->note.size != 0 && note_decode(change->note, &note) == ERR_OK && note_is_of_open(&note))
 		open_files_await(replica->upstream->open_files, change->proposer, change->index);
 	feed_server_wake(replica->upstream->server);
@@ -160,6 +195,9 @@ void upstream_review(struct replica *replica, uint64_t now_ns)
 	upstream_look_at_certificate(replica, now_ns);
 	open_files_repeat(replica->upstream->open_files, now_ns / CLOCK_NS_PER_MS);
 	upstream_announce_voters(replica, now_ns);
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	timeline_review(replica->upstream->timeline, view);
+	kv_view_close(view);
 }
 
 /* ---- start and end ---- */
@@ -186,6 +224,10 @@ enum err upstream_open(struct replica *replica)
 	               .argument = replica},
 	});
 	if (!replica_is_observer(replica)) {
+		AUTO_FREE char *path = memory_format("%s/timeline", replica->options.data_directory);
+		struct kv_view *view = kv_view_open(replica_kv(replica));
+		replica->upstream->timeline = timeline_open(path, view, clock_wall_ns());
+		kv_view_close(view);
 		replica->upstream->open_files = open_files_new(upstream_send_open_files, replica->upstream->server);
 		store_observe(replica->store, &(struct kv_observer){.changed = upstream_changed,
 		                                                    .replaced = upstream_replaced,
@@ -219,6 +261,7 @@ void upstream_close(struct replica *replica)
 {
 	feed_server_free(replica->upstream->server);
 	open_files_free(replica->upstream->open_files);
+	timeline_close(replica->upstream->timeline);
 }
 
 enum err upstream_metrics(struct replica *replica, struct buffer *buffer)

@@ -11,6 +11,7 @@ struct upstream {
 	struct feed_server *server;    /* NULL: it serves no observers */
 	struct feed_client *client;    /* to this node's own upstream; NULL: it is a member */
 	struct open_files *open_files; /* NULL: it serves no observers, or it is a relay */
+	struct timeline *timeline;     /* the same */
 	uint64_t looked_ns;            /* at the files of the certificate */
 	struct counting counting;
 	uint64_t announced_ns; /* about the voters' addresses; used by the keeper alone */

@@ -440,7 +440,7 @@ def another_cluster_changes_nothing(site):
         a.node = other[1]
         a.serve()
         for name in ("main", "new", "conf.d/site"):
-            a.wait_held(f"/etc/app/{name}", "restored or replaced")
+            a.wait_held(f"/etc/app/{name}", "the cluster was restored")
         expect(a.text("app/main") == "one\n" and not (other[1] / "app/conf.d").exists(), "both sides are as before")
         a.sync("push /etc/app")
         expect(tree(other[1] / "app") == tree(a / "app"), "push restores the cluster from the machine")

@@ -49,6 +49,7 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/node/test_topology
 REPLICA_TESTS = \
 	tests/unit/replica/mirror/test_mirror \
+	tests/unit/replica/mirror/test_timeline \
 	tests/unit/replica/peer/test_transport \
 	tests/unit/replica/test_cluster \
 	tests/unit/replica/test_install \
@@ -120,6 +121,7 @@ tests_unit_replica_repair_test_mend_LDADD = libcluster.a tests/unit/store/libfix
 tests_unit_replica_repair_test_mend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=raftlog_write,--wrap=audit_go_on
 tests_unit_replica_mirror_test_mirror_SOURCES = tests/unit/replica/mirror/test_mirror.c $(STORE_CHANCE)
 tests_unit_replica_mirror_test_mirror_LDADD = tests/unit/store/libfixture.a $(REPLICA_MIRROR_LIBS) $(UNIT_LIBS)
+tests_unit_replica_mirror_test_timeline_LDADD = $(tests_unit_replica_mirror_test_mirror_LDADD)
 tests_unit_replica_upstream_test_open_files_LDADD = libreplica.a libbase.a $(UNIT_LIBS)
 tests_unit_replica_repair_test_replaced_LDADD = tests/unit/store/libfixture.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_repair_test_replaced_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
