@@ -227,8 +227,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Observers prefer upstreams in their own zone, and `etcfs status` groups observers by zone."),
     ROW(OBSERVER_TTL, "observer-ttl", "TIME", "1h", OBSERVERS,
         "How long the cluster remembers an observer that has stopped reporting; at least 1s.\n"
-        "The lowest value among the voters applies. If no voter sets this option, observers do not expire\n"
-        "while more than half of their profile's permanent observers are gone."),
+        "The lowest value among the voters applies. If no voter sets this option, all missing observers are\n"
+        "listed while more than half of their profile's permanent observers are gone, however long ago they left."),
     ROW(EPHEMERAL, "ephemeral", NULL, "false", OBSERVERS,
         "This observer's machine is temporary, as in an autoscaling group.\n"
         "When the machine is powered off, the observer signs off (see --sign-off), and rollouts no longer\n"

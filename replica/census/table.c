@@ -20,6 +20,7 @@ struct census_profile {
 	struct census_entries observers; /* the one with the oldest report first */
 	size_t count;
 	ptrdiff_t surplus; /* in census_expire(): its permanent observers that report, minus those that are gone */
+	size_t newcomers;  /* in census_expire(): those that have not replaced an observer yet */
 };
 
 struct census_entry {
@@ -33,10 +34,13 @@ struct census_entry {
 	int64_t born_ms;         /* the earliest known start of a run with this key; INT64_MAX: none */
 	int64_t cloned_until_ms; /* an earlier run with the same key counts as running until then */
 	bool is_news;
+	bool is_newcomer; /* it has connected for the first time since the last census_expire() */
+	bool is_replaced; /* a newcomer has joined its profile since it was gone */
 };
 
 struct census {
 	uint64_t seed, first_place, last_place, questions;
+	uint64_t reviewed_place; /* last_place at the last census_expire() */
 	int64_t crl_revision;
 	int64_t now_ms, ttl_ms;
 	bool keeps_missing;
@@ -145,6 +149,7 @@ static void entry_set(struct census *census, struct census_entry *entry, const s
 	*own = *report;
 	own->flags |= kept;
 	own->answer = BYTES_NONE;
+	own->is_hidden = entry->is_replaced = false;
 	own->flags &= ~(CENSUS_BIT(CENSUS_GONE) | CENSUS_BIT(CENSUS_CRL_MISSING));
 	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++)
 		size += strlen(*texts[at]) + 1;
@@ -264,6 +269,11 @@ static bool census_make_room(struct census *census, uint64_t profile_hash)
 	void *other;
 	if (census->stats.observers < CENSUS_OBSERVERS_MAX)
 		return true;
+	struct census_entry *oldest = own != NULL ? TAILQ_FIRST(&own->observers) : NULL;
+	if (oldest != NULL && (oldest->report.is_hidden || oldest->report.is_forgotten)) {
+		entry_remove(census, oldest);
+		return true;
+	}
 	for (size_t at = 0; map_next(&census->profiles, &at, &hash, &other);)
 		if (largest == NULL || ((struct census_profile *)other)->count > largest->count)
 			largest = other;
@@ -352,6 +362,8 @@ enum census_outcome census_merge(struct census *census, const struct census_repo
 	entry = entry_add(census, hash);
 	profile_enter(census, entry, profile);
 	entry_set(census, entry, report);
+	/* The others are new only to this table: they come from the disk, or joined while this node was down. */
+	entry->is_newcomer = report->silent_ms + report->up_ms < CENSUS_SILENCE_MS;
 	return CENSUS_ADDED;
 }
 
@@ -472,34 +484,95 @@ static void census_drop_predecessors(struct census *census, enum renewal renewal
 		if (old == NULL || entry_is_gone(census, entry) || entry->report.is_forgotten)
 			continue;
 		if (renewal == RENEWAL_DATA ? entry->born_ms != INT64_MAX && entry->born_ms > entry_last_ms(old)
-		                            : entry->heard_ms > old->heard_ms)
+		                            : entry->heard_ms > old->heard_ms) {
 			entry_remove(census, map_remove(&gone, machine));
+			entry->is_newcomer &= renewal != RENEWAL_DATA;
+		}
 	}
 	map_fini(&gone);
 }
 
-static void census_count_surplus(struct census *census)
+/* Returns the number of newcomers in all profiles. */
+static size_t census_count_profiles(struct census *census)
 {
 	uint64_t hash;
-	void *profile;
-	for (size_t at = 0; map_next(&census->profiles, &at, &hash, &profile);)
-		((struct census_profile *)profile)->surplus = 0;
-	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all))
-		if (census_may_keep(census, &entry->report))
+	void *found;
+	size_t newcomers = 0;
+	for (size_t at = 0; map_next(&census->profiles, &at, &hash, &found);) {
+		struct census_profile *profile = found;
+		profile->surplus = 0;
+		profile->newcomers = 0;
+	}
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all)) {
+		if (census_may_keep(census, &entry->report) && !entry->is_replaced) {
 			entry->profile->surplus += entry_is_gone(census, entry) ? -1 : 1;
+			entry->profile->newcomers += entry->is_newcomer;
+			newcomers += entry->is_newcomer;
+		}
+		entry->is_newcomer = false;
+	}
+	return newcomers;
 }
 
+struct vacancy {
+	struct census_entry *entry;
+	bool has_expired;
+};
+
+/* An observer that has not expired may only be rebooting. The ids decide the rest, so that all voters agree. */
+static int vacancy_compare(const void *left, const void *right)
+{
+	const struct vacancy *one = left, *other = right;
+	uint64_t id = one->entry->report.key.id, other_id = other->entry->report.key.id;
+	if (one->has_expired != other->has_expired)
+		return one->has_expired ? -1 : 1;
+	return id != other_id ? (id > other_id) - (id < other_id)
+	                      : strcmp(one->entry->report.key.name, other->entry->report.key.name);
+}
+
+/* Each newcomer replaces one permanent observer of its profile that is gone. Records that have only just arrived are
+ * left alone, because an observer that has recently restarted looks new to a voter that is loading the whole table. */
+static void census_fill_vacancies(struct census *census)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct vacancy *all = NULL;
+	size_t count = 0;
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all)) {
+		if (!census_may_keep(census, &entry->report) || !entry_is_gone(census, entry) || entry->is_replaced ||
+		    entry->place > census->reviewed_place)
+			continue;
+		const struct census_report report = entry_report(census, entry);
+		all = arena_more(&arena, all, count, sizeof *all);
+		all[count++] = (struct vacancy){entry, census_has_expired(census, &report)};
+	}
+	if (count > 1)
+		qsort(all, count, sizeof *all, vacancy_compare);
+	for (size_t at = 0; at < count; at++) {
+		struct census_entry *entry = all[at].entry;
+		entry->is_replaced = entry->profile->newcomers != 0;
+		entry->profile->newcomers -= entry->is_replaced;
+	}
+}
+
+/* A replaced observer leaves a tombstone, because a voter that has missed the newcomer would bring it back. */
 void census_expire(struct census *census)
 {
 	census_drop_predecessors(census, RENEWAL_DATA);
 	census_drop_predecessors(census, RENEWAL_PROFILE);
-	census_count_surplus(census);
+	if (census_count_profiles(census) != 0)
+		census_fill_vacancies(census);
+	census->reviewed_place = census->last_place;
 	for (struct census_entry *entry = TAILQ_FIRST(&census->all), *next; entry != NULL; entry = next) {
 		next = TAILQ_NEXT(entry, in_all);
 		const struct census_report report = entry_report(census, entry);
-		if (census_has_expired(census, &report) &&
-		    !(census_may_keep(census, &report) && entry->profile->surplus < 0))
+		if (!census_has_expired(census, &report))
+			entry->report.is_hidden = false;
+		else if (!census_may_keep(census, &report))
 			entry_remove(census, entry);
+		else if (entry->is_replaced)
+			census_forget(census, &report.key);
+		else
+			entry->report.is_hidden = entry->profile->surplus >= 0;
 	}
 }
 

@@ -7,7 +7,8 @@
  *     new data directory or profile, or to make room. One that is forgotten stays as a tombstone.
  *  2. Only the largest profile makes room, so no profile can push a smaller one out.
  *  3. An observer that finds no room leaves an overflow record of its profile, which stays as long as it would have.
- *  4. With census_set_keeps_missing(), no permanent observer expires while most of those in its profile are gone.
+ *  4. With census_set_keeps_missing(), a permanent observer stays until a new one has replaced it. After the time to
+ *     live it is hidden, except while most of the permanent observers in its profile are gone, hidden ones included.
  *  5. Of two runs with the same key, the one that started later owns the record. The earlier one has normally ended.
  *     If it has not, the data directory was copied, and census_take_displaced() lets that run find out.
  */

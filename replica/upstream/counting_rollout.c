@@ -181,6 +181,8 @@ static bool listing_wants(const struct listing *listing, const struct census_rep
 		return false;
 	if (listing->forget.size != 0)
 		return listing_matches(listing, report);
+	if (report->is_hidden)
+		return false;
 	return listing->poll == NULL || map_find(&listing->profiles, listing_hash(listing, key->profile)) != NULL;
 }
 

@@ -96,6 +96,25 @@ def most_of_a_profile_stays_missing_across_restarts_and_new_voters(_):
         rollout(successor, f"{WAIT} /app")
 
 
+def observers_that_are_lost_hours_apart_add_up_unless_they_are_replaced(_):
+    with _site() as site:
+        first, second, third = (site.add_observer("web") for _ in range(3))
+        first.stop()
+        _restart_two_hours_later(site[1])
+        _wait_listed(site[1], "o2", "o3")
+        rollout(site[1], f"{WAIT} /app")
+        second.stop()
+        _restart_two_hours_later(site[1])
+        _wait_listed(site[1], "o1 gone", "o2 gone", "o3")
+        until(lambda: "2 of 3" in wait_finding(site[1], "observers_gone", "web@"), FINDING_SECONDS, "both count")
+        rollout(site[1], "--timeout 500ms /app", 1)
+        site.add_observer("web")
+        _wait_listed(site[1], "o3", "o4")
+        rollout(site[1], "--forget web/*")  # the one that was not replaced, although it is not listed
+        third.stop()
+        _wait_listed(site[1], "o3 gone", "o4")
+
+
 def only_a_sign_off_ends_the_wait_for_an_ephemeral_observer(_):
     with _site() as site:
         relay = site.add_relay("web")
