@@ -79,6 +79,8 @@ const char *control_plan_key(struct bytes key, struct arena *arena);
  * reverted, because a change of one may be a revocation. */
 enum control_access_file { CONTROL_ACCESS_NONE, CONTROL_ACCESS_SUDOERS, CONTROL_ACCESS_KEYS };
 enum control_access_file control_access_of(const char *path);
+/* Whether the key would be such a file below /etc. Then the same is true of all keys below it. */
+bool control_key_is_access(struct bytes key);
 
 /* ---- api/control/observer_names.c ---- */
 

@@ -24,6 +24,12 @@ enum control_access_file control_access_of(const char *path)
 	return CONTROL_ACCESS_NONE;
 }
 
+bool control_key_is_access(struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	return control_access_of(arena_format(&arena, "/etc%s", arena_dup_string(&arena, key))) != CONTROL_ACCESS_NONE;
+}
+
 const char *control_plan_key(struct bytes key, struct arena *arena)
 {
 	const char *name = "";

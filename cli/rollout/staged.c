@@ -44,7 +44,7 @@ enum cli_exit staged_read(struct staged *staged, const struct invocation *invoca
 	const Etcfs__Control__PlansRequest request = {.base = PROTO_BASE(etcfs__control__plans_request),
 	                                              .path = proto_data(path)};
 	Etcfs__Control__PlansResponse *plans;
-	if (control_access_of(arena_format(&arena, "/etc%s", arena_dup_string(&arena, path))) != CONTROL_ACCESS_NONE)
+	if (control_key_is_access(path))
 		return EXIT_OK;
 	enum err err = client_try(invocation, "plans", &request.base, &arena, &plans);
 	if (err == ERR_UNSUPPORTED)

@@ -49,8 +49,8 @@ bool verdict_has_sent(const Etcfs__Control__Machine *machine)
 {
 	for (size_t at = 0; machine->report != NULL && at < machine->report->n_paths; at++) {
 		const Etcfs__Control__Followed *followed = machine->report->paths[at];
-		bool has_outcome =
-		    followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done || followed_failure(followed) != NULL;
+		bool has_outcome = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done ||
+		                   followed_failure(followed) != NULL || followed->awaits_only_stage;
 		if (followed_syncs(followed) && !followed->is_former && !(followed->has_answered && has_outcome))
 			return false;
 	}
@@ -153,12 +153,13 @@ static void row_judge(Etcfs__Control__RolloutRow *row, const Etcfs__Control__Fol
 {
 	bool is_elsewhere = followed_holds_elsewhere(followed, scope);
 	bool is_current = followed->is_connected && followed->has_answered && followed->seen >= row->target;
+	bool is_unstaged = followed->awaits_only_stage && control_key_is_access(scope);
 	const char *failure = is_elsewhere ? NULL : followed_failure(followed);
 	if (!followed->is_connected || followed->is_old)
 		row_set(row, VERDICT_SILENT, row_silence(row, followed, arena));
 	else if (is_current && failure != NULL)
 		row_set(row, failure, row_failure(followed, arena));
-	else if (is_current && (is_elsewhere || followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done))
+	else if (is_current && (is_elsewhere || is_unstaged || followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done))
 		row_set(row, VERDICT_DONE, "");
 	else
 		row_set(row, VERDICT_WAITING, row_delay(followed));

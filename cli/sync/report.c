@@ -129,6 +129,22 @@ static enum path_state report_state(const struct round *round)
 	return has_failed && verify_is_running(&round->state.verification) ? PATH_WAITING : state;
 }
 
+static bool report_awaits_only_stage(const struct round *round, struct arena *arena)
+{
+	const struct state *state = &round->state;
+	if (round_state(round) != PATH_WAITING || round_cause(round) != NULL || state->reload_is_due ||
+	    verify_is_running(&state->verification))
+		return false;
+	for (size_t at = 0; at < state->names.count; at++) {
+		const struct name *name = state->names.all[at];
+		if (name_awaits_stage(name)
+		        ? control_key_is_access(bytes_of_string(name_path(name, round->synced->key, arena)))
+		        : name_is_pending(name))
+			return false;
+	}
+	return true;
+}
+
 /* A round that ends early, or during a test, says nothing new about revisions and questions. */
 Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs__Control__Followed *before,
                                           struct report_moment moment, struct arena *arena)
@@ -155,6 +171,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	if (round_output(round) != NULL)
 		path->output = arena_format(arena, "%s", round_output(round));
 	path->awaits_stage = names_have(&state->names, name_awaits_stage);
+	path->awaits_only_stage = path->awaits_stage && report_awaits_only_stage(round, arena);
 	path->was_failing = report_is_unrelated(round);
 	const struct setting_list patterns = access_patterns_in(round->synced, arena);
 	path->access = (char **)patterns.words;

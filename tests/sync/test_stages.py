@@ -87,6 +87,14 @@ def a_path_outside_etc_is_staged_but_its_ssh_keys_are_not(cluster):
         save(cluster[1] / "app/authorized_keys", "key")
         machines[1].wait_for("../var/lib/app/authorized_keys", "key")
         expect(_texts(machines, "../var/lib/app/main") == ["1", "0"], "only the first stage has the other file")
+        for node in cluster[1], cluster[2]:  # on a machine of the first stage, and on one that is waiting
+            node.etcfs("rollout", "--wait", "--timeout", "20s", "/app/authorized_keys")
+        said = cluster[2].etcfs("rollout", "--wait", "--timeout", "1s", "/app/main", status=1)
+        expect("etcfs rollout promote --revision" in said, f"a machine that is waiting sees the plan: {said}")
+        machines[1].sync("pause /var/lib/app")
+        save(cluster[1] / "app/authorized_keys", "")
+        _rollout(cluster, "--wait --timeout 500ms /app/authorized_keys", status=1)
+        machines[1].sync("resume /var/lib/app")
         _rollout(cluster, "promote /app")
         machines[1].wait_for("../var/lib/app/main", "1")
 
