@@ -109,8 +109,8 @@ static void compactor_shorten(struct compactor *compactor, struct kv_view *view,
 	compactor->by_quota = first + (last - first) / 2;
 	log_warn("history_shortened",
 	         "disk_bytes=%" PRIu64 " live_bytes=%" PRId64 " to=%" PRId64
-	         " reason=\"history takes more than %d times the quota\" remedy=\"none needed; "
-	         "a larger --quota-backend-bytes keeps more\"",
+	         " reason=\"history takes more than %d times the quota\" remedy=\"to keep more, "
+	         "raise --quota-backend-bytes on all members\"",
 	         stats.disk_bytes, stats.value_bytes, compactor->by_quota, COMPACTOR_QUOTAS);
 }
 
@@ -153,4 +153,10 @@ enum replica_history_limit compactor_limit(const struct compactor *compactor, st
 	bool was_cut = meter->excess > 1 && meter->excess >= kv_view_compacted(view);
 	bool is_full = meter->bytes > meter->bytes_max - meter->bytes_max / COMPACTOR_FULL_PARTS;
 	return was_cut || is_full ? REPLICA_HISTORY_SIZE : REPLICA_HISTORY_AGE;
+}
+
+bool compactor_exceeds_quota(const struct compactor *compactor, struct kv_view *view)
+{
+	return compactor_has_retention(compactor) &&
+	       MIN(compactor->by_quota, kv_view_compacted(view)) > compactor->by_retention;
 }

@@ -57,3 +57,5 @@ void compactor_review(struct compactor *compactor, struct kv_view *view, uint64_
 struct compaction compactor_target(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns);
 /* The limit that the history has reached, or will reach unless it grows too large. */
 enum replica_history_limit compactor_limit(const struct compactor *compactor, struct kv_view *view);
+/* Whether files lack history within the retention, because this member has shortened it for the quota. */
+bool compactor_exceeds_quota(const struct compactor *compactor, struct kv_view *view);

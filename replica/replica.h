@@ -294,6 +294,10 @@ struct replica_vitals {
 	uint32_t unleased_ms; /* it gets no read leases, and the leader takes this long to answer; 0: no problem */
 	uint32_t paused_paths, kept_files; /* until etcfs sync resume, and until etcfs sync ack */
 	uint32_t synced_paths;             /* 0: none, or its program is older */
+	/* How much file history it keeps while it leads: the time (UINT64_MAX: no limit); --history-bytes, or 0 if its
+	 * program is older; and the retention, if that is a number of revisions. */
+	uint64_t history_ms, history_bytes, history_revisions;
+	bool history_is_full, history_exceeds_quota; /* REPLICA_HISTORY_SIZE; compactor_exceeds_quota() */
 };
 
 enum { REPLICA_LATE_S = 5 };

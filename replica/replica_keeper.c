@@ -271,6 +271,7 @@ static void keeper_compact(struct replica *replica, uint64_t now_ns)
 	compactor_review(compactor, view, now_ns, vitals_wall_ns(&replica->reporting->vitals));
 	atomic_store(&replica->history.expired, compactor->for_observers);
 	atomic_store(&replica->history.limit, compactor_limit(compactor, view));
+	atomic_store(&replica->history.exceeds_quota, compactor_exceeds_quota(compactor, view));
 	atomic_store(&replica->history.bytes, compactor->meter.bytes);
 	if (atomic_load(&replica->shown.leader) == replica->identity.member &&
 	    !atomic_load(&replica->driver->compact.under_way))

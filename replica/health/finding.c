@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/calendar.h"
 #include "base/clock.h"
@@ -16,6 +17,7 @@ enum {
 	FINDING_QUOTA_PERCENT = 80,
 	FINDING_WRITE_MS = 200, /* two heartbeats; a disk with a moving head needs a tenth of that */
 	FINDING_CLOCK_MS = 1000,
+	FINDING_HISTORY_PARTS = 4, /* less than this fraction of --history is too short */
 };
 
 enum finding_kind {
@@ -49,6 +51,8 @@ enum finding_kind {
 	FINDING_BACKUP_FAILING,
 	FINDING_BACKUP_OLD,
 	FINDING_NO_BACKUP,
+	FINDING_HISTORY_SHORT,
+	FINDING_HISTORY_SETTINGS,
 	FINDING_COPY_FAILING,
 	FINDING_VERSIONS,
 	FINDING_PLAIN_PORT,
@@ -131,6 +135,11 @@ static const struct {
     [FINDING_BACKUP_FAILING] = {"backup_failing", FINDING_ASK_THERE},
     [FINDING_BACKUP_OLD] = {"backup_old", FINDING_MAKE_BACKUPS},
     [FINDING_NO_BACKUP] = {"no_backup", FINDING_MAKE_BACKUPS},
+    [FINDING_HISTORY_SHORT] = {"history_short",
+                               "check 'etcfs log' for a runaway writer; then, on all members, either raise "
+                               "--history-bytes to keep more or lower --history to accept less, and reload"},
+    [FINDING_HISTORY_SETTINGS] = {"history_settings", "give all members the same values for --history, --history-bytes "
+                                                      "and --auto-compaction-retention, and reload them"},
     [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
     [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine (see docs/upgrade.md)"},
     [FINDING_PLAIN_PORT] =
@@ -583,6 +592,63 @@ static void diagnosis_of_room(struct diagnosis *diagnosis)
 		diagnosis_add(diagnosis, FINDING_QUOTA, NULL, "%.0f %% of the storage quota is used", percent);
 }
 
+/* ---- the history of files ---- */
+
+/* The leader applies its own settings, and any member with write access may become the leader. */
+static bool member_limits_history(const struct replica_member_status *member)
+{
+	return member->reachable && !member->reads_only && member->vitals.history_bytes != 0;
+}
+
+static bool vitals_keep_less(const struct replica_vitals *one, const struct replica_vitals *other)
+{
+	return one->history_ms < other->history_ms || one->history_bytes < other->history_bytes ||
+	       (one->history_revisions != 0 && one->history_revisions < other->history_revisions);
+}
+
+static void diagnosis_of_history_settings(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	const struct replica_status *status = diagnosis->status;
+	for (const struct replica_member_status *other = status->members;
+	     other < status->members + status->member_count; other++) {
+		if (!member_limits_history(other) || !vitals_keep_less(&member->vitals, &other->vitals))
+			continue;
+		diagnosis_add(diagnosis, FINDING_HISTORY_SETTINGS, member,
+		              "is set to keep less file history than %s, and erases the older history whenever it is "
+		              "the leader",
+		              member_word(other, diagnosis->arena));
+		return;
+	}
+}
+
+static void diagnosis_of_history(struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	int64_t kept_s = (status->now_ns - status->history.since_ns) / (int64_t)CLOCK_NS_PER_S, wanted_s = 0;
+	bool exceeds_quota = false;
+	for (const struct replica_member_status *member = status->members;
+	     member < status->members + status->member_count; member++) {
+		if (!member_limits_history(member))
+			continue;
+		diagnosis_of_history_settings(diagnosis, member);
+		exceeds_quota |= member->vitals.history_exceeds_quota;
+		if (member->vitals.history_is_full)
+			wanted_s = MAX(wanted_s, (int64_t)(member->vitals.history_ms / CLOCK_MS_PER_S));
+	}
+	const char *kept = diagnosis_span(diagnosis, MAX(kept_s, 0));
+	if (wanted_s != 0 && kept_s < wanted_s / FINDING_HISTORY_PARTS)
+		diagnosis_add(diagnosis, FINDING_HISTORY_SHORT, NULL,
+		              "the file history goes back only %s instead of %s, because it has reached its size limit",
+		              kept, diagnosis_span(diagnosis, wanted_s));
+	else if (exceeds_quota)
+		diagnosis_add(diagnosis, FINDING_HISTORY_SHORT, NULL,
+		              "the file history was shortened to %s, because it took more than twice the storage quota",
+		              kept)
+		    ->remedy =
+		    "check 'etcfs log' for a runaway writer; then, on all members, either raise --quota-backend-bytes "
+		    "to keep more or lower --auto-compaction-retention to accept less, and reload";
+}
+
 /* ---- the observers of the cluster ---- */
 
 static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_group *group)
@@ -683,6 +749,7 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 	diagnosis_of_clocks(&diagnosis);
 	diagnosis_of_backups(&diagnosis);
 	diagnosis_of_room(&diagnosis);
+	diagnosis_of_history(&diagnosis);
 	const char *observers = diagnosis_of_groups(&diagnosis), *rollouts = diagnosis_of_rollouts(&diagnosis);
 	findings_sort(findings);
 	findings->summary =

@@ -2,6 +2,7 @@
 #include "replica/health/vitals.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -97,6 +98,19 @@ static size_t vitals_witnesses(struct replica *replica, struct arena *arena, str
 	return count;
 }
 
+static void vitals_add_history(struct replica *replica, struct replica_vitals *vitals)
+{
+	const struct replica_options *options = &replica->options;
+	uint64_t retention = options->compaction != REPLICA_COMPACT_NEVER ? options->compaction_retention : 0;
+	uint64_t retention_ms = options->compaction == REPLICA_COMPACT_BY_TIME ? retention : 0;
+	vitals->history_ms =
+	    retention == 0 && options->history_ms == 0 ? UINT64_MAX : MAX(options->history_ms, retention_ms);
+	vitals->history_bytes = options->history_bytes;
+	vitals->history_revisions = options->compaction == REPLICA_COMPACT_BY_REVISIONS ? retention : 0;
+	vitals->history_is_full = atomic_load(&replica->history.limit) == REPLICA_HISTORY_SIZE;
+	vitals->history_exceeds_quota = atomic_load(&replica->history.exceeds_quota);
+}
+
 void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status)
 {
 	struct report *reports;
@@ -109,6 +123,7 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 	                                  .backup_s = atomic_load(&replica->reporting->vitals.backup_s),
 	                                  .has_plain_port = replica->options.has_plain_port,
 	                                  .has_doubtful_options = replica->options.has_doubtful_options};
+	vitals_add_history(replica, vitals);
 	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
 		if (reports[at].clock_ahead_ms > vitals->clock_behind_ms)
 			vitals->clock_behind_ms = reports[at].clock_ahead_ms;

@@ -108,6 +108,7 @@ struct replica {
 	struct {                         /* from the keeper of a member: replica/compactor.h */
 		_Atomic int64_t expired; /* see store_marks() */
 		atomic_int limit;        /* enum replica_history_limit */
+		atomic_bool exceeds_quota;
 		_Atomic uint64_t bytes;
 	} history;
 	atomic_bool confirmed;                 /* the node may make promises to others: replica/member/standing.h */

@@ -28,7 +28,8 @@ enum {
 	EACH(has_doubtful_options) EACH(held_files) EACH(failed_checks) EACH(failed_reloads) \
 	EACH(sync_is_stopped) EACH(sync_behind_s) EACH(paused_paths) EACH(kept_files) \
 	EACH(has_old_kernel) EACH(events_fail) EACH(lacks_file_handles) EACH(has_hidden_writers) \
-	EACH(unleased_ms) EACH(crl_revision) EACH(crl_is_unpublished) EACH(synced_paths)
+	EACH(unleased_ms) EACH(crl_revision) EACH(crl_is_unpublished) EACH(synced_paths) \
+	EACH(history_ms) EACH(history_bytes) EACH(history_revisions) EACH(history_is_full) EACH(history_exceeds_quota)
 // clang-format on
 
 struct report_mark {

@@ -7,6 +7,7 @@ import json
 import os
 
 from lib import etcdctl
+from lib.faults import wait_ended, wait_finding
 from lib.harness import errno_of, expect, load, save, until
 from lib.observers import ObservedCluster
 from lib.runner import run
@@ -66,6 +67,12 @@ def the_size_limits_the_history_without_an_alarm(cluster):
     status = node.status()
     expect(status["compacted_revision"] == kept, f"the history begins with {kept}: {status}")
     expect(status["history"]["limit"] == "size" and not status["alarms"], status)
+    expect("instead of 60 min" in wait_finding(node, "history_short"), "health warns")
+    node.stop()
+    node.options["history_bytes"] = 2 * HISTORY_BYTES
+    node.ensure_running()
+    until(lambda: int(node.status()["history"]["bytes"]) > HISTORY_BYTES / 2, 20, "it has measured the history again")
+    wait_ended(node, "history_short")
 
 
 if __name__ == "__main__":

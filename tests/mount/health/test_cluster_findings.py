@@ -61,6 +61,19 @@ def too_few_members_vote(cluster):
     wait_ended(cluster[2], "few_voters")
 
 
+def a_member_keeps_less_history(cluster):
+    n4 = cluster.join(cluster[1], auto_compaction_retention="48h").wait_ready()
+    expect("same values" in wait_finding(cluster[2], "history_settings", n4.name), "the remedy")
+    n4.stop()
+    n4.options["history"] = "365d"
+    n4.ensure_running()
+    wait_ended(n4, "history_settings")
+    cluster[2].etcfs("member", "remove", n4.name)
+    n4.wait_removed()
+    n4.clean()
+    cluster.nodes.remove(n4)
+
+
 def a_clock_is_ahead_or_behind(cluster):
     for ahead_s, text in ((30, "s ahead of the others'"), (-600, "10 min behind the others'")):
         set_clock(cluster[2], ahead_s)
@@ -173,8 +186,8 @@ def reports_go_on_after_a_restart_in_place(cluster):
 
 if __name__ == "__main__":
     run_groups(Group(WithClocks(3), a_dead_voter_is_named_by_all_others, a_member_that_is_gone_is_removed,
-                     too_few_members_vote, a_clock_is_ahead_or_behind, backups_are_missing_or_old,
-                     an_alarm_by_hand_is_an_error, a_stalled_disk_makes_its_member_lag,
+                     a_member_keeps_less_history, too_few_members_vote, a_clock_is_ahead_or_behind,
+                     backups_are_missing_or_old, an_alarm_by_hand_is_an_error, a_stalled_disk_makes_its_member_lag,
                      a_slow_disk_is_found_by_its_mean, a_leaders_clock_jumps_years_ahead),
                Group(Cluster(3, quota_backend_bytes=f"{QUOTA_KIB}KiB"), the_quota_is_near_and_then_reached,
                      without_a_quorum_the_last_node_tells, reports_go_on_after_a_restart_in_place),

@@ -158,6 +158,14 @@ static void never_is_never(void **state)
 	assert_int_equal(target(f, &compactor, 24 * HOUR_MS), 0);
 }
 
+static bool exceeds_quota(struct fixture *f, const struct compactor *compactor)
+{
+	struct kv_view *view = kv_view_open(f->kv);
+	bool exceeds = compactor_exceeds_quota(compactor, view);
+	kv_view_close(view);
+	return exceeds;
+}
+
 static void history_that_fills_the_disk_loses_its_older_half(void **state)
 {
 	struct fixture *f = *state;
@@ -169,7 +177,9 @@ static void history_that_fills_the_disk_loses_its_older_half(void **state)
 	while (store_flushed(f->store) < applied)
 		;
 	assert_int_equal(target(f, &compactor, MINUTE_MS), 5);
+	assert_false(exceeds_quota(f, &compactor));
 	assert_int_equal(fixture_compact(f, 5), ERR_OK);
+	assert_true(exceeds_quota(f, &compactor));
 	assert_int_equal(target(f, &compactor, 2 * MINUTE_MS - 1), 0); /* not before its interval has passed */
 	compactor.retention = 24 * HOUR_MS;                            /* however rarely the age is checked */
 	compactor.looked_ns = 2 * MINUTE_MS * CLOCK_NS_PER_MS;
@@ -177,6 +187,8 @@ static void history_that_fills_the_disk_loses_its_older_half(void **state)
 	assert_int_equal(fixture_compact(f, 7), ERR_OK);
 	compactor.quota_bytes = 1 << 30;
 	assert_int_equal(target(f, &compactor, 6 * MINUTE_MS), 0);
+	assert_int_equal(target(f, &compactor, 25 * HOUR_MS), 10);
+	assert_false(exceeds_quota(f, &compactor));
 }
 
 static void without_a_retention_only_what_a_client_has_compacted_is_shortened(void **state)

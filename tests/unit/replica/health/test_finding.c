@@ -206,6 +206,44 @@ static void a_reader_that_is_cut_off_tells_its_own_quota(void **state)
 	assert_int_equal(findings_of(&site.status, &arena).quota_bytes, 1000);
 }
 
+static void site_keep_a_year(struct site *site)
+{
+	site_init(site, 3);
+	for (size_t at = 0; at < MEMBERS; at++) {
+		site->members[at].vitals.history_ms = UINT64_C(365) * DAY_S * CLOCK_MS_PER_S;
+		site->members[at].vitals.history_bytes = 1000;
+	}
+}
+
+static void a_member_that_would_erase_history_is_named(void **state)
+{
+	struct site site;
+	site_keep_a_year(&site);
+	site.members[1].vitals.history_ms--;
+	site.members[3].vitals.history_bytes--;
+	assert_findings(&site, "WARN history_settings n2, WARN history_settings n4");
+	site.members[1].vitals = (struct replica_vitals){.is_known = true}; /* an older program */
+	site.members[3].reads_only = true;
+	assert_findings(&site, "");
+	site.members[0].vitals.history_revisions = 10;
+	site.members[2].vitals.history_revisions = 20;
+	assert_findings(&site, "WARN history_settings n1");
+}
+
+static void a_history_is_short_only_if_a_limit_has_cut_it(void **state)
+{
+	struct site site;
+	site_keep_a_year(&site);
+	site.status.history.since_ns = (NOW_S - 91 * DAY_S) * (int64_t)CLOCK_NS_PER_S;
+	assert_findings(&site, "");
+	site.members[1].vitals.history_is_full = true;
+	assert_findings(&site, "WARN history_short");
+	site.status.history.since_ns -= DAY_S * (int64_t)CLOCK_NS_PER_S;
+	assert_findings(&site, "");
+	site.members[2].vitals.history_exceeds_quota = true;
+	assert_findings(&site, "WARN history_short");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +259,8 @@ int main(void)
 	    cmocka_unit_test(older_programs_are_named_in_the_order_of_people),
 	    cmocka_unit_test(a_working_schedule_may_be_slower_than_weekly),
 	    cmocka_unit_test(a_quota_that_is_exceeded_is_an_error_before_any_alarm),
+	    cmocka_unit_test(a_member_that_would_erase_history_is_named),
+	    cmocka_unit_test(a_history_is_short_only_if_a_limit_has_cut_it),
 	    cmocka_unit_test(a_reader_that_is_cut_off_tells_its_own_quota),
 	};
 	return UNIT_RUN(tests);
