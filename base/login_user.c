@@ -5,11 +5,10 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/memory.h"
+#include "base/on_disk.h"
 
 enum {
 	LOGIN_USER_KNOWN_MS = 1000,        /* so that a series of saves reads /etc/passwd once */
@@ -29,36 +28,11 @@ static uint32_t login_user_read_uid(int32_t thread)
 	return uid < UINT32_MAX ? (uint32_t)uid : 0;
 }
 
-/* proc(5), mountinfo: the third field is the device, and the type follows a dash. True if that cannot be read. */
-static bool login_user_is_fuse(const struct statx *status)
-{
-	char device[32];
-	AUTO_FREE char *line = NULL;
-	size_t room = 0;
-	FILE *mounts = fopen("/proc/self/mountinfo", "re");
-	bool is_fuse = mounts == NULL;
-	snprintf(device, sizeof device, " %u:%u ", status->stx_dev_major, status->stx_dev_minor);
-	while (!is_fuse && getline(&line, &room, mounts) > 0)
-		is_fuse = strstr(line, device) != NULL && strstr(line, " - fuse") != NULL;
-	if (mounts != NULL)
-		fclose(mounts);
-	return is_fuse;
-}
-
-/* True if the path is not on the mount, and no link that could lead there. With these flags FUSE answers from its
- * cache. Its devices have the major number 0. */
-static bool login_user_is_on_disk(const char *path)
-{
-	struct statx status;
-	return statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_TYPE, &status) == 0 &&
-	       !S_ISLNK(status.stx_mode) && (status.stx_dev_major != 0 || !login_user_is_fuse(&status));
-}
-
 /* getpwuid(3) could wait for a network or the mount. The users that it would add are the same on all machines, so those
  * who show a change can look them up. */
 static struct login_user login_user_look_up(uint32_t uid)
 {
-	bool is_local = login_user_is_on_disk("/etc") && login_user_is_on_disk("/etc/passwd");
+	bool is_local = path_is_on_disk("/etc") && path_is_on_disk("/etc/passwd");
 	FILE *file = is_local ? fopen("/etc/passwd", "re") : NULL;
 	char memory[LOGIN_USER_ENTRY_BYTES];
 	struct passwd entry, *found = NULL;

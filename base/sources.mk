@@ -28,6 +28,7 @@ libbase_a_SOURCES = \
 	base/kernel.c base/kernel.h \
 	base/log.c base/log.h \
 	base/login_user.c base/login_user.h \
+	base/on_disk.c base/on_disk.h \
 	base/mailbox.c base/mailbox.h \
 	base/map.c base/map.h \
 	base/memory.c base/memory.h \

@@ -152,6 +152,7 @@ libreplica_a_SOURCES = \
 	replica/health/vitals.c replica/health/vitals.h \
 	replica/health/writing.c \
 	replica/observer/learned.c \
+	replica/observer/machine.c \
 	replica/observer/observer.c replica/observer/observer.h \
 	replica/observer/report.c \
 	replica/compactor.c replica/compactor.h \

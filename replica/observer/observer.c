@@ -182,6 +182,7 @@ static enum err observer_open(struct replica *replica)
 	TRY(identity_lock(options->data_directory, &replica->lock));
 	enum err err = observer_file_load(options->data_directory, &file);
 	TRY(err == ERR_NOT_FOUND ? observer_file_create(options->data_directory, &file) : err);
+	observer_check_machine(options->data_directory, &file);
 	TRY(observer_open_store(replica));
 	replica->identity = (struct identity){.member = file.id, .name = options->name};
 	replica->opened_ns = replica->observer->run_ns = clock_steady_ns();

@@ -34,6 +34,9 @@ void observer_report(struct replica *replica);
 /* The body of FEED_TOPIC_DISPLACED. If it names this run, the observer takes a new id. */
 void observer_heard_displaced(struct replica *replica, struct bytes runs);
 
+/* ---- machine.c: replaces the file's id if the data directory was last used on another machine ---- */
+void observer_check_machine(const char *data_directory, struct observer_file *file);
+
 /* ---- learned.c: the voters' addresses ---- */
 void observer_load_voters(struct replica *replica);
 void observer_heard_voters(struct replica *replica, struct bytes body);

@@ -14,11 +14,12 @@ import socketserver
 import struct
 import sys
 import threading
+import uuid
 
 from lib import former
 from lib.counted import WAIT, rollout
 from lib.faults import FINDING_SECONDS, findings, wait_ended, wait_finding
-from lib.harness import expect, load, save, sh, until
+from lib.harness import DROP_MOUNTS, expect, load, save, sh, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -168,6 +169,37 @@ def clones_are_counted_separately_and_a_restart_is_no_clone(_):
         said = rollout(site[1], "--timeout 1s /app", 1)
         expect("etcfs: web/o2@127.0.0.1: " in said, "the dead clone is missed")
         expect("--forget web/o2@127.0.0.1" in said, "the remedy does not forget its namesakes")
+
+
+def _start_on(node, system, hardware):
+    """Starts the observer with this machine ID and hardware UUID, in its own mount namespace."""
+    (node.folder / "class/dmi/id").mkdir(parents=True, exist_ok=True)
+    (node.folder / "class/dmi/id/product_uuid").write_text(f"{uuid.UUID(int=hardware)}\n")
+    (node.folder / "etc").mkdir(exist_ok=True)
+    (node.folder / "etc/machine-id").write_text(f"{system:032x}\n" if system else "uninitialized\n")
+    enter = f'{DROP_MOUNTS}\nmount --bind "$0/class" /sys/class && mount --bind "$0/etc" /etc && exec "$@"'
+    if "unshare" not in node.prefix:
+        node.prefix += ["unshare", "--mount", "sh", "-c", enter, str(node.folder)]
+    node.start()
+    until(lambda: node.is_running and "follows n1" in node.etcfs("health", status=None), FINDING_SECONDS, "it runs")
+    return load(node.data / "observer")
+
+
+def a_clone_on_another_machine_gets_its_own_id_while_the_original_is_offline(_):
+    with _site() as site:
+        original = site.add_observer("web", starts=False, mount=None)
+        ids = set()
+        for system, hardware in (1, 1), (1, 2), (2, 2), (None, 3), (2, 2):
+            original.ensure_stopped()
+            ids.add(_start_on(original, system, hardware))
+        expect(len(ids) == 1, "new hardware or a new system alone is no clone")
+        _wait_listed(site[1], "o1")
+        original.stop()
+        clone = _clone(site, original, site[1], mount=None)
+        own = _start_on(clone, 3, 3)
+        expect(own not in ids and clone.logged("observer_cloned"), "the clone has a new id")
+        clone.stop()
+        expect(_start_on(clone, 3, 3) == own, "it keeps that id")
 
 
 def the_third_release_works_alongside(_):
