@@ -111,6 +111,9 @@ static enum err cluster_add(struct cluster *cluster, const struct cluster_listin
 		version_set_content(&version, listing->filter != NULL && S_ISREG(entry->mode)
 		                                  ? listing->filter(content, &arena)
 		                                  : content);
+	if (!S_ISDIR(entry->mode) && copy->stamp != (uint64_t)entry->revision &&
+	    (copy->stamp != 0 || name->earlier_count != 0))
+		cluster->returned_revision = MIN(cluster->returned_revision ?: INT64_MAX, entry->revision);
 	bool had_changed = copy->is_listed && copy->has_changed; /* a partial listing repeats directories */
 	name_list(name, SIDE_CLUSTER, &version, (uint64_t)entry->revision);
 	copy->has_changed |= had_changed;
@@ -268,6 +271,7 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 		return problem_of(ERR_STALE_SESSION, ret_problem, "the node has not connected to its cluster yet");
 	cluster->is_reachable = true;
 	cluster->warning = NULL;
+	cluster->returned_revision = 0;
 	cluster->facts = NULL;
 	memset(&cluster->gate, 0, sizeof cluster->gate);
 	if (listing->only == NULL)

@@ -388,6 +388,17 @@ static enum err listing_check_system_file(const struct round *round, struct prob
 	    name_exists(directory, SIDE_LOCAL) ? "here" : "in the cluster");
 }
 
+/* A relay of 0.3.0 can send the first snapshot of a restored cluster with the old cluster's ID. It sends no commit
+ * times, but a restore shows in a huge jump of the revision, or in a jump together with a file from the past. */
+static bool listing_follows_restore(const struct round *round)
+{
+	enum { JUMP_MIN = 1000, JUMP_CERTAIN = 1000000000 };
+	const struct cluster *cluster = round->cluster;
+	int64_t jump = cluster->revision - round->state.revision;
+	bool has_old_file = cluster->returned_revision != 0 && cluster->returned_revision <= round->state.revision;
+	return cluster->seen_time_ns == 0 && jump >= (has_old_file ? JUMP_MIN : JUMP_CERTAIN);
+}
+
 /* Accounts begin as the union of both sides. */
 enum err listing_cluster(struct round *round, struct problem *ret_problem)
 {
@@ -417,7 +428,8 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	if (round_is_first(round) && round->accounts == NULL && listing_has_files(names, SIDE_LOCAL) &&
 	    listing_is_in_use(round))
 		rule_mark_differences(names, MARK_ADDED);
-	if (!round_is_first(round) && (is_other || round->cluster->revision < state->revision))
+	if (!round_is_first(round) &&
+	    (is_other || round->cluster->revision < state->revision || listing_follows_restore(round)))
 		rule_mark_differences(names, MARK_OTHER_CLUSTER);
 	state->cluster_id = arena_format(&round->arena, "%s", status->cluster_id);
 	state->revision = round->cluster->revision;

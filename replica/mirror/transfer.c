@@ -424,6 +424,8 @@ enum err transfer_open(const struct transfer_request *request, void **ret_transf
 	struct transfer *transfer = memory_new(sizeof *transfer);
 	transfer->request = *request;
 	transfer->view = kv_view_open(request->kv);
+	if (request->is_from_mirror) /* the relay may have switched to a restored cluster just now */
+		transfer->request.cluster = mirror_cluster_of(transfer->view);
 	transfer->filter.is_relay = request->subject.is_relay;
 	buffer_init(&transfer->last_key, LIMIT_KEY_BYTES);
 	buffer_init(&transfer->run.first_key, LIMIT_KEY_BYTES);

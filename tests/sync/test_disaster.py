@@ -176,6 +176,33 @@ def a_rollback_restores_no_access_if_the_history_is_gone(_):
         expect(not any(machine.text("ssh/keys/bert") for machine in machines), "the key has never returned")
 
 
+def old_files_under_the_same_cluster_id_are_held_behind_an_old_relay(_):
+    """A relay of 0.3.0 sometimes does this after a restore. A rollback has the same effect, without the race."""
+    with _fleet(1) as cluster:
+        cluster.start()
+        cluster.add_profile("web", "/ssh", "/etcfs-users")
+        member, snapshot = cluster[1], cluster.folder / "snapshot"
+        relay = _old(cluster.add_relay("web", starts=False)).ensure_running()
+        first, below = _add_machines(cluster, [member, cluster.add_observer("web", [relay])], [KEYS, USERS])
+        member.stop()
+        shutil.copytree(member.data, snapshot, ignore=shutil.ignore_patterns("*.sock"))
+        member.ensure_running()
+        first.sh("userdel bert; rm ssh/keys/bert")
+        member.etcfs("rollout", "--wait")
+        relay.stop()
+        member.stop()
+        member.forget()
+        snapshot.rename(member.data)
+        member.ensure_running()
+        for number in range(1010):
+            (member / f"other{number}").mkdir()
+        relay.forget()
+        relay.ensure_running()
+        below.wait_held(f"{KEYS}/bert", RESTORED)
+        below.wait_held("bert in /etc/passwd", RESTORED)
+        expect(not _has_bert(below), "bert has not returned")
+
+
 if __name__ == "__main__":
     run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd"],
         prepare=lambda: former.programs(former.THIRD))
