@@ -283,7 +283,9 @@ struct replica_vitals {
 	int64_t crl_revision;            /* of the published revocation list that it enforces; 0: none */
 	bool enforces_crl;               /* that list is the one in its own store; not sent to other members */
 	bool crl_is_unpublished;         /* it has received a list that its store lacks */
-	int64_t backup_s;                /* when its newest backup began, since 1970; 0: it has made none */
+	/* Those that it enforces, and the latest ones among the relays in its census. */
+	struct tls_revocations revocations, relay_revocations;
+	int64_t backup_s; /* when its newest backup began, since 1970; 0: it has made none */
 	bool makes_backups, backup_fails, copy_fails;
 	bool has_plain_port, has_doubtful_options;
 	bool has_old_kernel, events_fail, lacks_file_handles, has_hidden_writers; /* see fs/environment.h */

@@ -110,6 +110,7 @@ libreplica_census_a_SOURCES = \
 	replica/census/groups.c replica/census/groups.h \
 	replica/census/polls.c replica/census/polls.h \
 	replica/census/record.c replica/census/record.h \
+	replica/census/revocations.c replica/census/revocations.h \
 	replica/census/table.c replica/census/table.h
 
 # The layers that make up a running node, and the driver of a member.

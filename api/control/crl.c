@@ -336,6 +336,8 @@ void control_crl_add_status(void *argument, struct arena *arena, struct replica_
 	vitals->crl_is_unpublished =
 	    state.is_incomplete && state.revision == revision && replica_is_up_to_date(crl->replica);
 	vitals->enforces_crl = revision != 0 && vitals->crl_revision == revision;
+	vitals->revocations = crl->options.published != NULL ? tls_published_revocations(crl->options.published)
+	                                                     : (struct tls_revocations){.is_known = true};
 	if (crl->options.certificate == NULL)
 		return;
 	struct tls_context *context = tls_files_context(crl->options.certificate);

@@ -41,6 +41,7 @@ struct tls_context {
 	struct chain_expiry expiry;
 	int64_t crl_due_s; /* of several lists, the earliest */
 	unsigned generation;
+	struct revoked revoked;
 };
 
 /* ---- files ---- */
@@ -176,6 +177,7 @@ static void context_add_crl(struct tls_context *context, X509_CRL *crl)
 		if (context->crl_due_s == 0 || due_s < context->crl_due_s)
 			context->crl_due_s = due_s;
 	}
+	revoked_add_list(&context->revoked, crl);
 	int is_added = X509_STORE_add_crl(SSL_CTX_get_cert_store(context->ssl), crl);
 	check(is_added == 1); /* fails only without memory */
 }
@@ -300,6 +302,7 @@ static enum err context_load_judge(struct tls_context *context, struct problem *
 			                      "no usable CA certificate found");
 		SSL_CTX_set_client_CA_list(context->ssl, SSL_load_client_CA_file(options->ca_file));
 	}
+	revoked_add_cas(&context->revoked, context->ssl, options);
 	return options->crl_file != NULL ? context_load_crl(context, problem) : ERR_OK;
 }
 
@@ -383,6 +386,7 @@ struct tls_context *tls_context_fork(const struct tls_context *context)
 	                             .expiry = context->expiry,
 	                             .crl_due_s = context->crl_due_s};
 	memcpy(fork->stamps, context->stamps, sizeof fork->stamps);
+	revoked_copy(&fork->revoked, &context->revoked);
 	bool good = SSL_CTX_up_ref(fork->ssl) == 1 && RAND_bytes(keys, sizeof keys) == 1 &&
 	            SSL_CTX_set_tlsext_ticket_keys(fork->ssl, keys, sizeof keys) == 1;
 	check(good);
@@ -399,6 +403,11 @@ void tls_context_set_generation(struct tls_context *context, unsigned generation
 	context->generation = generation;
 }
 
+struct revoked *tls_context_revoked(struct tls_context *context)
+{
+	return &context->revoked;
+}
+
 struct tls_context *tls_context_ref(struct tls_context *context)
 {
 	atomic_fetch_add(&context->references, 1);
@@ -410,6 +419,7 @@ void tls_context_unref(struct tls_context *context)
 	if (context == NULL || atomic_fetch_sub(&context->references, 1) != 1)
 		return;
 	SSL_CTX_free(context->ssl); /* sessions have references */
+	revoked_fini(&context->revoked);
 	free(context);
 }
 

@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <openssl/ssl.h>
 
+#include "base/map.h"
 #include "base/tls/issue.h"
 #include "base/tls/tls.h"
 
@@ -92,6 +93,22 @@ void published_add_user(struct tls_published *published, struct tls_files *files
 unsigned published_generation(struct tls_published *published);
 /* Adds the lists that one of the context's CAs has signed, and sets its generation. */
 void published_apply(struct tls_published *published, struct tls_context *context);
+/* ---- revoked.c ---- */
+/* The certificates that a context rejects. Starts as all zero, and does not change once the context is in use. */
+struct revoked {
+	struct tls_ca_revocations *cas;
+	size_t ca_count;
+	struct map entries; /* a set of hashes: several lists may contain the same certificate */
+};
+struct revoked *tls_context_revoked(struct tls_context *context);
+/* Call it when the certificate and the CAs are loaded. Lists of other CAs are left out. */
+void revoked_add_cas(struct revoked *revoked, SSL_CTX *ssl, const struct tls_options *options);
+/* Call it before other threads can see the list, because OpenSSL sorts a list when it first searches it. */
+void revoked_add_list(struct revoked *revoked, X509_CRL *list);
+void revoked_copy(struct revoked *copy, const struct revoked *revoked);
+void revoked_fini(struct revoked *revoked);
+/* Adds the CAs that the summary does not have yet. */
+void revoked_summarize(const struct revoked *revoked, struct tls_revocations *summary);
 /* ---- suites.c: ERR_INVALID with the problem ---- */
 /* Call it after the versions are set: suites of TLS 1.3 alone turn off TLS 1.2. */
 enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;

@@ -152,7 +152,10 @@ void published_apply(struct tls_published *published, struct tls_context *contex
 	STACK_OF(X509) *cas = X509_STORE_get1_all_certs(store);
 	for (int at = 0; at < sk_X509_CRL_num(lists); at++) {
 		X509_CRL *list = sk_X509_CRL_value(lists, at);
-		bool good = list_find_signer(list, cas) == NULL || X509_STORE_add_crl(store, list) == 1;
+		if (list_find_signer(list, cas) == NULL)
+			continue;
+		revoked_add_list(tls_context_revoked(context), list);
+		bool good = X509_STORE_add_crl(store, list) == 1;
 		check(good); /* fails only without memory */
 	}
 	sk_X509_pop_free(cas, X509_free);
@@ -201,6 +204,17 @@ struct tls_published_merge tls_published_merge(struct tls_published *published, 
 	sk_X509_pop_free(cas, X509_free);
 	sk_X509_CRL_pop_free(lists, X509_CRL_free);
 	return merge;
+}
+
+struct tls_revocations tls_published_revocations(struct tls_published *published)
+{
+	struct tls_revocations summary = {.is_known = true};
+	for (size_t at = 0; at < published->user_count; at++) {
+		struct tls_context *context = tls_files_context(published->users[at]);
+		revoked_summarize(tls_context_revoked(context), &summary);
+		tls_context_unref(context);
+	}
+	return summary;
 }
 
 struct tls_published_state tls_published_state(struct tls_published *published)

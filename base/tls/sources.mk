@@ -17,6 +17,7 @@ libtls_a_SOURCES = \
 	base/tls/pem.c base/tls/pem.h \
 	base/tls/private.h \
 	base/tls/published.c \
+	base/tls/revoked.c \
 	base/tls/sign.c base/tls/sign.h \
 	base/tls/suites.c \
 	base/tls/tls.c base/tls/tls.h

@@ -154,6 +154,22 @@ struct tls_published_state {
 };
 struct tls_published_state tls_published_state(struct tls_published *published);
 
+/* A summary of the revocations that a node enforces, from both its own files and the published lists. */
+enum { TLS_REVOCATIONS_MAX = 8 }; /* a root and an intermediate CA, for nodes and for clients, during a rotation */
+struct tls_revocations {
+	bool is_known;
+	size_t count;
+	struct tls_ca_revocations {
+		bool is_for_clients; /* false: for the ports that members and observers connect to */
+		uint32_t ca;         /* a hash of its name */
+		uint32_t count;      /* of the revoked certificates */
+		int64_t issued_s;    /* of its latest list, since 1970; 0: the node has none */
+		uint64_t digest;     /* of the set of their serial numbers */
+	} cas[TLS_REVOCATIONS_MAX];  /* those that the node trusts */
+};
+/* Covers the present contexts of all files that heed the published lists. */
+struct tls_revocations tls_published_revocations(struct tls_published *published);
+
 /* ---- sessions ---- */
 
 enum tls_state { TLS_HANDSHAKING, TLS_OPEN, TLS_ENDED, TLS_FAILED };

@@ -6,4 +6,5 @@
 #include "replica/census/groups.h"
 #include "replica/census/polls.h"
 #include "replica/census/record.h"
+#include "replica/census/revocations.h"
 #include "replica/census/table.h"

@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "base/name.h"
+#include "replica/census/revocations.h"
 
 enum { RECORD_ADDRESS_BYTES_MAX = 63 };
 
@@ -91,6 +92,13 @@ static struct census_key field_key(struct cursor *fields, struct arena *arena)
 	return key;
 }
 
+static const struct tls_revocations *field_revocations(struct cursor *fields, struct arena *arena)
+{
+	const struct tls_revocations revocations = revocations_decode(cursor_sized(fields));
+	return revocations.is_known ? memcpy(arena_take(arena, sizeof revocations), &revocations, sizeof revocations)
+	                            : NULL;
+}
+
 /* ---- records ---- */
 
 void census_report_encode(const struct census_report *report, struct buffer *buffer)
@@ -114,6 +122,9 @@ void census_report_encode(const struct census_report *report, struct buffer *buf
 	buffer_put_u8(buffer, report->is_forgotten);
 	text_put(buffer, report->certificate.serial);
 	text_put(buffer, report->certificate.ca);
+	uint8_t room[REVOCATIONS_BYTES_MAX];
+	buffer_put_sized(buffer,
+	                 report->revocations != NULL ? revocations_encode(report->revocations, room) : BYTES_NONE);
 	buffer_insert_size(buffer, start);
 }
 
@@ -142,6 +153,8 @@ bool census_report_decode(struct cursor *cursor, struct arena *arena, struct cen
 		         field_text(&fields, TLS_SERIAL_BYTES_MAX, arena));
 		snprintf(certificate->ca, sizeof certificate->ca, "%s", field_text(&fields, TLS_CA_BYTES_MAX, arena));
 	}
+	if (fields.rest.size != 0)
+		report.revocations = field_revocations(&fields, arena);
 	if (!fields.bad)
 		*ret_report = report;
 	return !fields.bad;

@@ -19,7 +19,7 @@ enum {
 	CENSUS_MOVE_MS = 3000,     /* the same after the end of its connection: it has another upstream sooner */
 	CENSUS_ANSWER_BYTES_MAX = 16 << 10,
 	CENSUS_MORE_BYTES_MAX = 6 << 10,
-	CENSUS_RECORD_BYTES_MAX = CENSUS_ANSWER_BYTES_MAX + 1024,
+	CENSUS_RECORD_BYTES_MAX = CENSUS_ANSWER_BYTES_MAX + 1280,
 	CENSUS_BATCH_BYTES = 64 << 10, /* a message ends when it has so many */
 	CENSUS_BATCH_BYTES_MAX = CENSUS_BATCH_BYTES + CENSUS_RECORD_BYTES_MAX,
 };
@@ -85,7 +85,8 @@ struct census_report {
 	int64_t silent_ms;     /* since the report */
 	int64_t valid_ms;      /* so long after the report, it is gone */
 	struct tls_identity certificate;
-	struct bytes answer; /* only in a page for a rollout; empty: none has come */
+	const struct tls_revocations *revocations; /* of a relay; NULL: they are not known */
+	struct bytes answer;                       /* only in a page for a rollout; empty: none has come */
 };
 /* The age of its files. Once the next report is overdue, or its connection has ended, the silence counts, too. */
 int64_t census_report_age_ms(const struct census_report *report);

@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "base/memory.h"
 #include "base/random.h"
+#include "replica/census/revocations.h"
 
 /* A voter that was down for less than this cannot bring back missing observers that were forgotten in the meantime. */
 enum { CENSUS_TOMBSTONE_MS = 7 * 24 * 3600 * 1000 };
@@ -27,7 +28,8 @@ struct census_entry {
 	TAILQ_ENTRY(census_entry) in_all, in_profile, in_news;
 	struct census_profile *profile; /* NULL: it is an overflow record */
 	struct census_report report;
-	char *strings; /* of the report */
+	char *strings;                       /* of the report */
+	struct tls_revocations *revocations; /* of the report, too */
 	uint64_t hash, place, answers;
 	uintptr_t link;
 	int64_t heard_ms;
@@ -42,6 +44,7 @@ struct census {
 	uint64_t seed, first_place, last_place, questions;
 	uint64_t reviewed_place; /* last_place at the last census_expire() */
 	int64_t crl_revision;
+	struct tls_revocations latest_revocations;
 	int64_t now_ms, ttl_ms;
 	bool keeps_missing;
 	uint64_t *displaced;
@@ -88,8 +91,13 @@ static bool entry_is_gone(const struct census *census, const struct census_entry
 /* An observer that has just started gets some time, but a relay that lacks the list would serve revoked observers. */
 static bool report_lacks_crl(const struct census *census, const struct census_report *report)
 {
+	static const struct tls_revocations unknown;
 	bool is_starting = !report->is_relay && report->up_ms < CENSUS_REPORT_MS;
-	return census->crl_revision != 0 && report->revision != 0 && !is_starting &&
+	if (report->revision == 0 || is_starting)
+		return false;
+	if (report->is_relay && revocations_are_outdated(report->revocations ?: &unknown, &census->latest_revocations))
+		return true;
+	return census->crl_revision != 0 &&
 	       ((report->flags & CENSUS_ENFORCES_CRL) == 0 || report->revision < census->crl_revision);
 }
 
@@ -150,6 +158,10 @@ static void entry_set(struct census *census, struct census_entry *entry, const s
 	own->flags |= kept;
 	own->answer = BYTES_NONE;
 	own->is_hidden = entry->is_replaced = false;
+	free(entry->revocations);
+	own->revocations = entry->revocations = report->is_relay && report->revocations != NULL
+	                                            ? memory_dup(report->revocations, sizeof *report->revocations)
+	                                            : NULL;
 	own->flags &= ~(CENSUS_BIT(CENSUS_GONE) | CENSUS_BIT(CENSUS_CRL_MISSING));
 	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++)
 		size += strlen(*texts[at]) + 1;
@@ -231,6 +243,7 @@ static void entry_remove(struct census *census, struct census_entry *entry)
 	TAILQ_REMOVE(&census->all, entry, in_all);
 	map_remove(&census->entries, entry->hash);
 	census->stats.generation++;
+	free(entry->revocations);
 	free(entry->strings);
 	free(entry);
 }
@@ -618,9 +631,17 @@ void census_set_ttl(struct census *census, int64_t ttl_ms)
 	census->ttl_ms = ttl_ms;
 }
 
-void census_set_crl(struct census *census, int64_t revision)
+struct tls_revocations census_compare_crls(struct census *census, int64_t revision,
+                                           const struct tls_revocations *of_members)
 {
+	struct tls_revocations of_relays = {0};
+	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all))
+		if (entry->revocations != NULL && !entry->report.is_forgotten && !entry_is_gone(census, entry))
+			revocations_merge(&of_relays, entry->revocations);
 	census->crl_revision = revision;
+	census->latest_revocations = *of_members;
+	revocations_merge(&census->latest_revocations, &of_relays);
+	return of_relays;
 }
 
 void census_set_keeps_missing(struct census *census, bool keeps_missing)

@@ -32,8 +32,11 @@ uint64_t census_hash(const struct census *census, const struct census_key *key);
 /* Sets the time for all other calls. It never goes back. */
 void census_set_time(struct census *census, int64_t now_ms);
 void census_set_ttl(struct census *census, int64_t ttl_ms);
-/* The revision of the published revocation list, or 0. Observers that do not enforce it get CENSUS_CRL_MISSING. */
-void census_set_crl(struct census *census, int64_t revision);
+/* Decides who gets CENSUS_CRL_MISSING: any observer that does not enforce the list that was published at this revision
+ * (0: none was), and any relay whose lists are outdated compared with those of the members and the other relays.
+ * Returns the latest lists among the relays. Visits all. */
+struct tls_revocations census_compare_crls(struct census *census, int64_t revision,
+                                           const struct tls_revocations *of_members);
 void census_set_keeps_missing(struct census *census, bool keeps_missing);
 /* Forgets observers, by invariant 1. Visits all. */
 void census_expire(struct census *census);

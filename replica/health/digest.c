@@ -2,11 +2,13 @@
 #include "replica/health/digest.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/held.h"
 #include "base/memory.h"
 #include "base/proto.h"
+#include "replica/census/census.h"
 #include "replica/node/node.h"
 
 struct learner {
@@ -63,6 +65,11 @@ static Peer__Status *status_abridge(const Peer__Status *whole, struct arena *are
 	Peer__Status *status = message_known_part(whole, arena);
 	status->version = arena_format(arena, "%.*s", REPORT_VERSION_BYTES_MAX, whole->version);
 	status->vitals = message_known_part(whole->vitals, arena);
+	if (status->vitals != NULL) {
+		status->vitals->revocations.len = MIN(status->vitals->revocations.len, REVOCATIONS_BYTES_MAX);
+		status->vitals->relay_revocations.len =
+		    MIN(status->vitals->relay_revocations.len, REVOCATIONS_BYTES_MAX);
+	}
 	status->census = message_known_part(whole->census, arena);
 	bool has_list = whole->writing != NULL && whole->writing->n_files <= REPLICA_WRITING_MAX &&
 	                whole->writing->last_saves.len <= REPLICA_SAVES_BYTES_MAX;

@@ -9,6 +9,7 @@
 
 #include "base/calendar.h"
 #include "base/clock.h"
+#include "replica/census/census.h"
 #include "replica/health/health.h"
 
 enum {
@@ -101,9 +102,9 @@ static const struct {
     [FINDING_CERTIFICATE_UNFIT] = {"certificate_unfit", FINDING_ASK_THERE},
     [FINDING_CRL_OVERDUE] = {"crl_overdue", "install a newer certificate revocation list on that machine"},
     [FINDING_CRL_MISSING] = {"crl_missing",
-                             "nodes that run 0.3.0 or older ignore a published list, so upgrade them, or "
-                             "copy crl.pem from the CA directory to their --certificates directory; "
-                             "for other causes, see docs/security.md"},
+                             "run 'etcfs cert revoke --publish' on the machine that has the CA, or copy the CA's "
+                             "current list to every member and relay; nodes that run 0.3.0 or older need a copy, and "
+                             "cannot confirm it until you upgrade them (see docs/security.md)"},
     [FINDING_CRL_UNPUBLISHED] = {"crl_unpublished", "run 'etcfs cert revoke --publish' on the machine that has the CA"},
     [FINDING_RELOAD_FAILED] = {"reload_failed",
                                FINDING_ASK_ROLLOUT "or fix the service and restart its watcher, if it has one",
@@ -203,6 +204,7 @@ struct diagnosis {
 	struct findings findings;
 	bool has_quorum;
 	size_t voters, voters_heard, voters_sound;
+	struct tls_revocations latest_revocations;
 };
 
 static const char *member_word(const struct replica_member_status *member, struct arena *arena)
@@ -363,6 +365,8 @@ static void diagnosis_of_count(struct diagnosis *diagnosis, enum finding_kind ki
 static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replica_member_status *member)
 {
 	const struct replica_vitals *vitals = &member->vitals;
+	bool lacks_crl = diagnosis->status->crl_revision > vitals->crl_revision ||
+	                 revocations_are_outdated(&vitals->revocations, &diagnosis->latest_revocations);
 	const struct {
 		bool holds;
 		enum finding_kind kind;
@@ -370,7 +374,7 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	} flags[] = {
 	    {vitals->certificate_is_unfit, FINDING_CERTIFICATE_UNFIT, "has a problem with its TLS certificate files"},
 	    {vitals->crl_is_overdue, FINDING_CRL_OVERDUE, "has an out-of-date certificate revocation list"},
-	    {diagnosis->status->crl_revision > vitals->crl_revision, FINDING_CRL_MISSING,
+	    {lacks_crl, FINDING_CRL_MISSING,
 	     "has not confirmed the latest revocation list, so it may accept revoked certificates"},
 	    {vitals->crl_is_unpublished, FINDING_CRL_UNPUBLISHED,
 	     "has revocations that are missing from the cluster's list"},
@@ -472,6 +476,20 @@ static struct findings diagnosis_of_self(struct diagnosis *diagnosis)
 }
 
 /* ---- all members ---- */
+
+/* A read-only member is not trusted to say anything about the others. */
+static struct tls_revocations latest_revocations(const struct replica_status *status)
+{
+	struct tls_revocations latest = {0};
+	for (size_t at = 0; at < status->member_count; at++) {
+		const struct replica_member_status *member = &status->members[at];
+		if (!member->reachable || member->reads_only)
+			continue;
+		revocations_merge(&latest, &member->vitals.revocations);
+		revocations_merge(&latest, &member->vitals.relay_revocations);
+	}
+	return latest;
+}
 
 static bool member_is_older(const struct replica_member_status *member, const struct replica_member_status *other)
 {
@@ -737,6 +755,7 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 	if (status->observing != NULL)
 		return diagnosis_of_self(&diagnosis);
 	diagnosis_of_quorum(&diagnosis);
+	diagnosis.latest_revocations = latest_revocations(status);
 	for (const struct replica_member_status *member = status->members;
 	     member < status->members + status->member_count; member++) {
 		if (member->reachable)

@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/proto.h"
 #include "base/quantity.h"
+#include "replica/census/census.h"
 #include "replica/health/health.h"
 #include "replica/node/node.h"
 #include "replica/upstream/upstream.h"
@@ -174,15 +175,19 @@ void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena
 	vitals->sampled_ns = now_ns;
 	struct vitals_sample sample = vitals_sample_disk(replica);
 	sample.commit = atomic_load(&replica->shown.commit);
-	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
+	struct tls_revocations latest = {0};
+	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;) {
 		sample.commit = reports[at].commit > sample.commit ? reports[at].commit : sample.commit;
+		revocations_merge(&latest, &reports[at].vitals.revocations);
+	}
 	vitals_gather(replica, arena, &status);
+	revocations_merge(&latest, &status.vitals.revocations);
+	status.vitals.relay_revocations = counting_compare_crls(replica, status.crl_revision, &latest);
 	pthread_mutex_lock(&vitals->mutex);
 	memmove(vitals->samples + 1, vitals->samples, (VITALS_SAMPLES - 1) * sizeof sample);
 	vitals->samples[0] = sample;
 	vitals->told = status.vitals;
 	pthread_mutex_unlock(&vitals->mutex);
-	counting_set_crl(replica, status.crl_revision);
 }
 
 uint64_t vitals_old_commit(struct vitals *vitals)
@@ -195,6 +200,11 @@ uint64_t vitals_old_commit(struct vitals *vitals)
 
 /* ---- reporting ---- */
 
+static ProtobufCBinaryData vitals_pack_revocations(const struct tls_revocations *revocations, struct arena *arena)
+{
+	return proto_data(revocations_encode(revocations, arena_take(arena, REVOCATIONS_BYTES_MAX)));
+}
+
 Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 {
 	pthread_mutex_lock(&replica->reporting->vitals.mutex);
@@ -206,6 +216,8 @@ Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 	                          .health = replica->operations->health(replica),
 	                          .certificate_serial = arena_format(arena, "%s", told.certificate.serial),
 	                          .certificate_ca = arena_format(arena, "%s", told.certificate.ca),
+	                          .revocations = vitals_pack_revocations(&told.revocations, arena),
+	                          .relay_revocations = vitals_pack_revocations(&told.relay_revocations, arena),
 #define COPY(field) .field = told.field,
 	                          REPORT_VITALS(COPY)
 #undef COPY

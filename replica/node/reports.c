@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/proto.h"
+#include "replica/census/census.h"
 #include "store/kv.h"
 
 struct reports {
@@ -85,6 +86,8 @@ static void report_read_vitals(struct report *report, const Peer__Vitals *sent)
 	struct tls_identity *certificate = &report->vitals.certificate;
 	snprintf(certificate->serial, sizeof certificate->serial, "%s", sent->certificate_serial);
 	snprintf(certificate->ca, sizeof certificate->ca, "%s", sent->certificate_ca);
+	report->vitals.revocations = revocations_decode(proto_bytes(sent->revocations));
+	report->vitals.relay_revocations = revocations_decode(proto_bytes(sent->relay_revocations));
 	report->vitals.backup_s = report_time_s(sent->backup_s);
 	report->clock_ahead_ms =
 	    sent->time_ns / (int64_t)CLOCK_NS_PER_MS - report->heard_wall_ns / (int64_t)CLOCK_NS_PER_MS;

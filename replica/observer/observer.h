@@ -23,7 +23,8 @@ struct observer {
 	uint64_t run_ns;     /* when the run began; 0: with the next connection */
 	int64_t reported_ms; /* 0: the next one is due */
 	unsigned reported_flags;
-	int64_t reported_crl; /* see replica_vitals.crl_revision */
+	int64_t reported_crl;                        /* see replica_vitals.crl_revision */
+	struct tls_revocations reported_revocations; /* of a relay */
 };
 
 extern const struct replica_operations observer_operations;

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "replica/census/census.h"
 #include "replica/health/health.h"
 #include "replica/observer/observer.h"
 #include "replica/upstream/upstream.h"
@@ -28,6 +29,17 @@ static unsigned report_flags(const struct replica_vitals *vitals)
 	return flags;
 }
 
+/* A change makes the next report due. */
+static const struct tls_revocations *report_revocations(struct observer *observer, const struct tls_revocations *now)
+{
+	uint8_t room[REVOCATIONS_BYTES_MAX], reported_room[REVOCATIONS_BYTES_MAX];
+	if (!bytes_equal(revocations_encode(now, room),
+	                 revocations_encode(&observer->reported_revocations, reported_room)))
+		observer->reported_ms = 0;
+	observer->reported_revocations = *now;
+	return &observer->reported_revocations;
+}
+
 /* One that has just started has a moment to catch up. */
 static struct census_report report_measure(struct replica *replica)
 {
@@ -46,6 +58,8 @@ static struct census_report report_measure(struct replica *replica)
 	if (replica->observer->reported_crl != status.vitals.crl_revision)
 		replica->observer->reported_ms = 0;
 	replica->observer->reported_crl = status.vitals.crl_revision;
+	if (replica->upstream->server != NULL)
+		report.revocations = report_revocations(replica->observer, &status.vitals.revocations);
 	report.flags |= replica->options.feed.is_ephemeral ? CENSUS_EPHEMERAL : 0;
 	report.flags |= replica->options.feed.signs_off ? CENSUS_SIGNED_OFF : 0;
 	return report;

@@ -54,11 +54,14 @@ int64_t counting_ttl_ms(const struct replica *replica)
 	return ttl_s < CENSUS_SPAN_MS_MAX / CLOCK_MS_PER_S ? (int64_t)(ttl_s * CLOCK_MS_PER_S) : CENSUS_SPAN_MS_MAX;
 }
 
-void counting_set_crl(struct replica *replica, int64_t revision)
+struct tls_revocations counting_compare_crls(struct replica *replica, int64_t revision,
+                                             const struct tls_revocations *of_members)
 {
 	counting_lock(&replica->upstream->counting);
-	census_set_crl(replica->upstream->counting.table, revision);
+	const struct tls_revocations of_relays =
+	    census_compare_crls(replica->upstream->counting.table, revision, of_members);
 	counting_unlock(&replica->upstream->counting);
+	return of_relays;
 }
 
 /* ---- an upstream ---- */

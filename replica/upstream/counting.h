@@ -57,8 +57,9 @@ void counting_tick(struct replica *replica);
 void counting_send_news(struct replica *replica);
 /* False: the batch of reports was not sent. ON_ANY_THREAD */
 bool counting_send_batch(struct replica *replica, struct bytes batch);
-/* See census_set_crl(). ON_ANY_THREAD */
-void counting_set_crl(struct replica *replica, int64_t revision);
+/* See census_compare_crls(). ON_ANY_THREAD */
+struct tls_revocations counting_compare_crls(struct replica *replica, int64_t revision,
+                                             const struct tls_revocations *of_members);
 /* Sends the runs of census_take_displaced() down the tree. Call it in each round. */
 void counting_send_displaced(struct replica *replica);
 /* Passes such runs, from a voter or the upstream, on to this node's observers. ON_ANY_THREAD */

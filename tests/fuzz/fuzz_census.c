@@ -38,6 +38,10 @@ static void reports_seed(struct random *random, struct buffer *buffer)
 		                               .valid_ms = CENSUS_SILENCE_MS};
 		report.silent_ms = (int64_t)random_below(random, UINT64_C(2) * CENSUS_SILENCE_MS);
 		report.is_overflow = random_below(random, 8) == 0;
+		const struct tls_revocations revocations = {
+		    .is_known = true, .count = 1, .cas = {{.count = 1, .issued_s = 1, .digest = random_next(random)}}};
+		report.is_relay = random_below(random, 4) == 0;
+		report.revocations = report.is_relay ? &revocations : NULL;
 		census_report_encode(&report, buffer);
 	}
 }

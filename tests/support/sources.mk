@@ -1,7 +1,7 @@
 # Support for tests: a replica with one member (solo.h), and the filesystem on it to try by hand.
 check_LIBRARIES += libsolo.a
 libsolo_a_SOURCES = tests/support/solo.c tests/support/solo.h replica/health/finding.c replica/health/health.c \
-	tests/support/solo_history.c tests/support/solo_inquiry.c replica/census/record.c
+	tests/support/solo_history.c tests/support/solo_inquiry.c replica/census/record.c replica/census/revocations.c
 
 EXTRA_PROGRAMS += tests/support/solo_mount
 tests_support_solo_mount_SOURCES = tests/support/solo_mount.c

@@ -1,6 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""`etcfs cert revoke --publish`: the list reaches every node, and nothing takes it back."""
+"""`etcfs cert revoke --publish`: the list reaches every node, and nothing takes it back. Health names the nodes that
+lack a list, even one that was copied by hand."""
 
 import json
 import os
@@ -199,6 +200,32 @@ def machines_that_are_offline_or_keep_their_access_are_named(cluster):
     expect(off.name not in publish(cluster, "--dry-run", "db"), "a later revocation does not name it again")
 
 
+def health_names_the_nodes_that_lack_a_copied_list(cluster):
+    n1, n2, learner = cluster
+    cluster.add_profile("site", "/app")
+    relay = cluster.add_relay("site", [n1])
+    add_own_observer(cluster, "site", [relay])  # It serves nobody, so it needs no copy.
+    n1.etcfs("member", "demote", learner.name)
+
+    def copy_list(nodes, lacking):
+        for node in nodes:
+            shutil.copy(cluster.certificates / "crl.pem", node.certificates)
+        for node in (n1, learner):
+            until(lambda node=node: findings(node, "crl_missing") == lacking, READY_SECONDS,
+                  f"{node.name} reports {lacking or 'nobody'}")
+
+    for name in ("anna", "bert"):
+        cluster.cert("user", name)
+    cluster.cert("revoke", "anna")
+    copy_list([n1, learner], {"n2", "site@"})
+    expect([name for name, one in observers(cluster).items() if one["troubles"]] == [relay.name], "it is the relay")
+    copy_list([n2, relay], set())
+    cluster.cert("revoke", "bert")
+    copy_list([relay], {"n1", "n2", "n3"})
+    publish(cluster)
+    copy_list([], set())
+
+
 if __name__ == "__main__":
     run_groups(
         Group(ObservedCluster(3), the_quorum_is_protected, one_observer_behind_a_relay_is_disconnected,
@@ -208,4 +235,5 @@ if __name__ == "__main__":
         Group(ObservedCluster(1), only_root_can_publish_by_writing_the_file, status_shows_who_uses_the_old_ca),
         Group(ObservedCluster(1), replacing_the_whole_tree_spares_the_list_and_the_plans,
               scripts_see_only_their_own_paths_in_a_profile, machines_that_are_offline_or_keep_their_access_are_named),
+        Group(ObservedCluster(3), health_names_the_nodes_that_lack_a_copied_list),
         needs=["openssl"])

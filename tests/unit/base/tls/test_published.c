@@ -188,6 +188,41 @@ static void a_local_list_applies_too_and_cannot_block_a_published_one(void **sta
 	tls_context_unref(after);
 }
 
+static struct tls_ca_revocations summary_of_own_ca(size_t ca_count)
+{
+	const struct tls_revocations summary = tls_published_revocations(published);
+	assert_int_equal(summary.count, ca_count);
+	assert_false(summary.cas[0].is_for_clients);
+	return summary.cas[0];
+}
+
+static void use_local(struct bytes list)
+{
+	unlink("local.pem");
+	assert_int_equal(file_create("local.pem", list, 0600), 0);
+	start(tls_published_text(published, &arena));
+}
+
+static void the_summary_depends_only_on_the_revoked_certificates(void **state)
+{
+	start_anew();
+	struct bytes first = list_of("ca", "a"), both = revoke_name("ca", "b", first).crl;
+	use_local(list_of("next", "c"));
+	assert_int_equal(summary_of_own_ca(1).issued_s, 0); /* that CA is not trusted */
+	use_local(both);
+	const struct tls_ca_revocations copied = summary_of_own_ca(1);
+	assert_true(copied.count == 2 && copied.issued_s != 0);
+	use_local(first);
+	assert_int_not_equal(summary_of_own_ca(1).digest, copied.digest);
+	assert_int_equal(file_create("local.pem", BYTES_LITERAL("nonsense"), 0600), 0);
+	receive(list_of("ca", "b"));
+	assert_int_equal(summary_of_own_ca(1).digest, copied.digest);
+	receive(both);
+	trust("next/ca.crt", "ca/ca.crt");
+	use_local(first);
+	assert_true(summary_of_own_ca(2).digest == copied.digest && summary_of_own_ca(2).count == 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -195,6 +230,7 @@ int main(void)
 	    cmocka_unit_test(lists_without_a_valid_signature_are_ignored),
 	    cmocka_unit_test(both_cas_of_a_rotation_keep_their_lists),
 	    cmocka_unit_test(a_local_list_applies_too_and_cannot_block_a_published_one),
+	    cmocka_unit_test(the_summary_depends_only_on_the_revoked_certificates),
 	};
 	log_level_set(LOG_ERROR_LEVEL);
 	return UNIT_RUN_GROUP(__FILE__, tests, folder_begin, folder_end);

@@ -433,6 +433,65 @@ static void a_group_of_an_older_member_lacks_the_last_counts(void **state)
 	assert_int_equal(group.flagged[CENSUS_SYNC_BEHIND], 0);
 }
 
+static struct tls_revocations lists_of(struct tls_ca_revocations ca)
+{
+	return (struct tls_revocations){.is_known = true, .count = 1, .cas = {ca}};
+}
+
+/* Whether a voter flags a relay that has these lists, after its report has passed through another node. */
+static bool relay_is_flagged(const struct tls_revocations *own, const struct tls_revocations *of_members)
+{
+	struct census *table = table_new(1);
+	struct census_report report = report_of("site", 1);
+	const struct census_group *group;
+	AUTO_BUFFER struct buffer buffer;
+	buffer_init(&buffer, CENSUS_RECORD_BYTES_MAX);
+	report.is_relay = true;
+	report.revision = 1;
+	report.revocations = own;
+	census_report_encode(&report, &buffer);
+	struct cursor cursor = cursor_over(buffer_bytes(&buffer));
+	assert_true(census_report_decode(&cursor, &arena, &report));
+	hear(table, report);
+	census_compare_crls(table, 0, of_members);
+	assert_int_equal(groups_at(table, 0, &group), 1);
+	bool is_flagged = group->flagged[CENSUS_CRL_MISSING] != 0;
+	census_set_time(table, CENSUS_SILENCE_MS);
+	assert_int_equal(census_compare_crls(table, 0, of_members).count, 0); /* a relay that is gone is no reference */
+	table_free(table);
+	return is_flagged;
+}
+
+static void a_relay_needs_the_revocations_of_the_latest_list(void **state)
+{
+	const struct tls_ca_revocations latest = {.ca = 1, .count = 2, .issued_s = 100, .digest = 22};
+	const struct {
+		const char *what;
+		struct tls_ca_revocations own;
+		bool is_flagged;
+	} rows[] = {
+	    {"no list", {.ca = 1}, true},
+	    {"an older list", {.ca = 1, .count = 1, .issued_s = 50, .digest = 11}, true},
+	    {"an older list of the same length", {.ca = 1, .count = 2, .issued_s = 50, .digest = 33}, true},
+	    {"a shorter list from the same second", {.ca = 1, .count = 1, .issued_s = 100, .digest = 33}, true},
+	    {"the same entries before a reissue", {.ca = 1, .count = 2, .issued_s = 50, .digest = 22}, false},
+	    {"a newer list without expired entries", {.ca = 1, .count = 1, .issued_s = 200, .digest = 11}, false},
+	    {"another CA", {.ca = 2}, false},
+	    {"the same CA for clients only", {.is_for_clients = true, .ca = 1}, false},
+	};
+	struct tls_revocations of_members = lists_of(latest);
+	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
+		const struct tls_revocations own = lists_of(rows[at].own);
+		if (relay_is_flagged(&own, &of_members) != rows[at].is_flagged)
+			fail_msg("%s", rows[at].what);
+	}
+	assert_true(relay_is_flagged(NULL, &of_members)); /* as with 0.3.0 */
+	of_members.cas[0].is_for_clients = true;
+	assert_false(relay_is_flagged(NULL, &of_members));
+	of_members = lists_of((struct tls_ca_revocations){.ca = 1, .issued_s = 100}); /* an empty list */
+	assert_false(relay_is_flagged(NULL, &of_members));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -456,6 +515,7 @@ int main(void)
 	    cmocka_unit_test(a_full_table_refuses_only_the_largest_profile),
 	    cmocka_unit_test(many_zones_and_profiles_share_groups),
 	    cmocka_unit_test(a_walk_continues_only_in_its_own_table),
+	    cmocka_unit_test(a_relay_needs_the_revocations_of_the_latest_list),
 	};
 	return UNIT_RUN(tests);
 }
