@@ -12,6 +12,7 @@ import subprocess
 
 from lib.cluster import Cluster, Node
 from lib.harness import BUILDDIR, errno_of, expect, load, save, scaled, sh, until
+from lib.observers import ManyPorts
 from lib.runner import after, run
 
 RELOAD_SECONDS = 20  # A node looks every 3 s.
@@ -28,6 +29,7 @@ class Site(Cluster):
 
     def __enter__(self):
         super().__enter__()
+        self.ports = ManyPorts()
         first = [self.machine() for _ in range(3)]
         self.setup("--name n1 " + " ".join(node.peer for node in first))
         for node in first:
@@ -40,6 +42,7 @@ class Site(Cluster):
         number = len(self.nodes) + 1
         node = Node(f"n{number}", self.folder / f"n{number}", self.ports)
         node.scheme, node.host, node.data = "https", f"127.0.0.1{number}", node.folder / "var/lib/etcfs"
+        node.observer_port = self.ports.take()
         node.data.parent.mkdir(parents=True)
         self.nodes.append(node)
         return node
@@ -49,7 +52,8 @@ class Site(Cluster):
             self.etcfs(f"setup --root {node.folder} etcfs-{node.name}.setup")
         node.options = {"config_file": next(node.folder.glob("**/etcfsd.conf")), "data_dir": node.data,
                         "mount": node.mount, "certificates": node.folder / CERTIFICATES,
-                        "listen_client_urls": f"https://{node.host}:{node.client_port}"}
+                        "listen_client_urls": f"https://{node.host}:{node.client_port}",
+                        "listen_observer_urls": f"https://{node.host}:{node.observer_port}"}
         return node.start()
 
     def etcfs(self, words, status=0):
@@ -237,7 +241,7 @@ def an_observer_can_have_its_own_certificate(site):
     site.cert("init", ca="own")
     site.cert("observer web", ca="own")
     site.cert("observer web web1", ca="own")
-    site.etcfs("setup --root safe --dir own --observer web --name web2 --observe 127.0.0.11")
+    site.etcfs("setup --root safe --dir own --observer web --name web2 --observe 192.0.2.1")
     expect("name = web2" in load(site.folder / "etcfs-web2.setup"), "the setup file names its machine")
     expect("already has a certificate for the profile web" in site.cert("observer db web", FAILED, "own"), "taken")
     expect("keep their access" in site.cert("revoke web", ca="own"), "the profile's name is not all observers")
