@@ -131,7 +131,8 @@ enum err setup_make_file(struct setup *setup, const struct setup_member *member,
 {
 	struct cert_node certificate = certificate_of(setup, member);
 	/* A machine's previous key may be on a lost disk, so only the observers' shared key is reused. */
-	if (member->url.host != NULL || !certificate_is_reusable(setup, member, &certificate)) {
+	bool is_shared = member->url.host == NULL && setup->invocation->name == NULL;
+	if (!is_shared || !certificate_is_reusable(setup, member, &certificate)) {
 		TRY(cert_node_issue(&certificate, setup->arena, &setup->problem));
 		setup->changed = true;
 	}

@@ -248,6 +248,10 @@ def an_observer_can_have_its_own_certificate(site):
     expect("all observers" not in site.cert("revoke web1", ca="own"), "only one machine is affected")
     expect("cert observer --dir own web web1" in site.cert("renew web1", FAILED, "own"), "the remedy has the profile")
     expect([(item["profile"], item["revoked"]) for item in site.listed("web2", "own")] == [("web", False)], "web2")
+    key = load(site.folder / "own/web2/node.key")
+    (site.folder / "etcfs-web2.setup").unlink()
+    site.etcfs("setup --root safe --dir own --observer web --name web2 --observe 127.0.0.11")
+    expect(load(site.folder / "own/web2/node.key") != key, "a rebuilt observer does not get the key on its lost disk")
     expect("usage: etcfs cert revoke NAME" in site.cert("revoke", USAGE, "own"), "names are needed without --publish")
 
 
