@@ -15,6 +15,7 @@ License: Apache-2.0 AND LGPL-2.1-only AND LGPL-2.1-or-later AND MIT AND BSD-2-Cl
 Requires: attr, coreutils, e2fsprogs, findutils, grep, sed, /usr/bin/umount
 Requires(post): coreutils
 Requires(preun): attr, coreutils, e2fsprogs, grep, sed, /usr/bin/umount
+Requires(postun): coreutils, findutils
 Recommends: fuse3
 
 %description
@@ -41,6 +42,13 @@ fi
 
 %postun
 #FUNCTIONS#
-[ "$1" != 0 ] || after_removal
+[ "$1" = 0 ] || exit 0
+# rpm has no purge, so this is the only chance to disable the units.
+units=$(disable_units | sort -u | xargs)
+if [ -n "$units" ]; then
+	echo "etcfs: the services were disabled. If you reinstall the package, enable them again with:"
+	echo "etcfs:   systemctl enable --now $units"
+fi
+after_removal
 
 %files -f %{etcfs_files}

@@ -112,6 +112,12 @@ list_references() {
 		sed 's/^/etcfs: remove this line, which refers to the local copy: /'
 }
 
+# Deletes the links that systemctl enable created for the removed units, and prints their names.
+disable_units() {
+	[ ! -d /etc/systemd/system ] ||
+		find /etc/systemd/system -xtype l -lname '*/lib/systemd/system/etcfs*' -delete -printf '%f\n'
+}
+
 after_removal() {
 	! has_systemd || systemctl --system daemon-reload || true
 }

@@ -198,14 +198,18 @@ def erasing_the_rpm_keeps_the_data(site):
     machine = site[1]
     machine.run("echo 'copy-to = /var/lib/etcfs-copy' >>/etc/etcfsd.conf && systemctl reload etcfsd")
     until((machine / "var/lib/etcfs-copy/files/file").exists, READY_SECONDS, "there is a local copy")
+    machine.run("systemctl enable etcfs-reload@dbus")
     expect("delete the directory /var/lib/etcfs-copy" in (said := rpm(machine, "--erase etcfs")), said)
+    enable = re.search("systemctl enable .*", said)[0]
     said = machine.run("cat /proc/mounts /proc/[0-9]*/comm", None)
     expect("systemd" in said and "etcfs" not in said, f"nothing is running or mounted:\n{said}")
     machine.run("touch /etc.d/mine && rm /etc.d/mine && test -f /etc/app/conf")
-    expect(not (left := machine.run("find /usr -name '*etcfs*'")), f"these files are left:\n{left}")
-    expect("systemctl start etcfsd" in (said := rpm(machine, "--install etcfs-*.rpm")), said)
-    expect(machine.run("systemctl start etcfsd && cat /etc.d/file") == "kept\n", "the node has its data")
-    machine.run("systemctl is-active etcfs-sync")
+    expect(not (left := machine.run("find /usr /etc/systemd -name '*etcfs*'")), f"these files are left:\n{left}")
+    rpm(machine, "--install etcfs-*.rpm")
+    expect(machine.run(f"{enable} 2>/dev/null && cat /etc.d/file") == "kept\n", "the node has its data")
+    units = "etcfsd etcfs-sync etcfs-reload@dbus"
+    states = machine.run(f"systemctl is-enabled {units}; systemctl is-active {units}")
+    expect(states == "enabled\n" * 3 + "active\n" * 3, f"the printed command restores all services:\n{states}")
 
 
 def last_release(folder):
