@@ -54,14 +54,17 @@ class Hosts(Site):
     def __getitem__(self, number):
         return self.machines[number - 1]
 
-    def play(self, words="", succeeds=True):
-        """Returns the output. The example's observer is left out until `observers` is set."""
+    def inventory(self):
+        """The example's observer is left out until `observers` is set."""
         inventory = re.sub(r"(?<=etcfs_package: ).*", str(self.package), load(EXAMPLE / "inventory.yml"))
         members, title, observers = inventory.partition("    etcfs_observers:\n")
         # The order of the inventory must not matter, so the first member comes last.
         first = re.search(r" +n1: .*\n", members)[0]
-        save(self.controller / "inventory.yml",
-             members.replace(first, "") + first + (title + observers if self.observers else ""))
+        return members.replace(first, "") + first + (title + observers if self.observers else "")
+
+    def play(self, words="", succeeds=True):
+        """Returns the output."""
+        save(self.controller / "inventory.yml", self.inventory())
         done = subprocess.run(
             f"nsenter --net=/run/netns/{self.switch} env -i PATH=/usr/bin:/bin LC_ALL=C.UTF-8 HOME=$PWD "
             f"ansible-playbook -i inventory.yml {EXAMPLE}/site.yml {words} >output 2>&1", shell=True, check=False,

@@ -19,15 +19,24 @@
     etcfs_node: "{{ etcfs_name | default(inventory_hostname) }}"
     etcfs_peer: "{{ etcfs_address | default(ansible_host) | default(inventory_hostname) }}"
 
+- name: Find out whether etcfs is installed
+  ansible.builtin.shell: command -v etcfs || true
+  register: etcfs_program
+  changed_when: false
+  check_mode: false
+
 # The unit is enabled only after the daemon has started, so an enabled unit without data means that the data was lost.
+# If the package was removed, there is no unit to ask, so the role assumes that it was enabled.
 - name: Find out whether the host is already a node
   ansible.builtin.shell: |
     data=$(sed -n 's/^ *data-dir *= *"\?\([^"#]*[^"# ]\).*/\1/p' /etc/etcfsd.conf | tail -n 1)
     files=$(ls -A "${data:-/var/lib/etcfs}" | grep -vx lost+found)
     if [ ! -e /etc/etcfsd.conf ]; then
-      [ -z "$files" ] && echo new || echo damaged
+      [ -z "$files" ] && echo new || echo purged
+    elif [ -z "$files" ] && { ! command -v etcfs >/dev/null || systemctl --quiet is-enabled etcfsd; }; then
+      echo damaged
     else
-      [ -z "$files" ] && systemctl --quiet is-enabled etcfsd && echo damaged || echo node
+      echo node
     fi
   register: etcfs_state
   changed_when: false
@@ -35,12 +44,21 @@
 
 - name: Refuse to start a member that has lost its data or its configuration
   ansible.builtin.assert:
-    that: etcfs_state.stdout != 'damaged' or not etcfs_is_member
+    that: etcfs_state.stdout in ['new', 'node'] or not etcfs_is_member
     fail_msg: >-
       {{ inventory_hostname }} has lost its data directory or /etc/etcfsd.conf. Put the missing files back, or see
       "Rebuilding a host" in docs/ansible.md.
     quiet: true
   any_errors_fatal: true
+
+# The data may be a former member's, so the role does not delete it. The play continues on the other hosts.
+- name: Refuse to set up an observer that has old data
+  ansible.builtin.assert:
+    that: etcfs_state.stdout != 'purged'
+    fail_msg: >-
+      {{ inventory_hostname }} has data in /var/lib/etcfs, but no /etc/etcfsd.conf. To set it up as a new observer,
+      delete /var/lib/etcfs and /etc/etcfs-certificates on that host, and run the playbook again.
+    quiet: true
 
 - name: Refuse to create a second cluster
   vars:

@@ -9,7 +9,8 @@
       {%- endfor %}
     arguments: >-
       {% if not etcfs_is_member %}
-      --observer {{ etcfs_profile | quote }} --observe {{ etcfs_observe | default(upstreams) | quote }}
+      --observer {{ etcfs_profile | quote }} --name {{ etcfs_node | quote }}
+      --observe {{ etcfs_observe | default(upstreams) | quote }} {{ '--ephemeral' if etcfs_ephemeral | bool else '' }}
       {% else %}
       {{ etcfs_node | quote }}={{ etcfs_peer | quote }}
       {% if inventory_hostname in etcfs_replace.split(',') %}--replace {{ etcfs_node | quote }}{% endif %}
@@ -54,7 +55,7 @@
 
     - name: Install the setup file
       ansible.builtin.command:
-        cmd: etcfs setup /run/etcfs-ansible.setup {{ '' if etcfs_is_member else '--name ' ~ etcfs_node | quote }}
+        cmd: etcfs setup /run/etcfs-ansible.setup
   always:
     - name: Delete the setup file
       ansible.builtin.file:

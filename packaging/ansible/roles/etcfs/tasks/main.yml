@@ -11,17 +11,17 @@
 
 - name: Report new hosts in check mode
   ansible.builtin.debug:
-    msg: This host would be set up as a new node.
+    msg: "{{ 'This host would be set up as a new node.' if etcfs_is_new else 'The package would be reinstalled.' }}"
   changed_when: true
-  when: ansible_check_mode and etcfs_is_new
+  when: ansible_check_mode and etcfs_needs_package
 
 - name: Skip the remaining tasks on new hosts in check mode
   ansible.builtin.meta: end_host
-  when: ansible_check_mode and etcfs_is_new
+  when: ansible_check_mode and etcfs_needs_package
 
-- name: Install the package on new hosts
+- name: Install the package on new hosts, and wherever it was removed
   ansible.builtin.import_tasks: install.yml
-  when: etcfs_is_new
+  when: etcfs_needs_package
 
 - name: Create the cluster
   ansible.builtin.command:
