@@ -112,6 +112,11 @@ libreplica_census_a_SOURCES = \
 	replica/census/record.c replica/census/record.h \
 	replica/census/revocations.c replica/census/revocations.h \
 	replica/census/table.c replica/census/table.h
+nodist_libreplica_census_a_SOURCES = replica/census/census.pb-c.c replica/census/census.pb-c.h
+BUILT_SOURCES += replica/census/census.pb-c.c replica/census/census.pb-c.h
+EXTRA_DIST += replica/census/census.proto
+replica/census/census.pb-c.h: replica/census/census.pb-c.c
+$(libreplica_census_a_OBJECTS): replica/census/census.pb-c.h
 
 # The layers that make up a running node, and the driver of a member.
 libreplica_a_SOURCES = \
@@ -177,6 +182,11 @@ libreplica_a_SOURCES = \
 	replica/serve.c \
 	replica/stall.h \
 	replica/types.h
+nodist_libreplica_a_SOURCES = replica/observer/machine.pb-c.c replica/observer/machine.pb-c.h
+BUILT_SOURCES += replica/observer/machine.pb-c.c replica/observer/machine.pb-c.h
+EXTRA_DIST += replica/observer/machine.proto
+replica/observer/machine.pb-c.h: replica/observer/machine.pb-c.c
+$(libreplica_a_OBJECTS): replica/observer/machine.pb-c.h
 
 $(libreplica_a_OBJECTS) $(libreplica_snapshot_a_OBJECTS) $(libreplica_loop_a_OBJECTS) \
 	$(libreplica_member_a_OBJECTS) $(libreplica_peer_a_OBJECTS): replica/peer/peer.pb-c.h

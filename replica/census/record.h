@@ -19,7 +19,7 @@ enum {
 	CENSUS_MOVE_MS = 3000,     /* the same after the end of its connection: it has another upstream sooner */
 	CENSUS_ANSWER_BYTES_MAX = 16 << 10,
 	CENSUS_MORE_BYTES_MAX = 6 << 10,
-	CENSUS_RECORD_BYTES_MAX = CENSUS_ANSWER_BYTES_MAX + 1280,
+	CENSUS_RECORD_BYTES_MAX = CENSUS_ANSWER_BYTES_MAX + 1536,
 	CENSUS_BATCH_BYTES = 64 << 10, /* a message ends when it has so many */
 	CENSUS_BATCH_BYTES_MAX = CENSUS_BATCH_BYTES + CENSUS_RECORD_BYTES_MAX,
 };

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica/census/revocations.h"
 
-#include <string.h>
-
-#include "base/cursor.h"
+#include "base/check.h"
+#include "base/proto.h"
+#include "replica/census/census.pb-c.h"
 
 /* Returns all->count if the CA is not there. */
 static size_t revocations_find(const struct tls_revocations *all, const struct tls_ca_revocations *ca)
@@ -49,34 +49,42 @@ bool revocations_are_outdated(const struct tls_revocations *node, const struct t
 
 struct bytes revocations_encode(const struct tls_revocations *revocations, uint8_t room[REVOCATIONS_BYTES_MAX])
 {
-	if (!revocations->is_known)
-		return BYTES_NONE;
-	AUTO_BUFFER struct buffer buffer;
-	buffer_init(&buffer, REVOCATIONS_BYTES_MAX);
-	buffer_put_u8(&buffer, (uint8_t)revocations->count);
+	Census__CaRevocations cas[TLS_REVOCATIONS_MAX], *pointers[TLS_REVOCATIONS_MAX];
+	const Census__Revocations message = {.base = PROTO_BASE(census__revocations),
+	                                     .is_known = revocations->is_known,
+	                                     .n_cas = revocations->count,
+	                                     .cas = pointers};
 	for (size_t at = 0; at < revocations->count; at++) {
 		const struct tls_ca_revocations *ca = &revocations->cas[at];
-		buffer_put_u8(&buffer, ca->is_for_clients);
-		buffer_put_u32(&buffer, ca->ca);
-		buffer_put_u32(&buffer, ca->count);
-		buffer_put_u64(&buffer, (uint64_t)ca->issued_s);
-		buffer_put_u64(&buffer, ca->digest);
+		cas[at] = (Census__CaRevocations){.base = PROTO_BASE(census__ca_revocations),
+		                                  .is_for_clients = ca->is_for_clients,
+		                                  .ca = ca->ca,
+		                                  .count = ca->count,
+		                                  .issued_s = ca->issued_s,
+		                                  .digest = ca->digest};
+		pointers[at] = &cas[at];
 	}
-	return bytes_of(memcpy(room, buffer_bytes(&buffer).data, buffer.size), buffer.size);
+	check(census__revocations__get_packed_size(&message) <= REVOCATIONS_BYTES_MAX);
+	return bytes_of(room, census__revocations__pack(&message, room));
 }
 
 struct tls_revocations revocations_decode(struct bytes bytes)
 {
-	struct cursor cursor = cursor_over(bytes);
-	struct tls_revocations revocations = {.is_known = true, .count = cursor_u8(&cursor)};
-	cursor.bad |= revocations.count > TLS_REVOCATIONS_MAX;
-	for (size_t at = 0; at < revocations.count && !cursor.bad; at++) {
-		struct tls_ca_revocations *ca = &revocations.cas[at];
-		ca->is_for_clients = cursor_u8(&cursor) != 0;
-		ca->ca = cursor_u32(&cursor);
-		ca->count = cursor_u32(&cursor);
-		ca->issued_s = (int64_t)cursor_u64(&cursor);
-		ca->digest = cursor_u64(&cursor);
+	AUTO_ARENA struct arena arena = {0};
+	ProtobufCAllocator allocator = proto_allocator(&arena);
+	const Census__Revocations *message = bytes.size <= REVOCATIONS_BYTES_MAX
+	                                         ? census__revocations__unpack(&allocator, bytes.size, bytes.data)
+	                                         : NULL;
+	if (message == NULL || !message->is_known || message->n_cas > TLS_REVOCATIONS_MAX)
+		return (struct tls_revocations){0};
+	struct tls_revocations revocations = {.is_known = true, .count = message->n_cas};
+	for (size_t at = 0; at < message->n_cas; at++) {
+		const Census__CaRevocations *ca = message->cas[at];
+		revocations.cas[at] = (struct tls_ca_revocations){.is_for_clients = ca->is_for_clients,
+		                                                  .ca = ca->ca,
+		                                                  .count = ca->count,
+		                                                  .issued_s = ca->issued_s,
+		                                                  .digest = ca->digest};
 	}
-	return cursor.bad ? (struct tls_revocations){0} : revocations;
+	return revocations;
 }

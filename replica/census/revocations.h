@@ -7,17 +7,17 @@
  */
 #pragma once
 
-#include "base/buffer.h"
+#include "base/bytes.h"
 #include "base/tls/tls.h"
 
-enum { REVOCATIONS_BYTES_MAX = 1 + TLS_REVOCATIONS_MAX * 25 }; /* of the encoding */
+enum { REVOCATIONS_BYTES_MAX = 512 }; /* of the encoding, with room for later fields */
 
 /* Updates `latest`, which starts as all zero, with the lists of one more node. */
 void revocations_merge(struct tls_revocations *latest, const struct tls_revocations *node);
 /* A node that does not report its lists is outdated as soon as the other nodes revoke anything on their peer ports. */
 bool revocations_are_outdated(const struct tls_revocations *node, const struct tls_revocations *latest);
 
-/* The encoding is empty if the lists are not known. */
+/* A Revocations message of census.proto, which is empty if the lists are not known. */
 struct bytes revocations_encode(const struct tls_revocations *revocations, uint8_t room[REVOCATIONS_BYTES_MAX]);
 /* Takes any bytes. If they are invalid, the lists are not known. */
 struct tls_revocations revocations_decode(struct bytes bytes);

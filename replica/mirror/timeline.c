@@ -9,13 +9,14 @@
 #include "base/cursor.h"
 #include "base/file.h"
 #include "base/memory.h"
+#include "base/proto.h"
 #include "replica/mirror/mirror.h"
+#include "replica/mirror/piece.pb-c.h"
 
 enum {
 	TIMELINE_PAUSE_NS_MIN = 250 * 1000 * 1000, /* no rollback is faster */
 	TIMELINE_START_FACTOR = 1000, /* most rollbacks include a start of the daemon, and few other pauses do */
-	TIMELINE_ENTRY_BYTES = 3 * sizeof(uint64_t),
-	TIMELINE_FILE_BYTES_MAX = (size_t)TIMELINE_ENTRY_BYTES * (TIMELINE_MOMENTS_MAX + 1) + sizeof(uint32_t),
+	TIMELINE_FILE_BYTES_MAX = 64 << 10,
 	TIMELINE_FILE_MODE = 0600,
 };
 
@@ -118,45 +119,61 @@ void timeline_copy(struct timeline *timeline, struct timeline_moments *ret_momen
 /* A failure is logged, and the next compaction or stop tries again. */
 static void timeline_save(struct timeline *timeline)
 {
+	int64_t revisions[TIMELINE_MOMENTS_MAX], times_ns[TIMELINE_MOMENTS_MAX];
+	Mirror__Timeline message = {.base = PROTO_BASE(mirror__timeline),
+	                            .revisions = revisions,
+	                            .times_ns = times_ns,
+	                            .weights = timeline->weights};
 	AUTO_BUFFER struct buffer content;
 	buffer_init(&content, TIMELINE_FILE_BYTES_MAX);
 	pthread_mutex_lock(&timeline->mutex);
-	for (size_t at = 0; at <= timeline->moments.count; at++) {
-		bool is_last = at == timeline->moments.count;
-		const struct feed_moment moment = is_last ? timeline->last : timeline->moments.all[at];
-		buffer_put_u64(&content, (uint64_t)moment.revision);
-		buffer_put_u64(&content, (uint64_t)moment.time_ns);
-		buffer_put_u64(&content, is_last ? 0 : (uint64_t)timeline->weights[at]);
+	message.n_revisions = message.n_times_ns = message.n_weights = timeline->moments.count;
+	for (size_t at = 0; at < timeline->moments.count; at++) {
+		revisions[at] = timeline->moments.all[at].revision;
+		times_ns[at] = timeline->moments.all[at].time_ns;
 	}
-	timeline->saved_revision = timeline->last.revision;
+	message.last_revision = timeline->saved_revision = timeline->last.revision;
+	message.last_time_ns = timeline->last.time_ns;
+	AUTO_FREE uint8_t *packed = memory_new(mirror__timeline__get_packed_size(&message) + 1);
+	buffer_put(&content, bytes_of(packed, mirror__timeline__pack(&message, packed)));
 	pthread_mutex_unlock(&timeline->mutex);
 	buffer_put_u32(&content, crc32c(0, buffer_bytes(&content)));
 	enum err ignored = file_replace(timeline->path, buffer_bytes(&content), TIMELINE_FILE_MODE);
 	(void)ignored;
 }
 
+/* NULL: the file is missing or damaged. */
+static const Mirror__Timeline *timeline_read(const char *path, struct arena *arena)
+{
+	ProtobufCAllocator allocator = proto_allocator(arena);
+	struct bytes content;
+	if (file_read(path, TIMELINE_FILE_BYTES_MAX, arena, &content) != ERR_OK || content.size < sizeof(uint32_t))
+		return NULL;
+	const struct bytes packed = bytes_of(content.data, content.size - sizeof(uint32_t));
+	struct cursor checksum = cursor_over(bytes_from(content, packed.size));
+	if (cursor_u32(&checksum) != crc32c(0, packed))
+		return NULL;
+	const Mirror__Timeline *message = mirror__timeline__unpack(&allocator, packed.size, packed.data);
+	if (message == NULL || message->n_revisions > TIMELINE_MOMENTS_MAX)
+		return NULL;
+	return message->n_times_ns == message->n_revisions && message->n_weights == message->n_revisions ? message
+	                                                                                                 : NULL;
+}
+
 /* After a crash, the store can be behind the file. The rest is then noted again when the log is applied. */
 static void timeline_load(struct timeline *timeline, int64_t store_revision)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct bytes content;
-	if (file_read(timeline->path, TIMELINE_FILE_BYTES_MAX, &arena, &content) != ERR_OK ||
-	    content.size % TIMELINE_ENTRY_BYTES != sizeof(uint32_t))
+	const Mirror__Timeline *message = timeline_read(timeline->path, &arena);
+	if (message == NULL)
 		return;
-	const struct bytes entries = bytes_of(content.data, content.size - sizeof(uint32_t));
-	struct cursor cursor = cursor_over(entries), checksum = cursor_over(bytes_from(content, entries.size));
-	if (cursor_u32(&checksum) != crc32c(0, entries))
-		return;
-	for (size_t left = entries.size / TIMELINE_ENTRY_BYTES; left != 0; left--) {
-		int64_t revision = (int64_t)cursor_u64(&cursor);
-		if (revision > store_revision)
-			break;
-		timeline->last = (struct feed_moment){revision, (int64_t)cursor_u64(&cursor)};
-		if (left == 1)
-			break;
-		timeline->weights[timeline->moments.count] = (int64_t)cursor_u64(&cursor);
+	for (size_t at = 0; at < message->n_revisions && message->revisions[at] <= store_revision; at++) {
+		timeline->last = (struct feed_moment){message->revisions[at], message->times_ns[at]};
+		timeline->weights[at] = message->weights[at];
 		timeline->moments.all[timeline->moments.count++] = timeline->last;
 	}
+	if (message->last_revision <= store_revision)
+		timeline->last = (struct feed_moment){message->last_revision, message->last_time_ns};
 	timeline->saved_revision = timeline->last.revision;
 }
 

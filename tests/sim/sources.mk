@@ -87,14 +87,14 @@ EXHAUSTIVE_TESTS += tests/sim/stack-short.sh
 EXTRA_LIBRARIES += libreplica-bugs.a libstore-bugs.a libstore-raftlog-bugs.a
 libreplica_bugs_a_SOURCES = $(libreplica_a_SOURCES) $(libreplica_snapshot_a_SOURCES) $(libreplica_loop_a_SOURCES) \
 	$(libreplica_reads_a_SOURCES) $(libreplica_member_a_SOURCES) $(libreplica_peer_a_SOURCES)
-nodist_libreplica_bugs_a_SOURCES = $(nodist_libreplica_peer_a_SOURCES)
+nodist_libreplica_bugs_a_SOURCES = $(nodist_libreplica_a_SOURCES) $(nodist_libreplica_peer_a_SOURCES)
 libreplica_bugs_a_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 libstore_bugs_a_SOURCES = $(libstore_a_SOURCES)
 nodist_libstore_bugs_a_SOURCES = $(nodist_libstore_a_SOURCES)
 libstore_bugs_a_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 libstore_raftlog_bugs_a_SOURCES = $(libstore_raftlog_a_SOURCES)
 libstore_raftlog_bugs_a_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
-$(libreplica_bugs_a_OBJECTS): replica/peer/peer.pb-c.h
+$(libreplica_bugs_a_OBJECTS): replica/peer/peer.pb-c.h replica/observer/machine.pb-c.h
 $(libstore_bugs_a_OBJECTS): store/db/command.pb-c.h
 check_PROGRAMS += tests/sim/stack_bugs
 tests_sim_stack_bugs_SOURCES = tests/sim/stack_bugs.c $(STACK_SOURCES)

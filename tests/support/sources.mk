@@ -2,6 +2,7 @@
 check_LIBRARIES += libsolo.a
 libsolo_a_SOURCES = tests/support/solo.c tests/support/solo.h replica/health/finding.c replica/health/health.c \
 	tests/support/solo_history.c tests/support/solo_inquiry.c replica/census/record.c replica/census/revocations.c
+nodist_libsolo_a_SOURCES = replica/census/census.pb-c.c
 
 EXTRA_PROGRAMS += tests/support/solo_mount
 tests_support_solo_mount_SOURCES = tests/support/solo_mount.c

@@ -55,8 +55,8 @@ tests_unit_api_etcd_test_watch_turns_LDADD = $(API_RPC_LIBS) libsolo.a libstore.
 	$(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS) $(UNIT_LIBS)
 tests_unit_api_http_test_websocket_frame_LDADD = $(API_HTTP_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_api_page_test_hour_LDADD = $(API_PAGE_LIBS) libbase.a $(UNIT_LIBS)
-tests_unit_api_page_test_page_LDADD = $(API_PAGE_LIBS) libsolo.a libbase.a $(UNIT_LIBS)
-tests_unit_api_page_test_sampler_LDADD = $(API_PAGE_LIBS) libsolo.a libbase.a $(UNIT_LIBS)
+tests_unit_api_page_test_page_LDADD = $(API_PAGE_LIBS) libsolo.a libbase.a $(PROTOBUF_C_LIBS) $(UNIT_LIBS)
+tests_unit_api_page_test_sampler_LDADD = $(API_PAGE_LIBS) libsolo.a libbase.a $(PROTOBUF_C_LIBS) $(UNIT_LIBS)
 tests_unit_api_page_test_sampler_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_steady_ns
 tests_unit_api_grpc_test_frames_LDADD = $(API_GRPC_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_api_control_test_control_LDADD = $(CONTROL_LIBS) $(UNIT_LIBS)
