@@ -157,7 +157,8 @@ static void entry_set(struct census *census, struct census_entry *entry, const s
 	*own = *report;
 	own->flags |= kept;
 	own->answer = BYTES_NONE;
-	own->is_hidden = entry->is_replaced = false;
+	own->is_hidden = false;
+	entry->is_replaced &= report->is_forgotten;
 	free(entry->revocations);
 	own->revocations = entry->revocations = report->is_relay && report->revocations != NULL
 	                                            ? memory_dup(report->revocations, sizeof *report->revocations)
@@ -529,7 +530,7 @@ static size_t census_count_profiles(struct census *census)
 
 struct vacancy {
 	struct census_entry *entry;
-	bool has_expired;
+	bool is_forgotten, has_expired;
 };
 
 /* An observer that has not expired may only be rebooting. The ids decide the rest, so that all voters agree. */
@@ -537,10 +538,19 @@ static int vacancy_compare(const void *left, const void *right)
 {
 	const struct vacancy *one = left, *other = right;
 	uint64_t id = one->entry->report.key.id, other_id = other->entry->report.key.id;
+	if (one->is_forgotten != other->is_forgotten)
+		return one->is_forgotten ? -1 : 1;
 	if (one->has_expired != other->has_expired)
 		return one->has_expired ? -1 : 1;
 	return id != other_id ? (id > other_id) - (id < other_id)
 	                      : strcmp(one->entry->report.key.name, other->entry->report.key.name);
+}
+
+/* A recent tombstone counts too, and comes first: another voter may have made it for the same newcomer. */
+static bool entry_is_vacant(const struct census *census, const struct census_entry *entry)
+{
+	return report_is_permanent(&entry->report) && entry_is_gone(census, entry) && !entry->is_replaced &&
+	       (!entry->report.is_forgotten || census->now_ms - entry->heard_ms < CENSUS_SILENCE_MS);
 }
 
 /* Each newcomer replaces one permanent observer of its profile that is gone. Records that have only just arrived are
@@ -551,12 +561,11 @@ static void census_fill_vacancies(struct census *census)
 	struct vacancy *all = NULL;
 	size_t count = 0;
 	for (struct census_entry *entry = TAILQ_FIRST(&census->all); entry != NULL; entry = TAILQ_NEXT(entry, in_all)) {
-		if (!census_may_keep(census, &entry->report) || !entry_is_gone(census, entry) || entry->is_replaced ||
-		    entry->place > census->reviewed_place)
+		if (!entry_is_vacant(census, entry) || entry->place > census->reviewed_place)
 			continue;
 		const struct census_report report = entry_report(census, entry);
 		all = arena_more(&arena, all, count, sizeof *all);
-		all[count++] = (struct vacancy){entry, census_has_expired(census, &report)};
+		all[count++] = (struct vacancy){entry, report.is_forgotten, census_has_expired(census, &report)};
 	}
 	if (count > 1)
 		qsort(all, count, sizeof *all, vacancy_compare);

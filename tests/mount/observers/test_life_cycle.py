@@ -56,12 +56,16 @@ def _wait_listed(member, *expected):
           FINDING_SECONDS, f"{member.name} lists {expected}")
 
 
-def _restart_two_hours_later(member):
-    member.stop()
+def _age_census(member):
     with open(member.data / "census", "r+b") as census:
         saved_ms, = struct.unpack("<Q", census.read(8))
         census.seek(0)
         census.write(struct.pack("<Q", saved_ms - TWO_HOURS_MS))
+
+
+def _restart_two_hours_later(member):
+    member.stop()
+    _age_census(member)
     member.ensure_running()
 
 
@@ -114,6 +118,26 @@ def observers_that_are_lost_hours_apart_add_up_unless_they_are_replaced(_):
         rollout(site[1], "--forget web/*")  # the one that was not replaced, although it is not listed
         third.stop()
         _wait_listed(site[1], "o3 gone", "o4")
+
+
+def a_new_observer_replaces_only_one_lost_observer_with_several_voters(_):
+    with _site(3) as site:
+        for node in [site.add_observer("web") for _ in range(4)]:
+            node.stop()
+        for member in site.nodes[:3]:
+            _wait_listed(member, "o1 gone", "o2 gone", "o3 gone", "o4 gone")
+        for member in site.nodes[:3]:
+            member.stop()
+        for member in site.nodes[:3]:
+            _age_census(member)
+        site.start()
+        site.add_observer("web")
+        for member in site.nodes[:3]:
+            until(lambda member=member: len(_listed(member)) <= 4 and _listed(member)[-1]["name"] == "o5",
+                  FINDING_SECONDS, "one is replaced")
+        rollout(site[1], "--timeout 2s /app", 1)
+        for member in site.nodes[:3]:
+            expect(len(_listed(member)) == 4, f"three are still missing: {_listed(member)}")
 
 
 def only_a_sign_off_ends_the_wait_for_an_ephemeral_observer(_):

@@ -253,6 +253,26 @@ static void only_a_new_permanent_machine_replaces_a_lost_one(void **state)
 	table_free(table);
 }
 
+/* The voters review their tables at different times, so the second one already has the tombstone of the first. */
+static void all_voters_together_replace_one_observer_for_each_newcomer(void **state)
+{
+	struct census *table = table_new(1), *other = table_new(2);
+	fleet_at(table, 0, 0, FLEET);
+	fleet_at(other, 0, 0, FLEET);
+	fleet_at(table, 1, FLEET - 1, FLEET);
+	fleet_at(other, 1, FLEET - 1, FLEET);
+	for (size_t added = 1; added <= 3; added++) {
+		const char *expected = arena_format(&arena, "web %d-%zu ", FLEET, FLEET - 1 - added);
+		hear(table, report_of("web", FLEET + added));
+		assert_string_equal(sums_at(table, STEP_MS), expected);
+		pass_news(table, other);
+		assert_string_equal(sums_at(other, STEP_MS), expected);
+		pass_news(other, table);
+	}
+	census_free(other);
+	table_free(table);
+}
+
 static void hidden_observers_make_room(void **state)
 {
 	struct census *table = table_new(1);
@@ -505,6 +525,7 @@ int main(void)
 	    cmocka_unit_test(a_slow_decay_is_noticed_when_most_are_gone),
 	    cmocka_unit_test(machines_that_are_replaced_do_not_add_up),
 	    cmocka_unit_test(only_a_new_permanent_machine_replaces_a_lost_one),
+	    cmocka_unit_test(all_voters_together_replace_one_observer_for_each_newcomer),
 	    cmocka_unit_test(hidden_observers_make_room),
 	    cmocka_unit_test(a_voter_that_was_away_does_not_bring_back_the_forgotten),
 	    cmocka_unit_test(a_refused_ephemeral_observer_still_expires),
