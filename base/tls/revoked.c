@@ -43,16 +43,25 @@ static void revoked_add_ca(struct revoked *revoked, const X509_NAME *name, const
 	    .ca = revoked_name_hash(name), .is_for_clients = !options->for_peers && !options->for_feed};
 }
 
-/* The issuer of the node's own certificate may be an intermediate CA that is not in the CA file. */
+/* An intermediate CA in the node's own chain need not be in the CA file. It counts if the CA above it is trusted. */
 void revoked_add_cas(struct revoked *revoked, SSL_CTX *ssl, const struct tls_options *options)
 {
-	X509 *own = SSL_CTX_get0_certificate(ssl);
+	STACK_OF(X509) *chain = NULL;
 	STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ssl));
-	if (own != NULL)
-		revoked_add_ca(revoked, X509_get_issuer_name(own), options);
 	for (int at = 0; at < sk_X509_num(all); at++)
 		revoked_add_ca(revoked, X509_get_subject_name(sk_X509_value(all, at)), options);
 	sk_X509_pop_free(all, X509_free);
+	SSL_CTX_get0_chain_certs(ssl, &chain);
+	for (int at = sk_X509_num(chain) - 1; at >= 0; at--)
+		if (revoked_find(revoked, X509_get_issuer_name(sk_X509_value(chain, at))) != NULL)
+			revoked_add_ca(revoked, X509_get_subject_name(sk_X509_value(chain, at)), options);
+	X509 *own = SSL_CTX_get0_certificate(ssl);
+	struct tls_ca_revocations *issuer = own != NULL ? revoked_find(revoked, X509_get_issuer_name(own)) : NULL;
+	if (issuer != NULL) { /* it comes first, because a summary has room for only a few */
+		const struct tls_ca_revocations first = revoked->cas[0];
+		revoked->cas[0] = *issuer;
+		*issuer = first;
+	}
 }
 
 void revoked_add_list(struct revoked *revoked, X509_CRL *list)

@@ -223,6 +223,15 @@ static void the_summary_depends_only_on_the_revoked_certificates(void **state)
 	assert_true(summary_of_own_ca(2).digest == copied.digest && summary_of_own_ca(2).count == 2);
 }
 
+/* For example, a client port that presents the node's certificate, but accepts only those of the company's CA. */
+static void the_summary_leaves_out_an_own_issuer_that_is_not_trusted(void **state)
+{
+	start_anew();
+	trust("next/ca.crt", "next/ca.crt");
+	use_local(list_of("ca", "a"));
+	assert_int_equal(summary_of_own_ca(1).count, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +240,7 @@ int main(void)
 	    cmocka_unit_test(both_cas_of_a_rotation_keep_their_lists),
 	    cmocka_unit_test(a_local_list_applies_too_and_cannot_block_a_published_one),
 	    cmocka_unit_test(the_summary_depends_only_on_the_revoked_certificates),
+	    cmocka_unit_test(the_summary_leaves_out_an_own_issuer_that_is_not_trusted),
 	};
 	log_level_set(LOG_ERROR_LEVEL);
 	return UNIT_RUN_GROUP(__FILE__, tests, folder_begin, folder_end);
