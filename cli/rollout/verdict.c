@@ -76,10 +76,17 @@ static bool followed_skips(const Etcfs__Control__Followed *followed, struct byte
 	return false;
 }
 
+/* Whether the scope is never staged, and only a stage keeps the machine from finishing, apart from held files. */
+static bool followed_stages_elsewhere(const Etcfs__Control__Followed *followed, struct bytes scope)
+{
+	return followed->awaits_only_stage && control_key_is_access(scope);
+}
+
 /* Whether all that is wrong is known to be outside the scope. */
 static bool followed_holds_elsewhere(const Etcfs__Control__Followed *followed, struct bytes scope)
 {
-	bool is_elsewhere = followed->held != 0 && followed->held == followed->n_files && followed->reason[0] == '\0';
+	bool is_elsewhere = followed->held != 0 && followed->held == followed->n_files &&
+	                    (followed->reason[0] == '\0' || followed_stages_elsewhere(followed, scope));
 	for (size_t at = 0; at < followed->n_files; at++)
 		is_elsewhere &= !scope_overlaps(scope, proto_bytes(followed->files[at]->key));
 	return is_elsewhere;
@@ -153,7 +160,7 @@ static void row_judge(Etcfs__Control__RolloutRow *row, const Etcfs__Control__Fol
 {
 	bool is_elsewhere = followed_holds_elsewhere(followed, scope);
 	bool is_current = followed->is_connected && followed->has_answered && followed->seen >= row->target;
-	bool is_unstaged = followed->awaits_only_stage && control_key_is_access(scope);
+	bool is_unstaged = followed_stages_elsewhere(followed, scope);
 	const char *failure = is_elsewhere ? NULL : followed_failure(followed);
 	if (!followed->is_connected || followed->is_old)
 		row_set(row, VERDICT_SILENT, row_silence(row, followed, arena));

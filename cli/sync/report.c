@@ -129,17 +129,18 @@ static enum path_state report_state(const struct round *round)
 	return has_failed && verify_is_running(&round->state.verification) ? PATH_WAITING : state;
 }
 
+/* Held files are left out, because the report lists them. */
 static bool report_awaits_only_stage(const struct round *round, struct arena *arena)
 {
 	const struct state *state = &round->state;
-	if (round_state(round) != PATH_WAITING || round_cause(round) != NULL || state->reload_is_due ||
-	    verify_is_running(&state->verification))
+	if (round_cause(round) != NULL || state->reload_is_due || verify_is_running(&state->verification) ||
+	    verify_has_failed(&state->verification))
 		return false;
 	for (size_t at = 0; at < state->names.count; at++) {
 		const struct name *name = state->names.all[at];
 		if (name_awaits_stage(name)
 		        ? control_key_is_access(bytes_of_string(name_path(name, round->synced->key, arena)))
-		        : name_is_pending(name))
+		        : name->hold == NULL && name_is_pending(name))
 			return false;
 	}
 	return true;

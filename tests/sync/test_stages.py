@@ -99,6 +99,23 @@ def a_path_outside_etc_is_staged_but_its_ssh_keys_are_not(cluster):
         machines[1].wait_for("../var/lib/app/main", "1")
 
 
+def a_key_file_is_confirmed_beside_a_held_file_and_a_staged_one(cluster):
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options="--staged --receive-only") as machines:
+        keys, wait = cluster[1] / "app/authorized_keys", "--wait --timeout 20s /app/authorized_keys"
+        save(machines[1].etc / "app/local", "held")
+        save(cluster[1] / "app/main", "1")
+        _wait_state(cluster, "approval")
+        save(keys, "key")
+        _rollout(cluster, wait)
+        expect(machines[1].text("app/authorized_keys") == "key", "the key has arrived")
+        keys.unlink()
+        _rollout(cluster, wait)
+        expect(not (machines[1].etc / "app/authorized_keys").exists(), "the key file is deleted")
+        save(machines[1].etc / "app/authorized_keys", "local key")
+        said = _rollout(cluster, wait, status=1)
+        expect("held" in said, f"a hold on the key file itself is a failure: {said}")
+
+
 def a_change_waits_for_approval(cluster):
     with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
         save(cluster[1] / "app/main", "1")
@@ -398,4 +415,6 @@ def a_stage_takes_one_of_two_observers_with_the_same_name(cluster):
 
 
 if __name__ == "__main__":
-    run(_Site(3), *cases_in(sys.modules[__name__]), exhaustive=[a_stage_takes_one_of_two_observers_with_the_same_name])
+    run(_Site(3), *cases_in(sys.modules[__name__]), exhaustive=[
+        a_stage_takes_one_of_two_observers_with_the_same_name,
+        a_key_file_is_confirmed_beside_a_held_file_and_a_staged_one])
