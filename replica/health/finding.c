@@ -139,8 +139,9 @@ static const struct {
     [FINDING_HISTORY_SHORT] = {"history_short",
                                "check 'etcfs log' for a runaway writer; then, on all members, either raise "
                                "--history-bytes to keep more or lower --history to accept less, and reload"},
-    [FINDING_HISTORY_SETTINGS] = {"history_settings", "give all members the same values for --history, --history-bytes "
-                                                      "and --auto-compaction-retention, and reload them"},
+    [FINDING_HISTORY_SETTINGS] = {"history_settings",
+                                  "copy the --history, --history-bytes and --auto-compaction-* settings of the member "
+                                  "that keeps the most to all other members, and reload them"},
     [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
     [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine (see docs/upgrade.md)"},
     [FINDING_PLAIN_PORT] =
