@@ -21,7 +21,7 @@ struct cluster {
 	int64_t guarded_revision;            /* up to here, the only later changes are those sent with guards_all */
 	uint64_t file_bytes_max;
 	const struct template_facts *facts; /* NULL: it has found no template */
-	int64_t returned_revision;          /* the lowest of a known file that is not as it was last listed; 0: none */
+	int64_t returned_revision;          /* the lowest of a file that went back, or was undeleted; 0: none */
 	bool is_reachable;                  /* all users may pass the directories above the key */
 	bool was_emptied;                   /* etcfs sync has removed the last file of the key at some time */
 	const char *warning;                /* about a key that is no longer synced; NULL: there is none */

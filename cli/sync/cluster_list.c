@@ -12,6 +12,8 @@
 
 /* In the stamp of a removed name, together with the last revision at which this machine saw it change. */
 #define CLUSTER_STAMP_REMOVED (UINT64_C(1) << 63)
+/* The stamp of a name that this machine has excluded. It is lower than the revision of any file. */
+#define CLUSTER_STAMP_EXCLUDED UINT64_C(1)
 
 struct lister {
 	struct cluster *cluster;
@@ -82,6 +84,13 @@ static enum template_mark cluster_take_mark(const Etcfs__Control__SyncEntry *ent
 	return TEMPLATE_MARKED;
 }
 
+/* Whether the file is older than at the last listing, or exists again after it was deleted. */
+static bool cluster_has_returned(const struct name *name, int64_t revision)
+{
+	uint64_t stamp = name->at[SIDE_CLUSTER].stamp;
+	return stamp != 0 ? (uint64_t)revision < stamp : name->earlier_count != 0 && !name_exists(name, SIDE_CLUSTER);
+}
+
 /* A template is rendered at every listing, because the machine may have changed even if the key has not. */
 static enum err cluster_add(struct cluster *cluster, const struct cluster_listing *listing, struct name *name,
                             const Etcfs__Control__SyncEntry *entry, struct problem *problem)
@@ -111,8 +120,7 @@ static enum err cluster_add(struct cluster *cluster, const struct cluster_listin
 		version_set_content(&version, listing->filter != NULL && S_ISREG(entry->mode)
 		                                  ? listing->filter(content, &arena)
 		                                  : content);
-	if (!S_ISDIR(entry->mode) && copy->stamp != (uint64_t)entry->revision &&
-	    (copy->stamp != 0 || name->earlier_count != 0))
+	if (!S_ISDIR(entry->mode) && cluster_has_returned(name, entry->revision))
 		cluster->returned_revision = MIN(cluster->returned_revision ?: INT64_MAX, entry->revision);
 	bool had_changed = copy->is_listed && copy->has_changed; /* a partial listing repeats directories */
 	name_list(name, SIDE_CLUSTER, &version, (uint64_t)entry->revision);
@@ -192,6 +200,14 @@ static void lister_note_removal(struct lister *lister, const Etcfs__Control__Syn
 	lister->removed_until = MAX(lister->removed_until, revision);
 }
 
+static bool lister_excludes(const struct lister *lister, const struct name *name)
+{
+	for (; name != NULL && name->parent != NULL; name = name->parent)
+		if (!lister->listing->allows(lister->listing->synced, name->text))
+			return true;
+	return false;
+}
+
 /* The record outlasts its removal, so it must not confirm that of files which were created afterwards. */
 static void lister_end(struct lister *lister)
 {
@@ -201,7 +217,9 @@ static void lister_end(struct lister *lister)
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
 		const struct copy *copy = &name->at[SIDE_CLUSTER];
-		if (!copy->is_listed && name->base.mode != 0)
+		if (!copy->is_listed && lister_excludes(lister, name))
+			name_list(name, SIDE_CLUSTER, &(struct version){0}, CLUSTER_STAMP_EXCLUDED);
+		else if (!copy->is_listed && name->base.mode != 0)
 			name_list(name, SIDE_CLUSTER, &(struct version){0}, copy->stamp | CLUSTER_STAMP_REMOVED);
 		if (name->base.mode != 0 && !name_exists(name, SIDE_CLUSTER))
 			newest = MAX(newest, copy->stamp & ~CLUSTER_STAMP_REMOVED);

@@ -203,6 +203,26 @@ def old_files_under_the_same_cluster_id_are_held_behind_an_old_relay(_):
         expect(not _has_bert(below), "bert has not returned")
 
 
+def a_file_that_is_no_longer_excluded_is_no_sign_of_a_restore(_):
+    """Behind a relay of 0.3.0, such a file looks like a deleted one that has returned with its old revision."""
+    with _fleet(1) as cluster:
+        cluster.start()
+        cluster.add_profile("web", "/ssh")
+        member, relay = cluster[1], _old(cluster.add_relay("web", starts=False)).ensure_running()
+        first, below = _add_machines(cluster, [member, cluster.add_observer("web", [relay])], [KEYS])
+        first.sh("mkdir ssh/keys/guests; echo ssh-rsa carl >ssh/keys/guests/carl")
+        below.wait_for("ssh/keys/guests/carl", "ssh-rsa carl\n")
+        below.kill()
+        below.sync(f"add --yes {KEYS} --except anna --except guests")
+        below.sh("rm -r ssh/keys/guests")
+        for number in range(1010):
+            (member / f"other{number}").mkdir()
+        (member / "ssh/keys/bert").unlink()
+        cluster.settle()
+        said = below.sync(f"add --yes {KEYS}", status=None)
+        expect(below.text("ssh/keys/bert") is None and not below.holds(), f"the key is revoked:\n{said}")
+
+
 if __name__ == "__main__":
     run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd"],
         prepare=lambda: former.programs(former.THIRD))
