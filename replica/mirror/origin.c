@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells a cluster that has lost data from the one that an observer followed: see replica/mirror/mirror.h. */
+#include <sys/param.h>
+
 #include "replica/mirror/mirror.h"
 #include "store/object/profile.h"
 
@@ -27,7 +29,10 @@ struct feed_moment origin_at(struct kv_view *view, int64_t revision)
 	return moment;
 }
 
-/* An older upstream sends no time. Then a profile is used, because a mirror always has one, and has its exact time. */
+/*
+ * An older upstream sends no time. Then a profile is used, because a mirror always has one. Its own time can be too
+ * early: a history imported from an etcd snapshot has the time of the import. The mirror's latest time never is.
+ */
 struct feed_moment origin_seen_by_mirror(struct kv_view *view)
 {
 	const struct feed_moment reached = origin_reached_by_mirror(view);
@@ -38,7 +43,8 @@ struct feed_moment origin_seen_by_mirror(struct kv_view *view)
 	size_t count = 0;
 	if (profile_list(view, &arena, &profiles, &count) != ERR_OK || count == 0)
 		return (struct feed_moment){0};
-	return (struct feed_moment){profiles[0].revision, profiles[0].time_ns};
+	const struct feed_moment latest = origin_at(view, kv_view_revision(view));
+	return (struct feed_moment){profiles[0].revision, MAX(profiles[0].time_ns, latest.time_ns)};
 }
 
 bool origin_contradicts(struct feed_moment origin, struct feed_moment seen)

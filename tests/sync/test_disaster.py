@@ -223,6 +223,25 @@ def a_file_that_is_no_longer_excluded_is_no_sign_of_a_restore(_):
         expect(below.text("ssh/keys/bert") is None and not below.holds(), f"the key is revoked:\n{said}")
 
 
+def an_observer_can_be_upgraded_after_a_move_through_an_etcd_snapshot(_):
+    """The imported history has the time of the move, while the profile keeps its own, earlier time."""
+    with _fleet(1) as cluster:
+        cluster.start()
+        cluster.add_profile("web", "/ssh")
+        member, snapshot = cluster[1], cluster.folder / "snapshot"
+        member.etcfs("backup", "--etcd", snapshot)
+        member.options["keep_revisions"] = True
+        _restore(cluster, snapshot)
+        observer = _old(cluster.add_observer("web", starts=False)).ensure_running()
+        observer.stop()
+        member.etcfs("put", "/ssh/key", "new")
+        observer.program = member.program
+        observer.ensure_running()
+        until(lambda: observer.logged("rolled back") or revision_of(observer) == revision_of(member), ARRIVAL_SECONDS,
+              "the observer has connected")
+        expect(not observer.logged("rolled back"), "the observer is not refused")
+
+
 if __name__ == "__main__":
     run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd"],
         prepare=lambda: former.programs(former.THIRD))
