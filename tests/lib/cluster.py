@@ -11,6 +11,7 @@ import contextlib
 import errno
 import fcntl
 import functools
+import itertools
 import json
 import os
 import shutil
@@ -342,7 +343,8 @@ class Cluster:
 
     def join(self, member, scheme="tcp", **options):
         """Adds a node that joins the cluster through a member."""
-        name = f"n{len(self.nodes) + 1}"
+        names = (f"n{number}" for number in itertools.count(len(self.nodes) + 1))
+        name = next(name for name in names if not (self.folder / name / "mnt").exists())
         node = Node(name, self.folder / name, self.ports)
         node.scheme = scheme
         node.options.update(initial_cluster=None, join=member.peer_url, listen_peer_urls=node.peer_url, **self.options)

@@ -63,7 +63,7 @@ def too_few_members_vote(cluster):
 
 def a_member_keeps_less_history(cluster):
     n4 = cluster.join(cluster[1], auto_compaction_retention="48h").wait_ready()
-    expect("same values" in wait_finding(cluster[2], "history_settings", n4.name), "the remedy")
+    expect("that keeps the most" in wait_finding(cluster[2], "history_settings", n4.name), "the remedy")
     n4.stop()
     n4.options["history"] = "365d"
     n4.ensure_running()
