@@ -28,7 +28,6 @@ libbase_a_SOURCES = \
 	base/kernel.c base/kernel.h \
 	base/log.c base/log.h \
 	base/login_user.c base/login_user.h \
-	base/on_disk.c base/on_disk.h \
 	base/mailbox.c base/mailbox.h \
 	base/map.c base/map.h \
 	base/memory.c base/memory.h \
@@ -36,6 +35,7 @@ libbase_a_SOURCES = \
 	base/metric.c base/metric.h \
 	base/name.c base/name.h \
 	base/nearest.c base/nearest.h \
+	base/on_disk.c base/on_disk.h \
 	base/problem.c base/problem.h \
 	base/proto.h \
 	base/quantity.c base/quantity.h \
