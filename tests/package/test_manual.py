@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands of docs/recovery.md do what the page says, as they stand there. Each disaster is arranged first."""
 
+import calendar
 import functools
 import glob
 import json
 import re
 import shutil
+import time
 
 from lib.harness import BUILDDIR, expect, sh, until
 from lib.runner import after, run
@@ -138,12 +140,13 @@ def the_machine_that_is_left_may_have_joined(site):
 
     def revision():
         return int(left.run("cat /etc.d/.etcfs/revision"))
-    before = revision()
+    by_clock = int(time.time() * 1000) - calendar.timegm((2025, 1, 1, 0, 0, 0)) * 1000
+    expect(revision() + 100 < by_clock, "without a jump, the revision would stay below the clock's")
     left.run("echo 'keep-revisions = true' >>/etc/etcfsd.conf")
     for item in PAGE.take("After losing most machines", last="systemctl start"):
         left.run(item.text)
     expect_members(site, 2)
-    expect(revision() > before + 1_000_000, "the revisions continue far ahead")
+    expect(revision() >= by_clock, "the revision jumps to the milliseconds since 2025")
 
 
 @after(the_machine_that_is_left_may_have_joined)
