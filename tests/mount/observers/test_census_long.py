@@ -47,7 +47,7 @@ def a_sync_fails_its_check_holds_a_file_and_stops(site):
         wait_ended(site[3], "held_files")
         machine.kill()
         wait_finding(site[3], "sync_stopped", "web@a")
-        expect("etcfs rollout --forget /app there" in rollout(site[3], "--timeout 1s /app", 1), "the remedy")
+        expect("'etcfs rollout --forget /app' there" in rollout(site[3], "--timeout 1s /app", 1), "the remedy")
     wait_ended(site[3], "sync_stopped")
 
 
