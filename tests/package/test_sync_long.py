@@ -247,6 +247,8 @@ def an_owner_travels_by_name(site):
     wait_held(site[3], file, "user or group does not exist")
     install_spare(site[3], "uuid-runtime")
     wait_for(site[3], f"stat -c %U:%G:%a {file}", "uuidd:uuidd:640")
+    # Sync may have installed the file while dpkg ran. Until its next listing, it would blame dpkg for the removal.
+    site[3].run("etcfs rollout --wait /etc/nginx")
     site[3].run(f"rm {file}")
     wait_same(*site.machines)
 
