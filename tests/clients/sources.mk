@@ -25,6 +25,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_page_long.py \
 	tests/clients/test_prometheus_long.py \
 	tests/clients/test_upgrade.py \
+	tests/clients/test_upgrade_fourth.py \
 	tests/clients/test_upgrade_history.py \
 	tests/clients/test_upgrade_learners.py \
 	tests/clients/test_upgrade_many_long.py \

@@ -14,9 +14,10 @@ from lib.harness import BUILDDIR, Failure, Skip
 FIRST = "a43422e"  # 0.1.0: the last commit without a cluster version.
 SECOND = "60e5817"  # 0.2.0
 THIRD = "a10bec3a"  # 0.3.0
-KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11}  # The newest cluster version of each release.
+FOURTH = "b7734bbb"  # 0.4.0
+KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11, FOURTH: 11}  # The newest cluster version of each release.
 COMMITS = {FIRST: "a43422ed0744188861b107369ef8053dec3d7fd5", SECOND: "60e581707db670bd492aa4792feb5dd1357d32ba",
-           THIRD: "a10bec3a471e25bfc89b28781762ab1672188549"}
+           THIRD: "a10bec3a471e25bfc89b28781762ab1672188549", FOURTH: "b7734bbb55bea89d8877442ee414963b5d4c569a"}
 SOURCE = Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=*", "-C", str(SOURCE)]  # The clone may belong to another user.
 PROGRAMS = ("etcfsd", "etcfs")
