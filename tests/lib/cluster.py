@@ -4,7 +4,8 @@
     with Cluster(3) as cluster: ...
 
 Nodes are called n1, n2, ... A node is ready once its mount answers a linearizable read. If an exception leaves the
-block, the logs of all nodes are printed. Otherwise the daemons are asked to stop, and must stop cleanly.
+block, the logs of all nodes are printed. Otherwise the daemons are asked to stop, and must stop cleanly. A daemon
+that crashes fails the test in any case (lib/crashes.py).
 """
 
 import contextlib
@@ -22,6 +23,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from lib import crashes
 from lib.harness import BUILDDIR, Failure, children, errno_of, expect, of_threads, scaled, sh, until
 from lib.metrics import Metrics
 
@@ -101,6 +103,16 @@ class Node:
         return self.mount / name
 
     @property
+    def process(self):
+        return self._process
+
+    @process.setter
+    def process(self, process):
+        self._process = process
+        if process:
+            crashes.watch(process, self.name, self.log)
+
+    @property
     def peer_url(self):
         return f"{self.scheme}://{self.host}:{self.peer_port}"
 
@@ -127,7 +139,7 @@ class Node:
         expect(not self.is_running, f"{self.name} is already running")
         with open(self.log, "a", encoding="utf-8") as log:
             self.process = subprocess.Popen([*self.prefix, *self.command()], stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, start_new_session=True)
+                                            stderr=log, start_new_session=True, env=crashes.environment())
         return self
 
     @property
@@ -321,7 +333,10 @@ class Cluster:
     def _clean(self):
         for node in getattr(self, "nodes", []):
             node.clean()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        try:
+            crashes.expect_none()
+        finally:
+            shutil.rmtree(self.folder, ignore_errors=True)
 
     def __iter__(self):
         return iter(self.nodes)

@@ -26,7 +26,7 @@ import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import debian
+from lib import crashes, debian
 from lib.harness import BUILDDIR, IS_EMULATED, Failure, Skip, expect, need, need_mounts, scaled
 
 SKIPPED = 77  # automake reads this status as "skipped"
@@ -176,7 +176,10 @@ def _run_case(name, case, value, report):
     sys.stdout.write(f"     {name}\n")
     began = time.monotonic()
     with report.covering([name]):
-        case(value)
+        try:
+            case(value)
+        finally:
+            crashes.expect_none()
         report.passed(name, time.monotonic() - began)
 
 

@@ -5,6 +5,7 @@ EXTRA_DIST += \
 	tests/lib/certificates.py \
 	tests/lib/cluster.py \
 	tests/lib/counted.py \
+	tests/lib/crashes.py \
 	tests/lib/debian.py \
 	tests/lib/dirstream.py \
 	tests/lib/disk.py \

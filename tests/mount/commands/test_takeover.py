@@ -16,6 +16,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lib import crashes
 from lib.cluster import Cluster, expect_alike, is_mounted
 from lib.harness import BUILDDIR, IS_EMULATED, Failure, errno_of, expect, load, of_threads, save, scaled, until
 from lib.ledger import Ledger
@@ -358,6 +359,7 @@ def no_program_waits_longer_than_the_takeover_timeout(cluster):
         stub.chmod(0o755)
         n3.program.unlink()
         n3.program.symlink_to(stub)
+        crashes.excuse(n3.process)
         n3.signal(signal.SIGUSR2)
         expect(n3.process.wait(scaled(RESTART_SECONDS)) == status,
                f"the process ended with status {n3.process.returncode}, not {status}")
