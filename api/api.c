@@ -32,6 +32,7 @@ enum {
 	API_AROUND_BYTES_MAX = 512 << 10,    /* etcd's allowance for the rest of the message */
 	API_TXN_OPS_MAX = 128,               /* etcd's --max-txn-ops */
 	API_LEAVE_MS = 1000,                 /* for calls that have begun, at the end */
+	API_CONNECTING_MS = 3000,            /* as long as a member may be silent before it counts as down */
 	API_CLIENTS_PER_MONITOR = 8,         /* connections: the store's descriptors stay free if both ports are full */
 };
 
@@ -65,6 +66,7 @@ struct api {
 	uint64_t leave_ns; /* when api_leave() ran */
 	bool followed;
 	bool hang_up; /* all clients have their answers, and had time to disconnect */
+	bool is_drained;
 	sem_t left;
 };
 
@@ -148,10 +150,13 @@ static void api_close_listeners(struct api *api)
 		close_one(&api->http[api->http_count - 1]);
 }
 
-void api_close(struct api *api)
+void api_drain(struct api *api)
 {
-	coordinator_free(api->coordinator);
-	control_crl_free(api->service.crl);
+	if (api->is_drained)
+		return;
+	api->is_drained = true;
+	coordinator_stop(api->coordinator);
+	control_crl_stop(api->service.crl);
 	api_close_listeners(api);
 	for (enum api_port port = 0; port < api->set_count; port++)
 		connection_set_fini(api_connections(api, port));
@@ -160,7 +165,14 @@ void api_close(struct api *api)
 	if (api->service.gate != NULL)
 		gate_stop(api->service.gate);
 	clients_stop(api->service.clients);
-	reactor_settle(api->service.reactor); /* frees closed connections and their ticks */
+	aside_settle(api->service.aside); /* also frees closed connections and their ticks */
+}
+
+void api_close(struct api *api)
+{
+	api_drain(api);
+	coordinator_free(api->coordinator);
+	control_crl_free(api->service.crl);
 	clients_free(api->service.clients);
 	sampler_free(api->monitoring.sampler);
 	rosters_close(api->service.rosters);
@@ -320,6 +332,8 @@ void api_note_new_mount(struct api *api)
 
 enum err api_start(struct api *api)
 {
+	api->service.connecting_until_ns = clock_steady_ns() + API_CONNECTING_MS * CLOCK_NS_PER_MS;
+	api->monitoring.connecting_until_ns = api->service.connecting_until_ns;
 	enum err err = reactor_start(api->service.reactor);
 	if (err == ERR_OK)
 		err = control_crl_start(api->service.crl);

@@ -89,5 +89,9 @@ enum err api_start(struct api *api) MUST_USE;
  * runs. `followed`: another daemon replaces this one at once, so the files of Unix sockets stay, and clients that
  * cannot connect wait for the new daemon. */
 void api_stop(struct api *api, bool followed);
-/* Call it after replica_stop(), which answers the calls that wait. */
+/* Finishes the work that is left, such as the answers of the replica and the questions of other members. Call it after
+ * replica_stop(), and before anything is freed that has added a source of status or metrics to the replica: this work
+ * may still read them. */
+void api_drain(struct api *api);
+/* Calls api_drain() if necessary. */
 void api_close(struct api *api);

@@ -476,8 +476,11 @@ static void node_stop_others(struct node *node)
 		copy_stop(node->copy);
 	if (node->replica_started)
 		replica_stop(node->replica);
+	if (node->api != NULL)
+		api_drain(node->api);
 }
 
+/* The parts read each other's state through the status of the replica, so all of them must be idle by now. */
 static void node_close(struct node *node)
 {
 	if (node->fs != NULL)

@@ -34,12 +34,25 @@ struct aside *aside_new(struct reactor *reactor, size_t threads_max)
 	return aside;
 }
 
-void aside_free(struct aside *aside)
+static void aside_wait(struct aside *aside)
 {
 	pthread_mutex_lock(&aside->mutex);
 	while (aside->running != 0)
 		pthread_cond_wait(&aside->left, &aside->mutex);
 	pthread_mutex_unlock(&aside->mutex);
+}
+
+/* Work posts a task when it is done, and a task may begin more work. */
+void aside_settle(struct aside *aside)
+{
+	do
+		aside_wait(aside);
+	while (reactor_settle(aside->reactor));
+}
+
+void aside_free(struct aside *aside)
+{
+	aside_wait(aside);
 	pthread_cond_destroy(&aside->left);
 	pthread_mutex_destroy(&aside->mutex);
 	pthread_attr_destroy(&aside->detached);

@@ -158,13 +158,16 @@ enum err reactor_new(struct reactor **ret_reactor)
 	return ERR_OK;
 }
 
-void reactor_settle(struct reactor *reactor)
+bool reactor_settle(struct reactor *reactor)
 {
 	struct mailbox_letter *letters;
+	bool has_run = false;
 	while ((letters = mailbox_drain(reactor->posted, 0)) != NULL || reactor->deferred != NULL) {
 		reactor_run_letters(letters);
 		reactor_run_deferred(reactor);
+		has_run = true;
 	}
+	return has_run;
 }
 
 void reactor_free(struct reactor *reactor)

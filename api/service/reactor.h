@@ -29,8 +29,8 @@ struct reactor_task {
 };
 
 enum err reactor_new(struct reactor **ret_reactor) MUST_USE; /* ERR_LIMIT: no descriptors */
-/* Runs all posted tasks, and those that they post. Call it after the thread has ended. */
-void reactor_settle(struct reactor *reactor);
+/* Runs all posted tasks, and those that they post. Call it after the thread has ended. False: there was none. */
+bool reactor_settle(struct reactor *reactor);
 void reactor_free(struct reactor *reactor); /* after running all posted tasks */
 
 enum err reactor_start(struct reactor *reactor) MUST_USE; /* starts a thread with the api role */

@@ -52,10 +52,11 @@ struct service {
 	uint64_t read_timeout_ms, write_timeout_ms; /* of calls on the control socket */
 	uint64_t request_timeout_ms;                /* of etcd's clients: 5 s and two election timeouts */
 	uint64_t election_timeout_ms;
-	uint64_t watch_progress_ms; /* between progress notices of an idle watch */
-	size_t request_bytes_max;   /* of one message of etcd's clients */
-	size_t proposal_bytes_max;  /* of one that is written to the log; smaller */
-	size_t txn_ops_max;         /* of one level of a transaction, and of all transactions nested in it together */
+	uint64_t connecting_until_ns; /* steady clock: a new daemon has until then to reach the other members */
+	uint64_t watch_progress_ms;   /* between progress notices of an idle watch */
+	size_t request_bytes_max;     /* of one message of etcd's clients */
+	size_t proposal_bytes_max;    /* of one that is written to the log; smaller */
+	size_t txn_ops_max;           /* of one level of a transaction, and of all transactions nested in it together */
 	size_t value_bytes_max;
 	const char *spool;  /* a directory for temporary files as large as the store */
 	size_t *deliveries; /* backups under way */

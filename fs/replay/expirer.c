@@ -85,8 +85,15 @@ bool expirer_lookup(struct expirer *expirer, fuse_req_t req)
 		return false;
 	pthread_mutex_lock(&expirer->mutex);
 	const struct cached_name name = expirer->name;
-	expirer->step = EXPIRER_REACHED;
+	if (name.node != 0)
+		expirer->step = EXPIRER_REACHED;
 	pthread_mutex_unlock(&expirer->mutex);
+	/* A stop has abandoned the call, but the helper is not dead yet. With any other error, the kernel would drop the
+	 * name, and the mounts below it (Linux: fuse_dentry_revalidate()). */
+	if (name.node == 0) {
+		fuse_reply_err(req, ENOMEM);
+		return true;
+	}
 	struct node_table *nodes = expirer->options.nodes;
 	struct node *node = node_find(nodes, name.node);
 	if (node == NULL) {

@@ -60,7 +60,8 @@ check-sanitize: sanitize-build
 
 # A few minutes: the parsers, and both programs in everyday use. It builds only what these tests need.
 SANITIZE_SHORT_TESTS = tests/posix/test_posix.py tests/conformance/test_hostile.py tests/sync/test_users.py \
-	tests/sync/test_files.py tests/mount/commands/test_restore.py tests/mount/failures/test_crash.py $(FUZZ_TARGETS)
+	tests/sync/test_files.py tests/mount/commands/test_restore.py tests/mount/failures/test_crash.py \
+	tests/mount/failures/test_stops_random.py $(FUZZ_TARGETS)
 check-sanitize-short: sanitize-build
 	+$(CHECK_SANITIZED) TESTS='$(SANITIZE_SHORT_TESTS)' check_LIBRARIES= \
 		check_PROGRAMS='$(FUZZ_TARGETS) tests/support/watch'
