@@ -393,6 +393,18 @@ static bool file_is_closed_for_good(fuse_req_t req, const struct handle *handle)
 	return answer == PROCESS_LACKS_FILE;
 }
 
+/* Each child that inherits the file closes it when it exits. That must not save a file that its parent has emptied. */
+static bool file_close_saves(fuse_req_t req, const struct handle *handle)
+{
+	if (!handle->writable)
+		return false;
+	const struct stage_look look = stage_look(handle->stage);
+	if (look.awaits_content)
+		return file_is_closed_for_good(req, handle) &&
+		       process_is_opener(fuse_req_ctx(req)->pid, stage_writer(handle->stage));
+	return look.is_dirty && (look.has_writes || file_is_closed_for_good(req, handle));
+}
+
 void op_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct handle *handle = handle_of(fs_of(req), info);
@@ -403,10 +415,7 @@ void op_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	stage_revive_if_linked(handle->stage);
 	if (op_lock_flush(req, info))
 		return;
-	bool saves = handle->writable && stage_look(handle->stage).is_dirty;
-	if (saves && !stage_look(handle->stage).has_writes)
-		saves = file_is_closed_for_good(req, handle);
-	if (saves)
+	if (file_close_saves(req, handle))
 		file_save(req, id, handle,
 		          process_is_opener(fuse_req_ctx(req)->pid, handle->opener) ? stage_commit_closing
 		                                                                    : stage_commit);

@@ -196,7 +196,7 @@ static enum verdict ttl_look(struct call *call, struct kv_view *view)
 
 static const struct call_kind ttl_look_kind = {.need = CALL_READS,
                                                .size = sizeof(struct xattr_call),
-                                               .commits_first = commit_first_node,
+                                               .commits_first = commit_first_node_to_read,
                                                .look = ttl_look,
                                                .finish = reply_found_xattr};
 

@@ -48,13 +48,13 @@ static enum verdict listxattr_look(struct call *call, struct kv_view *view)
 static const struct call_kind getxattr_kind = {.need = CALL_READS,
                                                .is_leased = true,
                                                .size = sizeof(struct xattr_call),
-                                               .commits_first = commit_first_node,
+                                               .commits_first = commit_first_node_to_read,
                                                .look = getxattr_look,
                                                .finish = reply_found_xattr};
 static const struct call_kind listxattr_kind = {.need = CALL_READS,
                                                 .is_leased = true,
                                                 .size = sizeof(struct xattr_call),
-                                                .commits_first = commit_first_node,
+                                                .commits_first = commit_first_node_to_read,
                                                 .look = listxattr_look,
                                                 .finish = reply_found_xattr};
 

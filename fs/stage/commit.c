@@ -433,7 +433,7 @@ void stage_commit_last(struct stage *stage)
 static bool stage_commit_and(struct stage *stage, struct call *call, enum commit_after after)
 {
 	pthread_mutex_lock(&stage->mutex);
-	bool starts = stage->state == STAGE_DIRTY && (call || !stage->unsaved.reported);
+	bool starts = call ? stage->state == STAGE_DIRTY : stage_is_due_locked(stage);
 	bool waits = starts || stage->state == STAGE_COMMITTING;
 	if (starts)
 		stage_begin_commit(stage, after);

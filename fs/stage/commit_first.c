@@ -70,6 +70,12 @@ bool commit_first_node(struct call *call)
 	return true;
 }
 
+bool commit_first_node_to_read(struct call *call)
+{
+	struct stage *stage = node_get_stage(call->fs->nodes, call->nodes[0]);
+	return stage && !stage_look(stage).awaits_content && commit_first_node(call);
+}
+
 bool commit_first_names(struct call *call)
 {
 	struct node *new_parent = call->nodes[1] ? call->nodes[1] : call->nodes[0];

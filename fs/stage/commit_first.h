@@ -10,6 +10,8 @@ struct stage;
 
 /* For the `commits_first` of a call: commits its first node, its names, or both. */
 bool commit_first_node(struct call *call);
+/* The same for a call that only reads attributes, as `ls -l` does. It leaves a file that awaits its content unsaved. */
+bool commit_first_node_to_read(struct call *call);
 bool commit_first_names(struct call *call);
 bool commit_first_node_and_names(struct call *call);
 /* For a file whose name is removed: it need not be saved if there is no space for it. */

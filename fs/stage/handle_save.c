@@ -50,7 +50,7 @@ static bool listing_load(struct listing *listing, struct cursor *cursor)
 	return !cursor->bad;
 }
 
-/* See authors.h, and `replacing` in stage.h. Older daemons know fewer of these bits, and ignore the others. */
+/* See authors.h, and `replacing` and `emptier` in stage.h. Older daemons ignore the bits that they do not know. */
 enum {
 	HANDLE_WRITABLE = 1,
 	HANDLE_NO_SPACE = 2,
@@ -58,6 +58,7 @@ enum {
 	HANDLE_LOST = 8,
 	HANDLE_WROTE = 16,
 	HANDLE_REPLACING = 32,
+	HANDLE_EMPTIER = 64,
 };
 
 static uint8_t handle_writing(const struct handle *handle)
@@ -67,7 +68,9 @@ static uint8_t handle_writing(const struct handle *handle)
 	struct author author = authors_get(&handle->stage->authors, handle->number);
 	return HANDLE_WRITABLE | (author.refused == VERDICT_NO_SPACE ? HANDLE_NO_SPACE : 0) |
 	       (author.refused == VERDICT_TOO_LARGE ? HANDLE_TOO_LARGE : 0) | (author.lost ? HANDLE_LOST : 0) |
-	       (author.writes ? HANDLE_WROTE : 0) | (handle->stage->replacing == handle->number ? HANDLE_REPLACING : 0);
+	       (author.writes ? HANDLE_WROTE : 0) |
+	       (handle->stage->replacing == handle->number ? HANDLE_REPLACING : 0) |
+	       (handle->stage->unsaved.emptier == handle->number ? HANDLE_EMPTIER : 0);
 }
 
 static void handle_load_author(struct handle *handle, uint8_t writing)
@@ -80,7 +83,9 @@ static void handle_load_author(struct handle *handle, uint8_t writing)
 		author.refused = VERDICT_TOO_LARGE;
 	if (writing & HANDLE_REPLACING)
 		handle->stage->replacing = handle->number;
-	if (writing & ~(HANDLE_WRITABLE | HANDLE_REPLACING))
+	if (writing & HANDLE_EMPTIER)
+		handle->stage->unsaved.emptier = handle->number;
+	if (writing & ~(HANDLE_WRITABLE | HANDLE_REPLACING | HANDLE_EMPTIER))
 		authors_set(&handle->stage->authors, author);
 }
 

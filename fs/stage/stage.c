@@ -73,6 +73,8 @@ void stage_move(struct stage *stage, enum stage_state to)
 	check(stage_may_move(stage->state, to));
 	stage->state = to;
 	stage->created_excl = stage->created_excl && to <= STAGE_DIRTY;
+	if (to == STAGE_COMMITTING)
+		stage->unsaved.emptier = 0;
 	if (to >= STAGE_DIRTY)
 		paged_end(&stage->paged);
 	if (to == STAGE_EMPTY) {
@@ -124,7 +126,12 @@ void stage_close(struct stage *stage, uint64_t handle)
 		stage_move(stage, STAGE_EMPTY);
 	if (last)
 		stage->failure = 0;
+	bool has_emptied = stage->unsaved.emptier == handle;
+	if (has_emptied)
+		stage->unsaved.emptier = 0;
 	pthread_mutex_unlock(&stage->mutex);
+	if (has_emptied)
+		dirty_list_add(stage->fs->dirty_list, stage);
 	if (forgets)
 		stage_forget_creation(stage);
 	if (drops && !last)
@@ -461,6 +468,8 @@ enum stage_answer stage_resize(struct stage *stage, size_t size, struct call *ca
 			stage->unsaved.refused = VERDICT_GO;
 			authors_forget(&stage->authors, stage_author(call));
 		}
+		if (size == 0 && !stage->unsaved.created && stage_author(call) != 0)
+			stage->unsaved.emptier = stage_author(call);
 		stage->writer = call ? call->thread : 0;
 		authors_write(&stage->authors, stage_author(call));
 		stage_touch(stage, call, fence);
@@ -602,6 +611,22 @@ bool stage_stat(struct stage *stage, struct stat *stat)
 	return shows;
 }
 
+static bool stage_awaits_content(const struct stage *stage)
+{
+	return stage->state == STAGE_DIRTY && stage->unsaved.emptier != 0 && stage->copy.size == 0;
+}
+
+bool stage_is_due_locked(const struct stage *stage)
+{
+	return stage->state == STAGE_DIRTY && !stage->unsaved.reported && !stage_awaits_content(stage);
+}
+
+int32_t stage_writer(struct stage *stage)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
+	return stage->writer;
+}
+
 struct stage_look stage_look(struct stage *stage)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
@@ -610,7 +635,8 @@ struct stage_look stage_look(struct stage *stage)
 	return (struct stage_look){.is_empty = stage->state == STAGE_EMPTY,
 	                           .is_dirty = is_dirty || commits,
 	                           .is_ahead = is_dirty || commits || is_orphan,
-	                           .wants_commit = commits || (is_dirty && !stage->unsaved.reported),
+	                           .wants_commit = commits || stage_is_due_locked(stage),
+	                           .awaits_content = stage_awaits_content(stage),
 	                           .has_writes = commits || (is_dirty && stage->unsaved.wrote),
 	                           .is_cut_off = !is_orphan && stage->unsaved.cut_off,
 	                           .is_orphan = is_orphan,

@@ -44,7 +44,7 @@ enum stage_state { STAGE_EMPTY, STAGE_LOADED, STAGE_DIRTY, STAGE_COMMITTING, STA
 
 enum {
 	STAGE_IDLE_MS = 1000, /* after the last write, the background thread commits the content */
-	/* The same for a file that was only created or emptied. Most likely a program is about to write it. */
+	/* The same for a file that was only created or resized. Most likely a program is about to write it. */
 	STAGE_IDLE_UNWRITTEN_MS = 5000,
 	/* Contents from this size on take several READs of the kernel, so they stay in memory while they are read. */
 	STAGE_KEEP_BYTES_MIN = 131072,
@@ -59,9 +59,12 @@ enum { STAGE_SET_ACL = 1 << 30 }; /* next to the bits of fuse_lowlevel.h */
  * `reported`, and while one commit is in doubt, the next one can fail for another reason.
  */
 struct unsaved {
-	bool created;  /* the object is not in the store yet */
-	bool wrote;    /* not only created or truncated: FLUSH commits it */
-	int attr_set;  /* FUSE_SET_ATTR_… that this mount changed, except the size; and STAGE_SET_ACL */
+	bool created; /* the object is not in the store yet */
+	bool wrote;   /* not only created or truncated: FLUSH commits it */
+	int attr_set; /* FUSE_SET_ATTR_… that this mount changed, except the size; and STAGE_SET_ACL */
+	/* The open file through which an existing file was emptied; 0: none, or it is closed, or a commit was tried
+	 * since. See stage_look.awaits_content. */
+	uint64_t emptier;
 	int64_t fence; /* the lease of the lock under which the file was written here; 0: none */
 	/* The user who changed the file last, without groups. Unknown (CALLER_ETCFS): only pages of mappings were
 	 * written, or another daemon staged the content. */
@@ -223,14 +226,21 @@ bool stage_attr(struct stage *stage, struct attr *attr, struct arena *arena);
 struct stage_look {
 	bool is_empty, is_dirty;
 	bool is_ahead; /* readers here do not see the committed content: the file is being written here, or is gone */
-	bool wants_commit; /* a commit is running; or no caller knows yet that the dirty content is not saved */
-	bool has_writes;   /* the file was not only created or emptied */
-	bool is_cut_off;   /* an orphan needs no quorum */
+	bool wants_commit; /* a commit is running; or the dirty content is to be saved without a request */
+	/* An existing file was emptied through a file that is still open, and not written since. `./generate > FILE` may
+	 * take any time to print its first byte, so neither the timer, nor a stop, nor a child's close saves it. */
+	bool awaits_content;
+	bool has_writes; /* the file was not only created or emptied */
+	bool is_cut_off; /* an orphan needs no quorum */
 	bool is_orphan;
 	bool is_lost; /* an orphan whose content is not in memory, because no program had it open */
 	bool is_open, is_mapped, had_ranges;
 };
 struct stage_look stage_look(struct stage *stage);
+/* With the mutex held: the content is dirty, and is to be saved even if no caller asks for that. */
+bool stage_is_due_locked(const struct stage *stage);
+/* The thread that wrote, created or emptied the file last; 0: unknown. */
+int32_t stage_writer(struct stage *stage);
 /* The errno for a program that saves its open file. `error`: of the commit that it waited for. 0: returns the errno of
  * an earlier commit that failed for good, once, if the program does not know it yet. */
 int stage_result(struct stage *stage, uint64_t handle, int error);
