@@ -123,7 +123,8 @@ libfs_op_a_SOURCES = \
 	fs/op/op_xattr.c \
 	fs/op/pages.c fs/op/pages.h \
 	fs/op/process.c fs/op/process.h \
-	fs/op/space.c fs/op/space.h
+	fs/op/space.c fs/op/space.h \
+	fs/op/temporary.c fs/op/temporary.h
 FS_OP_LIBS = libfs-op.a $(FS_VIRTUAL_LIBS)
 
 libfs_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)

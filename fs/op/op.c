@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/file.h>
 
+#include "fs/op/temporary.h"
 #include "store/object/acl.h"
 #include "store/object/xattr.h"
 
@@ -114,7 +115,7 @@ static bool name_is_handled(fuse_req_t req, const struct name *at)
 static void answer_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
 {
 	AUTO_NAME struct name at = name_begin(req, parent, name);
-	if (!name_is_handled(req, &at))
+	if (!name_is_handled(req, &at) && !temporary_refuse(req, at.parent, at.name, 0))
 		op_mknod(req, at.parent, at.name, mode, rdev);
 }
 
@@ -128,21 +129,22 @@ static void answer_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mo
 static void answer_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const char *name)
 {
 	AUTO_NAME struct name at = name_begin(req, parent, name);
-	if (!name_is_handled(req, &at))
+	if (!name_is_handled(req, &at) && !temporary_refuse(req, at.parent, at.name, 0))
 		op_symlink(req, target, at.parent, at.name);
 }
 
 static void answer_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t new_parent, const char *new_name)
 {
 	AUTO_NAME struct name at = name_begin(req, new_parent, new_name);
-	if (!op_virtual_refuse(req, id) && !name_is_handled(req, &at))
+	if (!op_virtual_refuse(req, id) && !name_is_handled(req, &at) && !temporary_refuse(req, at.parent, at.name, 0))
 		op_link(req, id, at.parent, at.name);
 }
 
 static void answer_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *info)
 {
 	AUTO_NAME struct name at = name_begin(req, parent, name);
-	if (!op_virtual_refuse(req, at.parent) && !replay_create(replay_of(req), req, at.parent, at.name, info))
+	if (!op_virtual_refuse(req, at.parent) && !replay_create(replay_of(req), req, at.parent, at.name, info) &&
+	    !temporary_refuse(req, at.parent, at.name, info->flags))
 		op_create(req, at.parent, at.name, mode, info);
 }
 
@@ -172,7 +174,8 @@ static void answer_rename(fuse_req_t req, fuse_ino_t parent, const char *name, f
 	AUTO_NAME struct name from = name_begin(req, parent, name);
 	AUTO_NAME struct name to = name_begin(req, new_parent, new_name);
 	if (!op_virtual_refuse_name(req, from.parent, from.name) && !op_virtual_refuse(req, to.parent) &&
-	    !replay_remove(replay_of(req), req, from.parent, from.name))
+	    !replay_remove(replay_of(req), req, from.parent, from.name) &&
+	    !temporary_refuse(req, to.parent, to.name, 0))
 		op_rename(req, from.parent, from.name, to.parent, to.name, flags);
 }
 

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/op/temporary.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <string.h>
+
+#include "base/filename.h"
+#include "base/log.h"
+#include "store/object/top.h"
+
+/* Swap files, locks, backups and unsaved changes of vim, emacs, nano, JetBrains' editors, patch and rsync. vim creates
+ * 4913 to test whether it can create files. */
+static const char *const temporary_names[] = {".*",     "#*#",   "*~",          "*.bak", "*.orig",
+                                              "*.save", "*.tmp", "*___jb_*___", "4913"};
+
+/* The names from mkstemp(3), which sed -i and perl -i use, can look like any other. But cp and tar, which also pass
+ * O_EXCL, open their files only for writing. */
+static bool temporary_is(const char *segment, int flags)
+{
+	bool is = (flags & (O_ACCMODE | O_EXCL)) == (O_RDWR | O_EXCL);
+	for (size_t i = 0; i < sizeof temporary_names / sizeof *temporary_names && !is; i++)
+		is = fnmatch(temporary_names[i], segment, 0) == 0;
+	return is;
+}
+
+static bool directory_is_of_kubernetes(struct fs *fs, fuse_ino_t id, struct arena *arena)
+{
+	struct bytes key = BYTES_NONE;
+	struct node *node = node_find(fs->nodes, id);
+	bool has_key = node && node_key(fs->nodes, node, arena, &key, NULL) == ERR_OK && key.size > 1;
+	node_unpin(fs->nodes, node);
+	const uint8_t *slash = has_key ? memchr(key.data + 1, '/', key.size - 1) : NULL;
+	return slash && top_is_of_kubernetes(bytes_of(key.data, (size_t)(slash - key.data) + 1));
+}
+
+bool temporary_refuse(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct filename_meaning meaning = filename_parse(name, &arena);
+	if ((meaning.kind != FILENAME_ORDINARY && meaning.kind != FILENAME_SHADOWED) ||
+	    !temporary_is(arena_dup_string(&arena, meaning.segment), flags) ||
+	    !directory_is_of_kubernetes(fs_of(req), parent, &arena))
+		return false;
+	log_info("temporary_file_refused",
+	         "name=%s reason=\"Kubernetes would fail to list a directory that contains it\" remedy=\"write the "
+	         "object in place, or use 'etcfs put'\"",
+	         name);
+	fuse_reply_err(req, EACCES);
+	return true;
+}
