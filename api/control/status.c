@@ -256,6 +256,14 @@ static enum err status_check_finding(struct rpc_call *call, const char *name)
 	    "--exclude: unknown finding '%.64s'; pass one name per --exclude, as shown by 'etcfs health'", name);
 }
 
+static bool status_is_connecting(const struct service *service, const struct replica_status *status)
+{
+	bool is_connected = status->has_quorum;
+	for (size_t at = 0; at < status->member_count; at++)
+		is_connected = is_connected && status->members[at].reachable;
+	return !is_connected && clock_steady_ns() < service->connecting_until_ns;
+}
+
 void control_status(struct rpc_call *call)
 {
 	const Etcfs__Control__StatusRequest *request = (const Etcfs__Control__StatusRequest *)call->request;
@@ -278,6 +286,7 @@ void control_status(struct rpc_call *call)
 	    .trouble = shape_string(status.trouble != NULL ? status.trouble->reason : "", arena),
 	    .remedy = shape_string(status.trouble != NULL ? status.trouble->remedy : "", arena),
 	    .has_quorum = status.has_quorum,
+	    .connecting = status_is_connecting(call->service, &status),
 	    .kept_mount = !call->service->has_new_mount,
 	    .mount = shape_string(call->service->mount_point, arena),
 	    .mount_key = shape_string(call->service->mount_key, arena),

@@ -138,19 +138,22 @@ static void health_is_ready(void *argument, enum err err)
 }
 
 /* `then` runs with the result in exchange->err, and releases a reference. */
-static void health_wait(struct exchange *exchange, void (*then)(struct reactor_task *))
+static void health_wait_until(struct exchange *exchange, uint64_t until_ns, void (*then)(struct reactor_task *))
 {
-	const struct service *service = exchange->service;
 	bool pending = false;
 	exchange->task.run = then;
 	exchange_ref(exchange);
 	/* From here on the completion may write to the exchange: touch nothing unless it will not run. */
-	enum err err = replica_barrier(service->replica, clock_steady_ns() + service->read_timeout_ms * CLOCK_NS_PER_MS,
-	                               health_is_ready, exchange, &pending);
+	enum err err = replica_barrier(exchange->service->replica, until_ns, health_is_ready, exchange, &pending);
 	if (err == ERR_OK && pending)
 		return;
 	exchange->err = err;
 	then(&exchange->task);
+}
+
+static void health_wait(struct exchange *exchange, void (*then)(struct reactor_task *))
+{
+	health_wait_until(exchange, clock_steady_ns() + exchange->service->read_timeout_ms * CLOCK_NS_PER_MS, then);
 }
 
 /* ---- /livez, /readyz ---- */
@@ -273,7 +276,7 @@ static void health_etcd_run(struct reactor_task *task)
 	exchange_unref(exchange);
 }
 
-void health_run_etcd(struct exchange *exchange)
+static void health_judge_etcd(struct exchange *exchange)
 {
 	const struct health health = health_look(exchange);
 	bool local = health_asks(exchange, "serializable", "true");
@@ -287,4 +290,23 @@ void health_run_etcd(struct exchange *exchange)
 		health_answer_etcd(exchange, health_of_read(exchange, health_serializable_read(&health)));
 	else
 		health_wait(exchange, health_etcd_run);
+}
+
+static void health_etcd_connected(struct reactor_task *task)
+{
+	struct exchange *exchange = (struct exchange *)task;
+	exchange->err = ERR_OK;
+	if (exchange->link != NULL)
+		health_judge_etcd(exchange);
+	exchange_unref(exchange);
+}
+
+/* A daemon that was just reloaded knows no leader yet. */
+void health_run_etcd(struct exchange *exchange)
+{
+	uint64_t until_ns = exchange->service->connecting_until_ns;
+	if (clock_steady_ns() < until_ns && !health_asks(exchange, "serializable", "true"))
+		health_wait_until(exchange, until_ns, health_etcd_connected);
+	else
+		health_judge_etcd(exchange);
 }

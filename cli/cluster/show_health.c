@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cluster/show_health.h"
 
+#include <poll.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "cli/cluster/show_observers.h"
 #include "cli/common/client.h"
 #include "cli/common/table.h"
 
-enum { HEALTH_ALIKE_MAX = 5 }; /* findings with one name that are shown */
+enum {
+	HEALTH_ALIKE_MAX = 5,  /* findings with one name that are shown */
+	HEALTH_WAIT_MS = 4000, /* for a daemon that is connecting; one that keeps crashing would always be */
+	HEALTH_AGAIN_MS = 50,
+};
 
 static enum cli_exit health_exit(const char *level)
 {
@@ -94,15 +100,44 @@ static void health_exclude(Etcfs__Control__Health *health, const char *const *na
 	health->verdict = count != 0 ? health->findings[0]->level : (char *)"OK";
 }
 
+enum cli_exit health_await_connection(const struct invocation *invocation, struct arena *arena,
+                                      const Etcfs__Control__StatusResponse **response)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	uint64_t until_ms = clock_steady_ms() + HEALTH_WAIT_MS;
+	enum cli_exit status = EXIT_OK;
+	while (status == EXIT_OK && (*response)->connecting && clock_steady_ms() < until_ms) {
+		poll(NULL, 0, HEALTH_AGAIN_MS);
+		status = client_ask(invocation, "status", &request.base, arena, response);
+	}
+	return status;
+}
+
+/* Only the daemon knows which findings exist, and it refuses a request that names another one. That must not fail the
+ * check: the machines of a fleet share their monitoring, but not always their version. */
+static enum cli_exit health_ask_status(const struct invocation *invocation, struct arena *arena,
+                                       const Etcfs__Control__StatusResponse **ret_response)
+{
+	Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	request.findings = (char **)invocation->except;
+	while (invocation->except[request.n_findings] != NULL)
+		request.n_findings++;
+	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, ret_response);
+	if (status != EXIT_USAGE || request.n_findings == 0)
+		return status;
+	const struct problem refusal = *invocation->problem;
+	request.n_findings = 0;
+	status = client_ask(invocation, "status", &request.base, arena, ret_response);
+	return status == EXIT_OK ? command_fail(EXIT_OK, "warning: %s", refusal.text) : status;
+}
+
 static enum cli_exit health_ask(const struct invocation *invocation, struct arena *arena,
                                 Etcfs__Control__Health *ret_health)
 {
-	Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *response;
-	request.findings = (char **)invocation->except; /* only the daemon knows which names exist */
-	while (invocation->except[request.n_findings] != NULL)
-		request.n_findings++;
-	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &response);
+	enum cli_exit status = health_ask_status(invocation, arena, &response);
+	if (status == EXIT_OK)
+		status = health_await_connection(invocation, arena, &response);
 	if (status != EXIT_OK)
 		return status;
 	if (response->health == NULL)

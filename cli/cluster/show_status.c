@@ -287,6 +287,8 @@ enum cli_exit command_status(const struct invocation *invocation, struct arena *
 	if (invocation->observers)
 		return observers_print_each(invocation, arena);
 	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &response);
+	if (status == EXIT_OK && response->kept_mount && !response->has_quorum) /* a reload is no outage */
+		status = health_await_connection(invocation, arena, &response);
 	if (status != EXIT_OK)
 		return status;
 	if (invocation->json)

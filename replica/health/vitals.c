@@ -205,6 +205,14 @@ static ProtobufCBinaryData vitals_pack_revocations(const struct tls_revocations 
 	return proto_data(revocations_encode(revocations, arena_take(arena, REVOCATIONS_BYTES_MAX)));
 }
 
+/* After a reload, the first status can go out before the leader is heard. The others must not take that for a fault. */
+static enum health vitals_told_health(struct replica *replica)
+{
+	enum health health = replica->operations->health(replica);
+	bool is_new = clock_steady_ns() < replica->opened_ns + REPORT_FRESH_MS * CLOCK_NS_PER_MS;
+	return health == HEALTH_NO_LEADER && is_new ? HEALTH_STARTING : health;
+}
+
 Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 {
 	pthread_mutex_lock(&replica->reporting->vitals.mutex);
@@ -213,7 +221,7 @@ Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 	Peer__Vitals *message = arena_take(arena, sizeof *message);
 	*message = (Peer__Vitals){.base = PROTO_BASE(peer__vitals),
 	                          .time_ns = clock_wall_ns(),
-	                          .health = replica->operations->health(replica),
+	                          .health = vitals_told_health(replica),
 	                          .certificate_serial = arena_format(arena, "%s", told.certificate.serial),
 	                          .certificate_ca = arena_format(arena, "%s", told.certificate.ca),
 	                          .revocations = vitals_pack_revocations(&told.revocations, arena),

@@ -38,11 +38,14 @@ MOUNT_TESTS = \
 	tests/mount/failures/test_recovery.py \
 	tests/mount/failures/test_reloads.py \
 	tests/mount/failures/test_stall.py \
+	tests/mount/failures/test_stops.py \
 	tests/mount/files/test_burst.py \
 	tests/mount/files/test_compaction.py \
+	tests/mount/files/test_emptied.py \
 	tests/mount/files/test_ephemeral.py \
 	tests/mount/files/test_hidden_names.py \
 	tests/mount/files/test_history.py \
+	tests/mount/files/test_kubernetes.py \
 	tests/mount/files/test_large_files.py \
 	tests/mount/files/test_links.py \
 	tests/mount/files/test_lists.py \
@@ -66,6 +69,7 @@ MOUNT_TESTS = \
 	tests/mount/health/test_environment.py \
 	tests/mount/health/test_health_command.py \
 	tests/mount/health/test_machine_findings.py \
+	tests/mount/health/test_reloaded.py \
 	tests/mount/members/test_join.py \
 	tests/mount/members/test_learners.py \
 	tests/mount/members/test_member_calls.py \
@@ -95,6 +99,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_far_reads.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
+	tests/mount/failures/test_stops_random.py \
 	tests/mount/files/test_long_history.py \
 	tests/mount/files/test_many_names.py \
 	tests/mount/files/test_paged_reads.py \
@@ -115,6 +120,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_pause_long.py \
 	tests/mount/failures/test_reads_long.py \
 	tests/mount/failures/test_snapshot_faults.py \
+	tests/mount/failures/test_stops_long.py \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
 	tests/mount/observers/test_census_long.py \
@@ -153,7 +159,8 @@ EXTRA_DIST += \
 	tests/mount/events/watchers/watchdog_watch.py \
 	tests/mount/failures/networked.py \
 	tests/mount/failures/pause.py \
-	tests/mount/failures/register.py
+	tests/mount/failures/register.py \
+	tests/mount/failures/stops.py
 LONG_TESTS += $(MOUNT_TESTS_LONG)
 EXHAUSTIVE_TESTS += $(MOUNT_TESTS_EXHAUSTIVE)
 EXTRA_DIST += $(MOUNT_TESTS_EXHAUSTIVE)

@@ -37,6 +37,15 @@ def a_sound_cluster_is_ok_once_it_has_a_backup(cluster):
     expect(said.startswith("OK       3 of 3 voters answer\n") and "backup   last made at 2" in said, said)
 
 
+@after(a_sound_cluster_is_ok_once_it_has_a_backup)
+def an_unknown_excluded_name_is_a_warning(cluster):
+    errors = cluster.folder / "errors"
+    for name, hint in (("no_bakup", "did you mean no_backup?"), ("no_backup,slow_disk", "one name per --exclude")):
+        said = sh(f"{BUILDDIR}/etcfs health --data-dir {cluster[1].data} {' '.join(QUIET)} --exclude {name} 2>{errors}")
+        expect(said.startswith("OK ") and "warning" not in said, said)
+        expect("warning: " in (said := errors.read_text()) and hint in " ".join(said.split()), said)
+
+
 def it_exits_with_3_if_it_cannot_tell(cluster):
     said = sh(f"{BUILDDIR}/etcfs health --data-dir {cluster.folder}/none 2>/dev/null", status=3)
     expect(said.startswith("UNKNOWN  ") and "none" in said, f"standard output has the reason: {said}")
@@ -44,9 +53,6 @@ def it_exits_with_3_if_it_cannot_tell(cluster):
     expect('"verdict": "UNKNOWN"' in said, said)
     for words in (["--exclud", "lag"], ["lag"], ["--exclude"], ["--timeout", "soon"]):
         cluster[1].etcfs("health", *words, status=3)
-    for name, hint in (("no_bakup", "did you mean no_backup?"), ("no_backup,slow_disk", "one name per --exclude")):
-        said = cluster[1].etcfs("health", "--exclude", "lag", "--exclude", name, status=3)
-        expect(said.startswith("UNKNOWN  ") and hint in " ".join(said.split()), said)
     sh(f"{BUILDDIR}/etcfs health --data-dir {cluster[1].data} >/dev/full", status=3)
     cluster[3].signal(signal.SIGSTOP)
     try:
@@ -91,5 +97,5 @@ def the_first_node_of_a_new_cluster_gives_remedies_that_exist(_):
 
 if __name__ == "__main__":
     run(SteadyCluster(3), the_manual_explains_each_finding, a_sound_cluster_is_ok_once_it_has_a_backup,
-        it_exits_with_3_if_it_cannot_tell, status_fits_a_terminal_and_stays_the_same_in_a_pipe,
-        the_first_node_of_a_new_cluster_gives_remedies_that_exist)
+        an_unknown_excluded_name_is_a_warning, it_exits_with_3_if_it_cannot_tell,
+        status_fits_a_terminal_and_stays_the_same_in_a_pipe, the_first_node_of_a_new_cluster_gives_remedies_that_exist)
