@@ -1,6 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""The tutorial (tutorial.py), and the recipes for nginx, sudo, OpenSSH and cron (recipes.py), on small machines."""
+"""The tutorial and the README (tutorial.py), and the recipes for nginx, sudo, OpenSSH and cron (recipes.py), on small
+machines."""
 
 import itertools
 
@@ -8,11 +9,12 @@ import recipes
 from lib.runner import after, run
 from machines import Site
 from manual import expect_all_run
-from tutorial import the_tutorial_works_as_written
+from tutorial import the_readme_works_as_written, the_tutorial_works_as_written
 
 # The part of Debian's files that the recipes rely on.
 FILES = {
-    "etc/nginx/nginx.conf": "pid /run/nginx.pid;\nevents {}\nhttp { include /etc/nginx/conf.d/*.conf; }\n",
+    "etc/nginx/nginx.conf": "worker_processes auto;\npid /run/nginx.pid;\nevents {}\n"
+                            "http { include /etc/nginx/conf.d/*.conf; }\n",
     "etc/nginx/conf.d/none.conf": "",
     "opt/units/nginx.service": "ExecStart=/usr/sbin/nginx -g 'daemon off;'\nExecReload=/bin/kill -HUP $MAINPID\n",
     "etc/ssh/sshd_config": "Include /etc/ssh/sshd_config.d/*.conf\n",
@@ -36,15 +38,19 @@ def two_machines_have_the_programs(site):
 
 
 def the_tutorial_works(site):
-    """Afterwards /etc/nginx is local again, as the recipes expect."""
     for machine in (site[1], site[2]):
         machine.run("systemctl start nginx")
         recipes.wait_for(machine, "test -s /run/nginx.pid && echo started", "started")
     the_tutorial_works_as_written(site)
+
+
+def the_readme_works(site):
+    """Afterwards /etc/nginx is local again, as the recipes expect."""
+    the_readme_works_as_written(site)
     site[1].run("rm -r /etc.d/nginx")
 
 
-CASES = (two_machines_have_the_programs, the_tutorial_works, *recipes.CASES)
+CASES = (two_machines_have_the_programs, the_tutorial_works, the_readme_works, *recipes.CASES)
 for earlier, case in itertools.pairwise(CASES):
     after(earlier)(case)
 
@@ -59,4 +65,5 @@ def every_block_was_run(_):
 
 if __name__ == "__main__":
     run(Site(), *CASES, every_block_was_run,
-        needs=["ip", "unshare", "nsenter", "setpriv", "curl", "nginx", "sshd", "ssh", "visudo", "/usr/bin/python3"])
+        needs=["ip", "unshare", "nsenter", "setpriv", "curl", "nginx", "sshd", "ssh", "visudo", "inotifywait",
+               "/usr/bin/python3"])

@@ -20,7 +20,7 @@ from recipes import SECONDS, SOFTWARE, block, wait_for
 from test_packages_long import (PATIENCE, SUITES, Packages, files, repack, two_commands_make_three_machines_a_cluster,
                                 wait_healthy)
 
-PAGE, README, INSTALL = Page("docs/sync.md"), Page("README.md"), Page("docs/install.md")
+PAGE, INSTALL = Page("docs/sync.md"), Page("docs/install.md")
 # Each of these packages adds a user with the next free id, some from the lowest on and some from the highest.
 OWN_PACKAGES = {"n1": ["uuid-runtime"], "n2": ["dnsmasq-base", "memcached", "uuid-runtime"], "n3": ["dnsmasq-base"]}
 COPY = "cp /etc/hosts /root/new && echo {line} >>/root/new && "
@@ -151,7 +151,7 @@ def three_different_machines_are_a_cluster(site):
 def the_first_machine_sends_and_the_others_ask(site):
     site[1].run(f"{server('first')} >{SITE} && systemctl reload nginx")
     site[2].run(f"{server('second')} >{SITE}")
-    follow(site, README, "Try it", "etcfs sync add", machine=1)
+    follow(site, INSTALL, "The first files", machine=1)
     said = site[2].answer(INSTALL.take("The first files")[0].text, ["y"], "] ")
     expect("return 200 first" in said and "return 200 second" in said, f"it shows the difference:\n{said}")
     site[2].run("grep -r 'return 200 second' /etc/etcfs-sync/.kept")
@@ -423,7 +423,7 @@ def an_upgrade_of_etcfs_restarts_the_unit(site):
 
 def a_link_to_the_mount_is_replaced(site):
     """The cluster has its files from the recipe of docs/software.md, and none from a synced path."""
-    add = README.take("Try it", "etcfs sync add")[0].text
+    add = INSTALL.take("The first files")[0].text
     for machine in site.machines:
         machine.run("etcfs sync remove /etc/nginx && nginx -t && test -f /etc.d/nginx/nginx.conf")
     site[1].run("rm -r /etc.d/nginx")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/tutorial.md, command by command. It needs a cluster in which site[1] and site[2] run nginx. It runs on small
-machines (test_recipes.py), and with systemd and Debian's nginx (test_recipes_long.py).
+"""docs/tutorial.md and README.md, command by command. They need a cluster in which site[1] and site[2] run nginx. The
+tutorial runs on small machines (test_recipes.py), and with systemd and Debian's nginx (test_recipes_long.py).
 
 The page's output is an example, so only the words that its text relies on are compared. The test prints a transcript,
 from which the page can be updated.
@@ -14,7 +14,7 @@ from lib.harness import expect
 from manual import Page, expect_all_run
 from recipes import wait_for
 
-PAGE, FILE = Page("docs/tutorial.md"), "/nginx/conf.d/hello.conf"
+PAGE, README, FILE = Page("docs/tutorial.md"), Page("README.md"), "/nginx/conf.d/hello.conf"
 
 
 def run_item(site, item, *words, status=0):
@@ -83,3 +83,23 @@ def the_tutorial_works_as_written(site):
         run_item(site, item)
     site[2].run(f"test ! -e /etc{FILE} && test -e /etc/nginx/nginx.conf")
     expect_all_run([PAGE], {})
+
+
+def the_readme_works_as_written(site):
+    """The files are younger than the minute of the example, so the undo goes back to a revision."""
+    add, edit, read, undo, watch, save = README.take("etcfs", last="echo")
+    for machine in (site[1], site[2]):
+        machine.run(add.text)
+    before = site[1].run("cat /etc.d/.etcfs/revision").strip()
+    run_item(site, edit)
+    wait_for(site[read.machine], read.text, read.output)
+    run_item(site, dataclasses.replace(undo, text=undo.text.replace("-1m", before)))
+    for machine in (site[1], site[2]):
+        wait_for(machine, read.text, "worker_processes auto;")
+    site[watch.machine].start(f"{watch.text}\nwait")
+    wait_for(site[watch.machine], "cat /proc/$(pgrep -x inotifywait)/fdinfo/*", "inotify wd")
+    site[save.machine].run(save.text)
+    wait_for(site[watch.machine], "cat /var/log/started.log", save.output)
+    for machine in (site[1], site[2]):
+        machine.run("etcfs sync remove /etc/nginx")
+    expect_all_run([README], {"./bootstrap": "installs packages and builds"})
