@@ -21,8 +21,10 @@ EXTRA_DIST += \
 	docs/history.md \
 	docs/inotify.md \
 	docs/install.md \
+	docs/monitoring-reference.md \
 	docs/monitoring.md \
 	docs/mount-etc.md \
+	docs/observers-reference.md \
 	docs/observers.md \
 	docs/page.png \
 	docs/performance.md \

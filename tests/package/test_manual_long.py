@@ -1,8 +1,8 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""The commands of README.md and of the pages in docs/ work as they stand there. test_manual.py has those of
-docs/recovery.md, test_recipes.py the recipes of docs/software.md, test_mount_etc_long.py docs/mount-etc.md, and
-test_sync_long.py docs/sync.md."""
+"""The commands of the pages in docs/ work as they stand there. test_manual.py has those of docs/recovery.md,
+test_recipes.py README.md and docs/software.md, test_mount_etc_long.py docs/mount-etc.md, and test_sync_long.py
+docs/sync.md."""
 
 import contextlib
 import re
@@ -12,11 +12,12 @@ from lib.runner import after, run
 from machines import READY_SECONDS, Site, config_folder
 from manual import Page, all_pages, expect_all_run, follow, paste
 
-README, UPGRADE, SECURITY, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
-    "README.md", "docs/upgrade.md", "docs/security.md", "docs/etcd.md", "docs/permissions.md", "docs/monitoring.md",
+UPGRADE, SECURITY, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
+    "docs/upgrade.md", "docs/security.md", "docs/etcd.md", "docs/permissions.md", "docs/monitoring.md",
     "docs/internals/control-socket.md", "docs/internals/backup-format.md")]
-INSTALL, CLUSTER, HISTORY, INOTIFY, SOFTWARE, HEALTH, OBSERVERS = MANUAL = [
-    Page(f"docs/{name}.md") for name in ("install", "cluster", "history", "inotify", "software", "health", "observers")]
+INSTALL, CLUSTER, HISTORY, INOTIFY, SOFTWARE, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
+    Page(f"docs/{name}.md") for name in (
+        "install", "cluster", "history", "inotify", "software", "health", "observers", "observers-reference")]
 SECRET, PATIENCE = "a secret", 1200
 
 
@@ -29,18 +30,9 @@ def wait_for(machine, command, text):
 def the_quick_start_makes_a_node(site):
     machine = site[5]
     machine.run(f"ln -s {BUILDDIR} build")
-    machine.start(INSTALL.take("without installing", "mkdir")[0].text)
+    machine.start(INSTALL.take("From source", "mkdir")[0].text)
     wait_for(machine, "cat /tmp/etc/.etcfs/health", "healthy")
     machine.power_off()
-
-
-def small_nodes(machine, count):
-    """Nodes on one machine, below /root, as the demo has them."""
-    peers = ",".join(f"n{number}=tcp://127.0.0.1:2480{number}" for number in range(1, count + 1))
-    for number in range(1, count + 1):
-        small_node(machine, number, f"--initial-cluster {peers}")
-    for number in range(1, count + 1):
-        wait_for(machine, f"cat n{number}/mnt/.etcfs/health", "healthy")
 
 
 def small_node(machine, number, options):
@@ -48,29 +40,26 @@ def small_node(machine, number, options):
                   f"--mount n{number}/mnt --listen-client-urls http://127.0.0.1:2379{number} {options}")
 
 
-def the_demo_agrees_with_the_readme(site):
-    machine = site[6]
-    small_nodes(machine, 3)
-    said = follow(site, README, "Try it", last="etcfs --data-dir n1/data status", machine=6)
-    expect("hello from n1\ngood evening from n1\n" in said and "/nginx/greeting" in said, said)
-
-
 def members_come_and_go(site):
+    """All nodes run on one machine, and the page's commands go to n1."""
     machine = site[7]
-    small_nodes(machine, 1)
-    two, three = CLUSTER.take("Status")
-    refused, lead, demote, promote, remove = CLUSTER.take("removing a node")
-    for number in (2, 3):
-        join_small_node(machine, number)
-    expect("n3" in machine.run(two.text), "the status shows all three")
-    until(lambda: machine.run(three.text).count("follower") == 2, READY_SECONDS, "all three vote")
+    status, = CLUSTER.take("Status")
+    small_node(machine, 1, "--initial-cluster n1=tcp://127.0.0.1:24801")
+    wait_for(machine, "cat n1/mnt/.etcfs/health", "healthy")
+
+    def at_n1(command, exit_status=0):
+        return machine.run(f"ETCFS_DATA_DIR=n1/data {command}", exit_status)
+    join_small_node(machine, 2)
+    expect(re.search(r"(?m)^n2 +learner", at_n1(status.text)), "a second voter would make the number even")
+    join_small_node(machine, 3)
+    until(lambda: at_n1(status.text).count("follower") == 2, READY_SECONDS, "all three vote")
     machine.run("pkill -KILL -f 'name n3 '")
-    expect("no quorum" in machine.run(refused.text, 1), "the quorum stays")
+    expect("no quorum" in at_n1("etcfs member remove n2", 1), "the quorum stays")
     join_small_node(machine, 4, "--replace n3")
-    until(lambda: re.search(r"^n4 +follower", machine.run(three.text), re.MULTILINE), READY_SECONDS, "n4 votes")
-    for item in (lead, demote, promote, remove):
-        machine.run(item.text)
-    expect("n2" not in machine.run(two.text), "n2 is no member")
+    until(lambda: re.search(r"(?m)^n4 +follower", at_n1(status.text)), READY_SECONDS, "n4 votes")
+    for item in CLUSTER.take("removing a node"):
+        at_n1(item.text)
+    expect("n2" not in at_n1(status.text), "n2 is no member")
 
 
 def join_small_node(machine, number, options=""):
@@ -103,10 +92,7 @@ def a_change_is_seen_and_undone(site):
         return site[3].run("cat /etc.d/nginx/workers.conf")
     old = site[1].run("mkdir /etc.d/nginx && echo 'worker_processes 4;' >/etc.d/nginx/workers.conf && "
                       "cat /etc.d/.etcfs/revision").strip()
-    save, *undo = README.take("etcfs", last="etcfs restore")
-    expect("worker_processes 8;" in paste_since(site, [save, *undo], old), "another machine reads the new file")
-    expect(content() == "worker_processes 4;\n", "the README's restore brings the old file back")
-    paste_since(site, [save], old)
+    site[1].run("echo 'worker_processes 8;' >/etc.d/nginx/workers.conf")
     log, diff, read = HISTORY.take("changed what")
     expect("put     /nginx/workers.conf  by root" in paste_since(site, [log], old), "the log names the user")
     expect("+worker_processes 8;" in site[1].run(diff.text.replace("-10m", old), 1), "diff shows the change")
@@ -154,8 +140,7 @@ def the_verdict_names_a_stopped_voter(site):
 
 @after(three_machines_become_a_cluster)
 def an_observer_gets_the_files_of_its_profile(site):
-    option, make, use = OBSERVERS.take("The first observer")
-    expect(option.text in site[1].run(f"cat {config_folder()}/etcfsd.conf"), "etcfs setup has written the line")
+    make, use = OBSERVERS.take("The first observer")
     site[1].run("cd /etc.d && mkdir -p nginx ssh/keys haproxy && echo key >ssh/keys/anna && echo proxy >haproxy/cfg")
     paste(site[1], make.text)
     site[1].run(f"scp etcfs-web.setup {site[9].address}:")
@@ -165,9 +150,11 @@ def an_observer_gets_the_files_of_its_profile(site):
 
 @after(an_observer_gets_the_files_of_its_profile)
 def an_observer_needs_no_setup(site):
+    option, start = OBSERVERS_REFERENCE.take("Without etcfs setup")
+    expect(option.text in site[1].run(f"cat {config_folder()}/etcfsd.conf"), "etcfs setup has written the line")
     site[1].run("rm -r /etc/etcfs-ca/web && etcfs cert observer web && "
                 f"scp -r /etc/etcfs-ca/web {site[10].address}:/etc/etcfs-certificates")
-    site[10].start(OBSERVERS.take("Without etcfs setup")[0].text)
+    site[10].start(start.text)
     wait_for(site[10], "cat /etc.d/ssh/keys/anna", "key\n")
     site[10].power_off()
 
@@ -193,6 +180,21 @@ def a_relay_serves_an_observer(site):
     expect(re.search(r"(?m)^upstream +r1\b.*rack1", said := observer.run("etcfs status")), said)
     for machine in (observer, relay):
         machine.power_off()
+
+
+@after(an_observer_gets_the_files_of_its_profile)
+def machines_are_added_with_a_ca_outside_the_cluster(site):
+    """The pages name the additional options in their text."""
+    keeper = site[13]
+    site[1].run(f"scp -r /etc/etcfs-ca {keeper.address}:CA_DIRECTORY")
+    for page, command, machine, file in ((OBSERVERS, "--observer web", site[14], "etcfs-web.setup"),
+                                         (CLUSTER, "n15=10.0.0.15", site[15], "etcfs-n15.setup")):
+        options = re.search(r"`(--dir CA_DIRECTORY [^`]+)`", page.text)[1]
+        keeper.run(f"etcfs setup {command} {options} && scp {file} {machine.address}:")
+        machine.run(f"etcfs setup {file} && systemctl enable --now etcfsd && ls /etc.d/nginx")
+    site[1].run("etcfs member remove n15")
+    for number in (13, 14, 15):
+        site[number].power_off()
 
 
 def a_fourth_machine_joins(site):
@@ -293,6 +295,7 @@ def users_have_roles(site):
 def every_command_was_run(_):
     pages = {page.name: page for page in (*all_pages(), *PAGES, *MANUAL)}
     del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"], pages["docs/sync.md"]
+    del pages["README.md"]  # test_recipes.py
     del pages["docs/rollout.md"]  # tests/sync/test_rollout.py
     del pages["docs/tutorial.md"], pages["docs/recipes.md"]  # test_recipes_long.py
     del pages["docs/templates.md"]  # tests/sync/test_templates_long.py
@@ -315,11 +318,11 @@ def every_command_was_run(_):
 
 
 if __name__ == "__main__":
-    run(Site(), the_quick_start_makes_a_node, the_demo_agrees_with_the_readme, members_come_and_go,
+    run(Site(), the_quick_start_makes_a_node, members_come_and_go,
         three_machines_become_a_cluster, a_change_is_seen_and_undone, a_watcher_sees_the_save_of_another_machine,
         etcd_clients_share_the_files, the_verdict_names_a_stopped_voter, an_observer_gets_the_files_of_its_profile,
         an_observer_needs_no_setup, an_observer_follows_its_profile, a_relay_serves_an_observer,
-        a_fourth_machine_joins, some_members_only_read,
+        machines_are_added_with_a_ca_outside_the_cluster, a_fourth_machine_joins, some_members_only_read,
         a_node_restarts_in_place, a_node_keeps_a_copy, a_site_makes_its_own_certificates,
         clients_have_several_ways_in, programs_read_what_the_pages_describe, users_have_roles, every_command_was_run,
         needs=["ip", "unshare", "nsenter", "setpriv", "etcdctl", "curl", "git", "zstd", "inotifywait",
