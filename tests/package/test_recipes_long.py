@@ -15,6 +15,7 @@ from lib.runner import Group, after, run_groups
 from manual import Page, expect_all_run, paste
 from recipes import wait_for
 from test_packages_long import PATIENCE, SUITES, two_commands_make_three_machines_a_cluster
+from test_recipes_cluster_long import SECTIONS as CLUSTER_SECTIONS
 from test_sync_long import Machines, install_spare, server, wait_served
 from tutorial import the_tutorial_works_as_written
 
@@ -176,6 +177,9 @@ def the_files_of_cloud_init_stay_local(site):
 
 
 def every_block_was_run(_):
+    """Some sections are left to test_recipes_cluster_long.py."""
+    for section in CLUSTER_SECTIONS:
+        PAGE.take(section)
     expect_all_run([PAGE], {"etcfs sync add /etc/keepalived": "tests/sync/test_templates_long.py",
                             "etcfs sync add --yes /etc/keepalived": "tests/sync/test_templates_long.py"})
 
