@@ -170,19 +170,13 @@ static bool observers_lack_profile(const struct setup *setup, const struct setup
 	return true;
 }
 
-/* A mistyped profile must not get a certificate. If the certificate exists already, the name was intended. */
-static enum err observers_check_profile(struct setup *setup, const struct setup_node *own)
+/* Scripts may write the setup file first, and create the profile afterwards. */
+static void observers_warn_of_profile(const struct setup *setup, const struct setup_node *own)
 {
-	if (!observers_lack_profile(setup, own))
-		return ERR_OK;
-	const char *text =
-	    arena_format(setup->arena, "profile %s does not exist; to create it, run: etcfs profile add %s PATH...",
-	                 setup->profile, setup->profile);
-	const char *issued = arena_format(setup->arena, "%s/%s", setup->ca_directory, setup->members[0].name);
-	if (!setup->invocation->dry_run && access(issued, F_OK) != 0)
-		return problem_set(&setup->problem, "%s", text);
-	command_fail(EXIT_OK, "warning: %s", text);
-	return ERR_OK;
+	if (observers_lack_profile(setup, own))
+		command_fail(EXIT_OK,
+		             "warning: profile %s does not exist; to create it, run: etcfs profile add %s PATH...",
+		             setup->profile, setup->profile);
 }
 
 static enum err observers_write_file(struct setup *setup, const struct setup_node *own, struct setup_member *machine)
@@ -251,7 +245,7 @@ enum err setup_add_observers(struct setup *setup)
 	if (setup_machine_is_set_up(&setup->machine))
 		TRY(setup_read_own(setup, "run this command as root", &own));
 	TRY(setup->upstreams == NULL ? upstreams_find(setup, &own) : upstreams_check(setup, &own));
-	TRY(observers_check_profile(setup, &own));
+	observers_warn_of_profile(setup, &own);
 	for (size_t at = 0; at < setup->count; at++)
 		TRY(observers_write_file(setup, &own, &setup->members[at]));
 	if (setup->invocation->dry_run)

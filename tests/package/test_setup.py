@@ -381,7 +381,9 @@ def one_file_makes_all_observers_of_a_profile(site):
     expect("observe = https://127.0.0.1:2382\n" in said and "profile web does not exist" in said, said)
     expect(not (site.folder / "etcfs-web.setup").exists(), "--dry-run writes nothing")
     expect("observer" not in n1.setup("--dry-run --read-only n7=127.0.0.7"), "a member that only reads serves none")
-    expect("profile web does not exist" in n1.setup("--observer web", FAILED), "a missing profile is refused")
+    for words, name in (("--observer later", "later"), ("--relay later r9=127.0.0.9", "r9")):
+        expect("warning: profile later does not exist" in n1.setup(words), "a missing profile is only a warning")
+        expect((site.folder / f"etcfs-{name}.setup").exists(), "the setup file was written")
     expect("ephemeral = true" in n1.setup("--dry-run --observer web --ephemeral"), "the option is in the file")
     expect("requires --observer" in n1.setup("--ephemeral n8=127.0.0.8", USAGE), "a member cannot be ephemeral")
     said = n1.setup("--observer n2", FAILED)
