@@ -97,6 +97,7 @@ libcli_a_SOURCES = \
 	cli/local/secrets.c cli/local/secrets.h \
 	cli/local/shell.c cli/local/shell.h \
 	cli/local/sudoers.c cli/local/sudoers.h \
+	cli/local/suspect.c cli/local/suspect.h \
 	cli/local/synced.c cli/local/synced.h \
 	cli/local/template.c cli/local/template.h \
 	cli/local/template_facts.c cli/local/template_facts.h \

@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 
+#define EXCEPT_SEPARATORS ",;| "
+
 const char *except_normalize(const char *pattern, const char *top, struct arena *arena)
 {
 	int size = (int)strlen(pattern);
@@ -110,4 +112,86 @@ bool except_matches(const char *pattern, const char *path, const char *rest)
 	/* Leading stars must not swallow the directories above the synced one. */
 	return pattern[1] == '*' ? fnmatch(pattern, path, FNM_PATHNAME) == 0
 	                         : except_matches_path(pattern + 1, path + 1);
+}
+
+/* ---- patterns that look like lists ---- */
+
+/* The size of the separator or the quotation mark at the beginning of the text, or 0. */
+static size_t except_gap(const char *text)
+{
+	static const char *const wide[] = {"\u00a0", "\u2018", "\u2019", "\u201c", "\u201d"};
+	for (size_t at = 0; at < sizeof wide / sizeof *wide; at++)
+		if (strncmp(text, wide[at], strlen(wide[at])) == 0)
+			return strlen(wide[at]);
+	return strspn(text, EXCEPT_SEPARATORS "\"") != 0;
+}
+
+/* Escaped characters, brackets and braces do not end a part. */
+static size_t except_part_size(const char *text)
+{
+	const char *end = text;
+	while (*end != '\0' && except_gap(end) == 0) {
+		const char *closing = *end == '[' ? strchr(end, ']') : *end == '{' ? strchr(end, '}') : NULL;
+		end = closing != NULL ? closing + 1 : end + 1 + (end[0] == '\\' && end[1] != '\0');
+	}
+	return (size_t)(end - text);
+}
+
+static void except_append(struct setting_list *list, const char *pattern, const char *top, struct arena *arena)
+{
+	pattern = except_normalize(pattern, top, arena);
+	if (pattern[0] == '\0')
+		return;
+	list->words = arena_more(arena, list->words, list->count, sizeof *list->words);
+	list->words[list->count++] = pattern;
+}
+
+/* Removes the part's single quotes, and expands its first braces as a shell would. */
+static void except_append_part(struct setting_list *list, char *part, const char *top, struct arena *arena)
+{
+	size_t size = strlen(part);
+	if (size != 0 && part[size - 1] == '\'' && (size == 1 || part[size - 2] != '\\'))
+		part[size - 1] = '\0';
+	part += part[0] == '\'';
+	if (fnmatch("*{*,*[!\\\\]}*", part, 0) != 0) {
+		except_append(list, part, top, arena);
+		return;
+	}
+	const char *head = strsep(&part, "{"), *choices = strsep(&part, "}");
+	for (const char **choice = setting_list(choices, arena).words; *choice != NULL; choice++)
+		except_append(list, arena_format(arena, "%s%s%s", head, *choice, part ?: ""), top, arena);
+}
+
+/* A list in the syntax of YAML or Python would otherwise be a bracket expression, which matches a single character. */
+static const char *except_without_brackets(const char *pattern, struct arena *arena)
+{
+	size_t size = strlen(pattern);
+	bool is_list = pattern[0] == '[' && pattern[size - 1] == ']' && strpbrk(pattern, " \"'.") != NULL &&
+	               strchr(pattern, ']') == pattern + size - 1;
+	return is_list ? arena_format(arena, "%.*s", (int)size - 2, pattern + 1) : pattern;
+}
+
+/* Release 0.4 advised "./a,b" for a name with a comma. That is saved with the synced directory in place of the dot. */
+static bool except_is_anchored_name(const char *pattern, const char *top)
+{
+	return strncmp(pattern, top, strlen(top)) == 0 && strpbrk(pattern, "; |{") == NULL &&
+	       fnmatch("*,[*./]*", pattern, 0) != 0;
+}
+
+struct setting_list except_split(const char *pattern, const char *top, struct arena *arena)
+{
+	struct setting_list parts = {0};
+	const char *bare;
+	/* The list also has the pattern without its quotes and its comment, and that is split instead. */
+	if ((setting_read(bytes_of_string(pattern), arena, &bare) == ERR_OK && strcmp(bare, pattern) != 0) ||
+	    except_is_anchored_name(pattern, top))
+		return parts;
+	for (const char *rest = except_without_brackets(pattern, arena); *rest != '\0'; rest += except_gap(rest)) {
+		size_t size = except_part_size(rest);
+		if (size == 1 && rest[0] == '*') /* as in "Copy of *", or "*,v" for the files of RCS */
+			return (struct setting_list){0};
+		except_append_part(&parts, arena_format(arena, "%.*s", (int)size, rest), top, arena);
+		rest += size;
+	}
+	return parts.count == 1 && strcmp(parts.words[0], pattern) == 0 ? (struct setting_list){0} : parts;
 }

@@ -10,6 +10,7 @@
 
 #include "base/arena.h"
 #include "base/problem.h"
+#include "base/setting.h"
 
 /* The form that is saved and matched: without trailing slashes, and with `top` in place of a leading ".". */
 const char *except_normalize(const char *pattern, const char *top, struct arena *arena);
@@ -17,3 +18,7 @@ const char *except_normalize(const char *pattern, const char *top, struct arena 
 enum err except_check(const char *pattern, struct problem *ret_problem) MUST_USE;
 /* `rest` is the end of the absolute `path`, after the synced directory: "/a/b". It does not allocate. */
 bool except_matches(const char *pattern, const char *path, const char *rest);
+
+/* The patterns that a normalized one was probably meant to be, if it looks like a list: "a, b", "a b", "['a']" or
+ * "*.{a,b}". Empty: it looks like a single pattern. A backslash before a separator says that it is part of a name. */
+struct setting_list except_split(const char *pattern, const char *top, struct arena *arena);

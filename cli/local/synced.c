@@ -263,6 +263,15 @@ struct synced_options synced_options(const struct synced *synced, struct arena *
 	return options;
 }
 
+bool synced_has_option(const struct synced_options *options, struct synced_option option)
+{
+	for (size_t at = 0; at < options->count; at++)
+		if (strcmp(options->all[at].name, option.name) == 0 &&
+		    strcmp(options->all[at].value ?: "", option.value ?: "") == 0)
+			return true;
+	return false;
+}
+
 /* "": it has none. */
 static const char *synced_default_key(const struct synced *synced)
 {
@@ -458,12 +467,20 @@ static enum err synced_set_switch(bool *is_on, const char *word, struct problem 
 	           : problem_set(problem, "invalid value '%s'; must be true or false", word);
 }
 
-/* A value is the rest of its line: quotes and '#' belong to a command. */
+/* Removes the quotes and the comment. A value with an unclosed quote stays as it is, and is then refused. */
+static const char *synced_unquote(const char *written, struct arena *arena)
+{
+	const char *bare;
+	return setting_read(bytes_of_string(written), arena, &bare) == ERR_OK ? bare : written;
+}
+
+/* Except for fixed words, a value is the rest of its line: quotes and '#' can belong to a command or a name. */
 static enum err synced_parse_line(const struct setting_line *line, struct arena *arena, struct synced *synced,
                                   struct problem *problem)
 {
 	const char *name = line->has_value ? arena_dup_string(arena, line->name) : "";
 	const char *value = arena_dup_string(arena, setting_trim(line->written));
+	const char *word = synced_unquote(value, arena);
 	if (strcmp(name, "path") == 0)
 		synced->path = value;
 	else if (strcmp(name, "as") == 0)
@@ -477,19 +494,19 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 	else if (strcmp(name, "test") == 0)
 		synced_append(&synced->tests.words, &synced->tests.count, value, arena);
 	else if (strcmp(name, "staged") == 0)
-		return synced_set_switch(&synced->is_staged, value, problem);
+		return synced_set_switch(&synced->is_staged, word, problem);
 	else if (strcmp(name, "groups") == 0)
 		synced_add_groups(synced, value, arena);
 	else if (strcmp(name, "on-conflict") == 0)
-		return synced_set_conflict(synced, value, problem);
+		return synced_set_conflict(synced, word, problem);
 	else if (strcmp(name, "receive-only") == 0)
-		return synced_set_switch(&synced->is_receive_only, value, problem);
+		return synced_set_switch(&synced->is_receive_only, word, problem);
 	else if (strcmp(name, "allow-system-file") == 0)
-		return synced_set_switch(&synced->is_system_file, value, problem);
+		return synced_set_switch(&synced->is_system_file, word, problem);
 	else if (strcmp(name, "paused") == 0)
-		return synced_set_switch(&synced->is_paused, value, problem);
+		return synced_set_switch(&synced->is_paused, word, problem);
 	else if (strcmp(name, "imported") == 0)
-		return synced_set_switch(&synced->is_imported, value, problem);
+		return synced_set_switch(&synced->is_imported, word, problem);
 	else
 		return problem_set(problem,
 		                   "line %zu has an unknown setting (expected path, as, except, check, reload, test, "
@@ -616,19 +633,43 @@ enum err synced_write(const struct synced *synced, struct problem *ret_problem)
 
 /* ---- a whole list as one text ---- */
 
+/* Adds quotes only where synced_parse_listed() needs them, because release 0.4 does not understand them. */
+static const char *synced_export_value(const char *name, const char *value, struct arena *arena)
+{
+	bool is_path = strcmp(name, "path") == 0 || strcmp(name, "as") == 0;
+	char quote = strchr(value, '"') != NULL ? '\'' : '"';
+	if (!is_path || strcmp(synced_unquote(value, arena), value) == 0)
+		return arena_format(arena, "%s = %s\n", name, value);
+	return arena_format(arena, "%s = %c%s%c\n", name, quote, value, quote);
+}
+
 const char *synced_export(const struct synced_list *list, struct arena *arena)
 {
 	const char *text = "# Paths to sync. To use this list, run: etcfs sync import FILE\n";
 	for (const struct synced *synced = list->all; synced < list->all + list->count; synced++) {
 		const struct synced_options options = synced_options(synced, arena);
-		const char *entry = arena_format(arena, "\npath = %s\n", synced->path);
+		const char *entry = arena_format(arena, "\n%s", synced_export_value("path", synced->path, arena));
 		for (const struct synced_option *option = options.all; option < options.all + options.count; option++)
 			if (synced_flag(synced, *option, arena) != NULL)
-				entry =
-				    arena_format(arena, "%s%s = %s\n", entry, option->name, option->value ?: "true");
+				entry = arena_format(arena, "%s%s", entry,
+				                     synced_export_value(option->name, option->value ?: "true", arena));
 		text = arena_format(arena, "%s%s", text, entry);
 	}
 	return text;
+}
+
+/* People write lists by hand, so paths and groups can have quotes and a comment here, and paths a trailing slash.
+ * In the file of a single path, these characters have always been part of the value. */
+static enum err synced_parse_listed(struct setting_line line, struct arena *arena, struct synced *synced,
+                                    struct problem *problem)
+{
+	bool is_path = bytes_equal(line.name, BYTES_LITERAL("path")) || bytes_equal(line.name, BYTES_LITERAL("as"));
+	const char *written = arena_dup_string(arena, setting_trim(line.written));
+	if (is_path || bytes_equal(line.name, BYTES_LITERAL("groups")))
+		line.written = bytes_of_string(synced_unquote(written, arena));
+	while (is_path && line.written.size > 1 && line.written.data[line.written.size - 1] == '/')
+		line.written.size--;
+	return synced_parse_line(&line, arena, synced, problem);
 }
 
 static enum err synced_split_export(struct bytes text, struct arena *arena, struct synced_list *list,
@@ -645,7 +686,7 @@ static enum err synced_split_export(struct bytes text, struct arena *arena, stru
 			                   "line %zu: a sync list must begin with a line such as 'path = /etc/hosts'; "
 			                   "to create a list, run 'etcfs sync export'",
 			                   line.number);
-		TRY(synced_parse_line(&line, arena, &list->all[list->count - 1], problem));
+		TRY(synced_parse_listed(line, arena, &list->all[list->count - 1], problem));
 	}
 	return ERR_OK;
 }
@@ -654,9 +695,6 @@ static enum err synced_check_exported(const struct synced_list *list, struct syn
                                       struct problem *problem)
 {
 	synced->is_paused = synced->is_imported = false;
-	const char *names = arena_format(arena, "%s %s %s", synced->path, synced->key ?: "", synced->groups ?: "");
-	if (strstr(names, " #") != NULL)
-		return problem_set(problem, "a comment cannot follow a value; move the comment to a line of its own");
 	TRY(synced_complete(synced, arena, problem));
 	TRY(synced_check_new(synced, problem));
 	for (const struct synced *other = list->all; other < synced; other++)

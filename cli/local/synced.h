@@ -75,6 +75,7 @@ struct synced_options {
 	size_t count;
 };
 struct synced_options synced_options(const struct synced *synced, struct arena *arena);
+bool synced_has_option(const struct synced_options *options, struct synced_option option);
 /* The option as it is typed: "--check 'nginx -t'". NULL for the default key, "paused" and "imported". */
 const char *synced_flag(const struct synced *synced, struct synced_option option, struct arena *arena);
 /* Quotes the word for a shell, if it needs that. */

@@ -7,11 +7,13 @@
 #include "cli/sync/change.h"
 #include "cli/sync/diff.h"
 #include "cli/sync/entry.h"
+#include "cli/sync/excluded.h"
 #include "cli/sync/show.h"
 #include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
 #include "cli/local/etckeeper.h"
 #include "cli/local/except.h"
+#include "cli/local/suspect.h"
 #include "cli/common/setup_node.h"
 
 static const struct round_choice add_pull = {.winner = SIDE_CLUSTER, .below = "", .is_only_for_added = true};
@@ -46,7 +48,8 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 		return command_fail(EXIT_USAGE, "--%s", problem.text);
 	if (synced->key != NULL && synced->key[0] == '/')
 		synced->key = session_path(session, synced->key);
-	if (synced_complete(synced, session->arena, &problem) != ERR_OK || synced_check_new(synced, &problem) != ERR_OK)
+	if (synced_complete(synced, session->arena, &problem) != ERR_OK ||
+	    synced_check_new(synced, &problem) != ERR_OK || suspect_check(synced, &problem) != ERR_OK)
 		return command_fail(EXIT_USAGE, "%s", problem.text);
 	if (invocation->allow_system_file && !synced->is_system_file)
 		command_fail(EXIT_OK,
@@ -98,7 +101,8 @@ static enum cli_exit add_check_meaning(const struct round *look, const char *pat
 		AUTO_ARENA struct arena arena = {0};
 		const struct name *name = look->state.names.all[at];
 		const char *path = name_path(name, top, &arena);
-		if (name->step == STEP_SEND && name->parent != NULL &&
+		if ((name->step == STEP_SEND || excluded_find_list(look->synced, name) != NULL) &&
+		    name->parent != NULL &&
 		    except_matches(except_normalize(meant, top, &arena), path, path + strlen(top)))
 			return command_fail(EXIT_USAGE,
 			                    "--except '%s' does not exclude %s, so nothing was changed; did you mean "
@@ -318,6 +322,20 @@ static enum cli_exit add_check_usage(const struct invocation *invocation)
 	return EXIT_OK;
 }
 
+/* A shell expands "--except *.key" to one pattern and further paths, which must not be published in the meantime. */
+static enum cli_exit add_check_overlaps(const struct synced *all, size_t count)
+{
+	for (const struct synced *outer = all; outer < all + count; outer++)
+		for (const struct synced *inner = all; inner < all + count; inner++)
+			if (strcmp(outer->path, inner->path) != 0 && synced_contains(outer, inner))
+				return command_fail(
+				    EXIT_FAILED,
+				    "nothing was changed, because %s overlaps with %s; if you meant to "
+				    "exclude it, pass --except once for each pattern, and quote the wildcards",
+				    inner->path, outer->path);
+	return EXIT_OK;
+}
+
 enum cli_exit command_sync_add(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncSummary summary = ETCFS__CONTROL__SYNC_SUMMARY__INIT;
@@ -330,6 +348,8 @@ enum cli_exit command_sync_add(const struct invocation *invocation, struct arena
 	session.is_adding = true;
 	for (size_t at = 0; at < count && status == EXIT_OK; at++)
 		status = add_describe(&session, invocation->arguments[at], &all[at]);
+	if (status == EXIT_OK)
+		status = add_check_overlaps(all, count);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = invocation->dry_run ? add_rehearse(&session, all[at], &summary)
 		                             : add_one(&session, &all[at], &summary);

@@ -11,6 +11,7 @@
 #include "cli/sync/access.h"
 #include "cli/sync/accident.h"
 #include "cli/sync/accounts.h"
+#include "cli/sync/excluded.h"
 #include "cli/sync/hosts.h"
 #include "cli/sync/join.h"
 #include "cli/sync/rule.h"
@@ -293,6 +294,7 @@ enum err decide_steps(struct round *round, struct problem *ret_problem)
 	for (size_t at = 0; at < state->names.count; at++) {
 		struct name *name = state->names.all[at];
 		has_stopped |= name_is_copied(name) && decide_stop(round, name, awaits_packages);
+		has_stopped |= name->step == STEP_SEND && excluded_hold_listed(round, name);
 		has_stopped |= name->step == STEP_SEND && !template_admit_edit(round, name);
 		state->reload_is_due |= name->has_met && !name->is_reloaded && !round_is_first(round);
 		/* After a reboot or an upgrade, a hold has no age, but it is older than the changes found now. */

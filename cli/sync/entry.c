@@ -7,17 +7,9 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "cli/local/except.h"
 #include "cli/sync/change.h"
 #include "cli/sync/lost.h"
-
-static bool entry_has_option(const struct synced_options *options, struct synced_option option)
-{
-	for (size_t at = 0; at < options->count; at++)
-		if (strcmp(options->all[at].name, option.name) == 0 &&
-		    strcmp(options->all[at].value ?: "", option.value ?: "") == 0)
-			return true;
-	return false;
-}
 
 /* With one option for each group, so that a longer list does not count as dropping the shorter one. */
 static struct synced_options entry_options(struct synced synced, struct arena *arena)
@@ -32,6 +24,18 @@ static struct synced_options entry_options(struct synced synced, struct arena *a
 	return options;
 }
 
+/* Whether the option is an --except that looked like a list, and has been replaced by the patterns in it. */
+static bool entry_has_parts(const struct synced_options *options, struct synced_option option, const char *top,
+                            struct arena *arena)
+{
+	const struct setting_list parts =
+	    strcmp(option.name, "except") == 0 ? except_split(option.value, top, arena) : (struct setting_list){0};
+	for (size_t at = 0; at < parts.count; at++)
+		if (!synced_has_option(options, (struct synced_option){"except", parts.words[at]}))
+			return false;
+	return parts.count != 0;
+}
+
 /* A forgotten --except or --receive-only would publish files that were meant to stay, so these need a yes. */
 static enum cli_exit entry_confirm_options(const struct session *session, const struct synced *old,
                                            const struct synced *new)
@@ -41,7 +45,8 @@ static enum cli_exit entry_confirm_options(const struct session *session, const 
 	const char *dropped = "", *guards = "";
 	for (const struct synced_option *option = before.all; option < before.all + before.count; option++) {
 		const char *flag = synced_flag(old, *option, arena);
-		if (flag == NULL || entry_has_option(&after, *option))
+		if (flag == NULL || synced_has_option(&after, *option) ||
+		    entry_has_parts(&after, *option, new->path, arena))
 			continue;
 		dropped = arena_format(arena, "%s %s", dropped, flag);
 		if (strcmp(option->name, "except") == 0 || strcmp(option->name, "receive-only") == 0)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "cli/local/except.h"
 #include "cli/local/secrets.h"
 #include "cli/sync/steps.h"
 
@@ -199,4 +200,42 @@ void excluded_hold_secrets(struct round *round)
 			        "%s, which every member could read if published; exclude the file with --except",
 			        reason));
 	}
+}
+
+/* ---- patterns that look like lists ---- */
+
+static bool excluded_matches_any(struct setting_list patterns, const char *path, const char *top)
+{
+	for (size_t at = 0; at < patterns.count; at++)
+		if (except_matches(patterns.words[at], path, path + strlen(top)))
+			return true;
+	return false;
+}
+
+/* Changes and deletions of the cluster's files are never affected, so no revocation is. */
+const char *excluded_find_list(const struct synced *synced, const struct name *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (synced_is_users(synced) || name_exists(name, SIDE_CLUSTER) || !name_exists(name, SIDE_LOCAL) ||
+	    name_is_directory(name) || name->lists_revoked)
+		return NULL;
+	for (size_t at = 0; at < synced->except_count; at++) {
+		const struct setting_list parts = except_split(synced->except[at], synced->path, &arena);
+		for (const struct name *above = name; parts.count != 0 && above->parent != NULL; above = above->parent)
+			if (excluded_matches_any(parts, name_path(above, synced->path, &arena), synced->path))
+				return synced->except[at];
+	}
+	return NULL;
+}
+
+bool excluded_hold_listed(struct round *round, struct name *name)
+{
+	const char *pattern = excluded_find_list(round->synced, name);
+	if (pattern != NULL)
+		name_hold(name,
+		          arena_format(&round->arena,
+		                       "--except %s was probably meant to exclude it, but is matched as one "
+		                       "pattern; run 'etcfs sync add' again with a separate --except for each pattern",
+		                       synced_quote(pattern, &round->arena)));
+	return pattern != NULL;
 }

@@ -19,3 +19,8 @@ bool excluded_has_place(const char *path);
 enum err excluded_ignore_secrets(struct round *round, struct problem *ret_problem) MUST_USE;
 /* Holds the secrets that are about to be published. */
 void excluded_hold_secrets(struct round *round);
+
+/* The --except that looks like a list of patterns, one of which would exclude this new file. NULL: there is none. */
+const char *excluded_find_list(const struct synced *synced, const struct name *name);
+/* After the rule, for STEP_SEND: holds such a file, and then returns true. Not even a push publishes it. */
+bool excluded_hold_listed(struct round *round, struct name *name);

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/file.h"
+#include "cli/local/suspect.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/list.h"
 #include "cli/sync/unit.h"
@@ -33,6 +34,9 @@ enum err import_read(const char *path, struct arena *arena, struct synced_list *
 		return problem_set(ret_problem, "%s is empty; to create a sync list, run 'etcfs sync export'", name);
 	if (synced_parse_export(bytes_of(data, size), arena, ret_list, &problem) != ERR_OK)
 		return problem_set(ret_problem, "%s: %s", name, problem.text);
+	for (const struct synced *synced = ret_list->all; synced < ret_list->all + ret_list->count; synced++)
+		if (suspect_check(synced, &problem) != ERR_OK)
+			return problem_set(ret_problem, "%s: path = %s: %s", name, synced->path, problem.text);
 	return ERR_OK;
 }
 
@@ -86,6 +90,7 @@ static enum cli_exit import_one(struct session *session, struct synced *synced)
 	const char *verb = invocation->dry_run ? (is_listed ? "to update" : "to add") : is_listed ? "updated" : "added";
 	enum cli_exit status = invocation->dry_run ? EXIT_OK : import_write(session, synced);
 	session->has_changed |= !is_current;
+	warnings_print_suspects(synced, session->arena);
 	if (!is_listed)
 		warnings_print_root_keys(synced, session->arena);
 	if (status == EXIT_OK && !invocation->json)

@@ -6,6 +6,7 @@
 #include "base/visible.h"
 #include "cli/common/command.h"
 #include "cli/sync/lost.h"
+#include "cli/sync/warnings.h"
 
 Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct arena *arena)
 {
@@ -63,6 +64,7 @@ enum cli_exit command_sync_list(const struct invocation *invocation, struct aren
 			status = command_fail(EXIT_FAILED, "%s: %s", synced->path, synced->mistake);
 		else if (!invocation->json)
 			puts(list_line(synced, arena));
+		warnings_print_suspects(synced, arena);
 	}
 	if (invocation->json)
 		control_print_json(stdout, &output.base, CONTROL_INDENTED);

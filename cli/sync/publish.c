@@ -59,7 +59,8 @@ static void publish_keep_together(struct round *round)
 		oldest_ms = publish_is_due(name) && since_ms < oldest_ms ? since_ms : oldest_ms;
 	}
 	for (size_t at = 0; at < names->count && text == NULL; at++)
-		if (publish_depends_on(names->all[at], oldest_ms))
+		if (publish_depends_on(names->all[at], oldest_ms) &&
+		    excluded_find_list(round->synced, names->all[at]) == NULL)
 			text = arena_format(&round->arena,
 			                    "it is checked together with %s, which is on hold, so neither is published",
 			                    round_show(round, names->all[at], &round->arena));

@@ -7,6 +7,7 @@
 #include "base/visible.h"
 #include "cli/common/table.h"
 #include "cli/sync/serve.h"
+#include "cli/sync/warnings.h"
 
 enum { SHOW_FILES_MAX = 20 /* of one path; --json has all */ };
 
@@ -73,6 +74,7 @@ void show_add(Etcfs__Control__SyncSummary *summary, const struct round *round, s
 			    show_file(round_show(round, name, arena), "kept", name->kept.text, arena);
 		}
 	}
+	warnings_print_suspects(round->synced, arena);
 	if (round->warning != NULL)
 		command_fail(EXIT_OK, "warning: %s: %s", round->synced->path, round->warning);
 	summary->paths = arena_more(arena, summary->paths, summary->n_paths, sizeof(void *));

@@ -15,6 +15,7 @@
 #include "base/map.h"
 #include "cli/common/command.h"
 #include "cli/local/reload.h"
+#include "cli/local/suspect.h"
 #include "cli/sync/hosts.h"
 
 /* Of a command, it looks up the first word, unless the shell would have to interpret that. */
@@ -73,6 +74,13 @@ void warnings_print_root_keys(const struct synced *synced, struct arena *arena)
 		    "warning: %s is synced, so one bad change can lock root out of every machine; make sure that "
 		    "you have another way to log in, such as a console or an SSH key in a file that is not synced",
 		    path);
+}
+
+void warnings_print_suspects(const struct synced *synced, struct arena *arena)
+{
+	const struct setting_list warnings = suspect_warnings(synced, arena);
+	for (size_t at = 0; at < warnings.count; at++)
+		command_fail(EXIT_OK, "warning: %s: %s", synced->path, warnings.words[at]);
 }
 
 /* ---- cloud-init ---- */

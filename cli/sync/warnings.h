@@ -6,7 +6,8 @@
 
 /* Changes nothing, and runs none of the path's commands. */
 void warnings_print(const struct synced *synced, struct arena *arena);
-/* The one warning that also applies to an image, for etcfs sync import. */
+/* The two warnings that also apply to an image, for etcfs sync import. */
+void warnings_print_suspects(const struct synced *synced, struct arena *arena);
 void warnings_print_root_keys(const struct synced *synced, struct arena *arena);
 /* Runs the path's checks and tests on the files as they are. */
 void warnings_run_checks(const struct synced *synced, struct arena *arena);

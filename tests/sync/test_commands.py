@@ -92,6 +92,44 @@ def patterns_exclude_or_are_refused(site):
         expect(sorted(tree(site[1] / "staging/app")) == ["d", "d/own", "main"], "the rest is at the path on the mount")
 
 
+def several_patterns_in_one_are_refused_on_every_way_in(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; touch app/a.key app/b.key; printf 'path = /etc/app\\nexcept = *.crt, *.pem\\n' >list")
+        for command, status in (("sync add /etc/app --except '*.crt *.pem'", 2), ("sync import list", 1),
+                                ("setup --root /run/n1 --name n1 n1=192.0.2.1 --sync-list list", 1)):
+            _says(a.sh(f"etcfs {command}", status=status), "a separate 'except' for each pattern ('*.crt' and '*.pem')")
+        _says(a.sync("add --yes /etc/app --test --except='*.key'", status=2), "give --test a value of its own")
+        _says(a.sh("cd app; etcfs sync add --yes /etc/app --except *.key", status=1), "quote the wildcards")
+        expect(not (site[1] / "app").exists() and not (a / "etcfs-sync/etc:app").exists(), "nothing was changed")
+
+
+def a_setup_file_of_an_earlier_release_is_installed_with_a_warning(site):
+    with site.machines(1) as (a,):
+        a.sh("printf 'path = /etc/app\\nexcept = *.key\\n' >list; "
+             "etcfs setup --root /run/n1 --name n1 n1=192.0.2.1 n2=192.0.2.2 --sync-list list; "
+             "sed -i 's/^except = .*/&, *.pem/' etcfs-n2.setup")
+        _says(a.sh("etcfs setup --root /run/n2 etcfs-n2.setup 2>&1"), "warning: /etc/app: --except '*.key, *.pem'")
+        _says(a.sh("cat /run/n2/etc/etcfs-sync/etc:app"), "except = *.key, *.pem\n")
+
+
+def a_stored_list_of_patterns_holds_new_files(site):
+    stored = "path = /etc/app\\nexcept = *.key, *.pem private\\ncheck = true\\n"
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; echo one >app/old.key; touch app/gone.pem; etcfs sync add /etc/app; "
+             f"printf '{stored}' >etcfs-sync/etc:app; mkdir app/private; echo secret | tee app/tls.key >app/private/x; "
+             "echo two | tee app/old.key >app/main; rm app/gone.pem")
+        a.serve().wait_held("/etc/app/tls.key", "a separate --except for each pattern")
+        until(lambda: not (site[1] / "app/gone.pem").exists(), ARRIVAL_SECONDS, "the other changes are published")
+        a.sync("push /etc/app", status=1)
+        files = {name: content for name, (_, content) in tree(site[1] / "app").items() if content}
+        expect(files == {"main": "two\n", "old.key": "two\n"}, f"only the new files are held: {files}")
+        for said in (a.sync("list 2>&1"), a.sync("2>&1", status=1), a.sync("export | etcfs sync import - 2>&1")):
+            _says(said, "warning: /etc/app: --except '*.key, *.pem private': it looks like a list")
+        a.sync("add /etc/app --except '*.key' --except '*.pem' --except private --check true")
+        a.wait_same()
+        expect(not (site[1] / "app/tls.key").exists(), "the corrected options need no --yes, and exclude the key")
+
+
 def a_link_never_stands_for_a_directory(site):
     with site.machines(2) as (a, b):
         a.sh("mkdir /run/app; ln -s /run/app app; ln -s hosts localtime")

@@ -67,7 +67,7 @@ def import_checks_the_whole_list_first_and_can_be_repeated(site):
         before = tree(a.etc)
         for bad in ("", "check = true", f"{good}path = /etc/fstab", f"{good}path = /etc/app/main", f"{good}{good}",
                     f"{good}colour = red", f"{good}path = hosts", f"{good}groups = sudo", f"{good}\\0",
-                    "path = --users\\ngroups = sudo # admins"):
+                    "path = --users\\ngroups = sudo admins"):
             a.sh(f"printf '{bad}' | etcfs sync import -", status=1)
         a.sh(f"printf '{good}' >/run/list")
         expect(_changed(a, "sync import --dry-run /run/list") and tree(a.etc) == before, "nothing was written")

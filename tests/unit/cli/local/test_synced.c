@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/local/except.h"
-#include "cli/local/synced.h"
+#include "cli/local/suspect.h"
 
 #define TOP "/etc/a"
 
@@ -175,6 +175,105 @@ static void the_rules_for_etc_do_not_apply_elsewhere(void **state)
 			fail_msg("%s", paths[at]);
 }
 
+static void a_pattern_that_looks_like_a_list_is_split(void **state)
+{
+	static const char *const rows[][2] = {
+	    {"*.key, *.pem", "*.key|*.pem|"},
+	    {"a b;c|d", "a|b|c|d|"},
+	    {"*.key,", "*.key|"},
+	    {"*.key\u00a0*.pem", "*.key|*.pem|"},
+	    {"\"*.key\", '*.pem'", "*.key|*.pem|"},
+	    {"\u201c*.key\u201d", "*.key|"},
+	    {"['*.key']", "*.key|"},
+	    {"[*.key, *.pem]", "*.key|*.pem|"},
+	    {"*.{key,pem}", "*.key|*.pem|"},
+	    {"private/, ./own", "private|" TOP "/own|"},
+	    {TOP "/a," TOP "/b", TOP "/a|" TOP "/b|"},
+	    {"*.key", ""},
+	    {"*,v", ""},
+	    {"Copy of *", ""},
+	    {"x[a,b]", ""},
+	    {"[a,b]", ""},
+	    {"it's", ""},
+	    {"a\\,\\ b", ""},
+	    {"\\{a\\,b\\}", ""},
+	    {TOP "/**/main,x", ""},
+	    {"x  # our own", ""},
+	};
+	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
+		AUTO_ARENA struct arena arena = {0};
+		const struct setting_list parts = except_split(rows[at][0], TOP, &arena);
+		const char *joined = "";
+		for (size_t part = 0; part < parts.count; part++)
+			joined = arena_format(&arena, "%s%s|", joined, parts.words[part]);
+		assert_string_equal(joined, rows[at][1]);
+	}
+}
+
+static void a_new_value_is_refused_only_if_it_could_never_work(void **state)
+{
+	enum verdict { FINE, WARNING, REFUSED };
+	static const struct {
+		const char *list;
+		enum verdict verdict;
+	} rows[] = {
+	    {TOP "\nexcept = *.key, *.pem", REFUSED},
+	    {TOP "\nexcept = \"*.key *.pem\" # keys", REFUSED},
+	    {TOP "\nexcept = ['own']", REFUSED},
+	    {TOP "\nexcept = --receive-only", REFUSED},
+	    {TOP "\ntest = --except=*.key", REFUSED},
+	    {TOP "\ncheck = \"nginx -t\"", REFUSED},
+	    {TOP "\nreload = '/usr/sbin/nginx -s reload'", REFUSED},
+	    {TOP "\nreload = nginx.service # the unit", REFUSED},
+	    {TOP " /etc/b", REFUSED},
+	    {TOP ",/etc/b", REFUSED},
+	    {"--users\nexcept = debian admin", REFUSED},
+	    {"--users\ngroups = sudo adm", REFUSED},
+	    {TOP "\nexcept = Smith, John.conf", WARNING},
+	    {TOP "\nreload = newaliases # a program", WARNING},
+	    {TOP "\nreload = \"nginx\"", WARNING},
+	    {TOP "\nexcept = \"*.key\" # our own keys", FINE},
+	    {TOP "\ncheck = \"/opt/my app/check\"", FINE},
+	    {TOP "\ncheck = \"nginx\" -t \"a b\" # c", FINE},
+	    {TOP "\nreload = /usr/bin/newaliases # a program", FINE},
+	    {"--users\nexcept = debian, admin* # local ones", FINE},
+	};
+	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
+		AUTO_ARENA struct arena arena = {0};
+		struct synced_list list;
+		struct problem problem;
+		const char *text = arena_format(&arena, "path = %s", rows[at].list);
+		assert_int_equal(synced_parse_export(bytes_of_string(text), &arena, &list, &problem), ERR_OK);
+		list.all->file = "no such entry";
+		if ((suspect_warnings(list.all, &arena).count != 0) != (rows[at].verdict != FINE) ||
+		    (suspect_check(list.all, &problem) != ERR_OK) != (rows[at].verdict == REFUSED))
+			fail_msg("%s", text);
+	}
+}
+
+static void lists_are_read_as_people_write_them(void **state)
+{
+	static const char *const rows[][2] = {
+	    {"\ufeffpath = /etc/a/ # ours\r\nas = \"/b/\"\r\nstaged = 'yes' # c\r\non-conflict: hold # c\r\n",
+	     "path = /etc/a\nas = /b\nstaged = true\non-conflict = hold\n"},
+	    {"path = '--users'\ngroups = \"sudo,adm\" # c", "path = --users\ngroups = sudo,adm\n"},
+	    {"path = /etc/a\ncheck = \"a\" # b\nreload = a # b", "path = /etc/a\ncheck = \"a\" # b\nreload = a # b\n"},
+	    {"path = /etc/my app#1", "path = /etc/my app#1\n"},
+	    {"path = '/etc/a #1'\nas = '/a b'", "path = \"/etc/a #1\"\nas = /a b\n"},
+	    {"path = \"/etc/a\" \"/etc/b\"", NULL},
+	    {"path = /etc/", NULL},
+	};
+	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
+		AUTO_ARENA struct arena arena = {0};
+		struct synced_list list;
+		struct problem problem;
+		enum err err = synced_parse_export(bytes_of_string(rows[at][0]), &arena, &list, &problem);
+		assert_int_equal(err, rows[at][1] != NULL ? ERR_OK : ERR_INVALID);
+		if (err == ERR_OK)
+			assert_string_equal(strstr(synced_export(&list, &arena), "path = "), rows[at][1]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -185,6 +284,9 @@ int main(void)
 	    cmocka_unit_test(what_add_refuses_now_still_loads),
 	    cmocka_unit_test(the_flag_allows_system_files_but_no_secret_or_identity),
 	    cmocka_unit_test(the_rules_for_etc_do_not_apply_elsewhere),
+	    cmocka_unit_test(a_pattern_that_looks_like_a_list_is_split),
+	    cmocka_unit_test(a_new_value_is_refused_only_if_it_could_never_work),
+	    cmocka_unit_test(lists_are_read_as_people_write_them),
 	};
 	return UNIT_RUN(tests);
 }
