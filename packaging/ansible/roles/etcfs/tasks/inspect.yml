@@ -13,6 +13,14 @@
     quiet: true
   any_errors_fatal: true
 
+# The int filter turns "2m" into 0, which timeout(1) takes as no limit.
+- name: Check the timeout
+  ansible.builtin.assert:
+    that: etcfs_wait_seconds | string is match('[0-9.]+$')
+    fail_msg: etcfs_wait_seconds must be a number of seconds without a unit, such as 120.
+    quiet: true
+  any_errors_fatal: true
+
 # These are facts because ansible_host has another meaning in delegated tasks.
 - name: Choose the node's name and address
   ansible.builtin.set_fact:

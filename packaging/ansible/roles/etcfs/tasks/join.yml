@@ -10,10 +10,11 @@
     arguments: >-
       {% if not etcfs_is_member %}
       --observer {{ etcfs_profile | quote }} --name {{ etcfs_node | quote }}
-      --observe {{ etcfs_observe | default(upstreams) | quote }} {{ '--ephemeral' if etcfs_ephemeral | bool else '' }}
+      --observe {{ [etcfs_observe | default(upstreams)] | flatten | join(',') | quote }}
+      {{ '--ephemeral' if etcfs_ephemeral | bool else '' }}
       {% else %}
       {{ etcfs_node | quote }}={{ etcfs_peer | quote }}
-      {% if inventory_hostname in etcfs_replace.split(',') %}--replace {{ etcfs_node | quote }}{% endif %}
+      {% if inventory_hostname in etcfs_replaced_hosts %}--replace {{ etcfs_node | quote }}{% endif %}
       {% endif %}
   ansible.builtin.shell: |
     set -e

@@ -34,7 +34,7 @@
 
 - name: Add paths to the observers' profiles
   ansible.builtin.command:
-    argv: "{{ ['etcfs', 'profile', 'add', '--json', item.key] + item.value }}"
+    argv: "{{ ['etcfs', 'profile', 'add', '--json', item.key] + [item.value] | flatten }}"
   loop: "{{ etcfs_profiles | dict2items }}"
   register: etcfs_profile_added
   changed_when: etcfs_profile_added.rc == 0 and (etcfs_profile_added.stdout | from_json).changed

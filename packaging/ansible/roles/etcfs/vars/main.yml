@@ -2,6 +2,7 @@
 etcfs_member_hosts: "{{ groups.etcfs_members | default([]) }}"
 etcfs_all_hosts: "{{ etcfs_member_hosts + groups.etcfs_observers | default([]) }}"
 etcfs_is_member: "{{ inventory_hostname in etcfs_member_hosts }}"
+etcfs_replaced_hosts: "{{ ([etcfs_replace] | flatten | join(' ')).replace(',', ' ').split() }}"
 etcfs_is_new: "{{ etcfs_state.stdout == 'new' }}"
 etcfs_needs_package: "{{ etcfs_is_new or not etcfs_program.stdout }}"
 

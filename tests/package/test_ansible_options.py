@@ -1,0 +1,50 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""The Ansible role passes the options of synced paths as they were meant, or stops before it publishes a file."""
+
+import json
+import sys
+
+from lib.former import SOURCE
+from lib.harness import expect, save
+from lib.runner import cases_in, run
+from lib.synced import Site, tree
+
+FILES = "mkdir app; echo one >app/conf; echo secret >app/tls.key; echo secret >'app/$HOME'"
+
+
+def _play(machine, entries, status=0):
+    role = {"name": str(SOURCE / "packaging/ansible/roles/etcfs"), "tasks_from": "sync.yml"}
+    variables = {"ansible_python_interpreter": sys.executable, "ansible_pipelining": True,
+                 "etcfs_first_member": "localhost", "etcfs_sync": entries}
+    save(machine.root / "play.yml", json.dumps([{"hosts": "localhost", "connection": "local", "gather_facts": False,
+                                                 "vars": variables, "tasks": [{"import_role": role}]}]))
+    return machine.sh("HOME=$ROOT LC_ALL=C.UTF-8 ansible-playbook -i localhost, $ROOT/play.yml </dev/null", status)
+
+
+def no_value_swallows_or_changes_another(site):
+    with site.machines(1) as (a,):
+        a.sh(FILES)
+        a.serve()
+        _play(a, [{"path": "/etc/app/", "test": True, "except": ["*.key", "$HOME"], "as": "/web/", "staged": True,
+                   "receive_only": False, "check": "test -s /etc/app/conf # it's there\n"}])
+        expect(list(tree(site[1] / "web")) == ["conf"], f"the cluster has {list(tree(site[1] / 'web'))}")
+        expect(a.sync("export").endswith("as = /web\nexcept = *.key\nexcept = $HOME\n"
+                                         "check = test -s /etc/app/conf # it's there\ntest = true\nstaged = true\n"),
+               a.sync("export"))
+
+
+def a_mistake_in_any_entry_stops_the_play_first(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{FILES}; mkdir first; touch first/conf")
+        for options, message in (({"except": "*.crt, *.pem"}, "looks like a list"),
+                                 ({"except": ["*.key", False]}, "is invalid"),
+                                 ({"check": "true\nexcept = conf"}, "is invalid"),
+                                 ({"check": {"grep a": "b"}}, "is invalid"),
+                                 ({"exclude": "*.key"}, "unknown setting")):
+            said = _play(a, [{"path": "/etc/first"}, {"path": "/etc/app", **options}], status=2)
+            expect(message in said and not (site[1] / "first").exists(), f"{options}: {said}")
+
+
+if __name__ == "__main__":
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["ansible-playbook"])
