@@ -284,6 +284,7 @@ const struct command commands[] = {
      "\n"
      "  {{etcfs hostname}}                the host name\n"
      "  {{etcfs shortname}}               the host name up to the first dot\n"
+     "  {{etcfs fqdn}}                    the fully qualified name, from the host name or /etc/hosts\n"
      "  {{etcfs address 10.0.0.0/24}}     the machine's address in this network\n"
      "  {{etcfs choose lb1=150 *=100}}    the value of the first pattern that matches the host name\n"
      "\n"

@@ -53,6 +53,7 @@ libcli_a_SOURCES = \
 	cli/files/compact.c \
 	cli/files/difference.c cli/files/difference.h \
 	cli/files/edit.c \
+	cli/files/edit_preview.c cli/files/edit_preview.h \
 	cli/files/export.c \
 	cli/files/extraction.c cli/files/extraction.h \
 	cli/files/foreign.c cli/files/foreign.h \
@@ -101,6 +102,9 @@ libcli_a_SOURCES = \
 	cli/local/synced.c cli/local/synced.h \
 	cli/local/template.c cli/local/template.h \
 	cli/local/template_facts.c cli/local/template_facts.h \
+	cli/local/template_merge.c \
+	cli/local/template_mistake.c \
+	cli/local/template_private.h \
 	cli/local/walk.c cli/local/walk.h \
 	cli/local/writer.c cli/local/writer.h \
 	cli/local/writer_file.c cli/local/writer_file.h \

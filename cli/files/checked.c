@@ -35,6 +35,7 @@ struct checked {
 	size_t change_count;
 	struct synced_list guarded;    /* without --check: the synced paths at `top` that have checks */
 	struct tree_listing templates; /* at `top`, if they must keep their tags */
+	bool is_from_past;             /* a restore or an import, whose templates were stored before */
 };
 
 static const char *checked_key(const struct checked *checked, struct bytes name)
@@ -177,12 +178,35 @@ static enum cli_exit checked_run_path(const struct checked *checked, const struc
 	    synced->path, result.failure);
 }
 
-static bool checked_has_mark(Etcfs__Control__Xattr *const *xattrs, size_t count)
+bool checked_has_mark(Etcfs__Control__Xattr *const *xattrs, size_t count)
 {
 	for (size_t at = 0; at < count; at++)
 		if (bytes_equal(proto_bytes(xattrs[at]->name), BYTES_LITERAL(SYNC_ATTR_OWNER)))
 			return bytes_have_prefix(proto_bytes(xattrs[at]->value), BYTES_LITERAL(SYNC_ATTR_TEMPLATE));
 	return false;
+}
+
+static bool checked_may_be_template(struct bytes content, struct arena *arena)
+{
+	return template_has_tags(content) || template_find_mistake(content, content, arena).text != NULL;
+}
+
+/* `entry` is the template that is being replaced, if there is one. */
+static enum cli_exit checked_find_mistake(const struct checked *checked, const struct checked_change *change,
+                                          const Etcfs__Control__TreeEntry *entry, int64_t revision)
+{
+	const char *key = visible_string(change->key, checked->arena);
+	struct bytes source = proto_bytes(change->file->value), stored = source;
+	enum cli_exit status = EXIT_OK;
+	if (entry != NULL && !checked->is_from_past)
+		status = tree_content(checked->invocation, entry->key, revision, checked->arena, &stored);
+	const struct template_mistake mistake = template_find_mistake(source, stored, checked->arena);
+	if (status != EXIT_OK || mistake.text == NULL)
+		return status;
+	if (mistake.is_refused)
+		return command_fail(EXIT_FAILED, "nothing was changed, because the template %s has a mistake: %s", key,
+		                    mistake.text);
+	return command_fail(EXIT_OK, "warning: the template %s may have a mistake: %s", key, mistake.text);
 }
 
 /* The checks see a template as sync would install it on this machine. */
@@ -191,7 +215,7 @@ static enum cli_exit checked_render(const struct checked *checked, struct checke
 	const Etcfs__Control__ApplyFile *file = change->file;
 	struct tree_listing now;
 	struct problem problem;
-	if (file == NULL || !S_ISREG(file->mode) || !template_has_tags(proto_bytes(file->value)))
+	if (file == NULL || !S_ISREG(file->mode) || !checked_may_be_template(proto_bytes(file->value), checked->arena))
 		return EXIT_OK;
 	enum cli_exit status = tree_list(checked->invocation, change->key, NULL, checked->arena, &now);
 	const Etcfs__Control__TreeEntry *entry =
@@ -209,7 +233,7 @@ static enum cli_exit checked_render(const struct checked *checked, struct checke
 	if (err != ERR_OK)
 		command_fail(EXIT_OK, "warning: the template %s cannot be rendered here, so it was not checked: %s",
 		             key, problem.text);
-	return EXIT_OK;
+	return checked_find_mistake(checked, change, entry, now.revision);
 }
 
 static enum cli_exit checked_find_templates(struct checked *checked, ProtobufCBinaryData path)
@@ -300,8 +324,9 @@ static bool checked_has_checks(const struct checked *checked)
 /* The syntax of a template is checked even if its path has no checks. */
 static bool checked_has_tags(const struct invocation *invocation, Etcfs__Control__ApplyFile *const *files, size_t count)
 {
+	AUTO_ARENA struct arena arena = {0};
 	for (size_t at = 0; at < count && !invocation->dry_run && checked_knows_paths(invocation); at++)
-		if (template_has_tags(proto_bytes(files[at]->value)))
+		if (checked_may_be_template(proto_bytes(files[at]->value), &arena))
 			return true;
 	return false;
 }
@@ -351,6 +376,7 @@ enum cli_exit checked_import(const struct invocation *invocation, const Etcfs__C
 	struct checked checked = checked_of(invocation, request->path, arena);
 	Etcfs__Control__ImportRequest dry = *request;
 	const Etcfs__Control__ImportResponse *plan;
+	checked.is_from_past = true;
 	enum cli_exit status = checked_find_templates(&checked, request->path);
 	if (status != EXIT_OK || !checked_has_checks(&checked))
 		return status;
@@ -390,6 +416,7 @@ enum cli_exit checked_restore(const struct invocation *invocation, Etcfs__Contro
 	Etcfs__Control__RestoreRequest dry = *request;
 	const Etcfs__Control__RestoreResponse *plan;
 	struct tree_listing past;
+	checked.is_from_past = true;
 	enum cli_exit status = checked_find_templates(&checked, request->path);
 	if (status != EXIT_OK || !checked_has_checks(&checked))
 		return status;

@@ -14,6 +14,9 @@
 /* Whether this machine's synced paths concern the command: root runs it, and not against a remote node. */
 bool checked_knows_paths(const struct invocation *invocation);
 
+/* Whether the attributes mark a key as a template. */
+bool checked_has_mark(Etcfs__Control__Xattr *const *xattrs, size_t count);
+
 /* These print why a check has failed. */
 
 /* After --check, the request fails if somebody else changes the files that were checked. keeps_tags: as in a restore,

@@ -23,6 +23,8 @@
 #include "cli/common/message.h"
 #include "cli/common/table.h"
 #include "cli/common/tree_client.h"
+#include "cli/files/checked.h"
+#include "cli/files/edit_preview.h"
 #include "cli/files/trees.h"
 #include "cli/local/local.h"
 #include "cli/local/writer.h"
@@ -245,6 +247,26 @@ static enum cli_exit edit_keep_omitted(const struct edit *edit, Etcfs__Control__
 	return EXIT_OK;
 }
 
+static enum cli_exit edit_preview_templates(const struct edit *edit, const Etcfs__Control__ApplyRequest *request)
+{
+	enum cli_exit status = EXIT_OK;
+	for (size_t at = 0; at < request->n_files && status == EXIT_OK; at++) {
+		AUTO_ARENA struct arena arena = {0};
+		const Etcfs__Control__ApplyFile *file = request->files[at];
+		const char *key =
+		    arena_format(&arena, "%s%s%s", arena_dup_string(&arena, edit->path), file->name.len != 0 ? "/" : "",
+		                 arena_dup_string(&arena, proto_bytes(file->name)));
+		const Etcfs__Control__TreeEntry *entry = tree_find(&edit->listing, bytes_of_string(key));
+		struct bytes stored;
+		if (entry == NULL || !S_ISREG(file->mode) || !checked_has_mark(entry->xattrs, entry->n_xattrs))
+			continue;
+		status = tree_content(edit->invocation, entry->key, edit->listing.revision, &arena, &stored);
+		if (status == EXIT_OK && !bytes_equal(stored, proto_bytes(file->value)))
+			edit_preview(edit->invocation, key, proto_bytes(file->value), stored);
+	}
+	return status;
+}
+
 static enum cli_exit edit_apply(const struct edit *edit)
 {
 	Etcfs__Control__ApplyRequest request = ETCFS__CONTROL__APPLY_REQUEST__INIT;
@@ -260,7 +282,8 @@ static enum cli_exit edit_apply(const struct edit *edit)
 	request.path = proto_data(edit->path);
 	request.remove = true;
 	request.base_revision = edit->listing.revision;
-	return trees_apply(edit->invocation, &request, edit->arena);
+	status = edit_preview_templates(edit, &request);
+	return status == EXIT_OK ? trees_apply(edit->invocation, &request, edit->arena) : status;
 }
 
 static enum cli_exit edit_in_folder(struct edit *edit)

@@ -2,7 +2,7 @@
 /*
  * The text of templates: renders one for a machine, and merges an edit of the rendered file back into it. It is pure.
  *
- *     {{etcfs hostname}}   {{etcfs shortname}}   {{etcfs address 10.0.0.0/24}}   {{etcfs choose lb1=150 *=100}}
+ *     {{etcfs hostname}}   {{etcfs fqdn}}   {{etcfs address 10.0.0.0/24}}   {{etcfs choose lb1=150 *=100}}
  *
  * Invariants:
  *  1. A tag and its value are within one line, so line N of a template becomes line N of the file.
@@ -14,7 +14,7 @@
 #include "base/arena.h"
 #include "base/problem.h"
 
-enum { TEMPLATE_TAGS_MAX = 1000 /* a merge searches the whole file for each */ };
+enum { TEMPLATE_TAGS_MAX = 1000 /* bounds the work of rendering one file */ };
 
 /* All that a template can learn about a machine. */
 struct template_facts {
@@ -24,9 +24,23 @@ struct template_facts {
 		uint8_t bytes[16];
 	} * addresses;
 	size_t address_count;
+	const char *fqdn; /* NULL or empty: it has none */
 };
 
 bool template_has_tags(struct bytes text);
+/* Release 0.4 does not know that tag, and holds the file. */
+bool template_uses_fqdn(struct bytes source);
+/* Returns the first line without its "\n", and moves *text past it. */
+struct bytes template_take_line(struct bytes *text);
+
+/* A line that renders without an error, but probably not as its author meant. All releases must render a stored
+ * template alike, so such a line is reported instead of being reinterpreted. */
+struct template_mistake {
+	const char *text; /* names the line, and says how to correct it; NULL: there is none */
+	bool is_refused;  /* it could never have done what was meant, and `stored` does not have that line */
+};
+/* Returns the first mistake that is refused, or else the first of all. `stored` is the version being replaced. */
+struct template_mistake template_find_mistake(struct bytes source, struct bytes stored, struct arena *arena);
 
 /* Each problem names the line. ERR_INVALID: no machine can render it. ERR_NOT_FOUND: this machine has no value. */
 enum err template_render(struct bytes source, const struct template_facts *facts, struct arena *arena,

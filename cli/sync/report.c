@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/proto.h"
+#include "cli/local/template_facts.h"
 #include "cli/sync/access.h"
 #include "cli/sync/verify.h"
 
@@ -26,6 +27,7 @@ void report_note(struct report *report, size_t place, const struct synced *synce
 	path->n_except = synced->except_count;
 	path->is_paused = synced->is_paused;
 	path->is_staged = synced->is_staged;
+	path->facts = template_facts_encode(template_facts_read(&report->arenas[place]), &report->arenas[place]);
 }
 
 void report_init(struct report *report, const struct synced_list *list)

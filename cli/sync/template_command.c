@@ -57,6 +57,9 @@ static enum err marking_check(struct session *session, struct round *look, struc
 		                   "template would keep a revocation from taking effect");
 	enum err err =
 	    template_render(marking->content, template_facts_read(session->arena), session->arena, &content, problem);
+	const char *mistake = template_find_mistake(marking->content, marking->content, session->arena).text;
+	if (err != ERR_INVALID && mistake != NULL)
+		command_fail(EXIT_OK, "warning: the template may have a mistake: %s", mistake);
 	return err == ERR_INVALID ? err : ERR_OK;
 }
 

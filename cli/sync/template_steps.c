@@ -41,6 +41,11 @@ struct bytes template_list(struct cluster *cluster, struct name *name, enum temp
 		rendition->failure =
 		    arena_format(arena, "its template cannot be rendered: %s; to change the template, use 'etcfs edit'",
 		                 problem.text);
+	const char *mistake = rendition->failure == NULL ? template_find_mistake(source, source, arena).text : NULL;
+	if (mistake != NULL && cluster->warning == NULL)
+		cluster->warning =
+		    arena_format(arena, "the template%s%s may have a mistake: %s", name->text[0] != '\0' ? " " : "",
+		                 name->text + (name->text[0] == '/'), mistake);
 	return rendition->content;
 }
 

@@ -7,7 +7,8 @@
 #include "tests/fuzz/rows.h"
 
 static const struct template_facts facts = {
-    "lb1.example.org", (struct template_address[]){{AF_INET, {10, 0, 0, 1}}, {AF_INET6, {0xfd, [15] = 1}}}, 2};
+    "lb1.example.org", (struct template_address[]){{AF_INET, {10, 0, 0, 1}}, {AF_INET6, {0xfd, [15] = 1}}}, 2,
+    "lb1.example.org"};
 
 /* Takes the next line that has tags, without its ending. Empty: there is none. */
 static struct bytes next_tagged(struct bytes *rest)
@@ -37,6 +38,9 @@ static void round_trip_read(struct bytes input)
 	    .source = bytes_of(input.data, mark != NULL ? (size_t)(mark - input.data) : input.size), .facts = &facts};
 	struct bytes merged, content;
 	struct problem problem;
+	check(!template_find_mistake(edit.source, edit.source, &fuzz_arena).is_refused);
+	const struct template_mistake mistake = template_find_mistake(edit.source, BYTES_NONE, &fuzz_arena);
+	check(mistake.text != NULL || !mistake.is_refused);
 	if (template_render(edit.source, &facts, &fuzz_arena, &edit.edited, &problem) != ERR_OK) {
 		check(bytes_have_prefix(bytes_of_string(problem.text), BYTES_LITERAL("line ")));
 		return;
@@ -63,6 +67,8 @@ static void round_trip_seed(struct random *random, struct buffer *buffer)
 	    {"p {{etcfs choose lb1=1 *=\"a b\"}}\n", "p 1\n"},
 	    {"p {{etcfs choose l?[0-9]=1}}\n", "p 1\n"},
 	    {"{{etcfs choose *=}}\n", "\n"},
+	    {"{{etcfs fqdn}} {{- etcfs fqdn -}}\n", "lb1.example.org {{- etcfs fqdn -}}\n"},
+	    {"\n", "\nmore\n\n"},
 	    {"p 1\n", "p 1\n"},
 	    {"{{ .Value }}\n", "other\n"},
 	    {"", "new\n"}};

@@ -127,9 +127,41 @@ def an_observer_renders_its_own_values(site):
             _wait_all([a, b], "")
             a.sh("echo one >>app/conf")
             _wait_all([a, b], "one\n")
+            said = edit(a, FILE, "s/=150/=200/")
+            expect("n1: priority 200" in said and ": priority 100" in said, f"edit shows the observer, too: {said}")
             b.sh("hostname db1")
             b.wait_held(FILE, "no pattern matches")
             expect("no pattern matches" in a.sh("etcfs rollout --wait", status=1), "the members learn of it")
+
+
+def edit_shows_each_machines_values_and_refuses_mistakes(site):
+    with _sharing(site, 3) as machines:
+        a, b, _ = (machine.settle() for machine in machines)
+        for script in ("s/lb1=/lb1,lb2=/", "s/{{etcfs/{{- etcfs/"):
+            expect("nothing was changed" in edit(a, FILE, script, status=1), f"{script} is refused")
+        said = edit(a, FILE, "s/lb.=100/lb2=120/")
+        for text in ("  line 3:\n    n1: priority 150\n    n2: priority 120\n    n3: (no value)\n", "n3: src 10.0.0.3",
+                     "warning: n3 cannot render the template"):
+            expect(text in said, f"edit says {text!r}: {said}")
+        said = a.sh(f"TMPDIR=$ROOT EDITOR='sed -i s/lb2=120/*=100/' etcfs edit {FILE} 2>/dev/null")
+        expect("priority" not in said, f"the values are not on standard output: {said}")
+
+        save(site[1] / "app/conf", SOURCE.replace("lb1=", "lb1,lb2="))  # as an earlier release has stored it
+        a.wait_for("app/conf", _rendered(1).replace("150", "100"))
+        for said in (b.sync("2>&1", status=None), edit(a, FILE, "$anew")):
+            expect("may have a mistake: line 3: no host name can match" in said, f"a stored one is a warning: {said}")
+        b.wait_for("app/conf", _rendered(2, "new\n"))
+
+
+def the_fully_qualified_name_needs_no_dns(site):
+    with _sharing(site, 1) as (a,):
+        edit(a, FILE, "s/shortname/fqdn/")
+        a.wait_for("app/conf", _rendered(1).replace("lb1", "lb1.example.org"))
+        a.sh("echo '127.0.0.1 localhost.localdomain lb1 # lb1.comment' >hosts; echo '10.0.0.9 lb1.other lb10' >>hosts; "
+             "hostname lb1")
+        a.wait_held(FILE, "no fully qualified name")
+        a.sh("printf '127.0.1.1\\tlb1.example.net LB1\\r\\n' >>hosts")
+        a.wait_for("app/conf", _rendered(1).replace("lb1", "lb1.example.net"))
 
 
 def a_new_name_or_address_is_rendered_but_not_published(site):

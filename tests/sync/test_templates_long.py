@@ -75,6 +75,7 @@ def postfix_has_each_machines_name_and_address(site):
                        "echo postfix:x:120:120::/:/bin/false >>passwd; "
                        "printf 'postfix:x:120:\\npostdrop:x:121:\\n' >>group; "
                        "chown postfix /var/lib/postfix; postconf -e myhostname=$(hostname)")
+            machine.sh("echo 127.0.1.1 $(hostname) $(hostname -s) >>hosts; hostname $(hostname -s)")  # as on Debian
             machine.sh(add.text.replace("sync add", "sync add --yes"))
             machine.serve()
         save(machines[0].root / "tags", _block(TEMPLATES, "myhostname = {{"))

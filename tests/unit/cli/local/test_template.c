@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/unit.h"
 
+#include <fnmatch.h>
 #include <sys/socket.h>
+#include <time.h>
 
+#include "base/buffer.h"
 #include "base/random.h"
 #include "cli/local/template.h"
 
@@ -10,8 +13,8 @@ static const struct template_facts lb1 = {
     "lb1.example.org",
     (struct template_address[]){
         {AF_INET, {10, 0, 0, 1}}, {AF_INET, {10, 0, 0, 1}}, {AF_INET, {10, 0, 1, 129}}, {AF_INET6, {0xfd, [15] = 1}}},
-    4};
-static const struct template_facts lb2 = {"LB2", (struct template_address[]){{AF_INET, {10, 0, 0, 2}}}, 1};
+    4, "mail.example.org"};
+static const struct template_facts lb2 = {"LB2", (struct template_address[]){{AF_INET, {10, 0, 0, 2}}}, 1, ""};
 
 static void expect_result(enum err err, struct bytes result, const struct problem *problem, enum err wanted,
                           const char *text)
@@ -51,6 +54,8 @@ static void each_tag_has_its_value(void **state)
 	        ERR_OK, "10.0.0.1 10.0.1.129 [fd00::1]");
 	renders(&lb1, "{{etcfs choose lb=0 lb1=1 *=2}} {{etcfs choose *.example.org=\"a }} b\"}}", ERR_OK, "1 a }} b");
 	renders(&lb2, "<{{etcfs choose lb[23]= *=x}}> {{etcfs choose lb2=a=b}}", ERR_OK, "<> a=b");
+	renders(&lb1, "{{etcfs fqdn}}", ERR_OK, "mail.example.org");
+	renders(&lb2, "{{etcfs fqdn}}", ERR_NOT_FOUND, "no fully qualified name");
 }
 
 static void other_braces_are_text(void **state)
@@ -87,6 +92,44 @@ static void a_syntax_error_is_the_same_on_every_machine(void **state)
 	renders(&lb2, many, ERR_INVALID, "more than");
 }
 
+static void a_mistake_is_reported_but_keeps_its_meaning(void **state)
+{
+	static const struct {
+		const char *line, *rendered, *mistake;
+		bool is_refused;
+	} rows[] = {
+	    {"{{etcfs choose lb1,lb2=150 *=100}}", "100", "no host name can match", true},
+	    {"{{etcfs choose 'lb*'=150 *=100}}", "100", "no host name can match", true},
+	    {"{{etcfs choose lb[12]|db=150 *=100}}", "100", "no host name can match", true},
+	    {"{{etcfs choose *=100 lb1=150}}", "100", "is never used", true},
+	    {"{{etcfs choose lb*=100 lb1*=150}}", "100", "is never used", true},
+	    {"{{etcfs choose lb1=100 LB1.example.org=150}}", "100", "is never used", true},
+	    {"{{- etcfs hostname -}}", NULL, "is not a tag", true},
+	    {"{{ETCFS hostname}}", NULL, "is not a tag", true},
+	    {"{{etcfs\u00a0hostname}}", NULL, "is not a tag", true},
+	    {"{% etcfs fqdn %}", NULL, "is not a tag", true},
+	    {"{{ etcfs.hostname }}", NULL, "is not a tag", false},
+	    {"{{etcfs choose lb1=150, *=100}}", "150,", "separate choices", false},
+	    {"{{etcfs choose lb1=150,lb2=120 *=100}}", "150,lb2=120", "separate choices", false},
+	    {"{{etcfs choose lb1=\"150,\" db[!,]=a,b lb2*=1 lb*=2 lb3=2 *=}}", "150,", NULL, false},
+	    {"{{{ etcfs shortname }}} {{ etcfs_address }} { etcfs }", "{lb1} {{ etcfs_address }} { etcfs }", NULL,
+	     false},
+	};
+	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
+		AUTO_ARENA struct arena arena = {0};
+		const struct bytes line = bytes_of_string(rows[at].line),
+		                   source = bytes_of_string(arena_format(&arena, "new\n%s\n", rows[at].line));
+		const struct template_mistake new = template_find_mistake(source, BYTES_LITERAL("old\n"), &arena),
+		                              stored = template_find_mistake(source, line, &arena);
+		renders(&lb1, rows[at].line, ERR_OK, rows[at].rendered ?: rows[at].line);
+		const char *wanted =
+		    rows[at].mistake != NULL ? arena_format(&arena, "line 2: *%s*", rows[at].mistake) : "";
+		if (fnmatch(wanted, new.text ?: "", 0) != 0 || fnmatch(wanted, stored.text ?: "", 0) != 0 ||
+		    new.is_refused != rows[at].is_refused || stored.is_refused)
+			fail_msg("%s: %s", rows[at].line, new.text ?: "no mistake");
+	}
+}
+
 #define ID "id {{etcfs shortname}}"
 
 static void line_endings_may_change(void **state)
@@ -121,6 +164,7 @@ static void a_new_line_must_not_name_the_machine(void **state)
 	merges("a\n", "a\nname LB1.example.org\n", ERR_EXISTS, "line 2 adds this machine's own name or address (lb1)");
 	merges("{{etcfs address 10.0.0.0/24}}\n", "10.0.0.1\nbind 10.0.0.1:80\n", ERR_EXISTS,
 	       "line 2 adds this machine's own name or address (10.0.0.1)");
+	merges("{{etcfs fqdn}}\n", "mail.example.org\nhelo mail.example.org\n", ERR_EXISTS, "(mail.example.org)");
 	merges("peer lb1\n", "lb10 lb1_x\npeer lb1\n", ERR_OK, "lb10 lb1_x\npeer lb1\n");
 }
 
@@ -133,6 +177,56 @@ static void lines_that_only_look_alike_are_not_mixed_up(void **state)
 	merges("a\n" FIRST "b\n" SECOND, "b\np 1\na\np 1\n", ERR_CONFLICT, "cannot be told apart");
 	merges("a\n" FIRST "b\np 1\n", "b\np 1\na\np 1\n", ERR_CONFLICT, "cannot be told apart");
 	merges("a\n" FIRST "b\n" FIRST, "b\np 1\na\np 1\n", ERR_OK, "b\n" FIRST "a\n" FIRST);
+}
+
+#define EMPTY "{{etcfs choose lb2=x *=}}\n"
+#define OTHER_EMPTY "{{etcfs choose lb2=y *=}}\n"
+
+static void an_empty_value_stays_with_its_neighbours(void **state)
+{
+	merges("a\n\n" EMPTY "b\n", "a\n\n\nb\n\nc\n", ERR_OK, "a\n\n" EMPTY "b\n\nc\n");
+	merges("a\n\nb\n" EMPTY "c\n\nd\n", "\nz\na\nb\n\nc\nd\n", ERR_OK, "\nz\na\nb\n" EMPTY "c\nd\n");
+	merges("a\n" EMPTY "b\n", "\nA\n\nb\n", ERR_OK, "\nA\n" EMPTY "b\n");
+	merges("s\na\n" EMPTY "b\ne\n", "\ns\nA\n\nB\ne\n", ERR_OK, "\ns\nA\n" EMPTY "B\ne\n");
+	merges("a\n" EMPTY "b\n", "a\n\nnew\n\nb\n", ERR_OK, "a\n" EMPTY "new\n\nb\n");
+	merges("a\n" EMPTY "b\nc\n" OTHER_EMPTY "d\n", "c\n\nd\na\n\nb\n", ERR_OK,
+	       "c\n" OTHER_EMPTY "d\na\n" EMPTY "b\n");
+	merges("a\n\t" EMPTY "\t\nb\n", "\t\na\n\t\n\t\nb\n", ERR_OK, "\t\na\n\t" EMPTY "\t\nb\n");
+}
+
+static void an_empty_value_is_not_guessed(void **state)
+{
+	merges("a\n" EMPTY "b\n\nc\n", "a\nb\n\nc\n\n", ERR_CONFLICT, "line 2 has a per-machine value that is empty");
+	merges("a\n" EMPTY OTHER_EMPTY "b\n", "a\n\nb\n", ERR_CONFLICT, "line 3 has a per-machine value that is empty");
+	merges("a\n" EMPTY "b\nc\n\nd\n", "c\n\nb\na\n\nd\n", ERR_CONFLICT, "cannot be found");
+}
+
+/* The CPU time for merging one new line into a template of 50,000 lines. */
+static clock_t merge_cost(size_t tag_count)
+{
+	enum { LINES = 50000 };
+	AUTO_ARENA struct arena arena = {0};
+	AUTO_BUFFER struct buffer source;
+	struct template_edit edit = {.facts = &lb1};
+	struct problem problem;
+	struct bytes content, merged;
+	buffer_init(&source, SIZE_MAX / 2);
+	for (size_t at = 0; at < LINES; at++)
+		buffer_put(&source, bytes_of_string(arena_format(
+		                        &arena, "%s:%zu\n",
+		                        at % (LINES / tag_count) == 0 ? "{{etcfs address fd00::/8}}" : "a", at)));
+	edit.source = buffer_bytes(&source);
+	assert_int_equal(template_render(edit.source, &lb1, &arena, &content, &problem), ERR_OK);
+	edit.edited = bytes_of_string(arena_format(&arena, "%snew\n", arena_dup_string(&arena, content)));
+	clock_t begun = clock();
+	assert_int_equal(template_merge(&edit, &arena, &merged, &problem), ERR_OK);
+	assert_true(template_has_values(edit.source, content, edit.edited));
+	return clock() - begun;
+}
+
+static void more_tags_do_not_multiply_the_cost_of_a_merge(void **state)
+{
+	assert_true(merge_cost(TEMPLATE_TAGS_MAX) < 10 * merge_cost(1));
 }
 
 /* ---- the round trip ---- */
@@ -202,6 +296,10 @@ int main(void)
 	    cmocka_unit_test(an_edit_that_involves_a_tag_is_refused),
 	    cmocka_unit_test(a_new_line_must_not_name_the_machine),
 	    cmocka_unit_test(lines_that_only_look_alike_are_not_mixed_up),
+	    cmocka_unit_test(a_mistake_is_reported_but_keeps_its_meaning),
+	    cmocka_unit_test(an_empty_value_stays_with_its_neighbours),
+	    cmocka_unit_test(an_empty_value_is_not_guessed),
+	    cmocka_unit_test(more_tags_do_not_multiply_the_cost_of_a_merge),
 	    cmocka_unit_test(editing_the_file_equals_editing_the_template),
 	};
 	return UNIT_RUN(tests);
