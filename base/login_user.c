@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/login_user.h"
 
+#include <elf.h>
 #include <fcntl.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -13,19 +14,64 @@
 enum {
 	LOGIN_USER_KNOWN_MS = 1000,        /* so that a series of saves reads /etc/passwd once */
 	LOGIN_USER_ENTRY_BYTES = 16 << 10, /* for a line of it */
+	LOGIN_USER_STATUS_BYTES = 512,     /* the ids are near its beginning */
+	LOGIN_USER_VECTOR_WORDS = 128,
 };
 
-/* The kernel shows -1 if there is none, or if our user namespace has no id for it. */
-static uint32_t login_user_read_uid(int32_t thread)
+/* Returns the number of bytes, which a zero byte follows. */
+static size_t login_user_read(int32_t thread, const char *name, char *data, size_t size)
 {
-	char path[32], text[16] = "";
-	snprintf(path, sizeof path, "/proc/%d/loginuid", (int)thread);
+	char path[48];
+	snprintf(path, sizeof path, "/proc/%d/%s", (int)thread, name);
 	int fd = thread > 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-	if (fd < 0)
-		return 0;
-	unsigned long uid = read(fd, text, sizeof text - 1) > 0 ? strtoul(text, NULL, 10) : 0;
-	close(fd);
-	return uid < UINT32_MAX ? (uint32_t)uid : 0;
+	ssize_t got = fd >= 0 ? read(fd, data, size - 1) : 0;
+	if (fd >= 0)
+		close(fd);
+	size = got > 0 ? (size_t)got : 0;
+	data[size] = '\0';
+	return size;
+}
+
+/* The real uid with which the program was started. setuid(2) does not change this one: getauxval(3). */
+static bool login_user_read_starter(int32_t thread, unsigned long *ret_uid)
+{
+	unsigned long vector[LOGIN_USER_VECTOR_WORDS];
+	size_t count = login_user_read(thread, "auxv", (char *)vector, sizeof vector) / sizeof *vector;
+	for (size_t at = 0; at + 1 < count; at += 2) {
+		if (vector[at] == AT_UID) {
+			*ret_uid = vector[at + 1];
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A process that is exiting has lost its vector, and reading it needs CAP_SYS_PTRACE. Then the group has to tell: chsh,
+ * passwd and their like keep the real gid of their caller. */
+static bool login_user_is_credible(int32_t thread, const char *status, unsigned long login_uid)
+{
+	const char *uids = strstr(status, "\nUid:\t");
+	char *rest = NULL;
+	unsigned long starter, real = uids != NULL ? strtoul(uids + strlen("\nUid:\t"), &rest, 10) : 0;
+	if (rest == NULL || strncmp(rest, "\t0\t", strlen("\t0\t")) != 0 || (real != 0 && real != login_uid))
+		return false;
+	if (login_user_read_starter(thread, &starter))
+		return starter == 0 || starter == login_uid;
+	return real == login_uid || strstr(status, "\nGid:\t0\t") != NULL;
+}
+
+/* The kernel shows -1 if there is none, or if our user namespace has no id for it. */
+bool login_user_find_uid(int32_t thread, uint32_t *ret_uid)
+{
+	char login[16], status[LOGIN_USER_STATUS_BYTES];
+	if (login_user_read(thread, "loginuid", login, sizeof login) == 0)
+		return false;
+	unsigned long uid = strtoul(login, NULL, 10);
+	bool has_login = uid != 0 && uid < UINT32_MAX;
+	if (has_login && login_user_read(thread, "status", status, sizeof status) == 0)
+		return false;
+	*ret_uid = has_login && login_user_is_credible(thread, status, uid) ? (uint32_t)uid : 0;
+	return true;
 }
 
 /* getpwuid(3) could wait for a network or the mount. The users that it would add are the same on all machines, so those
@@ -48,8 +94,8 @@ struct login_user login_user_of(int32_t thread)
 {
 	static _Thread_local struct login_user last;
 	static _Thread_local uint64_t last_until_ms;
-	uint32_t uid = login_user_read_uid(thread);
-	if (uid == 0)
+	uint32_t uid;
+	if (!login_user_find_uid(thread, &uid) || uid == 0)
 		return (struct login_user){0};
 	uint64_t now_ms = clock_steady_ms();
 	if (last.uid != uid || now_ms >= last_until_ms) {

@@ -5,10 +5,12 @@
  *
  * Once it is set, only CAP_AUDIT_CONTROL can change it. But a process without one may set any (Linux,
  * audit_set_loginuid_perm()), so the account of a service could name anybody. Therefore ask only about root's
- * processes, which can forge everything anyway.
+ * processes, which can forge everything anyway. A setuid program such as chsh(1) is root's, too, but has the loginuid of
+ * whoever started it. So that counts only if it is that user's own.
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -31,6 +33,10 @@ static inline struct login_user login_user_named(uint32_t uid, struct bytes name
 	return user;
 }
 
-/* Of a thread or a process of root. The caller makes sure that it still exists, because ids are reused. The name is
- * from /etc/passwd, unless that could be on the mount. Waits for no network and no FUSE filesystem. ON_ANY_THREAD */
+/* The login user's uid of a thread or a process, if its effective uid is root's. The caller makes sure that it still
+ * exists, because ids are reused. It must not be in execve(2) and waiting for the caller, as it may be for a flush on
+ * the mount. False: it has exited. ON_ANY_THREAD */
+bool login_user_find_uid(int32_t thread, uint32_t *ret_uid);
+/* Of a thread or a process of root. The same applies. The name is from /etc/passwd, unless that could be on the mount.
+ * Waits for no network and no FUSE filesystem. ON_ANY_THREAD */
 struct login_user login_user_of(int32_t thread);

@@ -22,6 +22,13 @@ def logged_in(uid, script):
     return shlex.join(["sh", "-ec", f"{login}; {script}"])
 
 
+def as_setuid(uid, code, real=0):
+    """A shell command that runs Python code like a setuid program that this user has started. Like chsh, it makes root
+    its real user too, unless `real` is another one."""
+    return shlex.join(["setpriv", f"--ruid={uid}", f"--rgid={GID}", "--clear-groups", "python3", "-uc",
+                       f"import os; os.setresuid({real}, 0, 0); {code}"])
+
+
 class User:
     """`certificates`: a directory of `etcfs cert user`, for `url`."""
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from lib.harness import Skip, expect, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site
-from lib.users import logged_in
+from lib.users import as_setuid, logged_in
 
 ANNA, BERT = 1001, 1002
 APP = ("mkdir app; echo one >app/main; echo one >app/other; "
@@ -79,6 +79,20 @@ def a_user_cannot_name_somebody(site):
         _ready(a)
         with _editing(a, ANNA, "echo forged >app/main", prefix="setpriv --reuid redis"):
             expect(not _login(site, "/app/main", "forged\n"), "only the login user of root counts")
+
+
+def a_setuid_program_names_only_the_user_who_started_it(site):
+    """The last one saves like the sudoedit of sudo-rs."""
+    with site.syncing(1, APP) as (a,):
+        _ready(a)
+        for starter, real, login in ((BERT, 0, None), (BERT, BERT, None), (ANNA, 0, ("anna", ANNA)),
+                                     (ANNA, ANNA, ("anna", ANNA))):
+            text = f"{starter} {real}"
+            program = as_setuid(starter, f"open('app/main', 'w').write('{text}'); print(); os.read(0, 1)", real)
+            with a.begin(logged_in(ANNA, f"exec {program}"), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+                expect(process.stdout.readline() == "\n", "the edit was made")
+                expect(_login(site, "/app/main", text) == login, f"started by {starter}, with the real uid {real}")
+            a.settle()
 
 
 def an_unseen_edit_has_no_author(site):

@@ -15,7 +15,7 @@ from lib.cluster import READY_SECONDS, Node, SteadyCluster
 from lib.harness import BUILDDIR, expect, load, save, scaled, sh, until
 from lib.runner import run
 from lib.synced import Machine
-from lib.users import GID, UID, User, logged_in
+from lib.users import GID, UID, User, as_setuid, logged_in
 from terminal import typed
 
 LOGIN = {"name": "games", "uid": UID}
@@ -125,6 +125,18 @@ def nothing_is_invented(cluster):
     for name in "abcdef":
         change = cluster.last(f"/open/{name}")
         expect("login" not in change and "login" not in cluster.audited(revision=change["revision"]), change)
+
+
+def a_setuid_program_names_only_the_user_who_started_it(cluster):
+    code = ("import http.client; open('NAME-file', 'w').write('a'); os.mkdir('NAME-directory'); "
+            f"port = http.client.HTTPConnection('127.0.0.1', {cluster[1].client_port}); import base64, json; "
+            "port.request('POST', '/v3/kv/put', json.dumps({'key': base64.b64encode(b'/NAME-key').decode()})); "
+            "port.getresponse().read()")
+    for name, starter, login in (("forged", 4242, None), ("own", UID, LOGIN)):
+        cluster.sh(as_setuid(starter, code.replace("NAME", name)), login=UID)
+        for kind in ("file", "directory", "key"):
+            change = cluster.last(f"/{name}-{kind}")
+            expect(change.get("login") == login, change)
 
 
 def calls_and_refusals_name_the_login_user(cluster):
@@ -258,7 +270,7 @@ def a_backup_with_history_keeps_both(cluster):
 if __name__ == "__main__":
     run(Audited(), each_way_to_a_change_names_the_login_user, the_last_writer_counts_also_after_its_exit,
         an_old_process_is_found_behind_its_connection, a_burst_of_connections_costs_few_searches,
-        nothing_is_invented, calls_and_refusals_name_the_login_user,
+        nothing_is_invented, a_setuid_program_names_only_the_user_who_started_it, calls_and_refusals_name_the_login_user,
         each_command_keeps_its_message, a_long_message_is_refused_before_the_work,
         a_message_is_for_those_who_see_the_whole_change, the_patch_has_each_kind_of_change,
         the_patch_of_a_large_change_is_whole, a_closed_pipe_ends_the_patch_in_silence,
