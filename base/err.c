@@ -37,6 +37,7 @@ enum err err_from_errno(int error)
 	case EACCES:
 	case EPERM:
 	case EROFS:
+	case ENOLINK: /* base/path.h */
 		return ERR_PERMISSION;
 	case ENOSPC:
 	case EDQUOT:

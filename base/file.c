@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,11 +12,13 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/directory.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/path.h"
 
 enum {
-	FILE_TREE_FDS_MAX = 32,
+	FILE_TREE_DEPTH_MAX = 1000, /* each directory takes a descriptor */
 	FILE_READ_BYTES = 256 << 10,
 	FILE_PROC_BYTES_MAX = 4096,
 	FILE_FULL_SAY_S = 60,
@@ -149,8 +150,11 @@ static enum err file_write_temporary(const char *path, struct bytes content, uns
 
 int file_create(const char *path, struct bytes content, unsigned mode)
 {
-	unlink(path);
-	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+	AUTO_PLACE struct path_place place;
+	if (!path_find_name(AT_FDCWD, path, &place))
+		return errno;
+	unlinkat(place.directory, place.name, 0);
+	int fd = path_place_open(&place, O_WRONLY | O_CREAT | O_EXCL, 0600);
 	if (fd < 0)
 		return errno;
 	errno = 0;
@@ -209,12 +213,21 @@ enum err file_make_directory(const char *path, unsigned mode)
 	return file_failed("mkdir", path);
 }
 
-static int file_remove_one(const char *path, const struct stat *status, int kind, struct FTW *walk)
+/* Another user may have one of the directories open, and replace a name in it by a link meanwhile. */
+static bool file_remove_at(int above, const char *name, unsigned depth)
 {
-	(void)status;
-	(void)kind;
-	(void)walk;
-	return remove(path);
+	if (unlinkat(above, name, 0) == 0 || errno == ENOENT)
+		return true;
+	if (errno != EISDIR)
+		return false;
+	errno = ENAMETOOLONG;
+	int fd =
+	    depth < FILE_TREE_DEPTH_MAX ? openat(above, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
+	AUTO_DIRECTORY DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
+	for (const char *child; (child = directory_next(directory)) != NULL;)
+		if (!file_remove_at(fd, child, depth + 1))
+			return false;
+	return unlinkat(above, name, AT_REMOVEDIR) == 0;
 }
 
 enum err file_remove_tree(const char *path)
@@ -222,9 +235,7 @@ enum err file_remove_tree(const char *path)
 	struct stat status;
 	if (lstat(path, &status) != 0)
 		return errno == ENOENT ? ERR_OK : file_failed("lstat", path);
-	if (nftw(path, file_remove_one, FILE_TREE_FDS_MAX, FTW_DEPTH | FTW_PHYS) != 0)
-		return file_failed("remove", path);
-	return ERR_OK;
+	return file_remove_at(AT_FDCWD, path, 0) ? ERR_OK : file_failed("remove", path);
 }
 
 uint64_t file_room(const char *directory)

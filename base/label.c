@@ -167,10 +167,17 @@ bool label_make_directory(struct labeler *labeler, int above, const char *name, 
 	return is_made;
 }
 
+bool label_rename_at(int directory, const char *draft, const char *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct labeler without_rules = {.is_loaded = true};
+	return label_draft(&without_rules, label_path(directory, draft, &arena), label_path(directory, name, &arena)) &&
+	       renameat(directory, draft, directory, name) == 0;
+}
+
 bool label_rename(const char *draft, const char *path)
 {
-	struct labeler without_rules = {.is_loaded = true};
-	return label_draft(&without_rules, draft, path) && rename(draft, path) == 0;
+	return label_rename_at(AT_FDCWD, draft, path);
 }
 
 /* ---- trees ---- */

@@ -37,6 +37,8 @@ bool label_draft_over(struct labeler *labeler, const char *draft, const char *pa
 bool label_make_directory(struct labeler *labeler, int above, const char *name, mode_t mode) MUST_USE;
 /* As rename(2), with rule 1 only. It is for etcfs's own files, which no policy mentions. */
 bool label_rename(const char *draft, const char *path) MUST_USE;
+/* The same for two names in an open directory. */
+bool label_rename_at(int directory, const char *draft, const char *name) MUST_USE;
 
 /* Gives this label to a tree, and to all files that this thread creates from now on. */
 bool label_tree(const char *path, const char *label) MUST_USE;

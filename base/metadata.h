@@ -47,7 +47,8 @@ struct metadata_failure {
 /* Decides whether to go on after a failed call. The reason is in errno. */
 typedef bool metadata_goes_on(void *argument, struct metadata_failure failure);
 
-/* `name` is in the open directory, or "." for that itself. False: goes_on() has said no, and errno is as it left it. */
+/* `name` is in the open directory, or "." for that itself. With "", `directory` is the file itself, which nobody can
+ * exchange for another one. False: goes_on() has said no, and errno is as it left it. */
 bool metadata_set(int directory, const char *name, const struct metadata *metadata, metadata_goes_on *goes_on,
                   void *argument) MUST_USE;
 /* Only the last step. False: see errno. */

@@ -36,6 +36,7 @@ libbase_a_SOURCES = \
 	base/name.c base/name.h \
 	base/nearest.c base/nearest.h \
 	base/on_disk.c base/on_disk.h \
+	base/path.c base/path.h \
 	base/problem.c base/problem.h \
 	base/proto.h \
 	base/quantity.c base/quantity.h \

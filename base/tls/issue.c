@@ -22,6 +22,7 @@
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/label.h"
+#include "base/path.h"
 #include "base/tls/private.h"
 
 enum {
@@ -78,6 +79,8 @@ static int file_write_new(const struct issue_file *file, const char *name)
 static enum err files_problem(const char *path, int error, struct problem *problem)
 {
 	bool is_full = error == ENOSPC || error == EDQUOT;
+	if (error == ENOLINK)
+		return problem_set(problem, "cannot write %s: %s", path, path_strerror(error));
 	return problem_set(problem, "cannot write %s: %s; %s", path, strerror(error),
 	                   is_full ? "free up some space, and try again"
 	                           : "choose another directory, or run this command as root");
@@ -109,7 +112,7 @@ static enum err files_write(struct issue_files *files, const char *directory, st
 static enum err issue_make_directory(const char *path, struct problem *problem)
 {
 	struct stat status;
-	if (mkdir(path, 0700) == 0 || (errno == EEXIST && stat(path, &status) == 0 && S_ISDIR(status.st_mode)))
+	if (path_make_directory(path, 0700) || (errno == EEXIST && stat(path, &status) == 0 && S_ISDIR(status.st_mode)))
 		return ERR_OK;
 	if (errno == EEXIST)
 		return problem_set(problem, "%s is not a directory; move it out of the way, or choose another path",

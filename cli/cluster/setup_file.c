@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/label.h"
+#include "base/path.h"
 #include "base/setting.h"
 #include "base/tls/issue.h"
 #include "base/tls/tls.h"
@@ -42,7 +43,7 @@ enum err setup_write(const char *path, struct bytes content, unsigned mode, stru
 	if (error == 0)
 		return ERR_OK;
 	unlink(temporary);
-	return problem_set(ret_problem, "cannot write %s: %s", path, strerror(error));
+	return problem_set(ret_problem, "cannot write %s: %s", path, path_strerror(error));
 }
 
 static enum err setup_read(const char *path, struct arena *arena, struct bytes *ret_content, struct problem *problem)

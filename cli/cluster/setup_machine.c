@@ -11,6 +11,7 @@
 
 #include "base/directory.h"
 #include "base/file.h"
+#include "base/path.h"
 
 #define SETUP_RECORD "setup-record"
 
@@ -139,12 +140,12 @@ enum err setup_make_directory(const char *path, unsigned mode, struct problem *r
 	char *part = arena_dup_string(&arena, bytes_of_string(path));
 	for (char *slash = strchr(part + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		mkdir(part, 0755); /* if this fails, so does the last one */
+		path_make_directory(part, 0755); /* if this fails, so does the last one */
 		*slash = '/';
 	}
-	if (mkdir(path, mode) == 0 || errno == EEXIST)
+	if (path_make_directory(path, mode) || errno == EEXIST)
 		return ERR_OK;
-	return problem_set(ret_problem, "cannot create %s: %s", path, strerror(errno));
+	return problem_set(ret_problem, "cannot create %s: %s", path, path_strerror(errno));
 }
 
 static enum err machine_write_certificates(const char *directory, const struct setup_file *file, struct arena *arena,

@@ -17,7 +17,9 @@
 #include "base/file.h"
 #include "base/label.h"
 #include "base/memory.h"
+#include "base/path.h"
 #include "base/proto.h"
+#include "base/random.h"
 #include "base/visible.h"
 #include "cli/common/client.h"
 #include "cli/common/progress.h"
@@ -34,7 +36,8 @@ enum {
 
 struct target {
 	const char *name; /* as given, for messages */
-	const char *path; /* of the finished file; NULL: written directly, such as standard output */
+	bool is_file;     /* false: it is written directly, such as standard output */
+	struct path_place place;
 	int fd;
 	struct seal *seal; /* NULL: not encrypted */
 	uint64_t bytes;
@@ -43,19 +46,20 @@ struct target {
 
 /* The temporary file, for the signal handler. */
 static const char *volatile target_temporary;
+static volatile int target_directory;
 
 /* signal-safety(7): it may do all of this. */
 static void target_end(int number)
 {
 	if (target_temporary != NULL)
-		unlink(target_temporary);
+		unlinkat(target_directory, target_temporary, 0);
 	signals_end_by(number);
 }
 
 static enum cli_exit target_fail(const struct target *target)
 {
 	const char *remedy = errno == ENOSPC ? "; free some space, or choose another disk" : "";
-	return command_fail(EXIT_FAILED, "%s: %s%s", target->name, strerror(errno), remedy);
+	return command_fail(EXIT_FAILED, "%s: %s%s", target->name, path_strerror(errno), remedy);
 }
 
 /* ---- the file ---- */
@@ -63,10 +67,11 @@ static enum cli_exit target_fail(const struct target *target)
 static enum cli_exit target_open_temporary(struct target *target, struct arena *arena)
 {
 	static const int ends[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
-	char *temporary = arena_format(arena, "%s.XXXXXX", target->path);
+	const char *temporary = arena_format(arena, "%s.%06x", target->place.name, (unsigned)random_from_system() >> 8);
 	for (size_t at = 0; at < sizeof ends / sizeof *ends; at++)
 		signal(ends[at], target_end);
-	target->fd = mkostemp(temporary, O_CLOEXEC); /* with mode 0600 */
+	target_directory = target->place.directory;
+	target->fd = openat(target_directory, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (target->fd < 0)
 		return target_fail(target);
 	target_temporary = temporary;
@@ -74,12 +79,31 @@ static enum cli_exit target_open_temporary(struct target *target, struct arena *
 }
 
 /* In a directory such as /tmp, another user can put a link or a pipe at the name beforehand. Then the backup would
- * replace any file, or go to that user. */
-static bool target_is_of_another_user(const struct target *target)
+ * replace that user's file, or go to that user. */
+static bool target_is_foreign(const struct stat *facts)
 {
-	struct stat stat_now;
-	return lstat(target->name, &stat_now) == 0 && (S_ISLNK(stat_now.st_mode) || S_ISFIFO(stat_now.st_mode)) &&
-	       stat_now.st_uid != 0 && stat_now.st_uid != geteuid();
+	return (S_ISLNK(facts->st_mode) || S_ISFIFO(facts->st_mode)) && facts->st_uid != 0 &&
+	       facts->st_uid != geteuid();
+}
+
+static enum cli_exit target_refuse(const struct target *target)
+{
+	return command_fail(
+	    EXIT_FAILED,
+	    "refusing to write a backup to %s: it is a link or pipe owned by another user; choose another "
+	    "file name",
+	    target->name);
+}
+
+/* The owner is checked once more, because the name may have been exchanged. /dev/stdout is the caller's choice. */
+static enum cli_exit target_open_stream(struct target *target)
+{
+	struct stat facts;
+	target->fd = path_place_open(&target->place, O_WRONLY, 0);
+	if (target->fd < 0 || fstat(target->fd, &facts) != 0)
+		return target_fail(target);
+	return target->place.is_magic || !(S_ISREG(facts.st_mode) || target_is_foreign(&facts)) ? EXIT_OK
+	                                                                                        : target_refuse(target);
 }
 
 /* A link stays a link: the file that it names is replaced. A device or a pipe is written as it is. */
@@ -94,19 +118,18 @@ static enum cli_exit target_open(struct target *target, struct arena *arena)
 		                 EXIT_USAGE,
 		                 "refusing to write a backup to the terminal; specify a file, or redirect the output");
 	}
-	if (target_is_of_another_user(target))
-		return command_fail(EXIT_FAILED,
-		                    "refusing to write a backup to %s: it is a link or pipe owned by another user; "
-		                    "choose another file name",
-		                    target->name);
-	if (stat(target->name, &stat_now) == 0 && S_ISDIR(stat_now.st_mode))
+	if (lstat(target->name, &stat_now) == 0 && target_is_foreign(&stat_now))
+		return target_refuse(target);
+	if (!path_find(AT_FDCWD, target->name, &target->place))
+		return target_fail(target);
+	bool exists = path_place_stat(&target->place, &stat_now);
+	if (exists && S_ISDIR(stat_now.st_mode))
 		return command_fail(EXIT_USAGE, "%s is a directory; specify a file name", target->name);
-	if (stat(target->name, &stat_now) == 0 && !S_ISREG(stat_now.st_mode)) {
-		target->fd = open(target->name, O_WRONLY | O_CLOEXEC);
-		return target->fd >= 0 ? EXIT_OK : target_fail(target);
-	}
-	AUTO_FREE char *real = realpath(target->name, NULL);
-	target->path = real != NULL ? arena_dup_string(arena, bytes_of_string(real)) : target->name;
+	if (!exists && target->name[strlen(target->name) - 1] == '/')
+		return target_fail(target);
+	if (exists && !S_ISREG(stat_now.st_mode))
+		return target_open_stream(target);
+	target->is_file = true;
 	return target_open_temporary(target, arena);
 }
 
@@ -128,27 +151,25 @@ static enum cli_exit target_add(struct target *target, struct bytes data, bool i
 	return target_write(target, buffer_bytes(&sealed));
 }
 
-static enum cli_exit target_finish(struct target *target, struct arena *arena)
+static enum cli_exit target_finish(struct target *target)
 {
-	if (target->path == NULL)
+	if (!target->is_file)
 		return EXIT_OK;
-	const char *slash = strrchr(target->path, '/');
-	size_t size = slash != NULL ? (size_t)(slash - target->path) + 1 : 0;
-	const char *above = size != 0 ? arena_format(arena, "%.*s", (int)size, target->path) : ".";
-	if (fsync(target->fd) != 0 || !label_rename(target_temporary, target->path))
+	if (fsync(target->fd) != 0 || !label_rename_at(target_directory, target_temporary, target->place.name))
 		return target_fail(target);
 	target_temporary = NULL;
-	errno = file_sync_directory_if_possible(AT_FDCWD, above);
+	errno = file_sync_directory_if_possible(target_directory, ".");
 	return errno == 0 ? EXIT_OK : target_fail(target);
 }
 
 static void target_close(struct target *target)
 {
 	if (target_temporary != NULL)
-		unlink(target_temporary);
+		unlinkat(target_directory, target_temporary, 0);
 	target_temporary = NULL;
 	if (target->fd > STDERR_FILENO)
 		close(target->fd);
+	path_place_close(&target->place);
 	seal_free(target->seal);
 }
 
@@ -204,7 +225,7 @@ static enum cli_exit backup_fetch_file(const struct invocation *invocation, stru
 	if (status == EXIT_OK)
 		status = backup_receive(&client, target);
 	client_close(&client);
-	return status == EXIT_OK ? target_finish(target, arena) : status;
+	return status == EXIT_OK ? target_finish(target) : status;
 }
 
 static enum cli_exit backup_read_seal(const struct invocation *invocation, struct target *target)
@@ -223,11 +244,11 @@ static enum cli_exit backup_print_end(const struct invocation *invocation, const
                                       struct arena *arena)
 {
 	struct backup *backup;
-	if (target->path == NULL) {
+	if (!target->is_file) {
 		fprintf(stderr, "revision %" PRId64 ", %s\n", target->revision, table_size(target->bytes, arena));
 		return EXIT_OK;
 	}
-	enum cli_exit status = saved_open(invocation, target->path, &backup);
+	enum cli_exit status = saved_open(invocation, target->name, &backup);
 	if (status != EXIT_OK)
 		return status;
 	const struct backup_about *about = backup_about(backup);
@@ -258,7 +279,7 @@ static enum cli_exit backup_warn_of_readers(const struct invocation *invocation,
 
 enum cli_exit command_backup(const struct invocation *invocation, struct arena *arena)
 {
-	struct target target = {.name = invocation->arguments[0], .fd = -1};
+	struct target target = {.name = invocation->arguments[0], .place.directory = -1, .fd = -1};
 	if (invocation->bare && !invocation->etcd)
 		return command_fail(EXIT_USAGE, "--bare only applies to etcd snapshots; add --etcd, or omit --bare");
 	enum cli_exit status = target_open(&target, arena);

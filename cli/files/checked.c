@@ -9,6 +9,7 @@
 
 #include "api/control/scope.h"
 #include "base/filename.h"
+#include "base/memory.h"
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/common/client.h"
@@ -128,9 +129,9 @@ static enum cli_exit checked_run_given(const struct checked *checked)
 	if (synced_read(checked->arena, &list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	struct preview *previews = arena_zero(checked->arena, list.count + 1, sizeof *previews);
-	if (command_is_path(node->mount))
-		previews[list.count] =
-		    checked_preview(checked, &(struct checked_place){node->mount_key, node->mount, NULL});
+	AUTO_FREE char *mount = command_is_path(node->mount) ? realpath(node->mount, NULL) : NULL;
+	if (mount != NULL)
+		previews[list.count] = checked_preview(checked, &(struct checked_place){node->mount_key, mount, NULL});
 	size_t shown = previews[list.count].count;
 	for (size_t at = 0; at < list.count; at++) {
 		const struct synced *synced = &list.all[at];

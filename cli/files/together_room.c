@@ -90,13 +90,13 @@ enum cli_exit room_find(const char *directory, struct arena *arena, struct room 
 /* ---- the namespace ---- */
 
 /* Without atime, each change of a time is the command's. */
-static bool room_mount(const struct room *room, const struct ssh_files *of_ssh, struct arena *arena)
+static bool room_mount(struct room *room, const struct ssh_files *of_ssh, struct arena *arena)
 {
 	if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
 		return false;
 	ssh_files_cover(of_ssh, room->directory, arena);
 	return mount(NULL, room->mount_point, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | room->flags, NULL) == 0 &&
-	       mount(ROOM_SOURCE, room->directory, "tmpfs", MS_NOATIME | room->flags, "mode=0700") == 0;
+	       (room->fd = namespace_cover(ROOM_SOURCE, room->directory, MS_NOATIME | room->flags)) >= 0;
 }
 
 enum cli_exit room_enter(struct room *room, struct arena *arena)
@@ -109,9 +109,6 @@ enum cli_exit room_enter(struct room *room, struct arena *arena)
 		                    room->has_one_user ? "; run the command as root (a container needs CAP_SYS_ADMIN), "
 		                                         "or enable user namespaces (sysctl user.max_user_namespaces)"
 		                                       : "");
-	room->fd = open(room->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (room->fd < 0)
-		return command_fail(EXIT_FAILED, "%s: %s", room->directory, strerror(errno));
 	room->path = arena_format(arena, "/proc/self/fd/%d/.", room->fd);
 	room->lacks_user_xattrs = fsetxattr(room->fd, "user.probe", "", 0, XATTR_REPLACE) != 0 && errno == EOPNOTSUPP;
 	return EXIT_OK;

@@ -2,6 +2,7 @@
 /* A tmpfs never uses an inode number again. So the number tells whether a file was changed, moved or replaced. */
 #include "cli/files/together_work.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -176,6 +177,8 @@ static enum cli_exit work_visit(void *argument, const struct walk_file *file)
 	enum cli_exit status = work_attributes(work, file, &name->shown);
 	name->walked = *file;
 	name->walked.path = arena_format(work->arena, "%s", file->path);
+	name->walked.directory = AT_FDCWD; /* the copy is read-only by now */
+	name->walked.leaf = name->walked.path;
 	name->walked.name = proto_bytes(name->shown.name);
 	name->path = work_path(work, file);
 	name->before = work_find(work, file->name);

@@ -22,6 +22,7 @@
 
 #include "base/calendar.h"
 #include "base/clock.h"
+#include "base/path.h"
 #include "base/quantity.h"
 #include "base/when.h"
 #include "cli/common/command.h"
@@ -206,9 +207,9 @@ enum cli_exit command_lock(const struct invocation *invocation, struct arena *ar
 	enum cli_exit status = lock_check_place(name);
 	if (status != EXIT_OK)
 		return status;
-	int file = open(name, (once != NULL ? O_RDWR : O_RDONLY) | O_CREAT | O_CLOEXEC, 0666);
+	int file = path_open(AT_FDCWD, name, (once != NULL ? O_RDWR : O_RDONLY) | O_CREAT, 0666);
 	if (file < 0)
-		return command_fail(EXIT_FAILED, "%s: %s", name, strerror(errno));
+		return command_fail(EXIT_FAILED, "%s: %s", name, path_strerror(errno));
 	bool taken = false;
 	status = lock_take(file, invocation, &taken);
 	if (status != EXIT_OK || !taken)

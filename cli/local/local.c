@@ -55,13 +55,14 @@ static bool local_is_same(const struct stat *before, const struct stat *after)
 
 /* *ret_stat is that of the content: another file may have taken the name since the directory was read, and perhaps
  * fewer users may read it. */
-static enum cli_exit local_read_content(const char *path, size_t size_max, struct arena *arena, struct stat *ret_stat,
-                                        ProtobufCBinaryData *ret_content)
+static enum cli_exit local_read_content(const struct walk_file *from, size_t size_max, struct arena *arena,
+                                        struct stat *ret_stat, ProtobufCBinaryData *ret_content)
 {
 	AUTO_BUFFER struct buffer content;
 	buffer_init(&content, size_max);
+	const char *path = from->path;
 	struct stat before, after;
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	int fd = openat(from->directory, from->leaf, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	if (fd < 0)
 		return local_fail(path);
 	enum cli_exit status = fstat(fd, &before) != 0 ? local_fail(path) : EXIT_OK;
@@ -90,12 +91,12 @@ static enum cli_exit local_read_content(const char *path, size_t size_max, struc
 	return EXIT_OK;
 }
 
-static enum cli_exit local_read_link(const char *path, struct arena *arena, ProtobufCBinaryData *ret_target)
+static enum cli_exit local_read_link(const struct walk_file *from, struct arena *arena, ProtobufCBinaryData *ret_target)
 {
 	char target[4096];
-	ssize_t size = readlink(path, target, sizeof target);
+	ssize_t size = readlinkat(from->directory, from->leaf, target, sizeof target);
 	if (size < 0)
-		return local_fail(path);
+		return local_fail(from->path);
 	*ret_target = proto_data(arena_dup(arena, bytes_of(target, (size_t)size)));
 	return EXIT_OK;
 }
@@ -111,9 +112,9 @@ enum cli_exit local_read_file(const struct walk_file *from, enum local_detail de
 	file->name = proto_data(arena_dup(arena, from->name));
 	file->has_twin = from->has_twin;
 	if (S_ISREG(mode))
-		status = local_read_content(from->path, size_max, arena, &now.stat, &file->value);
+		status = local_read_content(from, size_max, arena, &now.stat, &file->value);
 	else if (S_ISLNK(mode))
-		status = local_read_link(from->path, arena, &file->value);
+		status = local_read_link(from, arena, &file->value);
 	else if (!S_ISDIR(mode) && detail == LOCAL_PLAIN)
 		status = command_fail(EXIT_FAILED,
 		                      "%s is not a regular file, directory or symbolic link; use --archive to copy it",

@@ -14,12 +14,14 @@
 
 #include "base/label.h"
 #include "base/metadata.h"
+#include "base/path.h"
 #include "base/proto.h"
 #include "base/setting.h"
 #include "cli/local/namespace.h"
 #include "cli/local/writer_file.h"
 
-/* The working directory is the top of the layer. */
+/* The working directory is the top of the layer, which no other user can reach. The real files may belong to another
+ * user, who can replace any of their directories by a symbolic link, so no link among them is followed. */
 struct layer {
 	const char *top;
 	int below; /* the real directory */
@@ -43,17 +45,29 @@ static const char *preview_rest(const char *directory, const char *path)
 	return strncmp(path, directory, size) == 0 && path[size] == '/' ? path + size + 1 : NULL;
 }
 
-/* The deepest existing directory above all changes. */
-static const char *preview_top(const struct preview *preview, struct arena *arena)
+/* Opens the deepest existing directory above all changes. */
+static bool layer_open_top(struct layer *layer, const struct preview *preview)
 {
-	struct stat facts;
-	char *top = dirname(arena_format(arena, "%s", preview->files[0].path));
+	char *top = dirname(arena_format(&layer->arena, "%s", preview->files[0].path));
 	for (size_t at = 0; at < preview->count; at++)
 		while (top[1] != '\0' && preview_rest(top, preview->files[at].path) == NULL)
 			top = dirname(top);
-	while (top[1] != '\0' && (lstat(top, &facts) != 0 || !S_ISDIR(facts.st_mode)))
+	while (top[1] != '\0' && (layer->below = path_open_direct(AT_FDCWD, top, O_PATH | O_DIRECTORY)) < 0)
 		top = dirname(top);
-	return top;
+	layer->top = top;
+	errno = EINVAL; /* the root cannot be covered */
+	return layer->below >= 0;
+}
+
+/* Of the real file with this name in the layer. False: see errno. */
+static bool layer_stat_below(const struct layer *layer, const char *name, struct stat *ret_facts)
+{
+	int fd = path_open_direct(layer->below, name, O_PATH);
+	if (fd < 0)
+		return false;
+	bool is_known = fstat(fd, ret_facts) == 0;
+	close(fd);
+	return is_known;
 }
 
 /* Under SELinux, a check such as sshd -t is confined like its service. It skips a directory of included files that it
@@ -68,7 +82,7 @@ static bool layer_set_label(struct layer *layer, const char *name)
 static bool layer_set_attributes(struct layer *layer, const char *name, const struct preview_file *file)
 {
 	struct stat old = {.st_uid = geteuid(), .st_gid = getegid()};
-	if (fstatat(layer->below, name, &old, AT_SYMLINK_NOFOLLOW) != 0 && errno != ENOENT && errno != ENOTDIR)
+	if (!layer_stat_below(layer, name, &old) && errno != ENOENT && errno != ENOTDIR)
 		return false;
 	if (lchown(name, file->has_owner ? file->uid : old.st_uid, file->has_owner ? file->gid : old.st_gid) != 0 &&
 	    errno != EINVAL && errno != EPERM)
@@ -80,7 +94,7 @@ static bool layer_set_attributes(struct layer *layer, const char *name, const st
 static bool layer_copy_attributes(struct layer *layer, const char *name)
 {
 	struct stat old;
-	bool exists = fstatat(layer->below, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(old.st_mode);
+	bool exists = layer_stat_below(layer, name, &old) && S_ISDIR(old.st_mode);
 	return layer_set_attributes(layer, name, &(struct preview_file){.mode = exists ? old.st_mode : S_IFDIR | 0755});
 }
 
@@ -101,16 +115,24 @@ static bool layer_make_parents(struct layer *layer, const char *name)
 	return true;
 }
 
+/* A key can be both a symbolic link and a directory. The directory's attributes must not reach the link's target. */
+static bool layer_make_directory(const char *name)
+{
+	struct stat facts;
+	return mkdir(name, 0700) == 0 || (errno == EEXIST && lstat(name, &facts) == 0 && S_ISDIR(facts.st_mode));
+}
+
 static bool layer_make(struct layer *layer, const char *name, const struct preview_file *file)
 {
 	const Etcfs__Control__ApplyFile made = {.mode = file->mode, .value = proto_data(file->content)};
 	if (S_ISDIR(file->mode))
-		return mkdir(name, 0700) == 0 || errno == EEXIST;
+		return layer_make_directory(name);
 	if (file->source == NULL || !S_ISREG(file->mode))
 		return writer_file_make(AT_FDCWD, name, &made);
 	const char *covered = preview_rest(layer->top, file->source);
-	return writer_file_copy(AT_FDCWD, name,
-	                        covered != NULL ? metadata_path(layer->below, covered, &layer->arena) : file->source);
+	int source = covered != NULL ? path_open_direct(layer->below, covered, O_RDONLY | O_NONBLOCK)
+	                             : path_open(AT_FDCWD, file->source, O_RDONLY | O_NONBLOCK | O_NOFOLLOW, 0);
+	return writer_file_copy(AT_FDCWD, name, source);
 }
 
 /* Removals come last: a new file may have taken the name. A device with the number 0 is a whiteout. */
@@ -165,24 +187,31 @@ static bool layer_attach_mount(struct layer *layer, const struct preview *previe
 		if (preview_rest(point, file->path) != NULL)
 			preview_add(&inside, file, &layer->arena);
 	}
-	const char *covered = metadata_path(layer->below, preview_rest(layer->top, point), &layer->arena);
-	if (mount(covered, point, NULL, MS_BIND | MS_REC, NULL) != 0)
+	int covered = path_open_direct(layer->below, preview_rest(layer->top, point), O_PATH);
+	if (covered < 0 || !namespace_mount(arena_format(&layer->arena, "/proc/self/fd/%d", covered), point, NULL,
+	                                    MS_BIND | MS_REC, NULL))
 		return errno == ENOENT || errno == ENOTDIR; /* the table also lists mounts that later ones hide */
+	close(covered);
 	return inside.count == 0 || preview_show(&inside);
 }
 
+/* The overlay goes on top of the layer, whatever name that has by now. */
+static bool layer_mount(struct layer *layer, const struct preview *preview)
+{
+	int top = namespace_cover("etcfs-check", layer->top, 0);
+	return top >= 0 && fchdir(top) == 0 && layer_copy_attributes(layer, ".") && layer_fill(layer, preview) &&
+	       mount("etcfs-check", ".", "overlay", MS_RDONLY,
+	             arena_format(&layer->arena, "lowerdir=.:/proc/self/fd/%d", layer->below)) == 0;
+}
+
+/* The descriptors stay open until the process starts the check, or exits. */
 static bool preview_show(const struct preview *preview)
 {
-	struct layer layer = {0};
-	layer.top = preview_top(preview, &layer.arena);
-	const struct setting_list mounts = layer_list_mounts(&layer);
+	struct layer layer = {.below = -1};
 	labeler_load(&layer.labeler); /* the layer may cover the policy */
-	errno = EINVAL;               /* the root cannot be covered */
-	layer.below = layer.top[1] != '\0' ? open(layer.top, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-	bool is_shown = layer.below >= 0 && mount("etcfs-check", layer.top, "tmpfs", 0, NULL) == 0 &&
-	                chdir(layer.top) == 0 && layer_copy_attributes(&layer, ".") && layer_fill(&layer, preview) &&
-	                mount("etcfs-check", layer.top, "overlay", MS_RDONLY,
-	                      arena_format(&layer.arena, "lowerdir=.:/proc/self/fd/%d", layer.below)) == 0;
+	bool has_top = layer_open_top(&layer, preview);
+	const struct setting_list mounts = has_top ? layer_list_mounts(&layer) : (struct setting_list){0};
+	bool is_shown = has_top && layer_mount(&layer, preview);
 	for (size_t at = 0; at < mounts.count && is_shown; at++)
 		is_shown = layer_attach_mount(&layer, preview, mounts.words[at]);
 	int error = errno;

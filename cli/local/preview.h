@@ -14,7 +14,7 @@
 #include "base/bytes.h"
 
 struct preview_file {
-	const char *path;     /* absolute, without a '/' at its end */
+	const char *path;     /* absolute, without symbolic links or a '/' at its end */
 	mode_t mode;          /* of a file, a directory or a symbolic link; 0: it is removed */
 	struct bytes content; /* or the target of the link */
 	const char *source;   /* a file that has the content instead; may be NULL */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/local/secrets.h"
 
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
 #include <libgen.h>
@@ -9,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/path.h"
 #include "base/proto.h"
 #include "base/tls/pem.h"
 #include "cli/common/client.h"
@@ -26,10 +26,11 @@ enum {
 static struct bytes secrets_read(const char *path, size_t size_max, struct arena *arena)
 {
 	struct stat facts;
-	bool is_wanted = stat(path, &facts) == 0 && S_ISREG(facts.st_mode) && (size_t)facts.st_size <= size_max;
-	int fd = is_wanted ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+	int fd = path_open_regular(path, &facts);
 	if (fd < 0)
 		return BYTES_NONE;
+	if ((size_t)facts.st_size > size_max)
+		facts.st_size = 0;
 	uint8_t *data = arena_take(arena, (size_t)facts.st_size + 1);
 	size_t size = 0;
 	for (ssize_t got; (got = read(fd, data + size, (size_t)facts.st_size - size)) > 0;)

@@ -2,12 +2,14 @@
 #include "cli/local/walk.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/directory.h"
 #include "base/filename.h"
+#include "base/path.h"
 
 enum { WALK_DEPTH_MAX = 256 /* directories in a path, with the top */ };
 
@@ -27,6 +29,7 @@ struct walk_entry {
 struct walk_list {
 	const struct walk *walk;
 	const char *directory;
+	int fd; /* of the directory */
 	struct walk_entry *entries;
 	size_t count;
 	struct arena *arena;
@@ -44,7 +47,7 @@ static enum cli_exit walk_fail(const struct walk *walk, const char *path)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *remedy = errno == EACCES ? "; run the command as root" : "";
-	return walk_refuse(walk, path, arena_format(&arena, "%s%s", strerror(errno), remedy));
+	return walk_refuse(walk, path, arena_format(&arena, "%s%s", path_strerror(errno), remedy));
 }
 
 /* ---- one directory ---- */
@@ -52,11 +55,13 @@ static enum cli_exit walk_fail(const struct walk *walk, const char *path)
 static enum cli_exit walk_list_folder(struct walk_list *list, const char *folder);
 
 /* Parts of long names are folders on a mount. Their files belong to the directory above. */
-static enum cli_exit walk_list_add(struct walk_list *list, const char *name)
+static enum cli_exit walk_list_add(struct walk_list *list, const char *folder, int fd, const char *leaf)
 {
+	const char *name = arena_format(list->arena, "%s%s", folder, leaf);
 	struct walk_entry entry = {.path = name};
 	const char *path = arena_format(list->arena, "%s/%s", list->directory, name);
-	if (lstat(path, &entry.stat) != 0)
+	errno = ENAMETOOLONG; /* no other program could open it */
+	if (strlen(path) >= PATH_MAX || fstatat(fd, leaf, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
 		return errno == ENOENT ? EXIT_OK : walk_fail(list->walk, path);
 	if (S_ISDIR(entry.stat.st_mode))
 		name = arena_format(list->arena, "%s/", name);
@@ -72,11 +77,12 @@ static enum cli_exit walk_list_folder(struct walk_list *list, const char *folder
 {
 	const char *path = arena_format(list->arena, "%s/%s", list->directory, folder);
 	enum cli_exit status = EXIT_OK;
-	AUTO_DIRECTORY DIR *directory = opendir(path);
+	int fd = path_open_direct(list->fd, folder[0] != '\0' ? folder : ".", O_RDONLY | O_DIRECTORY);
+	AUTO_DIRECTORY DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
 	if (directory == NULL)
 		return errno == ENOENT ? EXIT_OK : walk_fail(list->walk, path);
 	for (const char *name; status == EXIT_OK && (name = directory_next(directory)) != NULL;)
-		status = walk_list_add(list, arena_format(list->arena, "%s%s", folder, name));
+		status = walk_list_add(list, folder, fd, name);
 	return status == EXIT_OK && errno != 0 ? walk_fail(list->walk, path) : status;
 }
 
@@ -104,13 +110,13 @@ static void walk_find_twins(struct walk_list *list)
 
 /* ---- all of them ---- */
 
-static enum cli_exit walk_directory(const struct walk *walk, const char *path, struct bytes name, unsigned depth);
+static enum cli_exit walk_directory(const struct walk *walk, const struct walk_file *file, unsigned depth);
 
 /* The directory was read some time ago. If the file is gone or skipped, *ret_gone. */
 static enum cli_exit walk_look_again(const struct walk *walk, struct walk_file *file, bool *ret_gone)
 {
 	uint32_t type = file->stat.st_mode & S_IFMT;
-	*ret_gone = lstat(file->path, &file->stat) != 0;
+	*ret_gone = file->directory < 0 || fstatat(file->directory, file->leaf, &file->stat, AT_SYMLINK_NOFOLLOW) != 0;
 	if (*ret_gone)
 		return errno == ENOENT || errno == ENOTDIR ? EXIT_OK : walk_fail(walk, file->path);
 	*ret_gone = (file->stat.st_mode & S_IFMT) != type;
@@ -119,16 +125,39 @@ static enum cli_exit walk_look_again(const struct walk *walk, struct walk_file *
 	                 : EXIT_OK;
 }
 
-static enum cli_exit walk_entry(const struct walk *walk, const char *directory, struct bytes above,
-                                const struct walk_entry *entry, unsigned depth)
+/* Opens a directory before it is visited, so that its attributes and its files belong together. */
+static enum cli_exit walk_visit_directory(const struct walk *walk, struct walk_file file, unsigned depth)
+{
+	AUTO_PLACE struct path_place self = {
+	    .directory = openat(file.directory, file.leaf, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)};
+	if (self.directory < 0 || fstat(self.directory, &file.stat) != 0)
+		return errno == ENOENT ? EXIT_OK : walk_fail(walk, file.path);
+	/* A directory with an empty name exists because of its files. Its own name would mean the top. */
+	enum cli_exit status =
+	    bytes_equal(file.name, BYTES_LITERAL("/")) ? EXIT_OK : walk->visit(walk->argument, &file);
+	file.directory = self.directory;
+	return status == EXIT_OK ? walk_directory(walk, &file, depth + 1) : status;
+}
+
+static enum cli_exit walk_entry(const struct walk_list *list, struct bytes above, const struct walk_entry *entry,
+                                unsigned depth)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
+	const struct walk *walk = list->walk;
 	size_t size = above.size + entry->suffix.size;
 	uint8_t *name = arena_take(&arena, size + 1);
 	memcpy(name, above.data != NULL ? above.data : name, above.size);
 	memcpy(name + above.size, entry->suffix.data, entry->suffix.size);
-	struct walk_file file = {.path = arena_format(&arena, "%s/%s", directory, entry->path),
+	const char *slash = strrchr(entry->path, '/');
+	AUTO_PLACE struct path_place folder = {.directory = -1};
+	if (slash != NULL)
+		folder.directory =
+		    path_open_direct(list->fd, arena_format(&arena, "%.*s", (int)(slash - entry->path), entry->path),
+		                     O_PATH | O_DIRECTORY);
+	struct walk_file file = {.path = arena_format(&arena, "%s/%s", list->directory, entry->path),
+	                         .directory = slash != NULL ? folder.directory : list->fd,
+	                         .leaf = slash != NULL ? slash + 1 : entry->path,
 	                         .name = bytes_of(name, size),
 	                         .stat = entry->stat,
 	                         .has_twin = entry->has_twin};
@@ -136,27 +165,26 @@ static enum cli_exit walk_entry(const struct walk *walk, const char *directory, 
 	enum cli_exit status = walk_look_again(walk, &file, &is_gone);
 	if (status != EXIT_OK || is_gone)
 		return status;
-	/* A directory with an empty name exists because of its files. Its own name would mean the top. */
-	status = bytes_equal(file.name, BYTES_LITERAL("/")) ? EXIT_OK : walk->visit(walk->argument, &file);
-	if (status != EXIT_OK || !S_ISDIR(file.stat.st_mode))
-		return status == EXIT_NOT_FOUND ? EXIT_OK : status;
-	return walk_directory(walk, file.path, file.name, depth + 1);
+	status =
+	    S_ISDIR(file.stat.st_mode) ? walk_visit_directory(walk, file, depth) : walk->visit(walk->argument, &file);
+	return status == EXIT_NOT_FOUND ? EXIT_OK : status;
 }
 
-static enum cli_exit walk_directory(const struct walk *walk, const char *path, struct bytes name, unsigned depth)
+/* file->directory is the directory itself. */
+static enum cli_exit walk_directory(const struct walk *walk, const struct walk_file *file, unsigned depth)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
-	struct walk_list list = {.walk = walk, .directory = path, .arena = &arena};
+	struct walk_list list = {.walk = walk, .directory = file->path, .fd = file->directory, .arena = &arena};
 	if (depth == WALK_DEPTH_MAX)
-		return walk_refuse(walk, path,
+		return walk_refuse(walk, file->path,
 		                   arena_format(&arena, "nested more than %d directories deep", WALK_DEPTH_MAX - 1));
 	enum cli_exit status = walk_list_folder(&list, "");
 	if (list.count > 1)
 		qsort(list.entries, list.count, sizeof *list.entries, walk_order);
 	walk_find_twins(&list);
 	for (size_t at = 0; at < list.count && status == EXIT_OK; at++)
-		status = walk_entry(walk, path, name, &list.entries[at], depth);
+		status = walk_entry(&list, depth != 0 ? file->name : BYTES_NONE, &list.entries[at], depth);
 	return status;
 }
 
@@ -169,14 +197,19 @@ enum cli_exit walk_readable_files(const char *path, walk_visit *visit, walk_skip
 {
 	const struct walk walk = {visit, skip, argument};
 	struct walk_file top = {.path = path};
-	if (stat(path, &top.stat) != 0)
+	AUTO_PLACE struct path_place place;
+	AUTO_PLACE struct path_place self = {.directory = -1};
+	if (!path_find(AT_FDCWD, path, &place) || (self.directory = path_place_open(&place, O_PATH, 0)) < 0 ||
+	    fstat(self.directory, &top.stat) != 0)
 		return walk_fail(&(struct walk){0}, path);
 	bool is_directory = S_ISDIR(top.stat.st_mode);
+	top.directory = is_directory ? self.directory : place.directory;
+	top.leaf = is_directory ? "." : place.name;
 	top.name = is_directory ? BYTES_LITERAL("/") : BYTES_LITERAL("");
 	enum cli_exit status = visit(argument, &top);
 	if (status == EXIT_NOT_FOUND)
 		return command_fail(EXIT_FAILED, "%s was removed while it was being read", path);
-	return status == EXIT_OK && is_directory ? walk_directory(&walk, path, BYTES_NONE, 0) : status;
+	return status == EXIT_OK && is_directory ? walk_directory(&walk, &top, 0) : status;
 }
 
 /* A file has its longest path if a directory shadows it. */

@@ -8,7 +8,10 @@
 #include "cli/common/command.h"
 
 struct walk_file {
-	const char *path; /* on this machine */
+	const char *path; /* on this machine, for messages */
+	/* For system calls: its name in an open directory. Another user may have redirected the path since. */
+	int directory;
+	const char *leaf;
 	/* The end of its key: "" or "/" for the file or directory with which the walk begins; the name of any other
 	 * directory ends in '/'. A copy of a mount can have escaped names (base/filename.h): this is the original. */
 	struct bytes name;
@@ -20,7 +23,7 @@ struct walk_file {
  * this directory. Other errors end it. */
 typedef enum cli_exit walk_visit(void *argument, const struct walk_file *file);
 
-/* A directory comes before its files. Follows the path if it is a symbolic link, but no others. Files that disappear
+/* A directory comes before its files. Follows symbolic links only in the path itself (base/path.h). Files that disappear
  * during the walk are left out. Prints errors. */
 enum cli_exit walk_files(const char *path, walk_visit *visit, void *argument) MUST_USE;
 

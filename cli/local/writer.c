@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/metadata.h"
+#include "base/path.h"
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "cli/local/links.h"
@@ -257,12 +258,12 @@ static void writer_push(struct writer *writer, struct bytes key)
 
 static enum cli_exit writer_begin_directory(struct writer *writer)
 {
-	bool is_new = label_make_directory(&writer->labeler, AT_FDCWD, writer->target, 0700);
-	if (!is_new && errno != EEXIST)
-		return command_fail(EXIT_FAILED, "%s: %s", writer->target, strerror(errno));
-	int fd = open(writer->target, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO_PLACE struct path_place place;
+	bool is_found = path_find(AT_FDCWD, writer->target, &place);
+	bool is_new = is_found && label_make_directory(&writer->labeler, place.directory, place.name, 0700);
+	int fd = is_new || (is_found && errno == EEXIST) ? path_place_open(&place, O_RDONLY | O_DIRECTORY, 0) : -1;
 	if (fd < 0)
-		return command_fail(EXIT_FAILED, "%s: %s", writer->target, strerror(errno));
+		return command_fail(EXIT_FAILED, "%s: %s", writer->target, path_strerror(errno));
 	writer->levels[writer->depth++] = (struct writer_level){.fd = fd, .is_new = is_new};
 	return EXIT_OK;
 }
@@ -318,9 +319,7 @@ static bool writer_make(struct writer *writer, int folder, const char *name, con
 {
 	if (link != NULL && link->count > 1)
 		return writer_link(writer, link->name, folder, name);
-	bool is_made = writer->source != NULL ? writer_file_copy(folder, name, writer->source)
-	                                      : writer_file_make(folder, name, file);
-	return is_made && writer_file_attributes(folder, name, file);
+	return writer_file_put(folder, name, file, writer->source);
 }
 
 /* The other names of a file share the label of the first. */
@@ -411,10 +410,30 @@ static void writer_add_blocked(struct writer *writer, struct bytes key)
 	writer_unblock(writer);
 }
 
+/* The owner of the directory above can give any name to a private directory of somebody else's. That one must not get
+ * the wider permissions of the key with this name. */
+static bool writer_would_expose(const struct writer *writer, const Etcfs__Control__ApplyFile *file)
+{
+	const struct writer_level *level = &writer->levels[writer->depth - 1];
+	struct stat above, now;
+	if (writer->depth == 1 || fstat(level[-1].fd, &above) != 0 || above.st_uid == 0 ||
+	    fstat(level->fd, &now) != 0 || now.st_uid == above.st_uid)
+		return false;
+	AUTO_DIRECTORY DIR *names = directory_reopen(level->fd);
+	return directory_next(names) != NULL &&
+	       (file->uid != now.st_uid || file->gid != now.st_gid || (file->mode & ~now.st_mode & ACCESSPERMS) != 0);
+}
+
 /* If the open directory cannot be closed to other users, it gets no files. */
 static void writer_add_directory(struct writer *writer, const Etcfs__Control__ApplyFile *file)
 {
 	struct writer_level *level = &writer->levels[writer->depth - 1];
+	if (geteuid() == 0 && writer_would_expose(writer, file)) {
+		writer_skip(writer, proto_bytes(file->name),
+		            "it has another owner or stricter permissions here, and the owner of its parent directory "
+		            "could have put it there; check it, and correct it with 'chown' or 'chmod'");
+		return;
+	}
 	level->file = local_dup(file, &level->arena);
 	if (writer_narrow(level))
 		return;
@@ -451,13 +470,13 @@ static enum cli_exit writer_add_target(struct writer *writer, const Etcfs__Contr
 	const char *slash = strrchr(writer->target, '/');
 	const char *above =
 	    slash != NULL ? arena_format(&arena, "%.*s/", (int)(slash - writer->target), writer->target) : ".";
-	int folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int folder = path_open(AT_FDCWD, above, O_RDONLY | O_DIRECTORY, 0);
 	writer->is_file = true;
 	bool is_put = folder >= 0 && writer_put(writer, folder, slash != NULL ? slash + 1 : writer->target, file);
 	int error = errno;
 	if (folder >= 0)
 		close(folder);
-	return is_put ? EXIT_OK : command_fail(EXIT_FAILED, "%s: %s", writer->target, strerror(error));
+	return is_put ? EXIT_OK : command_fail(EXIT_FAILED, "%s: %s", writer->target, path_strerror(error));
 }
 
 enum cli_exit writer_add(struct writer *writer, const Etcfs__Control__ApplyFile *file)

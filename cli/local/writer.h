@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Writes files of the cluster, or of a backup, to this machine. Others have chosen the names: they are converted as on
- * a mount (base/filename.h), and never lead out of the target. No symbolic link is followed, except the target.
+ * a mount (base/filename.h), and never lead out of the target. No symbolic link is followed, except in the
+ * path of the target (base/path.h).
  */
 #pragma once
 

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/metadata.h"
+#include "base/path.h"
 #include "base/proto.h"
 
 static int writer_file_create(int directory, const char *name)
@@ -46,13 +47,18 @@ static int writer_file_send(int from, int to)
 	return errno == ENXIO && ftruncate(to, lseek(from, 0, SEEK_END)) == 0 ? 0 : errno;
 }
 
-bool writer_file_copy(int directory, const char *name, const char *source)
+/* Returns 0 or errno. `from` is taken. */
+static int writer_file_send_and_close(int from, int to)
 {
-	int from = open(source, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	if (from < 0)
-		return false;
-	int to = writer_file_create(directory, name), error = to >= 0 ? writer_file_send(from, to) : errno;
-	close(from);
+	int error = from >= 0 && to >= 0 ? writer_file_send(from, to) : errno;
+	if (from >= 0)
+		close(from);
+	return error;
+}
+
+bool writer_file_copy(int directory, const char *name, int source)
+{
+	int to = source >= 0 ? writer_file_create(directory, name) : -1, error = writer_file_send_and_close(source, to);
 	errno = error;
 	return to >= 0 && writer_file_close(directory, name, to, error);
 }
@@ -88,17 +94,16 @@ static bool writer_file_goes_on(void *argument, struct metadata_failure failure)
 	struct writer_file *made = argument;
 	if (failure.step == METADATA_OWNER) /* only root can give files away */
 		return errno == EPERM;
-	if (failure.step == METADATA_MODE) /* glibc needs /proc to refuse a link, and a rescue shell may have none */
-		return errno == EOPNOTSUPP && access("/proc/self/fd", F_OK) != 0 &&
+	if (failure.step == METADATA_MODE) /* only /proc makes this safe, and a rescue shell may have none */
+		return (errno == EOPNOTSUPP || errno == ENOENT) && access("/proc/self/fd", F_OK) != 0 &&
 		       fchmodat(made->directory, made->name, failure.mode, 0) == 0;
 	if (failure.step == METADATA_XATTR && errno != EOPNOTSUPP && errno != EPERM && errno != EACCES)
 		made->error = errno;
 	return failure.step == METADATA_XATTR;
 }
 
-/* A new file has inherited the default access control list of its directory. The owner of an existing directory can
- * replace a new file by a link. */
-bool writer_file_attributes(int directory, const char *name, const Etcfs__Control__ApplyFile *file)
+/* A new file has inherited the default access control list of its directory. `fd` is the open file, or -1. */
+static bool writer_file_set(int directory, const char *name, int fd, const Etcfs__Control__ApplyFile *file)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *lists[] = {METADATA_ACL_ACCESS, METADATA_ACL_DEFAULT}, *stale[2];
@@ -119,8 +124,51 @@ bool writer_file_attributes(int directory, const char *name, const Etcfs__Contro
 		metadata.xattrs[at] =
 		    (struct metadata_xattr){arena_dup_string(&arena, proto_bytes(file->xattrs[at]->name)),
 		                            proto_bytes(file->xattrs[at]->value)};
-	if (!metadata_set(directory, name, &metadata, writer_file_goes_on, &made))
+	if (!metadata_set(fd >= 0 ? fd : directory, fd >= 0 ? "" : name, &metadata, writer_file_goes_on, &made))
 		return false;
 	errno = made.error;
 	return made.error == 0;
+}
+
+bool writer_file_attributes(int directory, const char *name, const Etcfs__Control__ApplyFile *file)
+{
+	return writer_file_set(directory, name, -1, file);
+}
+
+/* No call both creates and opens a link or a device. A file of the same type in its place has no content to give away. */
+static bool writer_file_put_special(int directory, const char *name, const Etcfs__Control__ApplyFile *file)
+{
+	struct stat facts;
+	int fd =
+	    writer_file_make(directory, name, file) ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
+	if (fd < 0)
+		return false;
+	errno = ESTALE;
+	bool is_put = fstat(fd, &facts) == 0 && (facts.st_mode & S_IFMT) == (file->mode & S_IFMT) &&
+	              (!(S_ISCHR(file->mode) || S_ISBLK(file->mode)) || facts.st_rdev == file->device) &&
+	              writer_file_set(directory, name, fd, file);
+	int error = errno;
+	close(fd);
+	errno = error;
+	return is_put;
+}
+
+bool writer_file_put(int directory, const char *name, const Etcfs__Control__ApplyFile *file, const char *source)
+{
+	if (!S_ISREG(file->mode))
+		return writer_file_put_special(directory, name, file);
+	int fd = writer_file_create(directory, name), error = 0;
+	if (fd < 0)
+		return false;
+	if (source != NULL)
+		error =
+		    writer_file_send_and_close(path_open(AT_FDCWD, source, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0), fd);
+	else if (file_write_all(fd, proto_bytes(file->value)) != ERR_OK)
+		error = errno;
+	bool is_set = error == 0 && writer_file_set(directory, name, fd, file);
+	int set_error = errno;
+	if (!writer_file_close(directory, name, fd, error))
+		return false;
+	errno = set_error;
+	return is_set;
 }

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/label.h"
 #include "base/limits.h"
+#include "base/path.h"
 #include "cli/sync/disk.h"
 #include "cli/sync/renames.h"
 
@@ -114,11 +115,13 @@ int accounts_replace_file(const char *path, struct bytes text)
 char *accounts_read_text(const char *path, struct arena *arena)
 {
 	struct stat facts;
-	if (stat(path, &facts) != 0 || !S_ISREG(facts.st_mode) || facts.st_size > LIMIT_VALUE_BYTES)
-		return NULL;
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	int fd = path_open_regular(path, &facts);
 	if (fd < 0)
 		return NULL;
+	if (facts.st_size > LIMIT_VALUE_BYTES) {
+		close(fd);
+		return NULL;
+	}
 	size_t size = (size_t)facts.st_size;
 	char *text = arena_zero(arena, size + 1, 1);
 	enum err err = file_read_some(fd, (uint8_t *)text, size, &size);

@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/metadata.h"
+#include "base/path.h"
 #include "cli/sync/excluded.h"
 
 #define DISK_REFUSED ":refused"
@@ -372,8 +373,7 @@ enum err disk_list(const struct disk_listing *listing, struct problem *ret_probl
 
 static bool disk_sync_by(const char *path, int (*call)(int fd))
 {
-	int fd =
-	    open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* its owner may have replaced it */
+	int fd = path_open(AT_FDCWD, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
 	bool is_synced = fd >= 0 && call(fd) == 0;
 	int error = errno;
 	if (fd >= 0)

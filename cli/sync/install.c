@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "base/proto.h"
 #include "cli/local/writer_file.h"
 #include "cli/sync/earlier.h"
@@ -45,18 +46,22 @@ const char *install_slot(const struct install *install, const struct name *name,
 	return arena_format(arena, "%s/%u", install_slots(install, arena), name->taking.slot);
 }
 
-/* The missing directories above the path. NULL: they are sync's own, and inherit their labels. */
+/* The missing directories above the path. NULL: they are sync's own, and inherit their labels. The umask is cleared
+ * because chmod(2) would change whatever another user has put in the place of a new directory. */
 static bool install_make_parents(const char *path, mode_t mode, struct labeler *labeler)
 {
 	AUTO_ARENA struct arena arena = {0};
-	for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;) {
-		const char *above = arena_format(&arena, "%.*s", (int)(slash - path), path);
-		bool is_new =
-		    labeler != NULL ? label_make_directory(labeler, AT_FDCWD, above, mode) : mkdir(above, mode) == 0;
-		if (is_new ? chmod(above, mode) != 0 : errno != EEXIST)
-			return false;
+	bool is_made = true;
+	mode_t mask = umask(0);
+	for (const char *slash = path; is_made && (slash = strchr(slash + 1, '/')) != NULL;) {
+		AUTO_PLACE struct path_place above;
+		is_made = path_find_name(AT_FDCWD, arena_format(&arena, "%.*s", (int)(slash - path), path), &above) &&
+		          ((labeler != NULL ? label_make_directory(labeler, above.directory, above.name, mode)
+		                            : mkdirat(above.directory, above.name, mode) == 0) ||
+		           errno == EEXIST);
 	}
-	return true;
+	umask(mask);
+	return is_made;
 }
 
 /* ---- staging ---- */
@@ -236,17 +241,19 @@ static int place_change_directory(struct place *place)
 	const struct version *old = &place->name->taking.old, *new = &place->name->taking.new;
 	const struct owner *owner = owners_find(place->install->owners, new->owner);
 	uint32_t both = old->mode & new->mode;
-	bool is_expected = place_has(place, place->directory, place->leaf, old);
+	int fd = openat(place->directory, place->leaf, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return EAGAIN;
+	bool is_expected = place_has(place, fd, ".", old); /* its name may be another directory's by now */
 	for (size_t step = 0; step < 3 && !is_expected; step++) {
 		struct version then = step == 0 ? *old : *new;
 		then.mode = step < 2 ? both : new->mode;
-		is_expected = place_has(place, place->directory, place->leaf, &then);
+		is_expected = place_has(place, fd, ".", &then);
 	}
-	int fd = is_expected && owner != NULL
-	             ? openat(place->directory, place->leaf, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
-	             : -1;
-	if (fd < 0)
+	if (!is_expected || owner == NULL) {
+		close(fd);
 		return EAGAIN;
+	}
 	bool is_owned = strcmp(old->owner, new->owner) == 0 ||
 	                (fchmod(fd, both & ALLPERMS) == 0 && fchown(fd, owner->uid, owner->gid) == 0);
 	int error = is_owned && fchmod(fd, new->mode &ALLPERMS) == 0 && fsync(fd) == 0 ? 0 : errno;

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fanotify.h>
@@ -17,8 +16,10 @@
 #include "base/arena.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/login_user.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "base/path.h"
 #include "base/thread.h"
 
 /* These are missing in the headers of older systems. */
@@ -53,29 +54,11 @@ struct writers {
 
 /* ---- processes ---- */
 
-static bool process_read(pid_t id, const char *name, char *text, size_t size)
-{
-	snprintf(text, size, "/proc/%d/%s", (int)id, name);
-	int fd = open(text, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	ssize_t got = read(fd, text, size - 1);
-	close(fd);
-	text[got > 0 ? got : 0] = '\0';
-	return got > 0;
-}
-
-/* Only root's processes count: base/login_user.h. False: it has exited, so the id may be another's by now. */
+/* False: it has exited, so the id may be another's by now. */
 static bool process_read_login(pid_t id, int pidfd, uint32_t *ret_login_uid)
 {
-	char login[32], status[512];
-	if (pidfd < 0 || !process_read(id, "loginuid", login, sizeof login) ||
-	    !process_read(id, "status", status, sizeof status) ||
-	    syscall(SYS_pidfd_send_signal, pidfd, 0, NULL, 0) != 0)
-		return false;
-	unsigned long uid = strtoul(login, NULL, 10);
-	*ret_login_uid = uid < UINT32_MAX && strstr(status, "\nUid:\t0\t0\t") != NULL ? (uint32_t)uid : 0;
-	return true;
+	return pidfd >= 0 && login_user_find_uid(id, ret_login_uid) &&
+	       syscall(SYS_pidfd_send_signal, pidfd, 0, NULL, 0) == 0;
 }
 
 /* A process that was seen at its first event, such as the creation of a temporary file, may be gone at its last. */
@@ -121,7 +104,7 @@ static uint64_t writers_mark(const struct writers *writers, int directory)
 
 uint64_t writers_add(struct writers *writers, const char *directory)
 {
-	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	int fd = path_open_direct(AT_FDCWD, directory, O_RDONLY | O_DIRECTORY);
 	writers_lock(writers);
 	uint64_t id = fd >= 0 ? writers_mark(writers, fd) : 0;
 	if (id != 0) {

@@ -12,6 +12,7 @@
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/memory.h"
+#include "base/path.h"
 #include "mountd/audit/line.h"
 
 enum { LOGFILE_PIECE_BYTES = 64 << 10, LOGFILE_MODE = 0600 };
@@ -108,7 +109,7 @@ enum err logfile_open(const char *path, uint64_t cluster, int *ret_fd, int64_t *
 {
 	off_t end;
 	struct line_mark mark = {0};
-	int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY, LOGFILE_MODE);
+	int fd = path_open(AT_FDCWD, path, O_RDWR | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, LOGFILE_MODE);
 	if (fd < 0)
 		return err_from_errno(errno);
 	enum err err = logfile_look(fd, &end, &mark);

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/path.h"
 #include "mountd/backups/place.h"
 #include "mountd/backups/room.h"
 #include "store/backup/backup.h"
@@ -131,6 +132,9 @@ static enum err shelf_failed(struct shelf *shelf, const char *deed)
 {
 	int error = errno;
 	enum err err = err_from_errno(error);
+	if (error == ENOLINK)
+		return problem_of(err, &shelf->problem, "cannot %s %s: %s", deed, shelf->options.directory,
+		                  path_strerror(error));
 	return problem_of(err, &shelf->problem, "cannot %s %s: %s; %s", deed, shelf->options.directory, strerror(error),
 	                  err == ERR_NO_SPACE ? shelf_remedy_for_space(shelf) : shelf_remedy(err));
 }
@@ -148,7 +152,7 @@ static enum err shelf_check_room(struct shelf *shelf, uint64_t more_bytes)
 static enum err shelf_open(struct shelf *shelf)
 {
 	const char *path = shelf->options.directory;
-	shelf->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	shelf->directory = path_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
 	if (shelf->directory >= 0)
 		return ERR_OK;
 	if (errno != ENOENT)
@@ -156,9 +160,9 @@ static enum err shelf_open(struct shelf *shelf)
 	enum err err = place_check_empty(shelf->options.data_directory, path, &shelf->problem);
 	if (err == ERR_UNREACHABLE)
 		return err;
-	if (mkdir(path, SHELF_DIRECTORY_MODE) != 0)
+	if (!path_make_directory(path, SHELF_DIRECTORY_MODE))
 		return shelf_failed(shelf, "create");
-	shelf->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	shelf->directory = path_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
 	return shelf->directory >= 0 ? ERR_OK : shelf_failed(shelf, "open");
 }
 
@@ -166,7 +170,7 @@ static enum err shelf_open(struct shelf *shelf)
 static bool shelf_is_plain(const struct shelf *shelf, const char *name)
 {
 	uint8_t head[SEAL_HEAD_BYTES];
-	int fd = openat(shelf->directory, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int fd = path_open(shelf->directory, name, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
 	if (fd < 0)
 		return false;
 	ssize_t size = read(fd, head, sizeof head);

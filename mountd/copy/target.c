@@ -13,6 +13,7 @@
 
 #include "base/calendar.h"
 #include "base/file.h"
+#include "base/path.h"
 #include "mountd/copy/inode.h"
 #include "mountd/copy/update.h"
 
@@ -226,9 +227,9 @@ static enum err target_check(struct target *target, struct trouble *trouble)
 enum err target_open(struct target *target, const char *path, struct trouble *trouble)
 {
 	*target = (struct target){.path = path, .directory = -1, .mark.other_revision = TARGET_UNKNOWN};
-	if (mkdir(path, S_IRWXU) != 0 && errno != EEXIST)
+	if (!path_make_directory(path, S_IRWXU) && errno != EEXIST)
 		return trouble_at(trouble, "mkdir", -1, path);
-	target->directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	target->directory = path_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
 	if (target->directory < 0)
 		return trouble_at(trouble, "open", -1, path);
 	enum err err = target_check(target, trouble);
@@ -255,7 +256,7 @@ bool target_is_there(const struct target *target)
 
 bool target_has_copy(const char *path)
 {
-	struct target target = {.directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)};
+	struct target target = {.directory = path_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0)};
 	ino_t files = target_inode(&target, TARGET_FILES);
 	/* Not by inode: these change when a backup of the machine is restored. */
 	bool has = files != 0 && mark_read(&target, TARGET_MARK, &target.mark) && target.mark.revision != 0;

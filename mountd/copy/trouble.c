@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
+
 static const char *trouble_remedy(int error)
 {
 	switch (error) {
@@ -45,7 +47,7 @@ enum err trouble_at(struct trouble *trouble, const char *call, int directory, co
 	ssize_t size = directory >= 0 ? readlink(link, folder, sizeof folder - 1) : 0;
 	folder[size > 0 ? size : 0] = '\0';
 	snprintf(trouble->text, sizeof trouble->text, "%s %.300s%s%.100s: %s", call, folder, size > 0 ? "/" : "", name,
-	         strerror(error));
+	         path_strerror(error));
 	trouble->remedy = trouble_remedy(error);
 	trouble->refusal = trouble_is_refusal(error) ? error : 0;
 	return err_from_errno(error);

@@ -11,6 +11,7 @@ SYNC_TESTS = \
 	tests/sync/test_files.py \
 	tests/sync/test_keys.py \
 	tests/sync/test_labels.py \
+	tests/sync/test_links.py \
 	tests/sync/test_hosts.py \
 	tests/sync/test_history.py \
 	tests/sync/test_new_machines.py \

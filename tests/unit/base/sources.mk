@@ -21,6 +21,7 @@ BASE_TESTS = \
 	tests/unit/base/test_metric \
 	tests/unit/base/test_name \
 	tests/unit/base/test_nearest \
+	tests/unit/base/test_path \
 	tests/unit/base/test_quantity \
 	tests/unit/base/test_random \
 	tests/unit/base/test_setting \
@@ -44,6 +45,7 @@ tests_unit_base_test_histogram_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_host_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_log_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_mailbox_LDADD = libbase.a $(UNIT_LIBS)
+tests_unit_base_test_path_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_quantity_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_random_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_setting_LDADD = libbase.a $(UNIT_LIBS)

@@ -22,6 +22,7 @@ tests_unit_cli_test_command_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_common_test_moment_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_files_test_lines_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_local_test_synced_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
+tests_unit_cli_local_test_local_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_write_all
 tests_unit_cli_local_test_local_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_cluster_test_member_note_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_common_test_table_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
