@@ -58,6 +58,7 @@ libcli_a_SOURCES = \
 	cli/files/extraction.c cli/files/extraction.h \
 	cli/files/foreign.c cli/files/foreign.h \
 	cli/files/git_commit.c cli/files/git_commit.h \
+	cli/files/git_directory.c cli/files/git_directory.h \
 	cli/files/git_export.c cli/files/git_export.h \
 	cli/files/git_repository.c cli/files/git_repository.h \
 	cli/files/import.c \

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -16,8 +17,8 @@
 #define GIT_TRAILERS "\n\nEtcfs-Path: "
 
 enum {
-	GIT_SHORT_NAME_BYTES = 8,       /* of a name on Windows such as GITMOD~1 */
-	GIT_ATTRIBUTES_LINE_MAX = 2047, /* git-fsck(1): gitattributesLineLength */
+	GIT_SHORT_NAME_BYTES = 8, /* of a name on Windows such as GITMOD~1 */
+	GIT_DEPTH_MAX = 255,      /* as for etcfs export. git walks trees by recursion */
 };
 
 struct git_position git_position_of(int64_t revision, const char *time)
@@ -67,31 +68,36 @@ static bool git_is_short_name(const char *name)
 	return false;
 }
 
-static bool git_has_long_line(struct bytes content)
+/* Whether one of the path's names is in the list, which ends with NULL, or is the short form of a name of git's. */
+static bool git_has_name(const char *path, const char *const *names)
 {
-	for (size_t at = 0, start = 0; at < content.size; at++) {
-		if (content.data[at] == '\n')
-			start = at + 1;
-		else if (at - start >= GIT_ATTRIBUTES_LINE_MAX)
-			return true;
+	AUTO_ARENA struct arena arena = {0};
+	for (const char *rest = path;; rest++) {
+		size_t size = strcspn(rest, "/\\");
+		const char *name = git_fold_name(bytes_of(rest, size), &arena);
+		rest += size;
+		for (const char *const *known = names; *known != NULL; known++)
+			if (strcmp(name, *known) == 0 || git_is_short_name(name))
+				return true;
+		if (*rest == '\0')
+			return false;
 	}
-	return false;
 }
 
 /* git fsck parses every .gitmodules, and has rules for it that change from release to release. */
-static bool git_accepts(const char *path, struct bytes content, struct arena *arena)
+static bool git_accepts(const char *path)
 {
-	for (const char *rest = path;; rest++) {
-		size_t size = strcspn(rest, "/\\");
-		const char *name = git_fold_name(bytes_of(rest, size), arena);
-		rest += size;
-		if (strcmp(name, ".git") == 0 || strcmp(name, ".gitmodules") == 0 || git_is_short_name(name))
-			return false;
-		if (strcmp(name, ".gitattributes") == 0 && (*rest != '\0' || git_has_long_line(content)))
-			return false;
-		if (*rest == '\0')
-			return true;
-	}
+	return !git_has_name(path, (const char *const[]){".git", ".gitmodules", NULL});
+}
+
+/* They rename authors, hide differences or choose filters, hide commits from blame, and name a server for git lfs. */
+bool git_path_is_harmful(const char *path)
+{
+	static const char *const names[] = {".mailmap", ".gitattributes", ".git-blame-ignore-revs", ".lfsconfig", NULL};
+	size_t depth = 0;
+	for (const char *at = path; *at != '\0'; at++)
+		depth += *at == '/';
+	return depth > GIT_DEPTH_MAX || strlen(path) >= PATH_MAX || git_has_name(path, names);
 }
 
 /* ---- files ---- */
@@ -111,13 +117,13 @@ static void git_add_line(struct git_commit *commit, const char *command, const c
 
 void git_commit_delete(struct git_commit *commit, const char *path)
 {
-	if (git_accepts(path, BYTES_NONE, &commit->arena))
+	if (git_accepts(path))
 		git_add_line(commit, "D", path);
 }
 
 bool git_commit_add(struct git_commit *commit, const char *path, uint32_t mode, struct bytes content)
 {
-	if ((!S_ISREG(mode) && !S_ISLNK(mode)) || !git_accepts(path, content, &commit->arena))
+	if ((!S_ISREG(mode) && !S_ISLNK(mode)) || !git_accepts(path) || git_path_is_harmful(path))
 		return false;
 	size_t mark = commit->line_count + 1; /* the next commit may use it again */
 	fprintf(commit->stream, "blob\nmark :%zu\ndata %zu\n", mark, content.size);
@@ -147,20 +153,34 @@ static const char *git_user(const Etcfs__Control__Author *user, struct arena *ar
 	return has_name ? git_word(user->name, arena) : arena_format(arena, "%" PRIu32, user->uid);
 }
 
-/* The message is escaped line by line, because git wants UTF-8 without NUL, and prints it to terminals. */
+static bool git_is_line_end(uint8_t byte)
+{
+	return byte == '\n' || byte == '\r';
+}
+
+/* git wants UTF-8 without NUL, and prints it to terminals. So everything is escaped but tabs and the ends of lines. */
+static const char *git_message_text(struct bytes rest, struct arena *arena)
+{
+	char *text = arena_zero(arena, rest.size + 1, VISIBLE_ESCAPE_BYTES_MAX), *end = text;
+	while (rest.size != 0 && git_is_line_end(rest.data[rest.size - 1]))
+		rest.size--;
+	while (rest.size != 0) {
+		size_t size = 0;
+		while (size < rest.size && rest.data[size] != '\n' && rest.data[size] != '\t')
+			size++;
+		bool is_crlf = size != 0 && size < rest.size && rest.data[size] == '\n' && rest.data[size - 1] == '\r';
+		end = stpcpy(end, visible_line(bytes_of(rest.data, size - is_crlf), arena));
+		if (size < rest.size)
+			*end++ = (char)rest.data[size++];
+		rest = bytes_from(rest, size);
+	}
+	return text;
+}
+
 static const char *git_message(const struct git_description *description, struct arena *arena)
 {
 	const Etcfs__Control__Change *change = description->change;
-	struct bytes rest = description->message;
-	char *text = arena_zero(arena, rest.size + 1, VISIBLE_ESCAPE_BYTES_MAX), *end = text;
-	while (rest.size != 0 && rest.data[rest.size - 1] == '\n')
-		rest.size--;
-	while (rest.size != 0) {
-		const uint8_t *newline = memchr(rest.data, '\n', rest.size);
-		size_t size = newline != NULL ? (size_t)(newline - rest.data) : rest.size;
-		end = stpcpy(stpcpy(end, visible_line(bytes_of(rest.data, size), arena)), newline != NULL ? "\n" : "");
-		rest = bytes_from(rest, size + (newline != NULL));
-	}
+	const char *text = git_message_text(description->message, arena);
 	const char *user = change != NULL && change->login != NULL
 	                       ? arena_format(arena, "Etcfs-User: %s\n", git_user(change->author, arena))
 	                       : "";

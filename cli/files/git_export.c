@@ -15,6 +15,7 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "api/control/scope.h"
 #include "base/check.h"
@@ -26,6 +27,7 @@
 #include "cli/common/client.h"
 #include "cli/common/progress.h"
 #include "cli/files/git_commit.h"
+#include "cli/files/git_directory.h"
 #include "cli/files/git_repository.h"
 #include "cli/files/log.h"
 #include "cli/keys/show_changes.h"
@@ -55,6 +57,8 @@ struct git_export {
 	struct git_position newest;
 	void *keys; /* a tree of tsearch(3) */
 	bool continues_branch;
+	const char **harmful; /* the paths that an earlier release may have stored; the next commit deletes them */
+	size_t harmful_count;
 	uint64_t commits, left_out;
 	const char *first_left_out;
 	struct progress progress;
@@ -154,6 +158,10 @@ static enum err export_add_file(struct git_export *export, struct git_commit *co
 
 static void export_write(struct git_export *export, struct git_commit *commit, struct git_description description)
 {
+	for (size_t at = 0; at < export->harmful_count; at++)
+		git_commit_delete(commit, export->harmful[at]);
+	export->harmful = NULL;
+	export->harmful_count = 0;
 	description.path = export->path;
 	description.continues_branch = export->continues_branch;
 	git_commit_write(commit, &description);
@@ -194,6 +202,23 @@ static enum err export_list(struct git_export *export, int64_t revision, struct 
 	}
 	export->position = git_position_of(revision, page->time);
 	*ret_tree = tree;
+	return ERR_OK;
+}
+
+/* Continues from the last commit. */
+static enum err export_resume(struct git_export *export, int64_t revision, struct arena *arena)
+{
+	Etcfs__Control__TreeResponse tree;
+	TRY(export_list(export, revision, arena, &tree));
+	for (size_t at = 0; at < tree.n_entries; at++) {
+		struct export_key *file =
+		    export_key_find(export, (struct export_key){.key = proto_bytes(tree.entries[at]->key)});
+		const char *name = export_name(file, arena);
+		if (!git_path_is_harmful(name))
+			continue;
+		export->harmful = arena_more(export->arena, export->harmful, export->harmful_count, sizeof name);
+		export->harmful[export->harmful_count++] = arena_format(export->arena, "%s", name);
+	}
 	return ERR_OK;
 }
 
@@ -409,7 +434,7 @@ static const char *export_progress_text(const struct git_position *position, str
 
 static const char *export_progress_path(const struct git_export *export, struct arena *arena)
 {
-	return arena_format(arena, "%s/etcfs-progress", export->repository.path);
+	return git_directory_path(&export->repository, GIT_PROGRESS, arena);
 }
 
 static struct git_position export_read_progress(const struct git_export *export, struct arena *arena)
@@ -438,7 +463,6 @@ static enum err export_attempt(struct git_export *export, const struct invocatio
 {
 	AUTO_ARENA struct arena arena = {0};
 	const Etcfs__Control__TreeResponse *now;
-	Etcfs__Control__TreeResponse tree;
 	TRY(export_look(invocation, export->path, "", &arena, &now));
 	export->newest = git_position_of(now->revision, now->time);
 	struct git_position start = export_read_progress(export, &arena);
@@ -448,7 +472,7 @@ static enum err export_attempt(struct git_export *export, const struct invocatio
 		err = export_check(export, &start);
 	}
 	if (err == ERR_OK)
-		TRY(export_list(export, start.revision, &arena, &tree));
+		TRY(export_resume(export, start.revision, &arena));
 	else
 		TRY(err == ERR_COMPACTED ? export_start_over(export) : err);
 	return export_changes(export);
@@ -526,6 +550,23 @@ static enum cli_exit export_check_place(const char *directory, const char *mount
 	                    directory, visible_string(top, arena));
 }
 
+/* With its directory forgotten, the command would export all files to a new directory that is named after the key. */
+static enum cli_exit export_check_directory(const struct invocation *invocation, struct arena *arena)
+{
+	const char *directory = invocation->git;
+	const Etcfs__Control__TreeRequest request = {.base = PROTO_BASE(etcfs__control__tree_request),
+	                                             .path = proto_data(scope_trim(bytes_of_string(directory)))};
+	const Etcfs__Control__TreeResponse *page;
+	if (invocation->argument_count != 0 || directory[0] != '/' || access(directory, F_OK) == 0 ||
+	    client_try(invocation, "tree", &request.base, arena, &page) != ERR_OK || page->n_entries == 0)
+		return EXIT_OK;
+	return command_fail(
+	    EXIT_USAGE,
+	    "%s is a path in the cluster, but --git expects the repository's directory first; run 'etcfs "
+	    "log --git DIR %s', or add the argument / to export all files to %s",
+	    directory, directory, directory);
+}
+
 static enum cli_exit export_check_request(const struct invocation *invocation, struct bytes path, struct arena *arena)
 {
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
@@ -553,6 +594,8 @@ enum cli_exit git_export(const struct invocation *invocation, struct arena *aren
 	export.path = scope_trim(bytes_of_string(invocation->argument_count > 0 ? invocation->arguments[0] : "/"));
 	enum cli_exit status = export_check_request(invocation, export.path, arena);
 	if (status == EXIT_OK)
+		status = export_check_directory(invocation, arena);
+	if (status == EXIT_OK)
 		status = git_repository_open(invocation->git, &export.repository);
 	if (status != EXIT_OK)
 		return status;
@@ -561,7 +604,7 @@ enum cli_exit git_export(const struct invocation *invocation, struct arena *aren
 	if (status != EXIT_OK)
 		return status;
 	if (export.left_out != 0)
-		command_fail(EXIT_FAILED, "warning: git cannot store %s%s, so the export omits %s",
+		command_fail(EXIT_FAILED, "warning: git cannot store %s%s safely, so the export omits %s",
 		             export.first_left_out, export.left_out > 1 ? " and some other files" : "",
 		             export.left_out > 1 ? "them" : "it");
 	if (invocation->json)

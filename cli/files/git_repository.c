@@ -13,14 +13,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/directory.h"
+#include "base/path.h"
+#include "cli/files/git_directory.h"
 
 enum { GIT_OUTPUT_BYTES_MAX = 128 << 10 }; /* more than the longest message of an exported commit */
 
 /* A command line. By default git does not sync the branch to disk, and its cleanup continues in the background. */
 #define GIT(...)                                                                                                       \
 	((const char *const[]){"git", "--git-dir=.", "-c", "core.fsync=all", "-c", "core.ignoreCase=false", "-c",      \
-	                       "gc.autoDetach=false", __VA_ARGS__, NULL})
+	                       "gc.autoDetach=false", "-c", "core.hooksPath=/dev/null", __VA_ARGS__, NULL})
 
 /* `fd` becomes the child's descriptor `as`. */
 static enum cli_exit git_start(const struct git_repository *repository, const char *const *words, int fd, int as,
@@ -82,22 +83,19 @@ static void git_clear_environment(void)
 static enum cli_exit git_prepare(const struct git_repository *repository)
 {
 	AUTO_ARENA struct arena arena = {0};
-	AUTO_DIRECTORY DIR *entries = opendir(repository->path);
 	const char *output = "";
-	enum cli_exit status = EXIT_OK;
-	if (entries != NULL && directory_next(entries) == NULL)
-		return git_run(repository, GIT("init", "--quiet", "--bare", "-b", GIT_BRANCH), &arena, &output);
-	if (faccessat(repository->directory, "HEAD", F_OK, 0) == 0)
+	enum cli_exit status = git_directory_prepare(repository);
+	if (status == EXIT_OK)
 		status = git_run(repository, GIT("rev-parse", "--is-bare-repository"), &arena, &output);
-	if (status != EXIT_OK || strcmp(output, "true\n") == 0)
+	if (status != EXIT_OK)
 		return status;
-	return command_fail(EXIT_FAILED,
-	                    "%s is neither empty nor a bare git repository; export to a new directory, and run "
-	                    "'git clone' on it if you want a work tree",
-	                    repository->path);
+	if (strcmp(output, "true\n") != 0)
+		return git_directory_refuse(repository);
+	git_directory_unlock(repository);
+	return EXIT_OK;
 }
 
-/* The owner of the directory could read the files, and have git run hooks as this user. */
+/* The owner of the directory could read the files. */
 static enum cli_exit git_lock(const struct git_repository *repository)
 {
 	struct stat facts;
@@ -118,10 +116,13 @@ static enum cli_exit git_lock(const struct git_repository *repository)
 enum cli_exit git_repository_open(const char *path, struct git_repository *ret_repository)
 {
 	struct git_repository repository = {.path = path, .directory = -1};
-	if (mkdir(path, S_IRWXU) == 0 || errno == EEXIST)
-		repository.directory = open(path, O_RDONLY | O_DIRECTORY); /* git inherits the lock */
+	if (path_make_directory(path, S_IRWXU) || errno == EEXIST)
+		repository.directory = path_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
 	if (repository.directory < 0)
-		return command_fail(EXIT_FAILED, "cannot create or open the repository %s: %s", path, strerror(errno));
+		return command_fail(EXIT_FAILED, "cannot create or open the repository %s: %s", path,
+		                    path_strerror(errno));
+	fcntl(repository.directory, F_SETFD, 0); /* git inherits the lock */
+	umask(umask(0) | S_IWGRP | S_IWOTH);
 	git_clear_environment();
 	enum cli_exit status = git_lock(&repository);
 	if (status == EXIT_OK)
@@ -138,12 +139,13 @@ void git_repository_close(struct git_repository *repository)
 	close(repository->directory);
 }
 
-enum cli_exit git_repository_tip(const struct git_repository *repository, struct arena *arena, const char **ret_text)
+enum cli_exit git_repository_tip(struct git_repository *repository, struct arena *arena, const char **ret_text)
 {
 	const char *branch = GIT_REF;
 	enum cli_exit status = git_run(
 	    repository, GIT("for-each-ref", "--format=%(committername)%0a%(contents)", branch), arena, ret_text);
-	if (status == EXIT_OK && (*ret_text)[0] == '\0' && fchmod(repository->directory, S_IRWXU) != 0)
+	repository->is_new = status == EXIT_OK && (*ret_text)[0] == '\0';
+	if (repository->is_new && fchmod(repository->directory, S_IRWXU) != 0)
 		return command_fail(EXIT_FAILED, "cannot make %s private: %s", repository->path, strerror(errno));
 	return status;
 }
@@ -162,6 +164,17 @@ enum cli_exit git_import_begin(struct git_repository *repository)
 	return status;
 }
 
+/* After git init --bare, HEAD names a branch that does not exist, so git log and git clone would show nothing. */
+static enum cli_exit git_choose_head(const struct git_repository *repository, struct arena *arena)
+{
+	const char *output, *branch = GIT_REF;
+	enum cli_exit status = git_run(
+	    repository, GIT("for-each-ref", "--count=2", "--format=%(HEAD)%(refname)", "refs/heads"), arena, &output);
+	if (status != EXIT_OK || strcmp(output, " " GIT_REF "\n") != 0)
+		return status;
+	return git_run(repository, GIT("symbolic-ref", "HEAD", branch), arena, &output);
+}
+
 /* Every import leaves a pack or loose objects, and nobody else cleans up in this repository. */
 enum cli_exit git_import_end(struct git_repository *repository)
 {
@@ -171,5 +184,9 @@ enum cli_exit git_import_end(struct git_repository *repository)
 	fclose(repository->stream);
 	repository->stream = NULL;
 	enum cli_exit status = git_wait(repository, repository->importer);
+	if (status == EXIT_OK)
+		status = git_choose_head(repository, &arena);
+	if (repository->is_new) /* git does not sync its directories, nor the files of git init */
+		syncfs(repository->directory);
 	return status == EXIT_OK ? git_run(repository, GIT("gc", "--auto", "--quiet"), &arena, &output) : status;
 }

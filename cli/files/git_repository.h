@@ -8,20 +8,23 @@
 
 #define GIT_BRANCH "etcfs"
 #define GIT_REF "refs/heads/" GIT_BRANCH
+#define GIT_PROGRESS "etcfs-progress"
 
 struct git_repository {
 	const char *path;
 	int directory;  /* locked, also by a git process that outlives this one */
 	FILE *stream;   /* the input of git fast-import */
 	pid_t importer; /* its process */
+	bool is_new;    /* it had no such branch */
 };
 
-/* Creates the repository if the directory is missing or empty. Waits for another export to it. */
+/* Creates the repository if the directory is missing or empty. Waits for another export to it, and recovers from one
+ * that was interrupted. */
 enum cli_exit git_repository_open(const char *path, struct git_repository *ret_repository) MUST_USE;
 void git_repository_close(struct git_repository *repository);
 /* The committer's name, a newline, and the message of the branch's last commit. If there is no such branch yet, the
  * text is empty, and the directory is made private. */
-enum cli_exit git_repository_tip(const struct git_repository *repository, struct arena *arena,
+enum cli_exit git_repository_tip(struct git_repository *repository, struct arena *arena,
                                  const char **ret_text) MUST_USE;
 
 /* The branch moves only at a checkpoint and at the end, so it never has half a commit. */

@@ -13,7 +13,8 @@ import subprocess
 
 from lib import etcdctl
 from lib.cluster import SteadyCluster
-from lib.harness import BUILDDIR, expect, load, save, scaled, sh, spawn, until
+from lib.disk import Disk
+from lib.harness import BUILDDIR, enter_namespace, expect, load, save, scaled, sh, spawn, until
 from lib.runner import run
 from lib.users import UID, logged_in
 
@@ -93,7 +94,7 @@ def each_revision_becomes_a_commit(cluster):
 def odd_names_are_exported_or_left_out(cluster):
     export = Export(cluster, "names")
     export.sh("mkfifo pipe; touch empty; head -c 100000 /dev/urandom >binary")
-    for name in ('"quoted"', "new\nline", "back\\slash", " space ", "\udcff\x01", "ü", ".gitignore", ".gitattributes"):
+    for name in ('"quoted"', "new\nline", "back\\slash", " space ", "\udcff\x01", "ü", ".gitignore"):
         save(export.files / name, "text\n")
     for name in (".git/config", ".GIT/x", "d/.git", ".git. /x", "GIT~1", ".g\u200cit", "a\\.git", ".git:x",
                  ".gitmodules", "gitmod~1", "d/.gitattributes/x", "e/.gitattributes"):
@@ -143,6 +144,11 @@ def authors_and_messages_are_kept(cluster):
     expect(said == 'root <root@n1> Fewer "workers"\\x1b[2J \\xff\ngames <games@n1> Change /who/file\n', said)
     expect("(games " in export.git("blame", "who/file"), "blame names the login user")
     expect("0 new commits" in export.run(), "a message cannot imitate the trailers")
+    message = "Subject\r\n\r\n\tbody\rback\r\n"
+    export.node.etcfs("together", "-m", message, export.files, "sh", "-c", f"echo 3 >>{export.files}/file")
+    export.run()
+    said = export.git("log", "-1", "--format=%B")
+    expect(said.startswith("Subject\n\n\tbody\\") and "back\n\nEtcfs-Path" in said and "\r" not in said, said)
     export.expect_faithful()
 
 
@@ -199,11 +205,88 @@ def other_work_in_git_is_never_overwritten(cluster):
     expect("belongs to another user" in export.run(status=1), "nobody else gets the files")
 
 
+def no_key_changes_what_git_shows(cluster):
+    node, export = cluster[1], Export(cluster, "steered")
+    export.key = "/"
+    export.sh(logged_in(UID, "echo mine >file"))
+    keys = {"/.mailmap": "anna <anna@n1> <games@n1>", "/steered/.gitattributes": "* -diff",
+            "/.git-blame-ignore-revs": "0", "/.LFSconfig": "[lfs]", "/steered" + "/d" * 300: "deep"}
+    for key, value in keys.items():
+        node.etcfs("put", key, value)
+    expect("so the export omits them" in export.run(), "it warns")
+    said = export.git("log", "-p", "--", "steered/file")
+    expect("Author: games <games@n1>" in said and "+mine" in said, said)
+    stored = export.in_git("etcfs")
+    expect(not any(key[1:] in stored for key in keys), "none of them is stored")
+    for key in keys:
+        node.etcfs("del", key)
+
+
+def the_next_commit_deletes_such_keys_of_an_earlier_release(cluster):
+    export = Export(cluster, "earlier")
+    export.sh("echo '* -diff' >.gitattributes; echo 1 >file")
+    export.run()
+    message = export.git("log", "-1", "--format=%B")
+    subprocess.run(["git", "--git-dir", export.repository, "fast-import", "--quiet"], text=True, check=True,
+                   input=f"commit refs/heads/etcfs\ncommitter etcfs <> 0 +0000\ndata {len(message)}\n{message}\n"
+                   "from refs/heads/etcfs^0\nM 644 inline earlier/.gitattributes\ndata 7\n* -diff\n")
+    expect("earlier/.gitattributes" in export.in_git("etcfs"), "it is stored, as by 0.4.0")
+    export.sh("echo 2 >file")
+    export.run()
+    expect(list(export.in_git("etcfs")) == ["earlier/file"], "it is gone")
+
+
+def a_repository_that_others_can_modify_is_refused(cluster):
+    export, ran = Export(cluster, "open"), cluster.folder / "ran"
+    export.sh("echo 1 >file")
+    for script, text in (("chmod g+w .", "open.git is writable"), ("chmod o+w config", "config is writable"),
+                         (f"chmod 700 .; chown {UID} hooks", "hooks/ belongs to another user"), ("true", None)):
+        sh(f"umask 022; rm -rf {export.repository}; git init -q --bare -b main {export.repository}; "
+           f"cd {export.repository}; printf '#!/bin/sh\\ntouch {ran}\\n' >hooks/reference-transaction; "
+           f"chmod 755 hooks/*; {script}", env=GIT_ENVIRONMENT)
+        said = export.run(status=1 if text else 0)
+        expect((text or "new commit") in said and not ran.exists(), f"{script}: {said}")
+    expect(export.git("symbolic-ref", "HEAD") == "refs/heads/etcfs\n", "HEAD names the only branch")
+
+
+def the_remains_of_an_interrupted_first_export_are_repaired(cluster):
+    export = Export(cluster, "remains")
+    export.sh("echo 1 >file")
+    for script in (": >HEAD; : >config", "rm -r HEAD config objects refs", "rm -r objects; echo '[core]' >config",
+                   "touch refs/heads/etcfs.lock HEAD.lock"):
+        sh(f"umask 022; rm -rf {export.repository}; git init -q --bare -b etcfs {export.repository}; "
+           f"cd {export.repository}; {script}", env=GIT_ENVIRONMENT)
+        export.run()
+        export.expect_faithful()
+    sh(f"rm -r {export.repository}/*; echo mine >{export.repository}/config")
+    expect("neither empty nor a bare" in export.run(status=1), "somebody's own file is not replaced")
+
+
+def the_first_export_survives_a_full_disk_and_a_power_cut(cluster):
+    export = Export(cluster, "cut")
+    with Disk(cluster.folder / "disk") as disk:
+        for commits_journal in (True, False):
+            export.repository = disk.top / f"{commits_journal}.git"
+            export.repository.mkdir()
+            export.sh("echo more >>file")
+            disk.fill()
+            export.run(status=1)
+            disk.free()
+            export.run()
+            disk.cut_power(commits_journal)
+            export.sh("echo more >>file")
+            expect("1 new commit," in export.run(), "it continues")
+            export.expect_faithful()
+
+
 def mistakes_are_explained(cluster):
     export = Export(cluster, "missing")
     expect("requires git" in sh(" ".join(map(str, export.command)).join(("PATH=/nowhere ", "")), status=1), "no git")
     expect("no files to export at /missing" in export.run(status=3), "a mistyped path")
     expect("shared with other machines" in export.node.etcfs("log", "--git", export.node / "git", status=1), "mount")
+    key = cluster.folder / "forgotten"
+    export.node.etcfs("put", key / "file", "text")
+    expect("directory first" in export.node.etcfs("log", "--git", key, status=2) and not key.exists(), "no directory")
     expect("cannot be combined" in export.run("--limit", 1, status=2), "a limit")
     with socket.socket(socket.AF_UNIX) as file:
         file.bind(str(cluster.folder / "socket"))
@@ -261,6 +344,9 @@ if __name__ == "__main__":
               authors_and_messages_are_kept, an_interrupted_export_continues, a_second_export_waits_for_the_first,
               other_work_in_git_is_never_overwritten, mistakes_are_explained,
               a_compaction_leaves_a_gap_only_if_changes_are_lost, expired_values_of_transient_keys_are_left_out,
-              a_restored_or_new_cluster_continues_the_repository]
-    run(SteadyCluster(1, election_timeout="1s"), each_revision_becomes_a_commit, *OTHERS, needs=["git", "etcdctl"],
-        exhaustive=OTHERS)
+              the_next_commit_deletes_such_keys_of_an_earlier_release,
+              the_remains_of_an_interrupted_first_export_are_repaired,
+              the_first_export_survives_a_full_disk_and_a_power_cut, a_restored_or_new_cluster_continues_the_repository]
+    run(SteadyCluster(1, election_timeout="1s"), each_revision_becomes_a_commit, no_key_changes_what_git_shows,
+        a_repository_that_others_can_modify_is_refused, *OTHERS, needs=["git", "etcdctl"], exhaustive=OTHERS,
+        prepare=lambda: enter_namespace("--mount"))
