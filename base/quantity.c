@@ -39,9 +39,11 @@ static const struct quantity_unit time_units[] = {
     {1, {"ms", "msec", "millisecond", "milliseconds"}},
     {1000, {"s", "sec", "secs", "second", "seconds"}},
     {60 * 1000, {"m", "min", "mins", "minute", "minutes"}},
-    {60 * 60 * 1000, {"h", "hr", "hour", "hours"}},
+    {60 * 60 * 1000, {"h", "hr", "hrs", "hour", "hours"}},
     {24 * 60 * 60 * 1000, {"d", "day", "days"}},
     {7 * 24 * 60 * 60 * 1000, {"w", "week", "weeks"}},
+    {UINT64_C(30) * 24 * 60 * 60 * 1000, {"mo", "month", "months"}},
+    {UINT64_C(365) * 24 * 60 * 60 * 1000, {"y", "yr", "yrs", "year", "years"}},
 };
 static const struct quantity_kind time_kind = {time_units, sizeof time_units / sizeof *time_units};
 

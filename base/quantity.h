@@ -15,7 +15,8 @@
 enum err quantity_bytes(const char *text, uint64_t *ret_bytes) MUST_USE;
 /* "4096". ERR_INVALID. */
 enum err quantity_count(const char *text, uint64_t *ret_count) MUST_USE;
-/* "72h", "1h30m", "500 ms", "1 day": the sum of numbers with units, at most a hundred years. ERR_INVALID. */
+/* "72h", "1h30m", "500 ms", "6 months": the sum of numbers with units, at most a hundred years. A month has 30 days,
+ * and a year 365. ERR_INVALID. */
 enum err quantity_duration_ms(const char *text, uint64_t *ret_ms) MUST_USE;
 /* The same, at most a day, or a number of milliseconds: "500". ERR_INVALID. */
 enum err quantity_ms(const char *text, uint64_t *ret_ms) MUST_USE;

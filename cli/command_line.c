@@ -215,6 +215,10 @@ static enum cli_exit command_read_argument(struct command_words *words, struct i
 	enum cli_exit status = is_argument ? EXIT_OK : command_is_argument(words->command, word, &is_argument);
 	if (status != EXIT_OK || !is_argument)
 		return status == EXIT_OK ? command_descend(word, &words->command) : status;
+	if (invocation->argument_count == words->command->arguments_max &&
+	    invocation->argument_count >= COMMAND_ARGUMENTS_MAX)
+		return command_fail(EXIT_USAGE, "too many arguments; 'etcfs %s' takes at most %zu",
+		                    words->command->name, invocation->argument_count);
 	if (invocation->argument_count == words->command->arguments_max)
 		return command_fail(EXIT_USAGE, "unexpected argument '%s'; usage: etcfs %s %s", word,
 		                    words->command->name, words->command->arguments);

@@ -148,7 +148,7 @@ const struct command commands[] = {
      "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
      "  etcfs sync                    # short for etcfs sync status\n",
      command_sync},
-    {"Your /etc", "sync status", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "ut",
+    {"Your /etc", "sync status", "[FILE...]", 0, COMMAND_FILES_MAX, "ut",
      "show whether each path is in sync, and if not, why",
      "Shows whether each synced path matches the cluster, is waiting, or is held. Exits with status 1\n"
      "if anything is held, a change is over 30 seconds late, or the sync service is not running.\n"
@@ -162,7 +162,7 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync list\n",
      command_sync_list},
-    {"Your /etc", "sync add", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "SCudty", "start syncing a file or directory",
+    {"Your /etc", "sync add", "[FILE...]", 0, COMMAND_FILES_MAX, "SCudty", "start syncing a file or directory",
      "Run this on each machine. The first one publishes its files: /etc/nginx gets the key /nginx.\n"
      "The others show how theirs differ and ask before replacing them; the old files are saved in\n"
      "/etc/etcfs-sync/.kept. If you decline, the differences are held. In scripts, pass --yes,\n"
@@ -226,7 +226,7 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync wait --timeout 5m\n",
      command_sync_wait},
-    {"Your /etc", "sync diff", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "ut",
+    {"Your /etc", "sync diff", "[FILE...]", 0, COMMAND_FILES_MAX, "ut",
      "show how the local files differ from the cluster's",
      "Compares FILE, or all synced paths, including private files. Lines marked + are local, and\n"
      "lines marked - are the cluster's. Exits with 0 if they match, 1 if they differ, 2 on error.\n"
@@ -234,7 +234,7 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync diff /etc/nginx\n",
      command_sync_diff},
-    {"Your /etc", "sync push", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "umty",
+    {"Your /etc", "sync push", "[FILE...]", 0, COMMAND_FILES_MAX, "umty",
      "resolve a held change by publishing this machine's version",
      "Makes the cluster match this machine at and below FILE, including deletions. It cannot bypass a\n"
      "failed check. To undo it, use etcfs restore. With --users, name the accounts (default: all).\n"
@@ -243,7 +243,7 @@ const struct command commands[] = {
      "  etcfs sync push /etc/nginx/nginx.conf\n"
      "  etcfs sync push --users alice\n",
      command_sync_push},
-    {"Your /etc", "sync pull", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uEty",
+    {"Your /etc", "sync pull", "[FILE...]", 0, COMMAND_FILES_MAX, "uEty",
      "resolve a held change by applying the cluster's version",
      "Makes this machine match the cluster at and below FILE, including deletions. It cannot bypass a\n"
      "failed check. The old files are saved in /etc/etcfs-sync/.kept. With --users, name the accounts\n"
@@ -267,7 +267,7 @@ const struct command commands[] = {
      "  etcfs sync accept --dry-run\n"
      "  etcfs sync accept --yes --only 3fa1c09b5e7d2468\n",
      command_sync_accept},
-    {"Your /etc", "sync ack", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uE",
+    {"Your /etc", "sync ack", "[FILE...]", 0, COMMAND_FILES_MAX, "uE",
      "acknowledge local edits that the cluster's version replaced",
      "When the cluster wins a conflict, the local version is saved in /etc/etcfs-sync/.kept and\n"
      "reported until you acknowledge it. Read it first: if it revoked somebody's access, repeat\n"
@@ -277,7 +277,7 @@ const struct command commands[] = {
      "  etcfs sync ack /etc/sudoers.d\n"
      "  etcfs sync ack --all\n",
      command_sync_ack},
-    {"Your /etc", "sync template", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "Jmty",
+    {"Your /etc", "sync template", "[FILE...]", 0, COMMAND_FILES_MAX, "Jmty",
      "give a synced file different values on each machine",
      "Marks FILE as a template on all machines. Without FILE, it lists the templates. Add tags to the\n"
      "template with etcfs edit, and each machine replaces them when it installs the file:\n"
@@ -295,7 +295,7 @@ const struct command commands[] = {
      "  etcfs sync template /etc/postfix/main.cf\n"
      "  etcfs edit /etc/postfix/main.cf\n",
      command_sync_template},
-    {"Your /etc", "sync pause", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uE",
+    {"Your /etc", "sync pause", "[FILE...]", 0, COMMAND_FILES_MAX, "uE",
      "work on a path without affecting other machines",
      "Stops publishing local edits and applying the cluster's changes until you run etcfs sync\n"
      "resume. Revocations still get through: locked accounts, and deleted accounts, sudoers files and\n"
@@ -304,13 +304,13 @@ const struct command commands[] = {
      "Example\n"
      "  etcfs sync pause /etc/nginx\n",
      command_sync_pause},
-    {"Your /etc", "sync resume", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "uE", "continue syncing a paused path",
+    {"Your /etc", "sync resume", "[FILE...]", 0, COMMAND_FILES_MAX, "uE", "continue syncing a paused path",
      "Edits made during the pause are published, so review them first with etcfs sync diff.\n"
      "\n"
      "Example\n"
      "  etcfs sync resume /etc/nginx\n",
      command_sync_resume},
-    {"Your /etc", "sync remove", "[FILE...]", 0, COMMAND_ARGUMENTS_MAX, "u", "stop syncing a path on this machine",
+    {"Your /etc", "sync remove", "[FILE...]", 0, COMMAND_FILES_MAX, "u", "stop syncing a path on this machine",
      "The files are kept, both on this machine and in the cluster. Works without etcfsd.\n"
      "\n"
      "Examples\n"
@@ -436,11 +436,11 @@ const struct command commands[] = {
     {"History", "compact", "[WHEN]", 0, 1, "dty", "permanently erase old versions of all files",
      "Use this after a secret was saved by mistake: first delete or overwrite the file, then compact.\n"
      "It erases every version that was replaced or deleted up to WHEN (default: now) from the history\n"
-     "and the members' stores. Current files are not affected. This cannot be undone, so it is for\n"
+     "and the members' disks. Current files are not affected. This cannot be undone, so it is for\n"
      "administrators only, and asks first on a terminal.\n"
      "\n"
-     "The command returns when this node has rewritten its store, and lists the places that may still\n"
-     "hold a copy, such as the Raft log and backups. Always rotate a leaked secret as well.\n"
+     "The command returns when this node has erased the data, and lists the places that may still\n"
+     "hold a copy, such as backups and stopped members. Always rotate a leaked secret as well.\n"
      "\n"
      "You do not need this to free space: old history expires automatically (see etcfsd\n"
      "--history) and does not count toward the quota. etcdctl compact only affects the keys of etcd\n"

@@ -19,12 +19,13 @@ enum cli_exit { EXIT_OK, EXIT_FAILED, EXIT_USAGE, EXIT_NOT_FOUND, EXIT_NO_CONNEC
 
 enum {
 	COMMAND_ARGUMENTS_MAX = 20, /* a node and its hosts */
+	COMMAND_FILES_MAX = 4096,   /* for commands that take files, which often come from a shell pattern */
 	COMMANDS_MAX = 96,          /* rows of each table */
 };
 
 struct invocation {
 	struct problem *problem; /* receives the errors of calls to the daemon; NULL: they are printed */
-	const char *arguments[COMMAND_ARGUMENTS_MAX];
+	const char *arguments[COMMAND_FILES_MAX];
 	size_t argument_count;
 	char *const *program;                  /* CMD and its arguments, up to a NULL: see command_takes_program() */
 	const char *data_directory, *endpoint; /* NULL: not given */

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/proto.h"
 #include "base/quantity.h"
+#include "base/setting.h"
 #include "base/random.h"
 #include "base/visible.h"
 #include "cli/common/client.h"
@@ -24,8 +25,9 @@ enum {
 /* ---- options ---- */
 
 /* NULL: it is invalid. */
-static Etcfs__Control__Stage *plan_parse_stage(char *word, struct arena *arena)
+static Etcfs__Control__Stage *plan_parse_stage(const char *text, struct arena *arena)
 {
+	char *word = arena_dup_string(arena, setting_trim(bytes_of_string(text)));
 	Etcfs__Control__Stage *stage = arena_take(arena, sizeof *stage);
 	size_t size = strlen(word);
 	bool is_percent = size > 1 && word[size - 1] == '%';

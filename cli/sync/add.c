@@ -339,7 +339,7 @@ static enum cli_exit add_check_overlaps(const struct synced *all, size_t count)
 enum cli_exit command_sync_add(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncSummary summary = ETCFS__CONTROL__SYNC_SUMMARY__INIT;
-	struct synced all[COMMAND_ARGUMENTS_MAX];
+	struct synced *all = arena_zero(arena, invocation->argument_count + 1, sizeof *all);
 	struct session session = {0};
 	size_t count = invocation->users ? 1 : invocation->argument_count;
 	enum cli_exit status = add_check_usage(invocation);

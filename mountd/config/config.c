@@ -240,7 +240,8 @@ static enum err config_history(struct option_set *set, struct config *config, st
 	}
 	if (strcmp(text, "0") != 0 && quantity_duration_ms(text, &config->history_ms) != ERR_OK)
 		return problem_set(problem,
-		                   "%s: invalid duration '%s'; must have a unit (for example, 90d or 72h), or be 0",
+		                   "%s: invalid duration '%s'; must be 0, or a number with one of the units s, min, h, "
+		                   "d, w, mo and y (for example, 90d or 6mo), up to 100 years",
 		                   option_origin(set, OPTION_HISTORY), text);
 	TRY(config_bytes(set, OPTION_HISTORY_BYTES, &config->history_bytes, problem));
 	if (config->history_bytes == 0)

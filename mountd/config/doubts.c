@@ -3,7 +3,11 @@
  * Values that are valid, but probably mistakes. Earlier versions accepted them, so a start only warns about them.
  * --check, and so a reload, refuses those that the node does not run with already. To tell them apart, each start lists
  * its doubtful values in the data directory (doubts.proto).
+ *
+ * A value that can do what was meant is never refused. Neither is one that 0.4.0 accepted without listing it, because
+ * the reload that upgrades the node would take it for a new one.
  */
+#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,6 +19,7 @@
 
 #define DOUBTS_FILE "doubtful.options"
 enum { DOUBTS_FILE_BYTES_MAX = 256 << 10, DOUBTS_FILE_MODE = 0600 };
+enum { DOUBTS_HISTORY_MONTHS_MAX = 120, DOUBTS_BACKUP_MONTHS_MAX = 3 }; /* larger numbers are hardly months */
 
 /* A number without a unit means milliseconds or bytes, as in etcd. Below `least`, a larger unit was meant. */
 static const struct doubts_row {
@@ -31,6 +36,7 @@ static const struct doubts_row {
     {OPTION_REQUEST_BYTES, 100, "bytes", "B", "MiB"},
     {OPTION_QUOTA, 10000, "bytes", "B", "GiB"},
 };
+static const struct doubts_row doubts_history_bytes = {OPTION_HISTORY_BYTES, 10000, "bytes", "B", "MiB"};
 
 static const char *doubts_of_number(struct option_set *set, const struct doubts_row *row)
 {
@@ -55,7 +61,31 @@ static const char *doubts_of_path(struct option_set *set, enum option option)
 	                    option_origin(set, option), text[0], text);
 }
 
-/* NULL: the value is not doubtful. */
+/* For options that usually have days or months, "6m" may have been meant as six months. */
+static const char *doubts_of_minutes(struct option_set *set, enum option option)
+{
+	const char *text = option_text(set, option);
+	size_t size = text != NULL ? strlen(text) : 0;
+	uint64_t number;
+	if (size == 0 || text[size - 1] != 'm' ||
+	    quantity_count(arena_dup_string(&set->arena, bytes_of(text, size - 1)), &number) != ERR_OK || number == 0 ||
+	    number > (option == OPTION_HISTORY ? DOUBTS_HISTORY_MONTHS_MAX : DOUBTS_BACKUP_MONTHS_MAX))
+		return NULL;
+	return arena_format(&set->arena,
+	                    "%s: %s means minutes; write %" PRIu64 "mo for months, or %" PRIu64
+	                    "min if you really mean minutes",
+	                    option_origin(set, option), text, number, number);
+}
+
+/* The doubts that only cause a warning. NULL: there is none. */
+static const char *doubts_tolerated(struct option_set *set, enum option option)
+{
+	if (option == OPTION_HISTORY || option == OPTION_BACKUP_EVERY)
+		return doubts_of_minutes(set, option);
+	return option == OPTION_HISTORY_BYTES ? doubts_of_number(set, &doubts_history_bytes) : NULL;
+}
+
+/* The doubts for which a new value is refused. NULL: there is none. */
 static const char *doubts_of(struct option_set *set, enum option option)
 {
 	for (size_t at = 0; at < sizeof doubts_rows / sizeof *doubts_rows; at++)
@@ -96,12 +126,12 @@ enum err config_find_doubts(struct option_set *set, struct config *config, struc
 {
 	enum err err = ERR_OK;
 	for (enum option option = 0; option < OPTION_COUNT; option++) {
-		const char *doubt = doubts_of(set, option);
+		const char *refusal = doubts_of(set, option), *doubt = refusal ?: doubts_tolerated(set, option);
 		if (doubt == NULL)
 			continue;
 		log_warn("option_doubtful", "reason=\"%s\"", doubt);
 		config_add_warning(config, doubt, &set->arena);
-		if (doubts_is_new(set, config, option))
+		if (refusal != NULL && doubts_is_new(set, config, option))
 			err = problem_set(ret_problem, "%s", doubt);
 	}
 	return err;

@@ -144,7 +144,7 @@ def a_change_waits_for_approval(cluster):
 
         save(cluster[1] / "app/main", "3")
         _wait_state(cluster, "approval")
-        _rollout(cluster, "plan /app --stages 1,ask,all --bake 0 --approval-timeout 1s")
+        cluster[1].etcfs("rollout", "plan", "/app", "--stages", "1, ask , all", "--bake", 0, "--approval-timeout", "1s")
         expect("not approved in time" in _rollout(cluster, "--wait /app", status=1), "the timeout reverts it")
         machines[0].wait_for("app/main", "2")
         expect("not approved in time" in cluster[1].etcfs("log", "--json", "--limit", "1", "/app"), "the log says why")

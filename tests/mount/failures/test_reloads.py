@@ -45,6 +45,16 @@ def only_new_doubtful_values_are_refused(site):
     site.write()
 
 
+def months_are_understood_and_minutes_cause_a_warning(site):
+    for changes, warning in (({"history": "1y"}, None), ({"history": "6 months"}, None), ({"history": "6min"}, None),
+                             ({"history": "6m"}, "write 6mo for months"), ({"history_bytes": "512"}, "use 512MiB")):
+        site.write(**changes)
+        reload = site.reload()
+        expect(reload.returncode == 0, f"{changes} is accepted: {reload}")
+        expect(warning in reload.stderr if warning else "doubtful" not in reload.stderr, f"{changes}: {reload}")
+    site.write()
+
+
 def a_reload_fails_if_it_loses_the_mount(site):
     site.write(reads="local")
     expect(site.reload().returncode == 0, "another --reads needs a new mount, which is no failure")
@@ -72,4 +82,5 @@ def a_stop_cancels_a_reload_that_is_waiting(site):
 
 if __name__ == "__main__":
     run(Configured(), a_reload_waits_for_the_kernel_to_forget_its_names, only_new_doubtful_values_are_refused,
-        a_reload_fails_if_it_loses_the_mount, a_stop_cancels_a_reload_that_is_waiting)
+        months_are_understood_and_minutes_cause_a_warning, a_reload_fails_if_it_loses_the_mount,
+        a_stop_cancels_a_reload_that_is_waiting)

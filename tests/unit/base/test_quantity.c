@@ -56,7 +56,7 @@ static void durations_add_up(void **state)
 	                                    "1.2.3h",
 	                                    "10 x",
 	                                    "1.1234567h",
-	                                    "99 years",
+	                                    "101 years",
 	                                    "18446744073709551615h"};
 	uint64_t ms = 7;
 	for (size_t at = 0; at < sizeof wrong / sizeof *wrong; at++)
@@ -68,6 +68,10 @@ static void durations_add_up(void **state)
 	assert_int_equal(ms, 90 * 60 * 1000);
 	assert_int_equal(quantity_duration_ms("1m0s500ms", &ms), ERR_OK);
 	assert_int_equal(ms, 60500);
+	assert_int_equal(quantity_duration_ms("6 months", &ms), ERR_OK);
+	assert_int_equal(ms, UINT64_C(180) * 24 * 3600 * 1000);
+	assert_int_equal(quantity_duration_ms("1y 1mo", &ms), ERR_OK);
+	assert_int_equal(ms, UINT64_C(395) * 24 * 3600 * 1000);
 	assert_int_equal(quantity_duration_ms("1w 1d", &ms), ERR_OK);
 	assert_int_equal(ms, 8 * 24 * 60 * 60 * 1000);
 }

@@ -171,7 +171,7 @@ static void the_table_is_whole(void **state)
 		bool parent = commands[at].run == NULL;
 		for (size_t other = 0; other < command_count; other++)
 			parent = parent || command_is_below(&commands[other], &commands[at]);
-		assert_true(commands[at].arguments_max <= COMMAND_ARGUMENTS_MAX);
+		assert_true(commands[at].arguments_max <= COMMAND_FILES_MAX);
 		assert_true(!parent || commands[at].arguments_max == 0 || commands[at].run != NULL);
 		for (const char *letter = commands[at].options; *letter != '\0'; letter++) {
 			size_t option = 0;
@@ -336,9 +336,21 @@ static void a_path_means_its_own_key_or_none(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, quiet_begin, quiet_end)
 
+static void a_shell_pattern_may_give_many_files(void **state)
+{
+	static char *words[3 + COMMAND_FILES_MAX + 2] = {(char *)"etcfs", (char *)"sync", (char *)"add"};
+	for (size_t at = 0; at < COMMAND_FILES_MAX; at++)
+		words[3 + at] = (char *)"/etc/file";
+	assert_int_equal(parse(words), EXIT_OK);
+	assert_int_equal(invocation.argument_count, COMMAND_FILES_MAX);
+	words[3 + COMMAND_FILES_MAX] = (char *)"/etc/file";
+	assert_int_equal(parse(words), EXIT_USAGE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(a_shell_pattern_may_give_many_files, quiet_begin, quiet_end),
 	    CASE(options_may_stand_anywhere),
 	    CASE(short_options_may_be_joined),
 	    CASE(a_command_takes_its_own_options_alone),
