@@ -12,7 +12,8 @@ enum {
 	WHEN_REVISION_DIGITS_MAX = 18,
 	WHEN_FRACTION_DIGITS_MAX = 9,
 	WHEN_YEAR_MIN = 1970,
-	WHEN_YEAR_MAX = 2200, /* the range of nanoseconds since 1970 ends in 2262 */
+	WHEN_YEAR_MAX = 2200,      /* the range of nanoseconds since 1970 ends in 2262 */
+	WHEN_SKEW_S_MAX = 10 * 60, /* a commit that is further ahead got its time from a wrong clock */
 };
 
 /* Reads exactly `count` digits, and moves *text after them. */
@@ -133,4 +134,10 @@ enum err when_parse(const char *text, int64_t now_ns, struct when *ret_when)
 	if (err == ERR_OK)
 		*ret_when = (struct when){.kind = WHEN_TIME, .time_ns = now_ns - (int64_t)(ago_ms * CLOCK_NS_PER_MS)};
 	return err;
+}
+
+bool when_is_future(int64_t time_ns, int64_t now_ns, int64_t commit_ns)
+{
+	return time_ns > now_ns &&
+	       (time_ns > commit_ns || time_ns > now_ns + WHEN_SKEW_S_MAX * (int64_t)CLOCK_NS_PER_S);
 }

@@ -2,6 +2,7 @@
 /* A point in the history as people write it: a revision, a time, or an age. */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -18,3 +19,7 @@ struct when {
  * the "T" if you like, and with "Z" or an offset such as "+01:00". Without either the time is UTC, as in all output.
  * An age: "-10m", "-1h30m" before now_ns. ERR_INVALID. */
 enum err when_parse(const char *text, int64_t now_ns, struct when *ret_when) MUST_USE;
+
+/* Whether a time lies in the future, and so is no point in the history. The leader's clock may be a little ahead of
+ * this machine's, so a time up to `commit_ns`, that of the newest commit, is accepted too. Pass 0 if that is unknown. */
+bool when_is_future(int64_t time_ns, int64_t now_ns, int64_t commit_ns);

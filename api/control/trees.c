@@ -67,6 +67,9 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
 		                   "invalid revision or time '%.64s'; expected a revision (4711), a time "
 		                   "(2026-12-01T13:00:00Z) or an age (-10m)",
 		                   when);
+	if (err == ERR_FUTURE && strchr(when, '-') != NULL)
+		return rpc_explain(
+		    call, err, "%.64s is in the future; choose an earlier time, or a revision from 'etcfs log'", when);
 	if (err == ERR_FUTURE)
 		return rpc_explain(call, err, "revision %s is in the future; the latest is %lld", when,
 		                   (long long)kv_view_revision(view));
@@ -291,17 +294,12 @@ static void planned_start(struct rpc_call *call, rpc_plan_make *make, rpc_make *
 
 /* ---- restore ---- */
 
-/* Refuses a time before the first change, and a time in the future: nobody wants to restore those. */
+/* Refuses a time before the first change: nobody wants to restore the empty tree. */
 static enum err restore_check_time(struct rpc_call *call, const char *text, const struct planned *planned)
 {
 	struct when when;
-	int64_t now_ns = clock_wall_ns();
-	if (when_parse(text, now_ns, &when) != ERR_OK || when.kind != WHEN_TIME)
+	if (when_parse(text, clock_wall_ns(), &when) != ERR_OK || when.kind != WHEN_TIME)
 		return ERR_OK;
-	if (when.time_ns > now_ns)
-		return rpc_explain(call, ERR_FUTURE,
-		                   "%.64s is in the future; choose an earlier time, or a revision from 'etcfs log'",
-		                   text);
 	if (planned->at_revision <= 1)
 		return rpc_explain(
 		    call, ERR_COMPACTED,

@@ -71,12 +71,20 @@ static enum cli_exit moment_of_date(const char *text, struct arena *arena, int64
 {
 	char digits[32], *end;
 	uint64_t ms;
-	if (strlen(text) < 2 || quantity_duration_ms(text, &ms) == ERR_OK)
+	if (quantity_duration_ms(text, &ms) == ERR_OK)
+		return command_fail(EXIT_USAGE, "invalid revision or time '%s'; for a time in the past, write '%s ago'",
+		                    text, text);
+	if (strlen(text) < 2)
 		return moment_unknown(text);
 	moment_ask_date(text, MOMENT_LOCAL, digits, sizeof digits);
 	long long number = strtoll(digits, &end, 10);
 	if (end == digits || number <= 0)
 		return moment_of_age(text, arena, ret_time_ns) == ERR_OK ? EXIT_OK : moment_unknown(text);
+	/* The daemon checks this too, unless it is older. It also does not know what was typed. */
+	if (when_is_future(number, clock_wall_ns(), 0))
+		return command_fail(
+		    EXIT_FAILED, "'%s' is in the future (%s); choose an earlier time, or a revision from 'etcfs log'",
+		    text, calendar_local("%a %d %b %Y %H:%M:%S %Z", number / (int64_t)CLOCK_NS_PER_S).text);
 	*ret_time_ns = number;
 	return EXIT_OK;
 }

@@ -12,7 +12,7 @@ struct moment {
 };
 
 /* Parses what base/when.h reads, where a time without a zone is UTC. Asks date(1) about anything else, in local time:
- * "10 minutes ago", yesterday, 14:05. Prints the reason on EXIT_USAGE. */
+ * "10 minutes ago", yesterday, 14:05. Prints the reason for a failure. */
 enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *ret_moment) MUST_USE;
 /* The `when` of --at; empty without it, and for "now". Refuses --at together with --revision. */
 enum cli_exit moment_read_at(const struct invocation *invocation, struct arena *arena,

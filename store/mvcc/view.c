@@ -102,6 +102,16 @@ uint64_t kv_view_index(const struct kv_view *view)
 	return view->state.index;
 }
 
+int64_t kv_view_time_ns(const struct kv_view *view)
+{
+	return view->state.time_ns;
+}
+
+uint64_t kv_view_erase_index(const struct kv_view *view)
+{
+	return view->state.erase_index;
+}
+
 int64_t kv_view_compacted(const struct kv_view *view)
 {
 	return view->state.compacted;

@@ -101,8 +101,8 @@ def a_time_means_the_newest_revision_at_that_time(cluster):
         until(lambda node=node: load(at(node, f"-{int((time.time() - before) * 1000)}ms", "timed")) == "first", 30,
               "an age finds the first content")
         expect(load(at(node, "-0ms", "timed")) == "second", "-0ms means now")
-        expect(load(at(node, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 60)), "timed")) == "second",
-               "a time in the near future means the newest revision")
+        soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 300))
+        expect(errno_of(load, at(node, soon, "timed")) == errno.ERANGE, "a time in the future is refused")
 
 
 def names_that_are_no_revision_do_not_exist(cluster):

@@ -92,8 +92,7 @@ def a_leaders_clock_jumps_years_ahead(cluster):
     wait_finding(leader, "clock_skew", leader.name)
     set_clock(leader, 0)
     save(leader / "after", "new")
-    expect("after" in leader.etcfs("ls", "--at", time.strftime("%FT%T", time.gmtime(time.time() + 60)), "/"),
-           "later changes have the right time")
+    expect("after" in leader.etcfs("ls", "--at", "-0s", "/"), "later changes have the right time")
     wait_ended(leader, "clock_skew")
 
 

@@ -610,7 +610,8 @@ static void a_point_of_the_history_is_a_revision(void **state)
 	struct kv_view *view = planning(world, "/a")->view;
 	assert_int_equal(tree_when(view, arena_format(&world->arena, "%d", (int)then), 0, &revision), ERR_OK);
 	assert_int_equal(revision, then);
-	assert_int_equal(tree_when(view, "2100-01-01", 0, &revision), ERR_OK);
+	assert_int_equal(tree_when(view, "2100-01-01", 0, &revision), ERR_FUTURE);
+	assert_int_equal(tree_when(view, "2100-01-01", INT64_MAX / 2, &revision), ERR_OK);
 	assert_int_equal(revision, then + 1);
 	assert_int_equal(tree_when(view, "1000000", 0, &revision), ERR_FUTURE);
 	assert_int_equal(tree_when(view, "soon", 0, &revision), ERR_INVALID);
@@ -618,7 +619,7 @@ static void a_point_of_the_history_is_a_revision(void **state)
 	kv_result_free(solo_apply_remote(world->replica, &compact));
 	view = planning(world, "/a")->view;
 	assert_int_equal(tree_when(view, arena_format(&world->arena, "%d", (int)then), 0, &revision), ERR_COMPACTED);
-	assert_int_equal(tree_when(view, "1971-01-01", 0, &revision), ERR_COMPACTED);
+	assert_int_equal(tree_when(view, "1971-01-01", INT64_MAX / 2, &revision), ERR_COMPACTED);
 }
 
 /* ---- one key ---- */
