@@ -98,12 +98,22 @@ struct raftlog_segment *raftlog_spare_take(struct raftlog *log, uint64_t size_by
 	return segment;
 }
 
+enum err raftlog_spares_remove(struct raftlog *log)
+{
+	enum err err = ERR_OK;
+	for (struct raftlog_segment *spare; err == ERR_OK && (spare = raftlog_spare_take(log, 0)) != NULL;) {
+		err = raftlog_disk_unlink(&log->disk, spare->file.name);
+		raftlog_segment_free(&log->disk, spare);
+	}
+	return err;
+}
+
 /* A file that is still being read is not reused. Its last reader closes it. */
 enum err raftlog_segment_retire(struct raftlog *log, struct raftlog_segment *segment)
 {
 	pthread_mutex_lock(&log->mutex);
 	bool reuse = segment->readers == 0 && log->spares.count < RAFTLOG_SPARES_MAX &&
-	             segment->file.size_bytes >= log->segment_bytes;
+	             segment->file.size_bytes >= log->segment_bytes && segment->header.sequence >= log->reuse_from;
 	pthread_mutex_unlock(&log->mutex);
 	if (reuse) {
 		char name[RAFTLOG_NAME_BYTES];

@@ -73,6 +73,8 @@ struct raftlog {
 	struct raftlog_deque spares; /* of struct raftlog_segment *, ready for use */
 	uint64_t spare_next;         /* the number in the name of the next spare segment */
 	bool reserve;                /* the reserve exists */
+	struct raftlog_erasure erasure;
+	uint64_t reuse_from; /* segments with a lower sequence number have entries that must be erased */
 	enum raftlog_keeper_wish keeper_wish;
 	bool keeper_posted; /* keeper_letter is in the mailbox */
 
@@ -148,6 +150,8 @@ enum err raftlog_keep(struct raftlog *log) MUST_USE;
 void raftlog_keeper_wish(struct raftlog *log);
 /* A spare segment of at least this size, or NULL. */
 struct raftlog_segment *raftlog_spare_take(struct raftlog *log, uint64_t size_bytes);
+/* Deletes all spare segments, because those that were used before still have their entries. */
+enum err raftlog_spares_remove(struct raftlog *log) MUST_USE;
 /* Adopts the spare segments of an earlier run, and removes its unfinished files. */
 enum err raftlog_spares_find(struct raftlog *log) MUST_USE;
 /* Reuses or removes a segment that is no longer part of the log. Takes it. */

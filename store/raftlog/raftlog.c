@@ -10,9 +10,15 @@ enum err raftlog_open(const struct raftlog_options *options, struct raftlog **re
 {
 	check(options->cluster_id != 0 && options->member_id != 0);
 	enum err err = raftlog_recover(options, ret_log, ret_state);
-	if (err == ERR_OK)
-		raftlog_keeper_start(*ret_log);
-	return err;
+	if (err != ERR_OK)
+		return err;
+	/* The oldest segment is the last thing that an erasure deletes, so an interrupted one is repeated. */
+	struct raftlog *log = *ret_log;
+	if (log->damage == NULL && log->segments.count > 0)
+		log->erasure.erased =
+		    (*(struct raftlog_segment **)raftlog_deque_at(&log->segments, 0))->header.base.index;
+	raftlog_keeper_start(log);
+	return ERR_OK;
 }
 
 static void segments_free(struct raftlog *log, struct raftlog_deque *segments)

@@ -93,8 +93,19 @@ enum err raftlog_scan(struct raftlog *log, void (*fn)(void *argument, const stru
  * it are reused or removed. After a crash, the log may begin earlier again. Entries that are needed after a crash are
  * never removed early. A damaged log is left unchanged. ON_LOG_THREAD */
 void raftlog_trim(struct raftlog *log, uint64_t index);
-/* Empties the log, which then begins after (index, term): for an installed snapshot. The log is not damaged any
- * more. ON_LOG_THREAD */
+/* Trimmed entries stay on disk until their segment is reused and overwritten, which can take months. This begins to
+ * erase the entries <= index: it deletes the spare segments, and starts a new segment. The older segments are deleted,
+ * not reused, once the caller has trimmed the log as far as raftlog_erasure() says. Until that names an index, repeat
+ * the call: nothing begins while the log is damaged, or the disk has no room for a segment. ON_LOG_THREAD */
+void raftlog_erase(struct raftlog *log, uint64_t index);
+struct raftlog_erasure {
+	uint64_t erased;  /* no file has an entry up to this index */
+	uint64_t begun;   /* the index of the last raftlog_erase() that has started a segment */
+	uint64_t trim_to; /* that erasure ends when the log is trimmed up to here */
+};
+struct raftlog_erasure raftlog_erasure(struct raftlog *log); /* ON_ANY_THREAD */
+/* Empties the log, which then begins after (index, term): for an installed snapshot. No old segment is reused, because
+ * the snapshot may include an erasure. The log is not damaged any more. ON_LOG_THREAD */
 void raftlog_reset(struct raftlog *log, uint64_t index, uint64_t term);
 uint64_t raftlog_disk_bytes(struct raftlog *log);
 /* Could it take an entry of this size, and then some small ones? ON_ANY_THREAD */

@@ -322,23 +322,79 @@ static void segments_retire(struct raftlog *log, struct raftlog_deque *retired)
 	raftlog_deque_fini(retired);
 }
 
+/* Retires the segments that have no entry after the start. That may end an erasure. */
+static void segments_trim(struct raftlog *log)
+{
+	struct raftlog_deque retired;
+	raftlog_deque_init(&retired, sizeof(struct raftlog_segment *));
+	pthread_mutex_lock(&log->mutex);
+	segments_split(log, &retired);
+	pthread_mutex_unlock(&log->mutex);
+	if (retired.count > 0)
+		segments_retire(log, &retired);
+	pthread_mutex_lock(&log->mutex);
+	if (log->segment_first >= log->reuse_from && log->erasure.erased < log->erasure.begun)
+		log->erasure.erased = log->erasure.begun;
+	pthread_mutex_unlock(&log->mutex);
+}
+
 void raftlog_trim(struct raftlog *log, uint64_t index)
 {
 	write_enter(log);
 	check(index <= log->last.index || log->damage != NULL);
 	if (log->damage == NULL && index > log->start.index) {
-		struct raftlog_deque retired;
-		raftlog_deque_init(&retired, sizeof(struct raftlog_segment *));
 		uint64_t term = term_at(log, index);
 		pthread_mutex_lock(&log->mutex);
 		log->start = (struct raftlog_mark){index, term};
 		raftlog_index_trim(&log->index, index + 1);
-		segments_split(log, &retired);
 		pthread_mutex_unlock(&log->mutex);
-		if (retired.count > 0)
-			segments_retire(log, &retired);
+		segments_trim(log);
 	}
 	write_leave(log);
+}
+
+/* ---- erasing ---- */
+
+/* From now on, none of the present segments is reused. */
+static void segments_condemn(struct raftlog *log)
+{
+	pthread_mutex_lock(&log->mutex);
+	log->reuse_from = log->segment_highest + 1;
+	pthread_mutex_unlock(&log->mutex);
+	raftlog_must(log, raftlog_spares_remove(log));
+}
+
+/* A roll waits on a full disk, which would also stop the writes that still fit into the current segment. */
+static void erasure_begin(struct raftlog *log, uint64_t index)
+{
+	segments_condemn(log);
+	if (file_room(log->disk.directory) < (uint64_t)2 * RAFTLOG_SEGMENT_BYTES_FIRST)
+		return;
+	raftlog_must(log, raftlog_roll(log, RAFTLOG_BLOCK_BYTES));
+	raftlog_must(log, raftlog_write_mark(log)); /* the old segments have the log's copy of term and vote */
+	pthread_mutex_lock(&log->mutex);
+	log->reuse_from = log->segment_last;
+	log->erasure.begun = index;
+	log->erasure.trim_to = log->last.index;
+	pthread_mutex_unlock(&log->mutex);
+	segments_trim(log);
+}
+
+void raftlog_erase(struct raftlog *log, uint64_t index)
+{
+	write_enter(log);
+	if (log->damage == NULL && index > log->erasure.begun && index > log->erasure.erased &&
+	    index <= log->last.index)
+		erasure_begin(log, index);
+	write_leave(log);
+}
+
+struct raftlog_erasure raftlog_erasure(struct raftlog *log)
+{
+	pthread_mutex_lock(&log->mutex);
+	const struct raftlog_erasure erasure = log->erasure;
+	pthread_mutex_unlock(&log->mutex);
+	return erasure;
 }
 
 /* ---- resetting ---- */
@@ -368,6 +424,7 @@ void raftlog_reset(struct raftlog *log, uint64_t index, uint64_t term)
 {
 	write_enter(log);
 	struct raftlog_segment *segment;
+	segments_condemn(log);
 	raftlog_must(log, segment_provide(log, RAFTLOG_BLOCK_BYTES, &segment));
 	struct raftlog_header header = {
 	    .cluster_id = log->cluster_id,
@@ -396,5 +453,8 @@ void raftlog_reset(struct raftlog *log, uint64_t index, uint64_t term)
 	free(damage);
 	raftlog_must(log, raftlog_write_mark(log)); /* the log has a copy of term and vote again */
 	raftlog_must(log, raftlog_commit_restart(log, header.base));
+	pthread_mutex_lock(&log->mutex);
+	log->erasure = (struct raftlog_erasure){.erased = index};
+	pthread_mutex_unlock(&log->mutex);
 	write_leave(log);
 }

@@ -5,7 +5,9 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/directory.h"
 #include "base/file.h"
 #include "base/memory.h"
 #include "store/raftlog/io.h"
@@ -240,12 +242,75 @@ static void a_large_entry_is_written_once(void **state)
 	raftlog_close(log);
 }
 
+/* Entries of this term have it as every byte of their payload. */
+static void append_marked(struct raftlog *log, uint64_t index, uint8_t term)
+{
+	static uint8_t payload[100 << 10];
+	memset(payload, term, sizeof payload);
+	const struct raftlog_entry entry = {.index = index, .term = term, .payload = bytes_of(payload, sizeof payload)};
+	raftlog_write(log, &(struct raftlog_batch){.term = term, .vote = 3, .entries = &entry, .count = 1});
+}
+
+static bool files_have_mark(uint8_t term)
+{
+	uint8_t mark[64];
+	bool has = false;
+	memset(mark, term, sizeof mark);
+	AUTO_DIRECTORY DIR *files = opendir(log_path);
+	for (const char *name; (name = directory_next(files)) != NULL;) {
+		AUTO_ARENA struct arena arena = {0};
+		struct bytes content;
+		if (file_read(arena_format(&arena, "%s/%s", log_path, name), 4 << 20, &arena, &content) == ERR_OK)
+			has |= content.size != 0 && memmem(content.data, content.size, mark, sizeof mark) != NULL;
+	}
+	return has;
+}
+
+static void erased_entries_are_in_no_file(void **state)
+{
+	struct raftlog_state found;
+	struct raftlog *log = given_the_log(&found);
+	for (uint64_t index = 1; index <= 50; index++)
+		append_marked(log, index, 4);
+	raftlog_trim(log, 30); /* leaves used spares */
+	raftlog_erase(log, 49);
+	raftlog_close(log);
+	log = given_the_log(&found);
+	assert_true(raftlog_erasure(log).erased < 49); /* it was interrupted */
+	raftlog_erase(log, 49);
+	append_marked(log, 51, 5);
+	assert_true(files_have_mark(4) && raftlog_erasure(log).erased < 49);
+	raftlog_trim(log, raftlog_erasure(log).trim_to);
+	assert_int_equal(raftlog_erasure(log).erased, 49);
+	assert_false(files_have_mark(4));
+	raftlog_close(log);
+	log = given_the_log(&found);
+	assert_true(!found.damaged && found.first_index == 51 && found.last_index == 51 && found.term == 5);
+	assert_true(raftlog_erasure(log).erased >= 49);
+	raftlog_close(log);
+}
+
+static void a_reset_leaves_no_entry_in_a_file(void **state)
+{
+	struct raftlog_state found;
+	struct raftlog *log = given_the_log(&found);
+	for (uint64_t index = 1; index <= 50; index++)
+		append_marked(log, index, 4);
+	raftlog_trim(log, 30);
+	raftlog_reset(log, 100, 4);
+	assert_int_equal(raftlog_erasure(log).erased, 100);
+	assert_false(files_have_mark(4));
+	raftlog_close(log);
+}
+
 #define LOG_TEST(function) cmocka_unit_test_setup_teardown(function, given_a_directory, the_directory_goes)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    LOG_TEST(a_large_entry_is_written_once),
+	    LOG_TEST(erased_entries_are_in_no_file),
+	    LOG_TEST(a_reset_leaves_no_entry_in_a_file),
 	    LOG_TEST(what_was_written_is_read_before_and_after_a_restart),
 	    LOG_TEST(a_log_of_many_segments_is_scanned_trimmed_and_reset),
 	    LOG_TEST(an_entry_larger_than_a_segment_has_one_of_its_own),
