@@ -21,6 +21,7 @@
 enum { LOST_SESSIONS = 1000 /* each start of a daemon is one */ };
 /* A cluster that is only so far ahead of the clock may just have had a burst of changes after its restore. */
 enum { BURST_REVISIONS = 10000 };
+enum { AHEAD_S_MAX = 10 * 60 /* by which the clocks of the old and the new cluster may differ */ };
 #define NUMBER_MAX (UINT64_C(1) << 62)
 
 struct leases {
@@ -32,10 +33,12 @@ struct load {
 	struct founding founding;
 	enum load_revisions revisions;
 	int64_t now_ns;
+	bool resets_time; /* see load_has_future_time() */
 	unsigned version_min;
 	bool has_state;
 	enum dump_part part;
-	struct buffer last; /* the key of the last row in this part */
+	struct buffer last;    /* the key of the last row in this part */
+	struct buffer encoded; /* a row whose time was reset */
 	struct proof proof;
 	struct arena arena;   /* for one row */
 	struct leases leases; /* in the order of their rows */
@@ -61,6 +64,7 @@ enum err load_open(const struct load_options *options, struct load **ret_load)
 	load->revisions = options->revisions;
 	load->now_ns = options->now_ns;
 	load->version_min = options->version_min;
+	buffer_init(&load->encoded, SIZE_MAX);
 	buffer_init(&load->last, 4 * LIMIT_KEY_BYTES); /* in `past`, each byte can take two */
 	proof_init(&load->proof, -1);
 	arena_init(&load->arena);
@@ -71,6 +75,7 @@ enum err load_open(const struct load_options *options, struct load **ret_load)
 static void load_free(struct load *load)
 {
 	buffer_fini(&load->last);
+	buffer_fini(&load->encoded);
 	proof_fini(&load->proof);
 	arena_fini(&load->arena);
 	free(load->leases.ids);
@@ -115,6 +120,22 @@ static bool state_is_sound(const struct state *state)
 }
 
 /* The alarms are left out. Keys are counted again. */
+/* Commit times never go back, so those from a wrong clock would stay in the future for good. A restore that drops the
+ * history can begin again at the present, unless this machine's clock is obviously unset. */
+static bool load_has_future_time(const struct load *load, const struct state *state)
+{
+	return load->revisions == LOAD_REVISIONS_ABOVE && load->now_ns / (int64_t)CLOCK_NS_PER_MS > LOAD_EPOCH_MS &&
+	       state->time_ns - load->now_ns > AHEAD_S_MAX * (int64_t)CLOCK_NS_PER_S;
+}
+
+/* Writes the row that is encoded in the buffer. */
+static enum err load_put_encoded(struct load *load, enum family family, struct bytes key)
+{
+	enum err err = founding_put(&load->founding, family, key, buffer_bytes(&load->encoded));
+	buffer_clear(&load->encoded);
+	return err;
+}
+
 static enum err load_first(struct load *load, const struct dump_row *row)
 {
 	struct state state;
@@ -135,6 +156,7 @@ static enum err load_first(struct load *load, const struct dump_row *row)
 	load->proof.compacted = state.compacted;
 	load->next_change = state.compacted > 2 ? state.compacted : 2;
 	load->has_state = true;
+	load->resets_time = load_has_future_time(load, &state);
 	return ERR_OK;
 }
 
@@ -267,7 +289,13 @@ static enum err load_record(struct load *load, const struct dump_row *row)
 	state->keys += !record.is_hidden;
 	state->value_bytes += (int64_t)(record.key.size + record.value.size + record.attr.size);
 	err = load_attach(load, &record);
-	return err == ERR_OK ? founding_put(&load->founding, FAMILY_HEAD, row->key, row->value) : err;
+	if (err != ERR_OK)
+		return err;
+	if (!load->resets_time || record.time_ns <= load->now_ns)
+		return founding_put(&load->founding, FAMILY_HEAD, row->key, row->value);
+	record.time_ns = load->now_ns;
+	row_record_encode(&record, &load->encoded);
+	return load_put_encoded(load, FAMILY_HEAD, row->key);
 }
 
 /* Without history, only the newest records count. */
@@ -292,7 +320,14 @@ static enum err load_directory(struct load *load, const struct dump_row *row)
 	    ((directory.id & KV_ID_OWN) == 0 && directory.id >= state->next_id))
 		return ERR_CORRUPT;
 	proof_add_directory(&load->proof, prefix, &directory);
-	return founding_put(&load->founding, FAMILY_TREE, row->key, row->value);
+	if (!load->resets_time)
+		return founding_put(&load->founding, FAMILY_TREE, row->key, row->value);
+	/* Observers compare the creation time of the top directory with the commit times that they have seen. */
+	directory.create_time_ns = MIN(directory.create_time_ns, load->now_ns);
+	directory.changed_time_ns = MIN(directory.changed_time_ns, load->now_ns);
+	directory.moved_time_ns = MIN(directory.moved_time_ns, load->now_ns);
+	row_directory_encode(&directory, &load->encoded);
+	return load_put_encoded(load, FAMILY_TREE, row->key);
 }
 
 /* ---- history ---- */
@@ -431,7 +466,11 @@ static void load_raise(struct load *load)
 {
 	struct state *state = load_state(load);
 	int64_t first = load_first_revision(state->revision, state->time_ns, load->now_ns);
-	if (state->time_ns < load->now_ns)
+	if (load->resets_time)
+		log_warn("commit_time_reset",
+		         "ahead_s=%" PRId64 " reason=\"the backup's last change is in the future\"",
+		         (state->time_ns - load->now_ns) / (int64_t)CLOCK_NS_PER_S);
+	if (state->time_ns < load->now_ns || load->resets_time)
 		state->time_ns = load->now_ns;
 	if (load->revisions == LOAD_REVISIONS_KEPT)
 		return;
