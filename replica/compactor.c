@@ -59,36 +59,91 @@ static int64_t compactor_files_end(const struct compactor *compactor, struct kv_
 	return compactor_has_retention(compactor) ? MIN(expired, compacted) : compacted;
 }
 
+/* ---- wrong clocks ---- */
+
+static uint64_t compactor_retention_ms(const struct compactor *compactor)
+{
+	return compactor->kind == REPLICA_COMPACT_BY_TIME ? compactor->retention : 0;
+}
+
+/* A part of the time for which files keep their history. */
+static int64_t compactor_part_ns(const struct compactor *compactor, uint64_t parts)
+{
+	uint64_t period_ms = MAX(compactor->history_ms, compactor_retention_ms(compactor));
+	return (int64_t)(MAX(period_ms / parts, COMPACTOR_PART_MS_MIN) * CLOCK_NS_PER_MS);
+}
+
+/* The time of the newest change, less the jumps in the period before it. A long gap between two changes counts as a
+ * jump, because the later one may have got its time from a wrong clock. Each step goes back by the longest gap that is
+ * no jump, so it cannot miss one. */
+static int64_t compactor_time_without_jumps(const struct compactor *compactor, struct kv_view *view, int64_t newest_ns)
+{
+	int64_t step_ns = compactor_part_ns(compactor, COMPACTOR_JUMP_PARTS),
+	        period_ns = compactor_part_ns(compactor, 1);
+	int64_t jumps_ns = 0, revision, after_ns;
+	for (int64_t at_ns = newest_ns; newest_ns - at_ns - jumps_ns < period_ns;) {
+		if (kv_revision_at(view, at_ns - step_ns, &revision) != ERR_OK || revision <= 1 ||
+		    kv_revision_time(view, revision, &at_ns) != ERR_OK ||
+		    kv_revision_time(view, revision + 1, &after_ns) != ERR_OK)
+			break; /* the history begins later, or an error was logged */
+		jumps_ns += after_ns - at_ns > step_ns ? after_ns - at_ns : 0;
+	}
+	return newest_ns - jumps_ns;
+}
+
 /* Nobody may be there to contradict a wall clock that is years ahead. So the history of files ages at most twice as
  * fast as the steady clock runs, after a head start for the time that the node was down. */
-static int64_t compactor_by_age(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
+static int64_t compactor_files_time(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns,
+                                    int64_t wall_ns)
 {
 	if (compactor->began_ns == 0) {
-		int64_t revision = kv_view_revision(view);
+		int64_t revision = kv_view_revision(view), newest_ns;
+		bool has_change = revision > 1 && kv_revision_time(view, revision, &newest_ns) == ERR_OK;
 		compactor->began_ns = steady_ns;
-		if (revision <= 1 || kv_revision_time(view, revision, &compactor->began_wall_ns) != ERR_OK)
-			compactor->began_wall_ns = wall_ns;
+		compactor->began_wall_ns =
+		    has_change ? compactor_time_without_jumps(compactor, view, newest_ns) : wall_ns;
 	}
-	uint64_t most_ns =
-	    2 * (steady_ns - compactor->began_ns) + compactor->history_ms / COMPACTOR_PARTS * CLOCK_NS_PER_MS;
-	if (wall_ns - compactor->began_wall_ns > (int64_t)most_ns)
-		wall_ns = compactor->began_wall_ns + (int64_t)most_ns;
-	return compactor_by_time(view, wall_ns, compactor->history_ms);
+	int64_t most_ns =
+	    (int64_t)(2 * (steady_ns - compactor->began_ns)) + compactor_part_ns(compactor, COMPACTOR_PARTS);
+	return wall_ns - compactor->began_wall_ns > most_ns ? compactor->began_wall_ns + most_ns : wall_ns;
+}
+
+/* ---- decisions ---- */
+
+/* Whether --history keeps anything beyond the retention. */
+static bool compactor_extends(const struct compactor *compactor)
+{
+	return compactor->history_ms > compactor_retention_ms(compactor);
+}
+
+static void compactor_measure(struct compactor *compactor, struct kv_view *view)
+{
+	struct history_meter *recent = &compactor->recent;
+	int64_t files_end = compactor_files_end(compactor, view);
+	if (compactor_keeps_files(compactor, view))
+		history_meter_step(&compactor->meter, view, files_end);
+	recent->bytes_max =
+	    compactor_extends(compactor) ? compactor->meter.bytes_max : COMPACTOR_QUOTAS * compactor->quota_bytes;
+	if (compactor_has_retention(compactor) && recent->bytes_max != 0)
+		history_meter_follow(recent, view, files_end);
 }
 
 void compactor_review(struct compactor *compactor, struct kv_view *view, uint64_t steady_ns, int64_t wall_ns)
 {
 	bool is_due = compactor_is_due(&compactor->looked_ns, steady_ns, compactor_step_ms(compactor));
+	int64_t files_ns = compactor_files_time(compactor, view, steady_ns, wall_ns);
+	int64_t retention_ns = compactor_extends(compactor) ? wall_ns : files_ns;
 	/* The leader looks at other times. Observers must not wait for this member's next look to follow it. */
 	if (is_due || compactor->etcd_compacted != kv_view_etcd_compacted(view))
-		compactor->for_observers = MAX(compactor_by_retention(compactor, view, wall_ns), compactor->by_quota);
+		compactor->for_observers =
+		    MAX(compactor_by_retention(compactor, view, retention_ns), compactor->by_quota);
 	compactor->etcd_compacted = kv_view_etcd_compacted(view);
 	if (is_due) {
-		compactor->by_retention = compactor_by_retention(compactor, view, wall_ns);
-		compactor->by_age = compactor->history_ms ? compactor_by_age(compactor, view, steady_ns, wall_ns) : 0;
+		compactor->by_retention = compactor_by_retention(compactor, view, retention_ns);
+		compactor->by_age =
+		    compactor->history_ms ? compactor_by_time(view, files_ns, compactor->history_ms) : 0;
 	}
-	if (compactor_keeps_files(compactor, view))
-		history_meter_step(&compactor->meter, view, compactor_files_end(compactor, view));
+	compactor_measure(compactor, view);
 }
 
 /* Estimates the size of the history from the files on disk. If it is too large, the older half expires. */
@@ -142,8 +197,7 @@ struct compaction compactor_target(struct compactor *compactor, struct kv_view *
 enum replica_history_limit compactor_limit(const struct compactor *compactor, struct kv_view *view)
 {
 	const struct history_meter *meter = &compactor->meter;
-	bool is_longer = compactor->kind == REPLICA_COMPACT_BY_TIME ? compactor->history_ms > compactor->retention
-	                                                            : compactor->history_ms != 0;
+	bool is_longer = compactor_extends(compactor);
 	if (!compactor_has_retention(compactor) && (!is_longer || kv_view_etcd_compacted(view) < 0))
 		return REPLICA_HISTORY_UNLIMITED;
 	if (!is_longer)
@@ -159,4 +213,28 @@ bool compactor_exceeds_quota(const struct compactor *compactor, struct kv_view *
 {
 	return compactor_has_retention(compactor) &&
 	       MIN(compactor->by_quota, kv_view_compacted(view)) > compactor->by_retention;
+}
+
+/* The recent writes count against --history-bytes only when the retention has passed, which leaves time for a warning.
+ * It is given if they take a notable part of the limit, do not fit, and would at this rate leave less than a quarter of
+ * --history. Without --history, the limit is twice the quota, and the warning comes halfway. */
+static bool compactor_is_threatened(const struct compactor *compactor)
+{
+	const struct history_meter *meter = &compactor->meter;
+	uint64_t recent = compactor->recent.bytes, part = meter->bytes_max / COMPACTOR_FULL_PARTS;
+	if (!compactor_extends(compactor))
+		return recent > compactor->quota_bytes;
+	double lasts = (double)compactor_retention_ms(compactor) * (double)meter->bytes_max / (double)MAX(recent, 1);
+	return recent > part && meter->bytes + recent > meter->bytes_max - part &&
+	       lasts < (double)compactor->history_ms / REPLICA_HISTORY_SHORT_PARTS;
+}
+
+struct replica_history_load compactor_load(const struct compactor *compactor)
+{
+	const struct history_meter *meter = &compactor->meter, *recent = &compactor->recent;
+	bool is_threatened = compactor_is_threatened(compactor);
+	return (struct replica_history_load){
+	    .is_threatened = is_threatened,
+	    .recent_bytes = recent->bytes,
+	    .busiest = history_meter_busiest(is_threatened || recent->bytes > meter->bytes ? recent : meter)};
 }

@@ -29,6 +29,10 @@ enum {
 	 * this interval. */
 	COMPACTOR_QUOTAS = 2,
 	COMPACTOR_MEASURE_MS = 60 * 1000,
+	/* At a start, a gap between two changes that is longer than this fraction of the history is not counted as age.
+	 * Neither that gap nor the head start is less than an hour. */
+	COMPACTOR_JUMP_PARTS = 3,
+	COMPACTOR_PART_MS_MIN = 60 * 60 * 1000,
 };
 
 struct compaction {
@@ -38,14 +42,15 @@ struct compaction {
 
 struct compactor {
 	enum replica_compaction kind;
-	uint64_t retention;   /* milliseconds, or revisions */
-	uint64_t quota_bytes; /* 0: there is none, and history may take any space */
-	uint64_t history_ms;  /* 0: files have no more history than the retention */
-	struct history_meter meter;
+	uint64_t retention;          /* milliseconds, or revisions */
+	uint64_t quota_bytes;        /* 0: there is none, and history may take any space */
+	uint64_t history_ms;         /* 0: files have no more history than the retention */
+	struct history_meter meter;  /* up to `expired` */
+	struct history_meter recent; /* after it; only the old contents of files count */
 	/* The revisions that the retention, twice the quota, and history_ms ask for. */
 	int64_t by_retention, by_quota, by_age;
 	int64_t for_observers, etcd_compacted; /* see store_marks(); the second one at that time */
-	int64_t began_wall_ns;                 /* the time of the newest change at the first look, */
+	int64_t began_wall_ns;                 /* the time of the newest change at the first look, less jumps, */
 	uint64_t began_ns;                     /* and the steady clock then */
 	struct compaction proposed;
 	uint64_t looked_ns, measured_ns, proposed_ns;
@@ -59,3 +64,5 @@ struct compaction compactor_target(struct compactor *compactor, struct kv_view *
 enum replica_history_limit compactor_limit(const struct compactor *compactor, struct kv_view *view);
 /* Whether files lack history within the retention, because this member has shortened it for the quota. */
 bool compactor_exceeds_quota(const struct compactor *compactor, struct kv_view *view);
+/* Whether the history will soon be cut short, and who fills it. */
+struct replica_history_load compactor_load(const struct compactor *compactor);

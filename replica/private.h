@@ -18,6 +18,9 @@ struct driver {
 	atomic_size_t inbox_bytes;
 	atomic_size_t inbox_readers;            /* messages in the inbox from members that only read */
 	atomic_uint_fast64_t written;           /* all writes up to this write_id are durable */
+	atomic_uint_fast64_t erase_index;       /* for raftlog_erase(), from the keeper; 0: nothing to do */
+	atomic_bool owes_status;                /* the keeper sends one in its next round */
+	int64_t time_floor_ns;                  /* see replica_entry_time(); used by the raft role alone */
 	atomic_size_t write_bytes;              /* payload of the current write */
 	uint64_t written_told, stalled_told_ns; /* used by the raft role alone */
 	atomic_uint_fast64_t log_read_ns;       /* when the raft role last read old entries for a member; 0: never */
@@ -43,6 +46,7 @@ struct driver {
 	struct compactor compactor;
 	struct dialled dialled;
 	uint64_t flush_asked_ns, flush_asked_index, standing_said_ns;
+	uint64_t erase_began_ns; /* when the keeper first saw the erasure that is under way; 0: there is none */
 	uint64_t reported_ns, reported_applied, reported_forwarder;
 	int reported_role;
 	uint64_t room_looked_ns, room_said_ns, handed_over_ns; /* about the disk */

@@ -31,6 +31,7 @@ enum {
 	/* A single member keeps only enough to avoid a trim in each round, because a start reads everything that is
 	 * kept. */
 	KEEPER_ALONE_ENTRIES = 100,
+	KEEPER_ERASE_WAIT_MS = 5000, /* an erasure waits this long for live members that lack entries */
 };
 
 /* ---- flush and trim ---- */
@@ -94,6 +95,33 @@ static void keeper_trim(struct replica *replica, uint64_t now_ns, struct arena *
 	if (to < first || (!is_large && to - first + 1 < keep / 16 + 1))
 		return;
 	replica_post(replica, letter_new((struct letter){.kind = LETTER_TRIM, .index = to}));
+}
+
+/* After `etcfs compact`, the log's files must lose the old entries too. The trim waits until the state is on disk, and
+ * a short while for live members that would otherwise need a snapshot. */
+static void keeper_erase(struct replica *replica, uint64_t now_ns, struct arena *arena)
+{
+	struct driver *driver = replica->driver;
+	struct kv_view *view = kv_view_open(store_kv(replica->store));
+	uint64_t index = kv_view_erase_index(view);
+	kv_view_close(view);
+	const struct raftlog_erasure erasure = raftlog_erasure(replica->log);
+	if (erasure.erased >= index) {
+		if (driver->erase_began_ns != 0)
+			log_info("log_erased", "index=%" PRIu64, index);
+		driver->erase_began_ns = 0;
+		return;
+	}
+	driver->erase_began_ns = driver->erase_began_ns ?: now_ns;
+	bool has_waited = now_ns - driver->erase_began_ns >= KEEPER_ERASE_WAIT_MS * CLOCK_NS_PER_MS;
+	if (erasure.begun < index) {
+		atomic_store(&driver->erase_index, index);
+		crew_want(replica->crew, CREW_LOG);
+	} else if (store_flushed(replica->store) < erasure.trim_to) {
+		store_flush(replica->store);
+	} else if (has_waited || keeper_slowest(replica, now_ns, arena) >= erasure.trim_to) {
+		replica_post(replica, letter_new((struct letter){.kind = LETTER_TRIM, .index = erasure.trim_to}));
+	}
 }
 
 /* ---- promises ---- */
@@ -273,6 +301,10 @@ static void keeper_compact(struct replica *replica, uint64_t now_ns)
 	atomic_store(&replica->history.limit, compactor_limit(compactor, view));
 	atomic_store(&replica->history.exceeds_quota, compactor_exceeds_quota(compactor, view));
 	atomic_store(&replica->history.bytes, compactor->meter.bytes);
+	const struct replica_history_load load = compactor_load(compactor);
+	pthread_mutex_lock(&replica->facts_mutex);
+	replica->history.load = load;
+	pthread_mutex_unlock(&replica->facts_mutex);
 	if (atomic_load(&replica->shown.leader) == replica->identity.member &&
 	    !atomic_load(&replica->driver->compact.under_way))
 		compaction = compactor_target(compactor, view, now_ns);
@@ -300,7 +332,8 @@ static void keeper_report(struct replica *replica, uint64_t now_ns)
 {
 	uint64_t applied = store_applied(replica->store), forwarder = replica_forwarder(replica);
 	int role = atomic_load(&replica->shown.role);
-	bool due = now_ns - replica->driver->reported_ns >= KEEPER_STATUS_MS * CLOCK_NS_PER_MS;
+	bool due = atomic_exchange(&replica->driver->owes_status, false) ||
+	           now_ns - replica->driver->reported_ns >= KEEPER_STATUS_MS * CLOCK_NS_PER_MS;
 	if (!due && applied == replica->driver->reported_applied && role == replica->driver->reported_role &&
 	    forwarder == replica->driver->reported_forwarder)
 		return;
@@ -321,6 +354,7 @@ static void keeper_round(struct replica *replica)
 	replica_digest_review(replica, now_ns, &arena);
 	keeper_flush(replica, now_ns);
 	keeper_trim(replica, now_ns, &arena);
+	keeper_erase(replica, now_ns, &arena);
 	keeper_end_promise(replica, now_ns);
 	replica_standing_review(replica, now_ns);
 	replica_twin_review(replica, now_ns, &arena);

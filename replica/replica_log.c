@@ -109,6 +109,9 @@ void replica_log(void *argument)
 		}
 	}
 	replica_write_batch(replica, &batch);
+	uint64_t erase_index = atomic_exchange(&replica->driver->erase_index, 0);
+	if (erase_index != 0)
+		raftlog_erase(replica->log, erase_index);
 	while ((job = STAILQ_FIRST(&jobs)) != NULL) {
 		STAILQ_REMOVE_HEAD(&jobs, next);
 		write_job_free(job);

@@ -64,6 +64,7 @@ static enum err member_open(struct replica *replica)
 	err = replica_loop_new(replica, &start, &replica->loop);
 	if (err == ERR_OK)
 		replica_config_set(replica, raft_config_now(loop_core(replica->loop)));
+	vitals_start_clock(replica, &arena);
 	if (err == ERR_OK && store_is_unreadable(replica->store))
 		replica_mend_unreadable(replica);
 	return err;

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -11,6 +12,8 @@
 #include "base/memory.h"
 #include "base/random.h"
 #include "replica/stall.h"
+
+enum { REPLICA_CREEP_NS = 1000 }; /* less than a run of the raft role takes, so the real time catches up */
 
 /* ---- from the transport's threads ---- */
 
@@ -48,12 +51,22 @@ static bool replica_post_message(struct replica *replica, struct arena *arena, P
 	return true;
 }
 
+/* The winner of an election should know another member's clock before it gives a time to its first change. */
+static void replica_tell_clock(struct replica *replica, uint64_t sender)
+{
+	if (atomic_load(&replica->shown.leader) == 0 && !readers_have(replica->readers, sender) &&
+	    !atomic_exchange(&replica->driver->owes_status, true))
+		replica_keeper_wake(replica);
+}
+
 bool replica_received(void *argument, struct arena *arena, Peer__Envelope *envelope)
 {
 	struct replica *replica = argument;
 	bool promises_nothing = !replica_promises(replica);
 	if (!replica_admits(replica, arena, envelope))
 		return false;
+	if (envelope->body_case == PEER__ENVELOPE__BODY_RAFT)
+		replica_tell_clock(replica, envelope->from);
 	switch ((int)envelope->body_case) {
 	case PEER__ENVELOPE__BODY_RAFT:
 	case PEER__ENVELOPE__BODY_FORWARD:
@@ -292,6 +305,18 @@ static void replica_session_opened(void *argument, enum err err, struct kv_resul
 	crew_want(replica->crew, CREW_RAFT);
 }
 
+/* Commit times never go back. If a wrong clock has put them into the future, they creep on from there, so that
+ * successive saves of a file still get different times. */
+static int64_t replica_entry_time(struct replica *replica)
+{
+	struct vitals *vitals = &replica->reporting->vitals;
+	int64_t wall_ns = vitals_wall_ns(vitals), commit_ns = atomic_load(&vitals->commit_ns);
+	if (wall_ns > commit_ns || commit_ns > INT64_MAX / 2)
+		return wall_ns;
+	replica->driver->time_floor_ns = MAX(replica->driver->time_floor_ns, commit_ns) + REPLICA_CREEP_NS;
+	return replica->driver->time_floor_ns;
+}
+
 void replica_raft(void *argument)
 {
 	struct replica *replica = argument;
@@ -305,7 +330,7 @@ void replica_raft(void *argument)
 	}
 	uint64_t written = atomic_load(&replica->driver->written), applied = atomic_load(&replica->applied);
 	uint64_t now_ns = clock_steady_ns(); /* read the clock after all inputs of this run have arrived */
-	loop_now(replica->loop, now_ns, vitals_wall_ns(&replica->reporting->vitals));
+	loop_now(replica->loop, now_ns, replica_entry_time(replica));
 	loop_applies(replica->loop, !atomic_load(&replica->differs));
 	/* Changes of leases up to `applied`; do this before the letters, which may refer to them. */
 	replica_leases_told(replica);

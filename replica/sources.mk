@@ -150,6 +150,7 @@ libreplica_a_SOURCES = \
 	replica/health/finding.c \
 	replica/health/forwarding.c \
 	replica/health/health.c replica/health/health.h \
+	replica/health/history_faults.c replica/health/history_faults.h \
 	replica/health/health_review.c \
 	replica/health/member_metrics.c replica/health/member_metrics.h \
 	replica/health/metrics.c \

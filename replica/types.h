@@ -35,11 +35,29 @@ enum replica_history_limit {
 	REPLICA_HISTORY_SIZE,      /* history_bytes */
 };
 
+enum { REPLICA_HISTORY_SHORT_PARTS = 4 }; /* less than this fraction of --history is too short */
+
+/* Who has made a change, and through which member. */
+struct replica_writer {
+	uint64_t member; /* 0: nobody */
+	bool has_uid;
+	uint32_t uid;
+};
+
+/* What fills the history. */
+struct replica_history_load {
+	bool is_threatened;            /* the writes within the retention will soon cut it short */
+	uint64_t recent_bytes;         /* of old contents of files that these writes have added */
+	struct replica_writer busiest; /* of these writes if it is threatened, else of all; nobody if none stands out */
+};
+
 struct replica_history {
 	enum replica_history_limit limit;
 	uint64_t limit_ms, limit_revisions, limit_bytes; /* the value of that limit; the other two are 0 */
 	int64_t since_ns; /* the time of the oldest revision; 0: there is no change yet */
+	int64_t until_ns; /* the time of the newest commit */
 	uint64_t bytes;   /* that count against history_bytes */
+	struct replica_history_load load;
 };
 
 /* A backup, as the beginning of a new cluster. */

@@ -615,9 +615,14 @@ enum err kv_changes_event(struct kv_changes *changes, struct kv_event *ret_event
 enum err kv_changes_record(struct kv_changes *changes, struct arena *arena, struct kv_event *event) MUST_USE;
 /* Reads the key's previous record, unless it was compacted. Call kv_changes_record() first. */
 enum err kv_changes_prev(struct kv_changes *changes, struct arena *arena, struct kv_event *event) MUST_USE;
+struct kv_change_size {
+	uint64_t bytes;
+	uint64_t file_bytes; /* the part that is old contents and attrs of keys that are not transient */
+};
 /* Reads all events of the change, and estimates how many bytes a compaction past it frees, before compression. It reads
  * no large value. */
-enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *change, uint64_t *ret_bytes) MUST_USE;
+enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *change,
+                            struct kv_change_size *ret_size) MUST_USE;
 
 /* The newest revision up to `until` that has put or deleted a key of the range; 0: none is known. The cost depends on
  * the keys of the range, and not on the length of the history. ERR_COMPACTED, ERR_FUTURE. */

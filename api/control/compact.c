@@ -9,25 +9,60 @@
 #include "base/proto.h"
 #include "store/subtree/tree.h"
 
-/* Where old contents can be afterwards. The last one: only below KV_CLUSTER_KEPT. */
+/* The places that no compaction reaches. */
 static const char *const compact_copies[] = {
-    "each member's Raft log (log/ in its data directory), until newer entries overwrite it",
+    "on machines that sync: the .kept directory of replaced files (/etc/etcfs-sync/.kept), the copies for --test "
+    "in /var/lib/etcfs-sync, and paths that are held or paused",
     "snapshots/ and replaced/ in a data directory, if they are not empty",
-    "the stores of removed members, and of members that are down or busy until they catch up",
+    "the stores and Raft logs of removed members",
+    "the stores of observers and relays, until they have caught up",
     "backups and etcd snapshots, including automatic ones",
     "outdated local copies (--copy-to), git exports (log --git), and anything else that was exported or read",
     "freed disk blocks, and filesystem snapshots",
-    "every member's store, because the cluster version is below 10; compact again after upgrading",
 };
+
+static void compact_add_copy(Etcfs__Control__CompactResponse *response, const char *place, struct arena *arena)
+{
+	response->copies = arena_more(arena, response->copies, response->n_copies, sizeof *response->copies);
+	response->copies[response->n_copies++] = shape_string(place, arena);
+}
+
+/* Names another member, unless it has confirmed the erasure at this index. */
+static void compact_add_member(Etcfs__Control__CompactResponse *response, const struct replica_member_status *member,
+                               uint64_t index, struct arena *arena)
+{
+	const char *why = "which has not finished erasing them; it continues by itself";
+	if (member->self || member->vitals.erased_before > index)
+		return;
+	if (!member->reachable)
+		why = "which is not responding; it erases them when it is back, if it runs 0.5.0 or later";
+	else if (member->vitals.erased_before == 0)
+		why = "whose etcfs is too old to erase its Raft log; upgrade it, and compact again";
+	else
+		response->others_erasing = true;
+	const char *name = member->name[0] != '\0' ? member->name : shape_id(member->id, arena);
+	compact_add_copy(response, arena_format(arena, "the store and the Raft log of %s, %s", name, why), arena);
+}
 
 static void compact_answer(struct rpc_call *call)
 {
 	Etcfs__Control__CompactResponse *response = call->state;
 	struct kv *kv = replica_kv(call->service->replica);
-	response->erasing = kv_is_erasing(kv);
-	response->copies = (char **)compact_copies; /* only read by protobuf-c */
-	response->n_copies =
-	    sizeof compact_copies / sizeof *compact_copies - (kv_cluster_version(kv) >= KV_CLUSTER_KEPT);
+	struct kv_view *view = kv_view_open(kv);
+	uint64_t index = kv_view_erase_index(view);
+	kv_view_close(view);
+	struct replica_status status;
+	replica_status(call->service->replica, &call->arena, &status);
+	response->erasing = status.vitals.erased_before != 0 ? status.vitals.erased_before <= index : kv_is_erasing(kv);
+	if (kv_cluster_version(kv) < KV_CLUSTER_KEPT)
+		compact_add_copy(response,
+		                 "every member's store and Raft log, because the cluster version is below 10; compact "
+		                 "again after upgrading",
+		                 &call->arena);
+	for (size_t at = 0; at < status.member_count && index != 0; at++)
+		compact_add_member(response, &status.members[at], index, &call->arena);
+	for (size_t at = 0; at < sizeof compact_copies / sizeof *compact_copies; at++)
+		compact_add_copy(response, compact_copies[at], &call->arena);
 	rpc_reply(call, &response->base);
 }
 

@@ -11,7 +11,7 @@
 #include "cli/common/terminal.h"
 #include "cli/files/trees.h"
 
-enum { COMPACT_ASK_MS = 100, COMPACT_SILENT_MS = 3000 };
+enum { COMPACT_ASK_MS = 100, COMPACT_SILENT_MS = 5000, COMPACT_OTHERS_MS = 15000 };
 
 static const char *compact_point(const Etcfs__Control__CompactResponse *response, struct arena *arena)
 {
@@ -39,26 +39,31 @@ static enum cli_exit compact_confirm(const struct invocation *invocation, Etcfs_
 	return terminal_confirm(question) ? EXIT_OK : trees_declined();
 }
 
-/* Until the node has rewritten its store. */
-static enum cli_exit compact_wait(const struct invocation *invocation, Etcfs__Control__CompactResponse *done)
+/* Until the node has erased the old data from its disk. Other members get a limited time, and the answer names those
+ * that have not finished. */
+static enum cli_exit compact_wait(const struct invocation *invocation, Etcfs__Control__CompactResponse *done,
+                                  struct arena *arena)
 {
-	AUTO_ARENA struct arena arena = {0};
 	Etcfs__Control__CompactRequest request = ETCFS__CONTROL__COMPACT_REQUEST__INIT;
 	request.dry_run = true;
-	for (uint64_t waited_ms = 0; done->erasing; waited_ms += COMPACT_ASK_MS) {
+	for (uint64_t waited_ms = 0; done->erasing || (done->others_erasing && waited_ms < COMPACT_OTHERS_MS);
+	     waited_ms += COMPACT_ASK_MS) {
 		const Etcfs__Control__CompactResponse *response;
 		if (waited_ms == COMPACT_SILENT_MS)
-			fprintf(stderr, "The history has been removed. Waiting for the node to rewrite its store; a "
-			                "running backup or a full disk delays this.\n"
-			                "The node continues even if you interrupt this command.\n");
+			fprintf(stderr, "The history has been removed. Waiting for the members to erase it from their "
+			                "disks; a running backup or a full disk delays this.\n"
+			                "They continue even if you interrupt this command.\n");
 		poll(NULL, 0, COMPACT_ASK_MS);
-		arena_reset(&arena);
-		enum cli_exit status = client_ask(invocation, "compact", &request.base, &arena, &response);
+		arena_reset(arena);
+		enum cli_exit status = client_ask(invocation, "compact", &request.base, arena, &response);
 		if (status != EXIT_OK)
 			return command_fail(
-			    status, "the history has been removed, but the node is still rewriting its store to erase "
-			            "the old data from disk; the node logs 'history_erased' when it has finished");
+			    status, "the history has been removed, but the node is still erasing the old data from its "
+			            "disk; it logs 'history_erased' and 'log_erased' when it has finished");
 		done->erasing = response->erasing;
+		done->others_erasing = response->others_erasing;
+		done->copies = response->copies;
+		done->n_copies = response->n_copies;
 	}
 	return EXIT_OK;
 }
@@ -101,8 +106,9 @@ enum cli_exit command_compact(const struct invocation *invocation, struct arena 
 	if (status != EXIT_OK)
 		return status;
 	Etcfs__Control__CompactResponse done = *response;
+	AUTO_ARENA struct arena last_answer = {0};
 	if (!invocation->dry_run)
-		status = compact_wait(invocation, &done);
+		status = compact_wait(invocation, &done, &last_answer);
 	if (status == EXIT_OK)
 		compact_print(invocation, &done, arena);
 	return status;

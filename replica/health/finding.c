@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "replica/census/census.h"
 #include "replica/health/health.h"
+#include "replica/health/history_faults.h"
 
 enum {
 	FINDING_DAY_S = 24 * 3600,
@@ -18,7 +19,6 @@ enum {
 	FINDING_QUOTA_PERCENT = 80,
 	FINDING_WRITE_MS = 200, /* two heartbeats; a disk with a moving head needs a tenth of that */
 	FINDING_CLOCK_MS = 1000,
-	FINDING_HISTORY_PARTS = 4, /* less than this fraction of --history is too short */
 };
 
 enum finding_kind {
@@ -80,7 +80,7 @@ enum finding_kind {
 #define FINDING_ASK_THERE "run 'etcfs status' on that machine to see the cause and what to do"
 #define FINDING_ASK_ROLLOUT "run 'etcfs rollout' to see the path and the error; then fix the files, "
 
-/* docs/health.md explains each. Without a remedy, it is that of the member's trouble (replica/health/health.c). */
+/* docs/health.md explains each. Without a remedy, it depends on the cause, such as the member's trouble. */
 static const struct {
 	const char *name, *remedy;
 	bool needs_member; /* the remedy is a command that observers cannot run */
@@ -136,9 +136,7 @@ static const struct {
     [FINDING_BACKUP_FAILING] = {"backup_failing", FINDING_ASK_THERE},
     [FINDING_BACKUP_OLD] = {"backup_old", FINDING_MAKE_BACKUPS},
     [FINDING_NO_BACKUP] = {"no_backup", FINDING_MAKE_BACKUPS},
-    [FINDING_HISTORY_SHORT] = {"history_short",
-                               "check 'etcfs log' for a runaway writer; then, on all members, either raise "
-                               "--history-bytes to keep more or lower --history to accept less, and reload"},
+    [FINDING_HISTORY_SHORT] = {"history_short", NULL},
     [FINDING_HISTORY_SETTINGS] = {"history_settings",
                                   "copy the --history, --history-bytes and --auto-compaction-* settings of the member "
                                   "that keeps the most to all other members, and reload them"},
@@ -613,12 +611,6 @@ static void diagnosis_of_room(struct diagnosis *diagnosis)
 
 /* ---- the history of files ---- */
 
-/* The leader applies its own settings, and any member with write access may become the leader. */
-static bool member_limits_history(const struct replica_member_status *member)
-{
-	return member->reachable && !member->reads_only && member->vitals.history_bytes != 0;
-}
-
 static bool vitals_keep_less(const struct replica_vitals *one, const struct replica_vitals *other)
 {
 	return one->history_ms < other->history_ms || one->history_bytes < other->history_bytes ||
@@ -643,29 +635,16 @@ static void diagnosis_of_history_settings(struct diagnosis *diagnosis, const str
 static void diagnosis_of_history(struct diagnosis *diagnosis)
 {
 	const struct replica_status *status = diagnosis->status;
-	int64_t kept_s = (status->now_ns - status->history.since_ns) / (int64_t)CLOCK_NS_PER_S, wanted_s = 0;
-	bool exceeds_quota = false;
 	for (const struct replica_member_status *member = status->members;
-	     member < status->members + status->member_count; member++) {
-		if (!member_limits_history(member))
-			continue;
-		diagnosis_of_history_settings(diagnosis, member);
-		exceeds_quota |= member->vitals.history_exceeds_quota;
-		if (member->vitals.history_is_full)
-			wanted_s = MAX(wanted_s, (int64_t)(member->vitals.history_ms / CLOCK_MS_PER_S));
-	}
-	const char *kept = diagnosis_span(diagnosis, MAX(kept_s, 0));
-	if (wanted_s != 0 && kept_s < wanted_s / FINDING_HISTORY_PARTS)
-		diagnosis_add(diagnosis, FINDING_HISTORY_SHORT, NULL,
-		              "the file history goes back only %s instead of %s, because it has reached its size limit",
-		              kept, diagnosis_span(diagnosis, wanted_s));
-	else if (exceeds_quota)
-		diagnosis_add(diagnosis, FINDING_HISTORY_SHORT, NULL,
-		              "the file history was shortened to %s, because it took more than twice the storage quota",
-		              kept)
-		    ->remedy =
-		    "check 'etcfs log' for a runaway writer; then, on all members, either raise --quota-backend-bytes "
-		    "to keep more or lower --auto-compaction-retention to accept less, and reload";
+	     member < status->members + status->member_count; member++)
+		if (member_limits_history(member))
+			diagnosis_of_history_settings(diagnosis, member);
+	const struct history_fault shortage = history_find_shortage(status, diagnosis->arena),
+	                           future = history_find_future(status, diagnosis->arena);
+	if (shortage.text != NULL)
+		diagnosis_add(diagnosis, FINDING_HISTORY_SHORT, NULL, "%s", shortage.text)->remedy = shortage.remedy;
+	if (future.text != NULL)
+		diagnosis_add(diagnosis, FINDING_CLOCK_SKEW, NULL, "%s", future.text)->remedy = future.remedy;
 }
 
 /* ---- the observers of the cluster ---- */

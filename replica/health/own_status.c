@@ -88,6 +88,8 @@ void replica_heard_status(struct replica *replica, uint64_t member, const Peer__
 	reports_heard(replica->reports, member, status, atomic_load(&replica->shown.commit));
 	if (!replica_is_fellow_learner(replica, member)) /* no digest would say that it is silent */
 		reports_end_validity(replica->reports, member);
+	if (atomic_load(&replica->reporting->vitals.awaits_clock) && replica_is_voter(replica, member))
+		replica_keeper_wake(replica);
 	audit_heard(replica, member, status);
 	replica_heard_writing(replica, member, status->writing);
 	replica_forward_status(replica, member, status);

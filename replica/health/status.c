@@ -170,7 +170,11 @@ static struct replica_history status_history(struct replica *replica, struct kv_
 {
 	const struct replica_options *options = &replica->options;
 	struct replica_history history = {.limit = atomic_load(&replica->history.limit),
+	                                  .until_ns = kv_view_time_ns(view),
 	                                  .bytes = atomic_load(&replica->history.bytes)};
+	pthread_mutex_lock(&replica->facts_mutex);
+	history.load = replica->history.load;
+	pthread_mutex_unlock(&replica->facts_mutex);
 	int64_t oldest = kv_view_compacted(view) > 1 ? kv_view_compacted(view) : 2; /* no change has made revision 1 */
 	if (oldest > kv_view_revision(view) || kv_revision_time(view, oldest, &history.since_ns) != ERR_OK)
 		history.since_ns = 0;

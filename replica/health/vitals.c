@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "replica/census/census.h"
@@ -13,6 +14,7 @@
 #include "replica/node/node.h"
 #include "replica/upstream/upstream.h"
 
+#define VITALS_DAY_MS INT64_C(86400000)
 #define VITALS_BACKUP_FILE "backup.time"
 enum { VITALS_BACKUP_BYTES_MAX = 32, VITALS_BACKUP_MODE = 0600 };
 
@@ -24,6 +26,89 @@ void vitals_init(struct vitals *vitals)
 void vitals_fini(struct vitals *vitals)
 {
 	pthread_mutex_destroy(&vitals->mutex);
+}
+
+/* ---- the clock ---- */
+
+/* An old report is as good as a fresh one, because the steady clock has kept running. */
+static int64_t vitals_others_clock_ns(struct replica *replica, struct arena *arena)
+{
+	struct report *reports;
+	int64_t latest_ns = 0;
+	for (size_t at = reports_all(replica->reports, arena, &reports); at-- > 0;) {
+		const struct report *report = &reports[at];
+		int64_t clock_ns;
+		if (report->vitals.is_known && !replica_is_reader(replica, report->member) &&
+		    !__builtin_mul_overflow(report->clock_ahead_ms, (int64_t)CLOCK_NS_PER_MS, &clock_ns) &&
+		    !__builtin_add_overflow(clock_ns, report->heard_wall_ns - (int64_t)report->heard_ns, &clock_ns) &&
+		    clock_ns > latest_ns)
+			latest_ns = clock_ns;
+	}
+	return latest_ns;
+}
+
+int64_t vitals_wall_ns(struct vitals *vitals)
+{
+	int64_t wall_ns = clock_wall_ns(), steady_ns = (int64_t)clock_steady_ns();
+	int64_t limit_ns = atomic_load(&vitals->clock_limit_ns);
+	bool is_ahead = limit_ns != 0 && wall_ns - steady_ns > limit_ns;
+	return is_ahead ? steady_ns + atomic_load(&vitals->clock_reference_ns) : wall_ns;
+}
+
+static void vitals_limit_clock(struct vitals *vitals, int64_t reference_ns, int64_t ahead_ms_max)
+{
+	int64_t limit_ns = 0;
+	if (reference_ns == 0 ||
+	    __builtin_add_overflow(reference_ns, ahead_ms_max * (int64_t)CLOCK_NS_PER_MS, &limit_ns))
+		limit_ns = 0;
+	else
+		atomic_store(&vitals->clock_reference_ns, reference_ns);
+	atomic_store(&vitals->clock_limit_ns, limit_ns);
+}
+
+/* A node with other voters cannot commit anything without them, so it will know their clocks in a moment. A node
+ * without them cannot tell a wrong clock from a long pause, so it gives in after a while. */
+static void vitals_review_clock(struct replica *replica, uint64_t now_ns, struct arena *arena)
+{
+	struct vitals *vitals = &replica->reporting->vitals;
+	struct report report;
+	uint64_t *voters;
+	size_t count = replica_voters(replica, arena, &voters);
+	bool awaits = count > 1;
+	for (size_t at = 0; at < count; at++)
+		awaits &= !reports_find(replica->reports, voters[at], &report);
+	int64_t others_ns = vitals_others_clock_ns(replica, arena);
+	bool is_young = now_ns - replica->opened_ns < VITALS_DOUBT_MS * CLOCK_NS_PER_MS;
+	if (others_ns != 0 || awaits)
+		vitals_limit_clock(vitals, others_ns ?: vitals->start_clock_ns, VITALS_AHEAD_MS_MAX);
+	else
+		vitals_limit_clock(vitals, is_young ? vitals->start_clock_ns : 0, VITALS_JUMP_DAYS_MAX * VITALS_DAY_MS);
+	atomic_store(&vitals->awaits_clock, awaits);
+	int64_t ahead_ms = (clock_wall_ns() - vitals_wall_ns(vitals)) / (int64_t)CLOCK_NS_PER_MS;
+	bool doubts = !awaits && ahead_ms > VITALS_AHEAD_MS_MAX;
+	if (doubts && !vitals->doubts_clock)
+		log_warn("clock_ignored",
+		         "ahead_s=%" PRId64
+		         " reason=\"this machine's clock is far ahead of %s, so it is not used for the "
+		         "history\" remedy=\"check the clock, and synchronize it with NTP\"",
+		         ahead_ms / (int64_t)CLOCK_MS_PER_S, others_ns != 0 ? "the other members'" : "the last change");
+	vitals->doubts_clock = doubts;
+}
+
+static int64_t vitals_note_commit(struct replica *replica)
+{
+	struct kv_view *view = kv_view_open(store_kv(replica->store));
+	int64_t commit_ns = kv_view_time_ns(view);
+	kv_view_close(view);
+	atomic_store(&replica->reporting->vitals.commit_ns, commit_ns);
+	return commit_ns;
+}
+
+void vitals_start_clock(struct replica *replica, struct arena *arena)
+{
+	int64_t commit_ns = vitals_note_commit(replica);
+	replica->reporting->vitals.start_clock_ns = commit_ns != 0 ? commit_ns - (int64_t)replica->opened_ns : 0;
+	vitals_review_clock(replica, replica->opened_ns, arena);
 }
 
 /* ---- backups that clients have fetched ---- */
@@ -112,6 +197,18 @@ static void vitals_add_history(struct replica *replica, struct replica_vitals *v
 	vitals->history_exceeds_quota = atomic_load(&replica->history.exceeds_quota);
 }
 
+/* An observer has no Raft log. */
+static uint64_t vitals_erased_before(struct replica *replica)
+{
+	if (replica->log == NULL)
+		return 0;
+	struct kv *kv = store_kv(replica->store);
+	struct kv_view *view = kv_view_open(kv);
+	uint64_t index = kv_view_erase_index(view);
+	kv_view_close(view);
+	return kv_is_erasing(kv) || raftlog_erasure(replica->log).erased < index ? MAX(index, 1) : index + 1;
+}
+
 void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status)
 {
 	struct report *reports;
@@ -125,6 +222,7 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 	                                  .has_plain_port = replica->options.has_plain_port,
 	                                  .has_doubtful_options = replica->options.has_doubtful_options};
 	vitals_add_history(replica, vitals);
+	vitals->erased_before = vitals_erased_before(replica);
 	for (size_t at = vitals_witnesses(replica, arena, &reports); at-- > 0;)
 		if (reports[at].clock_ahead_ms > vitals->clock_behind_ms)
 			vitals->clock_behind_ms = reports[at].clock_ahead_ms;
@@ -137,40 +235,14 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 		                                           status);
 }
 
-/* An old report is as good as a fresh one, because the steady clock has kept running. */
-static int64_t vitals_others_clock_ns(struct replica *replica, struct arena *arena)
-{
-	struct report *reports;
-	int64_t latest_ns = 0;
-	for (size_t at = reports_all(replica->reports, arena, &reports); at-- > 0;) {
-		const struct report *report = &reports[at];
-		int64_t clock_ns;
-		if (report->vitals.is_known && !replica_is_reader(replica, report->member) &&
-		    !__builtin_mul_overflow(report->clock_ahead_ms, (int64_t)CLOCK_NS_PER_MS, &clock_ns) &&
-		    !__builtin_add_overflow(clock_ns, report->heard_wall_ns - (int64_t)report->heard_ns, &clock_ns) &&
-		    clock_ns > latest_ns)
-			latest_ns = clock_ns;
-	}
-	return latest_ns;
-}
-
-int64_t vitals_wall_ns(struct vitals *vitals)
-{
-	int64_t wall_ns = clock_wall_ns(), others_ns = atomic_load(&vitals->others_clock_ns);
-	int64_t own_ns = wall_ns - (int64_t)clock_steady_ns();
-	bool is_ahead = others_ns != 0 && own_ns - VITALS_AHEAD_MS_MAX * (int64_t)CLOCK_NS_PER_MS > others_ns;
-	return is_ahead ? wall_ns - (own_ns - others_ns) : wall_ns;
-}
-
 void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
 	struct vitals *vitals = &replica->reporting->vitals;
 	struct replica_status status = {0};
 	struct report *reports;
-	bool is_due = now_ns - vitals->sampled_ns >= VITALS_EVERY_MS * CLOCK_NS_PER_MS;
-	if (is_due || atomic_load(&vitals->others_clock_ns) == 0)
-		atomic_store(&vitals->others_clock_ns, vitals_others_clock_ns(replica, arena));
-	if (!is_due)
+	vitals_note_commit(replica);
+	vitals_review_clock(replica, now_ns, arena);
+	if (now_ns - vitals->sampled_ns < VITALS_EVERY_MS * CLOCK_NS_PER_MS)
 		return;
 	vitals->sampled_ns = now_ns;
 	struct vitals_sample sample = vitals_sample_disk(replica);
@@ -230,5 +302,6 @@ Peer__Vitals *vitals_pack(struct replica *replica, struct arena *arena)
 	                          REPORT_VITALS(COPY)
 #undef COPY
 	};
+	message->erased_before = vitals_erased_before(replica); /* `etcfs compact` waits for it */
 	return message;
 }

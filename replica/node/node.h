@@ -110,6 +110,7 @@ struct replica {
 		atomic_int limit;        /* enum replica_history_limit */
 		atomic_bool exceeds_quota;
 		_Atomic uint64_t bytes;
+		struct replica_history_load load; /* protected by facts_mutex */
 	} history;
 	atomic_bool confirmed;                 /* the node may make promises to others: replica/member/standing.h */
 	atomic_bool has_twin;                  /* the node makes no promises to others: replica/member/twin.h */

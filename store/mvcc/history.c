@@ -196,25 +196,27 @@ enum err kv_changes_prev(struct kv_changes *changes, struct arena *arena, struct
 /* ---- sizes ---- */
 
 /* A content counts only when its last record goes, because a rename or a chmod shares it between versions. */
-static enum err changes_measure_event(struct kv_changes *changes, struct map *dropped, uint64_t *bytes)
+static enum err changes_measure_event(struct kv_changes *changes, struct map *dropped, struct kv_change_size *size)
 {
 	struct kv_event event;
 	struct kv_record prev;
 	TRY(kv_changes_event(changes, &event));
-	*bytes += CHANGES_EVENT_BYTES + event.record.key.size;
+	size->bytes += CHANGES_EVENT_BYTES + event.record.key.size;
 	arena_reset(&changes->arena);
 	enum err err = changes_before(changes, &changes->arena, &event, &prev);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : changes_fail(changes, err);
 	bool frees_value = !prev.is_gone && (prev.content == 0 || map_remove(dropped, prev.content) != NULL);
-	*bytes += prev.attr.size + (frees_value ? prev.value.size : 0);
+	uint64_t bytes = prev.attr.size + (frees_value ? prev.value.size : 0);
+	size->bytes += bytes;
+	size->file_bytes += kv_is_transient(changes->view, &prev) ? 0 : bytes;
 	return ERR_OK;
 }
 
-enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *change, uint64_t *ret_bytes)
+enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *change, struct kv_change_size *ret_size)
 {
 	struct map dropped = {0};
-	uint64_t bytes = change->note.size + change->message.size;
+	struct kv_change_size size = {.bytes = change->note.size + change->message.size};
 	enum err err = ERR_OK;
 	for (struct cursor drops = cursor_over(changes->drops); drops.rest.size != 0;) {
 		uint64_t content = cursor_u64(&drops);
@@ -222,10 +224,10 @@ enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *
 			map_set(&dropped, content, changes);
 	}
 	while (err == ERR_OK && changes->events_left != 0)
-		err = changes_measure_event(changes, &dropped, &bytes);
+		err = changes_measure_event(changes, &dropped, &size);
 	map_fini(&dropped);
 	if (err == ERR_OK)
-		*ret_bytes = bytes;
+		*ret_size = size;
 	return err;
 }
 

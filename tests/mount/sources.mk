@@ -100,7 +100,9 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
 	tests/mount/failures/test_stops_random.py \
+	tests/mount/failures/test_clocks.py \
 	tests/mount/files/test_long_history.py \
+	tests/mount/files/test_purge.py \
 	tests/mount/files/test_many_names.py \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_permissions_matrix.py \

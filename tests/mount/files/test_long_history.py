@@ -5,14 +5,16 @@
 import errno
 import json
 import os
+import subprocess
 
 from lib import etcdctl
-from lib.faults import wait_ended, wait_finding
+from lib.faults import findings, wait_ended, wait_finding
 from lib.harness import errno_of, expect, load, save, until
 from lib.observers import ObservedCluster
-from lib.runner import run
+from lib.runner import Group, run_groups
 
 HISTORY_BYTES, FILE_BYTES = 6 << 20, 256 << 10
+USER = 1234
 
 
 def expire(cluster):
@@ -67,7 +69,8 @@ def the_size_limits_the_history_without_an_alarm(cluster):
     status = node.status()
     expect(status["compacted_revision"] == kept, f"the history begins with {kept}: {status}")
     expect(status["history"]["limit"] == "size" and not status["alarms"], status)
-    expect("instead of 60 min" in wait_finding(node, "history_short"), "health warns")
+    said = wait_finding(node, "history_short")
+    expect("instead of 60 min" in said and "the busiest writer is uid 0 on n1" in said, said)
     node.stop()
     node.options["history_bytes"] = 2 * HISTORY_BYTES
     node.ensure_running()
@@ -75,8 +78,25 @@ def the_size_limits_the_history_without_an_alarm(cluster):
     wait_ended(node, "history_short")
 
 
+def health_names_the_busiest_writer_before_the_history_is_cut(cluster):
+    node = cluster[1]
+    for _ in range(2 * HISTORY_BYTES // FILE_BYTES):
+        etcdctl.put(node, "/registry/pod", os.urandom(FILE_BYTES))
+    save(node / "large", "")
+    os.chown(node / "large", USER, USER)
+    oldest = etcdctl.revision(node)
+    expect(not findings(node, "history_short"), "the old values of transient keys are no threat")
+    rewrite = f"for i in $(seq {2 * HISTORY_BYTES // FILE_BYTES}); do head -c {FILE_BYTES} /dev/urandom > large; done"
+    subprocess.run(["sh", "-c", rewrite], cwd=node.mount, user=USER, group=USER, check=True)
+    said = wait_finding(node, "history_short")
+    expect("will soon be cut short" in said and f"the busiest writer is uid {USER} on n1" in said, said)
+    expect(load(node / f".etcfs/at/{oldest}/large") == "", "nothing is lost yet")
+
+
 if __name__ == "__main__":
-    run(ObservedCluster(1, auto_compaction_retention="1s", history="1h", history_bytes=HISTORY_BYTES,
-                        quota_backend_bytes="4MiB"),
-        only_the_files_of_members_outlast_the_retention, the_log_finds_old_changes_behind_many_others,
-        the_size_limits_the_history_without_an_alarm, needs=["etcdctl"])
+    run_groups(Group(ObservedCluster(1, auto_compaction_retention="1s", history="1h", history_bytes=HISTORY_BYTES,
+                                     quota_backend_bytes="4MiB"),
+                     only_the_files_of_members_outlast_the_retention, the_log_finds_old_changes_behind_many_others,
+                     the_size_limits_the_history_without_an_alarm),
+               Group(ObservedCluster(1, history_bytes=HISTORY_BYTES),
+                     health_names_the_busiest_writer_before_the_history_is_cut), needs=["etcdctl"])

@@ -124,6 +124,7 @@ static void it_is_looked_at_in_steps(void **state)
 	struct compactor compactor = {.kind = REPLICA_COMPACT_BY_TIME, .retention = 24 * (uint64_t)HOUR_MS};
 	put_at(f, 0);
 	put_at(f, 0);
+	assert_int_equal(target(f, &compactor, 0), 0);
 	assert_int_equal(target(f, &compactor, 24 * HOUR_MS - 1), 0);
 	assert_int_equal(target(f, &compactor, 24 * HOUR_MS), 0);
 	assert_int_equal(target(f, &compactor, 24 * HOUR_MS + 6 * MINUTE_MS), 3);
@@ -234,6 +235,45 @@ static void a_clock_that_is_years_ahead_does_not_age_the_files(void **state)
 	kv_view_close(view);
 }
 
+static void a_jump_between_two_changes_is_no_age(void **state)
+{
+	struct fixture *f = *state;
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	for (uint64_t day = 0; day <= 400; day += 100)
+		put_at(f, day * DAY_MS); /* 2 … 6 */
+	put_at(f, 3000 * DAY_MS);
+	put_at(f, 3001 * DAY_MS);
+	struct compactor compactor = usual(1 << 20);
+	assert_int_equal(lead(f, &compactor, 3002 * DAY_MS).compacted, 2);
+	compactor = (struct compactor){.kind = REPLICA_COMPACT_BY_TIME, .retention = 365 * DAY_MS}; /* for files too */
+	assert_int_equal(lead(f, &compactor, 3002 * DAY_MS).compacted, 2);
+}
+
+/* Rewrites a file of 10,000 bytes, and returns the load a minute later. */
+static struct replica_history_load rewrite(struct fixture *f, struct compactor *compactor, const char *key, int times)
+{
+	char *large = memset(arena_zero(&f->arena, 10001, 1), 'x', 10000);
+	for (int i = 0; i < times; i++)
+		assert_int_equal(fixture_put(f, key, large), ERR_OK);
+	lead(f, compactor, MINUTE_MS);
+	return compactor_load(compactor);
+}
+
+static void recent_writes_that_will_not_fit_are_a_threat(void **state)
+{
+	struct fixture *f = *state;
+	struct compactor compactor = usual(100000);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	f->time_ns = wall_ns(0);
+	assert_false(rewrite(f, &compactor, "/a", 9).is_threatened);
+	assert_true(rewrite(f, &compactor, "/a", 2).is_threatened);
+	compactor = usual(1 << 20);
+	assert_false(rewrite(f, &compactor, "/a", 0).is_threatened);
+	compactor = (struct compactor){.kind = REPLICA_COMPACT_BY_TIME, .retention = DAY_MS, .quota_bytes = 125000};
+	assert_false(rewrite(f, &compactor, "/a", 0).is_threatened);
+	assert_true(rewrite(f, &compactor, "/a", 3).is_threatened);
+}
+
 static void an_older_cluster_keeps_only_the_retention(void **state)
 {
 	struct fixture *f = *state;
@@ -254,6 +294,7 @@ static void no_limit_shortens_the_retention_even_if_a_client_compacts(void **sta
 	assert_outcome(lead(f, &compactor, DAY_MS + HOUR_MS), (struct outcome){3, 6, 3, REPLICA_HISTORY_SIZE});
 	compactor = usual(1 << 20);
 	compactor.history_ms = HOUR_MS;
+	assert_int_equal(target(f, &compactor, 5 * HOUR_MS), 0); /* it runs from then on */
 	assert_outcome(lead(f, &compactor, DAY_MS + 2 * HOUR_MS), (struct outcome){4, 6, 4, REPLICA_HISTORY_RETENTION});
 }
 
@@ -313,6 +354,8 @@ int main(void)
 	    TEST(it_is_looked_at_in_steps),
 	    TEST(so_many_revisions_are_kept),
 	    TEST(never_is_never),
+	    TEST(a_jump_between_two_changes_is_no_age),
+	    TEST(recent_writes_that_will_not_fit_are_a_threat),
 	    TEST(files_keep_a_year_and_everybody_else_a_day),
 	    TEST(a_clock_that_is_years_ahead_does_not_age_the_files),
 	    TEST(an_older_cluster_keeps_only_the_retention),

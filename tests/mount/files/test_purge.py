@@ -1,0 +1,94 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""After etcfs compact, no byte of a data directory has a deleted secret, unless the command names that member."""
+
+import contextlib
+import os
+
+from lib import etcdctl
+from lib.harness import expect, load, save, until
+from lib.observers import ObservedCluster
+from lib.runner import run
+
+
+def holders(node, secrets):
+    """The files that have one of the secrets. Random bytes are not compressed."""
+    found = []
+    for folder, _, names in os.walk(node.data):
+        for path in (os.path.join(folder, name) for name in names):
+            with contextlib.suppress(FileNotFoundError):
+                if os.path.isfile(path):
+                    with open(path, "rb") as file:
+                        content = file.read()
+                    found += [path] * any(secret[40:60] in content for secret in secrets)
+    return found
+
+
+def leak(cluster):
+    """Saves secrets, and removes them in different ways."""
+    node, secrets = cluster[1], [os.urandom(size) for size in (100, 9000, 100)]
+    (node / "web").mkdir(exist_ok=True)
+    for number, secret in enumerate(secrets):
+        (node / f"web/{number}").write_bytes(secret)
+    cluster.wait_applied()
+    cluster.settle()
+    for member in cluster.running:
+        expect(holders(member, secrets), f"{member.name} has the secrets on disk")
+    (node / "web/0").unlink()
+    (node / "web/1").unlink()
+    save(node / "web/2", "harmless")
+    return secrets
+
+
+def compact(node):
+    """The places that may still have a copy."""
+    return node.etcfs("compact").partition("may still exist in:")[2]
+
+
+def every_member_erases_its_log_and_its_store(cluster):
+    cluster.add_profile("web", "/web")
+    observer = cluster.add_observer("web")
+    secrets = leak(cluster)
+    observer.stop()  # it flushes
+    observer.ensure_running()
+    etcdctl.run(cluster[1], "compaction", "--physical", etcdctl.revision(cluster[1]))
+    expect(not cluster[1].logged("log_erased"), "a client's compaction leaves the log alone")
+    copies = compact(cluster[2])
+    for node in cluster:
+        expect(not holders(node, secrets), f"{holders(node, secrets)} have a secret")
+        expect(f"of {node.name}," not in copies and not node.logged("snapshot_installed"), copies)
+    for place in (".kept", "/var/lib/etcfs-sync", "backups", "git exports", "observers", "local copies"):
+        expect(place in copies, f"{place} is named in {copies}")
+    until(lambda: not holders(observer, secrets), 30, "the observer has erased the secrets")
+    cluster[3].kill()
+    cluster[3].clean()
+    expect(load(cluster[3].ensure_running() / "web/2") == "harmless", "a member starts with the erased log")
+
+
+def a_member_that_is_down_is_named_and_erases_later(cluster):
+    secrets, n3 = leak(cluster), cluster[3]
+    n3.stop()
+    until(lambda: not cluster[1].members()["n3"]["reachable"], 30, "n3 counts as down")
+    expect("Raft log of n3, which is not responding" in compact(cluster[1]), "the command names it")
+    expect(not holders(cluster[1], secrets), "it does not hold up the others")
+    expect(load(n3.ensure_running() / "web/2") == "harmless", "it catches up")
+    until(lambda: not holders(n3, secrets), 30, "n3 has erased the secrets")
+
+
+def a_time_in_the_future_erases_nothing(cluster):
+    node = cluster[1]
+    save(node / "file", "old")
+    old = etcdctl.revision(node)
+    save(node / "file", "new")
+    expect("'6 months ago'" in node.etcfs("compact", "6 months", status=2), "a duration is no time")
+    for when in ("tomorrow", "+6 months", "2100-01-01"):
+        for words in (("compact", when), ("get", "--at", when, "/file"), ("ls", "--at", when, "/"),
+                      ("diff", old, when, "/"), ("export", "--at", when, "/", node.folder / "out")):
+            expect("in the future" in node.etcfs(*words, status=None), f"{words} is refused")
+    node.etcfs("compact", "-6mo")
+    expect(load(node / f".etcfs/at/{old}/file") == "old", "the history is still there")
+
+
+if __name__ == "__main__":
+    run(ObservedCluster(3), every_member_erases_its_log_and_its_store, a_member_that_is_down_is_named_and_erases_later,
+        a_time_in_the_future_erases_nothing, needs=["etcdctl"])
