@@ -21,5 +21,5 @@ struct when {
 enum err when_parse(const char *text, int64_t now_ns, struct when *ret_when) MUST_USE;
 
 /* Whether a time lies in the future, and so is no point in the history. The leader's clock may be a little ahead of
- * this machine's, so a time up to `commit_ns`, that of the newest commit, is accepted too. Pass 0 if that is unknown. */
+ * this machine's, so a time up to `commit_ns`, that of the newest commit, is accepted too. Pass 0 if it is unknown. */
 bool when_is_future(int64_t time_ns, int64_t now_ns, int64_t commit_ns);

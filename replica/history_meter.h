@@ -25,7 +25,7 @@ enum {
 struct meter_span {
 	int64_t last;
 	uint64_t bytes;
-	/* The only writer that can have written most of it, and by how many bytes it leads (Boyer-Moore majority vote). */
+	/* The only writer that can have written most of it, and its lead (Boyer-Moore majority vote). */
 	struct replica_writer writer;
 	uint64_t lead_bytes;
 };

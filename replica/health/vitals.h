@@ -11,7 +11,7 @@
 enum {
 	VITALS_EVERY_MS = 1000,
 	VITALS_AHEAD_MS_MAX = 10 * 60 * 1000,
-	/* A node that hears no other clock doubts its own if that has jumped by more than this since its last commit, */
+	/* A node that hears no other clock doubts its own if it is more than this past the last commit, */
 	VITALS_JUMP_DAYS_MAX = 365,
 	VITALS_DOUBT_MS = 15 * 60 * 1000, /* but only for this long after its start, so that NTP can correct it */
 	VITALS_SAMPLES = 15,              /* the time over which the disk is judged */
@@ -52,8 +52,8 @@ void vitals_review(struct replica *replica, uint64_t now_ns, struct arena *arena
 /* Fills in the vitals, the warnings and the backups of the status. ON_ANY_THREAD */
 void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status);
 /* The time for log entries and for compaction, neither of which can be taken back. It is this node's wall clock, unless
- * that is more than VITALS_AHEAD_MS_MAX ahead of all other members' clocks. Until one of those is known, the last commit
- * takes their place. ON_ANY_THREAD */
+ * that is more than VITALS_AHEAD_MS_MAX ahead of all other members' clocks. Until one of those is known, the last
+ * commit takes their place. ON_ANY_THREAD */
 int64_t vitals_wall_ns(struct vitals *vitals);
 /* An index that was committed REPLICA_LATE_S ago. ON_ANY_THREAD */
 uint64_t vitals_old_commit(struct vitals *vitals);
