@@ -67,6 +67,11 @@ static struct suspicion suspect_pattern(const struct synced *synced, const char 
 static struct suspicion suspect_command(const char *command, struct arena *arena)
 {
 	const char *bare;
+	if (memmem(command, strcspn(command, " \"'#"), "\u00a0", strlen("\u00a0")) != NULL)
+		return (struct suspicion){
+		    "it has a no-break space, which the shell takes as part of the program's name; "
+		    "type an ordinary space instead",
+		    true};
 	if (strchr("\"'", command[0]) == NULL || setting_read(bytes_of_string(command), arena, &bare) != ERR_OK ||
 	    strpbrk(bare, "$`") != NULL || strchr(bare, ' ') == NULL || (bare[0] == '/' && strstr(bare, " -") == NULL))
 		return (struct suspicion){0};

@@ -383,13 +383,14 @@ static enum err synced_check_path(const struct synced *synced, struct arena *are
 	return synced->groups != NULL ? problem_set(problem, "--groups can only be used with --users") : ERR_OK;
 }
 
-static enum err synced_check_value(const char *value, struct problem *problem)
+static enum err synced_check_value(const char *name, const char *value, struct problem *problem)
 {
 	struct bytes text = bytes_of_string(value != NULL ? value : "-");
 	if (text.size == 0 || !visible_is_plain(text) || setting_trim(text).size != text.size)
 		return problem_set(
-		    problem, "invalid value '%s'; must be a single, non-empty line without leading or trailing spaces",
-		    value);
+		    problem,
+		    "invalid value '%s' for %s; must be a single, non-empty line without leading or trailing spaces",
+		    value, name);
 	return ERR_OK;
 }
 
@@ -415,7 +416,7 @@ static void synced_add_pattern(struct synced *synced, const char *written, struc
 	if (setting_read(bytes_of_string(pattern), arena, &bare) != ERR_OK)
 		return;
 	bare = except_normalize(bare, synced->path, arena);
-	if (synced_check_value(bare, &(struct problem){0}) == ERR_OK)
+	if (synced_check_value("except", bare, &(struct problem){0}) == ERR_OK)
 		synced_add_pattern(synced, bare, arena);
 }
 
@@ -444,9 +445,9 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 	for (size_t at = 0; at < written.count; at++)
 		synced_add_pattern(synced, written.words[at], arena);
 	const struct synced_options options = synced_options(synced, arena);
-	TRY(synced_check_value(synced->path, ret_problem));
+	TRY(synced_check_value("path", synced->path, ret_problem));
 	for (size_t at = 0; at < options.count; at++)
-		TRY(synced_check_value(options.all[at].value, ret_problem));
+		TRY(synced_check_value(options.all[at].name, options.all[at].value, ret_problem));
 	if (strlen(synced_format(synced, arena)) > SYNCED_FILE_BYTES_MAX)
 		return problem_set(ret_problem,
 		                   "the options are too long; move long --check or --reload commands into a script");

@@ -225,6 +225,7 @@ static void a_new_value_is_refused_only_if_it_could_never_work(void **state)
 	    {TOP "\ncheck = \"nginx -t\"", REFUSED},
 	    {TOP "\nreload = '/usr/sbin/nginx -s reload'", REFUSED},
 	    {TOP "\nreload = nginx.service # the unit", REFUSED},
+	    {TOP "\ncheck = nginx\u00a0-t", REFUSED},
 	    {TOP " /etc/b", REFUSED},
 	    {TOP ",/etc/b", REFUSED},
 	    {"--users\nexcept = debian admin", REFUSED},
