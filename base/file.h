@@ -14,7 +14,7 @@
 enum err file_read(const char *path, size_t size_max, struct arena *arena, struct bytes *ret_content) MUST_USE;
 enum err file_replace(const char *path, struct bytes content, unsigned mode) MUST_USE;
 /* Writes and syncs a new file. One that is there is removed, not written to, so its mode and links do not matter. While
- * it is written, only its owner can read it. The path is resolved as in base/path.h. Returns 0 or an errno; not logged. */
+ * it is written, only its owner can read it. Returns 0 or an errno; not logged. */
 int file_create(const char *path, struct bytes content, unsigned mode) MUST_USE;
 /* The size and the CRC-32C of the whole file. ERR_NOT_FOUND (not logged), ERR_PERMISSION, ERR_IO. */
 enum err file_checksum(const char *path, uint64_t *ret_size, uint32_t *ret_checksum) MUST_USE;

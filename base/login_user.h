@@ -5,8 +5,8 @@
  *
  * Once it is set, only CAP_AUDIT_CONTROL can change it. But a process without one may set any (Linux,
  * audit_set_loginuid_perm()), so the account of a service could name anybody. Therefore ask only about root's
- * processes, which can forge everything anyway. A setuid program such as chsh(1) is root's, too, but has the loginuid of
- * whoever started it. So that counts only if it is that user's own.
+ * processes, which can forge everything anyway. A setuid program such as chsh(1) is root's, too, but has the loginuid
+ * of whoever started it. So that counts only if it is that user's own.
  */
 #pragma once
 

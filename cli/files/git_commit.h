@@ -30,7 +30,7 @@ struct git_description {
 };
 
 void git_commit_delete(struct git_commit *commit, const char *path);
-/* Whether a file with this path would change what git shows of other files, or make it fail. Any user can create one. */
+/* Whether a file with this path would change what git shows of other files, or make git fail. */
 bool git_path_is_harmful(const char *path);
 /* False: git cannot store this type of file, or its path is harmful, or git fsck would reject it. */
 bool git_commit_add(struct git_commit *commit, const char *path, uint32_t mode, struct bytes content);

@@ -7,8 +7,8 @@
 
 #include "cli/files/git_repository.h"
 
-/* Creates a private, bare repository if the directory is empty, or completes one whose creation was interrupted. Refuses
- * one in which another user could have put a hook or a setting, because git would run these. */
+/* Creates a private, bare repository if the directory is empty, or completes one whose creation was interrupted.
+ * Refuses one in which another user could have put a hook or a setting, because git would run these. */
 enum cli_exit git_directory_prepare(const struct git_repository *repository) MUST_USE;
 /* Says that the directory contains something else. */
 enum cli_exit git_directory_refuse(const struct git_repository *repository) MUST_USE;

@@ -23,8 +23,8 @@ struct walk_file {
  * this directory. Other errors end it. */
 typedef enum cli_exit walk_visit(void *argument, const struct walk_file *file);
 
-/* A directory comes before its files. Follows symbolic links only in the path itself (base/path.h). Files that disappear
- * during the walk are left out. Prints errors. */
+/* A directory comes before its files. Follows symbolic links only in the path itself (base/path.h). Files that
+ * disappear during the walk are left out. Prints errors. */
 enum cli_exit walk_files(const char *path, walk_visit *visit, void *argument) MUST_USE;
 
 /* The same, but if a name cannot be listed or looked up, the walk notifies `skip`, and goes on. */

@@ -135,7 +135,7 @@ bool writer_file_attributes(int directory, const char *name, const Etcfs__Contro
 	return writer_file_set(directory, name, -1, file);
 }
 
-/* No call both creates and opens a link or a device. A file of the same type in its place has no content to give away. */
+/* No call both creates and opens a link or a device. Another one in its place has no content to give away. */
 static bool writer_file_put_special(int directory, const char *name, const Etcfs__Control__ApplyFile *file)
 {
 	struct stat facts;

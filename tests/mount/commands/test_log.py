@@ -270,7 +270,8 @@ def a_backup_with_history_keeps_both(cluster):
 if __name__ == "__main__":
     run(Audited(), each_way_to_a_change_names_the_login_user, the_last_writer_counts_also_after_its_exit,
         an_old_process_is_found_behind_its_connection, a_burst_of_connections_costs_few_searches,
-        nothing_is_invented, a_setuid_program_names_only_the_user_who_started_it, calls_and_refusals_name_the_login_user,
+        nothing_is_invented, a_setuid_program_names_only_the_user_who_started_it,
+        calls_and_refusals_name_the_login_user,
         each_command_keeps_its_message, a_long_message_is_refused_before_the_work,
         a_message_is_for_those_who_see_the_whole_change, the_patch_has_each_kind_of_change,
         the_patch_of_a_large_change_is_whole, a_closed_pipe_ends_the_patch_in_silence,
