@@ -28,6 +28,13 @@ running_program() {
 	echo "/proc/$(systemctl show --property MainPID --value etcfsd.service)/exe"
 }
 
+# Version 0.4.0 can crash while it hands over. systemd then starts the installed daemon, and whoever upgrades the next
+# machine relies on this one being back.
+await_restart() {
+	echo "etcfs: etcfsd exited during the reload. Waiting for systemd to start it again."
+	timeout 60 systemctl start etcfsd.service || true
+}
+
 # A reload also fails if the new daemon runs but has lost the mount, or if it has exited.
 explain_failure() {
 	if ! systemctl --quiet is-active etcfsd.service ||
@@ -56,11 +63,13 @@ reload_daemon() {
 		return 0
 		;;
 	esac
+	old_program=$(running_program)
 	if [ "$2" = downgrade ]; then
 		echo "etcfs: $1 keeps running, because an older version may not be able to read its data."
 		echo "etcfs: /usr/share/doc/etcfs/docs/upgrade.md explains when a downgrade is possible."
 		echo "etcfs: to complete the downgrade, run: systemctl reload etcfsd"
 	elif ! control_units reload etcfsd.service; then
+		[ -e "$old_program" ] || await_restart
 		explain_failure "$1"
 		echo "etcfs: for the cause, run: journalctl -u etcfsd"
 	fi

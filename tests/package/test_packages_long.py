@@ -51,12 +51,12 @@ def built(suite):
 
 
 def repack(package, folder, version, program=None):
-    """The same package with another version, and perhaps another text as its daemon."""
+    """The same package with another version, and perhaps another text or binary as its daemon."""
     place = Path(folder, version)
     sh(f"dpkg-deb --raw-extract {package} {place} && "
        f"sed -i 's/^Version: .*/Version: {version}/' {place}/DEBIAN/control")
     if program:
-        (place / "usr/sbin/etcfsd").write_text(program)
+        (place / "usr/sbin/etcfsd").write_bytes(os.fsencode(program))
     sh(f"dpkg-deb -Znone --build {place} {place}.deb")
     shutil.rmtree(place)
     return Path(f"{place}.deb")

@@ -24,3 +24,17 @@
 
     - name: Check the cluster after the upgrade
       ansible.builtin.import_tasks: healthy.yml
+
+    # Version 0.4.0 can crash while it hands over. The package then waits until systemd has started the new daemon.
+    - name: Check whether the upgrade has kept the mount
+      ansible.builtin.command: etcfs status --json
+      register: etcfs_upgraded
+      changed_when: false
+
+    - name: Warn about a lost mount
+      ansible.builtin.debug:
+        msg: >-
+          The upgrade of {{ inventory_hostname }} did not keep the mount. Restart any programs that had files open on
+          it. For the cause, run 'journalctl -u etcfsd' there.
+      changed_when: true
+      when: not (etcfs_upgraded.stdout | from_json).kept_mount
