@@ -69,7 +69,6 @@ MOUNT_TESTS = \
 	tests/mount/health/test_environment.py \
 	tests/mount/health/test_health_command.py \
 	tests/mount/health/test_machine_findings.py \
-	tests/mount/health/test_reloaded.py \
 	tests/mount/members/test_join.py \
 	tests/mount/members/test_learners.py \
 	tests/mount/members/test_member_calls.py \
@@ -89,7 +88,8 @@ MOUNT_TESTS = \
 # Tests that measure a documented timeout.
 MOUNT_TESTS_ALONE = \
 	tests/mount/failures/test_no_quorum.py \
-	tests/mount/files/test_request_limit.py
+	tests/mount/files/test_request_limit.py \
+	tests/mount/health/test_reloaded.py
 # Whole matrices and soaks, of which the tests above have a part.
 MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_listings.py \

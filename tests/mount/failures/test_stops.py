@@ -7,11 +7,13 @@ import os
 import re
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from lib import crashes
 from lib.cluster import STOP_SECONDS
 from lib.harness import Failure, expect, load, save, scaled, spawn, until
+from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.restarts import serves, wait_served
 from lib.runner import run
@@ -46,13 +48,16 @@ def _syncing(cluster, node, name, options=""):
 @contextlib.contextmanager
 def _in_the_middle_of_a_reload(cluster, node, name):
     """The API has stopped, but the replica still runs: the daemon waits for its helper to raise an event."""
+    def has_waiting_event():
+        save(cluster[1] / name / f"b/{time.monotonic_ns()}", "")
+        return Metrics(node).value("etcfs_replay_queue") > 0
+
     served, starts = serves(node), node.logged(" starting ")
     with open(node / name / "b/file", encoding="ascii") as kept, open(node.folder / "events", "w+b") as log:
         watcher = spawn(["inotifywait", "--monitor", node / name / "b"], log)
         until(lambda: "established" in load(log.name), STOP_SECONDS, "the directory is watched")
         with node.without_replay():
-            save(cluster[1] / name / "b/new", "")
-            cluster.settle(node)
+            until(has_waiting_event, STOP_SECONDS, "an event waits for the helper")
             node.signal(signal.SIGUSR2)
             until(lambda: str(node.data / "control.sock") not in load("/proc/net/unix"), STOP_SECONDS,
                   "the API has stopped")

@@ -7,7 +7,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import READY_SECONDS, SteadyCluster
-from lib.harness import expect, fetch, sh, until
+from lib.harness import expect, fetch, scaled, sh, until
 from lib.restarts import restart
 from lib.runner import run
 
@@ -68,6 +68,6 @@ def a_lost_quorum_is_reported_right_after_a_reload(cluster):
 
 
 if __name__ == "__main__":
-    run(SteadyCluster(3), checks_wait_for_a_reloaded_node_to_reconnect,
+    run(SteadyCluster(3, election_timeout=f"{scaled(10):.0f}s"), checks_wait_for_a_reloaded_node_to_reconnect,
         other_members_do_not_take_a_reloaded_one_for_unhealthy, a_lost_quorum_is_reported_right_after_a_reload,
         needs=["curl"])
