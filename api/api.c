@@ -335,9 +335,14 @@ enum err api_start(struct api *api)
 	api->service.connecting_until_ns = clock_steady_ns() + API_CONNECTING_MS * CLOCK_NS_PER_MS;
 	api->monitoring.connecting_until_ns = api->service.connecting_until_ns;
 	enum err err = reactor_start(api->service.reactor);
+	if (err != ERR_OK)
+		return err;
+	err = control_crl_start(api->service.crl);
 	if (err == ERR_OK)
-		err = control_crl_start(api->service.crl);
-	return err == ERR_OK ? coordinator_start(api->coordinator) : err;
+		err = coordinator_start(api->coordinator);
+	if (err != ERR_OK) /* the caller does not stop what has failed to start */
+		api_stop(api, false);
+	return err;
 }
 
 /* ---- shutdown: clients get their answers, and can go to another member without loss ---- */

@@ -88,8 +88,8 @@ bool expirer_lookup(struct expirer *expirer, fuse_req_t req)
 	if (name.node != 0)
 		expirer->step = EXPIRER_REACHED;
 	pthread_mutex_unlock(&expirer->mutex);
-	/* A stop has abandoned the call, but the helper is not dead yet. With any other error, the kernel would drop the
-	 * name, and the mounts below it (Linux: fuse_dentry_revalidate()). */
+	/* A stop has abandoned the call, but the helper is not dead yet. With another error, the kernel would drop
+	 * the name, and the mounts below it (Linux: fuse_dentry_revalidate()). */
 	if (name.node == 0) {
 		fuse_reply_err(req, ENOMEM);
 		return true;

@@ -227,8 +227,8 @@ struct stage_look {
 	bool is_empty, is_dirty;
 	bool is_ahead; /* readers here do not see the committed content: the file is being written here, or is gone */
 	bool wants_commit; /* a commit is running; or the dirty content is to be saved without a request */
-	/* An existing file was emptied through a file that is still open, and not written since. `./generate > FILE` may
-	 * take any time to print its first byte, so neither the timer, nor a stop, nor a child's close saves it. */
+	/* An existing file was emptied through a file that is still open, and not written since. `./generate > FILE`
+	 * may take any time to print, so neither the timer, nor a stop, nor a child's close saves it. */
 	bool awaits_content;
 	bool has_writes; /* the file was not only created or emptied */
 	bool is_cut_off; /* an orphan needs no quorum */
