@@ -63,32 +63,13 @@ static bool change_spares(void *argument, struct bytes key)
 	return plans_spare(&((const struct plan_change *)argument)->plan, key);
 }
 
-/* The history may no longer reach back to the good revision, but its oldest revision usually has the same files. Old
- * contents of shared keys are only there as far back as etcd's clients can read. */
-static bool change_find_good(struct plan_change *change, int64_t *ret_revision)
-{
-	struct tree_plan *tree = &change->tree;
-	const Etcfs__Control__Plan *plan = &change->plan;
-	int64_t oldest = kv_view_compacted(tree->view), good = plan->good->revision;
-	const int64_t revisions[] = {good < oldest || good > kv_view_revision(tree->view) ? oldest : good,
-	                             kv_view_etcd_compacted(tree->view)};
-	for (size_t at = 0; at < sizeof revisions / sizeof *revisions; at++) {
-		Etcfs__Control__Fingerprint *then;
-		*ret_revision = revisions[at];
-		if (plans_fingerprint(tree->view, plan, *ret_revision, tree->arena, &then) == ERR_OK &&
-		    strcmp(then->hash, plan->good->hash) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* Returns why the files cannot be reverted, or NULL. */
 static const char *change_restore(struct plan_change *change)
 {
 	struct tree_plan *tree = &change->tree;
 	Etcfs__Control__Plan *plan = &change->plan;
 	int64_t revision;
-	if (!change_find_good(change, &revision))
+	if (!plans_find_files(tree->view, plan, plan->good, &revision))
 		return "the previous files are no longer in the history";
 	plan->failure->good_revision = revision;
 	tree->spares = change_spares;
@@ -127,10 +108,10 @@ static bool change_corrects(struct plan_change *change, const Etcfs__Control__St
 	for (size_t at = 0; at < failure->n_keys; at++) {
 		const Etcfs__Control__Plan file = {
 		    .path = arena_dup_string(tree->arena, scope_trim(proto_bytes(failure->keys[at])))};
-		Etcfs__Control__Fingerprint *then, *now;
-		if (plans_fingerprint(tree->view, &file, failure->good_revision, tree->arena, &then) == ERR_OK &&
-		    plans_fingerprint(tree->view, &file, kv_view_revision(tree->view), tree->arena, &now) == ERR_OK &&
-		    strcmp(then->hash, now->hash) != 0)
+		bool is_same;
+		if (plans_compare(tree->view, &file, failure->good_revision, kv_view_revision(tree->view), &is_same) ==
+		        ERR_OK &&
+		    !is_same)
 			return true;
 	}
 	return false;
@@ -201,7 +182,7 @@ static enum err change_set(struct plan_change *change)
 		has_same_stages = bytes_equal(control_pack(&plan->stages[at]->base, change->tree.arena),
 		                              control_pack(&given->stages[at]->base, change->tree.arena));
 	if (!has_same_stages)
-		stages_end(plan, plan->good);
+		stages_interrupt(plan, change->tree.arena);
 	plan->stages = given->stages;
 	plan->n_stages = given->n_stages;
 	plan->bake_ms = given->bake_ms;
@@ -228,14 +209,15 @@ static enum err change_check_rollout(struct plan_change *change)
 {
 	struct tree_plan *tree = &change->tree;
 	const Etcfs__Control__PlanStatus *status = &change->status;
-	Etcfs__Control__Fingerprint *seen = status->current;
 	int64_t revision = change->request->revision;
+	bool is_same = false;
 	if (!change_is_pending(change))
 		return rpc_explain(change->call, ERR_CONFLICT, "%s has no rollout in progress%s%s", status->path,
 		                   change->plan.failure != NULL ? "; " : "",
 		                   change->plan.failure != NULL ? status->text : "");
-	if (revision != 0 && (plans_fingerprint(tree->view, &change->plan, revision, tree->arena, &seen) != ERR_OK ||
-	                      strcmp(seen->hash, status->current->hash) != 0))
+	if (revision != 0 &&
+	    (plans_compare(tree->view, &change->plan, revision, kv_view_revision(tree->view), &is_same) != ERR_OK ||
+	     !is_same))
 		return rpc_explain(change->call, ERR_CONFLICT,
 		                   "%s is not the same as at revision %" PRId64
 		                   "; review 'etcfs log %s', and try again "
@@ -283,7 +265,7 @@ static enum err change_add_layouts(struct plan_change *change)
 	struct tree_plan *tree = &change->tree;
 	Etcfs__Control__Plan *plan = &change->plan;
 	int64_t good_revision;
-	bool has_good = change_find_good(change, &good_revision);
+	bool has_good = plans_find_files(tree->view, plan, plan->good, &good_revision);
 	plan->layouts = change->request->plan->layouts;
 	plan->n_layouts = change->request->plan->n_layouts;
 	if (has_good)

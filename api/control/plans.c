@@ -72,6 +72,7 @@ struct hashing {
 	struct kv_view *view;
 	int64_t revision;
 	size_t path_size;
+	bool skips_untrusted;
 	struct bytes before;                     /* the last key that was added */
 	uint8_t hashes[2][SHA256_DIGEST_LENGTH]; /* of everything so far, and of the next piece */
 };
@@ -89,12 +90,14 @@ static enum err hashing_add_record(struct hashing *hashing, struct kv_record rec
 	AUTO_ARENA struct arena arena = {0};
 	struct synced_key key;
 	struct bytes owner;
+	TRY(synced_key_of(hashing->view, &record, &key));
+	if (hashing->skips_untrusted && !synced_key_is_trusted(&key))
+		return ERR_OK;
 	for (size_t size = hashing->path_size + 1; size <= record.key.size; size++)
 		if (record.key.data[size - 1] == '/' &&
 		    !bytes_have_prefix(hashing->before, bytes_of(record.key.data, size)))
 			hashing_add(hashing, bytes_of(record.key.data, size));
 	hashing->before = record.key;
-	TRY(synced_key_of(hashing->view, &record, &key));
 	if (xattr_find(key.attr.xattrs, BYTES_LITERAL(SYNC_ATTR_OWNER), &owner) != ERR_OK)
 		owner = BYTES_LITERAL(SYNC_ATTR_ROOT);
 	bool is_trusted = synced_key_is_trusted(&key), is_directory = S_ISDIR(key.attr.mode);
@@ -110,15 +113,15 @@ static enum err hashing_add_record(struct hashing *hashing, struct kv_record rec
 	return ERR_OK;
 }
 
-enum err plans_fingerprint(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
-                           struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint)
+static enum err hashing_run(struct hashing hashing, const Etcfs__Control__Plan *plan, struct arena *arena,
+                            Etcfs__Control__Fingerprint **ret_fingerprint)
 {
 	AUTO_ARENA struct arena scratch = {0};
 	const struct tree_range range = {
-	    .path = bytes_of_string(plan->path), .revision = revision, .max = TREE_KEYS_MAX + 1};
-	struct hashing hashing = {.view = view, .revision = revision, .path_size = range.path.size};
+	    .path = bytes_of_string(plan->path), .revision = hashing.revision, .max = TREE_KEYS_MAX + 1};
 	struct tree_records found;
-	TRY(tree_read(view, &range, &scratch, &found));
+	hashing.path_size = range.path.size;
+	TRY(tree_read(hashing.view, &range, &scratch, &found));
 	if (found.count > TREE_KEYS_MAX)
 		return ERR_LIMIT;
 	for (size_t at = 0; at < found.count; at++)
@@ -128,9 +131,69 @@ enum err plans_fingerprint(struct kv_view *view, const Etcfs__Control__Plan *pla
 	*fingerprint =
 	    (Etcfs__Control__Fingerprint){.base = PROTO_BASE(etcfs__control__fingerprint),
 	                                  .hash = arena_zero(arena, base64_text_size(PLANS_HASH_BYTES) + 1, 1),
-	                                  .revision = revision};
+	                                  .revision = hashing.revision};
 	if (hashing.before.size != 0)
 		base64_write(bytes_of(hashing.hashes[0], PLANS_HASH_BYTES), fingerprint->hash);
+	return ERR_OK;
+}
+
+enum err plans_fingerprint(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
+                           struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint)
+{
+	return hashing_run((struct hashing){.view = view, .revision = revision}, plan, arena, ret_fingerprint);
+}
+
+enum err plans_compare(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision, int64_t other,
+                       bool *ret_is_same)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Etcfs__Control__Fingerprint *one, *another;
+	TRY(hashing_run((struct hashing){.view = view, .revision = revision, .skips_untrusted = true}, plan, &arena,
+	                &one));
+	TRY(hashing_run((struct hashing){.view = view, .revision = other, .skips_untrusted = true}, plan, &arena,
+	                &another));
+	*ret_is_same = strcmp(one->hash, another->hash) == 0;
+	return ERR_OK;
+}
+
+/* The history may no longer reach back to the fingerprint's revision, but its oldest revision usually has the same
+ * files. Old contents of shared keys are only there as far back as etcd's clients can read. */
+bool plans_find_files(struct kv_view *view, const Etcfs__Control__Plan *plan,
+                      const Etcfs__Control__Fingerprint *fingerprint, int64_t *ret_revision)
+{
+	AUTO_ARENA struct arena arena = {0};
+	int64_t oldest = kv_view_compacted(view), own = fingerprint->revision;
+	const int64_t revisions[] = {own < oldest || own > kv_view_revision(view) ? oldest : own,
+	                             kv_view_etcd_compacted(view)};
+	for (size_t at = 0; at < sizeof revisions / sizeof *revisions; at++) {
+		Etcfs__Control__Fingerprint *then;
+		*ret_revision = revisions[at];
+		if (plans_fingerprint(view, plan, *ret_revision, &arena, &then) == ERR_OK &&
+		    strcmp(then->hash, fingerprint->hash) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A fingerprint also covers the keys that ordinary users have created, although sync never installs those. Older
+ * releases compute the same fingerprint, so its definition cannot change. Instead, files that differ from one of the
+ * plan's fingerprints only in such keys keep that fingerprint. */
+static enum err plan_identify(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
+                              struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint)
+{
+	Etcfs__Control__Fingerprint *const known[] = {plan->good, plan->trying};
+	size_t count = (plan->good != NULL) + (plan->trying != NULL);
+	bool is_same = false;
+	TRY(plans_fingerprint(view, plan, revision, arena, ret_fingerprint));
+	for (size_t at = 0; at < count; at++)
+		is_same |= strcmp(known[at]->hash, (*ret_fingerprint)->hash) == 0;
+	for (size_t at = 0; at < count && !is_same; at++) {
+		int64_t then;
+		if (plans_find_files(view, plan, known[at], &then))
+			TRY(plans_compare(view, plan, then, revision, &is_same));
+		if (is_same)
+			*ret_fingerprint = control_copy(&known[at]->base, arena);
+	}
 	return ERR_OK;
 }
 
@@ -221,7 +284,7 @@ enum err plans_find(struct kv_view *view, const char *path, int64_t revision, st
 		status->plan = stages_is_valid(plan) && strcmp(plan->path, path) == 0 ? plan : NULL;
 	}
 	const Etcfs__Control__Plan bare = {.path = status->path};
-	enum err err = plans_fingerprint(view, status->plan ?: &bare, revision, arena, &status->current);
+	enum err err = plan_identify(view, status->plan ?: &bare, revision, arena, &status->current);
 	if (err == ERR_LIMIT)
 		status->plan = NULL;
 	else if (err != ERR_OK)

@@ -27,6 +27,12 @@ bool plans_are_protected(struct kv_view *view, int64_t revision);
 /* Of the plan's path, without the access files that its layouts name. The hash is "" if the path has no files. */
 enum err plans_fingerprint(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
                            struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint) MUST_USE;
+/* Whether sync would install the same files at both revisions. Keys that it does not trust are ignored. */
+enum err plans_compare(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision, int64_t other,
+                       bool *ret_is_same) MUST_USE;
+/* Finds a revision of the history at which the path had the files of this fingerprint. */
+bool plans_find_files(struct kv_view *view, const Etcfs__Control__Plan *plan,
+                      const Etcfs__Control__Fingerprint *fingerprint, int64_t *ret_revision) MUST_USE;
 /* Whether the key is no part of any rollout: an account, an access file, or an editor's temporary file. */
 bool plans_ignore(struct bytes key);
 /* Whether a revert must leave the key alone: it is ignored, or some machine treats it as an access file. */

@@ -7,7 +7,10 @@
 #include "base/bug.h"
 #include "base/proto.h"
 
-enum { STAGES_ALL_PERCENT = 100 };
+enum {
+	STAGES_ALL_PERCENT = 100,
+	STAGES_EXPOSED_MAX = STAGES_MAX * STAGES_NAMES_MAX, /* as many as one rollout can name */
+};
 
 /* ---- plans ---- */
 
@@ -22,6 +25,17 @@ static bool plan_names(const Etcfs__Control__Plan *plan, const char *machine)
 		if (strcmp(plan->machines[at], machine) == 0)
 			return true;
 	return false;
+}
+
+static int name_order(const void *left, const void *right)
+{
+	return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static bool plan_has_exposed(const Etcfs__Control__Plan *plan, const char *machine)
+{
+	return plan->n_exposed != 0 &&
+	       bsearch(&machine, plan->exposed, plan->n_exposed, sizeof *plan->exposed, name_order) != NULL;
 }
 
 bool stages_is_valid(const Etcfs__Control__Plan *plan)
@@ -76,7 +90,22 @@ void stages_end(Etcfs__Control__Plan *plan, Etcfs__Control__Fingerprint *good)
 	plan->phase = ETCFS__CONTROL__STAGE_PHASE__idle;
 	plan->trying = NULL;
 	plan->stage = plan->wanted = 0;
-	plan->n_machines = 0;
+	plan->n_machines = plan->n_exposed = 0;
+}
+
+void stages_interrupt(Etcfs__Control__Plan *plan, struct arena *arena)
+{
+	char **names = arena_zero(arena, plan->n_exposed + plan->n_machines + 1, sizeof *names);
+	size_t count = 0;
+	for (size_t at = 0; at < plan->n_exposed; at++)
+		names[count++] = plan->exposed[at];
+	for (size_t at = 0; at < plan->n_machines && count < STAGES_EXPOSED_MAX; at++)
+		if (!plan_has_exposed(plan, plan->machines[at]))
+			names[count++] = plan->machines[at];
+	qsort(names, count, sizeof *names, name_order);
+	stages_end(plan, plan->good);
+	plan->exposed = names;
+	plan->n_exposed = count;
 }
 
 static void plan_enter(Etcfs__Control__Plan *plan, uint32_t stage)
@@ -190,11 +219,6 @@ struct step {
 	const struct stages_machine *late;   /* the same for those that have not passed yet */
 };
 
-static int name_order(const void *left, const void *right)
-{
-	return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 static void step_blame(const struct stages_machine **blamed, const struct stages_machine *machine)
 {
 	if (*blamed == NULL || (machine->is_trusted && !(*blamed)->is_trusted))
@@ -239,22 +263,35 @@ static bool step_fail(struct step *step, const struct stages_machine *machine, c
 	return true;
 }
 
+enum candidates { CANDIDATES_EXPOSED, CANDIDATES_ALL };
+
 /* Names machines with this standing until `wanted` can pass. Returns whether it has named any. */
-static bool step_name(struct step *step, enum standing standing, size_t wanted)
+static bool step_name(struct step *step, enum candidates candidates, enum standing standing, size_t wanted)
 {
 	size_t before = step->fit;
 	for (size_t at = 0; at < step->input->machine_count && step->fit < wanted; at++) {
-		if (step->is_named[at] || step->input->machines[at].standing != standing)
+		const struct stages_machine *machine = &step->input->machines[at];
+		if (step->is_named[at] || machine->standing != standing ||
+		    (candidates == CANDIDATES_EXPOSED && !plan_has_exposed(step->plan, machine->name)))
 			continue;
-		step->plan->machines[step->plan->n_machines++] = (char *)step->input->machines[at].name;
+		step->plan->machines[step->plan->n_machines++] = (char *)machine->name;
+		step->is_named[at] = true;
 		step->fit++;
 	}
 	return step->fit != before;
 }
 
+/* A machine that was given an earlier change takes a place even if it already has this one, for example because the
+ * change was made there. Otherwise, each edit on that machine would pass the earlier change on to another one. */
 static bool step_fill(struct step *step)
 {
-	return step_name(step, STANDING_WAITING, step->plan->wanted) || step_name(step, STANDING_AILING, 1);
+	static const enum standing preferred[] = {STANDING_WAITING, STANDING_BUSY, STANDING_PASSED, STANDING_AILING};
+	size_t before = step->fit, wanted = step->plan->wanted;
+	for (size_t at = 0; at < sizeof preferred / sizeof *preferred; at++)
+		step_name(step, CANDIDATES_EXPOSED, preferred[at], wanted);
+	if (!step_name(step, CANDIDATES_ALL, STANDING_WAITING, wanted))
+		step_name(step, CANDIDATES_ALL, STANDING_AILING, 1);
+	return step->fit != before;
 }
 
 /* The machine where the change was made already has it, so it is not waiting, and does not count toward a stage. */
@@ -348,11 +385,12 @@ static bool step_decide(struct step *step)
 	if (plan_tries(plan, hash))
 		return plan->phase != ETCFS__CONTROL__STAGE_PHASE__stopped && !step->input->lacks_reports &&
 		       step_run(step);
+	bool continues = HAS_BUG(STAGES_SECOND_CHANGE_CONTINUES) && plan->stage != 0;
+	if (!continues)
+		stages_interrupt(plan, step->arena);
 	plan->trying = step->input->current;
-	if (HAS_BUG(STAGES_SECOND_CHANGE_CONTINUES) && plan->stage != 0)
-		return true;
-	plan->n_machines = 0;
-	plan_enter(plan, 1);
+	if (!continues)
+		plan_enter(plan, 1);
 	return true;
 }
 

@@ -9,7 +9,8 @@
  *       |-- revert: a failure or a timeout --------+-----------'
  *       '-- abort, promote --all ---- stopped <----' the same, without the right or the means to revert
  *
- * Another change begins again at the first stage, in any phase.
+ * Another change begins again at the first stage, in any phase. The machines that have received the earlier change
+ * fill the stages first, so that restarting a rollout does not carry that change to further machines.
  *
  * Invariants:
  *  1. A machine installs only files whose hash is `good`, or is `trying` while the machine is part of a stage. So
@@ -85,6 +86,8 @@ bool stages_may_store(const Etcfs__Control__PlanChangeRequest *change, int64_t p
 /* These change a shallow copy of a plan. */
 void stages_promote(Etcfs__Control__Plan *plan, struct arena *arena);
 void stages_end(Etcfs__Control__Plan *plan, Etcfs__Control__Fingerprint *good);
+/* Makes the plan idle without a new good state, and remembers which machines have received the change so far. */
+void stages_interrupt(Etcfs__Control__Plan *plan, struct arena *arena);
 void stages_stop(Etcfs__Control__Plan *plan, const char *machine, const char *reason, struct arena *arena);
 
 bool stages_is_valid(const Etcfs__Control__Plan *plan);

@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from lib.harness import expect, fetch, save, until
+from lib.harness import expect, fetch, save, sh, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -153,6 +153,39 @@ def a_change_waits_for_approval(cluster):
         save(cluster[1] / "app/main", "4")
         _rollout(cluster, "--wait /app")
         _wait_findings(cluster)
+
+
+def a_users_key_does_not_restart_a_rollout(cluster):
+    def as_user(words):
+        sh(f"setpriv --reuid 1002 --regid 1002 --clear-groups etcdctl --endpoints {cluster[1].client_url} {words}")
+    with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
+        as_user("put /app x")
+        expect(_plan(cluster)["state"] == "idle", "the key does not begin a rollout")
+        cluster[1].etcfs("put", "/app/main", "1")
+        waiting = _wait_state(cluster, "approval")
+        for words in ("del /app", "put /app y", "del /app"):
+            as_user(words)
+            now = _plan(cluster)
+            expect((now["state"], now["plan"]) == ("approval", waiting["plan"]), f"after {words}: {now}")
+        expect(_texts(machines) == ["1", "0", "0"], "only the first stage has the change")
+        _rollout(cluster, f"promote --revision {waiting['current']['revision']} /app")
+        _rollout(cluster, "--wait /app")
+        expect(_texts(machines) == ["1"] * 3, "the approval still applies")
+
+
+def a_restart_keeps_to_the_machines_that_have_the_change(cluster):
+    def restart(action):
+        before = _wait_state(cluster, "approval")["revision"]
+        action()
+        until(lambda: _plan(cluster)["revision"] != before, ARRIVAL_SECONDS, "the rollout begins again")
+        _wait_state(cluster, "approval")
+        expect(_texts(machines) == ["1", "0", "0"], f"the machines have {_texts(machines)}")
+    with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
+        save(cluster[1] / "app/main", "1")
+        restart(lambda: machines[0].sh("echo 1 >app/other"))
+        restart(lambda: _rollout(cluster, "plan /app --bake 0 --stages 1,ask,2,all"))
+        restart(lambda: save(cluster[1] / "app/other", "2"))
+        expect(machines[0].text("app/other") == "2", "the same machine tries the further change")
 
 
 def a_revert_spares_access_files(cluster):
