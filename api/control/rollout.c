@@ -10,6 +10,7 @@
  *
  * The same call and messages carry the requests of api/control/dial_back.h.
  */
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +58,8 @@ struct rollouts {
 	struct {
 		uint64_t id, question;
 	} asked[ROLLOUT_ASKED_MAX];
-	size_t asked_count; /* of all times */
+	size_t asked_count;   /* of all times */
+	uint64_t accepted_id; /* of the last command whose acceptance is in the audit log */
 	uint64_t reader_asked_ms;
 	struct dial_backs dial_backs;
 	atomic_size_t inbox_count;
@@ -226,7 +228,13 @@ static void gather_finish_if_whole(struct gather *gather)
 static void gather_finish_page(struct gather *gather, struct bytes page)
 {
 	Etcfs__Control__ObserversResponse *response = rpc_answer_bare(gather->call);
+	const char *pattern = ((const Etcfs__Control__ObserversRequest *)gather->call->request)->forget;
+	size_t forgotten = 0;
 	observers_read_page(page, &gather->call->arena, response);
+	for (size_t at = 0; at < response->n_observers && pattern[0] != '\0'; at++)
+		forgotten += response->observers[at]->gone;
+	if (forgotten != 0)
+		rpc_note(gather->call, "forget %zu matching %s", forgotten, pattern);
 	rpc_reply(gather->call, &response->base);
 }
 
@@ -294,6 +302,21 @@ static bool status_reads_only(const struct replica_status *status)
 	return false;
 }
 
+/* An acceptance with IDs replaces files on other machines without making a revision. The command repeats its call until
+ * all machines have answered, but the audit log needs only one line. */
+static void rollout_note_acceptance(struct rpc_call *call, const Etcfs__Control__RolloutRequest *request)
+{
+	struct rollouts *rollouts = call->service->rollouts;
+	const char *ids = "";
+	if (request == NULL || request->acceptance == NULL || request->acceptance->n_ids == 0 ||
+	    (request->id == rollouts->accepted_id && request->id != 0))
+		return;
+	rollouts->accepted_id = request->id;
+	for (size_t at = 0; at < request->acceptance->n_ids; at++)
+		ids = arena_format(&call->arena, "%s %016" PRIx64, ids, request->acceptance->ids[at]);
+	rpc_note(call, "accept %s%s", arena_dup_string(&call->arena, proto_bytes(request->path)), ids);
+}
+
 static void gather_begin(struct rpc_call *call)
 {
 	Etcfs__Control__RolloutRequest *request = (Etcfs__Control__RolloutRequest *)call->request;
@@ -309,6 +332,7 @@ static void gather_begin(struct rpc_call *call)
 		                           "the command on a member with write access"));
 		return;
 	}
+	rollout_note_acceptance(call, request);
 	if (request->revision == 0)
 		request->revision = status.revision;
 	struct gather *gather = gather_new(call, request->dial_back ? DIAL_BACK_REPLY_MS : ROLLOUT_REPLIES_MS);
@@ -349,6 +373,7 @@ void control_observers(struct rpc_call *call)
 		rpc_fail(call, err);
 		return;
 	}
+	rollout_note_acceptance(call, rollout);
 	const Etcfs__Control__RolloutRequest more = {.base = PROTO_BASE(etcfs__control__rollout_request),
 	                                             .acceptance = rollout != NULL ? rollout->acceptance : NULL};
 	query.rollout.more = control_pack(&more.base, &call->arena);
@@ -390,6 +415,8 @@ void control_rollout_forget(struct rpc_call *call)
 	Etcfs__Control__RolloutForgetResponse *response = rpc_answer_bare(call);
 	response->forgotten = (request->only_former ? followers_forget_former : followers_forget)(
 	    call->service->followers, proto_bytes(request->path));
+	if (response->forgotten != 0)
+		rpc_note(call, "%s", arena_dup_string(&call->arena, proto_bytes(request->path)));
 	rpc_reply(call, &response->base);
 }
 

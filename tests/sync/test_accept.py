@@ -187,6 +187,29 @@ def long_lists_are_accepted_in_parts_and_guards_still_apply(_):
         until(lambda: _kept(machine, "app/main") == ["new\n"], ARRIVAL_SECONDS, "the file is kept after a restart")
 
 
+def accepting_and_forgetting_are_in_the_audit_log(_):
+    def calls():
+        return [(line["called"], line["changed"]) for line in map(json.loads, log.read_text().splitlines())
+                if line.get("called") in ("rollout", "rollout_forget", "observers")]
+    with _site("mkdir app; echo old >app/main", ["/etc/app"]) as (cluster, (member, observer)):
+        log = cluster[1].options["audit_log"] = cluster.folder / "audit"
+        _backup(cluster)
+        member.sh("echo new >app/main")
+        observer.wait_for("app/main", "new\n")
+        _restore(cluster)
+        (group,) = _groups(cluster, 2)
+        _accept(cluster, "--yes")
+        member.kill()
+        observer.node.kill()
+        for name in ("/app", "web/*"):
+            until(lambda name=name: "nothing" not in (said := cluster[1].etcfs("rollout", "--forget", name, status=None))
+                  and "cannot" not in said, 60, f"{name} is forgotten")
+        expected = [("rollout", f"accept / {group['id']}"), ("rollout_forget", "/app"),
+                    ("observers", "forget 1 matching web/*")]
+        until(lambda: len(calls()) >= len(expected), ARRIVAL_SECONDS, "the log is written")
+        expect(calls() == expected, f"previews and failed attempts are left out: {calls()}")
+
+
 def a_read_only_member_cannot_accept(_):
     with _site("mkdir app; echo old >app/main", ["/etc/app"]) as (cluster, machines):
         _backup(cluster)
