@@ -164,6 +164,7 @@ libcli_a_SOURCES = \
 	cli/sync/machine.c cli/sync/machine.h \
 	cli/sync/names.c cli/sync/names.h \
 	cli/sync/own_names.c cli/sync/own_names.h \
+	cli/sync/ownership.c cli/sync/ownership.h \
 	cli/sync/packages.c cli/sync/packages.h \
 	cli/sync/probe.c cli/sync/probe.h \
 	cli/sync/publish.c cli/sync/publish.h \

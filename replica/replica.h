@@ -82,8 +82,11 @@ void replica_set_seal_key(struct replica *replica, const uint8_t *key);
  * leases, changes of other members and of the leader are refused with ERR_READS_ONLY. ON_ANY_THREAD */
 bool replica_reads_only(struct replica *replica);
 
-/* As kv_command.quota_bytes: the quota does not apply. The caller must propose the end of any quota alarm first. */
+/* As kv_command.quota_bytes: neither the quota nor an alarm that it has raised applies. */
 #define REPLICA_BEYOND_QUOTA UINT64_MAX
+/* Root's changes to access files may exceed the quota by this much: enough to replace a file of the default maximal
+ * size, and to delete thousands of accounts. */
+enum { REPLICA_RESERVE_BYTES = 2 << 20 };
 
 /* Fills in the command's session fields; borrows its bytes for the call. Retries over changes of leader with the same
  * session and sequence until deadline_ns (clock_steady_ns). A command that is committed by then is answered once it is

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/wait.h"
 #include "replica/private.h"
+#include "store/object/top.h"
 
 /* ---- waiting for a completion ---- */
 
@@ -56,17 +57,70 @@ static enum err replica_refuses_changes(struct replica *replica)
 	return err == ERR_OK && replica_reads_only(replica) ? ERR_READS_ONLY : err;
 }
 
+/* A user who has filled the quota must not be able to block their own removal. Some revocations add data, such as the
+ * record of a deleted account, so root's changes to access files may exceed the quota by a reserve. */
+static bool command_has_reserve(const struct kv_command *command)
+{
+	const struct caller *caller = &command->caller;
+	bool is_root = (caller->kind == CALLER_PROGRAM || caller->kind == CALLER_CLIENT) && caller->uid == 0;
+	return command->kind == KV_COMMAND_TXN &&
+	       (command->quota_bytes == REPLICA_BEYOND_QUOTA || (is_root && top_writes_only_access(&command->txn)));
+}
+
+/* 0: there is no limit. */
+static uint64_t replica_quota_for(struct replica *replica, const struct kv_command *command)
+{
+	uint64_t quota_bytes = replica->options.quota_bytes;
+	if (command->quota_bytes == REPLICA_BEYOND_QUOTA || quota_bytes == 0)
+		return 0;
+	return command_has_reserve(command) ? quota_bytes + REPLICA_RESERVE_BYTES : quota_bytes;
+}
+
+/* Whether the alarms are in the way only because the quota is full, although the command fits its own, higher limit.
+ * The list of alarms is in the arena. */
+static bool replica_may_lift_alarms(struct replica *replica, const struct kv_command *own, struct arena *arena,
+                                    struct kv_alarm_list *ret_list)
+{
+	struct kv_view *view = kv_view_open(replica_kv(replica));
+	bool may = kv_alarms(view, arena, ret_list) == ERR_OK;
+	kv_view_close(view);
+	for (size_t at = 0; may && at < ret_list->count; at++)
+		may = ret_list->alarms[at].by_itself;
+	return may && !store_would_exceed_quota(replica->store, own);
+}
+
+static void replica_alarm_lifted(void *argument, enum err err, struct kv_result *result)
+{
+	kv_result_free(result);
+}
+
+/* An alarm refuses every change that adds data, on members of all releases. So the alarms are cleared by the entries
+ * just before the command. The next write that exceeds the quota raises them again. */
+static enum err replica_lift_alarms(struct replica *replica, const struct kv_command *own, uint64_t deadline_ns)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_alarm_list list;
+	enum err err = replica_may_lift_alarms(replica, own, &arena, &list) ? ERR_OK : ERR_QUOTA;
+	for (size_t at = 0; err == ERR_OK && at < list.count; at++) {
+		const struct kv_command clear = {
+		    .kind = KV_COMMAND_ALARM,
+		    .alarm = {.action = KV_ALARM_CLEAR, .member = list.alarms[at].member, .kind = KV_ALARM_NOSPACE}};
+		if (list.alarms[at].kind == KV_ALARM_NOSPACE)
+			err = pending_add(replica->pending, &clear, deadline_ns, replica_alarm_lifted, NULL);
+	}
+	return err;
+}
+
 static enum err replica_add_proposal(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
                                      replica_proposed done, void *argument)
 {
 	struct kv_command own = *command;
-	bool is_exempt = command->quota_bytes == REPLICA_BEYOND_QUOTA;
-	own.quota_bytes = is_exempt ? 0 : replica->options.quota_bytes;
+	own.quota_bytes = replica_quota_for(replica, command);
 	enum err err = replica_refuses_changes(replica);
 	if (err == ERR_OK)
 		err = store_admit(replica->store, &own);
-	if (err == ERR_QUOTA && is_exempt)
-		err = ERR_OK;
+	if (err == ERR_QUOTA && command_has_reserve(command))
+		err = replica_lift_alarms(replica, &own, deadline_ns);
 	if (err == ERR_OK && !replica_disk_takes(replica, store_put_bytes(&own)))
 		err = ERR_NO_SPACE;
 	return err == ERR_OK ? pending_add(replica->pending, &own, deadline_ns, done, argument) : err;
@@ -101,10 +155,16 @@ void member_flush(struct replica *replica)
 
 enum err replica_foresee(struct replica *replica, const struct kv_command *command)
 {
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_alarm_list list;
 	struct kv_command own = *command;
-	own.quota_bytes = replica->options.quota_bytes;
+	own.quota_bytes = replica_quota_for(replica, command);
 	enum err err = replica_refuses_changes(replica);
-	return err == ERR_OK ? store_foresee(replica->store, &own) : err;
+	if (err == ERR_OK)
+		err = store_admit(replica->store, &own);
+	if (err == ERR_QUOTA && command_has_reserve(command) && replica_may_lift_alarms(replica, &own, &arena, &list))
+		return ERR_OK;
+	return err == ERR_OK && store_would_exceed_quota(replica->store, &own) ? ERR_QUOTA : err;
 }
 
 static void replica_wait_proposed(void *argument, enum err err, struct kv_result *result)

@@ -174,16 +174,14 @@ bool store_has_room(struct store *store, uint64_t bytes)
 	return needed <= RESERVE_BYTES || file_room(store->directory) >= needed + 2 * bytes; /* also for the log */
 }
 
-enum err store_foresee(struct store *store, const struct kv_command *command)
+bool store_would_exceed_quota(struct store *store, const struct kv_command *command)
 {
-	enum err err = store_admit(store, command);
-	if (err != ERR_OK || command->kind != KV_COMMAND_TXN || command->quota_bytes == 0 ||
-	    command->quota_bytes > INT64_MAX)
-		return err;
+	if (command->kind != KV_COMMAND_TXN || command->quota_bytes == 0 || command->quota_bytes > INT64_MAX)
+		return false;
 	struct kv_view *view = kv_view_open(&store->kv);
 	bool passes = room_would_pass(view, &command->txn, (int64_t)command->quota_bytes);
 	kv_view_close(view);
-	return passes ? ERR_QUOTA : ERR_OK;
+	return passes;
 }
 
 enum err store_session_outcome(struct store *store, uint64_t session, uint64_t sequence, struct kv_result **ret_result)

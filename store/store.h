@@ -99,8 +99,8 @@ uint64_t store_put_bytes(const struct kv_command *command);
 /* With so many more bytes, could the store still flush, and rewrite a table? Otherwise it could fill its disk so that
  * no removal frees it. Slow. ON_ANY_THREAD */
 bool store_has_room(struct store *store, uint64_t bytes);
-/* The same, but also refuses the first transaction that would exceed the command's quota: ERR_QUOTA. ON_ANY_THREAD */
-enum err store_foresee(struct store *store, const struct kv_command *command) MUST_USE;
+/* Whether the command would take the state that is applied here beyond the command's own quota. ON_ANY_THREAD */
+bool store_would_exceed_quota(struct store *store, const struct kv_command *command);
 
 /* The outcome of a proposal, without responses, for a waiter whose entry was skipped by a snapshot. ERR_NOT_FOUND: not
  * applied yet. ERR_STALE_SESSION: the outcome was forgotten. ON_ANY_THREAD */

@@ -180,31 +180,13 @@ static enum err crl_plan(const struct crl *crl, struct tree_plan *plan)
 	return crl_plan_profiles(plan);
 }
 
-static void crl_alarm_cleared(void *argument, enum err err, struct kv_result *result)
-{
-	if (result != NULL)
-		kv_result_free(result);
-}
-
-/* A full store must not block a revocation. The next write that exceeds the quota raises the alarm again. */
+/* A full store must not block a revocation. */
 static enum err crl_propose(struct crl *crl, const struct tree_plan *plan)
 {
 	uint64_t deadline_ns = clock_steady_ns() + CRL_CALL_MS * CLOCK_NS_PER_MS;
 	const struct kv_command command = {
 	    .kind = KV_COMMAND_TXN, .txn = tree_plan_txn(plan), .quota_bytes = REPLICA_BEYOND_QUOTA};
-	struct kv_alarm_list list;
 	struct kv_result *result;
-	TRY(kv_alarms(plan->view, plan->arena, &list));
-	for (const struct kv_alarm *alarm = list.alarms; alarm < list.alarms + list.count; alarm++)
-		if (!alarm->by_itself)
-			return alarm->kind == KV_ALARM_NOSPACE ? ERR_QUOTA : ERR_CORRUPT;
-	for (const struct kv_alarm *alarm = list.alarms; alarm < list.alarms + list.count; alarm++) {
-		const struct kv_command clear = {
-		    .kind = KV_COMMAND_ALARM,
-		    .alarm = {.action = KV_ALARM_CLEAR, .member = alarm->member, .kind = KV_ALARM_NOSPACE}};
-		if (alarm->kind == KV_ALARM_NOSPACE)
-			TRY(replica_queue(crl->replica, &clear, deadline_ns, crl_alarm_cleared, NULL));
-	}
 	TRY(replica_propose_wait(crl->replica, &command, deadline_ns, &result));
 	enum err err = result->err;
 	kv_result_free(result);

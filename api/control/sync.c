@@ -9,6 +9,7 @@
 #include "api/control/trees.h"
 #include "api/rpc/rpc.h"
 #include "base/proto.h"
+#include "store/object/sync_owner.h"
 #include "store/subtree/synced_key.h"
 #include "base/problem.h"
 #include "store/object/sync_attr.h"
@@ -24,8 +25,8 @@ struct sync_page {
 	bool omits_root;     /* leave out the keys that root owns */
 };
 
-/* A file whose key names no owner gets the owner of the local file that it replaces. That is meant for root's editors,
- * which save by renaming. A user must not acquire root's file by moving or linking it to the name of their own. */
+/* The sync service of 0.4.0 gives a file whose key names no owner the owner of the local file that it replaces. A user
+ * must not acquire root's file there by moving or linking it to the name of their own. */
 static enum err sync_fix_owner(struct sync_page *page, struct synced_key *key)
 {
 	struct bytes name = BYTES_LITERAL(SYNC_ATTR_OWNER), owner;
@@ -35,7 +36,7 @@ static enum err sync_fix_owner(struct sync_page *page, struct synced_key *key)
 	enum err err = kv_changes_from(page->log, key->record.mod_revision, &change);
 	if (err != ERR_OK && err != ERR_COMPACTED && err != ERR_NOT_FOUND)
 		return err;
-	if (err == ERR_OK && change.revision == key->record.mod_revision && change.author.uid == 0)
+	if (err != ERR_OK || change.revision != key->record.mod_revision || change.author.uid == 0)
 		return ERR_OK;
 	err = xattr_edit(key->attr.xattrs, name, BYTES_LITERAL(SYNC_ATTR_ROOT), XATTR_SET, &page->call->arena,
 	                 &key->attr.xattrs);
@@ -151,6 +152,14 @@ static enum err sync_check_history(struct sync_page *page, const Etcfs__Control_
 	return ERR_OK;
 }
 
+static enum err sync_add_past_owner(struct sync_page *page)
+{
+	struct bytes owner = BYTES_NONE;
+	enum err err = sync_owner_trace(page->view, page->path, page->response->revision, &page->call->arena, &owner);
+	page->response->past_owner = proto_data(owner);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__SyncListRequest *request = (const Etcfs__Control__SyncListRequest *)call->request;
@@ -183,6 +192,8 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 	if (err == ERR_OK && request->gate_of.len != 0 &&
 	    request->gate_of.len <= NAME_MAX) /* longer keys have no plan */
 		err = sync_add_gate(&page, proto_bytes(request->gate_of));
+	if (err == ERR_OK && request->wants_past_owner)
+		err = sync_add_past_owner(&page);
 	if (err == ERR_OK && range.after.size == 0)
 		err = sync_add_way(&page, range.path);
 	for (size_t at = 0; at < found.count && err == ERR_OK; at++) {

@@ -178,12 +178,12 @@ void owner_pass_user_xattrs(const struct owner *owner, const Etcfs__Control__App
 			           arena);
 }
 
-static void owner_pass_template_mark(const Etcfs__Control__ApplyFile *from, struct arena *arena,
-                                     Etcfs__Control__ApplyFile *file)
+/* The attribute names the real owner of a synced file, and marks a template. */
+static void owner_pass_sync_owner(const Etcfs__Control__ApplyFile *from, struct arena *arena,
+                                  Etcfs__Control__ApplyFile *file)
 {
 	struct bytes name = BYTES_LITERAL(SYNC_ATTR_OWNER), value = xattrs_value(from, name);
-	if (S_ISREG(file->mode) && xattrs_find(file, name) == NULL &&
-	    bytes_have_prefix(value, BYTES_LITERAL(SYNC_ATTR_TEMPLATE)))
+	if (S_ISREG(file->mode) && S_ISREG(from->mode) && xattrs_find(file, name) == NULL && value.size != 0)
 		xattrs_set(file, name, value, arena);
 }
 
@@ -194,7 +194,7 @@ void owner_inherit(const struct owner *owner, const Etcfs__Control__ApplyFile *p
 {
 	if (replaced != NULL) {
 		owner_pass_user_xattrs(owner, replaced->real, arena, file);
-		owner_pass_template_mark(replaced->real, arena, file);
+		owner_pass_sync_owner(replaced->real, arena, file);
 	}
 	if (!owner->is_alone)
 		return;

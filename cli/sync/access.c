@@ -99,9 +99,7 @@ void access_classify(const struct synced *synced, struct names *names)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const struct setting_list configured = access_read_patterns(ACCESS_GRANTING, &arena);
-	const struct setting_list revoked = synced->is_staged || synced->tests.count != 0
-	                                        ? access_read_patterns(ACCESS_REVOKING, &arena)
-	                                        : (struct setting_list){0};
+	const struct setting_list revoked = access_read_patterns(ACCESS_REVOKING, &arena);
 	for (size_t at = 0; at < names->count; at++) {
 		struct name *name = names->all[at];
 		if (name_is_settled(name))

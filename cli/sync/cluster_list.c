@@ -91,6 +91,30 @@ static bool cluster_has_returned(const struct name *name, int64_t revision)
 	return stamp != 0 ? (uint64_t)revision < stamp : name->earlier_count != 0 && !name_exists(name, SIDE_CLUSTER);
 }
 
+/* The owner of a file whose key names none. NULL: it is unknown. A version that is already installed keeps its owner,
+ * even if the history that it came from has expired since. */
+static enum err cluster_find_past_owner(struct cluster *cluster, const struct name *name,
+                                        const Etcfs__Control__SyncEntry *entry, struct arena *arena,
+                                        const char **ret_owner, struct problem *problem)
+{
+	const Etcfs__Control__SyncListRequest request = {.base = PROTO_BASE(etcfs__control__sync_list_request),
+	                                                 .path = entry->key,
+	                                                 .revision = cluster->revision,
+	                                                 .cluster_id = cluster->status->cluster_id,
+	                                                 .wants_past_owner = true};
+	const Etcfs__Control__SyncListResponse *response;
+	if (name->at[SIDE_CLUSTER].stamp == (uint64_t)entry->revision && name->base.mode != 0 &&
+	    name_is_base(name, SIDE_CLUSTER)) {
+		*ret_owner = name->base.owner;
+		return ERR_OK;
+	}
+	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request.base, true, arena}, &response, problem));
+	struct bytes owner = proto_bytes(response->past_owner), mark = BYTES_LITERAL(SYNC_ATTR_TEMPLATE);
+	owner = bytes_have_prefix(owner, mark) ? bytes_from(owner, mark.size) : owner;
+	*ret_owner = owner.size != 0 ? arena_dup_string(arena, owner) : NULL;
+	return ERR_OK;
+}
+
 /* A template is rendered at every listing, because the machine may have changed even if the key has not. */
 static enum err cluster_add(struct cluster *cluster, const struct cluster_listing *listing, struct name *name,
                             const Etcfs__Control__SyncEntry *entry, struct problem *problem)
@@ -99,9 +123,13 @@ static enum err cluster_add(struct cluster *cluster, const struct cluster_listin
 	struct copy *copy = &name->at[SIDE_CLUSTER];
 	struct version version = copy->version;
 	struct bytes content = BYTES_NONE;
-	const char *stated = cluster_xattr(entry, SYNC_ATTR_OWNER, &arena),
-	           *text = stated != NULL ? stated : SYNC_ATTR_ROOT;
-	copy->lacks_owner = stated == NULL;
+	const char *text = cluster_xattr(entry, SYNC_ATTR_OWNER, &arena);
+	copy->lacks_owner = text == NULL && !cluster_is_foreign(entry);
+	if (copy->lacks_owner && S_ISREG(entry->mode))
+		TRY(cluster_find_past_owner(cluster, name, entry, &arena, &text, problem));
+	copy->has_past_owner = copy->lacks_owner && text != NULL;
+	copy->doubt = DOUBT_NONE;
+	text = text != NULL ? text : SYNC_ATTR_ROOT;
 	enum template_mark mark = cluster_take_mark(entry, &text, &arena);
 	const struct owner *owner = owners_find(listing->owners, text);
 	version.mode = S_ISLNK(entry->mode) ? S_IFLNK | ACCESSPERMS : entry->mode;

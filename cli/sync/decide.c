@@ -14,6 +14,7 @@
 #include "cli/sync/excluded.h"
 #include "cli/sync/hosts.h"
 #include "cli/sync/join.h"
+#include "cli/sync/ownership.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
 #include "cli/sync/template_steps.h"
@@ -103,7 +104,7 @@ static const char *decide_refuse_link(struct round *round, const struct name *na
 }
 
 /* A missing owner only matters for a version that would be installed, so it never blocks a deletion. */
-static const char *decide_refuse_cluster(struct round *round, const struct name *name, bool is_reachable_here)
+static const char *decide_refuse_cluster(struct round *round, struct name *name, bool is_reachable_here)
 {
 	const struct version *version = &name->at[SIDE_CLUSTER].version;
 	if (version->mode == 0 || round->accounts != NULL)
@@ -120,7 +121,8 @@ static const char *decide_refuse_cluster(struct round *round, const struct name 
 		                    "it is owned by %s, but that user or group does not exist on this machine; create "
 		                    "the missing account",
 		                    version->owner);
-	return name->parent == NULL && S_ISLNK(version->mode) ? decide_refuse_link(round, name) : NULL;
+	return name->parent == NULL && S_ISLNK(version->mode) ? decide_refuse_link(round, name)
+	                                                      : ownership_refuse(round, name);
 }
 
 /* ---- before the rule ---- */

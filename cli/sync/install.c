@@ -117,9 +117,7 @@ enum err install_stage(const struct install *install, struct name *name, const s
 	name->taking.new = name->at[SIDE_CLUSTER].version;
 	name->taking.inode = 0;
 	version_set_content(&name->taking.new, content);
-	/* A save by rename on a mount drops the name of the owner. The file keeps it, and the next round sends it. */
-	if (name->at[SIDE_CLUSTER].lacks_owner && old->mode != 0 && name->at[SIDE_LOCAL].refusal == NULL &&
-	    owners_find(install->owners, old->owner) != NULL)
+	if (name->at[SIDE_CLUSTER].doubt == DOUBT_KEEPS_OWNER && old->mode != 0 && name->at[SIDE_LOCAL].refusal == NULL)
 		name->taking.new.owner = old->owner;
 	if (name->taking.new.mode == 0 || (name_is_directory(name) && old->mode != 0))
 		return ERR_OK;

@@ -26,6 +26,9 @@ struct version {
 };
 #define VERSION_UNKNOWN ((struct version){.mode = UINT32_MAX, .owner = ""}) /* a base that differs from every file */
 
+/* What happens if a key names no owner, and the local file is not root's. */
+enum doubt { DOUBT_NONE, DOUBT_HELD, DOUBT_KEEPS_OWNER };
+
 /* One side of a name. */
 struct copy {
 	struct version version;
@@ -34,8 +37,10 @@ struct copy {
 	const char *refusal; /* why it must not get to the other side; NULL: it may */
 	bool is_listed;      /* by the present round */
 	bool has_changed;    /* since the round before */
-	bool lacks_owner;    /* its key names none, so it counts as root's */
-	bool has_skipped;    /* a directory with files in it that are not synced */
+	bool lacks_owner;    /* its key names none: cli/sync/ownership.h */
+	bool has_past_owner; /* but the key's history does, and that is the version's owner */
+	enum doubt doubt;
+	bool has_skipped; /* a directory with files in it that are not synced */
 };
 
 /* A hold that the three versions do not explain. It lasts until both sides are equal, or somebody chooses one. */

@@ -7,9 +7,9 @@
 #include "base/proto.h"
 #include "cli/local/checks.h"
 #include "cli/sync/excluded.h"
+#include "cli/sync/ownership.h"
 #include "cli/sync/rule.h"
 #include "cli/sync/steps.h"
-#include "cli/sync/template_steps.h"
 #include "cli/sync/verify.h"
 #include "cli/sync/vet.h"
 
@@ -90,7 +90,7 @@ static size_t publish_pick(const struct round *round)
 		bool makes_room = round->accounts != NULL && !name_exists(name, SIDE_LOCAL);
 		if ((makes_room ? TURN_MAKE_ROOM : name_turn(names, name, SIDE_LOCAL)) != turn)
 			continue;
-		if (count == PUBLISH_NAMES_MAX ||
+		if (count == (round->is_over_quota ? 1 : PUBLISH_NAMES_MAX) ||
 		    (count != 0 && name->size != 0 && bytes + name->size > PUBLISH_BYTES_MAX))
 			break;
 		name->sending.is_open = true;
@@ -164,6 +164,21 @@ static void publish_give_up(struct round *round, const char *text)
 	}
 }
 
+/* A full quota refuses a whole revision, even if only one of its files has grown. That file must not keep a revocation
+ * from being published, so the other files are held, and the access files are then sent one by one. */
+static void publish_spare_access_files(struct round *round, const char *text)
+{
+	for (size_t at = 0; at < round->state.names.count; at++) {
+		struct name *name = round->state.names.all[at];
+		if (publish_is_due(name) &&
+		    (!name_controls_access(name) || (round->is_over_quota && name->sending.is_open)))
+			name_hold_for(name, REASON_ERROR, text);
+		name->sending.is_open = false;
+	}
+	round->is_over_quota = true;
+	rule_fit_tree(&round->state.names);
+}
+
 /* After a refusal or a conflict, nothing was sent. Other errors of the node leave that open. */
 static enum err publish_part(struct round *round, struct problem *problem)
 {
@@ -188,8 +203,12 @@ static enum err publish_part(struct round *round, struct problem *problem)
 		return err;
 	bool is_refused = is_tried && err != ERR_CONFLICT;
 	state->reload_is_due = was_due;
-	publish_give_up(round, is_refused ? arena_format(&round->arena, "etcfsd rejected the change: %s", problem->text)
-	                                  : NULL);
+	const char *text =
+	    is_refused ? arena_format(&round->arena, "etcfsd rejected the change: %s", problem->text) : NULL;
+	if (is_refused && err == ERR_QUOTA)
+		publish_spare_access_files(round, text);
+	else
+		publish_give_up(round, text);
 	return is_refused ? ERR_OK : err;
 }
 
@@ -243,7 +262,7 @@ enum err publish_steps(struct round *round, struct problem *ret_problem)
 	struct names *names = &round->state.names;
 	enum err err = names_have(names, publish_is_due) ? publish_checked(round, ret_problem) : ERR_OK;
 	if (err == ERR_OK)
-		template_restore_marks(round);
+		ownership_restore(round);
 	if (err != ERR_OK && round_is_first(round) && !names_have(names, name_is_done)) {
 		round->state.cluster_id = "";
 		return err;

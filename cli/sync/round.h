@@ -99,6 +99,7 @@ struct round {
 	const char *reload_failure;        /* NULL: no reload has failed in this round */
 	Etcfs__Control__Preview *preview;  /* NULL: no file can be accepted */
 	bool has_used_probe, has_baseline; /* see cli/sync/verify.c */
+	bool is_over_quota;                /* the quota has refused a change of this round */
 	bool is_unpublished; /* the machine is joining, and the cluster does not have the path: cli/sync/join.h */
 
 	/* SCOPE_SOME lists only `only`. If that turns out to be too little, the round begins again. */

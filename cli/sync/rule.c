@@ -222,7 +222,8 @@ static bool rule_has_harmless_mode(const struct name *directory)
 static bool rule_passes(const struct name *name, const struct name *above)
 {
 	if (above->at[SIDE_CLUSTER].refusal != NULL)
-		return false;
+		return above->at[SIDE_CLUSTER].doubt == DOUBT_HELD && name->step == STEP_TAKE &&
+		       name_controls_access(name);
 	if (name->step == STEP_SEND && name->access == ACCESS_KEYS && name->base.mode != 0 &&
 	    rule_has_harmless_mode(above))
 		return true;

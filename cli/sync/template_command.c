@@ -75,9 +75,8 @@ static enum err marking_change(struct session *session, struct round *look, cons
 	bool is_marked = name->rendition != NULL && !name->rendition->lacks_mark;
 	if (marking.is_template ? is_marked : name->rendition == NULL)
 		return ERR_OK;
-	const struct version *local = &name->at[SIDE_LOCAL].version;
-	if (name->at[SIDE_CLUSTER].lacks_owner && local->mode != 0 && owners_find(&look->owners, local->owner) != NULL)
-		marking.version.owner = local->owner;
+	if (name->at[SIDE_CLUSTER].doubt == DOUBT_HELD)
+		return problem_set(problem, "%s", name->at[SIDE_CLUSTER].refusal);
 	TRY(cluster_read(look->cluster, marking.key, session->arena, &marking.content, problem));
 	TRY(marking_check(session, look, name, &marking, problem));
 	TRY(cluster_mark(look->cluster, &marking, problem));

@@ -130,29 +130,3 @@ bool template_admit_edit(struct round *round, struct name *name)
 		          "it back, or 'etcfs sync push' to delete the template on all machines");
 	return name->step == STEP_SEND;
 }
-
-/* As in install_stage(), a key without an owner leaves the local file its owner. */
-void template_restore_marks(struct round *round)
-{
-	const Etcfs__Control__StatusResponse *status = round->cluster->status;
-	struct problem problem;
-	if (status->observing != NULL || status->reads_only || round->synced->is_receive_only)
-		return;
-	for (size_t at = 0; at < round->state.names.count; at++) {
-		const struct name *name = round->state.names.all[at];
-		if (name->templating != TEMPLATING_TEMPLATE || name->rendition == NULL ||
-		    !name->rendition->lacks_mark || name->rendition->source.size == 0 || name->is_done)
-			continue;
-		const struct version *local = &name->at[SIDE_LOCAL].version;
-		Etcfs__Control__Author nobody = ETCFS__CONTROL__AUTHOR__INIT;
-		struct cluster_marking marking = {.key = name_path(name, round->synced->key, &round->arena),
-		                                  .version = name->at[SIDE_CLUSTER].version,
-		                                  .content = name->rendition->source,
-		                                  .is_template = true,
-		                                  .login = &nobody};
-		if (local->mode != 0 && owners_find(&round->owners, local->owner) != NULL)
-			marking.version.owner = local->owner;
-		enum err err = cluster_mark(round->cluster, &marking, &problem);
-		(void)err;
-	}
-}

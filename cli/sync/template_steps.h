@@ -33,6 +33,4 @@ struct bytes template_list(struct cluster *cluster, struct name *name, enum temp
 const char *template_refuse(const struct name *name);
 /* After the rule, for STEP_SEND: merges the edit into the template, or stops the step and returns false. */
 bool template_admit_edit(struct round *round, struct name *name);
-/* After publishing. A failure leaves the marks to another machine, or to a later round. */
-void template_restore_marks(struct round *round);
 bool template_is_in_use(const struct name *name);

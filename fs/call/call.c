@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "fs/call/errno.h"
+#include "store/object/top.h"
 
 static uint64_t call_deadline_ns(const struct call *call)
 {
@@ -439,6 +440,8 @@ static void call_propose(struct call *call)
 	                             .is_shown = call->plan->is_shown,
 	                             .txn = plan_txn(call->plan)};
 	command.txn.note = buffer_bytes(&note);
+	if (call->caller.uid != 0 && top_writes_reserved(&command.txn))
+		err = ERR_PERMISSION;
 	if (command.is_shown && !fs_reads_pages(call->fs)) /* a write of a mapping voids no answer that is under way */
 		reply_forget_attr(call->fs, node_id(call->nodes[0]));
 	else if (command.is_shown)

@@ -16,6 +16,7 @@
 #include "fs/op/space.h"
 #include "fs/stage/stage.h"
 #include "store/object/acl.h"
+#include "store/object/top.h"
 
 struct create_call {
 	struct call call;
@@ -165,6 +166,8 @@ static enum verdict create_stage(struct call *call, struct kv_view *view, const 
 	                           .view_revision = kv_view_revision(view)};
 	struct call_found found = {.stat.st_ino = kv_id_inode(make->id)};
 	struct kv_put put = {.key = dentry->file_key, .attr = attr_encode(&attr, &call->scratch)};
+	if (call->caller.uid != 0 && top_is_reserved(put.key)) /* few programs would notice if only close() failed */
+		return VERDICT_FORBIDDEN;
 	enum verdict verdict = space_check(call, view, &put);
 	if (verdict != VERDICT_GO)
 		return verdict;

@@ -8,6 +8,7 @@
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
 #include "fs/stage/stage.h"
+#include "store/object/sync_owner.h"
 
 /* unlink and rename */
 struct names_call {
@@ -136,7 +137,7 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 		plan->version = kv_cluster_version(call->fs->kv);
 	verdict = plan_rename(plan, &from, &to, CALL_AS(names_call, call)->mode, fs_now_ns(call->fs));
 	if (verdict == VERDICT_GO && call->caller.uid == 0)
-		plan_keep_template(plan, &to);
+		sync_owner_pass_on_rename(view, plan, &to);
 	if (verdict == VERDICT_GO && to.kind == DENTRY_FILE)
 		names_begin_unlinking(call, &to.object);
 	return verdict;

@@ -47,7 +47,8 @@ enum verdict space_check(struct call *call, struct kv_view *view, const struct k
 	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
 	if (call->space != SPACE_UNKNOWN)
 		return call->space == SPACE_FREE ? VERDICT_GO : VERDICT_NO_SPACE;
-	enum err err = replica_foresee(fs->replica, &command);
+	enum err err = replica_foresee(
+	    fs->replica, &(struct kv_command){.kind = command.kind, .caller = call->caller, .txn = command.txn});
 	if (err != ERR_QUOTA)
 		return err == ERR_CORRUPT ? VERDICT_UNREADABLE : VERDICT_GO;
 	size_t growth = space_growth(view, put, &call->scratch), own = SPACE_KEY.size;

@@ -73,12 +73,6 @@ enum plan_rename_mode { PLAN_REPLACE, PLAN_NO_REPLACE, PLAN_EXCHANGE };
 enum verdict plan_rename(struct plan *plan, const struct dentry *from, const struct dentry *to,
                          enum plan_rename_mode mode, int64_t now_ns) MUST_USE;
 
-/* Editors drop the mark of a template when they save it, and version 0.3 of etcfs sync would then install its tags.
- * The first is for after plan_rename() by root, as in sed -i. The second is for a new file, as vim and Emacs create
- * after they have renamed the old one to "NAME~". */
-void plan_keep_template(struct plan *plan, const struct dentry *to);
-void plan_find_template(struct kv_view *view, const struct dentry *dentry, struct attr *attr, struct arena *arena);
-
 /* Sets the attributes of the object: chmod, chown, utimes, xattrs. */
 enum verdict plan_attr(struct plan *plan, const struct object *object, const struct attr *attr) MUST_USE;
 

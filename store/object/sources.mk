@@ -14,10 +14,10 @@ libobject_a_SOURCES = \
 	store/object/plan_make.c \
 	store/object/plan_remove.c \
 	store/object/plan_rename.c \
-	store/object/plan_template.c \
 	store/object/profile.c store/object/profile.h \
 	store/object/root.c store/object/root.h \
 	store/object/sync_attr.c store/object/sync_attr.h \
+	store/object/sync_owner.c store/object/sync_owner.h \
 	store/object/top.c store/object/top.h \
 	store/object/verdict.c store/object/verdict.h \
 	store/object/xattr.c store/object/xattr.h

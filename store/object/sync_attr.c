@@ -6,7 +6,7 @@
 #include "base/crc32c.h"
 #include "store/object/xattr.h"
 
-static bool sync_attr_find_owner(const struct attr *attr, struct bytes *ret_owner)
+bool sync_attr_find_owner(const struct attr *attr, struct bytes *ret_owner)
 {
 	return attr->uid == 0 && xattr_find(attr->xattrs, BYTES_LITERAL(SYNC_ATTR_OWNER), ret_owner) == ERR_OK;
 }
@@ -31,13 +31,4 @@ uint32_t sync_attr_stored_gid(const struct attr *attr)
 const char *sync_attr_removal(struct bytes path, struct arena *arena)
 {
 	return arena_format(arena, SYNC_ATTR_REMOVAL "%08" PRIx32, crc32c(0, path));
-}
-
-bool sync_attr_inherit_template(const struct attr *replaced, struct attr *attr, struct arena *arena)
-{
-	struct bytes owner;
-	return S_ISREG(attr->mode) && attr->uid == 0 && sync_attr_find_owner(replaced, &owner) &&
-	       bytes_have_prefix(owner, BYTES_LITERAL(SYNC_ATTR_TEMPLATE)) &&
-	       xattr_edit(attr->xattrs, BYTES_LITERAL(SYNC_ATTR_OWNER), owner, XATTR_MAKE, arena, &attr->xattrs) ==
-	           ERR_OK;
 }

@@ -19,6 +19,9 @@
 
 enum { SYNC_ATTR_GID = 65535 /* never assigned, because it is -1 as a 16-bit id */ };
 
+/* False: the key names no owner, or is not root's. */
+bool sync_attr_find_owner(const struct attr *attr, struct bytes *ret_owner);
+
 /* Convert attr.gid after decoding, and before encoding. */
 uint32_t sync_attr_shown_gid(const struct attr *attr);
 uint32_t sync_attr_stored_gid(const struct attr *attr);
@@ -26,6 +29,3 @@ uint32_t sync_attr_stored_gid(const struct attr *attr);
 /* The name of the attribute "CLUSTER:REVISION", which says that the files that the synced path had at that revision
  * were removed on purpose. It is on the path's directory, or on the one above if the path itself was removed. */
 const char *sync_attr_removal(struct bytes path, struct arena *arena);
-
-/* If root's new file takes the place of a template, it gets that template's mark and owner. False: it is unchanged. */
-bool sync_attr_inherit_template(const struct attr *replaced, struct attr *attr, struct arena *arena);

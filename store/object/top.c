@@ -2,6 +2,9 @@
 #include "store/object/top.h"
 
 #include <stddef.h>
+#include <string.h>
+
+#include "store/object/sync_attr.h"
 
 /*
  * Names that a program of root reads by default, and that decide what root does: a command that it runs, a library that
@@ -111,6 +114,10 @@ static const char *const obeyed[] = {
     "zsh*",
 };
 
+static const char *const reserved[] = {"etcfs-crl.pem", "etcfs-rollouts", "etcfs-users"};
+
+static const char *const access_names[] = {"etcfs-users", "ssh*", "sudo*"};
+
 static const char *const kubernetes[] = {"/kubernetes.io/", "/openshift.io/", "/registry/"};
 
 /* Like strcmp(). A pattern with '*' equals each name that it stands for. */
@@ -127,16 +134,17 @@ static int pattern_compare(const char *pattern, struct bytes name)
 	}
 }
 
-bool top_is_obeyed(struct bytes key)
+/* `patterns` are in the order of bytes. */
+static bool top_is_among(struct bytes key, const char *const *patterns, size_t count)
 {
 	if (key.size < 2 || key.data[0] != '/')
 		return false;
 	const uint8_t *slash = memchr(key.data + 1, '/', key.size - 1);
 	struct bytes name = bytes_of(key.data + 1, slash != NULL ? (size_t)(slash - key.data) - 1 : key.size - 1);
-	size_t low = 0, high = sizeof obeyed / sizeof *obeyed;
+	size_t low = 0, high = count;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
-		int order = pattern_compare(obeyed[middle], name);
+		int order = pattern_compare(patterns[middle], name);
 		if (order == 0)
 			return true;
 		if (order < 0)
@@ -145,6 +153,69 @@ bool top_is_obeyed(struct bytes key)
 			high = middle;
 	}
 	return false;
+}
+
+bool top_is_obeyed(struct bytes key)
+{
+	return top_is_among(key, obeyed, sizeof obeyed / sizeof *obeyed);
+}
+
+bool top_is_reserved(struct bytes key)
+{
+	return top_is_among(key, reserved, sizeof reserved / sizeof *reserved);
+}
+
+/* Whether the test holds for a key that either branch of the transaction writes. `attr` is empty unless it is set. */
+static bool txn_writes(const struct kv_txn *txn, bool (*test)(struct bytes key, struct bytes attr))
+{
+	bool does = false;
+	for (size_t at = 0; at < txn->success_count + txn->failure_count && !does; at++) {
+		const struct kv_op *op =
+		    at < txn->success_count ? &txn->success[at] : &txn->failure[at - txn->success_count];
+		if (op->kind == KV_PUT)
+			does = test(op->put.key, op->put.attr);
+		else if (op->kind == KV_MOVE || op->kind == KV_EXCHANGE)
+			does = test(op->move.to, BYTES_NONE) ||
+			       (op->kind == KV_EXCHANGE && test(op->move.from, BYTES_NONE));
+		else if (op->kind == KV_LINK)
+			does = test(op->link.to, BYTES_NONE);
+		else if (op->kind == KV_TXN)
+			does = txn_writes(op->txn, test);
+	}
+	return does;
+}
+
+static bool write_is_reserved(struct bytes key, struct bytes attr)
+{
+	return top_is_reserved(key);
+}
+
+bool top_writes_reserved(const struct kv_txn *txn)
+{
+	return txn_writes(txn, write_is_reserved);
+}
+
+/* Root also publishes what users write to their own SSH key files, so such a file does not count. */
+static bool write_is_access(struct bytes key, struct bytes encoded)
+{
+	static const char keys[] = "/authorized_keys";
+	struct attr attr;
+	struct bytes owner;
+	if (!top_is_among(key, access_names, sizeof access_names / sizeof *access_names) &&
+	    (key.size == 0 || memmem(key.data, key.size, keys, strlen(keys)) == NULL))
+		return false;
+	return encoded.size == 0 || attr_decode(encoded, &attr) != ERR_OK || !sync_attr_find_owner(&attr, &owner) ||
+	       bytes_have_prefix(owner, BYTES_LITERAL("root:"));
+}
+
+static bool write_is_other_file(struct bytes key, struct bytes encoded)
+{
+	return (key.size == 0 || key.data[key.size - 1] != '/') && !write_is_access(key, encoded);
+}
+
+bool top_writes_only_access(const struct kv_txn *txn)
+{
+	return txn_writes(txn, write_is_access) && !txn_writes(txn, write_is_other_file);
 }
 
 bool top_is_of_kubernetes(struct bytes prefix)

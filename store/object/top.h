@@ -13,6 +13,14 @@ bool top_is_obeyed(struct bytes key);
 /* A directory in which Kubernetes keeps its objects, secrets too. Without attributes of its own, it is root's alone. */
 bool top_is_of_kubernetes(struct bytes prefix);
 
+/* The key is at or below a name that etcfs uses for itself. Only root may write there. */
+bool top_is_reserved(struct bytes key);
+/* Whether the transaction can write such a key. */
+bool top_writes_reserved(const struct kv_txn *txn);
+
+/* Whether the transaction writes files, and all of them are root's accounts, sudo rules or SSH settings. */
+bool top_writes_only_access(const struct kv_txn *txn);
+
 /* The record is data of etcd's clients, not a file of the administrator: it is open, Kubernetes', or not below '/'.
  * See kv_law.is_transient. */
 bool top_is_transient(const struct kv_record *record);

@@ -32,6 +32,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_upgrade_second.py \
 	tests/clients/test_upgrade_snapshot.py \
 	tests/clients/test_upgrade_sync.py \
+	tests/clients/test_upgrade_sync_fourth.py \
 	tests/clients/test_upgrade_third.py \
 	tests/clients/test_upgrade_watches.py \
 	tests/clients/test_users_long.py \

@@ -1,13 +1,13 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""etcfs sync loads the lists and the state of earlier releases, and works in one cluster with their services."""
+"""etcfs sync loads the lists and the state of the third release, and works in one cluster with its service."""
 
 import itertools
 import sys
 
 from lib import former
 from lib.harness import BUILDDIR, expect, load, save, until
-from lib.runner import Group, cases_in, run_groups
+from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
 from sync.named import edit, named_machines
 from test_upgrade import Former
@@ -148,25 +148,6 @@ def the_old_service_holds_a_template_until_it_is_upgraded(site):
         old.wait_same()
 
 
-def edit_warns_of_a_service_that_is_too_old_for_a_tag(site):
-    with named_machines(site, 2) as (new, old):
-        _install(old, former.programs(former.FOURTH))
-        new.sh("mkdir app; echo 'id {{etcfs shortname}}' >app/a; etcfs sync add /etc/app; "
-               "etcfs sync template /etc/app/a")
-        old.sync("add /etc/app")
-        new.serve().settle()
-        old.serve().settle().wait_for("app/a", "id lb2\n")
-        said = edit(new, "/etc/app/a", "s/shortname/fqdn/")
-        expect("warning: etcfs sync on n2 is too old for {{etcfs fqdn}}" in said, said)
-        old.wait_held("/etc/app/a", "invalid tag")
-        expect(old.text("app/a") == "id lb2\n", "the old machine keeps its file")
-        _install(old, BUILDDIR)
-        old.serve().wait_for("app/a", "id lb2.example.org\n")
-        old.settle()
-        said = edit(new, "/etc/app/a", "s/id/name/")
-        expect("n2: name lb2.example.org" in said and "too old" not in said, f"the old daemon passes facts on: {said}")
-
-
 class _Mixed(Former):
     """Only n1, the node of the first machine, runs the new daemon."""
 
@@ -179,7 +160,4 @@ class _Mixed(Former):
 
 
 if __name__ == "__main__":
-    FOURTH_CASES = [edit_warns_of_a_service_that_is_too_old_for_a_tag]
-    THIRD_CASES = [case for case in cases_in(sys.modules[__name__]) if case not in FOURTH_CASES]
-    run_groups(Group(lambda: _Mixed(former.THIRD), *THIRD_CASES), Group(lambda: _Mixed(former.FOURTH), *FOURTH_CASES),
-               needs=["useradd", "git", "autoreconf"])
+    run(lambda: _Mixed(former.THIRD), *cases_in(sys.modules[__name__]), needs=["useradd", "git", "autoreconf"])

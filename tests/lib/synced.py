@@ -132,6 +132,9 @@ class Machine:
         except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
             return None
 
+    def owner(self, name):
+        return self.sh(f"stat -c %U:%G {name}").strip()
+
     def wait_for(self, name, text):
         until(lambda: self.text(name) == text, ARRIVAL_SECONDS, f"/etc/{name} of {self.name} has {text!r}")
 

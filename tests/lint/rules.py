@@ -32,7 +32,7 @@ PARTS = {
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
             "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h", "replica/census/record.h",
             "store/object/sync_attr.h", "store/object/xattr.h", "store/subtree/publish.h",
-            "store/subtree/synced_key.h"],
+            "store/subtree/synced_key.h", "store/object/sync_owner.h", "store/object/top.h"],
     "cli": ["base/", "base/tls/issue.h", "base/tls/issued.h", "base/tls/pem.h", "base/tls/tls.h", "base/http_client/",
             "store/kv.h", "store/object/attr.h", "store/backup/backup.h", "store/backup/source/seal.h",
             "api/control/control.h", "api/control/scope.h", "store/object/sync_attr.h"],

@@ -468,7 +468,8 @@ enum err replica_foresee(struct replica *replica, const struct kv_command *comma
 {
 	struct kv_command stamped = *command;
 	stamped.quota_bytes = replica->quota_bytes;
-	return store_foresee(replica->store, &stamped);
+	enum err err = store_admit(replica->store, &stamped);
+	return err == ERR_OK && store_would_exceed_quota(replica->store, &stamped) ? ERR_QUOTA : err;
 }
 
 enum err replica_propose_wait(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,

@@ -9,6 +9,7 @@ SYNC_TESTS = \
 	tests/sync/test_checks.py \
 	tests/sync/test_commands.py \
 	tests/sync/test_files.py \
+	tests/sync/test_full_quota.py \
 	tests/sync/test_keys.py \
 	tests/sync/test_labels.py \
 	tests/sync/test_links.py \
@@ -16,6 +17,7 @@ SYNC_TESTS = \
 	tests/sync/test_history.py \
 	tests/sync/test_new_machines.py \
 	tests/sync/test_outside.py \
+	tests/sync/test_owners.py \
 	tests/sync/test_rollout.py \
 	tests/sync/test_rpm.py \
 	tests/sync/test_services.py \

@@ -1,0 +1,75 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""etcfs sync with the lists, the state and the service of the fourth release, and with the keys that its mount has saved
+without an owner."""
+
+import os
+import sys
+
+import test_upgrade_sync as upgrade
+from lib import former
+from lib.harness import BUILDDIR, expect, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS
+from sync.named import edit, named_machines
+from sync.test_owners import SERVICE, VIM
+from test_upgrade_sync import _install, _Mixed
+
+SAVES = ("sed -i s/^/x/ main", f"{VIM} -c 's/^/x/' -c wq main", "sed -i.bak s/^/x/ main; rm main.bak")
+
+
+def _names_owner(path):
+    return "trusted.etcfs.owner" in os.listxattr(path)
+
+
+def the_history_has_the_owner_that_an_old_mount_has_dropped(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{SERVICE}; etcfs sync add --yes /etc/app")
+        sh(f"{'; '.join(SAVES)}; echo more >>main", cwd=site[2] / "app")
+        expect(not _names_owner(site[1] / "app/main"), "the old mount has dropped the owner")
+        revision = site[1].status()["revision"]
+        a.serve().wait_for("app/main", "xxx0\nmore\n")
+        expect(a.owner("app/main") == "redis:redis", "the file keeps its owner")
+        until(lambda: _names_owner(site[1] / "app/main"), ARRIVAL_SECONDS, "the owner is written back to the key")
+        a.sh("rm app/main; touch app/other")
+        until(lambda: not (site[1] / "app/main").exists(), ARRIVAL_SECONDS, "the deletion is published")
+        site[2].etcfs("restore", "--yes", "--at", revision, "/app/main")
+        a.wait_for("app/main", "xxx0\nmore\n")
+        expect(a.owner("app/main") == "redis:redis", "a restored version has its owner, too")
+        a.wait_same()
+
+
+def without_the_history_only_access_files_are_installed(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{SERVICE}; cp -a app/main app/authorized_keys; etcfs sync add --yes /etc/app")
+        sh("sed -i s/0/1/ main authorized_keys; touch other", cwd=site[2] / "app")
+        site[2].etcfs("compact", "--yes", site[2].status()["revision"])
+        a.serve().wait_for("app/authorized_keys", "1\n")
+        a.wait_held("/etc/app/main", "names no owner")
+        expect((a.text("app/main"), a.owner("app/main"), a.owner("app/authorized_keys")) ==
+               ("0\n", "redis:redis", "redis:redis"), "no file has become root's")
+
+
+def edit_warns_of_a_service_that_is_too_old_for_a_tag(site):
+    with named_machines(site, 2) as (new, old):
+        _install(old, site.programs)
+        new.sh("mkdir app; echo 'id {{etcfs shortname}}' >app/a; etcfs sync add /etc/app; "
+               "etcfs sync template /etc/app/a")
+        old.sync("add /etc/app")
+        new.serve().settle()
+        old.serve().settle().wait_for("app/a", "id lb2\n")
+        said = edit(new, "/etc/app/a", "s/shortname/fqdn/")
+        expect("warning: etcfs sync on n2 is too old for {{etcfs fqdn}}" in said, said)
+        old.wait_held("/etc/app/a", "invalid tag")
+        expect(old.text("app/a") == "id lb2\n", "the old machine keeps its file")
+        _install(old, BUILDDIR)
+        old.serve().wait_for("app/a", "id lb2.example.org\n")
+        old.settle()
+        said = edit(new, "/etc/app/a", "s/id/name/")
+        expect("n2: name lb2.example.org" in said and "too old" not in said, f"the old daemon passes facts on: {said}")
+
+
+if __name__ == "__main__":
+    run(lambda: _Mixed(former.FOURTH), upgrade.an_upgrade_alone_changes_nothing,
+        upgrade.holds_stay_and_pending_changes_pass, upgrade.both_services_exchange_files_hosts_and_accounts,
+        *cases_in(sys.modules[__name__]), needs=["useradd", "git", "autoreconf", "vim.tiny"])

@@ -1,0 +1,87 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""An ordinary user can neither block a revocation by filling the quota, nor take the names that etcfs uses."""
+
+import contextlib
+import os
+import subprocess
+import sys
+
+from lib.harness import expect, load, save, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site
+
+AS_USER = "setpriv --reuid 1002 --regid 1002 --clear-groups"
+RULES = "anna ALL=(ALL) ALL\nbert ALL=(ALL) ALL\n"
+REFUSED = "etcfsd rejected the change"
+
+
+def _etcdctl(node):
+    return f"{AS_USER} env ETCDCTL_API=3 etcdctl --endpoints {node.client_url}"
+
+
+@contextlib.contextmanager
+def _full(site):
+    """The user keeps trying, so the alarm returns whenever it is cleared."""
+    put = f"i=$((i + 1)); printf %0${{size}}d 0 | {_etcdctl(site[2])} put /bert/$i >/dev/null 2>&1"
+    sh(f"i=0; for size in 200000 20000; do while {put}; do :; done; done")
+    stop = site.folder / "stop"
+    with subprocess.Popen(["sh", "-c", f"i=999; size=200000; until [ -e {stop} ]; do {put}; done"]):
+        try:
+            until(lambda: "NOSPACE" in sh(f"{_etcdctl(site[2])} alarm list"), ARRIVAL_SECONDS, "the quota is full")
+            yield
+        finally:
+            stop.touch()
+    stop.unlink()
+
+
+def an_account_is_locked_and_deleted(site):
+    with site.syncing(2, "useradd -G sudo -p one anna; useradd -G sudo -p one bert", "--groups sudo",
+                      path="--users") as (a, b), _full(site):
+        a.sh("usermod --lock bert")
+        until(lambda: "bert:!" in b.text("shadow"), ARRIVAL_SECONDS, "the lock arrives")
+        a.sh("userdel bert")
+        until(lambda: "bert" not in b.text("passwd") + b.text("group"), ARRIVAL_SECONDS, "the deletion arrives")
+
+
+def root_edits_sudo_rules_on_the_mount_but_nothing_else(site):
+    with site.machines(0):
+        (site[1] / "sudoers.d").mkdir()
+        save(site[1] / "sudoers.d/admins", RULES)
+        with _full(site):
+            sh("sed -i 's/^bert/# has left: &/' sudoers.d/admins", cwd=site[1] / "")
+            expect("# has left: bert" in load(site[2] / "sudoers.d/admins"), "the rule is commented out")
+            expect("No space left" in sh("seq 1000 | tee other", cwd=site[1] / "", status=1), "other files do not grow")
+            grow = "for name in 1 2 3; do head -c 1000000 /dev/zero >sudoers.d/$name || exit; done"
+            expect("No space left" in sh(grow, cwd=site[1] / "", status=1), "the reserve is small")
+
+
+def files_that_grow_do_not_keep_a_revocation_back(site):
+    script = "mkdir -p app/anna app/bert; seq 2 | tee app/main app/anna/authorized_keys app/bert/authorized_keys; " \
+             "chown -R redis: app/*/"
+    with site.syncing(2, script) as (a, b), _full(site):
+        a.kill()
+        a.sh("seq 9000 | tee -a app/main app/anna/authorized_keys >/dev/null; sed -i /2/d app/bert/authorized_keys")
+        a.serve()
+        b.wait_for("app/bert/authorized_keys", "1\n")
+        a.wait_held("/etc/app/main", REFUSED)
+        a.wait_held("/etc/app/anna/authorized_keys", REFUSED)  # a user's own file cannot use up the reserve
+
+
+def only_root_writes_the_names_of_etcfs(site):
+    with site.machines(0):
+        for key in ("/etcfs-crl.pem", "/etcfs-crl.pem/a", "/etcfs-rollouts/app", "/etcfs-users/a:passwd"):
+            expect("permission denied" in sh(f"{_etcdctl(site[1])} put {key} x", status=1), f"a user puts {key}")
+        sh(f"{_etcdctl(site[1])} put /etcfs-other/a x")
+        sh("install -d -o 1002 etcfs-crl.pem mine; echo old | install -o 1002 /dev/stdin etcfs-crl.pem/a", cwd=site[1] / "")
+        os.chmod(site.folder, 0o755)
+        for script in ("echo x >etcfs-crl.pem/b", "mkdir etcfs-crl.pem/b", "touch mine/b; mv mine/b etcfs-crl.pem",
+                       "ln mine/b etcfs-crl.pem/b", "seq 9 | tee etcfs-crl.pem/a"):
+            said = sh(f"{AS_USER} sh -ec '{script}'", cwd=site[1] / "", status=None)
+            expect("Permission denied" in said, f"{script}: {said}")
+        expect(sh(f"{_etcdctl(site[1])} get --print-value-only /etcfs-crl.pem/a") == "old\n\n", "a key stays readable")
+        sh(f"{AS_USER} rm etcfs-crl.pem/a", cwd=site[1] / "")
+
+
+if __name__ == "__main__":
+    run(lambda: Site(2, quota_backend_bytes="1MiB"), *cases_in(sys.modules[__name__]), needs=["setpriv", "etcdctl"])

@@ -1,0 +1,119 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""A synced file gets its owner from its key, and never from the local file that it replaces. The keys that release
+0.4.0 saved without an owner are in tests/clients/test_upgrade_sync_fourth.py."""
+
+import sys
+
+from lib.harness import BUILDDIR, expect, load, sh, until
+from lib.runner import cases_in, run
+from lib.synced import ARRIVAL_SECONDS, Site
+
+SERVICE = "mkdir app; echo 0 >app/main; chmod 640 app/main; chown -R redis: app"
+AS_SERVICE = "setpriv --reuid redis --regid redis --clear-groups sh -ec"
+REPLACE_SECRET = f"{AS_SERVICE} 'cd app; echo junk >new; mv -f new key'"
+VIM = "vim.tiny -u NONE -i NONE -N -n -es --cmd 'set writebackup backupcopy=no backupskip= backupdir=.'"
+
+
+def _add_secret(site, machine):
+    """Returns the revision that has it."""
+    sh("umask 077; echo secret >key", cwd=site[1] / "app")
+    machine.wait_for("app/key", "secret\n")
+    return site[1].status()["revision"]
+
+
+def _expect_roots_secret(machine):
+    machine.wait_for("app/key", "secret\n")
+    machine.wait_same()
+    expect(machine.owner("app/key") == "root:root", f"the secret belongs to {machine.owner('app/key')}")
+
+
+def a_restore_gives_roots_file_back_to_root(site):
+    with site.syncing(2, SERVICE) as (a, b):
+        revision = _add_secret(site, a)
+        a.sh(REPLACE_SECRET)
+        b.wait_for("app/key", "junk\n")
+        site[1].etcfs("restore", "--yes", "--at", revision, "/app")
+        _expect_roots_secret(a)
+        _expect_roots_secret(b)
+
+
+def a_pull_gives_roots_file_back_to_root(site):
+    with site.syncing(1, SERVICE) as (a,):
+        _add_secret(site, a)
+        a.sync("pause /etc/app")
+        a.sh(REPLACE_SECRET)
+        a.sync("pull --yes /etc/app/key")
+        a.sync("resume /etc/app")
+        _expect_roots_secret(a)
+
+
+def a_reverted_rollout_gives_roots_file_back_to_root(site):
+    with site.syncing(3, SERVICE, "--staged") as (a, b, _):
+        _add_secret(site, a)
+        site[1].etcfs("rollout", "--wait", "/app")
+        site[1].etcfs("rollout", "plan", "/app", "--stages", "1,ask,all", "--bake", "0")
+        a.sh(REPLACE_SECRET)
+        b.wait_for("app/key", "junk\n")
+        site[1].etcfs("rollout", "abort", "/app")
+        _expect_roots_secret(a)
+        _expect_roots_secret(b)
+
+
+def editors_keep_the_owner_in_the_key(site):
+    """No machine is running sync, so the key alone carries the owner to the new machine."""
+    saves = ("sed -i s/^/x/ main", "sed -i.bak s/^/x/ main; rm main.bak", f"{VIM} -c 's/^/x/' -c wq main",
+             "sed s/^/x/ main >../new; chmod 640 ../new; rsync -p ../new main; rm ../new",
+             f"{BUILDDIR}/etcfs --data-dir {site[1].data} together . -- sed -i s/^/x/ main")
+    for save in saves:
+        with site.machines(2) as (a, b):
+            a.sh(f"{SERVICE}; etcfs sync add --yes /etc/app")
+            inode = (site[1] / "app/main").stat().st_ino
+            sh(save, cwd=site[1] / "app")
+            expect((site[1] / "app/main").stat().st_ino != inode, f"the file is replaced by: {save}")
+            site[1].etcfs("compact", "--yes", site[1].status()["revision"])
+            b.sync("add --yes /etc/app")
+            expect((b.text("app/main"), b.owner("app/main")) == ("x0\n", "redis:redis"), f"after: {save}")
+
+
+def a_new_file_of_root_inherits_nothing(site):
+    for prepare in ("rm key", "mv key key.old", "rm key; ln main key~", "rm key; cp -a main key~"):
+        with site.syncing(1, f"{SERVICE}; cp -a app/main app/key") as (a,):
+            a.sync("template /etc/app/main")
+            a.kill()  # it sees only the result, as a machine does that is busy or off
+            sh(f"{prepare}; umask 077; echo secret >key", cwd=site[1] / "app")
+            _expect_roots_secret(a.serve())
+
+
+def a_restored_directory_is_not_left_to_the_service(site):
+    with site.syncing(1, SERVICE) as (a,):
+        sh("mkdir -m 700 private; echo secret >private/key; echo one >private/authorized_keys", cwd=site[1] / "app")
+        a.wait_for("app/private/authorized_keys", "one\n")
+        revision = site[1].status()["revision"]
+        a.kill()
+        a.sh(f"{AS_SERVICE} 'mv app/private app/old; mkdir app/private'; rm -r app/old")
+        a.sync("push --yes /etc/app")
+        site[1].etcfs("restore", "--yes", "--at", revision, "/app")
+        a.serve().wait_held("/etc/app/private/", "names no owner")
+        a.wait_for("app/private/authorized_keys", "one\n")
+        expect(a.text("app/private/key") is None, "the secret stays out of the service's directory")
+        a.sync("pull --yes /etc/app")
+        expect((a.text("app/private/key"), a.owner("app/private")) == ("secret\n", "root:root"), "a pull resolves it")
+
+
+def a_key_that_never_had_an_owner_does_not_take_a_services_file(site):
+    with site.machines(1) as (a,):
+        sh("mkdir app; cd app; echo 1 >main; echo new >authorized_keys; chmod 640 *", cwd=site[1] / "")
+        a.sh(f"{SERVICE}; cp -a app/main app/authorized_keys")
+        expect("names no owner" in a.sync("add --yes /etc/app", status=1), "the reason is shown")
+        expect((a.text("app/main"), a.owner("app/main")) == ("0\n", "redis:redis"), "the file is held")
+        expect((a.text("app/authorized_keys"), a.owner("app/authorized_keys")) == ("new\n", "redis:redis"),
+               "the SSH keys are installed, and sshd can still read them")
+        expect(a.owner("app") == "redis:redis", "a public directory keeps its owner")
+        a.sync("push --yes /etc/app/main")
+        a.serve().wait_same()
+        until(lambda: load(site[1] / "app/main") == "0\n", ARRIVAL_SECONDS, "the push resolves it")
+
+
+if __name__ == "__main__":
+    run(lambda: Site(3), *cases_in(sys.modules[__name__]), needs=["setpriv", "vim.tiny", "rsync"])
