@@ -11,7 +11,7 @@ static bool version_is_roots(const struct version *version)
 	return strcmp(version->owner, SYNC_ATTR_ROOT) == 0;
 }
 
-/* A key that root created before this machine first synced it says nothing about the service that uses the file here. */
+/* If root created the key before this machine first synced it, a service may still depend on owning the file here. */
 static bool ownership_is_in_doubt(const struct name *name)
 {
 	const struct copy *cluster = &name->at[SIDE_CLUSTER], *local = &name->at[SIDE_LOCAL];

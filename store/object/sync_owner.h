@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which owner a synced file has after root has saved it on the mount. Many editors save by replacing the file with a new
- * one, and do not copy the attribute that names its owner and marks a template (store/object/sync_attr.h).
+ * Which owner a synced file has after root has saved it on the mount. Many editors save by replacing the file with a
+ * new one, and do not copy the attribute that names its owner and marks a template (store/object/sync_attr.h).
  *
  * Root's new file inherits that attribute only from the file that it takes the place of:
  *  - the one that root's rename replaces, as with sed -i and rsync;

@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""etcfs sync with the lists, the state and the service of the fourth release, and with the keys that its mount has saved
-without an owner."""
+"""etcfs sync with the lists, the state and the service of the fourth release, and with the keys that its mount has
+saved without an owner."""
 
 import os
 import sys

@@ -202,8 +202,8 @@ def accepting_and_forgetting_are_in_the_audit_log(_):
         member.kill()
         observer.node.kill()
         for name in ("/app", "web/*"):
-            until(lambda name=name: "nothing" not in (said := cluster[1].etcfs("rollout", "--forget", name, status=None))
-                  and "cannot" not in said, 60, f"{name} is forgotten")
+            until(lambda name=name: "etcfs: " not in cluster[1].etcfs("rollout", "--forget", name, status=None), 60,
+                  f"{name} is forgotten")
         expected = [("rollout", f"accept / {group['id']}"), ("rollout_forget", "/app"),
                     ("observers", "forget 1 matching web/*")]
         until(lambda: len(calls()) >= len(expected), ARRIVAL_SECONDS, "the log is written")

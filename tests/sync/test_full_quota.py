@@ -73,7 +73,8 @@ def only_root_writes_the_names_of_etcfs(site):
         for key in ("/etcfs-crl.pem", "/etcfs-crl.pem/a", "/etcfs-rollouts/app", "/etcfs-users/a:passwd"):
             expect("permission denied" in sh(f"{_etcdctl(site[1])} put {key} x", status=1), f"a user puts {key}")
         sh(f"{_etcdctl(site[1])} put /etcfs-other/a x")
-        sh("install -d -o 1002 etcfs-crl.pem mine; echo old | install -o 1002 /dev/stdin etcfs-crl.pem/a", cwd=site[1] / "")
+        sh("install -d -o 1002 etcfs-crl.pem mine; echo old | install -o 1002 /dev/stdin etcfs-crl.pem/a",
+           cwd=site[1] / "")
         os.chmod(site.folder, 0o755)
         for script in ("echo x >etcfs-crl.pem/b", "mkdir etcfs-crl.pem/b", "touch mine/b; mv mine/b etcfs-crl.pem",
                        "ln mine/b etcfs-crl.pem/b", "seq 9 | tee etcfs-crl.pem/a"):
