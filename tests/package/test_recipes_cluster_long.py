@@ -7,7 +7,7 @@ import json
 import shlex
 import shutil
 
-from lib.harness import expect, load, need, until
+from lib.harness import expect, load, need, scaled, until
 from lib.runner import Group, after, run_groups
 from machines import READY_SECONDS, Site
 from manual import Page, paste
@@ -127,7 +127,7 @@ def backends_come_and_go(site):
     balancer.start(watch.text)
     for machine in (site[2], site[3]):
         start_nginx(machine, answering(machine.name))
-        machine.start(register.text.replace("10.0.0.2", machine.address))
+        machine.start(register.text.replace("10.0.0.2", machine.address).replace("10s", f"{scaled(10):.0f}s"))
     wait_for_backends(balancer, "n2", "n3")
     changes = balancer.run("etcfs log /backends/10.0.0.2:8080.conf")
 
