@@ -122,8 +122,8 @@ static void compactor_measure(struct compactor *compactor, struct kv_view *view)
 	int64_t files_end = compactor_files_end(compactor, view);
 	if (compactor_keeps_files(compactor, view))
 		history_meter_step(&compactor->meter, view, files_end);
-	recent->bytes_max =
-	    compactor_extends(compactor) ? compactor->meter.bytes_max : COMPACTOR_QUOTAS * compactor->quota_bytes;
+	/* A full meter drops whole changes, so it must reach well beyond the size at which the warning is due. */
+	recent->bytes_max = 2 * (compactor_extends(compactor) ? compactor->meter.bytes_max : compactor->quota_bytes);
 	if (compactor_has_retention(compactor) && recent->bytes_max != 0)
 		history_meter_follow(recent, view, files_end);
 }

@@ -79,14 +79,14 @@ def the_size_limits_the_history_without_an_alarm(cluster):
 
 
 def health_names_the_busiest_writer_before_the_history_is_cut(cluster):
-    node = cluster[1]
-    for _ in range(2 * HISTORY_BYTES // FILE_BYTES):
-        etcdctl.put(node, "/registry/pod", os.urandom(FILE_BYTES))
+    node, times, size = cluster[1], 10, HISTORY_BYTES // 7
+    for _ in range(times):
+        etcdctl.put(node, "/registry/pod", os.urandom(size))
     save(node / "large", "")
     os.chown(node / "large", USER, USER)
     oldest = etcdctl.revision(node)
     expect(not findings(node, "history_short"), "the old values of transient keys are no threat")
-    rewrite = f"for i in $(seq {2 * HISTORY_BYTES // FILE_BYTES}); do head -c {FILE_BYTES} /dev/urandom > large; done"
+    rewrite = f"for i in $(seq {times}); do head -c {size} /dev/urandom > large; done"
     subprocess.run(["sh", "-c", rewrite], cwd=node.mount, user=USER, group=USER, check=True)
     said = wait_finding(node, "history_short")
     expect("will soon be cut short" in said and f"the busiest writer is uid {USER} on n1" in said, said)
