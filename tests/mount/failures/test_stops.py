@@ -3,16 +3,18 @@
 """Requests that arrive at the worst moment of a shutdown. stops.py searches for more such moments."""
 
 import contextlib
+import errno
 import os
 import re
 import signal
+import socket
 import subprocess
 import time
 from pathlib import Path
 
 from lib import crashes
 from lib.cluster import STOP_SECONDS
-from lib.harness import Failure, expect, load, save, scaled, spawn, until
+from lib.harness import Failure, errno_of, expect, load, save, scaled, spawn, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.restarts import serves, wait_served
@@ -45,6 +47,11 @@ def _syncing(cluster, node, name, options=""):
         machine.kill()
 
 
+def _refuses_clients(node):
+    with socket.socket(socket.AF_UNIX) as probe:
+        return errno_of(probe.connect, str(node.data / "control.sock")) == errno.ECONNREFUSED
+
+
 @contextlib.contextmanager
 def _in_the_middle_of_a_reload(cluster, node, name):
     """The API has stopped, but the replica still runs: the daemon waits for its helper to raise an event."""
@@ -59,8 +66,7 @@ def _in_the_middle_of_a_reload(cluster, node, name):
         with node.without_replay():
             until(has_waiting_event, STOP_SECONDS, "an event waits for the helper")
             node.signal(signal.SIGUSR2)
-            until(lambda: str(node.data / "control.sock") not in load("/proc/net/unix"), STOP_SECONDS,
-                  "the API has stopped")
+            until(lambda: _refuses_clients(node), STOP_SECONDS, "the API has stopped")
             yield
             expect(node.logged(" starting ") == starts, "the old daemon is still there")
         wait_served(node, served)
