@@ -165,7 +165,10 @@ void api_drain(struct api *api)
 	if (api->service.gate != NULL)
 		gate_stop(api->service.gate);
 	clients_stop(api->service.clients);
-	aside_settle(api->service.aside); /* also frees closed connections and their ticks */
+	/* Work posts a task when it is done, and a task may begin more work. The tasks also free closed connections. */
+	do
+		aside_wait(api->service.aside);
+	while (reactor_settle(api->service.reactor));
 }
 
 void api_close(struct api *api)

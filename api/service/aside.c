@@ -34,20 +34,12 @@ struct aside *aside_new(struct reactor *reactor, size_t threads_max)
 	return aside;
 }
 
-static void aside_wait(struct aside *aside)
+void aside_wait(struct aside *aside)
 {
 	pthread_mutex_lock(&aside->mutex);
 	while (aside->running != 0)
 		pthread_cond_wait(&aside->left, &aside->mutex);
 	pthread_mutex_unlock(&aside->mutex);
-}
-
-/* Work posts a task when it is done, and a task may begin more work. */
-void aside_settle(struct aside *aside)
-{
-	do
-		aside_wait(aside);
-	while (reactor_settle(aside->reactor));
 }
 
 void aside_free(struct aside *aside)

@@ -23,9 +23,8 @@ struct aside_work {
 
 /* `threads_max` is ASIDE_THREADS_MAX, or fewer. */
 struct aside *aside_new(struct reactor *reactor, size_t threads_max);
-/* After the event loop has stopped: runs its tasks and waits for work, until neither is left. */
-void aside_settle(struct aside *aside);
 /* Waits until all work is done and its `then` is posted. */
-void aside_free(struct aside *aside);
+void aside_wait(struct aside *aside);
+void aside_free(struct aside *aside); /* calls aside_wait() first */
 /* ERR_LIMIT: the system gives no thread, and none is running, so the work will not run. */
 enum err aside_begin(struct aside *aside, struct aside_work *work) MUST_USE;
