@@ -24,8 +24,8 @@ def logged_in(uid, script):
 
 def as_setuid(uid, code, real=0):
     """A shell command that runs Python code like a setuid program that this user has started. Like chsh, it makes root
-    its real user too, unless `real` is another one."""
-    return shlex.join(["setpriv", f"--ruid={uid}", f"--rgid={GID}", "--clear-groups", "python3", "-uc",
+    its real user too, unless `real` is another one. The python3 in PATH may be a script in root's home directory."""
+    return shlex.join(["setpriv", f"--ruid={uid}", f"--rgid={GID}", "--clear-groups", "/usr/bin/python3", "-uc",
                        f"import os; os.setresuid({real}, 0, 0); {code}"])
 
 
