@@ -16,7 +16,7 @@
 #include "cli/command_table.h"
 #include "cli/common/terminal.h"
 
-enum { WORDS_MAX = 32, SECONDS_MAX = 30, NOBODY = 65534 };
+enum { WORDS_MAX = COMMAND_FILES_MAX + 32, SECONDS_MAX = 30, NOBODY = 65534 };
 
 static char directory[] = "/tmp/etcfs-usage.XXXXXX";
 static struct arena arena;

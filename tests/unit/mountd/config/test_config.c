@@ -392,7 +392,7 @@ static void clients_keep_a_day_and_files_a_year_by_default(void **state)
 	assert_int_equal(config.history_ms, 2 * 3600 * 1000);
 	assert_int_equal(MAKE("--history", "0"), ERR_OK);
 	assert_int_equal(config.history_ms, 0);
-	refused(MAKE("--history", "90"), "must have a unit");
+	refused(MAKE("--history", "90"), "a number with one of the units");
 	refused(MAKE("--history-bytes", "0"), "must not be 0");
 	refused(MAKE("--auto-compaction-mode", "never"), "periodic, revision");
 }
