@@ -118,9 +118,11 @@ static enum verdict commit_plan_content(struct call *call, struct kv_view *view,
 	verdict = moved_on ? object_content(view, object, &call->scratch, &newer) : VERDICT_GO;
 	if (verdict != VERDICT_GO)
 		return verdict;
-	if (commit_is_of_attributes(stage)) {
+	if (commit_is_of_attributes(stage) || (moved_on && stage->unsaved.is_overdue)) {
 		if (moved_on) /* the stage takes over the newer content */
 			commit->content = newer;
+		if (stage->unsaved.is_overdue && !(stage->unsaved.attr_set & FUSE_SET_ATTR_MTIME))
+			attr.mtime_ns = there.mtime_ns;
 		return plan_attr(plan, object, &attr);
 	}
 	verdict = lock_guard(stage->fs, view, commit->id, stage->unsaved.fence, plan);

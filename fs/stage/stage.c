@@ -68,9 +68,17 @@ static bool stage_may_move(enum stage_state from, enum stage_state to)
 	return allowed[from] >> to & 1u;
 }
 
+static bool stage_awaits_content(const struct stage *stage)
+{
+	return stage->state == STAGE_DIRTY && stage->unsaved.emptier != 0 && stage->copy.size == 0;
+}
+
 void stage_move(struct stage *stage, enum stage_state to)
 {
 	check(stage_may_move(stage->state, to));
+	if (to == STAGE_COMMITTING && stage_awaits_content(stage))
+		stage->unsaved.is_overdue =
+		    clock_steady_ns() >= stage->written_ns + STAGE_IDLE_UNWRITTEN_MS * CLOCK_NS_PER_MS;
 	stage->state = to;
 	stage->created_excl = stage->created_excl && to <= STAGE_DIRTY;
 	if (to == STAGE_COMMITTING)
@@ -322,6 +330,7 @@ static void stage_touch(struct stage *stage, const struct call *call, int64_t fe
 		stage->unsaved.attr_set |= FUSE_SET_ATTR_MODE;
 	stage->attr.mode = mode;
 	stage->attr.mtime_ns = stage->attr.ctime_ns = now_ns;
+	stage->unsaved.is_overdue = false;
 	stage->unsaved.attr_set &= ~FUSE_SET_ATTR_MTIME;
 	stage_mark_dirty(stage, call);
 }
@@ -609,11 +618,6 @@ bool stage_stat(struct stage *stage, struct stat *stat)
 		stat->st_nlink = stage->state == STAGE_ORPHAN ? 0 : links;
 	}
 	return shows;
-}
-
-static bool stage_awaits_content(const struct stage *stage)
-{
-	return stage->state == STAGE_DIRTY && stage->unsaved.emptier != 0 && stage->copy.size == 0;
 }
 
 bool stage_is_due_locked(const struct stage *stage)

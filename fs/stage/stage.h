@@ -65,6 +65,9 @@ struct unsaved {
 	/* The open file through which an existing file was emptied; 0: none, or it is closed, or a commit was tried
 	 * since. See stage_look.awaits_content. */
 	uint64_t emptier;
+	/* The file has awaited its content in vain for STAGE_IDLE_UNWRITTEN_MS or longer. What others have saved since
+	 * it was emptied is newer, and stays. */
+	bool is_overdue;
 	int64_t fence; /* the lease of the lock under which the file was written here; 0: none */
 	/* The user who changed the file last, without groups. Unknown (CALLER_ETCFS): only pages of mappings were
 	 * written, or another daemon staged the content. */

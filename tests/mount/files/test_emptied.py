@@ -64,6 +64,18 @@ def the_timer_does_not_save_it(cluster):
     _expect_saves(cluster, "slow", "new\n", 2)
 
 
+def a_script_that_hangs_does_not_empty_a_later_save(cluster):
+    for name in ("repaired", "untouched"):
+        save(cluster[1] / name, "old")
+    with open(cluster[1] / "repaired", "wb"), open(cluster[1] / "untouched", "wb"):
+        save(cluster[2] / "repaired", "later")
+        saved_ns = os.stat(cluster[2] / "repaired").st_mtime_ns
+        _wait_for_the_timer(cluster)
+    for node in cluster:
+        found = load(node / "repaired"), os.stat(node / "repaired").st_mtime_ns, load(node / "untouched")
+        expect(found == ("later", saved_ns, ""), f"{node.name} has {found}")
+
+
 def a_reload_does_not_save_it(cluster):
     with _generating(cluster[1], "reloaded"):
         restart(cluster[1])
@@ -97,4 +109,4 @@ def a_log_is_emptied_while_it_stays_open(cluster):
 if __name__ == "__main__":
     run(SteadyCluster(3), children_that_exit_do_not_save_it, the_timer_does_not_save_it, a_reload_does_not_save_it,
         a_stop_does_not_save_it, a_file_can_still_be_emptied, a_log_is_emptied_while_it_stays_open,
-        needs=["getfattr"])
+        a_script_that_hangs_does_not_empty_a_later_save, needs=["getfattr"])
