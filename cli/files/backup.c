@@ -36,6 +36,7 @@ enum {
 
 struct target {
 	const char *name; /* as given, for messages */
+	const char *real; /* for reading the finished file, because /dev/stdout still leads to the one it replaced */
 	bool is_file;     /* false: it is written directly, such as standard output */
 	struct path_place place;
 	int fd;
@@ -130,6 +131,8 @@ static enum cli_exit target_open(struct target *target, struct arena *arena)
 	if (exists && !S_ISREG(stat_now.st_mode))
 		return target_open_stream(target);
 	target->is_file = true;
+	AUTO_FREE char *real = realpath(target->name, NULL);
+	target->real = real != NULL ? arena_dup_string(arena, bytes_of_string(real)) : target->name;
 	return target_open_temporary(target, arena);
 }
 
@@ -248,7 +251,7 @@ static enum cli_exit backup_print_end(const struct invocation *invocation, const
 		fprintf(stderr, "revision %" PRId64 ", %s\n", target->revision, table_size(target->bytes, arena));
 		return EXIT_OK;
 	}
-	enum cli_exit status = saved_open(invocation, target->name, &backup);
+	enum cli_exit status = saved_open(invocation, target->real, &backup);
 	if (status != EXIT_OK)
 		return status;
 	const struct backup_about *about = backup_about(backup);

@@ -177,6 +177,13 @@ def a_directory_that_cannot_be_synced_gets_a_backup(cluster):
             expect("INJECTED" in load(f"{folder}.calls") and os.listdir(folder), f"{words}: the call has failed")
 
 
+def a_backup_goes_to_the_file_of_a_descriptor(cluster):
+    file = cluster.folder / "redirected"
+    for words in f"/dev/stdout >{file}", f"/dev/fd/3 3>{file}":
+        sh(f"{BUILDDIR}/etcfs --data-dir {cluster[1].data} backup {words}")
+        cluster[1].etcfs("backup", "check", file)
+
+
 def a_name_comes_back_to_its_file(cluster):
     n1, backup = cluster[1], cluster.folder / "linked"
     sh("mkdir names && echo 1 > names/a && ln names/a names/b", cwd=n1.mount)
@@ -300,4 +307,5 @@ if __name__ == "__main__":
         a_name_comes_back_to_its_file, a_restored_file_is_as_closed_as_it_was,
         a_snapshot_without_attributes_opens_no_file, a_restore_leaves_keys_with_a_lease_alone,
         a_damaged_file_changes_nothing, a_backup_goes_through_no_link_or_pipe_of_another_user, mistakes_are_explained,
-        empty_stores_do_not_differ, needs=["setfacl", "setfattr", "etcdctl", "strace"])
+        a_backup_goes_to_the_file_of_a_descriptor, empty_stores_do_not_differ,
+        needs=["setfacl", "setfattr", "etcdctl", "strace"])
