@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/object/sync_owner.h"
 
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/problem.h"
 #include "store/object/sync_attr.h"
 #include "store/object/xattr.h"
+
+#define VIM_PROBE "4913"
 
 enum {
 	BACKUP_AGE_S_MAX = 60,    /* from the rename to a backup name until the new file is saved */
@@ -63,12 +67,33 @@ struct arrival {
 
 /* An administrator who moves a file aside and then creates another one expects that one to be root's. So a created file
  * only follows a backup whose name is an editor's. */
-static bool arrival_follows(const struct arrival *arrival, const struct origin *removal)
+static bool arrival_follows(const struct arrival *arrival, const struct note *note)
 {
-	const struct note *note = &removal->note;
-	return removal->is_by_root && note->kind == NOTE_RENAME && bytes_equal(note->path, arrival->key) &&
+	return note->kind == NOTE_RENAME && bytes_equal(note->path, arrival->key) &&
 	       bytes_have_prefix(note->to, arrival->key) &&
 	       (arrival->way == ARRIVAL_RENAMED || note->to.data[note->to.size - 1] == '~');
+}
+
+/* Vim's backup can have any name, or be on another filesystem. But just before vim moves a file away, it creates and
+ * deletes a probe in the same directory, to see whether a new file could get the same owner. */
+static enum err arrival_find_probe(struct kv_view *view, const struct arrival *arrival, int64_t removed,
+                                   struct arena *arena, struct saved *ret_probe)
+{
+	const uint8_t *slash = memrchr(arrival->key.data, '/', arrival->key.size);
+	struct origin deletion;
+	int64_t deleted, last;
+	if (slash == NULL)
+		return ERR_NOT_FOUND;
+	const struct bytes directory = bytes_of(arrival->key.data, (size_t)(slash - arrival->key.data) + 1);
+	const struct bytes probe = object_key_in(directory, BYTES_LITERAL(VIM_PROBE), false, arena);
+	TRY(kv_last_change(view, (struct kv_range){.start = probe}, removed - 1, &deleted));
+	if (deleted == 0)
+		return ERR_NOT_FOUND;
+	TRY(origin_of(view, deleted, arena, &deletion));
+	TRY(kv_last_change(view, kv_prefix(directory, arena), removed - 1, &last));
+	if (!deletion.is_by_root || deletion.note.kind != NOTE_UNLINK || last != deleted)
+		return ERR_NOT_FOUND;
+	return saved_at(view, probe, deleted - 1, arena, ret_probe);
 }
 
 /* The file whose place the new one takes. ERR_NOT_FOUND: there is none. */
@@ -76,7 +101,7 @@ static enum err arrival_find_replaced(struct kv_view *view, const struct arrival
                                       struct saved *ret_replaced)
 {
 	struct origin removal;
-	struct saved backup;
+	struct saved sign; /* of an editor's save: its backup, or vim's probe */
 	int64_t removed;
 	enum err err = saved_at(view, arrival->key, arrival->revision, arena, ret_replaced);
 	if (err != ERR_NOT_FOUND)
@@ -85,10 +110,11 @@ static enum err arrival_find_replaced(struct kv_view *view, const struct arrival
 	if (removed == 0)
 		return ERR_NOT_FOUND;
 	TRY(origin_of(view, removed, arena, &removal));
-	if (!arrival_follows(arrival, &removal))
+	if (!removal.is_by_root)
 		return ERR_NOT_FOUND;
-	TRY(saved_at(view, removal.note.to, removed, arena, &backup));
-	if (arrival->ctime_ns - backup.attr.ctime_ns > BACKUP_AGE_S_MAX * (int64_t)CLOCK_NS_PER_S)
+	TRY(arrival_follows(arrival, &removal.note) ? saved_at(view, removal.note.to, removed, arena, &sign)
+	                                            : arrival_find_probe(view, arrival, removed, arena, &sign));
+	if (arrival->ctime_ns - sign.attr.ctime_ns > BACKUP_AGE_S_MAX * (int64_t)CLOCK_NS_PER_S)
 		return ERR_NOT_FOUND;
 	return saved_at(view, arrival->key, removed - 1, arena, ret_replaced);
 }

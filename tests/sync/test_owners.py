@@ -63,6 +63,8 @@ def a_reverted_rollout_gives_roots_file_back_to_root(site):
 def editors_keep_the_owner_in_the_key(site):
     """No machine is running sync, so the key alone carries the owner to the new machine."""
     saves = ("sed -i s/^/x/ main", "sed -i.bak s/^/x/ main; rm main.bak", f"{VIM} -c 's/^/x/' -c wq main",
+             f"{VIM} --cmd 'set backupcopy=auto backupext=.bak' -c 's/^/x/' -c wq main",
+             f"{VIM} --cmd 'set backupcopy=auto backupdir={site.folder}' -c 's/^/x/' -c wq main",
              "sed s/^/x/ main >../new; chmod 640 ../new; rsync -p ../new main; rm ../new",
              f"{BUILDDIR}/etcfs --data-dir {site[1].data} together . -- sed -i s/^/x/ main")
     for save in saves:
@@ -77,7 +79,8 @@ def editors_keep_the_owner_in_the_key(site):
 
 
 def a_new_file_of_root_inherits_nothing(site):
-    for prepare in ("rm key", "mv key key.old", "rm key; ln main key~", "rm key; cp -a main key~"):
+    for prepare in ("rm key", "mv key key.old", "rm key; ln main key~", "rm key; cp -a main key~",
+                    f"{VIM} --cmd 'set backupcopy=auto' -c 'w! main' -c q main; rm key"):
         with site.syncing(1, f"{SERVICE}; cp -a app/main app/key") as (a,):
             a.sync("template /etc/app/main")
             a.kill()  # it sees only the result, as a machine does that is busy or off
