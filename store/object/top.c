@@ -116,7 +116,7 @@ static const char *const obeyed[] = {
 
 static const char *const reserved[] = {"etcfs-crl.pem", "etcfs-rollouts", "etcfs-users"};
 
-static const char *const access_names[] = {"etcfs-users", "ssh*", "sudo*"};
+static const char *const access_names[] = {"etcfs-users", "root-keys", "ssh*", "sudo*"};
 
 static const char *const kubernetes[] = {"/kubernetes.io/", "/openshift.io/", "/registry/"};
 
@@ -195,14 +195,21 @@ bool top_writes_reserved(const struct kv_txn *txn)
 	return txn_writes(txn, write_is_reserved);
 }
 
-/* Root also publishes what users write to their own SSH key files, so such a file does not count. */
+static bool key_contains(struct bytes key, const char *text)
+{
+	return key.size != 0 && memmem(key.data, key.size, text, strlen(text)) != NULL;
+}
+
+/* A path can be synced under any key, such as /staging/sudoers.d. Root also publishes what users write to their own SSH
+ * key files, so such a file does not count. */
 static bool write_is_access(struct bytes key, struct bytes encoded)
 {
-	static const char keys[] = "/authorized_keys";
 	struct attr attr;
 	struct bytes owner;
+	if (top_is_transient(&(struct kv_record){.key = key})) /* the users of Kubernetes choose their objects' names */
+		return false;
 	if (!top_is_among(key, access_names, sizeof access_names / sizeof *access_names) &&
-	    (key.size == 0 || memmem(key.data, key.size, keys, strlen(keys)) == NULL))
+	    !key_contains(key, "/sudoers") && !key_contains(key, "/ssh/") && !key_contains(key, "/authorized_keys"))
 		return false;
 	return encoded.size == 0 || attr_decode(encoded, &attr) != ERR_OK || !sync_attr_find_owner(&attr, &owner) ||
 	       bytes_have_prefix(owner, BYTES_LITERAL("root:"));

@@ -44,6 +44,21 @@ def an_account_is_locked_and_deleted(site):
         until(lambda: "bert" not in b.text("passwd") + b.text("group"), ARRIVAL_SECONDS, "the deletion arrives")
 
 
+def access_files_under_other_keys_have_the_reserve(site):
+    with site.machines(0):
+        names = "staging/sudoers.d/admins", "staging/ssh/keys/admins", "root-keys"
+        for name in names:
+            (site[1] / name).parent.mkdir(parents=True, exist_ok=True)
+            save(site[1] / name, RULES)
+        with _full(site):
+            for name in names:  # it grows by more than the user has left
+                sh(f"(sed 's/^bert/#&/' {name}; printf '#%030000d' 0) >{site.folder}/new; cp {site.folder}/new {name}",
+                   cwd=site[1] / "")
+                expect("#bert" in load(site[2] / name), f"the line in {name} is commented out")
+            said = sh(f"printf %030000d 0 | etcdctl --endpoints {site[1].client_url} put /registry/a/ssh/b", status=1)
+            expect("space exceeded" in said, f"Kubernetes does not have the reserve: {said}")
+
+
 def root_edits_sudo_rules_on_the_mount_but_nothing_else(site):
     with site.machines(0):
         (site[1] / "sudoers.d").mkdir()
