@@ -246,7 +246,14 @@ static bool coordinator_misses_profile(const struct coordinator *coordinator, co
 	return false;
 }
 
-/* Storing a plan, even an unchanged one, adds it to the profiles that have got its path since. */
+/* Storing a plan, even an unchanged one, adds it to the profiles that have got its path since. It also renews a good
+ * fingerprint that stands in for the current one, which then has the good one's revision. */
+static bool coordinator_must_store(const struct coordinator *coordinator, const Etcfs__Control__PlanStatus *found)
+{
+	return found->current->revision == found->plan->good->revision ||
+	       coordinator_misses_profile(coordinator, found->path);
+}
+
 static void coordinator_step(struct coordinator *coordinator, size_t place, const struct replica_status *status)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -268,7 +275,7 @@ static void coordinator_step(struct coordinator *coordinator, size_t place, cons
 	                                                     .plan = &survey.plan,
 	                                                     .revision = found->revision,
 	                                                     .hash = found->current->hash};
-	bool has_news = has_new_layouts || coordinator_misses_profile(coordinator, found->path);
+	bool has_news = has_new_layouts || coordinator_must_store(coordinator, found);
 	if ((change == NULL && !has_news) ||
 	    coordinator_call(coordinator, "plan_change", change != NULL ? &change->base : &unchanged.base, &arena,
 	                     &stored) != ERR_OK ||
@@ -370,7 +377,7 @@ static uint64_t coordinator_pass(struct coordinator *coordinator)
 	for (size_t at = 0; at < coordinator->plans.n_plans && err == ERR_OK; at++) {
 		const Etcfs__Control__PlanStatus *found = coordinator->plans.plans[at];
 		if (found->plan == NULL || (found->plan->stage == 0 && strcmp(found->state, "running") != 0 &&
-		                            !coordinator_misses_profile(coordinator, found->path)))
+		                            !coordinator_must_store(coordinator, found)))
 			continue;
 		if (status.name == NULL)
 			replica_status(coordinator->replica, &arena, &status);

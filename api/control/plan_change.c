@@ -31,7 +31,7 @@ struct plan_change {
 	struct bytes message; /* the caller's */
 	/* Of the present attempt, in call->scratch: */
 	struct tree_plan tree;
-	bool has_finished;                 /* the plan is idle, and its last change was not reverted */
+	bool has_finished;                 /* the plan has become idle, and its change was not reverted */
 	Etcfs__Control__PlanStatus status; /* with the plan to store */
 	Etcfs__Control__Plan plan;
 };
@@ -276,6 +276,18 @@ static enum err change_add_layouts(struct plan_change *change)
 	return ERR_OK;
 }
 
+/* The good fingerprint may only have been kept because the files differ from it in keys that sync ignores. A new
+ * observer or an older release cannot tell that, and would never install the files, so it is brought up to date. */
+static enum err change_renew_good(struct plan_change *change)
+{
+	struct tree_plan *tree = &change->tree;
+	Etcfs__Control__Fingerprint *now;
+	TRY(plans_fingerprint(tree->view, &change->plan, kv_view_revision(tree->view), tree->arena, &now));
+	if (strcmp(now->hash, change->plan.good->hash) != 0)
+		change->plan.good = change->status.current = now;
+	return ERR_OK;
+}
+
 static enum err change_advance(struct plan_change *change)
 {
 	if (!stages_may_store(change->request, change->status.revision, change->status.current->hash))
@@ -283,8 +295,11 @@ static enum err change_advance(struct plan_change *change)
 	if (change->request->plan->n_layouts > change->plan.n_layouts)
 		return change_add_layouts(change);
 	change->plan = *change->request->plan;
-	if (change->request->action == ETCFS__CONTROL__PLAN_ACTION__revert && change->plan.failure != NULL &&
-	    stages_is_valid(&change->plan))
+	if (!stages_is_valid(&change->plan))
+		return ERR_OK;
+	if (!change_is_pending(change))
+		return change_renew_good(change);
+	if (change->request->action == ETCFS__CONTROL__PLAN_ACTION__revert && change->plan.failure != NULL)
 		change_revert(change);
 	return ERR_OK;
 }
@@ -412,8 +427,9 @@ static enum err change_plan(struct plan_change *change)
 	change->status = *found;
 	change->plan = found->plan != NULL ? *found->plan : (Etcfs__Control__Plan)ETCFS__CONTROL__PLAN__INIT;
 	change->status.plan = found->plan != NULL ? &change->plan : NULL;
+	bool was_running = change->plan.stage != 0 || change_is_pending(change);
 	TRY(change_decide(change));
-	change->has_finished = change->plan.stage == 0 && change->plan.failure == NULL;
+	change->has_finished = was_running && change->plan.stage == 0 && change->plan.failure == NULL;
 	change_keep_revert(change, found->plan != NULL ? found->plan->failure : NULL);
 	TRY(profile_list(tree->view, tree->arena, &profiles, &count));
 	for (size_t at = 0; at < count; at++)

@@ -177,19 +177,24 @@ bool plans_find_files(struct kv_view *view, const Etcfs__Control__Plan *plan,
 
 /* A fingerprint also covers the keys that ordinary users have created, although sync never installs those. Older
  * releases compute the same fingerprint, so its definition cannot change. Instead, files that differ from one of the
- * plan's fingerprints only in such keys keep that fingerprint. */
+ * plan's fingerprints only in such keys keep that fingerprint. The history is needed for that only if the fingerprint
+ * covers such a key itself. */
 static enum err plan_identify(struct kv_view *view, const Etcfs__Control__Plan *plan, int64_t revision,
                               struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint)
 {
-	Etcfs__Control__Fingerprint *const known[] = {plan->good, plan->trying};
+	Etcfs__Control__Fingerprint *const known[] = {plan->good, plan->trying}, *trusted = NULL;
 	size_t count = (plan->good != NULL) + (plan->trying != NULL);
 	bool is_same = false;
 	TRY(plans_fingerprint(view, plan, revision, arena, ret_fingerprint));
 	for (size_t at = 0; at < count; at++)
 		is_same |= strcmp(known[at]->hash, (*ret_fingerprint)->hash) == 0;
+	if (count != 0 && !is_same)
+		TRY(hashing_run((struct hashing){.view = view, .revision = revision, .skips_untrusted = true}, plan,
+		                arena, &trusted));
 	for (size_t at = 0; at < count && !is_same; at++) {
 		int64_t then;
-		if (plans_find_files(view, plan, known[at], &then))
+		is_same = strcmp(known[at]->hash, trusted->hash) == 0;
+		if (!is_same && plans_find_files(view, plan, known[at], &then))
 			TRY(plans_compare(view, plan, then, revision, &is_same));
 		if (is_same)
 			*ret_fingerprint = control_copy(&known[at]->base, arena);

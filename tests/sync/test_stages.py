@@ -49,6 +49,10 @@ def _wait_findings(cluster, *names):
     until(lambda: found() == names, ARRIVAL_SECONDS, f"the findings are {names}")
 
 
+def _as_user(cluster, words):
+    sh(f"setpriv --reuid 1002 --regid 1002 --clear-groups etcdctl --endpoints {cluster[1].client_url} {words}")
+
+
 def _texts(machines, name="app/main"):
     return [machine.text(name) for machine in machines]
 
@@ -156,21 +160,40 @@ def a_change_waits_for_approval(cluster):
 
 
 def a_users_key_does_not_restart_a_rollout(cluster):
-    def as_user(words):
-        sh(f"setpriv --reuid 1002 --regid 1002 --clear-groups etcdctl --endpoints {cluster[1].client_url} {words}")
     with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
-        as_user("put /app x")
+        _as_user(cluster, "put /app x")
         expect(_plan(cluster)["state"] == "idle", "the key does not begin a rollout")
         cluster[1].etcfs("put", "/app/main", "1")
         waiting = _wait_state(cluster, "approval")
         for words in ("del /app", "put /app y", "del /app"):
-            as_user(words)
+            _as_user(cluster, words)
             now = _plan(cluster)
             expect((now["state"], now["plan"]) == ("approval", waiting["plan"]), f"after {words}: {now}")
         expect(_texts(machines) == ["1", "0", "0"], "only the first stage has the change")
         _rollout(cluster, f"promote --revision {waiting['current']['revision']} /app")
         _rollout(cluster, "--wait /app")
         expect(_texts(machines) == ["1"] * 3, "the approval still applies")
+
+
+def a_users_key_is_ignored_without_the_history(cluster):
+    def compact():
+        _as_user(cluster, "put /other x")
+        cluster[1].etcfs("compact", "--yes", cluster[1].status()["revision"])
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all"):
+        cluster[1].etcfs("put", "/app/main", "1")
+        _wait_state(cluster, "approval")
+        _as_user(cluster, "put /app x")
+        compact()
+        expect(_plan(cluster)["state"] == "approval", "the rollout still waits for approval")
+        _rollout(cluster, "promote /app")
+        _rollout(cluster, "--wait /app")
+        for words in ("del /app", "put /app y"):
+            before = _plan(cluster)["plan"]["good"]
+            _as_user(cluster, words)
+            until(lambda before=before: _plan(cluster)["plan"]["good"] != before, ARRIVAL_SECONDS,
+                  "the plan has the fingerprint that a new observer or an older release computes")
+            compact()
+            expect(_plan(cluster)["state"] == "idle", f"no rollout begins after {words}")
 
 
 def a_restart_keeps_to_the_machines_that_have_the_change(cluster):
