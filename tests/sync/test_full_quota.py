@@ -20,11 +20,17 @@ def _etcdctl(node):
     return f"{AS_USER} env ETCDCTL_API=3 etcdctl --endpoints {node.client_url}"
 
 
+def _fill(site):
+    """Returns the command that adds one more key."""
+    put = f"i=$((i + 1)); printf %0${{size}}d 0 | {_etcdctl(site[2])} put /bert/$i >/dev/null 2>&1"
+    sh(f"i=0; for size in 200000 20000; do while {put}; do :; done; done")
+    return put
+
+
 @contextlib.contextmanager
 def _full(site):
     """The user keeps trying, so the alarm returns whenever it is cleared."""
-    put = f"i=$((i + 1)); printf %0${{size}}d 0 | {_etcdctl(site[2])} put /bert/$i >/dev/null 2>&1"
-    sh(f"i=0; for size in 200000 20000; do while {put}; do :; done; done")
+    put = _fill(site)
     stop = site.folder / "stop"
     with subprocess.Popen(["sh", "-c", f"i=999; size=200000; until [ -e {stop} ]; do {put}; done"]):
         try:
@@ -50,13 +56,13 @@ def access_files_under_other_keys_have_the_reserve(site):
         for name in names:
             (site[1] / name).parent.mkdir(parents=True, exist_ok=True)
             save(site[1] / name, RULES)
-        with _full(site):
-            for name in names:  # it grows by more than the user has left
-                sh(f"(sed 's/^bert/#&/' {name}; printf '#%030000d' 0) >{site.folder}/new; cp {site.folder}/new {name}",
-                   cwd=site[1] / "")
-                expect("#bert" in load(site[2] / name), f"the line in {name} is commented out")
-            said = sh(f"printf %030000d 0 | etcdctl --endpoints {site[1].client_url} put /registry/a/ssh/b", status=1)
-            expect("space exceeded" in said, f"Kubernetes does not have the reserve: {said}")
+        _fill(site)
+        for name in names:  # it grows by more than the user has left
+            sh(f"(sed 's/^bert/#&/' {name}; printf '#%030000d' 0) >{site.folder}/new; cp {site.folder}/new {name}",
+               cwd=site[1] / "")
+            expect("#bert" in load(site[2] / name), f"the line in {name} is commented out")
+        said = sh(f"printf %030000d 0 | etcdctl --endpoints {site[1].client_url} put /registry/a/ssh/b", status=1)
+        expect("space exceeded" in said, f"Kubernetes does not have the reserve: {said}")
 
 
 def root_edits_sudo_rules_on_the_mount_but_nothing_else(site):
