@@ -11,8 +11,8 @@
 
 /* The places that no compaction reaches. */
 static const char *const compact_copies[] = {
-    "on machines that sync: the .kept directory of replaced files (/etc/etcfs-sync/.kept), the copies for --test "
-    "in /var/lib/etcfs-sync, and paths that are held or paused",
+    "replaced files in /etc/etcfs-sync/.kept, on machines that sync",
+    "the copies for --test in /var/lib/etcfs-sync, and synced paths that are held or paused",
     "snapshots/ and replaced/ in a data directory, if they are not empty",
     "the stores and Raft logs of removed members",
     "the stores of observers and relays, until they have caught up",

@@ -183,7 +183,7 @@ static enum err plan_identify(struct kv_view *view, const Etcfs__Control__Plan *
                               struct arena *arena, Etcfs__Control__Fingerprint **ret_fingerprint)
 {
 	Etcfs__Control__Fingerprint *const known[] = {plan->good, plan->trying}, *trusted = NULL;
-	size_t count = (plan->good != NULL) + (plan->trying != NULL);
+	size_t count = plan->good != NULL ? 1 + (plan->trying != NULL) : 0;
 	bool is_same = false;
 	TRY(plans_fingerprint(view, plan, revision, arena, ret_fingerprint));
 	for (size_t at = 0; at < count; at++)

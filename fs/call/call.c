@@ -12,6 +12,8 @@
 #include "fs/call/errno.h"
 #include "store/object/top.h"
 
+enum { CALL_ALARM_ATTEMPTS_MAX = 8 }; /* a change that is too large for the reserve may raise no alarm at all */
+
 static uint64_t call_deadline_ns(const struct call *call)
 {
 	struct fs *fs = call->fs;
@@ -399,6 +401,15 @@ void call_again(struct call *call, int error)
 	call_run(call);
 }
 
+/* Root's change to access files may exceed the quota, but another user's write can raise the alarm again just before
+ * the change is applied. The next attempt sees that alarm, and either clears it or is refused immediately. */
+static bool call_has_met_alarm(const struct call *call, enum err refused)
+{
+	const struct kv_txn txn = plan_txn(call->plan);
+	return refused == ERR_QUOTA && call->caller.uid == 0 && call->attempts < CALL_ALARM_ATTEMPTS_MAX &&
+	       top_writes_only_access(&txn);
+}
+
 static void call_proposed(void *argument, enum err err, struct kv_result *result)
 {
 	struct call *call = argument;
@@ -417,7 +428,8 @@ static void call_proposed(void *argument, enum err err, struct kv_result *result
 		call->fresh = true;
 		fs_end_grace(call->fs);
 	}
-	bool changed_under_us = err == ERR_OK && (refused == ERR_NOT_FOUND || (refused == ERR_OK && !succeeded));
+	bool changed_under_us = err == ERR_OK && (refused == ERR_NOT_FOUND || (refused == ERR_OK && !succeeded) ||
+	                                          call_has_met_alarm(call, refused));
 	kv_result_free(result);
 	if (!changed_under_us || call_is_canceled(call))
 		call_finish(call, errno_of_write(refused));

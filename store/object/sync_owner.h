@@ -5,7 +5,8 @@
  *
  * Root's new file inherits that attribute only from the file that it takes the place of:
  *  - the one that root's rename replaces, as with sed -i and rsync;
- *  - the one that root has just renamed to a backup name, as with vim, Emacs and sed -i.bak.
+ *  - the one that root has just renamed to a backup name, as with vim, Emacs and sed -i.bak;
+ *  - the one that root has removed right after the probe file with which vim begins a save.
  * Any other new file is root's, whoever had a file with that name before.
  */
 #pragma once

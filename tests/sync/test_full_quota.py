@@ -13,6 +13,7 @@ from lib.synced import ARRIVAL_SECONDS, Site
 
 AS_USER = "setpriv --reuid 1002 --regid 1002 --clear-groups"
 RULES = "anna ALL=(ALL) ALL\nbert ALL=(ALL) ALL\n"
+SAVES = 300  # so that the alarm returns in the middle of one
 REFUSED = "etcfsd rejected the change"
 
 
@@ -72,7 +73,11 @@ def root_edits_sudo_rules_on_the_mount_but_nothing_else(site):
         with _full(site):
             sh("sed -i 's/^bert/# has left: &/' sudoers.d/admins", cwd=site[1] / "")
             expect("# has left: bert" in load(site[2] / "sudoers.d/admins"), "the rule is commented out")
-            expect("No space left" in sh("seq 1000 | tee other", cwd=site[1] / "", status=1), "other files do not grow")
+            for _ in range(SAVES):
+                with open(site[1] / "sudoers.d/admins", "a", encoding="ascii") as rules:
+                    rules.write("#\n")
+            said = sh("head -c 30000 /dev/zero >other", cwd=site[1] / "", status=1)  # more than the user has left
+            expect("No space left" in said, f"other files do not have the reserve: {said}")
             grow = "for name in 1 2 3; do head -c 1000000 /dev/zero >sudoers.d/$name || exit; done"
             expect("No space left" in sh(grow, cwd=site[1] / "", status=1), "the reserve is small")
 
