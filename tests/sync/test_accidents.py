@@ -48,7 +48,10 @@ def an_offline_edit_is_checked_reloaded_and_published_even_after_a_reboot(site):
     options = "--check '! grep bad /etc/app/main' --reload 'cat /etc/app/main >>$ROOT/reloads'"
     with site.syncing(1, APP, options) as (a,):
         a.kill()
-        a.serve("env", "ETCFS_DATA_DIR=/nowhere").sh("echo bad >app/main")
+        a.serve("env", "ETCFS_DATA_DIR=/nowhere")
+        # Otherwise the first round can see the edit before its event, whose round then races with the next edit.
+        until(lambda: "sync_waits" in a.log.read_text(), ARRIVAL_SECONDS, "the first round has ended")
+        a.sh("echo bad >app/main")
         until(lambda: "until you fix the local files" in a.log.read_text(), ARRIVAL_SECONDS, "the check fails")
         a.sh("echo two >app/main")
         until(lambda: "sync_reloaded" in a.log.read_text(), ARRIVAL_SECONDS, "the edit is reloaded")

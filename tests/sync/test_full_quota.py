@@ -76,7 +76,7 @@ def root_edits_sudo_rules_on_the_mount_but_nothing_else(site):
             for _ in range(SAVES):
                 with open(site[1] / "sudoers.d/admins", "a", encoding="ascii") as rules:
                     rules.write("#\n")
-            said = sh("head -c 30000 /dev/zero >other", cwd=site[1] / "", status=1)  # more than the user has left
+            said = sh("head -c 70000 /dev/zero >other", cwd=site[1] / "", status=1)  # at most 1/16 of the quota is free
             expect("No space left" in said, f"other files do not have the reserve: {said}")
             grow = "for name in 1 2 3; do head -c 1000000 /dev/zero >sudoers.d/$name || exit; done"
             expect("No space left" in sh(grow, cwd=site[1] / "", status=1), "the reserve is small")
