@@ -16,7 +16,7 @@
 #include "cli/command_table.h"
 #include "cli/common/terminal.h"
 
-enum { WORDS_MAX = COMMAND_FILES_MAX + 32, SECONDS_MAX = 30, NOBODY = 65534 };
+enum { WORDS_MAX = COMMAND_FILES_MAX + 32, WORDS_SHOWN = 32, SECONDS_MAX = 30, NOBODY = 65534 };
 
 static char directory[] = "/tmp/etcfs-usage.XXXXXX";
 static struct arena arena;
@@ -154,7 +154,7 @@ static void expect_usage(struct line line)
 {
 	const char *text = "";
 	int status = status_of(line);
-	for (size_t at = 0; at < line.count; at++)
+	for (size_t at = 0; at < line.count && at < WORDS_SHOWN; at++)
 		text = arena_format(&arena, "%s '%s'", text, line.words[at]);
 	bool is_plug_in = line.count > 1 && strcmp(line.words[1], "health") == 0;
 	if (status != (is_plug_in ? EXIT_HEALTH_UNKNOWN : EXIT_USAGE))
