@@ -167,7 +167,7 @@ enum cli_exit git_import_begin(struct git_repository *repository)
 /* After git init --bare, HEAD names a branch that does not exist, so git log and git clone would show nothing. */
 static enum cli_exit git_choose_head(const struct git_repository *repository, struct arena *arena)
 {
-	const char *output, *branch = GIT_REF;
+	const char *output = "", *branch = GIT_REF;
 	enum cli_exit status = git_run(
 	    repository, GIT("for-each-ref", "--count=2", "--format=%(HEAD)%(refname)", "refs/heads"), arena, &output);
 	if (status != EXIT_OK || strcmp(output, " " GIT_REF "\n") != 0)
