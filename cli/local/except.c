@@ -171,7 +171,8 @@ static const char *except_without_brackets(const char *pattern, struct arena *ar
 	return is_list ? arena_format(arena, "%.*s", (int)size - 2, pattern + 1) : pattern;
 }
 
-/* Release 0.4 advised "./a,b" for a name with a comma. That is saved with the synced directory in place of the dot. */
+/* To exclude a file with a comma in its name, release 0.4 told users to write "./a,b", and saved that pattern as
+ * "/etc/app/a,b". Such a pattern names one file, so it must not be mistaken for a list. */
 static bool except_is_anchored_name(const char *pattern, const char *top)
 {
 	return strncmp(pattern, top, strlen(top)) == 0 && strpbrk(pattern, "; |{") == NULL &&

@@ -79,7 +79,9 @@ static struct suspicion suspect_command(const char *command, struct arena *arena
 	    "the shell takes everything between the quotes as the name of a program; remove the quotes", true};
 }
 
-/* "newaliases # rebuild the table" works as intended, so only the name of a unit shows that a unit was meant. */
+/* Quotes or a comment turn the name of a unit into a shell command. That may be intended, as in
+ * "newaliases # rebuild", so it only causes a warning, unless a suffix such as ".service" shows that a unit was
+ * meant. */
 static struct suspicion suspect_reload(const char *reload, struct arena *arena)
 {
 	const char *bare;
