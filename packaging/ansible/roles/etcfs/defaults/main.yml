@@ -1,8 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-# docs/ansible.md describes these variables. etcfs_package and etcfs_first_member have no default.
+# The variables of the role. docs/ansible.md explains how to use it.
+#
+# These are required:
+#   etcfs_package       the .deb or .rpm file on the controller
+#   etcfs_first_member  the inventory name of the member that has the CA
+#   etcfs_profile       on an observer: its profile
+#
+# These have defaults that come from the inventory:
+#   etcfs_name          the node's name (default: the inventory name)
+#   etcfs_address       the IP address or host name, without a port, at which other nodes reach this host
+#                       (default: ansible_host)
+#   etcfs_observe       a list of the addresses that a new observer connects to (default: all members)
+
+# Each profile and its paths. Set this for all hosts.
 etcfs_profiles: {}
+# The paths to sync.
 etcfs_sync: []
+# Whether a new observer signs off when its machine is powered off.
 etcfs_ephemeral: false
+# The members that were rebuilt, as a list or separated by commas.
 etcfs_replace: ""
+# How long to wait for a daemon, a first sync or a healthy cluster.
 etcfs_wait_seconds: 120
+# The warnings of `etcfs health` that stop an upgrade.
 etcfs_blocking_findings: [voter_down, member_down, quorum_at_risk, member_unhealthy, lag, observer_trouble]
