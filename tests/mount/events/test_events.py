@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the events of a change on another node with those of the same change on tmpfs, made locally.
 
---table prints all of them. docs/inotify.md sums them up, and explains the differences."""
+--table prints all of them. docs/inotify.md explains the differences."""
 
 import contextlib
 import os
