@@ -4,6 +4,7 @@
 enum {
 	RUNS_TIMEOUT_MS = 5000,
 	RUNS_INTERVAL_MS = 1000, /* after a pass */
+	RUNS_SLOW_MS = 1000,     /* a failed run that takes this long has probably timed out */
 	RUNS_FAILURES = 6,       /* in a row, unless fewer already take the whole timeout */
 	RUNS_RELAPSES = 10,      /* a service that keeps alternating does not work either */
 };
@@ -17,11 +18,11 @@ static const struct runs_rule {
     [PROBE_REVERT] = {0, 500, 0, 1, 1},      [PROBE_RECOVERY] = {5000, 0, 0, 1, 1},
 };
 
-struct runs runs_begin(enum probe_kind kind, uint64_t timeout_ms)
+struct runs runs_begin(enum probe_kind kind, uint64_t timeout_ms, bool is_unreliable)
 {
 	const struct runs_rule *rule = &runs_rules[kind];
 	return (struct runs){
-	    .pause_ms = rule->delay_ms, .kind = kind, .timeout_ms = rule->timeout_ms ?: timeout_ms ?: RUNS_TIMEOUT_MS};
+	    .pause_ms = rule->delay_ms, .is_unreliable = is_unreliable, .kind = kind, .timeout_ms = rule->timeout_ms ?: timeout_ms ?: RUNS_TIMEOUT_MS};
 }
 
 enum runs_verdict runs_judge(struct runs *runs, bool has_passed, uint64_t ended_ms)
@@ -31,13 +32,16 @@ enum runs_verdict runs_judge(struct runs *runs, bool has_passed, uint64_t ended_
 		runs->failing_since_ms = runs->next_ms;
 		runs->relapses++;
 	}
+	runs->is_unreliable |= has_passed && runs->has_timed_out;
+	runs->has_timed_out = !has_passed && ended_ms >= runs->next_ms + RUNS_SLOW_MS;
 	runs->passes = has_passed ? runs->passes + 1 : 0;
 	runs->failures = has_passed ? 0 : runs->failures + 1;
 	runs->pause_ms = has_passed ? RUNS_INTERVAL_MS : rule->retry_ms;
 	runs->next_ms = ended_ms + runs->pause_ms;
 	if (has_passed)
 		return runs->passes == rule->passes ? RUNS_PASSED : RUNS_AGAIN;
+	uint64_t patience_ms = runs->timeout_ms * (runs->is_unreliable ? RUNS_FAILURES : 1);
 	bool is_lasting = runs->failures >= RUNS_FAILURES || runs->relapses >= RUNS_RELAPSES ||
-	                  (runs->failures >= rule->failures && ended_ms >= runs->failing_since_ms + runs->timeout_ms);
+	                  (runs->failures >= rule->failures && ended_ms >= runs->failing_since_ms + patience_ms);
 	return rule->retry_ms == 0 || (is_lasting && ended_ms >= runs->timeout_ms) ? RUNS_FAILED : RUNS_AGAIN;
 }

@@ -108,6 +108,17 @@ def a_flaky_test_does_not_revert_a_good_change(site):
         a.sh("etcfs rollout --wait /app; test $(wc -l <$ROOT/runs) -gt 15; grep better app/main")
 
 
+def a_test_that_has_timed_out_before_gets_more_runs(site):
+    """Runs 1 and 6 are baselines. Run 2 shows that the test is unreliable, and runs 7 and 8 exceed the timeout."""
+    flaky = "! test -e $ROOT/runs || { echo >>$ROOT/runs; ! wc -l <$ROOT/runs | grep -xE \"2|7|8\" || ! sleep 1; }"
+    with site.syncing(1, APP, f"--test '{flaky}' --test-timeout 2s") as (a,):
+        a.settle().sh("touch $ROOT/runs")
+        for text in ("better\n", "best\n"):
+            save(site[1] / "app/main", text)
+            a.sh("etcfs rollout --wait /app")
+        expect(a.text("app/main") == "best\n" and a.sh("wc -l <$ROOT/runs") == "11\n", "the change has passed")
+
+
 def a_booting_machine_gets_time(site):
     with site.syncing(1, APP, f"{OPTIONS} --test-timeout 1s --staged") as (a,):
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 1h")
