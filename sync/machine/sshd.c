@@ -102,5 +102,9 @@ void access_classify(const struct synced *synced, struct names *names)
 		                     : has_keys                      ? ACCESS_KEYS
 		                                                     : ACCESS_NONE;
 		name->facts.lists_revoked = access_matches(path, &revoked);
+		name->facts.has_access_name =
+		    usual != CONTROL_ACCESS_NONE && !name->facts.lists_revoked && !access_matches(path, &configured) &&
+		    name->parent != NULL &&
+		    control_access_of(name_path(name->parent, synced->path, &arena)) == CONTROL_ACCESS_NONE;
 	}
 }

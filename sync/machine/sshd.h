@@ -5,7 +5,7 @@
 #include "client/local/synced.h"
 #include "sync/policy/names.h"
 
-/* Sets `access` and `lists_revoked` of the names that are not settled. */
+/* Sets `access`, `lists_revoked` and `has_access_name` of the names that are not settled. */
 void access_classify(const struct synced *synced, struct names *names);
 /* The patterns from sshd's configuration that can match files in this path. */
 struct setting_list access_patterns_in(const struct synced *synced, struct arena *arena);

@@ -94,6 +94,10 @@ CAUSE(SETUID, "setuid", RULE, WHEN_FIXED, PULL | REVOCATION, "Clear the bit, or 
 CAUSE(EXCEPT_LIST, "except-is-a-list", RULE, WHEN_FIXED, PULL | REVOCATION, "Pass --except once for each pattern.",
       "--except {pattern} was probably meant to exclude it, but is matched as one pattern; run 'etcfs sync add' again "
       "with a separate --except for each pattern")
+CAUSE(ACCESS_NAME, "would-skip-stages", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
+      "Rename it, or push it if it really controls access.",
+      "its name makes it an access file, which would skip the rollout's stages, and users other than root can write to "
+      "its directory; rename it, or run 'etcfs sync push' if it really controls access")
 CAUSE(PRIVATE_KEY, "private-key", ERROR, WHEN_FIXED, PULL | REVOCATION,
       "Exclude it, or create it on the mount to share it.",
       "{finding}, which every member could read if published; exclude the file with --except")

@@ -37,6 +37,7 @@ struct cluster_facts {
 	bool is_reachable;         /* all users may pass the directories above the key */
 	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
+	bool has_plan;             /* for staged rollouts, even if this machine has not opted in */
 	struct {
 		bool is_closed;     /* a staged rollout has not reached this machine yet */
 		bool repeats_test;  /* the machine is in a running stage, so the node's questions repeat the test */

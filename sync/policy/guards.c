@@ -152,6 +152,20 @@ struct cause guard_stuck_edit(const struct policy *policy, struct name *name)
 	return guard_if(name_is_to_publish(name) && verify_is_stuck(name) && !verify_is_urgent(name), CAUSE_EDIT_STUCK);
 }
 
+/* Access files skip the stages, and many services read every file in a directory, whatever its name. So an account that
+ * can write there could bypass a plan by calling its file authorized_keys. Only a new file is held, because that
+ * cannot be a revocation. */
+struct cause guard_access_name(const struct policy *policy, struct name *name)
+{
+	if (!policy->cluster->has_plan || !name->facts.has_access_name || !name_is_to_publish(name) ||
+	    name_exists(name, SIDE_CLUSTER))
+		return NO_CAUSE;
+	const struct version *directory = &name->parent->at[SIDE_LOCAL];
+	return guard_if(strncmp(directory->owner, "root:", strlen("root:")) != 0 ||
+	                    (directory->mode & (S_IWGRP | S_IWOTH)) != 0,
+	                CAUSE_ACCESS_NAME);
+}
+
 /* NULL: the pending change does not touch the file. */
 static const struct pending_file *guard_find_pending(const struct policy *policy, const struct name *name)
 {

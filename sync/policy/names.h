@@ -121,9 +121,10 @@ struct facts {
 	bool has_skipped[SIDES];      /* it is a directory with files in it that are not synced */
 	struct cause refusals[SIDES]; /* why that side's version cannot be copied, as for a file with an ACL */
 	bool is_ignored;              /* it stays as it is on both sides */
-	/* These two are known only if the name is not settled. */
+	/* These three are known only if the name is not settled. */
 	enum access access;
-	bool lists_revoked; /* it is sshd's RevokedKeys file */
+	bool lists_revoked;   /* it is sshd's RevokedKeys file */
+	bool has_access_name; /* only its own name makes it an access file, not its directory or sshd's configuration */
 
 	struct version before;      /* the local version at the previous listing */
 	int64_t ctime_ns, mtime_ns; /* if the local file is missing, those of the nearest directory */

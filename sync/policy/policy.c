@@ -67,6 +67,7 @@ static const struct rule {
     {.guard = guard_known_failure},
     {.guard = guard_except_list},
     {.guard = guard_template},
+    {.guard = guard_access_name},
 
     /* 4. Does it have to wait for a test or for a stage of a rollout? */
     {.pass = verify_clear_way_for_access},
