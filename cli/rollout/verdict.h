@@ -24,7 +24,8 @@ struct verdict_goal {
 void verdict_add(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__Machine *machine,
                  const struct verdict_goal *goal, struct arena *arena);
 /* Without a systemd unit, a machine cannot tell a standby from a service that has crashed. It counts as a standby only
- * if the same files work on another machine, so that a repair that has helped nowhere is still a failure. That machine is in `summary`, or in `more`, which may be NULL. */
+ * if the same files work on another machine, so that a repair that has helped nowhere is still a failure. That
+ * machine is in `summary`, or in `more`, which may be NULL. */
 void verdict_find_standbys(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__RolloutSummary *more);
 
 /* Also true for a standby that has the files. Its row has a reason. */

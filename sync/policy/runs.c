@@ -21,8 +21,9 @@ static const struct runs_rule {
 struct runs runs_begin(enum probe_kind kind, uint64_t timeout_ms, bool is_unreliable)
 {
 	const struct runs_rule *rule = &runs_rules[kind];
+	timeout_ms = rule->timeout_ms ?: timeout_ms ?: RUNS_TIMEOUT_MS;
 	return (struct runs){
-	    .pause_ms = rule->delay_ms, .is_unreliable = is_unreliable, .kind = kind, .timeout_ms = rule->timeout_ms ?: timeout_ms ?: RUNS_TIMEOUT_MS};
+	    .pause_ms = rule->delay_ms, .is_unreliable = is_unreliable, .kind = kind, .timeout_ms = timeout_ms};
 }
 
 enum runs_verdict runs_judge(struct runs *runs, bool has_passed, uint64_t ended_ms)
