@@ -88,6 +88,7 @@ struct saved {
 	struct {
 		bool is_edit, is_incoming; /* neither: it has no part. Both: it was edited after it had arrived */
 		bool is_stuck;             /* it could not be reverted */
+		bool is_unread;            /* the file was no longer `new` when the reload ended */
 		struct version old, new;
 	} tested;
 	bool has_passed;       /* an unpublished local edit has passed the test */

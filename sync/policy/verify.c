@@ -149,6 +149,7 @@ static void verify_record(struct name *name, enum side from)
 	if (!name_is_tested(name))
 		name->saved.tested.old = name->saved.has_passed && from == SIDE_LOCAL ? name->saved.passed : name->base;
 	name->saved.tested.new = name->at[from];
+	name->saved.tested.is_unread = false;
 	name->saved.tested.is_edit |= from == SIDE_LOCAL;
 	name->saved.tested.is_incoming |= from == SIDE_CLUSTER;
 }
@@ -160,12 +161,11 @@ static bool verify_tests_edit(const struct name *name)
 	return name->saved.tested.is_edit;
 }
 
-/* The reload has read something else if the file was changed again before it ended, or if a slow save is under way. */
+/* A service keeps what its reload has read, even if the file changes later. Without a reload, it sees each change. */
 static bool verify_was_reloaded(const struct policy *policy, const struct name *name)
 {
-	return !name->facts.is_busy &&
-	       (version_equal(&name->saved.tested.new, &name->at[SIDE_LOCAL]) ||
-	        (name_exists(name, SIDE_LOCAL) && name->saved.changed_ns > policy->state->reload.ended_ns));
+	return !name->facts.is_busy && (version_equal(&name->saved.tested.new, &name->at[SIDE_LOCAL]) ||
+	                                (policy->synced->reloads.count != 0 && !name->saved.tested.is_unread));
 }
 
 static void verify_accept(const struct policy *policy, enum verify_phase phase)

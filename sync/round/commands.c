@@ -122,8 +122,11 @@ static void commands_run_reload(struct round *round)
 	struct shell_result result = reload_run(round->synced, &round->arena);
 	state->reload.ended_ns = clock_wall_ns() - (result.failure == NULL ? reload_idle_ns(round->synced) : 0);
 	commands_end(round, began_ms, &result);
-	for (size_t at = 0; at < state->names.count; at++)
-		state->names.all[at]->saved.is_reloaded = !name_is_base(state->names.all[at], SIDE_LOCAL);
+	FOR_EACH_NAME(name, &state->names) {
+		name->saved.is_reloaded = !name_is_base(name, SIDE_LOCAL);
+		if (name->saved.tested.is_edit && state->verification.phase == VERIFY_TESTING)
+			name->saved.tested.is_unread = !files_is_on_disk(&round->source, name, &name->saved.tested.new);
+	}
 	state->reload_is_due = result.failure != NULL;
 	round->reload_failure = result.failure;
 	if (result.failure != NULL) {

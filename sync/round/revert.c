@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/round/revert.h"
 
-#include <errno.h>
 #include <pwd.h>
 #include <string.h>
 #include <sys/param.h>
@@ -171,17 +170,6 @@ static bool revert_is_swapped(const struct round *round, const struct name *name
 	       (round->state.verification.swap == SWAP_TO_OLD ? name_is_tested(name) : name->saved.tested.is_edit);
 }
 
-static bool revert_is_on_disk(struct round *round, const struct name *name, const struct version *version)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct disk_file file;
-	int error = files_read_shared(&round->source, name, &arena, &file);
-	if (error == ENOTDIR || error == ELOOP ||
-	    (file.version.mode != 0 && S_ISDIR(file.version.mode) != name_is_directory(name)))
-		return version->mode == 0;
-	return error == 0 && !file.is_busy && version_equal(&file.version, version);
-}
-
 /* In `swap`, the version to install takes the place of the cluster's. */
 static enum err revert_stage(struct round *round, struct install *swap, const struct name *name,
                              struct problem *problem)
@@ -191,7 +179,7 @@ static enum err revert_stage(struct round *round, struct install *swap, const st
 	struct version from = reverts ? name->saved.tested.new : name->saved.tested.old;
 	const struct version *to = reverts ? &name->saved.tested.old : &name->saved.tested.new;
 	struct bytes content;
-	if (!revert_is_on_disk(round, name, &from) || !copy_read(round->synced, to, &arena, &content))
+	if (!files_is_on_disk(&round->source, name, &from) || !copy_read(round->synced, to, &arena, &content))
 		return ERR_OK;
 	struct name *step = names_get(swap->names, name->text);
 	step->at[SIDE_LOCAL] = from;
@@ -276,7 +264,7 @@ static void revert_note(struct round *round, struct name *name, const char *kept
 {
 	bool reverts = round->state.verification.swap == SWAP_TO_OLD;
 	const struct version *to = reverts ? &name->saved.tested.old : &name->saved.tested.new;
-	name->saved.tested.is_stuck = !revert_is_on_disk(round, name, to);
+	name->saved.tested.is_stuck = !files_is_on_disk(&round->source, name, to);
 	if (reverts && name->saved.tested.is_edit)
 		revert_note_edit(round, name, kept);
 	if (name->saved.tested.is_stuck)

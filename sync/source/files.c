@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/source/files.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -10,7 +11,9 @@
 #include "sync/source/own_names.h"
 #include "sync/state/state_file.h"
 
-int files_read_shared(struct source *source, const struct name *name, struct arena *arena, struct disk_file *ret_file)
+/* Reads a local file as the listing does, so its version covers only the part that is synced. Returns 0 or an errno. */
+static int files_read_shared(struct source *source, const struct name *name, struct arena *arena,
+                             struct disk_file *ret_file)
 {
 	int error = disk_read_path(name_path(name, source->synced->path, arena), &source->owners, arena, ret_file);
 	if (source->kind->shared != NULL && S_ISREG(ret_file->version.mode)) {
@@ -18,6 +21,17 @@ int files_read_shared(struct source *source, const struct name *name, struct are
 		version_set_content(&ret_file->version, ret_file->content);
 	}
 	return error;
+}
+
+bool files_is_on_disk(struct source *source, const struct name *name, const struct version *version)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct disk_file file;
+	int error = files_read_shared(source, name, &arena, &file);
+	if (error == ENOTDIR || error == ELOOP ||
+	    (file.version.mode != 0 && S_ISDIR(file.version.mode) != name_is_directory(name)))
+		return version->mode == 0;
+	return error == 0 && !file.is_busy && version_equal(&file.version, version);
 }
 
 static enum err files_read(struct source *source, const struct name *name, struct arena *arena,

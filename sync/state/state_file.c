@@ -103,6 +103,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 #define TESTED_FIELDS(PLAIN, VERSION)                                                                                  \
 	PLAIN(saved.tested.is_edit, is_edit)                                                                           \
 	PLAIN(saved.tested.is_incoming, is_incoming)                                                                   \
+	PLAIN(saved.tested.is_unread, is_unread)                                                                       \
 	PLAIN(saved.tested.is_stuck, is_stuck)                                                                         \
 	VERSION(saved.tested.old, old, NULL)                                                                           \
 	VERSION(saved.tested.new, new_, NULL)
