@@ -197,19 +197,31 @@ static enum err revert_install(struct install *swap, struct problem *problem)
 	for (size_t at = 0; at < swap->names->count; at++)
 		if (name_is_staged(swap->names->all[at]))
 			return problem_set(problem, "%s", swap->names->all[at]->decision.cause.text);
-	state_remove(swap->synced);
-	return file_sync_directory(STATE_DIRECTORY) == ERR_OK
-	           ? ERR_OK
-	           : problem_set(problem, "cannot write to " STATE_DIRECTORY);
+	return ERR_OK;
 }
 
+static enum err revert_forget(const struct install *swap, struct problem *problem)
+{
+	state_remove(swap->synced);
+	if (file_sync_directory(STATE_DIRECTORY) != ERR_OK)
+		return problem_set(problem, "cannot write to " STATE_DIRECTORY);
+	install_clear(swap);
+	return ERR_OK;
+}
+
+/* A crash can leave the state of a complete swap behind, which has an earlier serial. Older releases saved none. */
 static enum err revert_exchange(struct round *round, struct install *swap, struct state *state, struct problem *problem)
 {
+	uint64_t serial = round->state.verification.serial;
 	TRY(state_load(swap->synced, &round->arena, state, problem));
-	if (names_have(swap->names, name_is_staged))
+	if (names_have(swap->names, name_is_staged) &&
+	    (state->verification.serial == serial || state->verification.serial == 0)) {
 		TRY(revert_install(swap, problem));
+		TRY(revert_forget(swap, problem));
+	}
 	names_fini(swap->names);
 	*state = state_empty(&round->arena);
+	state->verification.serial = serial;
 	TRY(install_begin(swap, problem));
 	for (size_t at = 0; at < round->state.names.count; at++)
 		if (revert_is_swapped(round, round->state.names.all[at]))
@@ -217,9 +229,7 @@ static enum err revert_exchange(struct round *round, struct install *swap, struc
 	names_sort(swap->names);
 	TRY(install_end_staging(swap, problem));
 	TRY(state_save(swap->synced, state, problem));
-	TRY(revert_install(swap, problem));
-	install_clear(swap);
-	return ERR_OK;
+	return revert_install(swap, problem);
 }
 
 /* "" if the author is unknown. */
@@ -319,5 +329,8 @@ enum err revert_swap(struct round *round, struct problem *ret_problem)
 	round->state.reload_is_due |= verification->phase != VERIFY_IDLE; /* otherwise the next attempt reloads */
 	round->files = FILES_UNCHECKED;
 	verification->swap = SWAP_NONE;
-	return state_save(round->synced, &round->state, ret_problem);
+	/* Until the path's state is saved, only the slots show that an edit was taken out and has to be reported. */
+	err = state_save(round->synced, &round->state, ret_problem);
+	TRY(revert_forget(&swap, ret_problem));
+	return err;
 }

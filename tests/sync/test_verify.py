@@ -3,6 +3,7 @@
 """sync add --test: a change that fails its test is reverted on the machine that has tested it. The "service" is the
 file $ROOT/live, which the reload writes. tests/package/test_sync_revert_long.py has real services and firewalls."""
 
+import contextlib
 import itertools
 import json
 import os
@@ -211,32 +212,45 @@ def a_revert_survives_a_crash_at_each_step(site):
             expect(number > 3, f"{call} was interrupted {number - 1} times")
 
 
+@contextlib.contextmanager
+def _signalled_at(worker, call, name):
+    with subprocess.Popen(["strace", "-o", "/dev/null", "-p", str(worker), "-e", f"trace={call}", "-e",
+                           f"inject={call}:signal={name}:when=1"], stderr=subprocess.PIPE) as tracer:
+        try:
+            tracer.stderr.readline()
+            yield
+        finally:
+            tracer.terminate()
+
+
 def a_reverted_edit_is_reported_even_if_the_file_is_saved_again_at_once(site):
-    with site.syncing(1, APP, OPTIONS) as (a,):
-        (worker,) = a.settle().workers()
-        with subprocess.Popen(["strace", "-o", "/dev/null", "-p", str(worker), "-e", "trace=renameat2", "-e",
-                               "inject=renameat2:signal=STOP:when=1"], stderr=subprocess.PIPE) as tracer:
-            try:
-                tracer.stderr.readline()
+    for crashes in (False, True):
+        with site.syncing(1, APP, OPTIONS) as (a,):
+            (worker,) = a.settle().workers()
+            with _signalled_at(worker, "renameat2", "STOP"):
                 a.sh("echo fatal >app/main")
                 a.wait_for("app/main", "good\n")
                 a.sh("echo slow >app/main")
-            finally:
-                tracer.terminate()
-        os.kill(worker, signal.SIGCONT)
-        _wait_live(a, "slow")
-        expect(_saved(a) == ["fatal\n"] and a.paths()["/etc/app"]["kept"], "the first edit is reported")
+            with _signalled_at(worker, "rename", "KILL") if crashes else contextlib.nullcontext():
+                os.kill(worker, signal.SIGCONT)
+                _wait_live(a, "slow")
+            expect((a.workers() != [worker]) == crashes, "the worker dies when it saves the state")
+            expect(set(_saved(a)) == {"fatal\n"} and a.paths()["/etc/app"]["kept"], "the first edit is reported")
+            expect(crashes or len(_saved(a)) == 1, "it is saved once")
 
 
 def a_version_that_the_reload_has_not_read_has_not_passed(site):
+    """A slow save begins during the reload. It ends after the test, or between the reload and the end of the test."""
     gate = "--reload 'while test -e $ROOT/hold; do touch $ROOT/waits; sleep 0.05; done'"
-    with site.syncing(1, APP, f"{gate} {OPTIONS}") as (a,):
-        a.settle().sh("touch $ROOT/hold; echo bad >app/main")
-        until((a.root / "waits").exists, SECONDS, "the reload has begun")
-        with a.begin("exec >app/main; echo half; rm $ROOT/hold; cat >&2; echo fatal", stdin=subprocess.PIPE):
-            _wait_logged(a, "sync_tested")
-        until(lambda: _saved(a) and _reloads(a)[-1] != "fatal", SECONDS, "the last edit is reverted")
-        expect("bad" not in _reloads(a), f"it is not replaced by the untested one: {_reloads(a)}")
+    for half, event in (("half", "sync_tested"), ("slow", "sync_reloaded")):
+        with site.syncing(1, APP, f"{gate} {OPTIONS}") as (a,):
+            a.settle().sh("touch $ROOT/hold; echo bad >app/main")
+            until((a.root / "waits").exists, SECONDS, "the reload has begun")
+            with a.begin(f"exec >app/main; echo {half}; rm $ROOT/hold; cat >&2; echo fatal", stdin=subprocess.PIPE):
+                _wait_logged(a, event)
+            a.sh("touch $ROOT/go")
+            until(lambda: _saved(a) and _reloads(a)[-1] != "fatal", SECONDS, "the last edit is reverted")
+            expect("bad" not in _reloads(a), f"it is not replaced by the untested one: {_reloads(a)}")
 
 
 def an_edit_is_tested_even_if_the_cluster_already_has_it(site):
