@@ -141,6 +141,21 @@ static void except_emptied_hosts(struct file old, struct file new)
 		checker_excuse(EXCUSES_HOLDS);
 }
 
+static bool file_has_content_of(struct file file, struct file other)
+{
+	return file.mode != 0 && other.mode != 0 && strcmp(file.content, other.content) == 0;
+}
+
+/* "Earlier states": `cp` restores a file's old content, but leaves its present mode and owner. So sync recognizes an
+ * earlier version by the content alone. */
+static void except_earlier_content(const struct machine *machine, struct file old, struct file new)
+{
+	for (EACH_NOTE(note))
+		if (note_is(note, NOTE_HAD, machine, any_version(new.name)) && file_has_content_of(new, note->file) &&
+		    !file_has_content_of(new, old))
+			checker_excuse(EXCUSES_HOLDS);
+}
+
 static void checker_note_edit(struct machine *machine, struct file old, struct file new)
 {
 	bool is_undo = note_find_open(NOTE_HAD, machine, new) != NULL &&
@@ -151,6 +166,7 @@ static void checker_note_edit(struct machine *machine, struct file old, struct f
 	                   machine->worker != NULL && !machine->worker->is_idle;
 	except_hidden_accident(machine);
 	except_emptied_hosts(old, new);
+	except_earlier_content(machine, old, new);
 	if (is_return || seen_of(machine)->is_booting || machine->is_receive_only || machine->runs_dpkg ||
 	    seen_of(machine)->is_joining)
 		checker_excuse(EXCUSES_ALL);
@@ -190,11 +206,6 @@ static void except_rewritten_restore(const struct machine *machine, struct file 
 	if (seen_of(machine)->unjudged != NULL && accident != NULL && strcmp(accident->text, ACCIDENT_RESTORE) == 0)
 		notes_add_grants(NOTE_GRANTED, machine, restored,
 		                 view_get(checker_cluster_view(machine), restored.name));
-}
-
-static bool file_has_content_of(struct file file, struct file other)
-{
-	return file.mode != 0 && other.mode != 0 && strcmp(file.content, other.content) == 0;
 }
 
 /* A machine that still reports that it is done has not seen the edit, and knows only the cluster's version. */
