@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/policy/generated.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 
 /* `rewrites` counts the reloads in a row that have changed the file. A daemon may write it only after the reload
@@ -60,6 +62,8 @@ void generated_note(struct names *names, const struct reload_run *last, int64_t 
 		else if (is_over && name->saved.mark != CAUSE_GENERATED &&
 		         (name->saved.is_reloaded || name_is_base(name, SIDE_LOCAL)))
 			name->saved.rewrites = 0;
+		if (last->may_be_outdated && name->facts.has_changed[SIDE_LOCAL] && name_exists(name, SIDE_LOCAL))
+			name->saved.rewrites = MAX(name->saved.rewrites, GENERATED_SUSPECT);
 	}
 }
 

@@ -16,7 +16,8 @@
 /* The last reload of a path. */
 struct reload_run {
 	int64_t began_ns, ended_ns;
-	bool was_quiet; /* no file had changed for some seconds before it */
+	bool was_quiet;       /* no file had changed for some seconds before it */
+	bool may_be_outdated; /* a crash may have kept a later reload from being recorded; this is not saved */
 };
 
 /* After a local listing. */

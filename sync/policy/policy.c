@@ -216,10 +216,14 @@ void policy_prepare(const struct policy *policy)
 
 /* ---- without the cluster ---- */
 
+/* A reload is recorded only after it has ended. So if one was due when the service stopped, it may have run. */
 void policy_judge_local(const struct policy *policy, const struct circumstances *circumstances)
 {
+	struct reload_run last = policy->state->reload;
+	last.may_be_outdated = policy->is_watched && circumstances->was_unwatched &&
+	                       (policy->state->reload_is_due || names_have(policy->names, generated_is_suspect));
 	if (policy->accounts == NULL)
-		generated_note(policy->names, &policy->state->reload, policy->now_ns);
+		generated_note(policy->names, &last, policy->now_ns);
 	FOR_EACH_NAME(name, policy->names)
 		name->saved.is_reloaded &= !name->facts.has_changed[SIDE_LOCAL];
 	if (!policy->is_first)

@@ -378,6 +378,18 @@ def the_output_of_a_reload_is_not_published(site):
         expect((a.root / "reloads").read_text() == "\n" and not (site[1] / "app/table.db").exists(), "there is no loop")
 
 
+def the_output_of_a_reload_is_not_published_after_a_crash(site):
+    reload = "test ! -e $ROOT/generates || date +%N >/etc/app/table.db; while test -e $ROOT/hold; do sleep 0.05; done"
+    with site.syncing(1, APP, f"--reload '{reload}'") as (a,):
+        a.settle().sh("touch $ROOT/generates $ROOT/hold; echo two >app/main")
+        until(lambda: a.text("app/table.db"), ARRIVAL_SECONDS, "the reload has written its file")
+        a.kill()
+        a.sh("rm $ROOT/hold; echo edited >app/new")
+        a.serve()
+        _wait_key(site, "app/new", "edited\n")
+        expect(not (site[1] / "app/table.db").exists(), "only the edit is published")
+
+
 def an_edit_during_a_reload_is_published(site):
     with site.syncing(1, APP, "--reload 'test ! -p $ROOT/gate || { cat $ROOT/gate; rm $ROOT/gate; }'") as (a,):
         a.sh("mkfifo $ROOT/gate; echo two >app/main; { echo three >app/main; } 3>$ROOT/gate")
@@ -393,6 +405,15 @@ def a_receive_only_machine_never_publishes(site):
         save(site[1] / "app/other", "two\n")
         a.serve().wait_for("app/other", "two\n")
         expect(site[1].etcfs("get", "/app/main") == "one\n", "the edit has stayed here")
+
+
+def add_offers_a_push_unless_the_new_options_forbid_it(site):
+    with site.machines(2) as machines:
+        sh(APP, cwd=site[1].mount)
+        for machine, option in zip(machines, ("--receive-only", "")):
+            machine.sh("mkdir app; echo mine >app/main")
+            said = machine.sync(f"add {option} /etc/app 2>&1 </dev/null", status=1)
+            expect("sync pull /etc/app " in said and ("sync push /etc/app " in said) == (option == ""), said)
 
 
 def new_names_come_first_then_links_then_deletions(site):
