@@ -197,10 +197,9 @@ static enum cli_exit add_rehearse(struct session *session, struct synced synced)
 		return status;
 	add_inherit(&synced, session->arena);
 	session->has_changed |= !synced_is_current(&synced);
-	if (!entry_is_listed(&synced, session->arena)) {
-		entry_pretend(session, &synced);
+	entry_pretend(session, &synced);
+	if (!entry_is_listed(&synced, session->arena))
 		synced.file = "dry-run"; /* has no state: a real add forgets what a failed one has left */
-	}
 	status = add_look(session, &synced);
 	if (status == EXIT_OK && add_needs_choice(&session->round)) {
 		status = add_show_differences(session);
@@ -257,6 +256,7 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 		status = add_ask(session, &choice);
 	if (status != EXIT_OK)
 		return status;
+	entry_pretend(session, synced);
 	/* An imported entry is replaced first, because the service must not see it with the state of another key. */
 	if (round_is_first(&session->round) && !was_imported)
 		return add_first(session, synced, choice);

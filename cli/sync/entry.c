@@ -123,8 +123,12 @@ bool entry_is_listed(const struct synced *synced, struct arena *arena)
 void entry_pretend(struct session *session, const struct synced *synced)
 {
 	struct synced_list *list = &session->list;
-	list->all = arena_more(session->arena, list->all, list->count, sizeof *list->all);
-	list->all[list->count++] = *synced;
+	size_t at = 0;
+	while (at < list->count && strcmp(list->all[at].file, synced->file) != 0)
+		at++;
+	if (at == list->count)
+		list->all = arena_more(session->arena, list->all, list->count++, sizeof *list->all);
+	list->all[at] = *synced;
 }
 
 enum cli_exit entry_forget_stale(const struct synced *synced, struct arena *arena)

@@ -7,7 +7,7 @@
 /* Whether the path can be synced alongside those in session->list. Asks before it lets a guard be dropped. */
 enum cli_exit entry_check(const struct session *session, const struct synced *synced) MUST_USE;
 bool entry_is_listed(const struct synced *synced, struct arena *arena);
-/* Appends a new entry to session->list only, so that the next path of the same command is checked against it. */
+/* Puts the entry into session->list only, so that the next path and the summary of the same command go by it. */
 void entry_pretend(struct session *session, const struct synced *synced);
 /* If the path is not in the list, a failed add or a removal may have left a state behind. This forgets that state. */
 enum cli_exit entry_forget_stale(const struct synced *synced, struct arena *arena) MUST_USE;
