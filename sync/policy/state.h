@@ -68,6 +68,7 @@ struct state {
 	struct package_stamps packages;
 	struct location location; /* is_exposed: at any time since */
 	int64_t table_mtimes_ns[TABLES];
+	const char *own_lines; /* of /etc/hosts, when it last had any names; NULL: none */
 
 	bool reload_is_due;
 	struct reload_run reload;

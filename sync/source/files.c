@@ -82,7 +82,9 @@ enum err files_stage_one(struct source *source, const struct install *install, s
 	version_set_content(&shared, source->kind->shared(file.content, &arena));
 	if (error != 0 || file.is_busy || !version_equal(&shared, &old))
 		return problem_of(ERR_BUSY, ret_problem, "%s is being modified", source->synced->path);
-	content = source->kind->merge(content, S_ISREG(file.version.mode) ? file.content : BYTES_NONE, &arena);
+	if (!S_ISREG(file.version.mode) || source->kind->is_empty(file.content))
+		file.content = bytes_of_string(source->state->own_lines ?: "");
+	content = source->kind->merge(content, file.content, &arena);
 	return install_stage(install, name, &file.version, content, ret_problem);
 }
 
@@ -165,7 +167,7 @@ static enum err files_list_hosts(struct source *source, struct circumstances *ci
 {
 	own_names_refresh(&source->state->names);
 	enum err err = files_list(source, circumstances, problem);
-	own_names_drop_stamp(&source->state->names);
+	own_names_end_listing(source->state);
 	return err;
 }
 

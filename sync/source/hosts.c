@@ -185,6 +185,15 @@ struct bytes hosts_formerly_shared(struct bytes content, struct arena *arena)
 	return hosts_filter(content, entry_parse_names, arena);
 }
 
+struct bytes hosts_own_lines(struct bytes content, struct arena *arena)
+{
+	uint8_t *start = arena_take(arena, content.size + 1), *end = start;
+	for (struct bytes line; (line = hosts_next_line(&content)).size != 0;)
+		if (entry_parse(line).kind != ENTRY_SHARED)
+			end = hosts_put(end, line);
+	return hosts_between(start, end);
+}
+
 bool hosts_is_empty(struct bytes shared)
 {
 	while (shared.size != 0)

@@ -25,6 +25,8 @@ struct bytes hosts_shared(struct bytes content, struct arena *arena);
 struct bytes hosts_formerly_shared(struct bytes content, struct arena *arena);
 /* The cluster's file with the local part of the local one, which keeps its place if that still exists. */
 struct bytes hosts_merge(struct bytes cluster, struct bytes local, struct arena *arena);
+/* The lines that have a local part. They can stand in for the local file in hosts_merge(). */
+struct bytes hosts_own_lines(struct bytes content, struct arena *arena);
 /* Whether it maps no name at all, not even localhost. */
 bool hosts_is_empty(struct bytes shared);
 

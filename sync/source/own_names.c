@@ -163,12 +163,18 @@ void own_names_refresh(struct names *names)
 		name->saved.stamps[SIDE_CLUSTER] = 0; /* a change that is not applied yet needs a new digest, too */
 }
 
-void own_names_drop_stamp(struct names *names)
+void own_names_end_listing(struct state *state)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct name *name = names_find(names, "");
+	struct name *name = names_find(&state->names, "");
 	struct bytes hosts = own_read(HOSTS_PATH, &arena);
-	if (name != NULL && !bytes_equal(hosts_formerly_shared(hosts, &arena), hosts_shared(hosts, &arena)))
+	if (name == NULL)
+		return;
+	if (!name->facts.is_busy && !hosts_is_empty(hosts))
+		state->own_lines = arena_dup_string(state->names.arena, hosts_own_lines(hosts, &arena));
+	/* After a downgrade, release 0.4.0 would trust the saved digest of an unchanged file, although it cannot
+	 * reproduce that if the file has Google's lines. So such a file keeps no stamp. */
+	if (!bytes_equal(hosts_formerly_shared(hosts, &arena), hosts_shared(hosts, &arena)))
 		name->saved.stamps[SIDE_LOCAL] = 0;
 }
 

@@ -6,15 +6,14 @@
  */
 #pragma once
 
-#include "sync/policy/names.h"
+#include "sync/policy/state.h"
 
 /* Call this before listing /etc/hosts. It passes the own names to hosts.h. The saved versions in `names` may be from
  * a time with fewer own names, or from a release with none; it converts them, so that this is not seen as an edit. */
 void own_names_refresh(struct names *names);
 /* Converts the versions that an earlier release has saved for this content of either side. `name` may be NULL. */
 void own_names_convert(struct name *name, struct bytes content);
-/* Call this after listing /etc/hosts. After a downgrade, release 0.4.0 would trust the saved digest of an unchanged
- * file, although it cannot reproduce that if the file has Google's lines. So such a file keeps no stamp. */
-void own_names_drop_stamp(struct names *names);
+/* Call this after listing /etc/hosts. It remembers the machine's own lines, in case the file is emptied. */
+void own_names_end_listing(struct state *state);
 /* Remembers the refreshed names that are in use. The caller has the lock of the path. Errors are only logged. */
 void own_names_save(void);

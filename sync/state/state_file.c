@@ -142,6 +142,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(packages.of[MANAGER_RPM], rpm_stamp)                                                                     \
 	PLAIN(location.filesystem, location_filesystem)                                                                \
 	PLAIN(location.is_exposed, location_is_exposed)                                                                \
+	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \
 	PLAIN(reload.began_ns, reload_began_ns)                                                                        \
 	PLAIN(reload.ended_ns, reload_ended_ns)                                                                        \

@@ -90,6 +90,19 @@ def a_file_that_was_already_empty_does_not_count_as_emptied(site):
         until(lambda: (b / "hosts").stat().st_mode & 0o777 == 0o444, ARRIVAL_SECONDS, "the new mode arrives")
 
 
+def own_names_come_back_when_an_emptied_file_is_replaced(site):
+    own = "127.0.1.1 alpha.example alpha\n127.0.0.1 localhost alpha\n"
+    with site.syncing(1, f"echo alpha >hostname; printf '{own}{DB}' >hosts", path="/etc/hosts") as (a,):
+        for accident in (": >hosts", "rm hosts"):
+            a.sh(accident)
+            a.settle("/etc/hosts").sync("pull --yes /etc/hosts")
+            expect(a.text("hosts") == own + DB, f"after '{accident}', the file has {a.text('hosts')!r}")
+        a.sh(f"printf '{LOCALHOST}' >hosts")
+        _wait_published(site, LOCALHOST)
+        a.sh(": >hosts; etcfs sync pull --yes /etc/hosts")
+        expect(a.text("hosts") == LOCALHOST, "names that were removed on purpose do not come back")
+
+
 def a_new_worker_completes_the_revert_of_a_file_with_own_names(site):
     own, options = "127.0.0.1 localhost alpha\n", "--test '! grep -q db /etc/hosts' --test-timeout 1s"
     with site.syncing(1, f"echo alpha >hostname; printf '{own}' >hosts", options, "/etc/hosts") as (a,):

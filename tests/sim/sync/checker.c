@@ -95,6 +95,7 @@ static struct view checker_look_after_save(struct machine *machine, struct view 
 		seen->saves[0] = FORMAT("%s", disk_text(&machine->disk, world.setup.path));
 		seen->saved_file = disk_find(&machine->disk, world.setup.path);
 		seen->names_before_save = names;
+		note_add(NOTE_NAMED, machine, any_version(names), NULL);
 		if (seen->owed_names != NULL) /* the second save during one exchange: "saved-while-replaced" */
 			checker_excuse(EXCUSES_HOLDS);
 		seen->owed_names = NULL;
@@ -313,8 +314,8 @@ static void checker_judge_names(const struct machine *machine, const char *befor
 	if (strcmp(before, seen->names) == 0)
 		return;
 	seen->owed_names = NULL;
-	if (except_save_put_back(machine) ||
-	    (before[0] == '\0' && strstr(seen->names, FORMAT(HOST_PREFIX "%u", machine->host)) != NULL))
+	bool are_restored = before[0] == '\0' && note_was_made(NOTE_NAMED, machine, any_version(seen->names));
+	if (except_save_put_back(machine) || are_restored)
 		return;
 	if (seen->names_before_save == NULL || strcmp(seen->names, seen->names_before_save) != 0)
 		world_fail(PROMISE_OWN_VALUES, "%s had the names '%s', and now has '%s'", machine->label, before,

@@ -15,6 +15,7 @@ enum note_kind {
 	NOTE_GRANTED,   /* an edit has added the grant `text`; open until the cluster has it */
 	NOTE_REVOKED,   /* the cluster has lost the grant `text`; it has no machine */
 	NOTE_PUSHED,    /* somebody has pushed a line with own values, which is the name; it has no machine */
+	NOTE_NAMED,     /* the machine has had these own names in /etc/hosts, which are the name */
 	NOTE_TOUCHED,   /* an edit since all machines last agreed, for finding conflicts */
 };
 
