@@ -27,6 +27,7 @@ struct setup {
 	enum cli_exit status; /* of a problem */
 	struct setup_machine machine;
 	const char *ca_directory;
+	const char *origin; /* for messages: where the setup file is read from */
 	struct setup_member members[COMMAND_ARGUMENTS_MAX];
 	size_t count;
 	struct setup_member *self;    /* NULL: no member is this machine */

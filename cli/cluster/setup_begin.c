@@ -61,7 +61,14 @@ static void begin_tell(const struct setup *setup, const struct setup_node *node)
 	if (setup->count == 2)
 		setup_warn(setup,
 		           "\nWarning: if either of these two machines fails, the cluster stops on both. To survive a "
-		           "failure,\nadd a third machine by running this here: etcfs setup NAME=ADDRESS\n");
+		           "failure,\nadd a third machine by running this here: etcfs setup NAME=ADDRESS\n"
+		           "\nWhile one of the two is down, the other keeps its synced files. You can still edit them, "
+		           "with the\n"
+		           "usual check and reload, and undo changes with 'etcfs restore --local'; both are published "
+		           "when the\n"
+		           "machine is back. The mount and the etcd API are unavailable until then. If the machine is "
+		           "lost for\n"
+		           "good, run 'etcfs recover' on the other one. See docs/two-machines.md.\n");
 }
 
 /* The configuration file is written last, so the earlier run has written all setup files. They are not written again:

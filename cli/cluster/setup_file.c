@@ -59,6 +59,21 @@ static enum err setup_read(const char *path, struct arena *arena, struct bytes *
 	return err == ERR_OK ? ERR_OK : problem_set(problem, "cannot read %s: %s", path, err_text(err));
 }
 
+static enum err setup_read_input(struct arena *arena, struct bytes *ret_content, struct problem *problem)
+{
+	uint8_t *data = arena_take(arena, SETUP_FILE_BYTES_MAX + 1);
+	size_t size = 0;
+	if (isatty(STDIN_FILENO))
+		return problem_set(problem, SETUP_INPUT " is a terminal; run: etcfs setup - < FILE");
+	if (file_read_some(STDIN_FILENO, data, SETUP_FILE_BYTES_MAX + 1, &size) != ERR_OK)
+		return problem_set(problem, "cannot read " SETUP_INPUT ": %s", strerror(errno));
+	if (size == 0 || size > SETUP_FILE_BYTES_MAX)
+		return problem_set(problem, SETUP_INPUT " is %s; run: etcfs setup - < FILE",
+		                   size == 0 ? "empty" : "too large to be a setup file");
+	*ret_content = bytes_of(data, size);
+	return ERR_OK;
+}
+
 /* ---- making one ---- */
 
 enum err setup_file_make(const struct setup_node *node, const char *certificate, struct arena *arena,
@@ -150,10 +165,12 @@ enum err setup_file_read(const char *path, struct arena *arena, struct setup_fil
                          struct problem *ret_problem)
 {
 	struct setup_file file = {0};
-	struct bytes content;
-	enum err err = setup_read(path, arena, &content, ret_problem);
+	struct bytes content = BYTES_NONE;
+	enum err err = path != NULL ? setup_read(path, arena, &content, ret_problem)
+	                            : setup_read_input(arena, &content, ret_problem);
 	if (err != ERR_OK)
 		return err;
+	path = path != NULL ? path : SETUP_INPUT;
 	const char *text = setup_file_clean(content, arena);
 	for (enum setup_part part = 0; part < SETUP_PARTS; part++) {
 		if (setup_part_read(text, part, arena, &file.parts[part]) == ERR_OK)

@@ -35,6 +35,8 @@ enum err setup_file_make(const struct setup_node *node, const char *certificate,
 enum err setup_file_write(const struct setup_file *file, const char *path, struct arena *arena,
                           struct problem *ret_problem) MUST_USE;
 /* ERR_INVALID with the problem, also if a part is missing or cut. */
+#define SETUP_INPUT "standard input"
+/* Without a path, it reads standard input. */
 enum err setup_file_read(const char *path, struct arena *arena, struct setup_file *ret_file,
                          struct problem *ret_problem) MUST_USE;
 

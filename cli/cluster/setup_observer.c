@@ -282,8 +282,7 @@ enum err setup_adapt_observer(struct setup *setup, struct setup_node *node)
 		                   "%s was created for the address %s, but this machine has %s. If the address was "
 		                   "wrong, create the file again. If this machine is behind NAT and observers reach it "
 		                   "at that address, run this command again with --name %s",
-		                   setup->invocation->arguments[0], url.host, interface_addresses(setup->arena),
-		                   node->name ?: "NAME");
+		                   setup->origin, url.host, interface_addresses(setup->arena), node->name ?: "NAME");
 	url = setup_address_any(&url);
 	node->listen_observer_url = url_format(&url, "https", setup->arena);
 	return ERR_OK;

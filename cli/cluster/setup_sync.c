@@ -24,8 +24,8 @@ enum err setup_sync_read_part(struct setup *setup, struct bytes part)
 	struct problem problem;
 	if (setup->invocation->sync_list == NULL &&
 	    synced_parse_export(part, setup->arena, &setup->sync_list, &problem) != ERR_OK)
-		return problem_set(&setup->problem, "%s contains an invalid sync list: %s",
-		                   setup->invocation->arguments[0], problem.text);
+		return problem_set(&setup->problem, "%s contains an invalid sync list: %s", setup->origin,
+		                   problem.text);
 	return sync_check_root(setup);
 }
 

@@ -121,6 +121,11 @@ void setup_tell_copies(const struct setup *setup)
 			            member->file, strchr(host, ':') != NULL ? "[" : "", host,
 			            strchr(host, ':') != NULL ? "]" : "", options, host, sudo, member->file);
 	}
+	setup_print(setup, "Or, to leave no setup file on those machines%s:\n",
+	            sudo[0] != '\0' ? " (if sudo needs no password there)" : "");
+	for (const struct setup_member *member = setup->members; member < setup->members + setup->count; member++)
+		if (member->file != NULL)
+			setup_print(setup, "  ssh %s %setcfs setup - < %s\n", member->url.host, sudo, member->file);
 	setup_print(setup, "These files contain private keys, so delete them afterwards.\n");
 }
 

@@ -15,7 +15,7 @@ static enum err use_adapt_member(struct setup *setup, struct setup_node *node)
 		return setup_misused(setup, problem_set(&setup->problem,
 		                                        "--observe cannot be used with %s, which is a setup file for a "
 		                                        "member, not for an observer or relay",
-		                                        setup->invocation->arguments[0]));
+		                                        setup->origin));
 	if (setup_machine_is_set_up(&setup->machine)) /* its own daemon may use the port */
 		return ERR_OK;
 	TRY(url_parse(node->listen_peer_url, "listen-peer-urls", setup->arena, &url, &setup->problem));
@@ -30,8 +30,8 @@ static enum err use_adapt_member(struct setup *setup, struct setup_node *node)
 		    "%s was created for the address %s, but this machine has %s. If the address was wrong, run 'etcfs "
 		    "setup --replace %s %s=ADDRESS' on the machine where the cluster was set up. If this machine is "
 		    "behind NAT and the others reach it at %s, run this command again with --name %s",
-		    setup->invocation->arguments[0], url.host, interface_addresses(setup->arena), node->name,
-		    node->name, url.host, node->name);
+		    setup->origin, url.host, interface_addresses(setup->arena), node->name, node->name, url.host,
+		    node->name);
 	if (place == SETUP_PLACE_ELSEWHERE)
 		setup_listen_everywhere(node, &url, setup->arena);
 	return ERR_OK;
@@ -46,7 +46,7 @@ static enum err use_check(struct setup *setup, struct setup_node *node)
 		    problem_set(
 		        &setup->problem,
 		        "%s is the setup file for %s, but --name is %s; use the matching setup file, or correct --name",
-		        setup->invocation->arguments[0], node->name, name));
+		        setup->origin, node->name, name));
 	if (setup->invocation->ephemeral && node->observe == NULL)
 		return setup_misused(setup, problem_set(&setup->problem, "--ephemeral" SETUP_NEEDS_OBSERVER));
 	TRY(node->observe != NULL ? setup_adapt_observer(setup, node) : use_adapt_member(setup, node));
@@ -61,16 +61,19 @@ enum err setup_use(struct setup *setup)
 {
 	struct setup_file file;
 	struct stat status;
-	const char *path = setup->invocation->arguments[0];
+	const char *path = strcmp(setup->invocation->arguments[0], "-") != 0 ? setup->invocation->arguments[0] : NULL;
+	setup->origin = path != NULL ? path : SETUP_INPUT;
 	TRY(setup_check_root(setup));
-	if (stat(path, &status) != 0 || S_ISDIR(status.st_mode))
+	if (path != NULL && (stat(path, &status) != 0 || S_ISDIR(status.st_mode)))
 		return problem_set(&setup->problem,
 		                   "%s: no such file. Specify NAME=ADDRESS for each machine of a new cluster, or the "
 		                   "setup file that 'etcfs setup' created for this machine",
 		                   path);
-	if (!S_ISREG(status.st_mode))
+	if (path != NULL && !S_ISREG(status.st_mode))
 		return problem_set(&setup->problem,
-		                   "%s is a pipe or a device; save its contents to a regular file first", path);
+		                   "%s is a pipe or a device; save its contents to a regular file first, or pipe them "
+		                   "into 'etcfs setup -'",
+		                   path);
 	TRY(setup_file_read(path, setup->arena, &file, &setup->problem));
 	TRY(use_check(setup, &file.node));
 	TRY(setup_sync_read_part(setup, file.parts[SETUP_PART_SYNC]));
@@ -84,7 +87,9 @@ enum err setup_use(struct setup *setup)
 	setup_tell_machine(setup, &file.node);
 	if (setup->invocation->dry_run)
 		return ERR_OK;
-	setup_print(setup, "\n%s contains a private key and is no longer needed, so delete it: rm %s\n", path, path);
+	if (path != NULL)
+		setup_print(setup, "\n%s contains a private key and is no longer needed, so delete it: rm %s\n", path,
+		            path);
 	if (file.node.name == NULL)
 		setup_print(setup, "Leave %s empty in a machine image: each observer needs its own ID.\n",
 		            file.node.data_directory);

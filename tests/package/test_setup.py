@@ -114,6 +114,7 @@ def the_first_machine_makes_a_file_for_each_other_one(site):
         expect(stat.S_IMODE(os.stat(site.folder / file).st_mode) == 0o600, f"only its owner can read {file}")
         expect(f"scp {file} 127.0.0.1:" in said and f"ssh 127.0.0.1 etcfs setup {file}" in said,
                f"the commands for {machine.name} are in the output:\n{said}")
+        expect(f"  ssh 127.0.0.1 etcfs setup - < {file}\n" in said, f"so is the single line:\n{said}")
         machine.setup(file)
     keys = {load(machine.root / "etc/etcfs-certificates/node.key") for machine in (n1, n2, n3)}
     expect(len(keys) == 3, "each machine has a key of its own")
@@ -291,6 +292,22 @@ def two_machines_are_warned_that_they_survive_no_failure(site):
         words = " ".join(f"m{at}=127.0.0.{at + 1}" for at in range(count))
         said = sh(f"{BUILDDIR}/etcfs setup --root root --name m0 {words}", cwd=folder)
         expect(("the cluster stops on both" in said) == (count == 2), said)
+        expect(("etcfs restore --local" in said and "etcfs recover" in said) == (count == 2), said)
+
+
+@after(the_first_machine_makes_a_file_for_each_other_one)
+def a_setup_file_can_be_piped(site):
+    machine, etcfs = Machine(site, "piped", "unused"), f"{BUILDDIR}/etcfs setup --root piped -"
+    for source, text in (("true", "is empty"), ("head -c -60 etcfs-n2.setup", "is incomplete"),
+                         ("echo text", "is not a setup file"), ("yes", "is too large")):
+        said = sh(f"{source} | {etcfs}", cwd=site.folder, status=FAILED)
+        expect(f"standard input {text}" in said and not machine.root.exists(), f"{source}: {said}")
+    said = sh(f"script --quiet --return --command '{etcfs}' /dev/null", cwd=site.folder, status=FAILED)
+    expect("standard input is a terminal" in said, said)
+    said = sh(f"cat etcfs-n2.setup | {etcfs}", cwd=site.folder)
+    expect("the node n2" in said and "delete it" not in said, said)
+    expect(machine.options() == site.machines[1].options(), "the machine is set up as if from the file")
+    machine.expect_unchanged("- <etcfs-n2.setup")
 
 
 def words_and_files_may_be_as_people_bring_them(site):
@@ -425,5 +442,5 @@ if __name__ == "__main__":
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
         a_machine_that_has_joined_gets_no_second_file, two_machines_are_warned_that_they_survive_no_failure,
-        one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address,
-        needs=["ip", "setpriv", "strace", "unshare"])
+        one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address, a_setup_file_can_be_piped,
+        needs=["ip", "script", "setpriv", "strace", "unshare"])
