@@ -412,6 +412,7 @@ struct replica_status {
 	struct replica_rollouts rollouts;
 	struct replica_member_status *members;
 	size_t member_count;
+	bool is_pair; /* two voters are intended: the cluster was not created with more, and has not shrunk to two */
 	const struct census_group *groups; /* of all observers, as a member knows them */
 	size_t group_count;
 	bool may_have_observers; /* a member knows some, or has a port for them */

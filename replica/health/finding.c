@@ -308,6 +308,8 @@ static void diagnosis_of_quorum(struct diagnosis *diagnosis)
 		    diagnosis_add(diagnosis, FINDING_NO_QUORUM, NULL, "%s has %s", status->name, trouble->reason);
 		finding->level = FINDING_ERROR;
 		finding->remedy = trouble->remedy;
+	} else if (diagnosis->voters == 2 && status->is_pair) {
+		return; /* the administrator has accepted that it needs both voters */
 	} else if (diagnosis->voters < 3 && status->member_count > 1) {
 		diagnosis_add(diagnosis, FINDING_FEW_VOTERS, NULL, "%s: a single failure can stop all writes",
 		              diagnosis->voters == 2 ? "there are only two voters" : "there is only one voter");

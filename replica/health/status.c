@@ -166,6 +166,16 @@ static void status_members(struct replica *replica, struct kv_view *view, struct
 	status_version(status);
 }
 
+/* A cluster that began with one member is a pair once a second one is promoted. The store does not record whether a
+ * removed member was a third voter, so any removal counts as that. */
+static bool status_is_pair(struct replica *replica, struct kv_view *view, struct arena *arena)
+{
+	struct kv_member_list removed;
+	if (replica->identity.member_count != 1)
+		return replica->identity.member_count == 2;
+	return kv_members_removed(view, arena, &removed) == ERR_OK && removed.count == 0;
+}
+
 static struct replica_history status_history(struct replica *replica, struct kv_view *view)
 {
 	const struct replica_options *options = &replica->options;
@@ -198,6 +208,7 @@ void member_describe(struct replica *replica, struct kv_view *view, struct arena
 	status->has_quorum = atomic_load(&replica->shown.leader) != 0;
 	status->history = status_history(replica, view);
 	status_members(replica, view, arena, status);
+	status->is_pair = status_is_pair(replica, view, arena);
 	counting_describe(replica, arena, status);
 }
 

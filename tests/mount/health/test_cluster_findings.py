@@ -61,6 +61,29 @@ def too_few_members_vote(cluster):
     wait_ended(cluster[2], "few_voters")
 
 
+def a_pair_is_healthy(cluster):
+    cluster.wait_voters(cluster[1], cluster[2])
+    for node in cluster[1], cluster[2]:
+        expect(not findings(node, "few_voters") and not findings(node, "quorum_at_risk"), health(node))
+
+
+def a_cluster_that_shrinks_to_two_warns(cluster):
+    cluster[1].etcfs("member", "remove", "n3")
+    cluster[3].wait_removed()
+    for node in cluster[1], cluster[2]:
+        expect("only two voters" in wait_finding(node, "few_voters"), "a voter is missing")
+
+
+def a_promoted_second_member_makes_a_pair_until_there_was_a_third(cluster):
+    expect("only one voter" in wait_finding(cluster[1], "few_voters"), "a learner makes no pair")
+    cluster.wait_applied(*cluster.nodes)
+    cluster[1].etcfs("member", "promote", "n2")
+    a_pair_is_healthy(cluster)
+    cluster.join(cluster[1]).wait_ready()
+    cluster.wait_voters(*cluster.nodes)
+    a_cluster_that_shrinks_to_two_warns(cluster)
+
+
 def a_member_keeps_less_history(cluster):
     n4 = cluster.join(cluster[1], auto_compaction_retention="48h").wait_ready()
     expect("that keeps the most" in wait_finding(cluster[2], "history_settings", n4.name), "the remedy")
@@ -189,5 +212,8 @@ if __name__ == "__main__":
                      backups_are_missing_or_old, an_alarm_by_hand_is_an_error, a_stalled_disk_makes_its_member_lag,
                      a_slow_disk_is_found_by_its_mean, a_leaders_clock_jumps_years_ahead),
                Group(Cluster(3, quota_backend_bytes=f"{QUOTA_KIB}KiB"), the_quota_is_near_and_then_reached,
-                     without_a_quorum_the_last_node_tells, reports_go_on_after_a_restart_in_place),
+                     without_a_quorum_the_last_node_tells, reports_go_on_after_a_restart_in_place,
+                     a_cluster_that_shrinks_to_two_warns),
+               Group(Cluster(2), a_pair_is_healthy),
+               Group(SteadyCluster(2), a_promoted_second_member_makes_a_pair_until_there_was_a_third),
                needs=["curl", "etcdctl", "strace"])
