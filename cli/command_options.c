@@ -86,6 +86,8 @@ const struct command_option command_options[] = {
      "skip the command if any node started it within this time: 30m"},
     {"--from", "FILE", 'M', 0, offsetof(struct invocation, from), "restore from this backup instead of the history"},
     {"--to", "PATH", 'M', 0, offsetof(struct invocation, to), "with --from: restore to this path instead"},
+    {"--local", NULL, 'M', 0, offsetof(struct invocation, local),
+     "restore this machine's synced files only: needs no quorum"},
     {"--with", "FILE", 'W', 0, offsetof(struct invocation, with), "compare with this backup instead of the cluster"},
     {"--history", NULL, 'b', 0, offsetof(struct invocation, history), "include the history of older revisions"},
     {"--etcd", NULL, 'b', 0, offsetof(struct invocation, etcd), "write an etcd snapshot, for etcdutl"},

@@ -57,6 +57,7 @@ libsync_a_SOURCES = \
 	sync/round/round.c sync/round/round.h \
 	sync/round/status.c \
 	sync/round/tests.c \
+	sync/round/undo.c sync/round/undo.h \
 	sync/round/upgrades.c sync/round/upgrades.h \
 	sync/service/agreement.c sync/service/agreement.h \
 	sync/service/authors.c sync/service/authors.h \

@@ -195,7 +195,7 @@ static enum cli_exit restore_from_history(const struct invocation *invocation, s
 	return EXIT_OK;
 }
 
-enum cli_exit trees_restore(const struct invocation *invocation, struct arena *arena)
+enum cli_exit trees_check_restore(const struct invocation *invocation, struct arena *arena)
 {
 	if (invocation->argument_count == 0)
 		return command_fail(EXIT_USAGE,
@@ -212,9 +212,11 @@ enum cli_exit trees_restore(const struct invocation *invocation, struct arena *a
 		                    "missing --at or --from; run 'etcfs restore --at WHEN %s', where WHEN is a "
 		                    "revision, a time or an age (-10m), or use --from BACKUP",
 		                    invocation->users ? "--users [NAME]" : invocation->arguments[0]);
-	enum cli_exit status = message_check(invocation, arena);
-	if (status != EXIT_OK)
-		return status;
+	return message_check(invocation, arena);
+}
+
+enum cli_exit trees_restore(const struct invocation *invocation, struct arena *arena)
+{
 	if (invocation->users && invocation->from == NULL)
 		return restore_accounts(invocation, arena);
 	return (invocation->from != NULL ? restore_from_backup : restore_from_history)(invocation, arena);

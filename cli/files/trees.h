@@ -27,6 +27,8 @@ void trees_print_restored(const struct trees_restored *restored, struct arena *a
 /* Prints everything that was not shown yet, or JSON. */
 void trees_print_end_of_restore(const struct invocation *invocation, const struct trees_restored *restored,
                                 struct arena *arena);
+/* Checks the arguments and options of etcfs restore. */
+enum cli_exit trees_check_restore(const struct invocation *invocation, struct arena *arena) MUST_USE;
 /* The part of etcfs restore that changes the cluster. */
 enum cli_exit trees_restore(const struct invocation *invocation, struct arena *arena) MUST_USE;
 /* Restores the files of the request in one revision, after asking at a terminal, and prints the outcome. */

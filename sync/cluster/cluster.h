@@ -54,6 +54,7 @@ struct cluster_listing {
 	struct name *const *only;
 	size_t only_count;
 	int64_t revision;
+	bool is_past;                        /* all files are listed at `revision`, which needs no quorum */
 	int64_t seen_revision, seen_time_ns; /* from an earlier listing of this cluster; time 0: none */
 };
 /* Reads only contents whose revision is new. A removed name keeps a stamp while it has a base: save it.

@@ -292,11 +292,12 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	const struct cluster_listing *listing = lister->listing;
 	const struct synced *synced = listing->synced;
 	const Etcfs__Control__SyncListResponse *page;
-	request->revision = lister->has_begun ? cluster->revision : listing->only != NULL ? listing->revision : 0;
+	bool is_local = lister->has_begun || listing->is_past;
+	request->revision = lister->has_begun ? cluster->revision : listing->revision;
 	request->gate_of = proto_data(bytes_of_string(!lister->has_begun ? synced->key : ""));
 	request->seen_revision = listing->seen_revision;
 	request->seen_time_ns = lister->has_begun ? 0 : listing->seen_time_ns;
-	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request->base, lister->has_begun, &arena}, &page,
+	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request->base, is_local, &arena}, &page,
 	                problem));
 	cluster->facts.has_plan |= page->gate != NULL;
 	if (page->gate != NULL && synced->is_staged) {

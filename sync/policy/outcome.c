@@ -50,6 +50,16 @@ void outcome_partly_done(struct name *name, const struct version *installed)
 	name->saved.partial.is_installed = true;
 }
 
+void outcome_undone(struct name *name, const struct version *installed)
+{
+	name->at[SIDE_LOCAL] = *installed;
+	if (name->saved.mark != CAUSE_NONE)
+		name->decision.cause = NO_CAUSE;
+	name->saved.mark = CAUSE_NONE;
+	name->saved.stamps[SIDE_LOCAL] = 0;
+	name->saved.is_reloaded = false;
+}
+
 void outcome_stop(struct name *name, struct cause cause)
 {
 	name->decision.step = cause_is(cause, CLASS_WAIT) ? STEP_WAIT : STEP_HOLD;

@@ -19,6 +19,8 @@ void outcome_stop_all(const struct names *names, enum step step, struct cause ca
 void outcome_over_quota(struct names *names, struct cause cause, bool is_retry);
 /* Somebody saved the file at the moment when it was replaced, and that version was moved aside. */
 void outcome_displaced(struct name *name);
+/* etcfs restore --local has replaced the local file. That is no accident, and ends any doubt about the old one. */
+void outcome_undone(struct name *name, const struct version *installed);
 /* The name is no longer synced on this machine. Neither side's version changes. */
 void outcome_forget(struct name *name);
 

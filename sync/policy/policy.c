@@ -216,6 +216,18 @@ void policy_prepare(const struct policy *policy)
 
 /* ---- without the cluster ---- */
 
+/* The local files count as unedited, so that a check sees those that are not chosen as they are. */
+void policy_decide_undo(const struct policy *policy)
+{
+	FOR_EACH_NAME(name, policy->names)
+		name->base = name->at[SIDE_LOCAL];
+	policy_prepare(policy);
+	policy_decide(policy);
+	FOR_EACH_NAME(name, policy->names)
+		if (!name->decision.is_chosen)
+			decision_set(name, STEP_NONE);
+}
+
 /* A reload is recorded only after it has ended. So if one was due when the service stopped, it may have run. */
 void policy_judge_local(const struct policy *policy, const struct circumstances *circumstances)
 {

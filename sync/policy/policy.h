@@ -34,6 +34,9 @@ void policy_decide_alone(struct names *names);
 void policy_prepare(const struct policy *policy);
 void policy_decide(const struct policy *policy);
 
+/* Does both for sync/round/undo.h, whose state has no bases: only the chosen names get steps. */
+void policy_decide_undo(const struct policy *policy);
+
 /* Before the local edits are checked: holds private keys, and keeps the files of one change together. */
 void policy_review_edits(const struct policy *policy);
 /* Before the reload: makes one due for edits that cannot be published yet, unless they have to be tested first. */

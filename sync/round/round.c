@@ -17,6 +17,7 @@
 #include "sync/round/accept.h"
 #include "sync/round/phases.h"
 #include "sync/round/revert.h"
+#include "sync/round/undo.h"
 #include "sync/round/upgrades.h"
 
 /* ---- the phases ---- */
@@ -65,6 +66,8 @@ static enum err round_record(struct round *round, struct problem *problem)
 {
 	TRY(round->source.kind->flush(&round->source, problem));
 	upgrades_list_conffiles(round);
+	if (round->undo != NULL && !round_is_first(round))
+		undo_run(round, round->undo);
 	return tests_use_result(round, problem);
 }
 

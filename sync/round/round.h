@@ -53,6 +53,7 @@ struct round {
 	const struct probe_result *probed;            /* NULL: no test has finished */
 	const Etcfs__Control__Acceptance *acceptance; /* see sync/round/accept.h; NULL: none */
 	const struct upgrades *agreed;                /* see sync/round/upgrades.h; NULL: none */
+	struct undo *undo;                            /* see sync/round/undo.h; NULL: none */
 
 	/* The outcome: */
 	enum round_phase phase;

@@ -14,6 +14,7 @@ SYNC_TESTS = \
 	tests/sync/test_keys.py \
 	tests/sync/test_labels.py \
 	tests/sync/test_links.py \
+	tests/sync/test_local_restore.py \
 	tests/sync/test_hosts.py \
 	tests/sync/test_history.py \
 	tests/sync/test_new_machines.py \
