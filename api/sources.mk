@@ -143,6 +143,7 @@ libapi_rollout_a_SOURCES = \
 libapi_control_a_SOURCES = \
 	api/control/backup.c \
 	api/control/compact.c \
+	api/control/recover.c \
 	api/control/crl.c \
 	api/control/door.c \
 	api/control/export.c \

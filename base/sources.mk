@@ -24,6 +24,7 @@ libbase_a_SOURCES = \
 	base/host.c base/host.h \
 	base/interface.c base/interface.h \
 	base/label.c base/label.h \
+	base/lineage.c base/lineage.h \
 	base/limits.h \
 	base/kernel.c base/kernel.h \
 	base/log.c base/log.h \

@@ -115,6 +115,20 @@
      "  etcfs leader move\n"
      "  etcfs leader move n2\n",
      command_leader_move},
+    {"Cluster", "recover", "", 0, 0, "Qdy", "continue on this member after losing most voters for good",
+     "Makes this member the only voter of a new cluster, which the old members cannot rejoin with\n"
+     "their data. Run it on one survivor while etcfsd is running. It shows what may be lost, and asks\n"
+     "first. The old state is kept in the data directory, and the mount is mounted again.\n"
+     "\n"
+     "One of two voters has every acknowledged change, unless its disk was restored from a snapshot.\n"
+     "It keeps the history, and sync publishes its waiting edits. Any other survivor may have missed\n"
+     "changes, so sync holds the files that differ, and the history is moved to a backup file.\n"
+     "Scripts must pass --yes, and on one of two voters also --rolled-back.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs recover\n"
+     "  etcfs recover --yes --rolled-back no\n",
+     command_recover},
     {"Cluster", "profile", "COMMAND", 0, 0, "", "choose which files observers receive",
      "An observer (etcfsd --observe) is a read-only machine that is not a member of the cluster. It\n"
      "receives only the files and directories in the profile that its certificate names. Only\n"

@@ -15,6 +15,7 @@ libcli_a_SOURCES = \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/profiles.c \
+	cli/cluster/recover.c \
 	cli/cluster/setup.c cli/cluster/setup.h \
 	cli/cluster/setup_add.c \
 	cli/cluster/setup_address.c cli/cluster/setup_address.h \

@@ -45,6 +45,7 @@ enum {
 	MAIN_ARENAS_MAX = 2,
 	/* A daemon with a shorter --takeover-timeout would end at the reload that is to correct it. */
 	MAIN_TAKEOVER_MS_MIN = 5000,
+	MAIN_AGAIN = -1, /* instead of a signal or an exit status: the node is opened again in this process */
 };
 
 /* The status says whether a service manager should try again: systemd's RestartPreventExitStatus= has 2 and 3. */
@@ -234,6 +235,11 @@ static enum err main_wait(const struct config *config, struct node *node, int si
 			log_info("restarting", "reason=\"the data directory had been copied\"");
 			return ERR_OK;
 		}
+		if (node_wants_recovery(node)) {
+			*ret_signal = MAIN_AGAIN;
+			log_info("restarting", "reason=\"etcfs recover was run\"");
+			return ERR_OK;
+		}
 		main_report(node, began_ns);
 		if (poll(polled, readiness_is_reached() ? 1 : 2, MAIN_POLL_MS) <= 0 || polled[0].revents == 0)
 			continue;
@@ -343,19 +349,10 @@ static bool main_keeps_mount(const struct option_set *options, const struct conf
 	return false;
 }
 
-static int main_run(struct option_set *options, const struct config *config, struct fs_takeover *takeover, char **argv)
+static int main_serve(struct option_set *options, const struct config *config, struct fs_takeover *takeover,
+                      int signals, char **argv)
 {
 	struct node *node;
-	log_level_set(config->log_level);
-	log_name_set(config->name);
-	role_take(&role_main);
-	main_bound_arenas();
-	main_raise_file_limit();
-	umask(077); /* only the owner may read the data directory */
-	log_info("starting", "version=%s data_dir=%s mount=%s", ETCFS_VERSION, config->data_directory,
-	         config->mount_point != NULL ? config->mount_point : "none");
-	site_pass_on(options, config);
-	int signals = main_open_signals(); /* before the first thread */
 	if (takeover->connection >= 0)
 		main_bound_takeover(config);
 	struct opening opening = {.why = "waiting to be admitted to the cluster",
@@ -374,6 +371,10 @@ static int main_run(struct option_set *options, const struct config *config, str
 	int signal = 0;
 	main_begin_serving(options, config, node);
 	err = main_wait(config, node, signals, argv, &signal);
+	if (signal == MAIN_AGAIN) {
+		node_free(node);
+		return MAIN_AGAIN;
+	}
 	if (main_keeps_mount(options, config, signal)) {
 		if (main_prepare_leave(config, node, signal))
 			return main_leave(options, config, node, signal, argv);
@@ -382,11 +383,29 @@ static int main_run(struct option_set *options, const struct config *config, str
 	readiness_send("STOPPING=1");
 	main_let_interrupt_kill();
 	node_free(node);
-	close(signals);
 	if (signal == SIGUSR2) /* the service manager is to start the next daemon */
 		err = ERR_MOUNT;
 	log_info("stopped", "status=%d", main_exit_status(err));
 	return main_exit_status(err);
+}
+
+static int main_run(struct option_set *options, const struct config *config, struct fs_takeover *takeover, char **argv)
+{
+	log_level_set(config->log_level);
+	log_name_set(config->name);
+	role_take(&role_main);
+	main_bound_arenas();
+	main_raise_file_limit();
+	umask(077); /* only the owner may read the data directory */
+	log_info("starting", "version=%s data_dir=%s mount=%s", ETCFS_VERSION, config->data_directory,
+	         config->mount_point != NULL ? config->mount_point : "none");
+	site_pass_on(options, config);
+	int signals = main_open_signals(); /* before the first thread */
+	int status = MAIN_AGAIN;
+	while (status == MAIN_AGAIN)
+		status = main_serve(options, config, takeover, signals, argv);
+	close(signals);
+	return status;
 }
 
 static int main_sign_off(const struct config *config)

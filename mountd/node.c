@@ -43,6 +43,7 @@ struct node {
 	enum err mount_err;  /* of the mount that replaces the copy */
 	bool serves_at_once; /* --reads=local, and a state to read: no other node is needed */
 	bool listens_late;   /* see reliance_delays_listening() */
+	bool recovers;       /* see node_wants_recovery() */
 	struct trial trial;
 	struct root_key root_key;
 };
@@ -442,6 +443,12 @@ bool node_wants_restart(struct node *node)
 	return replica_wants_restart(node->replica);
 }
 
+bool node_wants_recovery(struct node *node)
+{
+	node->recovers = replica_wants_recovery(node->replica);
+	return node->recovers;
+}
+
 bool node_reopen_audit_log(struct node *node)
 {
 	if (node->audit != NULL)
@@ -565,6 +572,8 @@ void node_free(struct node *node)
 	if (node->fs_started)
 		fs_stop(node->fs);
 	node_stop_others(node);
+	if (node->recovers)
+		replica_recover(node->replica);
 	node_close(node);
 }
 

@@ -43,6 +43,8 @@ unsigned node_cluster_version(struct node *node);
 enum err node_verdict(struct node *node);
 /* The node can continue only in another daemon, which replaces this one: see replica_wants_restart(). */
 bool node_wants_restart(struct node *node);
+/* `etcfs recover` was requested: node_free() carries it out, and the caller opens the node again. */
+bool node_wants_recovery(struct node *node);
 /* Opens the audit log again. False: there is none. */
 bool node_reopen_audit_log(struct node *node);
 /* Whether the mount was unmounted from outside. */

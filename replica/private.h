@@ -38,6 +38,8 @@ struct driver {
 	struct kv_member_list log_members;
 	uint64_t log_members_index;
 
+	struct replica_recovery recovery; /* all zero: none was requested; protected by facts_mutex */
+
 	pthread_t keeper;
 	bool keeper_started;
 	struct internal_proposal publish, compact;
@@ -69,6 +71,8 @@ void replica_log(void *argument); /* the duty of the crew */
 
 /* ---- replica_apply.c ---- */
 void replica_apply(void *argument); /* the duty of the crew */
+/* The facts of a configuration are allocated in the arena. */
+struct store_entry replica_store_entry(const struct raftlog_entry *from, struct arena *arena);
 /* True: the node stops, and the next start applies the rest. */
 bool replica_ends_applying(void *argument);
 /* Applies the log's entries up to `last`, which are known to be committed, before any thread runs. ERR_CANCELED: see

@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "replica/loop/loop.h"
 #include "replica/member/member.h"
+#include "replica/survivor.h"
 
 /* ---- opening ---- */
 
@@ -58,6 +59,8 @@ static enum err recovery_identity(struct replica *replica)
 	enum err err = identity_derive(options, &replica->arena, &derived);
 	if (err == ERR_OK)
 		err = identity_lock(directory, &replica->lock);
+	if (err == ERR_OK)
+		err = survivor_finish(directory);
 	if (err != ERR_OK)
 		return err;
 	err = identity_load(directory, &replica->arena, &stored);

@@ -13,6 +13,7 @@
  *     DATA/store/     the applied state
  *     DATA/installing the position in the log of a snapshot that is being installed
  *     DATA/restoring/ the store of a backup that is being restored; see replica/repair/restore.h
+ *     DATA/recovering/ the work of `etcfs recover`; see replica/survivor.h
  *     DATA/snapshots/ snapshots that are being sent or fetched; a start removes all except unfinished fetches
  *     DATA/replaced/  records that were lost when another member's state was installed; see replica/repair/replaced.h
  */

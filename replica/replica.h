@@ -14,6 +14,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "base/problem.h"
 #include "base/tls/tls.h"
 #include "replica/census/census.h"
 #include "replica/finding.h"
@@ -180,6 +181,18 @@ static inline bool replica_knows_https(struct replica *replica)
  * cannot. Also refused at once: ERR_NOT_FOUND (there is no other member). ON_ANY_THREAD */
 enum err replica_lead(struct replica *replica, uint64_t member, uint64_t deadline_ns, replica_changed done,
                       void *argument) MUST_USE;
+
+/* ---- recovery from a lost majority: replica/survivor.h ---- */
+
+/* Whether this member can recover, and how. Reads the end of the log. ERR_INVALID, with the problem. ON_ANY_THREAD */
+enum err replica_plan_recovery(struct replica *replica, const struct replica_status *status,
+                               struct replica_recovery *ret_recovery, struct problem *ret_problem) MUST_USE;
+/* The program sees the request in replica_wants_recovery(). ON_ANY_THREAD */
+void replica_ask_recovery(struct replica *replica, const struct replica_recovery *recovery);
+bool replica_wants_recovery(struct replica *replica);
+/* Call it between replica_stop() and replica_close(). The next replica_open() opens the new cluster, or after a failure
+ * the old one. Logged. ON_MAIN_THREAD */
+void replica_recover(struct replica *replica);
 
 /* ---- files that are being written ---- */
 

@@ -40,8 +40,7 @@ static void replica_open_configuration(struct store_entry *entry, struct arena *
 	entry->fact_count = configuration.fact_count;
 }
 
-/* The facts of a configuration are allocated in the arena. */
-static struct store_entry replica_store_entry(const struct raftlog_entry *from, struct arena *arena)
+struct store_entry replica_store_entry(const struct raftlog_entry *from, struct arena *arena)
 {
 	struct store_entry entry = {.index = from->index,
 	                            .term = from->term,

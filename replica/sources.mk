@@ -163,6 +163,7 @@ libreplica_a_SOURCES = \
 	replica/observer/observer.c replica/observer/observer.h \
 	replica/observer/report.c \
 	replica/compactor.c replica/compactor.h \
+	replica/survivor.c replica/survivor.h \
 	replica/history_meter.c replica/history_meter.h \
 	replica/dialled.c replica/dialled.h \
 	replica/finding.h \

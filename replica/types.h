@@ -66,6 +66,16 @@ struct replica_restore {
 	const struct backup_server *server; /* gives a snapshot instead of the file; NULL: none */
 	const char *passphrase_file; /* has the passphrase of the file, or the password for the server; NULL: none */
 	bool keeps_revisions;        /* a planned move: see enum load_revisions */
+	uint64_t continues; /* the cluster whose acknowledged changes are all in the file: base/lineage.h; 0: none */
+};
+
+/* In a data directory, followed by the new cluster's id: the old state. */
+#define REPLICA_BEFORE_RECOVERY "before-recovery."
+
+/* The plan of `etcfs recover`. It is void once the log or the term has changed. */
+struct replica_recovery {
+	uint64_t term, last_index;
+	bool is_complete; /* the log has every acknowledged change */
 };
 
 /* The stream of changes to observers. All of it is lent until the close. */

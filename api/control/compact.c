@@ -14,6 +14,7 @@ static const char *const compact_copies[] = {
     "replaced files in /etc/etcfs-sync/.kept, on machines that sync",
     "the copies for --test in /var/lib/etcfs-sync, and synced paths that are held or paused",
     "snapshots/ and replaced/ in a data directory, if they are not empty",
+    "before-recovery.* in a data directory, after etcfs recover",
     "the stores and Raft logs of removed members",
     "the stores of observers and relays, until they have caught up",
     "backups and etcd snapshots, including automatic ones",

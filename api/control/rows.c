@@ -52,6 +52,7 @@ const struct rpc_method control_methods[] = {
     {CHANGE(crl, ROOT)},
     {CHANGE(member_change, OPERATOR), .fail = control_member_change_fail},
     {CHANGE(leader_move, OPERATOR)},
+    {CHANGE(recover, ROOT), LONG},
 };
 const size_t control_method_count = sizeof control_methods / sizeof *control_methods;
 

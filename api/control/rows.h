@@ -16,7 +16,7 @@ const struct rpc_method *control_method_find(const char *name);
 
 /* ---- their functions ---- */
 
-rpc_handler control_status, control_members, control_member_change, control_leader_move, control_crl;
+rpc_handler control_status, control_members, control_member_change, control_leader_move, control_crl, control_recover;
 rpc_handler control_put, control_delete, control_restore, control_apply, control_amend, control_import;
 rpc_handler control_lease_grant, control_lease_revoke, control_lease_keep;
 void control_member_change_fail(struct rpc_call *call, enum err err);

@@ -25,7 +25,7 @@ struct command {
 command_run command_health, command_status, command_members;
 command_run command_member_add, command_member_remove, command_member_promote, command_member_demote,
     command_member_update, command_member_read_only, command_member_read_write;
-command_run command_leader, command_leader_move;
+command_run command_leader, command_leader_move, command_recover;
 command_run command_get, command_put, command_del, command_ls;
 command_run command_lease_grant, command_lease_keep, command_lease_revoke, command_lease_list;
 command_run command_watch, command_log, command_diff, command_compact;

@@ -35,7 +35,7 @@ struct invocation {
 	bool ephemeral;
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict, *test_timeout;
-	const char *only;
+	const char *only, *rolled_back;
 	const char *message, *git;
 	const char *stages, *bake, *stage_timeout, *approval_timeout;
 	const char *account; /* the NAME after --users of log, diff and restore; NULL: all accounts */

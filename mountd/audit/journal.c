@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/lineage.h"
 
 enum {
 	JOURNAL_PLACE_BYTES = 160,
@@ -52,7 +53,8 @@ static enum err journal_find_place(struct journal *journal, int64_t *ret_revisio
 	journal_ask_boot(journal);
 	int fields = sscanf(text, "cluster=%16" SCNx64 " revision=%19" SCNd64 " settled=%19" SCNd64 " boot=%36s",
 	                    &cluster, &revision, &settled, boot);
-	bool is_ours = fields == 4 && cluster == journal->cluster && revision >= settled && settled >= 0;
+	bool is_ours =
+	    fields == 4 && lineage_includes(journal->cluster, cluster) && revision >= settled && settled >= 0;
 	journal->settled = is_ours ? settled : 0;
 	bool has_booted = journal->boot[0] == '-' || !is_ours || strcmp(journal->boot, boot) != 0;
 	*ret_revision = has_booted ? journal->settled : revision;

@@ -11,6 +11,7 @@
 
 #include "base/directory.h"
 #include "base/file.h"
+#include "base/lineage.h"
 #include "base/memory.h"
 #include "base/path.h"
 #include "mountd/audit/line.h"
@@ -71,7 +72,7 @@ static int64_t logfile_rotated_revision(int folder, const char *name, uint64_t c
 	int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
 	if (fd < 0)
 		return 0;
-	bool good = logfile_look(fd, &end, &mark) == ERR_OK && mark.cluster == cluster;
+	bool good = logfile_look(fd, &end, &mark) == ERR_OK && lineage_includes(cluster, mark.cluster);
 	close(fd);
 	return good ? mark.revision : 0;
 }
@@ -123,7 +124,7 @@ enum err logfile_open(const char *path, uint64_t cluster, int *ret_fd, int64_t *
 	if (end == 0)
 		*ret_revision = logfile_newest_rotated(path, cluster);
 	else
-		*ret_revision = mark.cluster == cluster ? mark.revision : 0;
+		*ret_revision = lineage_includes(cluster, mark.cluster) ? mark.revision : 0;
 	return ERR_OK;
 }
 

@@ -279,7 +279,7 @@ static int64_t diagnosis_now_s(const struct diagnosis *diagnosis)
 
 static bool health_lacks_quorum(unsigned health)
 {
-	return health >= HEALTH_FIRST_START && health <= HEALTH_UNANSWERED && health != HEALTH_STARTING;
+	return (health >= HEALTH_FIRST_START && health <= HEALTH_UNANSWERED) || health == HEALTH_LEFT_BEHIND;
 }
 
 /* Whether it can help to commit a change. */
@@ -342,7 +342,7 @@ static void diagnosis_of_silence(struct diagnosis *diagnosis, const struct repli
 	else if (diagnosis->voters_heard <= diagnosis->voters / 2)
 		finding->remedy = "start etcfsd on that machine, or check that its peer port is reachable; members "
 		                  "cannot be replaced or removed without a quorum, so if most voters are lost for "
-		                  "good, see 'After losing most machines' in docs/recovery.md";
+		                  "good, run 'etcfs recover'";
 }
 
 static void diagnosis_of_trouble(struct diagnosis *diagnosis, const struct replica_member_status *member)

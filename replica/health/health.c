@@ -46,6 +46,12 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
                             "check 'etcfs status' or the log to see why it has no upstream"},
     [HEALTH_OUTDATED] = {"outdated", "this observer is catching up, or its upstream has no quorum",
                          "if this persists, run 'etcfs health' on the upstream shown by 'etcfs status'"},
+    [HEALTH_LEFT_BEHIND] =
+        {"left_behind",
+         "no quorum: another member belongs to a new cluster now, probably because 'etcfs recover' was run there",
+         "to join that cluster, stop etcfsd, move /var/lib/etcfs, /etc/etcfsd.conf and /etc/etcfs-certificates away, "
+         "and run 'etcfs setup NAME=ADDRESS' on that member; if this node's data is the one to keep, stop etcfsd there "
+         "and run 'etcfs recover' here"},
 };
 
 static bool health_is_unanswered(const struct health_facts *facts)
@@ -70,6 +76,8 @@ enum health health_of(const struct health_facts *facts)
 		return HEALTH_DISK_FULL;
 	if (!facts->confirmed)
 		return facts->is_refused ? HEALTH_CERTIFICATES : HEALTH_FIRST_START;
+	if (!facts->has_leader && facts->is_left_behind)
+		return HEALTH_LEFT_BEHIND;
 	if (!facts->has_leader)
 		return facts->is_refused ? HEALTH_CERTIFICATES : HEALTH_NO_LEADER;
 	if (health_is_unanswered(facts))

@@ -43,6 +43,7 @@ enum health {
 	HEALTH_NO_FILES, /* these three are of observers */
 	HEALTH_NO_UPSTREAM,
 	HEALTH_OUTDATED,
+	HEALTH_LEFT_BEHIND,
 	HEALTH_KINDS,
 };
 
@@ -51,6 +52,7 @@ struct health_facts {
 	bool differs, damaged, has_twin, confirmed, has_leader, disputed, disk_full, unaudited;
 	bool waits_for_room;            /* on the disk: that is the cause of what else is wrong */
 	bool is_refused;                /* a member cannot be dialled because of TLS or a certificate */
+	bool is_left_behind;            /* a member belongs to another cluster now */
 	uint64_t asked_ns, answered_ns; /* when the node's own read was last requested, and last answered; 0: never */
 	uint64_t now_ns;
 };

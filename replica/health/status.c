@@ -228,7 +228,10 @@ enum health member_health(struct replica *replica)
 	    .asked_ns = atomic_load(&replica->reporting->read_asked_ns),
 	    .answered_ns = atomic_load(&replica->read_answered_ns),
 	};
-	facts.is_refused = !(facts.has_leader && facts.confirmed) && transport_is_refused(replica->transport);
+	enum transport_refusal refusal =
+	    facts.has_leader && facts.confirmed ? TRANSPORT_NOT_REFUSED : transport_refusal(replica->transport);
+	facts.is_refused = refusal == TRANSPORT_TLS_FAILED;
+	facts.is_left_behind = refusal == TRANSPORT_OTHER_CLUSTER;
 	facts.now_ns = clock_steady_ns();
 	return health_of(&facts);
 }

@@ -414,8 +414,13 @@ static enum err link_judge_answer(struct link *link, struct bytes body)
 	enum err err = frame_unpack(body, &arena, &envelope);
 	if (err != ERR_OK)
 		return err;
-	if (!stream_hello_is_good(transport, envelope, link->peer))
+	if (!stream_hello_is_good(transport, envelope, link->peer)) {
+		pthread_mutex_lock(&link->mutex);
+		if (envelope->cluster != transport->options.cluster)
+			link->outage.trouble = &outage_other_cluster;
+		pthread_mutex_unlock(&link->mutex);
 		return ERR_WRONG_MEMBER;
+	}
 	if (!peer_channel_is_trusted_now(&link->channel, transport->options.security.files)) {
 		link_complain(link, &security_distrust);
 		return ERR_WRONG_MEMBER;

@@ -14,6 +14,10 @@ static const struct refusal outage_silent = {
     "there is no response at its peer URL",
     "check that its machine and its daemon are running, then check the network and firewalls"};
 
+const struct refusal outage_other_cluster = {
+    "it belongs to another cluster now",
+    "decide which cluster to keep, and set up the machines of the other one again as new members"};
+
 bool outage_is_network(const struct refusal *refusal)
 {
 	return refusal == &outage_no_address || refusal == &outage_closed || refusal == &outage_silent;

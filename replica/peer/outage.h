@@ -18,6 +18,9 @@ struct outage {
 	bool is_answered;              /* something has answered in this round */
 };
 
+/* The peer has answered, but for another cluster. */
+extern const struct refusal outage_other_cluster;
+
 /* Whether the network is that reason, and not TLS or a certificate. The refusal may be NULL. */
 bool outage_is_network(const struct refusal *refusal);
 /* Notes a failure of the network: the name has no address; or an error of nng, from a dial or from a silent peer. */

@@ -222,8 +222,9 @@ static const char *stream_hello_fault(const struct transport *transport, const P
 	if (hello->version != TRANSPORT_PROTOCOL)
 		return "it uses a different protocol version";
 	if (hello->cluster != transport->options.cluster)
-		return "it belongs to another cluster: a backup was restored, or it was created with a different "
-		       "--initial-cluster or token";
+		return "it belongs to another cluster: a backup was restored, `etcfs recover` was run, or it was "
+		       "created "
+		       "with a different --initial-cluster or token";
 	if (hello->to != transport->options.member)
 		return "it expects another member here";
 	if (hello->election_timeout_ms != transport->options.election_timeout_ms)

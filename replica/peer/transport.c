@@ -381,15 +381,18 @@ const struct refusal *transport_trouble(struct transport *transport, uint64_t pe
 	return link != NULL ? link_trouble(link) : NULL;
 }
 
-bool transport_is_refused(struct transport *transport)
+enum transport_refusal transport_refusal(struct transport *transport)
 {
+	enum transport_refusal refusal = TRANSPORT_NOT_REFUSED;
 	size_t count = atomic_load(&transport->link_count);
 	for (size_t i = 0; i < count; i++) {
 		const struct refusal *trouble = link_trouble(transport->links[i]);
+		if (trouble == &outage_other_cluster)
+			return TRANSPORT_OTHER_CLUSTER;
 		if (trouble != NULL && !outage_is_network(trouble))
-			return true;
+			refusal = TRANSPORT_TLS_FAILED;
 	}
-	return false;
+	return refusal;
 }
 
 bool transport_is_proven(struct transport *transport, uint64_t peer)

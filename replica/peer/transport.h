@@ -141,8 +141,9 @@ bool transport_is_up(struct transport *transport, uint64_t peer);
 bool transport_reaches(struct transport *transport, uint64_t peer);
 /* Why this peer cannot be dialled: static. NULL: no reason is known. ON_ANY_THREAD */
 const struct refusal *transport_trouble(struct transport *transport, uint64_t peer);
-/* True if TLS or a certificate is that reason for any peer. ON_ANY_THREAD */
-bool transport_is_refused(struct transport *transport);
+/* The most telling of these reasons among all peers, apart from the network. ON_ANY_THREAD */
+enum transport_refusal { TRANSPORT_NOT_REFUSED, TRANSPORT_TLS_FAILED, TRANSPORT_OTHER_CLUSTER };
+enum transport_refusal transport_refusal(struct transport *transport);
 /* True if the peer has proven that it is this member and no other: it is connected over TLS, and its certificate covers
  * the host of no other member that this node knows. Looks at all members, so call it once for each connection.
  * ON_ANY_THREAD */

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/lineage.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/random.h"
@@ -203,7 +204,8 @@ enum err restore_begin(const struct replica_options *options, struct identity *i
 	AUTO_FREE char *directory = memory_format("%s/restoring", options->data_directory);
 	struct problem problem = {""};
 	struct load_place place;
-	identity->cluster = restore_new_id();
+	identity->cluster =
+	    options->restore->continues != 0 ? lineage_next(options->restore->continues) : restore_new_id();
 	identity->member = identity->members[0].id = restore_new_id();
 	enum err err = file_remove_tree(directory);
 	if (err == ERR_OK)

@@ -62,6 +62,8 @@ struct cluster_listing {
  * ERR_WRONG_CLUSTER: the cluster was rolled back since that earlier listing. */
 enum err cluster_list(struct cluster *cluster, const struct cluster_listing *listing,
                       struct problem *ret_problem) MUST_USE;
+/* Whether revisions of the cluster with this id are valid in this one: base/lineage.h. */
+bool cluster_continues(const struct cluster *cluster, const char *former_id);
 /* Reads the content that the key had at the last listing. */
 enum err cluster_read(struct cluster *cluster, const char *key, struct arena *arena, struct bytes *ret_content,
                       struct problem *ret_problem) MUST_USE;

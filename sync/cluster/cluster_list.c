@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/lineage.h"
 #include "base/metadata.h"
 #include "base/proto.h"
 #include "store/object/sync_attr.h"
@@ -212,17 +213,21 @@ static enum err cluster_list_entry(struct cluster *cluster, const struct cluster
 
 /* ---- removals ---- */
 
+bool cluster_continues(const struct cluster *cluster, const char *former_id)
+{
+	return lineage_includes(strtoull(cluster->status->cluster_id, NULL, 16), strtoull(former_id, NULL, 16));
+}
+
 /* A record that was restored or imported from another cluster says nothing about the revisions of this one. */
 static void lister_note_removal(struct lister *lister, const Etcfs__Control__SyncEntry *entry, struct arena *arena)
 {
 	struct bytes key = bytes_of_string(lister->listing->synced->key);
 	const char *record =
 	    entry->key.len <= key.size + 1 ? cluster_xattr(entry, sync_attr_removal(key, arena), arena) : NULL;
-	const char *id = lister->cluster->status->cluster_id;
-	size_t size = strlen(id);
-	if (record == NULL || strncmp(record, id, size) != 0 || record[size] != ':')
+	const char *colon = record != NULL ? strchr(record, ':') : NULL;
+	if (colon == NULL || !cluster_continues(lister->cluster, record))
 		return;
-	uint64_t revision = strtoull(record + size + 1, NULL, 10);
+	uint64_t revision = strtoull(colon + 1, NULL, 10);
 	lister->removed_until = MAX(lister->removed_until, revision);
 }
 

@@ -186,7 +186,7 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	const Etcfs__Control__StatusResponse *status = round->cluster->status;
 	if (status->observing != NULL ? !status->observing->has_files : !status->has_quorum)
 		return problem_of(ERR_NO_LEADER, ret_problem, "%s", status->trouble);
-	bool is_other = strcmp(state->cluster_id, status->cluster_id) != 0;
+	bool is_other = !cluster_continues(round->cluster, state->cluster_id);
 	enum err err = listing_read_cluster(round, is_other, ret_problem);
 	if (err == ERR_WRONG_CLUSTER) { /* it was rolled back, which is treated like a restore */
 		is_other = true;

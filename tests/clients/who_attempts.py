@@ -193,6 +193,7 @@ MEMBERSHIP = [
     _member("Node.member_change", MEMBERS, _kind("read_only", "read"), "read-only"),
     _member("Node.member_change", ADMIN, _kind("read_write", "read"), "read-write"),
     _member("Node.leader_move", MEMBERS, lambda site: {"member": site.spare()}, passes=("is not a voter",)),
+    Attempt("Node.recover", ADMIN, REST, {}, passes=("cannot recover",)),
     # These two are refused before they could change anything.
     Attempt("Cluster.MemberPromote", MEMBERS, REST, lambda site: {"ID": site.member("n1")}, passes=("only promote",)),
     Attempt("Maintenance.MoveLeader", MEMBERS, REST, passes=("not leader", "bad leader transferee")),

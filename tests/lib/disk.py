@@ -15,13 +15,13 @@ EXT4_IOC_SHUTDOWN, WITH_JOURNAL, WITHOUT_JOURNAL = 0x8004587D, 1, 2
 
 
 class Disk:
-    def __init__(self, top):
-        self.top, self.image = top, top.with_suffix(".img")
+    def __init__(self, top, mebibytes=MEBIBYTES):
+        self.top, self.image, self.mebibytes = top, top.with_suffix(".img"), mebibytes
 
     def __enter__(self):
         if not os.path.exists("/dev/loop-control"):
             raise Skip("no loop devices")
-        sh(f"/sbin/mkfs.ext4 -q -m 0 -I 256 {self.image} {MEBIBYTES}m")
+        sh(f"/sbin/mkfs.ext4 -q -m 0 -I 256 {self.image} {self.mebibytes}m")
         self._mount()
         return self
 
@@ -49,7 +49,7 @@ class Disk:
         self._mount()
 
     def fill(self):
-        expect(errno_of(save, self.top / "filler", "x" * (MEBIBYTES << 20)) == errno.ENOSPC, "the disk fills up")
+        expect(errno_of(save, self.top / "filler", "x" * (self.mebibytes << 20)) == errno.ENOSPC, "the disk fills up")
         # Writeback releases reserved blocks, and small writes still fit where large ones have failed.
         sh("sync -f . && ! dd if=/dev/zero of=filler bs=1k oflag=append conv=notrunc", cwd=self.top)
 

@@ -34,6 +34,7 @@ EXTRA_DIST += \
 	tests/lib/mock_observer.py \
 	tests/lib/observers.py \
 	tests/lib/recorder.py \
+	tests/lib/recovery.py \
 	tests/lib/restarts.py \
 	tests/lib/revocations.py \
 	tests/lib/runner.py \

@@ -75,6 +75,7 @@ MOUNT_TESTS = \
 	tests/mount/members/test_members.py \
 	tests/mount/members/test_peer_tls.py \
 	tests/mount/members/test_readers.py \
+	tests/mount/members/test_recover.py \
 	tests/mount/members/test_renewal.py \
 	tests/mount/members/test_restore_cluster.py \
 	tests/mount/observers/test_border.py \
@@ -125,6 +126,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_stops_long.py \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
+	tests/mount/members/test_recover_long.py \
 	tests/mount/observers/test_census_long.py \
 	tests/mount/observers/test_growth.py \
 	tests/mount/observers/test_published_crl_long.py \

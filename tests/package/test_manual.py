@@ -102,11 +102,17 @@ def a_machine_is_replaced_at_a_new_address_beside_a_reader(site):
     new.power_off()
 
 
+def recover(machine):
+    until(lambda: "will be dropped" in machine.run("etcfs recover --dry-run", None), READY_SECONDS, "it is alone")
+    (item,) = PAGE.take("After losing most machines", last="etcfs recover")
+    return machine.run(f"{item.text} --yes")
+
+
 @after(a_backup_is_made_every_day_or_at_once)
 def one_machine_of_three_becomes_a_cluster(site):
     site[2].replace()
     site[3].replace()
-    follow(site, PAGE, "After losing most machines", last="systemctl start")
+    expect("etcfs setup n2=10.0.0.2:2380\n" in recover(site[1]), "it says how to add a machine")
     expect_members(site, 1)
     follow(site, PAGE, "After losing most machines", "etcfs setup n2")
     expect_members(site, 1, 2)
@@ -125,7 +131,6 @@ def a_node_moves_to_another_address(site):
 
 @after(a_node_moves_to_another_address)
 def the_first_node_begins_no_second_cluster_with_a_new_disk(site):
-    """Its options still name the backup that it began with."""
     site[1].power_off()
     shutil.rmtree(site[1] / "var/lib/etcfs")
     (site[1] / "var/lib/etcfs/lost+found").mkdir(parents=True)
@@ -143,8 +148,7 @@ def the_machine_that_is_left_may_have_joined(site):
     by_clock = int(time.time() * 1000) - calendar.timegm((2025, 1, 1, 0, 0, 0)) * 1000
     expect(revision() + 100 < by_clock, "without a jump, the revision would stay below the clock's")
     left.run("echo 'keep-revisions = true' >>/etc/etcfsd.conf")
-    for item in PAGE.take("After losing most machines", last="systemctl start"):
-        left.run(item.text)
+    recover(left)
     expect_members(site, 2)
     expect(revision() >= by_clock, "the revision jumps to the milliseconds since 2025")
 

@@ -383,9 +383,9 @@ bool transport_is_up(struct transport *transport, uint64_t peer)
 	return to != 0 && machine_is_up(to) && !network.cut[transport->node][to];
 }
 
-bool transport_is_refused(struct transport *transport)
+enum transport_refusal transport_refusal(struct transport *transport)
 {
-	return false;
+	return TRANSPORT_NOT_REFUSED;
 }
 
 const struct refusal *transport_trouble(struct transport *transport, uint64_t peer)

@@ -50,7 +50,7 @@ static void expect_trouble(struct end *from, uint64_t peer, const char *word)
 	if (strstr(trouble->reason, word) == NULL)
 		fail_msg("'%s' does not say '%s'", trouble->reason, word);
 	assert_false(transport_is_up(from->transport, peer));
-	assert_true(transport_is_refused(from->transport));
+	assert_true(transport_refusal(from->transport) == TRANSPORT_TLS_FAILED);
 }
 
 /* `one` knows the URL of the other before that one dials. It would accept an unknown member until its next review. */
@@ -121,7 +121,7 @@ static void allowed_names_are_accepted(void **state)
 		other_open(&other, "server");
 		dial_each_other(&one, &other.end);
 		WAIT_FOR(transport_is_up(one.transport, 2) && transport_is_up(other.end.transport, 1));
-		assert_false(transport_is_refused(one.transport));
+		assert_true(transport_refusal(one.transport) == TRANSPORT_NOT_REFUSED);
 		other_close(&other);
 		end_close(&one);
 	}
@@ -189,7 +189,7 @@ static void a_refusal_ends_when_nothing_answers(void **state)
 	dial_each_other(&one, &other.end);
 	expect_trouble(&one, 2, "unknown CA");
 	other_close(&other);
-	WAIT_FOR(!transport_is_refused(one.transport));
+	WAIT_FOR(transport_refusal(one.transport) == TRANSPORT_NOT_REFUSED);
 	end_close(&one);
 }
 

@@ -1,0 +1,167 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""etcfs recover: the survivor of a lost majority goes on alone. tests/sync/test_recovered.py has the synced files, and
+test_recover_long.py the power cuts."""
+
+import contextlib
+import json
+import os
+import sys
+
+from lib.cluster import Cluster, Node
+from lib.faults import wait_finding
+from lib.harness import expect, load, save
+from lib.observers import revision_of
+from lib.recovery import YES, lose, recover
+from lib.runner import cases_in, run
+from mount.commands.terminal import typed
+
+
+def _two_versions(node):
+    """Returns the revision of the first one."""
+    save(node / "file", "1")
+    revision = revision_of(node)
+    save(node / "file", "2")
+    return revision
+
+
+def _expect_refusal(node, reason):
+    said = node.etcfs("recover", *YES, status=1)
+    expect(reason in said, said)
+
+
+def one_of_two_voters_keeps_everything_and_gets_a_new_partner(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        left.options["audit_log"] = left.folder / "audit"
+        left.stop()
+        left.ensure_running()
+        first = _two_versions(lost)
+        _expect_refusal(left, "has a quorum")
+        lose(left, lost)
+        expect("pass --yes" in left.etcfs("recover", status=2), "a script must agree")
+        expect("--rolled-back no" in left.etcfs("recover", "--yes", status=2), "--yes does not vouch for the disk")
+        expect("n2 at" in left.etcfs("recover", "--dry-run") and not left.status()["has_quorum"], "a dry run")
+        typed(left, "recover", answer="n", status=1)
+        said = typed(left, "recover", answer="y")
+        expect("every acknowledged change" in said and f"--name n2 --listen-peer-urls {lost.peer_url}" in said, said)
+        expect(load(left / "file") == "2" and left.etcfs("get", "/file", "--revision", first) == "1", "the history")
+        save(left / "file", "3")
+
+        lost.start()
+        lost.wait_logged("was run there")
+        expect("'etcfs recover' was run there" in wait_finding(lost, "no_quorum", level="ERROR"), "it says why")
+        _expect_refusal(lost, "belongs to a new cluster")
+        expect(set(left.members()) == {"n1"}, "the old member stays out")
+        lost.stop()
+        lost.forget()
+        lost.options.update(initial_cluster=None, join=left.peer_url, listen_peer_urls=lost.peer_url)
+        expect(lost.ensure_running().etcfs("get", "/file", "--revision", first) == "1", "the new member has it, too")
+        left.stop()
+        expect(load(left.ensure_running() / "file") == "3", "the options of the old cluster still start the node")
+        lines = left.options["audit_log"].read_text().splitlines()
+        expect(sum(line.startswith(f'{{"revision":{first},') and "/file" in line for line in lines) == 1,
+               f"the audit log does not begin again: {lines}")
+
+
+def a_change_that_is_not_known_to_be_committed_is_kept(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        commit = (left.data / "log/commit").read_bytes()
+        save(lost / "last", "words")
+        cluster.kill_all()
+        (left.data / "log/commit").write_bytes(commit)  # as after a power cut
+        lose(left.start(), lost)
+        left.etcfs("get", "--local", "/last", status=3)
+        expect(recover(left)["complete"] and load(left / "last") == "words", "it was applied")
+
+
+def _expect_possible_loss(cluster, left, first, *words):
+    before = revision_of(left)
+    result = recover(left, *words)
+    expect(not result["complete"] and revision_of(left) > before + 10**8, f"the revision jumps: {result}")
+    expect(load(left / "file") == "2", "the files are there")
+    reader = Node("history", cluster.folder / "history", cluster.ports)
+    reader.options.update(restore=f"{result['old_state']}/state.backup", keep_revisions=True)
+    cluster.nodes.append(reader)
+    expect(reader.ensure_running().etcfs("get", "/file", "--revision", first) == "1", "the history was exported")
+
+
+def one_of_three_may_have_missed_changes(_):
+    with Cluster(3) as cluster:
+        left = cluster[3]
+        first = _two_versions(left)
+        left.stop()
+        save(cluster[1] / "file", "missed")
+        cluster.kill_all()
+        left.start()
+        lose(left)
+        said = left.etcfs("recover", "--dry-run", "--rolled-back", "no")
+        expect("including any revocations" in said and "n1 at" in said and "n2 at" in said, said)
+        _expect_possible_loss(cluster, left, first, "--yes")
+        cluster[1].start()
+        cluster[2].start().wait_ready()
+        expect(load(cluster[2] / "file") == "missed" and load(left / "file") == "2", "the clusters stay apart")
+
+
+def a_disk_that_was_rolled_back_may_have_missed_changes(_):
+    with Cluster(2) as cluster:
+        first = _two_versions(cluster[1])
+        lose(*cluster)
+        _expect_possible_loss(cluster, cluster[1], first, "--yes", "--rolled-back", "yes")
+
+
+def the_learner_of_a_pair_may_have_missed_changes(_):
+    with Cluster(1) as cluster:
+        left = cluster.join(cluster[1]).wait_ready()
+        first = _two_versions(left)
+        _expect_refusal(cluster[1], "has a quorum")
+        lose(left, cluster[1])
+        _expect_possible_loss(cluster, left, first, *YES)
+        left.stop()
+        expect(left.ensure_running().voters() == {"n2"}, "the options of a joiner still start the node")
+
+
+def an_uncommitted_removal_does_not_make_a_pair(_):
+    """The other two voters never hear of it, and are a majority without the survivor."""
+    with Cluster(3, election_timeout="2s") as cluster:
+        left, others = cluster.leader(), cluster.followers()
+        for node in others:
+            node.process.kill()
+        left.etcfs("member", "remove", "--timeout", "200ms", others[0].name, status=None)
+        lose(left, *others)
+        expect(left.members()[left.name]["last_index"] > left.status()["applied"], "the removal is only in the log")
+        expect(not json.loads(left.etcfs("recover", "--dry-run", "--json"))["complete"], "changes may be missing")
+
+
+def a_failed_recovery_leaves_the_old_member(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        _two_versions(left)
+        lose(left, lost)
+        (left.data / "recovering/old/state.backup").mkdir(parents=True)
+        _expect_refusal(left, "nothing was changed")
+        expect(left.logged("recover_failed") and not (left.data / "recovering").exists(), "it has cleaned up")
+        cluster.start()
+        expect(load(lost / "file") == "2", "the pair works again")
+
+
+def a_damaged_or_diverged_member_is_refused(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        _two_versions(left)
+        lost.kill()
+        left.stop()
+        (left.data / "differs").write_text("\n")
+        lose(left.start())
+        _expect_refusal(left, "differs")
+        left.stop()
+        os.remove(left.data / "differs")
+        os.truncate(min((left.data / "log").glob("*.log")), 4096)
+        lose(left.start())
+        _expect_refusal(left, "damaged")
+
+
+if __name__ == "__main__":
+    CASES = cases_in(sys.modules[__name__])
+    run(contextlib.nullcontext(), *CASES, exhaustive=CASES[2:])
