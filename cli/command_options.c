@@ -82,6 +82,7 @@ const struct command_option command_options[] = {
     {"--reload", "UNIT", 'v', 0, offsetof(struct invocation, reloads), "reload this systemd unit after changes"},
     {"--spread", "TIME", 'v', 0, offsetof(struct invocation, spread),
      "stagger machines by a random delay of up to this long: 60s"},
+    {"--exec", "COMMAND", 'x', 0, offsetof(struct invocation, exec), "run this command to send each message"},
     {"--once", "TIME", 'O', 0, offsetof(struct invocation, once),
      "skip the command if any node started it within this time: 30m"},
     {"--from", "FILE", 'M', 0, offsetof(struct invocation, from), "restore from this backup instead of the history"},

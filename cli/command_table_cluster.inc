@@ -12,6 +12,20 @@
      "  etcfs health --exclude plain_port\n"
      "  etcfs health --json | jq -r '.findings[].member'\n",
      command_health},
+    {"Cluster", "notify", "[PATH...]", 0, COMMAND_ARGUMENTS_MAX, "x", "send a message when something needs attention",
+     "Runs the shell command of --exec when a health finding appears or clears, a file is put on hold,\n"
+     "a change is reverted, or a rollout waits for approval. With PATH, it also reports the changes\n"
+     "there, with a diff of each file that every user can read. The command gets the message on\n"
+     "standard input (as JSON with --json), and its subject in $ETCFS_SUBJECT. If the command fails,\n"
+     "or takes more than a minute, the message is sent again later.\n"
+     "\n"
+     "Run it as root on several members, normally with etcfs-notify.service. Those that have the same\n"
+     "paths share the work: only one of them sends each message, even if their commands differ.\n"
+     "\n"
+     "Examples\n"
+     "  etcfs notify --exec 'mail -s \"$ETCFS_SUBJECT\" root'\n"
+     "  etcfs notify --json --exec 'curl -fsS --json @- https://hooks.example.com/etcfs' /nginx\n",
+     command_notify},
     {"Cluster", "status", "", 0, 0, "N", "show the state of the cluster and of each node",
      "Shows each member's role, lag, store size and start time, and why a member is unreachable or\n"
      "does not vote. An asterisk marks the node that answered. The lag of an unreachable member is\n"

@@ -85,6 +85,11 @@ libcli_a_SOURCES = \
 	cli/local/local_archive.c \
 	cli/local/saved.c cli/local/saved.h \
 	cli/local/writer.c cli/local/writer.h \
+	cli/notify/changes.c cli/notify/changes.h \
+	cli/notify/message.c cli/notify/message.h \
+	cli/notify/notify.c \
+	cli/notify/policy.c cli/notify/policy.h \
+	cli/notify/survey.c cli/notify/survey.h \
 	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \
 	cli/rollout/plan.c \
@@ -111,6 +116,11 @@ BUILT_SOURCES += cli/cluster/setup.pb-c.c cli/cluster/setup.pb-c.h
 EXTRA_DIST += cli/cluster/setup.proto
 cli/cluster/setup.pb-c.h: cli/cluster/setup.pb-c.c
 cli/cluster/setup_tell.$(OBJEXT): cli/cluster/setup.pb-c.h
+nodist_libcli_a_SOURCES += cli/notify/notify.pb-c.c cli/notify/notify.pb-c.h
+BUILT_SOURCES += cli/notify/notify.pb-c.c cli/notify/notify.pb-c.h
+EXTRA_DIST += cli/notify/notify.proto
+cli/notify/changes.$(OBJEXT) cli/notify/message.$(OBJEXT) cli/notify/notify.$(OBJEXT) cli/notify/policy.$(OBJEXT) \
+	cli/notify/survey.$(OBJEXT): cli/notify/notify.pb-c.h
 
 bin_PROGRAMS += etcfs
 etcfs_SOURCES = cli/main.c

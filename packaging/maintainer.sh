@@ -86,6 +86,8 @@ after_install() {
 	reload_daemon "etcfsd${1:+ $1}" "$2"
 	! systemctl --quiet is-enabled etcfs-sync.service 2>/dev/null ||
 		control_units restart etcfs-sync.service || true
+	! systemctl --quiet is-enabled etcfs-notify.service 2>/dev/null ||
+		control_units restart etcfs-notify.service || true
 }
 
 # before_removal [PURGE_COMMAND]
@@ -93,7 +95,7 @@ after_install() {
 before_removal() {
 	if has_systemd; then
 		control_units stop 'etcfs-reload@*.service' etcfs-sync.service etcfs-copy.service etcfsd.service \
-			etcfs-sign-off.service || true
+			etcfs-sign-off.service etcfs-notify.service || true
 	fi
 	if directory=$(path_of mount) && [ -n "$directory" ]; then
 		# A killed daemon leaves a dead mount on an immutable directory, and --copy-to mounts a copy.

@@ -29,6 +29,7 @@ command_run command_leader, command_leader_move, command_recover;
 command_run command_get, command_put, command_del, command_ls;
 command_run command_lease_grant, command_lease_keep, command_lease_revoke, command_lease_list;
 command_run command_watch, command_log, command_diff, command_compact;
+command_run command_notify;
 command_run command_lock, command_locks;
 command_run command_setup;
 command_run command_together, command_edit, command_restore, command_apply, command_import, command_export;

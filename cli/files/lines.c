@@ -82,11 +82,11 @@ static int lines_show(int output)
 }
 
 /* A pipe or a file gets the exact output, so that patch(1) can use it. */
-static int lines_print(char *const words[], int *ret_status)
+static int lines_print(int file, char *const words[], int *ret_status)
 {
 	fflush(stdout); /* diff may write after it */
-	if (isatty(STDOUT_FILENO) != 1)
-		return lines_run_diff(words, STDOUT_FILENO, ret_status);
+	if (file != STDOUT_FILENO || isatty(file) != 1)
+		return lines_run_diff(words, file, ret_status);
 	int output = memfd_create("etcfs-diff", MFD_CLOEXEC);
 	if (output < 0)
 		return errno;
@@ -95,6 +95,12 @@ static int lines_print(char *const words[], int *ret_status)
 }
 
 enum cli_exit lines_print_difference(const struct lines *before, const struct lines *after, struct arena *arena)
+{
+	return lines_write_difference(STDOUT_FILENO, before, after, arena);
+}
+
+enum cli_exit lines_write_difference(int file, const struct lines *before, const struct lines *after,
+                                     struct arena *arena)
 {
 	int files[2] = {lines_file(before), lines_file(after)}, status = 0;
 	int error = files[0] < 0 || files[1] < 0 ? errno : 0;
@@ -109,7 +115,7 @@ enum cli_exit lines_print_difference(const struct lines *before, const struct li
 	    NULL,
 	};
 	if (error == 0)
-		error = lines_print(words, &status);
+		error = lines_print(file, words, &status);
 	for (size_t at = 0; at < 2; at++)
 		if (files[at] >= 0)
 			close(files[at]);

@@ -20,3 +20,6 @@ bool lines_are_text(struct bytes content);
 
 /* Runs diff(1) for a unified diff on standard output. */
 enum cli_exit lines_print_difference(const struct lines *before, const struct lines *after, struct arena *arena);
+/* The same into an open file. */
+enum cli_exit lines_write_difference(int file, const struct lines *before, const struct lines *after,
+                                     struct arena *arena);

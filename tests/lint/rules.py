@@ -62,7 +62,7 @@ LAYERS = {
             "rollout", "control"],
     "client": ["terminal", "node", "local"],
     "sync": ["policy", "machine", "state", "cluster", "source", "round", "service"],
-    "cli": ["common", "local", "keys", "files", "sync", "rollout", "cluster"],
+    "cli": ["common", "local", "keys", "files", "sync", "rollout", "cluster", "notify"],
     "mountd": ["config"],
 }
 

@@ -18,6 +18,7 @@ SYNC_TESTS = \
 	tests/sync/test_hosts.py \
 	tests/sync/test_history.py \
 	tests/sync/test_new_machines.py \
+	tests/sync/test_notify.py \
 	tests/sync/test_outside.py \
 	tests/sync/test_owners.py \
 	tests/sync/test_reverts.py \
@@ -29,6 +30,7 @@ SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \
 	tests/sync/test_firewall_long.py \
 	tests/sync/test_fleet_long.py \
+	tests/sync/test_notify_long.py \
 	tests/sync/test_random_long.sh \
 	tests/sync/test_templates_long.py
 TESTS += $(SYNC_TESTS)
@@ -47,3 +49,5 @@ EXHAUSTIVE_TESTS += tests/sync/test_readiness.py tests/sync/test_places.py
 EXTRA_DIST += tests/sync/test_readiness.py tests/sync/test_places.py
 EXHAUSTIVE_TESTS += tests/sync/test_templates.py
 EXTRA_DIST += tests/sync/test_templates.py tests/sync/named.py
+EXTRA_DIST += tests/sync/notifiers.py
+EXHAUSTIVE_TESTS += tests/sync/test_notify.py

@@ -53,6 +53,7 @@ static const struct {
     {"cert list", {"--dir", "folder"}},
     {"cert renew", {"--dir", "folder"}},
     {"cert revoke", {"--dir", "folder"}},
+    {"notify", {"--exec", "true"}},
     {"sync add", {"--users"}},
     {"sync push", {"--users"}},
     {"sync pull", {"--users"}},

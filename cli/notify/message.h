@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The subject and the text of a notification, and the command that sends it. */
+#pragma once
+
+#include "cli/common/command.h"
+#include "cli/notify/notify.pb-c.h"
+
+/* Sets the subject, and runs the command of --exec. Logs the outcome. False: the command has failed. */
+bool message_send(const struct invocation *invocation, Notify__Message *message, struct arena *arena) MUST_USE;

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs notify: gathers an observation in each round, and does what cli/notify/policy.h decides. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/crc32c.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/proto.h"
+#include "base/random.h"
+#include "cli/notify/changes.h"
+#include "cli/notify/message.h"
+#include "cli/notify/survey.h"
+#include "client/node/client.h"
+
+enum { NOTIFIER_STATE_BYTES_MAX = 16 << 20 };
+
+struct notifier {
+	struct invocation invocation; /* quiet */
+	struct problem problem;
+	struct notify_policy policy;
+	const char *name;  /* of the file and the keys; notifiers with the same paths work together */
+	const char *file;  /* in the data directory */
+	const char *claim; /* tells this process from the others */
+	char node[SYS_NMLN];
+	bool is_connected;
+	/* These are read again only after the cluster has changed. */
+	int64_t revision, changed_revision;
+	const Etcfs__Control__PlansResponse *plans;
+	struct arena plans_arena;
+};
+
+static ProtobufCBinaryData notifier_key(const struct notifier *notifier, const char *suffix, struct arena *arena)
+{
+	char *key = arena_format(arena, "-etcfs.%s.%s", notifier->name, suffix);
+	struct bytes whole = bytes_of_string(key);
+	key[0] = '\0'; /* SCOPE_OWN: neither the mount nor the history shows it */
+	return proto_data(whole);
+}
+
+/* A missing key gives an empty record. */
+static enum err notifier_get(struct notifier *notifier, const char *suffix, struct arena *arena,
+                             Etcfs__Control__Record *ret_record)
+{
+	const Etcfs__Control__GetRequest request = {.base = PROTO_BASE(etcfs__control__get_request),
+	                                            .key = notifier_key(notifier, suffix, arena)};
+	const Etcfs__Control__GetResponse *response;
+	enum err err = client_try(&notifier->invocation, "get", &request.base, arena, &response);
+	*ret_record = err == ERR_OK ? *response->record : (Etcfs__Control__Record){0};
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static bool notifier_put(struct notifier *notifier, const char *suffix, struct bytes value, struct arena *arena)
+{
+	const Etcfs__Control__PutRequest request = {.base = PROTO_BASE(etcfs__control__put_request),
+	                                            .key = notifier_key(notifier, suffix, arena),
+	                                            .value = proto_data(value)};
+	const Etcfs__Control__PutResponse *response;
+	enum err err = client_try(&notifier->invocation, "put", &request.base, arena, &response);
+	if (err != ERR_OK)
+		log_warn("notify_unshared", "reason=\"%s\" effect=\"other members may send the same message\"",
+		         err_text(err));
+	return err == ERR_OK;
+}
+
+static void notifier_share(struct notifier *notifier, struct arena *arena)
+{
+	if (notifier_put(notifier, "state", control_pack(&notifier->policy.state->base, arena), arena))
+		notify_policy_shared(&notifier->policy);
+}
+
+/* A damaged state counts as empty, which at worst repeats a message. */
+static const Notify__State *state_unpack(struct bytes packed, struct arena *arena)
+{
+	static const Notify__State empty = NOTIFY__STATE__INIT;
+	ProtobufCMessage *state;
+	return control_unpack(&notify__state__descriptor, packed, arena, &state) == ERR_OK ? (Notify__State *)state
+	                                                                                   : &empty;
+}
+
+static enum err notifier_catch_up(struct notifier *notifier, const Etcfs__Control__StatusResponse *status,
+                                  int64_t told_revision)
+{
+	const Etcfs__Control__PlansRequest request = {.base = PROTO_BASE(etcfs__control__plans_request),
+	                                              .with_edits = true};
+	if (status->revision == notifier->revision)
+		return ERR_OK;
+	notifier->revision = 0;
+	notifier->plans = NULL;
+	arena_reset(&notifier->plans_arena);
+	enum err err = status->observing != NULL ? ERR_OK
+	                                         : client_try(&notifier->invocation, "plans", &request.base,
+	                                                      &notifier->plans_arena, &notifier->plans);
+	if (err != ERR_OK && err != ERR_UNSUPPORTED)
+		return err;
+	TRY(changes_find(&notifier->invocation, (struct changes_span){told_revision, status->revision},
+	                 &notifier->changed_revision));
+	notifier->revision = status->revision;
+	return ERR_OK;
+}
+
+static enum err notifier_ask_cluster(struct notifier *notifier, const Etcfs__Control__StatusResponse *status,
+                                     struct observation *seen, struct arena *arena)
+{
+	Etcfs__Control__Record claim = {0}, record = {0};
+	if (status->observing == NULL) {
+		TRY(notifier_get(notifier, "claim", arena, &claim));
+		TRY(notifier_get(notifier, "state", arena, &record));
+	}
+	const Notify__State *shared = state_unpack(proto_bytes(record.value), arena);
+	TRY(notifier_catch_up(notifier, status, shared->revision));
+	survey_add_plans(notifier->plans, seen, arena);
+	seen->shared = shared;
+	seen->revision = status->revision;
+	seen->changed_revision = notifier->changed_revision;
+	seen->claim_revision = claim.mod_revision > record.mod_revision ? claim.mod_revision : 0;
+	seen->is_own_claim = bytes_equal(proto_bytes(claim.value), bytes_of_string(notifier->claim));
+	return ERR_OK;
+}
+
+static enum cli_exit notifier_observe(struct notifier *notifier, struct observation *seen, struct arena *arena)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *status;
+	enum cli_exit exit = client_ask(&notifier->invocation, "status", &request.base, arena, &status);
+	if (exit == EXIT_OK && status->health == NULL)
+		exit = command_fail_to(&notifier->problem, EXIT_FAILED, "this etcfsd is too old to report its health");
+	if (exit != EXIT_OK) {
+		survey_add_down(notifier->node, notifier->problem.text, seen, arena);
+		return exit;
+	}
+	snprintf(notifier->node, sizeof notifier->node, "%s", survey_text(bytes_of_string(status->name), arena));
+	if (status->has_quorum && notifier_ask_cluster(notifier, status, seen, arena) != ERR_OK)
+		seen->shared = NULL;
+	survey_add_findings(&notifier->invocation, status, seen, arena);
+	return EXIT_OK;
+}
+
+static void notifier_send(struct notifier *notifier, const struct observation *seen, struct arena *arena)
+{
+	Notify__Message message = NOTIFY__MESSAGE__INIT;
+	struct changes_span span = {notifier->policy.state->revision, seen->shared != NULL ? seen->revision : 0};
+	message.node = notifier->node;
+	notify_policy_fill(&notifier->policy, &message, arena);
+	enum err err = changes_describe(&notifier->invocation, span, &message, arena);
+	if (err != ERR_OK) {
+		log_warn("notify_changes_unread", "reason=\"%s\"", err_text(err));
+		message.n_changes = 0; /* they are left for the next message */
+		span.until = 0;
+	}
+	bool is_empty = message.n_problems + message.n_cleared + message.n_changes == 0;
+	if (is_empty ? err != ERR_OK : !message_send(&notifier->invocation, &message, arena)) {
+		notify_policy_failed(&notifier->policy, clock_steady_ms());
+		return;
+	}
+	notify_policy_sent(&notifier->policy, span.until);
+	if (seen->shared != NULL)
+		notifier_share(notifier, arena);
+}
+
+/* Without its daemon, the data directory may have been emptied for a new node, and must then stay empty. */
+static void notifier_save(struct notifier *notifier, struct arena *arena)
+{
+	if (notifier->is_connected && notifier->policy.is_unsaved)
+		notifier->policy.is_unsaved =
+		    file_replace(notifier->file, control_pack(&notifier->policy.state->base, arena), 0600) != ERR_OK;
+}
+
+static enum cli_exit notifier_round(struct notifier *notifier)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct observation seen = {0};
+	enum cli_exit status = notifier_observe(notifier, &seen, &arena);
+	if (status == EXIT_USAGE)
+		return command_fail(status, "%s", notifier->problem.text);
+	if (status != EXIT_OK && (notifier->is_connected || notifier->policy.now_ms == 0))
+		log_warn("notify_waits", "reason=\"%s\"", notifier->problem.text);
+	if (status == EXIT_OK && !notifier->is_connected)
+		log_info("notify_connected", "node=%s", notifier->node);
+	notifier->is_connected = status == EXIT_OK;
+	seen.now_ms = clock_steady_ms();
+	bool is_first = notifier->policy.state->revision == 0;
+	enum notify_action action = notify_policy_step(&notifier->policy, &seen);
+	/* A notifier that starts later must not skip the changes that this one has yet to report. */
+	if (is_first && seen.shared != NULL && seen.shared->revision == 0 && notifier->invocation.argument_count != 0)
+		notifier_share(notifier, &arena);
+	notifier_save(notifier, &arena);
+	if (action == NOTIFY_CLAIM)
+		notifier_put(notifier, "claim", bytes_of_string(notifier->claim), &arena);
+	if (action == NOTIFY_SEND)
+		notifier_send(notifier, &seen, &arena);
+	notifier_save(notifier, &arena);
+	return EXIT_OK;
+}
+
+enum cli_exit command_notify(const struct invocation *invocation, struct arena *arena)
+{
+	struct notifier *notifier = arena_zero(arena, 1, sizeof *notifier);
+	const char *directory = client_data_directory(invocation, arena);
+	struct bytes saved;
+	struct utsname machine;
+	uint32_t group = 0;
+	if (invocation->exec == NULL)
+		return command_fail(EXIT_USAGE, "--exec is required, as in --exec 'mail -s \"$ETCFS_SUBJECT\" root'");
+	if (client_is_remote(invocation))
+		return command_fail(EXIT_USAGE, "notify must run on the node's own machine; use --data-dir, not a URL");
+	if (access(directory, W_OK) != 0)
+		return command_fail(EXIT_NO_CONNECTION, "%s: %s; run this as root on a machine that has a node",
+		                    directory, strerror(errno));
+	for (size_t at = 0; at < invocation->argument_count; at++)
+		group += 1 + crc32c(0, scope_trim(bytes_of_string(invocation->arguments[at])));
+	notifier->invocation = client_quiet(invocation, &notifier->problem);
+	notifier->invocation.timeout = "2s";
+	notifier->name = arena_format(arena, "notify.%08" PRIx32, group);
+	notifier->file = arena_format(arena, "%s/%s", directory, notifier->name);
+	notifier->claim = arena_format(arena, "%016" PRIx64, random_from_system());
+	if (uname(&machine) == 0)
+		memcpy(notifier->node, machine.nodename, sizeof notifier->node);
+	if (file_read(notifier->file, NOTIFIER_STATE_BYTES_MAX, arena, &saved) != ERR_OK)
+		saved = BYTES_NONE;
+	notify_policy_init(&notifier->policy, state_unpack(saved, arena));
+	enum cli_exit status;
+	while ((status = notifier_round(notifier)) == EXIT_OK)
+		poll(NULL, 0, NOTIFY_ROUND_MS);
+	notify_policy_fini(&notifier->policy);
+	arena_fini(&notifier->plans_arena);
+	return status;
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/notify/survey.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/proto.h"
+#include "base/visible.h"
+#include "client/local/synced.h"
+#include "client/node/client.h"
+#include "sync/policy/cause.h"
+
+enum { SURVEY_TEXT_BYTES_MAX = 700, SURVEY_EDITS_MAX = 10, SURVEY_HOLDS_MAX = 100 };
+
+char *survey_text(struct bytes text, struct arena *arena)
+{
+	char line[SURVEY_TEXT_BYTES_MAX];
+	return arena_dup_string(arena, bytes_of(line, visible_write(text, line, sizeof line)));
+}
+
+static char *survey_string(const char *text, struct arena *arena)
+{
+	return survey_text(bytes_of_string(text), arena);
+}
+
+static Notify__Notice *survey_add(struct observation *seen, const char *name, const char *member, const char *text,
+                                  struct arena *arena)
+{
+	seen->notices = arena_more(arena, seen->notices, seen->notice_count, sizeof(void *));
+	Notify__Notice *notice = seen->notices[seen->notice_count++] = arena_take(arena, sizeof *notice);
+	notify__notice__init(notice);
+	notice->name = survey_string(name, arena);
+	notice->member = survey_string(member, arena);
+	notice->level = (char *)"WARN";
+	notice->text = survey_string(text, arena);
+	return notice;
+}
+
+static void survey_add_gap(struct observation *seen, const char *member, const char *name, struct arena *arena)
+{
+	seen->gaps = arena_more(arena, seen->gaps, seen->gap_count, sizeof *seen->gaps);
+	seen->gaps[seen->gap_count++] = (struct gap){survey_string(member, arena), name};
+}
+
+void survey_add_down(const char *member, const char *problem, struct observation *seen, struct arena *arena)
+{
+	Notify__Notice *notice = survey_add(seen, "etcfsd_down", member, problem, arena);
+	notice->level = (char *)"ERROR";
+	notice->remedy = (char *)"run 'journalctl -u etcfsd' on that machine to see why";
+}
+
+/* ---- rollouts ---- */
+
+static Notify__Notice *survey_add_plan(struct observation *seen, const char *name, const char *path, const char *text,
+                                       const Etcfs__Control__FileEdits *edits, struct arena *arena)
+{
+	Notify__Notice *notice = survey_add(seen, name, "", arena_format(arena, "%s: %s", path, text), arena);
+	notice->path = survey_string(path, arena);
+	notice->details = arena_zero(arena, SURVEY_EDITS_MAX + 1, sizeof(void *));
+	for (size_t at = 0; edits != NULL && at < edits->n_edits && at < SURVEY_EDITS_MAX; at++) {
+		const Etcfs__Control__FileEdit *edit = edits->edits[at];
+		notice->details[notice->n_details++] = arena_format(
+		    arena, "%s, changed by %s on %s in revision %" PRId64, survey_text(proto_bytes(edit->key), arena),
+		    survey_string(edit->author, arena), survey_string(edit->node, arena), edit->revision);
+	}
+	if (edits != NULL && edits->n_edits + edits->unlisted > notice->n_details)
+		notice->details[notice->n_details++] = (char *)"and further changes, which 'etcfs log' shows";
+	return notice;
+}
+
+/* A revert is news even if the next rollout has already begun. Its reason has neither a command nor its output. */
+static void survey_add_rollout(const Etcfs__Control__PlanStatus *status, struct observation *seen, struct arena *arena)
+{
+	const Etcfs__Control__Plan *plan = status->plan;
+	const Etcfs__Control__StageFailure *failure = plan != NULL ? plan->failure : NULL;
+	const char *path = synced_quote(survey_string(status->path, arena), arena);
+	if (failure != NULL && failure->is_reverted && !failure->is_acknowledged) {
+		const char *text = arena_format(arena, "the change was reverted%s%s: %s",
+		                                failure->machine[0] != '\0' ? " because it failed on " : "",
+		                                failure->machine, failure->reason);
+		Notify__Notice *notice =
+		    survey_add_plan(seen, "rollout_reverted", status->path, text, plan->reverted, arena);
+		notice->event = arena_format(arena, "%" PRId64, failure->revision);
+		notice->remedy = arena_format(arena,
+		                              "review it with 'etcfs diff %" PRId64 " %" PRId64
+		                              " %s'; then save a corrected version, or run 'etcfs rollout ack %s'",
+		                              failure->good_revision, failure->revision, path, path);
+	}
+	if (strcmp(status->state, "approval") == 0 && plan != NULL && plan->trying != NULL) {
+		int64_t revision = plan->trying->revision;
+		Notify__Notice *notice =
+		    survey_add_plan(seen, "rollout_approval", status->path, status->text, status->edits, arena);
+		notice->event = arena_format(arena, "%" PRId64 ".%" PRIu32, revision, plan->stage);
+		notice->remedy = arena_format(arena,
+		                              "review it with 'etcfs diff %" PRId64 " %" PRId64
+		                              " %s'; unless you run 'etcfs rollout promote --revision %" PRId64
+		                              " %s', it will be reverted",
+		                              plan->good->revision, revision, path, revision, path);
+	}
+	if (strcmp(status->state, "stopped") == 0 || strcmp(status->state, "invalid") == 0)
+		survey_add_plan(seen, "rollout_stopped", status->path, status->text, status->edits, arena)->remedy =
+		    arena_format(arena, "run 'etcfs rollout %s' to see what to do", path);
+}
+
+void survey_add_plans(const Etcfs__Control__PlansResponse *plans, struct observation *seen, struct arena *arena)
+{
+	for (size_t at = 0; plans != NULL && at < plans->n_plans; at++)
+		survey_add_rollout(plans->plans[at], seen, arena);
+}
+
+/* ---- holds and findings ---- */
+
+/* The details of a reason can quote a file or a command, so only the fixed texts of the causes are used. Release 0.4.0
+ * reports no cause. */
+static void survey_add_hold(struct observation *seen, const char *name, const char *member,
+                            const Etcfs__Control__HeldFile *file, struct arena *arena)
+{
+	const struct cause_row *row = &cause_rows[cause_find(file->cause)];
+	const char *why = row->message != NULL && strchr(row->message, '{') == NULL ? row->message : row->code;
+	const char *what = strcmp(name, "held_files") == 0     ? "is on hold"
+	                   : strcmp(name, "check_failed") == 0 ? "has failed its check or test"
+	                                                       : "has failed to reload";
+	char *path = survey_text(proto_bytes(file->path), arena);
+	Notify__Notice *notice =
+	    survey_add(seen, name, member,
+	               arena_format(arena, "%s %s on %s%s%s", path, what, member, why[0] ? ": " : "", why), arena);
+	notice->path = path;
+	notice->remedy = arena_format(arena, "run 'etcfs sync' on %s, or 'etcfs rollout', to see why and what to do",
+	                              notice->member);
+}
+
+static void survey_add_followed(struct observation *seen, const char *member, const Etcfs__Control__Followed *followed,
+                                struct arena *arena)
+{
+	const char *name = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed    ? "check_failed"
+	                   : followed->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed ? "reload_failed"
+	                   : followed->held > followed->n_files                               ? "held_files"
+	                                                                                      : NULL;
+	const Etcfs__Control__HeldFile whole = {
+	    .path = followed->by == ETCFS__CONTROL__FOLLOWED_BY__sync ? followed->path : followed->key,
+	    .cause = followed->cause};
+	if (name != NULL)
+		survey_add_hold(seen, name, member, &whole, arena);
+	for (size_t at = 0; at < followed->n_files && seen->notice_count < SURVEY_HOLDS_MAX; at++)
+		survey_add_hold(seen, "held_files", member, followed->files[at], arena);
+}
+
+/* No member has reached this revision, so none asks its sync service, which would repeat failed checks and reloads. */
+static bool survey_add_holds(const struct invocation *invocation, struct observation *seen, struct arena *arena)
+{
+	const Etcfs__Control__RolloutRequest request = {
+	    .base = PROTO_BASE(etcfs__control__rollout_request), .id = 1, .revision = INT64_MAX};
+	const Etcfs__Control__RolloutResponse *response;
+	if (client_try(invocation, "rollout", &request.base, arena, &response) != ERR_OK)
+		return false;
+	for (size_t at = 0; at < response->n_machines; at++) {
+		const Etcfs__Control__Machine *machine = response->machines[at];
+		if (machine->report == NULL && !machine->is_old)
+			survey_add_gap(seen, machine->name, NULL, arena);
+		for (size_t path = 0; machine->report != NULL && path < machine->report->n_paths; path++)
+			survey_add_followed(seen, machine->name, machine->report->paths[path], arena);
+	}
+	return true;
+}
+
+static bool name_is_of_paths(const char *name)
+{
+	return strcmp(name, "held_files") == 0 || strcmp(name, "check_failed") == 0 ||
+	       strcmp(name, "reload_failed") == 0;
+}
+
+/* Whether other notices say the same with the paths, or will do so once there is a quorum again. A machine with a hold
+ * also falls behind after a while, which is no news. */
+static bool finding_is_replaced(const Etcfs__Control__Finding *finding, const Etcfs__Control__StatusResponse *status,
+                                const struct observation *seen)
+{
+	bool is_behind = strcmp(finding->name, "sync_behind") == 0;
+	if (!is_behind && (!name_is_of_paths(finding->name) || status->observing != NULL))
+		return strcmp(finding->name, "rollout_reverted") == 0 || strcmp(finding->name, "rollout_stopped") == 0;
+	bool is_replaced = seen->shared == NULL;
+	for (size_t at = 0; at < seen->notice_count; at++) {
+		const Notify__Notice *notice = seen->notices[at];
+		is_replaced |= strcmp(notice->member, finding->member) == 0 &&
+		               (is_behind ? name_is_of_paths(notice->name) : notice->path[0] != '\0');
+	}
+	return is_replaced;
+}
+
+void survey_add_findings(const struct invocation *invocation, const Etcfs__Control__StatusResponse *status,
+                         struct observation *seen, struct arena *arena)
+{
+	const Etcfs__Control__Health *health = status->health;
+	bool has_paths = false;
+	for (size_t at = 0; at < status->n_members; at++)
+		if (!status->members[at]->reachable)
+			survey_add_gap(seen, status->members[at]->name, NULL, arena);
+	for (size_t at = 0; at < health->n_findings; at++)
+		has_paths |= name_is_of_paths(health->findings[at]->name);
+	if (has_paths && seen->shared != NULL && status->observing == NULL &&
+	    !survey_add_holds(invocation, seen, arena))
+		seen->shared = NULL;
+	for (size_t at = 0; at < health->n_findings; at++) {
+		const Etcfs__Control__Finding *finding = health->findings[at];
+		if (finding_is_replaced(finding, status, seen)) {
+			if (strcmp(finding->name, "sync_behind") == 0)
+				survey_add_gap(seen, finding->member, finding->name, arena);
+			continue;
+		}
+		const char *member = strcmp(finding->name, "no_quorum") == 0 ? status->name : finding->member;
+		Notify__Notice *notice = survey_add(seen, finding->name, member, finding->text, arena);
+		notice->level = finding->level;
+		notice->remedy = survey_string(finding->remedy, arena);
+	}
+}

@@ -1,0 +1,109 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""What etcfs notify says, and what it keeps to itself. Its clock runs fast here. test_notify_long.py has several
+notifiers in real time, and tests/unit/cli/notify/ simulates their hours."""
+
+import contextlib
+import json
+import re
+import sys
+
+from lib.harness import expect, save, sh, until
+from lib.runner import Group, cases_in, run_groups
+from lib.synced import Site
+from sync.notifiers import MAIL_SECONDS, Notifiers
+
+SPEED = 15
+
+
+@contextlib.contextmanager
+def _notifying(*words, **options):
+    """A new cluster has no backup, so there is a first mail."""
+    with Site(1) as site, Notifiers(*words, speed=SPEED, **options) as notifiers:
+        notifiers.start(site[1]).next("no_backup")
+        yield site, notifiers
+
+
+def _apply(site, name, text, message):
+    (site.folder / "new").mkdir()
+    save(site.folder / "new" / name, text)
+    site[1].etcfs("apply", "--yes", "--message", message, "--to", "/app", site.folder / "new")
+
+
+def _until_change(notifiers, last):
+    """A slow machine can spread the changes over several mails."""
+    said = ""
+    while last not in said:
+        said += notifiers.next("etcfs:")
+    return said
+
+
+def a_change_has_its_author_message_and_diff(_):
+    with _notifying("/app", "/web") as (site, notifiers):
+        site[1].etcfs("put", "/other", "unwatched\n")
+        site[1].etcfs("put", "/app/main", "one\n")
+        _apply(site, "main", "two\n", "the second try")
+        site[1].etcfs("put", "/web/last", "")
+        said = _until_change(notifiers, "/web/last")
+        expect(re.search(r"by root on n1\n  \| the second try\n  changed /app/main\n(    .*\n){3}    -one\n    \+two\n",
+                         said) and "/other" not in said, said)
+        log = site[1].etcfs("log") + (site[1] / ".etcfs/log").read_text()
+        expect("notify" not in log, f"the history has no bookkeeping: {log}")
+
+
+def private_contents_stay_private(_):
+    with _notifying("/") as (site, notifiers):
+        notifiers.kill(site[1])
+        sh("""umask 077; echo secret1 >closed; echo secret2 >opened; chmod 644 opened; mkdir inner
+              umask 022; mkdir -p inner/deep etcfs-users; echo secret3 >inner/deep/file; rm -r inner
+              echo secret4 >late; chmod 600 late; echo secret5 >etcfs-users/anna:passwd; echo secret6 >shadow
+              echo public >last""", cwd=site[1].mount)
+        said = notifiers.start(site[1]).next("/last", "+public", "created /closed: private", "/inner/deep/file")
+        expect("secret" not in said and "further" not in said, said)
+
+
+def names_and_messages_stay_text(_):
+    with _notifying("/app") as (site, notifiers):
+        site[1].etcfs("put", "/app/first", "")
+        name = "a\r\nBcc: eve@test\n\n~!touch x\n$(touch x)`touch x`'\"=?\x1b[2J"
+        _apply(site, name, "~!touch x\n.\n\x1b[2J\r~!touch x", "why\n~!touch x\n.\nBcc: eve@test")
+        said = _until_change(notifiers, r"created /app/a\x0d\nBcc")
+        expect(re.fullmatch(r"etcfs: /app/a_[\w .,:/@+-]+", notifiers.mails[-1]["Subject"]), notifiers.mails[-1])
+        expect(all(re.match("$|This is|Revision|  ", line) for line in said.splitlines()) and "\x1b" not in said, said)
+        expect(not (site[1].folder / "x").exists(), "no shell has seen the name")
+
+
+def json_has_the_same(_):
+    with _notifying("--json", "/app") as (site, notifiers):
+        expect(json.loads(notifiers.mails[0].get_payload())["problems"][0]["name"] == "no_backup", notifiers.mails[0])
+        site[1].etcfs("put", "/app/main", "one\n")
+        change, = json.loads(notifiers.next("/app/main created"))["changes"]
+        expect(change["author"] == "root" and change["files"][0]["diff"].endswith("+one\n"), change)
+
+
+def a_message_outlasts_a_command_that_fails_or_hangs(_):
+    before = "[ ! -e hangs ] || { rm hangs; sleep 600; }; [ ! -e fails ] || { echo no route; exit 75; }"
+    with _notifying("/app", before=before) as (site, notifiers):
+        (site[1].folder / "fails").touch()
+        site[1].etcfs("put", "/app/main", "one\n")
+        until(lambda: re.search("status 75.*no route", notifiers.log(site[1])), MAIL_SECONDS, "the failure is logged")
+        notifiers.kill(site[1])
+        (site[1].folder / "fails").rename(site[1].folder / "hangs")
+        notifiers.start(site[1]).next("/app/main created")
+        expect("timed out" in notifiers.log(site[1]), "the command has been stopped")
+
+
+def a_failed_check_is_sent_without_its_output(_):
+    check = "--check 'echo >>$ROOT/checks; ! grep -r bad /etc/app'"
+    with _notifying() as (site, notifiers), site.syncing(1, "mkdir app; echo good >app/main", check) as (machine,):
+        save(site[1] / "app/main", "bad secret\n")
+        said = notifiers.next("check_failed /etc/app on n1", "/etc/app/main is on hold on n1")
+        expect("secret" not in said and "grep" not in said, said)
+        save(site[1] / "app/main", "better\n")
+        machine.wait_for("app/main", "better\n")
+        notifiers.next("cleared: check_failed /etc/app on n1")
+
+
+if __name__ == "__main__":
+    run_groups(Group(contextlib.nullcontext(), *cases_in(sys.modules[__name__])), needs=["curl", "unshare"],
+               exhaustive=[a_message_outlasts_a_command_that_fails_or_hangs, a_failed_check_is_sent_without_its_output])
