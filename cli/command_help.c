@@ -23,8 +23,9 @@ static void command_print_options(const struct command *command, FILE *file)
 	fputs(command != NULL ? "\nOptions\n" : "Options\n", file);
 	for (size_t at = 0; at < command_option_count; at++) {
 		const struct command_option *option = &command_options[at];
-		bool is_shown = option->help != NULL && (command == NULL || option->letter != COMMAND_REMOTE);
-		if (is_shown && command_takes(command, option))
+		bool is_in_usage = strcmp(option->name, "--help") == 0 || strcmp(option->name, "--version") == 0;
+		bool is_shown = command == NULL ? !is_in_usage : option->letter != COMMAND_REMOTE;
+		if (option->help != NULL && is_shown && command_takes(command, option))
 			command_print_option(option, file);
 	}
 }
@@ -51,7 +52,7 @@ void command_print_help(const struct command *command, FILE *file)
 void command_print_overview(FILE *file)
 {
 	const char *group = "";
-	fputs("Usage: etcfs [OPTIONS] COMMAND …\n", file);
+	fputs("Usage: etcfs [OPTIONS] COMMAND … | --help | --version\n", file);
 	for (const struct command *command = commands; command < commands + command_count; command++) {
 		if (command->group == NULL || !command_is_below(command, NULL))
 			continue;
