@@ -29,3 +29,9 @@ int64_t clock_wall_ns(void)
 	struct timespec now = clock_read(CLOCK_REALTIME);
 	return (int64_t)now.tv_sec * (int64_t)CLOCK_NS_PER_S + now.tv_nsec;
 }
+
+uint64_t clock_thread_ns(void)
+{
+	struct timespec spent = clock_read(CLOCK_THREAD_CPUTIME_ID);
+	return (uint64_t)spent.tv_sec * CLOCK_NS_PER_S + (uint64_t)spent.tv_nsec;
+}

@@ -16,3 +16,5 @@ uint64_t clock_steady_ns(void);
 uint64_t clock_steady_ms(void);
 /* CLOCK_REALTIME since 1970. For records that people read, never for an order or a deadline. */
 int64_t clock_wall_ns(void);
+/* The CPU time of the calling thread. */
+uint64_t clock_thread_ns(void);

@@ -3,6 +3,8 @@
 
 #include <pthread.h>
 
+#define CRC32C_POLYNOMIAL UINT32_C(0x82f63b78) /* the highest bit stands for x^0 */
+
 static uint32_t crc32c_table[256];
 static pthread_once_t crc32c_once = PTHREAD_ONCE_INIT;
 
@@ -11,7 +13,7 @@ static void crc32c_table_init(void)
 	for (uint32_t i = 0; i < 256; i++) {
 		uint32_t crc = i;
 		for (int bit = 0; bit < 8; bit++)
-			crc = crc >> 1 ^ (crc & 1 ? UINT32_C(0x82f63b78) : 0);
+			crc = crc >> 1 ^ (crc & 1 ? CRC32C_POLYNOMIAL : 0);
 		crc32c_table[i] = crc;
 	}
 }
@@ -67,4 +69,25 @@ uint32_t crc32c(uint32_t crc, struct bytes bytes)
 		return ~crc32c_by_instruction(~crc, bytes);
 #endif
 	return ~crc32c_by_table(~crc, bytes);
+}
+
+/* The product of two polynomials, modulo the checksum's own. */
+static uint32_t crc32c_multiply(uint32_t left, uint32_t right)
+{
+	uint32_t product = 0;
+	for (; left != 0; left <<= 1) {
+		product ^= left >> 31 ? right : 0;
+		right = right >> 1 ^ (right & 1 ? CRC32C_POLYNOMIAL : 0);
+	}
+	return product;
+}
+
+/* Each byte that follows multiplies the first checksum by x^8. */
+uint32_t crc32c_join(uint32_t first, uint32_t second, uint64_t second_size)
+{
+	for (uint32_t power = UINT32_C(1) << (31 - 8); second_size != 0; second_size >>= 1) {
+		first = second_size & 1 ? crc32c_multiply(first, power) : first;
+		power = crc32c_multiply(power, power);
+	}
+	return first ^ second;
 }

@@ -8,3 +8,5 @@
 
 /* `crc` is the checksum of the bytes before these, or 0 at the start. */
 uint32_t crc32c(uint32_t crc, struct bytes bytes);
+/* The checksum of two pieces in a row, from the checksum of each. */
+uint32_t crc32c_join(uint32_t first, uint32_t second, uint64_t second_size);

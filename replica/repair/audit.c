@@ -2,6 +2,7 @@
 #include "replica/repair/audit.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -131,7 +132,11 @@ static void audit_read(struct replica *replica, uint64_t now_ns)
 {
 	struct audit *audit = &replica->repair->audit;
 	bool done = false;
+	uint64_t spent_ns = clock_thread_ns();
 	enum err err = kv_sum_step(audit->sum, AUDIT_STEP_BYTES, &done);
+	/* The keeper comes only a few times a second, so a step that is late shortens the next pause. */
+	audit->next_step_ns = MAX(audit->next_step_ns + CLOCK_NS_PER_S, now_ns) - CLOCK_NS_PER_S +
+	                      (clock_thread_ns() - spent_ns) * AUDIT_CPU_SHARE;
 	if (err == ERR_OK && !done)
 		return;
 	/* A state that cannot be read must equal no other state, not even another unreadable one: use the member's
@@ -159,7 +164,7 @@ void audit_go_on(struct replica *replica, uint64_t now_ns)
 	struct kv_view *view = audit->sum == NULL ? audit_take(audit) : NULL;
 	if (view != NULL)
 		audit->sum = kv_sum_new(view);
-	if (audit->sum != NULL)
+	if (audit->sum != NULL && now_ns >= audit->next_step_ns)
 		audit_read(replica, now_ns);
 }
 

@@ -14,7 +14,8 @@
 #include "store/kv.h"
 
 enum {
-	AUDIT_STEP_BYTES = 256 << 10, /* in each round of the keeper: a hundredth of a processor, or less */
+	AUDIT_STEP_BYTES = 256 << 10, /* in one round of the keeper */
+	AUDIT_CPU_SHARE = 125,        /* reading takes at most one part in so many of a core */
 	AUDIT_REST_MS = 10000,        /* after the leader has read everything */
 	AUDIT_PATIENCE_MS = 6000,     /* for the index to be applied, before the leader names another one */
 	/* The index lies this many seconds ahead in the log, so that all members hear of it in time. */
@@ -32,6 +33,7 @@ struct audit {
 	struct kv_sum *sum;
 	uint64_t index, round_begun; /* of the current round, or of the last one */
 	uint64_t began_ns, done_ns;
+	uint64_t next_step_ns;
 	uint64_t last_seen, last_seen_ns, per_s; /* growth of the log */
 	bool is_measured;
 	bool was_erasing; /* kv_is_erasing() in the last call */

@@ -6,6 +6,11 @@
  * It covers all records and deletions after the compacted revision. Before that, it covers only the record of each key
  * that is readable at the compacted revision. Of a record that was replaced before a client's compaction, it covers the
  * size instead of the value, which may be gone.
+ *
+ * Most older versions are in the rows of changes, so following one key after the other would read and decompress a
+ * whole block for each version. Instead, the digest follows a group of keys together, always continuing with the key
+ * whose version is the newest. That visits the changes in order. Each key has a checksum of its own, and these are
+ * joined when the group is complete.
  */
 #include "store/mvcc/digest.h"
 
@@ -20,6 +25,18 @@
 enum {
 	DIGEST_ROW_BYTES = 64,     /* cost of a version, in addition to its value */
 	DIGEST_NUMBERS_BYTES = 96, /* twelve numbers of eight bytes */
+	DIGEST_GROUP_KEYS = 16384,
+	DIGEST_GROUP_BYTES = 2 << 20, /* of their names */
+};
+
+/* The versions of one key that have been read so far. */
+struct chain {
+	struct bytes key;
+	int64_t revision; /* of the oldest one */
+	uint64_t size;    /* of all that `value` covers */
+	uint32_t value;
+	bool carries_prev; /* of the oldest one */
+	bool has_past;     /* the key has rows in `past` */
 };
 
 struct kv_digest {
@@ -29,11 +46,12 @@ struct kv_digest {
 	struct walk head, past;
 	struct bytes past_key; /* of the current row of `past`, in `at`; no data: none */
 	struct versions versions;
-	bool in_key;            /* `version` was added, and the next older one follows */
-	struct version version; /* in `here` */
-	int64_t replaced;       /* the revision of the version after it; INT64_MAX: none */
-	bool has_past;          /* the key has rows in `past` */
-	struct arena at, here, next;
+	/* The current group: */
+	struct chain *chains; /* in the order of their keys */
+	size_t count, key_bytes;
+	uint32_t *open; /* the places of the chains that have older versions: a heap, with the newest revision first */
+	size_t open_count;
+	struct arena at, here, keys;
 	enum err err;
 };
 
@@ -62,7 +80,9 @@ struct kv_digest *digest_new(struct kv_view *view, int64_t compacted, int64_t re
 	*digest = (struct kv_digest){.view = view, .compacted = compacted, .revision = revision};
 	arena_init(&digest->at);
 	arena_init(&digest->here);
-	arena_init(&digest->next);
+	arena_init(&digest->keys);
+	digest->chains = memory_resize(NULL, DIGEST_GROUP_KEYS, sizeof *digest->chains);
+	digest->open = memory_resize(NULL, DIGEST_GROUP_KEYS, sizeof *digest->open);
 	versions_open(&digest->versions, view, BYTES_NONE);
 	walk_open_once(&digest->head, view->database, view->snapshot, FAMILY_HEAD);
 	walk_open_once(&digest->past, view->database, view->snapshot, FAMILY_PAST);
@@ -88,7 +108,9 @@ void kv_digest_free(struct kv_digest *digest)
 	kv_view_close(digest->view);
 	arena_fini(&digest->at);
 	arena_fini(&digest->here);
-	arena_fini(&digest->next);
+	arena_fini(&digest->keys);
+	free(digest->chains);
+	free(digest->open);
 	free(digest);
 }
 
@@ -109,9 +131,15 @@ static void digest_put_traits(const struct kv_record *record, struct buffer *buf
 	buffer_put_u64(buffer, (uint64_t)record->author.uid << 32 | record->author.gid);
 }
 
-static void digest_add(struct kv_digest *digest)
+static void chain_add(struct chain *chain, struct bytes piece)
 {
-	struct kv_record *record = &digest->version.record;
+	chain->value = crc32c(chain->value, piece);
+	chain->size += piece.size;
+}
+
+static void digest_add(struct kv_digest *digest, struct chain *chain, struct version *version)
+{
+	struct kv_record *record = &version->record;
 	const uint64_t numbers[] = {
 	    record->key.size,
 	    (uint64_t)record->create_revision,
@@ -121,9 +149,9 @@ static void digest_add(struct kv_digest *digest)
 	    (uint64_t)record->time_ns,
 	    record->id,
 	    record->attr.size,
-	    (uint64_t)(digest->version.is_deletion ? 1 : 0) | (uint64_t)(record->attr_is_older ? 2 : 0),
+	    (uint64_t)(version->is_deletion ? 1 : 0) | (uint64_t)(record->attr_is_older ? 2 : 0),
 	};
-	bool may_be_gone = digest->replaced <= digest->view->state.client_compacted;
+	bool may_be_gone = chain->revision <= digest->view->state.client_compacted;
 	digest->err = record->is_gone ? ERR_OK : kv_content(digest->view, &digest->here, record);
 	if (digest->err != ERR_OK)
 		return;
@@ -131,59 +159,86 @@ static void digest_add(struct kv_digest *digest)
 	buffer_init(&buffer, DIGEST_NUMBERS_BYTES);
 	for (size_t at = 0; at < sizeof numbers / sizeof *numbers; at++)
 		buffer_put_u64(&buffer, numbers[at]);
-	if (!digest->version.is_deletion)
+	if (!version->is_deletion)
 		digest_put_traits(record, &buffer);
 	if (may_be_gone)
 		buffer_put_u64(&buffer, record->value.size);
-	digest->value = crc32c(digest->value, buffer_bytes(&buffer));
-	digest->value = crc32c(digest->value, record->key);
-	digest->value = crc32c(digest->value, record->attr);
+	chain_add(chain, buffer_bytes(&buffer));
+	chain_add(chain, record->key);
+	chain_add(chain, record->attr);
 	if (!may_be_gone && !record->is_gone)
-		digest->value = crc32c(digest->value, record->value);
+		chain_add(chain, record->value);
 }
 
-/* Adds the current version, unless the digest is of an earlier revision. The last version of a key is the one that is
- * readable at the compacted revision. */
-static void digest_see(struct kv_digest *digest, size_t *ret_bytes)
+/* Adds the key's next older version, unless the digest is of an earlier revision. Returns whether another one may
+ * follow. The last version of a key is the one that is readable at the compacted revision. */
+static bool digest_see(struct kv_digest *digest, struct chain *chain, struct version *version, size_t *ret_bytes)
 {
-	const struct kv_record *record = &digest->version.record;
+	struct kv_record *record = &version->record;
+	record->key = chain->key;
 	bool is_last = record->mod_revision <= digest->revision && record->mod_revision <= digest->compacted;
-	if (record->mod_revision <= digest->revision && !(is_last && digest->version.is_deletion))
-		digest_add(digest);
+	if (record->mod_revision <= digest->revision && !(is_last && version->is_deletion))
+		digest_add(digest, chain, version);
 	*ret_bytes = DIGEST_ROW_BYTES + record->key.size + record->value.size;
-	digest->in_key = !is_last && (record->carries_prev || digest->has_past);
+	chain->revision = record->mod_revision;
+	chain->carries_prev = record->carries_prev;
+	return !is_last && (record->carries_prev || chain->has_past);
+}
+
+/* ---- the heap of open chains ---- */
+
+static bool digest_swap_if_newer(struct kv_digest *digest, size_t child, size_t parent)
+{
+	uint32_t newer = digest->open[child];
+	if (digest->chains[newer].revision <= digest->chains[digest->open[parent]].revision)
+		return false;
+	digest->open[child] = digest->open[parent];
+	digest->open[parent] = newer;
+	return true;
+}
+
+static void digest_push(struct kv_digest *digest, uint32_t place)
+{
+	size_t at = digest->open_count++;
+	digest->open[at] = place;
+	while (at != 0 && digest_swap_if_newer(digest, at, (at - 1) / 2))
+		at = (at - 1) / 2;
+}
+
+/* Restores the order after the first chain has become older, or was replaced. */
+static void digest_sink(struct kv_digest *digest)
+{
+	for (size_t at = 0, child; (child = 2 * at + 1) < digest->open_count; at = child) {
+		child += child + 1 < digest->open_count && digest->chains[digest->open[child + 1]].revision >
+		                                               digest->chains[digest->open[child]].revision;
+		if (!digest_swap_if_newer(digest, child, at))
+			return;
+	}
 }
 
 /* ---- from version to version ---- */
 
 static void digest_older(struct kv_digest *digest, size_t *ret_bytes)
 {
+	struct chain *chain = &digest->chains[digest->open[0]];
+	const struct kv_record newer = {
+	    .key = chain->key, .mod_revision = chain->revision, .carries_prev = chain->carries_prev};
 	struct version older;
-	arena_reset(&digest->next);
-	enum err err = versions_before(&digest->versions, &digest->version.record, &digest->next, &older);
-	digest->in_key = false;
-	if (err == ERR_NOT_FOUND)
-		return;
-	digest->err = err;
-	if (err != ERR_OK)
-		return;
-	struct arena now = digest->next;
-	older.record.key = arena_dup(&now, digest->version.record.key);
-	digest->next = digest->here;
-	digest->here = now;
-	digest->replaced = digest->version.record.mod_revision;
-	digest->version = older;
-	digest_see(digest, ret_bytes);
+	enum err err = versions_before(&digest->versions, &newer, &digest->here, &older);
+	digest->err = err == ERR_NOT_FOUND ? ERR_OK : err;
+	if (err != ERR_OK || !digest_see(digest, chain, &older, ret_bytes))
+		digest->open[0] = digest->open[--digest->open_count];
+	digest_sink(digest);
 }
 
-/* Passes over the rows that `past` has of this key. */
-static void digest_skip_past(struct kv_digest *digest, struct bytes key)
+/* Passes over the rows that `past` has of this key. Returns whether there were any. */
+static bool digest_skip_past(struct kv_digest *digest, struct bytes key)
 {
-	digest->has_past = digest->past_key.data != NULL && bytes_equal(digest->past_key, key);
-	if (!digest->has_past)
-		return;
+	if (digest->past_key.data == NULL || !bytes_equal(digest->past_key, key))
+		return false;
 	walk_seek(&digest->past, layout_past_end(key, &digest->here));
 	digest_find_past(digest);
+	return true;
 }
 
 /* The next key is in `head`, or in `past` if it was deleted. */
@@ -194,23 +249,32 @@ static void digest_key(struct kv_digest *digest, size_t *ret_bytes)
 		at_head = bytes_compare(walk_key(&digest->head), digest->past_key) <= 0;
 	struct walk *walk = at_head ? &digest->head : &digest->past;
 	struct version version = {0};
-	arena_reset(&digest->here);
 	struct bytes row = arena_dup(&digest->here, walk_value(walk));
 	digest->err = row_record_decode(row, &version.record, &version.is_deletion);
 	if (digest->err != ERR_OK) {
 		digest->err = digest_unreadable(digest);
 		return;
 	}
-	version.record.key = arena_dup(&digest->here, at_head ? walk_key(walk) : digest->past_key);
+	uint32_t place = (uint32_t)digest->count++;
+	struct chain *chain = &digest->chains[place];
+	*chain = (struct chain){.key = arena_dup(&digest->keys, at_head ? walk_key(walk) : digest->past_key),
+	                        .revision = INT64_MAX};
+	digest->key_bytes += chain->key.size;
 	if (version.is_deletion)
 		version.record.mod_revision = layout_past_revision(walk_key(walk));
-	digest->replaced = INT64_MAX;
-	digest->version = version;
-	digest_skip_past(digest, version.record.key);
+	chain->has_past = digest_skip_past(digest, chain->key);
 	if (at_head)
 		walk_next(&digest->head);
-	if (digest->err == ERR_OK)
-		digest_see(digest, ret_bytes);
+	if (digest->err == ERR_OK && digest_see(digest, chain, &version, ret_bytes))
+		digest_push(digest, place);
+}
+
+static void digest_end_group(struct kv_digest *digest)
+{
+	for (const struct chain *chain = digest->chains; chain < digest->chains + digest->count; chain++)
+		digest->value = crc32c_join(digest->value, chain->value, chain->size);
+	digest->count = digest->key_bytes = 0;
+	arena_reset(&digest->keys);
 }
 
 enum err kv_digest_step(struct kv_digest *digest, size_t bytes, bool *ret_done)
@@ -219,13 +283,18 @@ enum err kv_digest_step(struct kv_digest *digest, size_t bytes, bool *ret_done)
 	bool done = false;
 	while (digest->err == ERR_OK && taken < bytes && !done) {
 		size_t row_bytes = 0;
-		done = !digest->in_key && !walk_at_row(&digest->head) && digest->past_key.data == NULL;
+		bool has_key = walk_at_row(&digest->head) || digest->past_key.data != NULL;
+		bool has_room = digest->count < DIGEST_GROUP_KEYS && digest->key_bytes < DIGEST_GROUP_BYTES;
+		arena_reset(&digest->here);
+		done = !has_key && digest->count == 0;
 		if (done)
 			digest->err = walk_err(&digest->head);
-		else if (digest->in_key)
-			digest_older(digest, &row_bytes);
-		else
+		else if (digest->count != 0 && digest->open_count == 0)
+			digest_end_group(digest);
+		else if (has_key && has_room)
 			digest_key(digest, &row_bytes);
+		else
+			digest_older(digest, &row_bytes);
 		taken += row_bytes;
 	}
 	if (digest->err == ERR_OK)

@@ -46,11 +46,25 @@ static void every_size_at_every_address_gives_the_value_of_the_definition(void *
 	}
 }
 
+static void joined_checksums_equal_that_of_the_whole(void **state)
+{
+	static uint8_t data[70000];
+	for (size_t i = 0; i < sizeof data; i++)
+		data[i] = (uint8_t)(i * 167 + i / 256);
+	const struct bytes whole = bytes_of(data, sizeof data);
+	for (size_t size = 0; size <= sizeof data; size += 1 + size / 8) {
+		uint32_t first = crc32c(0, bytes_of(data, sizeof data - size));
+		uint32_t second = crc32c(0, bytes_from(whole, sizeof data - size));
+		assert_int_equal(crc32c_join(first, second, size), crc32c(0, whole));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_values_of_the_rfc_come_out),
 	    cmocka_unit_test(a_chain_of_parts_equals_the_whole),
+	    cmocka_unit_test(joined_checksums_equal_that_of_the_whole),
 	    cmocka_unit_test(every_size_at_every_address_gives_the_value_of_the_definition),
 	};
 	return UNIT_RUN(tests);

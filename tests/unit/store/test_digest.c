@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The checksum with which members compare what their readers can see. */
+#include <stdio.h>
+
+#include "base/random.h"
 #include "store/txn/core.h"
 #include "tests/unit/store/fixture.h"
 
@@ -167,6 +170,30 @@ static void the_whole_sum_tells_of_any_row_that_is_missing(void **state)
 	}
 }
 
+/* Members of different releases compare these values, so they must never change. They were computed by 0.4.0. There are
+ * more keys than the digest follows at the same time, and some have many versions, or were deleted in between. */
+static void a_long_history_has_the_checksums_of_earlier_releases(void **state)
+{
+	enum { KEYS = 18000, BUSY_KEYS = 50, CHANGES = 6000 };
+	struct fixture *f = *state;
+	struct random random;
+	char key[32], value[32];
+	random_init(&random, 1);
+	for (unsigned count = 0; count < KEYS + CHANGES; count++) {
+		unsigned number = count % 2 == 0 ? (unsigned)random_below(&random, KEYS)
+		                                 : (unsigned)random_below(&random, BUSY_KEYS) * (KEYS / BUSY_KEYS);
+		snprintf(key, sizeof key, "/key%05u", count < KEYS ? count : number);
+		snprintf(value, sizeof value, "%u", count);
+		bool deletes = count >= KEYS && random_below(&random, 10) == 0;
+		assert_int_equal(deletes ? fixture_delete(f, key) : fixture_put(f, key, value), ERR_OK);
+	}
+	bool is_newest = fixture_version == KV_CLUSTER_NEWEST;
+	assert_int_equal(fixture_sum(f, 1000), is_newest ? 0x7f1a31bf56668242 : 0xfa69ff64a63e7a84);
+	assert_int_equal(fixture_compact(f, KEYS + CHANGES / 4), ERR_OK);
+	assert_int_equal(fixture_sum(f, SIZE_MAX), is_newest ? 0x6e86c1ce68d5d028 : 0x1b71b04939982d41);
+	assert_int_equal(digest(f, KEYS + CHANGES / 2), is_newest ? 0x0bd1daa6 : 0xcf0c82ab);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -176,6 +203,7 @@ int main(void)
 	    FIXTURE_TEST(compaction_itself_is_seen),
 	    FIXTURE_TEST(the_size_of_steps_does_not_matter),
 	    FIXTURE_TEST(a_revision_that_nobody_may_read_is_refused),
+	    FIXTURE_TEST(a_long_history_has_the_checksums_of_earlier_releases),
 	    FIXTURE_TEST(a_value_and_an_attr_are_told_apart),
 	    FIXTURE_TEST(the_whole_sum_is_the_same_in_any_steps_and_however_clean),
 	    FIXTURE_TEST(the_whole_sum_tells_of_any_row_that_is_missing),
