@@ -7,5 +7,6 @@
 enum { BUSY_POLL_NS = 100000 };
 
 /* Returns when the descriptor is readable, or after BUSY_POLL_NS. Other threads of the core run first. Returns at once
- * while another thread of the process polls. ON_ANY_THREAD */
+ * while another thread of the process polls, and for a while after the cores have turned out to be busy.
+ * ON_ANY_THREAD */
 void busy_poll(int fd);

@@ -228,6 +228,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->started_ns = clock_wall_ns();
 	pthread_mutex_init(&fs->workers_mutex, NULL);
 	wait_cond_init(&fs->worker_left);
+	solo_init(&fs->solo);
 	pthread_mutex_init(&fs->handles_mutex, NULL);
 	fs->inflight = INFLIGHT_INIT;
 	fs->timeouts = TIMEOUTS_INIT(fs->timeouts);
@@ -296,6 +297,7 @@ static void fs_free(struct fs *fs)
 	map_fini(&fs->handles);
 	pthread_cond_destroy(&fs->worker_left);
 	pthread_mutex_destroy(&fs->workers_mutex);
+	solo_fini(&fs->solo);
 	pthread_mutex_destroy(&fs->handles_mutex);
 	free((void *)fs->options.mount_point);
 	free((void *)fs->options.root_key);

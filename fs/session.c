@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,15 +49,24 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 	return written;
 }
 
+static ssize_t session_receive(struct fs *fs, int fd, void *buffer, size_t size)
+{
+	const struct fuse_in_header *header = buffer;
+	solo_begin_read(&fs->solo);
+	/* While changes are being committed, the replica needs the CPU, and polling would delay its threads. */
+	if (session_has_answered && inflight_count(&fs->inflight) == 0)
+		busy_poll(fd);
+	ssize_t got = read(fd, buffer, size);
+	solo_end_read(&fs->solo, got >= (ssize_t)sizeof *header ? header->pid : 0);
+	return got;
+}
+
 static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)
 {
 	struct fs *fs = userdata;
 	size_t kept = backlog_take(fs->backlog, buffer, size);
-	/* While changes are being committed, the replica needs the CPU, and polling would delay its threads. */
-	if (kept == 0 && session_has_answered && inflight_count(&fs->inflight) == 0)
-		busy_poll(fd);
+	ssize_t got = kept != 0 ? (ssize_t)kept : session_receive(fs, fd, buffer, size);
 	session_has_answered = false;
-	ssize_t got = kept != 0 ? (ssize_t)kept : read(fd, buffer, size);
 	if (got > 0 && !atomic_load(&fs->init_answered))
 		init_asked(&fs->init, buffer, (size_t)got);
 	if (got > 0)

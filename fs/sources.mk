@@ -56,6 +56,7 @@ libfs_call_a_SOURCES = \
 	fs/call/swap.c fs/call/swap.h \
 	fs/call/own.c fs/call/own.h \
 	fs/call/reply.c fs/call/reply.h \
+	fs/call/solo.c fs/call/solo.h \
 	fs/call/state.c fs/call/state.h \
 	fs/call/timed_reply.c fs/call/timed_reply.h \
 	fs/call/timeouts.c fs/call/timeouts.h \

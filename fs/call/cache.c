@@ -24,6 +24,7 @@ struct cache {
 	struct map leased;                              /* by node id */
 	struct call *held;                              /* linked by next_waiter */
 	bool is_closed;
+	_Atomic int32_t openers[CACHE_OPENERS]; /* see cache_expects_open() */
 };
 
 static void cache_drop_long(void *argument, struct node *node)
@@ -290,6 +291,13 @@ static bool cache_may_keep_attr(struct call *call)
 	       !cached_names_are_under_way(fs->names, look.id, clock_steady_ms());
 }
 
+/* A thread that has opened a file since it last asked about a closed one is probably reading one file after another, as
+ * grep -r does. Its next OPEN would drop long-lived attributes, and the kernel would have to ask for them again. */
+static bool cache_expects_open(struct cache *cache, int32_t thread)
+{
+	return thread != 0 && atomic_exchange(&cache->openers[(uint32_t)thread % CACHE_OPENERS], 0) == thread;
+}
+
 /* The end of the attributes; 0: now; UINT64_MAX: after CACHED_NAMES_FILE_MS. Threads that drop attributes take the
  * mutex, too. So they find the node, or this finds the lease gone. */
 static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
@@ -300,7 +308,8 @@ static uint64_t cache_keep_attr(struct call *call, enum cache_file file)
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&cache->mutex);
 	if (cache->is_closed || cached_names_are_expiring(call->fs->names, id))
 		return 0;
-	if (file == CACHE_FILE_CLOSED && clock_steady_ms() > atomic_load(&cached->opened_ms) + CACHE_OPENED_MS) {
+	if (file == CACHE_FILE_CLOSED && !cache_expects_open(cache, call->thread) &&
+	    clock_steady_ms() > atomic_load(&cached->opened_ms) + CACHE_OPENED_MS) {
 		bool was_long = atomic_exchange(&cached->is_long, true);
 		if (cache_lease_ns(call) != 0 && clock_steady_ms() > atomic_load(&cached->opened_ms) + CACHE_OPENED_MS)
 			return UINT64_MAX;
@@ -331,8 +340,9 @@ void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_fil
 }
 
 /* fstat(2) passes no directory. */
-void cache_opened(struct cache *cache, struct node *node)
+void cache_opened(struct cache *cache, struct node *node, int32_t thread)
 {
+	atomic_store(&cache->openers[(uint32_t)thread % CACHE_OPENERS], thread);
 	atomic_store(&node_cached(node)->opened_ms, clock_steady_ms());
 	cache_drop_long(cache, node);
 }

@@ -48,6 +48,7 @@ enum {
 	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
 	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
 	CACHE_HELD_MS = 1500,
+	CACHE_OPENERS = 256,
 	CACHE_EXCLUDED_SLOTS = 8192, /* see cache_was_excluded() */
 };
 
@@ -111,8 +112,8 @@ bool cache_holds(struct call *call, struct kv_view *view);
 enum cache_file { CACHE_DIRECTORY, CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FILE_UNSAVED };
 /* Answers GETATTR. */
 void cache_reply_attr(struct call *call, const struct stat *stat, enum cache_file file);
-/* Call it after the file has got its handle, and before the kernel gets the answer. Does not wait. */
-void cache_opened(struct cache *cache, struct node *node);
+/* Call it after the file has got its handle, and before the kernel gets the answer. Does not wait. Thread 0 is none. */
+void cache_opened(struct cache *cache, struct node *node, int32_t thread);
 /* Makes the kernel drop the file's leased attributes, if it reads through its page cache. Does not wait. */
 void cache_drop_paged(struct cache *cache, struct node *node);
 /* Rule 5, for the names of a parked call. Then runs the call. */

@@ -12,6 +12,7 @@
 #include "fs/call/init.h"
 #include "fs/call/last_lookups.h"
 #include "fs/call/last_nodes.h"
+#include "fs/call/solo.h"
 #include "fs/call/timeouts.h"
 #include "fs/call/unlinking.h"
 #include "fs/call/writing.h"
@@ -62,6 +63,7 @@ struct fs {
 	pthread_mutex_t workers_mutex; /* protects workers_running; worker_left: a worker has ended */
 	pthread_cond_t worker_left;
 	size_t workers_running;
+	struct solo solo;
 	pthread_mutex_t handles_mutex; /* protects the two members below; a leaf */
 	struct map handles;            /* open handles, by number */
 	uint64_t handles_given;

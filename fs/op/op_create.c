@@ -34,7 +34,7 @@ static void create_reply(struct call *call)
 	call->info.fh = handle->number;
 	call->info.direct_io = handle->past_cache;
 	call->handle = NULL;
-	cache_opened(fs->cache, call->found.node);
+	cache_opened(fs->cache, call->found.node, 0); /* its thread is writing files, not reading them */
 	cache_drop_paged(fs->cache, call->found.node);
 	node_count_lookup(fs->nodes, call->found.node);
 	if (fuse_reply_create(call->req, &param, &call->info) == 0)

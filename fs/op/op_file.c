@@ -126,7 +126,7 @@ static void open_answer(struct call *call)
 	handle->paged.revision = call->found.revision;
 	call->handle = NULL;
 	watchers_tell(call->fs->watchers, handle->node, call->thread);
-	cache_opened(call->fs->cache, handle->node);
+	cache_opened(call->fs->cache, handle->node, call->thread);
 	open_reply(call->fs, call->req, &call->info, handle, call->found.revision);
 }
 

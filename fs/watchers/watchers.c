@@ -75,9 +75,10 @@ static void *watchers_run(void *argument)
 	role_take(&role_notify);
 	uint64_t next_ns = clock_steady_ns() + watchers->margin_ns;
 	while (watchers_wait(watchers, next_ns)) {
-		uint64_t begun_ns = clock_steady_ns();
+		uint64_t begun_ns = clock_steady_ns(), spent_ns = clock_thread_ns();
 		struct scan scan = scan_processes(watchers->device, &watchers->askers);
-		uint64_t took_ns = clock_steady_ns() - begun_ns, pause_ns = SCAN_PAUSE_MS * CLOCK_NS_PER_MS;
+		/* The pause depends on CPU time, because a scan that only had to wait for a core was not expensive. */
+		uint64_t took_ns = clock_thread_ns() - spent_ns, pause_ns = SCAN_PAUSE_MS * CLOCK_NS_PER_MS;
 		watchers_keep(watchers, scan, begun_ns);
 		next_ns = begun_ns + (took_ns * SCAN_SHARE > pause_ns ? took_ns * SCAN_SHARE : pause_ns);
 	}

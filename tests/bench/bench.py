@@ -4,7 +4,7 @@
 
     make bench                                the figures of docs/performance.md, and more
     make bench BENCH='PART...'                only these parts
-    make bench BENCH='--former DIR short'     this build beside the one in another build directory; also for cold
+    make bench BENCH='--former DIR short'     this build beside the one in another build directory
 
 The sides take turns on the same disk. Each figure is the median of the turns.
 """
@@ -24,6 +24,7 @@ import bench_directories
 import bench_files
 import bench_gluster
 import bench_history
+import bench_limits
 import bench_memory
 import bench_observers
 import bench_short
@@ -35,10 +36,12 @@ from figures import Table
 from lib.harness import BUILDDIR, sh
 
 ROUNDS = 5
+COMPARING = ("short", "cold", "floor", "age")
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "cold": bench_cold.cold, "readers": bench_files.beside_readers, "container": bench_files.in_a_container,
         "trees": bench_files.trees, "sync": bench_sync.sync, "api": bench_api.calls, "memory": bench_memory.memory,
-        "observers": bench_observers.observers, "stages": bench_stages.stages, "history": bench_history.history}
+        "observers": bench_observers.observers, "stages": bench_stages.stages, "history": bench_history.history,
+        "floor": bench_limits.floor, "age": bench_limits.age}
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,
@@ -61,13 +64,13 @@ def main():
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: {', '.join(PAGE)}")
     parser.add_argument("--quick", action="store_true", help="to try a part: few turns, a tenth of files and keys")
     parser.add_argument("--former", type=lambda text: Path(text).resolve(), metavar="DIR",
-                        help="short, cold: the programs of this build directory take turns with ours")
+                        help=f"{', '.join(COMPARING)}: the programs of this build directory take turns with ours")
     options = parser.parse_args()
     options.rounds, options.divisor = (1, 10) if options.quick else (ROUNDS, 1)
     for part in set(options.parts) - set(PARTS):
         parser.error(f"there is no part {part}")
-    if options.former and not {"short", "cold"} & set(options.parts):
-        parser.error("--former needs one of the parts short and cold")
+    if options.former and not set(COMPARING) & set(options.parts):
+        parser.error(f"--former needs one of the parts {', '.join(COMPARING)}")
     if options.former and not all((options.former / name).is_file() for name in ("etcfsd", "etcfs")):
         parser.error(f"{options.former} lacks etcfsd or etcfs; build them")
     if os.geteuid() != 0:

@@ -9,6 +9,9 @@ tests_bench_rpcload_SOURCES = \
 	tests/bench/rpcload_kinds.c \
 	tests/bench/rpcload_watch.c
 tests_bench_rpcload_LDADD = $(API_PROTO_LIBS) libbase.a $(NGHTTP2_LIBS) $(PROTOBUF_C_LIBS)
+EXTRA_PROGRAMS += tests/bench/floor
+tests_bench_floor_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+tests_bench_floor_LDADD = libbase.a $(FUSE3_LIBS)
 EXTRA_DIST += \
 	tests/bench/bench.py \
 	tests/bench/bench_api.py \
@@ -18,6 +21,7 @@ EXTRA_DIST += \
 	tests/bench/bench_files.py \
 	tests/bench/bench_gluster.py \
 	tests/bench/bench_history.py \
+	tests/bench/bench_limits.py \
 	tests/bench/bench_memory.py \
 	tests/bench/bench_observers.py \
 	tests/bench/bench_quorum.py \
@@ -35,7 +39,7 @@ EXTRA_DIST += \
 # BENCH: the arguments of bench.py.
 .PHONY: bench
 bench: all tests/bench/load$(EXEEXT) tests/bench/rpcload$(EXEEXT) tests/feed/crowd$(EXEEXT) \
-		tests/mount/faulty$(EXEEXT) tests/support/watch$(EXEEXT)
+		tests/bench/floor$(EXEEXT) tests/mount/faulty$(EXEEXT) tests/support/watch$(EXEEXT)
 	$(AM_TESTS_ENVIRONMENT) $(PYTHON) $(srcdir)/tests/bench/bench.py $(BENCH)
 
 # For use by hand: only the Raft log.
