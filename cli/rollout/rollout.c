@@ -80,7 +80,7 @@ static int rollout_order(const void *left, const void *right)
 }
 
 static enum cli_exit rollout_ask_observers(struct rollout *rollout, struct arena *arena,
-                                           Etcfs__Control__RolloutSummary *summary)
+                                           Etcfs__Control__RolloutObservers **ret_tally)
 {
 	Etcfs__Control__RolloutRequest request = rollout->request;
 	Etcfs__Control__ObserversResponse list;
@@ -94,9 +94,7 @@ static enum cli_exit rollout_ask_observers(struct rollout *rollout, struct arena
 		staged_find_output(&rollout->staged, control_observer_label(list.observers[at], arena),
 		                   list.observers[at]->report);
 	rollout->extra_ms = list.n_observers / ROLLOUT_OBSERVERS_PER_MS;
-	struct verdict_goal goal = rollout->goal;
-	goal.members = summary;
-	summary->observers = tally_of(&list, &goal, arena);
+	*ret_tally = tally_of(&list, &rollout->goal, arena);
 	return EXIT_OK;
 }
 
@@ -136,9 +134,8 @@ static enum cli_exit rollout_ask(struct rollout *rollout)
 	summary.target = history_newest(&rollout->history, rollout->goal.path, rollout->goal.revision);
 	for (size_t at = 0; at < response->n_machines; at++)
 		verdict_add(&summary, response->machines[at], &rollout->goal, &arena);
-	verdict_find_standbys(&summary, NULL);
 	if (response->may_have_observers && rollout->is_aimed && summary.target != 0)
-		status = rollout_ask_observers(rollout, &arena, &summary);
+		status = rollout_ask_observers(rollout, &arena, &summary.observers);
 	if (status != EXIT_OK)
 		return status;
 	if (rollout->history.status != EXIT_OK)

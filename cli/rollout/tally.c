@@ -70,7 +70,7 @@ static void tally_judge(Etcfs__Control__RolloutSummary *rows, const Etcfs__Contr
                         const struct verdict_goal *goal, struct arena *arena)
 {
 	Etcfs__Control__MachineReport instead = ETCFS__CONTROL__MACHINE_REPORT__INIT;
-	const struct verdict_goal whole = {goal->path, goal->revision, tally_newest, (void *)goal, NULL};
+	const struct verdict_goal whole = {goal->path, goal->revision, tally_newest, (void *)goal};
 	Etcfs__Control__Machine machine = {.base = PROTO_BASE(etcfs__control__machine),
 	                                   .name = control_observer_label(observer, arena),
 	                                   .report = &instead};
@@ -119,15 +119,11 @@ Etcfs__Control__RolloutObservers *tally_of(const Etcfs__Control__ObserversRespon
 	                                            .uncounted = list->uncounted,
 	                                            .n_uncounted = list->n_uncounted,
 	                                            .partial = list->partial};
-	size_t *starts = arena_zero(arena, list->n_observers + 1, sizeof *starts); /* of each observer's rows */
 	for (size_t at = 0; at < list->n_observers; at++) {
+		size_t before = all.n_rows;
 		tally_judge(&all, list->observers[at], goal, arena);
-		starts[at + 1] = all.n_rows;
+		group_count(tally_group(tally, list->observers[at], arena), all.rows + before, all.n_rows - before);
 	}
-	verdict_find_standbys(&all, goal->members);
-	for (size_t at = 0; at < list->n_observers; at++)
-		group_count(tally_group(tally, list->observers[at], arena), all.rows + starts[at],
-		            starts[at + 1] - starts[at]);
 	tally->rows = all.rows;
 	tally->n_rows = all.n_rows;
 	return tally;

@@ -51,15 +51,13 @@ static const char *followed_failure(const Etcfs__Control__Followed *followed)
 static bool followed_is_untested(const Etcfs__Control__Followed *followed)
 {
 	enum cause_code cause = cause_find(followed->cause);
-	return followed->held == 0 && (cause == CAUSE_STANDBY || cause == CAUSE_MAYBE_STANDBY ||
-	                               (cause == CAUSE_TEST_FAILING && followed->was_failing));
+	return followed->held == 0 &&
+	       (cause == CAUSE_STANDBY || (cause == CAUSE_TEST_FAILING && followed->was_failing));
 }
 
-/* A failing reload also counts as being behind, but a machine that may be a standby has no file left to install. */
 static bool followed_has_untested_files(const Etcfs__Control__Followed *followed)
 {
-	return followed_is_untested(followed) && !followed->awaits_stage &&
-	       (followed->behind_ms == 0 || cause_find(followed->cause) == CAUSE_MAYBE_STANDBY);
+	return followed_is_untested(followed) && !followed->awaits_stage && followed->behind_ms == 0;
 }
 
 bool verdict_has_sent(const Etcfs__Control__Machine *machine)
@@ -166,7 +164,7 @@ static const char *row_delay(const Etcfs__Control__Followed *followed)
 
 static const char *row_failure(const Etcfs__Control__Followed *followed, struct arena *arena)
 {
-	if (followed_has_untested_files(followed) && followed->state != ETCFS__CONTROL__FOLLOWED_STATE__reload_failed)
+	if (followed_has_untested_files(followed))
 		return arena_format(arena, "the machine has the files, but %s", followed->reason);
 	if (followed->reason[0] != '\0')
 		return followed->reason;
@@ -217,47 +215,10 @@ static void verdict_add_follower(Etcfs__Control__RolloutRow *row, const Etcfs__C
 	row->revision = has_files ? row->target : goal_newest(goal, scope, followed->revision);
 }
 
-static bool row_may_be_standby(const Etcfs__Control__RolloutRow *row)
-{
-	return cause_find(row->cause) == CAUSE_MAYBE_STANDBY && verdict_is_failure(row) &&
-	       strcmp(row->state, "held") != 0 && row->revision == row->target;
-}
-
-static bool rows_have(const Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__RolloutRow *like,
-                      const char *state)
-{
-	for (size_t at = 0; summary != NULL && at < summary->n_rows; at++) {
-		const Etcfs__Control__RolloutRow *row = summary->rows[at];
-		if (strcmp(row->state, state) == 0 && strcmp(row->by, like->by) == 0 &&
-		    bytes_equal(proto_bytes(row->key), proto_bytes(like->key)))
-			return true;
-	}
-	return false;
-}
-
-void verdict_find_standbys(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__RolloutSummary *more)
-{
-	const Etcfs__Control__RolloutRow *last = NULL; /* a fleet has many rows for one key, so its search is reused */
-	const char *state = NULL;
-	for (size_t at = 0; at < summary->n_rows; at++) {
-		Etcfs__Control__RolloutRow *row = summary->rows[at];
-		if (!row_may_be_standby(row))
-			continue;
-		if (last == NULL || !bytes_equal(proto_bytes(last->key), proto_bytes(row->key))) {
-			bool works = rows_have(summary, row, VERDICT_DONE) || rows_have(more, row, VERDICT_DONE);
-			bool may_work =
-			    rows_have(summary, row, VERDICT_WAITING) || rows_have(more, row, VERDICT_WAITING);
-			state = works ? VERDICT_STANDBY : may_work ? VERDICT_WAITING : NULL;
-		}
-		row->state = (char *)(state ?: row->state);
-		last = row;
-	}
-}
-
 /* The change that the command is meant to confirm may be the one that was replaced, and that may be a revocation. */
 static void verdict_doubt_own_change(Etcfs__Control__RolloutRow *row, const Etcfs__Control__Followed *followed)
 {
-	if (followed->kept != 0 && (verdict_is_done(row) || row_may_be_standby(row)))
+	if (followed->kept != 0 && verdict_is_done(row))
 		row_set(row, "held",
 		        "the cluster's version replaced a local change, after a conflict or a failed test; run 'etcfs "
 		        "sync' on that machine to see which file, redo the change if necessary, and then run 'etcfs "

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Judges how far a change has come on one machine, from that machine's report. It is pure.
+ * Judges how far a change has come on one machine, from that machine's report alone. It is pure.
  *
  * Invariants:
  *  1. A row is done only by the word of its machine. A follower must also have answered this command's question.
@@ -17,16 +17,11 @@ struct verdict_goal {
 	/* The newest change at or below the scope, up to a revision. 0: there is none. */
 	int64_t (*newest)(void *argument, struct bytes scope, int64_t until);
 	void *argument;
-	const Etcfs__Control__RolloutSummary *members; /* their rows, when observers are judged; or NULL */
 };
 
 /* Adds a row for each follower of the path, or one for the machine. They borrow from the report. */
 void verdict_add(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__Machine *machine,
                  const struct verdict_goal *goal, struct arena *arena);
-/* Without a systemd unit, a machine cannot tell a standby from a service that has crashed. It counts as a standby only
- * if the same files work on another machine, so that a repair that has helped nowhere is still a failure. That
- * machine is in `summary`, or in `more`, which may be NULL. */
-void verdict_find_standbys(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__RolloutSummary *more);
 
 /* Also true for a standby that has the files. Its row has a reason. */
 bool verdict_is_done(const Etcfs__Control__RolloutRow *row);

@@ -100,25 +100,19 @@ static const char reload_stopped_script[] =
     "needs=$(show Requires; show Requisite; show BindsTo)\n"
     "[ -z \"$needs\" ] || ! timeout 2 systemctl is-failed --quiet -- $needs";
 
-bool reload_has_service(const struct synced *synced)
-{
-	for (size_t at = 0; at < synced->reloads.count; at++)
-		if (reload_is_unit(synced->reloads.words[at]))
-			return true;
-	return false;
-}
-
 bool reload_is_stopped(const struct synced *synced)
 {
 	AUTO_ARENA struct arena arena = {0};
+	bool has_unit = false;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
 		const char *unit = synced->reloads.words[at];
 		const struct shell_job job = {.command =
 		                                  arena_format(&arena, "unit='%s'\n%s", unit, reload_stopped_script)};
 		if (reload_is_unit(unit) && shell_run(&job, &arena).failure != NULL)
 			return false;
+		has_unit |= reload_is_unit(unit);
 	}
-	return reload_has_service(synced);
+	return has_unit;
 }
 
 int64_t reload_idle_ns(const struct synced *synced)

@@ -11,8 +11,6 @@ unsigned reload_count(const struct synced *synced);
 struct shell_result reload_run(const struct synced *synced, struct arena *arena);
 /* How long a successful reload_run() only waits at its end, to see whether a unit crashes. */
 int64_t reload_idle_ns(const struct synced *synced);
-/* Whether a value of --reload is the name of a systemd unit. */
-bool reload_has_service(const struct synced *synced);
 /* Whether the path reloads systemd units, and all of them seem to have been stopped on purpose. */
 bool reload_is_stopped(const struct synced *synced);
 

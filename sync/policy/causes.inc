@@ -257,8 +257,6 @@ CAUSE(TEST_FAILING, "test-failing", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, 
       "{failure}{excuse}")
 CAUSE(STANDBY, "standby", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Nothing, if it was stopped on purpose.",
       "the service is stopped, as on a standby, so changes are installed without a test")
-CAUSE(MAYBE_STANDBY, "maybe-standby", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
-      "Start the service, unless it was stopped on purpose.", "{failure}; the service may be stopped, as on a standby")
 CAUSE(TEST_REVERTED, "test-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Correct the change, and repeat it.",
       CONTROL_REVERTED "{failure}")
 CAUSE(TEST_SUSPENDED, "test-suspended", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/proto.h"
-#include "client/local/reload.h"
 #include "client/local/template_facts.h"
 #include "sync/machine/sshd.h"
 #include "sync/round/upgrades.h"
@@ -112,17 +111,13 @@ static struct cause report_cause(const struct round *round, struct arena *arena)
 	return NO_CAUSE;
 }
 
-static bool report_is_behind(const struct name *name)
-{
-	return name->saved.pending_ms != 0;
-}
-
 static void report_add_oldest(Etcfs__Control__Followed *path, const struct round *round, struct arena *arena)
 {
 	const struct name *oldest = NULL;
 	for (size_t at = 0; at < round->state.names.count && round_has_local(round); at++) {
 		const struct name *name = round->state.names.all[at];
-		if (report_is_behind(name) && (oldest == NULL || name->saved.pending_ms < oldest->saved.pending_ms))
+		if (name->saved.pending_ms != 0 &&
+		    (oldest == NULL || name->saved.pending_ms < oldest->saved.pending_ms))
 			oldest = name;
 	}
 	path->behind_ms = oldest != NULL ? name_age_ms(oldest, clock_steady_ms()) + 1 : 0;
@@ -146,18 +141,6 @@ static bool report_is_unrelated(const struct round *round)
 	    (round->synced->tests.count == 0 && round_state(round) == PATH_RELOAD_FAILED))
 		return state->verification.was_failing;
 	return round_state(round) == PATH_CHECK_FAILED && !names_have(&state->names, report_lacks_cluster_version);
-}
-
-/* Only systemd can say that a service was stopped on purpose. Otherwise, a service may be stopped if it was not working
- * before the change, and no reload has succeeded, which would show that it is running. */
-static struct cause report_suspect_standby(const struct round *round, struct cause cause, struct arena *arena)
-{
-	bool seems_stopped =
-	    cause.code == (round->synced->reloads.count != 0 ? CAUSE_RELOAD_FAILED : CAUSE_TEST_FAILING);
-	if (!seems_stopped || !report_is_unrelated(round) || !verify_may_be_standby(&round->state.verification) ||
-	    reload_has_service(round->synced) || names_have(&round->state.names, report_is_behind))
-		return cause;
-	return cause_with(arena, CAUSE_MAYBE_STANDBY, cause.text);
 }
 
 /* Why a failure may only mean that the machine is not ready yet. No cause: it counts. */
@@ -229,8 +212,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	path->seen = has_ended ? seen : before->seen;
 	path->question = has_ended ? moment.question : before->question;
 	path->revision = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? path->seen : before->revision;
-	struct cause cause =
-	    excuse.code != CAUSE_NONE ? excuse : report_suspect_standby(round, report_cause(round, arena), arena);
+	struct cause cause = excuse.code != CAUSE_NONE ? excuse : report_cause(round, arena);
 	path->reason = report_text(cause.text, arena);
 	path->cause = (char *)cause_rows[cause.code].code;
 	path->held = state->trouble.code != CAUSE_NONE && state->trouble.code != CAUSE_RELOAD_FAILED;

@@ -341,26 +341,6 @@ def the_page_stops_a_bad_change_at_the_first_machine(site):
         _rollout(site[1], f"{WAIT} /nginx")
 
 
-def a_standby_needs_no_systemd_unit(site):
-    """A reload that succeeds shows that the service is running, so its failing test is a real failure."""
-    works = "'test ! -e $ROOT/down'"
-    for reload, finding, is_standby in (("", "check_failed", True), (f"--reload {works}", "reload_failed", True),
-                                        ("--reload 'echo running'", "check_failed", False)):
-        with _following(site, 2, APP, f"{reload} --test {works} --test-timeout 1s --staged") as (a, b):
-            a.settle()
-            if finding == "reload_failed":
-                a.sh("etcfs rollout plan /app --stages 1,all --bake 0 --stage-timeout 1m")
-            b.settle().sh("touch $ROOT/down")
-            save(site[1] / "app/main", "better\n")
-            said = _rollout(site[1], f"{WAIT} /app", 0 if is_standby else 1)
-            expect(("may be stopped" in said) == is_standby and b.text("app/main") == "better\n", said)
-            _wait_findings(site[1], [f"n2 {finding}"])
-            site[1].etcfs("del", "--recursive", "/etcfs-rollouts", status=None)
-            a.sh("touch $ROOT/down")
-            save(site[1] / "app/main", "no repair\n")
-            _rollout(site[1], f"{WAIT} /app", 1)
-
-
 def a_cause_has_the_same_code_everywhere(site):
     options = "--check '! grep -r typo /etc/app' --reload '! grep 2 /etc/app/main'"
     with site.syncing(1, "mkdir app; echo 1 >app/main", options) as (a,):
