@@ -8,7 +8,7 @@
  * in five fails at random, about one good change in 10,000 is rejected.
  *
  * A run that fails by timing out is slow, and waiting for several would delay every revert. So that is done only for a
- * test that is known to be unreliable, because it has passed right after such a failure.
+ * test that is known to be unreliable, because it has recently passed right after such a failure.
  */
 #pragma once
 
@@ -18,8 +18,8 @@ enum runs_verdict { RUNS_AGAIN, RUNS_PASSED, RUNS_FAILED };
 
 /* Times are measured from the start of the first run. */
 struct runs {
-	uint64_t pause_ms;  /* before the next run */
-	bool is_unreliable; /* the caller passes this on to the path's later runs */
+	uint64_t pause_ms;     /* before the next run */
+	unsigned doubted_runs; /* for so many more passes, the test counts as unreliable; the next probe inherits it */
 	/* Private: */
 	enum probe_kind kind;
 	uint64_t timeout_ms, next_ms, failing_since_ms;
@@ -29,5 +29,5 @@ struct runs {
 };
 
 /* `timeout_ms` is the time that the path allows its service, or 0 for the default. */
-struct runs runs_begin(enum probe_kind kind, uint64_t timeout_ms, bool is_unreliable);
+struct runs runs_begin(enum probe_kind kind, uint64_t timeout_ms, unsigned doubted_runs);
 enum runs_verdict runs_judge(struct runs *runs, bool has_passed, uint64_t ended_ms);

@@ -48,7 +48,7 @@ enum { PROBE_TEXT_BYTES = 1000 };
 struct probe_result {
 	uint64_t serial; /* of the job */
 	bool has_lost_contact;
-	bool is_unreliable;             /* as in struct runs */
+	unsigned doubted_runs;          /* as in struct runs */
 	char failure[PROBE_TEXT_BYTES]; /* "": it has passed */
 	char output[CAPTURE_BYTES_MAX + PROBE_TEXT_BYTES];
 	/* Of a baseline: each URL that accepts new connections, and "from NAME" for each member that can connect to

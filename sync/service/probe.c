@@ -181,7 +181,7 @@ static void probe_run(const struct invocation *invocation, const struct synced *
                       struct probe_result *result)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct runs runs = runs_begin(job->kind, synced->test_timeout_ms, result->is_unreliable);
+	struct runs runs = runs_begin(job->kind, synced->test_timeout_ms, result->doubted_runs);
 	poll(NULL, 0, (int)runs.pause_ms);
 	uint64_t began_ms = clock_steady_ms();
 	struct shell_result tested = job->reload.failure != NULL ? job->reload : probe_run_tests(synced, &runs, &arena);
@@ -193,7 +193,7 @@ static void probe_run(const struct invocation *invocation, const struct synced *
 		probe_find_peers(invocation, result, &arena);
 	else if (job->needs_contact)
 		lost = probe_wait_for_contact(invocation, synced, job, began_ms, &arena);
-	result->is_unreliable = runs.is_unreliable;
+	result->doubted_runs = runs.doubted_runs;
 	result->has_lost_contact = lost != NULL;
 	snprintf(result->failure, sizeof result->failure, "%s%s%s", tested.failure ?: "",
 	         tested.failure != NULL && lost != NULL ? ", and " : "", lost ?: "");
@@ -224,7 +224,7 @@ void probe_ensure(struct probe *probe, const struct invocation *invocation, cons
 		return;
 	pid_t parent = getpid(), pid = fork();
 	if (pid == 0) {
-		struct probe_result result = {.serial = job->serial, .is_unreliable = probe->is_unreliable};
+		struct probe_result result = {.serial = job->serial, .doubted_runs = probe->doubted_runs};
 		if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
 			_exit(EXIT_FAILED);
 		probe_run(invocation, synced, job, &result);
@@ -235,7 +235,7 @@ void probe_ensure(struct probe *probe, const struct invocation *invocation, cons
 		close(ends[0]);
 	else
 		*probe = (struct probe){
-		    .socket = ends[0], .pid = pid, .serial = job->serial, .is_unreliable = probe->is_unreliable};
+		    .socket = ends[0], .pid = pid, .serial = job->serial, .doubted_runs = probe->doubted_runs};
 }
 
 bool probe_read(struct probe *probe)
@@ -246,7 +246,7 @@ bool probe_read(struct probe *probe)
 	if (size < 0 && (errno == EAGAIN || errno == EINTR))
 		return false;
 	probe->has_result = size == (ssize_t)sizeof probe->result;
-	probe->is_unreliable |= probe->has_result && probe->result.is_unreliable;
+	probe->doubted_runs = probe->has_result ? probe->result.doubted_runs : probe->doubted_runs;
 	probe_stop(probe);
 	return true;
 }

@@ -9,8 +9,8 @@ struct probe {
 	int socket; /* readable when the process has finished; -1: none is running */
 	pid_t pid;
 	uint64_t serial;
-	bool has_result;    /* until its owner has used it */
-	bool is_unreliable; /* an earlier probe has found the test to be so: sync/policy/runs.h */
+	bool has_result;       /* until its owner has used it */
+	unsigned doubted_runs; /* from the last result: sync/policy/runs.h */
 	struct probe_result result;
 };
 

@@ -171,7 +171,7 @@ WRAP(void, probe_ensure, struct probe *probe, const struct invocation *invocatio
 	*probe = (struct probe){.socket = FD_PROBE, .serial = job->serial};
 	current->probe.job = *job;
 	current->probe.job.reload.failure = job->reload.failure != NULL ? FORMAT("%s", job->reload.failure) : NULL;
-	current->probe.runs = runs_begin(job->kind, 0, false);
+	current->probe.runs = runs_begin(job->kind, 0, 0);
 	current->probe.verdict = job->reload.failure != NULL ? RUNS_FAILED : RUNS_AGAIN;
 	current->probe.began_ns = world.now_ns + (int64_t)current->probe.runs.pause_ms * MS;
 	current->probe.due_ns = current->probe.began_ns + PROBE_RUN_NS;

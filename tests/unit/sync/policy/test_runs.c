@@ -11,7 +11,7 @@
  * is negative for a failure. */
 static int64_t play(enum probe_kind kind, uint64_t timeout_ms, uint64_t run_ms, const char *letters)
 {
-	struct runs runs = runs_begin(kind, timeout_ms, false);
+	struct runs runs = runs_begin(kind, timeout_ms, 0);
 	for (uint64_t now_ms = run_ms;; now_ms += runs.pause_ms + run_ms, letters += letters[1] != '\0') {
 		enum runs_verdict verdict = runs_judge(&runs, *letters == 'p', now_ms);
 		if (verdict != RUNS_AGAIN)
@@ -45,20 +45,20 @@ struct flaky {
 	struct random *random;
 	uint64_t failure_ms; /* how long a failed run takes */
 	unsigned one_in;     /* of so many runs, one fails */
-	bool is_unreliable;
+	unsigned doubted_runs;
 	uint64_t spent_ms; /* on the last verdict */
 };
 
 static bool flaky_test_passes(struct flaky *test, enum probe_kind kind)
 {
-	struct runs runs = runs_begin(kind, 0, test->is_unreliable);
+	struct runs runs = runs_begin(kind, 0, test->doubted_runs);
 	enum runs_verdict verdict = RUNS_AGAIN;
 	for (uint64_t now_ms = 0; verdict == RUNS_AGAIN; now_ms += runs.pause_ms) {
 		bool passes = random_below(test->random, test->one_in) != 0;
 		test->spent_ms = now_ms += passes ? 20 : test->failure_ms;
 		verdict = runs_judge(&runs, passes, now_ms);
 	}
-	test->is_unreliable = runs.is_unreliable;
+	test->doubted_runs = runs.doubted_runs;
 	return verdict == RUNS_PASSED;
 }
 
@@ -72,7 +72,7 @@ static void a_flaky_test_rarely_fails(void **state)
 		failures += !flaky_test_passes(&test, PROBE_BASELINE) || !flaky_test_passes(&test, PROBE_CHANGE) ||
 		            !flaky_test_passes(&test, PROBE_ONCE);
 	assert_in_range(failures, 0, 30);
-	assert_false(test.is_unreliable);
+	assert_int_equal(test.doubted_runs, 0);
 }
 
 /* Ten freshly started machines each test 100 changes, and repeat each test. Returns how many changes have failed. */
@@ -114,12 +114,23 @@ static void only_an_unreliable_test_delays_a_revert(void **state)
 	struct flaky test = {.random = &random, .failure_ms = 3000, .one_in = 1};
 	assert_false(flaky_test_passes(&test, PROBE_CHANGE));
 	assert_int_equal(test.spent_ms, 6500);
-	test.is_unreliable = true;
+	test.doubted_runs = 3;
 	assert_false(flaky_test_passes(&test, PROBE_CHANGE));
 	assert_int_equal(test.spent_ms, 20500);
 	test.failure_ms = 20;
 	assert_false(flaky_test_passes(&test, PROBE_CHANGE));
 	assert_in_range(test.spent_ms, 5000, 5520);
+	test.one_in = UINT32_MAX;
+	assert_true(flaky_test_passes(&test, PROBE_CHANGE));
+	assert_int_equal(test.doubted_runs, 0);
+}
+
+static void a_slow_start_does_not_make_a_test_unreliable(void **state)
+{
+	struct runs runs = runs_begin(PROBE_CHANGE, 0, 0);
+	assert_int_equal(runs_judge(&runs, false, 3000), RUNS_AGAIN);
+	assert_int_equal(runs_judge(&runs, true, 3520), RUNS_AGAIN);
+	assert_int_equal(runs.doubted_runs, 0);
 }
 
 int main(void)
@@ -130,6 +141,7 @@ int main(void)
 	    cmocka_unit_test(a_repeated_test_must_fail_more_than_once),
 	    cmocka_unit_test(a_flaky_test_rarely_fails),
 	    cmocka_unit_test(most_changes_pass_a_test_that_sometimes_times_out),
+	    cmocka_unit_test(a_slow_start_does_not_make_a_test_unreliable),
 	    cmocka_unit_test(only_an_unreliable_test_delays_a_revert),
 	};
 	return UNIT_RUN(tests);
