@@ -60,6 +60,48 @@ const char *reload_script(const char *reload, struct arena *arena)
 	return reload;
 }
 
+/* A unit that has crashed is `failed`, or has a Result. But a unit is also inactive while it waits for its turn or for
+ * a trigger, after a single run, and after one of its dependencies has failed. */
+static const char reload_stopped_script[] =
+    "show() { timeout 2 systemctl show -P \"$1\" -- \"$unit\"; }\n"
+    "[ \"$(show ActiveState)\" = inactive ] && [ \"$(show Result)\" = success ] || exit\n"
+    "case $(show LoadState) in loaded | masked) ;; *) exit 1 ;; esac\n"
+    "[ -z \"$(show Job)$(show TriggeredBy)\" ] || exit\n"
+    "[ \"$(show Type) $(show RemainAfterExit)\" != 'oneshot no' ] || exit\n"
+    "needs=$(show Requires; show Requisite; show BindsTo)\n"
+    "[ -z \"$needs\" ] || ! timeout 2 systemctl is-failed --quiet -- $needs";
+
+/* The unit that this value reloads without starting it. NULL: it is another command, or it would start the unit. */
+static const char *reload_find_unit(const char *reload)
+{
+	static const char *const prefixes[] = {"", "systemctl reload ", "systemctl try-restart ",
+	                                       "systemctl try-reload-or-restart "};
+	for (size_t at = 0; at < sizeof prefixes / sizeof *prefixes; at++)
+		if (strncmp(reload, prefixes[at], strlen(prefixes[at])) == 0 &&
+		    reload_is_unit(reload + strlen(prefixes[at])))
+			return reload + strlen(prefixes[at]);
+	return NULL;
+}
+
+static bool reload_unit_is_stopped(const char *unit, struct arena *arena)
+{
+	const struct shell_job job = {.command = arena_format(arena, "unit='%s'\n%s", unit, reload_stopped_script)};
+	return shell_run(&job, arena).failure == NULL;
+}
+
+bool reload_is_stopped(const struct synced *synced)
+{
+	AUTO_ARENA struct arena arena = {0};
+	bool has_unit = false;
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const char *unit = reload_find_unit(synced->reloads.words[at]);
+		if (unit != NULL && !reload_unit_is_stopped(unit, &arena))
+			return false;
+		has_unit |= unit != NULL;
+	}
+	return has_unit;
+}
+
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */
 static bool reload_has_units(const struct synced *synced)
 {
@@ -83,36 +125,13 @@ struct shell_result reload_run(const struct synced *synced, struct arena *arena)
 	if (reload_has_units(synced)) /* sd_booted(3): without a running systemd, there is nothing to reload */
 		reload_run_one("systemctl daemon-reload", "systemctl daemon-reload || [ ! -d /run/systemd/system ]",
 		               &result, arena);
-	for (size_t at = 0; at < synced->reloads.count; at++)
-		reload_run_one(synced->reloads.words[at], reload_script(synced->reloads.words[at], arena), &result,
-		               arena);
-	return result;
-}
-
-/* A unit that has crashed is `failed`, or has a Result. But a unit is also inactive while it waits for its turn or for
- * a trigger, after a single run, and after one of its dependencies has failed. */
-static const char reload_stopped_script[] =
-    "show() { timeout 2 systemctl show -P \"$1\" -- \"$unit\"; }\n"
-    "[ \"$(show ActiveState)\" = inactive ] && [ \"$(show Result)\" = success ] || exit\n"
-    "case $(show LoadState) in loaded | masked) ;; *) exit 1 ;; esac\n"
-    "[ -z \"$(show Job)$(show TriggeredBy)\" ] || exit\n"
-    "[ \"$(show Type) $(show RemainAfterExit)\" != 'oneshot no' ] || exit\n"
-    "needs=$(show Requires; show Requisite; show BindsTo)\n"
-    "[ -z \"$needs\" ] || ! timeout 2 systemctl is-failed --quiet -- $needs";
-
-bool reload_is_stopped(const struct synced *synced)
-{
-	AUTO_ARENA struct arena arena = {0};
-	bool has_unit = false;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
-		const char *unit = synced->reloads.words[at];
-		const struct shell_job job = {.command =
-		                                  arena_format(&arena, "unit='%s'\n%s", unit, reload_stopped_script)};
-		if (reload_is_unit(unit) && shell_run(&job, &arena).failure != NULL)
-			return false;
-		has_unit |= reload_is_unit(unit);
+		/* `systemctl reload` fails on a standby, although its service will read the files when it starts. */
+		const char *reload = synced->reloads.words[at], *unit = reload_find_unit(reload);
+		if (unit == NULL || unit == reload || !reload_unit_is_stopped(unit, arena))
+			reload_run_one(reload, reload_script(reload, arena), &result, arena);
 	}
-	return has_unit;
+	return result;
 }
 
 int64_t reload_idle_ns(const struct synced *synced)

@@ -22,6 +22,7 @@ SYSTEMCTL = """#!/bin/sh
 case "$1 $2" in
 "show -P") cat "$ROOT/unit/$3" 2>/dev/null || echo ;;
 is-failed*) test -e "$ROOT/unit/failed-$4" ;;
+"reload app") grep -qx active "$ROOT/unit/ActiveState" ;;
 try-reload*) ! grep -q deadly /etc/app/main || { echo inactive >"$ROOT/unit/ActiveState"; touch "$ROOT/down"; } ;;
 esac
 """
@@ -59,12 +60,12 @@ def _set_unit(machine, **properties):
 
 
 @contextlib.contextmanager
-def _with_unit(site, options=""):
+def _with_unit(site, options="", reload="app"):
     with site.machines(1) as (a,):
         (a.root / "bin/systemctl").write_text(SYSTEMCTL)
         a.sh(f"{APP}; chmod +x $ROOT/bin/systemctl; mkdir $ROOT/unit")
         _set_unit(a, ActiveState="active", Result="success", LoadState="loaded", Requires="db")
-        a.sync(f"add /etc/app --reload app --test 'test ! -e $ROOT/down' {options}")
+        a.sync(f"add /etc/app --reload '{reload}' --test 'test ! -e $ROOT/down' {options}")
         yield a.serve().settle()
 
 
@@ -109,14 +110,14 @@ def a_flaky_test_does_not_revert_a_good_change(site):
 
 
 def a_test_that_has_timed_out_before_gets_more_runs(site):
-    """Runs 1 and 6 are baselines. Run 2 shows that the test is unreliable, and runs 7 and 8 exceed the timeout."""
-    flaky = "! test -e $ROOT/runs || { echo >>$ROOT/runs; ! wc -l <$ROOT/runs | grep -xE \"2|7|8\" || ! sleep 1; }"
+    """Runs 1 and 7 are baselines. Run 3 shows that the test is unreliable, and runs 8 and 9 exceed the timeout."""
+    flaky = "! test -e $ROOT/runs || { echo >>$ROOT/runs; ! wc -l <$ROOT/runs | grep -xE \"3|8|9\" || ! sleep 1; }"
     with site.syncing(1, APP, f"--test '{flaky}' --test-timeout 2s") as (a,):
         a.settle().sh("touch $ROOT/runs")
         for text in ("better\n", "best\n"):
             save(site[1] / "app/main", text)
             a.sh("etcfs rollout --wait /app")
-        expect(a.text("app/main") == "best\n" and a.sh("wc -l <$ROOT/runs") == "11\n", "the change has passed")
+        expect(a.text("app/main") == "best\n" and a.sh("wc -l <$ROOT/runs") == "12\n", "the change has passed")
 
 
 def a_booting_machine_gets_time(site):
@@ -185,6 +186,17 @@ def a_standby_neither_passes_nor_fails(site):
         row = _row(a)
         expect(row["revision"] == row["target"] and "has the files" in row["reason"], f"it says what is known: {row}")
         expect("already failing" in _remedies(site)["check_failed"], "and so does health")
+
+
+def a_standby_is_recognized_if_its_reload_is_spelled_out(site):
+    with _with_unit(site, "--test-timeout 1s", "systemctl reload app") as a:
+        _set_unit(a, ActiveState="inactive")
+        a.sh("touch $ROOT/down")
+        save(site[1] / "app/main", "better\n")
+        expect("standby" in a.sh("etcfs rollout --wait /app") and a.text("app/main") == "better\n", "it has the file")
+        _set_unit(a, ActiveState="failed")
+        save(site[1] / "app/main", "best\n")
+        expect("reload_failed" in a.sh("etcfs rollout --wait /app", status=1), "a crashed service is no standby")
 
 
 def a_service_that_a_change_has_stopped_is_no_standby(site):
