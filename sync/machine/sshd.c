@@ -87,6 +87,11 @@ static bool access_matches(const char *path, const struct setting_list *patterns
 	return false;
 }
 
+static bool access_is_home_of_keys(const char *directory)
+{
+	return control_access_of(directory) != CONTROL_ACCESS_NONE || fnmatch("*/.ssh", directory, 0) == 0;
+}
+
 void access_classify(const struct synced *synced, struct names *names)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -102,9 +107,8 @@ void access_classify(const struct synced *synced, struct names *names)
 		                     : has_keys                      ? ACCESS_KEYS
 		                                                     : ACCESS_NONE;
 		name->facts.lists_revoked = access_matches(path, &revoked);
-		name->facts.has_access_name =
-		    usual != CONTROL_ACCESS_NONE && !name->facts.lists_revoked && !access_matches(path, &configured) &&
-		    name->parent != NULL &&
-		    control_access_of(name_path(name->parent, synced->path, &arena)) == CONTROL_ACCESS_NONE;
+		name->facts.has_access_name = usual != CONTROL_ACCESS_NONE && !name->facts.lists_revoked &&
+		                              !access_matches(path, &configured) && name->parent != NULL &&
+		                              !access_is_home_of_keys(name_path(name->parent, synced->path, &arena));
 	}
 }

@@ -37,7 +37,6 @@ struct cluster_facts {
 	bool is_reachable;         /* all users may pass the directories above the key */
 	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
-	bool has_plan;             /* for staged rollouts, even if this machine has not opted in */
 	struct {
 		bool is_closed;     /* a staged rollout has not reached this machine yet */
 		bool repeats_test;  /* the machine is in a running stage, so the node's questions repeat the test */
@@ -68,6 +67,8 @@ struct questions {
 	char *(*sudoers)(struct arena *arena); /* the content of all local sudoers files, synced or not */
 	bool (*has_path)(const char *path);
 	bool (*runs_packages)(struct source *source);
+	/* Whether a rollout plan may cover the name, even if this machine has not opted in. */
+	bool (*has_plan)(struct source *source, const struct name *name);
 };
 
 /* The rules in which files and accounts differ. */

@@ -157,13 +157,12 @@ struct cause guard_stuck_edit(const struct policy *policy, struct name *name)
  * cannot be a revocation. */
 struct cause guard_access_name(const struct policy *policy, struct name *name)
 {
-	if (!policy->cluster->has_plan || !name->facts.has_access_name || !name_is_to_publish(name) ||
-	    name_exists(name, SIDE_CLUSTER))
+	if (!name->facts.has_access_name || !name_is_to_publish(name) || name_exists(name, SIDE_CLUSTER))
 		return NO_CAUSE;
 	const struct version *directory = &name->parent->at[SIDE_LOCAL];
-	return guard_if(strncmp(directory->owner, "root:", strlen("root:")) != 0 ||
-	                    (directory->mode & (S_IWGRP | S_IWOTH)) != 0,
-	                CAUSE_ACCESS_NAME);
+	bool is_roots =
+	    strncmp(directory->owner, "root:", strlen("root:")) == 0 && (directory->mode & (S_IWGRP | S_IWOTH)) == 0;
+	return guard_if(!is_roots && policy->ask->has_plan(policy->source, name), CAUSE_ACCESS_NAME);
 }
 
 /* NULL: the pending change does not touch the file. */

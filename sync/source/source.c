@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/proto.h"
 #include "sync/machine/packages.h"
 #include "sync/source/account_files.h"
 #include "sync/source/hosts.h"
@@ -72,6 +73,19 @@ static bool source_runs_packages(struct source *source)
 	return source->packages == PACKAGES_RUNNING;
 }
 
+/* Releases before 0.4.0 have no plans, and do not know the method. */
+static bool source_has_plan(struct source *source, const struct name *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__PlansRequest request = {
+	    .base = PROTO_BASE(etcfs__control__plans_request),
+	    .path = proto_data(bytes_of_string(name_path(name, source->synced->key, &arena)))};
+	const struct cluster_call call = {"plans", &request.base, false, &arena};
+	const Etcfs__Control__PlansResponse *list;
+	enum err err = cluster_ask(source->cluster, &call, &list, &(struct problem){0});
+	return err == ERR_OK ? list->n_plans != 0 : source->cluster->client.error != ERR_UNSUPPORTED;
+}
+
 const struct questions source_questions = {.read = source_content,
                                            .is_emptied = source_is_emptied,
                                            .find_secret = private_keys_find,
@@ -79,7 +93,8 @@ const struct questions source_questions = {.read = source_content,
                                            .members = source_members,
                                            .sudoers = sudoers_read,
                                            .has_path = source_has_path,
-                                           .runs_packages = source_runs_packages};
+                                           .runs_packages = source_runs_packages,
+                                           .has_plan = source_has_plan};
 
 uint64_t source_unrest_ms(const struct source *source)
 {

@@ -178,16 +178,18 @@ def a_file_that_only_looks_like_a_key_file_is_staged(cluster):
 
 
 def a_service_account_cannot_skip_the_stages_with_a_key_file(cluster):
-    """The machine where it is created has not even opted in."""
+    """The machine where it is created has not opted in, and syncs only a part of the plan's path."""
     with _syncing(cluster, cluster.nodes[:1], "--stages 1,all") as (a,):
-        a.sh("mkdir app/sites; chmod 775 app/sites; etcfs rollout --wait /app; etcfs sync add /etc/app")
-        until(lambda: a.log.read_text().count("sync_serves") == 2, ARRIVAL_SECONDS, "it has the new options")
+        a.sh("mkdir app/sites; chmod 775 app/sites; etcfs rollout --wait /app; etcfs sync remove /etc/app; "
+             "etcfs sync add /etc/app/sites")
         a.sh("cd app/sites; echo bad >authorized_keys; mkdir authorized_keys.d; echo bad >authorized_keys.d/site")
         held = {f"/etc/app/sites/{name}": "would-skip-stages" for name in ("authorized_keys", "authorized_keys.d/")}
         until(lambda: held.items() <= a.causes().items(), ARRIVAL_SECONDS, "both are held")
-        a.sh("echo key >app/authorized_keys")
-        until((cluster[1] / "app/authorized_keys").exists, ARRIVAL_SECONDS, "root's own directory is not affected")
-        expect(not list((cluster[1] / "app/sites").iterdir()), "nothing else is published")
+        a.sh("cd app/sites; mkdir -m 775 .ssh; mkdir -m 755 root; "
+             "echo key | tee .ssh/authorized_keys root/authorized_keys")
+        for name in ".ssh", "root":
+            until((cluster[1] / f"app/sites/{name}/authorized_keys").exists, ARRIVAL_SECONDS, f"{name} is not affected")
+        expect(not list((cluster[1] / "app/sites").glob("authorized*")), "the held files are not published")
         a.sync("push /etc/app/sites/authorized_keys", status=None)
         expect(load(cluster[1] / "app/sites/authorized_keys") == "bad\n", "root can publish it")
         a.sh(": >app/sites/authorized_keys")

@@ -347,7 +347,7 @@ static enum err node_answer(const char *method, const void *request, void *respo
 		status->trouble = (char *)(status->has_quorum ? "" : "no quorum");
 		return ERR_OK;
 	}
-	if (strcmp(method, "sync_report") == 0 || strcmp(method, "rollout_forget") == 0)
+	if (strcmp(method, "sync_report") == 0 || strcmp(method, "rollout_forget") == 0 || strcmp(method, "plans") == 0)
 		return ERR_OK;
 	if (strcmp(method, "get") == 0)
 		return node_get(request, response, arena);
