@@ -17,6 +17,7 @@ from lib import etcdctl
 from lib.cluster import Cluster, FaultyCluster, SteadyCluster
 from lib.harness import IS_EMULATED, Worker, errno_of, expect, load, save, sh, until
 from lib.looks import LIST, Eyes, Talk, list_for_nobody
+from lib.metrics import Metrics
 from lib.restarts import restart
 from lib.runner import Group, run_groups
 
@@ -125,6 +126,20 @@ def after_a_rest_one_round_trip_is_enough_for_a_path(cluster):
     _make(n1, "rest/a/b/file")
     _hold(reader, "rest/a/b/file")
     _expect_stat_without_the_leader(n1, reader / "rest/a/b/file", lambda: os.stat(reader.mount))
+
+
+def reading_one_file_after_another_asks_once_for_each(cluster):
+    """Attributes that are cached for long are dropped when the file is opened, and fstat would ask again."""
+    n1, reader, _ = cluster
+    names = [f"many/{number}" for number in range(40)]
+    for name in ["many/first", *names]:
+        _make(n1, name)
+    _hold(reader, "many/first")
+    before = Metrics(reader).value("etcfs_mount_requests_total", operation="getattr")
+    for name in names:
+        load(reader / name)
+    asked = Metrics(reader).value("etcfs_mount_requests_total", operation="getattr") - before
+    expect(asked < 1.5 * len(names), f"the kernel has asked {asked} times for the attributes of {len(names)} files")
 
 
 def a_save_ends_the_cached_attributes(cluster):
@@ -559,6 +574,7 @@ def with_leases_off_a_node_caches_nothing(cluster):
 if __name__ == "__main__":
     run_groups(Group(SteadyCluster(3), stat_needs_no_request_on_any_node,
                      after_a_rest_one_round_trip_is_enough_for_a_path, a_save_ends_the_cached_attributes,
+                     reading_one_file_after_another_asks_once_for_each,
                      a_node_keeps_its_leases_while_it_saves, a_listing_brings_the_leases_of_its_subdirectories,
                      a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease,
                      a_walk_waits_until_a_removed_name_has_expired, a_rename_here_leaves_no_cached_name_behind,

@@ -17,6 +17,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/call/test_errno \
 	tests/unit/fs/call/test_inbox \
 	tests/unit/fs/call/test_last_nodes \
+	tests/unit/fs/call/test_solo \
 	tests/unit/fs/call/test_timed_reply \
 	tests/unit/fs/call/test_writing \
 	tests/unit/fs/stage/test_working_copy \
@@ -63,6 +64,7 @@ tests_unit_fs_call_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_inbox_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_last_nodes_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_call_test_solo_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
 tests_unit_fs_call_test_timed_reply_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
