@@ -44,6 +44,7 @@ EXTRA_DIST += \
 	docs/templates.md \
 	docs/troubleshooting.md \
 	docs/tutorial.md \
+	docs/two-machines.md \
 	docs/upgrade.md \
 	docs/internals/architecture.md \
 	docs/internals/backup-format.md \
