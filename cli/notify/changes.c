@@ -91,7 +91,8 @@ static bool key_has_accounts(ProtobufCBinaryData key, struct arena *arena)
 }
 
 /* Finds the mode of the file at a revision (0: now), or 0 if there is none. ERR_PERMISSION: on the mount, the file or a
- * directory above it is closed to other users. An access control list cannot take away what the mode gives to those. */
+ * directory above it is closed to other users, or the file has accounts. An access control list cannot take away what
+ * the mode gives to other users. */
 static enum err key_find_public(const struct invocation *invocation, ProtobufCBinaryData key, int64_t revision,
                                 struct arena *arena, uint32_t *ret_mode)
 {
@@ -99,6 +100,8 @@ static enum err key_find_public(const struct invocation *invocation, ProtobufCBi
 	    .base = PROTO_BASE(etcfs__control__sync_list_request), .path = key, .revision = revision};
 	const Etcfs__Control__SyncListResponse *page;
 	size_t unchecked = 0;
+	if (key.data[0] != '/' || key_has_accounts(key, arena))
+		return ERR_PERMISSION;
 	TRY(client_try(invocation, "sync_list", &request.base, arena, &page));
 	for (size_t at = 1; at < key.len; at++)
 		unchecked += key.data[at] == '/';
@@ -120,8 +123,6 @@ static enum err key_read_public(const struct invocation *invocation, ProtobufCBi
                                 struct arena *arena, struct lines ret_sides[2])
 {
 	uint32_t mode;
-	if (key.data[0] != '/' || key_has_accounts(key, arena))
-		return ERR_PERMISSION;
 	TRY(key_find_public(invocation, key, 0, arena, &mode));
 	for (int64_t side = 0; side < 2; side++) {
 		int64_t then = revision - 1 + side;
@@ -138,15 +139,39 @@ static enum err key_read_public(const struct invocation *invocation, ProtobufCBi
 	return ERR_OK;
 }
 
+/* A rename is a delete and a put of the same file, which may be private under its other name. That name can be outside
+ * the path, so this reads the whole change. In a very large one, it may still be missing. */
+static enum err event_check_other_names(const struct invocation *invocation, const Etcfs__Control__Event *event,
+                                        int64_t revision, struct arena *arena)
+{
+	const Etcfs__Control__LogRequest request = {
+	    .base = PROTO_BASE(etcfs__control__log_request), .before = revision + 1, .limit = 1};
+	const Etcfs__Control__LogResponse *page;
+	uint32_t mode;
+	TRY(client_try(invocation, "log", &request.base, arena, &page));
+	if (page->n_changes == 0 || page->changes[0]->n_events == CONTROL_LOG_EVENTS_MAX)
+		return ERR_LIMIT;
+	for (size_t at = 0; at < page->changes[0]->n_events; at++) {
+		const Etcfs__Control__Event *other = page->changes[0]->events[at];
+		if (other->type != event->type && strcmp(other->record->id, event->record->id) == 0)
+			TRY(key_find_public(invocation, other->record->key,
+			                    revision - (other->type == ETCFS__CONTROL__EVENT_TYPE__delete), arena,
+			                    &mode));
+	}
+	return ERR_OK;
+}
+
 /* Fails only if a later attempt may succeed. */
-static enum err file_add_diff(const struct invocation *invocation, ProtobufCBinaryData key, int64_t revision,
+static enum err file_add_diff(const struct invocation *invocation, const Etcfs__Control__Event *event, int64_t revision,
                               Notify__File *file, struct arena *arena)
 {
 	AUTO_ARENA struct arena scratch = {0};
 	AUTO_FD int output = memfd_create("etcfs-diff", MFD_CLOEXEC);
 	struct lines sides[2];
 	char text[CHANGES_DIFF_BYTES_MAX];
-	enum err err = key_read_public(invocation, key, revision, &scratch, sides);
+	enum err err = event_check_other_names(invocation, event, revision, &scratch);
+	if (err == ERR_OK)
+		err = key_read_public(invocation, event->record->key, revision, &scratch, sides);
 	if (err == ERR_OK && !(lines_are_text(sides[0].content) && lines_are_text(sides[1].content))) {
 		file->note = (char *)"binary";
 	} else if (err != ERR_OK || lines_write_difference(output, &sides[0], &sides[1], &scratch) != EXIT_OK) {
@@ -190,7 +215,7 @@ static enum err change_describe(const struct invocation *invocation, const Etcfs
 			file->note = (char *)"no further diffs are shown";
 		} else if (key.data[key.len - 1] != '/') {
 			--*diffs_left;
-			TRY(file_add_diff(invocation, key, change->revision, file, arena));
+			TRY(file_add_diff(invocation, event, change->revision, file, arena));
 		}
 	}
 	return ERR_OK;

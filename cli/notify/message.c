@@ -10,6 +10,7 @@
 
 #include "api/control/control.h"
 #include "base/log.h"
+#include "base/visible.h"
 #include "client/local/shell.h"
 
 #define MESSAGE_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 .,:/@_+-"
@@ -72,6 +73,7 @@ static void message_print_change(const Notify__Change *change)
 
 static void message_print(const Notify__Message *message)
 {
+	AUTO_ARENA struct arena arena = {0};
 	printf("This is etcfs on %s.\n", message->node);
 	for (size_t at = 0; at < message->n_problems; at++) {
 		const Notify__Notice *notice = message->problems[at];
@@ -80,8 +82,9 @@ static void message_print(const Notify__Message *message)
 			printf("  %s\n", notice->details[line]);
 		printf("  What to do: %s\n", notice->remedy);
 	}
-	for (size_t at = 0; at < message->n_cleared; at++)
-		printf("\nCLEARED %s, which was: %s\n", message->cleared[at]->name, message->cleared[at]->text);
+	for (size_t at = 0; at < message->n_cleared; at++) /* these may come from another machine's notifier */
+		printf("\nCLEARED %s, which was: %s\n", visible_string(message->cleared[at]->name, &arena),
+		       visible_string(message->cleared[at]->text, &arena));
 	for (size_t at = 0; at < message->n_changes; at++)
 		message_print_change(message->changes[at]);
 	if (message->omits_changes)

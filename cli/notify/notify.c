@@ -28,7 +28,7 @@ struct notifier {
 	const char *file;  /* in the data directory */
 	const char *claim; /* tells this process from the others */
 	char node[SYS_NMLN];
-	bool is_connected;
+	bool is_connected, reads_only;
 	/* These are read again only after the cluster has changed. */
 	int64_t revision, changed_revision;
 	const Etcfs__Control__PlansResponse *plans;
@@ -61,6 +61,8 @@ static bool notifier_put(struct notifier *notifier, const char *suffix, struct b
 	                                            .key = notifier_key(notifier, suffix, arena),
 	                                            .value = proto_data(value)};
 	const Etcfs__Control__PutResponse *response;
+	if (notifier->reads_only)
+		return false;
 	enum err err = client_try(&notifier->invocation, "put", &request.base, arena, &response);
 	if (err != ERR_OK)
 		log_warn("notify_unshared", "reason=\"%s\" effect=\"other members may send the same message\"",
@@ -135,6 +137,7 @@ static enum cli_exit notifier_observe(struct notifier *notifier, struct observat
 		return exit;
 	}
 	snprintf(notifier->node, sizeof notifier->node, "%s", survey_text(bytes_of_string(status->name), arena));
+	notifier->reads_only = status->reads_only || status->observing != NULL;
 	if (status->has_quorum && notifier_ask_cluster(notifier, status, seen, arena) != ERR_OK)
 		seen->shared = NULL;
 	survey_add_findings(&notifier->invocation, status, seen, arena);

@@ -143,6 +143,12 @@ static const char *track_news(const Notify__Track *track)
 	return track->is_present || track->told[0] == '\0' ? track->notice->level : "";
 }
 
+static bool gap_hides(const struct gap *gap, const Notify__Notice *notice)
+{
+	return strcmp(gap->member, notice->member) == 0 &&
+	       (gap->name == NULL || (strcmp(gap->name, notice->name) == 0 && notice->path[0] == '\0'));
+}
+
 static void policy_observe(struct notify_policy *policy, Notify__Track *track, const struct observation *seen,
                            uint64_t step_ms)
 {
@@ -152,8 +158,7 @@ static void policy_observe(struct notify_policy *policy, Notify__Track *track, c
 	track->is_present = at < seen->notice_count;
 	bool is_known = seen->shared != NULL, is_new = track->told[0] == '\0';
 	for (size_t gap = 0; gap < seen->gap_count; gap++)
-		is_known &= strcmp(seen->gaps[gap].member, track->notice->member) != 0 ||
-		            (seen->gaps[gap].name != NULL && strcmp(seen->gaps[gap].name, track->notice->name) != 0);
+		is_known &= !gap_hides(&seen->gaps[gap], track->notice);
 	if (track->is_present)
 		track->notice = control_copy(&seen->notices[at]->base, &policy->arena);
 	else if (!is_known && !is_new)

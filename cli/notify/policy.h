@@ -22,7 +22,7 @@ enum {
 /* Problems of a member that are not observed at the moment, so they have not cleared either. */
 struct gap {
 	const char *member;
-	const char *name; /* NULL: all */
+	const char *name; /* of a finding, which has no path; NULL: all problems */
 };
 
 struct observation {

@@ -169,15 +169,15 @@ static bool name_is_of_paths(const char *name)
 	       strcmp(name, "reload_failed") == 0;
 }
 
-/* Whether other notices say the same with the paths, or will do so once there is a quorum again. A machine with a hold
- * also falls behind after a while, which is no news. */
+/* Whether other notices say the same, with the paths. A machine that has a hold or no quorum also falls behind after a
+ * while, which is no news. */
 static bool finding_is_replaced(const Etcfs__Control__Finding *finding, const Etcfs__Control__StatusResponse *status,
                                 const struct observation *seen)
 {
 	bool is_behind = strcmp(finding->name, "sync_behind") == 0;
 	if (!is_behind && (!name_is_of_paths(finding->name) || status->observing != NULL))
 		return strcmp(finding->name, "rollout_reverted") == 0 || strcmp(finding->name, "rollout_stopped") == 0;
-	bool is_replaced = seen->shared == NULL;
+	bool is_replaced = is_behind && seen->shared == NULL;
 	for (size_t at = 0; at < seen->notice_count; at++) {
 		const Notify__Notice *notice = seen->notices[at];
 		is_replaced |= strcmp(notice->member, finding->member) == 0 &&
@@ -202,8 +202,7 @@ void survey_add_findings(const struct invocation *invocation, const Etcfs__Contr
 	for (size_t at = 0; at < health->n_findings; at++) {
 		const Etcfs__Control__Finding *finding = health->findings[at];
 		if (finding_is_replaced(finding, status, seen)) {
-			if (strcmp(finding->name, "sync_behind") == 0)
-				survey_add_gap(seen, finding->member, finding->name, arena);
+			survey_add_gap(seen, finding->member, finding->name, arena);
 			continue;
 		}
 		const char *member = strcmp(finding->name, "no_quorum") == 0 ? status->name : finding->member;

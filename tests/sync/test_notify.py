@@ -62,6 +62,15 @@ def private_contents_stay_private(_):
         expect("secret" not in said and "further" not in said, said)
 
 
+def a_file_that_is_moved_to_or_from_a_private_directory_has_no_diff(_):
+    with _notifying("/app") as (site, notifiers):
+        notifiers.kill(site[1])
+        sh("""umask 022; mkdir app; mkdir -m 700 inner; echo secret >inner/one; mv inner/one app; mv app/one inner/two
+              echo public >app/old; mv app/old app/last""", cwd=site[1].mount)
+        said = notifiers.start(site[1]).next("/app/", "created /app/one: private", "deleted /app/one: private")
+        expect("secret" not in said and re.search(r"created /app/last\n(    .*\n){3}    \+public", said), said)
+
+
 def names_and_messages_stay_text(_):
     with _notifying("/app") as (site, notifiers):
         site[1].etcfs("put", "/app/first", "")

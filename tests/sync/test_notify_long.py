@@ -11,7 +11,7 @@ from lib.cluster import Cluster
 from lib.harness import expect, save, until
 from lib.restarts import restart
 from lib.runner import Group, cases_in, run_groups
-from lib.synced import ARRIVAL_SECONDS, Site
+from lib.synced import ARRIVAL_SECONDS, Machine, Site
 from sync.notifiers import Notifiers
 
 APP = "mkdir app; echo good >app/main"
@@ -87,12 +87,20 @@ def each_problem_gives_one_mail_although_its_sender_is_killed(_):
 
 
 def the_survivor_of_a_pair_speaks_for_itself(_):
-    with Cluster(2) as pair, Notifiers() as notifiers:
+    with Cluster(2) as pair, Notifiers() as notifiers, contextlib.ExitStack() as stack:
+        machine = Machine(pair.folder / "m1", pair[1], 1)
+        machine.sh(f"{APP}; etcfs sync add --yes /etc/app --reload 'test ! -e $ROOT/broken'")
+        old = pair[1].status()["revision"]
+        machine.sh("echo better >app/main; etcfs sync push --yes /etc/app")
+        stack.callback(machine.serve().kill)
         _make_healthy(pair)
         notifiers.start(*pair)
         notifiers.kill(pair[2])
         pair[2].kill()
         print(notifiers.next("ERROR no_quorum on n1", "voter_down: n2"))
+        machine.sh(f"touch $ROOT/broken; etcfs restore --local --yes --at {old} /etc/app", status=1)
+        print(notifiers.next("reload_failed on n1"))
+        (machine.root / "broken").unlink()
         pair[2].ensure_running()
         notifiers.start(pair[2]).next("cleared: ", "CLEARED no_quorum", "CLEARED voter_down")
 
