@@ -56,8 +56,10 @@ static bool survivor_was_always_needed(struct replica *replica, uint64_t last_in
 }
 
 /* The other voter could have promoted such a learner, and the two would have been a majority. */
-static bool survivor_has_candidate(const struct replica_status *status)
+static bool survivor_has_candidate(const struct replica *replica, const struct replica_status *status)
 {
+	if (replica->options.voters_max == 1)
+		return false;
 	for (const struct replica_member_status *it = status->members; it < status->members + status->member_count;
 	     it++)
 		if (!it->is_voter && !it->reads_only && !it->wants_no_vote)
@@ -119,7 +121,8 @@ enum err replica_plan_recovery(struct replica *replica, const struct replica_sta
 	                                .last_index = atomic_load(&replica->shown.last_index)};
 	TRY(survivor_check_self(replica, status, ret_problem));
 	TRY(survivor_check_others(status, plan.last_index, ret_problem));
-	plan.is_complete = !survivor_has_candidate(status) && survivor_was_always_needed(replica, plan.last_index);
+	plan.is_complete =
+	    !survivor_has_candidate(replica, status) && survivor_was_always_needed(replica, plan.last_index);
 	*ret_recovery = plan;
 	return ERR_OK;
 }

@@ -182,7 +182,7 @@ static void recover_tell_setup(const Etcfs__Control__Member *member, struct aren
 static void recover_tell_result(const struct recovery *recovery)
 {
 	const Etcfs__Control__RecoverResult *result = &recovery->result;
-	terminal_print("\nThe cluster is working again. The old state and its history are in\n  %s\n",
+	terminal_print("\nThe cluster is working again. A copy of the old state, with its history, is in\n  %s\n",
 	               result->old_state);
 	if (!result->complete)
 		printf("Repeat any recent revocations, and compare the held files with 'etcfs sync diff' before you "

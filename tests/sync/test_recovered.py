@@ -66,6 +66,8 @@ def waiting_edits_of_a_pair_are_published_and_holds_stay(_):
         observer.wait_for("app/key", None)
         expect(left.causes() == {"/etc/app/b": "seen-after-reboot"} and observer.text("app/b") == "1\n", "the hold")
 
+        expect("n2" not in left.node.etcfs("rollout", status=None), "rollouts do not wait for the lost member")
+
         lost.node.forget()
         lost.node.options.update(initial_cluster=None, join=left.node.peer_url, listen_peer_urls=lost.node.peer_url)
         lost.node.ensure_running()

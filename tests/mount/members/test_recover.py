@@ -4,17 +4,20 @@
 test_recover_long.py the power cuts."""
 
 import contextlib
+import fcntl
 import json
 import os
 import sys
 
 from lib.cluster import Cluster, Node
 from lib.faults import wait_finding
-from lib.harness import expect, load, save
-from lib.observers import revision_of
+from lib.harness import expect, load, need, save, until
+from lib.observers import ObservedCluster, revision_of
 from lib.recovery import YES, lose, recover
+from lib.restarts import restart
 from lib.runner import cases_in, run
 from mount.commands.terminal import typed
+from mount.failures.networked import Wired
 
 
 def _two_versions(node):
@@ -132,6 +135,68 @@ def an_uncommitted_removal_does_not_make_a_pair(_):
         lose(left, *others)
         expect(left.members()[left.name]["last_index"] > left.status()["applied"], "the removal is only in the log")
         expect(not json.loads(left.etcfs("recover", "--dry-run", "--json"))["complete"], "changes may be missing")
+
+
+def both_sides_of_a_partition_recover(_):
+    need("ip", "nsenter")
+    with Wired(2, starts=False, allow_plain_peers=True) as cluster:
+        cluster.start()
+        first = _two_versions(cluster[1])
+        cluster.isolate(cluster[2])
+        for node in cluster:
+            lose(node)
+            expect(recover(node)["complete"] and load(node / "file") == "2", f"{node.name} has every change")
+            save(node / "file", node.name)
+        cluster.reconnect(cluster[2])
+        for node in cluster:
+            node.stop()
+            expect(load(node.ensure_running() / "file") == node.name and node.voters() == {node.name}, "it is alone")
+            expect(node.etcfs("get", "/file", "--revision", first) == "1", "it has the history")
+        expect(len({node.status()["cluster_id"] for node in cluster}) == 2, "they are two clusters")
+
+
+def a_learner_counts_if_it_could_have_been_promoted(_):
+    for options, is_complete in (({"voters": 1}, True), ({}, False)):
+        with Cluster(2, **options) as cluster:
+            cluster[1].etcfs("member", "add", "n3", "tcp://127.0.0.1:1")
+            cluster.wait_applied()
+            lose(*cluster)
+            expect(recover(cluster[1])["complete"] == is_complete, f"with {options}")
+
+
+def a_read_only_member_is_refused(_):
+    with ObservedCluster(2, starts=False, election_timeout="1s") as cluster:
+        left, reader = cluster
+        reader.host = "127.0.0.2"
+        cluster.cert("node", "reader", reader.host)
+        reader.options.update(certificates=cluster.certificates / "reader", listen_observer_urls=None)
+        left.options["initial_cluster"] = left.peer
+        left.ensure_running().etcfs("member", "add", "--read-only", reader.name, reader.peer_url)
+        reader.options.update(initial_cluster=None, join=left.peer_url, listen_peer_urls=reader.peer_url)
+        reader.ensure_running()
+        lose(reader, left)
+        _expect_refusal(reader, "read-only")
+
+
+def the_mount_comes_back_although_it_was_in_use(_):
+    with Cluster(2, starts=False) as cluster:
+        left, lost = cluster
+        left.options["copy_to"] = left.folder / "copy"
+        cluster.start()
+        _two_versions(left)
+        with contextlib.suppress(OSError), open(left / "file", encoding="ascii") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            lose(left, lost)
+            recover(left)
+            save(left / "file", "3")
+        expect(load(left / "file") == "3", "the mount works at once")
+        left.etcfs("health", "--exclude", "no_backup")
+        with open(left / "file", encoding="ascii") as file:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            restart(left)
+            expect(file.read() == "3", "a reload keeps the new mount")
+        save(left / "file", "4")
+        until(lambda: any(load(path) == "4" for path in (left.folder / "copy").glob("**/file")), 30, "it is copied")
 
 
 def a_failed_recovery_leaves_the_old_member(_):
