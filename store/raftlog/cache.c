@@ -9,6 +9,8 @@
 enum {
 	/* a few seconds of a busy node; a follower that is further behind reads from the disk */
 	CACHE_BYTES_MAX = 8 << 20,
+	/* A quiet node writes each entry by itself, and would otherwise spend hours filling the cache with old ones. */
+	CACHE_CHUNKS_MAX = 2048,
 	CACHE_CHUNK_BYTES_MAX = 2 << 20, /* one large value must not push everything else out */
 };
 
@@ -59,7 +61,7 @@ void raftlog_cache_add(struct raftlog_cache *cache, uint64_t first, uint64_t cou
 	                                .size_bytes = records.size,
 	                                .records = memory_dup(records.data, records.size)};
 	cache->size_bytes += cache_cost(chunk);
-	while (cache->size_bytes > CACHE_BYTES_MAX)
+	while (cache->size_bytes > CACHE_BYTES_MAX || cache->chunks.count > CACHE_CHUNKS_MAX)
 		cache_drop_first(cache);
 }
 
