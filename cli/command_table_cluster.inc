@@ -20,7 +20,7 @@
      "or takes more than a minute, the message is sent again later.\n"
      "\n"
      "Run it as root on several members, normally with etcfs-notify.service. Those that have the same\n"
-     "paths share the work: only one of them sends each message, even if their commands differ.\n"
+     "command and paths share the work: only one of them sends each message.\n"
      "\n"
      "Examples\n"
      "  etcfs notify --exec 'mail -s \"$ETCFS_SUBJECT\" root'\n"

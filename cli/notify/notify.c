@@ -24,7 +24,7 @@ struct notifier {
 	struct invocation invocation; /* quiet */
 	struct problem problem;
 	struct notify_policy policy;
-	const char *name;  /* of the file and the keys; notifiers with the same paths work together */
+	const char *name;  /* of the file and the keys; notifiers with the same command and paths work together */
 	const char *file;  /* in the data directory */
 	const char *claim; /* tells this process from the others */
 	char node[SYS_NMLN];
@@ -207,7 +207,6 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	const char *directory = client_data_directory(invocation, arena);
 	struct bytes saved;
 	struct utsname machine;
-	uint32_t group = 0;
 	if (invocation->exec == NULL)
 		return command_fail(EXIT_USAGE, "--exec is required, as in --exec 'mail -s \"$ETCFS_SUBJECT\" root'");
 	if (client_is_remote(invocation))
@@ -215,6 +214,8 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	if (access(directory, W_OK) != 0)
 		return command_fail(EXIT_NO_CONNECTION, "%s: %s; run this as root on a machine that has a node",
 		                    directory, strerror(errno));
+	/* A message that has gone to the mail program must still reach the pager. */
+	uint32_t group = crc32c(invocation->json, bytes_of_string(invocation->exec));
 	for (size_t at = 0; at < invocation->argument_count; at++)
 		group += 1 + crc32c(0, scope_trim(bytes_of_string(invocation->arguments[at])));
 	notifier->invocation = client_quiet(invocation, &notifier->problem);

@@ -132,6 +132,8 @@ static void survey_add_hold(struct observation *seen, const char *name, const ch
 static void survey_add_followed(struct observation *seen, const char *member, const Etcfs__Control__Followed *followed,
                                 struct arena *arena)
 {
+	if (followed->is_standby && followed->held == 0) /* health does not report it either */
+		return;
 	const char *name = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed    ? "check_failed"
 	                   : followed->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed ? "reload_failed"
 	                   : followed->held > followed->n_files                               ? "held_files"

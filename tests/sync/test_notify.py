@@ -82,6 +82,14 @@ def names_and_messages_stay_text(_):
         expect(not (site[1].folder / "x").exists(), "no shell has seen the name")
 
 
+def another_command_gets_the_same_messages(_):
+    with Site(1) as site, Notifiers(speed=SPEED) as first, Notifiers(speed=SPEED) as second:
+        first.start(site[1]).next("no_backup")
+        first.kill(site[1])
+        first.processes.clear()
+        second.start(site[1]).next("no_backup")
+
+
 def json_has_the_same(_):
     with _notifying("--json", "/app") as (site, notifiers):
         expect(json.loads(notifiers.mails[0].get_payload())["problems"][0]["name"] == "no_backup", notifiers.mails[0])
