@@ -118,21 +118,26 @@ static enum err key_find_public(const struct invocation *invocation, ProtobufCBi
 	return *ret_mode == 0 || unchecked == 0 ? ERR_OK : ERR_PERMISSION;
 }
 
-/* The present counts too: a secret is often saved first, and protected a moment later. */
-static enum err key_read_public(const struct invocation *invocation, ProtobufCBinaryData key, int64_t revision,
-                                struct arena *arena, struct lines ret_sides[2])
+/* A secret is often saved first, and protected, moved or deleted a moment later. So the file must also be public now.
+ * ERR_NOT_FOUND: it is gone, even if another file has its name. */
+static enum err key_read_public(const struct invocation *invocation, const Etcfs__Control__Record *record,
+                                int64_t revision, struct arena *arena, struct lines ret_sides[2])
 {
+	ProtobufCBinaryData key = record->key;
+	Etcfs__Control__GetRequest request = {.base = PROTO_BASE(etcfs__control__get_request), .key = key};
+	const Etcfs__Control__GetResponse *response;
 	uint32_t mode;
 	TRY(key_find_public(invocation, key, 0, arena, &mode));
+	TRY(client_try(invocation, "get", &request.base, arena, &response));
+	if (response->record->create_revision != record->create_revision)
+		return ERR_NOT_FOUND;
 	for (int64_t side = 0; side < 2; side++) {
 		int64_t then = revision - 1 + side;
 		ret_sides[side] = (struct lines){.label = arena_format(arena, "revision %" PRId64, then)};
 		TRY(key_find_public(invocation, key, then, arena, &mode));
 		if (mode == 0)
 			continue;
-		const Etcfs__Control__GetRequest request = {
-		    .base = PROTO_BASE(etcfs__control__get_request), .key = key, .revision = then};
-		const Etcfs__Control__GetResponse *response;
+		request.revision = then;
 		TRY(client_try(invocation, "get", &request.base, arena, &response));
 		ret_sides[side].content = proto_bytes(response->record->value);
 	}
@@ -171,11 +176,13 @@ static enum err file_add_diff(const struct invocation *invocation, const Etcfs__
 	char text[CHANGES_DIFF_BYTES_MAX];
 	enum err err = event_check_other_names(invocation, event, revision, &scratch);
 	if (err == ERR_OK)
-		err = key_read_public(invocation, event->record->key, revision, &scratch, sides);
+		err = key_read_public(invocation, event->record, revision, &scratch, sides);
 	if (err == ERR_OK && !(lines_are_text(sides[0].content) && lines_are_text(sides[1].content))) {
 		file->note = (char *)"binary";
 	} else if (err != ERR_OK || lines_write_difference(output, &sides[0], &sides[1], &scratch) != EXIT_OK) {
-		file->note = (char *)(err == ERR_PERMISSION ? "private, so no diff is shown" : "no diff is available");
+		file->note = (char *)(err == ERR_PERMISSION  ? "private, so no diff is shown"
+		                      : err == ERR_NOT_FOUND ? "it no longer exists, so no diff is shown"
+		                                             : "no diff is available");
 	} else {
 		ssize_t size = pread(output, text, sizeof text, 0);
 		file->diff = changes_lines(bytes_of(text, size > 0 ? (size_t)size : 0), arena);

@@ -71,6 +71,18 @@ def a_file_that_is_moved_to_or_from_a_private_directory_has_no_diff(_):
         expect("secret" not in said and re.search(r"created /app/last\n(    .*\n){3}    \+public", said), said)
 
 
+def a_file_that_is_gone_has_no_diff(_):
+    """Each of these secrets was public for a moment, under a name that no longer leads to it."""
+    with _notifying("/") as (site, notifiers):
+        for script in ("echo secret >new; chmod 600 new; mv new key; echo secret >old; chmod 600 old; rm old",
+                       "mkdir -m 700 inner; echo secret >new; mv new inner/key; echo public >new",
+                       "echo secret1 >edited; sed -i s/1/2/ edited; chmod 600 edited"):
+            notifiers.kill(site[1])
+            sh(f"umask 022; {script}; echo public >>last", cwd=site[1].mount)
+            said = notifiers.start(site[1]).next("/last", "+public")
+            expect("secret" not in said and "further" not in said, said)
+
+
 def names_and_messages_stay_text(_):
     with _notifying("/app") as (site, notifiers):
         site[1].etcfs("put", "/app/first", "")
