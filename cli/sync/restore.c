@@ -129,6 +129,11 @@ static void restore_describe(const struct session *session, const struct undo *u
 			command_fail(EXIT_OK,
 			             "warning: %s has an unpublished edit, which the restore moves to " SYNCED_KEPT,
 			             round_show(&undo->past, step, arena));
+		if (name != NULL && name->base.mode != 0 && !name_exists(name, SIDE_LOCAL))
+			command_fail(
+			    EXIT_OK,
+			    "warning: %s was deleted here, but that was not published; the restore brings it back",
+			    round_show(&undo->past, step, arena));
 	}
 }
 
@@ -180,7 +185,10 @@ static enum cli_exit restore_locally(struct session *session)
 		status = tree_list(&local, local.arguments[0], restored.moment.when, session->arena, &past);
 	if (status != EXIT_OK)
 		return status;
-	struct undo undo = {.revision = past.revision, .choice = {.winner = SIDE_CLUSTER, .below = selection.below}};
+	/* The history ends when the outage began, so it lacks what has been edited between then and the time. */
+	struct undo undo = {
+	    .revision = past.revision,
+	    .choice = {.winner = SIDE_CLUSTER, .below = selection.below, .since_ns = restored.moment.time_ns}};
 	restored.response.at_revision = past.revision;
 	status = restore_undo(session, selection.synced, &undo, &restored);
 	round_fini(&undo.past);

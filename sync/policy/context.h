@@ -17,6 +17,7 @@ struct choice {
 	enum side winner;
 	/* A name without a '/' at its end, with all below it. For accounts: "/NAME", or "" for all. */
 	const char *below;
+	int64_t since_ns;       /* by the wall clock: only local files that have changed after this time; 0: all */
 	bool is_only_for_added; /* it answers the question of etcfs sync add, so it leaves later holds alone */
 };
 

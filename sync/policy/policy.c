@@ -172,11 +172,23 @@ bool policy_is_below(const struct synced *synced, const struct name *name, const
 	return next == '\0' || next == '/' || (next == ':' && synced_is_users(synced));
 }
 
+/* A deletion leaves its time on the nearest directory, and so does the renaming of a directory above the file. */
+static bool policy_may_have_changed(const struct name *name, int64_t since_ns)
+{
+	while (!name_exists(name, SIDE_LOCAL) && name->parent != NULL)
+		name = name->parent;
+	bool has_changed = !name_exists(name, SIDE_LOCAL) || name->facts.ctime_ns > since_ns;
+	while ((name = name->parent) != NULL)
+		has_changed |= name->facts.mtime_ns < name->facts.ctime_ns && name->facts.ctime_ns > since_ns;
+	return has_changed;
+}
+
 /* While a path is paused, the cluster's changes pile up. Pushing the local work must not undo them. */
 static bool policy_is_chosen(const struct policy *policy, const struct name *name)
 {
 	const struct choice *choice = policy->choice;
-	if (choice == NULL || !policy_is_below(policy->synced, name, choice->below))
+	if (choice == NULL || !policy_is_below(policy->synced, name, choice->below) ||
+	    (choice->since_ns != 0 && !policy_may_have_changed(name, choice->since_ns)))
 		return false;
 	if (choice->is_only_for_added && !policy->is_first && name->saved.mark != CAUSE_ADDED)
 		return false;

@@ -74,6 +74,10 @@ static const char *undo_find_obstacle(const struct round *round, struct round *p
 		return step->facts.is_busy ? cause_of(CAUSE_BEING_WRITTEN).text : name_cause(step).text;
 	if (mark != CAUSE_NONE && mark != CAUSE_REMOVED_HERE && cause_rows[mark].end != ENDS_WHEN_UNDONE)
 		return arena_format(&past->arena, "it is on hold: %s", cause_of(mark).text);
+	if (past->choice->since_ns != 0 && name != NULL && name_controls_access(name) &&
+	    !name_is_base(name, SIDE_LOCAL))
+		return "it has an unpublished change, which may be a revocation from before that time; to undo it "
+		       "anyway, pass a revision instead of a time";
 	if (is_template ? !undo_keeps_template(past, step) : name_is_template(step))
 		return "its template tags have changed since then, which only a restore with a quorum can undo";
 	return NULL;

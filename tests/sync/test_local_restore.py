@@ -73,6 +73,23 @@ def a_whole_directory_goes_back_and_is_published_later(site):
         a.wait_same()
 
 
+def a_time_during_the_outage_spares_what_was_done_before_it(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; mkdir app/keys app/.ssh; echo key | tee app/keys/leaver >app/.ssh/authorized_keys; "
+             "etcfs sync add /etc/app")
+        good = _revision(site)
+        with site.outage():
+            a.sh("rm app/keys/leaver app/.ssh/authorized_keys; echo earlier >app/other")
+            moment = a.sh("date -u +%FT%T.%NZ").strip()
+            a.sh(f"until echo mistake >app/main; test -n \"$(find app/main -newerct {moment})\"; do :; done")
+            _undo(a, moment)
+            files = [a.text(f"app/{name}") for name in ("main", "other", "keys/leaver", ".ssh/authorized_keys")]
+            expect(files == ["first\n", "earlier\n", None, None], f"only the later change is undone: {files}")
+            a.sh("touch app/.ssh/known_hosts")
+            expect("may be a revocation" in _undo(a, moment, status=1), "the time of that deletion is now unknown")
+            expect("leaver was deleted here" in _undo(a, good) and a.text("app/keys/leaver"), "a revision undoes all")
+
+
 def a_change_in_the_cluster_is_a_conflict(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; etcfs sync add /etc/app")
