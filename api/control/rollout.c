@@ -392,7 +392,9 @@ void control_rollout(struct rpc_call *call)
 	request->roster = NULL;
 	if (err == ERR_OK)
 		err = rollout_check_acceptance(call, request);
-	if (err == ERR_OK && request->dial_back)
+	/* This reads the last reports of all paths and asks no follower, so it needs no quorum. */
+	bool only_looks = request->path.len == 0 && request->revision == INT64_MAX;
+	if (err == ERR_OK && (request->dial_back || only_looks))
 		gather_begin(call);
 	else if (err == ERR_OK)
 		rpc_barrier(call, gather_begin);

@@ -20,10 +20,14 @@ enum { MESSAGE_NAMED_MAX = 3, MESSAGE_SUBJECT_BYTES_MAX = 200 };
 static const char *subject_add(const char *subject, const char *label, Notify__Notice *const *notices, size_t count,
                                struct arena *arena)
 {
-	for (size_t at = 0; at < count && at < MESSAGE_NAMED_MAX; at++)
+	for (size_t at = 0; at < count && at < MESSAGE_NAMED_MAX; at++) {
 		subject = arena_format(arena, "%s%s %s%s%s%s%s", subject, at == 0 ? label : ",", notices[at]->name,
 		                       notices[at]->path[0] != '\0' ? " " : "", notices[at]->path,
 		                       notices[at]->member[0] != '\0' ? " on " : "", notices[at]->member);
+		size_t size = strlen(subject);
+		if (notices[at]->member[0] != '\0' && subject[size - 1] == '@') /* PROFILE@ZONE, without a zone */
+			subject = arena_format(arena, "%.*s observers", (int)size - 1, subject);
+	}
 	return count > MESSAGE_NAMED_MAX ? arena_format(arena, "%s and %zu more", subject, count - MESSAGE_NAMED_MAX)
 	                                 : subject;
 }
@@ -80,6 +84,9 @@ static void message_print(const Notify__Message *message)
 		printf("\n%s %s: %s\n", notice->level, notice->name, notice->text);
 		for (size_t line = 0; line < notice->n_details; line++)
 			printf("  %s\n", notice->details[line]);
+		if (notice->since[0] != '\0')
+			printf("  First seen at %s.%s\n", visible_string(notice->since, &arena),
+			       notice->is_over ? " It is over now." : "");
 		printf("  What to do: %s\n", notice->remedy);
 	}
 	for (size_t at = 0; at < message->n_cleared; at++) /* these may come from another machine's notifier */

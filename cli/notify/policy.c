@@ -74,6 +74,9 @@ void notify_policy_init(struct notify_policy *policy, const Notify__State *saved
 {
 	*policy = (struct notify_policy){0};
 	policy_renew(policy, saved ?: &(Notify__State)NOTIFY__STATE__INIT);
+	FOR_EACH_TRACK(track, policy->state) {
+		policy->owes_record |= track->is_unshared;
+	}
 }
 
 void notify_policy_fini(struct notify_policy *policy)
@@ -159,12 +162,16 @@ static void policy_observe(struct notify_policy *policy, Notify__Track *track, c
 	bool is_known = seen->shared != NULL, is_new = track->told[0] == '\0';
 	for (size_t gap = 0; gap < seen->gap_count; gap++)
 		is_known &= !gap_hides(&seen->gaps[gap], track->notice);
+	char *since = track->notice->since;
 	if (track->is_present)
 		track->notice = control_copy(&seen->notices[at]->base, &policy->arena);
 	else if (!is_known && !is_new)
 		step_ms = 0;
+	if (!is_new || track->is_due || track->differs_ms != 0)
+		track->notice->since = since;
 	track->was_seen |= track->is_present;
 	track->absent_ms = track->is_present ? 0 : track->absent_ms + step_ms;
+	track->notice->is_over = is_known && track->absent_ms >= NOTIFY_GRACE_MS;
 	/* A new problem that is present most of the time becomes due, even if it has gaps. */
 	if (is_new ? track->is_present : track->notice->event[0] == '\0' && strcmp(track_news(track), track->told) != 0)
 		track->differs_ms += step_ms;
@@ -188,6 +195,7 @@ static bool policy_has_message(struct notify_policy *policy, const struct observ
 		policy->bursts = 0;
 	uint64_t window_ms = (uint64_t)NOTIFY_GRACE_MS << MIN(policy->bursts, POLICY_DOUBLINGS_MAX);
 	bool is_due = has_changes && policy->changes_ms >= window_ms, is_growing = false;
+	is_due |= policy->owes_record && seen->shared != NULL;
 	FOR_EACH_TRACK(track, policy->state) {
 		is_due |= track->is_due;
 		is_growing |= !track->is_due && track->differs_ms != 0 &&
@@ -260,6 +268,7 @@ void notify_policy_sent(struct notify_policy *policy, int64_t revision)
 		policy_tell(policy, track, track_news(track));
 	}
 	policy_move_revision(policy, MAX(revision, policy->state->revision));
+	policy->owes_record = policy->alone_ms != 0;
 	policy->failures = 0;
 	policy->asked_at_ms = policy->due_ms = 0;
 }

@@ -42,6 +42,7 @@ struct notify_policy {
 	struct arena arena; /* of the state */
 	Notify__State *state;
 	bool is_unsaved;  /* the state has changed in a way that must outlast a restart */
+	bool owes_record; /* it has sent something without a quorum, which the others must not repeat */
 	int64_t revision; /* of the cluster, when it last had a quorum */
 	uint64_t now_ms, alone_ms, due_ms;
 	uint64_t changes_ms, unchanged_ms; /* how long there have been unreported changes, or none */
@@ -51,6 +52,7 @@ struct notify_policy {
 	unsigned failures;
 };
 
+/* NOTIFY_SEND also stores the record. The message may be empty, and is then not sent. */
 enum notify_action { NOTIFY_WAIT, NOTIFY_CLAIM, NOTIFY_SEND };
 
 /* `saved` may be NULL. The policy is freed with notify_policy_fini(). */

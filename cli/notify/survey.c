@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/calendar.h"
+#include "base/clock.h"
 #include "base/proto.h"
 #include "base/visible.h"
 #include "client/local/synced.h"
@@ -33,6 +35,7 @@ static Notify__Notice *survey_add(struct observation *seen, const char *name, co
 	notice->member = survey_string(member, arena);
 	notice->level = (char *)"WARN";
 	notice->text = survey_string(text, arena);
+	notice->since = survey_string(calendar_rfc3339(clock_wall_ns(), 0).text, arena);
 	return notice;
 }
 
@@ -60,8 +63,9 @@ static Notify__Notice *survey_add_plan(struct observation *seen, const char *nam
 	for (size_t at = 0; edits != NULL && at < edits->n_edits && at < SURVEY_EDITS_MAX; at++) {
 		const Etcfs__Control__FileEdit *edit = edits->edits[at];
 		notice->details[notice->n_details++] = arena_format(
-		    arena, "%s, changed by %s on %s in revision %" PRId64, survey_text(proto_bytes(edit->key), arena),
-		    survey_string(edit->author, arena), survey_string(edit->node, arena), edit->revision);
+		    arena, "%s, changed%s%s%s%s in revision %" PRId64, survey_text(proto_bytes(edit->key), arena),
+		    edit->author[0] != '\0' ? " by " : "", survey_string(edit->author, arena),
+		    edit->node[0] != '\0' ? " on " : "", survey_string(edit->node, arena), edit->revision);
 	}
 	if (edits != NULL && edits->n_edits + edits->unlisted > notice->n_details)
 		notice->details[notice->n_details++] = (char *)"and further changes, which 'etcfs log' shows";
@@ -198,8 +202,7 @@ void survey_add_findings(const struct invocation *invocation, const Etcfs__Contr
 			survey_add_gap(seen, status->members[at]->name, NULL, arena);
 	for (size_t at = 0; at < health->n_findings; at++)
 		has_paths |= name_is_of_paths(health->findings[at]->name);
-	if (has_paths && seen->shared != NULL && status->observing == NULL &&
-	    !survey_add_holds(invocation, seen, arena))
+	if (has_paths && status->observing == NULL && !survey_add_holds(invocation, seen, arena))
 		seen->shared = NULL;
 	for (size_t at = 0; at < health->n_findings; at++) {
 		const Etcfs__Control__Finding *finding = health->findings[at];

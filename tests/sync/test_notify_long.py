@@ -99,10 +99,10 @@ def the_survivor_of_a_pair_speaks_for_itself(_):
         pair[2].kill()
         print(notifiers.next("ERROR no_quorum on n1", "voter_down: n2"))
         machine.sh(f"touch $ROOT/broken; etcfs restore --local --yes --at {old} /etc/app", status=1)
-        print(notifiers.next("reload_failed on n1"))
-        (machine.root / "broken").unlink()
+        print(notifiers.next("reload_failed /etc/app on n1"))
         pair[2].ensure_running()
-        notifiers.start(pair[2]).next("cleared: ", "CLEARED no_quorum", "CLEARED voter_down")
+        notifiers.start(pair[2]).next("etcfs: cleared: ", "CLEARED no_quorum", "CLEARED voter_down")
+        expect("reload_failed" in pair[2].etcfs("health", status=None), "the problem has outlasted the outage")
 
 
 def members_with_the_previous_release_are_reported(_):

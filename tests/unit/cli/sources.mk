@@ -5,6 +5,7 @@ CLI_TESTS = \
 	tests/unit/cli/local/test_local \
 	tests/unit/cli/cluster/test_member_note \
 	tests/unit/cli/common/test_moment \
+	tests/unit/cli/notify/test_message \
 	tests/unit/cli/notify/test_policy \
 	tests/unit/cli/rollout/test_tally \
 	tests/unit/cli/rollout/test_verdict \
@@ -18,6 +19,7 @@ tests_unit_cli_files_test_lines_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_local_test_local_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_write_all
 tests_unit_cli_local_test_local_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_cluster_test_member_note_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
+tests_unit_cli_notify_test_message_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_notify_test_policy_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_test_usage_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_rollout_test_tally_LDADD = $(CLI_LIBS) $(UNIT_LIBS)

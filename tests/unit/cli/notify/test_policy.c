@@ -27,6 +27,7 @@ static struct world {
 	const struct member *claimant;
 	bool is_full;
 	unsigned messages, appeared, cleared, writes;
+	const Notify__Notice *last; /* of the problems that were sent */
 } world;
 
 static int world_begin(void **state)
@@ -73,7 +74,10 @@ static void member_send(struct member *member)
 		return;
 	}
 	notify_policy_fill(&member->policy, &message, &world.arena);
-	world.messages++;
+	world.messages +=
+	    message.n_problems + message.n_cleared != 0 || world.changed_revision > member->policy.state->revision;
+	if (message.n_problems != 0)
+		world.last = control_copy(&message.problems[0]->base, &world.arena);
 	world.appeared += (unsigned)message.n_problems;
 	world.cleared += (unsigned)message.n_cleared;
 	notify_policy_sent(&member->policy, member->is_alone ? 0 : world.revision);
@@ -180,7 +184,9 @@ static void the_only_working_command_gets_its_turn(void **state)
 static void a_problem_outlasts_a_failing_command_and_a_restart(void **state)
 {
 	world.members[0].fails = world.members[1].is_dead = world.members[2].is_dead = true;
-	problem("held_files");
+	problem("held_files")->since = (char *)"first";
+	pass(4);
+	world.problems[0]->since = (char *)"later";
 	pass(MINUTE_S);
 	world.problem_count = 0;
 	pass(HOUR_S);
@@ -190,6 +196,12 @@ static void a_problem_outlasts_a_failing_command_and_a_restart(void **state)
 	pass(2 * MINUTE_S);
 	assert_int_equal(world.appeared, 1);
 	assert_int_equal(world.cleared, 1);
+	assert_string_equal(world.last->since, "first");
+	assert_true(world.last->is_over);
+	problem("held_files")->since = (char *)"again";
+	pass(MINUTE_S);
+	assert_string_equal(world.last->since, "again");
+	assert_false(world.last->is_over);
 }
 
 static void a_notifier_that_returns_repeats_nothing(void **state)
@@ -260,6 +272,18 @@ static void a_member_without_a_quorum_speaks_for_itself(void **state)
 	assert_int_equal(world.messages, 2);
 }
 
+static void what_was_sent_without_a_quorum_is_not_repeated_with_one(void **state)
+{
+	world.members[0].is_alone = world.members[1].is_dead = world.members[2].is_dead = true;
+	problem("held_files");
+	pass(MINUTE_S);
+	member_restart(&world.members[0]);
+	world.members[0].is_alone = world.members[1].is_dead = false;
+	pass(HOUR_S);
+	assert_int_equal(world.messages, 1);
+	assert_int_equal(world.writes, 2);
+}
+
 static void what_cannot_be_seen_has_not_cleared(void **state)
 {
 	world.members[1].is_blind = true;
@@ -320,6 +344,7 @@ int main(void)
 	    CASE(a_problem_with_short_gaps_is_sent),
 	    CASE(a_warning_that_becomes_an_error_is_sent_again),
 	    CASE(a_member_without_a_quorum_speaks_for_itself),
+	    CASE(what_was_sent_without_a_quorum_is_not_repeated_with_one),
 	    CASE(what_cannot_be_seen_has_not_cleared),
 	    CASE(each_approval_is_news_and_its_end_is_not),
 	    CASE(constant_changes_are_sent_ever_less_often),
