@@ -11,9 +11,10 @@ import random
 import re
 import signal
 import subprocess
+import threading
 import time
 
-from lib.harness import BUILDDIR, Worker, expect, sh, until
+from lib.harness import BUILDDIR, Worker, expect, load, sh, until
 from lib.runner import run
 from lib.synced import Site, tree
 
@@ -34,6 +35,7 @@ class Trial:
         self.site, self.machines, self.chance = site, machines, random.Random(SEED)
         self.owed, self.count, self.cut_off = {}, 0, None
         self.faults, self.dead_workers = collections.Counter(), collections.Counter()
+        self.appending = threading.Lock()  # a reader can see a part of a long write
 
     def new_line(self):
         self.count += 1
@@ -47,7 +49,7 @@ class Trial:
         path, line = machine / "app" / name, self.new_line()
         with contextlib.suppress(FileNotFoundError, FileExistsError):  # its directory may just be taken away
             path.parent.mkdir(parents=True, exist_ok=True)
-            with open(path, "ab", buffering=0) as file:
+            with open(path, "ab", buffering=0) as file, self.appending:
                 file.write(line.encode())
             self.owed[line] = name
 
@@ -85,6 +87,9 @@ class Trial:
         machine.kill()
         machine.serve("strace", "-D", *options, "-qq", "-o", "/dev/null", "-e", f"trace={call}", "-e",
                       f"inject={call}:signal=KILL:when={self.chance.randrange(1, calls[call])}")
+        # If strace is killed while it starts, it leaves a stopped child behind.
+        until(lambda: machine.server.poll() is not None or load(f"/proc/{machine.server.pid}/comm") == "etcfs\n",
+              30, "strace has started the service")
 
     def restart_killed(self):
         """A worker that the supervisor restarts dies at the same call again, so most get a new service instead."""
@@ -117,12 +122,9 @@ class Trial:
     def look_for_halves(self):
         for machine in self.machines:
             for name in NAMES:
-                with contextlib.suppress(OSError), open(machine / "app" / name, "rb") as file:
-                    before = os.fstat(file.fileno())
+                with contextlib.suppress(OSError), open(machine / "app" / name, "rb") as file, self.appending:
                     text = file.read().decode()
-                    time.sleep(0.002)  # an append of this test may be under way
-                    is_still = os.fstat(file.fileno()).st_size == before.st_size == len(text)
-                    expect(not is_still or LINE.fullmatch(text), f"{name} of {machine.name} is half written")
+                    expect(LINE.fullmatch(text), f"{name} of {machine.name} is half written: {len(text)} bytes")
         time.sleep(0.05)
 
     def settle(self):
