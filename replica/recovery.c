@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "replica/health/health.h"
 #include "replica/loop/loop.h"
 #include "replica/member/member.h"
 #include "replica/survivor.h"
@@ -261,6 +262,7 @@ enum err recovery_open(struct replica *replica, struct raftlog_state *ret_state)
 	/* A shorter timeout than at the last start does not shorten the promises that were made then. */
 	if (replica->identity.promised_ms < replica->options.election_timeout_ms)
 		replica->identity.promised_ms = replica->options.election_timeout_ms;
+	refused_load(replica);
 	replica->identity.formed = true;
 	replica->identity.boot++;
 	return recovery_twin(replica, ret_state);

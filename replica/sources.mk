@@ -155,6 +155,7 @@ libreplica_a_SOURCES = \
 	replica/health/member_metrics.c replica/health/member_metrics.h \
 	replica/health/metrics.c \
 	replica/health/own_status.c \
+	replica/health/refused.c \
 	replica/health/status.c \
 	replica/health/vitals.c replica/health/vitals.h \
 	replica/health/writing.c \

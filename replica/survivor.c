@@ -21,6 +21,30 @@ enum { SURVIVOR_READ_ENTRIES = 256, SURVIVOR_READ_BYTES = 8 << 20 };
 
 /* ---- the plan ---- */
 
+/* The other voter could have promoted such a learner, and the two would have been a majority. */
+static bool survivor_is_candidate(const struct replica *replica, bool reads_only, bool wants_no_vote)
+{
+	return replica->options.voters_max != 1 && !reads_only && !wants_no_vote;
+}
+
+/* The state does not know a learner yet whose entry is not applied. */
+static bool survivor_adds_candidate(const struct replica *replica, const struct raft_config *config,
+                                    struct bytes payload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct configuration configuration;
+	if (configuration_decode(payload, &arena, &configuration) != ERR_OK)
+		return true;
+	for (size_t at = 0; at < configuration.fact_count; at++) {
+		const struct kv_member *fact = &configuration.facts[at];
+		const struct raft_member *member = raft_config_find(config, fact->id);
+		if (member != NULL && !member->voter &&
+		    survivor_is_candidate(replica, fact->reads_only, fact->wants_no_vote))
+			return true;
+	}
+	return false;
+}
+
 /* Whether every quorum of this configuration includes this member. */
 static bool survivor_is_needed(const struct replica *replica, struct bytes payload)
 {
@@ -32,7 +56,8 @@ static bool survivor_is_needed(const struct replica *replica, struct bytes paylo
 	for (size_t at = 0; at < config.count; at++)
 		voters += config.members[at].voter;
 	const struct raft_member *self = raft_config_find(&config, replica->identity.member);
-	bool is_needed = self != NULL && self->voter && voters <= 2 && !raft_config_is_joint(&config);
+	bool is_needed = self != NULL && self->voter && voters <= 2 && !raft_config_is_joint(&config) &&
+	                 !survivor_adds_candidate(replica, &config, payload);
 	raft_config_fini(&config);
 	return is_needed;
 }
@@ -55,14 +80,11 @@ static bool survivor_was_always_needed(struct replica *replica, uint64_t last_in
 	return was;
 }
 
-/* The other voter could have promoted such a learner, and the two would have been a majority. */
 static bool survivor_has_candidate(const struct replica *replica, const struct replica_status *status)
 {
-	if (replica->options.voters_max == 1)
-		return false;
 	for (const struct replica_member_status *it = status->members; it < status->members + status->member_count;
 	     it++)
-		if (!it->is_voter && !it->reads_only && !it->wants_no_vote)
+		if (!it->is_voter && survivor_is_candidate(replica, it->reads_only, it->wants_no_vote))
 			return true;
 	return false;
 }
@@ -86,7 +108,8 @@ static enum err survivor_check_self(struct replica *replica, const struct replic
 		return problem_set(problem,
 		                   "the cluster has a quorum; to drop a lost member, use 'etcfs member remove' "
 		                   "or 'etcfs setup --replace'");
-	if (health != HEALTH_NO_LEADER && health != HEALTH_CERTIFICATES && health != HEALTH_WELL)
+	if (health != HEALTH_NO_LEADER && health != HEALTH_CERTIFICATES && health != HEALTH_WAS_REFUSED &&
+	    health != HEALTH_WELL)
 		return problem_set(problem, "%s; %s", health_trouble(health)->reason, health_trouble(health)->remedy);
 	if (!replica_promises(replica) || replica_world_members(replica, &arena, &list, NULL) != ERR_OK ||
 	    members_find(list.members, list.count, replica->identity.member) == NULL)
@@ -121,8 +144,9 @@ enum err replica_plan_recovery(struct replica *replica, const struct replica_sta
 	                                .last_index = atomic_load(&replica->shown.last_index)};
 	TRY(survivor_check_self(replica, status, ret_problem));
 	TRY(survivor_check_others(status, plan.last_index, ret_problem));
-	plan.is_complete =
-	    !survivor_has_candidate(replica, status) && survivor_was_always_needed(replica, plan.last_index);
+	plan.was_refused = refused_since_leader(replica);
+	plan.is_complete = !plan.was_refused && !survivor_has_candidate(replica, status) &&
+	                   survivor_was_always_needed(replica, plan.last_index);
 	*ret_recovery = plan;
 	return ERR_OK;
 }
@@ -215,11 +239,27 @@ static enum err survivor_export(struct survivor *survivor) ON_APPLY_THREAD
 	return err == ERR_OK ? file_remove_tree(options.directory) : err;
 }
 
+static enum err survivor_list_former(struct survivor *survivor, struct kv_member_list *ret_former)
+{
+	struct kv_member_list present, removed;
+	TRY(replica_world_members(survivor->replica, &survivor->arena, &present, &removed));
+	for (size_t at = 0; at < removed.count + present.count; at++) {
+		ret_former->members = arena_more(&survivor->arena, ret_former->members, at, sizeof *removed.members);
+		ret_former->members[ret_former->count++] =
+		    at < removed.count ? removed.members[at] : present.members[at - removed.count];
+	}
+	return ERR_OK;
+}
+
 static enum err survivor_found(struct survivor *survivor)
 {
 	struct replica *replica = survivor->replica;
 	bool is_complete = replica->driver->recovery.is_complete;
+	struct kv_member_list former = {0};
+	if (is_complete)
+		TRY(survivor_list_former(survivor, &former));
 	const struct replica_restore restore = {.file = survivor->backup,
+	                                        .former = &former,
 	                                        .keeps_revisions = is_complete,
 	                                        .continues = is_complete ? replica->identity.cluster : 0};
 	struct replica_options options = replica->options;
@@ -307,7 +347,7 @@ static enum err survivor_sync(const char *to, const char *from)
 
 static enum err survivor_switch(const char *data, const char *work, struct arena *arena)
 {
-	static const char *const former[] = {"log", "store", "peers", "peer.urls", "timeline"};
+	static const char *const former[] = {"log", "store", "peers", "peer.urls", "timeline", REFUSED_FILE};
 	const char *old = arena_format(arena, "%s/old", work);
 	struct identity identity;
 	TRY(identity_load(work, arena, &identity));

@@ -67,6 +67,7 @@ struct replica_restore {
 	const char *passphrase_file; /* has the passphrase of the file, or the password for the server; NULL: none */
 	bool keeps_revisions;        /* a planned move: see enum load_revisions */
 	uint64_t continues; /* the cluster whose acknowledged changes are all in the file: base/lineage.h; 0: none */
+	const struct kv_member_list *former; /* all members that it ever had, for the history; NULL: none */
 };
 
 /* In a data directory, followed by the new cluster's id: the old state. */
@@ -76,6 +77,7 @@ struct replica_restore {
 struct replica_recovery {
 	uint64_t term, last_index;
 	bool is_complete; /* the log has every acknowledged change */
+	bool was_refused; /* see replica/health/refused.h */
 };
 
 /* The stream of changes to observers. All of it is lent until the close. */

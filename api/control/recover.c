@@ -35,6 +35,7 @@ static void recover_planned(struct rpc_call *call, enum err err)
 	const Etcfs__Control__RecoverResponse response = {.base = PROTO_BASE(etcfs__control__recover_response),
 	                                                  .last_index = plan->last_index,
 	                                                  .complete = plan->is_complete,
+	                                                  .was_refused = plan->was_refused,
 	                                                  .old_state = (char *)REPLICA_BEFORE_RECOVERY};
 	rpc_reply(call, &response.base);
 }

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "api/rollout/edits.h"
 #include "base/calendar.h"
 #include "base/proto.h"
 
@@ -57,10 +58,8 @@ Etcfs__Control__Event *shape_event(const struct kv_event *event, enum shape_valu
 
 char *shape_member(struct kv_view *view, uint64_t member, struct arena *arena)
 {
-	struct kv_member found;
-	if (kv_member(view, member, arena, &found) == ERR_OK)
-		return shape_string(found.name, arena);
-	return shape_id(member, arena); /* it is no member any more */
+	const char *name = edits_name_member(view, member, arena);
+	return name != NULL ? shape_string(name, arena) : shape_id(member, arena);
 }
 
 static Etcfs__Control__Author *shape_author(const struct kv_author *author, struct arena *arena)

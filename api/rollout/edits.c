@@ -117,6 +117,20 @@ enum err edits_find_keys(const struct edits_span *span, struct arena *arena, str
 
 /* ---- authors ---- */
 
+const char *edits_name_member(struct kv_view *view, uint64_t id, struct arena *arena)
+{
+	struct kv_member member;
+	struct kv_member_list removed;
+	if (kv_member(view, id, arena, &member) == ERR_OK)
+		return member.name;
+	if (kv_members_removed(view, arena, &removed) != ERR_OK)
+		return NULL;
+	for (size_t at = 0; at < removed.count; at++)
+		if (removed.members[at].id == id)
+			return removed.members[at].name;
+	return NULL;
+}
+
 const char *edits_name_author(const struct kv_author *author, const struct login_user *login, struct arena *arena)
 {
 	struct bytes name = login->uid != 0 ? bytes_of_string(login->name) : author->name;
@@ -159,17 +173,15 @@ static Etcfs__Control__FileEdit *edit_read(struct kv_view *view, struct bytes ke
 {
 	struct kv_changes *log = kv_changes_open(view);
 	struct kv_change change;
-	struct kv_member member;
 	if (kv_changes_until(log, revision, &change) != ERR_OK || change.revision != revision)
 		change = (struct kv_change){0};
 	Etcfs__Control__FileEdit *edit = arena_take(arena, sizeof *edit);
-	*edit = (Etcfs__Control__FileEdit){
-	    .base = PROTO_BASE(etcfs__control__file_edit),
-	    .key = proto_data(key),
-	    .author = (char *)edits_name_author(&change.author, &change.login, arena),
-	    .node = arena_format(arena, "%s",
-	                         kv_member(view, change.proposer, arena, &member) == ERR_OK ? member.name : ""),
-	    .revision = revision};
+	const char *node = edits_name_member(view, change.proposer, arena);
+	*edit = (Etcfs__Control__FileEdit){.base = PROTO_BASE(etcfs__control__file_edit),
+	                                   .key = proto_data(key),
+	                                   .author = (char *)edits_name_author(&change.author, &change.login, arena),
+	                                   .node = arena_format(arena, "%s", node != NULL ? node : ""),
+	                                   .revision = revision};
 	kv_changes_close(log);
 	return edit;
 }

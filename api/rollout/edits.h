@@ -29,3 +29,5 @@ void edits_add(Etcfs__Control__FileEdits *edits, Etcfs__Control__FileEdit *edit,
 
 /* As FileEdit.author. The same name on two machines is taken to be the same person. */
 const char *edits_name_author(const struct kv_author *author, const struct login_user *login, struct arena *arena);
+/* The name of a present or former member, in the arena. NULL: it is unknown, as after a restore. */
+const char *edits_name_member(struct kv_view *view, uint64_t id, struct arena *arena);

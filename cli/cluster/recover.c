@@ -19,12 +19,14 @@
 #include "client/terminal/terminal.h"
 
 enum { RECOVER_ASK_MS = 100, RECOVER_MOUNT_MS = 3000 };
+enum { RECOVER_COPIES = 3 /* of the state, while the daemon works */, RECOVER_SPARE_BYTES = 64 << 20 };
 
 struct recovery {
 	const struct invocation *invocation;
 	struct arena *arena;
 	const Etcfs__Control__StatusResponse *before;
 	Etcfs__Control__RecoverResult result;
+	bool was_refused;
 };
 
 static const char *recover_up_since(const Etcfs__Control__StatusResponse *status)
@@ -60,19 +62,29 @@ static void recover_tell_members(struct recovery *recovery)
 		    visible_string(before->name, recovery->arena));
 	for (size_t at = 0; at < before->n_members; at++) {
 		const Etcfs__Control__Member *member = before->members[at];
-		if (!member->self)
-			result->dropped[result->n_dropped++] = member->name;
-		if (!member->self && prints)
+		if (member->self || member->reads_only)
+			continue;
+		result->dropped[result->n_dropped++] = member->name;
+		if (prints)
 			terminal_print("  %s at %s (%s)\n", visible_string(member->name, recovery->arena),
 			               visible_string(member->peer_urls, recovery->arena),
 			               member->reachable            ? "still running"
 			               : member->trouble[0] != '\0' ? member->trouble
 			                                            : "not responding");
 	}
+	for (size_t at = 0; prints && at < before->n_members; at++)
+		if (before->members[at]->reads_only)
+			terminal_print(
+			    "%s will stay a read-only member, but you will have to set up its machine again.\n",
+			    visible_string(before->members[at]->name, recovery->arena));
 }
 
 static void recover_tell_loss(const struct recovery *recovery, bool is_answered)
 {
+	if (recovery->was_refused)
+		printf("Another member has refused this one. If 'etcfs recover' was run there, it has newer changes, "
+		       "and you\n"
+		       "should set up this machine again as a new member instead.\n");
 	if (!recovery->result.complete)
 		printf(
 		    "This member may have missed changes after revision %" PRId64
@@ -140,6 +152,25 @@ static void recover_wait_for_mount(const char *mount)
 	}
 }
 
+/* The process that knew the reason is gone, and could not leave a note on a full disk. */
+static enum cli_exit recover_fail(const struct recovery *recovery)
+{
+	uint64_t needed = RECOVER_SPARE_BYTES;
+	uint64_t room = file_room(client_data_directory(recovery->invocation, recovery->arena));
+	for (size_t at = 0; at < recovery->before->n_members; at++)
+		if (recovery->before->members[at]->self)
+			needed += RECOVER_COPIES * (recovery->before->members[at]->store_bytes +
+			                            recovery->before->members[at]->log_bytes);
+	const char *hint = room >= needed ? ""
+	                                  : arena_format(recovery->arena,
+	                                                 "the disk is probably too full: it has %" PRIu64
+	                                                 " MiB free, and a recovery may need %" PRIu64 " MiB; ",
+	                                                 room >> 20, needed >> 20);
+	return command_fail(
+	    EXIT_FAILED,
+	    "the recovery has failed, and nothing was changed; %slook for 'recover_failed' in the log of etcfsd", hint);
+}
+
 /* The daemon closes its socket while it works. If it fails, it starts again as the old member. */
 static enum cli_exit recover_wait(struct recovery *recovery, int daemon)
 {
@@ -153,8 +184,7 @@ static enum cli_exit recover_wait(struct recovery *recovery, int daemon)
 		    strcmp(recover_up_since(now), recover_up_since(recovery->before)) == 0)
 			continue;
 		if (strcmp(now->cluster_id, recovery->before->cluster_id) == 0)
-			return command_fail(EXIT_FAILED, "the recovery has failed, and nothing was changed; look for "
-			                                 "'recover_failed' in the log of etcfsd");
+			return recover_fail(recovery);
 		recovery->result.cluster_id = arena_format(recovery->arena, "%s", now->cluster_id);
 		if (now->has_quorum)
 			return EXIT_OK;
@@ -163,7 +193,8 @@ static enum cli_exit recover_wait(struct recovery *recovery, int daemon)
 	                                 "this command if it still has no quorum");
 }
 
-static void recover_tell_setup(const Etcfs__Control__Member *member, struct arena *arena)
+/* In a cluster with read-only members, a machine only gets write access if it was added before it joins. */
+static void recover_tell_setup(const Etcfs__Control__Member *member, bool has_readers, struct arena *arena)
 {
 	struct setting_list urls = setting_list(member->peer_urls, arena);
 	struct problem ignored;
@@ -171,6 +202,8 @@ static void recover_tell_setup(const Etcfs__Control__Member *member, struct aren
 	const char *name = visible_string(member->name, arena);
 	if (urls.count == 0 || url_parse(urls.words[0], "", arena, &url, &ignored) != ERR_OK)
 		return;
+	if (has_readers && !member->reads_only)
+		terminal_print("  etcfs member add %s %s\n", name, visible_string(urls.words[0], arena));
 	if (url.tls)
 		terminal_print("  etcfs setup %s%s=%s\n", member->reads_only ? "--read-only " : "", name,
 		               strstr(url_format(&url, "https", arena), "//") + 2);
@@ -182,6 +215,9 @@ static void recover_tell_setup(const Etcfs__Control__Member *member, struct aren
 static void recover_tell_result(const struct recovery *recovery)
 {
 	const Etcfs__Control__RecoverResult *result = &recovery->result;
+	bool has_readers = false;
+	for (size_t at = 0; at < recovery->before->n_members; at++)
+		has_readers |= recovery->before->members[at]->reads_only;
 	terminal_print("\nThe cluster is working again. A copy of the old state, with its history, is in\n  %s\n",
 	               result->old_state);
 	if (!result->complete)
@@ -191,7 +227,7 @@ static void recover_tell_result(const struct recovery *recovery)
 	       "/etc/etcfsd.conf and /etc/etcfs-certificates. To add a machine, run:\n");
 	for (size_t at = 0; at < recovery->before->n_members; at++)
 		if (!recovery->before->members[at]->self)
-			recover_tell_setup(recovery->before->members[at], recovery->arena);
+			recover_tell_setup(recovery->before->members[at], has_readers, recovery->arena);
 	printf("A second machine gets no vote by itself. To make a pair, run 'etcfs member promote NAME' once it "
 	       "has joined.\n");
 }
@@ -236,6 +272,7 @@ enum cli_exit command_recover(const struct invocation *invocation, struct arena 
 	if (status != EXIT_OK)
 		return status;
 	recovery.result.complete = plan->complete;
+	recovery.was_refused = plan->was_refused;
 	status = recover_confirm(&recovery);
 	if (status == EXIT_OK && !invocation->dry_run)
 		status = recover_run(&recovery, plan->last_index);

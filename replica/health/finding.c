@@ -279,7 +279,8 @@ static int64_t diagnosis_now_s(const struct diagnosis *diagnosis)
 
 static bool health_lacks_quorum(unsigned health)
 {
-	return (health >= HEALTH_FIRST_START && health <= HEALTH_UNANSWERED) || health == HEALTH_LEFT_BEHIND;
+	return (health >= HEALTH_FIRST_START && health <= HEALTH_UNANSWERED) ||
+	       (health >= HEALTH_LEFT_BEHIND && health <= HEALTH_WAS_REFUSED);
 }
 
 /* Whether it can help to commit a change. */

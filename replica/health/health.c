@@ -52,6 +52,15 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
          "to join that cluster, stop etcfsd, move /var/lib/etcfs, /etc/etcfsd.conf and /etc/etcfs-certificates away, "
          "and run 'etcfs setup NAME=ADDRESS' on that member; if this node's data is the one to keep, stop etcfsd there "
          "and run 'etcfs recover' here"},
+    [HEALTH_OTHER_CLUSTER] =
+        {"other_cluster",
+         "no quorum: another member belongs to a different cluster, probably after 'etcfs recover' or a restore",
+         "either one may have the newer data, so compare 'etcfs log' on both; to keep this node's data, stop etcfsd "
+         "there and run 'etcfs recover' here; otherwise set up this machine again as a new member"},
+    [HEALTH_WAS_REFUSED] =
+        {"was_refused",
+         "no quorum: another member has refused this one, and may have newer changes if 'etcfs recover' was run there",
+         "start that member, and check 'etcfs health' on both; run 'etcfs recover' here only if it is lost for good"},
 };
 
 static bool health_is_unanswered(const struct health_facts *facts)
@@ -78,8 +87,12 @@ enum health health_of(const struct health_facts *facts)
 		return facts->is_refused ? HEALTH_CERTIFICATES : HEALTH_FIRST_START;
 	if (!facts->has_leader && facts->is_left_behind)
 		return HEALTH_LEFT_BEHIND;
+	if (!facts->has_leader && facts->meets_other_cluster)
+		return HEALTH_OTHER_CLUSTER;
+	if (!facts->has_leader && facts->is_refused)
+		return HEALTH_CERTIFICATES;
 	if (!facts->has_leader)
-		return facts->is_refused ? HEALTH_CERTIFICATES : HEALTH_NO_LEADER;
+		return facts->was_refused ? HEALTH_WAS_REFUSED : HEALTH_NO_LEADER;
 	if (health_is_unanswered(facts))
 		return HEALTH_UNANSWERED;
 	if (facts->answered_ns == 0)

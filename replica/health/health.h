@@ -44,6 +44,8 @@ enum health {
 	HEALTH_NO_UPSTREAM,
 	HEALTH_OUTDATED,
 	HEALTH_LEFT_BEHIND,
+	HEALTH_OTHER_CLUSTER,
+	HEALTH_WAS_REFUSED,
 	HEALTH_KINDS,
 };
 
@@ -52,7 +54,9 @@ struct health_facts {
 	bool differs, damaged, has_twin, confirmed, has_leader, disputed, disk_full, unaudited;
 	bool waits_for_room;            /* on the disk: that is the cause of what else is wrong */
 	bool is_refused;                /* a member cannot be dialled because of TLS or a certificate */
-	bool is_left_behind;            /* a member belongs to another cluster now */
+	bool is_left_behind;            /* a member belongs to a cluster that continues this one */
+	bool meets_other_cluster;       /* a member belongs to another cluster, which may be older or newer */
+	bool was_refused;               /* see replica/health/refused.c */
 	uint64_t asked_ns, answered_ns; /* when the node's own read was last requested, and last answered; 0: never */
 	uint64_t now_ns;
 };
@@ -68,8 +72,9 @@ struct reporting {
 	struct metrics_sources metrics; /* from other parts of the program */
 	struct replica_status_source status_sources[REPLICA_STATUS_SOURCES_MAX];
 	size_t status_source_count;
-	atomic_bool unaudited; /* see replica_set_unaudited() */
-	atomic_bool reads;     /* one of the node's own reads is under way */
+	atomic_bool unaudited;   /* see replica_set_unaudited() */
+	atomic_bool was_refused; /* see replica/health/refused.c */
+	atomic_bool reads;       /* one of the node's own reads is under way */
 	atomic_uint_fast64_t read_asked_ns;
 	/* Used by the keeper alone. */
 	enum health health_seen, health_told;        /* the latest one, and the latest one that was logged */
@@ -87,6 +92,15 @@ enum err member_metrics(struct replica *replica, struct buffer *buffer) MUST_USE
 void replica_health_review(struct replica *replica, uint64_t now_ns);
 void replica_health_tell(struct replica *replica, uint64_t now_ns); /* only the log lines */
 void replica_version_warn(struct replica *replica, struct arena *arena);
+
+/* ---- refused.c ---- */
+#define REFUSED_FILE "refused"
+/* Reads the file at the start. */
+void refused_load(struct replica *replica);
+/* Writes or removes it. By the keeper. */
+void refused_review(struct replica *replica);
+/* Whether a voter refuses this member now, or has done so since the last leader. ON_ANY_THREAD */
+bool refused_since_leader(struct replica *replica);
 
 /* ---- own_status.c ---- */
 /* The status that this node sends to the others; in the arena. */

@@ -42,6 +42,7 @@ static void replica_read(struct replica *replica, uint64_t now_ns)
 void replica_health_review(struct replica *replica, uint64_t now_ns)
 {
 	replica_read(replica, now_ns);
+	refused_review(replica);
 	replica_health_tell(replica, now_ns);
 }
 

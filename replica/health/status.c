@@ -167,13 +167,18 @@ static void status_members(struct replica *replica, struct kv_view *view, struct
 }
 
 /* A cluster that began with one member is a pair once a second one is promoted. The store does not record whether a
- * removed member was a third voter, so any removal counts as that. */
+ * removed member was a third voter, so it counts as one unless it had no claim to a vote, or has handed it over. */
 static bool status_is_pair(struct replica *replica, struct kv_view *view, struct arena *arena)
 {
 	struct kv_member_list removed;
 	if (replica->identity.member_count != 1)
 		return replica->identity.member_count == 2;
-	return kv_members_removed(view, arena, &removed) == ERR_OK && removed.count == 0;
+	if (kv_members_removed(view, arena, &removed) != ERR_OK)
+		return false;
+	for (size_t at = 0; at < removed.count; at++)
+		if (!removed.members[at].wants_no_vote && !removed.members[at].reads_only)
+			return false;
+	return true;
 }
 
 static struct replica_history status_history(struct replica *replica, struct kv_view *view)
@@ -222,6 +227,7 @@ enum health member_health(struct replica *replica)
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .waits_for_room = atomic_load(&replica->log_waits) || snapshots_progress(replica->snapshots).lacks_room,
 	    .unaudited = atomic_load(&replica->reporting->unaudited),
+	    .was_refused = atomic_load(&replica->reporting->was_refused),
 	    .has_twin = atomic_load(&replica->has_twin),
 	    .confirmed = atomic_load(&replica->confirmed),
 	    .has_leader = atomic_load(&replica->shown.leader) != 0,
@@ -231,7 +237,8 @@ enum health member_health(struct replica *replica)
 	enum transport_refusal refusal =
 	    facts.has_leader && facts.confirmed ? TRANSPORT_NOT_REFUSED : transport_refusal(replica->transport);
 	facts.is_refused = refusal == TRANSPORT_TLS_FAILED;
-	facts.is_left_behind = refusal == TRANSPORT_OTHER_CLUSTER;
+	facts.is_left_behind = refusal == TRANSPORT_NEWER_CLUSTER;
+	facts.meets_other_cluster = refusal == TRANSPORT_OTHER_CLUSTER;
 	facts.now_ns = clock_steady_ns();
 	return health_of(&facts);
 }

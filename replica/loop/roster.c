@@ -138,8 +138,13 @@ void roster_replace(const struct roster *roster, const struct roster_member *mem
 	if (old != NULL) {
 		fact.wants_no_vote = fact.wants_no_vote || old->known.wants_no_vote;
 		fact.reads_only = fact.reads_only || old->known.reads_only;
-		if (old->voter && !fact.reads_only)
+		if (old->voter && !fact.reads_only) {
+			/* Its row outlives it, and must not look like that of a lost voter: see status_is_pair(). */
+			struct kv_member last = roster_fact(old);
+			last.wants_no_vote = true;
+			roster_step_say(step, &last);
 			roster_step_change(step, RAFT_CHANGE_VOTER, member->known.id);
+		}
 		roster_step_change(step, RAFT_CHANGE_REMOVE, old->known.id);
 	}
 	roster_step_say(step, &fact);

@@ -417,7 +417,7 @@ static enum err link_judge_answer(struct link *link, struct bytes body)
 	if (!stream_hello_is_good(transport, envelope, link->peer)) {
 		pthread_mutex_lock(&link->mutex);
 		if (envelope->cluster != transport->options.cluster)
-			link->outage.trouble = &outage_other_cluster;
+			link->outage.trouble = outage_of_cluster(transport->options.cluster, envelope->cluster);
 		pthread_mutex_unlock(&link->mutex);
 		return ERR_WRONG_MEMBER;
 	}

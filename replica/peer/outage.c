@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica/peer/outage.h"
 
+#include "base/lineage.h"
 #include "replica/peer/stream.h"
 
 enum { OUTAGE_QUIET_MS = 3000 };
@@ -14,9 +15,22 @@ static const struct refusal outage_silent = {
     "there is no response at its peer URL",
     "check that its machine and its daemon are running, then check the network and firewalls"};
 
+const struct refusal outage_newer_cluster = {"it belongs to a new cluster now, because 'etcfs recover' was run there",
+                                             "set up this machine again as a new member of that cluster"};
+const struct refusal outage_older_cluster = {
+    "it has data from before 'etcfs recover' was run, probably because its disk was restored from a snapshot",
+    "keep this node's data, which is newer: stop etcfsd there, run 'etcfs recover' here if there is no quorum, and set "
+    "up that machine again as a new member"};
 const struct refusal outage_other_cluster = {
     "it belongs to another cluster now",
     "decide which cluster to keep, and set up the machines of the other one again as new members"};
+
+const struct refusal *outage_of_cluster(uint64_t own, uint64_t theirs)
+{
+	if (lineage_includes(theirs, own))
+		return &outage_newer_cluster;
+	return lineage_includes(own, theirs) ? &outage_older_cluster : &outage_other_cluster;
+}
 
 bool outage_is_network(const struct refusal *refusal)
 {

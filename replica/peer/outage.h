@@ -18,8 +18,9 @@ struct outage {
 	bool is_answered;              /* something has answered in this round */
 };
 
-/* The peer has answered, but for another cluster. */
-extern const struct refusal outage_other_cluster;
+/* The peer has answered, but for a cluster that continues this one, that this one continues, or for any other. */
+extern const struct refusal outage_newer_cluster, outage_older_cluster, outage_other_cluster;
+const struct refusal *outage_of_cluster(uint64_t own, uint64_t theirs);
 
 /* Whether the network is that reason, and not TLS or a certificate. The refusal may be NULL. */
 bool outage_is_network(const struct refusal *refusal);

@@ -48,7 +48,9 @@ static const struct refusal security_refusals_by_other[TLS_FAULTS] = {
                            "renew --peer-cert-file, or correct that node's clock"},
     [TLS_FAULT_NOT_YET_VALID] = {"it says that this node's certificate is not valid yet",
                                  "check the clocks of both nodes"},
-    [TLS_FAULT_REVOKED] = {"it says that this node's certificate was revoked", "give this node a new certificate"},
+    [TLS_FAULT_REVOKED] = {"it says that this node's certificate was revoked",
+                           "if 'etcfs recover' was run there, set up this machine again as a new member; otherwise "
+                           "give this node a new certificate"},
     [TLS_FAULT_HOST] = {"this node's certificate does not cover the host in this node's peer URL",
                         "add this host to subjectAltName in --peer-cert-file (`etcfs cert node NAME HOST`)"},
     [TLS_FAULT_NOT_ALLOWED] = {"it does not allow the names in this node's certificate",

@@ -387,10 +387,13 @@ enum transport_refusal transport_refusal(struct transport *transport)
 	size_t count = atomic_load(&transport->link_count);
 	for (size_t i = 0; i < count; i++) {
 		const struct refusal *trouble = link_trouble(transport->links[i]);
-		if (trouble == &outage_other_cluster)
-			return TRANSPORT_OTHER_CLUSTER;
-		if (trouble != NULL && !outage_is_network(trouble))
-			refusal = TRANSPORT_TLS_FAILED;
+		if (trouble == NULL || outage_is_network(trouble))
+			continue;
+		enum transport_refusal kind = trouble == &outage_newer_cluster   ? TRANSPORT_NEWER_CLUSTER
+		                              : trouble == &outage_other_cluster ? TRANSPORT_OTHER_CLUSTER
+		                              : trouble == &outage_older_cluster ? TRANSPORT_OLDER_CLUSTER
+		                                                                 : TRANSPORT_TLS_FAILED;
+		refusal = kind > refusal ? kind : refusal;
 	}
 	return refusal;
 }

@@ -142,7 +142,13 @@ bool transport_reaches(struct transport *transport, uint64_t peer);
 /* Why this peer cannot be dialled: static. NULL: no reason is known. ON_ANY_THREAD */
 const struct refusal *transport_trouble(struct transport *transport, uint64_t peer);
 /* The most telling of these reasons among all peers, apart from the network. ON_ANY_THREAD */
-enum transport_refusal { TRANSPORT_NOT_REFUSED, TRANSPORT_TLS_FAILED, TRANSPORT_OTHER_CLUSTER };
+enum transport_refusal {
+	TRANSPORT_NOT_REFUSED,
+	TRANSPORT_OLDER_CLUSTER,
+	TRANSPORT_TLS_FAILED,
+	TRANSPORT_OTHER_CLUSTER, /* it is unknown which of the two is newer */
+	TRANSPORT_NEWER_CLUSTER,
+};
 enum transport_refusal transport_refusal(struct transport *transport);
 /* True if the peer has proven that it is this member and no other: it is connected over TLS, and its certificate covers
  * the host of no other member that this node knows. Looks at all members, so call it once for each connection.

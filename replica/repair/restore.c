@@ -171,6 +171,7 @@ static enum err restore_read(const struct replica_options *options, const struct
 	    .memory_bytes = options->memory_bytes,
 	    .revisions = options->restore->keeps_revisions ? LOAD_REVISIONS_KEPT : LOAD_REVISIONS_ABOVE,
 	    .member = identity->members,
+	    .former = options->restore->former != NULL ? *options->restore->former : (struct kv_member_list){0},
 	    .now_ns = clock_wall_ns(),
 	    .version_min = options->version_max != 0 ? options->version_max : KV_CLUSTER_NEWEST,
 	};

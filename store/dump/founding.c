@@ -88,6 +88,8 @@ enum err founding_open(struct founding *founding, const struct load_options *opt
 		founding_close(founding);
 	for (size_t at = 0; err == ERR_OK && at < options->readers.count; at++)
 		member_begin(&founding->batch, &options->readers.members[at]);
+	for (size_t at = 0; err == ERR_OK && at < options->former.count; at++)
+		member_remember(&founding->batch, &options->former.members[at]);
 	return err;
 }
 

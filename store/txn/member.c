@@ -32,6 +32,14 @@ void member_begin(struct batch *batch, const struct kv_member *member)
 	batch_put_row(batch, FAMILY_META, layout_member(member->id, &batch->arena));
 }
 
+void member_remember(struct batch *batch, const struct kv_member *member)
+{
+	const struct kv_member former = {
+	    .id = member->id, .name = member->name, .peer_urls = "", .client_urls = "", .wants_no_vote = true};
+	row_member_encode(&former, &batch->scratch);
+	batch_put_row(batch, FAMILY_META, layout_removed(member->id, &batch->arena));
+}
+
 static bool member_string_is_long(const char *string)
 {
 	return strlen(string) > LIMIT_MEMBER_STRING_BYTES;

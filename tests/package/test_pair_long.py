@@ -73,7 +73,7 @@ def note_published(site, machine, text):
 
 
 def changes(machine):
-    """Without the node, because the log shows a former member by its ID, and a recovery replaces all members."""
+    """Without the node, which the tests of etcfs recover check."""
     lines = machine.run("etcfs log --json --limit 1000 /etc/nginx").splitlines()
     return {json.dumps({**json.loads(line), "node": ""}) for line in lines}
 

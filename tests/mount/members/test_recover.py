@@ -7,6 +7,7 @@ import contextlib
 import fcntl
 import json
 import os
+import shutil
 import sys
 
 from lib.cluster import Cluster, Node
@@ -15,6 +16,7 @@ from lib.harness import expect, load, need, save, until
 from lib.observers import ObservedCluster, revision_of
 from lib.recovery import YES, lose, recover
 from lib.restarts import restart
+from lib.revocations import findings, publish
 from lib.runner import cases_in, run
 from mount.commands.terminal import typed
 from mount.failures.networked import Wired
@@ -31,6 +33,10 @@ def _two_versions(node):
 def _expect_refusal(node, reason):
     said = node.etcfs("recover", *YES, status=1)
     expect(reason in said, said)
+
+
+def _would_be_complete(node):
+    return json.loads(node.etcfs("recover", "--dry-run", "--json"))["complete"]
 
 
 def one_of_two_voters_keeps_everything_and_gets_a_new_partner(_):
@@ -56,6 +62,7 @@ def one_of_two_voters_keeps_everything_and_gets_a_new_partner(_):
         expect("'etcfs recover' was run there" in wait_finding(lost, "no_quorum", level="ERROR"), "it says why")
         _expect_refusal(lost, "belongs to a new cluster")
         expect(set(left.members()) == {"n1"}, "the old member stays out")
+        expect(" n2 " in left.etcfs("log", "/file"), "the history names the old member")
         lost.stop()
         lost.forget()
         lost.options.update(initial_cluster=None, join=left.peer_url, listen_peer_urls=lost.peer_url)
@@ -134,7 +141,7 @@ def an_uncommitted_removal_does_not_make_a_pair(_):
         left.etcfs("member", "remove", "--timeout", "200ms", others[0].name, status=None)
         lose(left, *others)
         expect(left.members()[left.name]["last_index"] > left.status()["applied"], "the removal is only in the log")
-        expect(not json.loads(left.etcfs("recover", "--dry-run", "--json"))["complete"], "changes may be missing")
+        expect(not _would_be_complete(left), "changes may be missing")
 
 
 def both_sides_of_a_partition_recover(_):
@@ -162,6 +169,113 @@ def a_learner_counts_if_it_could_have_been_promoted(_):
             cluster.wait_applied()
             lose(*cluster)
             expect(recover(cluster[1])["complete"] == is_complete, f"with {options}")
+
+
+def a_learner_counts_although_it_is_only_in_the_log(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        commit = (left.data / "log/commit").read_bytes()
+        lost.etcfs("member", "add", "n3", "tcp://127.0.0.1:1")
+        cluster.kill_all()
+        (left.data / "log/commit").write_bytes(commit)  # as after a power cut
+        lose(left.start(), lost)
+        expect("n3" not in left.members() and not _would_be_complete(left), "changes may be missing")
+
+
+def _promote(cluster, partner):
+    pair = cluster[1], partner
+    cluster.wait_applied(*pair)
+    cluster[1].etcfs("member", "promote", partner.name)
+    cluster.wait_voters(*pair)
+    return pair
+
+
+def _expect_lasting_doubt(stale, other):
+    other.stop()
+    stale.stop()
+    lose(stale.start())
+    expect("has refused this one" in wait_finding(stale, "no_quorum", level="ERROR"), "it remembers")
+    said = stale.etcfs("recover", *YES)
+    expect("has refused this one" in said and "may have missed changes" in said, said)
+    expect(not (stale.data / "refused").exists(), "the new cluster begins without the doubt")
+
+
+def a_member_that_was_left_behind_remembers_it(_):
+    with Cluster(2) as cluster:
+        left, stale = cluster
+        lose(left, stale)
+        recover(left)
+        stale.start().wait_logged("was run there")
+        _expect_lasting_doubt(stale, left)
+
+
+def a_revoked_member_may_have_been_left_behind(_):
+    with ObservedCluster(2, election_timeout="1s") as cluster:
+        left, stale = _promote(cluster, cluster[2])
+        lose(left, stale)
+        recover(left)
+        publish(cluster, stale.name)
+        stale.start().wait_logged("certificate was revoked")
+        lose(stale)
+        expect(not _would_be_complete(stale), "the other member is running")
+        expect("'etcfs recover' was run there" in wait_finding(stale, "voter_down", left.name), "it says why")
+        until((stale.data / "refused").exists, 30, "it has taken note")
+        _expect_lasting_doubt(stale, left)
+
+
+def a_refusal_is_forgotten_once_the_pair_works_again(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        left.stop()
+        (left.data / "refused").write_text("\n")
+        left.ensure_running()
+        until(lambda: not (left.data / "refused").exists(), 30, "it has a leader")
+        lose(left, lost)
+        expect(_would_be_complete(left), "it has every change")
+
+
+def _recover_and_pair(cluster, *words):
+    left, lost = cluster
+    lose(left, lost)
+    recover(left, *words)
+    return _promote(cluster, cluster.join(left).wait_ready())[1]
+
+
+def a_peer_with_older_data_is_not_taken_for_the_newer_one(_):
+    for answer, advice in ("no", "keep this node's data"), ("yes", "either one may have the newer data"):
+        with Cluster(2) as cluster:
+            left = cluster[1]
+            left.stop()
+            snapshot = shutil.copytree(left.data, left.folder / "snapshot", ignore=shutil.ignore_patterns("*.sock"))
+            left.ensure_running()
+            partner = _recover_and_pair(cluster, "--yes", "--rolled-back", answer)
+            left.stop()
+            shutil.rmtree(left.data)
+            snapshot.rename(left.data)
+            left.start()
+            until(lambda node=partner, text=advice: text in node.etcfs("health", status=None), 30, advice)
+            expect("/var/lib/etcfs" not in partner.etcfs("health", status=None), "it is not told to drop its data")
+
+
+def a_recovered_pair_stays_healthy_after_a_replacement(_):
+    with Cluster(2) as cluster:
+        partner = _recover_and_pair(cluster)
+        successor = cluster.join(cluster[1], replace=partner.name).wait_ready()
+        partner.wait_removed()
+        cluster.wait_voters(cluster[1], successor)
+        for node in cluster[1], successor:
+            until(lambda node=node: len(node.members()) == 2, 30, "the replaced member is gone")
+            expect(not findings(node, "few_voters"), f"{node.name} is one of a pair")
+
+
+def a_read_only_member_stays_one(_):
+    with ObservedCluster(2, election_timeout="1s") as cluster:
+        left, lost = _promote(cluster, cluster[2])
+        left.etcfs("member", "add", "--read-only", "r3", "https://127.0.0.2:1")
+        lose(left, lost)
+        said = left.etcfs("recover", *YES)
+        expect("r3 will stay a read-only member" in said and "r3 at" not in said and "r3" in left.members(), said)
+        expect(f"etcfs member add n2 {lost.peer_url}\n  etcfs setup n2=" in said, said)
 
 
 def a_read_only_member_is_refused(_):

@@ -280,8 +280,9 @@ static void a_replacement_that_is_promoted_takes_its_place_at_once(void **state)
 	assert_int_equal(make_of(REPLICA_PROMOTE, 4), ERR_OK);
 	assert_true(decision.take);
 	assert_int_equal(roster_voters_after(&roster, &decision.step), 3);
-	assert_int_equal(decision.step.fact_count, 1);
-	assert_int_equal(decision.step.facts[0].replaces, 0);
+	assert_int_equal(decision.step.fact_count, 2);
+	assert_true(decision.step.facts[0].id == 3 && decision.step.facts[0].wants_no_vote);
+	assert_true(decision.step.facts[1].id == 4 && decision.step.facts[1].replaces == 0);
 }
 
 static void what_would_leave_no_quorum_is_refused(void **state)

@@ -132,9 +132,9 @@ static void a_replacement_waits_until_it_has_caught_up(void **state)
 {
 	assert_next("V V V! L3~", 3, "none");
 	assert_next("V V V! L3!", 3, "none");
-	assert_next("V V V! L3", 3, "+4 -3 4:0");
-	assert_next("V V V L1 L2", 3, "+4 -1 4:0"); /* one at a time */
-	assert_next("V L1", 3, "+2 -1 2:0");        /* the leader itself */
+	assert_next("V V V! L3", 3, "+4 -3 3:0- 4:0");
+	assert_next("V V V L1 L2", 3, "+4 -1 1:0- 4:0"); /* one at a time */
+	assert_next("V L1", 3, "+2 -1 1:0- 2:0");        /* the leader itself */
 }
 
 static void a_replacement_of_a_learner_has_no_vote_either(void **state)
