@@ -211,6 +211,12 @@ uint64_t clock_steady_ms(void)
 	return clock_steady_ns() / CLOCK_NS_PER_MS;
 }
 
+/* Work takes no virtual time. */
+uint64_t clock_thread_ns(void)
+{
+	return 0;
+}
+
 int64_t clock_wall_ns(void)
 {
 	return WORLD_WALL_NS + (int64_t)world.now_us * 1000 + world.clocks[world_node()].wall_ns;
