@@ -77,7 +77,7 @@ struct replica_restore {
 struct replica_recovery {
 	uint64_t term, last_index;
 	bool is_complete; /* the log has every acknowledged change */
-	bool was_refused; /* see replica/health/refused.h */
+	bool was_refused; /* see replica/health/refused.c */
 };
 
 /* The stream of changes to observers. All of it is lent until the close. */

@@ -119,6 +119,7 @@ bool roster_is_safe(const struct roster *roster, const struct roster_step *step,
 	}
 	if (tally_is_quorum(worse))
 		return true;
+	check(worse->silent != NULL);
 	snprintf(ret_why, ROSTER_WHY_BYTES,
 	         "this change would leave no quorum: of %zu voters, only %zu would be available; first start %.128s "
 	         "(%016" PRIx64 ") and let it catch up, or remove it",

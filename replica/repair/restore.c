@@ -164,7 +164,7 @@ static enum err restore_read(const struct replica_options *options, const struct
 {
 	struct restore restore = {.options = options, .told_ns = clock_steady_ns()};
 	const struct backup_listener listener = {.heard = restore_heard, .argument = &restore};
-	struct backup *backup;
+	struct backup *backup = NULL;
 	AUTO_ARENA struct arena arena = {0};
 	struct load_options load = {
 	    .directory = directory,
