@@ -202,14 +202,15 @@ static void recover_tell_setup(const Etcfs__Control__Member *member, bool has_re
 	const char *name = visible_string(member->name, arena);
 	if (urls.count == 0 || url_parse(urls.words[0], "", arena, &url, &ignored) != ERR_OK)
 		return;
-	if (has_readers && !member->reads_only)
-		terminal_print("  etcfs member add %s %s\n", name, visible_string(urls.words[0], arena));
 	if (url.tls)
 		terminal_print("  etcfs setup %s%s=%s\n", member->reads_only ? "--read-only " : "", name,
 		               strstr(url_format(&url, "https", arena), "//") + 2);
 	else
 		terminal_print("  etcfsd --join URL-OF-THIS-MEMBER --name %s --listen-peer-urls %s    (on %s)\n", name,
 		               urls.words[0], name);
+	if (has_readers && !member->reads_only)
+		terminal_print("  etcfs member add %s %s    (before it starts, or it will be read-only)\n", name,
+		               visible_string(urls.words[0], arena));
 }
 
 static void recover_tell_result(const struct recovery *recovery)

@@ -18,7 +18,7 @@ static const struct refusal outage_silent = {
 const struct refusal outage_newer_cluster = {"it belongs to a new cluster now, because 'etcfs recover' was run there",
                                              "set up this machine again as a new member of that cluster"};
 const struct refusal outage_older_cluster = {
-    "it has data from before 'etcfs recover' was run, probably because its disk was restored from a snapshot",
+    "it has old data, from before 'etcfs recover' was run",
     "keep this node's data, which is newer: stop etcfsd there, run 'etcfs recover' here if there is no quorum, and set "
     "up that machine again as a new member"};
 const struct refusal outage_other_cluster = {

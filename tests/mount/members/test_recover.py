@@ -275,7 +275,7 @@ def a_read_only_member_stays_one(_):
         lose(left, lost)
         said = left.etcfs("recover", *YES)
         expect("r3 will stay a read-only member" in said and "r3 at" not in said and "r3" in left.members(), said)
-        expect(f"etcfs member add n2 {lost.peer_url}\n  etcfs setup n2=" in said, said)
+        expect(f":{lost.peer_url.rsplit(':', 1)[1]}\n  etcfs member add n2 {lost.peer_url} " in said, said)
 
 
 def a_read_only_member_is_refused(_):
