@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""The memory of members levels off once their caches are full. At eight revisions per second, this would take more than
-an hour."""
+"""The memory of members levels off once their caches are full. At eight revisions per second, this would take nearly
+two hours. The log is kept short, because its index grows until the log has reached its full length."""
 
 import itertools
 import os
@@ -14,8 +14,8 @@ from lib.harness import Worker, expect, load, save, until
 from lib.restarts import restart
 from lib.runner import run
 
-WARM_REVISIONS, MEASURED_REVISIONS = 14_000, 21_000
-GROWTH_MIB_MAX = 4  # a leak of 200 bytes for each revision exceeds it
+WARM_REVISIONS, MEASURED_REVISIONS = 25_000, 30_000
+GROWTH_MIB_MAX = 4  # a leak of about 150 bytes for each revision exceeds it
 FILES, SECONDS = 50, 900
 
 
@@ -63,4 +63,5 @@ def memory_levels_off(cluster):
 
 
 if __name__ == "__main__":
-    run(SteadyCluster(3, memory="8MiB"), memory_levels_off, needs=["inotifywait"], seconds=2 * SECONDS)
+    run(SteadyCluster(3, memory="8MiB", snapshot_count=5000), memory_levels_off, needs=["inotifywait"],
+        seconds=2 * SECONDS)
