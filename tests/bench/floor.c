@@ -6,7 +6,7 @@
 #define FUSE_USE_VERSION 314
 
 #include <errno.h>
-#include <fuse_lowlevel.h>
+#include <fuse3/fuse_lowlevel.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
