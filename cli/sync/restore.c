@@ -185,7 +185,8 @@ static enum cli_exit restore_locally(struct session *session)
 		status = tree_list(&local, local.arguments[0], restored.moment.when, session->arena, &past);
 	if (status != EXIT_OK)
 		return status;
-	/* The history ends when the outage began, so it lacks what has been edited between then and the time. */
+	/* Edits made during an outage are not in the history yet. A file that was last changed before the time in --at
+	 * is already as it was at that time, so it must not be replaced with the history's older version. */
 	struct undo undo = {
 	    .revision = past.revision,
 	    .choice = {.winner = SIDE_CLUSTER, .below = selection.below, .since_ns = restored.moment.time_ns}};

@@ -134,7 +134,8 @@ static void audit_read(struct replica *replica, uint64_t now_ns)
 	bool done = false;
 	uint64_t spent_ns = clock_thread_ns();
 	enum err err = kv_sum_step(audit->sum, AUDIT_STEP_BYTES, &done);
-	/* The keeper comes only a few times a second, so a step that is late shortens the next pause. */
+	/* Pause in proportion to the CPU time of this step. This code runs only a few times a second, so steps begin
+	 * later than planned. Up to a second of that delay is deducted from the pause, to keep the average rate. */
 	audit->next_step_ns = MAX(audit->next_step_ns + CLOCK_NS_PER_S, now_ns) - CLOCK_NS_PER_S +
 	                      (clock_thread_ns() - spent_ns) * AUDIT_CPU_SHARE;
 	if (err == ERR_OK && !done)

@@ -209,7 +209,9 @@ static enum err revert_forget(const struct install *swap, struct problem *proble
 	return ERR_OK;
 }
 
-/* A crash can leave the state of a complete swap behind, which has an earlier serial. Older releases saved none. */
+/* After a crash, the state file of a swap may still exist. If it has the current test's serial number, the swap was
+ * interrupted and is completed first. If it has an earlier one, the swap had finished and must not be repeated. Older
+ * releases did not save the number, so their swaps count as interrupted. */
 static enum err revert_exchange(struct round *round, struct install *swap, struct state *state, struct problem *problem)
 {
 	uint64_t serial = round->state.verification.serial;
@@ -329,7 +331,8 @@ enum err revert_swap(struct round *round, struct problem *ret_problem)
 	round->state.reload_is_due |= verification->phase != VERIFY_IDLE; /* otherwise the next attempt reloads */
 	round->files = FILES_UNCHECKED;
 	verification->swap = SWAP_NONE;
-	/* Until the path's state is saved, only the slots show that an edit was taken out and has to be reported. */
+	/* Save the path's state before removing the swap's files. In the opposite order, a crash in between would leave
+	 * no record that an edit was reverted, and its author would never be told. */
 	err = state_save(round->synced, &round->state, ret_problem);
 	TRY(revert_forget(&swap, ret_problem));
 	return err;

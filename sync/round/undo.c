@@ -110,7 +110,8 @@ static enum err undo_apply(struct round *round, struct round *past, struct probl
 	return undo_install(past, problem);
 }
 
-/* Sync holds a file that it finds back at an earlier version, so the next listing must not see this as new. */
+/* When a file returns to an earlier version, sync normally suspects an accident and holds it. This return is
+ * deliberate, so the restored version is recorded now, before the next listing can discover it. */
 static void undo_note(struct round *round, const struct name *step)
 {
 	struct name *name = names_get(&round->state.names, step->text);
