@@ -31,13 +31,13 @@ jobs:
               || '["check-sanitize", "check-long"]') }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests of upgrades build former releases
       - run: ./bootstrap packages ${{ matrix.target == 'check-long' && 'long' || '' }} >/tmp/packages
       - run: DEBIAN_FRONTEND=noninteractive xargs -a /tmp/packages apt-get install -y --no-install-recommends
       - if: matrix.target == 'check-long'
-        uses: actions/setup-go@v5
+        uses: actions/setup-go@v7
         with:
           go-version: stable # Debian's is too old to build a recent etcd
           cache: false
@@ -45,7 +45,7 @@ jobs:
       # While CI is set, a skipped case fails the run. Some long tests need more than this machine has.
       - run: make -C build -j"$(nproc)" ${{ matrix.target }} ${{ matrix.target == 'check-long' && 'CI=' || '' }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs of ${{ matrix.target }}
           path: build/**/tests/**/*.log

@@ -18,11 +18,11 @@ jobs:
       options: --privileged --init # mmdebstrap mounts /proc and /sys in the build root
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Check that the tag matches the version
         run: grep -F "AC_INIT([etcfs], [${GITHUB_REF_NAME#v}]" configure.ac
       - run: ./bootstrap release
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: build/release/
@@ -34,7 +34,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: sha256sum --check SHA256SUMS
