@@ -20,8 +20,8 @@ APP = "mkdir -p app/old app/mode; echo good >app/main; echo 1 >app/old/file; ech
 CHANGE = "rm -r old kind; mkdir kind; echo 2 >kind/new; ln -s main link; chmod 700 mode; echo {} >main"
 # A failed reload is noticed much sooner than a failed test, which is repeated for five seconds.
 RELOAD = "--reload 'cat /etc/app/main | tee $ROOT/live >>$ROOT/reloads; ! grep fatal $ROOT/live'"
-TEST = ("--test 'while grep -q slow $ROOT/live && test ! -e $ROOT/go; do sleep 0.2; done; "
-        "! grep bad $ROOT/live && test ! -e $ROOT/down'")
+TEST = ("--test 'while grep -q slow $ROOT/live && test ! -e $ROOT/go; do cat $ROOT/live >>$ROOT/tests; sleep 0.2; "
+        "done; ! grep bad $ROOT/live && test ! -e $ROOT/down'")
 OPTIONS = f"{RELOAD} {TEST}"
 SECONDS = 2 * ARRIVAL_SECONDS
 
@@ -32,6 +32,12 @@ def _reloads(machine):
 
 def _wait_live(machine, text):
     until(lambda: _reloads(machine)[-1] == text, SECONDS, f"{machine.name} has reloaded {text}")
+
+
+def _wait_testing(machine, text):
+    """The reload has ended, and the test of this slow version is running."""
+    tests = machine.root / "tests"
+    until(lambda: tests.exists() and text in tests.read_text().split(), SECONDS, f"{machine.name} tests {text}")
 
 
 def _wait_logged(machine, text, count=1):
@@ -108,7 +114,7 @@ def a_service_without_a_reload_does_not_count_as_already_failing(site):
 def an_edit_is_tried_again_after_an_unrelated_outage(site):
     with site.syncing(1, APP, OPTIONS) as (a,):
         a.sh("echo slow >app/main")
-        _wait_live(a, "slow")
+        _wait_testing(a, "slow")
         a.sh("touch $ROOT/down $ROOT/go")
         expect("may not be the cause" in _wait_failed(a, "the change was reverted"), "it says so")
         a.sh("rm $ROOT/down")
@@ -120,12 +126,22 @@ def an_edit_during_a_test_gets_its_own_test(site):
     with site.syncing(1, APP, OPTIONS) as (a,):
         for first, second in (("slowbad", "fixed"), ("slow", "fatal")):
             a.sh(f"rm -f $ROOT/go; echo {first} >app/main")
-            _wait_live(a, first)
+            _wait_testing(a, first)
             a.sh(f"echo {second} >app/main; touch $ROOT/go")
             _wait_live(a, second)
             a.sh("etcfs rollout --wait /etc/app", status=1 if second == "fatal" else 0)
             published = site[1].etcfs("get", "/app/main").strip()
             expect(published == (first if second == "fatal" else second), f"the cluster has {published}")
+
+
+def a_correction_during_a_slow_reload_gets_its_own_test(site):
+    gate = "--reload 'while test -e $ROOT/hold; do touch $ROOT/waits; sleep 0.05; done'"
+    with site.syncing(1, APP, f"{OPTIONS} {gate} --test-timeout 1s") as (a,):
+        a.settle().sh("touch $ROOT/hold; echo bad >app/main")
+        until((a.root / "waits").exists, SECONDS, "the reload has read the file")
+        a.sh("echo fixed >app/main; rm $ROOT/hold")
+        until(lambda: site[1].etcfs("get", "/app/main") == "fixed\n", SECONDS, "the correction is published")
+        a.sh("etcfs rollout --wait /etc/app; etcfs sync")
 
 
 def a_file_that_the_reload_generates_causes_no_loop(site):
@@ -151,7 +167,7 @@ def a_generated_file_does_not_repeat_a_bad_change_forever(site):
 def access_files_are_neither_delayed_nor_reverted(site):
     with site.syncing(1, f"{APP}; echo key >app/authorized_keys; echo key >app/authorized_keys2", OPTIONS) as (a,):
         sh(f"{a.root}/bin/etcfs together . sh -c 'echo slowbad >main; rm authorized_keys'", cwd=site[1] / "app")
-        _wait_live(a, "slowbad")
+        _wait_testing(a, "slowbad")
         a.sh("rm app/authorized_keys2")
         sh("mkdir anna; echo key >anna/authorized_keys", cwd=site[1] / "app")
         a.wait_for("app/anna/authorized_keys", "key\n")
@@ -177,7 +193,7 @@ def an_emergency_edit_stays_and_is_the_version_to_go_back_to(site):
 def a_test_continues_after_a_reboot_without_the_cluster(site):
     with site.syncing(1, APP, OPTIONS) as (a,):
         save(site[1] / "app/main", "slow\n")
-        _wait_live(a, "slow")
+        _wait_testing(a, "slow")
         a.reboot().sh("touch $ROOT/go")
         a.serve("env", "ETCFS_DATA_DIR=/nowhere")
         _wait_logged(a, "lost contact")
