@@ -107,6 +107,8 @@ const struct command_option command_options[] = {
      "after each reload, revert the change if this command fails"},
     {"--test-timeout", "TIME", 'S', 0, offsetof(struct invocation, test_timeout),
      "how long the test may fail after a reload (default: 5s)"},
+    {"--stopped-if", "COMMAND", 'S', 0, offsetof(struct invocation, stopped_if),
+     "succeeds while the service is stopped on purpose (a standby)"},
     {"--staged", NULL, 'S', 0, offsetof(struct invocation, staged),
      "install changes in the stages of the rollout plan"},
     {"--groups", "NAMES", 'S', 0, offsetof(struct invocation, groups),

@@ -37,6 +37,7 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	                          .reloads = add_values(invocation->reloads),
 	                          .tests = add_values(invocation->tests),
 	                          .test_timeout = invocation->test_timeout,
+	                          .stopped_if = invocation->stopped_if,
 	                          .is_staged = invocation->staged,
 	                          .is_system_file = invocation->allow_system_file,
 	                          .except = (const char **)invocation->except,

@@ -25,6 +25,7 @@ Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct 
 	    .tests = (char **)synced->tests.words,
 	    .n_tests = synced->tests.count,
 	    .test_timeout = (char *)(synced->test_timeout ?: ""),
+	    .stopped_if = (char *)(synced->stopped_if ?: ""),
 	    .staged = synced->is_staged,
 	    .groups = (char **)groups.words,
 	    .n_groups = groups.count,

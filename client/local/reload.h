@@ -11,7 +11,8 @@ unsigned reload_count(const struct synced *synced);
 struct shell_result reload_run(const struct synced *synced, struct arena *arena);
 /* How long a successful reload_run() only waits at its end, to see whether a unit crashes. */
 int64_t reload_idle_ns(const struct synced *synced);
-/* Whether the path reloads systemd units, and all of them seem to have been stopped on purpose. */
+/* Whether the service is stopped on purpose. The command in --stopped-if decides that. Without one, the path must
+ * reload systemd units, and all of them must be inactive without having failed. */
 bool reload_is_stopped(const struct synced *synced);
 
 /* False: the value of --reload is a command. */

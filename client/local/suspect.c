@@ -21,8 +21,8 @@ static bool suspect_matches(const char *form, const char *value)
 /* A flag without a value takes the next flag as its value, as in "--test --except=*.key". */
 static bool suspect_is_flag(const char *value)
 {
-	return suspect_matches("--@(as|except|check|reload|test|test-timeout|staged|groups|on-conflict|receive-only|"
-	                       "allow-system-file|users|yes|dry-run|json)?(=*)",
+	return suspect_matches("--@(as|except|check|reload|test|test-timeout|stopped-if|staged|groups|on-conflict|"
+	                       "receive-only|allow-system-file|users|yes|dry-run|json)?(=*)",
 	                       value);
 }
 
@@ -114,7 +114,7 @@ static struct suspicion suspect_option(const struct synced *synced, struct synce
 		return suspect_pattern(synced, option.value, arena);
 	if (strcmp(option.name, "reload") == 0)
 		return suspect_reload(option.value, arena);
-	if (strcmp(option.name, "check") == 0 || strcmp(option.name, "test") == 0)
+	if (suspect_matches("@(check|test|stopped-if)", option.name))
 		return suspect_command(option.value, arena);
 	return strcmp(option.name, "groups") == 0 ? suspect_names(option.value, arena) : (struct suspicion){0};
 }

@@ -251,6 +251,8 @@ struct synced_options synced_options(const struct synced *synced, struct arena *
 		options_add(&options, "test", synced->tests.words[at], arena);
 	if (synced->test_timeout != NULL)
 		options_add(&options, "test-timeout", synced->test_timeout, arena);
+	if (synced->stopped_if != NULL)
+		options_add(&options, "stopped-if", synced->stopped_if, arena);
 	if (synced->is_staged)
 		options_add(&options, "staged", NULL, arena);
 	if (synced->groups != NULL)
@@ -513,6 +515,8 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 		synced_append(&synced->tests.words, &synced->tests.count, value, arena);
 	else if (strcmp(name, "test-timeout") == 0)
 		synced->test_timeout = word;
+	else if (strcmp(name, "stopped-if") == 0)
+		synced->stopped_if = value;
 	else if (strcmp(name, "staged") == 0)
 		return synced_set_switch(&synced->is_staged, word, problem);
 	else if (strcmp(name, "groups") == 0)
@@ -530,8 +534,8 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 	else
 		return problem_set(problem,
 		                   "line %zu has an unknown setting (expected path, as, except, check, reload, test, "
-		                   "test-timeout, staged, groups, on-conflict, receive-only, allow-system-file or "
-		                   "paused)",
+		                   "test-timeout, stopped-if, staged, groups, on-conflict, receive-only, "
+		                   "allow-system-file or paused)",
 		                   line->number);
 	return ERR_OK;
 }

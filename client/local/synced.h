@@ -31,7 +31,8 @@ struct synced {
 	struct setting_list checks, reloads, tests; /* all of them run, in this order */
 	const char *test_timeout;                   /* as it was given; NULL: the default */
 	uint64_t test_timeout_ms;                   /* 0: the default */
-	const char *groups; /* of the system, whose members are synced; with commas between them. NULL: none */
+	const char *stopped_if; /* a command that succeeds while the service is stopped on purpose; NULL: none */
+	const char *groups;     /* of the system, whose members are synced; with commas between them. NULL: none */
 	const char **except;
 	size_t except_count;
 	enum synced_conflict on_conflict;

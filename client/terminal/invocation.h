@@ -34,7 +34,7 @@ struct invocation {
 	const char *profile, *observer, *relay, *observe, *zone;
 	bool ephemeral;
 	const char *passphrase_file, *from, *with;
-	const char *as, *on_conflict, *test_timeout;
+	const char *as, *on_conflict, *test_timeout, *stopped_if;
 	const char *only, *rolled_back;
 	const char *message, *git;
 	const char *stages, *bake, *stage_timeout, *approval_timeout;

@@ -113,7 +113,8 @@ static const struct {
     [FINDING_CHECK_FAILED] = {"check_failed",
                               FINDING_ASK_ROLLOUT
                               "if a change has caused it, correct the change or undo it with 'etcfs restore'; if the "
-                              "test was already failing, start or repair the service",
+                              "test was already failing, start or repair the service (for a standby, see "
+                              "--stopped-if in 'etcfs sync add --help')",
                               .needs_member = true},
     [FINDING_HELD_FILES] = {"held_files",
                             "run 'etcfs sync' on that machine to see why the files are held and what to do"},

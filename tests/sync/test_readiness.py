@@ -199,6 +199,21 @@ def a_standby_is_recognized_if_its_reload_is_spelled_out(site):
         expect("reload_failed" in a.sh("etcfs rollout --wait /app", status=1), "a crashed service is no standby")
 
 
+def a_standby_without_a_unit_can_be_declared(site):
+    running = "test ! -e $ROOT/down"
+    options = f"--reload 'cp /etc/app/main $ROOT/generated; {running}' --stopped-if 'test -e $ROOT/standby'"
+    for test, state in (("", "done"), (f"--test '{running}' --test-timeout 1s", "standby")):
+        with site.syncing(1, APP, f"{options} {test}") as (a,):
+            expect("--stopped-if" in a.sync("list") and "/standby" in a.sync("list --json"), "the list has it")
+            a.settle().sh("touch $ROOT/down $ROOT/standby")
+            save(site[1] / "app/main", "better\n")
+            a.sh("etcfs rollout --wait /app; grep better $ROOT/generated")
+            expect(_row(a)["state"] == state, f"the standby is {state}")
+            a.sh("rm $ROOT/standby")
+            save(site[1] / "app/main", "best\n")
+            expect("_failed" in a.sh("etcfs rollout --wait /app", status=1), "a crashed service is no standby")
+
+
 def a_service_that_a_change_has_stopped_is_no_standby(site):
     with _with_unit(site, "--test-timeout 1s") as a:
         save(site[1] / "app/main", "deadly\n")
