@@ -3,6 +3,7 @@ BASE_TESTS = \
 	tests/unit/base/test_arena \
 	tests/unit/base/test_base64 \
 	tests/unit/base/test_buffer \
+	tests/unit/base/test_busy_poll \
 	tests/unit/base/test_bytes \
 	tests/unit/base/test_calendar \
 	tests/unit/base/test_container \
@@ -34,6 +35,8 @@ QUICK_TESTS += $(BASE_TESTS)
 tests_unit_base_test_arena_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_base64_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_buffer_LDADD = libbase.a $(UNIT_LIBS)
+tests_unit_base_test_busy_poll_LDADD = libbase.a $(UNIT_LIBS)
+tests_unit_base_test_busy_poll_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_steady_ns,--wrap=sched_yield
 tests_unit_base_test_bytes_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_calendar_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_container_LDADD = libbase.a $(UNIT_LIBS)

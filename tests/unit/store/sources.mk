@@ -6,6 +6,7 @@ tests_unit_store_raftlog_libmemorydisk_a_SOURCES = \
 	tests/unit/store/raftlog/memory_disk.c tests/unit/store/raftlog/memory_disk.h \
 	tests/unit/store/raftlog/model.c tests/unit/store/raftlog/model.h
 RAFTLOG_QUICK_TESTS = \
+	tests/unit/store/raftlog/test_cache \
 	tests/unit/store/raftlog/test_damage \
 	tests/unit/store/raftlog/test_fail \
 	tests/unit/store/raftlog/test_raftlog \
@@ -17,6 +18,7 @@ check_PROGRAMS += $(RAFTLOG_QUICK_TESTS) $(RAFTLOG_TESTS)
 QUICK_TESTS += $(RAFTLOG_QUICK_TESTS)
 TESTS += $(RAFTLOG_TESTS)
 RAFTLOG_TEST_LIBS = tests/unit/store/raftlog/libmemorydisk.a $(STORE_RAFTLOG_LIBS) libbase.a $(UNIT_LIBS)
+tests_unit_store_raftlog_test_cache_LDADD = $(RAFTLOG_TEST_LIBS)
 tests_unit_store_raftlog_test_commit_LDADD = $(RAFTLOG_TEST_LIBS)
 tests_unit_store_raftlog_test_crash_LDADD = $(RAFTLOG_TEST_LIBS)
 tests_unit_store_raftlog_test_damage_LDADD = $(RAFTLOG_TEST_LIBS)
