@@ -445,7 +445,8 @@ static bool install_sweep_expected(struct place *place)
 }
 
 /* A program may have opened the file just before the exchange. So the slot is read once more, as late as possible.
- * False: it has a file that could not be kept. */
+ * False: it has a version that must be kept, but cannot be moved to SYNCED_KEPT. The slot may be its only copy, so it
+ * stays, and the whole path is held until a later round has saved it. */
 static bool install_sweep(struct install *install, struct name *name, int slots)
 {
 	AUTO_ARENA struct arena arena = {0};

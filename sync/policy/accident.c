@@ -64,8 +64,12 @@ static enum cause_code accident_find_access_return(const struct name *name, enum
 	return match == EARLIER_FOREIGN ? CAUSE_REVERTED : CAUSE_NONE;
 }
 
-/* Whether this one change shows that the files have returned to the past. A deletion shows it only by the timestamp of
- * its directory. The tools for accounts never write an old timestamp. */
+/* Decides whether this one change shows that the files have returned to the past, which must not spread. The evidence
+ * is a version that the file has had before (`match`), or an mtime that is older than the version it replaces
+ * (`is_backdated`). A deletion shows it only by the timestamp of its directory. An ordinary file is suspected only if
+ * the service was not running or all of /etc is being restored (`was_unwatched`), because undoing a change is otherwise
+ * a normal edit. Access files and accounts can be suspected at any time, because an old version may bring back revoked
+ * access. The tools for accounts never write an old timestamp. */
 static enum cause_code accident_find_return(const struct name *name, const struct circumstances *circumstances)
 {
 	enum earlier_match match = name_is_directory(name) ? EARLIER_NONE : earlier_find(name);
@@ -92,7 +96,8 @@ static bool accident_yields_to_restore(const struct name *name, const struct cir
 	                                       (mark == CAUSE_DISK_FULL || mark == CAUSE_DPKG || mark == CAUSE_RPM));
 }
 
-/* A restore changes many files, and one of them is enough to show it. */
+/* A restore changes many files, and one of them is enough to show it. All new changes that could be old are then
+ * marked: as restored if the evidence shows a restore and the file is backdated itself, and otherwise as reverted. */
 static void accident_mark_returns(struct names *names, const struct circumstances *circumstances)
 {
 	enum cause_code found = CAUSE_NONE;
@@ -146,6 +151,9 @@ void accident_excuse_revocations(const struct policy *policy)
 
 /* ---- losses and differences of a whole path ---- */
 
+/* One side has lost the synced path itself, all of several files, or all accounts including several users. That is
+ * probably an accident, so each missing name is held until it is back on that side, or gone on both. Deletions that
+ * sync has published from another machine have been judged there, and do not count. */
 void accident_mark_missing(struct names *names, enum side side)
 {
 	FOR_EACH_NAME(name, names) {
@@ -186,8 +194,10 @@ static bool accident_is_writable_by_users(const struct version *version)
 	                                  !bytes_have_prefix(bytes_of_string(version->owner), BYTES_LITERAL("root:")));
 }
 
-/* An unknown writer may be a person, whose revocation must not be held. If the file is still open, its writer may
- * become known before the change is complete. */
+/* A change has a `boot_writer` if it was made before systemd finished booting, within ten minutes of the reboot, and
+ * not from a login session. The writer is a script if it is a service other than sync that no timer starts. An unknown
+ * writer counts too, unless the change may be a person's revocation, which must not be held. If the file is still open,
+ * its writer may become known before the change is complete. */
 static bool accident_is_by_boot_script(const struct name *name, const struct circumstances *circumstances)
 {
 	bool may_revoke = name->facts.lists_revoked ||
@@ -196,7 +206,16 @@ static bool accident_is_by_boot_script(const struct name *name, const struct cir
 	       (name->facts.boot_writer == BOOT_WRITER_UNKNOWN && !may_revoke && !name->facts.is_busy);
 }
 
-/* No package ships authorized keys, so an upgrade in the background must not hold their removal. */
+/*
+ * Looks for a reason to doubt that a new local change is a deliberate and complete edit. The first one that applies
+ * becomes the mark, which stays after the circumstance is over. Since the previous listing:
+ *  - A user other than root could write to a directory above the path. This is checked only outside /etc.
+ *  - A filesystem was mounted or unmounted at or above the file. A new filesystem ID after a reboot does not count.
+ *  - A package manager has run, whether or not it has touched this file. No package ships authorized keys, so they are
+ *    exempt. Once dpkg has made the same upgrade on all machines, it is published (sync/policy/upgrade.h).
+ *  - The disk was full when the file changed. For a file that users can write, it is enough that it is full for them.
+ *  - The machine has rebooted, so a crash may have cut the save short, or a boot script may have made it.
+ */
 static enum cause_code accident_explain(const struct name *name, const struct circumstances *circumstances)
 {
 	if (circumstances->was_exposed)

@@ -26,7 +26,7 @@ void accident_mark(struct names *names, const struct circumstances *circumstance
 void accident_excuse_revocations(const struct policy *policy);
 /* Marks all deletions of that side as a mass deletion. */
 void accident_mark_missing(struct names *names, enum side side);
-/* The bases are not from this cluster: CAUSE_ADDED or CAUSE_OTHER_CLUSTER. */
+/* Marks all names that differ, because the path was just added, or its bases are from another cluster. */
 void accident_mark_differences(struct names *names, enum cause_code mark);
 /* Ends the hold after a restore of the cluster in favor of the cluster's version: sync/round/accept.h. */
 void accident_accept(struct name *name);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Holds the steps that would harm the accounts. Afterwards:
- *  1. A line that is applied is well formed, has the id of a person, and replaces no account of this machine's own.
+ *  1. A line that is applied is well formed, has an ID from 1000 to 59999, and replaces no unsynced local account.
  *  2. No side gets two users, or two groups, with one id.
  *  3. Nobody gets a group of the system as the primary one, unless that is harmless or listed.
  *  4. If the machine has administrators, one of them stays as usable as before, unless pull has chosen otherwise.
@@ -42,9 +42,10 @@ static void guard_map_own(const struct accounts_table *table, struct map *ids)
 	}
 }
 
-/* ---- 1 and 3 ---- */
+/* ---- lines that arrive from the cluster (rules 1 and 3) ---- */
 
-/* These have the same ids everywhere, and no rights. Red Hat calls nogroup "nobody". */
+/* A primary group that is not synced, or an unknown GID outside the synced range, could give the user the rights of a
+ * system group. The groups named here have the same IDs everywhere, and no rights. Red Hat calls nogroup "nobody". */
 static bool guard_allows_primary(const struct guard *guard, const struct row *user)
 {
 	const char *group = map_find(&guard->own_groups, guard_key(user, ROW_GID));
@@ -54,6 +55,14 @@ static bool guard_allows_primary(const struct guard *guard, const struct row *us
 	       accounts_lists(guard->accounts, group);
 }
 
+/*
+ * Decides whether a line or a membership from the cluster must be held instead of applied:
+ *  - This machine has an account of that name that is not synced, such as a system account. It must not be taken over.
+ *  - The key does not contain exactly one valid line for this account. The message also mentions the ID range, because
+ *    libc may reject a line whose ID does not fit into 32 bits.
+ *  - The UID or GID is not from 1000 to 59999. Other IDs belong to root and the system, whose rights it would get.
+ *  - The line gives the user a new primary group that guard_allows_primary() rejects.
+ */
 static enum cause_code guard_refuse_line(const struct guard *guard, const struct name *name,
                                          const struct account_part *part)
 {
@@ -71,7 +80,9 @@ static enum cause_code guard_refuse_line(const struct guard *guard, const struct
 	return CAUSE_NONE;
 }
 
-/* A new account must not get an ID or a name that belongs to somebody else in LDAP, as useradd would refuse it. */
+/* An account that is new here, or gets a new ID, must not take an ID or a name that belongs to somebody else in LDAP or
+ * another name service, as useradd would refuse it. If a lookup takes over two seconds, the accounts that have no
+ * answer yet are held too. Each round asks again. */
 static void guard_directory(const struct accounts *accounts, const struct names *names, enum table_kind kind)
 {
 	static const enum cause_code causes[] = {[DIRECTORY_SILENT] = CAUSE_DIRECTORY_SILENT,
@@ -93,13 +104,15 @@ static void guard_directory(const struct accounts *accounts, const struct names 
 			accounts_hold(queries[at].name, cause_of(causes[queries[at].answer]));
 }
 
-/* ---- 2 ---- */
+/* ---- duplicate IDs (rule 2) ---- */
 
 static bool guard_gets_id(const struct guard *guard, const struct name *name, enum side side)
 {
 	return name_source(name, side) != side && guard_sets(guard, name, ROW_ID);
 }
 
+/* Two accounts with one ID would own each other's files. So a step is held if it gives an account an ID that another
+ * one has on that side after this round. On this machine, that includes the accounts that are not synced. */
 static void guard_claim(struct guard *guard, struct map *ids, struct name *name, enum side side)
 {
 	const struct row *row = accounts_row(guard->accounts, name, name_source(name, side));
@@ -127,7 +140,7 @@ static void guard_ids(struct guard *guard, enum table_kind kind, enum side side)
 	map_fini(&ids);
 }
 
-/* ---- 5 and 6 ---- */
+/* ---- the parts of one account (rules 5 and 6) ---- */
 
 static bool guard_is_held(const struct name *name)
 {
@@ -153,6 +166,9 @@ static bool guard_allows_removal(const struct guard *guard, const struct account
 	       name_exists(user, side_other(target));
 }
 
+/* The parts of an account are its lines and its memberships, and half an account must not be copied. So a part is held
+ * if the target side will lack its account, or if it is a membership whose group is missing or held. Unless the step is
+ * a revocation, it is also held while any line of the same account is. */
 static bool guard_allows_part(const struct guard *guard, const struct name *name, const struct account_part *part)
 {
 	enum side target = name->decision.step == STEP_APPLY ? SIDE_LOCAL : SIDE_CLUSTER;
@@ -167,7 +183,7 @@ static bool guard_allows_part(const struct guard *guard, const struct name *name
 	return name->decision.is_revocation || !guard_has_held_line(guard, part->account);
 }
 
-/* The id of a group that is held may be another group's here. */
+/* A held group's GID may belong to another group here, so a user who would get it as the primary group is held too. */
 static void guard_parts(struct guard *guard)
 {
 	struct map held_gids = {0};

@@ -12,6 +12,9 @@
 #include "sync/policy/earlier.h"
 #include "sync/policy/outcome.h"
 
+/* Whether the listing has blamed this local change on damage (sync/source/accounts_origin.c): the line is malformed or
+ * cut short, has vanished with the end of its file, or is a shadow line whose account is still there. Publishing that
+ * would damage or delete the account on all machines, so it is held until the line is intact again. */
 static bool revoke_is_lost(const struct name *name)
 {
 	return name->saved.account != NULL && name->saved.account->is_lost && !name_is_base(name, SIDE_LOCAL);
@@ -71,7 +74,9 @@ static bool revoke_grants_more(const struct accounts *accounts, const struct nam
 	        ~row_locks(accounts_row(accounts, name, SIDE_LOCAL), accounts->today)) != 0;
 }
 
-/* Access that comes back with old files is revoked again. A single line may be an edit by hand, so it is only held. */
+/* The local account has more access than the cluster's, and no tool such as usermod has made that change. If it came
+ * with old files, the access is revoked again. If it is merely back at a version that another machine has replaced, it
+ * may be an edit by hand, so it is held. */
 static void revoke_again(const struct accounts *accounts, const struct names *names, struct name *name,
                          const struct account_part *part)
 {

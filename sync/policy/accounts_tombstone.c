@@ -4,8 +4,9 @@
  * ordinary key, so it survives compaction. It is never removed, and has no effect while the cluster has the account.
  * Older releases ignore tombstones, so a machine that receives a deletion without one publishes it.
  *
- * An account that has a tombstone and appears here without a tool has returned with an old copy of the files. It is
- * held, and a user is suspended. STEP_APPLY on the user's tombstone asks the source to start or end a suspension.
+ * If an account that has a tombstone appears here, and no tool such as useradd has created it, it has returned with an
+ * old copy of the files. Publishing it would undo the deletion everywhere, so it is held, and a user is also suspended
+ * on this machine. STEP_APPLY on the user's tombstone asks the source to start or end a suspension.
  */
 #include "sync/policy/accounts.h"
 

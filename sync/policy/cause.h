@@ -12,7 +12,8 @@ enum cause_code {
 	CAUSES,
 };
 
-/* Every class except the first is a hold. */
+/* The first class is a wait. On a file, every other class is a hold. On a whole path, it is a problem that is reported
+ * like a hold, but some of those, such as a failed reload, stop no file. causes.inc says which. */
 enum cause_class {
 	CLASS_WAIT,
 	CLASS_RULE,
@@ -23,7 +24,7 @@ enum cause_class {
 
 enum cause_end {
 	ENDS_BY_ITSELF,
-	ENDS_WHEN_FIXED,  /* the situation in the message is over */
+	ENDS_WHEN_FIXED,  /* a later round no longer finds the condition; see the code that raises the cause */
 	ENDS_WHEN_EQUAL,  /* both sides have the same version */
 	ENDS_WHEN_UNDONE, /* that, or the local file has its last synced version again */
 	ENDS_BY_CHOICE,   /* only push or pull ends it */
@@ -32,8 +33,9 @@ enum cause_end {
 /* What takes effect in spite of a cause. For a wait, OVERRIDE_REVOCATION lets through a step that removes access. For a
  * held local change, it lets a new version of an access file from the cluster replace that change.
  *
- * The policy acts on these bits for the causes of guards and for marks. For other causes, they only describe the code
- * that raises them. */
+ * The policy reads OVERRIDE_PUSH and OVERRIDE_PULL only for the guards in policy.c, and OVERRIDE_REVOCATION only for
+ * marks and for the waits of those guards. In all other cases, including a guard that holds, the bits merely describe
+ * what the code does. */
 enum cause_override { OVERRIDE_NOTHING, OVERRIDE_PUSH = 1, OVERRIDE_PULL = 2, OVERRIDE_REVOCATION = 4 };
 
 struct cause_row {

@@ -4,14 +4,15 @@
  *
  *     CAUSE(NAME, "code", class, what ends it, what overrides it, "what to do", "message")
  *
- * Scripts depend on the codes and on the messages, so neither may change. To see where a cause arises, search for
- * CAUSE_NAME. The tables in docs/sync-holds.md are checked against this file.
+ * Scripts depend on the codes and on the messages, so neither may change. "A synced change" in architecture.md shows
+ * how to find the code that raises a cause. The tables in docs/sync-holds.md are checked against this file.
  */
 /* clang-format off */
 
 /* ---- the two sides differ ---- */
 CAUSE(CONFLICT, "conflict", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION, "Compare the versions, and choose one.",
       "conflict: it has changed both here and in the cluster")
+/* Several rules set this mark. The comment on join_begin() in sync/policy/join.c describes them all. */
 CAUSE(ADDED, "differed-when-added", RULE, WHEN_EQUAL, PUSH | PULL, "Compare the versions, and choose one.",
       "it differed from the cluster's version when the path was added")
 CAUSE(OTHER_CLUSTER, "cluster-restored", RULE, WHEN_EQUAL, PUSH | PULL,
@@ -157,7 +158,7 @@ CAUSE(CHANGE_FAILS_CHECK, "change-fails-check", CHECK, WHEN_FIXED, PUSH, "Fix th
 CAUSE(PARTLY_APPLIED, "change-partly-applied", CHECK, WHEN_FIXED, PUSH, "Fix the lines that the check reports.",
       "only a part of the cluster's change was applied, because with all of it, {failure}")
 CAUSE(CHANGE_FAILED_TEST, "change-failed-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
-      "See the test's output; fix the service or the change.",
+      "Correct the change, or pull to install it without a test.",
       "the cluster's version failed the test on this machine")
 CAUSE(EDIT_STUCK, "edit-not-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix the local file.",
       "the edit failed the test, but could not be reverted; fix the file, or discard the edit with 'etcfs sync pull'")
@@ -229,7 +230,7 @@ CAUSE(ACCOUNT_PART_HELD, "account-part-held", RULE, WHEN_FIXED, REVOCATION, "Res
 CAUSE(UID_REUSED, "uid-reused", ERROR, WHEN_FIXED, PUSH | REVOCATION, "Secure or move the deleted user's files.",
       "it would reuse a deleted user's UID, and {problem}")
 
-/* ---- the whole path ---- */
+/* ---- the whole path: the round ends early, and a later round that completes ends the hold ---- */
 CAUSE(BAD_ENTRY, "invalid-settings", ERROR, WHEN_FIXED, NOTHING, "Correct the path's file in /etc/etcfs-sync.",
       "{problem}")
 CAUSE(BAD_STATE, "state-damaged", ERROR, WHEN_FIXED, NOTHING, "Remove the state file that the message names.",
@@ -247,6 +248,8 @@ CAUSE(NOT_IN_CLUSTER, "not-in-cluster", RULE, WHEN_FIXED, PUSH, "Push on the mem
       "sync push {path}' on the member that has the correct files")
 CAUSE(LOCAL_ERROR, "local-error", ERROR, WHEN_FIXED, NOTHING, "Free up space, or repair what the message names.",
       "{problem}")
+
+/* ---- the whole path: these are reported, but hold no file themselves ---- */
 CAUSE(ACCOUNTS_NEED_REPAIR, "accounts-need-repair", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Repair the line or the home that the message names.", "{problem}")
 CAUSE(RELOAD_POSTPONED, "reload-postponed", CHECK, WHEN_FIXED, PULL | REVOCATION, "Fix the local files.",
@@ -262,6 +265,8 @@ CAUSE(TEST_REVERTED, "test-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION
 CAUSE(TEST_SUSPENDED, "test-suspended", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Fix the service; sync then retries the change.",
       CONTROL_REVERTED "{failure}; reverting has not fixed the problem, so the change may not be the cause")
+
+/* ---- loaded by sync/state/state_file.c without a known code, and shown until a round decides again ---- */
 CAUSE(UNKNOWN, "unknown", RULE, WHEN_FIXED, NOTHING, "Read the message; another release saved this hold.", "{message}")
 
 /* ---- waiting ---- */

@@ -136,6 +136,9 @@ bool compare_one_sided(const struct policy *policy, struct name *name)
 	return true;
 }
 
+/* No earlier row applies, so the two sides differ from each other and from the base. Copying either would lose a
+ * change. The base can also be unknown, after compare_lost_answer(). An access file normally does not get here, because
+ * the cluster's version wins. For accounts, a deletion or a lock still wins afterwards (accounts_revoke.c). */
 bool compare_conflict(const struct policy *policy, struct name *name)
 {
 	outcome_stop(name, cause_of(CAUSE_CONFLICT));

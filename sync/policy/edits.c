@@ -5,6 +5,9 @@
 #include "sync/policy/policy.h"
 #include "sync/policy/tree.h"
 
+/* Every member can read what is published. So a file is held, even if it is pushed, while it contains a secret of this
+ * cluster or machine, or an SSH private key. An SSH key is allowed if the cluster already has it, or has another one
+ * under the same name, because somebody has then shared it on purpose. */
 static void edits_hold_secrets(const struct policy *policy)
 {
 	FOR_EACH_NAME(name, policy->names) {
@@ -29,7 +32,8 @@ static bool edits_are_incomplete(const struct policy *policy)
 	return is_incomplete;
 }
 
-/* Whether a held file belongs to a change of this age, or could never be published after it. */
+/* Whether edits that have been pending since `pending_ms` may depend on this held local change. They may if it is no
+ * older than they are, or if it is refused, so that it could never follow them. */
 static bool edits_depend_on(const struct policy *policy, const struct name *held, uint64_t pending_ms)
 {
 	const struct decision *decision = &held->decision;
@@ -62,8 +66,8 @@ static struct cause edits_find_held_part(const struct policy *policy)
 	return cause_with(policy->arena, CAUSE_TOGETHER, policy->rules->show(policy->synced, newest, policy->arena));
 }
 
-/* A check sees all local changes, so they are published together or not at all. Access files do not wait for others:
- * like a single file that is pushed, they are checked without them. */
+/* A check or a test sees all local changes, so on a path that has one, they are published together or not at all.
+ * Access files do not wait for others: like a single file that is pushed, they are checked without them. */
 static void edits_keep_together(const struct policy *policy)
 {
 	bool is_incomplete = policy->is_watched && edits_are_incomplete(policy);

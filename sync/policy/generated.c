@@ -22,6 +22,9 @@ bool generated_is_likely(const struct name *name)
 	return name->saved.rewrites >= GENERATED_LIKELY;
 }
 
+/* Counts a change that was made during a reload, or within a second after it. A file is held as generated once at least
+ * three reloads in a row have rewritten it, the last one after three quiet seconds. Publishing it would make all
+ * machines reload forever. The hold also ends when the file changes at any other time. */
 static void generated_count(struct name *name, const struct reload_run *last)
 {
 	if (name->saved.rewrites < GENERATED_SUSPECT && name->facts.ctime_ns < last->ended_ns)

@@ -55,7 +55,9 @@ static bool guard_matches_any(struct setting_list patterns, const char *path, co
 	return false;
 }
 
-/* Changes and deletions of the cluster's files are never affected, so no revocation is. */
+/* An --except such as "a, b" or "*.{a,b}" is matched as one pattern. If one of its parts matches a new local file or a
+ * directory above it, the administrator probably meant to keep that file on this machine, so it is held. Files that the
+ * cluster already has are exempt, so no revocation is held. */
 const char *guard_find_except_list(const struct synced *synced, const struct name *name)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -102,8 +104,10 @@ static struct cause guard_merge_edit(const struct policy *policy, struct name *n
 	                  problem.text, guard_quote_key(policy, name));
 }
 
-/* Finds a file that was renamed or copied from a template's output, and perhaps edited since. Once a copy is held, the
- * machine's values count on any line, because people go on to adapt the lines around them. */
+/* Holds a file that has gained a line which a template in this path has rendered with this machine's values (a trace).
+ * The file was probably copied or renamed from the template's output, and would give those values to all machines. Once
+ * it is held, the machine's name and addresses count on any line, because people go on to adapt the lines around them.
+ * The hold ends when the values are removed. Access files are exempt. */
 static struct cause guard_template_copy(const struct policy *policy, struct name *copy)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -127,8 +131,10 @@ static struct cause guard_template_copy(const struct policy *policy, struct name
 	return NO_CAUSE;
 }
 
-/* A local deletion is held, too. Otherwise a file that is moved away and back would return as an ordinary file with
- * this machine's values. */
+/* If a template's output is deleted here, or replaced with a link or a directory, it is held until it is a regular file
+ * again. Otherwise a file that is moved away and back would return as an ordinary file with this machine's values.
+ * Access files are exempt, because deleting one may be a revocation. If the cluster has lost the template, even a push
+ * is held, because it would publish this machine's values. */
 struct cause guard_template(const struct policy *policy, struct name *name)
 {
 	bool was_template = name->saved.templating == TEMPLATING_TEMPLATE;
@@ -152,9 +158,15 @@ struct cause guard_stuck_edit(const struct policy *policy, struct name *name)
 	return guard_if(name_is_to_publish(name) && verify_is_stuck(name) && !verify_is_urgent(name), CAUSE_EDIT_STUCK);
 }
 
-/* Access files skip the stages, and many services read every file in a directory, whatever its name. So an account that
- * can write there could bypass a plan by calling its file authorized_keys. Only a new file is held, because that
- * cannot be a revocation. */
+/*
+ * Holds a new local file, such as conf.d/authorized_keys, if all of these are true:
+ *  - Only its name makes it an access file. That is not so in .ssh, in a directory of access files such as sudoers.d or
+ *    /etc/ssh/keys, or if sshd's configuration names the file.
+ *  - Its directory does not belong to root, or is writable by its group or by others.
+ *  - A rollout plan covers it. If the query for plans fails, that is assumed until a later round gets an answer.
+ * Access files skip the stages, and many services read every file in a directory, so a user who can write there could
+ * bypass the plan. A file that the cluster already has is not held, because its change may be a revocation.
+ */
 struct cause guard_access_name(const struct policy *policy, struct name *name)
 {
 	if (!name->facts.has_access_name || !name_is_to_publish(name) || name_exists(name, SIDE_CLUSTER))

@@ -96,6 +96,16 @@ bool join_is_joining(const struct policy *policy)
 	return policy->synced->is_imported || policy->state->is_clone;
 }
 
+/*
+ * The first sync has no base that could show which side is right. So these differences are held:
+ *  - On a joining machine (an imported path or a clone), the cluster's files normally replace the local ones. But the
+ *    administrator may depend on an account that the cluster does not know, or (except on a clone) on such a sudo rule,
+ *    so these are held. Everything is held if the path's own key is untrusted, or if one side has a file where the
+ *    other has a directory.
+ *  - On other machines, all differences are held if both sides have files, or if sync has emptied the cluster's
+ *    directory. So is a group membership that the cluster has deleted. If the path is listed but its state is missing,
+ *    a file that only this machine has is held too, because it may come from an old image.
+ */
 struct cause join_begin(const struct policy *policy)
 {
 	struct state *state = policy->state;

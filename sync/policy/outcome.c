@@ -84,6 +84,8 @@ void outcome_over_quota(struct names *names, struct cause cause, bool is_retry)
 	tree_fit(names);
 }
 
+/* The installation has taken out a version that it did not expect, because somebody saved the file at that moment. That
+ * version goes to SYNCED_KEPT. The hold stays even if the two sides are equal, or nobody would notice the loss. */
 void outcome_displaced(struct name *name)
 {
 	name->saved.mark = CAUSE_DISPLACED;

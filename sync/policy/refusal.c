@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A refusal says why one side's version of a name cannot be copied. Each round works it out again, so the hold ends as
+ * soon as the condition does. A refusal of the local version matters only if that version is about to be published. */
 #include "sync/policy/refusal.h"
 
 #include <inttypes.h>
@@ -22,7 +24,8 @@ static bool refusal_would_expose(const struct policy *policy, const struct name 
 	return (name->at[SIDE_LOCAL].mode & (S_IRWXG | S_IRWXO)) != 0;
 }
 
-/* For the synced path itself, where one mistake would replace everything on the other machines. */
+/* One mistake with the synced path itself would replace everything on the other machines. So it is held if a link has
+ * taken the place of the synced file or directory, or if it is /etc/hosts and none of its synced lines names a host. */
 static struct cause refusal_of_local_top(const struct policy *policy, const struct name *name)
 {
 	const struct name *directory = names_find_namesake(policy->names, name);

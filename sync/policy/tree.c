@@ -82,7 +82,9 @@ static struct cause tree_explain_clash(const struct names *names, const struct n
 	return cause_with(names->arena, CAUSE_CLASH, obstacle);
 }
 
-/* True: it has stopped the step. */
+/* Stops a step that does not fit into the tree, and returns whether it has done so. A directory above the name may be
+ * on hold, or may not exist on the target side after this round; if that directory is only waiting, so does the step.
+ * Or the target side may keep a directory with the name of this file, or a file with the name of this directory. */
 static bool tree_stop_blocked(const struct names *names, struct name *name)
 {
 	enum side target = name->decision.step == STEP_PUBLISH ? SIDE_CLUSTER : SIDE_LOCAL;

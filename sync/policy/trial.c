@@ -297,8 +297,16 @@ static void trial_hold_others(const struct policy *policy, const struct trial *t
 	tree_fit(policy->names);
 }
 
-/* An incoming change may be checked without the local edits only if the local files are already failing. Files that
- * pass as they are must not be broken by a change that only passes without them. */
+/*
+ * Runs the path's checks for the steps of one direction. If they fail, all of those steps are held, except for changes
+ * of access files that pass on their own. Each later round runs the checks again.
+ *  - Local edits are checked with the files as they are. If other local changes are not being published, the edits are
+ *    checked again without those, as other machines would get them. If only that fails, they need a held file.
+ *  - An incoming change is checked on top of the local files. Unpublished edits are left out only if the local files
+ *    are already failing, because files that pass must not be broken by a change that only passes without them.
+ *  - If an incoming access file fails, the lines that it removes are still removed where the checks allow it, because
+ *    that may be a revocation. The rest of the file is held as partly applied.
+ */
 enum err trial_check(const struct policy *policy, enum step step, struct checker *checker, struct problem *ret_problem)
 {
 	struct trial trial = {.step = step, .part = TRIAL_ALL};

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The phases of a test are explained by the diagram in sync/policy/verify.h. */
 #include "sync/policy/verify.h"
 
 #include <string.h>
@@ -42,6 +43,16 @@ bool verify_is_baking(const struct policy *policy)
 	       !verification->is_broken;
 }
 
+/*
+ * Describes the phase as a cause of the whole path. A new change ends each of these failures, and gets its own test.
+ *  - FAILING: the test fails, but it did so before the change too, or there is no change to revert. It is repeated
+ *    until it passes. The machine is a standby if its service was stopped on purpose: --stopped-if says so, or, without
+ *    that option, all units that the path reloads are inactive and have not failed.
+ *  - REVERTED and REJECTED: a change has failed the test or cut the machine off, so the previous files are back. This
+ *    also ends when the cluster withdraws the change, or, for a local edit, with `etcfs sync ack`.
+ *  - SUSPENDED: the previous files fail too, so the test is repeated. Once it passes, the change is tried again, or is
+ *    rejected if that was already its second attempt.
+ */
 struct cause verify_cause(const struct verification *verification, struct arena *arena)
 {
 	static const char excuse[] =
@@ -357,6 +368,10 @@ static bool verify_has_rejected(const struct policy *policy)
 	return phase == VERIFY_REJECTED || phase == VERIFY_SUSPENDED;
 }
 
+/* An incoming change was installed, failed the test, and was reverted. Installing it again would break the service
+ * again, so it is held for as long as the cluster offers exactly that change. In REJECTED, the previous files work, so
+ * no test is running, and repairing the service does not end the hold. It takes another change to the path, or a pull,
+ * which skips the test. In SUSPENDED, they fail too, and the change can get a second attempt once they pass. */
 void verify_hold_rejected(const struct policy *policy)
 {
 	if (policy->synced->tests.count == 0 || !verify_has_rejected(policy) || !verify_is_same_change(policy))

@@ -113,6 +113,9 @@ static bool commands_is_being_saved(const struct name *name)
 	       name_age_ms(name, clock_steady_ms()) < SETTLE_MS;
 }
 
+/* If a reload command fails or times out, the path reports that, but holds no file: the new files stay in place, and
+ * later changes are still synced. The reload remains due, so the service repeats it after 4 seconds, and then at
+ * intervals that double up to a minute (worker_rest_ms()). The first reload that succeeds ends the cause. */
 static void commands_run_reload(struct round *round)
 {
 	struct state *state = &round->state;
@@ -152,6 +155,8 @@ static bool commands_delay_reload(const struct round *round)
 	       round->watcher->unrest_ms(round->watcher->argument) < SETTLE_MS;
 }
 
+/* A reload or a test puts all local files into effect, including edits that are held. So unless this round has already
+ * checked the files as they are, the checks run now. If they fail, the reload stays due for the next round. */
 bool commands_may_reload(struct round *round)
 {
 	const struct setting_list *reloads = &round->synced->reloads;

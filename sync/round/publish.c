@@ -100,7 +100,8 @@ static void publish_close(const struct names *names)
 		name->saved.publishing.is_open = false;
 }
 
-/* After a refusal or a conflict, nothing was sent. Other errors of the node leave that open. */
+/* If the node refuses the revision for a lasting reason, such as a full quota, the edits are held, and later rounds
+ * send them again. After such a refusal or a conflict, nothing was stored. Other errors of the node leave that open. */
 static enum err publish_part(struct round *round, struct problem *problem)
 {
 	AUTO_ARENA struct arena arena = {0};

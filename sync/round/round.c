@@ -163,6 +163,9 @@ static bool round_goes_on(const struct round *round)
 	return round->phase < (round->kind == ROUND_DRY_RUN ? PHASE_DECIDED : PHASE_APPLIED);
 }
 
+/* A phase has failed, and the remaining ones are skipped. An error that passes by itself, such as a lost quorum, makes
+ * the path wait. Any other holds the whole path until a round completes. Its cause is the one that the phase has passed
+ * to source_blame(), or else `local-error`, as for a full disk or an unreadable file. */
 static void round_fail(struct round *round, enum err err, const struct problem *problem)
 {
 	enum cause_code code = round->source.blame ?: CAUSE_LOCAL_ERROR;
@@ -260,6 +263,7 @@ static void round_end(struct round *round)
 		policy_end_round(&policy);
 		verification->is_standby = (round->synced->is_staged || verification->phase == VERIFY_FAILING) &&
 		                           verify_may_be_standby(verification) && reload_is_stopped(round->synced);
+		/* An account file is damaged, or a former user's home or crontab could not be secured. */
 		if (accounts != NULL && accounts->trouble != NULL && round->state.trouble.code == CAUSE_NONE)
 			round->state.trouble = cause_with(&round->arena, CAUSE_ACCOUNTS_NEED_REPAIR, accounts->trouble);
 	}

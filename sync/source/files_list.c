@@ -10,7 +10,8 @@
 #include "sync/policy/earlier.h"
 #include "sync/source/private_keys.h"
 
-/* `systemctl mask` is a decision about one machine, like `systemctl disable`. */
+/* `systemctl mask` replaces a unit with a link to /dev/null, which is a decision about one machine. So a local mask is
+ * ignored, and a mask in the cluster is held instead of replacing this machine's unit file. */
 static void files_ignore_masks(const struct source *source)
 {
 	struct version mask = {.mode = S_IFLNK};
