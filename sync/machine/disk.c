@@ -157,7 +157,9 @@ int disk_read(int directory, const char *leaf, struct owners *owners, struct are
 		file->is_orphan = true;
 		file->refusal = CAUSE_OWNER_UNNAMED;
 	}
-	/* If a file has an ACL, copying only its mode would give the group what only the named users have: acl(5). */
+	/* If a file has an ACL, copying only its mode would give the group what only the named users have: acl(5).
+	 * Like every refusal, this holds the file once it is to be published, unless it is also in conflict. The hold
+	 * ends when the ACL is removed. */
 	if (lgetxattr(metadata_path(directory, leaf, arena), METADATA_ACL_ACCESS, NULL, 0) > 0)
 		file->refusal = CAUSE_ACL;
 	int error = S_ISREG(file->stat.st_mode)   ? disk_read_regular(directory, leaf, arena, file)
@@ -243,7 +245,7 @@ static bool disk_is_fresh(const struct stat *facts)
 /* After userdel, the user's files have an owner without a name. That is not an edit, so they keep the known owner. */
 static void disk_recall_owner(const struct disk_listing *listing, const struct version *known, struct disk_file *file)
 {
-	if (!file->is_orphan || file->version.mode != known->mode || known->owner[0] == '#' ||
+	if (file->refusal != CAUSE_OWNER_UNNAMED || file->version.mode != known->mode || known->owner[0] == '#' ||
 	    strstr(known->owner, DISK_REFUSED) != NULL || !version_has_content_of(&file->version, known) ||
 	    owners_find(listing->owners, known->owner) != NULL)
 		return;

@@ -455,6 +455,14 @@ def a_deletion_needs_no_owner(site):
         expect(b.text("app/main") is None, "the file is gone")
 
 
+def an_acl_is_noticed_on_a_file_whose_owner_has_left(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; chown redis app/main; chmod 664 app/main; etcfs sync add /etc/app; userdel -f redis")
+        a.sh("setfacl -m u:5:rw app/main")
+        a.sync("add /etc/app", status=None)
+        expect(a.causes() == {"/etc/app/main": "acl"}, f"the file is held: {a.causes()}")
+
+
 def the_last_keys_go_one_by_one_also_on_a_machine_that_was_off(site):
     with site.machines(2) as (a, b):
         a.sh(f"{PEOPLE}; etcfs sync add {KEYS}")
