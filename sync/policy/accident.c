@@ -209,7 +209,8 @@ static bool accident_is_by_boot_script(const struct name *name, const struct cir
 /*
  * Looks for a reason to doubt that a new local change is a deliberate and complete edit. The first one that applies
  * becomes the mark, which stays after the circumstance is over. Since the previous listing:
- *  - A user other than root could write to a directory above the path. This is checked only outside /etc.
+ *  - A round has stopped with `unsafe-parent`, because a user other than root could write to a directory above a path
+ *    outside /etc. That has been repaired since, but the user may have made the change.
  *  - A filesystem was mounted or unmounted at or above the file. A new filesystem ID after a reboot does not count.
  *  - A package manager has run, whether or not it has touched this file. No package ships authorized keys, so they are
  *    exempt. Once dpkg has made the same upgrade on all machines, it is published (sync/policy/upgrade.h).

@@ -178,9 +178,15 @@ static enum err listing_begin(struct round *round, struct problem *problem)
 	           : ERR_OK;
 }
 
-/* If the cluster has another ID, or has lost revisions that this machine has seen, it was replaced, restored or rolled
- * back. Its old files would look like new changes, and could undo revocations. So each name that differs is held, until
- * the sides are equal or `etcfs sync accept` chooses the cluster's version (sync/round/accept.h). */
+/*
+ * Lists the cluster's side. Two causes arise here:
+ *  - key-unusable: the listing has failed with an error that does not pass by itself. The key is both a file and a
+ *    directory, or a parent of the key is not a directory, is world-writable, or is untrusted. The whole path is held
+ *    until a listing succeeds.
+ *  - cluster-restored: the cluster has another ID, or has lost revisions that this machine has seen. Its old files
+ *    would look like new changes, and could undo revocations. So each name that differs is held, until the sides are
+ *    equal or `etcfs sync accept` chooses the cluster's version (sync/round/accept.h).
+ */
 enum err listing_cluster(struct round *round, struct problem *ret_problem)
 {
 	struct state *state = &round->state;
@@ -195,7 +201,6 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 		is_other = true;
 		err = listing_read_cluster(round, is_other, ret_problem);
 	}
-	/* The key may be unusable, for example because a directory above it is untrusted. */
 	TRY(source_blame(&round->source, CAUSE_BAD_KEY, err));
 	TRY(round->source.kind->complete(&round->source, ret_problem));
 	if (round_is_first(round))
