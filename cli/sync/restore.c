@@ -147,12 +147,15 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 		return status;
 	restore_describe(session, undo, &restored->response);
 	bool changes = restored->response.n_changes != 0;
-	if (!invocation->json)
+	bool asks = changes && trees_asks_first(invocation);
+	if (asks && !invocation->json)
 		trees_print_restored(restored, session->arena);
-	if (changes && trees_asks_first(invocation) && !session_confirms(session, "Restore this on this machine only?"))
+	if (asks && !session_confirms(session, "Restore this on this machine only?"))
 		return trees_declined();
 	if (!invocation->dry_run && (status = restore_run(session, synced, ROUND_WHOLE, undo)) != EXIT_OK)
 		return status;
+	if (!asks && !invocation->json)
+		trees_print_restored(restored, session->arena);
 	if (invocation->json)
 		control_print_json(stdout, &restored->response.base, CONTROL_INDENTED);
 	else if (!changes || invocation->dry_run)

@@ -70,6 +70,9 @@ static const char *undo_find_obstacle(const struct round *round, struct round *p
 		return "the synced path had no files at that time";
 	if (step->decision.step == STEP_NONE)
 		return NULL;
+	enum cause_code code = name_cause(step).code;
+	if (code == CAUSE_CHANGE_FAILS_CHECK || code == CAUSE_PARTLY_APPLIED) /* their introductions are about sync */
+		return name_cause(step).text + strcspn(cause_rows[code].message, "{");
 	if (!name_is_to_apply(step) || name_is_partial(step))
 		return step->facts.is_busy ? cause_of(CAUSE_BEING_WRITTEN).text : name_cause(step).text;
 	if (mark != CAUSE_NONE && mark != CAUSE_REMOVED_HERE && cause_rows[mark].end != ENDS_WHEN_UNDONE)

@@ -167,6 +167,7 @@ def what_is_unsafe_is_refused_as_a_whole(site):
                      f"{good} /etc/app", "may not publish")):
                 said = a.sh(f"{before}etcfs restore --local --at {words}", status=1)
                 expect(reason in said and tree(a / "app") == files, f"{words}: {said}")
+                expect("changed  " not in said and "cluster's change" not in said, f"it claims no change: {said}")
 
 
 def a_failed_reload_is_an_error(site):
