@@ -9,6 +9,7 @@
 
 #include "base/calendar.h"
 #include "base/check.h"
+#include "base/lineage.h"
 #include "base/name.h"
 
 #define SERIES_HEAD "etcfs-%Y-%m-%dT%H%M%SZ"
@@ -39,6 +40,14 @@ enum err series_read_name(const struct series *series, const char *name, int64_t
 	*ret_time_s = time_s;
 	*ret_is_partial = is_partial;
 	return ERR_OK;
+}
+
+bool series_continues(const struct series *series, const char *name)
+{
+	const char *id = strrchr(name, '-');
+	const struct series former = {series->node, id != NULL ? strtoull(id + 1, NULL, 16) : 0};
+	return former.cluster != series->cluster && lineage_includes(series->cluster, former.cluster) &&
+	       series_read_name(&former, name, &(int64_t){0}, &(bool){false}) == ERR_OK;
 }
 
 static int series_compare(const void *left, const void *right, void *argument)

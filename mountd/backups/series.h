@@ -28,6 +28,9 @@ const char *series_name(const struct series *series, int64_t time_s, char name[S
 enum err series_read_name(const struct series *series, const char *name, int64_t *ret_time_s,
                           bool *ret_is_partial) MUST_USE;
 
+/* Whether this node made the file for the cluster that the present one continues, after a recovery without loss. */
+bool series_continues(const struct series *series, const char *name);
+
 /* Sorts times from the newest to the oldest, as they are at `now_s`. Later times are the oldest: the clock was wrong
  * when they were written, or it has been set back since. In both cases, all others are newer. */
 void series_sort(int64_t *times_s, size_t count, int64_t now_s);

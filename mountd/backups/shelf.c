@@ -267,6 +267,15 @@ void shelf_look(struct worker *worker, void *argument)
 
 /* ---- removing ---- */
 
+static bool shelf_remove(const struct shelf *shelf, const char *name)
+{
+	if (unlinkat(shelf->directory, name, 0) == 0 || errno == ENOENT)
+		return true;
+	log_warn("backup_kept", "path=%s/%s error=\"%s\" remedy=\"remove the file before the disk fills up\"",
+	         shelf->options.directory, name, strerror(errno));
+	return false;
+}
+
 /* Removes the oldest of these files until `keep` are left. Returns how many are. */
 static size_t shelf_trim(const struct shelf *shelf, int64_t *times_s, size_t count, size_t keep)
 {
@@ -274,12 +283,8 @@ static size_t shelf_trim(const struct shelf *shelf, int64_t *times_s, size_t cou
 	series_sort(times_s, count, shelf->time_s);
 	for (; count > keep; count--) {
 		series_name(&shelf->series, times_s[count - 1], name);
-		if (unlinkat(shelf->directory, name, 0) != 0 && errno != ENOENT) {
-			log_warn("backup_kept",
-			         "path=%s/%s error=\"%s\" remedy=\"remove the file before the disk fills up\"",
-			         shelf->options.directory, name, strerror(errno));
+		if (!shelf_remove(shelf, name))
 			break;
-		}
 	}
 	return count;
 }
@@ -289,6 +294,15 @@ static void shelf_remove_oldest(struct shelf *shelf)
 	size_t keep = shelf->options.keep, count = shelf_trim(shelf, shelf->times_s, shelf->found.count, keep);
 	shelf->plain_count = shelf_trim(shelf, shelf->plain_s, shelf->plain_count, count < keep ? keep - count : 0);
 	shelf->found.count = count;
+}
+
+/* The backups from before a recovery are older than all others, so they go once enough new ones exist. */
+static void shelf_remove_former(const struct shelf *shelf)
+{
+	AUTO_DIRECTORY DIR *directory = directory_reopen(shelf->directory);
+	for (const char *name; directory != NULL && (name = directory_next(directory)) != NULL;)
+		if (series_continues(&shelf->series, name))
+			shelf_remove(shelf, name);
 }
 
 /* ---- writing ---- */
@@ -425,6 +439,8 @@ void shelf_finish(struct worker *worker, void *argument)
 	if (shelf->err != ERR_OK)
 		return;
 	shelf_remove_oldest(shelf);
+	if (shelf->found.count >= shelf->options.keep)
+		shelf_remove_former(shelf);
 	shelf->found = (struct shelf_found){.count = shelf->found.count,
 	                                    .newest_s = shelf->time_s,
 	                                    .bytes = shelf->written,
