@@ -98,11 +98,6 @@ static void message_print(const Notify__Message *message)
 		puts("\nThere were further changes, which 'etcfs log' shows.");
 }
 
-struct delivery {
-	const struct invocation *invocation;
-	const Notify__Message *message;
-};
-
 /* Runs in the child. The message is a file, so it does not matter whether the command reads all of it. */
 static bool message_become_command(const void *argument)
 {
@@ -121,12 +116,19 @@ static bool message_become_command(const void *argument)
 	return false;
 }
 
-bool message_send(const struct invocation *invocation, Notify__Message *message, struct arena *arena)
+static void message_wait(const void *argument)
 {
+	const struct delivery *delivery = argument;
+	if (delivery->waiting != NULL)
+		delivery->waiting(delivery->argument);
+}
+
+bool message_send(const struct delivery *delivery, struct arena *arena)
+{
+	Notify__Message *message = delivery->message;
 	message->subject = message_subject(message, arena);
-	const struct shell_job job = {.name = "the command",
-	                              .function = message_become_command,
-	                              .argument = &(struct delivery){invocation, message}};
+	const struct shell_job job = {
+	    .name = "the command", .function = message_become_command, .waiting = message_wait, .argument = delivery};
 	const struct shell_result result = shell_run(&job, arena);
 	if (result.failure == NULL)
 		log_info("notify_sent", "subject=\"%s\"", message->subject);

@@ -5,5 +5,12 @@
 #include "cli/common/command.h"
 #include "cli/notify/notify.pb-c.h"
 
+struct delivery {
+	const struct invocation *invocation;
+	Notify__Message *message;
+	void (*waiting)(void *argument); /* called every few seconds while the command runs; may be NULL */
+	void *argument;
+};
+
 /* Sets the subject, and runs the command of --exec. Logs the outcome. False: the command has failed. */
-bool message_send(const struct invocation *invocation, Notify__Message *message, struct arena *arena) MUST_USE;
+bool message_send(const struct delivery *delivery, struct arena *arena) MUST_USE;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs notify: gathers an observation in each round, and does what cli/notify/policy.h decides. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
@@ -18,7 +19,7 @@
 #include "cli/notify/survey.h"
 #include "client/node/client.h"
 
-enum { NOTIFIER_STATE_BYTES_MAX = 16 << 20 };
+enum { NOTIFIER_STATE_BYTES_MAX = 16 << 20, NOTIFIER_FAILING = 2 /* failures in a row that health reports */ };
 
 struct notifier {
 	struct invocation invocation; /* quiet */
@@ -29,6 +30,9 @@ struct notifier {
 	const char *claim; /* tells this process from the others */
 	char node[SYS_NMLN];
 	bool is_connected, reads_only;
+	unsigned failures; /* of the command, in a row */
+	const char *lock_path;
+	int lock; /* that file, while it is locked; otherwise -1 */
 	/* These are read again only after the cluster has changed. */
 	int64_t revision, changed_revision;
 	const Etcfs__Control__PlansResponse *plans;
@@ -144,11 +148,54 @@ static enum cli_exit notifier_observe(struct notifier *notifier, struct observat
 	return EXIT_OK;
 }
 
+static void notifier_claim(void *argument)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct notifier *notifier = argument;
+	notifier_put(notifier, "claim", bytes_of_string(notifier->claim), &arena);
+}
+
+/* A slow command keeps its claim, so that no other member repeats the message. One that has failed does not, because it
+ * could hang again and again, and the others would never get their turn. */
+static bool notifier_run(struct notifier *notifier, Notify__Message *message, bool has_claim, struct arena *arena)
+{
+	const struct delivery delivery = {&notifier->invocation, message,
+	                                  has_claim && notifier->failures == 0 ? notifier_claim : NULL, notifier};
+	message->node = notifier->node;
+	notifier->failures = message_send(&delivery, arena) ? 0 : notifier->failures + 1;
+	return notifier->failures == 0;
+}
+
+/* Another member has probably sent what this one could not. So only a message of its own can show that its command
+ * works again, and end the finding. */
+static void notifier_try_again(struct notifier *notifier, struct arena *arena)
+{
+	Notify__Notice notice = NOTIFY__NOTICE__INIT, *notices[] = {&notice};
+	Notify__Message message = {.base = PROTO_BASE(notify__message), .n_cleared = 1, .cleared = notices};
+	notice.name = (char *)"notify_failing";
+	notice.member = notifier->node;
+	notice.level = (char *)"WARN";
+	notice.text = arena_format(arena, "%s cannot send notifications", notifier->node);
+	if (!notifier_run(notifier, &message, false, arena))
+		notify_policy_failed(&notifier->policy, clock_steady_ms());
+}
+
+/* The daemon turns the lock into a finding. Unlike a file's content, it ends with this process and needs no space. */
+static void notifier_show_failures(struct notifier *notifier)
+{
+	bool shows = notifier->failures >= NOTIFIER_FAILING && notifier->is_connected;
+	if (shows && notifier->lock < 0)
+		notifier->lock = open(notifier->lock_path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (notifier->lock < 0 || (shows && fcntl(notifier->lock, F_SETLK, &(struct flock){.l_type = F_RDLCK}) == 0))
+		return;
+	close(notifier->lock);
+	notifier->lock = -1;
+}
+
 static void notifier_send(struct notifier *notifier, const struct observation *seen, struct arena *arena)
 {
 	Notify__Message message = NOTIFY__MESSAGE__INIT;
 	struct changes_span span = {notifier->policy.state->revision, seen->shared != NULL ? seen->revision : 0};
-	message.node = notifier->node;
 	notify_policy_fill(&notifier->policy, &message, arena);
 	enum err err = changes_describe(&notifier->invocation, span, &message, arena);
 	if (err != ERR_OK) {
@@ -157,7 +204,7 @@ static void notifier_send(struct notifier *notifier, const struct observation *s
 		span.until = 0;
 	}
 	bool is_empty = message.n_problems + message.n_cleared + message.n_changes == 0;
-	if (is_empty ? err != ERR_OK : !message_send(&notifier->invocation, &message, arena)) {
+	if (is_empty ? err != ERR_OK : !notifier_run(notifier, &message, seen->shared != NULL, arena)) {
 		notify_policy_failed(&notifier->policy, clock_steady_ms());
 		return;
 	}
@@ -194,9 +241,12 @@ static enum cli_exit notifier_round(struct notifier *notifier)
 		notifier_share(notifier, &arena);
 	notifier_save(notifier, &arena);
 	if (action == NOTIFY_CLAIM)
-		notifier_put(notifier, "claim", bytes_of_string(notifier->claim), &arena);
-	if (action == NOTIFY_SEND)
+		notifier_claim(notifier);
+	else if (action == NOTIFY_SEND)
 		notifier_send(notifier, &seen, &arena);
+	else if (notifier->failures >= NOTIFIER_FAILING && seen.now_ms >= notifier->policy.retry_at_ms)
+		notifier_try_again(notifier, &arena);
+	notifier_show_failures(notifier);
 	notifier_save(notifier, &arena);
 	return EXIT_OK;
 }
@@ -222,6 +272,8 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	notifier->invocation.timeout = "2s";
 	notifier->name = arena_format(arena, "notify.%08" PRIx32, group);
 	notifier->file = arena_format(arena, "%s/%s", directory, notifier->name);
+	notifier->lock_path = arena_format(arena, "%s/notify.lock", directory);
+	notifier->lock = -1;
 	notifier->claim = arena_format(arena, "%016" PRIx64, random_from_system());
 	if (uname(&machine) == 0)
 		memcpy(notifier->node, machine.nodename, sizeof notifier->node);

@@ -4,8 +4,8 @@
  *
  * Each notifier compares its observations with what the administrator has been told, and a difference that lasts
  * becomes due. The notifiers of a cluster share that knowledge in one record. Before sending, a notifier writes a
- * claim, and reads it back in its next round: the last writer sends. If the record has not changed after
- * NOTIFY_CLAIM_MS, another one takes over. So nothing is written while there is nothing to say.
+ * claim, and reads it back in its next round: the last writer sends. If neither the record nor the claim has changed
+ * after NOTIFY_CLAIM_MS, another one takes over. So nothing is written while there is nothing to say.
  */
 #pragma once
 

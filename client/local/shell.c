@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -60,13 +61,18 @@ static bool shell_is_running(pid_t child)
 }
 
 /* Reads the output until the child exits. False: it ran out of time, and was killed with all that it had started. */
-static bool shell_follow(pid_t child, struct capture *capture)
+static bool shell_follow(const struct shell_job *job, pid_t child, struct capture *capture)
 {
 	int end = pidfd_open(child, 0);
 	struct pollfd events[] = {{.fd = end, .events = POLLIN}, {.fd = capture->reader, .events = POLLIN}};
 	uint64_t now_ms = clock_steady_ms(), deadline_ms = now_ms + (uint64_t)SHELL_SECONDS_MAX * CLOCK_MS_PER_S;
+	uint64_t wake_ms = job->waiting != NULL ? now_ms + SHELL_WAITING_MS : deadline_ms;
 	for (; now_ms < deadline_ms && shell_is_running(child); now_ms = clock_steady_ms()) {
-		poll(events, sizeof events / sizeof *events, end >= 0 ? (int)(deadline_ms - now_ms) : SHELL_POLL_MS);
+		if (job->waiting != NULL && now_ms >= wake_ms) {
+			job->waiting(job->argument);
+			wake_ms = MIN(now_ms + SHELL_WAITING_MS, deadline_ms);
+		}
+		poll(events, sizeof events / sizeof *events, end >= 0 ? (int)(wake_ms - now_ms) : SHELL_POLL_MS);
 		capture_read(capture);
 	}
 	if (end >= 0)
@@ -105,7 +111,7 @@ struct shell_result shell_run(const struct shell_job *job, struct arena *arena)
 	pid_t child = captures || job->is_attended ? fork() : -1;
 	if (child == 0)
 		shell_become(job, captures ? &capture : NULL, arena);
-	bool timed_out = child > 0 && captures && !shell_follow(child, &capture);
+	bool timed_out = child > 0 && captures && !shell_follow(job, child, &capture);
 	const char *failure =
 	    child > 0 ? shell_wait(child, arena) : arena_format(arena, "could not be started: %s", strerror(errno));
 	const char *output = captures ? capture_close(&capture, arena) : NULL;

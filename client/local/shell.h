@@ -4,13 +4,15 @@
 
 #include "client/local/preview.h"
 
-enum { SHELL_SECONDS_MAX = 60 };
+enum { SHELL_SECONDS_MAX = 60, SHELL_WAITING_MS = 5000 };
 
 struct shell_job {
 	const char *name;    /* begins the text of a failure, e.g. "the check 'nginx -t'"; may be NULL */
 	const char *command; /* for /bin/sh, with the sbin directories at the end of PATH */
 	/* Called in the child instead of a command. It prints on standard error, and returns whether it passed. */
 	bool (*function)(const void *argument);
+	/* Called in the parent about every SHELL_WAITING_MS while a job that is not attended runs. May be NULL. */
+	void (*waiting)(const void *argument);
 	const void *argument;
 	const struct preview *previews; /* the child sees these changes */
 	size_t preview_count;

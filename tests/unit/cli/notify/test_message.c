@@ -12,7 +12,8 @@ static bool problem_passes(Notify__Notice *notice, const char *command)
 	Notify__Message message = NOTIFY__MESSAGE__INIT;
 	message.problems = &notice;
 	message.n_problems = 1;
-	return message_send(&(struct invocation){.exec = command}, &message, &arena);
+	return message_send(
+	    &(struct delivery){.invocation = &(struct invocation){.exec = command}, .message = &message}, &arena);
 }
 
 static void observers_without_a_zone_are_named_by_their_profile(void **state)
