@@ -187,6 +187,8 @@ enum err replica_lead(struct replica *replica, uint64_t member, uint64_t deadlin
 /* Whether this member can recover, and how. Reads the end of the log. ERR_INVALID, with the problem. ON_ANY_THREAD */
 enum err replica_plan_recovery(struct replica *replica, const struct replica_status *status,
                                struct replica_recovery *ret_recovery, struct problem *ret_problem) MUST_USE;
+/* The members that only the log names, because their entries are not applied. In the arena. ON_ANY_THREAD */
+struct kv_member_list replica_unapplied_members(struct replica *replica, struct arena *arena);
 /* The program sees the request in replica_wants_recovery(). ON_ANY_THREAD */
 void replica_ask_recovery(struct replica *replica, const struct replica_recovery *recovery);
 bool replica_wants_recovery(struct replica *replica);
@@ -301,6 +303,7 @@ struct replica_vitals {
 	int64_t backup_s; /* when its newest backup began, since 1970; 0: it has made none */
 	bool makes_backups, backup_fails, copy_fails;
 	bool has_plain_port, has_doubtful_options;
+	bool notify_fails; /* the command of `etcfs notify` keeps failing */
 	bool has_old_kernel, events_fail, lacks_file_handles, has_hidden_writers; /* see fs/environment.h */
 	uint32_t held_files;                                                      /* by etcfs sync */
 	uint32_t failed_checks, failed_reloads; /* paths whose last check or reload has failed */
@@ -425,6 +428,7 @@ struct replica_status {
 	struct replica_rollouts rollouts;
 	struct replica_member_status *members;
 	size_t member_count;
+	struct kv_member_list dropped; /* by `etcfs recover`, but still running; only voters know them */
 	bool is_pair; /* two voters are intended: the cluster was not created with more, and has not shrunk to two */
 	const struct census_group *groups; /* of all observers, as a member knows them */
 	size_t group_count;

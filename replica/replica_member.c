@@ -96,6 +96,7 @@ static void member_stop(struct replica *replica)
 	if (!atomic_exchange(&replica->running, false))
 		return;
 	replica_keeper_stop(replica);
+	thread_join(&replica->reporting->dropped_thread);
 	transport_stop(replica->transport);
 	snapshots_stop(replica->snapshots);
 	crew_stop(replica->crew);

@@ -147,6 +147,7 @@ libreplica_a_SOURCES = \
 	replica/upstream/open_files.c replica/upstream/open_files.h \
 	replica/upstream/upstream.c replica/upstream/upstream.h \
 	replica/health/digest.c replica/health/digest.h \
+	replica/health/dropped.c \
 	replica/health/finding.c \
 	replica/health/forwarding.c \
 	replica/health/health.c replica/health/health.h \

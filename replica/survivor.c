@@ -27,57 +27,69 @@ static bool survivor_is_candidate(const struct replica *replica, bool reads_only
 	return replica->options.voters_max != 1 && !reads_only && !wants_no_vote;
 }
 
-/* The state does not know a learner yet whose entry is not applied. */
-static bool survivor_adds_candidate(const struct replica *replica, const struct raft_config *config,
-                                    struct bytes payload)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct configuration configuration;
-	if (configuration_decode(payload, &arena, &configuration) != ERR_OK)
-		return true;
-	for (size_t at = 0; at < configuration.fact_count; at++) {
-		const struct kv_member *fact = &configuration.facts[at];
-		const struct raft_member *member = raft_config_find(config, fact->id);
-		if (member != NULL && !member->voter &&
-		    survivor_is_candidate(replica, fact->reads_only, fact->wants_no_vote))
-			return true;
-	}
-	return false;
-}
+/* The configurations of the state and of the log after it. The last one is not enough: if it was never committed, the
+ * others may have gone on with an earlier one. */
+struct survivor_past {
+	bool was_needed;             /* every quorum of each of them includes this member */
+	struct kv_member_list added; /* the members that only the log names */
+};
 
-/* Whether every quorum of this configuration includes this member. */
-static bool survivor_is_needed(const struct replica *replica, struct bytes payload)
+static void survivor_note(const struct replica *replica, struct bytes payload, const struct kv_member_list *present,
+                          struct arena *arena, struct survivor_past *past)
 {
 	struct raft_config config = {0};
+	struct configuration configuration = {0};
 	struct bytes facts;
 	size_t voters = 0;
-	if (raft_config_decode(payload, &config, &facts) != ERR_OK)
-		return false;
+	past->was_needed &= raft_config_decode(payload, &config, &facts) == ERR_OK &&
+	                    configuration_decode(arena_dup(arena, payload), arena, &configuration) == ERR_OK;
 	for (size_t at = 0; at < config.count; at++)
 		voters += config.members[at].voter;
 	const struct raft_member *self = raft_config_find(&config, replica->identity.member);
-	bool is_needed = self != NULL && self->voter && voters <= 2 && !raft_config_is_joint(&config) &&
-	                 !survivor_adds_candidate(replica, &config, payload);
+	past->was_needed &= self != NULL && self->voter && voters <= 2 && !raft_config_is_joint(&config);
+	for (size_t at = 0; at < configuration.fact_count; at++) {
+		struct kv_member fact = configuration.facts[at];
+		const struct raft_member *member = raft_config_find(&config, fact.id);
+		if (member != NULL && !member->voter &&
+		    survivor_is_candidate(replica, fact.reads_only, fact.wants_no_vote))
+			past->was_needed = false;
+		if (member == NULL || fact.peer_urls == NULL ||
+		    members_find(present->members, present->count, fact.id) != NULL ||
+		    members_find(past->added.members, past->added.count, fact.id) != NULL)
+			continue;
+		fact.name = fact.name ?: "";
+		past->added.members = arena_more(arena, past->added.members, past->added.count, sizeof fact);
+		past->added.members[past->added.count++] = fact;
+	}
 	raft_config_fini(&config);
-	return is_needed;
 }
 
-/* The last configuration is not enough: if it was never committed, the others may have gone on with an earlier one. */
-static bool survivor_was_always_needed(struct replica *replica, uint64_t last_index)
+static struct survivor_past survivor_read_past(struct replica *replica, uint64_t last_index, struct arena *arena)
 {
-	AUTO_ARENA struct arena arena = {0};
-	struct raftlog_entry *entries = NULL;
+	struct survivor_past past = {.was_needed = true};
+	struct kv_member_list present;
 	struct bytes payload;
 	uint64_t index = store_applied(replica->store) + 1;
-	bool was = store_config(replica->store, &arena, &payload) == ERR_OK && survivor_is_needed(replica, payload);
-	for (size_t count = 0; was && index <= last_index; index += count) {
-		arena_reset(&arena);
-		was = raftlog_read(replica->log, index, SURVIVOR_READ_ENTRIES, SURVIVOR_READ_BYTES, &arena, &entries,
-		                   &count) == ERR_OK;
-		for (size_t at = 0; was && at < count; at++)
-			was = entries[at].kind != RAFT_ENTRY_CONFIG || survivor_is_needed(replica, entries[at].payload);
+	if (replica_world_members(replica, arena, &present, NULL) != ERR_OK ||
+	    store_config(replica->store, arena, &payload) != ERR_OK)
+		return (struct survivor_past){0};
+	survivor_note(replica, payload, &present, arena, &past);
+	for (size_t count = 0; index <= last_index; index += count) {
+		AUTO_ARENA struct arena piece = {0};
+		struct raftlog_entry *entries = NULL;
+		if (raftlog_read(replica->log, index, SURVIVOR_READ_ENTRIES, SURVIVOR_READ_BYTES, &piece, &entries,
+		                 &count) != ERR_OK)
+			return (struct survivor_past){.added = past.added};
+		for (size_t at = 0; at < count; at++)
+			if (entries[at].kind == RAFT_ENTRY_CONFIG)
+				survivor_note(replica, entries[at].payload, &present, arena, &past);
 	}
-	return was;
+	return past;
+}
+
+struct kv_member_list replica_unapplied_members(struct replica *replica, struct arena *arena)
+{
+	return survivor_read_past(replica, atomic_load(&replica->shown.last_index), arena).added;
 }
 
 static bool survivor_has_candidate(const struct replica *replica, const struct replica_status *status)
@@ -140,13 +152,14 @@ static enum err survivor_check_others(const struct replica_status *status, uint6
 enum err replica_plan_recovery(struct replica *replica, const struct replica_status *status,
                                struct replica_recovery *ret_recovery, struct problem *ret_problem)
 {
+	AUTO_ARENA struct arena arena = {0};
 	struct replica_recovery plan = {.term = atomic_load(&replica->shown.term),
 	                                .last_index = atomic_load(&replica->shown.last_index)};
 	TRY(survivor_check_self(replica, status, ret_problem));
 	TRY(survivor_check_others(status, plan.last_index, ret_problem));
 	plan.was_refused = refused_since_leader(replica);
 	plan.is_complete = !plan.was_refused && !survivor_has_candidate(replica, status) &&
-	                   survivor_was_always_needed(replica, plan.last_index);
+	                   survivor_read_past(replica, plan.last_index, &arena).was_needed;
 	*ret_recovery = plan;
 	return ERR_OK;
 }
@@ -239,29 +252,39 @@ static enum err survivor_export(struct survivor *survivor) ON_APPLY_THREAD
 	return err == ERR_OK ? file_remove_tree(options.directory) : err;
 }
 
+static struct kv_member survivor_name_of(const struct kv_member *member)
+{
+	return (struct kv_member){.id = member->id, .name = member->name, .peer_urls = ""};
+}
+
+/* The history needs the names of all members, and the new cluster looks out for those that it drops. */
 static enum err survivor_list_former(struct survivor *survivor, struct kv_member_list *ret_former)
 {
-	struct kv_member_list present, removed;
+	const struct identity *identity = &survivor->replica->identity;
+	struct kv_member_list present, removed, added = replica_unapplied_members(survivor->replica, &survivor->arena);
 	TRY(replica_world_members(survivor->replica, &survivor->arena, &present, &removed));
-	for (size_t at = 0; at < removed.count + present.count; at++) {
-		ret_former->members = arena_more(&survivor->arena, ret_former->members, at, sizeof *removed.members);
-		ret_former->members[ret_former->count++] =
-		    at < removed.count ? removed.members[at] : present.members[at - removed.count];
-	}
+	struct kv_member *all = arena_zero(&survivor->arena, removed.count + present.count + added.count, sizeof *all);
+	size_t count = 0;
+	for (const struct kv_member *it = removed.members; it < removed.members + removed.count; it++)
+		all[count++] = dropped_is_record(it) ? *it : survivor_name_of(it);
+	for (const struct kv_member *it = present.members; it < present.members + present.count; it++)
+		all[count++] =
+		    it->id != identity->member ? dropped_record(it, identity->cluster) : survivor_name_of(it);
+	for (size_t at = 0; at < added.count; at++)
+		all[count++] = dropped_record(&added.members[at], identity->cluster);
+	*ret_former = (struct kv_member_list){all, count};
 	return ERR_OK;
 }
 
 static enum err survivor_found(struct survivor *survivor)
 {
 	struct replica *replica = survivor->replica;
-	bool is_complete = replica->driver->recovery.is_complete;
-	struct kv_member_list former = {0};
-	if (is_complete)
-		TRY(survivor_list_former(survivor, &former));
+	struct kv_member_list former;
+	TRY(survivor_list_former(survivor, &former));
 	const struct replica_restore restore = {.file = survivor->backup,
 	                                        .former = &former,
-	                                        .keeps_revisions = is_complete,
-	                                        .continues = is_complete ? replica->identity.cluster : 0};
+	                                        .keeps_revisions = replica->driver->recovery.is_complete,
+	                                        .recovers = replica->identity.cluster};
 	struct replica_options options = replica->options;
 	options.data_directory = survivor->work;
 	options.restore = &restore;

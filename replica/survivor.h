@@ -4,10 +4,11 @@
  *
  * Invariants:
  *  1. The new cluster and its member have new ids, so no member of the old cluster, or of another cluster that was
- *     recovered from it, can take part.
+ *     recovered from it, can take part. The member's id derives from the old cluster's (base/lineage.h), so that two
+ *     survivors of one cluster can recognize each other (replica/health/dropped.c).
  *  2. The new state includes every entry of the log, because any of them may have been acknowledged.
  *  3. Revisions and history continue only if this member was needed for every commit, and its disk was never rolled
- *     back. Only then does the id say so (base/lineage.h). In all other cases the result is that of a restore from a
+ *     back. Only then does the cluster's id say so too. In all other cases the result is that of a restore from a
  *     backup: the revision jumps, and sync holds the files that differ.
  *  4. The old log and store are only read. Until step 3 below, a failure or a power cut leaves the old member as it
  *     was, and forgets the request. After it, every start finishes the switch before it uses the directory.

@@ -66,7 +66,7 @@ struct replica_restore {
 	const struct backup_server *server; /* gives a snapshot instead of the file; NULL: none */
 	const char *passphrase_file; /* has the passphrase of the file, or the password for the server; NULL: none */
 	bool keeps_revisions;        /* a planned move: see enum load_revisions */
-	uint64_t continues; /* the cluster whose acknowledged changes are all in the file: base/lineage.h; 0: none */
+	uint64_t recovers;           /* the cluster that `etcfs recover` replaces: replica/survivor.h; 0: none */
 	const struct kv_member_list *former; /* all members that it ever had, for the history; NULL: none */
 };
 

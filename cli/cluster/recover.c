@@ -50,6 +50,18 @@ static enum cli_exit recover_look(struct recovery *recovery)
 	return status;
 }
 
+static void recover_add_unapplied(struct recovery *recovery, const Etcfs__Control__RecoverResponse *plan)
+{
+	const Etcfs__Control__StatusResponse *known = recovery->before;
+	Etcfs__Control__StatusResponse *all = arena_take(recovery->arena, sizeof *all);
+	*all = *known;
+	all->n_members += plan->n_unapplied;
+	all->members = arena_zero(recovery->arena, all->n_members, sizeof(void *));
+	for (size_t at = 0; at < all->n_members; at++)
+		all->members[at] = at < known->n_members ? known->members[at] : plan->unapplied[at - known->n_members];
+	recovery->before = all;
+}
+
 static void recover_tell_members(struct recovery *recovery)
 {
 	const Etcfs__Control__StatusResponse *before = recovery->before;
@@ -272,6 +284,7 @@ enum cli_exit command_recover(const struct invocation *invocation, struct arena 
 		status = client_ask(invocation, "recover", &request.base, arena, &plan);
 	if (status != EXIT_OK)
 		return status;
+	recover_add_unapplied(&recovery, plan);
 	recovery.result.complete = plan->complete;
 	recovery.was_refused = plan->was_refused;
 	status = recover_confirm(&recovery);

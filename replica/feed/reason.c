@@ -10,7 +10,7 @@ enum { REASON_LOG_PAUSE_MS = 60000 };
 
 static const struct feed_explanation explanations[FEED_REASONS] = {
     [FEED_REASON_NOT_READY] = {FEED_SEVERITY_TRANSIENT,
-                               "the upstream has nothing to serve yet, or is a read-only member",
+                               "the upstream has nothing to serve yet, has no quorum, or is a read-only member",
                                "see `etcfs status` on the upstream; list voters or relays in --observe"},
     [FEED_REASON_LOOP] = {FEED_SEVERITY_NETWORK, "the upstream is the relay itself, or gets its changes from it",
                           "add a member to the relay's --observe option"},

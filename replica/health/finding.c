@@ -30,6 +30,7 @@ enum finding_kind {
 	FINDING_QUORUM_AT_RISK,
 	FINDING_FEW_VOTERS,
 	FINDING_MEMBER_DOWN,
+	FINDING_DROPPED_RUNNING,
 	FINDING_QUOTA,
 	FINDING_CERTIFICATE_EXPIRY,
 	FINDING_CERTIFICATE_UNFIT,
@@ -55,6 +56,7 @@ enum finding_kind {
 	FINDING_HISTORY_SHORT,
 	FINDING_HISTORY_SETTINGS,
 	FINDING_COPY_FAILING,
+	FINDING_NOTIFY_FAILING,
 	FINDING_VERSIONS,
 	FINDING_PLAIN_PORT,
 	FINDING_OPTIONS,
@@ -95,6 +97,10 @@ static const struct {
     [FINDING_FEW_VOTERS] = {"few_voters", "add members, or promote demoted ones, until there are three voters"},
     [FINDING_MEMBER_DOWN] = {"member_down", "start etcfsd on that machine, or check that its peer port is reachable; "
                                             "if it is gone for good, run 'etcfs member remove NAME'"},
+    [FINDING_DROPPED_RUNNING] =
+        {"dropped_running", "if 'etcfs recover' was run there too, compare 'etcfs log' on both, and choose the cluster "
+                            "to keep; on the other machine, stop etcfsd, move /var/lib/etcfs, /etc/etcfsd.conf and "
+                            "/etc/etcfs-certificates away, and add it again with 'etcfs setup'"},
     [FINDING_QUOTA] = {"quota", "remove files, or raise quota-backend-bytes on all members and reload them"},
     [FINDING_CERTIFICATE_EXPIRY] = {"certificate_expiry",
                                     "run 'etcfs status' on that machine to see which file expires; then run 'etcfs "
@@ -146,6 +152,8 @@ static const struct {
                                   "copy the --history, --history-bytes and --auto-compaction-* settings of the member "
                                   "that keeps the most to all other members, and reload them"},
     [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
+    [FINDING_NOTIFY_FAILING] = {"notify_failing",
+                                "run 'journalctl -u etcfs-notify' on that machine to see why its command fails"},
     [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine (see docs/upgrade.md)"},
     [FINDING_PLAIN_PORT] =
         {"plain_port",
@@ -388,6 +396,7 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	    {vitals->sync_is_stopped, FINDING_SYNC_STOPPED, "has a sync service or watcher that is not running"},
 	    {vitals->backup_fails, FINDING_BACKUP_FAILING, "has missed its last automatic backup"},
 	    {vitals->copy_fails, FINDING_COPY_FAILING, "cannot update its local copy"},
+	    {vitals->notify_fails, FINDING_NOTIFY_FAILING, "cannot send notifications"},
 	    {vitals->has_plain_port, FINDING_PLAIN_PORT, "accepts connections from the network without TLS"},
 	    {vitals->has_doubtful_options, FINDING_OPTIONS,
 	     "has a setting that looks wrong, or failed to reload its configuration"},
@@ -760,6 +769,12 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 			diagnosis_of_silence(&diagnosis, member);
 		diagnosis_of_certificate(&diagnosis, member);
 	}
+	for (size_t at = 0; at < status->dropped.count; at++)
+		diagnosis_add(
+		    &diagnosis, FINDING_DROPPED_RUNNING,
+		    &(struct replica_member_status){.id = status->dropped.members[at].id,
+		                                    .name = status->dropped.members[at].name},
+		    "was dropped by 'etcfs recover', but is still running outside this cluster, with its own files");
 	diagnosis_of_versions(&diagnosis);
 	diagnosis_of_clocks(&diagnosis);
 	diagnosis_of_backups(&diagnosis);

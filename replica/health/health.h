@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/metric.h"
+#include "base/thread.h"
 #include "replica/health/digest.h"
 #include "replica/health/vitals.h"
 #include "replica/replica.h"
@@ -20,8 +21,9 @@
 enum {
 	/* A read may take this long before reads count as unanswered. A leader on a busy machine takes less. */
 	HEALTH_PATIENCE_MS = 3000,
-	HEALTH_ASK_MS = 1000,  /* between two reads of the node's own, while they are answered */
-	HEALTH_AGE_MS = 10000, /* of an observer's files; an election and a change of the upstream take less */
+	HEALTH_ASK_MS = 1000,    /* between two reads of the node's own, while they are answered */
+	HEALTH_AGE_MS = 10000,   /* of an observer's files; an election and a change of the upstream take less */
+	DROPPED_RUNNING_MAX = 8, /* dropped members that are reported at a time */
 };
 
 /* Members send these numbers to each other. */
@@ -72,10 +74,11 @@ struct reporting {
 	struct metrics_sources metrics; /* from other parts of the program */
 	struct replica_status_source status_sources[REPLICA_STATUS_SOURCES_MAX];
 	size_t status_source_count;
-	atomic_bool unaudited;   /* see replica_set_unaudited() */
-	atomic_bool was_refused; /* see replica/health/refused.c */
-	atomic_bool reads;       /* one of the node's own reads is under way */
+	atomic_bool unaudited; /* see replica_set_unaudited() */
+	atomic_bool reads;     /* one of the node's own reads is under way */
 	atomic_uint_fast64_t read_asked_ns;
+	uint64_t dropped_running[DROPPED_RUNNING_MAX]; /* ids, followed by zeros; protected by facts_mutex */
+	struct thread dropped_thread;                  /* started by the keeper, and joined after it */
 	/* Used by the keeper alone. */
 	enum health health_seen, health_told;        /* the latest one, and the latest one that was logged */
 	uint64_t health_since_ns;                    /* when health_seen last changed */
@@ -101,6 +104,13 @@ void refused_load(struct replica *replica);
 void refused_review(struct replica *replica);
 /* Whether a voter refuses this member now, or has done so since the last leader. ON_ANY_THREAD */
 bool refused_since_leader(struct replica *replica);
+
+/* ---- dropped.c ---- */
+/* The record of a removed member that `etcfs recover` has dropped from this cluster: docs/internals/disk-format.md. */
+struct kv_member dropped_record(const struct kv_member *member, uint64_t cluster);
+bool dropped_is_record(const struct kv_member *removed);
+void dropped_review(struct replica *replica);                                                       /* by the keeper */
+void dropped_describe(struct replica *replica, struct arena *arena, struct replica_status *status); /* ON_ANY_THREAD */
 
 /* ---- own_status.c ---- */
 /* The status that this node sends to the others; in the arena. */

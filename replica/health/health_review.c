@@ -43,6 +43,7 @@ void replica_health_review(struct replica *replica, uint64_t now_ns)
 {
 	replica_read(replica, now_ns);
 	refused_review(replica);
+	dropped_review(replica);
 	replica_health_tell(replica, now_ns);
 }
 

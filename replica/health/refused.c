@@ -41,14 +41,13 @@ static bool refused_now(struct replica *replica, bool only_telling)
 void refused_load(struct replica *replica)
 {
 	AUTO_ARENA struct arena arena = {0};
-	atomic_store(&replica->reporting->was_refused,
-	             access(refused_path(replica, &arena), F_OK) == 0 || errno != ENOENT);
+	atomic_store(&replica->was_refused, access(refused_path(replica, &arena), F_OK) == 0 || errno != ENOENT);
 }
 
 void refused_review(struct replica *replica)
 {
 	AUTO_ARENA struct arena arena = {0};
-	bool was = atomic_load(&replica->reporting->was_refused);
+	bool was = atomic_load(&replica->was_refused);
 	bool is = atomic_load(&replica->shown.leader) == 0 && (was || refused_now(replica, true));
 	if (is == was)
 		return;
@@ -60,10 +59,10 @@ void refused_review(struct replica *replica)
 		enum err err = file_sync_directory(replica->options.data_directory);
 		(void)err; /* logged; the next leader removes it again */
 	}
-	atomic_store(&replica->reporting->was_refused, is);
+	atomic_store(&replica->was_refused, is);
 }
 
 bool refused_since_leader(struct replica *replica)
 {
-	return atomic_load(&replica->reporting->was_refused) || refused_now(replica, false);
+	return atomic_load(&replica->was_refused) || refused_now(replica, false);
 }

@@ -214,6 +214,7 @@ void member_describe(struct replica *replica, struct kv_view *view, struct arena
 	status->history = status_history(replica, view);
 	status_members(replica, view, arena, status);
 	status->is_pair = status_is_pair(replica, view, arena);
+	dropped_describe(replica, arena, status);
 	counting_describe(replica, arena, status);
 }
 
@@ -227,7 +228,7 @@ enum health member_health(struct replica *replica)
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .waits_for_room = atomic_load(&replica->log_waits) || snapshots_progress(replica->snapshots).lacks_room,
 	    .unaudited = atomic_load(&replica->reporting->unaudited),
-	    .was_refused = atomic_load(&replica->reporting->was_refused),
+	    .was_refused = atomic_load(&replica->was_refused),
 	    .has_twin = atomic_load(&replica->has_twin),
 	    .confirmed = atomic_load(&replica->confirmed),
 	    .has_leader = atomic_load(&replica->shown.leader) != 0,

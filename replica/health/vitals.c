@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica/health/vitals.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -16,6 +17,7 @@
 
 #define VITALS_DAY_MS INT64_C(86400000)
 #define VITALS_BACKUP_FILE "backup.time"
+#define VITALS_NOTIFY_FILE "notify.lock" /* locked by a notifier that keeps failing: cli/notify/notify.c */
 enum { VITALS_BACKUP_BYTES_MAX = 32, VITALS_BACKUP_MODE = 0600 };
 
 void vitals_init(struct vitals *vitals)
@@ -209,6 +211,14 @@ static uint64_t vitals_erased_before(struct replica *replica)
 	return kv_is_erasing(kv) || raftlog_erasure(replica->log).erased < index ? MAX(index, 1) : index + 1;
 }
 
+static bool vitals_notify_fails(const struct replica *replica, struct arena *arena)
+{
+	struct flock lock = {.l_type = F_WRLCK};
+	AUTO_FD int fd = open(arena_format(arena, "%s/" VITALS_NOTIFY_FILE, replica->options.data_directory),
+	                      O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
 void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status)
 {
 	struct report *reports;
@@ -219,6 +229,7 @@ void vitals_gather(struct replica *replica, struct arena *arena, struct replica_
 	                                  .write_ms = vitals_write_ms(replica),
 	                                  .unleased_ms = holding_lack(replica->holding, clock_steady_ms()),
 	                                  .backup_s = atomic_load(&replica->reporting->vitals.backup_s),
+	                                  .notify_fails = vitals_notify_fails(replica, arena),
 	                                  .has_plain_port = replica->options.has_plain_port,
 	                                  .has_doubtful_options = replica->options.has_doubtful_options};
 	vitals_add_history(replica, vitals);

@@ -114,6 +114,7 @@ struct replica {
 	} history;
 	atomic_bool confirmed;                 /* the node may make promises to others: replica/member/standing.h */
 	atomic_bool has_twin;                  /* the node makes no promises to others: replica/member/twin.h */
+	atomic_bool was_refused;               /* by another voter: replica/health/refused.c */
 	atomic_int verdict;                    /* enum err; see replica_verdict() */
 	atomic_uint_fast64_t read_answered_ns; /* when the node's own read was last answered; 0: never */
 

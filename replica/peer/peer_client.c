@@ -19,6 +19,7 @@ struct peer_client {
 	struct outbox outbox;
 	struct buffer answer;
 	char why[PEER_CLIENT_WHY_BYTES];
+	const struct refusal *refusal;
 	int error; /* of the library, for the first operation on the present connection that failed; or 0 */
 	nng_aio *aio;
 	pthread_mutex_t mutex; /* protects `done` */
@@ -180,6 +181,7 @@ static enum err peer_client_talk(struct peer_client *client, nng_stream *stream,
 static void peer_client_explain(struct peer_client *client)
 {
 	const struct refusal *refusal = stream_refusal(&client->channel, buffer_bytes(&client->answer), client->error);
+	client->refusal = refusal;
 	if (refusal != NULL)
 		snprintf(client->why, sizeof client->why, "%s; %s", refusal->reason, refusal->remedy);
 	else if (client->error != 0)
@@ -196,6 +198,7 @@ enum err peer_client_ask(struct peer_client *client, const char *url, struct byt
 {
 	char host[ADDRESS_HOST_BYTES_MAX + 1];
 	client->why[0] = '\0';
+	client->refusal = NULL;
 	struct route *route = route_new(url);
 	if (route == NULL)
 		return ERR_ADDRESS_INVALID;
@@ -224,6 +227,11 @@ enum err peer_client_ask(struct peer_client *client, const char *url, struct byt
 const char *peer_client_why(const struct peer_client *client)
 {
 	return client->why;
+}
+
+const struct refusal *peer_client_refusal(const struct peer_client *client)
+{
+	return client->refusal;
 }
 
 /* ---- new and free ---- */

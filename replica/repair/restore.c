@@ -205,9 +205,11 @@ enum err restore_begin(const struct replica_options *options, struct identity *i
 	AUTO_FREE char *directory = memory_format("%s/restoring", options->data_directory);
 	struct problem problem = {""};
 	struct load_place place;
+	const struct replica_restore *wish = options->restore;
 	identity->cluster =
-	    options->restore->continues != 0 ? lineage_next(options->restore->continues) : restore_new_id();
-	identity->member = identity->members[0].id = restore_new_id();
+	    wish->recovers != 0 && wish->keeps_revisions ? lineage_next(wish->recovers) : restore_new_id();
+	identity->member = identity->members[0].id =
+	    wish->recovers != 0 ? lineage_next(wish->recovers) : restore_new_id();
 	enum err err = file_remove_tree(directory);
 	if (err == ERR_OK)
 		err = installing_forget(options->data_directory);

@@ -9,7 +9,10 @@
 #include "store/object/note.h"
 #include "store/object/profile.h"
 
-enum { UPSTREAM_CERTIFICATE_MS = 3000 };
+enum {
+	UPSTREAM_CERTIFICATE_MS = 3000,
+	UPSTREAM_QUORUM_MS = 3000, /* a member confirms its quorum with a read of its own every second */
+};
 
 struct feed_peer upstream_self(struct replica *replica)
 {
@@ -105,6 +108,19 @@ static bool upstream_has_diverged(struct replica *replica, const struct feed_pos
 	return has_diverged || origin_contradicts(upstream_origin(replica), from->seen);
 }
 
+/* A member without a quorum may have been dropped by `etcfs recover`, and would then hand out access that was revoked
+ * since. It still passes on what its own observers have missed, because that may be a revocation, unless another voter
+ * has refused it. A relay serves what it has, so that a disconnected site keeps working. */
+static bool upstream_may_mislead(struct replica *replica, const struct feed_position *from)
+{
+	uint64_t current_ns = atomic_load(&replica->read_answered_ns);
+	bool has_quorum = replica_place(replica).leader_id != 0 && current_ns != 0 &&
+	                  clock_steady_ns() < current_ns + UPSTREAM_QUORUM_MS * CLOCK_NS_PER_MS;
+	if (replica_is_observer(replica) || has_quorum)
+		return false;
+	return from->cluster != replica->identity.cluster || atomic_load(&replica->was_refused);
+}
+
 static enum err upstream_open_transfer(void *argument, const struct feed_subject *subject,
                                        const struct feed_position *from, int64_t to_revision, void **ret_transfer)
 {
@@ -116,7 +132,7 @@ static enum err upstream_open_transfer(void *argument, const struct feed_subject
 	                                   .to_revision = to_revision,
 	                                   .expired = atomic_load(&replica->history.expired),
 	                                   .is_from_mirror = replica_is_observer(replica)};
-	if (!upstream_serves(replica))
+	if (!upstream_serves(replica) || upstream_may_mislead(replica, from))
 		return ERR_BUSY;
 	if (from->seen.revision != 0 && upstream_has_diverged(replica, from))
 		return ERR_WRONG_CLUSTER;

@@ -34,8 +34,9 @@ void member_begin(struct batch *batch, const struct kv_member *member)
 
 void member_remember(struct batch *batch, const struct kv_member *member)
 {
-	const struct kv_member former = {
-	    .id = member->id, .name = member->name, .peer_urls = "", .client_urls = "", .wants_no_vote = true};
+	struct kv_member former = *member;
+	former.client_urls = "";
+	former.wants_no_vote = true;
 	row_member_encode(&former, &batch->scratch);
 	batch_put_row(batch, FAMILY_META, layout_removed(member->id, &batch->arena));
 }

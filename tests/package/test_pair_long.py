@@ -73,9 +73,7 @@ def note_published(site, machine, text):
 
 
 def changes(machine):
-    """Without the node, which the tests of etcfs recover check."""
-    lines = machine.run("etcfs log --json --limit 1000 /etc/nginx").splitlines()
-    return {json.dumps({**json.loads(line), "node": ""}) for line in lines}
+    return set(machine.run("etcfs log --json --limit 1000 /etc/nginx").splitlines())
 
 
 def publish(site, author, other, text):

@@ -28,6 +28,11 @@ enum err replica_plan_recovery(struct replica *replica, const struct replica_sta
 	return problem_set(ret_problem, "the cluster has a quorum");
 }
 
+struct kv_member_list replica_unapplied_members(struct replica *replica, struct arena *arena)
+{
+	return (struct kv_member_list){0};
+}
+
 void replica_ask_recovery(struct replica *replica, const struct replica_recovery *recovery)
 {
 	check(false);

@@ -8,7 +8,9 @@ import json
 import re
 import sys
 
+from lib.faults import wait_finding
 from lib.harness import expect, save, sh, until
+from lib.revocations import findings
 from lib.runner import Group, cases_in, run_groups
 from lib.synced import Site
 from sync.notifiers import MAIL_SECONDS, Notifiers
@@ -122,6 +124,28 @@ def a_message_outlasts_a_command_that_fails_or_hangs(_):
         expect("timed out" in notifiers.log(site[1]), "the command has been stopped")
 
 
+def a_slow_command_is_not_overtaken(_):
+    slow = "if [ -e ../slow ]; then echo >>../begun; sleep 3; fi"  # 45 s for the notifiers
+    with Site(2) as site, Notifiers("/app", speed=SPEED, before=slow) as notifiers:
+        site[1].etcfs("backup", site.folder / "backup")
+        notifiers.start(*site)
+        (site.folder / "slow").touch()
+        site[1].etcfs("put", "/app/main", "one\n")
+        notifiers.next("/app/main created")
+        expect((site.folder / "begun").read_text() == "\n", "only one member has run its command")
+
+
+def a_command_that_keeps_failing_is_a_finding(_):
+    with Site(2) as site, Notifiers(speed=SPEED, before="[ ! -e fails ] || exit 75") as notifiers:
+        (site[1].folder / "fails").touch()
+        notifiers.start(site[1])
+        expect("journalctl -u etcfs-notify" in wait_finding(site[2], "notify_failing", "n1"), "it says what to do")
+        notifiers.start(site[2]).next("notify_failing on n1", "no_backup")
+        (site[1].folder / "fails").unlink()
+        notifiers.next("cleared: notify_failing on n1", "This is etcfs on n1")
+        until(lambda: not findings(site[2], "notify_failing"), MAIL_SECONDS, "the finding has ended")
+
+
 def a_failed_check_is_sent_without_its_output(_):
     check = "--check 'echo >>$ROOT/checks; ! grep -r bad /etc/app'"
     with _notifying() as (site, notifiers), site.syncing(1, "mkdir app; echo good >app/main", check) as (machine,):
@@ -133,6 +157,23 @@ def a_failed_check_is_sent_without_its_output(_):
         notifiers.next("cleared: check_failed /etc/app on n1")
 
 
+def a_standby_is_no_news(_):
+    """Its test fails, as that of a stopped service does. The other path makes the notifier look at all paths."""
+    options = "--test 'test ! -e $ROOT/off' --test-timeout 1s --stopped-if 'test -e $ROOT/off' --reload 'exit 0'"
+    with _notifying() as (site, notifiers), site.syncing(1, "mkdir app; echo 1 >app/main", options) as (machine,):
+        notifiers.kill(site[1])
+        machine.sh("echo good >web; etcfs sync add --yes /etc/web --check '! grep bad /etc/web'")
+        machine.settle().sh("touch $ROOT/off")
+        save(site[1] / "app/main", "2\n")
+        machine.wait_cause("/etc/app", "standby")
+        save(site[1] / "web", "bad\n")
+        wait_finding(site[1], "check_failed", "n1")
+        said = notifiers.start(site[1]).next("check_failed /etc/web on n1")
+        expect("/etc/app" not in said, said)
+
+
 if __name__ == "__main__":
     run_groups(Group(contextlib.nullcontext(), *cases_in(sys.modules[__name__])), needs=["curl", "unshare"],
-               exhaustive=[a_message_outlasts_a_command_that_fails_or_hangs, a_failed_check_is_sent_without_its_output])
+               exhaustive=[a_message_outlasts_a_command_that_fails_or_hangs, a_failed_check_is_sent_without_its_output,
+                           a_slow_command_is_not_overtaken, a_command_that_keeps_failing_is_a_finding,
+                           a_standby_is_no_news])

@@ -102,6 +102,41 @@ def an_observer_holds_what_differs_if_both_sides_recover(_):
         expect([set(node.members()) for node in fleet] == [{"n1"}, {"n2"}], "the clusters stay apart")
 
 
+def a_dropped_member_gives_a_new_observer_no_files(_):
+    """The two members never run together after the recovery, so the old one cannot know of it."""
+    with _Fleet(2) as fleet:
+        left, lost = fleet
+        left.etcfs("put", "/app/key", "1")
+        fleet.add_profile("web", "/app")
+        lose(left, lost)
+        recover(left)
+        left.etcfs("del", "/app/key")
+        left.stop()
+        lose(lost.start())
+        observer = fleet.add_observer("web", starts=False).start()
+        observer.wait_logged("has no quorum")
+        expect("has not received its files" in observer.etcfs("health", status=2), "it waits")
+        left.ensure_running()
+        observer.wait_ready().etcfs("get", "/app/key", status=3)
+
+
+def a_member_without_a_quorum_passes_on_a_revocation_unless_it_was_refused(_):
+    with _Fleet(2) as fleet:
+        left, lost = fleet
+        left.etcfs("put", "/app/key", "1")
+        fleet.add_profile("web", "/app")
+        observer = fleet.add_observer("web")
+        observer.stop()
+        left.etcfs("del", "/app/key")
+        lose(left, lost)
+        observer.ensure_running()
+        until(lambda: not (observer / "app/key").exists(), ARRIVAL_SECONDS, "the key is gone")
+        left.stop()
+        (left.data / "refused").write_text("\n")
+        left.start()
+        until(lambda: "has no quorum, or" in observer.etcfs("health", status=None), ARRIVAL_SECONDS, "it is refused")
+
+
 def a_revocation_that_one_of_three_has_missed_is_not_undone(_):
     with _Fleet(3) as fleet:
         first, second, left, observer = fleet.sync()

@@ -155,11 +155,40 @@ def both_sides_of_a_partition_recover(_):
             expect(recover(node)["complete"] and load(node / "file") == "2", f"{node.name} has every change")
             save(node / "file", node.name)
         cluster.reconnect(cluster[2])
+        for node, other in cluster, reversed(cluster.nodes):
+            expect("choose the cluster to keep" in wait_finding(node, "dropped_running", other.name), "it is not OK")
         for node in cluster:
             node.stop()
             expect(load(node.ensure_running() / "file") == node.name and node.voters() == {node.name}, "it is alone")
             expect(node.etcfs("get", "/file", "--revision", first) == "1", "it has the history")
         expect(len({node.status()["cluster_id"] for node in cluster}) == 2, "they are two clusters")
+
+
+def _wait_unreported(node):
+    until(lambda: not findings(node, "dropped_running"), 30, "the dropped member is no longer reported")
+
+
+def a_dropped_member_is_reported_while_it_runs(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        lose(left, lost)
+        recover(left, "--yes", "--rolled-back", "yes")
+        lost.start()
+        wait_finding(left, "dropped_running", "n2")
+        left.stop()
+        lost.stop()
+        lose(lost.start())
+        recover(lost, "--yes", "--rolled-back", "yes")
+        wait_finding(left.ensure_running(), "dropped_running", "n2")
+        wait_finding(lost, "dropped_running", "n1")
+
+        lost.stop()
+        _wait_unreported(left)
+        lost.forget()
+        lost.options.update(initial_cluster=lost.peer)  # a cluster of its own, in which it has its first id again
+        greetings = lost.logged(f"name={left.name} ")
+        lost.ensure_running().wait_logged(f"name={left.name} ", greetings + 1)
+        expect(not findings(left, "dropped_running"), "the machine was wiped")
 
 
 def a_learner_counts_if_it_could_have_been_promoted(_):
@@ -180,6 +209,7 @@ def a_learner_counts_although_it_is_only_in_the_log(_):
         (left.data / "log/commit").write_bytes(commit)  # as after a power cut
         lose(left.start(), lost)
         expect("n3" not in left.members() and not _would_be_complete(left), "changes may be missing")
+        expect("n3 at tcp://127.0.0.1:1" in left.etcfs("recover", "--dry-run"), "it is named")
 
 
 def _promote(cluster, partner):
@@ -219,6 +249,7 @@ def a_revoked_member_may_have_been_left_behind(_):
         lose(stale)
         expect(not _would_be_complete(stale), "the other member is running")
         expect("'etcfs recover' was run there" in wait_finding(stale, "voter_down", left.name), "it says why")
+        wait_finding(left, "dropped_running", stale.name)
         until((stale.data / "refused").exists, 30, "it has taken note")
         _expect_lasting_doubt(stale, left)
 
@@ -311,6 +342,20 @@ def the_mount_comes_back_although_it_was_in_use(_):
             expect(file.read() == "3", "a reload keeps the new mount")
         save(left / "file", "4")
         until(lambda: any(load(path) == "4" for path in (left.folder / "copy").glob("**/file")), 30, "it is copied")
+
+
+def the_old_backups_expire_unless_changes_may_be_lost(_):
+    for answer, clusters in ("no", 1), ("yes", 2):
+        with Cluster(2, starts=False) as cluster:
+            left, lost = cluster
+            left.options.update(backup_dir=left.folder / "backups", backup_every="1s", backup_keep=1)
+            cluster.start()
+            left.wait_logged("backup_made")
+            lose(left, lost)
+            recover(left, "--yes", "--rolled-back", answer)
+            left.wait_logged("backup_made", left.logged("backup_made"))
+            names = [path.stem for path in (left.folder / "backups").glob("*.backup")]
+            expect(len({name[-16:] for name in names}) == clusters, f"--rolled-back {answer}: {names}")
 
 
 def a_failed_recovery_leaves_the_old_member(_):
