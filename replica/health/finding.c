@@ -98,9 +98,9 @@ static const struct {
     [FINDING_MEMBER_DOWN] = {"member_down", "start etcfsd on that machine, or check that its peer port is reachable; "
                                             "if it is gone for good, run 'etcfs member remove NAME'"},
     [FINDING_DROPPED_RUNNING] =
-        {"dropped_running", "if 'etcfs recover' was run there too, compare 'etcfs log' on both, and choose the cluster "
-                            "to keep; on the other machine, stop etcfsd, move /var/lib/etcfs, /etc/etcfsd.conf and "
-                            "/etc/etcfs-certificates away, and add it again with 'etcfs setup'"},
+        {"dropped_running", "on that machine, stop etcfsd, move /var/lib/etcfs, /etc/etcfsd.conf and "
+                            "/etc/etcfs-certificates away, and add it again with 'etcfs setup'; if 'etcfs recover' was "
+                            "run there too, first compare 'etcfs log' on both, and choose the cluster to keep"},
     [FINDING_QUOTA] = {"quota", "remove files, or raise quota-backend-bytes on all members and reload them"},
     [FINDING_CERTIFICATE_EXPIRY] = {"certificate_expiry",
                                     "run 'etcfs status' on that machine to see which file expires; then run 'etcfs "
