@@ -36,7 +36,9 @@ static bool cluster_is_foreign(const Etcfs__Control__SyncEntry *entry)
 	return entry->uid != 0 || entry->gid != 0 || entry->shared;
 }
 
-/* Why somebody other than root may have made the key, or may change it unnoticed. */
+/* Why somebody other than root may have made the key, or may change it unnoticed. The IDs are those of the key itself;
+ * the synced file's owner is an attribute. A key is shared if all etcd clients may change it, if it has a lease, or if
+ * it has no file attributes because an etcd client wrote it. These causes hold a file even if both sides are equal. */
 static enum cause_code cluster_distrust(const Etcfs__Control__SyncEntry *entry, struct arena *arena)
 {
 	if (entry->uid != 0 || entry->gid != 0)

@@ -16,6 +16,13 @@ static enum templating template_classify(const struct name *name, enum template_
 	return has_tags ? TEMPLATING_UNDECIDED : TEMPLATING_NONE;
 }
 
+/*
+ * Renders a template for this machine. Each listing tries again after one of these failures, which hold the file:
+ *  - The key has tags, but is marked neither as a template nor as plain text. That is held only if the key has changed
+ *    and differs from the local file. Access files are installed as they are, because the change may be a revocation.
+ *  - A tag is malformed, there are too many tags, or this machine has no value for one, such as an address in the tag's
+ *    network. That is held even if the key has not changed, and so is any local edit.
+ */
 struct bytes template_list(struct cluster *cluster, struct name *name, enum template_mark mark, struct bytes source,
                            struct arena *arena)
 {

@@ -119,6 +119,8 @@ static int disk_read_regular(int directory, const char *leaf, struct arena *aren
 		return errno;
 	struct stat after;
 	size_t size = (size_t)file->stat.st_size;
+	/* A key stores at most 64 MiB, whatever --max-file-size says, so a larger file is refused without being
+	 * read. */
 	if (size > LIMIT_VALUE_BYTES) {
 		file->refusal = CAUSE_FAR_TOO_LARGE;
 		size = 0;
@@ -152,6 +154,8 @@ int disk_read(int directory, const char *leaf, struct owners *owners, struct are
 	file->refusal = disk_refuse_mode(file->stat.st_mode);
 	file->version = (struct version){.mode = file->stat.st_mode,
 	                                 .owner = owners_name(owners, file->stat.st_uid, file->stat.st_gid)};
+	/* Owners are synced by name, so a file whose user or group has none cannot be published. If the file is
+	 * unchanged and its account has merely been deleted, disk_recall_owner() lifts this refusal. */
 	if (file->version.owner == NULL) {
 		file->version.owner = arena_format(owners->arena, "#%u:#%u", file->stat.st_uid, file->stat.st_gid);
 		file->is_orphan = true;

@@ -214,7 +214,8 @@ static bool accident_is_by_boot_script(const struct name *name, const struct cir
  *  - A filesystem was mounted or unmounted at or above the file. A new filesystem ID after a reboot does not count.
  *  - A package manager has run, whether or not it has touched this file. No package ships authorized keys, so they are
  *    exempt. Once dpkg has made the same upgrade on all machines, it is published (sync/policy/upgrade.h).
- *  - The disk was full when the file changed. For a file that users can write, it is enough that it is full for them.
+ *  - The disk is full, or a round has found it full since the file changed. If the service stopped during that time,
+ *    all changes count. For a file that users can write, it is enough that the disk is full for them now.
  *  - The machine has rebooted, so a crash may have cut the save short, or a boot script may have made it.
  */
 static enum cause_code accident_explain(const struct name *name, const struct circumstances *circumstances)

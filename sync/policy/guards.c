@@ -87,8 +87,9 @@ static const char *guard_quote_key(const struct policy *policy, const struct nam
 	return synced_quote(name_path(name, policy->synced->key, policy->arena), policy->arena);
 }
 
-/* The merge fails if the edit touches a line that has a tag. Unless it is pushed, it also fails with ERR_EXISTS if it
- * adds a line with this machine's name, or with an address that a tag has found. */
+/* The merge fails if the edit adds a tag, or changes, removes or duplicates a line that has one, or makes it ambiguous
+ * which line that is. Unless it is pushed, it also fails with ERR_EXISTS if it adds a line with this machine's name, or
+ * with an address that a tag has found. */
 static struct cause guard_merge_edit(const struct policy *policy, struct name *name)
 {
 	const struct rendition *rendition = name->facts.rendition;
@@ -133,8 +134,9 @@ static struct cause guard_template_copy(const struct policy *policy, struct name
 
 /* If a template's output is deleted here, or replaced with a link or a directory, it is held until it is a regular file
  * again. Otherwise a file that is moved away and back would return as an ordinary file with this machine's values.
- * Access files are exempt, because deleting one may be a revocation. If the cluster has lost the template, even a push
- * is held, because it would publish this machine's values. */
+ * Access files are exempt, because deleting one may be a revocation, and a lost synced path is `removed-here` instead.
+ * A template that the cluster has lost is deleted or held like any other file, so only a push finds it missing. That
+ * push is held, because it would publish this machine's values. */
 struct cause guard_template(const struct policy *policy, struct name *name)
 {
 	bool was_template = name->saved.templating == TEMPLATING_TEMPLATE;
@@ -153,6 +155,9 @@ struct cause guard_template(const struct policy *policy, struct name *name)
 
 /* ---- tests and stages ---- */
 
+/* A local edit has failed the test, but is still on the disk: the file was open for writing or could not be replaced,
+ * or the previous version's copy or owner was missing. Publishing it would break the other machines, so it is held
+ * until the file changes again, or a later test of the path replaces the record of that failure. */
 struct cause guard_stuck_edit(const struct policy *policy, struct name *name)
 {
 	return guard_if(name_is_to_publish(name) && verify_is_stuck(name) && !verify_is_urgent(name), CAUSE_EDIT_STUCK);

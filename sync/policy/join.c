@@ -114,6 +114,9 @@ struct cause join_begin(const struct policy *policy)
 	bool is_published = join_find_top(names, SIDE_CLUSTER) != NULL || policy->cluster->was_emptied;
 	if (state->first_boot_id[0] == '\0')
 		state->first_boot_id = state->boot_id;
+	/* The cluster lacks the key, and sync has not removed it on purpose. This machine's files may be defaults or
+	 * outdated, so the whole path is held until the key exists. This machine creates the key only during `etcfs
+	 * sync add`, or when the whole path is pushed. */
 	if (!is_published && !join_may_publish(policy))
 		return cause_with(policy->arena, CAUSE_NOT_IN_CLUSTER, policy->synced->key, policy->synced->path);
 	bool is_doubtful = joins && join_is_doubtful(names);

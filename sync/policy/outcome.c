@@ -84,8 +84,9 @@ void outcome_over_quota(struct names *names, struct cause cause, bool is_retry)
 	tree_fit(names);
 }
 
-/* The installation has taken out a version that it did not expect, because somebody saved the file at that moment. That
- * version goes to SYNCED_KEPT. The hold stays even if the two sides are equal, or nobody would notice the loss. */
+/* The installation has taken out a version that it did not expect, because somebody saved the file at that moment. Such
+ * a save is normally put back, so this happens only if it came too late for that, or if the new file was changed too.
+ * That version goes to SYNCED_KEPT. The hold stays even if the two sides are equal, or nobody would notice the loss. */
 void outcome_displaced(struct name *name)
 {
 	name->saved.mark = CAUSE_DISPLACED;

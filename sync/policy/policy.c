@@ -285,6 +285,8 @@ void policy_end_round(const struct policy *policy)
 {
 	FOR_EACH_NAME(name, policy->names) {
 		struct saved *saved = &name->saved;
+		/* A file that is being written may be incomplete, so it waits. Once it has been pending for a minute,
+		 * for this or any other reason, the wait is reported as a hold until the writing ends. */
 		if (name->facts.is_busy && name->decision.step == STEP_WAIT && !name_is_held(name) &&
 		    name_age_ms(name, policy->now_ms) >= POLICY_OPEN_MS)
 			outcome_stop(name, cause_of(CAUSE_KEPT_OPEN));

@@ -128,7 +128,9 @@ struct cause refusal_of_template(const struct name *name)
 	return name->saved.templating == TEMPLATING_UNDECIDED && is_wanted ? NO_CAUSE : name->facts.rendition->failure;
 }
 
-/* A missing owner only matters for a version that would be installed, so it never blocks a deletion. */
+/* A directory above the key may deny others the x bit, while all directories above the local path grant it. Installing
+ * the files could then expose them, so each name that the cluster has is held, even if it is already equal here. A
+ * missing owner only matters for a version that would be installed, so it never blocks a deletion. */
 struct cause refusal_of_cluster_file(const struct policy *policy, struct name *name)
 {
 	const struct version *version = &name->at[SIDE_CLUSTER];

@@ -113,9 +113,10 @@ static bool commands_is_being_saved(const struct name *name)
 	       name_age_ms(name, clock_steady_ms()) < SETTLE_MS;
 }
 
-/* If a reload command fails or times out, the path reports that, but holds no file: the new files stay in place, and
- * later changes are still synced. The reload remains due, so the service repeats it after 4 seconds, and then at
- * intervals that double up to a minute (worker_rest_ms()). The first reload that succeeds ends the cause. */
+/* If a reload command fails or times out, the path reports that, but holds no file, and later changes are still synced.
+ * The new files stay in place, unless they are being tested, because a failed reload also fails the test. The reload
+ * remains due, so the service repeats it after 4 seconds, and then at intervals that double up to a minute
+ * (worker_rest_ms()). The first reload that succeeds ends the cause. */
 static void commands_run_reload(struct round *round)
 {
 	struct state *state = &round->state;

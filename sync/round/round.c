@@ -39,6 +39,15 @@ static void round_open(struct round *round)
 	                    .owners.arena = &round->arena};
 }
 
+/*
+ * Each of these failures holds the whole path. The last two are checked only for a path outside /etc.
+ *  - state-damaged: the state file is unreadable, damaged, or from a newer release, so the bases are unknown.
+ *  - unsafe-parent: a directory above the path is not root's, or its group or others can write to it, even with the
+ *    sticky bit. A user could replace the path, and so change it on all machines.
+ *  - location-unavailable: the path's filesystem is not mounted, although fstab, a mount unit or the state expects it.
+ *    Or a parent is inaccessible, a link or not a directory, the top-level directory is missing, or the path is a mount
+ *    point that users can write to. Files could then look deleted, or could not be replaced safely.
+ */
 static enum err round_load(struct round *round, struct problem *problem)
 {
 	struct source *source = &round->source;
@@ -263,7 +272,8 @@ static void round_end(struct round *round)
 		policy_end_round(&policy);
 		verification->is_standby = (round->synced->is_staged || verification->phase == VERIFY_FAILING) &&
 		                           verify_may_be_standby(verification) && reload_is_stopped(round->synced);
-		/* An account file is damaged, or a former user's home or crontab could not be secured. */
+		/* An account file has a malformed line, shadow or gshadow lacks root, or a former user's home or
+		 * crontab could not be secured. If passwd or group lacks root, the round has failed earlier. */
 		if (accounts != NULL && accounts->trouble != NULL && round->state.trouble.code == CAUSE_NONE)
 			round->state.trouble = cause_with(&round->arena, CAUSE_ACCOUNTS_NEED_REPAIR, accounts->trouble);
 	}
@@ -291,6 +301,9 @@ static enum err round_lock(const struct synced *synced, int operation, int *ret_
 	return err;
 }
 
+/* A path has a `mistake` if its file in /etc/etcfs-sync is unreadable, misnamed or invalid, or has vanished without
+ * `etcfs sync remove`, if it is inside another synced path, or if the machine has too many paths. Its options cannot be
+ * relied on, so nothing is synced until the list is corrected. */
 static enum err round_begin(struct round *round, int *ret_lock, struct problem *problem)
 {
 	round_open(round);

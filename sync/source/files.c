@@ -112,7 +112,10 @@ static enum err files_stage_name(struct source *source, struct name *name, struc
 	if (!name_is_partial(name))
 		TRY(source_content(source, name, SIDE_CLUSTER, &arena, &content, problem));
 	enum err err = files_stage_one(source, &install, name, files_expected(source, name), content, problem);
-	if (err == ERR_NOT_FOUND) /* its owner does not exist here, or it cannot get its SELinux label */
+	/* The new file cannot get its SELinux label, or its owner does not exist here. A changed version whose owner is
+	 * missing has already been held as `owner-missing`, so the second case arises only when an unchanged version is
+	 * put back, as after a restore. */
+	if (err == ERR_NOT_FOUND)
 		outcome_stop(name, cause_with(source->arena, CAUSE_CANNOT_STAGE, problem->text));
 	bool is_overdue = !saved->is_accepted && name_age_ms(name, clock_steady_ms()) >= SETTLE_ACCESS_MS;
 	saved->staged.keeps_old = decision->is_chosen || decision->overrides || saved->is_default || saved->is_accepted;

@@ -125,7 +125,9 @@ static void files_date(const struct source *source, const struct circumstances *
 	}
 }
 
-/* A package manager may begin or end during the listing, so it is looked for before and after. */
+/* A package manager may begin or end during the listing, so it is looked for before and after. The filesystem may go
+ * away too, so the checks of the location in round_load() are repeated. A path is not syncable if it is, or is inside,
+ * an etcfs mount or one of the node's own files and directories. */
 static enum err files_scan(struct source *source, struct circumstances *circumstances, struct problem *problem)
 {
 	struct state *state = source->state;
@@ -194,6 +196,9 @@ static enum err files_check_system_file(const struct source *source, struct prob
 	    name_exists(directory, SIDE_LOCAL) ? "here" : "in the cluster");
 }
 
+/* The whole path is not syncable if it was added with --allow-system-file but is a directory on either side. Neither is
+ * a path outside /etc that only this machine has, if it is itself an SSH private key or one of etcfs's own secrets,
+ * because every member could read it. Such a secret below the path is only skipped, with a warning. */
 enum err files_complete(struct source *source, struct problem *ret_problem)
 {
 	const char *finding;
