@@ -53,6 +53,20 @@ static void takeover_put(struct fs_takeover *takeover, struct bytes name, int fd
 		takeover->requests = fd;
 }
 
+/* The last daemon has sent two descriptors, and the service manager has kept only the first. The kernel drops a
+ * descriptor that SELinux does not let the receiver use, and the sender is not told. */
+static void takeover_report_loss(struct fs_takeover *takeover)
+{
+	log_warn(
+	    "mount_not_kept",
+	    "reason=\"systemd did not keep /dev/fuse open during the restart; SELinux forbids that on RHEL, and the "
+	    "unit needs FileDescriptorStoreMax=2\" consequence=\"open files on the mount have become invalid, and "
+	    "writes to them are lost\" remedy=\"restart the programs that had files open, and use 'systemctl reload "
+	    "etcfsd' instead of a restart\"");
+	close(takeover->state);
+	takeover->state = -1;
+}
+
 struct fs_takeover successor_take(void)
 {
 	struct fs_takeover takeover = FS_TAKEOVER_NONE;
@@ -65,10 +79,13 @@ struct fs_takeover successor_take(void)
 			names += size + (names[size] == ':');
 		}
 	environment_clear();
-	if (takeover.connection >= 0) { /* if this daemon ends, all programs must get errors at once */
+	if (takeover.connection >= 0 ||
+	    takeover.state >= 0) { /* if this daemon ends, programs must get errors at once */
 		readiness_unstore(SUCCESSOR_STATE);
 		readiness_unstore(SUCCESSOR_CONNECTION);
 	}
+	if (takeover.connection < 0 && takeover.state >= 0)
+		takeover_report_loss(&takeover);
 	fs_takeover_begin(&takeover);
 	return takeover;
 }

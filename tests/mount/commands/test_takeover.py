@@ -435,6 +435,24 @@ def a_service_manager_keeps_the_mount_between_two_daemons(cluster):
     n3.start().wait_ready()
 
 
+def a_daemon_says_that_the_service_manager_has_lost_the_mount(cluster):
+    """On RHEL, SELinux does not let systemd receive /dev/fuse."""
+    n3, manager = cluster[3], Manager(cluster.folder / "n3")
+    n3.stop()
+    starts = n3.logged(" ready ")
+    manager.start(n3)
+    n3.wait_logged(" ready ", starts)
+    expect(not n3.logged("mount_not_kept"), "an ordinary start has no warning")
+    n3.signal(signal.SIGUSR1)
+    n3.process.wait(scaled(RESTART_SECONDS))
+    os.close(manager.kept.pop("etcfs-connection"))
+    manager.start(n3)
+    n3.wait_ready().wait_logged("mount_not_kept")
+    until(lambda: not manager.kept, RESTART_SECONDS, "the store has room for the next restart")
+    n3.stop()
+    n3.start().wait_ready()
+
+
 def a_stop_after_a_restart_unmounts(cluster):
     n2 = cluster[2]
     restart(n2)
@@ -470,6 +488,7 @@ if __name__ == "__main__":
               hard_links_survive_a_restart, a_program_stays_in_a_folder_for_long_names,
               programs_wait_until_a_daemon_has_caught_up, a_save_that_waits_for_a_quorum_survives_a_restart,
               a_new_program_at_the_same_path_takes_over,
-              a_service_manager_keeps_the_mount_between_two_daemons, a_stop_after_a_restart_unmounts),
+              a_service_manager_keeps_the_mount_between_two_daemons,
+              a_daemon_says_that_the_service_manager_has_lost_the_mount, a_stop_after_a_restart_unmounts),
         Group(Replaceable(3, takeover_timeout="5s"), no_program_waits_longer_than_the_takeover_timeout),
         exhaustive=[a_program_survives_ten_restarts_under_load, mappings_lose_no_update_under_a_lock])
