@@ -49,6 +49,7 @@ if [ -n "$units" ]; then
 	echo "etcfs: the services were disabled. If you reinstall the package, enable them again with:"
 	echo "etcfs:   systemctl enable --now $units"
 fi
+list_dependents /etc/systemd/system /etc/fstab
 after_removal
 
 %files -f %{etcfs_files}

@@ -123,6 +123,17 @@ list_references() {
 		sed 's/^/etcfs: remove this line, which refers to the local copy: /'
 }
 
+# list_dependents DIRECTORY FSTAB
+# systemd does not start a unit or a mount that requires a unit which no longer exists.
+list_dependents() {
+	units='etcfs(d|-copy|-notify|-sign-off|-synced|-sync|-reload@[^[:space:]]*)\.service'
+	{
+		grep -HnrsE "^\s*(Requires|Requisite|BindsTo)\s*=(.*\s)?$units" "$1" \
+			--exclude='etcfs*.service' --exclude-dir='etcfs*.service.d' || true
+		grep -HnsE "^[^#]*x-systemd\.requires=$units" "$2" || true
+	} | sed 's/^/etcfs: remove this dependency on etcfs, or its unit will fail to start: /'
+}
+
 # Deletes the links that systemctl enable created for the removed units, and prints their names.
 disable_units() {
 	[ ! -d /etc/systemd/system ] ||
