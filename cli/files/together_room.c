@@ -107,7 +107,8 @@ enum cli_exit room_enter(struct room *room, struct arena *arena)
 		return command_fail(EXIT_FAILED, "cannot mount a private copy at %s: %s%s", room->directory,
 		                    room->has_one_user && errno == ENOSPC ? "too many namespaces" : strerror(errno),
 		                    room->has_one_user ? "; run the command as root (a container needs CAP_SYS_ADMIN), "
-		                                         "or enable user namespaces (sysctl user.max_user_namespaces)"
+		                                         "or enable user namespaces (sysctl user.max_user_namespaces "
+		                                         "and, on Ubuntu, kernel.apparmor_restrict_unprivileged_userns)"
 		                                       : "");
 	room->path = arena_format(arena, "/proc/self/fd/%d/.", room->fd);
 	room->lacks_user_xattrs = fsetxattr(room->fd, "user.probe", "", 0, XATTR_REPLACE) != 0 && errno == EOPNOTSUPP;

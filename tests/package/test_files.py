@@ -89,6 +89,31 @@ def the_debian_package_depends_on_all_that_it_calls(_):
         expect("e2fsprogs" in owners and not missing, f"missing in Depends of {control}: {missing}")
 
 
+def a_purge_names_the_units_that_require_etcfs(_):
+    files = {"nginx.service.d/etcfs.conf": "Requires=etcfs-synced.service", "web.service": "BindsTo = a etcfsd.service",
+             "wanted.service": "Wants=etcfsd.service\n#Requires=etcfsd.service\nRequires=my-etcfsd.service",
+             "etcfs-sync.service.d/own.conf": "Requires=etcfsd.service",
+             "fstab": "/etc.d/web /srv none bind,x-systemd.requires=etcfsd.service"}
+    with Place() as folder:
+        def listed():
+            said = sh(f"sh -ec '. {TOP}/packaging/maintainer.sh; list_dependents . fstab'", cwd=folder)
+            return sorted(re.findall(r"fail to start: (?:\./)?([^:]+)", said))
+        expect(not listed(), "there is no warning without such units")
+        for name, text in files.items():
+            sh(f"mkdir -p $(dirname {name}) && echo '{text}' >{name}", cwd=folder)
+        expect(listed() == ["fstab", "nginx.service.d/etcfs.conf", "web.service"], f"the warnings name {listed()}")
+
+
+def the_command_for_the_tarball_keeps_linked_directories(_):
+    """/usr/local/share/man is a link on Arch, and /usr/local/sbin on Fedora."""
+    command = re.search(r"(?m)^tar .* -C /usr/local .*", (TOP / "docs/install.md").read_text())[0]
+    with Place() as folder:
+        sh("mkdir -p top/sbin top/lib local/bin && mkdir -m 2775 local/lib && ln -s bin local/sbin && "
+           f"touch top/sbin/etcfsd && tar -czf etcfs-0-linux-x.tar.gz top && {command.replace('/usr/', '')} && "
+           "test -L local/sbin -a -f local/bin/etcfsd -a $(stat -c %a local/lib) = 2775", cwd=folder)
+
+
 if __name__ == "__main__":
     run(lambda: Place(prefix="etcfs-install-"), the_tarball_is_complete, a_user_can_install_into_a_directory,
-        the_debian_package_agrees_with_the_rest, the_debian_package_depends_on_all_that_it_calls, mounts=False)
+        the_debian_package_agrees_with_the_rest, the_debian_package_depends_on_all_that_it_calls,
+        a_purge_names_the_units_that_require_etcfs, the_command_for_the_tarball_keeps_linked_directories, mounts=False)

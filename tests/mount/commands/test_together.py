@@ -411,7 +411,7 @@ def a_command_that_loses_its_copy_does_not_write_directly(site):
 def without_namespaces_the_refusal_has_a_remedy(site):
     said = sh("unshare -Ur sh -c 'echo 0 >/proc/sys/user/max_user_namespaces && "
               f"setpriv --bounding-set -all etcfs together {site[1].mount} echo started'", status=1)
-    expect("enable user namespaces" in said and "started" not in said, said)
+    expect("enable user namespaces" in said and "apparmor_restrict" in said and "started" not in said, said)
 
 
 def without_a_quorum_the_work_is_kept(site):

@@ -49,8 +49,8 @@
     - name: Copy the setup file
       vars:
         ansible_pipelining: true
-      ansible.builtin.command:
-        cmd: install -m 600 /dev/stdin /run/etcfs-ansible.setup
+      ansible.builtin.shell:
+        cmd: umask 077 && rm -f /run/etcfs-ansible.setup && cat >/run/etcfs-ansible.setup
         stdin: "{{ etcfs_setup_file.stdout }}"
       no_log: true
 
