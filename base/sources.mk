@@ -13,6 +13,7 @@ libbase_a_SOURCES = \
 	base/clock.c base/clock.h \
 	base/container.h \
 	base/crc32c.c base/crc32c.h \
+	base/crypto.c base/crypto.h \
 	base/cursor.c base/cursor.h \
 	base/dial.c base/dial.h \
 	base/directory.c base/directory.h \

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/role.h"
 #include "base/standard_streams.h"
+#include "base/tls/tls.h"
 #include "base/visible.h"
 #include "mountd/config/backups.h"
 #include "mountd/config/config.h"
@@ -500,6 +501,8 @@ static int main_configure(struct option_set *options, const struct fs_takeover *
 		return main_options_status(options, err);
 	if (option_is_true(options, OPTION_SHOW_COPY))
 		return EXIT_SUCCESS;
+	if (sign_check_library(problem) != ERR_OK)
+		return main_only_checks(options) ? EXIT_USAGE : EXIT_IN_THE_WAY;
 	config_find_overridden(options);
 	config_find_data(config, &options->arena);
 	site_find_data(options, config);

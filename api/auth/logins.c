@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/cursor.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/memory.h"
 
 enum {
@@ -248,6 +249,22 @@ static struct login *login_new(const uint8_t *digest, const struct token *token)
 	return login;
 }
 
+/* A member uses P-256 only if OpenSSL refuses Ed25519, so it cannot verify the tokens of members that use Ed25519. */
+static enum err logins_check_kind(struct logins *logins, const struct token *token)
+{
+	bool is_foreign = token->member != 0 && token->member != logins->maker.member;
+	if (!is_foreign || token->kind != SIGN_PAIR_ED25519 || logins->maker.pair.kind == SIGN_PAIR_ED25519)
+		return ERR_OK;
+	if (!logins->has_warned)
+		log_warn(
+		    "token_unverifiable",
+		    "reason=\"another member has signed a client's token with Ed25519, which OpenSSL refuses on this "
+		    "machine\" consequence=\"such clients must log in again at this member\" remedy=\"run all "
+		    "members in FIPS mode, or give them a shared key with --auth-token jwt\"");
+	logins->has_warned = true;
+	return ERR_BAD_TOKEN;
+}
+
 /* For a token that this node does not know, or knows from an older state of the users. */
 static enum err logins_check(struct logins *logins, struct kv_view *view, struct bytes text, const uint8_t *digest,
                              bool is_known, struct login **ret_login)
@@ -259,6 +276,8 @@ static enum err logins_check(struct logins *logins, struct kv_view *view, struct
 	enum err err = logins_read(logins, text, &arena, &token);
 	if (err == ERR_OK && !token_is_in_time(logins, &token, is_known))
 		err = ERR_BAD_TOKEN;
+	if (err == ERR_OK)
+		err = logins_check_kind(logins, &token);
 	if (err == ERR_OK)
 		err = token_judge(logins, &token, view, &arena, &user);
 	if (err != ERR_OK)

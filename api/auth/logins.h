@@ -36,6 +36,7 @@ struct logins {
 	uint64_t ttl_ns;
 	const struct sign_key *key; /* of JSON Web Tokens; NULL: our own form */
 	struct token_maker maker;   /* this member */
+	bool has_warned;            /* about a token that this member cannot verify */
 };
 
 void logins_init(struct logins *logins, uint64_t ttl_s, const struct sign_key *key, const struct token_maker *maker);

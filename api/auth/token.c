@@ -9,7 +9,8 @@
 #include "base/buffer.h"
 #include "base/cursor.h"
 
-enum { TOKEN_FORM = 2 /* the first byte of our own tokens */ };
+/* The first byte of our own tokens. Releases up to 0.4.0 know only the first form. */
+enum { TOKEN_FORM_ED25519 = 2, TOKEN_FORM_P256 = 3 };
 
 /* ---- text: RFC 4648 §5, without padding ---- */
 
@@ -57,7 +58,7 @@ bool token_is_genuine(const struct token *token, struct bytes secret, uint64_t g
 	if (secret.size == 0)
 		return false;
 	token_make_seal(token, secret, generation, seal);
-	return token->member != 0 ? sign_is_by_pair(key, bytes_of(seal, sizeof seal), token->seal)
+	return token->member != 0 ? sign_is_by_pair(token->kind, key, bytes_of(seal, sizeof seal), token->seal)
 	                          : sign_same(token->seal, bytes_of(seal, sizeof seal));
 }
 
@@ -73,7 +74,7 @@ char *token_write(const struct token *token, struct bytes secret, uint64_t gener
 	token_make_seal(&own, secret, generation, seal);
 	sign_with_pair(&maker->pair, bytes_of(seal, sizeof seal), signature);
 	buffer_init(&bytes, TOKEN_BYTES_MAX);
-	buffer_put_u8(&bytes, TOKEN_FORM);
+	buffer_put_u8(&bytes, maker->pair.kind == SIGN_PAIR_P256 ? TOKEN_FORM_P256 : TOKEN_FORM_ED25519);
 	buffer_put(&bytes, bytes_of(signature, sizeof signature));
 	buffer_put_u64(&bytes, maker->member);
 	buffer_put_varint(&bytes, (uint64_t)token->made_s);
@@ -91,11 +92,13 @@ enum err token_read(struct bytes text, struct arena *arena, struct token *ret_to
 	struct cursor cursor = cursor_over(bytes);
 	uint8_t form = cursor_u8(&cursor);
 	struct token token = {.seal = cursor_bytes(&cursor, SIGN_PAIR_SIGNATURE_BYTES), .until_s = INT64_MAX};
+	token.kind = form == TOKEN_FORM_P256 ? SIGN_PAIR_P256 : SIGN_PAIR_ED25519;
 	token.member = cursor_u64(&cursor);
 	token.made_s = (int64_t)cursor_varint(&cursor);
 	token.revision = (int64_t)cursor_varint(&cursor);
 	token.user = cursor.rest;
-	if (cursor.bad || form != TOKEN_FORM || token.member == 0 || token.user.size == 0 || token.made_s < 0 ||
+	bool is_known = form == TOKEN_FORM_ED25519 || form == TOKEN_FORM_P256;
+	if (cursor.bad || !is_known || token.member == 0 || token.user.size == 0 || token.made_s < 0 ||
 	    token.revision < 0)
 		return ERR_BAD_TOKEN;
 	*ret_token = token;

@@ -22,6 +22,8 @@ struct token {
 	int64_t until_s;   /* since 1970; INT64_MAX: it does not say */
 	uint64_t member;   /* that has made it; of a JSON Web Token 0 */
 	struct bytes seal; /* set by the functions below; empty: none */
+	/* Of the member's key; set by token_read(). */
+	enum sign_pair_kind kind;
 };
 
 /* The member that makes tokens. */

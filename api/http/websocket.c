@@ -11,6 +11,7 @@
 #include "api/http/websocket_frame.h"
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/crypto.h"
 #include "base/memory.h"
 
 enum {
@@ -83,6 +84,11 @@ int websocket_judge(const struct websocket_offer *offer, const struct access *ac
 		*ret_why = "a WebSocket needs Sec-WebSocket-Version: 13 and a Sec-WebSocket-Key (RFC 6455)\n";
 		return 400;
 	}
+	uint8_t digest[WEBSOCKET_DIGEST_BYTES];
+	if (EVP_Digest("", 0, digest, NULL, EVP_sha1(), NULL) != 1) {
+		*ret_why = "a WebSocket needs SHA-1, which OpenSSL refuses on this node; use a plain HTTP request\n";
+		return 400;
+	}
 	int status = access_judge(access, offer->host, offer->origin, ret_why);
 	return status == 200 ? 101 : status;
 }
@@ -94,7 +100,7 @@ static void offer_accept(const char *key, char ret_accept[WEBSOCKET_ACCEPT_BYTES
 	uint8_t digest[WEBSOCKET_DIGEST_BYTES];
 	int size = snprintf(text, sizeof text, "%s258EAFA5-E914-47DA-95CA-C5AB0DC85B11", key);
 	int good = EVP_Digest(text, (size_t)size, digest, NULL, EVP_sha1(), NULL);
-	check(good == 1);
+	crypto_require(good == 1, "SHA-1");
 	base64_write(bytes_of(digest, sizeof digest), ret_accept);
 }
 

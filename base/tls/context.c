@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -321,13 +320,9 @@ static int context_choose(SSL *ssl, const unsigned char **ret_name, unsigned cha
 
 static enum err context_set_protocol(struct tls_context *context, struct problem *problem)
 {
-	static const int versions[] = {[TLS_VERSION_1_2] = TLS1_2_VERSION, [TLS_VERSION_1_3] = TLS1_3_VERSION};
 	static const unsigned char purpose[] = "etcfs";
 	const struct tls_options *options = context->options;
 	SSL_CTX *ssl = context->ssl;
-	int least = options->version_min != TLS_VERSION_ANY ? versions[options->version_min] : TLS1_2_VERSION;
-	SSL_CTX_set_min_proto_version(ssl, least);
-	SSL_CTX_set_max_proto_version(ssl, versions[options->version_max]);
 	SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
 	SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
 	                          SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
@@ -344,8 +339,7 @@ static enum err context_set_protocol(struct tls_context *context, struct problem
 		                              (unsigned)strlen(options->protocols)) == 0);
 	else if (options->protocols != NULL)
 		SSL_CTX_set_alpn_select_cb(ssl, context_choose, (void *)options->protocols);
-	enum err err = suites_set_groups(ssl, problem);
-	return err == ERR_OK ? suites_set(ssl, options, problem) : err;
+	return suites_set(ssl, options, problem);
 }
 
 /* ---- life ---- */
@@ -353,12 +347,15 @@ static enum err context_set_protocol(struct tls_context *context, struct problem
 enum err tls_context_new(const struct tls_options *options, struct tls_context **ret_context,
                          struct problem *ret_problem)
 {
+	bool dials = options->for_peers || options->for_feed || options->only_dials;
+	SSL_CTX *ssl = SSL_CTX_new(dials ? TLS_method() : TLS_server_method());
+	if (ssl == NULL)
+		return context_problem(ret_problem, "openssl.cnf",
+		                       "OpenSSL cannot set up TLS; check its providers and the system's crypto policy");
 	struct tls_context *context = memory_new(sizeof *context);
 	atomic_init(&context->references, 1);
 	context->options = options;
-	bool dials = options->for_peers || options->for_feed || options->only_dials;
-	context->ssl = SSL_CTX_new(dials ? TLS_method() : TLS_server_method());
-	check(context->ssl != NULL);
+	context->ssl = ssl;
 	SSL_CTX_set_app_data(context->ssl, (void *)options);
 	context_stamp(options, context->stamps); /* before reading: a later change is then seen */
 	enum err err = context_set_protocol(context, ret_problem);
@@ -387,8 +384,8 @@ struct tls_context *tls_context_fork(const struct tls_context *context)
 	                             .crl_due_s = context->crl_due_s};
 	memcpy(fork->stamps, context->stamps, sizeof fork->stamps);
 	revoked_copy(&fork->revoked, &context->revoked);
-	bool good = SSL_CTX_up_ref(fork->ssl) == 1 && RAND_bytes(keys, sizeof keys) == 1 &&
-	            SSL_CTX_set_tlsext_ticket_keys(fork->ssl, keys, sizeof keys) == 1;
+	sign_random(keys, sizeof keys);
+	bool good = SSL_CTX_up_ref(fork->ssl) == 1 && SSL_CTX_set_tlsext_ticket_keys(fork->ssl, keys, sizeof keys) == 1;
 	check(good);
 	return fork;
 }

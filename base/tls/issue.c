@@ -8,7 +8,6 @@
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <string.h>
 #include <sys/file.h>
@@ -19,6 +18,7 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/crypto.h"
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/label.h"
@@ -147,7 +147,8 @@ static void certificate_set_serial(X509 *certificate)
 {
 	BIGNUM *serial = BN_new();
 	int good = BN_rand(serial, ISSUE_SERIAL_BITS, BN_RAND_TOP_ANY, BN_RAND_BOTTOM_ODD);
-	check(good == 1 && BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL);
+	crypto_require(good == 1, "to generate random numbers");
+	check(BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL);
 	BN_free(serial);
 }
 
@@ -190,11 +191,34 @@ static X509 *certificate_new(const char *name, EVP_PKEY *key, unsigned days)
 	return NULL;
 }
 
-static EVP_PKEY *key_new(void)
+/* The algorithm that OpenSSL refuses, among those that a certificate for this key needs; NULL: none. */
+static const char *key_find_refusal(EVP_PKEY *key)
+{
+	uint8_t digest[EVP_MAX_MD_SIZE];
+	if (key == NULL)
+		return "to generate an ECDSA P-256 key";
+	if (EVP_Digest("", 0, digest, NULL, EVP_sha1(), NULL) != 1)
+		return "SHA-1, from which the key identifiers in certificates are computed";
+	BIO *place = BIO_new(BIO_s_mem());
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	bool is_written = PEM_write_bio_PrivateKey(place, key, NULL, NULL, 0, NULL, NULL) == 1;
+	bool signs = EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, key) == 1;
+	EVP_MD_CTX_free(context);
+	BIO_free(place);
+	return !is_written ? "to encode a key as PEM" : !signs ? "ECDSA with SHA-256" : NULL;
+}
+
+static enum err key_new(EVP_PKEY **ret_key, struct problem *problem)
 {
 	EVP_PKEY *key = EVP_EC_gen("P-256");
-	check(key != NULL);
-	return key;
+	const char *refusal = key_find_refusal(key);
+	ERR_clear_error();
+	if (refusal == NULL) {
+		*ret_key = key;
+		return ERR_OK;
+	}
+	EVP_PKEY_free(key);
+	return crypto_problem(problem, refusal);
 }
 
 static void files_add_pair(struct issue_files *files, const char *directory, const char *stem, X509 *certificate,
@@ -231,31 +255,32 @@ static X509 *ca_new(EVP_PKEY *key, unsigned days)
 {
 	unsigned char tail[4];
 	char name[32];
-	int good = RAND_bytes(tail, sizeof tail);
-	check(good == 1);
+	sign_random(tail, sizeof tail);
 	/* Two CAs with the same name would be hard to tell apart. */
 	snprintf(name, sizeof name, CERTIFICATE_CA_PREFIX "%02x%02x%02x%02x", tail[0], tail[1], tail[2], tail[3]);
 	X509 *ca = certificate_new(name, key, days);
-	check(ca != NULL);
+	crypto_require(ca != NULL, "to put a P-256 key into a certificate");
 	X509_set_issuer_name(ca, X509_get_subject_name(ca));
 	certificate_set_extension(ca, ca, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
 	certificate_set_extension(ca, ca, NID_key_usage, "critical,keyCertSign,cRLSign");
 	certificate_set_extension(ca, ca, NID_subject_key_identifier, "hash");
 	int size = X509_sign(ca, key, EVP_sha256());
-	check(size > 0);
+	crypto_require(size > 0, "ECDSA with SHA-256");
 	return ca;
 }
 
 enum err issue_ca(const char *directory, unsigned days, int64_t *ret_expiry_s, struct problem *ret_problem)
 {
 	struct issue_files files = {0};
+	EVP_PKEY *key = NULL;
 	enum err err = issue_make_directory(directory, ret_problem);
 	if (err == ERR_OK)
 		err = ca_check_absent(directory, ret_problem);
+	if (err == ERR_OK)
+		err = key_new(&key, ret_problem);
 	if (err != ERR_OK)
 		return err;
 	arena_init(&files.arena);
-	EVP_PKEY *key = key_new();
 	X509 *ca = ca_new(key, days);
 	files_add_pair(&files, directory, "ca", ca, key);
 	err = files_write(&files, directory, ret_problem);
@@ -523,8 +548,10 @@ enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, 
 {
 	struct issue_ca ca = {0};
 	X509 *certificate = NULL;
-	enum err err = issue_ca_open(request->ca_directory, &ca, ret_problem);
-	EVP_PKEY *key = err == ERR_OK ? key_new() : NULL;
+	EVP_PKEY *key = NULL;
+	enum err err = key_new(&key, ret_problem);
+	if (err == ERR_OK)
+		err = issue_ca_open(request->ca_directory, &ca, ret_problem);
 	if (err == ERR_OK)
 		err = pair_sign(request, &ca, key, &certificate, ret_problem);
 	if (err == ERR_OK)

@@ -88,6 +88,8 @@ int mistake_no_password(char *room, int size, int writes, void *argument);
 /* Whether it has one of these uses, even if observer_read() refuses it. */
 bool observer_is_meant(const X509 *certificate);
 bool observer_read(const X509 *certificate, struct tls_observer *ret_observer);
+/* ---- pair.c ---- */
+enum err pair_check_library(struct problem *ret_problem) MUST_USE; /* a part of sign_check_library() */
 /* ---- published.c ---- */
 void published_add_user(struct tls_published *published, struct tls_files *files);
 unsigned published_generation(struct tls_published *published);
@@ -109,10 +111,13 @@ void revoked_copy(struct revoked *copy, const struct revoked *revoked);
 void revoked_fini(struct revoked *revoked);
 /* Adds the CAs that the summary does not have yet. */
 void revoked_summarize(const struct revoked *revoked, struct tls_revocations *summary);
-/* ---- suites.c: ERR_INVALID with the problem ---- */
-/* Call it after the versions are set: suites of TLS 1.3 alone turn off TLS 1.2. */
+/* ---- sign.c: an ECDSA signature as two numbers of this size, and as OpenSSL encodes it ---- */
+size_t sign_numbers_of_der(size_t number_bytes, struct bytes der, uint8_t *ret_numbers);
+/* 0: these are not two such numbers. */
+size_t sign_der_of_numbers(size_t number_bytes, struct bytes numbers, uint8_t ret_der[SIGN_BYTES_MAX]);
+/* ---- suites.c ---- */
+/* Narrows the versions, suites and groups of a new context. ERR_INVALID with the problem. */
 enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;
-enum err suites_set_groups(SSL_CTX *context, struct problem *ret_problem) MUST_USE;
 /* ---- names.c ---- */
 bool names_cover(X509 *certificate, const char *host);
 /* The size of a host name without the final dot that marks it as complete. */

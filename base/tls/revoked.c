@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/check.h"
 #include "base/cursor.h"
 #include "base/memory.h"
 #include "base/tls/private.h"
@@ -18,9 +17,8 @@ static uint32_t revoked_name_hash(const X509_NAME *name)
 static uint64_t revoked_entry_hash(uint32_t ca, const X509_REVOKED *entry)
 {
 	const ASN1_INTEGER *serial = X509_REVOKED_get0_serialNumber(entry);
-	uint8_t hash[SHA256_DIGEST_LENGTH];
-	bool good = SHA256(ASN1_STRING_get0_data(serial), (size_t)ASN1_STRING_length(serial), hash) != NULL;
-	check(good);
+	uint8_t hash[SIGN_DIGEST_BYTES];
+	sign_digest(bytes_of(ASN1_STRING_get0_data(serial), (size_t)ASN1_STRING_length(serial)), hash);
 	struct cursor cursor = cursor_over(bytes_of(hash, sizeof hash));
 	return (cursor_u64(&cursor) + ca) | 1; /* a map cannot hold 0 */
 }

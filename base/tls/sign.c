@@ -14,6 +14,7 @@
 
 #include "base/arena.h"
 #include "base/check.h"
+#include "base/crypto.h"
 #include "base/file.h"
 #include "base/memory.h"
 #include "base/tls/private.h"
@@ -58,13 +59,13 @@ void sign_mac(struct bytes secret, struct bytes message, uint8_t ret_mac[SIGN_DI
 {
 	unsigned size;
 	uint8_t *good = HMAC(EVP_sha256(), secret.data, (int)secret.size, message.data, message.size, ret_mac, &size);
-	check(good != NULL && size == SIGN_DIGEST_BYTES);
+	crypto_require(good != NULL && size == SIGN_DIGEST_BYTES, "HMAC-SHA-256");
 }
 
 void sign_digest(struct bytes message, uint8_t ret_digest[SIGN_DIGEST_BYTES])
 {
 	int good = EVP_Digest(message.data, message.size, ret_digest, NULL, EVP_sha256(), NULL);
-	check(good == 1);
+	crypto_require(good == 1, "SHA-256");
 }
 
 bool sign_same(struct bytes one, struct bytes other)
@@ -75,44 +76,19 @@ bool sign_same(struct bytes one, struct bytes other)
 void sign_random(uint8_t *ret_bytes, size_t size)
 {
 	int good = RAND_bytes(ret_bytes, (int)size);
-	check(good == 1);
+	crypto_require(good == 1, "to generate random numbers");
 }
 
-/* ---- with a pair ---- */
-
-void sign_pair_of(const uint8_t private_key[SIGN_PAIR_BYTES], struct sign_pair *ret_pair)
+enum err sign_check_library(struct problem *ret_problem)
 {
-	size_t size = SIGN_PAIR_BYTES;
-	memcpy(ret_pair->private_key, private_key, SIGN_PAIR_BYTES);
-	EVP_PKEY *pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, private_key, SIGN_PAIR_BYTES);
-	int good = pair != NULL ? EVP_PKEY_get_raw_public_key(pair, ret_pair->public_key, &size) : 0;
-	check(good == 1 && size == SIGN_PAIR_BYTES);
-	EVP_PKEY_free(pair);
-}
-
-void sign_with_pair(const struct sign_pair *pair, struct bytes message,
-                    uint8_t ret_signature[SIGN_PAIR_SIGNATURE_BYTES])
-{
-	size_t size = SIGN_PAIR_SIGNATURE_BYTES;
-	EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, pair->private_key, SIGN_PAIR_BYTES);
-	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	bool is_signed = key != NULL && EVP_DigestSignInit(context, NULL, NULL, NULL, key) == 1 &&
-	                 EVP_DigestSign(context, ret_signature, &size, message.data, message.size) == 1;
-	check(is_signed && size == SIGN_PAIR_SIGNATURE_BYTES);
-	EVP_MD_CTX_free(context);
-	EVP_PKEY_free(key);
-}
-
-bool sign_is_by_pair(struct bytes public_key, struct bytes message, struct bytes signature)
-{
-	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, public_key.data, public_key.size);
-	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	bool is_good = key != NULL && EVP_DigestVerifyInit(context, NULL, NULL, NULL, key) == 1 &&
-	               EVP_DigestVerify(context, signature.data, signature.size, message.data, message.size) == 1;
-	EVP_MD_CTX_free(context);
-	EVP_PKEY_free(key);
-	ERR_clear_error();
-	return is_good;
+	uint8_t secret[SIGN_DIGEST_BYTES] = {0}, made[SIGN_DIGEST_BYTES];
+	if (EVP_Digest(secret, sizeof secret, made, NULL, EVP_sha256(), NULL) != 1)
+		return crypto_problem(ret_problem, "SHA-256");
+	if (RAND_bytes(secret, sizeof secret) != 1)
+		return crypto_problem(ret_problem, "to generate random numbers");
+	if (HMAC(EVP_sha256(), secret, sizeof secret, secret, sizeof secret, made, NULL) == NULL)
+		return crypto_problem(ret_problem, "HMAC-SHA-256");
+	return pair_check_library(ret_problem);
 }
 
 /* ---- files ---- */
@@ -219,6 +195,8 @@ static enum err key_load_pair(struct sign_key *key, const struct sign_options *o
 
 /* ---- life ---- */
 
+static enum err key_check_use(const struct sign_key *key, const struct sign_options *options, struct problem *problem);
+
 static const struct sign_method *method_find(const char *name)
 {
 	for (size_t at = 0; at < sizeof sign_methods / sizeof *sign_methods; at++)
@@ -240,6 +218,8 @@ enum err sign_key_new(const struct sign_options *options, struct sign_key **ret_
 	key->method = method;
 	enum err err = method->kind == SIGN_HMAC ? key_load_secret(key, options->private_file, ret_problem)
 	                                         : key_load_pair(key, options, ret_problem);
+	if (err == ERR_OK)
+		err = key_check_use(key, options, ret_problem);
 	if (err == ERR_OK)
 		*ret_key = key;
 	else
@@ -273,10 +253,10 @@ static size_t curve_bytes(const struct sign_key *key)
 	return ((size_t)key->method->curve_bits + 7) / 8;
 }
 
-static size_t numbers_of_der(const struct sign_key *key, struct bytes der, uint8_t *ret_numbers)
+size_t sign_numbers_of_der(size_t number_bytes, struct bytes der, uint8_t *ret_numbers)
 {
 	const unsigned char *at = der.data;
-	int size = (int)curve_bytes(key);
+	int size = (int)number_bytes;
 	ECDSA_SIG *both = d2i_ECDSA_SIG(NULL, &at, (long)der.size);
 	check(both != NULL);
 	int first = BN_bn2binpad(ECDSA_SIG_get0_r(both), ret_numbers, size);
@@ -286,10 +266,9 @@ static size_t numbers_of_der(const struct sign_key *key, struct bytes der, uint8
 	return 2 * (size_t)size;
 }
 
-/* 0: these are no two numbers of this curve. */
-static size_t der_of_numbers(const struct sign_key *key, struct bytes numbers, uint8_t ret_der[SIGN_BYTES_MAX])
+size_t sign_der_of_numbers(size_t number_bytes, struct bytes numbers, uint8_t ret_der[SIGN_BYTES_MAX])
 {
-	size_t size = curve_bytes(key);
+	size_t size = number_bytes;
 	unsigned char *at = ret_der;
 	if (numbers.size != 2 * size)
 		return 0;
@@ -306,29 +285,49 @@ static size_t der_of_numbers(const struct sign_key *key, struct bytes numbers, u
 
 /* ---- with a key ---- */
 
+/* 0: OpenSSL refuses it. */
 static size_t secret_sign(const struct sign_key *key, struct bytes message, uint8_t *ret_signature)
 {
 	unsigned size;
 	uint8_t *good = HMAC(key->method->digest(), key->secret, (int)key->secret_size, message.data, message.size,
 	                     ret_signature, &size);
-	check(good != NULL);
-	return size;
+	ERR_clear_error();
+	return good != NULL ? size : 0;
 }
 
-/* RFC 7518 §3.5: the salt is as long as the digest. */
-static void pair_set_padding(const struct sign_key *key, EVP_PKEY_CTX *settings, int salt)
+/* NULL: OpenSSL refuses the method or the key. RFC 7518 §3.5: the salt of a new signature is as long as the digest. */
+static EVP_MD_CTX *key_begin(const struct sign_key *key, bool signs)
 {
-	if (key->method->kind != SIGN_PSS)
-		return;
-	int good = EVP_PKEY_CTX_set_rsa_padding(settings, RSA_PKCS1_PSS_PADDING);
-	check(good == 1);
-	good = EVP_PKEY_CTX_set_rsa_pss_saltlen(settings, salt);
-	check(good == 1);
+	EVP_PKEY_CTX *settings;
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	const EVP_MD *digest = key->method->digest != NULL ? key->method->digest() : NULL;
+	int salt = signs ? RSA_PSS_SALTLEN_DIGEST : RSA_PSS_SALTLEN_AUTO;
+	bool good = (signs ? EVP_DigestSignInit(context, &settings, digest, NULL, key->pair)
+	                   : EVP_DigestVerifyInit(context, &settings, digest, NULL, key->pair)) == 1;
+	if (good && key->method->kind == SIGN_PSS)
+		good = EVP_PKEY_CTX_set_rsa_padding(settings, RSA_PKCS1_PSS_PADDING) == 1 &&
+		       EVP_PKEY_CTX_set_rsa_pss_saltlen(settings, salt) == 1;
+	if (good)
+		return context;
+	EVP_MD_CTX_free(context);
+	ERR_clear_error();
+	return NULL;
 }
 
-static const EVP_MD *key_digest(const struct sign_key *key)
+/* A FIPS provider loads keys that it then refuses to use, such as short ones. */
+static enum err key_check_use(const struct sign_key *key, const struct sign_options *options, struct problem *problem)
 {
-	return key->method->digest != NULL ? key->method->digest() : NULL;
+	uint8_t signature[SIGN_BYTES_MAX];
+	EVP_MD_CTX *context = key->pair != NULL ? key_begin(key, key->is_private) : NULL;
+	bool works = key->pair != NULL ? context != NULL : secret_sign(key, BYTES_LITERAL("probe"), signature) != 0;
+	EVP_MD_CTX_free(context);
+	if (works)
+		return ERR_OK;
+	return problem_set(
+	    problem,
+	    "%s: OpenSSL refuses %s with this key, as it does for some methods and for short keys in FIPS "
+	    "mode; use a longer key, or another method such as ES256",
+	    key->is_private ? options->private_file : options->public_file, key->method->name);
 }
 
 size_t sign_with_key(const struct sign_key *key, struct bytes message, uint8_t ret_signature[SIGN_BYTES_MAX])
@@ -336,43 +335,37 @@ size_t sign_with_key(const struct sign_key *key, struct bytes message, uint8_t r
 	uint8_t der[SIGN_BYTES_MAX];
 	bool is_curve = key->method->kind == SIGN_ECDSA;
 	size_t size = SIGN_BYTES_MAX;
-	EVP_PKEY_CTX *settings;
 	if (!key->is_private)
 		return 0;
 	if (key->pair == NULL)
 		return secret_sign(key, message, ret_signature);
-	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	int good = EVP_DigestSignInit(context, &settings, key_digest(key), NULL, key->pair);
-	check(good == 1);
-	pair_set_padding(key, settings, RSA_PSS_SALTLEN_DIGEST);
-	good = EVP_DigestSign(context, is_curve ? der : ret_signature, &size, message.data, message.size);
+	EVP_MD_CTX *context = key_begin(key, true);
+	bool good = context != NULL &&
+	            EVP_DigestSign(context, is_curve ? der : ret_signature, &size, message.data, message.size) == 1;
 	EVP_MD_CTX_free(context);
 	ERR_clear_error();
-	if (good != 1) /* a key of RSA that is too short for the digest */
+	if (!good) /* a key of RSA that is too short for the digest */
 		return 0;
-	return is_curve ? numbers_of_der(key, bytes_of(der, size), ret_signature) : size;
+	return is_curve ? sign_numbers_of_der(curve_bytes(key), bytes_of(der, size), ret_signature) : size;
 }
 
 static bool pair_verifies(const struct sign_key *key, struct bytes message, struct bytes signature)
 {
-	EVP_PKEY_CTX *settings;
-	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	int good = EVP_DigestVerifyInit(context, &settings, key_digest(key), NULL, key->pair);
-	check(good == 1);
-	pair_set_padding(key, settings, RSA_PSS_SALTLEN_AUTO);
-	good = EVP_DigestVerify(context, signature.data, signature.size, message.data, message.size);
+	EVP_MD_CTX *context = key_begin(key, false);
+	bool good = context != NULL &&
+	            EVP_DigestVerify(context, signature.data, signature.size, message.data, message.size) == 1;
 	EVP_MD_CTX_free(context);
 	ERR_clear_error();
-	return good == 1;
+	return good;
 }
 
 bool sign_is_by_key(const struct sign_key *key, struct bytes message, struct bytes signature)
 {
 	uint8_t room[SIGN_BYTES_MAX];
-	if (key->pair == NULL)
-		return sign_same(bytes_of(room, secret_sign(key, message, room)), signature);
+	if (key->pair == NULL) /* a refusal leaves an empty signature, which must not match an empty one */
+		return signature.size != 0 && sign_same(bytes_of(room, secret_sign(key, message, room)), signature);
 	if (key->method->kind != SIGN_ECDSA)
 		return pair_verifies(key, message, signature);
-	size_t size = der_of_numbers(key, signature, room);
+	size_t size = sign_der_of_numbers(curve_bytes(key), signature, room);
 	return size != 0 && pair_verifies(key, message, bytes_of(room, size));
 }

@@ -27,16 +27,26 @@ bool sign_same(struct bytes one, struct bytes other);
 /* Random bytes for a secret. */
 void sign_random(uint8_t *ret_bytes, size_t size);
 
-/* A pair of keys (Ed25519). Both are random bytes to everybody else. */
+/* Whether OpenSSL allows the functions above, and one kind of pair. Where it does not, they end the process
+ * (base/crypto.h). ERR_INVALID with the problem. */
+enum err sign_check_library(struct problem *ret_problem) MUST_USE;
+
+/* A pair of keys. Both are random bytes to everybody else, and the public key does not show its kind. */
 enum { SIGN_PAIR_BYTES = 32, SIGN_PAIR_SIGNATURE_BYTES = 64 };
+enum sign_pair_kind { SIGN_PAIR_ED25519, SIGN_PAIR_P256 /* ECDSA with SHA-256 */ };
 struct sign_pair {
+	enum sign_pair_kind kind;
 	uint8_t private_key[SIGN_PAIR_BYTES], public_key[SIGN_PAIR_BYTES];
 };
-/* The private key can be any random bytes. */
-void sign_pair_of(const uint8_t private_key[SIGN_PAIR_BYTES], struct sign_pair *ret_pair);
+/* The seed can be any random bytes. The pair is Ed25519, which all releases can verify, unless OpenSSL refuses that, as
+ * some FIPS providers do. */
+void sign_pair_of(const uint8_t seed[SIGN_PAIR_BYTES], struct sign_pair *ret_pair);
+/* False: OpenSSL refuses this kind. */
+bool sign_pair_of_kind(enum sign_pair_kind kind, const uint8_t seed[SIGN_PAIR_BYTES], struct sign_pair *ret_pair);
 void sign_with_pair(const struct sign_pair *pair, struct bytes message,
                     uint8_t ret_signature[SIGN_PAIR_SIGNATURE_BYTES]);
-bool sign_is_by_pair(struct bytes public_key, struct bytes message, struct bytes signature);
+/* Also false if OpenSSL refuses this kind. */
+bool sign_is_by_pair(enum sign_pair_kind kind, struct bytes public_key, struct bytes message, struct bytes signature);
 
 struct sign_options {
 	const char *method; /* HS256, RS256, PS256, ES256 and so on with 384 and 512, or EdDSA */

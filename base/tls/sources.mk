@@ -14,6 +14,7 @@ libtls_a_SOURCES = \
 	base/tls/mistake.c \
 	base/tls/names.c \
 	base/tls/observer.c \
+	base/tls/pair.c \
 	base/tls/pem.c base/tls/pem.h \
 	base/tls/private.h \
 	base/tls/published.c \

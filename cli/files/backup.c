@@ -238,9 +238,13 @@ static enum cli_exit backup_read_seal(const struct invocation *invocation, struc
 	enum cli_exit status = saved_passphrase(invocation, &passphrase);
 	if (status == EXIT_OK && bytes_equal(passphrase, BACKUP_UTF8_MARK))
 		return command_fail(EXIT_FAILED, "the passphrase file %s is empty", invocation->passphrase_file);
-	if (status == EXIT_OK && passphrase.size != 0)
-		target->seal = seal_new(passphrase);
-	return status;
+	if (status != EXIT_OK || passphrase.size == 0)
+		return status;
+	struct problem problem;
+	if (backup_check_passphrase(passphrase, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "cannot encrypt the backup: %s", problem.text);
+	target->seal = seal_new(passphrase);
+	return EXIT_OK;
 }
 
 /* Reads the facts from the file itself. A stream is gone, so only little is known about it. */

@@ -55,7 +55,8 @@ enum err backups_read_passphrase(struct config *config, struct arena *arena, str
 		                   "use a regular file",
 		                   config->backup_passphrase_file);
 	if (backup_read_passphrase(config->backup_passphrase_file, arena, &config->backup_passphrase, &problem) ==
-	    ERR_OK)
+	        ERR_OK &&
+	    backup_check_passphrase(config->backup_passphrase, &problem) == ERR_OK)
 		return ERR_OK;
 	return problem_set(ret_problem, "--backup-passphrase-file: %s", problem.text);
 }

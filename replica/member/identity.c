@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/crypto.h"
 #include "base/cursor.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -88,9 +89,8 @@ enum err identity_lock(const char *data_directory, int *ret_lock)
 static uint64_t identity_hash(struct bytes content)
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
-	unsigned size = 0;
-	int done = EVP_Digest(content.data, content.size, digest, &size, EVP_sha256(), NULL);
-	check(done == 1 && size >= 8);
+	int done = EVP_Digest(content.data, content.size, digest, NULL, EVP_sha256(), NULL);
+	crypto_require(done == 1, "SHA-256");
 	uint64_t hash = 0;
 	for (int i = 0; i < 8; i++)
 		hash = hash << 8 | digest[i];

@@ -30,6 +30,8 @@ void backup_writer_free(struct backup_writer *writer); /* may be NULL */
  * pipe, so read it once. ERR_INVALID, ERR_NOT_FOUND, ERR_PERMISSION, ERR_IO, with the problem. */
 enum err backup_read_passphrase(const char *path, struct arena *arena, struct bytes *ret_passphrase,
                                 struct problem *ret_problem) MUST_USE;
+/* Whether OpenSSL can encrypt a new backup with this passphrase. ERR_INVALID with the problem. */
+enum err backup_check_passphrase(struct bytes passphrase, struct problem *ret_problem) MUST_USE;
 
 /* Either kind of file; the first bytes tell which. */
 struct backup;

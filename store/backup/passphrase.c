@@ -5,6 +5,7 @@
 
 #include "base/file.h"
 #include "store/backup/backup.h"
+#include "store/backup/source/source.h"
 
 enum { PASSPHRASE_BYTES_MAX = 4096 };
 
@@ -32,4 +33,9 @@ enum err backup_read_passphrase(const char *path, struct arena *arena, struct by
 		return problem_set(ret_problem, "%s is empty; write the passphrase into it", path);
 	*ret_passphrase = text;
 	return ERR_OK;
+}
+
+enum err backup_check_passphrase(struct bytes passphrase, struct problem *ret_problem)
+{
+	return source_check_passphrase(passphrase, ret_problem);
 }

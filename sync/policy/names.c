@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/check.h"
 #include "base/crc32c.h"
+#include "base/crypto.h"
 
 static uint64_t names_hash(const char *text)
 {
@@ -168,5 +168,5 @@ bool version_has_content_of(const struct version *left, const struct version *ri
 void version_set_content(struct version *version, struct bytes content)
 {
 	int is_done = EVP_Digest(content.data, content.size, version->digest, NULL, EVP_sha256(), NULL);
-	check(is_done == 1);
+	crypto_require(is_done == 1, "SHA-256");
 }

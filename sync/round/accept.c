@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/crypto.h"
 #include "base/cursor.h"
 #include "base/log.h"
 #include "base/proto.h"
@@ -31,6 +32,12 @@ struct preview_maker {
 	size_t name_count;
 };
 
+static struct bytes preview_digest(struct bytes content, uint8_t ret_hash[SHA256_DIGEST_LENGTH])
+{
+	crypto_require(SHA256(content.data, content.size, ret_hash) != NULL, "SHA-256");
+	return bytes_of(ret_hash, SHA256_DIGEST_LENGTH);
+}
+
 uint64_t accept_id(const Etcfs__Control__Followed *path)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -38,7 +45,7 @@ uint64_t accept_id(const Etcfs__Control__Followed *path)
 	const Etcfs__Control__Followed covered = {
 	    .base = PROTO_BASE(etcfs__control__followed), .path = path->path, .preview = path->preview};
 	struct bytes packed = control_pack(&covered.base, &arena);
-	struct cursor cursor = cursor_over(bytes_of(SHA256(packed.data, packed.size, hash), sizeof hash));
+	struct cursor cursor = cursor_over(preview_digest(packed, hash));
 	return cursor_u64(&cursor);
 }
 
@@ -59,7 +66,7 @@ static const char *grant_shorten(struct bytes line, struct arena *arena)
 	if (length < PREVIEW_KEY_CHARACTERS_MIN || base64_read(bytes_of(key, length), data, &size) != ERR_OK)
 		return text;
 	char *print = arena_zero(arena, base64_text_size(sizeof hash) + 1, 1);
-	base64_write(bytes_of(SHA256(data, size, hash), sizeof hash), print);
+	base64_write(preview_digest(bytes_of(data, size), hash), print);
 	return arena_format(arena, "%.*sSHA256:%.*s%s", (int)(key - text), text, (int)strcspn(print, "="), print,
 	                    key + length);
 }
@@ -115,8 +122,8 @@ static enum err grants_of(const struct preview_maker *maker, struct name *name, 
 
 static void preview_hash(struct preview_maker *maker, struct bytes piece)
 {
-	SHA256(piece.data, piece.size, maker->hashes[1]);
-	SHA256((const uint8_t *)maker->hashes, sizeof maker->hashes, maker->hashes[0]);
+	preview_digest(piece, maker->hashes[1]);
+	preview_digest(bytes_of(maker->hashes, sizeof maker->hashes), maker->hashes[0]);
 }
 
 /* False: they do not fit. */

@@ -3,6 +3,7 @@ CLIENTS_TESTS = \
 	tests/clients/test_certificates.py \
 	tests/clients/test_etcd_snapshot.py \
 	tests/clients/test_expiry.py \
+	tests/clients/test_hardened.py \
 	tests/clients/test_kubeadm.py \
 	tests/clients/test_lock.py \
 	tests/clients/test_metrics.py \
@@ -20,6 +21,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_etcd_snapshot_long.py \
 	tests/clients/test_former_commands.py \
 	tests/clients/test_founding.py \
+	tests/clients/test_hardened_long.py \
 	tests/clients/test_mirror.py \
 	tests/clients/test_npm_etcd3.py \
 	tests/clients/test_page_long.py \
@@ -58,6 +60,7 @@ EXTRA_DIST += \
 	tests/clients/exercise.py \
 	tests/clients/guarantees.py \
 	tests/clients/happened.py \
+	tests/clients/hardened.py \
 	tests/clients/moves.py \
 	tests/clients/npm_etcd3.js \
 	tests/clients/prometheus.py \

@@ -6,6 +6,7 @@ EXTRA_DIST += \
 	tests/lib/cluster.py \
 	tests/lib/counted.py \
 	tests/lib/crashes.py \
+	tests/lib/crypto.py \
 	tests/lib/debian.py \
 	tests/lib/dirstream.py \
 	tests/lib/disk.py \

@@ -23,7 +23,7 @@ POLICY_CALLS = (
     "quantity_count", "template_merge", "template_has_", "except_", "synced_quote", "synced_is_users", "bug_planted",
     "protobuf_c_", "EVP_Digest", "EVP_sha256", "str", "stp", "mem", "fnmatch", "qsort", "bsearch", "free", "snprintf",
     "fmemopen", "fgetpwent_r", "fgetgrent_r", "fgetspent_r", "fclose",  # libc parses a line in memory
-    "basename", "visible_is_plain", "sync__", "__", "_GLOBAL_OFFSET_TABLE_")
+    "crypto_require", "basename", "visible_is_plain", "sync__", "__", "_GLOBAL_OFFSET_TABLE_")
 
 
 def objects(source_root, build_root):

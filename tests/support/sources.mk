@@ -16,3 +16,10 @@ EXTRA_DIST += tests/support/tsan.supp
 check_PROGRAMS += tests/support/watch
 tests_support_watch_SOURCES = tests/support/watch.c
 tests_support_watch_LDADD = libbase.a
+
+# An OpenSSL provider that refuses chosen algorithms. It stays loaded, so that a leak checker finds what it holds.
+check_PROGRAMS += tests/support/provider.so
+tests_support_provider_so_SOURCES = tests/support/provider.c
+tests_support_provider_so_CFLAGS = $(AM_CFLAGS) -fPIC
+tests_support_provider_so_LDFLAGS = -shared -Wl,-z,nodelete
+tests_support_provider_so_LDADD = $(OPENSSL_LIBS)

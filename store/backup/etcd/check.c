@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 
 #include "base/check.h"
+#include "base/crypto.h"
 #include "base/memory.h"
 #include "store/backup/etcd/private.h"
 
@@ -22,7 +23,7 @@ static enum err check_sum(const struct etcd *etcd, EVP_MD_CTX *digest, const str
 			err = etcd_tell(listener, progress, ret_problem);
 		if (err != ERR_OK)
 			return err;
-		check(EVP_DigestUpdate(digest, piece, size) == 1);
+		crypto_require(EVP_DigestUpdate(digest, piece, size) == 1, "SHA-256");
 	}
 	return ERR_OK;
 }
@@ -34,9 +35,9 @@ enum err etcd_check(struct etcd *etcd, const struct backup_listener *listener, s
 	if (etcd->about.is_plain_copy)
 		return ERR_OK;
 	EVP_MD_CTX *digest = EVP_MD_CTX_new();
-	check(digest != NULL && EVP_DigestInit_ex(digest, EVP_sha256(), NULL) == 1);
+	crypto_require(digest != NULL && EVP_DigestInit_ex(digest, EVP_sha256(), NULL) == 1, "SHA-256");
 	enum err err = check_sum(etcd, digest, listener, ret_problem);
-	check(EVP_DigestFinal_ex(digest, made, NULL) == 1);
+	crypto_require(EVP_DigestFinal_ex(digest, made, NULL) == 1, "SHA-256");
 	EVP_MD_CTX_free(digest);
 	if (err != ERR_OK)
 		return err;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/crypto.h"
 #include "base/memory.h"
 #include "store/backup/etcd/etcd.h"
 #include "store/backup/etcd/gather.h"
@@ -36,7 +37,7 @@ enum err etcd_writer_new(struct kv_view *view, const struct backup_wish *wish, s
 	struct etcd_writer *writer = memory_new(sizeof *writer);
 	writer->wish = *wish;
 	writer->digest = EVP_MD_CTX_new();
-	check(writer->digest != NULL && EVP_DigestInit_ex(writer->digest, EVP_sha256(), NULL) == 1);
+	crypto_require(writer->digest != NULL && EVP_DigestInit_ex(writer->digest, EVP_sha256(), NULL) == 1, "SHA-256");
 	enum err err = heap_open(&writer->heap, wish->spool);
 	if (err == ERR_OK) {
 		writer->gather = gather_new(view, &writer->wish, &writer->heap, &writer->layout);
@@ -232,7 +233,7 @@ static enum err writer_prepare(struct etcd_writer *writer)
 static enum err writer_end(struct etcd_writer *writer, struct buffer *buffer)
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
-	check(EVP_DigestFinal_ex(writer->digest, digest, NULL) == 1);
+	crypto_require(EVP_DigestFinal_ex(writer->digest, digest, NULL) == 1, "SHA-256");
 	return buffer_append(buffer, bytes_of(digest, WRITER_DIGEST_BYTES));
 }
 
@@ -250,7 +251,7 @@ enum err etcd_writer_next(struct etcd_writer *writer, struct buffer *buffer, boo
 	}
 	if (err != ERR_OK)
 		return err;
-	check(EVP_DigestUpdate(writer->digest, buffer->data + begun, buffer->size - begun) == 1);
+	crypto_require(EVP_DigestUpdate(writer->digest, buffer->data + begun, buffer->size - begun) == 1, "SHA-256");
 	if (writer->done < writer->total)
 		return ERR_OK;
 	*ret_done = true;

@@ -14,18 +14,21 @@ enum {
 	    64 << 10, /* of the content; only the last piece is shorter, and only of no content empty */
 	CIPHER_TAG_BYTES = 16,
 	CIPHER_SEALED_BYTES = CIPHER_PIECE_BYTES + CIPHER_TAG_BYTES,
-	/* The logarithm of scrypt's N (RFC 7914 §2). It takes 1 KiB << cost of memory. */
+	/* The logarithm of scrypt's N (RFC 7914 §2). It takes 1 KiB << cost of memory. PBKDF2 makes 8 << cost
+	 * rounds. */
 	CIPHER_COST = 15,
 	CIPHER_COST_MAX = 18, /* that a file may ask for */
 };
 
 struct cipher;
-/* For a new file: the salt is random. */
+/* Whether OpenSSL can encrypt with this passphrase. Takes a few milliseconds. ERR_INVALID with the problem. */
+enum err cipher_check(struct bytes passphrase, struct problem *ret_problem) MUST_USE;
+/* For a new file: the salt is random. cipher_check() has accepted the passphrase. */
 struct cipher *cipher_new(struct bytes passphrase, unsigned cost);
 /* Do the first bytes of a file say that it is encrypted? */
 bool cipher_is(struct bytes head);
-/* For the file that begins with these bytes. ERR_INVALID: the passphrase is missing or wrong; ERR_CORRUPT;
- * ERR_FORMAT_NEWER. */
+/* For the file that begins with these bytes. ERR_INVALID: the passphrase is missing or wrong, or OpenSSL refuses an
+ * algorithm; ERR_CORRUPT; ERR_FORMAT_NEWER. */
 enum err cipher_read(struct bytes head, struct bytes passphrase, struct cipher **ret_cipher,
                      struct problem *ret_problem) MUST_USE;
 void cipher_free(struct cipher *cipher); /* may be NULL */

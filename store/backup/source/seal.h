@@ -16,7 +16,8 @@
 #include "base/bytes.h"
 
 struct seal;
-/* Makes the key, which takes a few tenths of a second and 32 MiB. The passphrase is not empty. */
+/* Makes the key, which takes a few tenths of a second and 32 MiB. The passphrase is not empty, and
+ * source_check_passphrase() has accepted it. */
 struct seal *seal_new(struct bytes passphrase);
 void seal_free(struct seal *seal); /* may be NULL */
 

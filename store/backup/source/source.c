@@ -198,3 +198,8 @@ enum err source_read(struct source *source, uint64_t offset, void *to, size_t si
 	}
 	return ERR_OK;
 }
+
+enum err source_check_passphrase(struct bytes passphrase, struct problem *ret_problem)
+{
+	return cipher_check(passphrase, ret_problem);
+}

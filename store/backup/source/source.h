@@ -24,3 +24,6 @@ uint64_t source_size(const struct source *source); /* of the content */
 bool source_is_sealed(const struct source *source);
 /* Reads exactly `size` bytes. ERR_CORRUPT: the file ends before, or its seal is broken. ERR_IO. */
 enum err source_read(struct source *source, uint64_t offset, void *to, size_t size) MUST_USE;
+
+/* Whether OpenSSL can encrypt a new file with this passphrase. ERR_INVALID with the problem. */
+enum err source_check_passphrase(struct bytes passphrase, struct problem *ret_problem) MUST_USE;

@@ -12,7 +12,8 @@
 #define B(text) bytes_of_string(text)
 #define SECRET BYTES_LITERAL("a secret of all members")
 
-#define PUBLIC bytes_of(maker.pair.public_key, SIGN_PAIR_BYTES)
+#define PUBLIC_OF(maker) bytes_of((maker).pair.public_key, SIGN_PAIR_BYTES)
+#define PUBLIC PUBLIC_OF(maker)
 
 enum { NOW_S = 1700000000, GENERATION = 7 };
 
@@ -29,7 +30,7 @@ static int begin(void **state)
 	maker.member = 3;
 	sign_pair_of((const uint8_t[SIGN_PAIR_BYTES]){1}, &maker.pair);
 	int fd = mkstemp(file);
-	bool is_written = write(fd, "of the tokens", 13) == 13;
+	bool is_written = write(fd, "the key of the tokens", 21) == 21;
 	close(fd);
 	const struct sign_options options = {.method = "HS256", .private_file = file};
 	bool is_made = is_written && sign_key_new(&options, &key, &problem) == ERR_OK;
@@ -97,6 +98,50 @@ static void a_changed_token_is_bad(void **state)
 	assert_int_equal(token_read(B(arena_format(&arena, "%s=", text)), &arena, &token), ERR_BAD_TOKEN);
 	assert_int_equal(token_read(bytes_of(text, 8), &arena, &token), ERR_BAD_TOKEN);
 	assert_int_equal(token_read(BYTES_NONE, &arena, &token), ERR_BAD_TOKEN);
+}
+
+static struct token_maker p256_maker(uint8_t seed)
+{
+	struct token_maker made = {.member = maker.member};
+	assert_true(sign_pair_of_kind(SIGN_PAIR_P256, (const uint8_t[SIGN_PAIR_BYTES]){seed}, &made.pair));
+	return made;
+}
+
+/* Half of all P-256 keys and signatures are of the kind that is not used, so one attempt would prove little. */
+static void p256_tokens_come_back(void **state)
+{
+	for (uint8_t seed = 0; seed < 20; seed++) {
+		struct token token;
+		const struct token_maker own = p256_maker(seed), other = p256_maker(seed + 1);
+		const char *text = token_write(&alice, SECRET, GENERATION, &own, &arena);
+		assert_int_equal(token_read(B(text), &arena, &token), ERR_OK);
+		assert_true(token_is_genuine(&token, SECRET, GENERATION, PUBLIC_OF(own)));
+		assert_false(token_is_genuine(&token, SECRET, GENERATION, PUBLIC_OF(other)));
+		assert_false(token_is_genuine(&token, SECRET, GENERATION, PUBLIC));
+		assert_false(token_is_genuine(&token, SECRET, GENERATION, BYTES_NONE));
+		token.kind = SIGN_PAIR_ED25519;
+		assert_false(token_is_genuine(&token, SECRET, GENERATION, PUBLIC_OF(own)));
+	}
+}
+
+/* The key and the signatures were computed independently, as docs/internals/disk-format.md describes them. ECDSA itself
+ * accepts both signatures. */
+static void p256_keys_stay_the_same_and_have_one_signature(void **state)
+{
+	static const char *const texts[] = {
+	    "8Myu6ge2vPWGj8AyCNPgT/2N9uUxAZxaDQRQ+j71vuo=",
+	    "0NM1p6gD96+I4vUUUlY+1ubSJTvCaCQaG98I+OMmy7JkILac0v5iuEUafK9SIUw1vosmK2FWnF29M/OySeLdQA==",
+	    "0NM1p6gD96+I4vUUUlY+1ubSJTvCaCQaG98I+OMmy7Kb30liLQGdSLrlg1Ct3rPJ/lvUgkXBAic2hdcQsoBIEQ=="};
+	struct bytes parts[3];
+	for (size_t at = 0; at < sizeof parts / sizeof *parts; at++) {
+		uint8_t *data = arena_take(&arena, strlen(texts[at]));
+		assert_int_equal(base64_read(B(texts[at]), data, &parts[at].size), ERR_OK);
+		parts[at].data = data;
+	}
+	const struct token_maker own = p256_maker(1);
+	assert_true(bytes_equal(PUBLIC_OF(own), parts[0]));
+	assert_true(sign_is_by_pair(SIGN_PAIR_P256, parts[0], B("message"), parts[1]));
+	assert_false(sign_is_by_pair(SIGN_PAIR_P256, parts[0], B("message"), parts[2]));
 }
 
 /* ---- JSON Web Tokens ---- */
@@ -200,6 +245,8 @@ int main(void)
 	    cmocka_unit_test(a_token_ends_with_the_password_and_with_the_secret),
 	    cmocka_unit_test(only_its_member_makes_a_token),
 	    cmocka_unit_test(a_changed_token_is_bad),
+	    cmocka_unit_test(p256_tokens_come_back),
+	    cmocka_unit_test(p256_keys_stay_the_same_and_have_one_signature),
 	    cmocka_unit_test(a_web_token_comes_back),
 	    cmocka_unit_test(web_tokens_of_others_have_no_seal),
 	    cmocka_unit_test(bad_web_tokens_are_refused),
