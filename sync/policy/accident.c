@@ -65,11 +65,15 @@ static enum cause_code accident_find_access_return(const struct name *name, enum
 }
 
 /* Decides whether this one change shows that the files have returned to the past, which must not spread. The evidence
- * is a version that the file has had before (`match`), or an mtime that is older than the version it replaces
+ * is a version that the file has had before (`match`), or an mtime from before the replaced version arrived here
  * (`is_backdated`). A deletion shows it only by the timestamp of its directory. An ordinary file is suspected only if
  * the service was not running or all of /etc is being restored (`was_unwatched`), because undoing a change is otherwise
  * a normal edit. Access files and accounts can be suspected at any time, because an old version may bring back revoked
- * access. The tools for accounts never write an old timestamp. */
+ * access. The tools for accounts never write an old timestamp.
+ *
+ * accident_mark_returns() then marks the other changes of the round too. An ordinary file with a mark is held. By
+ * default, a restored access file or account is replaced with the cluster's version instead; an access file is held
+ * only if it is missing or grants less access. */
 static enum cause_code accident_find_return(const struct name *name, const struct circumstances *circumstances)
 {
 	enum earlier_match match = name_is_directory(name) ? EARLIER_NONE : earlier_find(name);

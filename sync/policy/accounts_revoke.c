@@ -13,8 +13,7 @@
 #include "sync/policy/outcome.h"
 
 /* Whether the listing has blamed this local change on damage (sync/source/accounts_origin.c): the line is malformed or
- * cut short, has vanished with the end of its file, or is a shadow line whose account is still there. Publishing that
- * would damage or delete the account on all machines, so it is held until the line is intact again. */
+ * cut short, has vanished with the end of its file, or is missing from shadow although its account is still there. */
 static bool revoke_is_lost(const struct name *name)
 {
 	return name->saved.account != NULL && name->saved.account->is_lost && !name_is_base(name, SIDE_LOCAL);
@@ -57,6 +56,8 @@ static void revoke_judge_edit(const struct names *names, struct name *name, cons
 		if (name_is_base(name, SIDE_CLUSTER))
 			revoke_copy(name, SIDE_LOCAL);
 	}
+	/* Publishing a damaged or lost line would damage or delete the account on all machines, so it is held until it
+	 * is intact again. */
 	if (revoke_is_lost(name) && name->decision.step != STEP_APPLY)
 		outcome_stop(name, cause_of(CAUSE_ACCOUNT_FILE_DAMAGED));
 }
