@@ -464,6 +464,12 @@ bool peer_client_uses_tls(const struct peer_client *client, const char *url)
 	return false;
 }
 
+const struct refusal *peer_client_refusal(const struct peer_client *client)
+{
+	(void)client;
+	return NULL;
+}
+
 const char *peer_client_why(const struct peer_client *client)
 {
 	(void)client;
