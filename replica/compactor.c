@@ -2,12 +2,16 @@
 #include "replica/compactor.h"
 
 #include <inttypes.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/log.h"
 
 enum { COMPACTOR_FULL_PARTS = 10 }; /* with less than this fraction of --history-bytes left, the size is the limit */
+enum {
+	COMPACTOR_SEARCH_KEYS = 256
+}; /* the search for a file gives up after this many keys or directories of clients */
 
 static bool compactor_has_retention(const struct compactor *compactor)
 {
@@ -227,6 +231,46 @@ static bool compactor_is_threatened(const struct compactor *compactor)
 	double lasts = (double)compactor_retention_ms(compactor) * (double)meter->bytes_max / (double)MAX(recent, 1);
 	return recent > part && meter->bytes + recent > meter->bytes_max - part &&
 	       lasts < (double)compactor->history_ms / REPLICA_HISTORY_SHORT_PARTS;
+}
+
+/* The first key after this transient one that can be a file. If a key is transient although it is not open, its top
+ * directory is the reason, so the search skips all of that directory. */
+static struct bytes compactor_key_after(struct kv_view *view, struct bytes key, struct arena *arena)
+{
+	const uint8_t *slash = memchr(key.data + 1, '/', key.size - 1);
+	if (slash != NULL && kv_is_transient(view, &(struct kv_record){.key = key}))
+		return kv_prefix(bytes_of(key.data, (size_t)(slash - key.data) + 1), arena).end;
+	return bytes_of(memcpy(arena_zero(arena, key.size + 1, 1), key.data, key.size), key.size + 1);
+}
+
+/* Also true if the search fails or gives up, because a needless warning is better than a missing one. */
+static bool compactor_may_have_files(struct kv_view *view, struct arena *arena)
+{
+	struct kv_range_request request = {.range = kv_prefix(BYTES_LITERAL("/"), arena),
+	                                   .limit = 1,
+	                                   .keys_only = true,
+	                                   .known_count = 1,
+	                                   .as_etcd = true};
+	for (size_t count = 0; count < COMPACTOR_SEARCH_KEYS; count++) {
+		struct kv_response found;
+		if (kv_range(view, &request, arena, &found) != ERR_OK)
+			return true;
+		if (found.record_count == 0)
+			return false;
+		if (!kv_is_transient(view, &found.records[0]))
+			return true;
+		request.range.start = compactor_key_after(view, found.records[0].key, arena);
+	}
+	return true;
+}
+
+bool compactor_shortens_no_file(const struct compactor *compactor, struct kv_view *view)
+{
+	if (MAX(compactor->meter.file_replaced, compactor->recent.file_replaced) > MAX(kv_view_compacted(view), 0) ||
+	    (compactor_limit(compactor, view) != REPLICA_HISTORY_SIZE && !compactor_exceeds_quota(compactor, view)))
+		return false;
+	struct arena arena AUTO_ARENA = {0};
+	return !compactor_may_have_files(view, &arena);
 }
 
 struct replica_history_load compactor_load(const struct compactor *compactor)

@@ -64,5 +64,8 @@ struct compaction compactor_target(struct compactor *compactor, struct kv_view *
 enum replica_history_limit compactor_limit(const struct compactor *compactor, struct kv_view *view);
 /* Whether files lack history within the retention, because this member has shortened it for the quota. */
 bool compactor_exceeds_quota(const struct compactor *compactor, struct kv_view *view);
+/* Whether a limit has cut the history, but no file is affected: the store has none, and the history has no deleted one.
+ * A client such as Kubernetes writes all the time and fills any history, so that alone is no reason for a warning. */
+bool compactor_shortens_no_file(const struct compactor *compactor, struct kv_view *view);
 /* Whether the history will soon be cut short, and who fills it. */
 struct replica_history_load compactor_load(const struct compactor *compactor);

@@ -75,6 +75,8 @@ static void meter_count(struct history_meter *meter, struct kv_view *view, int64
 		if (err == ERR_OK)
 			err = kv_changes_measure(changes, &change, &size);
 		meter_add(meter, meter->measured + 1, writer, bytes_of_change(size));
+		if (size.file_bytes != 0)
+			meter->file_replaced = meter->measured;
 		events += err == ERR_OK ? MAX(change.event_count, 1) : METER_STEP_EVENTS;
 	}
 	kv_changes_close(changes);

@@ -34,9 +34,10 @@ struct history_meter {
 	uint64_t bytes_max;                       /* the limit */
 	struct meter_span spans[METER_SPANS + 2]; /* the oldest first */
 	size_t count;
-	uint64_t bytes;   /* of all spans */
-	int64_t measured; /* the newest revision that was counted or skipped */
-	int64_t excess;   /* the changes up to this revision do not fit; 0: all do */
+	uint64_t bytes;        /* of all spans */
+	int64_t measured;      /* the newest revision that was counted or skipped */
+	int64_t excess;        /* the changes up to this revision do not fit; 0: all do */
+	int64_t file_replaced; /* the newest counted revision that has replaced or deleted a file; 0: none */
 };
 
 /* Counts some more of the changes up to `until`, which must not be after kv_view_etcd_compacted(). */

@@ -298,6 +298,7 @@ static void keeper_compact(struct replica *replica, uint64_t now_ns)
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
 	compactor_review(compactor, view, now_ns, vitals_wall_ns(&replica->reporting->vitals));
 	atomic_store(&replica->history.expired, compactor->for_observers);
+	atomic_store(&replica->history.shortens_no_file, compactor_shortens_no_file(compactor, view));
 	atomic_store(&replica->history.limit, compactor_limit(compactor, view));
 	atomic_store(&replica->history.exceeds_quota, compactor_exceeds_quota(compactor, view));
 	atomic_store(&replica->history.bytes, compactor->meter.bytes);

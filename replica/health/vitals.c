@@ -195,8 +195,9 @@ static void vitals_add_history(struct replica *replica, struct replica_vitals *v
 	    retention == 0 && options->history_ms == 0 ? UINT64_MAX : MAX(options->history_ms, retention_ms);
 	vitals->history_bytes = options->history_bytes;
 	vitals->history_revisions = options->compaction == REPLICA_COMPACT_BY_REVISIONS ? retention : 0;
-	vitals->history_is_full = atomic_load(&replica->history.limit) == REPLICA_HISTORY_SIZE;
-	vitals->history_exceeds_quota = atomic_load(&replica->history.exceeds_quota);
+	bool has_files = !atomic_load(&replica->history.shortens_no_file);
+	vitals->history_is_full = has_files && atomic_load(&replica->history.limit) == REPLICA_HISTORY_SIZE;
+	vitals->history_exceeds_quota = has_files && atomic_load(&replica->history.exceeds_quota);
 }
 
 /* An observer has no Raft log. */

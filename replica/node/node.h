@@ -108,7 +108,7 @@ struct replica {
 	struct {                         /* from the keeper of a member: replica/compactor.h */
 		_Atomic int64_t expired; /* see store_marks() */
 		atomic_int limit;        /* enum replica_history_limit */
-		atomic_bool exceeds_quota;
+		atomic_bool exceeds_quota, shortens_no_file;
 		_Atomic uint64_t bytes;
 		struct replica_history_load load; /* protected by facts_mutex */
 	} history;

@@ -345,6 +345,40 @@ static void twice_the_quota_is_on_top_of_the_history_of_files(void **state)
 	assert_outcome(lead(f, &compactor, 0), (struct outcome){3, 5, 5, REPLICA_HISTORY_SIZE});
 }
 
+static bool is_of_a_client(const struct kv_record *record)
+{
+	return bytes_have_prefix(record->key, BYTES_LITERAL("/registry/"));
+}
+
+/* Adds objects of a client, and returns whether the full history then affects no file. */
+static bool shortens_no_file(struct fixture *f, struct compactor *compactor, int objects, uint64_t days)
+{
+	for (int i = 0; i < objects; i++)
+		assert_int_equal(fixture_put(f, arena_format(&f->arena, "/registry/pods/%d", i), "x"), ERR_OK);
+	assert_int_equal(lead(f, compactor, days * DAY_MS).limit, REPLICA_HISTORY_SIZE);
+	struct kv_view *view = kv_view_open(f->kv);
+	bool is_harmless = compactor_shortens_no_file(compactor, view);
+	kv_view_close(view);
+	return is_harmless;
+}
+
+static void a_full_history_matters_only_with_files(void **state)
+{
+	static const struct kv_law law = {.is_transient = is_of_a_client};
+	struct fixture *f = *state;
+	struct compactor compactor = usual(UINT64_C(10) * METER_CHANGE_BYTES_MIN);
+	f->law = &law;
+	fixture_reopen(f);
+	fixture_raise(f, KV_CLUSTER_KEPT);
+	f->time_ns = wall_ns(0);
+	assert_true(shortens_no_file(f, &compactor, 300, 2));
+	assert_int_equal(fixture_put(f, "/registry0", "x"), ERR_OK);
+	assert_false(shortens_no_file(f, &compactor, 20, 3));
+	assert_int_equal(fixture_delete(f, "/registry0"), ERR_OK);
+	assert_false(shortens_no_file(f, &compactor, 1, 4)); /* it can still be restored */
+	assert_true(shortens_no_file(f, &compactor, 20, 5));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -362,6 +396,7 @@ int main(void)
 	    TEST(no_limit_shortens_the_retention_even_if_a_client_compacts),
 	    TEST(old_contents_count_once_against_the_size),
 	    TEST(small_changes_count_too),
+	    TEST(a_full_history_matters_only_with_files),
 	    TEST(twice_the_quota_is_on_top_of_the_history_of_files),
 	    TEST(history_that_fills_the_disk_loses_its_older_half),
 	};
