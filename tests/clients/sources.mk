@@ -15,13 +15,14 @@ CLIENTS_TESTS = \
 	tests/clients/test_user_tools.py \
 	tests/clients/test_users.py \
 	tests/clients/test_who_observes.py
-# Tests that take minutes, build a former release or another etcd, or need npm.
+# Tests that take minutes, build a former release or another etcd, or need npm or conda-forge.
 CLIENTS_TESTS_LONG = \
 	tests/clients/test_drill_long.py \
 	tests/clients/test_etcd_snapshot_long.py \
 	tests/clients/test_former_commands.py \
 	tests/clients/test_founding.py \
 	tests/clients/test_hardened_long.py \
+	tests/clients/test_kubernetes_long.py \
 	tests/clients/test_mirror.py \
 	tests/clients/test_npm_etcd3.py \
 	tests/clients/test_page_long.py \
@@ -57,6 +58,7 @@ EXTRA_DIST += \
 	tests/clients/cases_users.py \
 	tests/clients/cases_web_tokens.py \
 	tests/clients/chance_users.py \
+	tests/clients/control_plane.py \
 	tests/clients/exercise.py \
 	tests/clients/guarantees.py \
 	tests/clients/happened.py \
