@@ -45,8 +45,9 @@ class Exercise:
             stream.begun(SECONDS_MAX)
         writers = Writers(self.wire, self.cluster, self._writers, self._pause)
         for name in (*nemeses, None):
-            answered = len(writers.answers)
+            answered, saved = len(writers.answers), writers.saved
             until(lambda: len(writers.answers) > answered + 30, SECONDS_MAX, "writers get answers")
+            until(lambda: writers.saved > saved, SECONDS_MAX, "a change on a mount succeeds")
             if name:
                 getattr(self, name)()
         writers.stop()

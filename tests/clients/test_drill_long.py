@@ -110,6 +110,7 @@ def everything_comes_back_from_the_last_backup(cluster):
         newest = sorted(path for path in cluster.backups.iterdir() if path.suffix == ".backup")[-2]
     kept = cluster.folder / "kept.backup"
     shutil.copy(newest, kept)
+    expect(all(worker.is_alive() for worker in load_goes_on), "all saves have succeeded so far")
     cluster.kill_all()
     for worker in load_goes_on:
         try:

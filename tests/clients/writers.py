@@ -22,6 +22,7 @@ class Writers:
         self._wire, self._cluster, self._pause = wire, cluster, pause
         self._numbers, self._lock = itertools.count(), threading.Lock()
         self.answers, self.refused = [], 0  # (revision, {key: value}, keys deleted).
+        self.saved = 0  # successful changes on a mount
         self._workers = [Worker(self._step) for _ in range(count)] + [Worker(self._save)]
 
     def stop(self):
@@ -107,6 +108,7 @@ class Writers:
         name = folder / str(random.randrange(5))
         try:
             random.choice((self._save_file, self._save_file, os.unlink, self._move))(name)
+            self.saved += 1
         except OSError:
             time.sleep(FAILED_SECONDS)
         time.sleep(4 * self._pause)

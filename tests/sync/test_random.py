@@ -6,6 +6,7 @@ its file and seen it there. TEST_SEED and TEST_STEPS choose another run."""
 
 import collections
 import contextlib
+import errno
 import os
 import random
 import re
@@ -14,7 +15,7 @@ import subprocess
 import threading
 import time
 
-from lib.harness import BUILDDIR, Worker, expect, load, sh, until
+from lib.harness import BUILDDIR, Worker, errno_of, expect, load, sh, until
 from lib.runner import run
 from lib.synced import Site, tree
 
@@ -54,10 +55,11 @@ class Trial:
             self.owed[line] = name
 
     def remove_here(self, machine, name):
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(FileNotFoundError):
             os.rename(machine / "app" / name, machine.root / "removed")
             self.saw_removed((machine.root / "removed").read_text())
-            os.rmdir((machine / "app" / name).parent)
+            error = errno_of(os.rmdir, (machine / "app" / name).parent)
+            expect(error in (0, errno.ENOENT, errno.ENOTEMPTY), f"rmdir: {os.strerror(error)}")
 
     def edit_in_cluster(self, name):
         node, line = self.chance.choice([node for node in self.site if node is not self.cut_off]), self.new_line()
@@ -122,7 +124,7 @@ class Trial:
     def look_for_halves(self):
         for machine in self.machines:
             for name in NAMES:
-                with contextlib.suppress(OSError), open(machine / "app" / name, "rb") as file, self.appending:
+                with contextlib.suppress(FileNotFoundError), open(machine / "app" / name, "rb") as file, self.appending:
                     text = file.read().decode()
                     expect(LINE.fullmatch(text), f"{name} of {machine.name} is half written: {len(text)} bytes")
         time.sleep(0.05)

@@ -3,19 +3,24 @@
 """Local calls and replayed changes use the same few names at the same time. Nothing hangs. At the end, a watcher that
 only followed the events knows exactly the names that exist."""
 
+import errno
 import os
 import random
 import signal
+from collections import Counter
 
 from lib.cluster import Cluster, expect_alike
-from lib.harness import Worker, children, expect, save, until
+from lib.harness import Worker, errno_of, expect, save, until
 from lib.recorder import Recorder
 from lib.runner import run
 
 FOLDERS = ["one", "one/two", "one/two/three", "one/two/three/four"]
 NAMES = ["a", "b", "c", "d"]
 LOCAL_WORKERS, OPERATIONS, SEED = 3, 250, 7
-EXPECTED_ERRORS = (FileNotFoundError, FileExistsError, IsADirectoryError, NotADirectoryError, OSError)
+# The errors of each operation if its name is missing, or has the wrong type. A link's target may be created by a save.
+EXPECTED_ERRORS = {"_save": {errno.EISDIR}, "_create": {errno.EEXIST}, "unlink": {errno.ENOENT, errno.EISDIR},
+                   "_rename": {errno.ENOENT, errno.EISDIR, errno.ENOTDIR}, "mkdir": {errno.EEXIST},
+                   "rmdir": {errno.ENOENT, errno.ENOTDIR}, "_chmod": {errno.ENOENT}, "_symlink": {errno.EEXIST}}
 GONE_SECONDS = 10
 
 
@@ -24,6 +29,7 @@ class Stream:
 
     def __init__(self, root, seed):
         self.root, self.random, self.done = root, random.Random(seed), 0
+        self.succeeded = Counter()
 
     def path(self):
         return self.root / self.random.choice(FOLDERS) / self.random.choice(NAMES)
@@ -36,8 +42,10 @@ class Stream:
                                         os.mkdir, os.rmdir, self._chmod, self._symlink])
         try:
             operation(self.path())
-        except EXPECTED_ERRORS:
-            pass
+            self.succeeded[operation.__name__] += 1
+        except OSError as error:
+            if error.errno not in EXPECTED_ERRORS[operation.__name__]:
+                raise
 
     def _save(self, path):
         save(path, f"{self.done}\n" * self.random.randrange(1, 50))
@@ -80,11 +88,16 @@ def known_by_events(lines):
     return known
 
 
-def run_all(streams):
+def run_all(streams, meanwhile=lambda: None):
     workers = [Worker(stream.step) for stream in streams]
-    until(lambda: all(stream.done >= OPERATIONS for stream in streams), 120, "all operations end")
+    meanwhile()
+    until(lambda: all(stream.done >= OPERATIONS for stream in streams) or not all(map(Worker.is_alive, workers)), 120,
+          "all operations end")
     for worker in workers:
         worker.stop()
+    succeeded = sum((stream.succeeded for stream in streams), Counter())
+    expect(set(succeeded) == set(EXPECTED_ERRORS) and succeeded.total() > len(streams) * OPERATIONS // 4,
+           f"each kind of operation succeeds, and a quarter of all: {succeeded}")
 
 
 def local_and_remote_calls_on_the_same_names(cluster):
@@ -122,12 +135,8 @@ def a_helper_that_is_killed_is_replaced(cluster):
     there, here = prepare(cluster, "helper")
     first = until(lambda: helper_of(cluster[2]), 10, "there is a helper")
     recorder = watcher_of(here)
-    stream = Stream(there, SEED + 200)
-    worker = Worker(stream.step)
-    os.kill(first, signal.SIGKILL)
+    run_all([Stream(there, SEED + 200)], lambda: os.kill(first, signal.SIGKILL))
     until(lambda: helper_of(cluster[2]) not in (None, first), 20, "there is a new helper")
-    until(lambda: stream.done >= OPERATIONS, 120, "the stream ends")
-    worker.stop()
     recorder.end(there / "marks")
 
 
@@ -138,24 +147,29 @@ def when_a_daemon_is_killed_no_program_hangs(cluster):
     released = set()
 
     def until_it_is_gone(number):
+        local = Stream(here, number)
+
         def step():
             try:
                 os.listdir(here)
-                Stream(here, number).step()
-            except OSError:
+                local.step()
+            except OSError as error:
+                if error.errno not in (errno.ENOTCONN, errno.ECONNABORTED):
+                    raise
                 released.add(number)
         return step
 
     workers = [Worker(until_it_is_gone(number)) for number in range(LOCAL_WORKERS)]
     remote = Stream(there, SEED + 300)
     stream = Worker(remote.step)
-    until(lambda: remote.done > OPERATIONS // 4, 60, "the stream is under way")
+    until(lambda: remote.succeeded.total() > OPERATIONS // 10, 60, "the stream is under way")
+    expect(not released, "the mount works until the daemon is killed")
     node.kill()
     until(lambda: len(released) == LOCAL_WORKERS, GONE_SECONDS, "every local caller got an error")
     until(lambda: not os.path.exists(f"/proc/{helper}"), GONE_SECONDS, "the helper is gone")
     for worker in workers:
         worker.stop()
-    stream.stop()
+    expect(errno_of(stream.stop) in (0, errno.EIO, errno.EROFS), "the other node has only lost its quorum")
     node.clean()
     node.start().wait_ready()
     expect_alike(cluster[1] / "killed", cluster[2] / "killed")

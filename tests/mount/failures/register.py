@@ -239,6 +239,12 @@ def check_by_search(operations, path):
         raise Failure(f"{done.stdout}(exit status {done.returncode}; the history is in {kept})")
 
 
+def _have_succeeded(operations):
+    """A history in which all reads or all changes have failed would pass every check."""
+    kinds = {operation.kind for operation in operations if operation.error == 0}
+    return len(operations) > 100 and kinds >= {"read", "write"}
+
+
 def exercise(cluster, watched, nemeses, nemesis):
     """Clients run on all nodes while nemesis(what) does each of `nemeses`. Then come the checks. The nemesis must spare
     the watched node."""
@@ -246,7 +252,7 @@ def exercise(cluster, watched, nemeses, nemesis):
     clients = Clients(cluster)
     for what in nemeses:
         before = len(clients.operations)
-        until(lambda before=before: len(clients.operations) > before + 100, 60, "the clients continue")
+        until(lambda before=before: _have_succeeded(clients.operations[before:]), 60, "the clients read and write")
         nemesis(what)
     clients.stop()
     save(watched / FOLDER / "probe", "last")

@@ -45,6 +45,8 @@ class Readers:
         time.sleep(0.005)  # so that readers leave processor time to the writers
 
     def check(self, nodes):
+        failures = sum(errors.total() for errors in self.failed.values())
+        expect(self.reads > failures, f"most reads succeed, but {self.reads} did, and {failures} failed")
         for node in nodes:
             others = [errno.errorcode[error] for error in self.failed[node.name] if error != errno.EIO]
             expect(not others, f"reads on {node.name} failed: {others}")
