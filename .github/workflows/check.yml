@@ -14,7 +14,23 @@ permissions:
   contents: read
 
 jobs:
+  plan:
+    runs-on: ubuntu-latest
+    outputs:
+      targets: ${{ steps.targets.outputs.list }}
+    steps:
+      - uses: actions/checkout@v7
+      # Changes get the first list. The second one, with each shard of the long tier, runs once a week or on request.
+      - id: targets
+        run: |
+          case $GITHUB_EVENT_NAME in
+          push | pull_request) printf '%s\n' lint check-quick check check-exhaustive check-sanitize-short ;;
+          *) printf '%s\n' check-sanitize check-exhaustive && ./bootstrap shards | sed 's/^/check-long SHARD=/' ;;
+          esac >/tmp/targets
+          echo "list=$(jq -Rnc '[inputs]' /tmp/targets)" >>"$GITHUB_OUTPUT"
+
   check:
+    needs: plan
     name: ${{ matrix.target }}
     runs-on: ubuntu-latest
     timeout-minutes: 360
@@ -24,26 +40,29 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Changes get the first list. The second one takes hours, and runs once a week or on request.
-        target: >-
-          ${{ fromJSON(contains(fromJSON('["push", "pull_request"]'), github.event_name)
-              && '["lint", "check-quick", "check", "check-exhaustive", "check-sanitize-short"]'
-              || '["check-sanitize", "check-long"]') }}
+        target: ${{ fromJSON(needs.plan.outputs.targets) }}
+    env:
+      TIER: ${{ startsWith(matrix.target, 'check-long') && 'long' || '' }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests of upgrades build former releases
-      - run: ./bootstrap packages ${{ matrix.target == 'check-long' && 'long' || '' }} >/tmp/packages
+      - run: ./bootstrap packages $TIER >/tmp/packages
       - run: DEBIAN_FRONTEND=noninteractive xargs -a /tmp/packages apt-get install -y --no-install-recommends
-      - if: matrix.target == 'check-long'
+      - if: env.TIER == 'long'
         uses: actions/setup-go@v7
         with:
           go-version: stable # Debian's is too old to build a recent etcd
           cache: false
+      - if: env.TIER == 'long'
+        uses: mamba-org/setup-micromamba@v3 # for the programs of Kubernetes
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
       - run: ./bootstrap
       # While CI is set, a skipped case fails the run. Some long tests need more than this machine has.
-      - run: make -C build -j"$(nproc)" ${{ matrix.target }} ${{ matrix.target == 'check-long' && 'CI=' || '' }}
+      - run: make -C build -j"$(nproc)" ${{ matrix.target }} ${TIER:+CI=}
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

@@ -1,7 +1,8 @@
 # Runs the tiers. This file comes after all that add tests.
 EXTRA_DIST += tests/runner/repeat.py tests/runner/report.py tests/runner/run.py
 EXTRA_DIST += tests/runner/test_run.py
-QUICK_TESTS += tests/runner/test_run.py
+EXTRA_DIST += tests/runner/shards.txt tests/runner/test_shards.py
+QUICK_TESTS += tests/runner/test_run.py tests/runner/test_shards.py
 
 # The quick tests are last: they fill the gaps while the others end.
 TESTS += $(QUICK_TESTS) $(ALONE_TESTS)
@@ -44,9 +45,16 @@ check-changed:
 	@$(AM_TESTS_ENVIRONMENT) $(PYTHON) $(srcdir)/tests/runner/repeat.py --source $(srcdir) --since '$(SINCE)' \
 		--times $(TIMES) --tests '$(TESTS) $(EXHAUSTIVE_TESTS)' -- $(RUNNER)
 
-# Long tests keep a processor busy.
+# Long tests keep a processor busy. With SHARD=NAME, only that shard of tests/runner/shards.txt runs.
+SHARD =
+SHARDS_TABLE = $(srcdir)/tests/runner/shards.txt
+shard_column = $(shell $(AWK) '$$1 == "$(SHARD)" {print $$$1}' $(SHARDS_TABLE))
+SHARDS = $(shell $(AWK) '/^[a-z]/ && !seen[$$1]++ {print $$1}' $(SHARDS_TABLE))
+SHARD_TESTS = $(or $(call shard_column,3),$(error There is no shard '$(SHARD)'. Choose one of: $(SHARDS)))
+LONG_TIER = $(if $(SHARD),TESTS='$(SHARD_TESTS)',TESTS='$(LONG_TESTS) $(EXHAUSTIVE_TESTS)' $(EXHAUSTIVE_TIER))
 check-long:
-	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(LONG_TESTS) $(EXHAUSTIVE_TESTS)' $(EXHAUSTIVE_TIER) TESTS_PER_CORE=1
+	@TEST_PART='$(if $(SHARD),$(strip $(call shard_column,4)))' $(MAKE) $(AM_MAKEFLAGS) check $(LONG_TIER) \
+		TESTS_PER_CORE=1
 
 # With sanitizers, gcc gives false warnings.
 sanitize-build:
