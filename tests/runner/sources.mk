@@ -13,7 +13,8 @@ endif
 FIRST_TESTS = %/test_who_can.py %/test_conformance.py %/test_cluster.py %/sim %/stack-short.sh %/test_behind.py \
 	%/test_burst.py %/test_no_quorum.py %/test_events.py %/test_mend %/test_netns.py %/test_partition.py \
 	%/test_peer_tls.py %/test_readers.py %/test_read_leases.py %/test_random_faults.py %/test_takeover.py \
-	%/test_mirror %/test_rollout.py %/test_accidents.py %/test_cluster_findings.py %/test_full_disk.py
+	%/test_mirror %/test_rollout.py %/test_accidents.py %/test_cluster_findings.py %/test_full_disk.py \
+	%/test_recover.py %/test_access.py %/test_verify.py %/test_places.py %/test_readiness.py %/test_stages.py
 
 # Most tests wait most of the time.
 TESTS_PER_CORE = 4
