@@ -182,7 +182,7 @@ const struct command commands[] = {
      "\n"
      "A machine whose service is stopped on purpose is a standby: it installs changes, but neither\n"
      "passes nor fails a rollout. Sync recognizes a stopped unit in --reload. For other services,\n"
-     "use --stopped-if with a command that is not also true after a crash: 'test -e /run/standby'.\n"
+     "use --stopped-if with a command that is not also true after a crash: 'test ! -e /run/active'.\n"
      "\n"
      "Files are replaced by an atomic rename, which a bind mount of a single file does not follow:\n"
      "mount the directory into containers. Of a symbolic link, only the link is synced.\n"

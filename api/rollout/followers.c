@@ -143,10 +143,11 @@ static void followers_count(struct followers *followers)
 			const Etcfs__Control__Followed *path = one->report->paths[at];
 			bool syncs = path->by == ETCFS__CONTROL__FOLLOWED_BY__sync;
 			held += path->held;
-			checks += path->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed &&
-			          !(path->is_standby && path->held == 0);
-			reloads += path->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
-			sync_reloads += syncs && path->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+			bool counts = !path->is_standby || path->held != 0;
+			bool fails_reload = counts && path->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+			checks += counts && path->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed;
+			reloads += fails_reload;
+			sync_reloads += syncs && fails_reload;
 			if (is_away && one->heard_ms + FOLLOWER_AWAY_MS < stopped_ms)
 				stopped_ms = one->heard_ms + FOLLOWER_AWAY_MS;
 		}

@@ -90,11 +90,9 @@ static bool reload_unit_is_stopped(const char *unit, struct arena *arena)
 }
 
 /* The command can run in every round, so it has a short time limit. Otherwise it could delay a revocation. */
-static bool reload_is_declared_stopped(const struct synced *synced, struct arena *arena)
+static bool reload_condition_holds(const char *command, struct arena *arena)
 {
-	if (synced->stopped_if == NULL)
-		return false;
-	const char *script = arena_format(arena, "timeout -s KILL 5 sh -c %s", synced_quote(synced->stopped_if, arena));
+	const char *script = arena_format(arena, "timeout -s KILL 2 sh -c %s", synced_quote(command, arena));
 	return shell_run(&(struct shell_job){.command = script}, arena).failure == NULL;
 }
 
@@ -102,7 +100,7 @@ bool reload_is_stopped(const struct synced *synced)
 {
 	AUTO_ARENA struct arena arena = {0};
 	if (synced->stopped_if != NULL)
-		return reload_is_declared_stopped(synced, &arena);
+		return reload_condition_holds(synced->stopped_if, &arena);
 	bool has_unit = false;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
 		const char *unit = reload_find_unit(synced->reloads.words[at]);
@@ -130,21 +128,19 @@ static void reload_run_one(const char *name, const char *script, struct shell_re
 	shell_run_next(&job, result, arena);
 }
 
-/* A reload such as `nginx -s reload` fails on a standby, although its service will read the files when it starts. The
- * commands still run there, because they may also generate files. */
 struct shell_result reload_run(const struct synced *synced, struct arena *arena)
 {
 	struct shell_result result = {0};
 	if (reload_has_units(synced)) /* sd_booted(3): without a running systemd, there is nothing to reload */
 		reload_run_one("systemctl daemon-reload", "systemctl daemon-reload || [ ! -d /run/systemd/system ]",
 		               &result, arena);
-	const struct shell_result of_systemd = result;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
+		/* `systemctl reload` fails on a standby, although its service will read the files when it starts. */
 		const char *reload = synced->reloads.words[at], *unit = reload_find_unit(reload);
 		if (unit == NULL || unit == reload || !reload_unit_is_stopped(unit, arena))
 			reload_run_one(reload, reload_script(reload, arena), &result, arena);
 	}
-	return result.failure != NULL && reload_is_declared_stopped(synced, arena) ? of_systemd : result;
+	return result;
 }
 
 int64_t reload_idle_ns(const struct synced *synced)

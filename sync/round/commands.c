@@ -105,6 +105,39 @@ enum err commands_check(struct round *round, enum step step, struct problem *ret
 	return err;
 }
 
+/* ---- standbys ---- */
+
+/* Whether the service is stopped on purpose. Finding that out runs a command, so it is done once in a round at most. */
+static bool commands_find_stopped(struct round *round)
+{
+	if (round->service == SERVICE_UNKNOWN)
+		round->service = reload_is_stopped(round->synced) ? SERVICE_STOPPED : SERVICE_EXPECTED;
+	return round->service == SERVICE_STOPPED;
+}
+
+/* A bad change can itself cause a failover, after which --stopped-if is true as well. So the command excuses a failure
+ * only if it was true before the service saw the change. */
+void commands_note_stopped(struct round *round)
+{
+	if (round->synced->stopped_if != NULL)
+		round->state.verification.was_failing |= commands_find_stopped(round);
+}
+
+/* A unit that a change has stopped looks like a standby, so it counts as broken until a test passes. A declared standby
+ * never passes one, so the declaration is believed as soon as that change has been dealt with. */
+void commands_judge_standby(struct round *round)
+{
+	struct verification *verification = &round->state.verification;
+	bool is_declared = round->synced->stopped_if != NULL;
+	bool has_failed_reload = is_declared && round->state.trouble.code == CAUSE_RELOAD_FAILED;
+	if (is_declared && verification->is_broken && !verify_is_running(verification))
+		verification->is_broken = !commands_find_stopped(round);
+	bool may_be_standby = has_failed_reload ? verification->was_failing
+	                                        : round->synced->is_staged || verification->phase == VERIFY_FAILING;
+	verification->is_standby =
+	    may_be_standby && verify_may_be_standby(verification) && commands_find_stopped(round);
+}
+
 /* ---- reloads ---- */
 
 static bool commands_is_being_saved(const struct name *name)
@@ -120,6 +153,9 @@ static bool commands_is_being_saved(const struct name *name)
 static void commands_run_reload(struct round *round)
 {
 	struct state *state = &round->state;
+	bool is_retry = round->trouble_before.code == CAUSE_RELOAD_FAILED && !round->is_adding;
+	if (state->verification.phase == VERIFY_IDLE && !is_retry)
+		commands_note_stopped(round);
 	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
 	state->reload = (struct reload_run){.began_ns = disk_now_ns(),
 	                                    .was_quiet = generated_is_quiet(&state->names, clock_wall_ns())};

@@ -24,6 +24,10 @@ enum err commands_check(struct round *round, enum step step, struct problem *ret
 bool commands_may_reload(struct round *round);
 /* If one is due, and the files pass their checks. A failure is the state's trouble. */
 void commands_reload(struct round *round);
+/* Call it before the service sees a change. If it is declared stopped now, a failure is not blamed on the change. */
+void commands_note_stopped(struct round *round);
+/* At the end of a round: sets `is_standby`. */
+void commands_judge_standby(struct round *round);
 
 /* ---- tests.c: carries out what sync/policy/verify.h decides ---- */
 

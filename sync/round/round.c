@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "client/local/reload.h"
 #include "sync/machine/location.h"
 #include "sync/policy/accounts.h"
 #include "sync/policy/earlier.h"
@@ -268,10 +267,8 @@ static void round_end(struct round *round)
 		round_finish(round);
 	if (round_has_local(round)) {
 		const struct policy policy = round_policy(round);
-		struct verification *verification = &round->state.verification;
 		policy_end_round(&policy);
-		verification->is_standby = (round->synced->is_staged || verification->phase == VERIFY_FAILING) &&
-		                           verify_may_be_standby(verification) && reload_is_stopped(round->synced);
+		commands_judge_standby(round);
 		/* An account file has a malformed line, shadow or gshadow lacks root, or a former user's home or
 		 * crontab could not be secured. If passwd or group lacks root, the round has failed earlier. */
 		if (accounts != NULL && accounts->trouble != NULL && round->state.trouble.code == CAUSE_NONE)

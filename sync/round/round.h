@@ -60,13 +60,14 @@ struct round {
 	struct state state;
 	struct source source;
 	struct cause waits, trouble_before;
-	enum { FILES_UNCHECKED, FILES_CHECKED, FILES_RELOADED } files; /* the local ones, as they are now */
-	const char *warning;                                           /* NULL: none */
-	const char *reload_failure;                                    /* NULL: no reload has failed in this round */
-	Etcfs__Control__Preview *preview;                              /* NULL: no file can be accepted */
-	bool has_used_probe, has_baseline;                             /* see sync/round/tests.c */
-	bool uses_reserve;  /* it has released the path's reserve of disk space */
-	bool is_over_quota; /* the quota has refused a change of this round */
+	enum { FILES_UNCHECKED, FILES_CHECKED, FILES_RELOADED } files;       /* the local ones, as they are now */
+	const char *warning;                                                 /* NULL: none */
+	enum { SERVICE_UNKNOWN, SERVICE_STOPPED, SERVICE_EXPECTED } service; /* see commands_find_stopped() */
+	const char *reload_failure;        /* NULL: no reload has failed in this round */
+	Etcfs__Control__Preview *preview;  /* NULL: no file can be accepted */
+	bool has_used_probe, has_baseline; /* see sync/round/tests.c */
+	bool uses_reserve;                 /* it has released the path's reserve of disk space */
+	bool is_over_quota;                /* the quota has refused a change of this round */
 	struct arena arena;
 };
 
@@ -97,6 +98,8 @@ bool round_is_first(const struct round *round);    /* the cluster was never list
 const char *round_show(const struct round *round, const struct name *name, struct arena *arena);
 /* Why the whole path is held or waits. */
 struct cause round_cause(const struct round *round);
+/* Whether the whole path is held or has to wait. A standby's failed reload does not count. */
+bool round_is_stalled(const struct round *round);
 /* The same, or else the state of its test or its stage. */
 struct cause round_summarize(const struct round *round, struct arena *arena);
 /* Of the check, reload or test that has failed; NULL: none. */

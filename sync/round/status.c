@@ -59,9 +59,20 @@ const char *round_show(const struct round *round, const struct name *name, struc
 	return source_kind_of(round->synced)->rules->show(round->synced, name, arena);
 }
 
+/* A reload such as `nginx -s reload` fails on a declared standby. It stays due, so that the machine passes no stage, and
+ * so that it is repeated after a failover. Only its description changes. */
 struct cause round_cause(const struct round *round)
 {
+	if (round->state.trouble.code == CAUSE_RELOAD_FAILED && round->state.verification.is_standby &&
+	    round->synced->stopped_if != NULL)
+		return cause_of(CAUSE_STANDBY);
 	return round->state.trouble.code != CAUSE_NONE ? round->state.trouble : round->waits;
+}
+
+bool round_is_stalled(const struct round *round)
+{
+	enum cause_code code = round_cause(round).code;
+	return round->waits.code != CAUSE_NONE || (code != CAUSE_NONE && code != CAUSE_STANDBY);
 }
 
 struct cause round_summarize(const struct round *round, struct arena *arena)

@@ -119,6 +119,7 @@ static enum err tests_begin(struct round *round, enum side from, struct problem 
 	FOR_EACH_NAME(name, policy.names)
 		if (verify_includes(&policy, name, from))
 			TRY(revert_save_copy(round, name, from, problem));
+	commands_note_stopped(round);
 	verify_begin_change(&policy, from, round->trouble_before);
 	const struct reserve reserve = revert_reserve(round);
 	round->state.verification.had_room = !round->uses_reserve && reserve_room(&reserve) >= reserve.bytes;

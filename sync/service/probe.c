@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/dial.h"
 #include "base/proto.h"
+#include "client/local/reload.h"
 #include "sync/cluster/cluster.h"
 #include "sync/policy/runs.h"
 
@@ -23,7 +24,9 @@ enum {
 	PROBE_CONTACT_MS = 10 * 1000, /* an election takes less */
 };
 
-static struct shell_result probe_run_tests(const struct synced *synced, struct runs *runs, struct arena *arena)
+/* On a standby, the test would fail until its timeout, and keep the rollout waiting for that long. */
+static struct shell_result probe_run_tests(const struct synced *synced, const struct probe_job *job, struct runs *runs,
+                                           struct arena *arena)
 {
 	for (uint64_t began_ms = clock_steady_ms();; poll(NULL, 0, (int)runs->pause_ms)) {
 		struct shell_result result = {0};
@@ -33,7 +36,8 @@ static struct shell_result probe_run_tests(const struct synced *synced, struct r
 			                                   .command = command},
 			               &result, arena);
 		}
-		if (runs_judge(runs, result.failure == NULL, clock_steady_ms() - began_ms) != RUNS_AGAIN)
+		if (runs_judge(runs, result.failure == NULL, clock_steady_ms() - began_ms) != RUNS_AGAIN ||
+		    (result.failure != NULL && !job->may_be_slow && reload_is_stopped(synced)))
 			return result;
 	}
 }
@@ -184,7 +188,8 @@ static void probe_run(const struct invocation *invocation, const struct synced *
 	struct runs runs = runs_begin(job->kind, synced->test_timeout_ms, result->doubted_runs);
 	poll(NULL, 0, (int)runs.pause_ms);
 	uint64_t began_ms = clock_steady_ms();
-	struct shell_result tested = job->reload.failure != NULL ? job->reload : probe_run_tests(synced, &runs, &arena);
+	struct shell_result tested =
+	    job->reload.failure != NULL ? job->reload : probe_run_tests(synced, job, &runs, &arena);
 	if (tested.failure != NULL && job->reload.failure == NULL && job->may_be_slow)
 		tested.failure = arena_format(&arena, "%s (it did not pass within the --test-timeout of %s)",
 		                              tested.failure, synced->test_timeout ?: "5s");

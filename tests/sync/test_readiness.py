@@ -17,6 +17,10 @@ APP = "mkdir app; echo good >app/main"
 RELOAD = "cp /etc/app/main $ROOT/live; ! grep fatal $ROOT/live"
 TEST = "--test '! grep bad $ROOT/live && test ! -e $ROOT/down'"
 OPTIONS = f"--reload '{RELOAD}' {TEST}"
+# A service without a unit, whose crash causes a failover.
+RUNNING = "test ! -e $ROOT/down"
+DECLARED = ("--reload 'cp /etc/app/main $ROOT/generated; ! grep deadly /etc/app/main || "
+            f"touch $ROOT/down $ROOT/standby; {RUNNING}' --stopped-if 'test -e $ROOT/standby'")
 # Each file in $ROOT/unit is a property of the only unit.
 SYSTEMCTL = """#!/bin/sh
 case "$1 $2" in
@@ -200,18 +204,33 @@ def a_standby_is_recognized_if_its_reload_is_spelled_out(site):
 
 
 def a_standby_without_a_unit_can_be_declared(site):
-    running = "test ! -e $ROOT/down"
-    options = f"--reload 'cp /etc/app/main $ROOT/generated; {running}' --stopped-if 'test -e $ROOT/standby'"
-    for test, state in (("", "done"), (f"--test '{running}' --test-timeout 1s", "standby")):
-        with site.syncing(1, APP, f"{options} {test}") as (a,):
+    for test in ("", "--test true", f"--test '{RUNNING}' --test-timeout 10m"):
+        with site.syncing(1, APP, f"{DECLARED} {test}") as (a,):
             expect("--stopped-if" in a.sync("list") and "/standby" in a.sync("list --json"), "the list has it")
             a.settle().sh("touch $ROOT/down $ROOT/standby")
             save(site[1] / "app/main", "better\n")
-            a.sh("etcfs rollout --wait /app; grep better $ROOT/generated")
-            expect(_row(a)["state"] == state, f"the standby is {state}")
+            expect("standby" in a.sh("etcfs rollout --wait /app; grep better $ROOT/generated"), "it has the files")
+            expect(not {"reload_failed", "check_failed"} & set(_remedies(site)), "nothing needs a fix")
             a.sh("rm $ROOT/standby")
-            save(site[1] / "app/main", "best\n")
-            expect("_failed" in a.sh("etcfs rollout --wait /app", status=1), "a crashed service is no standby")
+            _wait_row(a, "reload_failed", "reload-failed")
+            a.sh("rm $ROOT/down")
+            _wait_row(a, "done", "")
+
+
+def a_failover_that_a_change_causes_does_not_excuse_it(site):
+    for test in ("", f"--test '{RUNNING}' --test-timeout 1s"):
+        with site.syncing(1, APP, f"{DECLARED} --staged {test}") as (a,):
+            a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 0")
+            save(site[1] / "app/main", "deadly\n")
+            _wait_plan(site, "/app", "reverted")
+            a.wait_for("app/main", "good\n")
+            _wait_row(a, "standby", "standby")
+
+
+def a_standby_does_not_wait_for_the_test_timeout(site):
+    with _with_unit(site, "--test-timeout 10m") as a:
+        _set_unit(a, ActiveState="inactive")
+        a.sh("touch $ROOT/down; echo better >app/main; etcfs rollout --wait --timeout 40s /app")
 
 
 def a_service_that_a_change_has_stopped_is_no_standby(site):

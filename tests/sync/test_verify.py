@@ -136,12 +136,15 @@ def an_edit_during_a_test_gets_its_own_test(site):
 
 def a_correction_during_a_slow_reload_gets_its_own_test(site):
     gate = "--reload 'while test -e $ROOT/hold; do touch $ROOT/waits; sleep 0.05; done'"
-    with site.syncing(1, APP, f"{OPTIONS} {gate} --test-timeout 1s") as (a,):
-        a.settle().sh("touch $ROOT/hold; echo bad >app/main")
-        until((a.root / "waits").exists, SECONDS, "the reload has read the file")
-        a.sh("echo fixed >app/main; rm $ROOT/hold")
-        until(lambda: site[1].etcfs("get", "/app/main") == "fixed\n", SECONDS, "the correction is published")
-        a.sh("etcfs rollout --wait /etc/app; etcfs sync")
+    reload = "--reload 'cat /etc/app/main /etc/app/other >$ROOT/live || true'"
+    options = f"{reload} {gate} --test '! grep bad $ROOT/live || grep fixed $ROOT/live' --test-timeout 1s"
+    for name in ("main", "other"):
+        with site.syncing(1, APP, options) as (a,):
+            a.settle().sh("touch $ROOT/hold; echo bad >app/main")
+            until((a.root / "waits").exists, SECONDS, "the reload has read the file")
+            a.sh(f"echo fixed >app/{name}; rm $ROOT/hold")
+            until(lambda: site[1].etcfs("get", f"/app/{name}", status=None) == "fixed\n", SECONDS, "it is published")
+            a.sh("etcfs rollout --wait /etc/app; etcfs sync")
 
 
 def a_file_that_the_reload_generates_causes_no_loop(site):
