@@ -193,7 +193,7 @@ enum cli_exit session_change(struct session *session, const struct synced *synce
 	show_steps(round);
 	session->has_changed |= names_have(&round->state.names, name_is_done);
 	session->has_missed_choice |=
-	    round->state.trouble.text != NULL || names_have(&round->state.names, session_is_missed);
+	    round_trouble(round).code != CAUSE_NONE || names_have(&round->state.names, session_is_missed);
 	enum cli_exit status = session_check(round);
 	if (status != EXIT_OK)
 		return status;

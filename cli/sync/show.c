@@ -55,6 +55,10 @@ void show_add(struct session *session)
 	Etcfs__Control__SyncPath *path = arena_take(arena, sizeof *path);
 	enum path_state outcome = round_state(round);
 	struct cause cause = round_summarize(round, arena);
+	if (cause.code == CAUSE_STANDBY && !names_have(&round->state.names, name_is_held))
+		outcome = round->waits.code != CAUSE_NONE || names_have(&round->state.names, name_is_pending)
+		              ? PATH_WAITING
+		              : PATH_SAME;
 	*path = (Etcfs__Control__SyncPath){.base = PROTO_BASE(etcfs__control__sync_path),
 	                                   .path = proto_data(bytes_of_string(round->synced->path)),
 	                                   .key = proto_data(bytes_of_string(round->synced->key)),

@@ -51,7 +51,7 @@ void journal_round(struct journal *journal, const struct round *round)
 	const struct state *state = &round->state;
 	const struct setting_list *reloads = &round->synced->reloads;
 	const char *top = round->synced->path;
-	bool has_trouble = journal_remember(&journal->trouble, state->trouble.text);
+	bool has_trouble = journal_remember(&journal->trouble, round_trouble(round).text);
 	bool repeats =
 	    !has_trouble && cause_is(state->trouble, CLASS_ERROR) && !names_have(&state->names, name_is_done);
 	size_t lines = 0;

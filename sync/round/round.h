@@ -98,8 +98,8 @@ bool round_is_first(const struct round *round);    /* the cluster was never list
 const char *round_show(const struct round *round, const struct name *name, struct arena *arena);
 /* Why the whole path is held or waits. */
 struct cause round_cause(const struct round *round);
-/* Whether the whole path is held or has to wait. A standby's failed reload does not count. */
-bool round_is_stalled(const struct round *round);
+/* The state's trouble, unless that is only the failed reload of a standby. */
+struct cause round_trouble(const struct round *round);
 /* The same, or else the state of its test or its stage. */
 struct cause round_summarize(const struct round *round, struct arena *arena);
 /* Of the check, reload or test that has failed; NULL: none. */

@@ -59,25 +59,26 @@ const char *round_show(const struct round *round, const struct name *name, struc
 	return source_kind_of(round->synced)->rules->show(round->synced, name, arena);
 }
 
-/* A reload such as `nginx -s reload` fails on a declared standby. It stays due, so that the machine passes no stage, and
- * so that it is repeated after a failover. Only its description changes. */
-struct cause round_cause(const struct round *round)
+/* A reload such as `nginx -s reload` fails on a declared standby. It stays due, so that the machine passes no stage,
+ * and so that it is repeated after a failover. But there is nothing for the administrator to fix. */
+struct cause round_trouble(const struct round *round)
 {
-	if (round->state.trouble.code == CAUSE_RELOAD_FAILED && round->state.verification.is_standby &&
-	    round->synced->stopped_if != NULL)
-		return cause_of(CAUSE_STANDBY);
-	return round->state.trouble.code != CAUSE_NONE ? round->state.trouble : round->waits;
+	const struct state *state = &round->state;
+	bool is_expected = state->trouble.code == CAUSE_RELOAD_FAILED && state->verification.is_standby &&
+	                   round->synced->stopped_if != NULL;
+	return is_expected ? NO_CAUSE : state->trouble;
 }
 
-bool round_is_stalled(const struct round *round)
+struct cause round_cause(const struct round *round)
 {
-	enum cause_code code = round_cause(round).code;
-	return round->waits.code != CAUSE_NONE || (code != CAUSE_NONE && code != CAUSE_STANDBY);
+	return round_trouble(round).code != CAUSE_NONE ? round->state.trouble : round->waits;
 }
 
 struct cause round_summarize(const struct round *round, struct arena *arena)
 {
 	const struct state *state = &round->state;
+	if (state->trouble.code != round_trouble(round).code)
+		return cause_of(CAUSE_STANDBY);
 	if (state->trouble.code != CAUSE_NONE ||
 	    (round->waits.code != CAUSE_NONE && !verify_has_failed(&state->verification)))
 		return round_cause(round);

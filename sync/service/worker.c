@@ -286,8 +286,8 @@ static void worker_report(struct worker *worker, const struct round *round)
 	worker->outcome_arena = (struct arena){0};
 	worker->outcome = report_describe(round, worker->outcome, worker->moment, &worker->outcome_arena);
 	uint64_t now_ms = clock_steady_ms();
-	bool has_ended =
-	    !round_is_stalled(round) || (round->phase == PHASE_APPLIED && round->waits.code == CAUSE_CHANGING);
+	bool has_ended = round_cause(round).code == CAUSE_NONE ||
+	                 (round->phase == PHASE_APPLIED && round->waits.code == CAUSE_CHANGING);
 	worker->stalled_ms = has_ended ? 0 : worker->stalled_ms != 0 ? worker->stalled_ms : now_ms;
 	uint64_t age_ms = MAX(worker->outcome->behind_ms, has_ended ? 0 : now_ms + 1 - worker->stalled_ms);
 	worker->behind_ms = age_ms != 0 ? now_ms + 1 - age_ms : 0;

@@ -211,6 +211,7 @@ def a_standby_without_a_unit_can_be_declared(site):
             save(site[1] / "app/main", "better\n")
             expect("standby" in a.sh("etcfs rollout --wait /app; grep better $ROOT/generated"), "it has the files")
             expect(not {"reload_failed", "check_failed"} & set(_remedies(site)), "nothing needs a fix")
+            a.sh(f"etcfs sync; etcfs sync pull /etc/app; etcfs sync add /etc/app {DECLARED} {test}")
             a.sh("rm $ROOT/standby")
             _wait_row(a, "reload_failed", "reload-failed")
             a.sh("rm $ROOT/down")
