@@ -51,6 +51,14 @@ enum bug {
 	BUG_EXCLUDED_FROM_EARLIER_LEASES, /* an exclusion also counts for leases that were granted without it */
 	BUG_EXCLUSION_ENDS_BEHIND,        /* a file is covered again before the holder has applied its changes */
 	BUG_EXCLUSIONS_FOR_OLD_MEMBERS,   /* a member that does not understand exclusions gets leases with them */
+	BUG_SUSPENSION_IGNORED,           /* a holder uses a lease that its own change has suspended */
+	BUG_SUSPENDED_KEY_CACHED,         /* caches are not told about a suspension */
+	BUG_SUSPENSION_WITHOUT_PARENT,    /* a change of a directory suspends only that directory's own lease */
+	BUG_SUSPENSION_FOR_TREES,         /* the rename of a directory suspends leases instead of recalling them */
+	BUG_SUSPENSIONS_NOT_COUNTED,      /* the first of two overlapping changes ends the suspension */
+	BUG_RESUMED_BEHIND,               /* after a suspension, the lease covers a view from before the change */
+	BUG_RESUMED_IN_DOUBT,             /* leases are used again although the change may still be applied */
+	BUG_MARKER_UNGUARDED,             /* a removal relies on a directory's marker that may be gone */
 	BUG_COUNT,                        /* of those above. The others are for tests/mount/faulty.c */
 
 	BUG_CACHED_WITHOUT_LEASE,  /* fs/call/cache.h: rule 1 */
@@ -63,6 +71,7 @@ enum bug {
 	BUG_ATTRIBUTES_WITH_NAME,  /* rule 6 */
 	BUG_BUSY_NAME_KEPT,        /* rule 8 */
 	BUG_BUSY_LOOKUP_TRUSTED,   /* rule 8 */
+	BUG_SUSPENDED_FILE_KEPT,   /* rule 9 */
 	BUG_ONE_LINK_LEASED,       /* a lease on one name of a hard-linked file counts for all its names */
 	BUG_READERS_IGNORED,       /* the page cache is shown a new content at once */
 	BUG_NEW_SIZE_TRUSTED,      /* the kernel is trusted to take the attributes of a read that has waited */

@@ -425,6 +425,7 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	replica_observe(replica, &observer);
 	replica_set_cache(replica, &(struct replica_cache){.recalled = cache_recalled,
 	                                                   .excluded = cache_excluded,
+	                                                   .suspended = cache_suspended,
 	                                                   .root_size = strlen(fs->options.root_key) + 1,
 	                                                   .argument = fs->cache});
 	replica_share_writing(

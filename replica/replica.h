@@ -96,6 +96,11 @@ bool replica_reads_only(struct replica *replica);
  * read leases show the new value. Then these leases need no recall. ON_ANY_THREAD */
 enum err replica_propose(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
                          replica_proposed done, void *argument) MUST_USE;
+/* As replica_propose(), for a transaction that creates and removes no directory except those whose keys it names. If
+ * possible, it suspends this node's read leases instead of recalling them (replica/reads/suspension.h). Calls
+ * replica_cache.suspended. ON_ANY_THREAD */
+enum err replica_propose_suspending(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                                    replica_proposed done, void *argument) MUST_USE;
 /* As replica_propose(), but wakes no thread: call replica_flush() soon, once for all that were queued. ON_ANY_THREAD */
 enum err replica_queue(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
                        replica_proposed done, void *argument) MUST_USE;
@@ -143,6 +148,9 @@ struct replica_cache {
 	/* The next lease on its directory does not cover this file, and replica_read_lease() already returns 0 for it.
 	 * Forget whatever is cached about the file beyond the end of the earlier leases. On the raft role. */
 	void (*excluded)(void *argument, struct bytes key);
+	/* This node is about to change the file or directory, and replica_read_lease() already returns 0 for it. The
+	 * times that it has returned for this key are void. On the thread that proposes the change. */
+	void (*suspended)(void *argument, struct bytes key);
 	size_t root_size; /* the length of the key of the cache's top directory, which gets no subtree lease */
 	void *argument;
 };

@@ -2,8 +2,12 @@
 /* The read leases of this node, as the program uses them. replica/reads/reads.h explains them. */
 #include "replica/private.h"
 
+#include <stdlib.h>
+
+#include "base/bug.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/memory.h"
 
 static void replica_renewed(void *argument, enum err err)
 {
@@ -31,6 +35,48 @@ uint64_t replica_read_lease(struct replica *replica, struct bytes key, uint64_t 
 	else if (renews)
 		replica_renew(replica);
 	return until_ms * CLOCK_NS_PER_MS;
+}
+
+/* A proposal for which this node has suspended leases. */
+struct suspending {
+	struct replica *replica;
+	struct suspension suspension;
+	struct arena arena;
+	replica_proposed done;
+	void *argument;
+};
+
+static void suspending_end(struct suspending *suspending, uint64_t index)
+{
+	holding_resume(suspending->replica->holding, &suspending->suspension, index);
+	arena_fini(&suspending->arena);
+	free(suspending);
+}
+
+static void suspending_proposed(void *argument, enum err err, struct kv_result *result)
+{
+	const struct suspending ended = *(struct suspending *)argument;
+	suspending_end(argument, err == ERR_UNKNOWN_OUTCOME ? HOLDING_IN_DOUBT : store_applied(ended.replica->store));
+	ended.done(ended.argument, err, result);
+}
+
+enum err replica_propose_suspending(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
+                                    replica_proposed done, void *argument)
+{
+	struct suspending *suspending = memory_new(sizeof *suspending);
+	struct suspension *suspension = &suspending->suspension;
+	*suspending = (struct suspending){.replica = replica, .done = done, .argument = argument};
+	struct kv_command own = *command;
+	own.is_shown = suspension_add(suspension, &command->txn, &suspending->arena);
+	if (!own.is_shown)
+		suspension->count = 0;
+	holding_suspend(replica->holding, suspension);
+	for (size_t i = 0; i < suspension->count && !HAS_BUG(SUSPENDED_KEY_CACHED); i++)
+		replica->cache.suspended(replica->cache.argument, suspension->keys[i]);
+	enum err err = replica_propose(replica, &own, deadline_ns, suspending_proposed, suspending);
+	if (err != ERR_OK)
+		suspending_end(suspending, 0);
+	return err;
 }
 
 void replica_set_cache(struct replica *replica, const struct replica_cache *cache)

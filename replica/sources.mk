@@ -42,6 +42,7 @@ libreplica_reads_a_SOURCES = \
 	replica/reads/grants.c replica/reads/grants.h \
 	replica/reads/holding.c replica/reads/holding.h \
 	replica/reads/reads.h \
+	replica/reads/suspension.c replica/reads/suspension.h \
 	replica/reads/table.c replica/reads/table.h \
 	replica/reads/terms.h
 

@@ -89,6 +89,20 @@ void cache_recalled(void *cache)
 	cache_drop_leased(cache, HAS_BUG(CACHED_AFTER_RECALL) ? 0 : UINT64_MAX);
 }
 
+void cache_suspended(void *argument, struct bytes key)
+{
+	struct cache *cache = argument;
+	struct node *node = node_find_key(cache->fs->nodes, key);
+	if (node == NULL)
+		return;
+	atomic_store(&node_cached(node)->changed_ms, clock_steady_ms());
+	pthread_mutex_lock(&cache->mutex);
+	if (object_key_is_directory(key) || !HAS_BUG(SUSPENDED_FILE_KEPT))
+		cache_drop_one_locked(cache, node_id(node));
+	pthread_mutex_unlock(&cache->mutex);
+	node_unpin(cache->fs->nodes, node);
+}
+
 /* ---- changes: rule 3 ---- */
 
 /* The part of the key below the root of the mount. Empty: the key is not there. */
@@ -268,8 +282,9 @@ double cache_name_s(struct call *call)
 	                                 .type = found->stat.st_mode & S_IFMT,
 	                                 .permissions = found->permissions};
 	atomic_store(&node_cached(found->node)->permissions, found->permissions);
+	bool is_changing = clock_steady_ms() < atomic_load(&node_cached(call->nodes[0])->changed_ms) + CACHE_CHANGED_MS;
 	if (!cache_may_keep(call, found->node, &look) || !bytes_equal(look.segment, bytes_of_string(call->name)) ||
-	    (!look.is_directory && found->stat.st_nlink != 1) ||
+	    (!look.is_directory && (found->stat.st_nlink != 1 || is_changing)) ||
 	    replay_is_pending(fs->replay, name.directory, name.name) || !cache_covers_name(call) ||
 	    !cached_names_add(fs->names, &name, call->thread, clock_steady_ms()))
 		return 0;

@@ -24,6 +24,8 @@
  *     later dropped, only if it has the present ones.
  *  8. Before a lease that excludes a busy file is used, the file's name begins to expire and its attributes are
  *     dropped. Having passed the directory then proves nothing about that file, so its LOOKUP needs its own barrier.
+ *  9. Before this node proposes a change that recalls none of its leases, the kernel has dropped the leased attributes
+ *     of the changed objects and of their directories. It gets none of them to cache until the change is applied.
  *
  * A call that finds the attributes of a directory in the kernel is right, because nothing that changes the directory is
  * committed until they are dropped. Any other call asks for them, and waits for a barrier and for rule 4.
@@ -45,6 +47,9 @@ struct stage;
 enum {
 	/* A file that was opened in this time gets attributes as an open one does: it is likely to be opened again. */
 	CACHE_OPENED_MS = 1000,
+	/* In a directory that this machine has changed in this time, names of files are not cached. The program is
+	 * likely to remove or rename them next, and would have to wait until they have expired. */
+	CACHE_CHANGED_MS = 200,
 	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
 	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
 	CACHE_HELD_MS = 1500,
@@ -82,6 +87,8 @@ void cache_review(struct cache *cache);
 void cache_recalled(void *cache);
 /* As replica_cache.excluded. */
 void cache_excluded(void *cache, struct bytes key);
+/* As replica_cache.suspended. */
+void cache_suspended(void *cache, struct bytes key);
 /* As in expirer_options. */
 void cache_expiry_begins(void *fs, uint64_t directory);
 /* Continues the held calls that wait no more. */

@@ -459,7 +459,9 @@ static void call_propose(struct call *call)
 	else if (command.is_shown)
 		cache_drop_paged(call->fs->cache, call->nodes[0]);
 	call_arm(call);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !command.is_shown && fs_has_leases(call->fs))
+		err = replica_propose_suspending(call->fs->replica, &command, call->deadline_ns, call_proposed, call);
+	else if (err == ERR_OK)
 		err = replica_propose(call->fs->replica, &command, call->deadline_ns, call_proposed, call);
 	if (err == ERR_OK)
 		return;

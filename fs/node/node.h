@@ -103,6 +103,7 @@ void node_set_asked(struct node *node);
 struct node_cached {
 	_Atomic uint64_t permissions; /* a hash; 0: unknown */
 	_Atomic uint64_t opened_ms;   /* steady clock: when a program last opened the file */
+	_Atomic uint64_t changed_ms;  /* steady clock: when a program of this machine last changed it */
 	_Atomic uint64_t moved_ns;    /* steady clock: when the replay last renamed it; UINT64_MAX: it is doing so */
 	_Atomic bool is_long;         /* its attributes, for longer than a lease */
 };

@@ -109,8 +109,11 @@ static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct
 	return plan_attr(plan, &object, &attr);
 }
 
-static const struct call_kind acl_set_kind = {
-    .need = CALL_CHANGES, .size = sizeof(struct acl_call), .commits_first = commit_first_node, .plan = acl_set_plan};
+static const struct call_kind acl_set_kind = {.need = CALL_CHANGES,
+                                              .is_leased = true,
+                                              .size = sizeof(struct acl_call),
+                                              .commits_first = commit_first_node,
+                                              .plan = acl_set_plan};
 
 /* Like a chmod by the thread that is writing the file: see op_setattr.c. */
 static enum stage_answer acl_set_ask(struct call *call)

@@ -109,6 +109,7 @@ static void setattr_finish(struct call *call, int error)
 }
 
 static const struct call_kind setattr_kind = {.need = CALL_CHANGES,
+                                              .is_leased = true,
                                               .size = sizeof(struct setattr_call),
                                               .commits_first = commit_first_node,
                                               .plan = setattr_plan,

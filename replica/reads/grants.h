@@ -5,7 +5,7 @@
  * Invariants:
  *  1. No command that may change what a lease covers is admitted from the grant of that lease until it is returned, or
  *     until read_lease_times.wait_ms has passed. This outlasts the role and the term. The one exception is a change
- *     that the holder itself already shows: grants_command.shown.
+ *     that the holder itself already shows, or for which it has suspended the lease: grants_command.shown.
  *  2. No other entry after the index of a grant changes what it covers.
  *  3. Only the start of a member that got a lease can return it. The kernel may still answer from its caches for an
  *     earlier start.
@@ -64,8 +64,8 @@ void grants_returned(struct grants *grants, uint64_t member, const struct read_l
 struct grants_command {
 	struct bytes encoded;
 	uint64_t index, proposer;
-	/* The proposer shows the change for as long as it uses leases from the requests up to this one. Number 0: it
-	 * does not. */
+	/* Under its leases from the requests up to this one, the proposer shows nothing older than the change.
+	 * Number 0: it promises no such thing. */
 	struct read_lease_ask shown;
 };
 /* True: the command may be appended now, at its index. False: the leases in its way are being recalled. Try again when

@@ -25,12 +25,18 @@ struct exclusion {
 	uint64_t until_ms;
 };
 
+struct suspended {
+	struct bytes directory;
+	size_t count; /* of the keys in it that are being changed */
+};
+
 struct holding {
 	struct read_lease_times times;
 	uint64_t election_timeout_ms, nonce;
 	atomic_bool wants, renews;
 	pthread_mutex_t mutex; /* protects all below; a leaf */
-	struct directory_table leases, exclusions;
+	struct directory_table leases, exclusions, suspended;
+	uint64_t resumed_index; /* an earlier state may lack a change of this node that has recalled no lease */
 	size_t root_size;
 	uint64_t asked, given_up; /* the numbers of the newest such requests */
 	uint64_t round_trip_ms;   /* the usual one */
@@ -60,6 +66,7 @@ void holding_free(struct holding *holding)
 		return;
 	directory_table_fini(&holding->leases);
 	directory_table_fini(&holding->exclusions);
+	directory_table_fini(&holding->suspended);
 	pthread_mutex_destroy(&holding->mutex);
 	free(holding);
 }
@@ -140,6 +147,10 @@ uint64_t holding_find(struct holding *holding, struct bytes key, uint64_t index,
 	if (holding->is_closed || directory.size == 0 || directory.size > READ_LEASE_KEY_BYTES_MAX)
 		return 0;
 	uint64_t until_ms = holding_find_directory(holding, directory, index, now_ms);
+	if (directory_table_find(&holding->suspended, directory) != NULL && !HAS_BUG(SUSPENSION_IGNORED))
+		return 0;
+	if (index < holding->resumed_index && !HAS_BUG(RESUMED_BEHIND))
+		return 0;
 	const struct exclusion *exclusion = directory_table_find(&holding->exclusions, key);
 	return exclusion != NULL && now_ms < exclusion->until_ms && !HAS_BUG(EXCLUSION_IGNORED) ? 0 : until_ms;
 }
@@ -361,4 +372,39 @@ void holding_close(struct holding *holding)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
 	holding->is_closed = true;
+}
+
+/* ---- this node's own changes ---- */
+
+void holding_suspend(struct holding *holding, const struct suspension *suspension)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	for (size_t i = 0; i < suspension->count; i++) {
+		struct bytes directory = read_lease_directory(suspension->keys[i]);
+		struct suspended *suspended = directory_table_find(&holding->suspended, directory);
+		if (suspended == NULL)
+			suspended = directory_table_add(&holding->suspended, directory, sizeof *suspended);
+		suspended->count++;
+	}
+}
+
+static bool suspended_ends(void *row, void *argument)
+{
+	return ((const struct suspended *)row)->count == 0;
+}
+
+void holding_resume(struct holding *holding, const struct suspension *suspension, uint64_t index)
+{
+	if (index == HOLDING_IN_DOUBT && !HAS_BUG(RESUMED_IN_DOUBT))
+		holding_give_up(holding);
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
+	if (index != HOLDING_IN_DOUBT && index > holding->resumed_index)
+		holding->resumed_index = index;
+	for (size_t i = 0; i < suspension->count; i++) {
+		struct suspended *suspended =
+		    directory_table_find(&holding->suspended, read_lease_directory(suspension->keys[i]));
+		if (suspended != NULL)
+			suspended->count = HAS_BUG(SUSPENSIONS_NOT_COUNTED) ? 0 : suspended->count - 1;
+	}
+	directory_table_sweep(&holding->suspended, suspended_ends, NULL);
 }

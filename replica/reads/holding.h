@@ -15,6 +15,8 @@
  *  3. While the answers take longer than read_lease_times.round_trip_max_ms, the requests name no directory: they only
  *     measure the time.
  *  4. A file that a lease excludes is covered by no lease until that one has expired.
+ *  5. No lease covers a suspended directory, whenever it was granted. Afterwards, no lease covers a state from before
+ *     the change.
  */
 #pragma once
 
@@ -23,6 +25,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "replica/reads/suspension.h"
 #include "replica/reads/terms.h"
 
 enum {
@@ -50,6 +53,12 @@ uint64_t holding_find(struct holding *holding, struct bytes key, uint64_t index,
 bool holding_take_renewal(struct holding *holding);
 /* True: a read wants a lease, and holding_ask() has not been called since. */
 bool holding_wants(struct holding *holding);
+
+/* Call it before the change is proposed. Then make the caches forget its keys. */
+void holding_suspend(struct holding *holding, const struct suspension *suspension);
+/* The change has no effect after this index. HOLDING_IN_DOUBT: it may have, so the leases that it spares end. */
+void holding_resume(struct holding *holding, const struct suspension *suspension, uint64_t index);
+#define HOLDING_IN_DOUBT UINT64_MAX
 
 /* The next request to the leader, in the arena. */
 struct read_leases holding_ask(struct holding *holding, uint64_t now_ms, struct arena *arena);

@@ -20,6 +20,8 @@
  *  - A lease can exclude busy files (busy.h). They may be overwritten in place without a recall.
  *  - A subtree lease also covers everything below the directory. It saves a distant member a round trip for each level.
  *
+ * A holder's own change needs no recall of its leases if the holder suspends them meanwhile (suspension.h).
+ *
  * Messages may be lost, repeated, reordered and late. This layer has no threads, clocks or sockets.
  */
 #pragma once

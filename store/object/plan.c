@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/object/plan.h"
 
+#include "base/bug.h"
 #include "base/check.h"
 
 void plan_init(struct plan *plan, struct arena *arena)
@@ -81,13 +82,23 @@ void plan_keep_name(struct plan *plan, const struct dentry *dentry)
 		plan_op(plan, KV_PUT)->put = (struct kv_put){.key = dentry->directory_key};
 }
 
+/* True: the parent stays without its last child. A client may delete a marker at any time, so it needs a guard. */
+static bool plan_parent_stays(struct plan *plan, const struct dentry *dentry)
+{
+	if (dentry->parent_id != 0 && dentry->parent_has_marker && !HAS_BUG(MARKER_UNGUARDED)) {
+		plan_guard(plan, dentry->parent_key, KV_CREATE, 0);
+		plan->compares[plan->compare_count - 1].result = KV_NOT_EQUAL;
+	}
+	return dentry->parent_id == 0 || dentry->parent_has_marker;
+}
+
 bool plan_give_name(struct plan *plan, const struct dentry *dentry)
 {
 	if (!dentry->is_value || !dentry->is_kept)
 		return false;
 	plan_guard_kept(plan, dentry);
 	plan_op(plan, KV_DELETE)->del = (struct kv_delete){.range = {.start = dentry->directory_key}};
-	if (dentry->parent_id != 0 && !dentry->parent_has_marker)
+	if (!plan_parent_stays(plan, dentry))
 		plan_op(plan, KV_PUT)->put =
 		    (struct kv_put){.key = dentry->parent_key, .id = dentry->parent_id, .keep_attr = true};
 	return true;
@@ -103,7 +114,7 @@ struct kv_op *plan_op(struct plan *plan, enum kv_op_kind kind)
 
 void plan_keep_parent(struct plan *plan, const struct dentry *dentry)
 {
-	if (dentry->parent_id == 0 || dentry->parent_has_marker)
+	if (plan_parent_stays(plan, dentry))
 		return;
 	struct kv_compare *compares = arena_zero(plan->arena, 2, sizeof *compares);
 	struct kv_op *marker = arena_zero(plan->arena, 1, sizeof *marker);

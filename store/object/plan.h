@@ -6,6 +6,8 @@
  *
  * Guards: a directory is still the same one (KV_ID of its key). A file is the same one and unchanged (KV_MOD). A name
  * is free (there is no key at it or below it). A directory is empty (there is no key below it).
+ *
+ * Apart from the root, a plan creates and removes only directories whose keys it names. Read leases rely on that.
  */
 #pragma once
 
@@ -14,7 +16,7 @@
 #include "store/object/verdict.h"
 
 enum {
-	PLAN_COMPARES_MAX = 9,
+	PLAN_COMPARES_MAX = 10,
 	PLAN_OPS_MAX = 6,
 };
 

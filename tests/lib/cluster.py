@@ -431,7 +431,7 @@ class SteadyCluster(Cluster):
 
 
 class FaultyCluster(SteadyCluster):
-    """Three daemons of tests/mount/faulty.c."""
+    """Three daemons of tests/mount/faulty.c. A node applies nothing while its folder has a file called `stall`."""
 
     def __init__(self, bug=None, old_kernel=False, slow_stat=False):
         super().__init__(3)
@@ -441,7 +441,8 @@ class FaultyCluster(SteadyCluster):
     def start(self):
         for node in self.nodes:
             if not node.process:
-                node.program, node.prefix = BUILDDIR / "tests/mount/faulty", ["env", *self.variables, *node.prefix]
+                node.program = BUILDDIR / "tests/mount/faulty"
+                node.prefix = ["env", *self.variables, f"FAULTY_STALL={node.folder / 'stall'}", *node.prefix]
         super().start()
 
 

@@ -15,11 +15,12 @@ from lib.harness import expect, load, save, until
 
 SIZES = 1000  # the size of a file is its version modulo this, plus the length of the number
 DIGITS = 9
-# `saved`: another name of the same file, by which it is saved.
-File = collections.namedtuple("File", "path pause saved by_rename", defaults=(None, False))
+# `saved`: another name of the same file, by which it is saved. `by_time`: the version is its modification time.
+File = collections.namedtuple("File", "path pause saved by_rename by_time", defaults=(None, False, False))
 FILES = (File("busy", 0), File("often/busy", 0), File("often/twenty", 0.05), File("often/quiet", 1.3),
          File("renamed/file", 0.4, by_rename=True), File("tree/a/b/file", 3), File("tree/c/d/file", 5),
-         File("links/read", 0.7, saved="other/saved"))
+         File("links/read", 0.7, saved="other/saved"),
+         *(File(f"timed/{number}/file", 0.15, by_time=True) for number in range(3)))
 BURST, BURST_PAUSE = 60, 1  # so that busy files become quiet again
 FORK = multiprocessing.get_context("fork")
 
@@ -28,8 +29,16 @@ def _text(version):
     return f"{version:0{DIGITS}}" + str(version % 10) * (version % SIZES)
 
 
+def _time_of(path, opens):
+    if not opens:
+        return int(os.stat(path).st_mtime)
+    with open(path, "rb", buffering=0) as file:
+        return int(os.fstat(file.fileno()).st_mtime)
+
+
 class Versions:
-    """Each file is saved on one node, and read on the others: a node shows its own saves before they are complete."""
+    """Each file is changed on one node. If it is saved in place, only the others read it, because a node shows its
+    own saves before they are complete."""
 
     def __init__(self, nodes, whole_seconds=math.inf):
         """whole_seconds: a read that takes longer may be torn, as before Linux 6.6."""
@@ -45,6 +54,8 @@ class Versions:
         for file in FILES:
             os.makedirs((first / file.path).parent, exist_ok=True)
             save(first / file.path, _text(0))
+            if file.by_time:
+                os.utime(first / file.path, (0, 0))
             if file.saved:
                 os.makedirs((first / file.saved).parent)
                 os.link(first / file.path, first / file.saved)
@@ -78,7 +89,10 @@ class Versions:
         path = node / (file.saved or file.path)
         for version in itertools.takewhile(lambda _: not self.ends.value, itertools.count(1)):
             try:
-                save(f"{path}~" if file.by_rename else path, _text(version))
+                if file.by_time:
+                    os.utime(path, (version, version))
+                else:
+                    save(f"{path}~" if file.by_rename else path, _text(version))
                 if file.by_rename:
                     os.rename(f"{path}~", path)
                 self.floors[at] = version
@@ -89,8 +103,8 @@ class Versions:
     def _read(self, reader):
         """Each node has one reader for the busy files, which are slow, and one for the others."""
         node, chance = self.nodes[reader // 2], random.Random(reader)
-        mine = [at for at, file in enumerate(FILES)
-                if at % len(self.nodes) != reader // 2 and (file.pause < 0.1) == reader % 2]
+        mine = [at for at, file in enumerate(FILES) if (file.pause < 0.1) == reader % 2
+                and (at % len(self.nodes) != reader // 2 or file.by_rename or file.by_time)]
         while not self.ends.value:
             try:
                 self._check(node, chance.choice(mine), chance.random() < 0.25)
@@ -102,6 +116,11 @@ class Versions:
 
     def _check(self, node, at, opens):
         path, floor = f"{node.mount}/{FILES[at].path}", self.floors[at]
+        if FILES[at].by_time:
+            version = _time_of(path, opens)
+            expect(version >= floor, f"{path} has the time {version}, not {floor}")
+            self.floors[at] = max(self.floors[at], version)
+            return
         if not opens:
             ahead = (os.stat(path).st_size - DIGITS - floor) % SIZES
             expect(ahead <= self.floors[at] - floor + BURST, f"stat of {path} shows a version before {floor}")

@@ -4,7 +4,8 @@
  * below. With FAULTY_OLD_KERNEL, the daemon treats any kernel like Linux 6.1. With FAULTY_SLOW_STAT, it
  * pauses between its look at the store and its look at the stage. FAULTY_CLOCK names a file with the nanoseconds, as
  * an int64_t, that its wall clock is ahead; the file may change. With FAULTY_SHORT_INIT, INIT is that of Linux 5.15;
- * if the value is "ignored", the daemon does not keep it, like version 0.3.0.
+ * if the value is "ignored", the daemon does not keep it, like version 0.3.0. While the file that FAULTY_STALL names
+ * exists, the daemon applies no entry.
  */
 #include <fcntl.h>
 #include <linux/fuse.h>
@@ -17,6 +18,7 @@
 #include "base/check.h"
 #include "fs/call/init.h"
 #include "store/object/object.h"
+#include "store/store.h"
 
 enum { FAULTY_PAUSE_MS = 20 /* longer than a save takes */, FAULTY_MINOR_OF_5_15 = 34 };
 
@@ -33,6 +35,9 @@ static const char *const faulty_names[] = {
     [BUG_ATTRIBUTES_WITH_NAME] = "attributes-with-name",
     [BUG_BUSY_NAME_KEPT] = "busy-name-kept",
     [BUG_BUSY_LOOKUP_TRUSTED] = "busy-lookup-trusted",
+    [BUG_SUSPENSION_IGNORED] = "suspension-ignored",
+    [BUG_SUSPENDED_KEY_CACHED] = "suspended-key-cached",
+    [BUG_SUSPENDED_FILE_KEPT] = "suspended-file-kept",
     [BUG_ONE_LINK_LEASED] = "one-link-leased",
     [BUG_READERS_IGNORED] = "readers-ignored",
     [BUG_NEW_SIZE_TRUSTED] = "new-size-trusted",
@@ -81,6 +86,20 @@ enum err faulty_object_stat(const struct object *object, struct stat *ret_stat)
 	if (getenv("FAULTY_SLOW_STAT") != NULL)
 		poll(NULL, 0, FAULTY_PAUSE_MS);
 	return real_object_stat(object, ret_stat);
+}
+
+size_t real_store_apply(struct store *store, const struct store_entry *entries, size_t count, const bool *wanted,
+                        struct kv_result **ret_results) __asm__("__real_store_apply");
+size_t faulty_store_apply(struct store *store, const struct store_entry *entries, size_t count, const bool *wanted,
+                          struct kv_result **ret_results) __asm__("__wrap_store_apply");
+
+size_t faulty_store_apply(struct store *store, const struct store_entry *entries, size_t count, const bool *wanted,
+                          struct kv_result **ret_results)
+{
+	const char *path = getenv("FAULTY_STALL");
+	while (path != NULL && access(path, F_OK) == 0)
+		poll(NULL, 0, 1);
+	return real_store_apply(store, entries, count, wanted, ret_results);
 }
 
 int64_t real_clock_wall_ns(void) __asm__("__real_clock_wall_ns");

@@ -58,6 +58,7 @@ MOUNT_TESTS = \
 	tests/mount/files/test_other_keys.py \
 	tests/mount/files/test_permissions.py \
 	tests/mount/files/test_quota.py \
+	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_removed.py \
 	tests/mount/files/test_root_key.py \
@@ -148,9 +149,11 @@ tests_mount_rebel_LDADD = $(etcfsd_LDADD)
 check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
 	fs/call/cache.c fs/call/reply.c fs/node/cached_names.c fs/op/op_lookup.c fs/op/pages.c \
-	fs/replay/expirer.c fs/replay/replay_run.c fs/stage/paged.c
+	fs/replay/expirer.c fs/replay/replay_run.c fs/stage/paged.c \
+	replica/reads/holding.c replica/replica_read_leases.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
-tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=init_asked,--wrap=object_stat,--wrap=clock_wall_ns
+tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

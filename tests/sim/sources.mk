@@ -44,7 +44,7 @@ STACK_LINK = $(AM_LDFLAGS) \
 	-Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_trylock,--wrap=pthread_mutex_unlock \
 	-Wl,--wrap=pthread_cond_wait,--wrap=pthread_cond_signal,--wrap=pthread_cond_broadcast \
 	-Wl,--wrap=random_from_system,--wrap=identity_lock,--wrap=join_cluster,--wrap=raft_new,--wrap=raft_step \
-	-Wl,--wrap=replica_unproven,--wrap=fallocate64,--wrap=holding_ask,--wrap=holding_exclude \
+	-Wl,--wrap=replica_unproven,--wrap=fallocate64,--wrap=loop_shown,--wrap=holding_ask,--wrap=holding_exclude \
 	-Wl,--wrap=raftlog_open,--wrap=raftlog_write,--wrap=raftlog_trim,--wrap=raftlog_reset \
 	-Wl,--wrap=store_open,--wrap=store_apply,--wrap=store_snapshot_make,--wrap=store_snapshot_install
 STACK_LIBS = $(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)
@@ -54,6 +54,7 @@ ENGINE_SOURCES = \
 STACK_SOURCES = $(ENGINE_SOURCES) \
 	tests/sim/events.c tests/sim/events.h \
 	tests/sim/stack_accounts.c tests/sim/stack_accounts.h \
+	tests/sim/stack_changes.c tests/sim/stack_changes.h \
 	tests/sim/stack_checker.c tests/sim/stack_checker.h \
 	tests/sim/stack_counters.c tests/sim/stack_counters.h \
 	tests/sim/stack_cross.c tests/sim/stack_cross.h \
@@ -97,7 +98,7 @@ libstore_raftlog_bugs_a_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 $(libreplica_bugs_a_OBJECTS): replica/peer/peer.pb-c.h replica/observer/machine.pb-c.h
 $(libstore_bugs_a_OBJECTS): store/db/command.pb-c.h
 check_PROGRAMS += tests/sim/stack_bugs
-tests_sim_stack_bugs_SOURCES = tests/sim/stack_bugs.c $(STACK_SOURCES)
+tests_sim_stack_bugs_SOURCES = tests/sim/stack_bugs.c $(STACK_SOURCES) store/object/plan.c
 tests_sim_stack_bugs_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_stack_bugs_LDFLAGS = $(STACK_LINK)
 tests_sim_stack_bugs_LDADD = \

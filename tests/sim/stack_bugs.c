@@ -67,6 +67,14 @@ static const struct {
     {BUG_EXCLUDED_FROM_EARLIER_LEASES, "excluded-from-earlier-leases"},
     {BUG_EXCLUSION_ENDS_BEHIND, "exclusion-ends-behind"},
     {BUG_EXCLUSIONS_FOR_OLD_MEMBERS, "exclusions-for-old-members"},
+    {BUG_SUSPENSION_IGNORED, "suspension-ignored"},
+    {BUG_SUSPENDED_KEY_CACHED, "suspended-key-cached"},
+    {BUG_SUSPENSION_WITHOUT_PARENT, "suspension-without-parent"},
+    {BUG_SUSPENSION_FOR_TREES, "suspension-for-trees"},
+    {BUG_SUSPENSIONS_NOT_COUNTED, "suspensions-not-counted"},
+    {BUG_RESUMED_BEHIND, "resumed-behind"},
+    {BUG_RESUMED_IN_DOUBT, "resumed-in-doubt"},
+    {BUG_MARKER_UNGUARDED, "marker-unguarded"},
 };
 
 static bool bugs_is_found(size_t at)

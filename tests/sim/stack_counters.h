@@ -57,6 +57,7 @@
 	each(READ_LEASE_USED, "reads under a read lease") \
 	each(READ_LEASE_STOPPED, "the same, by a node whose clock has just stopped") \
 	each(READ_LEASE_KEPT, "saves that kept their node's read lease") \
+	each(READ_LEASE_RESUMED, "changes of the mount's kind, which suspend read leases") \
 	each(READ_LEASE_PARTIAL, "reads under a read lease that excludes a file") \
 	each(READ_LEASE_SUBTREE, "requests for subtree leases") \
 	each(READ_LEASE_RECALLED, "read leases recalled") \

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "replica/reads/holding.h"
+#include "tests/sim/stack_changes.h"
 #include "tests/sim/stack_checker.h"
 #include "tests/sim/stack_counters.h"
 #include "tests/sim/stack_history.h"
@@ -15,6 +16,7 @@
 
 enum {
 	READS_SEEDS_PPM = 600000,
+	READS_CHANGES_SEEDS = 5, /* every fifth seed has the programs of stack_changes.h */
 	READS_STOP_SEEDS_PPM = 400000,
 	READS_EVERY_US = 40 * WORLD_MS,
 	READS_BARRIER_MS = 2000,
@@ -49,11 +51,13 @@ enum {
 	READS_STOP_APART_US = 2 * WORLD_S, /* no lease lasts from one stop of a node to the next */
 };
 
-static const char *const directories[] = {"/",         "/key/",     "/mark/", "/failed/",    "/lease/", "/lease/1/",
-                                          "/lease/2/", "/lease/3/", "/busy/", "/busy/deep/", "/saved/"};
+static const char *const directories[] = {"/",       "/key/",       "/mark/",    "/failed/",
+                                          "/lease/", "/lease/1/",   "/lease/2/", "/lease/3/",
+                                          "/busy/",  "/busy/deep/", "/saved/",   CHANGES_DIRECTORIES};
 enum {
 	READS_DIRECTORIES = sizeof directories / sizeof *directories,
-	READS_SAVED = READS_DIRECTORIES - 1,
+	READS_CHANGED = READS_DIRECTORIES - sizeof((const char *[]){CHANGES_DIRECTORIES}) / sizeof(const char *),
+	READS_SAVED = READS_CHANGED - 1,
 	READS_DEEP = READS_SAVED - 1,
 	READS_BUSY = READS_DEEP - 1
 };
@@ -66,6 +70,7 @@ struct cached {
 struct reader {
 	struct cached cache[READS_DIRECTORIES];
 	struct cached orphans[READS_DIRECTORIES]; /* of the daemon before: no recall reaches them */
+	struct cached earlier[READS_DIRECTORIES]; /* views that slow reads have opened, before they ask for the lease */
 	uint64_t stopped_us, stopped_term;        /* when its clock last stopped */
 	uint64_t kept; /* outline_bit() of the files in READS_DEEP that it does not ask for */
 	bool saves;    /* it shows a change of READS_SAVED that is under way */
@@ -77,9 +82,10 @@ static struct {
 	uint64_t calls_until_us, cut_until_us;
 	unsigned cut_node, savers; /* the nodes up to this one save */
 	unsigned old_node, burst;  /* the steps that are left */
+	unsigned changer;          /* the node whose change has ended last */
 	uint64_t written_us;
 	struct cached skimmed; /* READS_DEEP before the last write */
-	bool stops_clocks, transfers, cuts, calm, is_busy, is_far, skims;
+	bool stops_clocks, transfers, cuts, calm, is_busy, is_far, skims, has_changes;
 } reads;
 
 static void reads_recalled(void *argument)
@@ -95,6 +101,14 @@ static void reads_excluded(void *argument, struct bytes key)
 	struct bytes deep = bytes_of_string(directories[READS_DEEP]);
 	if (bytes_have_prefix(key, deep))
 		reader->kept &= ~outline_bit(bytes_from(key, deep.size));
+}
+
+static void reads_suspended(void *argument, struct bytes key)
+{
+	struct reader *reader = argument;
+	for (size_t at = 0; at < READS_DIRECTORIES; at++)
+		if (bytes_equal(key, bytes_of_string(directories[at])))
+			reader->cache[at] = (struct cached){0};
 }
 
 struct read_leases real_holding_ask(struct holding *holding, uint64_t now_ms,
@@ -132,9 +146,11 @@ void reads_opened(unsigned node, struct replica *replica)
 		reader->orphans[READS_SAVED] = (struct cached){0};
 	reader->saves = false;
 	reader->kept = 0;
-	replica_set_cache(
-	    replica, &(struct replica_cache){
-	                 .recalled = reads_recalled, .excluded = reads_excluded, .root_size = 1, .argument = reader});
+	replica_set_cache(replica, &(struct replica_cache){.recalled = reads_recalled,
+	                                                   .excluded = reads_excluded,
+	                                                   .suspended = reads_suspended,
+	                                                   .root_size = 1,
+	                                                   .argument = reader});
 }
 
 void reads_machine_lost(unsigned node)
@@ -169,7 +185,7 @@ static void reads_judge(unsigned node, size_t at, const struct cached *cached)
 		           directories[at], (uintmax_t)cached->index, best, (uintmax_t)kv_view_index(view));
 	kv_view_close(view);
 	counters_add(has_stopped ? COUNTER_READ_LEASE_STOPPED : COUNTER_READ_LEASE_USED);
-	if (cached->excluded != 0)
+	if (cached->excluded != 0 && cached->until_ns != 0)
 		counters_add(COUNTER_READ_LEASE_PARTIAL);
 }
 
@@ -251,12 +267,39 @@ static void reads_do(unsigned node, size_t wanted)
 	}
 }
 
+/* Reads the directories of stack_changes.h, from the cache and from the views of the last call. */
+static void reads_do_changed(unsigned node)
+{
+	for (size_t at = READS_CHANGED; at < READS_DIRECTORIES && machine_is_up(node); at++) {
+		struct replica *replica = machine_at(node)->replica;
+		struct cached *earlier = &reads.readers[node].earlier[at];
+		struct bytes directory = bytes_of_string(directories[at]);
+		if (earlier->index != 0 && replica_read_lease(replica, directory, earlier->index) != 0)
+			reads_judge(node, at, earlier);
+		struct kv_view *view = kv_view_open(replica_kv(replica));
+		*earlier =
+		    (struct cached){0, kv_view_index(view), outline_without(view, directory, UINT64_MAX), UINT64_MAX};
+		kv_view_close(view);
+		if (clock_steady_ns() >= reads.readers[node].cache[at].until_ns)
+			reads_fill(node, at);
+	}
+}
+
+static void reads_after_change(unsigned node)
+{
+	reads.changer = node;
+	world_enter(node);
+	reads_do_changed(node);
+	world_leave();
+}
+
 /* ---- saving ---- */
 
 bool reads_is_save(const struct kv_change *change)
 {
 	return change->event_count != 0 &&
 	       (bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_SAVED])) ||
+	        bytes_have_prefix(change->events[0].record.key, BYTES_LITERAL(CHANGES_TOP)) ||
 	        bytes_have_prefix(change->events[0].record.key, bytes_of_string(directories[READS_BUSY])));
 }
 
@@ -441,7 +484,9 @@ static void reads_on_time(const struct event *event)
 	for (unsigned node = 1; node <= machine_count(); node++) {
 		world_enter(node);
 		if (!reads.skims) /* each request would also renew the leases in the subtree */
-			reads_do(node, node <= reads.savers ? READS_SAVED : (size_t)world_below(READS_DIRECTORIES));
+			reads_do(node, node <= reads.savers ? READS_SAVED : (size_t)world_below(READS_CHANGED));
+		if (reads.has_changes && (node == reads.changer || world_chance(READS_RARE_PPM)))
+			reads_do_changed(node);
 		if (reads.is_busy)
 			reads_do_busy(node);
 		if (node <= reads.savers && world_chance(reads.is_busy ? READS_BUSY_SAVE_PPM : READS_SAVE_PPM))
@@ -463,16 +508,20 @@ void reads_begin(void)
 {
 	memset(&reads, 0, sizeof reads);
 	world_handle(WORLD_READS, reads_on_time);
-	if (!world_chance(READS_SEEDS_PPM))
+	reads.has_changes = world_seed % READS_CHANGES_SEEDS == 0;
+	changes_begin(reads.has_changes, reads_after_change);
+	if (!reads.has_changes && !world_chance(READS_SEEDS_PPM))
 		return;
 	reads.wanted = world_number();
 	reads.stops_clocks = world_chance(READS_STOP_SEEDS_PPM);
 	reads.transfers = world_chance(READS_TRANSFER_SEEDS_PPM);
 	reads.cuts = world_chance(READS_CUT_SEEDS_PPM);
-	reads.savers = world_chance(READS_SAVE_SEEDS_PPM) ? 1 + (unsigned)world_below(2) : 0;
-	reads.is_busy = !reads.cuts && world_chance(READS_BUSY_SEEDS_PPM);
+	reads.savers = !reads.has_changes && world_chance(READS_SAVE_SEEDS_PPM) ? 1 + (unsigned)world_below(2) : 0;
+	reads.is_busy = !reads.cuts && !reads.has_changes && world_chance(READS_BUSY_SEEDS_PPM);
 	if (reads.cuts || reads.savers != 0 || reads.is_busy)
 		reads.wanted = UINT64_MAX;
+	if (reads.has_changes)
+		reads.is_far = world_seed % 3 == 0; /* then the node asks for subtrees */
 	if (reads.is_busy) {
 		reads.is_far = world_below(2) == 0;
 		reads.skims = reads.is_far && world_below(3) != 0;
@@ -496,4 +545,5 @@ void reads_end_cuts(void)
 void reads_calm(void)
 {
 	reads.calm = true;
+	changes_calm();
 }

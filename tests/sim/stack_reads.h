@@ -7,6 +7,7 @@
  *  2. The one exception is the documented one: the reader's clock has stopped, and another member leads by now.
  *  3. A node that saves a key shows the new value until it has the answer (kv_command.is_shown), and no longer.
  *  4. A file that a lease has covered once stays in the cache until the replica excludes it.
+ *  5. A directory stays in the cache during its node's own change (stack_changes.h), unless the replica suspends it.
  *
  * Some runs write files in bursts, with a longer round trip, and with a node that asks for leases as 0.3.0 does.
  */

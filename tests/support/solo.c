@@ -657,12 +657,6 @@ void replica_share_writing(struct replica *replica, const struct replica_writers
 	replica->writers = *writers;
 }
 
-/* It grants no read leases. */
-uint64_t replica_read_lease(struct replica *replica, struct bytes directory, uint64_t index)
-{
-	return 0;
-}
-
 void replica_set_cache(struct replica *replica, const struct replica_cache *cache)
 {
 	check(!replica->started);

@@ -2,7 +2,8 @@
 check_LIBRARIES += libsolo.a
 libsolo_a_SOURCES = tests/support/solo.c tests/support/solo.h replica/health/finding.c replica/health/health.c \
 	replica/health/history_faults.c \
-	tests/support/solo_history.c tests/support/solo_inquiry.c replica/census/record.c replica/census/revocations.c
+	tests/support/solo_history.c tests/support/solo_inquiry.c \
+	tests/support/solo_read_leases.c replica/census/record.c replica/census/revocations.c
 nodist_libsolo_a_SOURCES = replica/census/census.pb-c.c
 
 EXTRA_PROGRAMS += tests/support/solo_mount

@@ -4,6 +4,7 @@
 
 import test_far_reads as far
 import test_many_names as names
+import test_own_changes as own
 import test_read_leases as leases
 import test_whole_files as whole
 from lib.cluster import FaultyCluster
@@ -19,6 +20,9 @@ FAULTS = (
     ("own-name-kept", leases.a_rename_here_leaves_no_cached_name_behind, "the second name"),
     ("replayed-name-kept", leases.a_repeated_rename_leaves_no_cached_name_behind, "the second name"),
     ("attributes-with-name", leases.a_save_ends_the_cached_attributes, "the new size"),
+    ("suspension-ignored", own.a_node_that_applies_its_change_late_shows_nothing_old, "another node shows"),
+    ("suspended-key-cached", own.a_node_that_applies_its_change_late_shows_nothing_old, "another node shows"),
+    ("suspended-file-kept", own.a_node_that_applies_its_change_late_shows_nothing_old, "the open file"),
     ("readers-ignored", whole.readers_beside_saves_get_whole_files, "bytes of"),
     ("new-size-trusted", whole.a_read_that_waited_for_a_reader_gets_the_new_size, "it reads"),
     ("replay-passes-readers", whole.a_mapping_follows_when_the_reader_is_done, "the mapping"),

@@ -303,6 +303,36 @@ static void requests_are_bounded_and_make_room_for_new_directories(void **state)
 	                 READ_LEASE_ASK_BYTES_MAX / READ_LEASE_KEY_BYTES_MAX);
 }
 
+static void a_suspended_lease_is_used_again_after_the_last_change_and_only_for_later_states(void **state)
+{
+	struct bytes key = BYTES_LITERAL("/a/file");
+	const struct suspension suspension = {&key, 1};
+	holding_suspend(holding, &suspension);
+	holding_suspend(holding, &suspension);
+	miss("/a/", 1);
+	miss("/b/", 1);
+	assert_int_equal(find("/a/"), 0); /* although the grant came during the suspension */
+	assert_int_not_equal(find("/b/"), 0);
+	holding_resume(holding, &suspension, INDEX);
+	assert_int_equal(find("/a/"), 0);
+	holding_resume(holding, &suspension, INDEX + 1);
+	assert_int_equal(find("/a/"), 0);
+	assert_int_not_equal(holding_find(holding, key, INDEX + 1, now_ms), 0);
+}
+
+static void a_change_in_doubt_ends_the_leases_that_it_spares(void **state)
+{
+	struct bytes key = BYTES_LITERAL("/a/file");
+	const struct suspension suspension = {&key, 1};
+	find("/a/");
+	const struct read_leases request = holding_ask(holding, now_ms, &arena);
+	holding_suspend(holding, &suspension);
+	holding_resume(holding, &suspension, HOLDING_IN_DOUBT);
+	grant(request);
+	assert_int_equal(miss("/a/", 1), 1);
+	assert_int_not_equal(find("/a/"), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -326,6 +356,8 @@ int main(void)
 	    TEST(only_a_distant_member_gets_a_subtree_and_only_until_it_has_the_directories),
 	    TEST(a_walk_that_has_paused_gets_its_subtree_again),
 	    TEST(an_excluded_file_is_not_covered_until_that_lease_has_expired),
+	    TEST(a_suspended_lease_is_used_again_after_the_last_change_and_only_for_later_states),
+	    TEST(a_change_in_doubt_ends_the_leases_that_it_spares),
 	};
 	return UNIT_RUN(tests);
 }
