@@ -112,8 +112,8 @@ def judge_at_observer(attempt, answer):
 
 
 class Trial:
-    def __init__(self, site, tables):
-        self.site, self.tables, self.count, self.wrong = site, tables, 0, 0
+    def __init__(self, site, tables, is_thorough):
+        self.site, self.tables, self.is_thorough, self.count, self.wrong = site, tables, is_thorough, 0, 0
         self.connected = time.monotonic()
 
     def is_promised(self, caller, attempt):
@@ -149,12 +149,18 @@ class Trial:
     def run(self, callers, attempts):
         """A request is used again until it has changed something."""
         callers = [caller for caller in callers if self.site.has_reader or "read-only" not in caller.row]
+        admitted, services = [caller for caller in callers if caller.row not in (NOBODY, OBSERVER)], set()
         for attempt in attempts:
+            # The others are turned away before their request is read, and need a new TLS handshake for each attempt.
+            # So they try one method of each service, and all of them only in test_who_can_long.py.
+            service = attempt.method.partition(".")[0]
+            trying = callers if self.is_thorough or service not in services else admitted
+            services.add(service)
             if time.monotonic() - self.connected > CONNECTION_SECONDS:
                 self.site.hang_up()
                 self.connected = time.monotonic()
             fields = self.prepare(attempt)
-            for caller in callers:
+            for caller in trying:
                 for name, transport in self.site.session(caller).items():
                     if not transport.serves(attempt.method):
                         continue
@@ -286,7 +292,7 @@ def try_everything(site, begin):
     tables = read_tables()
     check_that_nothing_is_left_out(site.wire, tables)
     begin(site)
-    trial = Trial(site, tables)
+    trial = Trial(site, tables, is_thorough=begin is not new)
     site.make_history()
     site.make_users()
     site.add_observers()

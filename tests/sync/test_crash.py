@@ -1,7 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Kills a round before each system call that changes something, or with --all before each one. No file is half written
-or unchecked then, and the next round ends the work, with its reload."""
+"""Kills a round before the system calls that change the most, or with --all in every state that it passes through. No
+file is half written or unchecked then, and the next round ends the work, with its reload."""
 
 import collections
 import re
@@ -13,6 +13,13 @@ from lib.synced import Site, tree
 
 CHANGING = ("rename", "renameat", "renameat2", "unlink", "unlinkat", "rmdir", "linkat", "fchown", "fchmod", "sendto",
             "clone")
+# Most calls only read, or change only the process, which the kill ends anyway. A kill before one of them leaves the
+# same state as a kill before the next call. Any call that is not listed here counts as a change.
+WITHOUT_EFFECT = re.compile(r"(newfstatat|fstat|statx|f?statfs|access|faccessat2?|readlink(at)?|getdents64|"
+                            r"[lf]?(get|list)xattr|read|pread64|lseek|close|mmap|munmap|mprotect|brk|get\w+id)\(|"
+                            r"openat2?\((?!.*O_(CREAT|TRUNC|TMPFILE)).*O_RDONLY|fcntl\(\d+, F_(GET|SETFD)")
+# After these calls, another process is at work. It may get further before the next change, so both moments are tried.
+HANDING_OVER = re.compile(r"(clone3?|v?fork|connect|send\w+|write)\(")
 APP = "mkdir -p app/old app/mode; echo 1 >app/main; echo 1 >app/old/file; echo 1 >app/kind"
 CHANGE = ("echo 2 >main; rm -r old kind; mkdir kind; echo 2 >kind/new; ln -s main link; chmod 700 mode")
 ADD = "add --yes /etc/app --check '! grep -r bad /etc/app' --reload 'cp /etc/app/main $ROOT/reloaded'"
@@ -20,11 +27,17 @@ PEOPLE = "add --yes --users --groups sudo"
 
 
 def _kills(machine, words):
-    """The options of strace that kill the command before each call of the run that it makes now."""
+    """The options of strace that kill the command before the calls of the run that it makes now."""
     machine.sh(f"strace -qq -o $ROOT/calls etcfs sync {words}", status=None)
-    calls = collections.Counter(re.findall(r"^(\w+)\(", (machine.root / "calls").read_text(), re.MULTILINE))
-    return [f"-e trace={call} -e inject={call}:signal=KILL:when={number}" for call, count in calls.items()
-            for number in range(1, count + 1) if call in CHANGING or "--all" in sys.argv]
+    lines = re.findall(r"^\w+\(.*", (machine.root / "calls").read_text(), re.MULTILINE)
+    counts, kills = collections.Counter(), []
+    for previous, line in zip(["", *lines], lines):
+        call = line.partition("(")[0]
+        counts[call] += 1
+        is_new_state = not WITHOUT_EFFECT.match(line) or HANDING_OVER.match(previous)
+        if call in CHANGING or ("--all" in sys.argv and is_new_state):
+            kills.append(f"-e trace={call} -e inject={call}:signal=KILL:when={counts[call]}")
+    return kills
 
 
 def _at_each_call(site, prepare, judge, words=ADD):
