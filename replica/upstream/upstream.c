@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/lineage.h"
 #include "base/memory.h"
 #include "replica/mirror/mirror.h"
 #include "store/object/note.h"
@@ -109,16 +110,16 @@ static bool upstream_has_diverged(struct replica *replica, const struct feed_pos
 }
 
 /* A member without a quorum may have been dropped by `etcfs recover`, and would then hand out access that was revoked
- * since. It still passes on what its own observers have missed, because that may be a revocation, unless another voter
- * has refused it. A relay serves what it has, so that a disconnected site keeps working. */
+ * since. It still passes on what its own observers have missed, because that may be a revocation. These include
+ * observers from before a recovery without loss. A relay serves what it has, so that a disconnected site keeps
+ * working. */
 static bool upstream_may_mislead(struct replica *replica, const struct feed_position *from)
 {
 	uint64_t current_ns = atomic_load(&replica->read_answered_ns);
 	bool has_quorum = replica_place(replica).leader_id != 0 && current_ns != 0 &&
 	                  clock_steady_ns() < current_ns + UPSTREAM_QUORUM_MS * CLOCK_NS_PER_MS;
-	if (replica_is_observer(replica) || has_quorum)
-		return false;
-	return from->cluster != replica->identity.cluster || atomic_load(&replica->was_refused);
+	return !has_quorum && !replica_is_observer(replica) &&
+	       !lineage_includes(replica->identity.cluster, from->cluster);
 }
 
 static enum err upstream_open_transfer(void *argument, const struct feed_subject *subject,

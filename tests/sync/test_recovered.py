@@ -120,21 +120,28 @@ def a_dropped_member_gives_a_new_observer_no_files(_):
         observer.wait_ready().etcfs("get", "/app/key", status=3)
 
 
-def a_member_without_a_quorum_passes_on_a_revocation_unless_it_was_refused(_):
+def a_member_without_a_quorum_passes_on_a_revocation(_):
+    """The observer has also missed a recovery, and another voter has refused the member since."""
     with _Fleet(2) as fleet:
         left, lost = fleet
         left.etcfs("put", "/app/key", "1")
         fleet.add_profile("web", "/app")
         observer = fleet.add_observer("web")
         observer.stop()
-        left.etcfs("del", "/app/key")
         lose(left, lost)
-        observer.ensure_running()
-        until(lambda: not (observer / "app/key").exists(), ARRIVAL_SECONDS, "the key is gone")
+        recover(left)
+        left.etcfs("del", "/app/key")
+        lost.forget()
+        lost.options.update(initial_cluster=None, join=left.peer_url, listen_peer_urls=lost.peer_url)
+        fleet.wait_applied(left, lost.ensure_running())
+        left.etcfs("member", "promote", lost.name)
+        fleet.wait_voters(left, lost)
+        lose(left, lost)
         left.stop()
         (left.data / "refused").write_text("\n")
-        left.start()
-        until(lambda: "has no quorum, or" in observer.etcfs("health", status=None), ARRIVAL_SECONDS, "it is refused")
+        lose(left.start())
+        observer.ensure_running()
+        until(lambda: not (observer / "app/key").exists(), ARRIVAL_SECONDS, "the key is gone")
 
 
 def a_revocation_that_one_of_three_has_missed_is_not_undone(_):
