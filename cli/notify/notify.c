@@ -30,7 +30,8 @@ struct notifier {
 	const char *claim; /* tells this process from the others */
 	char node[SYS_NMLN];
 	bool is_connected, reads_only;
-	unsigned failures; /* of the command, in a row */
+	unsigned failures;        /* of the command, in a row */
+	const char *failing_path; /* exists while the command keeps failing, so that a restart does not hide that */
 	const char *lock_path;
 	int lock; /* that file, while it is locked; otherwise -1 */
 	/* These are read again only after the cluster has changed. */
@@ -163,6 +164,8 @@ static bool notifier_run(struct notifier *notifier, Notify__Message *message, bo
 	                                  has_claim && notifier->failures == 0 ? notifier_claim : NULL, notifier};
 	message->node = notifier->node;
 	notifier->failures = message_send(&delivery, arena) ? 0 : notifier->failures + 1;
+	if (notifier->failures == 0)
+		unlink(notifier->failing_path);
 	return notifier->failures == 0;
 }
 
@@ -184,8 +187,11 @@ static void notifier_try_again(struct notifier *notifier, struct arena *arena)
 static void notifier_show_failures(struct notifier *notifier)
 {
 	bool shows = notifier->failures >= NOTIFIER_FAILING && notifier->is_connected;
-	if (shows && notifier->lock < 0)
+	if (shows && notifier->lock < 0) {
 		notifier->lock = open(notifier->lock_path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+		enum err err = file_replace(notifier->failing_path, BYTES_NONE, 0600);
+		(void)err; /* logged; the lock works without it */
+	}
 	if (notifier->lock < 0 || (shows && fcntl(notifier->lock, F_SETLK, &(struct flock){.l_type = F_RDLCK}) == 0))
 		return;
 	close(notifier->lock);
@@ -274,6 +280,8 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	notifier->file = arena_format(arena, "%s/%s", directory, notifier->name);
 	notifier->lock_path = arena_format(arena, "%s/notify.lock", directory);
 	notifier->lock = -1;
+	notifier->failing_path = arena_format(arena, "%s.failing", notifier->file);
+	notifier->failures = access(notifier->failing_path, F_OK) == 0 ? NOTIFIER_FAILING : 0;
 	notifier->claim = arena_format(arena, "%016" PRIx64, random_from_system());
 	if (uname(&machine) == 0)
 		memcpy(notifier->node, machine.nodename, sizeof notifier->node);

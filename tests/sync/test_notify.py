@@ -141,8 +141,9 @@ def a_command_that_keeps_failing_is_a_finding(_):
         notifiers.start(site[1])
         expect("journalctl -u etcfs-notify" in wait_finding(site[2], "notify_failing", "n1"), "it says what to do")
         notifiers.start(site[2]).next("notify_failing on n1", "no_backup")
+        notifiers.kill(site[1])
         (site[1].folder / "fails").unlink()
-        notifiers.next("cleared: notify_failing on n1", "This is etcfs on n1")
+        notifiers.start(site[1]).next("cleared: notify_failing on n1", "This is etcfs on n1")
         until(lambda: not findings(site[2], "notify_failing"), MAIL_SECONDS, "the finding has ended")
 
 
