@@ -15,6 +15,7 @@
 #include "tests/sim/stack_faults.h"
 #include "tests/sim/stack_ledger.h"
 #include "tests/sim/stack_machine.h"
+#include "tests/sim/stack_reads.h"
 
 enum { CHECKER_MATCHES_EVERY = 16 };
 
@@ -505,6 +506,8 @@ bool checker_sent(unsigned from, struct bytes frame)
 	check(err == ERR_OK);
 	if (envelope->body_case == PEER__ENVELOPE__BODY_FORWARD)
 		counters_add(COUNTER_FORWARDED);
+	if (envelope->body_case == PEER__ENVELOPE__BODY_READ_LEASE_GRANT)
+		reads_grant_sent(machine_of_member(envelope->to), envelope->read_lease_grant);
 	if (envelope->body_case != PEER__ENVELOPE__BODY_RAFT)
 		return false;
 	err = wire_to_message(envelope->raft, envelope->from, envelope->to, &arena, &message);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/proto.h"
 #include "replica/reads/holding.h"
 #include "tests/sim/stack_changes.h"
 #include "tests/sim/stack_checker.h"
@@ -55,6 +56,7 @@ static const char *const directories[] = {"/",       "/key/",       "/mark/",   
                                           "/lease/", "/lease/1/",   "/lease/2/", "/lease/3/",
                                           "/busy/",  "/busy/deep/", "/saved/",   CHANGES_DIRECTORIES};
 enum {
+	READS_KEYS = 1, /* which clients change */
 	READS_DIRECTORIES = sizeof directories / sizeof *directories,
 	READS_CHANGED = READS_DIRECTORIES - sizeof((const char *[]){CHANGES_DIRECTORIES}) / sizeof(const char *),
 	READS_SAVED = READS_CHANGED - 1,
@@ -201,8 +203,7 @@ static void reads_ready(void *argument, enum err err)
 static bool reads_renews_keys(unsigned node, size_t at)
 {
 	uint64_t until_ns = reads.readers[node].cache[at].until_ns;
-	return strcmp(directories[at], "/key/") == 0 && until_ns != 0 &&
-	       clock_steady_ns() < until_ns + READS_LATELY_MS * CLOCK_NS_PER_MS;
+	return at == READS_KEYS && until_ns != 0 && clock_steady_ns() < until_ns + READS_LATELY_MS * CLOCK_NS_PER_MS;
 }
 
 /* Finds the files that no lease covers. The others may shorten the time. */
@@ -249,7 +250,7 @@ static void reads_fill(unsigned node, size_t at)
 	else if (replica_barrier(replica, clock_steady_ns() + READS_BARRIER_MS * CLOCK_NS_PER_MS, reads_ready, NULL,
 	                         &pending) != ERR_OK)
 		world_say(node, "a barrier is refused");
-	else if (reads.cuts && reads_renews_keys(node, at))
+	else if (reads.cuts && node == checker_leader() && reads_renews_keys(node, at))
 		world_plan(WORLD_READS, 0, world_below(READS_CUT_IN_US), node, NULL);
 	kv_view_close(view);
 }
@@ -455,6 +456,14 @@ static void reads_cut_off(unsigned node)
 	reads.calls_until_us = reads.cut_until_us = world_now_us() + READS_CUT_US;
 }
 
+/* A follower is cut off while its grant is on the way. A cut at a random time rarely hits that moment. */
+void reads_grant_sent(unsigned node, const Peer__ReadLeases *grant)
+{
+	for (size_t i = 0; i < grant->n_directories && reads.cuts; i++)
+		if (bytes_equal(proto_bytes(grant->directories[i]), bytes_of_string(directories[READS_KEYS])))
+			world_plan(WORLD_READS, 0, 0, node, NULL);
+}
+
 static void reads_on_time(const struct event *event)
 {
 	if (reads.calm)
@@ -483,6 +492,8 @@ static void reads_on_time(const struct event *event)
 	}
 	for (unsigned node = 1; node <= machine_count(); node++) {
 		world_enter(node);
+		if (node == reads.cut_node)
+			reads_do(node, READS_KEYS);
 		if (!reads.skims) /* each request would also renew the leases in the subtree */
 			reads_do(node, node <= reads.savers ? READS_SAVED : (size_t)world_below(READS_CHANGED));
 		if (reads.has_changes && (node == reads.changer || world_chance(READS_RARE_PPM)))
