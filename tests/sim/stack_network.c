@@ -13,6 +13,7 @@
 #include "tests/sim/stack_counters.h"
 #include "tests/sim/stack_fibre.h"
 #include "tests/sim/stack_machine.h"
+#include "tests/sim/stack_reads.h"
 
 /* The values of `magic` in a hello. A node that gets a hello sends an answer. */
 enum { NETWORK_HELLO = 1, NETWORK_ANSWER };
@@ -312,6 +313,16 @@ void transport_close(struct transport *transport)
 	free(transport);
 }
 
+static bool network_is_append(struct bytes frame)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes body = BYTES_NONE;
+	size_t size = 0;
+	Peer__Envelope *envelope = NULL;
+	return frame_split(frame, &body, &size) == ERR_OK && frame_unpack(body, &arena, &envelope) == ERR_OK &&
+	       envelope->body_case == PEER__ENVELOPE__BODY_RAFT && envelope->raft->type == RAFT_APPEND;
+}
+
 enum err transport_send(struct transport *transport, uint64_t peer, struct bytes frame)
 {
 	unsigned from = transport->node, to = machine_of_member(peer);
@@ -323,7 +334,8 @@ enum err transport_send(struct transport *transport, uint64_t peer, struct bytes
 		counters_add(COUNTER_REFUSED);
 		return world_chance(500000) ? ERR_BUSY : ERR_UNREACHABLE;
 	}
-	if (network.cut[from][to] || world_chance(weather->drop_ppm)) {
+	if (network.cut[from][to] || world_chance(weather->drop_ppm) ||
+	    (reads_withholds_entries(to) && network_is_append(frame))) {
 		counters_add(network.cut[from][to] ? COUNTER_CUT_OFF : COUNTER_DROPPED);
 		return ERR_OK;
 	}

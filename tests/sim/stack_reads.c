@@ -31,7 +31,8 @@ enum {
 	READS_SAVE_PPM = 100000,
 	READS_SAVE_MS_MAX = 500, /* its deadline comes before or after the end of a lease */
 	READS_BUSY_SEEDS_PPM = 300000,
-	READS_BURST_MAX = 60, /* steps */
+	READS_BURST_MAX = 60,  /* steps */
+	READS_BURST_TAIL = 40, /* its last steps, in which only file 0 is written */
 	READS_BURST_EVERY_US = 20 * WORLD_MS,
 	READS_REST_PPM = 400000, /* a longer pause after a burst, so that the subtree gets leases again */
 	READS_REST_US = 5 * WORLD_S,
@@ -86,6 +87,8 @@ static struct {
 	unsigned old_node, burst;  /* the steps that are left */
 	unsigned changer;          /* the node whose change has ended last */
 	uint64_t written_us;
+	unsigned starved_node;
+	bool starves;
 	struct cached skimmed; /* READS_DEEP before the last write */
 	bool stops_clocks, transfers, cuts, calm, is_busy, is_far, skims, has_changes;
 } reads;
@@ -236,6 +239,17 @@ static uint64_t reads_find_excluded(unsigned node, size_t at, struct kv_view *vi
 	return excluded;
 }
 
+/* Once a follower has a lease that excludes both busy files, it gets no entries until the burst ends. File 1 changes a
+ * few more times and then rests, so the follower lacks those changes when its leases cover that file again. */
+static void reads_starve(unsigned node, uint64_t excluded)
+{
+	if (!reads.starves || reads.starved_node != 0 || node == checker_leader() || __builtin_popcountll(excluded) < 2)
+		return;
+	world_say(node, "gets no entries");
+	reads.starved_node = node;
+	reads.burst = READS_BURST_TAIL + 2;
+}
+
 static void reads_fill(unsigned node, size_t at)
 {
 	struct replica *replica = machine_at(node)->replica;
@@ -244,6 +258,8 @@ static void reads_fill(unsigned node, size_t at)
 	uint64_t until_ns = replica_read_lease(replica, directory, kv_view_index(view));
 	uint64_t excluded = until_ns != 0 ? reads_find_excluded(node, at, view, &until_ns) : 0;
 	bool pending = false;
+	if (at == READS_DEEP && reads.burst > READS_BURST_TAIL)
+		reads_starve(node, excluded);
 	if (until_ns != 0)
 		reads.readers[node].cache[at] = (struct cached){until_ns, kv_view_index(view),
 		                                                outline_without(view, directory, excluded), excluded};
@@ -370,18 +386,25 @@ static void reads_write(size_t at, unsigned file, bool deletes)
 	world_leave();
 }
 
+bool reads_withholds_entries(unsigned node)
+{
+	return reads.starves && node == reads.starved_node;
+}
+
 /* File 0 is busy during the whole burst, and file 1 only at its start. File 1 also keeps the directory in existence. */
 static void reads_write_burst(void)
 {
 	uint64_t pause_us = READS_BURST_EVERY_US;
-	reads_write(READS_DEEP, 0, world_chance(READS_DELETE_PPM));
-	if (reads.burst > READS_BURST_MAX * 2 / 3)
+	reads_write(READS_DEEP, 0, world_chance(READS_DELETE_PPM) && !reads.starves);
+	if (reads.burst > READS_BURST_TAIL)
 		reads_write(READS_DEEP, 1, false);
 	if (reads.savers != 0 && world_chance(READS_RARE_PPM))
 		reads_write(READS_SAVED, 1, false);
 	if (reads.burst-- == 0) {
+		reads.starved_node = 0;
 		reads.burst = world_below(2) == 0 ? READS_BURST_MAX : (unsigned)world_below(READS_BURST_MAX);
-		pause_us = world_chance(READS_REST_PPM) ? READS_REST_US : WORLD_S;
+		reads.burst += reads.starves ? READS_BURST_MAX : 0; /* more time for a lease without both files */
+		pause_us = world_chance(READS_REST_PPM) && !reads.starves ? READS_REST_US : WORLD_S;
 	}
 	world_plan(WORLD_READS, 0, world_below(pause_us), READS_BURST, NULL);
 }
@@ -478,7 +501,7 @@ static void reads_on_time(const struct event *event)
 			world_plan(WORLD_READS, 0, READS_EVERY_US, READS_WRITE, NULL);
 		return;
 	}
-	if (reads.skims)
+	if (reads.skims || reads.starves)
 		*network_weather() = (struct weather){0};
 	if (reads.is_far && network_weather()->delay_us_max < READS_FAR_US)
 		network_weather()->delay_us_max = READS_FAR_US;
@@ -538,6 +561,7 @@ void reads_begin(void)
 		reads.skims = reads.is_far && world_below(3) != 0;
 		reads.old_node = (unsigned)world_below(WORLD_NODES_MAX);
 		reads.burst = READS_BURST_MAX;
+		reads.starves = !reads.skims && world_seed % 2 == 0;
 		world_plan(WORLD_READS, 0, 0, reads.skims ? READS_WRITE : READS_BURST, NULL);
 	}
 	world_plan(WORLD_READS, 0, 0, 0, NULL);
@@ -550,7 +574,7 @@ bool reads_cut_nodes(void)
 
 void reads_end_cuts(void)
 {
-	reads.cuts = false;
+	reads.cuts = reads.starves = false;
 }
 
 void reads_calm(void)

@@ -22,6 +22,7 @@ void reads_begin(void);
 void reads_opened(unsigned node, struct replica *replica);           /* before the replica starts */
 void reads_machine_lost(unsigned node);                              /* its cache is gone */
 void reads_grant_sent(unsigned node, const Peer__ReadLeases *grant); /* to this node */
+bool reads_withholds_entries(unsigned node);                         /* the network loses all appends to it */
 /* True: in this run, nodes are cut off when they have asked for leases. */
 bool reads_cut_nodes(void);
 void reads_end_cuts(void);
