@@ -44,6 +44,8 @@ enum {
 	READS_FAR_US = 30 * WORLD_MS,
 	READS_BURST = WORLD_NODES_MAX + 1, /* numbers of events; the others have that of a node */
 	READS_WRITE,
+	READS_OVERWRITE,
+	READS_SAVES_IN_A_ROW = 4,
 	READS_CHILDREN_MAX = 1000,
 	READS_LATELY_MS = 1000,
 	READS_CUT_IN_US = 10 * WORLD_MS,      /* a round trip in calm weather */
@@ -77,6 +79,7 @@ struct reader {
 	uint64_t stopped_us, stopped_term;        /* when its clock last stopped */
 	uint64_t kept; /* outline_bit() of the files in READS_DEEP that it does not ask for */
 	bool saves;    /* it shows a change of READS_SAVED that is under way */
+	uint64_t kept_saves, rests_until_us;
 };
 
 static struct {
@@ -328,6 +331,11 @@ static void reads_keep(struct reader *reader)
 	cached->outline = outline_without(view, bytes_of_string(directories[READS_SAVED]), cached->excluded);
 	kv_view_close(view);
 	counters_add(COUNTER_READ_LEASE_KEPT);
+	/* These saves have just made the file busy, but the lease still covers it. So another writer must recall it. */
+	if (reads.is_busy && reader == &reads.readers[1] && ++reader->kept_saves % READS_SAVES_IN_A_ROW == 0) {
+		reader->rests_until_us = world_now_us() + READS_CALLS_US;
+		world_plan(WORLD_READS, 0, 0, READS_OVERWRITE, NULL);
+	}
 }
 
 /* After an error, the cache shows the old value again. Reads can come between the steps, so `saves` ends last. */
@@ -353,7 +361,7 @@ static void reads_save(unsigned node)
 	AUTO_ARENA struct arena arena = {0};
 	struct reader *reader = &reads.readers[node];
 	struct kv_record record;
-	if (!machine_is_up(node) || reader->saves)
+	if (!machine_is_up(node) || reader->saves || world_now_us() < reader->rests_until_us)
 		return;
 	struct replica *replica = machine_at(node)->replica;
 	const struct kv_op op = {
@@ -493,6 +501,10 @@ static void reads_on_time(const struct event *event)
 		return;
 	if (event->number == READS_BURST) {
 		reads_write_burst();
+		return;
+	}
+	if (event->number == READS_OVERWRITE) {
+		reads_write(READS_SAVED, 1, false);
 		return;
 	}
 	if (event->number == READS_WRITE) {
