@@ -40,9 +40,9 @@ pack:
 	@test '$(prefix) $(sysconfdir)' = '/usr /etc' || \
 		{ echo 'make pack: configure this build with --prefix=/usr --sysconfdir=/etc' >&2; exit 1; }
 	@$(MAKE) $(AM_MAKEFLAGS) portable $(if $(filter sources,$(FORMATS)),dist)
-	MAKE='$(MAKE)' CC='$(CC)' STATIC_LIBS='$(STATIC_LIBS)' \
+	MAKE='$(MAKE)' CC='$(CC)' STRIP='$(or $(STRIP),strip)' STATIC_LIBS='$(STATIC_LIBS)' \
 		$(srcdir)/packaging/pack '$(PACKAGE_VERSION)$(DEB_REVISION)' $(FORMATS)
 
-# Builds and packs everything in a clean root of Debian 12.
+# Builds and packs everything in a clean root of Debian 12. With ARCHITECTURE=arm64, it cross-compiles.
 release: dist
-	$(srcdir)/packaging/release $(distdir).tar.xz '$(DEB_REVISION)'
+	$(srcdir)/packaging/release $(distdir).tar.xz '$(DEB_REVISION)' '$(ARCHITECTURE)'

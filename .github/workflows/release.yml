@@ -16,16 +16,19 @@ jobs:
     container:
       image: debian:12
       options: --privileged --init # mmdebstrap mounts /proc and /sys in the build root
+    strategy:
+      matrix:
+        architecture: [amd64, arm64] # arm64 is cross-compiled
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
       - name: Check that the tag matches the version
         run: grep -F "AC_INIT([etcfs], [${GITHUB_REF_NAME#v}]" configure.ac
-      - run: ./bootstrap release
+      - run: ./bootstrap release ${{ matrix.architecture }}
       - uses: actions/upload-artifact@v7
         with:
-          name: release
-          path: build/release/
+          name: release-${{ matrix.architecture }}
+          path: build/release${{ matrix.architecture != 'amd64' && format('-{0}', matrix.architecture) || '' }}/
           if-no-files-found: error
 
   draft:
@@ -36,8 +39,9 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          name: release
-      - run: sha256sum --check SHA256SUMS
+          pattern: release-*
+          merge-multiple: true
+      - run: sha256sum --check SHA256SUMS*
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "etcfs ${GITHUB_REF_NAME#v}" --notes "" ./*
         env:
           GH_REPO: ${{ github.repository }}
