@@ -5,6 +5,7 @@ KERNEL_TESTS = \
 	tests/mount/events/test_events.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/files/test_locks.py \
+	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_read_leases_soak.py \

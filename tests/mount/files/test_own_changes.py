@@ -7,7 +7,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import FaultyCluster
-from lib.harness import expect, save, sh, until
+from lib.harness import expect, load, save, sh, until
 from lib.metrics import Metrics
 from lib.runner import Group, run_groups
 
@@ -19,7 +19,14 @@ def _waits(node):
 
 
 def _cache(node, what, place):
-    until(lambda: node.requests_for(os.stat, place, times=200) < 0.2, 20, f"the kernel of {node.name} caches {what}")
+    """Before Linux 6.6, an open file is cached only after it has been read (fs/stage/paged.h)."""
+    def is_cached():
+        if isinstance(place, int):
+            os.pread(place, 1, 0)
+            load(f"/proc/self/fd/{place}")
+        return node.requests_for(os.stat, place, times=200) < 0.2
+
+    until(is_cached, 20, f"the kernel of {node.name} caches {what}")
 
 
 def programs_that_write_trees_wait_for_the_leader_only_to_commit(cluster):
@@ -78,21 +85,23 @@ def a_node_that_applies_its_change_late_shows_nothing_old(cluster):
     node, other = cluster[2], cluster[3]
     here, there = node / "late", other / "late"
     here.mkdir()
-    for name in ("closed", "open", "new"):
-        save(here / name, "")
-    with open(here / "open", "rb") as mine, open(there / "open", "rb") as theirs:
-        opened = mine.fileno(), theirs.fileno()
+    for name in ("closed", "new", "cut", "touched", "removed"):
+        save(here / name, "text")
+    with contextlib.ExitStack() as stack:
+        def opened(name):
+            return [stack.enter_context(open(folder / name, "rb")).fileno() for folder in (here, there)]
+
         for what, change, places in (
                 ("the root", lambda: os.mkdir(node / "top"), (node.mount, other.mount)),
                 ("the closed file", lambda: os.chmod(here / "closed", 0o600), (here / "closed", there / "closed")),
-                ("the open file", lambda: os.truncate(here / "open", 1), opened),
-                ("the open file's time", lambda: os.utime(here / "open", (1, 1)), opened),
+                ("the open file", lambda: os.truncate(here / "cut", 1), opened("cut")),
+                ("the open file's time", lambda: os.utime(here / "touched", (1, 1)), opened("touched")),
                 ("the directory", lambda: os.chmod(here, 0o700), (here, there)),
                 ("the parent of a new directory", lambda: os.mkdir(here / "below"), (here, there)),
                 ("the parent of a removed file", lambda: os.unlink(here / "closed"), (here, there)),
                 ("the target of a move", lambda: os.rename(here / "new", node / "top/new"),
                  (node / "top", other / "top")),
-                ("the open file after its removal", lambda: os.unlink(here / "open"), opened)):
+                ("the open file after its removal", lambda: os.unlink(here / "removed"), opened("removed"))):
             _check_late(node, other, what, change, places)
 
 
