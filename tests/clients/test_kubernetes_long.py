@@ -69,6 +69,8 @@ class _Ledger:
         with self.plane.request("GET", f"{CORE}/{self.kind}?{query}") as response:
             expect(response.status == 200, f"the watch of {self.kind} gets the status {response.status}")
             for event in map(json.loads, response):
+                if event["type"] == "ERROR" and event["object"]["message"].endswith("etcdserver: no leader"):
+                    return  # as in etcd, a member without a leader ends the watch; the next one must lack nothing
                 expect(event["type"] != "ERROR", f"the watch of {self.kind} fails: {event}")
                 name, revision = (event["object"]["metadata"][field] for field in ("name", "resourceVersion"))
                 expect(int(revision) > self.watched, f"{self.kind}/{name}: {revision} comes after {self.watched}")

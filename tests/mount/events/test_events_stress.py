@@ -17,8 +17,10 @@ from lib.runner import run
 FOLDERS = ["one", "one/two", "one/two/three", "one/two/three/four"]
 NAMES = ["a", "b", "c", "d"]
 LOCAL_WORKERS, OPERATIONS, SEED = 3, 250, 7
-# The errors of each operation if its name is missing, or has the wrong type. A link's target may be created by a save.
-EXPECTED_ERRORS = {"_save": {errno.EISDIR}, "_create": {errno.EEXIST}, "unlink": {errno.ENOENT, errno.EISDIR},
+# The errors of each operation if its name is missing, or has the wrong type. A new file enters the cluster when it is
+# closed, so a save also fails if the other node has taken the name since the open.
+EXPECTED_ERRORS = {"_save": {errno.EISDIR, errno.EEXIST}, "_create": {errno.EEXIST},
+                   "unlink": {errno.ENOENT, errno.EISDIR},
                    "_rename": {errno.ENOENT, errno.EISDIR, errno.ENOTDIR}, "mkdir": {errno.EEXIST},
                    "rmdir": {errno.ENOENT, errno.ENOTDIR}, "_chmod": {errno.ENOENT}, "_symlink": {errno.EEXIST}}
 GONE_SECONDS = 10
