@@ -27,7 +27,7 @@ tests_unit_store_backup_archive_test_damage_LDADD = $(BACKUP_ARCHIVE_TEST_LIBS)
 tests_unit_store_backup_source_test_source_LDADD = $(BACKUP_SOURCE_LIBS) $(UNIT_LIBS)
 tests_unit_store_backup_test_backup_LDADD = tests/unit/store/libfixture.a $(BACKUP_LIBS) $(ROCKSDB_LIBS) $(UNIT_LIBS)
 tests_unit_store_backup_test_fetch_LDADD = tests/unit/store/backup/etcd/libsnapped.a $(BACKUP_LIBS) $(UNIT_LIBS)
-tests_unit_store_backup_test_passphrase_LDADD = libbackup.a libbase.a $(UNIT_LIBS)
+tests_unit_store_backup_test_passphrase_LDADD = libbackup.a $(BACKUP_SOURCE_LIBS) $(UNIT_LIBS)
 
 BACKUP_ETCD_TEST_LIBS = tests/unit/store/backup/etcd/libsnapped.a tests/unit/store/libfixture.a \
 	$(BACKUP_ETCD_LIBS) $(ROCKSDB_LIBS) $(UNIT_LIBS)
