@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	docs/history.md \
 	docs/inotify.md \
 	docs/install.md \
+	docs/kubernetes.md \
 	docs/monitoring-reference.md \
 	docs/monitoring.md \
 	docs/mount-etc.md \
