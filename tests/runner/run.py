@@ -21,7 +21,7 @@ from report import Result, count, read_cases, summary
 
 JOBS_MAX = 16  # more tests would use up the inotify instances of a user, 128 by default
 INTERPRETERS = {".py": [sys.executable], ".sh": ["/bin/sh"]}
-EXHAUSTIVE_MARK = re.compile(r"\bexhaustive=\[|\bUNIT_EXHAUSTIVE\(")
+EXHAUSTIVE_MARK = re.compile(r"\bexhaustive=|\bUNIT_EXHAUSTIVE\(")
 
 
 def has_exhaustive_cases(source, test):

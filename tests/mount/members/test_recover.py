@@ -388,4 +388,4 @@ def a_damaged_or_diverged_member_is_refused(_):
 
 if __name__ == "__main__":
     CASES = cases_in(sys.modules[__name__])
-    run(contextlib.nullcontext(), *CASES, exhaustive=CASES[2:])
+    run(contextlib.nullcontext(), *CASES, exhaustive=CASES[2:], seconds=900)
