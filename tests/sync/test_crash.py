@@ -153,4 +153,4 @@ if __name__ == "__main__":
         an_edit_that_is_undone_after_the_crash_stays_undone, an_edit_after_the_crash_is_not_lost,
         a_replaced_file_on_another_filesystem_is_not_lost, accounts_are_completed,
         needs=["strace", "useradd"], flags=["--all"],
-        **{"seconds": 3600} if "--all" in sys.argv else {})
+        seconds=3600 if "--all" in sys.argv else 600)

@@ -198,4 +198,4 @@ def ask_also_asks_if_all_machines_have_the_change(cluster):
 
 
 if __name__ == "__main__":
-    run(_Site(3), *cases_in(sys.modules[__name__]))
+    run(_Site(3), *cases_in(sys.modules[__name__]), seconds=600)
