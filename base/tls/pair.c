@@ -168,7 +168,8 @@ static void ed25519_derive(const uint8_t seed[SIGN_PAIR_BYTES], struct sign_pair
 	EVP_PKEY_free(key);
 }
 
-/* OpenSSL may accept a key and still refuse to use it, so only a signature shows that this kind works. */
+/* In FIPS mode, OpenSSL may create a key and still refuse to sign with it. So this signs and verifies a test message,
+ * and returns whether that has worked. */
 bool sign_pair_of_kind(enum sign_pair_kind kind, const uint8_t seed[SIGN_PAIR_BYTES], struct sign_pair *ret_pair)
 {
 	const struct bytes message = BYTES_LITERAL("probe");

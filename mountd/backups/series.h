@@ -28,7 +28,8 @@ const char *series_name(const struct series *series, int64_t time_s, char name[S
 enum err series_read_name(const struct series *series, const char *name, int64_t *ret_time_s,
                           bool *ret_is_partial) MUST_USE;
 
-/* Whether this node made the file for the cluster that the present one continues, after a recovery without loss. */
+/* A recovery gives the cluster a new ID, which is part of each backup's name. Returns whether this is one of the node's
+ * own backups from before the last recovery, and that recovery has lost no change. */
 bool series_continues(const struct series *series, const char *name);
 
 /* Sorts times from the newest to the oldest, as they are at `now_s`. Later times are the oldest: the clock was wrong

@@ -54,7 +54,8 @@ bool holding_take_renewal(struct holding *holding);
 /* True: a read wants a lease, and holding_ask() has not been called since. */
 bool holding_wants(struct holding *holding);
 
-/* Call it before the change is proposed. Then make the caches forget its keys. */
+/* Stops using the leases on the directories that a change of this node touches. Call it before proposing the change,
+ * and then remove the suspension's keys from the caches, which would otherwise keep showing the old state. */
 void holding_suspend(struct holding *holding, const struct suspension *suspension);
 /* The change has no effect after this index. HOLDING_IN_DOUBT: it may have, so the leases that it spares end. */
 void holding_resume(struct holding *holding, const struct suspension *suspension, uint64_t index);

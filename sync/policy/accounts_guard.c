@@ -42,7 +42,7 @@ static void guard_map_own(const struct accounts_table *table, struct map *ids)
 	}
 }
 
-/* ---- lines that arrive from the cluster (rules 1 and 3) ---- */
+/* ---- lines that arrive from the cluster (rules 1 and 3 at the top of this file) ---- */
 
 /* A primary group that is not synced, or an unknown GID outside the synced range, could give the user the rights of a
  * system group. The groups named here have the same IDs everywhere, and no rights. Red Hat calls nogroup "nobody". */
@@ -104,7 +104,7 @@ static void guard_directory(const struct accounts *accounts, const struct names 
 			accounts_hold(queries[at].name, cause_of(causes[queries[at].answer]));
 }
 
-/* ---- duplicate IDs (rule 2) ---- */
+/* ---- duplicate IDs (rule 2 at the top of this file) ---- */
 
 static bool guard_gets_id(const struct guard *guard, const struct name *name, enum side side)
 {
@@ -140,7 +140,7 @@ static void guard_ids(struct guard *guard, enum table_kind kind, enum side side)
 	map_fini(&ids);
 }
 
-/* ---- the parts of one account (rules 5 and 6) ---- */
+/* ---- keeping an account complete (rules 5 and 6 at the top of this file) ---- */
 
 static bool guard_is_held(const struct name *name)
 {
