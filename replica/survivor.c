@@ -379,7 +379,8 @@ static enum err survivor_switch(const char *data, const char *work, struct arena
 		TRY(survivor_move(data, former[at], old, former[at]));
 	if (access(old, F_OK) == 0)
 		TRY(survivor_sync(old, data));
-	const char *kept = arena_format(arena, REPLICA_BEFORE_RECOVERY "%016" PRIx64, identity.cluster);
+	/* etcfs recover derives this name from the status, which shows the id without leading zeros. */
+	const char *kept = arena_format(arena, REPLICA_BEFORE_RECOVERY "%" PRIx64, identity.cluster);
 	TRY(survivor_move(work, "old", data, kept));
 	TRY(survivor_move(work, "restoring", data, "restoring"));
 	TRY(survivor_move(work, "installing", data, "installing"));
