@@ -219,7 +219,8 @@ def the_audit_log_has_each_change_once(cluster):
         lines = [json.loads(line) for line in load(log).splitlines()]
         revisions = [line["revision"] for line in lines]
         expect(revisions == sorted(set(revisions)), f"no line is repeated: {lines}")
-        expect({line["cluster"] for line in lines} == {n1.status()["cluster_id"]}, f"they name the cluster: {lines}")
+        cluster_id = n1.status()["cluster_id"].zfill(16)  # as the audit log writes it
+        expect({line["cluster"] for line in lines} == {cluster_id}, f"they name the cluster: {lines}")
 
 
 run(ObservedCluster(1), wrong_options_are_refused_with_their_remedy, the_mount_only_reads_and_the_kernel_caches_it,
