@@ -14,6 +14,7 @@ from lib.harness import BUILDDIR, expect, save, scaled
 from lib.observers import revision_of
 
 SETTLE_SECONDS = 90
+SESSION_NICE = -10  # about nine times the weight of a daemon
 PAUSE_SECONDS = 0.1  # so that each save has a round of its own
 
 
@@ -27,6 +28,11 @@ class Crowd:
         self.attachments = 0
         self.process = subprocess.Popen(list(map(str, words)), text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         start_new_session=True)
+        # If the kernel shares the CPU out by session (sched(7), "The autogroup feature"), nice has no effect, and a
+        # thousand observers get as much CPU time as one daemon. Their handshakes then all progress so slowly that
+        # they all time out and begin again, which cannot happen to separate machines.
+        with contextlib.suppress(FileNotFoundError, PermissionError):
+            Path(f"/proc/{self.process.pid}/autogroup").write_text(str(SESSION_NICE), encoding="ascii")
 
     def __enter__(self):
         return self

@@ -108,7 +108,9 @@ def main():
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, run.stop)
     if set(options.alone) & set(tests):
-        run.through((set(options.alone), alone_jobs), (set(options.quick), min(jobs - alone_jobs, cores)))
+        # The exhaustive cases of a quick test keep a processor busy, so they must not run next to those that need it.
+        light = {test for test in options.quick if tiers.get(test) != "exhaustive"}
+        run.through((set(options.alone), alone_jobs), (light, min(jobs - alone_jobs, cores)))
     run.through((set(tests), jobs))
     if run.is_stopped:
         return "interrupted"

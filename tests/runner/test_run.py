@@ -121,6 +121,14 @@ def tests_run_side_by_side_after_those_that_run_alone(folder):
     same((status, lines[-1]), (0, "4 passed, 0 failed, 0 skipped"))
 
 
+def the_exhaustive_cases_of_a_quick_test_wait_for_those_that_run_alone(folder):
+    """A wrong runner starts both together. The pause only gives it the time to create the second log."""
+    Path(folder, "heavy.sh").write_text("# exhaustive" + "=\ntest -e first.done && echo 'ok   heavy'\n")
+    scripts = {"first": "sleep 0.5; test ! -e heavy.log && touch first.done"}
+    status, lines = ran(folder, scripts, "--alone", "first.sh", "--quick", "heavy.sh", "--exhaustive-of", "heavy.sh")
+    same((status, lines[-1]), (0, "2 passed, 0 failed, 0 skipped"))
+
+
 def an_interrupted_run_ends_its_tests(folder):
     os.mkfifo(Path(folder, "pipe"))
     with start(folder, {"a": "echo $$ >pipe; exec sleep 60", "b": "touch began"}, TEST_JOBS="1") as process:
@@ -136,4 +144,5 @@ if __name__ == "__main__":
         many_skips_for_one_reason_are_counted, changed_tests_are_repeated_until_one_fails,
         a_failure_outside_of_the_cases_counts, the_report_of_a_sanitizer_is_shown_from_its_start,
         tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests,
-        the_two_tiers_together_run_each_case_once, mounts=False)
+        the_two_tiers_together_run_each_case_once, the_exhaustive_cases_of_a_quick_test_wait_for_those_that_run_alone,
+        mounts=False)
