@@ -92,7 +92,12 @@ enum err kv_changes_from(struct kv_changes *changes, int64_t revision, struct kv
 	if (revision < changes->compacted)
 		return ERR_COMPACTED;
 	arena_reset(&changes->arena);
-	walk_seek(&changes->rows, layout_change(revision > 0 ? revision : 0, &changes->arena));
+	/* Most callers read one change after another, and a step is much cheaper than a seek. */
+	if (revision > 0 && walk_at_row(&changes->rows) &&
+	    layout_change_revision(walk_key(&changes->rows)) == revision - 1)
+		walk_next(&changes->rows);
+	else
+		walk_seek(&changes->rows, layout_change(revision > 0 ? revision : 0, &changes->arena));
 	return changes_look(changes, ret_change);
 }
 
