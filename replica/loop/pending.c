@@ -3,6 +3,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include "base/buffer.h"
@@ -45,6 +46,9 @@ struct pending {
 	bool session_asked, stopped;
 	size_t size_bytes, queued_count;
 	uint64_t taken, taken_ns; /* the sequence that was taken last, and when */
+	size_t writers;           /* the most proposals at once, since the time for gathering last ran out */
+	bool was_active;          /* a proposal was added or answered since pending_gathers_until() last looked */
+	uint64_t active_ns;       /* when it last found that */
 	bool is_awaited;          /* the raft role comes back for the queue by itself */
 	uint64_t failed;          /* given up at their deadlines */
 	struct replica_latency latency;
@@ -99,6 +103,7 @@ static void pending_remove(struct pending *pending, struct proposal *proposal)
 		pending_dequeue(pending, proposal);
 	TAILQ_REMOVE(&pending->in_order, proposal, in_order);
 	map_remove(&pending->by_sequence, proposal->sequence);
+	pending->was_active = true;
 	pending->size_bytes -= blob_bytes(proposal->command).size;
 }
 
@@ -144,6 +149,8 @@ static struct proposal *pending_register(struct pending *pending, struct kv_comm
 	proposal->session = pending->session;
 	TAILQ_INSERT_TAIL(&pending->in_order, proposal, in_order);
 	map_set(&pending->by_sequence, proposal->sequence, proposal);
+	pending->was_active = true;
+	pending->writers = MAX(pending->writers, pending->by_sequence.count);
 	command->session = proposal->session;
 	command->sequence = proposal->sequence;
 	command->done_below = TAILQ_FIRST(&pending->in_order)->sequence;
@@ -275,15 +282,27 @@ static struct blob *command_in_session(const struct blob *command, uint64_t sess
 /* The mutex is held. */
 static bool pending_batch_is_small(const struct pending *pending)
 {
-	size_t under_way = pending->by_sequence.count - pending->queued_count;
-	return pending->queued_count != 0 && pending->queued_count < under_way && pending->taken != 0 &&
-	       map_find(&pending->by_sequence, pending->taken) != NULL;
+	return pending->queued_count != 0 && 2 * pending->queued_count < pending->writers;
+}
+
+/* While the last batch has no answer, its writers are likely to come back. After the answer, a quiet moment shows that
+ * they have finished, or that a read lease is delaying their proposals. The mutex is held. */
+static uint64_t pending_gathering_end_ns(const struct pending *pending)
+{
+	uint64_t end_ns = pending->taken_ns + PENDING_GATHER_MS * CLOCK_NS_PER_MS;
+	bool is_under_way = pending->taken != 0 && map_find(&pending->by_sequence, pending->taken) != NULL;
+	return is_under_way ? end_ns : MIN(end_ns, pending->active_ns + PENDING_QUIET_MS * CLOCK_NS_PER_MS);
 }
 
 uint64_t pending_gathers_until(struct pending *pending, uint64_t now_ns)
 {
 	pthread_mutex_lock(&pending->mutex);
-	uint64_t until_ns = pending->taken_ns + PENDING_GATHER_MS * CLOCK_NS_PER_MS;
+	if (pending->was_active)
+		pending->active_ns = now_ns;
+	pending->was_active = false;
+	uint64_t until_ns = pending_gathering_end_ns(pending);
+	if (now_ns >= until_ns)
+		pending->writers = pending->by_sequence.count;
 	bool gathers = pending->is_awaited = now_ns < until_ns && pending_batch_is_small(pending);
 	pthread_mutex_unlock(&pending->mutex);
 	return gathers ? until_ns : 0;

@@ -24,7 +24,8 @@
 enum {
 	PENDING_COUNT_MAX = 8192,      /* the state machine remembers more outcomes per session */
 	PENDING_BYTES_MAX = 512 << 20, /* of commands; room for a few values of the maximum size */
-	PENDING_GATHER_MS = 5,
+	PENDING_GATHER_MS = 20,
+	PENDING_QUIET_MS = 1,
 	PENDING_TAKE_MAX = 512,          /* proposals handed on at once */
 	PENDING_TAKE_BYTES_MAX = 1 << 20 /* one proposal always fits */
 };
@@ -54,9 +55,12 @@ struct pending_try {
 	struct blob *command;    /* the caller gets a reference */
 	uint64_t shown_until_ns; /* with kv_command.is_shown: the deadline; otherwise 0 */
 };
-/* A batch costs each member a sync and some messages, whatever its size. So the queue waits while it is shorter than
- * the proposals under way: until the last of them is answered, or PENDING_GATHER_MS after it was taken. One or two
- * writers never wait. Returns that time, at which the caller must ask again; 0: the queue does not wait. */
+/* A batch costs each member a sync and some messages, whatever its size. So the queue waits until half of the recent
+ * writers have a proposal in it, and one or two writers never wait. A larger share would make the batches grow without
+ * end when proposals arrive at a steady rate. The wait ends PENDING_GATHER_MS after the last batch was taken, or when
+ * that batch is answered and nothing has happened for PENDING_QUIET_MS.
+ *
+ * Returns the time at which the caller must ask again; 0: the queue does not wait. */
 uint64_t pending_gathers_until(struct pending *pending, uint64_t now_ns);
 /* True: the queue still waits, so a new proposal need not wake the raft role. ON_ANY_THREAD */
 bool pending_is_awaited(struct pending *pending);

@@ -304,16 +304,39 @@ static void many_writers_are_gathered_and_one_or_two_never_wait(void **state)
 	assert_false(pending_is_awaited(pending)); /* the raft role has not seen the queue yet */
 	assert_int_equal(pending_gathers_until(pending, 1), until_ns);
 	assert_true(pending_is_awaited(pending));
-	assert_int_equal(pending_gathers_until(pending, until_ns), 0);
-	assert_int_equal(pending_gathers_until(pending, 1), until_ns);
 	add(pending, &answers[3], UINT64_MAX);
-	assert_false(pending_is_awaited(pending)); /* as many wait as are under way */
+	assert_false(pending_is_awaited(pending)); /* half of the writers are in the queue */
 	assert_int_equal(pending_gathers_until(pending, 1), 0);
 	assert_int_equal(take(pending, 1), 2);
 	add(pending, &answers[4], UINT64_MAX);
 	assert_int_equal(pending_gathers_until(pending, 1), until_ns);
-	pending_finish(pending, 4, result_new(ERR_OK));
-	assert_int_equal(pending_gathers_until(pending, 1), 0); /* the others may be held up by a read lease */
+	assert_int_equal(pending_gathers_until(pending, until_ns), 0);
+	pending_stop(pending);
+	pending_free(pending);
+}
+
+static void writers_that_were_answered_are_awaited_until_they_stay_away_once(void **state)
+{
+	enum { WRITERS = 8 };
+	const uint64_t quiet_ns = PENDING_QUIET_MS * CLOCK_NS_PER_MS;
+	struct pending *pending = pending_with_session();
+	struct answer answers[WRITERS];
+	for (int i = 0; i < WRITERS; i++)
+		add(pending, &answers[i], UINT64_MAX);
+	assert_int_equal(take(pending, 1), WRITERS);
+	for (int i = 0; i < WRITERS; i++)
+		pending_finish(pending, 1 + (uint64_t)i, result_new(ERR_OK));
+	add(pending, &answers[0], UINT64_MAX);
+	assert_int_equal(pending_gathers_until(pending, 10), 10 + quiet_ns);
+	assert_int_equal(pending_gathers_until(pending, 20), 10 + quiet_ns);
+	add(pending, &answers[1], UINT64_MAX);
+	assert_int_equal(pending_gathers_until(pending, 30), 30 + quiet_ns);
+	assert_int_equal(pending_gathers_until(pending, 30 + quiet_ns), 0);
+	assert_int_equal(take(pending, 30 + quiet_ns), 2);
+	pending_finish(pending, WRITERS + 1, result_new(ERR_OK));
+	pending_finish(pending, WRITERS + 2, result_new(ERR_OK));
+	add(pending, &answers[0], UINT64_MAX);
+	assert_int_equal(pending_gathers_until(pending, 40 + quiet_ns), 0); /* the other six are forgotten */
 	pending_stop(pending);
 	pending_free(pending);
 }
@@ -354,6 +377,7 @@ int main(void)
 	    cmocka_unit_test(their_number_is_bounded_and_done_below_follows),
 	    cmocka_unit_test(a_snapshot_answers_what_it_skipped),
 	    cmocka_unit_test(many_writers_are_gathered_and_one_or_two_never_wait),
+	    cmocka_unit_test(writers_that_were_answered_are_awaited_until_they_stay_away_once),
 	    cmocka_unit_test(transactions_are_timed_until_their_answer_or_their_deadline),
 	};
 	return UNIT_RUN(tests);
