@@ -175,6 +175,7 @@ static void *session_work(void *argument)
 	struct fs *fs = argument;
 	struct fuse_buf buffer = {0};
 	role_take(&role_fuse);
+	timed_reply_keep_timer();
 	while (!session_is_done(fs)) {
 		int size = fuse_session_receive_buf(fs->session, &buffer);
 		if (size == -EINTR || size == -EAGAIN)

@@ -14,7 +14,8 @@
 
 static _Thread_local struct {
 	timer_t timer;
-	bool has_timer, is_armed;
+	bool has_timer, keeps_timer, is_answering;
+	uint64_t armed_ns; /* the time for which the timer was set; 0: none */
 	volatile sig_atomic_t is_late;
 	volatile struct fuse_attr_out *volatile answer; /* that is being written */
 } own;
@@ -41,26 +42,38 @@ static bool timed_reply_make_timer(void)
 }
 
 /* 0: never. */
-static bool timed_reply_set(uint64_t at_ns)
+static void timed_reply_set(uint64_t at_ns)
 {
 	const struct itimerspec time = {.it_value = {(time_t)(at_ns / CLOCK_NS_PER_S), (long)(at_ns % CLOCK_NS_PER_S)}};
-	return timer_settime(own.timer, TIMER_ABSTIME, &time, NULL) == 0;
+	if (!own.has_timer || own.armed_ns == at_ns || timer_settime(own.timer, TIMER_ABSTIME, &time, NULL) != 0)
+		return;
+	own.armed_ns = at_ns;
+	/* The signal for the previous time has been handled by now. If the new time has passed, too, the caller's look
+	 * at the clock will show it. */
+	own.is_late = false;
+}
+
+void timed_reply_keep_timer(void)
+{
+	own.keeps_timer = true;
 }
 
 void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns)
 {
 	own.has_timer = own.has_timer || timed_reply_make_timer();
-	own.is_late = false;
-	own.is_armed = own.has_timer && timed_reply_set(until_ns);
+	timed_reply_set(until_ns);
 	uint64_t now_ns = clock_steady_ns();
-	fuse_reply_attr(req, stat,
-	                own.is_armed && now_ns < until_ns ? (double)(until_ns - now_ns) / CLOCK_NS_PER_S : 0);
-	own.is_armed = own.is_armed && !timed_reply_set(0);
+	bool is_valid = own.armed_ns == until_ns && now_ns < until_ns;
+	own.is_answering = true;
+	fuse_reply_attr(req, stat, is_valid ? (double)(until_ns - now_ns) / CLOCK_NS_PER_S : 0);
+	own.is_answering = false;
+	if (!own.keeps_timer)
+		timed_reply_set(0);
 }
 
 void timed_reply_guard(const struct iovec *iov, int count)
 {
-	if (!own.is_armed || count != 2 || iov[1].iov_len != sizeof(struct fuse_attr_out))
+	if (!own.is_answering || count != 2 || iov[1].iov_len != sizeof(struct fuse_attr_out))
 		return;
 	own.answer = iov[1].iov_base;
 	if (own.is_late)

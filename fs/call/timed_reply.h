@@ -12,6 +12,9 @@
 
 #include "fs/replay/replay.h"
 
+/* For a thread that tolerates the signal at any time. Its timer then stays set after an answer, which saves two system
+ * calls for each further answer under the same lease. */
+void timed_reply_keep_timer(void);
 void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns);
 /* Call it with each message to the kernel, just before it is written. */
 void timed_reply_guard(const struct iovec *iov, int count);

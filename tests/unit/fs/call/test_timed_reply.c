@@ -55,8 +55,34 @@ static void an_answer_that_is_written_too_late_is_valid_for_no_time(void **state
 	assert_int_equal(answered_ms(0), 0);
 }
 
+/* Whether a signal interrupts a sleep that lasts beyond the end of the last answer. */
+static bool is_interrupted(void)
+{
+	return poll(NULL, 0, 2 * SOON_MS) != 0;
+}
+
+static void other_threads_get_no_signal_after_their_answer(void **state)
+{
+	held_up = NOWHERE;
+	answered_ms(SOON_MS);
+	assert_false(is_interrupted());
+}
+
+static void a_timer_that_stays_set_guards_later_answers_too(void **state)
+{
+	timed_reply_keep_timer();
+	held_up = NOWHERE;
+	answered_ms(SOON_MS);
+	held_up = BEFORE_THE_WRITE;
+	timed_reply_attr(NULL, &(struct stat){0}, until_ns);
+	assert_int_equal(valid_ns, 0);
+	an_answer_that_is_written_too_late_is_valid_for_no_time(state);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(an_answer_that_is_written_too_late_is_valid_for_no_time)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(an_answer_that_is_written_too_late_is_valid_for_no_time),
+	                                   cmocka_unit_test(other_threads_get_no_signal_after_their_answer),
+	                                   cmocka_unit_test(a_timer_that_stays_set_guards_later_answers_too)};
 	return UNIT_RUN(tests);
 }
