@@ -42,17 +42,19 @@ def _on_disk(cluster):
 # ---- saves and puts ----
 
 def writes(options):
-    with in_use() as cluster, Etcd(3) as etcd:
+    with in_use() as cluster, Etcd(3) as etcd, contextlib.ExitStack() as stack:
         ours, disk = Ours(cluster), _on_disk(cluster)
+        formers = [Ours(stack.enter_context(in_use(program=options.former / "etcfsd")))] if options.former else []
         fill(etcd)
-        settle(ours, etcd)
+        settle(ours, etcd, *formers)
         table = Table("Saves and puts", "", "one client, µs p50 / p99", f"{WRITERS[1]} clients, per s",
                       f"{WRITERS[2]} clients, per s", "µs p50 / p99", "CPU µs")
         _write_rows(options, table, {
             "local file with `fsync`": lambda writers: load("save-synced", disk, writers, TURN_SECONDS),
             "save at the leader": lambda writers: turn(partial(saves, LEADER, writers), ours),
             "save at a follower": lambda writers: turn(partial(saves, FOLLOWER, writers), ours),
-            "put, etcd": partial(_puts, etcd), "put, etcfs": partial(_puts, ours)})
+            "put, etcd": partial(_puts, etcd), "put, etcfs": partial(_puts, ours),
+            **{"put, the former build": partial(_puts, former) for former in formers}})
         # Afterwards, because changes are repeated for some seconds after their watcher has gone.
         with watching(*cluster.followers()[0].mount.glob("d0*")) as count:
             _write_rows(options, table, {"put, etcfs, with inotify at a follower": partial(_puts, ours)})

@@ -11,19 +11,22 @@ from etcd import Etcd
 from figures import LONG_SECONDS, Table, by_turns, proportional_mib, wait_idle
 from lib.cluster import Cluster
 from lib.harness import sh, until
+from machine import started
 from sides import LEADER, Ours, fill, measured, rpcload
 
 
 def memory(options):
     _with_keys(options, "Memory", 100_000 // options.divisor)
+    if options.former:
+        _with_keys(options, "Memory of the former build", 100_000 // options.divisor, options.former / "etcfsd")
 
 
 def million(options):
     _with_keys(options, "A million keys", 1_000_000 // options.divisor)
 
 
-def _with_keys(options, title, keys):
-    with Cluster(1) as cluster, Etcd(1) as etcd:
+def _with_keys(options, title, keys, program=None):
+    with started(Cluster(1, starts=False), program) as cluster, Etcd(1) as etcd:
         sides = ours, _ = Ours(cluster), etcd
         table = Table(title, "one node", "etcfs", "etcd", "etcfs : etcd")
         _row(table, "empty, MiB", *map(_memory_mib, sides))
