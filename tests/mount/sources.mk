@@ -120,6 +120,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_behind_long.py \
 	tests/mount/failures/test_far_reads_long.py \
 	tests/mount/failures/test_linearizable.py \
+	tests/mount/files/test_idle_long.py \
 	tests/mount/files/test_memory_long.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
