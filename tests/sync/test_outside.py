@@ -312,8 +312,16 @@ def the_former_release_holds_these_paths(site):
         expect([path["state"] for path in paths] == ["held", "held"], paths)
 
 
+def _prepare():
+    """Building a former release takes minutes, which must not count against the time limit of the cases. make check
+    runs no case that needs it."""
+    enter_namespace("--mount")
+    if os.environ.get("TEST_TIER") != "check":
+        former.programs(former.THIRD)
+
+
 if __name__ == "__main__":
     CASES = cases_in(sys.modules[__name__])
     ALWAYS = a_missing_filesystem_is_neither_a_deletion_nor_filled
     run(Site(1), *CASES, exhaustive=[case for case in CASES if case is not ALWAYS],
-        needs=["setfacl", "ssh-keygen", "strace"], prepare=lambda: enter_namespace("--mount"))
+        needs=["setfacl", "ssh-keygen", "strace"], prepare=_prepare)

@@ -314,9 +314,11 @@ def a_restore_of_everything_is_staged(cluster):
 
 
 def a_local_problem_does_not_revert_a_good_change(cluster):
-    works = "'test ! -e $ROOT/stopped && ! grep fatal /etc/app/main'"
-    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all",
-                  options=f"{OPTIONS} --reload {works} --test {works}") as (stopped, edited):
+    """Only the reload notices the edit. Each call of etcfs rollout repeats the test, and if that failed before the edit
+    had its own turn, the machine would revert both changes, install the good one again, and report it as done."""
+    runs = "test ! -e $ROOT/stopped"
+    options = f"{OPTIONS} --reload '{runs} && ! grep fatal /etc/app/main' --test '{runs}'"
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options=options) as (stopped, edited):
         (stopped.root / "stopped").touch()
         save(cluster[1] / "app/new", "1")
         expect(_wait_state(cluster, "approval")["plan"]["machines"] == ["n2"], "the healthy machine is chosen")
