@@ -30,8 +30,8 @@ from lib import crashes, debian
 from lib.harness import BUILDDIR, IS_EMULATED, Failure, Skip, expect, need, need_mounts, scaled
 
 SKIPPED = 77  # automake reads this status as "skipped"
-# For a sanitizer on a busy machine; usually a script takes a tenth of this.
-SCRIPT_SECONDS_MAX = 600 if IS_EMULATED else 240
+# For a sanitizer on a busy machine; usually a case takes less than a tenth of this.
+CASE_SECONDS_MAX = 600 if IS_EMULATED else 240
 NO_LOGIN = 2**32 - 1
 CAUSE_LINES = 6  # from each end of a long message
 
@@ -76,11 +76,11 @@ def run(context, *cases, **options):
     run_groups(Group(context, *cases), **options)
 
 
-def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=SCRIPT_SECONDS_MAX, flags=(), exhaustive=()):
+def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=CASE_SECONDS_MAX, flags=(), exhaustive=()):
     """Does what the command line says, and ends the script.
 
     needs: programs without which all cases are skipped. mounts: they are also skipped where root cannot mount FUSE.
-    prepare: is called once before the first context; it may raise Skip. seconds: the limit for the cases of one group.
+    prepare: is called once before the first context; it may raise Skip. seconds: the limit for one case.
     flags: the script's own switches, which it looks up in sys.argv. exhaustive: the cases that make check leaves to
     make check-exhaustive."""
     sys.stdout.reconfigure(line_buffering=True)
@@ -161,32 +161,32 @@ def _run_group(group, cases, report, seconds):
         return
     failures = len(report.causes)
     with report.covering([name for name, _ in cases]), contextlib.suppress(_Reported), group.open() as value:
-        watchdog = threading.Timer(scaled(seconds), _give_up, [value, report, seconds])
-        watchdog.daemon = True
-        watchdog.start()
         with ThreadPoolExecutor(group.jobs) as pool:
             each = map if group.jobs == 1 else pool.map
-            list(each(lambda named: _run_case(*named, value, report), cases))
-        watchdog.cancel()
+            list(each(lambda named: _run_case(*named, value, report, seconds), cases))
         if len(report.causes) > failures:
             raise _Reported
 
 
-def _run_case(name, case, value, report):
+def _run_case(name, case, value, report, seconds):
     sys.stdout.write(f"     {name}\n")
     began = time.monotonic()
+    watchdog = threading.Timer(scaled(seconds), _give_up, [name, value, report, seconds])
+    watchdog.daemon = True
+    watchdog.start()
     with report.covering([name]):
         try:
             case(value)
         finally:
+            watchdog.cancel()
             crashes.expect_none()
         report.passed(name, time.monotonic() - began)
 
 
-def _give_up(value, report, seconds):
+def _give_up(name, value, report, seconds):
     """A call that hangs in a mount cannot be interrupted from here, but it ends when its daemon ends."""
-    cause = f"the cases take more than {scaled(seconds):g} s"
-    report.causes.append(("the script", cause))
+    cause = f"the case takes more than {scaled(seconds):g} s"
+    report.causes.append((name, cause))
     print(f"{cause}; the stacks of all threads, then the logs of all daemons:")
     for thread, frame in sys._current_frames().items():
         print(f"thread {thread}:", *traceback.format_stack(frame), sep="\n")
