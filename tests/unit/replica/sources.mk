@@ -46,6 +46,7 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/node/test_readers \
 	tests/unit/replica/node/test_reports \
 	tests/unit/replica/test_stall \
+	tests/unit/replica/test_survivor \
 	tests/unit/replica/node/test_topology
 REPLICA_TESTS = \
 	tests/unit/replica/mirror/test_mirror \
@@ -133,6 +134,7 @@ tests_unit_replica_node_test_reports_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_test_room_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_room
 tests_unit_replica_test_stall_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
+tests_unit_replica_test_survivor_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_node_test_topology_LDADD = $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_repair_test_twin_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)
 tests_unit_replica_node_test_version_LDADD = libcluster.a $(REPLICA_LIBS) $(UNIT_LIBS)

@@ -12,7 +12,6 @@
 #include "base/file.h"
 #include "base/memory.h"
 #include "replica/repair/repair.h"
-#include "replica/survivor.h"
 #include "store/backup/backup.h"
 #include "tests/unit/replica/cluster.h"
 #include "tests/unit/replica/steps.h"
@@ -243,23 +242,6 @@ static void a_process_that_dies_leaves_all_or_nothing(void **state)
 	assert_true(deaths * stride * 2 > steps);
 }
 
-static void a_recovery_names_the_old_state_without_leading_zeros(void **state)
-{
-	char data[] = "/tmp/test_restore.XXXXXX";
-	assert_non_null(mkdtemp(data));
-	AUTO_FREE char *work = memory_format("%s/recovering", data), *old = memory_format("%s/recovering/old", data);
-	AUTO_FREE char *kept = memory_format("%s/before-recovery.abc", data);
-	struct kv_member self = {.id = 1, .name = "n1", .peer_urls = "tcp://a:1", .client_urls = ""};
-	const struct identity identity = {
-	    .cluster = 0xabc, .member = 1, .name = "n1", .members = &self, .member_count = 1};
-	assert_int_equal(file_make_directory(work, 0700), ERR_OK);
-	assert_int_equal(file_make_directory(old, 0700), ERR_OK);
-	assert_int_equal(identity_save(work, &identity), ERR_OK);
-	assert_int_equal(survivor_finish(data), ERR_OK);
-	assert_int_equal(access(kept, F_OK), 0);
-	assert_int_equal(file_remove_tree(data), ERR_OK);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -267,7 +249,6 @@ int main(void)
 	    cmocka_unit_test(the_state_begins_a_cluster_of_its_own),
 	    cmocka_unit_test(a_planned_move_keeps_the_revision),
 	    cmocka_unit_test(a_damaged_backup_leaves_the_directory_as_it_was),
-	    cmocka_unit_test(a_recovery_names_the_old_state_without_leading_zeros),
 	};
 	snprintf(backup_path, sizeof backup_path, "/tmp/test_restore.%d", (int)getpid());
 	int failed = UNIT_RUN(tests);
