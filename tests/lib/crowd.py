@@ -13,7 +13,7 @@ from typing import NamedTuple
 from lib.harness import BUILDDIR, expect, save, scaled
 from lib.observers import revision_of
 
-SETTLE_SECONDS = 90
+SETTLE_SECONDS = 180  # a thousand observers need about a minute on two cores
 SESSION_NICE = -10  # about nine times the weight of a daemon
 PAUSE_SECONDS = 0.1  # so that each save has a round of its own
 
