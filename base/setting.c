@@ -31,6 +31,8 @@ static const struct space spaces[] = {
 /* The invisible space at the beginning of the text, or NULL. */
 static const struct space *space_at(struct bytes text)
 {
+	if (text.size == 0 || isascii(text.data[0]))
+		return NULL;
 	for (size_t at = 0; at < sizeof spaces / sizeof *spaces; at++) {
 		const struct space *space = &spaces[at];
 		struct bytes head = bytes_of(text.data, space->first.size);

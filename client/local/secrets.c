@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/local/secrets.h"
 
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
 #include <libgen.h>
@@ -22,11 +23,24 @@ enum {
 #define SECRETS_HOST_KEYS "ssh_host_*_key"
 #define SECRETS_OUR_ISSUER "/CN=etcfs CA " /* base/tls/issue.c */
 
+/* A walk has already opened the file's directory. Resolving the whole path again would take a dozen system calls for
+ * each file, so that is done only for symbolic links and for files that do not come from a walk. */
+static int secrets_open(const struct walk_file *file, struct stat *ret_facts)
+{
+	if (file->leaf == NULL || !S_ISREG(file->stat.st_mode))
+		return path_open_regular(file->path, ret_facts);
+	int fd = openat(file->directory, file->leaf, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0 || (fstat(fd, ret_facts) == 0 && S_ISREG(ret_facts->st_mode)))
+		return fd;
+	close(fd);
+	return -1;
+}
+
 /* Empty if it is no regular file, is larger, or cannot be read: the command says that when it needs the file. */
-static struct bytes secrets_read(const char *path, size_t size_max, struct arena *arena)
+static struct bytes secrets_read_file(const struct walk_file *file, size_t size_max, struct arena *arena)
 {
 	struct stat facts;
-	int fd = path_open_regular(path, &facts);
+	int fd = secrets_open(file, &facts);
 	if (fd < 0)
 		return BYTES_NONE;
 	if ((size_t)facts.st_size > size_max)
@@ -39,6 +53,11 @@ static struct bytes secrets_read(const char *path, size_t size_max, struct arena
 	while (size > 0 && (data[size - 1] == '\n' || data[size - 1] == '\r'))
 		size--;
 	return bytes_of(data, size);
+}
+
+static struct bytes secrets_read(const char *path, size_t size_max, struct arena *arena)
+{
+	return secrets_read_file(&(struct walk_file){.path = path}, size_max, arena);
 }
 
 static const char *secrets_name(const char *path)
@@ -64,13 +83,13 @@ static void secrets_add(const struct secrets *secrets, struct secret_list *list,
 }
 
 /* With a CA of the site's own, the issuer says nothing. But a file of etcfs setup has only ours. */
-static void secrets_learn_file(struct secrets *secrets, const char *path)
+static void secrets_learn_file(struct secrets *secrets, const struct walk_file *file)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct pem_item item;
-	struct bytes content = secrets_read(path, SECRETS_SOURCE_BYTES_MAX, &arena);
+	struct bytes content = secrets_read_file(file, SECRETS_SOURCE_BYTES_MAX, &arena);
 	bool is_of_setup = secrets_has(content, BYTES_LITERAL("\n[node.key]\n"));
-	if (fnmatch(SECRETS_HOST_KEYS, secrets_name(path), 0) == 0)
+	if (fnmatch(SECRETS_HOST_KEYS, secrets_name(file->path), 0) == 0)
 		secrets_add(secrets, &secrets->texts, content, "it contains an SSH host key");
 	while (pem_next(&content, &arena, &item))
 		if (is_of_setup || strncmp(item.issuer, SECRETS_OUR_ISSUER, strlen(SECRETS_OUR_ISSUER)) == 0)
@@ -80,7 +99,7 @@ static void secrets_learn_file(struct secrets *secrets, const char *path)
 
 static enum cli_exit secrets_visit(void *secrets, const struct walk_file *file)
 {
-	secrets_learn_file(secrets, file->path);
+	secrets_learn_file(secrets, file);
 	return EXIT_OK;
 }
 
@@ -94,7 +113,7 @@ static void secrets_learn_matches(struct secrets *secrets, const char *pattern)
 	glob_t found = {0};
 	if (glob(pattern, 0, NULL, &found) == 0)
 		for (size_t at = 0; at < found.gl_pathc; at++)
-			secrets_learn_file(secrets, found.gl_pathv[at]);
+			secrets_learn_file(secrets, &(struct walk_file){.path = found.gl_pathv[at]});
 	globfree(&found);
 }
 
@@ -184,7 +203,7 @@ const char *secrets_find(struct secrets *secrets, const struct walk_file *file)
 	}
 	if (secrets->texts.count + secrets->public_keys.count == 0 || !S_ISREG(file->stat.st_mode))
 		return NULL;
-	struct bytes content = secrets_read(file->path, LIMIT_VALUE_BYTES, &arena);
+	struct bytes content = secrets_read_file(file, LIMIT_VALUE_BYTES, &arena);
 	for (size_t at = 0; at < secrets->texts.count; at++) {
 		struct bytes text = secrets->texts.secrets[at].content;
 		if (text.size >= SECRETS_PART_BYTES_MIN ? secrets_has(content, text) : bytes_equal(content, text))
