@@ -267,6 +267,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	    .attributes = fs_attributes,
 	    .child = fs_child,
 	    .await_readers = pages_await_readers,
+	    .arrived = cache_continue,
 	    .is_open = fs_is_open,
 	    .watchers = fs->watchers,
 	    .argument = fs,

@@ -23,8 +23,8 @@ struct cache {
 	pthread_mutex_t mutex;                          /* protects the rest. With it, only other leaves are taken */
 	struct map leased;                              /* by node id */
 	struct call *held;                              /* linked by next_waiter */
-	bool is_closed;
-	_Atomic int32_t openers[CACHE_OPENERS]; /* see cache_expects_open() */
+	atomic_bool is_closed;                          /* set with the mutex held */
+	_Atomic int32_t openers[CACHE_OPENERS];         /* see cache_expects_open() */
 };
 
 static void cache_drop_long(void *argument, struct node *node)
@@ -362,7 +362,7 @@ void cache_opened(struct cache *cache, struct node *node, int32_t thread)
 	cache_drop_long(cache, node);
 }
 
-/* ---- waiting for names: rules 4 and 5 ---- */
+/* ---- waiting for names: rules 4, 5 and 10 ---- */
 
 bool cache_hold(struct call *call, bool (*waits)(struct call *call), void (*then)(struct call *call))
 {
@@ -467,11 +467,27 @@ void cache_look_again(struct call *call)
 	call_work(call);
 }
 
+/* The time counts from the latest move, so that a stuck helper does not delay every later request. It also counts from
+ * the start of the request, so that a stream of moves cannot hold it for ever. Once the cache is closed,
+ * the replay is about to stop, and cache_give_up() would answer a waiting request with an error. */
+static bool cache_awaits_arrival(struct call *call)
+{
+	struct node_cached *cached = node_cached(call->nodes[0]);
+	if (atomic_load(&cached->arrivals) == 0 || call->fs->cache->is_closed)
+		return false;
+	uint64_t since_ms = clock_steady_ms() - CACHE_ARRIVAL_MS;
+	return atomic_load(&cached->arrival_ms) > since_ms && call->begun_ns / CLOCK_NS_PER_MS > since_ms;
+}
+
 bool cache_holds(struct call *call, struct kv_view *view)
 {
-	if (!fs_has_leases(call->fs) || call->is_own)
+	if (call->is_own)
 		return false;
 	call->held.directory = node_id(call->nodes[0]);
+	if (cache_hold(call, cache_awaits_arrival, cache_look_again))
+		return true;
+	if (!fs_has_leases(call->fs))
+		return false;
 	if (call->fresh) {
 		cache_judge_doubted(call, view);
 		cache_refresh_permissions(call);

@@ -26,6 +26,9 @@
  *     dropped. Having passed the directory then proves nothing about that file, so its LOOKUP needs its own barrier.
  *  9. Before this node proposes a change that recalls none of its leases, the kernel has dropped the leased attributes
  *     of the changed objects and of their directories. It gets none of them to cache until the change is applied.
+ * 10. If another node has moved a directory to a new parent, the attributes of that parent wait until the replay has
+ *     repeated the move. Otherwise a lookup would make the kernel move the directory itself, which fails with ESTALE
+ *     if the old parent is locked or any rename between directories is running (Linux: __d_unalias()).
  *
  * A call that finds the attributes of a directory in the kernel is right, because nothing that changes the directory is
  * committed until they are dropped. Any other call asks for them, and waits for a barrier and for rule 4.
@@ -53,6 +56,9 @@ enum {
 	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
 	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
 	CACHE_HELD_MS = 1500,
+	/* The limit for rule 10. A request may come from a program that has locked the new parent, so that the helper
+	 * cannot move anything into it before the request is answered. */
+	CACHE_ARRIVAL_MS = 300,
 	CACHE_OPENERS = 256,
 	CACHE_EXCLUDED_SLOTS = 8192, /* see cache_was_excluded() */
 };
@@ -114,7 +120,7 @@ double cache_name_s(struct call *call);
 /* Holds the call while `waits` is true, which may take only leaves. False: it is not. */
 bool cache_hold(struct call *call, bool (*waits)(struct call *call), void (*then)(struct call *call));
 void cache_look_again(struct call *call);
-/* Rule 4, for GETATTR of a directory. True: the call waits, and looks again afterwards. */
+/* Rules 4 and 10, for GETATTR of a directory. True: the call waits, and looks again afterwards. */
 bool cache_holds(struct call *call, struct kv_view *view);
 enum cache_file { CACHE_DIRECTORY, CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FILE_UNSAVED };
 /* Answers GETATTR. */

@@ -191,15 +191,39 @@ struct step *step_make(void)
 	return step;
 }
 
+static void place_count_arrival(struct step_place *place, const struct step_object *object)
+{
+	place->is_arrival = object->is_directory && object->node != NULL;
+	if (!place->is_arrival)
+		return;
+	atomic_store(&node_cached(place->directory)->arrival_ms, clock_steady_ms());
+	atomic_fetch_add(&node_cached(place->directory)->arrivals, 1);
+}
+
+void step_count_arrivals(struct step *step)
+{
+	if (step->to.directory == NULL || step->to.directory == step->at.directory)
+		return;
+	place_count_arrival(&step->to, &step->object);
+	if (step->kind == HELPER_EXCHANGE)
+		place_count_arrival(&step->at, &step->other);
+}
+
+static void place_fini(struct node_table *nodes, struct step_place *place)
+{
+	if (place->is_arrival)
+		atomic_fetch_sub(&node_cached(place->directory)->arrivals, 1);
+	node_unpin(nodes, place->directory);
+	free(place->name);
+}
+
 void step_free(struct replay *replay, struct step *step)
 {
 	struct node_table *nodes = replay->options.nodes;
-	node_unpin(nodes, step->at.directory);
-	node_unpin(nodes, step->to.directory);
+	place_fini(nodes, &step->at);
+	place_fini(nodes, &step->to);
 	node_unpin(nodes, step->object.node);
 	node_unpin(nodes, step->other.node);
-	free(step->at.name);
-	free(step->to.name);
 	free(step);
 }
 

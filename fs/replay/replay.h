@@ -8,7 +8,7 @@
  *     helper: system calls on the mount → the kernel's requests → handlers → replay_lookup() … answer from the step
  *
  * Invariants:
- *  1. Only the notify role waits for the helper. No handler waits for it, and nothing that a handler waits for does. No
+ *  1. Only the notify role waits for the helper. No request waits for it, except briefly by rule 10 of cache.h. No
  *     thread of the daemon makes a call that the kernel may end only after a request was answered: if the daemon were
  *     killed during the call, it could not end, and every program that uses the mount would hang.
  *     fuse_lowlevel_notify_* are such calls, except the one for attributes alone (reply_forget_attr()).
@@ -51,6 +51,8 @@ struct replay_options {
 	bool (*is_open)(void *argument, struct node *node);
 	/* Waits until the kernel can be shown the applied content. May be NULL. */
 	void (*await_readers)(void *argument, struct node *node);
+	/* A step has moved a directory, and a node_cached.arrivals has fallen. On the notify role. */
+	void (*arrived)(void *argument);
 	struct watchers *watchers;
 	/* The node at a name in the applied state, pinned and bound. ERR_NOT_FOUND. On the notify role. */
 	enum err (*child)(void *argument, struct node *parent, const char *name, struct node **ret_node);

@@ -315,6 +315,7 @@ static void prepare_all(struct preparation *preparation, const struct file_event
 			free(prepared);
 			continue;
 		}
+		step_count_arrivals(prepared->step);
 		*end = prepared;
 		end = &prepared->next;
 	}

@@ -232,6 +232,7 @@ static void seen_rename(struct replacement *replacement, struct seen *seen)
 		struct step *step = step_new(HELPER_RENAME, place_new(replay, seen->parent, moved.before.name),
 		                             object_new(replay, seen->node));
 		step->to = place_new(replay, moved.directory, moved.now.name);
+		step_count_arrivals(step);
 		replay_queue(replay, step);
 		difference_report_changes(replacement, &moved);
 	}

@@ -3,8 +3,8 @@
  * The notify role: takes the steps one by one, and makes the helper run them.
  *
  * This role waits only for the helper. The helper may wait for the lock of a directory in which a local call is in
- * flight, for a page that is being read, and for the handlers that answer it. None of these waits for this role, and
- * the helper can always be killed.
+ * flight, for a page that is being read, and for the handlers that answer it. None of these waits for this role for
+ * more than a moment, and the helper can always be killed.
  *
  * If the kernel caches names, the steps themselves correct them. While a step for a name is queued,
  * the kernel must not cache that name (replay_is_pending()). So the kernel either has the name from before the step, or
@@ -470,8 +470,12 @@ static void work_end(struct replay *replay, struct work *work)
 	}
 	pthread_mutex_unlock(&replay->mutex);
 	map_fini(&work->stale);
-	if (work->step != NULL)
-		step_free(replay, work->step);
+	if (work->step == NULL)
+		return;
+	bool has_arrived = work->step->at.is_arrival || work->step->to.is_arrival;
+	step_free(replay, work->step);
+	if (has_arrived)
+		replay->options.arrived(replay->options.argument);
 }
 
 void *replay_run(void *argument)

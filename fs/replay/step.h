@@ -16,6 +16,7 @@ struct step_place {
 	char *name; /* as the kernel calls it; owned */
 	struct step_lane *lane;
 	uint64_t ended_wanted; /* wait until this many local calls have ended in the lane; 0: it was not parked */
+	bool is_arrival;       /* it is counted in the directory's node_cached.arrivals */
 };
 
 /* An object: a node of the table, or a phantom. A phantom is an id without an object, for a removed object that the

@@ -8,6 +8,7 @@ import os
 import random
 import signal
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import Cluster, expect_alike
 from lib.harness import Worker, errno_of, expect, save, until
@@ -16,22 +17,30 @@ from lib.runner import run
 
 FOLDERS = ["one", "one/two", "one/two/three", "one/two/three/four"]
 NAMES = ["a", "b", "c", "d"]
+DIRECTORY_NAMES = ["c", "d"]  # if directories stay in their folders, only these names can be directories
 LOCAL_WORKERS, OPERATIONS, SEED = 3, 250, 7
-# The errors of each operation if its name is missing, or has the wrong type. A new file enters the cluster when it is
-# closed, so a save also fails if the other node has taken the name since the open.
-EXPECTED_ERRORS = {"_save": {errno.EISDIR, errno.EEXIST}, "_create": {errno.EEXIST},
-                   "unlink": {errno.ENOENT, errno.EISDIR},
-                   "_rename": {errno.ENOENT, errno.EISDIR, errno.ENOTDIR}, "mkdir": {errno.EEXIST},
-                   "rmdir": {errno.ENOENT, errno.ENOTDIR}, "_chmod": {errno.ENOENT}, "_symlink": {errno.EEXIST}}
+# A new file enters the cluster when it is closed, so a save fails if the other node has taken the name since the open.
+# A call that changes the file before it is closed has to save it first, and then fails in the same way.
+SAVE_ERRORS = {errno.EISDIR, errno.EEXIST}
+# Apart from that, each operation can fail if its name is missing, or has the wrong type.
+EXPECTED_ERRORS = {"_save": SAVE_ERRORS, "_create": {errno.EEXIST}, "unlink": {errno.ENOENT, *SAVE_ERRORS},
+                   "_rename": {errno.ENOENT, errno.ENOTDIR, *SAVE_ERRORS}, "_mkdir": {errno.EEXIST},
+                   "rmdir": {errno.ENOENT, errno.ENOTDIR}, "_chmod": {errno.ENOENT, *SAVE_ERRORS},
+                   "_symlink": {errno.EEXIST}}
 GONE_SECONDS = 10
+MOVED_DIRECTORIES = 1000
+STALE_MAX = 2  # in one case; most runs have none
 
 
 class Stream:
-    """Random operations below a directory. Each may fail, because other streams use the same names."""
+    """Random operations below a directory. Each may fail, because other streams use the same names.
 
-    def __init__(self, root, seed):
+    If a call is already running when another node moves a directory to a new parent, the kernel itself can fail it
+    with ESTALE (docs/files.md). So that error is counted, but only if `moves_directories` is true."""
+
+    def __init__(self, root, seed, moves_directories=True):
         self.root, self.random, self.done = root, random.Random(seed), 0
-        self.succeeded = Counter()
+        self.moves_directories, self.succeeded, self.stale = moves_directories, Counter(), 0
 
     def path(self):
         return self.root / self.random.choice(FOLDERS) / self.random.choice(NAMES)
@@ -41,12 +50,14 @@ class Stream:
             return
         self.done += 1
         operation = self.random.choice([self._save, self._save, self._create, os.unlink, self._rename, self._rename,
-                                        os.mkdir, os.rmdir, self._chmod, self._symlink])
+                                        self._mkdir, os.rmdir, self._chmod, self._symlink])
         try:
             operation(self.path())
             self.succeeded[operation.__name__] += 1
         except OSError as error:
-            if error.errno not in EXPECTED_ERRORS[operation.__name__]:
+            if error.errno == errno.ESTALE and self.moves_directories:
+                self.stale += 1
+            elif error.errno not in EXPECTED_ERRORS[operation.__name__]:
                 raise
 
     def _save(self, path):
@@ -56,7 +67,13 @@ class Stream:
         save(path, "", os.O_WRONLY | os.O_CREAT | os.O_EXCL)
 
     def _rename(self, path):
-        os.rename(path, self.path())
+        target = self.path()
+        if not self.moves_directories and path.name in DIRECTORY_NAMES:
+            target = path.with_name(self.random.choice(DIRECTORY_NAMES))
+        os.rename(path, target)
+
+    def _mkdir(self, path):
+        os.mkdir(path if self.moves_directories else path.with_name(self.random.choice(DIRECTORY_NAMES)))
 
     def _chmod(self, path):
         os.chmod(path, self.random.choice([0o600, 0o644, 0o755]))
@@ -100,12 +117,14 @@ def run_all(streams, meanwhile=lambda: None):
     succeeded = sum((stream.succeeded for stream in streams), Counter())
     expect(set(succeeded) == set(EXPECTED_ERRORS) and succeeded.total() > len(streams) * OPERATIONS // 4,
            f"each kind of operation succeeds, and a quarter of all: {succeeded}")
+    expect((stale := sum(stream.stale for stream in streams)) <= STALE_MAX, f"{stale} calls failed with ESTALE")
 
 
-def local_and_remote_calls_on_the_same_names(cluster):
-    there, here = prepare(cluster, "stress")
+def run_on_both_nodes(cluster, root, moves_directories):
+    there, here = prepare(cluster, root)
     recorder = watcher_of(here)
-    run_all([Stream(here, SEED + number) for number in range(LOCAL_WORKERS)] + [Stream(there, SEED)])
+    run_all([*(Stream(here, SEED + number, moves_directories) for number in range(LOCAL_WORKERS)),
+             Stream(there, SEED, moves_directories)])
     lines = recorder.end(there / "marks")
     expect_alike(there, here)
     known = known_by_events(lines)
@@ -114,6 +133,14 @@ def local_and_remote_calls_on_the_same_names(cluster):
         expect(known[folder] == present,
                f"{folder}: the events say {sorted(known[folder])}, but the folder has {sorted(present)}; "
                                          f"the last events: {'; '.join(lines[-60:])}")
+
+
+def local_and_remote_calls_on_the_same_names(cluster):
+    run_on_both_nodes(cluster, "stress", moves_directories=True)
+
+
+def no_call_fails_with_estale_while_directories_keep_their_parents(cluster):
+    run_on_both_nodes(cluster, "stay", moves_directories=False)
 
 
 def remote_calls_alone_are_followed_exactly(cluster):
@@ -126,6 +153,23 @@ def remote_calls_alone_are_followed_exactly(cluster):
         expect(known[folder] == set(os.listdir(here / folder)),
                f"{folder}: the events say {sorted(known[folder])}, but the folder has "
                f"{sorted(os.listdir(here / folder))}")
+
+
+def directories_are_moved_on_while_another_node_moves_them(cluster):
+    """Each rename here repeats until the directory has arrived, so it often comes before the replay of that move."""
+    there, here = cluster[1] / "moves", cluster[2] / "moves"
+    names = [str(number) for number in range(MOVED_DIRECTORIES)]
+    for folder in ("second", "third", *(f"first/{name}" for name in names)):
+        os.makedirs(here / folder)
+    with ThreadPoolExecutor(1) as pool:
+        for name in names:
+            moved = pool.submit(os.rename, there / "first" / name, there / "second" / name)
+            while error := errno_of(os.rename, here / "second" / name, here / "third" / name):
+                expect(error == errno.ENOENT, os.strerror(error))
+                if moved.done():
+                    moved.result()  # raises the error of the other node, if any
+            moved.result()
+    expect(sorted(os.listdir(there / "third")) == sorted(names), "all directories were moved twice")
 
 
 def helper_of(node):
@@ -178,5 +222,7 @@ def when_a_daemon_is_killed_no_program_hangs(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(2), local_and_remote_calls_on_the_same_names, remote_calls_alone_are_followed_exactly,
-        a_helper_that_is_killed_is_replaced, when_a_daemon_is_killed_no_program_hangs)
+    run(Cluster(2), local_and_remote_calls_on_the_same_names,
+        no_call_fails_with_estale_while_directories_keep_their_parents, remote_calls_alone_are_followed_exactly,
+        directories_are_moved_on_while_another_node_moves_them, a_helper_that_is_killed_is_replaced,
+        when_a_daemon_is_killed_no_program_hangs)

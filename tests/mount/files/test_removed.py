@@ -11,6 +11,7 @@ import stat
 import struct
 import subprocess
 import sys
+import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
@@ -20,6 +21,7 @@ from lib.harness import Worker, errno_of, expect, load, save, scaled, sh, until
 from lib.runner import run
 
 ROUNDS = int(os.environ.get("ROUNDS", 20))
+ARRIVAL_SECONDS = 0.29  # just below CACHE_ARRIVAL_MS
 # An access control list with an entry for user 7: a version, then tag, permissions and id of each entry.
 ACL = struct.pack("<I" + "HHi" * 5, 2, 1, 7, -1, 2, 5, 7, 4, 5, -1, 16, 5, -1, 32, 0, -1)
 
@@ -284,6 +286,21 @@ def a_new_file_that_others_use_joins_only_a_file_with_its_permissions(cluster):
             expect(error == (0 if mode == 0o666 else errno.EACCES), f"{name}: fsync says {error}")
 
 
+def a_moved_directory_waits_for_the_replay_but_not_for_a_stuck_one(cluster):
+    """The kernel cannot always move a directory by itself: see rule 10 in fs/call/cache.h."""
+    here, there = cluster[1] / "moves", cluster[2] / "moves"
+    sh("mkdir -p moves/old/directory moves/new", cwd=cluster[1].mount)
+    with cluster[1].without_replay():
+        began = time.monotonic()
+        os.rename(there / "old/directory", there / "new/directory")
+        os.stat(here / "new/directory")
+        expect(time.monotonic() - began >= ARRIVAL_SECONDS, "the first call waits for the replay")
+        began = time.monotonic()
+        for _ in range(100):
+            os.stat(here / "new/directory")
+        expect(time.monotonic() - began < 50 * ARRIVAL_SECONDS, "later calls do not wait")
+
+
 CASES = (descriptors_outlive_the_names, a_removed_file_is_created_again,
          a_replaced_file_can_be_opened_after_a_compaction,
          a_removed_working_directory_is_empty_and_keeps_its_attributes, lock_files_come_and_go_on_all_nodes,
@@ -292,4 +309,4 @@ CASES = (descriptors_outlive_the_names, a_removed_file_is_created_again,
          a_new_file_that_others_use_joins_only_a_file_with_its_permissions)
 
 if __name__ == "__main__":
-    run(Cluster(3), *CASES, needs=["etcdctl"])
+    run(Cluster(3), *CASES, a_moved_directory_waits_for_the_replay_but_not_for_a_stuck_one, needs=["etcdctl"])
