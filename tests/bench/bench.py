@@ -63,10 +63,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: {', '.join(PAGE)}")
     parser.add_argument("--quick", action="store_true", help="to try a part: few turns, a tenth of files and keys")
+    parser.add_argument("--turns", type=int, default=ROUNDS, metavar="N",
+                        help="how often each side is measured (default: %(default)s)")
     parser.add_argument("--former", type=lambda text: Path(text).resolve(), metavar="DIR",
                         help=f"{', '.join(COMPARING)}: the programs of this build directory take turns with ours")
     options = parser.parse_args()
-    options.rounds, options.divisor = (1, 10) if options.quick else (ROUNDS, 1)
+    options.rounds, options.divisor = (1, 10) if options.quick else (options.turns, 1)
     for part in set(options.parts) - set(PARTS):
         parser.error(f"there is no part {part}")
     if options.former and not set(COMPARING) & set(options.parts):
