@@ -15,7 +15,8 @@ KERNEL_TESTS = \
 	tests/sync/test_checks.py
 EXTRA_DIST += tests/kernel/check.py tests/kernel/guest.sh tests/kernel/image.py tests/kernel/init
 
-LONG_TESTS += tests/kernel/test_selinux_long.py
+LONG_TESTS += tests/kernel/test_arm64_long.py tests/kernel/test_selinux_long.py
+EXTRA_DIST += tests/kernel/test_arm64_long.py tests/kernel/arm64_machine.py tests/kernel/guest.py
 EXTRA_DIST += tests/kernel/test_selinux_long.py tests/kernel/selinux_machine.py
 
 # make check-kernel KERNEL_TESTS='tests/mount/failures/test_crash.py tests/unit/mountd/copy/test_crash' runs others.
