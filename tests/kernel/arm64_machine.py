@@ -10,9 +10,8 @@ import zlib
 from pathlib import Path
 
 from guest import DISK_SECONDS, Guest
-from lib.harness import BUILDDIR, sh
+from lib.harness import BUILDDIR, make_package, sh
 
-RELEASE = BUILDDIR / "release-arm64"
 HOST_ADDRESS, ADDRESS = "10.64.0.1", "10.64.0.2"
 PACKAGES = ("linux-image-arm64,busybox-static,base-files,dash,coreutils,findutils,grep,sed,mount,util-linux,attr,"
             "inotify-tools,libgcc-s1,libssl3")
@@ -50,11 +49,14 @@ QEMU = ["qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a72", "-smp",
 FILES = BUILDDIR / "tests/kernel" / f"arm64-{zlib.crc32((PACKAGES + INIT + PREPARE).encode()):08x}"
 
 
+def _package():
+    return make_package("release-arm64/*.deb", "release ARCHITECTURE=arm64")
+
+
 def build():
     """Builds the release and the disk, unless they exist. This downloads packages, so call it before entering the
     network namespace. Delete build/release-arm64 to test newer sources."""
-    if not any(RELEASE.glob("SHA256SUMS*")):
-        sh(f"make -C {BUILDDIR} release ARCHITECTURE=arm64", seconds=2 * DISK_SECONDS)
+    _package()
     if FILES.exists():
         return
     FILES.parent.mkdir(parents=True, exist_ok=True)
@@ -73,8 +75,7 @@ class Machine(Guest):
     SHOW_LOGS = "tail -n 30 /tmp/*.log"
 
     def start(self):
-        package, = RELEASE.glob("*.deb")
-        sh(f"dpkg-deb --extract {package} {self.share}/installed")
+        sh(f"dpkg-deb --extract {_package()} {self.share}/installed")
         sh(f"ip tuntap add tap0 mode tap && ip address add {HOST_ADDRESS}/24 dev tap0 && ip link set tap0 up")
         self.boot(QEMU, FILES / "kernel", FILES / "disk.img", "console=ttyAMA0", busybox=FILES / "kernel/busybox",
                   modules=("virtio_console", "virtio_net", "tcp_diag"))

@@ -5,6 +5,7 @@ ETCFS_TEST_SLOW multiplies every deadline. A function of tests/lib that takes `s
 """
 
 import contextlib
+import fcntl
 import os
 import re
 import shutil
@@ -85,6 +86,17 @@ def sh(command, cwd=None, seconds=60, status=0, env=None):
     expect(status in (None, done.returncode),
            f"$ {command}\n{done.stdout}(exit status {done.returncode}, not {status})")
     return done.stdout
+
+
+def make_package(pattern, arguments):
+    """Runs make with these arguments, unless the build directory already has a file that matches the pattern. Returns
+    that file. All packages are made from the same source tarball, so only one script may build at a time."""
+    if not any(BUILDDIR.glob(pattern)):
+        with open(BUILDDIR / "packages.lock", "w", encoding="ascii") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if not any(BUILDDIR.glob(pattern)):
+                sh(f"make -C {BUILDDIR} {arguments}", seconds=3600)
+    return min(BUILDDIR.glob(pattern))
 
 
 def fetch(url, data=None):

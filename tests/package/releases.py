@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The files of `make release`, and machines (containers.py) to install them on."""
 
-import fcntl
 import shutil
 import tempfile
 from pathlib import Path
 
 from containers import need_control_groups
-from lib.harness import BUILDDIR, need, sh
+from lib.harness import BUILDDIR, make_package, need, sh
 from test_packages_long import Packages
 
 RELEASE = BUILDDIR / "release"
@@ -18,10 +17,7 @@ LIBRARIES = "lib/x86_64-linux-gnu"
 def prepare():
     """Builds the release unless it exists. Delete build/release to test newer sources."""
     need_control_groups()
-    with open(BUILDDIR / "release.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (RELEASE / "SHA256SUMS").exists():
-            sh(f"make -C {BUILDDIR} release", seconds=3600)
+    make_package("release/SHA256SUMS", "release")
 
 
 def artifact(pattern):

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import recipes
 from containers import Site, need_control_groups
-from lib.harness import BUILDDIR, expect, load, scaled, sh, until
+from lib.harness import expect, load, make_package, scaled, sh, until
 from lib.runner import Group, after, run_groups
 from manual import TOP, Page
 
@@ -43,11 +43,7 @@ PASSING = ("/dev/", "/proc/", "/run/", "/sys/", "/tmp/", "/var/cache/", "/var/li
 
 
 def built(suite):
-    packages = sorted((BUILDDIR / "deb" / suite).glob("etcfs_*.deb"))
-    if not packages:
-        sh(f"make -C {BUILDDIR} deb SUITE={suite}", seconds=3600)
-        packages = sorted((BUILDDIR / "deb" / suite).glob("etcfs_*.deb"))
-    return packages[0]
+    return make_package(f"deb/{suite}/etcfs_*.deb", f"deb SUITE={suite}")
 
 
 def repack(package, folder, version, program=None):
