@@ -18,7 +18,7 @@ tests:
           - exp_labels: {job: etcfs, finding: quota, severity: critical}
             exp_annotations:
               summary: 'etcfs: quota'
-              description: &health Run `etcfs health` on a node. It explains the finding, and names the remedy.
+              description: &health Run `etcfs health` on a node. It explains the finding, and what to do about it.
       - {eval_time: 4m, alertname: EtcfsWarning}
       - eval_time: 5m
         alertname: EtcfsWarning

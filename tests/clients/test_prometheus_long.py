@@ -18,7 +18,7 @@ import time
 
 from lib import etcdctl
 from lib.cluster import SteadyCluster
-from lib.harness import Worker, errno_of, expect, load, save, sh, spawn, until
+from lib.harness import Failure, Worker, errno_of, expect, load, save, sh, spawn, until
 from lib.metrics import Metrics
 from lib.runner import Group, after, run_groups
 from prometheus import DASHBOARD, RULES, SECONDS, TOP, Monitored
@@ -101,7 +101,10 @@ def make_healthy(cluster):
     if not (cluster.folder / "backup").exists():
         cluster[1].etcfs("backup", cluster.folder / "backup")
     for node in cluster:
-        wait_for(lambda node=node: node.etcfs("health", status=None).startswith("OK"), f"{node.name} says OK")
+        try:
+            wait_for(lambda node=node: node.etcfs("health", status=None).startswith("OK"), f"{node.name} says OK")
+        except Failure as failure:
+            raise Failure(f"{failure}; it says:\n{node.etcfs('health', status=None)}") from None
     cluster.monitor()
     wait_for(lambda: not alerts(cluster), "all alerts end")
 

@@ -88,15 +88,20 @@ def sh(command, cwd=None, seconds=60, status=0, env=None):
     return done.stdout
 
 
-def make_package(pattern, arguments):
-    """Runs make with these arguments, unless the build directory already has a file that matches the pattern. Returns
-    that file. All packages are made from the same source tarball, so only one script may build at a time."""
+def build_once(pattern, command, lock):
+    """Runs the command, unless the build directory already has a file that matches the pattern. Returns that file.
+    Scripts run in parallel, so only one of those that name the same lock builds at a time."""
     if not any(BUILDDIR.glob(pattern)):
-        with open(BUILDDIR / "packages.lock", "w", encoding="ascii") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with open(BUILDDIR / f"{lock}.lock", "w", encoding="ascii") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
             if not any(BUILDDIR.glob(pattern)):
-                sh(f"make -C {BUILDDIR} {arguments}", seconds=3600)
+                sh(command, seconds=3600)
     return min(BUILDDIR.glob(pattern))
+
+
+def make_package(pattern, arguments):
+    """All packages share a lock, because each run of make replaces the source tarball from which they are built."""
+    return build_once(pattern, f"make -C {BUILDDIR} {arguments}", "packages")
 
 
 def fetch(url, data=None):

@@ -11,7 +11,7 @@ import tempfile
 import zlib
 from pathlib import Path
 
-from lib.harness import BUILDDIR, Skip, children, expect, scaled, sh, until
+from lib.harness import BUILDDIR, Skip, build_once, children, expect, scaled, sh, until
 from machines import on_terminal
 
 BOOT = Path(__file__).resolve().parent / "boot.sh"
@@ -43,13 +43,12 @@ def make_root(suite, package, tools, spares):
     # The only alternative is OpenSSL, whose package name differs between releases. systemd depends on it anyway.
     names = [*tools, *(re.split(r"[ (]", word.strip())[0] for word in depends if "|" not in word)]
     archive = BUILDDIR / "deb" / f"{suite}-{zlib.crc32(' '.join([*names, *spares]).encode()):08x}.tar"
-    if not archive.exists():
-        archive.parent.mkdir(exist_ok=True)
-        downloads = (DOWNLOAD.format(place=f"{SPARES}/{name}", name=name) for name in spares)
-        hooks = " ".join(f"--customize-hook='{download}'" for download in downloads)
-        sh(f"mmdebstrap --quiet --format=tar --variant=minbase --dpkgopt=force-unsafe-io {hooks} "
-           f"--include={','.join(names)} {suite} {archive}.new && mv {archive}.new {archive}", seconds=900)
-    return archive
+    archive.parent.mkdir(exist_ok=True)
+    downloads = (DOWNLOAD.format(place=f"{SPARES}/{name}", name=name) for name in spares)
+    hooks = " ".join(f"--customize-hook='{download}'" for download in downloads)
+    command = (f"mmdebstrap --quiet --format=tar --variant=minbase --dpkgopt=force-unsafe-io {hooks} "
+               f"--include={','.join(names)} {suite} {archive}.new && mv {archive}.new {archive}")
+    return build_once(f"deb/{archive.name}", command, lock=archive.stem)
 
 
 class Machine:
