@@ -223,12 +223,18 @@ def each_leader_hangs(cluster):
 
 def a_mount_becomes_read_only(cluster):
     """Then the daemon cannot repeat the changes of other nodes."""
+    def change():
+        save(cluster[1] / "missed", "")
+        os.remove(cluster[1] / "missed")
+        time.sleep(0.5)
+
     node = cluster[3]
     with trial(cluster), running("inotifywait", "--monitor", node.mount):
         sh(f"mount --internal-only -o remount,ro '{node.mount}'")
-        with repeating(lambda: (save(cluster[1] / "missed", ""), os.remove(cluster[1] / "missed"), time.sleep(0.5))):
+        with repeating(change):
             expect_firing(cluster, "EtcfsEventsMissed", instance=node.target)
         sh(f"mount --internal-only -o remount,rw '{node.mount}'")
+        change()  # health reports no_events until the node has repeated a change successfully
 
 
 TRIALS = (a_voter_dies, the_quorum_is_lost, all_nodes_die, the_quota_refuses_a_save, the_leader_stalls_again_and_again,

@@ -15,7 +15,7 @@ import time
 
 from lib import etcdctl
 from lib.cluster import Cluster, FaultyCluster, SteadyCluster
-from lib.harness import IS_EMULATED, Worker, errno_of, expect, load, save, sh, until
+from lib.harness import IS_EMULATED, LINUX, Worker, errno_of, expect, load, save, sh, until
 from lib.looks import LIST, Eyes, Talk, list_for_nobody
 from lib.metrics import Metrics
 from lib.restarts import restart
@@ -129,7 +129,9 @@ def after_a_rest_one_round_trip_is_enough_for_a_path(cluster):
 
 
 def reading_one_file_after_another_asks_once_for_each(cluster):
-    """Attributes that are cached for long are dropped when the file is opened, and fstat would ask again."""
+    """Attributes that are cached for long are dropped when the file is opened, and fstat would ask again. Before Linux
+    6.6, a file's attributes are not cached until it has been read once (fs/stage/paged.h), so each of the calls that
+    load() makes after the open asks for them."""
     n1, reader, _ = cluster
     names = [f"many/{number}" for number in range(40)]
     for name in ["many/first", *names]:
@@ -139,7 +141,8 @@ def reading_one_file_after_another_asks_once_for_each(cluster):
     for name in names:
         load(reader / name)
     asked = Metrics(reader).value("etcfs_mount_requests_total", operation="getattr") - before
-    expect(asked < 1.5 * len(names), f"the kernel has asked {asked} times for the attributes of {len(names)} files")
+    each = 1 if LINUX >= (6, 6) else 5
+    expect(asked < (each + 0.5) * len(names), f"the kernel has asked {asked} times for {len(names)} files")
 
 
 def a_save_ends_the_cached_attributes(cluster):
