@@ -468,8 +468,8 @@ void cache_look_again(struct call *call)
 }
 
 /* The time counts from the latest move, so that a stuck helper does not delay every later request. It also counts from
- * the start of the request, so that a stream of moves cannot hold it for ever. Once the cache is closed,
- * the replay is about to stop, and cache_give_up() would answer a waiting request with an error. */
+ * the start of the request, so that a stream of moves cannot hold it forever. Once the cache is closed, the replay is
+ * about to stop, and cache_give_up() would answer a waiting request with an error. */
 static bool cache_awaits_arrival(struct call *call)
 {
 	struct node_cached *cached = node_cached(call->nodes[0]);

@@ -56,8 +56,8 @@ enum {
 	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
 	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
 	CACHE_HELD_MS = 1500,
-	/* The limit for rule 10. A request may come from a program that has locked the new parent, so that the helper
-	 * cannot move anything into it before the request is answered. */
+	/* The limit for rule 10, which the next cache_review() enforces. The request may come from a program that has
+	 * locked the new parent. Then the helper cannot move anything into it until the request is answered. */
 	CACHE_ARRIVAL_MS = 300,
 	CACHE_OPENERS = 256,
 	CACHE_EXCLUDED_SLOTS = 8192, /* see cache_was_excluded() */
