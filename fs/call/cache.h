@@ -120,7 +120,8 @@ double cache_name_s(struct call *call);
 /* Holds the call while `waits` is true, which may take only leaves. False: it is not. */
 bool cache_hold(struct call *call, bool (*waits)(struct call *call), void (*then)(struct call *call));
 void cache_look_again(struct call *call);
-/* Rules 4 and 10, for GETATTR of a directory. True: the call waits, and looks again afterwards. */
+/* A directory's GETATTR must wait while the kernel has outdated names in it (rule 4), or while a directory has yet to
+ * be moved into it (rule 10). Returns true if the call now waits; it is run again when the wait ends. */
 bool cache_holds(struct call *call, struct kv_view *view);
 enum cache_file { CACHE_DIRECTORY, CACHE_FILE_CLOSED, CACHE_FILE_OPEN, CACHE_FILE_UNSAVED };
 /* Answers GETATTR. */

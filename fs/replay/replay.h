@@ -51,7 +51,8 @@ struct replay_options {
 	bool (*is_open)(void *argument, struct node *node);
 	/* Waits until the kernel can be shown the applied content. May be NULL. */
 	void (*await_readers)(void *argument, struct node *node);
-	/* A step has moved a directory, and a node_cached.arrivals has fallen. On the notify role. */
+	/* Called on the notify role after the helper has moved a directory to a new parent, so that requests that
+	 * were waiting for this move can continue. */
 	void (*arrived)(void *argument);
 	struct watchers *watchers;
 	/* The node at a name in the applied state, pinned and bound. ERR_NOT_FOUND. On the notify role. */
