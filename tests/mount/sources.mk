@@ -122,6 +122,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_linearizable.py \
 	tests/mount/files/test_idle_long.py \
 	tests/mount/files/test_memory_long.py \
+	tests/mount/files/test_reads_upgrade_long.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
 	tests/mount/failures/test_reads_long.py \
@@ -134,6 +135,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/observers/test_growth.py \
 	tests/mount/observers/test_published_crl_long.py \
 	tests/mount/observers/test_life_cycle.py \
+	tests/mount/observers/test_voters_long.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
 	tests/mount/files/test_tree.py \

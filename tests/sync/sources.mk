@@ -28,9 +28,11 @@ SYNC_TESTS = \
 	tests/sync/test_users.py
 SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \
+	tests/sync/test_disaster_long.py \
 	tests/sync/test_firewall_long.py \
 	tests/sync/test_fleet_long.py \
 	tests/sync/test_notify_long.py \
+	tests/sync/test_outside_long.py \
 	tests/sync/test_random_long.sh \
 	tests/sync/test_templates_long.py
 TESTS += $(SYNC_TESTS)
@@ -49,5 +51,5 @@ EXHAUSTIVE_TESTS += tests/sync/test_readiness.py tests/sync/test_places.py
 EXTRA_DIST += tests/sync/test_readiness.py tests/sync/test_places.py
 EXHAUSTIVE_TESTS += tests/sync/test_templates.py
 EXTRA_DIST += tests/sync/test_templates.py tests/sync/named.py
-EXTRA_DIST += tests/sync/notifiers.py
+EXTRA_DIST += tests/sync/disasters.py tests/sync/notifiers.py
 EXHAUSTIVE_TESTS += tests/sync/test_notify.py

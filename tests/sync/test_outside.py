@@ -3,12 +3,10 @@
 """Paths outside /etc, and files that need --allow-system-file. A machine's /var/lib is a mount of its own, so no file
 can be renamed from there to /etc."""
 
-import json
 import os
 import shlex
 import sys
 
-from lib import former
 from lib.harness import enter_namespace, expect, load, save, sh, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
@@ -163,18 +161,6 @@ def a_revocation_is_published_although_the_file_became_readable(site):
         expect(tree(site[1] / "root-ssh") == {"authorized_keys": ("-rw-r--r--", "")}, "a held directory lets it pass")
 
 
-def a_private_key_that_the_former_release_synced_can_be_renamed(site):
-    old = former.programs(former.THIRD) / "etcfs"
-    with site.machines(2) as (a, b):
-        a.sh(f"mkdir app; echo one >app/main; {KEYGEN} ed25519 -f app/key")
-        for machine in (a, b):
-            machine.sh(f"{old} sync add --yes /etc/app")
-        for change in ("true", f"rm app/key*; {KEYGEN} ed25519 -f app/key", "mv app/key app/deploy"):
-            a.sh(f"{change}; etcfs sync add --yes /etc/app")
-            b.sync("add /etc/app")
-            expect(tree(a / "app") == tree(b / "app"), f"both machines have the key after {change}")
-
-
 def access_files_outside_etc_are_recognized(site):
     """The cluster's version of an access file wins a conflict."""
     with site.machines(1) as (a,):
@@ -304,24 +290,8 @@ def a_check_sees_the_files_of_a_top_level_mount_point(site):
         expect(sorted(os.listdir(a.root / "opt")) == ["lost+found", "main"], "the file has arrived")
 
 
-def the_former_release_holds_these_paths(site):
-    old = former.programs(former.THIRD) / "etcfs"
-    with site.machines(1) as (a,):
-        a.sh(f"{APP}; {ADD}; echo x >resolv.conf; etcfs sync add --allow-system-file /etc/resolv.conf")
-        paths = json.loads(a.sh(f"{old} sync --json 2>/dev/null", status=1))["paths"]
-        expect([path["state"] for path in paths] == ["held", "held"], paths)
-
-
-def _prepare():
-    """Building a former release takes minutes, which must not count against the time limit of the cases. make check
-    runs no case that needs it."""
-    enter_namespace("--mount")
-    if os.environ.get("TEST_TIER") != "check":
-        former.programs(former.THIRD)
-
-
 if __name__ == "__main__":
     CASES = cases_in(sys.modules[__name__])
     ALWAYS = a_missing_filesystem_is_neither_a_deletion_nor_filled
     run(Site(1), *CASES, exhaustive=[case for case in CASES if case is not ALWAYS],
-        needs=["setfacl", "ssh-keygen", "strace"], prepare=_prepare)
+        needs=["setfacl", "ssh-keygen", "strace"], prepare=lambda: enter_namespace("--mount"))

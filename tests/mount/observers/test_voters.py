@@ -2,12 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Observers learn where the voters listen, and fall back to these addresses."""
 
-import sys
-
-from lib import former
 from lib.harness import expect, load, save, until
 from lib.observers import ObservedCluster
-from lib.runner import after, cases_in, run
+from lib.runner import after, run
 
 
 class _Site(ObservedCluster):
@@ -21,7 +18,7 @@ class _Site(ObservedCluster):
         self.below = self.add_observer("web", [self.relay])
 
 
-def _knows(node, member):
+def knows(node, member):
     voters = node.data / "voters"
     return voters.exists() and member.observer_url.encode() in voters.read_bytes()
 
@@ -34,7 +31,7 @@ def _wait_upstream(node, *members):
 
 
 def a_configured_upstream_is_preferred_when_it_returns(site):
-    until(lambda: _knows(site.direct, site[2]) and _knows(site.direct, site[3]), 20, "o1 knows the other voters")
+    until(lambda: knows(site.direct, site[2]) and knows(site.direct, site[3]), 20, "o1 knows the other voters")
     site[1].stop()
     _wait_upstream(site.direct, site[2], site[3])
     site[1].ensure_running()
@@ -43,10 +40,10 @@ def a_configured_upstream_is_preferred_when_it_returns(site):
 
 @after(a_configured_upstream_is_preferred_when_it_returns)
 def observers_outlive_the_voter_that_they_list(site):
-    until(lambda: _knows(site.relay, site[2]), 20, "the relay knows the other voters")
+    until(lambda: knows(site.relay, site[2]), 20, "the relay knows the other voters")
     site[2].etcfs("member", "remove", "n1")
     site[1].wait_removed()
-    until(lambda: not _knows(site.direct, site[1]), 20, "o1 forgets the removed voter")
+    until(lambda: not knows(site.direct, site[1]), 20, "o1 forgets the removed voter")
     site.direct.stop()
     site.direct.ensure_running()
     save(site[2] / "file", "2")
@@ -68,30 +65,6 @@ def a_new_observe_option_drops_the_learned_addresses(site):
     expect(site.direct.logged("kind=member") == followed, "o1 has not connected to a voter")
 
 
-def nodes_of_the_third_release_work_alongside(_):
-    """They ignore the voters' addresses and the origin, and send neither."""
-    old = former.programs(former.THIRD) / "etcfsd"
-    with ObservedCluster(3, starts=False) as site:
-        site[1].program = old
-        site.start()
-        save(site[1] / "file", "1")
-        site.add_profile("web", "/file")
-        old_relay = site.add_relay("web", [site[2]], starts=False)
-        old_relay.program = old
-        relay = site.add_relay("web", [site[1]])
-        old_observer = site.add_observer("web", [relay], starts=False)
-        old_observer.program = old
-        site.add_observer("web", [old_relay.ensure_running()])
-        old_observer.ensure_running()
-        new = site.add_observer("web", [site[2]])
-        until(lambda: _knows(new, site[3]), 20, "it knows the other new voter")
-        new.stop()
-        new.program = old
-        new.ensure_running()
-        save(site[1] / "file", "2")
-        for node in site.observers:
-            until(lambda node=node: load(node / "file") == "2", 20, f"{node.name} has the change")
-
-
 if __name__ == "__main__":
-    run(_Site(3), *cases_in(sys.modules[__name__]), prepare=lambda: former.programs(former.THIRD))
+    run(_Site(3), a_configured_upstream_is_preferred_when_it_returns, observers_outlive_the_voter_that_they_list,
+        a_new_observe_option_drops_the_learned_addresses)
