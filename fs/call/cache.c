@@ -20,6 +20,7 @@ struct cache {
 	struct fs *fs;
 	struct cache_readers readers;
 	atomic_bool was_excluded[CACHE_EXCLUDED_SLOTS]; /* by the hash of the key */
+	_Atomic uint64_t arrivals_resume_ms;            /* steady clock: see CACHE_ARRIVAL_PAUSE_MS */
 	pthread_mutex_t mutex;                          /* protects the rest. With it, only other leaves are taken */
 	struct map leased;                              /* by node id */
 	struct call *held;                              /* linked by next_waiter */
@@ -467,16 +468,20 @@ void cache_look_again(struct call *call)
 	call_work(call);
 }
 
-/* The time counts from the latest move, so that a stuck helper does not delay every later request. It also counts from
- * the start of the request, so that a stream of moves cannot hold it forever. Once the cache is closed, the replay is
- * about to stop, and cache_give_up() would answer a waiting request with an error. */
+/* Once the cache is closed, the replay is about to stop, and cache_give_up() would answer a waiting request with an
+ * error. */
 static bool cache_awaits_arrival(struct call *call)
 {
-	struct node_cached *cached = node_cached(call->nodes[0]);
-	if (atomic_load(&cached->arrivals) == 0 || call->fs->cache->is_closed)
+	struct cache *cache = call->fs->cache;
+	if (atomic_load(&node_cached(call->nodes[0])->arrivals) == 0 || cache->is_closed)
 		return false;
-	uint64_t since_ms = clock_steady_ms() - CACHE_ARRIVAL_MS;
-	return atomic_load(&cached->arrival_ms) > since_ms && call->begun_ns / CLOCK_NS_PER_MS > since_ms;
+	uint64_t now_ms = clock_steady_ms();
+	if (now_ms < cache->arrivals_resume_ms)
+		return false;
+	if (now_ms < call->begun_ns / CLOCK_NS_PER_MS + CACHE_ARRIVAL_MS)
+		return true;
+	cache->arrivals_resume_ms = now_ms + CACHE_ARRIVAL_PAUSE_MS;
+	return false;
 }
 
 bool cache_holds(struct call *call, struct kv_view *view)

@@ -59,6 +59,9 @@ enum {
 	/* The limit for rule 10, which the next cache_review() enforces. The request may come from a program that has
 	 * locked the new parent. Then the helper cannot move anything into it until the request is answered. */
 	CACHE_ARRIVAL_MS = 300,
+	/* When a request reaches that limit, rule 10 is switched off for this long, in all directories. The replay has
+	 * a single queue, so each such request delays all later events, and a few programs could keep it far behind. */
+	CACHE_ARRIVAL_PAUSE_MS = 30 * 1000,
 	CACHE_OPENERS = 256,
 	CACHE_EXCLUDED_SLOTS = 8192, /* see cache_was_excluded() */
 };

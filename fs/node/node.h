@@ -105,7 +105,6 @@ struct node_cached {
 	_Atomic uint64_t opened_ms;   /* steady clock: when a program last opened the file */
 	_Atomic uint64_t changed_ms;  /* steady clock: when a program of this machine last changed it */
 	_Atomic uint64_t moved_ns;    /* steady clock: when the replay last renamed it; UINT64_MAX: it is doing so */
-	_Atomic uint64_t arrival_ms;  /* steady clock: when `arrivals` last grew */
 	_Atomic uint32_t arrivals;    /* directories that the replay has yet to move into this one from elsewhere */
 	_Atomic bool is_long;         /* its attributes, for longer than a lease */
 };

@@ -194,10 +194,8 @@ struct step *step_make(void)
 static void place_count_arrival(struct step_place *place, const struct step_object *object)
 {
 	place->is_arrival = object->is_directory && object->node != NULL;
-	if (!place->is_arrival)
-		return;
-	atomic_store(&node_cached(place->directory)->arrival_ms, clock_steady_ms());
-	atomic_fetch_add(&node_cached(place->directory)->arrivals, 1);
+	if (place->is_arrival)
+		atomic_fetch_add(&node_cached(place->directory)->arrivals, 1);
 }
 
 void step_count_arrivals(struct step *step)

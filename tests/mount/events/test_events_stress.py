@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.cluster import Cluster, expect_alike
 from lib.harness import Worker, errno_of, expect, save, until
 from lib.recorder import Recorder
-from lib.runner import run
+from lib.runner import Group, run_groups
 
 FOLDERS = ["one", "one/two", "one/two/three", "one/two/three/four"]
 NAMES = ["a", "b", "c", "d"]
@@ -222,7 +222,9 @@ def when_a_daemon_is_killed_no_program_hangs(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(2), local_and_remote_calls_on_the_same_names,
-        no_call_fails_with_estale_while_directories_keep_their_parents, remote_calls_alone_are_followed_exactly,
-        directories_are_moved_on_while_another_node_moves_them, a_helper_that_is_killed_is_replaced,
-        when_a_daemon_is_killed_no_program_hangs)
+    # The first case can switch off rule 10 of fs/call/cache.h for a while, so the last one needs a new cluster.
+    run_groups(Group(Cluster(2), local_and_remote_calls_on_the_same_names,
+                     no_call_fails_with_estale_while_directories_keep_their_parents,
+                     remote_calls_alone_are_followed_exactly, a_helper_that_is_killed_is_replaced,
+                     when_a_daemon_is_killed_no_program_hangs),
+               Group(Cluster(2), directories_are_moved_on_while_another_node_moves_them))

@@ -18,10 +18,11 @@ from concurrent.futures import ThreadPoolExecutor
 from lib import etcdctl
 from lib.cluster import Cluster
 from lib.harness import Worker, errno_of, expect, load, save, scaled, sh, until
-from lib.runner import run
+from lib.runner import Group, run_groups
 
 ROUNDS = int(os.environ.get("ROUNDS", 20))
 ARRIVAL_SECONDS = 0.29  # just below CACHE_ARRIVAL_MS
+MOVES = 20
 # An access control list with an entry for user 7: a version, then tag, permissions and id of each entry.
 ACL = struct.pack("<I" + "HHi" * 5, 2, 1, 7, -1, 2, 5, 7, 4, 5, -1, 16, 5, -1, 32, 0, -1)
 
@@ -287,18 +288,19 @@ def a_new_file_that_others_use_joins_only_a_file_with_its_permissions(cluster):
 
 
 def a_moved_directory_waits_for_the_replay_but_not_for_a_stuck_one(cluster):
-    """The kernel cannot always move a directory by itself: see rule 10 in fs/call/cache.h."""
-    here, there = cluster[1] / "moves", cluster[2] / "moves"
-    sh("mkdir -p moves/old/directory moves/new", cwd=cluster[1].mount)
+    """The kernel cannot always move a directory by itself: see rule 10 in fs/call/cache.h. If every move could cause
+    a wait that reaches the limit, programs that lock these parents would delay the events of the whole mount."""
+    here, there, waited = cluster[1] / "moves", cluster[2] / "moves", []
+    for number in range(MOVES):
+        sh(f"mkdir -p moves/old/{number} moves/new{number}", cwd=cluster[1].mount)
     with cluster[1].without_replay():
-        began = time.monotonic()
-        os.rename(there / "old/directory", there / "new/directory")
-        os.stat(here / "new/directory")
-        expect(time.monotonic() - began >= ARRIVAL_SECONDS, "the first call waits for the replay")
-        began = time.monotonic()
-        for _ in range(100):
-            os.stat(here / "new/directory")
-        expect(time.monotonic() - began < 50 * ARRIVAL_SECONDS, "later calls do not wait")
+        for number in range(MOVES):
+            began = time.monotonic()
+            os.rename(there / f"old/{number}", there / f"new{number}/directory")
+            os.stat(here / f"new{number}/directory")
+            waited.append(time.monotonic() - began >= ARRIVAL_SECONDS)
+    expect(waited[0], "the first call waits for the replay")
+    expect(sum(waited) < MOVES / 2, f"later calls do not wait, also in other directories: {waited}")
 
 
 CASES = (descriptors_outlive_the_names, a_removed_file_is_created_again,
@@ -309,4 +311,5 @@ CASES = (descriptors_outlive_the_names, a_removed_file_is_created_again,
          a_new_file_that_others_use_joins_only_a_file_with_its_permissions)
 
 if __name__ == "__main__":
-    run(Cluster(3), *CASES, a_moved_directory_waits_for_the_replay_but_not_for_a_stuck_one, needs=["etcdctl"])
+    run_groups(Group(Cluster(3), *CASES),
+               Group(Cluster(2), a_moved_directory_waits_for_the_replay_but_not_for_a_stuck_one), needs=["etcdctl"])
