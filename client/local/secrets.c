@@ -5,10 +5,13 @@
 #include <fnmatch.h>
 #include <glob.h>
 #include <libgen.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/directory.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/path.h"
 #include "base/proto.h"
 #include "base/tls/pem.h"
@@ -117,6 +120,18 @@ static void secrets_learn_matches(struct secrets *secrets, const char *pattern)
 	globfree(&found);
 }
 
+/* A single file is recognized as a key by its own name, or by the certificates in its directory. */
+static void secrets_learn_around(struct secrets *secrets, const char *path)
+{
+	const char *folder = dirname(arena_format(secrets->arena, "%s", path));
+	AUTO_DIRECTORY DIR *directory = opendir(folder);
+	secrets_learn_file(secrets, &(struct walk_file){.path = path});
+	for (const char *name; (name = directory_next(directory)) != NULL;)
+		if (fnmatch("*.crt", name, 0) == 0)
+			secrets_learn_file(
+			    secrets, &(struct walk_file){.path = arena_format(secrets->arena, "%s/%s", folder, name)});
+}
+
 /* The list of mountd/config/secret_files.h. An older daemon has none. */
 static void secrets_learn_options(struct secrets *secrets, const char *data_directory)
 {
@@ -160,9 +175,12 @@ enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *a
 	if (invocation->with_secrets || stat(top.path, &top.stat) != 0)
 		return EXIT_OK; /* the command says why */
 	*ret_secrets = secrets_of_node(invocation, arena);
-	if (!S_ISDIR(top.stat.st_mode))
-		secrets_learn_matches(ret_secrets,
-		                      arena_format(arena, "%s/*.crt", dirname(arena_format(arena, "%s", top.path))));
+	if (!S_ISDIR(top.stat.st_mode)) {
+		/* If the command names a symbolic link, it copies the link's target. */
+		AUTO_FREE char *target = realpath(top.path, NULL);
+		secrets_learn_around(ret_secrets, top.path);
+		secrets_learn_around(ret_secrets, target ?: top.path);
+	}
 	enum cli_exit status = walk_readable_files(top.path, secrets_visit, secrets_skip, ret_secrets);
 	const char *reason = status == EXIT_OK ? secrets_find(ret_secrets, &top) : NULL;
 	if (reason == NULL)

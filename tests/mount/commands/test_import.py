@@ -375,6 +375,19 @@ def secrets_are_left_out(cluster):
         expect("--with-secrets" in n1.etcfs(words[0], etc / "ca/alice/user.key", "--to", "/one", status=1), "one file")
 
 
+def a_key_is_refused_under_any_path(cluster):
+    folder, odd = cluster.folder / "paths", "ca [old]"
+    (folder / "links").mkdir(parents=True)
+    sh(f"{BUILDDIR}/etcfs cert init --dir ca && echo host > ssh_host_rsa_key && echo text > plain && cp -r ca '{odd}'"
+       " && ln -s ../ca/ca.key links/ca && ln -s ../ssh_host_rsa_key links/host && ln -s ../plain links", cwd=folder)
+    for command in "import", "apply":
+        for name in "links/ca", "links/host", f"{odd}/ca.key":
+            said = cluster[1].etcfs(command, folder / name, "--to", "/key", status=1)
+            expect("--with-secrets" in said and not (cluster[1] / "key").exists(), f"{command} {name}:\n{said}")
+        cluster[1].etcfs(command, folder / "links/plain", "--to", f"/plain-{command}")
+        expect(load(cluster[1] / f"plain-{command}") == "text\n", "a link to an ordinary file is followed")
+
+
 if __name__ == "__main__":
     run(Cluster(2), a_tree_comes_and_goes_as_cp_a_copies_it, a_large_tree_takes_few_revisions_and_can_be_interrupted,
         what_cannot_be_imported_is_said_first, a_person_is_asked_before_files_are_removed,
@@ -383,5 +396,5 @@ if __name__ == "__main__":
         a_user_extracts_what_a_user_may_have, an_interrupted_export_leaves_no_temporary_file,
         no_name_leads_out_of_the_directory, one_odd_key_does_not_stop_an_export, a_user_copies_what_a_user_may_read,
         a_refused_attribute_costs_no_other, one_odd_file_does_not_stop_an_import, secrets_are_left_out,
-        needs=["setfacl", "setfattr", "etcdctl", "openssl"],
+        a_key_is_refused_under_any_path, needs=["setfacl", "setfattr", "etcdctl", "openssl"],
         exhaustive=[a_large_tree_takes_few_revisions_and_can_be_interrupted])
