@@ -9,6 +9,7 @@ from lib.cluster import Cluster
 from lib.runner import run
 
 ROUNDS = 2
+SECONDS = 900  # the case takes about three minutes, which is close to the runner's usual limit
 
 
 def every_watch_is_told_what_happens_once_and_in_order(cluster):
@@ -23,4 +24,4 @@ def every_watch_is_told_what_happens_once_and_in_order(cluster):
 
 if __name__ == "__main__":
     run(Cluster(3, watch_progress_notify_interval=NOTICES, snapshot_count=50),
-        every_watch_is_told_what_happens_once_and_in_order)
+        every_watch_is_told_what_happens_once_and_in_order, seconds=SECONDS)
