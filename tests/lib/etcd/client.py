@@ -68,7 +68,7 @@ class Client:
         self.server, self.wire = server, wire
         self.channel = Channel(wire, server.target)
         self.steps, self.names, self._streams, self._processes = [], {}, [], []
-        self._leases = 0
+        self._leases, self._begun = 0, time.monotonic()
         header = self.ask("Maintenance.Status").header
         self.names = {header.cluster_id: "its cluster", header.member_id: "itself"}
         self.places = {server.port: "CLIENT", server.peer_port: "PEER"}
@@ -96,7 +96,7 @@ class Client:
         return [lease.ID for lease in self.ask("Lease.LeaseLeases").leases]
 
     def begin(self):
-        self.steps, self._leases = [], 0
+        self.steps, self._leases, self._begun = [], 0, time.monotonic()
         self.names = {key: name for key, name in self.names.items() if "lease" not in name}
 
     def finish(self):
@@ -310,7 +310,8 @@ class Client:
 
     def normal(self, name, value):
         if isinstance(value, dict):
-            value = value | {left: "nearly all" for left, granted in LIFETIMES if _is_fresh(value, left, granted)}
+            age = time.monotonic() - self._begun
+            value = value | {left: "nearly all" for left, granted in LIFETIMES if _is_fresh(value, left, granted, age)}
             return {key: self.normal(key, one) for key, one in value.items()}
         if isinstance(value, list):
             shown = [self.normal(name, one) for one in value]
@@ -341,10 +342,11 @@ class Client:
         return text
 
 
-def _is_fresh(lease, left, granted):
-    """Whether nearly all of a lease's time remains. The exact number of seconds depends on the time of the request."""
+def _is_fresh(lease, left, granted, case_seconds):
+    """Whether nearly all of a lease's time remains. The exact number of seconds depends on the time of the request, so
+    in a long case, the lease may have lost as much time as the case has taken. Servers round the rest down."""
     left, granted = int(lease.get(left, 0)), int(lease.get(granted, 0))
-    return 0 < left <= granted < left + scaled(SOON)
+    return 0 < left <= granted < left + max(scaled(SOON), case_seconds + 1)
 
 
 def _short(fields):
