@@ -140,6 +140,9 @@ def another_mount_namespace_gets_events_through_a_bind_mount(cluster):
 
 def fanotify_on_the_filesystem_gets_events(cluster):
     save(cluster[1] / "marked", "0")
+    # The first event must be that of the second save, so the replay of this one has to end before the mark is set.
+    cluster.wait_applied()
+    cluster[2].wait_idle()
     fd = LIBC.fanotify_init(FAN_CLASS_NOTIF, os.O_RDONLY)
     if fd < 0:
         raise Skip(f"fanotify: {os.strerror(ctypes.get_errno())}")
@@ -154,7 +157,8 @@ def fanotify_on_the_filesystem_gets_events(cluster):
     _, _, _, _, mask, file, _ = FAN_EVENT.unpack_from(os.read(fd, 4096))
     expect(mask & FAN_CLOSE_WRITE and os.path.samestat(os.fstat(file), os.stat(cluster[2] / "marked")),
            "the event is for the saved file")
-    expect(os.readlink(f"/proc/self/fd/{file}") == "/marked", "the path of the file begins at the root of the mount")
+    shown = os.readlink(f"/proc/self/fd/{file}")
+    expect(shown == "/marked", f"the path of the file begins at the root of the mount: {shown}")
     os.close(file)
     os.close(fd)
 
