@@ -120,7 +120,8 @@ static void secrets_learn_matches(struct secrets *secrets, const char *pattern)
 	globfree(&found);
 }
 
-/* A single file is recognized as a key by its own name, or by the certificates in its directory. */
+/* For a command that copies only one file. An SSH host key is recognized by its file name, but one of the cluster's
+ * private keys only by its certificate, so this also reads the certificates in the same directory. */
 static void secrets_learn_around(struct secrets *secrets, const char *path)
 {
 	const char *folder = dirname(arena_format(secrets->arena, "%s", path));
@@ -176,7 +177,8 @@ enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *a
 		return EXIT_OK; /* the command says why */
 	*ret_secrets = secrets_of_node(invocation, arena);
 	if (!S_ISDIR(top.stat.st_mode)) {
-		/* If the command names a symbolic link, it copies the link's target. */
+		/* If the path is a symbolic link, import and apply copy its target. The target's name and the
+		 * certificates next to it must therefore be checked, too. */
 		AUTO_FREE char *target = realpath(top.path, NULL);
 		secrets_learn_around(ret_secrets, top.path);
 		secrets_learn_around(ret_secrets, target ?: top.path);
