@@ -66,6 +66,8 @@ struct kv *replica_kv(struct replica *replica);
  * without events when the revision has moved on otherwise. It only reads. Its barrier passes as soon as it has any
  * files, however old; replica_serves() is false until then. ON_ANY_THREAD */
 bool replica_is_observer(const struct replica *replica);
+/* The name of the profile in an observer's certificate. ON_ANY_THREAD */
+const char *replica_profile(struct replica *replica, struct arena *arena);
 /* Of an observer: it had all changes a few seconds ago. For its clients, that stands for a leader. ON_ANY_THREAD */
 bool replica_is_up_to_date(struct replica *replica);
 

@@ -691,7 +691,10 @@ struct kv_stats {
 	 * different indices. 0: none yet. */
 	uint64_t mark_index, mark_checksum;
 };
+/* It reads the store's directory, so it is too slow to call for each request. */
 enum err kv_stats(struct kv_view *view, struct kv_stats *ret_stats) MUST_USE;
+/* Returns value_bytes alone, without any system call. */
+uint64_t kv_view_used_bytes(const struct kv_view *view);
 
 /* ---- permissions ---- */
 

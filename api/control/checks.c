@@ -40,10 +40,8 @@ enum err control_check_list(struct rpc_call *call, struct kv_view *view, struct 
 
 struct profile control_own_profile(struct replica *replica, struct kv_view *view, struct arena *arena)
 {
-	struct replica_status status;
 	struct profile profile;
-	replica_status(replica, arena, &status);
-	const char *name = status.observing->profile;
+	const char *name = replica_profile(replica, arena);
 	return profile_find(view, name, arena, &profile) == ERR_OK ? profile : (struct profile){.name = name};
 }
 

@@ -284,6 +284,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	    .reads_only = replica_reads_only(replica),
 	    .damaged = atomic_load(&replica->shown.damaged),
 	    .differs = atomic_load(&replica->differs),
+	    .used_bytes = kv_view_used_bytes(view),
 	    .quota_bytes = replica->options.quota_bytes,
 	    .now_ns = clock_wall_ns(),
 	    .latency = pending_latency(replica->pending),
@@ -291,8 +292,6 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 	};
 	replica->operations->describe(replica, view, arena, &status);
 	status_warn_of_version(&status, arena);
-	struct kv_stats stats = {0};
-	status.used_bytes = kv_stats(view, &stats) == ERR_OK ? (uint64_t)stats.value_bytes : 0;
 	enum err err = kv_alarms(view, arena, &status.alarms);
 	(void)err; /* logged; the list stays empty */
 	kv_view_close(view);

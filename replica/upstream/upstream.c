@@ -31,6 +31,12 @@ struct feed_peer upstream_self(struct replica *replica)
 	return self;
 }
 
+const char *replica_profile(struct replica *replica, struct arena *arena)
+{
+	const struct feed_peer self = upstream_self(replica);
+	return arena_format(arena, "%s", self.subject.profile);
+}
+
 /* ---- the source of the feed ---- */
 
 /* An upstream is root of its observers, and root on a member that only reads must not be. */

@@ -21,3 +21,8 @@ enum err kv_stats(struct kv_view *view, struct kv_stats *ret_stats)
 	};
 	return ERR_OK;
 }
+
+uint64_t kv_view_used_bytes(const struct kv_view *view)
+{
+	return (uint64_t)view->state.value_bytes;
+}
