@@ -179,10 +179,11 @@ static enum err sync_check_history(struct sync_page *page, const Etcfs__Control_
 	return ERR_OK;
 }
 
-static enum err sync_add_past_owner(struct sync_page *page)
+static enum err sync_add_past_owner(struct sync_page *page, int64_t roots_revision)
 {
 	struct bytes owner = BYTES_NONE;
-	enum err err = sync_owner_trace(page->view, page->path, page->response->revision, &page->call->arena, &owner);
+	enum err err = sync_owner_trace(page->view, page->path, page->response->revision, roots_revision,
+	                                &page->call->arena, &owner);
 	page->response->past_owner = proto_data(owner);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -220,7 +221,7 @@ enum err control_sync_list(struct rpc_call *call, struct kv_view *view, void *an
 	    request->gate_of.len <= NAME_MAX) /* longer keys have no plan */
 		err = sync_add_gate(&page, proto_bytes(request->gate_of));
 	if (err == ERR_OK && request->wants_past_owner)
-		err = sync_add_past_owner(&page);
+		err = sync_add_past_owner(&page, request->roots_revision);
 	if (err == ERR_OK && range.after.size == 0)
 		err = sync_add_way(&page, range.path);
 	for (size_t at = 0; at < found.count && err == ERR_OK; at++) {

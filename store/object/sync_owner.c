@@ -157,13 +157,14 @@ static enum err trace_step(struct trace *trace)
 	return trace->is_roots ? ERR_OK : saved_at(trace->view, trace->key, removed - 1, trace->arena, &trace->saved);
 }
 
-enum err sync_owner_trace(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
-                          struct bytes *ret_owner)
+enum err sync_owner_trace(struct kv_view *view, struct bytes key, int64_t revision, int64_t roots_revision,
+                          struct arena *arena, struct bytes *ret_owner)
 {
 	struct trace trace = {.view = view, .arena = arena, .key = key, .versions_left = TRACE_VERSIONS_MAX};
 	struct bytes owner = BYTES_LITERAL(SYNC_ATTR_ROOT);
 	enum err err = saved_at(view, key, revision, arena, &trace.saved);
-	while (err == ERR_OK && !trace.is_roots && !sync_attr_find_owner(&trace.saved.attr, &owner))
+	while (err == ERR_OK && !trace.is_roots && !sync_attr_find_owner(&trace.saved.attr, &owner) &&
+	       trace.saved.record.mod_revision != roots_revision)
 		err = trace.versions_left-- != 0 ? trace_step(&trace) : ERR_LIMIT;
 	if (err == ERR_OK && trace.is_new && !bytes_equal(owner, BYTES_LITERAL(SYNC_ATTR_ROOT)))
 		return ERR_NOT_FOUND;

@@ -22,6 +22,8 @@ void sync_owner_pass_on_rename(struct kv_view *view, struct plan *plan, const st
 
 /* Finds the owner of a regular file that names none, by following it back through edits, renames onto its name, and
  * restores. This also finds what release 0.4.0 and older ones did not pass on. ERR_NOT_FOUND: the owner is unknown, the
- * history is too short to tell, or the answer is too many versions away. */
-enum err sync_owner_trace(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
-                          struct bytes *ret_owner) MUST_USE;
+ * history is too short to tell, or the answer is too many versions away.
+ *
+ * If the caller already knows that the version of some revision is root's, `roots_revision` ends the search there. */
+enum err sync_owner_trace(struct kv_view *view, struct bytes key, int64_t revision, int64_t roots_revision,
+                          struct arena *arena, struct bytes *ret_owner) MUST_USE;

@@ -194,6 +194,17 @@ def reads_are_tied_to_the_id_of_the_cluster(site):
             expect(b"stale_session" in _call(node, method, {1: "/app/main", 4: "1234"}), "not another one")
 
 
+def the_search_for_a_past_owner_stops_at_a_version_that_is_known_to_be_roots(site):
+    """The history is longer than a search may read, so the search finds an owner only if it stops early."""
+    (site[1] / "edited").mkdir()
+    for number in range(300):
+        known = revision_of(site[1])
+        (site[1] / "edited/main").write_text(f"{number}\n")
+    request = {1: "/edited/main", 9: 1}
+    expect(b"root:root" not in _call(site[1], "sync_list", request), "the whole history is too long")
+    expect(b"root:root" in _call(site[1], "sync_list", {**request, 10: known}), "the known version is near")
+
+
 def the_last_change_of_a_path_is_found_without_reading_later_ones(site):
     for words in ("put /quiet/a 1", "put /quiet/b 1", "del --recursive /quiet", "put /busy 1", "put /quiet/b 2"):
         site[1].etcfs(*words.split())
