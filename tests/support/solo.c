@@ -420,6 +420,11 @@ bool replica_is_observer(const struct replica *replica)
 	return false;
 }
 
+const char *replica_profile(struct replica *replica, struct arena *arena)
+{
+	return "";
+}
+
 bool replica_is_up_to_date(struct replica *replica)
 {
 	return true;
