@@ -7,10 +7,10 @@ docs/sync.md and docs/access.md."""
 import contextlib
 import re
 
-from lib.harness import BUILDDIR, expect, scaled, until
+from lib.harness import BUILDDIR, expect, scaled, sh, until
 from lib.runner import after, run
 from machines import READY_SECONDS, Site, config_folder
-from manual import Page, all_pages, expect_all_run, follow, paste
+from manual import TOP, Page, all_pages, expect_all_run, follow, paste
 
 UPGRADE, SECURITY, CERTIFICATES, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
     "docs/upgrade.md", "docs/security.md", "docs/certificates.md", "docs/etcd.md", "docs/permissions.md",
@@ -18,6 +18,7 @@ UPGRADE, SECURITY, CERTIFICATES, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACK
 INSTALL, CLUSTER, HISTORY, INOTIFY, SOFTWARE, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
     Page(f"docs/{name}.md") for name in (
         "install", "cluster", "history", "inotify", "software", "health", "observers", "observers-reference")]
+ARCHITECTURE = Page("docs/internals/architecture.md")
 SECRET, PATIENCE = "a secret", 1200
 
 
@@ -292,8 +293,15 @@ def users_have_roles(site):
         machine.run("etcdctl --user root:another auth disable")
 
 
+def the_search_for_a_cause_finds_where_it_is_raised(_):
+    """--no-index lets it work in an unpacked tarball, too."""
+    search, = ARCHITECTURE.take("A synced change", "git grep", "git grep")
+    said = sh(search.text.replace("git grep", "git grep --no-index"), cwd=TOP)
+    expect("return CAUSE_REBOOT;" in said and "== CAUSE_REBOOT" not in said, said)
+
+
 def every_command_was_run(_):
-    pages = {page.name: page for page in (*all_pages(), *PAGES, *MANUAL)}
+    pages = {page.name: page for page in (*all_pages(), *PAGES, *MANUAL, ARCHITECTURE)}
     del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"], pages["docs/sync.md"]
     del pages["docs/access.md"]  # test_sync_long.py
     del pages["README.md"]  # test_recipes.py
@@ -329,6 +337,7 @@ if __name__ == "__main__":
         an_observer_needs_no_setup, an_observer_follows_its_profile, a_relay_serves_an_observer,
         machines_are_added_with_a_ca_outside_the_cluster, a_fourth_machine_joins, some_members_only_read,
         a_node_restarts_in_place, a_node_keeps_a_copy, a_site_makes_its_own_certificates,
-        clients_have_several_ways_in, programs_read_what_the_pages_describe, users_have_roles, every_command_was_run,
+        clients_have_several_ways_in, programs_read_what_the_pages_describe, users_have_roles,
+        the_search_for_a_cause_finds_where_it_is_raised, every_command_was_run,
         needs=["ip", "unshare", "nsenter", "setpriv", "etcdctl", "curl", "git", "zstd", "inotifywait",
                "/usr/bin/python3"], seconds=PATIENCE)
