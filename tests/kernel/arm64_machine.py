@@ -54,8 +54,8 @@ def _package():
 
 
 def build():
-    """Builds the release and the disk, unless they exist. This downloads packages, so call it before entering the
-    network namespace. Delete build/release-arm64 to test newer sources."""
+    """Builds the release and the disk, unless they are up to date. This downloads packages, so call it before entering
+    the network namespace."""
     _package()
     if FILES.exists():
         return

@@ -6,6 +6,7 @@ ETCFS_TEST_SLOW multiplies every deadline. A function of tests/lib that takes `s
 
 import contextlib
 import fcntl
+import functools
 import os
 import re
 import shutil
@@ -88,20 +89,32 @@ def sh(command, cwd=None, seconds=60, status=0, env=None):
     return done.stdout
 
 
-def build_once(pattern, command, lock):
-    """Runs the command, unless the build directory already has a file that matches the pattern. Returns that file.
-    Scripts run in parallel, so only one of those that name the same lock builds at a time."""
-    if not any(BUILDDIR.glob(pattern)):
+def build_once(pattern, command, lock, since=0):
+    """Runs the command, unless the build directory has a file that matches the pattern and is newer than the time
+    `since`. Returns that file. Scripts run in parallel, so only one of those that name the same lock builds at a time.
+    """
+    def built():
+        return [path for path in BUILDDIR.glob(pattern) if path.stat().st_mtime >= since]
+    if not built():
         with open(BUILDDIR / f"{lock}.lock", "w", encoding="ascii") as file:
             fcntl.flock(file, fcntl.LOCK_EX)
-            if not any(BUILDDIR.glob(pattern)):
+            if not built():
                 sh(command, seconds=3600)
-    return min(BUILDDIR.glob(pattern))
+    return min(built())
+
+
+@functools.cache
+def _product_time():
+    """When the programs were last linked, or the packaging was last edited."""
+    top = Path(__file__).resolve().parents[2]
+    paths = (BUILDDIR / "etcfsd", BUILDDIR / "etcfs", *top.glob("packaging/**/*"), *top.glob("debian/**/*"))
+    return max(path.stat().st_mtime for path in paths if path.is_file())
 
 
 def make_package(pattern, arguments):
-    """All packages share a lock, because each run of make replaces the source tarball from which they are built."""
-    return build_once(pattern, f"make -C {BUILDDIR} {arguments}", "packages")
+    """Builds a package, unless it is newer than the product. All packages share a lock, because each run of make
+    replaces the source tarball from which they are built."""
+    return build_once(pattern, f"make -C {BUILDDIR} {arguments}", "packages", since=_product_time())
 
 
 def fetch(url, data=None):

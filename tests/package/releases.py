@@ -15,7 +15,7 @@ LIBRARIES = "lib/x86_64-linux-gnu"
 
 
 def prepare():
-    """Builds the release unless it exists. Delete build/release to test newer sources."""
+    """Builds the release unless it is up to date."""
     need_control_groups()
     make_package("release/SHA256SUMS", "release")
 
