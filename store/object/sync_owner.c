@@ -97,12 +97,15 @@ struct trace {
 	bool is_new;        /* `saved` only had the name before, so any owner but root is in doubt */
 };
 
-static enum err trace_has_same_content(struct trace *trace, const struct saved *earlier, bool *ret_is_same)
+/* A restore also brings back the attributes, so the original names no owner either. A version that does name one is
+ * often the very chown that the restore has undone. */
+static enum err trace_may_be_original(struct trace *trace, const struct saved *earlier, bool *ret_is_same)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct kv_record one, other;
+	struct bytes owner;
 	*ret_is_same = false;
-	if (earlier->attr.mode != trace->saved.attr.mode ||
+	if (earlier->attr.mode != trace->saved.attr.mode || sync_attr_find_owner(&earlier->attr, &owner) ||
 	    earlier->record.value.size != trace->saved.record.value.size)
 		return ERR_OK;
 	TRY(kv_get_at(trace->view, trace->key, earlier->record.mod_revision, &arena, &one));
@@ -125,7 +128,7 @@ static enum err trace_find_original(struct trace *trace)
 		if (err != ERR_OK || revision == 0)
 			return err == ERR_OK || err == ERR_COMPACTED ? ERR_NOT_FOUND : err;
 		if (saved_at(trace->view, trace->key, revision, trace->arena, &earlier) == ERR_OK)
-			TRY(trace_has_same_content(trace, &earlier, &is_same));
+			TRY(trace_may_be_original(trace, &earlier, &is_same));
 	}
 	trace->saved = earlier;
 	return ERR_OK;
