@@ -92,23 +92,10 @@ static bool cluster_has_returned(const struct name *name, int64_t revision)
 	                  : name->saved.earlier_count != 0 && !name_exists(name, SIDE_CLUSTER);
 }
 
-static bool cluster_is_roots_file(const struct version *version)
-{
-	return S_ISREG(version->mode) && strcmp(version->owner, SYNC_ATTR_ROOT) == 0;
-}
-
-/* The search for a past owner reads many old versions, so it should not go further back than the previous listing. But
- * that listing has also noted root if the owner was unknown, and the difference matters unless the local file is root's
- * as well. Returns the revision at which the search can stop, or 0. */
-static int64_t cluster_roots_revision(const struct name *name)
-{
-	bool is_roots = cluster_is_roots_file(&name->at[SIDE_CLUSTER]) && cluster_is_roots_file(&name->at[SIDE_LOCAL]);
-	return is_roots ? (int64_t)name->saved.stamps[SIDE_CLUSTER] : 0;
-}
-
 /* The owner of a file whose key names none. NULL: it is unknown. A version that is already installed keeps its owner,
- * even if the history that it came from has expired since. */
-static enum err cluster_find_past_owner(struct cluster *cluster, const struct name *name,
+ * even if the history that it came from has expired since. The search reads many old versions, so the next one stops
+ * at the newest version that was found to be root's. */
+static enum err cluster_find_past_owner(struct cluster *cluster, struct name *name,
                                         const Etcfs__Control__SyncEntry *entry, struct arena *arena,
                                         const char **ret_owner, struct problem *problem)
 {
@@ -117,19 +104,21 @@ static enum err cluster_find_past_owner(struct cluster *cluster, const struct na
 	                                                 .revision = cluster->revision,
 	                                                 .cluster_id = cluster->status->cluster_id,
 	                                                 .wants_past_owner = true,
-	                                                 .roots_revision = cluster_roots_revision(name)};
+	                                                 .roots_revision = name->saved.roots_revision};
 	const Etcfs__Control__SyncListResponse *response;
 	if (name->saved.stamps[SIDE_CLUSTER] == (uint64_t)entry->revision && name->base.mode != 0 &&
 	    name_is_base(name, SIDE_CLUSTER)) {
 		*ret_owner = name->base.owner;
 		return ERR_OK;
 	}
-	if (request.roots_revision == entry->revision) {
+	if (name->saved.roots_revision == entry->revision) {
 		*ret_owner = SYNC_ATTR_ROOT;
 		return ERR_OK;
 	}
 	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request.base, true, arena}, &response, problem));
 	struct bytes owner = proto_bytes(response->past_owner), mark = BYTES_LITERAL(SYNC_ATTR_TEMPLATE);
+	if (bytes_equal(owner, BYTES_LITERAL(SYNC_ATTR_ROOT)))
+		name->saved.roots_revision = entry->revision;
 	owner = bytes_have_prefix(owner, mark) ? bytes_from(owner, mark.size) : owner;
 	*ret_owner = owner.size != 0 ? arena_dup_string(arena, owner) : NULL;
 	return ERR_OK;

@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <linux/openat2.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
@@ -85,6 +86,11 @@ static const char *owners_name(struct owners *owners, uid_t uid, gid_t gid)
 	if (group == NULL)
 		return NULL;
 	return owners_add(owners, arena_format(owners->arena, "%s:%s", user->pw_name, group->gr_name), uid, gid)->text;
+}
+
+bool owner_parse_ids(struct owner *owner)
+{
+	return sscanf(owner->text, "#%u:#%u", &owner->uid, &owner->gid) == 2;
 }
 
 /* ---- one file ---- */

@@ -19,6 +19,8 @@ struct owners {
 };
 /* NULL: the user or the group does not exist here. */
 const struct owner *owners_find(struct owners *owners, const char *text);
+/* Sets the uid and gid from the text that disk_read() gives to an owner without a name. False: it is another text. */
+bool owner_parse_ids(struct owner *owner);
 
 struct disk_file {
 	struct version version;

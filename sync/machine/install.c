@@ -121,6 +121,11 @@ enum err install_stage(const struct install *install, struct name *name, const s
 	if (name->saved.staged.new.mode == 0 || (name_is_directory(name) && old->mode != 0))
 		return ERR_OK;
 	const struct owner *owner = owners_find(install->owners, name->saved.staged.new.owner);
+	struct owner nameless = {.text = old->owner};
+	if (name->decision.keeps_ids && old->mode != 0 && owner_parse_ids(&nameless)) {
+		name->saved.staged.new.owner = nameless.text;
+		owner = &nameless;
+	}
 	if (owner == NULL)
 		return problem_of(ERR_NOT_FOUND, ret_problem,
 		                  "the file is owned by %s, but that user or group does not exist on this machine; "

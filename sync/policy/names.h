@@ -54,9 +54,10 @@ struct conffile {
 struct saved {
 	/* Each changes with that side's content, so a digest can be reused: a hash of stat(2), or a revision. */
 	uint64_t stamps[SIDES];
-	struct cause cause;   /* with which the previous round ended, if that was a hold or a pause */
-	enum cause_code mark; /* a hold that the three versions do not explain, such as a suspected accident */
-	uint64_t *earlier;    /* oldest first, freed by names_fini(): sync/policy/earlier.h */
+	int64_t roots_revision; /* of a version that names no owner, but is root's by the key's history; 0: none */
+	struct cause cause;     /* with which the previous round ended, if that was a hold or a pause */
+	enum cause_code mark;   /* a hold that the three versions do not explain, such as a suspected accident */
+	uint64_t *earlier;      /* oldest first, freed by names_fini(): sync/policy/earlier.h */
 	uint32_t earlier_count;
 	uint64_t pending_ms; /* since when it has been held or waiting, by the steady clock; 0: it is not */
 	int64_t changed_ns;  /* when the local file got its version; for a directory, its mtime */
@@ -161,6 +162,7 @@ struct decision {
 	struct cause cause;           /* a file that is being written waits, but its mark is still shown as a hold */
 	struct cause refusals[SIDES]; /* those of the facts, or the policy's own */
 	enum doubt doubt;
+	bool keeps_ids;        /* its owner has no account here, so the new file gets the local file's uid and gid */
 	struct bytes template; /* the template with the local edit merged in, if that is what is published */
 	struct {
 		struct version version; /* mode 0: the cluster's version is applied as it is */

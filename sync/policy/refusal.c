@@ -128,6 +128,16 @@ struct cause refusal_of_template(const struct name *name)
 	return name->saved.templating == TEMPLATING_UNDECIDED && is_wanted ? NO_CAUSE : name->facts.rendition->failure;
 }
 
+/* If the user or group of an access file was deleted here, the file is still in use, and a revocation must reach it. */
+static struct cause refusal_of_missing_owner(const struct policy *policy, struct name *name)
+{
+	const struct version *cluster = &name->at[SIDE_CLUSTER], *local = &name->at[SIDE_LOCAL];
+	bool has_same_owner = S_ISREG(name->base.mode) && strcmp(name->base.owner, cluster->owner) == 0;
+	name->decision.keeps_ids = name_controls_access(name) && has_same_owner && S_ISREG(cluster->mode) &&
+	                           S_ISREG(local->mode) && !policy->ask->has_owner(policy->source, local->owner);
+	return name->decision.keeps_ids ? NO_CAUSE : cause_with(policy->arena, CAUSE_OWNER_MISSING, cluster->owner);
+}
+
 /* A directory above the key may deny others the x bit, while all directories above the local path grant it. Installing
  * the files could then expose them, so each name that the cluster has is held, even if it is already equal here. A
  * missing owner only matters for a version that would be installed, so it never blocks a deletion. */
@@ -141,7 +151,7 @@ struct cause refusal_of_cluster_file(const struct policy *policy, struct name *n
 	if (name_is_same(name) || (name_is_base(name, SIDE_CLUSTER) && !name->decision.is_chosen))
 		return NO_CAUSE;
 	if (!policy->ask->has_owner(policy->source, version->owner))
-		return cause_with(policy->arena, CAUSE_OWNER_MISSING, version->owner);
+		return refusal_of_missing_owner(policy, name);
 	if (name->parent == NULL && S_ISLNK(version->mode))
 		return refusal_of_link(policy, name);
 	return refusal_doubts_owner(name) ? refusal_of_unknown_owner(policy, name) : NO_CAUSE;

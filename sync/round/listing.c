@@ -144,8 +144,10 @@ static enum err listing_read_cluster(struct round *round, bool is_other, struct 
 	bool may_be_other = is_other || round->cluster->status->revision < round->state.revision;
 	if (may_be_other && is_narrow)
 		return scope_widen(&source->scope, problem);
-	for (size_t at = 0; at < names->count && may_be_other; at++)
+	for (size_t at = 0; at < names->count && may_be_other; at++) {
 		names->all[at]->saved.stamps[SIDE_CLUSTER] = 0;
+		names->all[at]->saved.roots_revision = 0;
+	}
 	return scope_verify(&source->scope, names, cluster_list(round->cluster, &listing, problem), problem);
 }
 

@@ -75,6 +75,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	VERSION(at[SIDE_CLUSTER], cluster, &own->base)                                                                 \
 	PLAIN(saved.stamps[SIDE_LOCAL], local_stamp)                                                                   \
 	PLAIN(saved.stamps[SIDE_CLUSTER], cluster_stamp)                                                               \
+	PLAIN(saved.roots_revision, roots_revision)                                                                    \
 	PLAIN(saved.earlier_count, n_earlier)                                                                          \
 	PLAIN(saved.pending_ms, pending_ms)                                                                            \
 	PLAIN(saved.changed_ns, changed_ns)                                                                            \

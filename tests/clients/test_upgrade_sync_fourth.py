@@ -42,6 +42,24 @@ def the_history_has_the_owner_that_an_old_mount_has_dropped(site):
         a.wait_same()
 
 
+def the_next_edit_repairs_an_owner_that_the_old_service_has_got_wrong(site):
+    """The old service takes a key without an owner for root's, so the search must not end at what it has listed."""
+    with site.machines(2) as (a, b):
+        _install(a, site.programs)
+        sh("mkdir app; echo 0 >app/main", cwd=site[2] / "")
+        for machine in (a, b):
+            machine.sync("add --yes /etc/app")
+        b.sh("chown redis: app/main; etcfs sync push --yes /etc/app/main")
+        sh("sed -i s/0/1/ main", cwd=site[2] / "app")
+        a.serve().wait_for("app/main", "1\n")
+        a.wait_same()
+        expect(a.owner("app/main") == "root:root", "the old service has missed the new owner")
+        _install(a, BUILDDIR)
+        sh("echo 2 >>main", cwd=site[1] / "app")
+        a.serve().wait_for("app/main", "1\n2\n")
+        expect(a.owner("app/main") == "redis:redis", "the new service finds the owner in the history")
+
+
 def a_file_that_vim_has_replaced_on_an_old_mount_is_held(site):
     with site.machines(1) as (a,):
         a.sh(f"{SERVICE}; etcfs sync add --yes /etc/app")

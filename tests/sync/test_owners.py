@@ -3,6 +3,7 @@
 """A synced file gets its owner from its key, and never from the local file that it replaces. The keys that release
 0.4.0 saved without an owner are in tests/clients/test_upgrade_sync_fourth.py."""
 
+import os
 import shlex
 import sys
 
@@ -10,6 +11,7 @@ from lib.harness import BUILDDIR, expect, load, sh, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site
 
+OWNER = "trusted.etcfs.owner"
 SERVICE = "mkdir app; echo 0 >app/main; chmod 640 app/main; chown -R redis: app"
 AS_SERVICE = "setpriv --reuid redis --regid redis --clear-groups sh -ec"
 REPLACE_SECRET = f"{AS_SERVICE} 'cd app; echo junk >new; mv -f new key'"
@@ -59,6 +61,36 @@ def a_reverted_rollout_gives_roots_file_back_to_root(site):
         site[1].etcfs("rollout", "abort", "/app")
         _expect_roots_secret(a)
         _expect_roots_secret(b)
+
+
+def a_restore_undoes_a_chown_of_roots_file(site):
+    """The version that is undone has the same content as the restored one. One machine has never seen it."""
+    with site.syncing(2, SERVICE) as (a, b):
+        revision = _add_secret(site, a)
+        _expect_roots_secret(b)
+        b.kill()
+        a.sh("chown redis: app/key")
+        until(lambda: OWNER in os.listxattr(site[1] / "app/key"), ARRIVAL_SECONDS, "the new owner is published")
+        site[1].etcfs("restore", "--yes", "--at", revision, "/app")
+        until(lambda: a.owner("app/key") == "root:root", ARRIVAL_SECONDS, "the file is root's again")
+        _expect_roots_secret(b.serve())
+
+
+def a_missing_account_does_not_block_a_revocation(site):
+    files = "mkdir app; cd app; printf '1\\n2\\n3\\n' | tee authorized_keys >main; chmod 640 *; chown sshd:users *"
+    with site.syncing(2, files) as (a, b):
+        b.wait_same()
+        ids = b.sh("groupdel users; stat -c %u:%g app/authorized_keys")
+        a.sh("sed -i /1/d app/authorized_keys")
+        b.wait_for("app/authorized_keys", "2\n3\n")
+        sh("sed -i /2/d authorized_keys main", cwd=site[1] / "app")
+        b.wait_for("app/authorized_keys", "3\n")
+        b.wait_cause("/etc/app/main", "owner-missing")
+        expect(b.sh("stat -c %u:%g app/authorized_keys") == ids, "the SSH keys keep their numeric owner")
+        b.sh(f"groupadd --gid {ids.split(':')[1].strip()} users")
+        b.wait_for("app/main", "1\n3\n")
+        b.wait_same()
+        expect(a.owner("app/authorized_keys") == "sshd:users", "the other machine keeps the owner, too")
 
 
 def editors_keep_the_owner_in_the_key(site):
