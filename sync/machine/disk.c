@@ -90,7 +90,7 @@ static const char *owners_name(struct owners *owners, uid_t uid, gid_t gid)
 
 bool owner_parse_ids(struct owner *owner)
 {
-	return sscanf(owner->text, "#%u:#%u", &owner->uid, &owner->gid) == 2;
+	return owner->text != NULL && sscanf(owner->text, "#%u:#%u", &owner->uid, &owner->gid) == 2;
 }
 
 /* ---- one file ---- */

@@ -122,7 +122,7 @@ enum err install_stage(const struct install *install, struct name *name, const s
 		return ERR_OK;
 	const struct owner *owner = owners_find(install->owners, name->saved.staged.new.owner);
 	struct owner nameless = {.text = old->owner};
-	if (name->decision.keeps_ids && old->mode != 0 && owner_parse_ids(&nameless)) {
+	if (name->decision.keeps_ids && owner_parse_ids(&nameless)) {
 		name->saved.staged.new.owner = nameless.text;
 		owner = &nameless;
 	}
@@ -307,8 +307,11 @@ static void install_one(struct install *install, struct name *name, int slots)
 		outcome_stop(name, cause_of(CAUSE_MOUNT_POINT));
 	else
 		outcome_stop(name, cause_with(install->names->arena, CAUSE_CANNOT_REPLACE, strerror(error)));
-	if (error == 0) /* a kept owner must be published, so the next listing must not judge it as a new change */
-		name->at[SIDE_LOCAL].owner = name->saved.staged.new.owner;
+	/* A kept owner must be published, so the next listing must not judge it as a new change. Kept IDs have no name,
+	 * so the owner stays recorded as in the cluster, as it does after userdel. */
+	struct owner installed = {.text = name->saved.staged.new.owner};
+	if (error == 0 && !owner_parse_ids(&installed))
+		name->at[SIDE_LOCAL].owner = installed.text;
 }
 
 bool install_keep(const char **kept, const char *file, const char *path, struct arena *arena)

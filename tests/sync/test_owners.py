@@ -86,6 +86,7 @@ def a_missing_account_does_not_block_a_revocation(site):
         sh("sed -i /2/d authorized_keys main", cwd=site[1] / "app")
         b.wait_for("app/authorized_keys", "3\n")
         b.wait_cause("/etc/app/main", "owner-missing")
+        expect("/etc/app/authorized_keys" not in b.causes(), "the installed SSH keys are not taken for a local edit")
         expect(b.sh("stat -c %u:%g app/authorized_keys") == ids, "the SSH keys keep their numeric owner")
         b.sh(f"groupadd --gid {ids.split(':')[1].strip()} users")
         b.wait_for("app/main", "1\n3\n")
