@@ -15,6 +15,7 @@ import signal
 import socket
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import etcdctl
 from lib.cluster import SteadyCluster
@@ -194,18 +195,19 @@ def frozen(node):
 
 
 def the_leader_stalls_again_and_again(cluster):
-    def stall():
-        with frozen(leader):
-            time.sleep(0.7)
-        time.sleep(0.02)
-
-    def write():
-        errno_of(save, node / "slow", "text")
-        time.sleep(0.1)
+    """The alert is about the time of the commit. So the leader stalls only after the file was opened, or the save might
+    do its waiting in open(2)."""
+    def save_during_stall():
+        with open(node / "slow", "w", encoding="ascii") as file, ThreadPoolExecutor() as pool:
+            file.write("text")
+            with frozen(leader):
+                closed = pool.submit(file.close)
+                time.sleep(0.7)
+            closed.result()
 
     with trial(cluster):
         leader, node = cluster.leader(), cluster.followers()[0]
-        with repeating(stall), repeating(write):
+        with repeating(save_during_stall):
             expect_firing(cluster, "EtcfsSavesSlow", instance=node.target)
 
 
