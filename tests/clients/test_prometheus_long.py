@@ -194,21 +194,19 @@ def frozen(node):
         node.signal(signal.SIGCONT)
 
 
-def the_leader_stalls_again_and_again(cluster):
-    """The alert is about the time of the commit. So the leader stalls only after the file was opened, or the save might
-    do its waiting in open(2)."""
+def the_other_nodes_stall_again_and_again(cluster):
+    """The alert measures the commit, so the stall begins only after the file was opened. Both other nodes stall,
+    because either of them may have become the leader."""
     def save_during_stall():
-        with open(node / "slow", "w", encoding="ascii") as file, ThreadPoolExecutor() as pool:
+        with open(cluster[1] / "slow", "w", encoding="ascii") as file, ThreadPoolExecutor() as pool:
             file.write("text")
-            with frozen(leader):
+            with frozen(cluster[2]), frozen(cluster[3]):
                 closed = pool.submit(file.close)
                 time.sleep(0.7)
             closed.result()
 
-    with trial(cluster):
-        leader, node = cluster.leader(), cluster.followers()[0]
-        with repeating(save_during_stall):
-            expect_firing(cluster, "EtcfsSavesSlow", instance=node.target)
+    with trial(cluster), repeating(save_during_stall):
+        expect_firing(cluster, "EtcfsSavesSlow", instance=cluster[1].target)
 
 
 def each_leader_hangs(cluster):
@@ -239,8 +237,8 @@ def a_mount_becomes_read_only(cluster):
         change()  # health reports no_events until the node has repeated a change successfully
 
 
-TRIALS = (a_voter_dies, the_quorum_is_lost, all_nodes_die, the_quota_refuses_a_save, the_leader_stalls_again_and_again,
-          a_mount_becomes_read_only, each_leader_hangs)
+TRIALS = (a_voter_dies, the_quorum_is_lost, all_nodes_die, the_quota_refuses_a_save,
+          the_other_nodes_stall_again_and_again, a_mount_becomes_read_only, each_leader_hangs)
 
 
 @after(*TRIALS)
