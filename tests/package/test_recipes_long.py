@@ -76,7 +76,7 @@ def three_machines_are_a_cluster(site):
 
 @after(the_tutorial_works_as_written)
 def nginx_keeps_its_local_settings(site):
-    site[1].run("echo 'server_tokens off;' >/etc/nginx/conf.d/local.conf && touch /etc/nginx/modules-enabled/own.conf")
+    site[1].run("echo 'gzip_static on;' >/etc/nginx/conf.d/local.conf && touch /etc/nginx/modules-enabled/own.conf")
     add_on_both(site, *PAGE.take("nginx"))
     roll_out(site, f"{server('shared')} >/etc/nginx/conf.d/test.conf", "/etc/nginx")
     wait_served(pair(site), "shared")

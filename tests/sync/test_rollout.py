@@ -325,7 +325,7 @@ def the_page_stops_a_bad_change_at_the_first_machine(site):
             machine.serve().settle("/etc/nginx")
         expect("3 machines install changes in stages" in a.sh(plan.text.replace("--bake 1m", "--bake 0")), "all three")
         a.sh(wait.text)
-        expect(c.text("nginx/conf.d/quiet.conf"), "a good change reaches all machines")
+        expect(c.text("nginx/conf.d/uploads.conf"), "a good change reaches all machines")
         untouched = [(machine / "nginx").stat().st_mtime_ns for machine in (b, c)]
         save(site[2] / "nginx/broken.conf", "")
         said = _rollout(site[3], "--wait /nginx", status=1)
