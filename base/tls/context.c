@@ -93,6 +93,20 @@ static enum err context_refuse(struct problem *problem, const char *file, enum m
 	return problem_set(problem, "%s: %s", file, mistake);
 }
 
+/* OpenSSL applies the policy's security level while it loads a chain, so it may refuse a file that is intact. */
+static enum err context_refuse_certificate(const char *file, struct problem *problem)
+{
+	unsigned long error = ERR_peek_error();
+	int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
+	if (reason != SSL_R_EE_KEY_TOO_SMALL && reason != SSL_R_CA_KEY_TOO_SMALL && reason != SSL_R_CA_MD_TOO_WEAK)
+		return context_refuse(problem, file, MISTAKE_CERTIFICATE, "no usable certificate found");
+	ERR_clear_error();
+	return problem_set(problem,
+	                   "%s: the security level (SECLEVEL) of the system's crypto policy rejects this certificate "
+	                   "(OpenSSL reports '%s'); " POLICY_REMEDY,
+	                   file, ERR_reason_error_string(error));
+}
+
 static enum err context_refuse_key(const struct tls_options *options, struct problem *problem)
 {
 	if (ERR_SYSTEM_ERROR(ERR_peek_error()))
@@ -153,7 +167,7 @@ static enum err context_load_pair(struct tls_context *context, struct problem *p
 		                   "such as certificates/n1",
 		                   options->cert_file);
 	if (SSL_CTX_use_certificate_chain_file(context->ssl, options->cert_file) != 1)
-		return context_refuse(problem, options->cert_file, MISTAKE_CERTIFICATE, "no usable certificate found");
+		return context_refuse_certificate(options->cert_file, problem);
 	if (SSL_CTX_use_PrivateKey_file(context->ssl, options->key_file, SSL_FILETYPE_PEM) != 1 ||
 	    SSL_CTX_check_private_key(context->ssl) != 1)
 		return context_refuse_key(options, problem);
@@ -363,6 +377,8 @@ enum err tls_context_new(const struct tls_options *options, struct tls_context *
 		err = context_load_pair(context, ret_problem);
 	if (err == ERR_OK)
 		err = context_load_judge(context, ret_problem);
+	if (err == ERR_OK)
+		err = probe_context(context->ssl, options, ret_problem);
 	if (err != ERR_OK) {
 		tls_context_unref(context);
 		return err;

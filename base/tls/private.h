@@ -90,6 +90,12 @@ bool observer_is_meant(const X509 *certificate);
 bool observer_read(const X509 *certificate, struct tls_observer *ret_observer);
 /* ---- pair.c ---- */
 enum err pair_check_library(struct problem *ret_problem) MUST_USE; /* a part of sign_check_library() */
+/* ---- probe.c ---- */
+#define POLICY_REMEDY                                                                                                  \
+	"relax the policy in openssl.cnf, or use a certificate that it allows ('etcfs cert' creates only ECDSA P-256 " \
+	"keys; see docs/certificates.md to use your own CA)"
+/* Call it when the certificate and the CAs are loaded. ERR_INVALID with the problem: no handshake can succeed. */
+enum err probe_context(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;
 /* ---- published.c ---- */
 void published_add_user(struct tls_published *published, struct tls_files *files);
 unsigned published_generation(struct tls_published *published);

@@ -17,6 +17,7 @@ libtls_a_SOURCES = \
 	base/tls/pair.c \
 	base/tls/pem.c base/tls/pem.h \
 	base/tls/private.h \
+	base/tls/probe.c \
 	base/tls/published.c \
 	base/tls/revoked.c \
 	base/tls/sign.c base/tls/sign.h \

@@ -110,6 +110,56 @@ def the_policy_only_makes_tls_stricter(site):
     expect("crypto policy allows none of the TLS versions" in said, said)
 
 
+def a_policy_that_rules_out_the_certificate_is_refused(site):
+    node = site[1]
+    site.secure()
+    only_peers = {"listen_client_urls": f"http://127.0.0.1:{node.client_port}"}
+    only_clients = {"initial_cluster": None, "listen_peer_urls": f"tcp://127.0.0.1:{site.ports.take()}"}
+    rows = (({"MaxProtocol": "TLSv1.2", "Groups": "P-384"}, "no shared cipher"),
+            ({"MaxProtocol": "TLSv1.2", "CipherString": "aRSA"}, "no shared cipher"),
+            ({"MaxProtocol": "TLSv1.2", "Groups": "ffdhe3072"}, ""), ({"ClientSignatureAlgorithms": "RSA+SHA256"}, ""),
+            ({"CipherString": "DEFAULT:@SECLEVEL=4"}, "key too small"))
+    for settings, reason in rows:
+        config = crypto.policy(site.folder, **settings)
+        for options in (only_peers, only_clients):
+            for flags, status in ((["--check"], USAGE), ([], IN_THE_WAY)):
+                said = site.run(config, "etcfsd", *node.command(**options)[1:], *flags, status=status)
+                expect(re.search(f"node.crt: .*crypto policy.*{reason}.*openssl.cnf", said), f"{settings}: {said}")
+
+
+@after(a_policy_that_rules_out_the_certificate_is_refused)
+def a_reload_under_such_a_policy_is_refused(site):
+    node, config = site[1], crypto.policy(site.folder)
+    crypto.configure(node, config)
+    node.start().wait_ready()
+    config.write_text(crypto.policy(site.folder, MaxProtocol="TLSv1.2", Groups="P-384").read_text())
+    said = site.run(config, "etcfsd", *node.command(reload=True)[1:], status=None)
+    expect("crypto policy" in said, said)
+    expect("header" in site.ask(node, "maintenance/status", {}), "the running daemon still serves clients")
+    node.stop()
+
+
+def a_port_that_some_clients_can_use_is_not_refused(site):
+    node = site[1]
+    rows = (  # the server's key, the policy, and the options of a client that can connect
+        ("ec -pkeyopt group:P-256", {"MaxProtocol": "TLSv1.2", "Groups": "P-384"}, ""),
+        ("ec -pkeyopt group:P-256", {"ClientSignatureAlgorithms": "RSA+SHA256"}, TLS_1_2),
+        ("rsa:2048", {"SignatureAlgorithms": "RSA+SHA256"}, TLS_1_2))
+    sh("openssl req -x509 -noenc -newkey rsa:2048 -subj /CN=client -keyout client.key -out client.crt", cwd=site.folder)
+    node.options.update(cert_file=site.folder / "server.crt", key_file=site.folder / "server.key",
+                        trusted_ca_file=site.folder / "client.crt")
+    port = site.ports.take()
+    node.options.update(listen_client_urls=f"{node.client_url},https://127.0.0.1:{port}")
+    for key, settings, flags in rows:
+        sh(f"openssl req -x509 -noenc -newkey {key} -subj /CN=n1 -keyout server.key -out server.crt", cwd=site.folder)
+        crypto.configure(node, crypto.policy(site.folder, **settings))
+        node.start().wait_ready()
+        said = sh(f"openssl s_client -brief -connect 127.0.0.1:{port} {flags} -cert client.crt -key client.key",
+                  cwd=site.folder, status=None)
+        expect("CONNECTION ESTABLISHED" in said, f"{settings}: {said}")
+        node.stop()
+
+
 def like_rhel(folder):
     return crypto.without(folder, *crypto.NOT_IN_FIPS)
 
@@ -121,5 +171,8 @@ if __name__ == "__main__":
               a_daemon_refuses_backups_that_it_could_not_encrypt, a_daemon_refuses_a_token_key_that_it_could_not_use,
               commands_name_the_algorithm_that_is_missing, a_websocket_is_refused_without_sha_1),
         Group(Hardened(1, like_rhel), the_policy_only_makes_tls_stricter),
+        Group(Hardened(1, like_rhel), a_policy_that_rules_out_the_certificate_is_refused,
+              a_reload_under_such_a_policy_is_refused),
+        Group(Hardened(1, like_rhel), a_port_that_some_clients_can_use_is_not_refused),
         needs=["curl", "etcdctl", "openssl"],
         exhaustive=[hardened.a_certificate_is_revoked, hardened.a_scheduled_encrypted_backup_is_restored])
