@@ -221,6 +221,15 @@ static enum err key_new(EVP_PKEY **ret_key, struct problem *problem)
 	return crypto_problem(problem, refusal);
 }
 
+enum err issue_check_library(struct problem *ret_problem)
+{
+	EVP_PKEY *key = NULL;
+	TRY(sign_check_library(ret_problem));
+	TRY(key_new(&key, ret_problem));
+	EVP_PKEY_free(key);
+	return ERR_OK;
+}
+
 static void files_add_pair(struct issue_files *files, const char *directory, const char *stem, X509 *certificate,
                            EVP_PKEY *key)
 {
@@ -346,10 +355,13 @@ static enum err ca_check(const struct issue_ca *ca, const char *directory, struc
 {
 	const ASN1_TIME *expiry = X509_get0_notAfter(ca->certificate);
 	bool fits = X509_check_private_key(ca->certificate, ca->key) == 1;
+	bool is_ca = X509_check_ca(ca->certificate) != 0;
+	if (!fits || !is_ca)
+		TRY(issue_check_library(problem));
 	if (!fits)
 		return problem_set(problem, "%s/" ISSUE_CA_KEY " does not match %s/" ISSUE_CA_CERT, directory,
 		                   directory);
-	if (X509_check_ca(ca->certificate) == 0)
+	if (!is_ca)
 		return problem_set(problem, "%s/" ISSUE_CA_CERT " is not a CA certificate", directory);
 	if (ASN1_TIME_cmp_time_t(expiry, clock_wall_ns() / (int64_t)CLOCK_NS_PER_S) > 0)
 		return ERR_OK;

@@ -309,6 +309,7 @@ static enum err revocation_sign(const struct survey *survey, X509_CRL *crl, long
 	ASN1_TIME_free(since);
 	if (X509_CRL_sign(crl, survey->ca.key, EVP_sha256()) > 0)
 		return ERR_OK;
+	TRY(issue_check_library(problem));
 	return problem_set(problem, "cannot sign with the CA key in %s; use an ECDSA or RSA key", survey->directory);
 }
 

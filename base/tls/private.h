@@ -60,6 +60,9 @@ struct issue_ca {
 	EVP_PKEY *key;
 	DIR *lock;
 };
+/* Whether OpenSSL has the algorithms that a CA needs. Without them, an intact CA fails other checks, so call this
+ * before blaming its files. */
+enum err issue_check_library(struct problem *ret_problem) MUST_USE;
 /* Only the certificate. */
 enum err issue_ca_read(const char *directory, struct issue_ca *ca, struct problem *ret_problem) MUST_USE;
 /* To sign with it. Waits while another process has it open: two new lists would each lack the other's entries. */

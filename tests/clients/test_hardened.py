@@ -160,6 +160,15 @@ def a_port_that_some_clients_can_use_is_not_refused(site):
         node.stop()
 
 
+def a_revocation_names_the_algorithm_that_is_missing(site):
+    site.run(None, "etcfs", "cert", "init", "--dir", "ca")
+    site.run(None, "etcfs", "cert", "user", "--dir", "ca", "bob")
+    for config in (crypto.without_module(site.folder),
+                   *(crypto.without(site.folder, name) for name in ("EC", "ECDSA", "SHA1"))):
+        said = site.run(config, "etcfs", "cert", "revoke", "--dir", "ca", "bob", status=1)
+        expect(re.search("OpenSSL refuses .*openssl.cnf", said) and not (site.folder / "ca/crl.pem").exists(), said)
+
+
 def like_rhel(folder):
     return crypto.without(folder, *crypto.NOT_IN_FIPS)
 
@@ -169,7 +178,8 @@ if __name__ == "__main__":
         Group(Hardened(2, like_rhel), *hardened.CASES, tokens_in_a_cluster_that_is_partly_in_fips_mode),
         Group(Hardened(1, like_rhel), a_daemon_names_the_algorithm_that_is_missing,
               a_daemon_refuses_backups_that_it_could_not_encrypt, a_daemon_refuses_a_token_key_that_it_could_not_use,
-              commands_name_the_algorithm_that_is_missing, a_websocket_is_refused_without_sha_1),
+              commands_name_the_algorithm_that_is_missing, a_websocket_is_refused_without_sha_1,
+              a_revocation_names_the_algorithm_that_is_missing),
         Group(Hardened(1, like_rhel), the_policy_only_makes_tls_stricter),
         Group(Hardened(1, like_rhel), a_policy_that_rules_out_the_certificate_is_refused,
               a_reload_under_such_a_policy_is_refused),
