@@ -168,8 +168,10 @@ enum err observers_check_certificate(const struct config *config, struct problem
 	struct tls_context *context;
 	if (options.cert_file == NULL)
 		return ERR_OK;
-	if (!config->has_feed)
+	if (!config->has_feed) { /* the certificate is only read, so no other TLS setting may get in the way */
 		options.ciphers = options.crl_file = NULL;
+		options.only_dials = true;
+	}
 	if (tls_context_new(&options, &context, ret_problem) != ERR_OK)
 		return config->has_feed ? ERR_INVALID : ERR_OK;
 	const char *mismatch = observers_mismatch(config, context);
