@@ -92,9 +92,16 @@ static bool cluster_has_returned(const struct name *name, int64_t revision)
 	                  : name->saved.earlier_count != 0 && !name_exists(name, SIDE_CLUSTER);
 }
 
+/* The search for a past owner reads many old versions, so it stops at one that an earlier search has left to root. That
+ * search may only have failed to find an owner, which makes no difference as long as the local file is root's, too. */
+static int64_t cluster_roots_revision(const struct name *name)
+{
+	const struct version *local = &name->at[SIDE_LOCAL];
+	return local->mode == 0 || strcmp(local->owner, SYNC_ATTR_ROOT) == 0 ? name->saved.roots_revision : 0;
+}
+
 /* The owner of a file whose key names none. NULL: it is unknown. A version that is already installed keeps its owner,
- * even if the history that it came from has expired since. The search reads many old versions, so the next one stops
- * at the newest version that was found to be root's. */
+ * even if the history that it came from has expired since. */
 static enum err cluster_find_past_owner(struct cluster *cluster, struct name *name,
                                         const Etcfs__Control__SyncEntry *entry, struct arena *arena,
                                         const char **ret_owner, struct problem *problem)
@@ -104,20 +111,20 @@ static enum err cluster_find_past_owner(struct cluster *cluster, struct name *na
 	                                                 .revision = cluster->revision,
 	                                                 .cluster_id = cluster->status->cluster_id,
 	                                                 .wants_past_owner = true,
-	                                                 .roots_revision = name->saved.roots_revision};
+	                                                 .roots_revision = cluster_roots_revision(name)};
 	const Etcfs__Control__SyncListResponse *response;
 	if (name->saved.stamps[SIDE_CLUSTER] == (uint64_t)entry->revision && name->base.mode != 0 &&
 	    name_is_base(name, SIDE_CLUSTER)) {
 		*ret_owner = name->base.owner;
 		return ERR_OK;
 	}
-	if (name->saved.roots_revision == entry->revision) {
+	if (request.roots_revision == entry->revision) {
 		*ret_owner = SYNC_ATTR_ROOT;
 		return ERR_OK;
 	}
 	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request.base, true, arena}, &response, problem));
 	struct bytes owner = proto_bytes(response->past_owner), mark = BYTES_LITERAL(SYNC_ATTR_TEMPLATE);
-	if (bytes_equal(owner, BYTES_LITERAL(SYNC_ATTR_ROOT)))
+	if (owner.size == 0 || bytes_equal(owner, BYTES_LITERAL(SYNC_ATTR_ROOT)))
 		name->saved.roots_revision = entry->revision;
 	owner = bytes_have_prefix(owner, mark) ? bytes_from(owner, mark.size) : owner;
 	*ret_owner = owner.size != 0 ? arena_dup_string(arena, owner) : NULL;

@@ -54,7 +54,7 @@ struct conffile {
 struct saved {
 	/* Each changes with that side's content, so a digest can be reused: a hash of stat(2), or a revision. */
 	uint64_t stamps[SIDES];
-	int64_t roots_revision; /* of a version that names no owner, but is root's by the key's history; 0: none */
+	int64_t roots_revision; /* of a version for which the history has no owner other than root; 0: none */
 	struct cause cause;     /* with which the previous round ended, if that was a hold or a pause */
 	enum cause_code mark;   /* a hold that the three versions do not explain, such as a suspected accident */
 	uint64_t *earlier;      /* oldest first, freed by names_fini(): sync/policy/earlier.h */
