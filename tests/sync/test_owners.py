@@ -76,6 +76,21 @@ def a_restore_undoes_a_chown_of_roots_file(site):
         _expect_roots_secret(b.serve())
 
 
+def the_history_is_searched_only_once_for_a_version_that_waits(site):
+    """The history is too short to name an owner, as it often is on an observer."""
+    def requests():
+        a.sh("strace -f -e trace=sendto -o $ROOT/calls etcfs sync add /etc/app", status=None)
+        return load(a.root / "calls").count("sync_list")
+
+    with site.machines(1) as (a,):
+        sh("mkdir app; echo 0 >app/main; echo 1 >>app/main", cwd=site[1] / "")
+        a.sh("etcfs sync add --yes /etc/app; etcfs sync pause /etc/app")
+        sh("echo 2 >>main; echo 3 >>main", cwd=site[1] / "app")
+        site[1].etcfs("compact", "--yes", site[1].status()["revision"])
+        counts = [requests() for _ in range(3)]
+        expect(counts[0] > counts[1] == counts[2] > 0, f"only the first run searches the history: {counts}")
+
+
 def a_missing_account_does_not_block_a_revocation(site):
     files = "mkdir app; cd app; printf '1\\n2\\n3\\n' | tee authorized_keys >main; chmod 640 *; chown sshd:users *"
     with site.syncing(2, files) as (a, b):
@@ -190,4 +205,4 @@ def a_key_that_never_had_an_owner_does_not_take_a_services_file(site):
 
 
 if __name__ == "__main__":
-    run(lambda: Site(3), *cases_in(sys.modules[__name__]), needs=["setpriv", "vim.tiny", "rsync"])
+    run(lambda: Site(3), *cases_in(sys.modules[__name__]), needs=["setpriv", "vim.tiny", "rsync", "strace"])
