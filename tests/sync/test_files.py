@@ -254,14 +254,18 @@ def owners_travel_by_name(site):
 
 
 def imported_files_keep_their_owners(site):
-    for remedy in ("etcfs sync push --yes /etc/app", f"chown -R 0:0 {site[1] / 'app'}; etcfs sync add --yes /etc/app"):
+    """A chown on the mount makes the keys trusted, but it cannot tell sync their owners, so the file stays held."""
+    for has_chown in (False, True):
         with site.machines(2) as (a, b):
             a.sh(f"{APP}; chown redis:redis app/main app/conf.d; etcfs import /etc/app --to /app")
             expect("run 'etcfs sync push'" in a.sync("add --yes /etc/app", status=1), "the reason has a remedy")
-            a.sh(remedy)
+            if has_chown:
+                a.sh(f"chown -R 0:0 {site[1] / 'app'}")
+                expect("names no owner" in a.sync("add --yes /etc/app", status=1), "the file does not become root's")
+            a.sync("push --yes /etc/app")
             for machine in (a, b):
                 machine.sync("add /etc/app")
-                expect(machine.sh("stat -c %U:%G app/main app/conf.d") == "redis:redis\n" * 2, f"after {remedy}")
+                expect(machine.sh("stat -c %U:%G app/main app/conf.d") == "redis:redis\n" * 2, f"{has_chown=}")
 
 
 def other_commands_take_a_synced_path_for_its_key(site):
