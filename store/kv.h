@@ -691,9 +691,9 @@ struct kv_stats {
 	 * different indices. 0: none yet. */
 	uint64_t mark_index, mark_checksum;
 };
-/* It reads the store's directory, so it is too slow to call for each request. */
+/* This lists RocksDB's files to add up their sizes, so avoid calling it for every request. */
 enum err kv_stats(struct kv_view *view, struct kv_stats *ret_stats) MUST_USE;
-/* Returns value_bytes alone, without any system call. */
+/* Returns the number of bytes that count against the quota (kv_stats.value_bytes), without reading the disk. */
 uint64_t kv_view_used_bytes(const struct kv_view *view);
 
 /* ---- permissions ---- */

@@ -10,7 +10,8 @@
 #include "base/check.h"
 #include "base/tls/private.h"
 
-/* A BIO pair moves up to 17 KiB in each round, and OpenSSL limits a chain or a list of CAs to 100 KiB. */
+/* The two ends of the handshake take turns, and the buffer between them holds 17 KiB. This many turns are enough even
+ * for the largest certificate chain or list of CAs that OpenSSL accepts, which is 100 KiB. */
 enum { PROBE_ROUNDS_MAX = 32 };
 
 enum probe_client {

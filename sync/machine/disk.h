@@ -19,7 +19,8 @@ struct owners {
 };
 /* NULL: the user or the group does not exist here. */
 const struct owner *owners_find(struct owners *owners, const char *text);
-/* Sets the uid and gid from the text that disk_read() gives to an owner without a name. False: it is another text. */
+/* If a file's user or group has no name, disk_read() describes its owner as "#UID:#GID". This parses that form of
+ * `owner->text` into the uid and gid. Returns false if the text has any other form. */
 bool owner_parse_ids(struct owner *owner);
 
 struct disk_file {

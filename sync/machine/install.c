@@ -307,8 +307,8 @@ static void install_one(struct install *install, struct name *name, int slots)
 		outcome_stop(name, cause_of(CAUSE_MOUNT_POINT));
 	else
 		outcome_stop(name, cause_with(install->names->arena, CAUSE_CANNOT_REPLACE, strerror(error)));
-	/* A kept owner must be published, so the next listing must not judge it as a new change. Kept IDs have no name,
-	 * so the owner stays recorded as in the cluster, as it does after userdel. */
+	/* If the file has kept its local owner, that owner is recorded, so that the next round publishes it instead of
+	 * treating it as a new edit. Numeric IDs cannot be published, so in that case nothing is recorded. */
 	struct owner installed = {.text = name->saved.staged.new.owner};
 	if (error == 0 && !owner_parse_ids(&installed))
 		name->at[SIDE_LOCAL].owner = installed.text;
