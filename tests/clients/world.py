@@ -225,6 +225,17 @@ class Cluster(World):
         self.members.begin()
         self.client, self.root, self.u = self.members.n1, None, None
 
+    def log_in(self, name, password=None):
+        """A member of etcd refuses a new token until it has applied the login, because it waits only for the entry
+        before it (https://github.com/etcd-io/etcd/issues/18437). A linearizable read makes each member catch up, even
+        though the read is refused. etcfs must accept the token at once, so it gets no such help."""
+        caller = super().log_in(name, password)
+        if self.name == "etcd":
+            for member, server in self.servers.items():
+                if server.process is not None and server.process.poll() is None:
+                    self.nobody.at(member).says("KV.Range", key="foo")
+        return caller
+
     def end(self):
         self._disconnect()
         self.members.end()
