@@ -39,7 +39,8 @@ WantedBy=multi-user.target
 """
 # Files of these places change on any machine that runs, or when any package is installed.
 PASSING = ("/dev/", "/proc/", "/run/", "/sys/", "/tmp/", "/var/cache/", "/var/lib/dpkg/", "/var/lib/systemd/",
-           "/var/log/", "/var/tmp/", "/var/lib/etcfs", "/etc/etcfs-ca", "/var/lib/dbus/", "/root/")
+           "/var/log/", "/var/tmp/", "/var/lib/etcfs", "/etc/etcfs-ca", "/var/lib/dbus/", "/root/",
+           "/var/lib/apt/lists/")
 
 
 def built(suite):
@@ -247,7 +248,11 @@ def a_removal_leaves_only_data(site):
         expect((machine / "etc/etcfsd.conf").exists(), "a removal keeps the options")
         expect("systemctl start etcfsd" in site.install(machine, repack(site.package, site.folder, "4.5")),
                "the next installation says that the daemon does not run")
-        said = machine.run("dpkg --purge etcfs")
+        unit = machine / "etc/systemd/system/dependent.service"
+        unit.write_text("[Unit]\nRequires=etcfsd.service\n[Service]\nExecStart=true\n")
+        said = machine.run("apt-get purge --yes etcfs")
+        unit.unlink()
+        expect(f"fail to start: /etc/systemd/system/{unit.name}:2:" in said, f"apt warns about the unit:\n{said}")
         expect("/var/lib/etcfs was kept" in said and (machine / "var/lib/etcfs/log").is_dir(),
                f"the data stays:\n{said}")
         left = {path for path in files(machine) - site.before[machine.name] if not path.startswith(PASSING)}
