@@ -14,6 +14,7 @@ libsync_a_SOURCES = \
 	sync/machine/places.c sync/machine/places.h \
 	sync/machine/renames.c sync/machine/renames.h \
 	sync/machine/reserve.c sync/machine/reserve.h \
+	sync/machine/spare.c sync/machine/spare.h \
 	sync/machine/sshd.c sync/machine/sshd.h \
 	sync/policy/access.c sync/policy/access.h \
 	sync/policy/accident.c sync/policy/accident.h \

@@ -14,6 +14,7 @@
 #include "base/proto.h"
 #include "client/local/writer_file.h"
 #include "sync/machine/renames.h"
+#include "sync/machine/spare.h"
 #include "sync/policy/earlier.h"
 #include "sync/policy/outcome.h"
 
@@ -47,9 +48,10 @@ const char *install_slot(const struct install *install, const struct name *name,
 	return arena_format(arena, "%s/%u", install_slots(install, arena), name->saved.staged.slot);
 }
 
-/* Creates the missing directories above the path. Sync's own have no labeler, and inherit their SELinux labels. The
- * umask is cleared because chmod(2) would change whatever another user has put in the place of a new directory. */
-static bool install_make_parents(const char *path, mode_t mode, struct labeler *labeler)
+/* Creates the missing directories above the path. Sync's own have no labeler: they are private, inherit their SELinux
+ * labels, and can be spares. The umask is cleared because chmod(2) would change whatever another user has put in the
+ * place of a new directory. */
+static bool install_make_parents(const char *path, struct labeler *labeler, const char *spares)
 {
 	AUTO_ARENA struct arena arena = {0};
 	bool is_made = true;
@@ -57,8 +59,8 @@ static bool install_make_parents(const char *path, mode_t mode, struct labeler *
 	for (const char *slash = path; is_made && (slash = strchr(slash + 1, '/')) != NULL;) {
 		AUTO_PLACE struct path_place above;
 		is_made = path_find_name(AT_FDCWD, arena_format(&arena, "%.*s", (int)(slash - path), path), &above) &&
-		          ((labeler != NULL ? label_make_directory(labeler, above.directory, above.name, mode)
-		                            : mkdirat(above.directory, above.name, mode) == 0) ||
+		          ((labeler != NULL ? label_make_directory(labeler, above.directory, above.name, 0755)
+		                            : spare_make_directory(spares, above.directory, above.name)) ||
 		           errno == EEXIST);
 	}
 	umask(mask);
@@ -80,7 +82,8 @@ enum err install_begin(const struct install *install, struct problem *ret_proble
 	const char *slots = install_slots(install, &arena);
 	install_clear(install);
 	synced_ignore_private();
-	if (!install_make_parents(slots, 0700, NULL) || mkdir(slots, 0700) != 0)
+	if (!install_make_parents(slots, NULL, install->spares) ||
+	    !spare_make_directory(install->spares, AT_FDCWD, slots))
 		return problem_set(ret_problem, "cannot create the temporary directory %s: %s", slots, strerror(errno));
 	return ERR_OK;
 }
@@ -92,8 +95,11 @@ static enum err install_make_slot(const struct install *install, struct name *na
 	struct stat facts;
 	const char *slot = install_slot(install, name, &arena), *leaf = strrchr(slot, '/') + 1;
 	AUTO_FD int slots = open(install_slots(install, &arena), O_PATH | O_DIRECTORY | O_CLOEXEC);
-	bool is_made = (S_ISDIR(file->mode) ? mkdirat(slots, leaf, 0700) == 0 : writer_file_make(slots, leaf, file)) &&
-	               writer_file_attributes(slots, leaf, file);
+	bool is_made = S_ISDIR(file->mode) ? spare_make_directory(install->spares, slots, leaf)
+	                                   : writer_file_make(slots, leaf, file);
+	if (!is_made && errno == ENOSPC && S_ISREG(file->mode))
+		is_made = spare_write(install->spares, slot, proto_bytes(file->value));
+	is_made = is_made && writer_file_attributes(slots, leaf, file);
 	if (is_made && !label_draft(install->labeler, slot, name_path(name, install->synced->path, &arena)))
 		return problem_of(ERR_NOT_FOUND, problem,
 		                  "cannot set its SELinux label (%s): check that restorecon works on this path, and "
@@ -285,7 +291,7 @@ static void install_one(struct install *install, struct name *name, int slots)
 	AUTO_ARENA struct arena arena = {0};
 	struct place place = place_of(install, name, slots, &arena);
 	bool has_parents = name->parent != NULL || name->saved.staged.new.mode == 0 ||
-	                   install_make_parents(place.path, 0755, install->labeler);
+	                   install_make_parents(place.path, install->labeler, NULL);
 	int parent_error = has_parents ? 0 : errno;
 	place.directory = disk_open_parent(place.path);
 	renames_recover(slots, place.slot);
@@ -314,7 +320,7 @@ static void install_one(struct install *install, struct name *name, int slots)
 		name->at[SIDE_LOCAL].owner = installed.text;
 }
 
-bool install_keep(const char **kept, const char *file, const char *path, struct arena *arena)
+bool install_keep(const char **kept, const char *file, const char *path, const char *spares, struct arena *arena)
 {
 	AUTO_ARENA struct arena scratch = {0};
 	if (*kept == NULL) {
@@ -322,7 +328,7 @@ bool install_keep(const char **kept, const char *file, const char *path, struct 
 		*kept = arena_format(arena, SYNCED_KEPT "/%s", calendar_rfc3339(clock_wall_ns(), 9).text);
 	}
 	char *copy = arena_format(&scratch, "%s%s", *kept, path);
-	return install_make_parents(copy, 0700, NULL) && link(file, copy) == 0 && disk_sync(dirname(copy));
+	return install_make_parents(copy, NULL, spares) && link(file, copy) == 0 && disk_sync(dirname(copy));
 }
 
 static bool install_copy(const struct disk_file *file, const char *copy)
@@ -358,7 +364,7 @@ static bool place_keep(struct place *place)
 	const char *slot = install_slot(install, place->name, place->arena);
 	struct disk_file file;
 	bool is_read = disk_read(place->slots, place->slot, install->owners, place->arena, &file) == 0;
-	if (install_keep(&install->kept, slot, place->path, install->names->arena)) {
+	if (install_keep(&install->kept, slot, place->path, install->spares, install->names->arena)) {
 		place_note_open_copy(place, &file, install->kept);
 		return true;
 	}
@@ -370,7 +376,7 @@ static bool place_keep(struct place *place)
 	const char *kept = arena_format(place->arena, "%s%s", install_hidden(install, "kept", place->arena),
 	                                strrchr(install->kept, '/'));
 	place_note_open_copy(place, &file, kept);
-	return install_keep(&kept, slot, place->path, place->arena) &&
+	return install_keep(&kept, slot, place->path, install->spares, place->arena) &&
 	       symlink(arena_format(place->arena, "%s%s", kept, place->path), copy) == 0 && disk_sync(dirname(copy));
 }
 

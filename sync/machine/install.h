@@ -23,7 +23,8 @@ struct install {
 	struct names *names;
 	struct owners *owners;
 	struct labeler *labeler;
-	bool merges;      /* a new file contains parts of the old one, so even a forced step replaces only that */
+	const char *spares; /* as in sync/machine/spare.h */
+	bool merges;        /* a new file contains parts of the old one, so even a forced step replaces only that */
 	const char *kept; /* set by install_finish(): where it has kept files, by their paths; NULL: it has kept none */
 };
 
@@ -41,7 +42,7 @@ enum err install_end_staging(const struct install *install, struct problem *ret_
 void install_finish(struct install *install);
 /* Hard-links the file as `path` below the directory *kept. If *kept is NULL, it becomes a new directory in SYNCED_KEPT.
  * False: see errno, which is EXDEV if the file is on another filesystem. */
-bool install_keep(const char **kept, const char *file, const char *path, struct arena *arena);
+bool install_keep(const char **kept, const char *file, const char *path, const char *spares, struct arena *arena);
 /* Reports a save into one of the name's open copies, even if its replacement was acknowledged. Forgets closed ones. */
 void install_look_at_copies(struct name *name, struct owners *owners, struct arena *arena);
 /* Records that the cluster's version has replaced a local change. `copy` is NULL if that was a deletion. */

@@ -18,15 +18,14 @@ struct reserve_place {
 	dev_t device;
 };
 
-/* One for each filesystem. The top of a foreign one only gets a reserve if the path's changes can be reverted. */
+/* One for each filesystem. */
 static size_t reserve_find(const struct reserve *reserve, struct reserve_place *places, struct arena *arena)
 {
 	const struct synced *synced = reserve->synced;
 	const char *root = reserve->location->is_apart ? reserve->location->root : NULL;
-	const char *const all[RESERVE_PLACES][2] = {
-	    {STATE_DIRECTORY, "reserve:"},
-	    {SYNCED_DIRECTORY, ".work/reserve:"},
-	    {synced->tests.count != 0 || synced->is_staged ? root : NULL, SYNCED_HIDDEN "reserve:"}};
+	const char *const all[RESERVE_PLACES][2] = {{STATE_DIRECTORY, "reserve:"},
+	                                            {SYNCED_DIRECTORY, ".work/reserve:"},
+	                                            {reserve->is_needed_apart ? root : NULL, SYNCED_HIDDEN "reserve:"}};
 	size_t count = 0;
 	for (size_t at = 0; at < RESERVE_PLACES; at++) {
 		struct stat facts;
@@ -41,11 +40,24 @@ static size_t reserve_find(const struct reserve *reserve, struct reserve_place *
 	return count;
 }
 
-static uint64_t reserve_room_at(const struct reserve *reserve, const struct reserve_place *place)
+const char *reserve_state_spares(const struct reserve *reserve, struct arena *arena)
+{
+	return arena_format(arena, STATE_DIRECTORY "/spare:%s", reserve->synced->file);
+}
+
+const char *reserve_file_spares(const struct reserve *reserve, struct arena *arena)
+{
+	const struct location *location = reserve->location;
+	return location->is_apart
+	           ? arena_format(arena, "%s/" SYNCED_HIDDEN "spare:%s", location->root, reserve->synced->file)
+	           : arena_format(arena, SYNCED_DIRECTORY "/.work/spare:%s", reserve->synced->file);
+}
+
+static uint64_t reserve_room_at(const struct reserve *reserve, const char *parent)
 {
 	struct statvfs disk;
-	bool lacks_inodes = statvfs(place->parent, &disk) == 0 && disk.f_files != 0 && disk.f_favail < reserve->files;
-	return lacks_inodes ? 0 : file_room(place->parent);
+	bool lacks_inodes = statvfs(parent, &disk) == 0 && disk.f_files != 0 && disk.f_favail < reserve->files;
+	return lacks_inodes ? 0 : file_room(parent);
 }
 
 uint64_t reserve_room(const struct reserve *reserve)
@@ -54,20 +66,25 @@ uint64_t reserve_room(const struct reserve *reserve)
 	struct reserve_place places[RESERVE_PLACES];
 	uint64_t room = UINT64_MAX;
 	for (size_t at = reserve_find(reserve, places, &arena); at-- > 0;) {
-		uint64_t here = reserve_room_at(reserve, &places[at]);
+		uint64_t here = reserve_room_at(reserve, places[at].parent);
 		room = MIN(room, here);
 	}
 	return room;
 }
 
-/* The file "0" has the blocks, and the others are empty. */
-static void reserve_fill(const struct reserve *reserve, const char *path, off_t wanted, struct arena *arena)
+static void reserve_make_directory(const char *path)
 {
 	if (mkdir(path, 0700) != 0 && errno == ENOENT) {
 		synced_ignore_private();
 		mkdir(SYNCED_DIRECTORY "/.work", 0700);
 		mkdir(path, 0700);
 	}
+}
+
+/* The file "0" has the blocks, and the others are empty. */
+static void reserve_fill(const struct reserve *reserve, const char *path, off_t wanted, struct arena *arena)
+{
+	reserve_make_directory(path);
 	int fd = open(arena_format(arena, "%s/0", path), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return;
@@ -83,16 +100,36 @@ static void reserve_fill(const struct reserve *reserve, const char *path, off_t 
 	close(fd);
 }
 
+static uint64_t reserve_budget(const struct reserve *reserve, enum reserve_claim claim, const char *parent)
+{
+	return claim == RESERVE_ANY ? UINT64_MAX : reserve_room_at(reserve, parent) / 2;
+}
+
+static void reserve_fill_spares(const char *spares, const struct spare_plan *plan, uint64_t budget)
+{
+	if (budget == 0)
+		return;
+	reserve_make_directory(spares);
+	spare_keep(spares, plan, budget);
+}
+
 void reserve_keep(const struct reserve *reserve, enum reserve_claim claim)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct reserve_place places[RESERVE_PLACES];
 	for (size_t at = reserve_find(reserve, places, &arena); at-- > 0;) {
-		uint64_t spare = claim == RESERVE_ANY ? UINT64_MAX : reserve_room_at(reserve, &places[at]) / 2;
-		if (spare >= reserve->bytes)
-			reserve_fill(reserve, places[at].path, (off_t)MIN(spare, reserve->bytes + reserve->headroom),
+		uint64_t budget = reserve_budget(reserve, claim, places[at].parent);
+		if (budget >= reserve->bytes)
+			reserve_fill(reserve, places[at].path, (off_t)MIN(budget, reserve->bytes + reserve->headroom),
 			             &arena);
 	}
+	const struct location *location = reserve->location;
+	reserve_fill_spares(reserve_state_spares(reserve, &arena), &reserve->for_state,
+	                    reserve_budget(reserve, claim, STATE_DIRECTORY));
+	if (!location->is_apart || reserve->is_needed_apart)
+		reserve_fill_spares(
+		    reserve_file_spares(reserve, &arena), &reserve->for_files,
+		    reserve_budget(reserve, claim, location->is_apart ? location->root : SYNCED_DIRECTORY));
 }
 
 /* Some filesystems reuse freed blocks only after their journal has been committed. */
@@ -105,4 +142,16 @@ void reserve_release(const struct reserve *reserve)
 		err = err == ERR_OK ? file_sync_directory(places[at].parent) : err;
 		(void)err; /* logged */
 	}
+}
+
+void reserve_remove(const struct synced *synced, const struct location *location)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct reserve reserve = {.synced = synced, .location = location, .is_needed_apart = true};
+	const char *spares[] = {reserve_state_spares(&reserve, &arena), reserve_file_spares(&reserve, &arena)};
+	for (size_t at = 0; at < sizeof spares / sizeof *spares; at++) {
+		enum err err = file_remove_tree(spares[at]);
+		(void)err; /* logged */
+	}
+	reserve_release(&reserve);
 }

@@ -76,6 +76,8 @@ struct state {
 	struct cause trouble; /* a hold of the whole path */
 	const char *output;   /* of a check or reload that has failed; NULL: none */
 	uint32_t checksum;    /* of the file */
+	size_t size;          /* of the file */
+	const char *spares;   /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */
 };
 
 /* The state of a path that was never synced. */

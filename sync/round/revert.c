@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "sync/machine/sshd.h"
+#include "sync/policy/accounts.h"
 #include "sync/policy/earlier.h"
 #include "sync/source/files.h"
 
@@ -21,6 +22,13 @@ enum {
 	REVERT_NAME_BYTES = 512,     /* in the state file */
 	REVERT_FILE_BYTES = 8 << 10, /* beyond its content: the rest of a block, and a directory in SYNCED_KEPT */
 	REVERT_LOGGED_BYTES = 1000,
+	/* A spare for the state is used again and again, but it loses the blocks that a smaller state does not need. */
+	REVERT_STATE_SPARES = 8,
+	/* An installation uses up one spare directory, and a spare for each file. Deleting a user replaces six files. */
+	REVERT_FILE_SPARES = 24,
+	REVERT_DIRECTORY_SPARES = 16,
+	REVERT_SPARE_BYTES_MIN = 16 << 10,
+	REVERT_SPARE_BYTES_MAX = LIMIT_VALUE_BYTES_DEFAULT,
 };
 
 /* ---- copies ---- */
@@ -56,6 +64,7 @@ static bool copy_read(const struct synced *synced, const struct version *version
 	return version_equal(&found, version);
 }
 
+/* Only the copies that a revert needs immediately may use spares, because a copy never gives its spare back. */
 enum err revert_save_copy(struct round *round, const struct name *name, enum side side, struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -69,7 +78,8 @@ enum err revert_save_copy(struct round *round, const struct name *name, enum sid
 		content = round->source.kind->shared(content, &arena);
 	enum err err = file_make_directory(directory, 0700);
 	if (err == ERR_OK)
-		err = file_replace(path, content, 0600);
+		err = spare_replace(round->state.verification.swap != SWAP_NONE ? round->state.spares : NULL, path,
+		                    content);
 	return err == ERR_OK ? ERR_OK
 	                     : problem_of(err, ret_problem, "cannot write to %s: %s", directory, err_text(err));
 }
@@ -132,13 +142,52 @@ static uint64_t copy_size(const struct synced *synced, const struct version *ver
 	return path != NULL && stat(path, &facts) == 0 ? (uint64_t)facts.st_size : 0;
 }
 
+static void revert_plan_files(struct spare_plan *plan, size_t count, uint64_t size)
+{
+	while (count-- > 0 && plan->file_count < SPARE_FILES_MAX)
+		plan->sizes[plan->file_count++] = (off_t)size;
+}
+
+/* The size of the largest file that a revocation or an abort may have to replace. A round recognizes an access file
+ * only when it has changed. That is enough, because spares keep their size in later rounds. */
+static uint64_t revert_largest_size(const struct round *round)
+{
+	const struct accounts *accounts = round->source.accounts;
+	uint64_t size = 0;
+	FOR_EACH_NAME(name, &round->state.names)
+		if (round->synced->is_staged || name_controls_access(name))
+			size = MAX(size, name->facts.size);
+	for (enum table_kind kind = 0; kind < TABLES && accounts != NULL; kind++)
+		size = MAX(size, (uint64_t)accounts->tables[kind].stat.st_size);
+	return size;
+}
+
+static void revert_plan_spares(const struct round *round, struct reserve *reserve)
+{
+	const struct names *names = &round->state.names;
+	uint64_t file_size = MIN(revert_largest_size(round), REVERT_SPARE_BYTES_MAX) + REVERT_SPARE_BYTES_MIN;
+	revert_plan_files(&reserve->for_state, REVERT_STATE_SPARES,
+	                  round->state.size + REVERT_NAME_BYTES * names_count(names, name_is_tested) +
+	                      REVERT_SPARE_BYTES_MIN);
+	revert_plan_files(&reserve->for_files, REVERT_FILE_SPARES, file_size);
+	reserve->for_files.directory_count = REVERT_DIRECTORY_SPARES;
+	FOR_EACH_NAME(name, names)
+		if (name_is_tested(name) && S_ISREG(name->saved.tested.old.mode))
+			revert_plan_files(&reserve->for_files, 1,
+			                  copy_size(round->synced, &name->saved.tested.old) + REVERT_FILE_BYTES);
+}
+
 struct reserve revert_reserve(const struct round *round)
 {
 	const struct state *state = &round->state;
-	struct reserve reserve = {round->synced, &round->source.location,
-	                          REVERT_RESERVE_BYTES + 2 * state->dormant.size +
-	                              REVERT_NAME_BYTES * state->names.count,
-	                          REVERT_RESERVE_FILES, 0};
+	struct reserve reserve = {.synced = round->synced,
+	                          .location = &round->source.location,
+	                          .bytes = REVERT_RESERVE_BYTES + 2 * state->dormant.size +
+	                                   REVERT_NAME_BYTES * state->names.count,
+	                          .files = REVERT_RESERVE_FILES,
+	                          .is_needed_apart = round->synced->tests.count != 0 || round->synced->is_staged ||
+	                                             names_have(&state->names, name_controls_access)};
+	revert_plan_spares(round, &reserve);
 	FOR_EACH_NAME(name, &state->names) {
 		if (round->synced->is_staged) /* a path with a test also keeps a copy of each file */
 			reserve.headroom =
@@ -160,6 +209,8 @@ void revert_make_room(struct round *round)
 		return;
 	reserve_release(&reserve);
 	round->uses_reserve = true;
+	round->state.spares = reserve_state_spares(&reserve, &round->arena);
+	round->source.spares = reserve_file_spares(&reserve, &round->arena);
 }
 
 /* ---- swapping ---- */
@@ -224,6 +275,7 @@ static enum err revert_exchange(struct round *round, struct install *swap, struc
 	names_fini(swap->names);
 	*state = state_empty(&round->arena);
 	state->verification.serial = serial;
+	state->spares = round->state.spares;
 	TRY(install_begin(swap, problem));
 	for (size_t at = 0; at < round->state.names.count; at++)
 		if (revert_is_swapped(round, round->state.names.all[at]))

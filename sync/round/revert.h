@@ -20,7 +20,7 @@ void revert_remove_copies(const struct synced *synced);
 
 /* The space that a round needs to save the state, and to revert the change that is being tested. */
 struct reserve revert_reserve(const struct round *round);
-/* Releases that space if the disk is full, until the end of the round. */
+/* If the disk is full, releases that space until the end of the round, and lets the round use the spares. */
 void revert_make_room(struct round *round);
 
 /* Carries out the swap that the saved state names. SWAP_TO_NEW puts back only local edits. */

@@ -365,7 +365,7 @@ enum err round_forget(const struct synced *synced, enum round_patience patience,
 			commands_reload(&round);
 		state_remove(synced);
 		revert_remove_copies(synced);
-		reserve_release(&(struct reserve){.synced = synced, .location = &round.source.location});
+		reserve_remove(synced, &round.source.location);
 		err = ERR_OK;
 	}
 	close(lock);

@@ -13,8 +13,9 @@
 enum err accounts_lock(short type, int *ret_fd, struct problem *ret_problem) MUST_USE;
 enum err accounts_read_table(enum table_kind kind, struct arena *arena, struct accounts_table *ret_table,
                              struct problem *ret_problem) MUST_USE;
-/* Replaces an existing file atomically, and keeps its owner, mode and extended attributes. Returns 0 or an errno. */
-int accounts_replace_file(const char *path, struct bytes text) MUST_USE;
+/* Replaces an existing file atomically, and keeps its owner, mode and extended attributes. `spares` is as in
+ * sync/machine/spare.h. Returns 0 or an errno. */
+int accounts_replace_file(const char *path, struct bytes text, const char *spares) MUST_USE;
 /* NULL: it is not a regular file, or cannot be read. */
 char *accounts_read_text(const char *path, struct arena *arena);
 /* The next word of a line, or "". It moves *line past the word. */
@@ -59,4 +60,4 @@ void accounts_secure_homes(struct source *source);
 /* Secures the homes whose uids the steps give to other users. If that fails, those users are held. */
 void accounts_vacate_uids(struct accounts *accounts, struct names *names);
 /* Updates subuid(5) and subgid(5) for the users who differ between accounts->tables and `users`. */
-void accounts_update_subids(const struct accounts *accounts, const struct accounts_table *users);
+void accounts_update_subids(const struct accounts *accounts, const struct accounts_table *users, const char *spares);

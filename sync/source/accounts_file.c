@@ -17,6 +17,7 @@
 #include "base/path.h"
 #include "sync/machine/disk.h"
 #include "sync/machine/renames.h"
+#include "sync/machine/spare.h"
 
 #define ACCOUNTS_LOCK "/etc/.pwd.lock"
 
@@ -88,27 +89,34 @@ static bool accounts_copy_attributes(const char *path, int fd, struct arena *are
 	return true;
 }
 
-int accounts_replace_file(const char *path, struct bytes text)
+/* Fills the open draft, closes it, and renames it to `path`. Returns 0 or an errno. */
+static int accounts_put_draft(int fd, const char *draft, const char *path, struct bytes text, struct arena *arena)
 {
-	AUTO_ARENA struct arena arena = {0};
-	const char *draft = arena_format(&arena, "%s.etcfs", path);
 	struct stat old;
-	unlink(draft);
-	if (stat(path, &old) != 0)
-		return errno;
-	int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return errno;
-	bool is_written = fchown(fd, old.st_uid, old.st_gid) == 0 && accounts_copy_attributes(path, fd, &arena) &&
-	                  file_write_all(fd, text) == ERR_OK && fchmod(fd, old.st_mode & ACCESSPERMS) == 0 &&
-	                  fsync(fd) == 0;
+	bool is_written = stat(path, &old) == 0 && fchown(fd, old.st_uid, old.st_gid) == 0 &&
+	                  accounts_copy_attributes(path, fd, arena) && file_write_all(fd, text) == ERR_OK &&
+	                  fchmod(fd, old.st_mode & ACCESSPERMS) == 0 && fsync(fd) == 0;
 	int error = errno;
 	close(fd);
 	if (is_written && rename(draft, path) == 0)
-		return file_sync_directory_if_possible(AT_FDCWD, "/etc");
+		return 0;
 	error = is_written ? errno : error;
 	unlink(draft);
 	return error != 0 ? error : EIO;
+}
+
+int accounts_replace_file(const char *path, struct bytes text, const char *spares)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *draft = arena_format(&arena, "%s.etcfs", path);
+	unlink(draft);
+	int error =
+	    accounts_put_draft(open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), draft, path, text, &arena);
+	if (error == ENOSPC)
+		error = accounts_put_draft(spare_take(spares, draft, text.size), draft, path, text, &arena);
+	return error != 0 ? error : file_sync_directory_if_possible(AT_FDCWD, "/etc");
 }
 
 /* A user controls the files in a home, and must not make this wait on a pipe or open a device. */

@@ -21,6 +21,7 @@ struct subid_range {
 
 struct subids {
 	const struct accounts_table *old_users, *users;
+	const char *spares;
 	struct buffer text;
 	struct subid_range *used;
 	size_t used_count;
@@ -92,16 +93,16 @@ static void subids_update(struct subids subids, const char *path, const char *pr
 		subids_keep_line(&subids, strsep(&rest, "\n"));
 	if (exists)
 		subids_allocate(&subids, prefix);
-	int error = subids.is_changed ? accounts_replace_file(path, buffer_bytes(&subids.text)) : 0;
+	int error = subids.is_changed ? accounts_replace_file(path, buffer_bytes(&subids.text), subids.spares) : 0;
 	if (error != 0)
 		log_warn("sync_subids_not_written", "path=%s error=\"%s\"", path, strerror(error));
 	buffer_fini(&subids.text);
 	arena_fini(&subids.arena);
 }
 
-void accounts_update_subids(const struct accounts *accounts, const struct accounts_table *users)
+void accounts_update_subids(const struct accounts *accounts, const struct accounts_table *users, const char *spares)
 {
-	const struct subids subids = {.old_users = &accounts->tables[TABLE_PASSWD], .users = users};
+	const struct subids subids = {.old_users = &accounts->tables[TABLE_PASSWD], .users = users, .spares = spares};
 	subids_update(subids, "/etc/subuid", "SUB_UID");
 	subids_update(subids, "/etc/subgid", "SUB_GID");
 }

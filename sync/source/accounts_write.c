@@ -19,16 +19,17 @@ static bool write_is_current(const struct accounts_table *table)
 	return disk_stamp(&now) == disk_stamp(&table->stat);
 }
 
-static enum err write_table(struct accounts *accounts, const struct accounts_table *new, const char **kept,
+static enum err write_table(struct source *source, const struct accounts_table *new, const char **kept,
                             struct problem *problem)
 {
+	struct accounts *accounts = source->accounts;
 	struct accounts_table *table = &accounts->tables[new->kind];
 	const char *path = table_path(new->kind);
 	if (table->stat.st_mode == 0 || bytes_equal(table_format(table, accounts->arena), new->text))
 		return ERR_OK;
-	if (kept != NULL && !install_keep(kept, path, path, accounts->arena))
+	if (kept != NULL && !install_keep(kept, path, path, source->spares, accounts->arena))
 		return problem_set(problem, "cannot back up %s in " SYNCED_KEPT ": %s", path, strerror(errno));
-	int error = accounts_replace_file(path, new->text);
+	int error = accounts_replace_file(path, new->text, source->spares);
 	if (error != 0)
 		return problem_set(problem, "cannot write %s: %s", path, strerror(error));
 	*table = *new;
@@ -36,17 +37,19 @@ static enum err write_table(struct accounts *accounts, const struct accounts_tab
 	return ERR_OK;
 }
 
-static enum err write_locked(struct accounts *accounts, struct names *names, const char **kept, struct problem *problem)
+static enum err write_locked(struct source *source, const char **kept, struct problem *problem)
 {
+	struct accounts *accounts = source->accounts;
+	struct names *names = &source->state->names;
 	struct accounts_table tables[TABLES];
 	for (enum table_kind kind = 0; kind < TABLES; kind++)
 		if (!write_is_current(&accounts->tables[kind]))
 			return problem_of(ERR_BUSY, problem, "another program is modifying the account files");
 	accounts_vacate_uids(accounts, names);
 	accounts_edit(accounts, names, tables);
-	accounts_update_subids(accounts, &tables[TABLE_PASSWD]);
+	accounts_update_subids(accounts, &tables[TABLE_PASSWD], source->spares);
 	for (enum table_kind kind = 0; kind < TABLES; kind++)
-		TRY(write_table(accounts, &tables[kind], kept, problem));
+		TRY(write_table(source, &tables[kind], kept, problem));
 	FOR_EACH_NAME(name, names) {
 		if (name->decision.step != STEP_APPLY)
 			continue;
@@ -97,7 +100,7 @@ static enum err write_install(struct source *source, struct problem *problem)
 	int lock;
 	TRY(accounts_lock(F_WRLCK, &lock, problem));
 	bool keeps_old = source->has_choice || names_have(names, write_keeps_old);
-	enum err err = write_locked(accounts, names, keeps_old ? &source->kept : NULL, problem);
+	enum err err = write_locked(source, keeps_old ? &source->kept : NULL, problem);
 	close(lock);
 	if (err != ERR_BUSY)
 		write_flush_nscd(accounts->arena);

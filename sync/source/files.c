@@ -66,6 +66,7 @@ struct install files_install_of(struct source *source)
 	                        .names = &source->state->names,
 	                        .owners = &source->owners,
 	                        .labeler = &source->labeler,
+	                        .spares = source->spares,
 	                        .merges = source->kind->merge != NULL};
 }
 

@@ -43,6 +43,7 @@ struct source {
 	struct location location;
 	struct owners owners;
 	struct labeler labeler;
+	const char *spares; /* for new files on a full disk (sync/machine/spare.h); NULL: none may be used */
 
 	/* The operations set these: */
 	struct accounts *accounts; /* NULL: the path has files */

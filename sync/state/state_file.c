@@ -17,6 +17,7 @@
 #include "base/memory.h"
 #include "base/proto.h"
 #include "sync/machine/disk.h"
+#include "sync/machine/spare.h"
 #include "sync/policy/outcome.h"
 #include "sync/state/state.pb-c.h"
 
@@ -329,8 +330,10 @@ enum err state_load_some(const struct synced *synced, const struct changes *chan
 	struct bytes content;
 	*ret_state = state_empty(arena);
 	enum err err = file_read(path, STATE_BYTES_MAX, &scratch, &content);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
 		err = state_decode(content, changes, &scratch, ret_state);
+		ret_state->size = content.size;
+	}
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		return ERR_OK;
 	return problem_of(
@@ -501,8 +504,10 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	buffer_put(&content, state->dormant);
 	buffer_put(&content, buffer_bytes(&others));
 	const char *path = state_path(synced->file, "state", &arena);
-	enum err err = checksum != state->checksum ? file_replace(path, buffer_bytes(&content), 0600) : ERR_OK;
+	enum err err =
+	    checksum != state->checksum ? spare_replace(state->spares, path, buffer_bytes(&content)) : ERR_OK;
 	state->checksum = err == ERR_OK ? checksum : 0;
+	state->size = content.size;
 	return err == ERR_OK ? ERR_OK : problem_of(err, ret_problem, "cannot write %s: %s", path, err_text(err));
 }
 

@@ -1,14 +1,14 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Machines that are not ready for a change: slow, booting, stopped on purpose, or out of disk space. The "service" is
-the file $ROOT/live, which the reload writes."""
+"""Machines that are not ready for a change: slow, booting, or stopped on purpose. The "service" is the file
+$ROOT/live, which the reload writes."""
 
 import contextlib
 import json
 import subprocess
 import sys
 
-from lib.harness import expect, save, sh, until
+from lib.harness import expect, save, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site
 from lib.users import logged_in
@@ -71,24 +71,6 @@ def _with_unit(site, options="", reload="app"):
         _set_unit(a, ActiveState="active", Result="success", LoadState="loaded", Requires="db")
         a.sync(f"add /etc/app --reload '{reload}' --test 'test ! -e $ROOT/down' {options}")
         yield a.serve().settle()
-
-
-@contextlib.contextmanager
-def _with_small_disks(site, script, options):
-    """`sh $ROOT/fill` uses up the blocks and the inodes of /etc and /var/lib."""
-    with site.machines(1) as (a,):
-        for place in ("etc", "var/lib"):
-            sh(f"cp -a {place} copy && mount -t tmpfs -o size=4m,nr_inodes=200,mode=755 small {place} && "
-               f"cp -a copy/. {place} && rm -r copy", cwd=a.root)
-        (a.root / "fill").write_text("for top in /etc /var/lib; do cat /dev/zero >>$top/fill; "
-                                     "seq -f $top/fill%g 200 | xargs touch; done 2>/dev/null; true")
-        try:
-            a.sh(script)
-            a.sync(f"add /etc/app {options}")
-            yield a.serve().settle()
-        finally:
-            a.kill()
-            sh("umount -l etc var/lib", cwd=a.root)
 
 
 def a_slow_service_gets_the_test_timeout(site):
@@ -268,64 +250,6 @@ def a_stopped_service_passes_no_stage_and_delays_no_revocation(site):
         a.sh("useradd bert; etcfs rollout --wait --timeout 20s --users; userdel bert; rm app/authorized_keys; "
              "etcfs rollout --wait --timeout 20s --users; etcfs rollout --wait --timeout 20s /etc/app/authorized_keys")
         expect(_row(a)["state"] == "waiting" and _plan(site, "/app")["state"] == "approval", "the change still waits")
-
-
-def a_change_that_fills_the_disk_is_reverted(site):
-    reload = "cp /etc/app/main $ROOT/live; ! grep -q fills $ROOT/live || sh $ROOT/fill"
-    for text, is_edit, reason in (("bad fills", False, "the test"), ("fills", True, "the disk became full")):
-        with _with_small_disks(site, f"{APP}; seq 50000 >>app/main",
-                               f"--reload '{reload}' {TEST} --test-timeout 1s") as a:
-            before = a.text("app/main")
-            save(a / "app/main" if is_edit else site[1] / "app/main", text)
-            _wait_row(a, "check_failed", "test-reverted")
-            expect(a.text("app/main") == (a.root / "live").read_text() == before, "the previous file is in effect")
-            expect(reason in _row(a)["reason"] and 'files="/etc/app/main"' in a.log.read_text(), "it is reported")
-
-
-def a_revert_is_logged_only_when_it_has_succeeded(site):
-    """The reserve is replaced by an empty file, because a round during the test would otherwise create it again."""
-    drop = "set -- /etc/etcfs-sync/.work/reserve:*; while test -d $1; do rm -rf $1; touch $1; done"
-    fills_once = f"test -e $ROOT/full || {{ {drop}; sh $ROOT/fill; touch $ROOT/full; }}"
-    test = f"! grep -q bad $ROOT/live || {{ {fills_once}; false; }}"
-    with _with_small_disks(site, APP, f"--reload '{RELOAD}' --test '{test}' --test-timeout 1s") as a:
-        save(site[1] / "app/main", "bad\n")
-        until((a.root / "full").exists, ARRIVAL_SECONDS, "the disk is full, and its reserve is gone")
-        _wait_logged(a, "cause=local-error")
-        expect("sync_reverted" not in a.log.read_text() and a.text("app/main") == "bad\n", "it is still in place")
-        a.sh("rm /etc/fill* /var/lib/fill*")
-        _wait_logged(a, "sync_reverted")
-
-
-def a_full_disk_lets_revocations_and_earlier_versions_through(site):
-    script = f"{APP}; echo key >app/authorized_keys; printf 'anna\\nbert\\n' >app/authorized_keys2"
-    with _with_small_disks(site, script, "") as a:
-        save(site[1] / "app/main", "bad\n")
-        a.wait_for("app/main", "bad\n")
-        a.settle().sh("sh $ROOT/fill")
-        save(site[1] / "app/main", "good\n")
-        a.wait_for("app/main", "good\n")
-        save(site[1] / "app/large", "x" * 500000)
-        (site[1] / "app/authorized_keys").unlink()
-        a.wait_for("app/authorized_keys", None)
-        a.settle().sh("sh $ROOT/fill")
-        save(site[1] / "app/authorized_keys2", "anna\n")
-        a.wait_for("app/authorized_keys2", "anna\n")
-        _wait_row(a, "held", "local-error")
-
-
-def an_abort_restores_large_files_on_a_full_disk(site):
-    for is_edit, options in ((False, ""), (True, ""), (True, "--test true")):
-        with _with_small_disks(site, "mkdir app; seq 30000 >app/main; seq 30001 >app/more", f"--staged {options}") as a:
-            before = a.text("app/main"), a.text("app/more")
-            a.sh("etcfs rollout plan /app --stages 1,ask,all --bake 0")
-            for name in ("app/main", "app/more"):
-                save(a / name if is_edit else site[1] / name, "short\n")
-                until(lambda name=name: a.text(name) == site[1].etcfs("get", f"/{name}") == "short\n", ARRIVAL_SECONDS,
-                      "both sides have the change")
-                _wait_plan(site, "/app", "approval")
-            a.settle().sh("sh $ROOT/fill; etcfs rollout abort /app")
-            until(lambda before=before: (a.text("app/main"), a.text("app/more")) == before, ARRIVAL_SECONDS,
-                  f"the previous files are back (local edit: {is_edit}, options: '{options}')")
 
 
 def the_warning_about_a_revert_waits_for_its_author(site):

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Spare files and directories, for a disk that another program keeps full. Such a program takes any space that sync
+ * frees before sync can use it. A spare already has its inode and its blocks, so it is overwritten and renamed without
+ * allocating anything. That does not hold on a copy-on-write filesystem, where only freeing space helps (reserve.h).
+ *
+ * `spares` is a directory of spares on the same mount as `path`, or NULL if the caller may not use any. A function that
+ * finds no suitable spare fails with ENOSPC.
+ */
+#pragma once
+
+#include <sys/types.h>
+
+#include "base/bytes.h"
+#include "base/err.h"
+
+enum { SPARE_FILES_MAX = 256 };
+
+struct spare_plan {
+	off_t sizes[SPARE_FILES_MAX];
+	size_t file_count, directory_count;
+};
+
+/* Creates the spares that are missing, enlarges those that are too small, and removes surplus files. It allocates at
+ * most `budget` bytes for files, and ignores errors. */
+void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t budget);
+
+/* Renames a spare file to `path`, and opens it for writing exactly `size` bytes. Only root can access the file. Returns
+ * -1 after an error. */
+int spare_take(const char *spares, const char *path, size_t size) MUST_USE;
+/* The same, and writes the content without syncing it. False: see errno. */
+bool spare_write(const char *spares, const char *path, struct bytes content) MUST_USE;
+/* Like mkdirat(2) with mode 0700, but uses a spare if the disk is full. False: see errno. */
+bool spare_make_directory(const char *spares, int directory, const char *name) MUST_USE;
+/* Like file_replace() with mode 0600, but uses a spare if the disk is full. The replaced file then becomes a spare, so
+ * a file can be saved any number of times. */
+enum err spare_replace(const char *spares, const char *path, struct bytes content) MUST_USE;
