@@ -268,5 +268,8 @@ uint64_t file_room(const char *directory)
 {
 	struct statvfs status;
 	bool known = statvfs(directory, &status) == 0 && status.f_blocks != 0;
-	return known ? (uint64_t)status.f_bavail * status.f_frsize : UINT64_MAX;
+	if (!known)
+		return UINT64_MAX;
+	/* While a program writes to a full XFS, the count of free blocks can be negative for a moment. */
+	return status.f_bavail <= status.f_blocks ? (uint64_t)status.f_bavail * status.f_frsize : 0;
 }

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 
@@ -82,15 +83,21 @@ static const char *machine_directory(const struct synced *synced, struct arena *
 	return synced_is_users(synced) ? "/etc" : location_directory(synced->path, arena);
 }
 
+uint64_t machine_full_bytes(const char *directory)
+{
+	struct statvfs disk;
+	if (statvfs(directory, &disk) != 0)
+		return 0;
+	return MIN(MACHINE_FULL_BYTES, disk.f_blocks / MACHINE_FULL_DIVISOR * disk.f_frsize);
+}
+
 bool machine_is_full_for_users(const struct synced *synced)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct statvfs disk;
-	if (statvfs(machine_directory(synced, &arena), &disk) != 0)
-		return false;
-	return (disk.f_bavail * disk.f_frsize < MACHINE_FULL_BYTES &&
-	        disk.f_bavail < disk.f_blocks / MACHINE_FULL_DIVISOR) ||
-	       (disk.f_files != 0 && disk.f_favail == 0);
+	const char *directory = machine_directory(synced, &arena);
+	return file_room(directory) < machine_full_bytes(directory) ||
+	       (statvfs(directory, &disk) == 0 && disk.f_files != 0 && disk.f_favail == 0);
 }
 
 /* Root has a reserve on ext4, but f_bfree also counts blocks that not even root may use. So this tries it. */

@@ -19,6 +19,8 @@ bool machine_is_being_restored(const struct synced *synced);
 /* Gives the path's entry in the list a new mtime after a change, so that a restore by rsync does not skip it. */
 void machine_outdate_backups(const struct synced *synced);
 
+/* How much of this directory's filesystem must be free before a write can be expected to succeed. */
+uint64_t machine_full_bytes(const char *directory);
 /* Whether a save to the path could fail for lack of space or inodes: that of an ordinary user, and even root's. */
 bool machine_is_full_for_users(const struct synced *synced);
 bool machine_is_full(const struct synced *synced);

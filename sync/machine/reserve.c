@@ -53,11 +53,14 @@ const char *reserve_file_spares(const struct reserve *reserve, struct arena *are
 	           : arena_format(arena, SYNCED_DIRECTORY "/.work/spare:%s", reserve->synced->file);
 }
 
+/* XFS refuses to create even an empty file unless a few hundred KiB are free. So that part of the free space does not
+ * count, and the reserve is larger by as much. */
 static uint64_t reserve_room_at(const struct reserve *reserve, const char *parent)
 {
 	struct statvfs disk;
 	bool lacks_inodes = statvfs(parent, &disk) == 0 && disk.f_files != 0 && disk.f_favail < reserve->files;
-	return lacks_inodes ? 0 : file_room(parent);
+	uint64_t room = file_room(parent), unusable = machine_full_bytes(parent);
+	return lacks_inodes || room < unusable ? 0 : room - unusable;
 }
 
 uint64_t reserve_room(const struct reserve *reserve)
@@ -100,17 +103,17 @@ static void reserve_fill(const struct reserve *reserve, const char *path, off_t 
 	close(fd);
 }
 
-static uint64_t reserve_budget(const struct reserve *reserve, enum reserve_claim claim, const char *parent)
+static uint64_t reserve_claimable(const struct reserve *reserve, enum reserve_claim claim, const char *parent)
 {
-	return claim == RESERVE_ANY ? UINT64_MAX : reserve_room_at(reserve, parent) / 2;
+	return claim == RESERVE_ANY ? UINT64_MAX : reserve_room_at(reserve, parent);
 }
 
-static void reserve_fill_spares(const char *spares, const struct spare_plan *plan, uint64_t budget)
+static void reserve_fill_spares(const char *spares, const struct spare_plan *plan, uint64_t room)
 {
-	if (budget == 0)
+	if (room == 0)
 		return;
 	reserve_make_directory(spares);
-	spare_keep(spares, plan, budget);
+	spare_keep(spares, plan, room);
 }
 
 void reserve_keep(const struct reserve *reserve, enum reserve_claim claim)
@@ -118,18 +121,20 @@ void reserve_keep(const struct reserve *reserve, enum reserve_claim claim)
 	AUTO_ARENA struct arena arena = {0};
 	struct reserve_place places[RESERVE_PLACES];
 	for (size_t at = reserve_find(reserve, places, &arena); at-- > 0;) {
-		uint64_t budget = reserve_budget(reserve, claim, places[at].parent);
-		if (budget >= reserve->bytes)
-			reserve_fill(reserve, places[at].path, (off_t)MIN(budget, reserve->bytes + reserve->headroom),
-			             &arena);
+		uint64_t half = reserve_claimable(reserve, claim, places[at].parent) / 2;
+		uint64_t wanted = reserve->bytes + reserve->headroom + machine_full_bytes(places[at].parent);
+		if (half >= reserve->bytes)
+			reserve_fill(reserve, places[at].path, (off_t)MIN(half, wanted), &arena);
 	}
 	const struct location *location = reserve->location;
+	const char *files_parent = location->is_apart ? location->root : SYNCED_DIRECTORY;
 	reserve_fill_spares(reserve_state_spares(reserve, &arena), &reserve->for_state,
-	                    reserve_budget(reserve, claim, STATE_DIRECTORY));
+	                    reserve_claimable(reserve, claim, STATE_DIRECTORY));
 	if (!location->is_apart || reserve->is_needed_apart)
-		reserve_fill_spares(
-		    reserve_file_spares(reserve, &arena), &reserve->for_files,
-		    reserve_budget(reserve, claim, location->is_apart ? location->root : SYNCED_DIRECTORY));
+		reserve_fill_spares(reserve_file_spares(reserve, &arena), &reserve->for_files,
+		                    reserve_claimable(reserve, claim, files_parent));
+	spare_keep_names(STATE_DIRECTORY);
+	spare_keep_names(SYNCED_DIRECTORY "/.work");
 }
 
 /* Some filesystems reuse freed blocks only after their journal has been committed. */

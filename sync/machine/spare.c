@@ -5,20 +5,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/arena.h"
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/problem.h"
 
 #define SPARE_DIRECTORY_MARK 'd'
+#define SPARE_PADDING ".padding:"
 
-/* The bytes that can be overwritten without a new block. A restore from a backup may have made the file sparse. */
+/* The bytes that can be overwritten without a new block. A restore from a backup may have made the file sparse.
+ * Returns -1 if the file is missing, or if a backup with hard links shares it. */
 static off_t spare_capacity(int directory, const char *name)
 {
 	struct stat facts;
@@ -44,21 +47,32 @@ static int spare_open_unused(int directory, const char *name, int flags)
 
 /* ---- keeping ---- */
 
-static void spare_keep_files(int directory, const struct spare_plan *plan, uint64_t budget, struct arena *arena)
+static void spare_keep_files(int directory, const struct spare_plan *plan, uint64_t room, struct arena *arena)
 {
+	off_t capacities[SPARE_FILES_MAX];
+	uint64_t held = 0;
 	for (size_t at = 0; at < plan->file_count; at++) {
-		const char *name = arena_format(arena, "%zu", at);
-		off_t capacity = spare_capacity(directory, name), missing = plan->sizes[at] - MAX(capacity, 0);
-		if (missing <= 0 || (uint64_t)missing > budget)
+		capacities[at] = spare_capacity(directory, arena_format(arena, "%zu", at));
+		held += (uint64_t)MAX(capacities[at], 0);
+	}
+	for (size_t at = 0; at < plan->file_count; at++) {
+		if (capacities[at] >= plan->sizes[at])
 			continue;
+		uint64_t missing = (uint64_t)(plan->sizes[at] - MAX(capacities[at], 0));
+		if (held + 2 * missing > room)
+			continue;
+		const char *name = arena_format(arena, "%zu", at);
+		if (capacities[at] < 0)
+			unlinkat(directory, name, 0);
 		AUTO_FD int fd = spare_open_unused(directory, name, O_CREAT);
 		if (fd < 0 || fallocate(fd, 0, 0, plan->sizes[at]) != 0)
 			return;
-		budget -= (uint64_t)missing;
+		held += missing;
+		room -= missing;
 	}
 }
 
-void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t budget)
+void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t room)
 {
 	AUTO_ARENA struct arena arena = {0};
 	AUTO_DIRECTORY DIR *directory = opendir(spares);
@@ -72,14 +86,26 @@ void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t budg
 			unlinkat(dirfd(directory), name, 0);
 	}
 	for (size_t at = 0; at < plan->directory_count && directory_count < plan->directory_count; at++)
-		mkdirat(dirfd(directory), arena_format(&arena, "%c%zu", SPARE_DIRECTORY_MARK, at), 0700);
-	spare_keep_files(dirfd(directory), plan, budget, &arena);
+		directory_count +=
+		    mkdirat(dirfd(directory), arena_format(&arena, "%c%zu", SPARE_DIRECTORY_MARK, at), 0700) == 0;
+	spare_keep_files(dirfd(directory), plan, room, &arena);
+}
+
+/* XFS stores a small directory in its inode, and needs a new block when the names outgrow it. Two empty files with the
+ * longest possible names make it allocate that block now, which leaves room for about a hundred more. */
+void spare_keep_names(const char *directory)
+{
+	AUTO_ARENA struct arena arena = {0};
+	for (int at = 0; at < 2; at++)
+		mknod(arena_format(&arena, "%s/" SPARE_PADDING "%0*d", directory, NAME_MAX - (int)strlen(SPARE_PADDING),
+		                   at),
+		      S_IFREG | 0600, 0);
 }
 
 /* ---- using ---- */
 
-/* Opens the smallest spare that is large enough, because truncating it frees the remaining blocks. */
-static int spare_open(const char *spares, size_t size, struct arena *arena, const char **ret_path)
+/* It chooses the smallest spare that is large enough, because truncating it frees the remaining blocks. */
+int spare_open(const char *spares, size_t size, struct arena *arena, const char **ret_path)
 {
 	AUTO_DIRECTORY DIR *directory = spares != NULL ? opendir(spares) : NULL;
 	off_t best_capacity = 0;
@@ -102,21 +128,12 @@ static int spare_open(const char *spares, size_t size, struct arena *arena, cons
 	return -1;
 }
 
-int spare_take(const char *spares, const char *path, size_t size)
+bool spare_write(const char *spares, const char *path, struct bytes content)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *spare = NULL;
-	int fd = spare_open(spares, size, &arena, &spare);
-	if (fd < 0 || rename(spare, path) == 0)
-		return fd;
-	file_close_pointer(&fd);
-	return -1;
-}
-
-bool spare_write(const char *spares, const char *path, struct bytes content)
-{
-	AUTO_FD int fd = spare_take(spares, path, content.size);
-	return fd >= 0 && file_write_all(fd, content) == ERR_OK;
+	AUTO_FD int fd = spare_open(spares, content.size, &arena, &spare);
+	return fd >= 0 && file_write_all(fd, content) == ERR_OK && rename(spare, path) == 0;
 }
 
 bool spare_make_directory(const char *spares, int directory, const char *name)

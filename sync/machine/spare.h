@@ -11,6 +11,7 @@
 
 #include <sys/types.h>
 
+#include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
 
@@ -21,14 +22,16 @@ struct spare_plan {
 	size_t file_count, directory_count;
 };
 
-/* Creates the spares that are missing, enlarges those that are too small, and removes surplus files. It allocates at
- * most `budget` bytes for files, and ignores errors. */
-void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t budget);
+/* Creates the spares that are missing, enlarges those that are too small, and removes surplus files. It stops when
+ * the files would take more space than they leave of `room`, the free bytes. Errors are ignored. */
+void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t room);
+/* Prepares one of sync's own directories for the names that spares will get there. Errors are ignored. */
+void spare_keep_names(const char *directory);
 
-/* Renames a spare file to `path`, and opens it for writing exactly `size` bytes. Only root can access the file. Returns
- * -1 after an error. */
-int spare_take(const char *spares, const char *path, size_t size) MUST_USE;
-/* The same, and writes the content without syncing it. False: see errno. */
+/* Opens a spare file for writing exactly `size` bytes. The caller then renames or removes it. Only root can access the
+ * file. Returns -1 after an error. */
+int spare_open(const char *spares, size_t size, struct arena *arena, const char **ret_path) MUST_USE;
+/* Turns a spare into the file `path`, with this content and mode 0600. It is not synced. False: see errno. */
 bool spare_write(const char *spares, const char *path, struct bytes content) MUST_USE;
 /* Like mkdirat(2) with mode 0700, but uses a spare if the disk is full. False: see errno. */
 bool spare_make_directory(const char *spares, int directory, const char *name) MUST_USE;

@@ -112,3 +112,21 @@ void access_classify(const struct synced *synced, struct names *names)
 		                              !access_is_home_of_keys(name_path(name->parent, synced->path, &arena));
 	}
 }
+
+uint64_t access_largest_size(const struct synced *synced, const struct names *names, uint64_t least)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct setting_list configured = {0};
+	bool has_patterns = false;
+	FOR_EACH_NAME(name, names) {
+		if (name->facts.size <= least)
+			continue;
+		if (!has_patterns)
+			configured = access_read_patterns(ACCESS_GRANTING "|" ACCESS_REVOKING, &arena);
+		has_patterns = true;
+		const char *path = name_path(name, synced->path, &arena);
+		if (control_access_of(path) != CONTROL_ACCESS_NONE || access_matches(path, &configured))
+			least = name->facts.size;
+	}
+	return least;
+}

@@ -7,6 +7,8 @@
 
 /* Sets `access`, `lists_revoked` and `has_access_name` of the names that are not settled. */
 void access_classify(const struct synced *synced, struct names *names);
+/* The size of the largest local access file, whether it is settled or not; `least` if none is larger. */
+uint64_t access_largest_size(const struct synced *synced, const struct names *names, uint64_t least);
 /* The patterns from sshd's configuration that can match files in this path. */
 struct setting_list access_patterns_in(const struct synced *synced, struct arena *arena);
 /* The values of sshd's settings whose keywords match the pattern, including those in Match blocks, which apply to some

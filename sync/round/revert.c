@@ -25,9 +25,8 @@ enum {
 	/* A spare for the state is used again and again, but it loses the blocks that a smaller state does not need. */
 	REVERT_STATE_SPARES = 8,
 	/* An installation uses up one spare directory, and a spare for each file. Deleting a user replaces six files. */
-	REVERT_FILE_SPARES = 24,
-	REVERT_DIRECTORY_SPARES = 16,
-	REVERT_SPARE_BYTES_MIN = 16 << 10,
+	REVERT_ACCESS_SPARES = 24,
+	REVERT_ABORT_SPARES = 4, /* as large as the path's largest file */
 	REVERT_SPARE_BYTES_MAX = LIMIT_VALUE_BYTES_DEFAULT,
 };
 
@@ -148,33 +147,39 @@ static void revert_plan_files(struct spare_plan *plan, size_t count, uint64_t si
 		plan->sizes[plan->file_count++] = (off_t)size;
 }
 
-/* The size of the largest file that a revocation or an abort may have to replace. A round recognizes an access file
- * only when it has changed. That is enough, because spares keep their size in later rounds. */
-static uint64_t revert_largest_size(const struct round *round)
+static uint64_t revert_spare_size(uint64_t file_size)
 {
-	const struct accounts *accounts = round->source.accounts;
-	uint64_t size = 0;
-	FOR_EACH_NAME(name, &round->state.names)
-		if (round->synced->is_staged || name_controls_access(name))
-			size = MAX(size, name->facts.size);
-	for (enum table_kind kind = 0; kind < TABLES && accounts != NULL; kind++)
-		size = MAX(size, (uint64_t)accounts->tables[kind].stat.st_size);
-	return size;
+	return MIN(file_size, REVERT_SPARE_BYTES_MAX) + REVERT_FILE_BYTES;
 }
 
+/* Most rounds list only a few files, and then plan smaller spares. That does no harm, because spares never shrink. */
 static void revert_plan_spares(const struct round *round, struct reserve *reserve)
 {
 	const struct names *names = &round->state.names;
-	uint64_t file_size = MIN(revert_largest_size(round), REVERT_SPARE_BYTES_MAX) + REVERT_SPARE_BYTES_MIN;
-	revert_plan_files(&reserve->for_state, REVERT_STATE_SPARES,
-	                  round->state.size + REVERT_NAME_BYTES * names_count(names, name_is_tested) +
-	                      REVERT_SPARE_BYTES_MIN);
-	revert_plan_files(&reserve->for_files, REVERT_FILE_SPARES, file_size);
-	reserve->for_files.directory_count = REVERT_DIRECTORY_SPARES;
+	const struct accounts *accounts = round->source.accounts;
+	uint64_t access_size = access_largest_size(round->synced, names, REVERT_FILE_BYTES), largest_size = 0;
+	for (enum table_kind kind = 0; kind < TABLES && accounts != NULL; kind++)
+		access_size = MAX(access_size, (uint64_t)accounts->tables[kind].stat.st_size);
+	FOR_EACH_NAME(name, names)
+		largest_size = MAX(largest_size, name->facts.size);
+	uint64_t state_size = round->state.size + REVERT_NAME_BYTES * names_count(names, name_is_tested);
+	revert_plan_files(&reserve->for_state, REVERT_STATE_SPARES, state_size + 2 * (uint64_t)REVERT_FILE_BYTES);
+	reserve->for_files.directory_count = REVERT_ACCESS_SPARES;
+	revert_plan_files(&reserve->for_files, REVERT_ACCESS_SPARES, revert_spare_size(access_size));
+	if (round->synced->is_staged)
+		revert_plan_files(&reserve->for_files, REVERT_ABORT_SPARES, revert_spare_size(largest_size));
 	FOR_EACH_NAME(name, names)
 		if (name_is_tested(name) && S_ISREG(name->saved.tested.old.mode))
 			revert_plan_files(&reserve->for_files, 1,
-			                  copy_size(round->synced, &name->saved.tested.old) + REVERT_FILE_BYTES);
+			                  revert_spare_size(copy_size(round->synced, &name->saved.tested.old)));
+}
+
+/* A path on a filesystem of its own only leaves a reserve there if sync may have to take something back. */
+static bool revert_is_needed_apart(const struct round *round)
+{
+	const struct synced *synced = round->synced;
+	return round->source.location.is_apart && (synced->tests.count != 0 || synced->is_staged ||
+	                                           access_largest_size(synced, &round->state.names, 0) != 0);
 }
 
 struct reserve revert_reserve(const struct round *round)
@@ -185,9 +190,7 @@ struct reserve revert_reserve(const struct round *round)
 	                          .bytes = REVERT_RESERVE_BYTES + 2 * state->dormant.size +
 	                                   REVERT_NAME_BYTES * state->names.count,
 	                          .files = REVERT_RESERVE_FILES,
-	                          .is_needed_apart = round->synced->tests.count != 0 || round->synced->is_staged ||
-	                                             names_have(&state->names, name_controls_access)};
-	revert_plan_spares(round, &reserve);
+	                          .is_needed_apart = revert_is_needed_apart(round)};
 	FOR_EACH_NAME(name, &state->names) {
 		if (round->synced->is_staged) /* a path with a test also keeps a copy of each file */
 			reserve.headroom =
@@ -200,6 +203,13 @@ struct reserve revert_reserve(const struct round *round)
 		                 (name->saved.tested.is_edit ? copy_size(round->synced, &name->saved.tested.new) : 0);
 	}
 	return reserve;
+}
+
+void revert_keep_reserve(const struct round *round, enum reserve_claim claim)
+{
+	struct reserve reserve = revert_reserve(round);
+	revert_plan_spares(round, &reserve);
+	reserve_keep(&reserve, claim);
 }
 
 void revert_make_room(struct round *round)

@@ -20,6 +20,8 @@ void revert_remove_copies(const struct synced *synced);
 
 /* The space that a round needs to save the state, and to revert the change that is being tested. */
 struct reserve revert_reserve(const struct round *round);
+/* Sets that space aside, together with the spares. */
+void revert_keep_reserve(const struct round *round, enum reserve_claim claim);
 /* If the disk is full, releases that space until the end of the round, and lets the round use the spares. */
 void revert_make_room(struct round *round);
 

@@ -102,13 +102,16 @@ static bool round_goes_back(const struct name *name)
 }
 
 /* On a full disk, the reserve is for steps that take something back. Other files must not use it up before a
- * revocation is in place. */
+ * revocation is in place. Spares cannot be replaced while the disk stays full, so only revocations and the abort of a
+ * rollout get them. */
 static void round_make_room(struct round *round)
 {
 	struct names *names = &round->state.names;
-	bool revokes = names_have(names, round_may_revoke);
-	if (revokes || names_have(names, round_goes_back))
+	bool revokes = names_have(names, round_may_revoke), goes_back = names_have(names, round_goes_back);
+	if (revokes || goes_back)
 		revert_make_room(round);
+	if (!revokes && !(goes_back && round->synced->is_staged))
+		round->source.spares = NULL;
 	if (!revokes || !round->uses_reserve || round->source.kind->is_one_table)
 		return;
 	FOR_EACH_NAME(name, names)
@@ -205,11 +208,15 @@ static void round_advance(struct round *round)
 
 /* ---- the end ---- */
 
-/* A dry run tries nothing, so if there is work to do, it shows what has kept the last round from doing it. */
+/* A dry run tries nothing, so if there is work to do, it shows what has kept the last round from doing it. On a full
+ * disk, a test may only seem to be running, because its result could not be saved. */
 static void round_recall_trouble(struct round *round)
 {
 	struct state *state = &round->state;
-	if (round->phase != PHASE_DECIDED || !(state->reload_is_due || names_have(&state->names, name_is_copied)))
+	bool has_work = state->reload_is_due || names_have(&state->names, name_is_copied) ||
+	                state->verification.swap != SWAP_NONE ||
+	                (verify_is_running(&state->verification) && machine_is_full(round->synced));
+	if (round->phase != PHASE_DECIDED || !has_work)
 		return;
 	const char *trouble = machine_find_disk_trouble(round->synced, &round->arena);
 	state->trouble =
@@ -230,9 +237,8 @@ static void round_finish(struct round *round)
 	(void)err;
 	policy_reload_offline_edits(&policy);
 	err = tests_end_round(round, &problem);
-	const struct reserve reserve = revert_reserve(round);
 	if (!round->uses_reserve)
-		reserve_keep(&reserve, RESERVE_SPARE);
+		revert_keep_reserve(round, RESERVE_SPARE);
 	commands_reload(round);
 	if (round->state.verification.phase != VERIFY_IDLE)
 		revert_make_room(round);
@@ -246,7 +252,7 @@ static enum err round_save(struct round *round, struct problem *problem)
 {
 	if (!round_has_local(round))
 		return state_save_trouble(round->synced, round->state.trouble, round->source.location.is_exposed,
-		                          problem);
+		                          round->state.spares, problem);
 	if (!state_has_holds(&round->state))
 		round->state.output = NULL;
 	TRY(state_save(round->synced, &round->state, problem));
@@ -331,9 +337,8 @@ void round_run(struct round *round)
 		round_end(round);
 	else
 		round_fail(round, err, &problem);
-	const struct reserve reserve = revert_reserve(round);
 	if (round->uses_reserve)
-		reserve_keep(&reserve, RESERVE_ANY);
+		revert_keep_reserve(round, RESERVE_ANY);
 	if (lock >= 0) {
 		flock(lock, LOCK_UN); /* a process that a reload has left behind may share the descriptor */
 		close(lock);

@@ -114,8 +114,10 @@ int accounts_replace_file(const char *path, struct bytes text, const char *spare
 	unlink(draft);
 	int error =
 	    accounts_put_draft(open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), draft, path, text, &arena);
-	if (error == ENOSPC)
-		error = accounts_put_draft(spare_take(spares, draft, text.size), draft, path, text, &arena);
+	if (error == ENOSPC) {
+		int fd = spare_open(spares, text.size, &arena, &draft);
+		error = accounts_put_draft(fd, draft, path, text, &arena);
+	}
 	return error != 0 ? error : file_sync_directory_if_possible(AT_FDCWD, "/etc");
 }
 

@@ -511,12 +511,13 @@ enum err state_save(const struct synced *synced, struct state *state, struct pro
 	return err == ERR_OK ? ERR_OK : problem_of(err, ret_problem, "cannot write %s: %s", path, err_text(err));
 }
 
-enum err state_save_trouble(const struct synced *synced, struct cause trouble, bool is_exposed,
+enum err state_save_trouble(const struct synced *synced, struct cause trouble, bool is_exposed, const char *spares,
                             struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct state state;
 	enum err err = state_load(synced, &arena, &state, ret_problem);
+	state.spares = spares;
 	state.trouble = trouble;
 	state.location.is_exposed |= is_exposed;
 	if (err == ERR_OK)

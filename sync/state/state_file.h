@@ -22,7 +22,7 @@ enum err state_load_unsettled(const struct synced *synced, struct arena *arena, 
 /* Writes nothing if the file is the same. */
 enum err state_save(const struct synced *synced, struct state *state, struct problem *ret_problem) MUST_USE;
 /* Changes only the trouble in the file, and records whether the path was exposed to other users. */
-enum err state_save_trouble(const struct synced *synced, struct cause trouble, bool is_exposed,
+enum err state_save_trouble(const struct synced *synced, struct cause trouble, bool is_exposed, const char *spares,
                             struct problem *ret_problem) MUST_USE;
 void state_remove(const struct synced *synced);
 

@@ -31,6 +31,7 @@ SYNC_TESTS_LONG = \
 	tests/sync/test_disaster_long.py \
 	tests/sync/test_firewall_long.py \
 	tests/sync/test_fleet_long.py \
+	tests/sync/test_full_disk_long.py \
 	tests/sync/test_notify_long.py \
 	tests/sync/test_outside_long.py \
 	tests/sync/test_random_long.sh \

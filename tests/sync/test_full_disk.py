@@ -4,6 +4,7 @@
 writes."""
 
 import contextlib
+import re
 import subprocess
 import sys
 
@@ -34,14 +35,19 @@ while True:
 """
 
 
+class _Site(Site):
+    filesystems = TMPFS, EXT4
+    changed_files = 30  # more than the spare files of a path that is not being tested
+
+
 @contextlib.contextmanager
-def _with_small_disks(site, script, options, path="/etc/app", filesystem=TMPFS):
+def _with_small_disks(site, script, options, path="/etc/app", filesystem=None):
     """`sh $ROOT/fill` uses up the blocks and the inodes of /etc and /var/lib."""
     with site.machines(1) as (a,):
         (a.root / "fill").write_text("for top in /etc /var/lib; do cat /dev/zero >>$top/fill; "
                                      "seq -f $top/fill%g 300 | xargs touch; done 2>/dev/null; true")
         try:
-            sh(f"for place in etc var/lib; do set -- $place; {filesystem} || exit; done", cwd=a.root)
+            sh(f"for place in etc var/lib; do set -- $place; {filesystem or site.filesystems[0]} || exit; done", cwd=a.root)
             a.sh(script)
             a.sync(f"add {path} {options}")
             yield a.serve().settle(path)
@@ -84,6 +90,8 @@ def a_revert_is_logged_only_when_it_has_succeeded(site):
         until((a.root / "full").exists, ARRIVAL_SECONDS, "the disk is full, and its reserve is gone")
         _wait_logged(a, "cause=local-error")
         expect("sync_reverted" not in a.log.read_text() and a.text("app/main") == "bad\n", "it is still in place")
+        said = a.sync("", status=1)
+        expect(re.search("is full|No space", said) and "reverted" not in said, f"the status says why:\n{said}")
         a.sh("rm /etc/fill* /var/lib/fill*")
         _wait_logged(a, "sync_reverted")
 
@@ -121,10 +129,10 @@ def an_abort_restores_large_files_on_a_full_disk(site):
 
 
 def a_change_is_reverted_while_a_service_keeps_the_disk_full(site):
-    """The reload waits until the disks are full. The change has more files than there are spares without a test."""
+    """The reload waits until the disks are full."""
     reload = f"{RELOAD}; ! grep -q bad $ROOT/live || until test -e $ROOT/full; do sleep 0.1; done"
-    script = f"{APP}; seq 50000 >>app/main; for at in $(seq 30); do echo good >app/$at; done"
-    for filesystem, is_edit in ((TMPFS, False), (EXT4, True)):
+    script = f"{APP}; seq 50000 >>app/main; for at in $(seq {site.changed_files}); do echo good >app/$at; done"
+    for filesystem, is_edit in zip(site.filesystems, (False, True)):
         with _with_small_disks(site, script, f"--reload '{reload}' {TEST} --test-timeout 1s",
                                filesystem=filesystem) as a:
             before = tree(a / "app")
@@ -139,14 +147,22 @@ def a_change_is_reverted_while_a_service_keeps_the_disk_full(site):
 
 
 def keys_are_revoked_while_a_service_keeps_the_disk_full(site):
-    """The state is saved more often than it has spares. /var/lib is a different filesystem from /etc."""
+    """The state is saved more often than it has spares. The keys come from the cluster, a backup shares the inodes
+    of the first spares, and ordinary deletions come first. /var/lib is a different filesystem from /etc."""
     keys = [f"ssh-rsa {'A' * 500} user{number}\n" for number in range(60)]
-    for filesystem, top, options in ((EXT4, "etc/app", ""), (TMPFS, "var/lib/app", "--as /app")):
-        script = f"mkdir /{top}; printf '{''.join(keys)}' >/{top}/authorized_keys"
+    for filesystem, top, options in zip(site.filesystems, ("var/lib/app", "etc/app"), ("--as /app", "")):
+        script = f"mkdir /{top}; cd /{top}; touch main $(seq -f old%g 30)"
         with _with_small_disks(site, script, options, f"/{top}", filesystem) as a:
+            save(site[1] / "app/authorized_keys", "".join(keys))
+            a.wait_for(f"../{top}/authorized_keys", "".join(keys))
+            a.settle(f"/{top}").sh("cp -al etcfs-sync backup")
+            a.settle(f"/{top}")
             state, = a.root.glob("var/lib/etcfs-sync/*.state")
             with _flooded(a), open(state, "rb", buffering=0) as reader:
                 state_before = reader.read()
+                for number in range(1, 31):
+                    (site[1] / f"app/old{number}").unlink()
+                    a.sh(f"etcfs rollout --timeout 1s /{top}", status=None)
                 for revoked in range(1, 7):
                     save(site[1] / "app/authorized_keys", text := "".join(keys[revoked:]))
                     a.wait_for(f"../{top}/authorized_keys", text)
@@ -155,7 +171,7 @@ def keys_are_revoked_while_a_service_keeps_the_disk_full(site):
             a.wait_same()
             a.kill()
             a.sync(f"remove /{top}")
-            left = a.sh("find /etc /var/lib -name '*spare:*' -o -name '*reserve:*'")
+            left = a.sh("find /etc/etcfs-sync /var/lib -name '*spare:*' -o -name '*reserve:*'")
             expect(left == "", f"the reserve is removed with the path:\n{left}")
 
 
@@ -171,4 +187,4 @@ def a_user_is_deleted_while_a_service_keeps_the_disk_full(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["pwconv", "mkfs.ext4"], seconds=600)
+    run(_Site(1), *cases_in(sys.modules[__name__]), needs=["pwconv", "mkfs.ext4"], seconds=600)
