@@ -48,6 +48,7 @@ struct driver {
 	struct compactor compactor;
 	struct dialled dialled;
 	uint64_t flush_asked_ns, flush_asked_index, standing_said_ns;
+	uint64_t burst_first_index, burst_last_index, burst_last_ns; /* the entries since the last pause in writes */
 	uint64_t erase_began_ns; /* when the keeper first saw the erasure that is under way; 0: there is none */
 	uint64_t reported_ns, reported_applied, reported_forwarder;
 	int reported_role;

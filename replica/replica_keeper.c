@@ -23,6 +23,7 @@ enum {
 	KEEPER_FLUSH_ENTRIES = 50000,
 	KEEPER_FLUSH_MS = 60000,
 	KEEPER_FLUSH_FULL_MS = 5000, /* on a full disk, so that the log can be trimmed */
+	KEEPER_BURST_PAUSE_MS = 10000,
 	/* Entries kept for members that are away for a few minutes, and two limits for the log on disk. Above the first
 	 * limit and on a full disk, the log is kept only for members that are alive; above the second, for none. */
 	KEEPER_CATCHUP_ENTRIES = 100000,
@@ -36,17 +37,33 @@ enum {
 
 /* ---- flush and trim ---- */
 
+/* True once, when at least so many entries have been followed by a pause. Flushing the rest of such a burst can start a
+ * compaction of RocksDB's files. If that is done right away, the member is then idle until the next write. */
+static bool keeper_burst_has_ended(struct driver *driver, uint64_t applied, uint64_t entries, uint64_t now_ns)
+{
+	if (applied != driver->burst_last_index) {
+		driver->burst_last_index = applied;
+		driver->burst_last_ns = now_ns;
+	}
+	if (now_ns - driver->burst_last_ns < KEEPER_BURST_PAUSE_MS * CLOCK_NS_PER_MS)
+		return false;
+	bool is_large = applied >= driver->burst_first_index + entries;
+	driver->burst_first_index = applied;
+	return is_large;
+}
+
 static void keeper_flush(struct replica *replica, uint64_t now_ns)
 {
 	uint64_t applied = store_applied(replica->store), flushed = store_flushed(replica->store);
-	if (applied == flushed)
-		return;
 	uint64_t entries = replica->options.snapshot_catchup_entries != 0 ? replica->options.snapshot_catchup_entries
 	                                                                  : KEEPER_FLUSH_ENTRIES;
+	bool burst_has_ended = keeper_burst_has_ended(replica->driver, applied, entries, now_ns);
+	if (applied == flushed)
+		return;
 	bool many = applied - flushed >= entries && applied - replica->driver->flush_asked_index >= entries;
 	uint64_t pause_ms = atomic_load(&replica->disk_full) ? KEEPER_FLUSH_FULL_MS : KEEPER_FLUSH_MS;
 	bool long_ago = now_ns - replica->driver->flush_asked_ns >= pause_ms * CLOCK_NS_PER_MS;
-	if (!many && !long_ago)
+	if (!many && !long_ago && !burst_has_ended)
 		return;
 	replica->driver->flush_asked_ns = now_ns;
 	replica->driver->flush_asked_index = applied;

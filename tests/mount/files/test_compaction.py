@@ -133,7 +133,23 @@ def etcfs_compact_removes_secrets_from_the_stores(cluster):
     until(lambda: '"compact"' in load(n1.folder / "audit.log"), 10, "the audit log has the call")
 
 
+def the_end_of_a_burst_is_flushed_without_waiting_a_minute(cluster):
+    """The burst causes a flush of its own, from which the regular flush is a minute away."""
+    n1, entries = cluster[1], 20
+    first, last = os.urandom(100), os.urandom(100)
+    n1.stop()
+    n1.options.update(snapshot_count=entries)
+    n1.start().wait_ready()
+    etcdctl.put(n1, "/first", first)
+    for number in range(entries):
+        save(n1 / "burst", str(number))
+    until(lambda: store_has(n1, first), 20, "the burst is flushed")
+    etcdctl.put(n1, "/last", last)
+    until(lambda: store_has(n1, last), 30, "its last entry is flushed, too")
+
+
 if __name__ == "__main__":
     run(Cluster(3, auto_compaction_retention=RETENTION), old_history_is_compacted_and_new_history_is_kept,
         a_physical_compaction_is_answered, files_keep_their_history_if_a_client_compacts,
-        etcfs_compact_removes_secrets_from_the_stores, needs=["etcdctl"])
+        etcfs_compact_removes_secrets_from_the_stores, the_end_of_a_burst_is_flushed_without_waiting_a_minute,
+        needs=["etcdctl"])
