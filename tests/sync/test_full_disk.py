@@ -147,12 +147,11 @@ def a_change_is_reverted_while_a_service_keeps_the_disk_full(site):
 
 
 def keys_are_revoked_while_a_service_keeps_the_disk_full(site):
-    """The state is saved more often than it has spares. The keys come from the cluster, a backup shares the inodes
-    of the first spares, and ordinary deletions come first. /var/lib is a different filesystem from /etc."""
+    """The state is saved more often than it has spares. The keys come from the cluster, and a backup shares the
+    inodes of the first spares. /var/lib is a different filesystem from /etc."""
     keys = [f"ssh-rsa {'A' * 500} user{number}\n" for number in range(60)]
     for filesystem, top, options in zip(site.filesystems, ("var/lib/app", "etc/app"), ("--as /app", "")):
-        script = f"mkdir /{top}; cd /{top}; touch main $(seq -f old%g 30)"
-        with _with_small_disks(site, script, options, f"/{top}", filesystem) as a:
+        with _with_small_disks(site, f"mkdir /{top}; touch /{top}/main", options, f"/{top}", filesystem) as a:
             save(site[1] / "app/authorized_keys", "".join(keys))
             a.wait_for(f"../{top}/authorized_keys", "".join(keys))
             a.settle(f"/{top}").sh("cp -al etcfs-sync backup")
@@ -160,9 +159,6 @@ def keys_are_revoked_while_a_service_keeps_the_disk_full(site):
             state, = a.root.glob("var/lib/etcfs-sync/*.state")
             with _flooded(a), open(state, "rb", buffering=0) as reader:
                 state_before = reader.read()
-                for number in range(1, 31):
-                    (site[1] / f"app/old{number}").unlink()
-                    a.sh(f"etcfs rollout --timeout 1s /{top}", status=None)
                 for revoked in range(1, 7):
                     save(site[1] / "app/authorized_keys", text := "".join(keys[revoked:]))
                     a.wait_for(f"../{top}/authorized_keys", text)
@@ -173,6 +169,20 @@ def keys_are_revoked_while_a_service_keeps_the_disk_full(site):
             a.sync(f"remove /{top}")
             left = a.sh("find /etc/etcfs-sync /var/lib -name '*spare:*' -o -name '*reserve:*'")
             expect(left == "", f"the reserve is removed with the path:\n{left}")
+
+
+def ordinary_changes_leave_the_spares_to_revocations(site):
+    with _with_small_disks(site, APP, "") as a:
+        save(site[1] / "app/main", "better\n")
+        a.wait_for("app/main", "better\n")
+        list_spares = "stat -c '%n %i %s' etcfs-sync/.work/spare:*/*"
+        before = a.settle().sh(list_spares)
+        with _flooded(a):
+            save(site[1] / "app/main", "good\n")
+            until(lambda: a.text("app/main") == "good\n" or _row(a)["state"] == "held", ARRIVAL_SECONDS,
+                  "sync has tried to install the earlier version")
+            expect(a.sh(list_spares) == before, "no spare is used up")
+        a.wait_for("app/main", "good\n")
 
 
 def a_user_is_deleted_while_a_service_keeps_the_disk_full(site):
