@@ -534,13 +534,15 @@ void walk_open(struct walk *walk, struct database *database, const rocksdb_snaps
 }
 
 void walk_open_once(struct walk *walk, struct database *database, const rocksdb_snapshot_t *snapshot,
-                    enum family family)
+                    enum family family, struct bytes end)
 {
 	walk->path = database->path;
 	walk->reads = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_snapshot(walk->reads, snapshot);
 	rocksdb_readoptions_set_verify_checksums(walk->reads, 1);
 	rocksdb_readoptions_set_fill_cache(walk->reads, 0);
+	if (end.size != 0)
+		rocksdb_readoptions_set_iterate_upper_bound(walk->reads, (const char *)end.data, end.size);
 	walk->rows = rocksdb_create_iterator_cf(database->rocks, walk->reads, database->families[family]);
 }
 

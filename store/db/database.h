@@ -116,9 +116,9 @@ struct walk {
 void walk_open(struct walk *walk, struct database *database, const rocksdb_snapshot_t *snapshot, enum family family,
                struct bytes end);
 /* An iterator over all rows of the snapshot (NULL: of the present state), for a caller that reads each row once. It
- * verifies the checksums of blocks, and does not displace other data from the cache. */
+ * verifies the checksums of blocks, and does not displace other data from the cache. `end` is as above. */
 void walk_open_once(struct walk *walk, struct database *database, const rocksdb_snapshot_t *snapshot,
-                    enum family family);
+                    enum family family, struct bytes end);
 void walk_close(struct walk *walk);
 void walk_seek(struct walk *walk, struct bytes key);           /* the first row >= key */
 void walk_seek_backwards(struct walk *walk, struct bytes key); /* the last row <= key */

@@ -125,7 +125,7 @@ static void dump_begin(struct dump *dump)
 	arena_reset(&dump->arena);
 	if (dump->part == DUMP_CONTENTS && dump->content_count != 0)
 		qsort(dump->contents, dump->content_count, sizeof *dump->contents, content_compare);
-	walk_open_once(&dump->walk, dump->view->database, dump->view->snapshot, dump_family(dump->part));
+	walk_open_once(&dump->walk, dump->view->database, dump->view->snapshot, dump_family(dump->part), BYTES_NONE);
 	walk_seek(&dump->walk, dump_first(dump));
 	dump->is_walking = true;
 }

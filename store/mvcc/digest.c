@@ -84,8 +84,8 @@ struct kv_digest *digest_new(struct kv_view *view, int64_t compacted, int64_t re
 	digest->chains = memory_resize(NULL, DIGEST_GROUP_KEYS, sizeof *digest->chains);
 	digest->open = memory_resize(NULL, DIGEST_GROUP_KEYS, sizeof *digest->open);
 	versions_open(&digest->versions, view, BYTES_NONE);
-	walk_open_once(&digest->head, view->database, view->snapshot, FAMILY_HEAD);
-	walk_open_once(&digest->past, view->database, view->snapshot, FAMILY_PAST);
+	walk_open_once(&digest->head, view->database, view->snapshot, FAMILY_HEAD, BYTES_NONE);
+	walk_open_once(&digest->past, view->database, view->snapshot, FAMILY_PAST, BYTES_NONE);
 	walk_seek(&digest->head, BYTES_NONE);
 	walk_seek(&digest->past, BYTES_NONE);
 	digest_find_past(digest);

@@ -49,7 +49,7 @@ static enum err find_in(struct finding *finding, enum family family)
 {
 	struct walk walk;
 	enum err err = ERR_OK;
-	walk_open_once(&walk, finding->view->database, finding->view->snapshot, family);
+	walk_open_once(&walk, finding->view->database, finding->view->snapshot, family, BYTES_NONE);
 	for (walk_seek(&walk, BYTES_NONE); err == ERR_OK && finding->left != 0 && walk_at_row(&walk); walk_next(&walk))
 		err = family == FAMILY_TREE ? find_at_directory(finding, &walk) : find_at_record(finding, &walk);
 	if (err != ERR_OK)

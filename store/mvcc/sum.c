@@ -23,6 +23,7 @@ struct kv_sum {
 	enum family family;        /* the rows that are read after the records */
 	struct walk walk;
 	struct arena arena; /* for one row */
+	struct arena end;   /* for the key at which the walk ends */
 	uint32_t value;     /* checksum of what follows the records */
 	uint32_t records_value;
 };
@@ -34,6 +35,7 @@ struct kv_sum *kv_sum_new(struct kv_view *view)
 	view_ref(view);
 	sum->records = digest_new(view, view->state.compacted, view->state.revision);
 	arena_init(&sum->arena);
+	arena_init(&sum->end);
 	return sum;
 }
 
@@ -47,6 +49,7 @@ void kv_sum_free(struct kv_sum *sum)
 		walk_close(&sum->walk);
 	kv_view_close(sum->view);
 	arena_fini(&sum->arena);
+	arena_fini(&sum->end);
 	free(sum);
 }
 
@@ -102,21 +105,11 @@ static enum err sum_account(struct kv_sum *sum)
 	return ERR_OK;
 }
 
-static void sum_family(struct kv_sum *sum, enum family family, struct bytes from)
+static void sum_family(struct kv_sum *sum, enum family family, struct bytes from, struct bytes end)
 {
 	sum->family = family;
-	walk_open_once(&sum->walk, sum->view->database, sum->view->snapshot, family);
+	walk_open_once(&sum->walk, sum->view->database, sum->view->snapshot, family, end);
 	walk_seek(&sum->walk, from);
-}
-
-/* The values after the change log were read with their records. */
-static bool sum_at_row(const struct kv_sum *sum)
-{
-	if (!walk_at_row(&sum->walk))
-		return false;
-	return sum->family == FAMILY_META
-	           ? bytes_compare(walk_key(&sum->walk), layout_accounts_end()) < 0
-	           : sum->family != FAMILY_CHANGES || layout_change_revision(walk_key(&sum->walk)) >= 0;
 }
 
 static enum err sum_records(struct kv_sum *sum, size_t bytes)
@@ -128,7 +121,7 @@ static enum err sum_records(struct kv_sum *sum, size_t bytes)
 	sum->records_value = kv_digest_value(sum->records);
 	kv_digest_free(sum->records);
 	sum->records = NULL;
-	sum_family(sum, FAMILY_TREE, BYTES_NONE);
+	sum_family(sum, FAMILY_TREE, BYTES_NONE, BYTES_NONE);
 	return ERR_OK;
 }
 
@@ -155,9 +148,12 @@ static bool sum_next_family(struct kv_sum *sum)
 	if (sum->family == FAMILY_CHANGES) {
 		const uint64_t numbers[] = {state->users_are_enabled, (uint64_t)state->users_revision};
 		sum_add(sum, BYTES_NONE, numbers, sizeof numbers / sizeof *numbers);
-		sum_family(sum, FAMILY_META, layout_accounts());
-	} else { /* Compacted changes are left out: each member deletes them at its own pace. */
-		sum_family(sum, FAMILY_CHANGES, layout_change(state->compacted + 1, &sum->arena));
+		sum_family(sum, FAMILY_META, layout_accounts(), layout_accounts_end());
+	} else {
+		/* Compacted changes are left out: each member deletes them at its own pace. The view may be half an hour old
+		 * by now. Without an end, the last step would have to skip every change that has been written since. */
+		sum_family(sum, FAMILY_CHANGES, layout_change(state->compacted + 1, &sum->arena),
+		           layout_change(state->revision + 1, &sum->end));
 	}
 	return true;
 }
@@ -169,11 +165,11 @@ enum err kv_sum_step(struct kv_sum *sum, size_t bytes, bool *ret_done)
 	*ret_done = false;
 	if (sum->records != NULL)
 		return sum_records(sum, bytes);
-	for (; err == ERR_OK && taken < bytes && sum_at_row(sum); taken += row_bytes)
+	for (; err == ERR_OK && taken < bytes && walk_at_row(&sum->walk); taken += row_bytes)
 		err = sum_row(sum, &row_bytes);
-	if (err != ERR_OK || sum_at_row(sum))
+	if (err != ERR_OK || walk_at_row(&sum->walk))
 		return err;
-	err = walk_at_row(&sum->walk) ? ERR_OK : walk_err(&sum->walk);
+	err = walk_err(&sum->walk);
 	if (err == ERR_OK)
 		*ret_done = !sum_next_family(sum);
 	return err;

@@ -170,6 +170,31 @@ static void the_whole_sum_tells_of_any_row_that_is_missing(void **state)
 	}
 }
 
+/* A round of the scrub takes minutes, and the thread that runs its steps also has other duties. */
+static void the_whole_sum_does_not_walk_over_later_changes(void **state)
+{
+	enum { LATER_CHANGES = 2000 };
+	struct fixture *f = *state;
+	write_history(f);
+	uint64_t before = fixture_sum(f, SIZE_MAX), skipped = 0;
+	struct kv_sum *sum = kv_sum_new(kv_view_open(f->kv));
+	for (unsigned count = 0; count < LATER_CHANGES; count++)
+		assert_int_equal(fixture_put(f, "/later", "value"), ERR_OK);
+	rocksdb_perfcontext_t *counters = rocksdb_perfcontext_create();
+	for (bool done = false; !done;) {
+		rocksdb_set_perf_level(rocksdb_enable_count);
+		rocksdb_perfcontext_reset(counters);
+		assert_int_equal(kv_sum_step(sum, 1, &done), ERR_OK);
+		skipped += rocksdb_perfcontext_metric(counters, rocksdb_internal_recent_skipped_count);
+	}
+	rocksdb_perfcontext_destroy(counters);
+	assert_int_equal(kv_sum_value(sum), before);
+	/* It still skips the key's rows in `past`, twice. Older cluster versions write such a row for every change. */
+	uint64_t past_rows = fixture_version == KV_CLUSTER_NEWEST ? LATER_CHANGES / 8 : LATER_CHANGES;
+	assert_in_range(skipped, 0, 2 * past_rows + LATER_CHANGES / 4);
+	kv_sum_free(sum);
+}
+
 /* Members of different releases compare these values, so they must never change. They were computed by 0.4.0. There are
  * more keys than the digest follows at the same time, and some have many versions, or were deleted in between. */
 static void a_long_history_has_the_checksums_of_earlier_releases(void **state)
@@ -207,6 +232,7 @@ int main(void)
 	    FIXTURE_TEST(a_value_and_an_attr_are_told_apart),
 	    FIXTURE_TEST(the_whole_sum_is_the_same_in_any_steps_and_however_clean),
 	    FIXTURE_TEST(the_whole_sum_tells_of_any_row_that_is_missing),
+	    FIXTURE_TEST(the_whole_sum_does_not_walk_over_later_changes),
 	};
 	return FIXTURE_RUN(tests);
 }
