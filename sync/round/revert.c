@@ -24,7 +24,7 @@ enum {
 	REVERT_LOGGED_BYTES = 1000,
 	/* A spare for the state is used again and again, but it loses the blocks that a smaller state does not need. */
 	REVERT_STATE_SPARES = 8,
-	/* An installation uses up one spare directory, and a spare for each file. Deleting a user replaces six files. */
+	/* An installation uses up a spare directory, and a spare for each file. Deleting a user replaces six. */
 	REVERT_ACCESS_SPARES = 24,
 	REVERT_ABORT_SPARES = 4, /* as large as the path's largest file */
 	REVERT_SPARE_BYTES_MAX = LIMIT_VALUE_BYTES_DEFAULT,

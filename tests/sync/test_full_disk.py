@@ -47,7 +47,8 @@ def _with_small_disks(site, script, options, path="/etc/app", filesystem=None):
         (a.root / "fill").write_text("for top in /etc /var/lib; do cat /dev/zero >>$top/fill; "
                                      "seq -f $top/fill%g 300 | xargs touch; done 2>/dev/null; true")
         try:
-            sh(f"for place in etc var/lib; do set -- $place; {filesystem or site.filesystems[0]} || exit; done", cwd=a.root)
+            for place in ("etc", "var/lib"):
+                sh(f"set -- {place}; {filesystem or site.filesystems[0]}", cwd=a.root)
             a.sh(script)
             a.sync(f"add {path} {options}")
             yield a.serve().settle(path)
