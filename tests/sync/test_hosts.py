@@ -107,8 +107,8 @@ def a_new_worker_completes_the_revert_of_a_file_with_own_names(site):
     own, options = "127.0.0.1 localhost alpha\n", "--test '! grep -q db /etc/hosts' --test-timeout 1s"
     with site.syncing(1, f"echo alpha >hostname; printf '{own}' >hosts", options, "/etc/hosts") as (a,):
         (worker,) = a.settle("/etc/hosts").workers()
-        with subprocess.Popen(["strace", "-o", "/dev/null", "-p", str(worker), "-e", "inject=mkdir:signal=KILL", "-P",
-                               "/etc/etcfs-sync/.work/revert:etc:hosts"], stderr=subprocess.PIPE) as tracer:
+        with subprocess.Popen(["strace", "-o", "/dev/null", "-p", str(worker), "-e", "inject=mkdirat:signal=KILL",
+                               "-P", "/etc/etcfs-sync/.work/revert:etc:hosts"], stderr=subprocess.PIPE) as tracer:
             try:
                 tracer.stderr.readline()
                 save(site[1] / "hosts", LOCALHOST + DB)
