@@ -110,7 +110,7 @@ int spare_open(const char *spares, size_t size, struct arena *arena, const char 
 	AUTO_DIRECTORY DIR *directory = spares != NULL ? opendir(spares) : NULL;
 	off_t best_capacity = 0;
 	int best = -1;
-	for (const char *name; (name = directory_next(directory)) != NULL;) {
+	for (const char *name; directory != NULL && (name = directory_next(directory)) != NULL;) {
 		off_t capacity = spare_capacity(dirfd(directory), name);
 		bool is_better = capacity >= (off_t)size && (best < 0 || capacity < best_capacity);
 		int fd = is_better ? spare_open_unused(dirfd(directory), name, 0) : -1;
@@ -143,7 +143,7 @@ bool spare_make_directory(const char *spares, int directory, const char *name)
 	if (errno != ENOSPC || spares == NULL)
 		return false;
 	AUTO_DIRECTORY DIR *all = opendir(spares);
-	for (const char *spare; (spare = directory_next(all)) != NULL;)
+	for (const char *spare; all != NULL && (spare = directory_next(all)) != NULL;)
 		if (spare[0] == SPARE_DIRECTORY_MARK && renameat(dirfd(all), spare, directory, name) == 0)
 			return true;
 	errno = ENOSPC;
