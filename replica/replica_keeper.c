@@ -37,8 +37,8 @@ enum {
 
 /* ---- flush and trim ---- */
 
-/* True once, when at least so many entries have been followed by a pause. Flushing the rest of such a burst can start a
- * compaction of RocksDB's files. If that is done right away, the member is then idle until the next write. */
+/* Returns true once for each burst of at least `entries` entries, as soon as writes have paused. Flushing the last
+ * entries of a burst can start a RocksDB compaction. Doing that right away lets the member be idle afterwards. */
 static bool keeper_burst_has_ended(struct driver *driver, uint64_t applied, uint64_t entries, uint64_t now_ns)
 {
 	if (applied != driver->burst_last_index) {

@@ -24,7 +24,8 @@ struct reserve {
 	struct spare_plan for_state, for_files;
 };
 
-/* The directories with the spares for files in STATE_DIRECTORY, and for the files that are installed. */
+/* A spare can only be renamed within its mount, so a path has two directories of spares: one for its state files, and
+ * one for the synced files. These functions return their paths. */
 const char *reserve_state_spares(const struct reserve *reserve, struct arena *arena);
 const char *reserve_file_spares(const struct reserve *reserve, struct arena *arena);
 

@@ -22,8 +22,9 @@ struct spare_plan {
 	size_t file_count, directory_count;
 };
 
-/* Creates the spares that are missing, enlarges those that are too small, and removes surplus files. It stops when
- * the files would take more space than they leave of `room`, the free bytes. Errors are ignored. */
+/* Creates the spares that are missing, enlarges those that are too small, and removes surplus files. `room` is the
+ * free space in bytes. A file is skipped if the spares would then occupy more space than remains free. Errors are
+ * ignored. */
 void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t room);
 /* Prepares one of sync's own directories for the names that spares will get there. Errors are ignored. */
 void spare_keep_names(const char *directory);
@@ -31,9 +32,10 @@ void spare_keep_names(const char *directory);
 /* Opens a spare file for writing exactly `size` bytes. The caller then renames or removes it. Only root can access the
  * file. Returns -1 after an error. */
 int spare_open(const char *spares, size_t size, struct arena *arena, const char **ret_path) MUST_USE;
-/* Turns a spare into the file `path`, with this content and mode 0600. It is not synced. False: see errno. */
+/* Writes the content into a spare file, and renames that file to `path`. Its mode is 0600, and the caller has to fsync
+ * it. On failure, returns false and sets errno. */
 bool spare_write(const char *spares, const char *path, struct bytes content) MUST_USE;
-/* Like mkdirat(2) with mode 0700, but uses a spare if the disk is full. False: see errno. */
+/* Like mkdirat(2) with mode 0700, but uses a spare if the disk is full. On failure, sets errno. */
 bool spare_make_directory(const char *spares, int directory, const char *name) MUST_USE;
 /* Like file_replace() with mode 0600, but uses a spare if the disk is full. The replaced file then becomes a spare, so
  * a file can be saved any number of times. */

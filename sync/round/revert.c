@@ -22,9 +22,11 @@ enum {
 	REVERT_NAME_BYTES = 512,     /* in the state file */
 	REVERT_FILE_BYTES = 8 << 10, /* beyond its content: the rest of a block, and a directory in SYNCED_KEPT */
 	REVERT_LOGGED_BYTES = 1000,
-	/* A spare for the state is used again and again, but it loses the blocks that a smaller state does not need. */
+	/* Each replaced state file becomes a spare again, but only with the blocks that its content needed. When the
+	 * state grows, it needs a spare that has not been used yet, so there are several. */
 	REVERT_STATE_SPARES = 8,
-	/* An installation uses up a spare directory, and a spare for each file. Deleting a user replaces six. */
+	/* Each change uses up one spare directory, and one spare file for each file that it replaces. Deleting a user
+	 * replaces up to six files. */
 	REVERT_ACCESS_SPARES = 24,
 	REVERT_ABORT_SPARES = 4, /* as large as the path's largest file */
 	REVERT_SPARE_BYTES_MAX = LIMIT_VALUE_BYTES_DEFAULT,
@@ -152,7 +154,8 @@ static uint64_t revert_spare_size(uint64_t file_size)
 	return MIN(file_size, REVERT_SPARE_BYTES_MAX) + REVERT_FILE_BYTES;
 }
 
-/* Most rounds list only a few files, and then plan smaller spares. That does no harm, because spares never shrink. */
+/* Decides how many spares the path needs, and how large they must be. Most rounds load only the files that have
+ * changed, and so underestimate the sizes. That is harmless, because spare_keep() never shrinks an existing spare. */
 static void revert_plan_spares(const struct round *round, struct reserve *reserve)
 {
 	const struct names *names = &round->state.names;
