@@ -14,6 +14,7 @@ struct node {
 	uint64_t id, record_id; /* both 0: a directory that only its children hold; not in by_id and by_record */
 	enum node_state state;
 	bool is_directory;
+	bool is_suspect, is_awaited; /* each has a pin */
 	uint64_t lookups, pins;
 	_Atomic uint64_t asked_ns; /* steady clock: when the kernel was last told the attributes */
 	struct node_cached cached;
@@ -23,9 +24,8 @@ struct node {
 	struct node_staging staging;
 	struct stage *stage;
 	struct listing *listing;
-	struct node *place_next;     /* in its slot of by_place */
-	struct node *suspect_next;   /* in the table's list of suspects */
-	bool is_suspect, is_awaited; /* each has a pin */
+	struct node *place_next;   /* in its slot of by_place */
+	struct node *suspect_next; /* in the table's list of suspects */
 };
 
 struct node_table {
