@@ -66,7 +66,7 @@ static void meter_count(struct history_meter *meter, struct kv_view *view, int64
 {
 	if (meter->measured >= until)
 		return;
-	struct kv_changes *changes = kv_changes_open(view);
+	struct kv_changes *changes = kv_changes_open_once(view);
 	for (size_t events = 0; events < METER_STEP_EVENTS && meter->measured < until;) {
 		struct kv_change change = {0};
 		struct kv_change_size size = {0};

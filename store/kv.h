@@ -600,6 +600,8 @@ enum err kv_find_directories(struct kv_view *view, struct kv_found *found, size_
  * kv_changes_from() or kv_changes_until(). */
 struct kv_changes;
 struct kv_changes *kv_changes_open(struct kv_view *view);
+/* The same for a background scan that reads each change once. It does not put the change log into the block cache. */
+struct kv_changes *kv_changes_open_once(struct kv_view *view);
 /* The same for etcd's clients: it begins at kv_view_etcd_compacted(), so no value in it is gone. */
 struct kv_changes *kv_changes_open_as_etcd(struct kv_view *view);
 void kv_changes_close(struct kv_changes *changes);

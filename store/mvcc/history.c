@@ -31,14 +31,28 @@ struct kv_changes {
 	struct arena arena; /* for one search */
 };
 
-struct kv_changes *kv_changes_open(struct kv_view *view)
+/* The caller opens `rows`. */
+static struct kv_changes *changes_new(struct kv_view *view)
 {
 	struct kv_changes *changes = memory_new(sizeof *changes);
 	changes->view = view;
 	changes->compacted = view->state.compacted;
 	arena_init(&changes->arena);
-	view_walk(view, FAMILY_CHANGES, layout_changes_end(), &changes->rows);
 	versions_open(&changes->versions, view, BYTES_NONE);
+	return changes;
+}
+
+struct kv_changes *kv_changes_open(struct kv_view *view)
+{
+	struct kv_changes *changes = changes_new(view);
+	view_walk(view, FAMILY_CHANGES, layout_changes_end(), &changes->rows);
+	return changes;
+}
+
+struct kv_changes *kv_changes_open_once(struct kv_view *view)
+{
+	struct kv_changes *changes = changes_new(view);
+	walk_open_once(&changes->rows, view->database, view->snapshot, FAMILY_CHANGES, layout_changes_end());
 	return changes;
 }
 

@@ -330,6 +330,28 @@ static void small_changes_count_too(void **state)
 	assert_int_equal(compactor.meter.bytes, 0);
 }
 
+static void measuring_the_history_does_not_fill_the_block_cache(void **state)
+{
+	enum { CHANGES = 1000, NOTE_BYTES = 500 };
+	static const uint8_t note[NOTE_BYTES];
+	struct fixture *f = *state;
+	struct history_meter meter = {.bytes_max = 1 << 30};
+	struct kv_stats before, after;
+	const struct kv_op put = PUT(.key = B("/a"), .value = B("x"));
+	fixture_raise(f, KV_CLUSTER_NEWEST);
+	for (int i = 0; i < CHANGES; i++)
+		kv_result_free(
+		    fixture_txn(f, &(struct kv_txn){.success = &put, .success_count = 1, .note = {note, sizeof note}}));
+	fixture_reopen(f); /* the changes are on disk, and the cache is empty */
+	struct kv_view *view = kv_view_open(f->kv);
+	assert_int_equal(kv_stats(view, &before), ERR_OK);
+	history_meter_step(&meter, view, kv_view_revision(view));
+	assert_int_equal(kv_stats(view, &after), ERR_OK);
+	kv_view_close(view);
+	assert_true(meter.bytes >= (uint64_t)CHANGES * NOTE_BYTES);
+	assert_in_range(after.memory_bytes - before.memory_bytes, 0, CHANGES * NOTE_BYTES / 2);
+}
+
 static void twice_the_quota_is_on_top_of_the_history_of_files(void **state)
 {
 	struct fixture *f = *state;
@@ -396,6 +418,7 @@ int main(void)
 	    TEST(no_limit_shortens_the_retention_even_if_a_client_compacts),
 	    TEST(old_contents_count_once_against_the_size),
 	    TEST(small_changes_count_too),
+	    TEST(measuring_the_history_does_not_fill_the_block_cache),
 	    TEST(a_full_history_matters_only_with_files),
 	    TEST(twice_the_quota_is_on_top_of_the_history_of_files),
 	    TEST(history_that_fills_the_disk_loses_its_older_half),
