@@ -263,6 +263,18 @@ static void plan_choose_overtakes(struct cluster *cluster, struct plan *plan)
 	plan->between_us = 2000 * CLUSTER_MS;
 }
 
+/* A node that is damaged again after it has installed a snapshot must ignore delayed copies of earlier offers. That
+ * situation needs quick, undisturbed fetches and many delayed copies, which the random choices rarely combine. */
+static void plan_favor_stale_offers(struct cluster *cluster, struct plan *plan)
+{
+	plan_enable(plan, FAULT_DAMAGE);
+	cluster->weather.echo_ppm = 300000;
+	cluster->weather.fetch_us_max = 500 * CLUSTER_MS;
+	plan->moments[MOMENT_INSTALLED] = true;
+	plan->moments[MOMENT_OFFERED] = plan->moments[MOMENT_FETCHING] = false;
+	plan->write_ppm = 500000;
+}
+
 static void plan_choose_snapshots(struct cluster *cluster, struct plan *plan, struct random *dice)
 {
 	static const enum fault faults[] = {FAULT_TRIM,       FAULT_ONE_WAY, FAULT_MUTE, FAULT_OVERTAKE,
@@ -287,6 +299,8 @@ static void plan_choose_snapshots(struct cluster *cluster, struct plan *plan, st
 	plan->moments[MOMENT_OVERTAKE] = plan->moments[MOMENT_AMNESIA] = true;
 	plan->write_ppm = dice_chance(dice, 500000) ? 500000 : 50000;
 	plan->between_us = (20 + random_below(dice, 1000)) * CLUSTER_MS;
+	if (dice_chance(dice, 250000))
+		plan_favor_stale_offers(cluster, plan);
 }
 
 static void plan_choose_long(struct cluster *cluster, struct plan *plan, struct random *dice)
