@@ -31,6 +31,7 @@
 #include "base/bytes.h"
 #include "base/caller.h"
 #include "base/err.h"
+#include "store/checksums.h"
 #include "store/cluster_version.h"
 #include "store/users.h"
 
@@ -600,10 +601,10 @@ enum err kv_find_directories(struct kv_view *view, struct kv_found *found, size_
  * kv_changes_from() or kv_changes_until(). */
 struct kv_changes;
 struct kv_changes *kv_changes_open(struct kv_view *view);
-/* The same for a background scan that reads each change once. It does not put the change log into the block cache. */
-struct kv_changes *kv_changes_open_once(struct kv_view *view);
 /* The same for etcd's clients: it begins at kv_view_etcd_compacted(), so no value in it is gone. */
 struct kv_changes *kv_changes_open_as_etcd(struct kv_view *view);
+/* Like kv_changes_open(), for a background scan. It does not put the change log into the block cache. */
+struct kv_changes *kv_changes_open_once(struct kv_view *view);
 void kv_changes_close(struct kv_changes *changes);
 /* Goes to the change of a revision, or to the next one after it. Returns it without its events, but with their number.
  * ERR_NOT_FOUND: there is none up to the view's revision. ERR_COMPACTED. */
@@ -779,24 +780,3 @@ struct bytes kv_forecast(struct kv_view *view, const struct caller *caller, cons
 
 /* Do the permissions in the view allow both branches? False in doubt, such as for very many keys. */
 bool kv_surely_permits(struct kv_view *view, const struct caller *caller, const struct kv_txn *txn);
-
-/* ---- the whole state, in steps ---- */
-
-/* A checksum of what etcd's clients can see at the revisions from their compacted one to `revision`. Members with the
- * same compacted revision get the same value, however much each has already deleted. Takes the view unless it fails:
- * ERR_COMPACTED, ERR_FUTURE. Free it with kv_digest_free() after any step. */
-struct kv_digest;
-enum err kv_digest_new(struct kv_view *view, int64_t revision, struct kv_digest **ret_digest) MUST_USE;
-void kv_digest_free(struct kv_digest *digest);
-/* Reads about `bytes` more. *ret_done: everything is read, and the value is final. */
-enum err kv_digest_step(struct kv_digest *digest, size_t bytes, bool *ret_done) MUST_USE;
-uint32_t kv_digest_value(const struct kv_digest *digest);
-
-/* A checksum of everything that readers can see in a view: records, directories and changes. Members whose views have
- * the same index get the same value. Takes the view. Free it with kv_sum_free() after any step; NULL is allowed. */
-struct kv_sum;
-struct kv_sum *kv_sum_new(struct kv_view *view);
-void kv_sum_free(struct kv_sum *sum);
-/* Like kv_digest_step(). */
-enum err kv_sum_step(struct kv_sum *sum, size_t bytes, bool *ret_done) MUST_USE;
-uint64_t kv_sum_value(const struct kv_sum *sum);

@@ -20,6 +20,7 @@ libstore_raftlog_a_SOURCES = \
 
 # The applied state.
 libstore_a_SOURCES = \
+	store/checksums.h \
 	store/cluster_version.h \
 	store/kv.h \
 	store/mirror.c store/mirror.h \
