@@ -8,7 +8,7 @@ import sys
 import time
 
 from lib.faults import FINDING_SECONDS, health, wait_ended, wait_finding
-from lib.harness import expect, scaled, until
+from lib.harness import expect, load, scaled, until
 from lib.mock_observer import DONE, ITSELF, MockObserver, trouble
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -29,6 +29,8 @@ def _site(members=1):
         site.add_profile("rack", "/web", "/mail")
         site.cert("observer", "web")
         site.cert("relay", "relay", "--profile", "rack", "127.0.0.1")
+        # A member refuses new observers until it has confirmed its quorum, and the mock does not try again.
+        until(lambda: load(site[1] / ".etcfs/health").startswith("healthy\n"), FINDING_SECONDS, "n1 is healthy")
         with MockObserver(site.certificates / "relay", site[1]) as relay:
             yield site, relay
 
