@@ -25,12 +25,13 @@ RUN_TESTS = $(AM_TESTS_ENVIRONMENT) $(RUNNER)
 if !SANITIZE
 TIER_FLAGS = $(if $(filter file,$(origin TESTS)),--without-exhaustive)
 endif
-EXHAUSTIVE_TIER = TIER_FLAGS='--exhaustive-of "$(TESTS)"'
+ORDERED_TESTS = $(filter $(FIRST_TESTS),$(TESTS)) $(TESTS)
+EXHAUSTIVE_TIER = TIER_FLAGS='--exhaustive-of "$(ORDERED_TESTS)"'
 
 .PHONY: check-changed check-quick check-exhaustive check-long check-sanitize check-sanitize-short sanitize-build
 # This replaces automake's rule. `make check` has built all programs before.
 check-TESTS: $(TESTS)
-	@$(RUN_TESTS) $(TIER_FLAGS) $(filter $(FIRST_TESTS),$(TESTS)) $(TESTS)
+	@$(RUN_TESTS) $(TIER_FLAGS) $(ORDERED_TESTS)
 
 check-quick:
 	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(QUICK_TESTS)' TIER_FLAGS=--without-exhaustive
@@ -57,10 +58,10 @@ check-long:
 	@TEST_PART='$(if $(SHARD),$(strip $(call shard_column,4)))' $(MAKE) $(AM_MAKEFLAGS) check $(LONG_TIER) \
 		TESTS_PER_CORE=1
 
-# With sanitizers, gcc gives false warnings.
+# With sanitizers, gcc gives false warnings. Their reports need only line numbers (-g1), which saves compile time.
 sanitize-build:
 	$(MKDIR_P) sanitize
-	test -f sanitize/Makefile || (cd sanitize && $(abs_top_srcdir)/configure --quiet CC='$(CC)' CFLAGS='-O1 -g' \
+	test -f sanitize/Makefile || (cd sanitize && $(abs_top_srcdir)/configure --quiet CC='$(CC)' CFLAGS='-O1 -g1' \
 		--enable-sanitize=address,undefined --disable-werror)
 
 CHECK_SANITIZED = ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C sanitize $(AM_MAKEFLAGS) check TESTS_PER_CORE=2
