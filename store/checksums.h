@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checksums of the whole state, which are computed in steps: a part of store/kv.h. */
+/* Checksums of the whole store. Callers compute them in small steps, and get this header by including store/kv.h. */
 #pragma once
 
 #include <stdbool.h>
@@ -16,7 +16,7 @@ struct kv_view;
 struct kv_digest;
 enum err kv_digest_new(struct kv_view *view, int64_t revision, struct kv_digest **ret_digest) MUST_USE;
 void kv_digest_free(struct kv_digest *digest);
-/* Reads about `bytes` more. *ret_done: everything is read, and the value is final. */
+/* Adds roughly the next `bytes` bytes to the checksum. Sets *ret_done once all data is read and the value is final. */
 enum err kv_digest_step(struct kv_digest *digest, size_t bytes, bool *ret_done) MUST_USE;
 uint32_t kv_digest_value(const struct kv_digest *digest);
 
