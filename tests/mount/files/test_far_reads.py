@@ -37,18 +37,21 @@ def _roles(cluster):
     return cluster.leader(), cluster.followers()[0]
 
 
-def _import(node, top, paths):
-    source = node.folder / f"source-{top}"
-    for path in paths:
-        os.makedirs((source / path).parent, exist_ok=True)
-        save(source / path, "text")
-    node.etcfs("apply", "--to", f"/{top}", source)
-
-
 def _round_trips(node, action, *arguments):
     before = Metrics(node).value("etcfs_mount_read_waits_total")
     action(*arguments)
     return Metrics(node).value("etcfs_mount_read_waits_total") - before
+
+
+def _import(leader, reader, top, paths):
+    """The import recalls the reader's leases. If a busy machine delays the answer, the leader withholds new leases for
+    twenty times that delay (GRANTS_BAR), so this waits until the reader gets one again."""
+    source = leader.folder / f"source-{top}"
+    for path in paths:
+        os.makedirs((source / path).parent, exist_ok=True)
+        save(source / path, "text")
+    leader.etcfs("apply", "--to", f"/{top}", source)
+    until(lambda: _round_trips(reader, os.stat, reader.mount) == 0, 60, "the reader has a lease")
 
 
 def _rest(cluster):
@@ -63,7 +66,7 @@ def _stat_all(folder, names):
 
 def the_first_read_takes_two_round_trips_and_a_later_one_takes_one(cluster):
     leader, reader = _roles(cluster)
-    _import(leader, "cat", ["a/b/file"])
+    _import(leader, reader, "cat", ["a/b/file"])
     for most in (2, 1):
         _rest(cluster)
         trips = _round_trips(reader, load, reader / "cat/a/b/file")
@@ -72,7 +75,7 @@ def the_first_read_takes_two_round_trips_and_a_later_one_takes_one(cluster):
 
 def a_recursive_listing_takes_three_round_trips(cluster):
     leader, reader = _roles(cluster)
-    _import(leader, "ls", [f"{top}/sub/{name}" for top in range(7) for name in range(7)])
+    _import(leader, reader, "ls", [f"{top}/sub/{name}" for top in range(7) for name in range(7)])
     _rest(cluster)
     began = time.monotonic()
     trips = _round_trips(reader, sh, f"ls -lR '{reader / 'ls'}'")
@@ -91,7 +94,7 @@ def a_lease_that_is_in_use_is_renewed_before_it_expires(cluster):
 
     leader, reader = _roles(cluster)
     stalls = []
-    _import(leader, "renewed", ["file"])
+    _import(leader, reader, "renewed", ["file"])
     _rest(cluster)
     trips = _round_trips(reader, read_for_three_leases)
     expect(trips <= 2 + sum(stalls[1:]), f"the reads wait {trips} times, of which the first read accounts for two")
@@ -99,7 +102,7 @@ def a_lease_that_is_in_use_is_renewed_before_it_expires(cluster):
 
 def a_subtree_lease_is_recalled_for_a_directory_that_was_never_read(cluster):
     leader, reader = _roles(cluster)
-    _import(leader, "tree", ["read/file", "unread/file"])
+    _import(leader, reader, "tree", ["read/file", "unread/file"])
     _rest(cluster)
     load(reader / "tree/read/file")
     save(leader / "tree/unread/file", "new")
@@ -108,7 +111,7 @@ def a_subtree_lease_is_recalled_for_a_directory_that_was_never_read(cluster):
 
 def a_hard_linked_file_is_read_without_the_leader(cluster):
     leader, reader = _roles(cluster)
-    _import(leader, "links", ["here/file", "there/other"])
+    _import(leader, reader, "links", ["here/file", "there/other"])
     os.link(leader / "links/here/file", leader / "links/there/file")
     save(leader / "links/there/other", "no subtree lease")
     for text in ("one", "two", "three"):
@@ -126,7 +129,7 @@ def a_busy_file_slows_only_its_own_readers(cluster):
         return trips <= 1 + (time.monotonic() - saves[before]) / LEASE_SECONDS  # the kernel's cache renews nothing
 
     leader, reader = _roles(cluster)
-    _import(leader, "beside", [str(name) for name in range(FILES)])
+    _import(leader, reader, "beside", [str(name) for name in range(FILES)])
     names = [f"beside/{name}" for name in range(FILES)]
     for busy in ("beside/busy", "busy"):
         saves = []
@@ -146,7 +149,7 @@ def _put(node, key, value):
 def a_busy_file_is_never_stale(cluster):
     """readlink(2) relies on the lookup. The reader has the link's name in its cache before the link becomes busy."""
     leader, reader = _roles(cluster)
-    _import(leader, "stale", ["quiet"])
+    _import(leader, reader, "stale", ["quiet"])
     os.symlink("old", leader / "stale/link")
     _rest(cluster)
     for size in range(1, 2 * SAVES):
