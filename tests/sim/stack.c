@@ -71,7 +71,7 @@ int main(int argc, char **argv)
 	signal(SIGABRT, stack_on_signal);
 	signal(SIGSEGV, stack_on_signal);
 	struct jobs_outcome outcome = jobs_run(&jobs);
-	if (!world_traces)
+	if (outcome.good && !world_traces) /* after a failure, they would push its message out of the test's report */
 		counters_print();
 	if (outcome.good && jobs.first == 1 && jobs.last == STACK_SEEDS)
 		outcome.good = counters_are_complete();

@@ -44,6 +44,8 @@ static struct {
 	struct map leaders;                    /* term -> number of the node */
 	struct map joined, removed;            /* ids of current and of removed members, by committed configurations */
 	struct map votes[WORLD_NODES_MAX + 1]; /* term -> member */
+	size_t append_bytes_max;               /* the replica's own limit */
+	bool is_calm;
 } checker;
 
 static struct subject *checker_subject(void)
@@ -249,8 +251,11 @@ enum err __wrap_raft_new(const struct raft_options *options, const struct raft_s
 	struct raft_options own = *options;
 	if (!world_traces)
 		own.trace = NULL; /* the lines are only for people */
+	checker.append_bytes_max = options->append_bytes_max;
 	if (machine_plan()->small_messages)
-		own.append_bytes_max = own.inflight_messages_max = 1;
+		own.inflight_messages_max = 1;
+	if (machine_plan()->small_messages && !checker.is_calm)
+		own.append_bytes_max = 1;
 	checker_recovered(node, start);
 	enum err err = __real_raft_new(&own, start, ret_raft);
 	check(err == ERR_OK);
@@ -592,6 +597,16 @@ void checker_begin(void)
 	for (unsigned node = 0; node <= WORLD_NODES_MAX; node++)
 		checker.subjects[node].disk.cut_from = UINT64_MAX;
 	ledger_begin();
+}
+
+/* With one entry per round trip, a member receives about 50 entries per second. The faults can leave a backlog of over
+ * a thousand, and calls would time out behind it. */
+void checker_calm(void)
+{
+	checker.is_calm = true;
+	for (unsigned node = 1; node <= machine_count(); node++)
+		if (checker.subjects[node].raft != NULL)
+			checker.subjects[node].raft->options.append_bytes_max = checker.append_bytes_max;
 }
 
 void checker_end(void)

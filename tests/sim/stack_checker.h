@@ -28,6 +28,8 @@
 #include "base/bytes.h"
 
 void checker_begin(void);
+/* The faults have ended: from now on, appends have their normal size. */
+void checker_calm(void);
 void checker_end(void);
 
 void checker_crashed(unsigned node);

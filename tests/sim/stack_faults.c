@@ -291,6 +291,7 @@ static void faults_end(void)
 	plan.calm = true;
 	world_say(0, "calm");
 	reads_end_cuts();
+	checker_calm();
 	faults_heal();
 	*network_weather() = (struct weather){.delay_us_max = 5 * WORLD_MS};
 	machine_plan()->disk_us_max = 5 * WORLD_MS;

@@ -43,7 +43,7 @@ struct machine_plan {
 	uint32_t heartbeat_ms, election_ms;
 	uint64_t catchup_entries;
 	uint32_t disk_us_max;
-	bool small_messages; /* one entry per append, and few messages under way */
+	bool small_messages; /* one message under way, with one entry until the faults end */
 };
 
 /* ---- life ---- */
