@@ -17,6 +17,10 @@ from rules import FOLDERS, OTHER_FOLDERS
 
 EXEMPT = "tests/lint/exempt.txt"
 CLANG_VERSION = 14  # Debian 12's. Other versions format differently, and have other checks.
+# clang-tidy builds a large heap from small blocks. It is about a sixth faster if malloc uses huge pages, keeps freed
+# memory, and caches more blocks.
+_TIDY_MALLOC = ":".join(f"glibc.malloc.{setting}" for setting in (
+    "hugetlb=1", f"top_pad={32 << 20}", f"mmap_threshold={32 << 20}", f"trim_threshold={1 << 30}", "tcache_count=1000"))
 _SHELL = re.compile(rb"#!.*\b(ba)?sh\b")
 
 
@@ -66,10 +70,10 @@ def compiler_flags():
     return os.environ["HEADER_FLAGS"]
 
 
-def complaints_of(root, *command):
+def complaints_of(root, *command, **variables):
     """The output of a command if it fails."""
     done = subprocess.run(command, cwd=root, text=True, check=False, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT)
+                          stderr=subprocess.STDOUT, env=os.environ | variables)
     return [done.stdout.rstrip() or f"{command[0]}: exit status {done.returncode}"] if done.returncode else []
 
 
@@ -102,7 +106,8 @@ def clang_tidy(root):
 
     def check(name):
         # The flags have paths from the build directory.
-        return complaints_of(os.environ["BUILDDIR"], program, "--quiet", root / name, "--", *flags)
+        return complaints_of(os.environ["BUILDDIR"], program, "--quiet", root / name, "--", *flags,
+                             GLIBC_TUNABLES=_TIDY_MALLOC)
 
     return side_by_side(check, checked_files(root, ".c", ".h"))
 
