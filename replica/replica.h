@@ -137,6 +137,9 @@ bool replica_serves(struct replica *replica);
 enum err replica_barrier(struct replica *replica, uint64_t deadline_ns, replica_ready ready, void *argument,
                          bool *ret_pending) MUST_USE;
 enum err replica_barrier_wait(struct replica *replica, uint64_t deadline_ns) MUST_USE;
+/* When (clock_steady_ns) one of the barriers that the node regularly starts for its health last succeeded; 0: never.
+ * ON_ANY_THREAD */
+uint64_t replica_barrier_passed_ns(struct replica *replica);
 
 /* Until when (clock_steady_ns) a view at this index or later shows the present state of the key. For a directory, whose
  * key ends in '/', that is the directory itself and the names in it. For a file, it is the record; a hard-linked file

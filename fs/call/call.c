@@ -26,7 +26,8 @@ static uint64_t call_deadline_ns(const struct call *call)
 	if (need == CALL_READS_ROOT)
 		return call->begun_ns + (timeout_ms < CALL_ROOT_MS ? timeout_ms : CALL_ROOT_MS) * CLOCK_NS_PER_MS;
 	bool again = atomic_load(&fs->failed_thread) == call->thread &&
-	             call->begun_ns < atomic_load(&fs->failed_ns) + CALL_FAILED_MS * CLOCK_NS_PER_MS;
+	             call->begun_ns < atomic_load(&fs->failed_ns) + CALL_FAILED_MS * CLOCK_NS_PER_MS &&
+	             replica_barrier_passed_ns(fs->replica) < atomic_load(&fs->failed_begun_ns);
 	return fs_deadline_ns(fs, again && timeout_ms > CALL_FAILED_WAIT_MS ? CALL_FAILED_WAIT_MS : timeout_ms);
 }
 
@@ -323,6 +324,7 @@ static void call_ready(void *argument, enum err err)
 		fs_end_grace(call->fs);
 	if (err == ERR_TIMEOUT && call->kind->need <= CALL_WRITES_ON && !call_is_canceled(call)) {
 		atomic_store(&call->fs->failed_thread, call->thread);
+		atomic_store(&call->fs->failed_begun_ns, call->begun_ns);
 		atomic_store(&call->fs->failed_ns, clock_steady_ns());
 	}
 	if (call_postpone(call, err))

@@ -38,9 +38,9 @@ enum {
 	CALL_ATTEMPTS_MAX = 64, /* for a plan whose guards keep failing */
 	CALL_NODES_MAX = 4,
 	CALL_ROOT_MS = 500, /* timeout of a barrier for the root's attributes */
-	/* After a barrier has timed out, the same thread's next barriers wait only the second time, if they begin
-	 * within the first: the kernel asks twice for a name that it knew, and one system call should take the read
-	 * timeout once. */
+	/* The kernel asks twice for a name that it knew, but one system call should wait for the read timeout only
+	 * once. So for CALL_FAILED_MS after a barrier has timed out, that thread's barriers wait only for
+	 * CALL_FAILED_WAIT_MS. That can be less than a round trip, so it ends as soon as the quorum is back. */
 	CALL_FAILED_MS = 1000,
 	CALL_FAILED_WAIT_MS = 100,
 	CALL_RETRY_MS = 1000, /* after ESTALE, the kernel's second try begins within this time */

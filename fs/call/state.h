@@ -67,16 +67,17 @@ struct fs {
 	pthread_mutex_t handles_mutex; /* protects the two members below; a leaf */
 	struct map handles;            /* open handles, by number */
 	uint64_t handles_given;
-	dev_t device;                    /* st_dev of its files */
-	mode_t mount_point_mode;         /* of the directory below the mount, before it was protected */
-	bool replaces_mount;             /* fs_start_instead() */
-	uint64_t nonce;                  /* identifies this mount in its notes */
-	_Atomic int64_t newest_time_ns;  /* of the commits that were applied */
-	_Atomic uint64_t calls;          /* under way */
-	_Atomic uint64_t failed_ns;      /* steady clock: when a barrier last timed out */
-	_Atomic int32_t failed_thread;   /* the thread that waited for it */
-	_Atomic bool root_failed;        /* the last barrier for the root's attributes timed out */
-	_Atomic uint64_t grace_until_ns; /* steady clock, see fs_deadline_ns(); 0: no extension */
+	dev_t device;                     /* st_dev of its files */
+	mode_t mount_point_mode;          /* of the directory below the mount, before it was protected */
+	bool replaces_mount;              /* fs_start_instead() */
+	uint64_t nonce;                   /* identifies this mount in its notes */
+	_Atomic int64_t newest_time_ns;   /* of the commits that were applied */
+	_Atomic uint64_t calls;           /* under way */
+	_Atomic uint64_t failed_ns;       /* steady clock: when a barrier last timed out */
+	_Atomic uint64_t failed_begun_ns; /* when its call began */
+	_Atomic int32_t failed_thread;    /* the thread that waited for it */
+	_Atomic bool root_failed;         /* the last barrier for the root's attributes timed out */
+	_Atomic uint64_t grace_until_ns;  /* steady clock, see fs_deadline_ns(); 0: no extension */
 	/* A daemon before may have had the mode `open`, and let the kernel cache names until this time. */
 	_Atomic uint64_t old_names_until_ns;
 	_Atomic bool is_unmounted, init_answered, is_stopping;

@@ -34,6 +34,11 @@ struct replica_place replica_place(struct replica *replica)
 	};
 }
 
+uint64_t replica_barrier_passed_ns(struct replica *replica)
+{
+	return atomic_load(&replica->read_answered_ns);
+}
+
 uint64_t replica_cluster_of(struct replica *replica, struct kv_view *view)
 {
 	return replica->operations->cluster_of(replica, view);

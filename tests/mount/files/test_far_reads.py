@@ -5,14 +5,16 @@
 Such a follower applies a save 30 ms after the leader has acknowledged it, so a missing recall shows as a stale read."""
 
 import base64
+import errno
 import json
 import os
+import signal
 import time
 import urllib.request
 
 from lib.distant import DistantCluster
 from lib.faults import findings, wait_finding
-from lib.harness import BUILDDIR, Worker, expect, load, save, scaled, sh, until
+from lib.harness import BUILDDIR, Worker, errno_of, expect, load, save, scaled, sh, until
 from lib.metrics import Metrics
 from lib.runner import Group, run_groups
 
@@ -173,10 +175,32 @@ def a_member_that_is_too_far_for_leases_has_a_finding(cluster):
     until(lambda: not findings(leader, "no_read_leases"), 20, "the finding ends without another read")
 
 
+def a_program_that_retries_can_read_once_the_quorum_is_back(cluster):
+    """After a timeout, the thread's next reads wait for less than this cluster's round trip (CALL_FAILED_WAIT_MS). Each
+    node has a reader, because any of them may become the leader."""
+    def signal_proxies(number):
+        for proxy in cluster.proxies:
+            os.kill(proxy.pid, number)
+
+    errors = {}
+    workers = [Worker(lambda node=node: errors.update({node.name: errno_of(os.listdir, node.mount)}))
+               for node in cluster]
+    try:
+        signal_proxies(signal.SIGSTOP)
+        until(lambda: list(errors.values()) == [errno.EIO] * 3, 30, "reads fail on all nodes")
+        signal_proxies(signal.SIGCONT)
+        until(lambda: not any(errors.values()), 30, "reads work on all nodes")
+    finally:
+        for worker in workers:
+            worker.stop()
+
+
 if __name__ == "__main__":
     run_groups(Group(FarCluster(), the_first_read_takes_two_round_trips_and_a_later_one_takes_one,
                      a_recursive_listing_takes_three_round_trips, a_lease_that_is_in_use_is_renewed_before_it_expires,
                      a_subtree_lease_is_recalled_for_a_directory_that_was_never_read,
                      a_hard_linked_file_is_read_without_the_leader, a_busy_file_is_never_stale,
                      a_busy_file_slows_only_its_own_readers),
-               Group(DistantCluster(3, 2 * ROUND_TRIP_MS), a_member_that_is_too_far_for_leases_has_a_finding))
+               Group(DistantCluster(3, 2 * ROUND_TRIP_MS), a_member_that_is_too_far_for_leases_has_a_finding),
+               Group(DistantCluster(3, 2 * ROUND_TRIP_MS, read_timeout="2s"),
+                     a_program_that_retries_can_read_once_the_quorum_is_back))
