@@ -85,7 +85,8 @@ def others_get_the_new_save_meanwhile(cluster):
 
 
 def a_read_that_waited_for_a_reader_gets_the_new_size(cluster):
-    """The requests of the reader make the kernel ignore the answer to the older one."""
+    """The requests of the reader make the kernel ignore the answer to the older one. In up to a quarter of the rounds,
+    the kernel learns the new size from another request just in time, so one round would not always show a bug."""
     def beside(file):
         late = pool.submit(os.pread, earlier.fileno(), 99, 0)
         time.sleep(MOMENT_SECONDS / 8)
@@ -94,8 +95,9 @@ def a_read_that_waited_for_a_reader_gets_the_new_size(cluster):
         return late.result()
 
     with _open(cluster, "waited", "") as earlier, ThreadPoolExecutor(1) as pool:
-        _, found = _across_a_save(cluster, "waited", "old text", "the new text", beside)
-    expect(found == b"the new text", f"it reads {found}")
+        for _ in range(10):
+            found = _across_a_save(cluster, "waited", "old text", "the new text", beside)[1]
+            expect(found == b"the new text", f"it reads {found}")
 
 
 def a_mapping_follows_when_the_reader_is_done(cluster):
