@@ -29,7 +29,8 @@ static const struct refusal security_refusals[TLS_FAULTS] = {
     [TLS_FAULT_USE] = {"its certificate is not valid for both server and client authentication",
                        "observers and clients must not connect to the peer port; a member needs a certificate with "
                        "extendedKeyUsage serverAuth and clientAuth"},
-    [TLS_FAULT_VERSION] = {"it does not support any of the allowed TLS versions", "use TLS 1.2 or 1.3 on both nodes"},
+    [TLS_FAULT_VERSION] = {"it does not support any of the allowed TLS versions",
+                           "check that the crypto policies of both nodes allow a common TLS version"},
     [TLS_FAULT_PLAIN] =
         {"it does not speak TLS",
          "check that this is its peer URL, not a client URL; otherwise configure that node with --peer-cert-file and "
@@ -57,7 +58,8 @@ static const struct refusal security_refusals_by_other[TLS_FAULTS] = {
                                "see --peer-cert-allowed-cn and --peer-cert-allowed-hostname on that node"},
     [TLS_FAULT_USE] = {"it says that this node's certificate is not valid for both server and client authentication",
                        "give this node a certificate with extendedKeyUsage serverAuth and clientAuth"},
-    [TLS_FAULT_VERSION] = {"it does not allow this node's TLS version", "use TLS 1.2 or 1.3 on both nodes"},
+    [TLS_FAULT_VERSION] = {"it does not allow this node's TLS version",
+                           "check that the crypto policies of both nodes allow a common TLS version"},
     [TLS_FAULT_PLAIN] = {"it accepts only TLS", "give this node --peer-cert-file and an https peer URL"},
     [TLS_FAULT_BAD_CERTIFICATE] = {"it rejected this node's certificate", "check that node's log for the reason"},
 };
