@@ -16,8 +16,6 @@
 #include "base/container.h"
 #include "base/memory.h"
 #include "base/proto.h"
-#include "store/object/profile.h"
-#include "store/object/top.h"
 
 /* ---- methods ---- */
 
@@ -562,9 +560,8 @@ void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_pr
 	if (command->kind == KV_COMMAND_TXN)
 		forecast_txn(call, &command->txn);
 	enum err err = rank_check_write(call);
-	if (err == ERR_OK && command->kind == KV_COMMAND_TXN &&
-	    (profile_is_touched(&command->txn) || top_writes_reserved(&command->txn)))
-		err = rank_check(call, RPC_NEEDS_ROOT); /* a role for all keys does not make an administrator */
+	if (err == ERR_OK && command->kind == KV_COMMAND_TXN)
+		err = rank_check_txn(call, &command->txn);
 	if (err == ERR_OK)
 		err = rpc_check_message(call);
 	if (err == ERR_OK)

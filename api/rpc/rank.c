@@ -2,6 +2,8 @@
 #include "api/rpc/rank.h"
 
 #include "base/check.h"
+#include "store/object/profile.h"
+#include "store/object/top.h"
 
 #define RANK_FOR_ADMINISTRATORS                                                                                        \
 	"only administrators may do this; run the command as root on a node, or use a certificate from `etcfs cert "   \
@@ -71,6 +73,26 @@ enum err rank_check(struct rpc_call *call, enum rpc_need need)
 	refusal_foretell(&call->refusal, call->service->refusals, &call->arena);
 	call->refusal.deed = NULL;
 	return ERR_OK;
+}
+
+/* Only clients that may compact can change the key that Kubernetes uses for it. While roles count, they decide. */
+static bool txn_needs_certificate(struct rpc_call *call, const struct kv_txn *txn)
+{
+	if (!top_changes_compaction_key(txn, true))
+		return false;
+	struct kv_record record;
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+	bool by_roles = kv_obeys_roles(view, call->caller);
+	bool exists = kv_look(view, TOP_COMPACTION_KEY, &call->arena, &record) != ERR_NOT_FOUND;
+	kv_view_close(view);
+	return !by_roles && top_changes_compaction_key(txn, exists);
+}
+
+enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn)
+{
+	if (profile_is_touched(txn) || top_writes_reserved(txn))
+		return rank_check(call, RPC_NEEDS_ROOT); /* a role for all keys does not make an administrator */
+	return txn_needs_certificate(call, txn) ? rank_check(call, RPC_NEEDS_CERTIFICATE) : ERR_OK;
 }
 
 /* A certificate is tied to its member by the peer URL. So a new URL can free the certificate of a member that only

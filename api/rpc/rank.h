@@ -6,7 +6,7 @@
  *     administrator   root and the daemon's user; an administrator's          users and roles, backups, any owner and
  *                     certificate; while users are enabled, the role root     mode, the right of a machine to write
  *     operator        a certificate of a foreign CA, as in etcd               members, leader, alarms, hashes
- *     certified       a certificate of `etcfs cert`                           etcd's Compact
+ *     certified       a certificate of `etcfs cert`                           etcd's Compact, and compact_rev_key
  *
  * 1. An administrator's certificate makes its client root (api/service/credentials.h).
  * 2. While roles count for a call, there are only administrators and callers without a rank, as in etcd.
@@ -23,5 +23,7 @@
 enum err rank_check(struct rpc_call *call, enum rpc_need need) MUST_USE;
 /* Before anything is changed for the call. ERR_PERMISSION: see 3. */
 enum err rank_check_write(struct rpc_call *call) MUST_USE;
-/* The same before a change of the members, which needs an administrator if it can give a machine the right to write. */
+/* ERR_PERMISSION if the transaction changes a key that needs a rank, whatever the key's permissions are. */
+enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn) MUST_USE;
+/* Like rank_check_write(). A change that can give a machine the right to write also needs an administrator. */
 enum err rank_check_change(struct rpc_call *call, const struct replica_change *change) MUST_USE;

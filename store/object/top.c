@@ -234,6 +234,45 @@ bool top_is_of_kubernetes(struct bytes prefix)
 	return is;
 }
 
+static bool range_has(struct kv_range range, struct bytes key)
+{
+	if (range.end.size == 0)
+		return bytes_equal(range.start, key);
+	return bytes_compare(range.start, key) <= 0 &&
+	       (bytes_equal(range.end, BYTES_LITERAL("\0")) || bytes_compare(key, range.end) < 0);
+}
+
+static bool op_changes_compaction_key(const struct kv_op *op, bool exists)
+{
+	const struct bytes key = TOP_COMPACTION_KEY;
+	switch (op->kind) {
+	case KV_PUT:
+		return bytes_equal(op->put.key, key);
+	case KV_DELETE:
+		return exists && range_has(op->del.range, key);
+	case KV_MOVE:
+	case KV_EXCHANGE:
+		return bytes_equal(op->move.from, key) || bytes_equal(op->move.to, key);
+	case KV_LINK:
+		return bytes_equal(op->link.from, key) || bytes_equal(op->link.to, key);
+	case KV_TXN:
+		return top_changes_compaction_key(op->txn, exists);
+	case KV_RANGE:
+		break;
+	}
+	return false;
+}
+
+bool top_changes_compaction_key(const struct kv_txn *txn, bool exists)
+{
+	bool changes = false;
+	for (size_t at = 0; at < txn->success_count && !changes; at++)
+		changes = op_changes_compaction_key(&txn->success[at], exists);
+	for (size_t at = 0; at < txn->failure_count && !changes; at++)
+		changes = op_changes_compaction_key(&txn->failure[at], exists);
+	return changes;
+}
+
 bool top_is_transient(const struct kv_record *record)
 {
 	struct bytes key = record->key;

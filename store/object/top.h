@@ -13,6 +13,11 @@ bool top_is_obeyed(struct bytes key);
 /* A directory in which Kubernetes keeps its objects, secrets too. Without attributes of its own, it is root's alone. */
 bool top_is_of_kubernetes(struct bytes prefix);
 
+/* The API servers of Kubernetes agree on compactions through this key, and crash if it disappears. */
+#define TOP_COMPACTION_KEY BYTES_LITERAL("compact_rev_key")
+/* Whether the transaction can change that key. A deletion counts only if the key `exists`. */
+bool top_changes_compaction_key(const struct kv_txn *txn, bool exists);
+
 /* The key is at or below a name that etcfs uses for itself. Only root may write there. */
 bool top_is_reserved(struct bytes key);
 /* Whether the transaction can write such a key. */

@@ -53,6 +53,29 @@ def the_certificate_opens_kubernetes(site):
     user.does("etcdctl", "del", "--prefix", "/registry/")
 
 
+def only_a_certificate_can_change_the_key_for_compactions(site):
+    """The API server crashes if this key disappears."""
+    key = "compact_rev_key"
+    site.plain.does("etcdctl", "del", "--prefix", "c")
+    site.plain.is_refused("etcdctl", "put", key, "1")
+    site.certified.does("etcdctl", "put", key, "2")
+    for words in (["put", key, "3"], ["del", key], ["del", "--prefix", "c"], ["del", "--from-key", "a"]):
+        site.plain.is_refused("etcdctl", *words)
+    for branches in (f"del {key}\n\n", f"\nput {key} 4\n"):
+        site.plain.is_refused("etcdctl", "txn", data=f"\n{branches}\n")
+    site.plain.does("etcdctl", "del", "a", key)
+    site.plain.does("etcdctl", "put", f"{key}2", "5")
+    expect(etcdctl.get(site.node, key)["value"] == b"2", "the key has the API server's value")
+    site.certified.does("etcdctl", "del", key)
+
+
+def a_role_can_grant_the_key_for_compactions(site):
+    for words in ("user add root:secret", "user grant-role root root", "user add api:secret", "role add api",
+                  "role grant-permission api readwrite compact_rev_key", "user grant-role api api", "auth enable"):
+        etcdctl.run(site.node, *words.split())
+    site.plain.does("etcdctl", "--user", "api:secret", "put", "compact_rev_key", "1")
+
+
 def the_user_keeps_the_own_rights(site):
     os.mkdir(site.node / "own", 0o700)
     os.chown(site.node / "own", UID, UID)
@@ -75,4 +98,5 @@ def the_two_do_not_add_up_to_more(site):
 
 if __name__ == "__main__":
     run(Site(1, starts=False), the_certificate_opens_kubernetes, the_user_keeps_the_own_rights,
-        the_two_do_not_add_up_to_more, needs=["etcdctl", "setpriv"])
+        the_two_do_not_add_up_to_more, only_a_certificate_can_change_the_key_for_compactions,
+        a_role_can_grant_the_key_for_compactions, needs=["etcdctl", "setpriv"])
