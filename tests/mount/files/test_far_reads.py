@@ -149,16 +149,18 @@ def _put(node, key, value):
 
 
 def a_busy_file_is_never_stale(cluster):
-    """readlink(2) relies on the lookup. The reader has the link's name in its cache before the link becomes busy."""
+    """readlink(2) relies on the lookup. The reader has the link's name in its cache before the link becomes busy. A
+    stall can leave the reader without leases for a whole round, which then shows no bug, so there are three rounds."""
     leader, reader = _roles(cluster)
-    _import(leader, reader, "stale", ["quiet"])
-    os.symlink("old", leader / "stale/link")
-    _rest(cluster)
-    for size in range(1, 2 * SAVES):
-        os.lstat(reader / "stale/link")
-        _put(leader, "/stale/link", "x" * size)
-        expect(os.readlink(reader / "stale/link") == "x" * size, "readlink shows the new target")
-        expect(os.lstat(reader / "stale/link").st_size == size, "stat shows the new size")
+    for top in ("stale1", "stale2", "stale3"):
+        _import(leader, reader, top, ["quiet"])
+        os.symlink("old", leader / top / "link")
+        _rest(cluster)
+        for size in range(1, 2 * SAVES):
+            os.lstat(reader / top / "link")
+            _put(leader, f"/{top}/link", "x" * size)
+            expect(os.readlink(reader / top / "link") == "x" * size, "readlink shows the new target")
+            expect(os.lstat(reader / top / "link").st_size == size, "stat shows the new size")
 
 
 def a_member_that_is_too_far_for_leases_has_a_finding(cluster):
