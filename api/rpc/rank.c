@@ -75,7 +75,8 @@ enum err rank_check(struct rpc_call *call, enum rpc_need need)
 	return ERR_OK;
 }
 
-/* Only clients that may compact can change the key that Kubernetes uses for it. While roles count, they decide. */
+/* Kubernetes crashes if its compaction key disappears, so changing that key needs the same rank as compacting. While
+ * authentication is enabled, the client's roles decide instead, as for any other key. */
 static bool txn_needs_certificate(struct rpc_call *call, const struct kv_txn *txn)
 {
 	if (!top_changes_compaction_key(txn, true))

@@ -40,7 +40,8 @@ enum {
 	CALL_ROOT_MS = 500, /* timeout of a barrier for the root's attributes */
 	/* The kernel asks twice for a name that it knew, but one system call should wait for the read timeout only
 	 * once. So for CALL_FAILED_MS after a barrier has timed out, that thread's barriers wait only for
-	 * CALL_FAILED_WAIT_MS. That can be less than a round trip, so it ends as soon as the quorum is back. */
+	 * CALL_FAILED_WAIT_MS. That can be less than a round trip, so the full timeout applies again as soon as the
+	 * quorum is back. */
 	CALL_FAILED_MS = 1000,
 	CALL_FAILED_WAIT_MS = 100,
 	CALL_RETRY_MS = 1000, /* after ESTALE, the kernel's second try begins within this time */
