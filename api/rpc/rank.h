@@ -23,7 +23,9 @@
 enum err rank_check(struct rpc_call *call, enum rpc_need need) MUST_USE;
 /* Before anything is changed for the call. ERR_PERMISSION: see 3. */
 enum err rank_check_write(struct rpc_call *call) MUST_USE;
-/* ERR_PERMISSION if the transaction changes a key that needs a rank, whatever the key's permissions are. */
+/* Some keys are protected regardless of their file permissions: profiles and reserved names need an administrator, and
+ * compact_rev_key needs a certificate. ERR_PERMISSION: the transaction changes one, and the caller may not. */
 enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn) MUST_USE;
-/* Like rank_check_write(). A change that can give a machine the right to write also needs an administrator. */
+/* Call this before changing the members. It includes rank_check_write(), and requires an administrator if the change
+ * could give a machine write access. */
 enum err rank_check_change(struct rpc_call *call, const struct replica_change *change) MUST_USE;

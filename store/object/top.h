@@ -15,7 +15,8 @@ bool top_is_of_kubernetes(struct bytes prefix);
 
 /* The API servers of Kubernetes agree on compactions through this key, and crash if it disappears. */
 #define TOP_COMPACTION_KEY BYTES_LITERAL("compact_rev_key")
-/* Whether the transaction can change that key. A deletion counts only if the key `exists`. */
+/* Whether the transaction can change TOP_COMPACTION_KEY. `exists` says whether that key is in the store. If it is not,
+ * deleting a range that includes it changes nothing. */
 bool top_changes_compaction_key(const struct kv_txn *txn, bool exists);
 
 /* The key is at or below a name that etcfs uses for itself. Only root may write there. */
