@@ -92,6 +92,8 @@ struct kv_range {
 	struct bytes start, end;
 };
 
+bool kv_range_has(struct kv_range range, struct bytes key);
+
 /* ---- transactions ---- */
 
 enum kv_target { KV_VERSION, KV_CREATE, KV_MOD, KV_VALUE, KV_LEASE, KV_ID };
@@ -202,6 +204,10 @@ struct kv_txn {
 	 * directory makes a key. Otherwise such a put makes a folder, unless it has a value. */
 	bool as_etcd;
 };
+
+/* Whether `test` is true for any operation in either branch, including the operations of nested transactions. */
+typedef bool kv_op_test(const struct kv_op *op, const void *context);
+bool kv_txn_has(const struct kv_txn *txn, kv_op_test *test, const void *context);
 
 /* The range of all keys that begin with the prefix. Its end is in the arena. */
 struct kv_range kv_prefix(struct bytes prefix, struct arena *arena);

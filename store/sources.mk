@@ -34,9 +34,9 @@ libstore_a_SOURCES = \
 	store/db/command.c \
 	store/db/database.c store/db/database.h \
 	store/db/id.c \
+	store/db/key_range.c \
 	store/db/layout.c store/db/layout.h \
 	store/db/place.c store/db/place.h \
-	store/db/prefix.c \
 	store/db/reserve.c store/db/reserve.h \
 	store/db/row.c store/db/row.h store/db/row_users.c \
 	store/db/row_cache.c store/db/row_cache.h \
@@ -81,6 +81,7 @@ libstore_a_SOURCES = \
 	store/txn/raise.c store/txn/raise.h \
 	store/txn/range.c store/txn/range.h \
 	store/txn/room.c store/txn/room.h \
+	store/txn/search.c \
 	store/txn/session.c store/txn/session.h \
 	store/txn/txn.c store/txn/txn.h \
 	store/txn/txn_read.c

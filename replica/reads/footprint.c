@@ -49,13 +49,6 @@ static bool range_is_endless(struct kv_range range)
 	return range.end.size == 1 && range.end.data[0] == 0;
 }
 
-bool footprint_range_has(struct kv_range range, struct bytes key)
-{
-	if (range.end.size == 0)
-		return bytes_equal(range.start, key);
-	return bytes_compare(range.start, key) <= 0 && (range_is_endless(range) || bytes_compare(key, range.end) < 0);
-}
-
 /* The range begins below the directory. Does it end there, too? The keys below "/a/" end before "/a0". */
 static bool range_ends_below(struct kv_range range, struct bytes directory)
 {
@@ -84,7 +77,7 @@ static void witness_drop(struct bytes *witness)
 static const struct kv_range *footprints_threat(const struct footprints *footprints, struct bytes key)
 {
 	for (size_t i = 0; i < footprints->count && !HAS_BUG(WITNESS_UNCHECKED); i++)
-		if (footprints->notes[i]->kind != NOTE_LEASED && footprint_range_has(footprints->notes[i]->range, key))
+		if (footprints->notes[i]->kind != NOTE_LEASED && kv_range_has(footprints->notes[i]->range, key))
 			return &footprints->notes[i]->range;
 	return NULL;
 }
@@ -146,7 +139,7 @@ bool footprints_reach(struct footprints *footprints, struct kv_view *view, struc
                       struct bytes directory)
 {
 	if (!bytes_have_prefix(range.start, directory))
-		return footprint_range_has(range, directory);
+		return kv_range_has(range, directory);
 	struct bytes rest = bytes_from(range.start, directory.size);
 	const uint8_t *slash = rest.size != 0 ? memchr(rest.data, '/', rest.size) : NULL;
 	if (slash == NULL || slash == rest.data + rest.size - 1) /* a file in it, or the marker of a subdirectory */
@@ -207,7 +200,7 @@ static void adding_note(struct adding *adding, enum note_kind kind, struct kv_ra
 	    (struct kv_range){bytes_copy(bytes, range.start), bytes_copy(bytes + range.start.size, range.end)};
 	footprints->notes[footprints->count++] = note;
 	for (size_t i = 0; i < FOOTPRINT_WITNESSES_MAX && kind != NOTE_LEASED; i++)
-		if (footprint_range_has(range, footprints->witnesses[i]))
+		if (kv_range_has(range, footprints->witnesses[i]))
 			witness_drop(&footprints->witnesses[i]);
 }
 
@@ -287,7 +280,7 @@ static bool adding_leased(struct adding *adding, struct bytes key, const struct 
 	struct kv_record record = {0};
 	struct kv_names names = {.keys = &key, .count = 1};
 	for (size_t i = 0; i < arrivals->count; i++)
-		if (footprint_range_has(arrivals->ranges[i], key))
+		if (kv_range_has(arrivals->ranges[i], key))
 			return false;
 	enum err err = kv_look(adding->view, key, adding->arena, &record);
 	if (err == ERR_OK && record.is_linked)

@@ -50,5 +50,3 @@ bool footprints_reach(struct footprints *footprints, struct kv_view *view, struc
                       struct bytes directory);
 /* True: the key exists in the view, and no command that was added may remove it. */
 bool footprints_keep_key(const struct footprints *footprints, struct kv_view *view, struct bytes key);
-
-bool footprint_range_has(struct kv_range range, struct bytes key);

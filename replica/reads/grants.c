@@ -352,7 +352,7 @@ static void admission_range(struct admission *admission, struct kv_range range)
 		return;
 	for (size_t at = directory_table_seek(table, range.start); at < table->count; at++) {
 		struct followed *followed = table->rows[at];
-		if (!footprint_range_has(range, followed->directory))
+		if (!kv_range_has(range, followed->directory))
 			break;
 		admission_test(admission, range, followed);
 	}

@@ -199,11 +199,11 @@ static int slot_order(const void *left, const void *right)
 /* Cuts the patches to the range of the scan. */
 static void patches_cut(const struct kv_range *range, const struct scan_patch **patches, size_t *count)
 {
-	while (*count > 0 && !range_holds(range, (*patches)[0].key)) {
+	while (*count > 0 && !kv_range_has(*range, (*patches)[0].key)) {
 		(*patches)++;
 		(*count)--;
 	}
-	while (*count > 0 && !range_holds(range, (*patches)[*count - 1].key))
+	while (*count > 0 && !kv_range_has(*range, (*patches)[*count - 1].key))
 		(*count)--;
 }
 

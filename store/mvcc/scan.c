@@ -19,13 +19,6 @@ bool range_is_single(const struct kv_range *range)
 	return range->end.size == 0;
 }
 
-bool range_holds(const struct kv_range *range, struct bytes key)
-{
-	if (range_is_single(range))
-		return bytes_equal(range->start, key);
-	return bytes_compare(range->start, key) <= 0 && (range_is_open(range) || bytes_compare(key, range->end) < 0);
-}
-
 /* The exclusive end as a key. Empty: there is no end. */
 static struct bytes range_end(const struct kv_range *range, struct arena *arena)
 {

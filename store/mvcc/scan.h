@@ -49,4 +49,3 @@ enum err scan_close(struct scan *scan) MUST_USE;
 /* ---- ranges ---- */
 
 bool range_is_single(const struct kv_range *range);
-bool range_holds(const struct kv_range *range, struct bytes key);

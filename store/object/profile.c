@@ -246,8 +246,9 @@ static bool range_spans_profiles(const struct kv_range *range)
 }
 
 /* etcd's deletion of all keys skips profiles, like all folders. */
-static bool op_touches_profiles(const struct kv_txn *txn, const struct kv_op *op)
+static bool op_touches_profiles(const struct kv_op *op, const void *context)
 {
+	const struct kv_txn *txn = context;
 	switch (op->kind) {
 	case KV_PUT:
 		return key_is_among_profiles(op->put.key);
@@ -259,11 +260,7 @@ static bool op_touches_profiles(const struct kv_txn *txn, const struct kv_op *op
 		return key_is_among_profiles(op->move.from) || key_is_among_profiles(op->move.to);
 	case KV_LINK:
 		return key_is_among_profiles(op->link.from) || key_is_among_profiles(op->link.to);
-	case KV_TXN: {
-		struct kv_txn inner = *op->txn;
-		inner.as_etcd = txn->as_etcd;
-		return profile_is_touched(&inner);
-	}
+	case KV_TXN:
 	case KV_RANGE:
 		break;
 	}
@@ -272,10 +269,5 @@ static bool op_touches_profiles(const struct kv_txn *txn, const struct kv_op *op
 
 bool profile_is_touched(const struct kv_txn *txn)
 {
-	bool is_touched = false;
-	for (size_t at = 0; at < txn->success_count && !is_touched; at++)
-		is_touched = op_touches_profiles(txn, &txn->success[at]);
-	for (size_t at = 0; at < txn->failure_count && !is_touched; at++)
-		is_touched = op_touches_profiles(txn, &txn->failure[at]);
-	return is_touched;
+	return kv_txn_has(txn, op_touches_profiles, txn);
 }

@@ -163,24 +163,23 @@ bool top_is_reserved(struct bytes key)
 	return top_is_among(key, reserved, sizeof reserved / sizeof *reserved);
 }
 
-/* Whether the test holds for a key that either branch of the transaction writes. `attr` is empty unless it is set. */
-static bool txn_writes(const struct kv_txn *txn, bool (*test)(struct bytes key, struct bytes attr))
+/* A test of a key that an operation writes. `attr` is empty unless the operation sets the attributes. */
+typedef bool write_test(struct bytes key, struct bytes attr);
+
+static bool op_writes(const struct kv_op *op, const void *context)
 {
-	bool does = false;
-	for (size_t at = 0; at < txn->success_count + txn->failure_count && !does; at++) {
-		const struct kv_op *op =
-		    at < txn->success_count ? &txn->success[at] : &txn->failure[at - txn->success_count];
-		if (op->kind == KV_PUT)
-			does = test(op->put.key, op->put.attr);
-		else if (op->kind == KV_MOVE || op->kind == KV_EXCHANGE)
-			does = test(op->move.to, BYTES_NONE) ||
-			       (op->kind == KV_EXCHANGE && test(op->move.from, BYTES_NONE));
-		else if (op->kind == KV_LINK)
-			does = test(op->link.to, BYTES_NONE);
-		else if (op->kind == KV_TXN)
-			does = txn_writes(op->txn, test);
-	}
-	return does;
+	write_test *const *test = context;
+	if (op->kind == KV_PUT)
+		return (*test)(op->put.key, op->put.attr);
+	if (op->kind == KV_MOVE || op->kind == KV_EXCHANGE)
+		return (*test)(op->move.to, BYTES_NONE) ||
+		       (op->kind == KV_EXCHANGE && (*test)(op->move.from, BYTES_NONE));
+	return op->kind == KV_LINK && (*test)(op->link.to, BYTES_NONE);
+}
+
+static bool txn_writes(const struct kv_txn *txn, write_test *test)
+{
+	return kv_txn_has(txn, op_writes, &test);
 }
 
 static bool write_is_reserved(struct bytes key, struct bytes attr)
@@ -234,29 +233,21 @@ bool top_is_of_kubernetes(struct bytes prefix)
 	return is;
 }
 
-static bool range_has(struct kv_range range, struct bytes key)
+static bool op_changes_compaction_key(const struct kv_op *op, const void *context)
 {
-	if (range.end.size == 0)
-		return bytes_equal(range.start, key);
-	return bytes_compare(range.start, key) <= 0 &&
-	       (bytes_equal(range.end, BYTES_LITERAL("\0")) || bytes_compare(key, range.end) < 0);
-}
-
-static bool op_changes_compaction_key(const struct kv_op *op, bool exists)
-{
+	const bool *exists = context;
 	const struct bytes key = TOP_COMPACTION_KEY;
 	switch (op->kind) {
 	case KV_PUT:
 		return bytes_equal(op->put.key, key);
 	case KV_DELETE:
-		return exists && range_has(op->del.range, key);
+		return *exists && kv_range_has(op->del.range, key);
 	case KV_MOVE:
 	case KV_EXCHANGE:
 		return bytes_equal(op->move.from, key) || bytes_equal(op->move.to, key);
 	case KV_LINK:
 		return bytes_equal(op->link.from, key) || bytes_equal(op->link.to, key);
 	case KV_TXN:
-		return top_changes_compaction_key(op->txn, exists);
 	case KV_RANGE:
 		break;
 	}
@@ -265,12 +256,7 @@ static bool op_changes_compaction_key(const struct kv_op *op, bool exists)
 
 bool top_changes_compaction_key(const struct kv_txn *txn, bool exists)
 {
-	bool changes = false;
-	for (size_t at = 0; at < txn->success_count && !changes; at++)
-		changes = op_changes_compaction_key(&txn->success[at], exists);
-	for (size_t at = 0; at < txn->failure_count && !changes; at++)
-		changes = op_changes_compaction_key(&txn->failure[at], exists);
-	return changes;
+	return kv_txn_has(txn, op_changes_compaction_key, &exists);
 }
 
 bool top_is_transient(const struct kv_record *record)

@@ -122,7 +122,7 @@ static int bytes_order(const void *left, const void *right)
 
 static bool ranges_meet(const struct kv_range *left, const struct kv_range *right)
 {
-	return range_holds(left, right->start) || range_holds(right, left->start);
+	return kv_range_has(*left, right->start) || kv_range_has(*right, left->start);
 }
 
 /* Is one of the ascending keys in the range? The first key that is not before the range decides. */
@@ -136,7 +136,7 @@ static bool range_holds_any(const struct kv_range *range, const struct bytes *ke
 		else
 			high = middle;
 	}
-	return low < count && range_holds(range, keys[low]);
+	return low < count && kv_range_has(*range, keys[low]);
 }
 
 static bool ranges_hold_any(const struct kv_range *ranges, size_t range_count, const struct claims *claims)

@@ -5,47 +5,29 @@ enum { GROWTH_LOOK_MAX = 64 }; /* look up what is replaced for at most this many
 
 /* ---- kinds of operations ---- */
 
-static bool ops_have(const struct kv_op *ops, size_t count, bool (*has)(const struct kv_op *op))
-{
-	for (size_t i = 0; i < count; i++) {
-		const struct kv_op *op = &ops[i];
-		bool found = op->kind == KV_TXN ? ops_have(op->txn->success, op->txn->success_count, has) ||
-		                                      ops_have(op->txn->failure, op->txn->failure_count, has)
-		                                : has(op);
-		if (found)
-			return true;
-	}
-	return false;
-}
-
-static bool txn_has(const struct kv_txn *txn, bool (*has)(const struct kv_op *op))
-{
-	return ops_have(txn->success, txn->success_count, has) || ops_have(txn->failure, txn->failure_count, has);
-}
-
-static bool op_changes(const struct kv_op *op)
+static bool op_changes(const struct kv_op *op, const void *context)
 {
 	return op->kind != KV_RANGE;
 }
 
-static bool op_puts(const struct kv_op *op)
+static bool op_puts(const struct kv_op *op, const void *context)
 {
 	return op->kind != KV_RANGE && op->kind != KV_DELETE;
 }
 
-static bool op_deletes(const struct kv_op *op)
+static bool op_deletes(const struct kv_op *op, const void *context)
 {
 	return op->kind == KV_DELETE;
 }
 
 bool txn_changes(const struct kv_txn *txn)
 {
-	return txn_has(txn, op_changes);
+	return kv_txn_has(txn, op_changes, NULL);
 }
 
 bool txn_puts(const struct kv_txn *txn)
 {
-	return txn_has(txn, op_puts);
+	return kv_txn_has(txn, op_puts, NULL);
 }
 
 /* ---- growth ---- */
@@ -104,14 +86,14 @@ static void growth_ops(struct growth *growth, const struct kv_op *ops, size_t co
 
 int64_t txn_put_bytes(const struct kv_txn *txn)
 {
-	struct growth growth = {.removes = txn_has(txn, op_deletes)};
+	struct growth growth = {.removes = kv_txn_has(txn, op_deletes, NULL)};
 	growth_txn(&growth, txn);
 	return growth.most;
 }
 
 bool room_would_pass(struct kv_view *view, const struct kv_txn *txn, int64_t limit_bytes)
 {
-	struct growth growth = {.view = view, .removes = txn_has(txn, op_deletes)};
+	struct growth growth = {.view = view, .removes = kv_txn_has(txn, op_deletes, NULL)};
 	struct growth exact = growth;
 	growth_txn(&growth, txn);
 	int64_t room = limit_bytes - view->state.value_bytes;

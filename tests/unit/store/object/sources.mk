@@ -8,6 +8,7 @@ OBJECT_QUICK_TESTS = \
 	tests/unit/store/object/test_note \
 	tests/unit/store/object/test_plan \
 	tests/unit/store/object/test_profile \
+	tests/unit/store/object/test_top \
 	tests/unit/store/object/test_xattr
 OBJECT_TESTS = tests/unit/store/object/test_law
 check_PROGRAMS += $(OBJECT_QUICK_TESTS) $(OBJECT_TESTS)
@@ -26,4 +27,5 @@ tests_unit_store_object_test_plan_LDADD = libobject.a libsolo.a libstore.a libba
 	$(UNIT_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 tests_unit_store_object_test_profile_LDADD = libobject.a libstore.a libbase.a \
 	$(UNIT_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
+tests_unit_store_object_test_top_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)
 tests_unit_store_object_test_xattr_LDADD = libobject.a libbase.a $(UNIT_LIBS)

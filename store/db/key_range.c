@@ -17,3 +17,11 @@ struct kv_range kv_prefix(struct bytes prefix, struct arena *arena)
 	end[size - 1]++;
 	return (struct kv_range){.start = prefix, .end = bytes_of(end, size)};
 }
+
+bool kv_range_has(struct kv_range range, struct bytes key)
+{
+	if (range.end.size == 0)
+		return bytes_equal(range.start, key);
+	bool is_open = range.end.size == 1 && range.end.data[0] == 0;
+	return bytes_compare(range.start, key) <= 0 && (is_open || bytes_compare(key, range.end) < 0);
+}
