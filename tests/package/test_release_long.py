@@ -212,7 +212,7 @@ def erasing_the_rpm_keeps_the_data(site):
     expect(states == "enabled\n" * 3 + "active\n" * 3, f"the printed command restores all services:\n{states}")
 
 
-def last_release(folder):
+def package_of_0_3_0(folder):
     """A package with the programs, units and maintainer scripts of 0.3.0. Those programs were built for /usr/local."""
     programs, root = former.programs(former.THIRD), folder / "former"
     sh(f"dpkg-deb --raw-extract {packages.built('bookworm')} {root} && cd {root} && rm DEBIAN/md5sums && "
@@ -249,8 +249,8 @@ def the_native_package_upgrades_to_the_portable_one(site):
     upgrade_to_portable(site, site[1], site.package)
 
 
-def the_last_release_upgrades_to_the_portable_package(site):
-    upgrade_to_portable(site, site[2], last_release(site.folder))
+def version_0_3_0_upgrades_to_the_portable_package(site):
+    upgrade_to_portable(site, site[2], package_of_0_3_0(site.folder))
 
 
 def the_tarball_installs_and_upgrades(site):
@@ -279,5 +279,5 @@ if __name__ == "__main__":
         *(Group(partial(Portable, suite), *deb, label=f"deb-{suite}") for suite in packages.SUITES),
         *(Group(partial(Portable, system, 2), *others, label=f"rpm-{system}") for system in (OLDEST, "bookworm")),
         Group(native, the_native_package_upgrades_to_the_portable_one,
-              the_last_release_upgrades_to_the_portable_package, label="native"),
+              version_0_3_0_upgrades_to_the_portable_package, label="native"),
         seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb", "rpmbuild"], prepare=prepare)
