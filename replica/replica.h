@@ -148,7 +148,8 @@ uint64_t replica_barrier_passed_ns(struct replica *replica);
 uint64_t replica_read_lease(struct replica *replica, struct bytes key, uint64_t index);
 /* A cache that answers reads until the times that replica_read_lease() has returned. */
 struct replica_cache {
-	/* These times are void. Saves wait until this returns, so it must be short. On the raft role. */
+	/* These times are void. Saves wait until this returns, so it must be short. On the raft role, or on the keeper
+	 * when the node gets its verdict. */
 	void (*recalled)(void *argument);
 	/* The next lease on its directory does not cover this file, and replica_read_lease() already returns 0 for it.
 	 * Forget whatever is cached about the file beyond the end of the earlier leases. On the raft role. */

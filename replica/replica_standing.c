@@ -97,10 +97,13 @@ const char *replica_unproven(struct replica *replica, uint64_t member, struct ar
 
 /* ---- the consequences: by the keeper ---- */
 
+/* The leader does not recall this node's read leases for a change that the node shows until its proposal is answered.
+ * The proposals are answered early here, although they may be committed, so the cached reads have to end first. */
 static void replica_end(struct replica *replica, enum err verdict)
 {
 	atomic_store(&replica->verdict, verdict);
 	atomic_store(&replica->shown.lease_until_ms, 0);
+	replica_world_recalled(replica);
 	pending_stop(replica->pending);
 	barriers_stop(replica->barriers, ERR_STOPPED);
 }
