@@ -162,6 +162,47 @@ static void one_that_was_removed_is_told_and_stays_out(void **state)
 	cluster_fini(&cluster);
 }
 
+struct ending {
+	atomic_bool is_recalled, was_recalled_first, is_answered;
+};
+
+static void note_recall(void *argument)
+{
+	struct ending *ending = argument;
+	atomic_store(&ending->is_recalled, true);
+}
+
+static void note_answer(void *argument, enum err err, struct kv_result *result)
+{
+	struct ending *ending = argument;
+	kv_result_free(result);
+	atomic_store(&ending->was_recalled_first, atomic_load(&ending->is_recalled));
+	atomic_store(&ending->is_answered, true);
+}
+
+/* The node has no leader, so its proposal is still waiting when the node learns that it was removed. */
+static void a_removed_member_ends_its_cached_reads_before_it_answers_a_save(void **state)
+{
+	static struct cluster cluster;
+	static struct ending ending;
+	const struct kv_op put = {.kind = KV_PUT, .put.key = BYTES_LITERAL("/a")};
+	const struct kv_command save = {
+	    .kind = KV_COMMAND_TXN, .is_shown = true, .txn = {.success = &put, .success_count = 1}};
+	Peer__Hello answer = PEER__HELLO__INIT;
+	cluster_init(&cluster, NODES);
+	cluster_start(&cluster, 0);
+	struct replica *replica = cluster.nodes[0];
+	replica->cache = (struct replica_cache){.recalled = note_recall, .argument = &ending};
+	assert_int_equal(replica_propose(replica, &save, cluster_soon(), note_answer, &ending), ERR_OK);
+	answer.from = 8;
+	answer.verdict = TRANSPORT_REMOVED;
+	replica_judged(replica, &answer);
+	WAIT_FOR(atomic_load(&ending.is_answered));
+	assert_int_equal(replica_verdict(replica), ERR_REMOVED);
+	assert_true(atomic_load(&ending.was_recalled_first));
+	cluster_fini(&cluster);
+}
+
 /* Such a verdict ends a node for good. */
 static void a_member_that_only_reads_removes_nobody(void **state)
 {
@@ -195,6 +236,7 @@ int main(void)
 	    cmocka_unit_test(one_that_comes_late_waits_for_all_who_could_know_it),
 	    cmocka_unit_test(one_that_waited_in_vain_may_begin_anew),
 	    cmocka_unit_test(one_that_was_removed_is_told_and_stays_out),
+	    cmocka_unit_test(a_removed_member_ends_its_cached_reads_before_it_answers_a_save),
 	    cmocka_unit_test(a_member_that_only_reads_removes_nobody),
 	};
 	return UNIT_RUN(tests);
