@@ -8,6 +8,9 @@
 #define RANK_FOR_ADMINISTRATORS                                                                                        \
 	"only administrators may do this; run the command as root on a node, or use a certificate from `etcfs cert "   \
 	"user NAME --admin`"
+#define RANK_FOR_KUBERNETES                                                                                            \
+	"Kubernetes crashes if this key disappears, so leave it out of the request; the API server itself needs a "    \
+	"client certificate"
 #define RANK_OF_READER "this certificate belongs to a read-only member; use a user's certificate"
 
 static enum err rank_refuse(struct rpc_call *call, const char *remedy)
@@ -93,7 +96,11 @@ enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn)
 {
 	if (profile_is_touched(txn) || top_writes_reserved(txn))
 		return rank_check(call, RPC_NEEDS_ROOT); /* a role for all keys does not make an administrator */
-	return txn_needs_certificate(call, txn) ? rank_check(call, RPC_NEEDS_CERTIFICATE) : ERR_OK;
+	enum err err = txn_needs_certificate(call, txn) ? rank_check(call, RPC_NEEDS_CERTIFICATE) : ERR_OK;
+	if (err == ERR_PERMISSION && call->refusal.remedy != NULL)
+		call->refusal = (struct refusal){
+		    .caller = call->caller, .deed = "write", .what = TOP_COMPACTION_KEY, .remedy = RANK_FOR_KUBERNETES};
+	return err;
 }
 
 /* A certificate is tied to its member by the peer URL. So a new URL can free the certificate of a member that only

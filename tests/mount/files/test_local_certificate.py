@@ -60,7 +60,8 @@ def only_a_certificate_can_change_the_key_for_compactions(site):
     site.plain.is_refused("etcdctl", "put", key, "1")
     site.certified.does("etcdctl", "put", key, "2")
     for words in (["put", key, "3"], ["del", key], ["del", "--prefix", "c"], ["del", "--from-key", "a"]):
-        site.plain.is_refused("etcdctl", *words)
+        said = site.plain.is_refused("etcdctl", *words)
+        expect(f"may not write {key}: Kubernetes" in said and "sudo" not in said, said)
     for branches in (f"del {key}\n\n", f"\nput {key} 4\n"):
         site.plain.is_refused("etcdctl", "txn", data=f"\n{branches}\n")
     site.plain.does("etcdctl", "del", "a", key)
