@@ -30,6 +30,7 @@ include store/subtree/sources.mk
 include mountd/audit/sources.mk
 include mountd/backups/sources.mk
 include mountd/copy/sources.mk
+include mountd/exposed/sources.mk
 include api/sources.mk
 include client/sources.mk
 include sync/sources.mk

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "api/api.h"
 #include "base/clock.h"
@@ -19,6 +20,7 @@
 #include "mountd/config/reliance.h"
 #include "mountd/config/secret_files.h"
 #include "mountd/copy/copy.h"
+#include "mountd/exposed/exposed.h"
 #include "mountd/readiness.h"
 #include "mountd/root_key.h"
 #include "mountd/shown.h"
@@ -34,6 +36,7 @@ struct node {
 	struct audit *audit;       /* also NULL without --audit-log */
 	struct schedule *schedule; /* also NULL without --backup-dir */
 	struct copy *copy;         /* also NULL without --copy-to */
+	struct exposed *exposed;   /* also NULL on an observer */
 	struct api *api;
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
@@ -278,6 +281,20 @@ static void node_open_schedule(const struct config *config, struct node *node)
 		node->schedule = schedule_new(&options, node->replica);
 }
 
+static void node_open_exposed(const struct config *config, struct node *node)
+{
+	bool has_group = config->client_socket_group != UINT32_MAX && config->client_socket_group != 0;
+	bool shares_socket = (config->client_socket_mode & (has_group ? S_IWGRP | S_IWOTH : S_IWOTH)) != 0;
+	const struct exposed_options options = {
+	    .data_directory = config->data_directory,
+	    .mount_point = config->mount_point,
+	    .root_key = config->root_key,
+	    .allowed = config->allowed_exposed_keys,
+	    .serves_users = config->listen_client_count != 0 || (config->client_socket_count != 0 && shares_socket),
+	};
+	node->exposed = exposed_new(&options, node->replica);
+}
+
 static enum err node_prepare_mount_point(const struct config *config, struct fs_takeover *takeover, struct node *node)
 {
 	node->covers_etc = reliance_covers_etc(config);
@@ -333,6 +350,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 		node->copy = copy_new(&copy, node->replica);
 	if (err == ERR_OK)
 		node_open_schedule(config, node);
+	if (err == ERR_OK && !config->is_observer)
+		node_open_exposed(config, node);
 	if (err == ERR_OK)
 		err = node_open_api(config, node);
 	if (err == ERR_OK)
@@ -384,6 +403,8 @@ enum err node_start(struct node *node)
 		api_note_new_mount(node->api);
 	enum err err = replica_start(node->replica);
 	node->replica_started = err == ERR_OK;
+	if (err == ERR_OK && node->exposed != NULL)
+		err = exposed_start(node->exposed);
 	if (err == ERR_OK) {
 		root_key_begin(&node->root_key);
 		err = node->listens_late ? ERR_OK : node_start_api(node);
@@ -479,6 +500,7 @@ static void node_stop_api(struct node *node, bool followed)
 static void node_stop_others(struct node *node)
 {
 	node_stop_api(node, false);
+	exposed_stop(node->exposed);
 	if (node->copy != NULL)
 		copy_stop(node->copy);
 	if (node->replica_started)
@@ -498,6 +520,7 @@ static void node_close(struct node *node)
 		audit_free(node->audit);
 	schedule_free(node->schedule);
 	copy_free(node->copy);
+	exposed_free(node->exposed);
 	if (node->replica != NULL) {
 		root_key_fini(&node->root_key);
 		trial_fini(&node->trial);

@@ -316,7 +316,7 @@ struct replica_vitals {
 	struct tls_revocations revocations, relay_revocations;
 	int64_t backup_s; /* when its newest backup began, since 1970; 0: it has made none */
 	bool makes_backups, backup_fails, copy_fails;
-	bool has_plain_port, has_doubtful_options;
+	bool has_plain_port, has_doubtful_options, has_exposed_keys;
 	bool notify_fails; /* the command of `etcfs notify` keeps failing */
 	bool has_old_kernel, events_fail, lacks_file_handles, has_hidden_writers; /* see fs/environment.h */
 	uint32_t held_files;                                                      /* by etcfs sync */
@@ -437,6 +437,7 @@ struct replica_status {
 	/* Problems that harm no reads and writes, each on a line, with the remedy. NULL: there are none. */
 	const char *warnings;
 	const char *version_warning;           /* the one of them about permissions that wait for an upgrade; or NULL */
+	const char *root_warnings;             /* further warnings that name files, so only root may see them */
 	const struct replica_backups *backups; /* NULL: it makes none */
 	struct replica_vitals vitals;          /* of this node */
 	struct replica_rollouts rollouts;
@@ -453,7 +454,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 
 /* A part of the program that uses the replica, and adds to its status. Call replica_add_status() before
  * replica_start(); the source is asked until replica_close(). */
-enum { REPLICA_STATUS_SOURCES_MAX = 8 };
+enum { REPLICA_STATUS_SOURCES_MAX = 12 };
 struct replica_status_source {
 	/* The added texts are static or in the arena. Must be short. ON_ANY_THREAD */
 	void (*add)(void *argument, struct arena *arena, struct replica_status *status);

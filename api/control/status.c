@@ -277,6 +277,8 @@ void control_status(struct rpc_call *call)
 		return;
 	}
 	status_ask(call, &status);
+	if (status.root_warnings != NULL && !caller_is_judged(call->caller))
+		replica_status_warn(&status, status.root_warnings, arena);
 	Etcfs__Control__StatusResponse response = {
 	    .base = PROTO_BASE(etcfs__control__status_response),
 	    .cluster_id = shape_id(status.cluster_id, arena),

@@ -59,6 +59,7 @@ enum finding_kind {
 	FINDING_NOTIFY_FAILING,
 	FINDING_VERSIONS,
 	FINDING_PLAIN_PORT,
+	FINDING_KEYS_EXPOSED,
 	FINDING_OPTIONS,
 	FINDING_NO_READ_LEASES,
 	FINDING_NO_EVENTS,
@@ -158,6 +159,8 @@ static const struct {
     [FINDING_PLAIN_PORT] =
         {"plain_port",
          "run 'etcfs status' on that machine to see which port; then enable TLS on it, or bind it to 127.0.0.1"},
+    [FINDING_KEYS_EXPOSED] = {"keys_exposed",
+                              "run 'etcfs status' as root on that machine to see which keys, and how to protect them"},
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
     [FINDING_NO_READ_LEASES] =
         {"no_read_leases", "if the node is overloaded, reduce its load; if it is far away, raise --election-timeout "
@@ -398,6 +401,8 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	    {vitals->copy_fails, FINDING_COPY_FAILING, "cannot update its local copy"},
 	    {vitals->notify_fails, FINDING_NOTIFY_FAILING, "cannot send notifications"},
 	    {vitals->has_plain_port, FINDING_PLAIN_PORT, "accepts connections from the network without TLS"},
+	    {vitals->has_exposed_keys, FINDING_KEYS_EXPOSED,
+	     "lets other users read protected keys, or rewrite files that root has saved"},
 	    {vitals->has_doubtful_options, FINDING_OPTIONS,
 	     "has a setting that looks wrong, or failed to reload its configuration"},
 	    {vitals->events_fail, FINDING_NO_EVENTS,

@@ -44,10 +44,11 @@ PARTS = {
     "mountd/backups": ["base/", "store/backup/backup.h", "store/backup/source/seal.h", "replica/replica.h",
                        "store/kv.h"],
     "mountd/copy": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
+    "mountd/exposed": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "mountd": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
                "replica/replica.h", "store/object/law.h", "store/object/root.h", "fs/fs.h", "api/api.h",
                "store/object/profile.h", "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h",
-               "mountd/copy/copy.h"],
+               "mountd/copy/copy.h", "mountd/exposed/exposed.h"],
 }
 
 # The folders inside a part, from the ground up. Each is a layer: it may include the layers before it, and the headers

@@ -91,6 +91,7 @@ MOUNT_TESTS = \
 MOUNT_TESTS_ALONE = \
 	tests/mount/failures/test_no_quorum.py \
 	tests/mount/files/test_request_limit.py \
+	tests/mount/health/test_exposed.py \
 	tests/mount/health/test_reloaded.py
 # Whole matrices and soaks, of which the tests above have a part.
 MOUNT_TESTS_EXHAUSTIVE = \

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether one key is exposed, and which file or directory needs other permissions to protect it. */
+#pragma once
+
+#include "mountd/exposed/exposed.h"
+#include "store/kv.h"
+
+enum exposure_kind {
+	EXPOSURE_REWRITABLE, /* root has saved the file, and other users can rewrite or replace it */
+	EXPOSURE_KUBERNETES, /* local users can read a Kubernetes object on the mount */
+	EXPOSURE_ROLE,       /* local users can read a key on the mount for which etcd clients need a role */
+	EXPOSURE_KINDS,
+};
+
+/* For each kind, the part of the key that needs other permissions. It is empty if the key is not exposed that way. */
+struct exposure {
+	struct bytes targets[EXPOSURE_KINDS];
+};
+
+struct rules {
+	const struct exposed_options *options;
+	struct kv_users users;
+	struct kv_range *granted; /* the ranges of all roles, except those that cover the whole mount */
+	size_t granted_count;
+	struct arena arena;
+};
+
+/* Reloads the roles if they have changed, and returns whether they had. */
+bool rules_update(struct rules *rules, struct kv_view *view);
+
+/* Whether root wrote this version as a file. Puts by etcd clients do not count, because they set no attributes. */
+bool rules_is_roots_save(const struct kv_record *record);
+
+/* These take the record of a key below "/", and do not need its value. The results point into its key. */
+struct exposure rules_check(const struct rules *rules, struct kv_view *view, const struct kv_record *record);
+/* The target of EXPOSURE_REWRITABLE, for a key that root is known to have saved at some time. */
+struct bytes rules_check_saved(const struct rules *rules, struct kv_view *view, const struct kv_record *record);
