@@ -24,17 +24,17 @@
 #include "mountd/config/backups.h"
 #include "mountd/config/config.h"
 #include "mountd/config/foreign.h"
-#include "mountd/config/reliance.h"
+#include "mountd/restart/reliance.h"
 #include "mountd/config/site.h"
 #include "mountd/config/source.h"
-#include "mountd/fallback.h"
+#include "mountd/restart/fallback.h"
 #include "mountd/node.h"
 #include "mountd/preflight.h"
-#include "mountd/readiness.h"
-#include "mountd/reload.h"
-#include "mountd/running.h"
+#include "mountd/systemd/readiness.h"
+#include "mountd/restart/reload.h"
+#include "mountd/restart/running.h"
 #include "mountd/shown.h"
-#include "mountd/successor.h"
+#include "mountd/restart/successor.h"
 
 enum {
 	EXIT_FAILED = 1,

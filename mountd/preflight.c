@@ -18,9 +18,9 @@
 #include "base/directory.h"
 #include "base/memory.h"
 #include "base/tcp.h"
-#include "mountd/config/reliance.h"
+#include "mountd/restart/reliance.h"
 #include "mountd/copy/copy.h"
-#include "mountd/running.h"
+#include "mountd/restart/running.h"
 
 enum {
 	PREFLIGHT_PORTS_MAX = 1 + CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX + CONFIG_OBSERVER_URLS_MAX,

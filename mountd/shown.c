@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/wait.h"
 #include "fs/fs.h"
-#include "mountd/config/reliance.h"
+#include "mountd/restart/reliance.h"
 #include "mountd/copy/copy.h"
 
 enum {

@@ -1,7 +1,7 @@
 # The files of mountd/.
 noinst_LIBRARIES += libmountd.a
 libmountd_a_SOURCES = \
-	mountd/readiness.c mountd/readiness.h \
+	mountd/systemd/readiness.c mountd/systemd/readiness.h \
 	mountd/config/advertised.c \
 	mountd/config/backups.c mountd/config/backups.h \
 	mountd/config/cluster.c mountd/config/cluster.h \
@@ -16,7 +16,6 @@ libmountd_a_SOURCES = \
 	mountd/config/option.c mountd/config/option.h \
 	mountd/config/option_table.c mountd/config/option_table.h \
 	mountd/config/peers.c mountd/config/peers.h \
-	mountd/config/reliance.c mountd/config/reliance.h \
 	mountd/config/restore.c mountd/config/restore.h \
 	mountd/config/secret_files.c mountd/config/secret_files.h \
 	mountd/config/site.c mountd/config/site.h \
@@ -29,9 +28,12 @@ mountd/config/doubts.$(OBJEXT): mountd/config/doubts.pb-c.h
 
 sbin_PROGRAMS += etcfsd
 etcfsd_SOURCES = mountd/main.c mountd/node.c mountd/node.h mountd/root_key.c mountd/root_key.h \
-	mountd/fallback.c mountd/fallback.h mountd/preflight.c mountd/preflight.h mountd/reload.c mountd/reload.h \
-	mountd/running.c mountd/running.h \
-	mountd/shown.c mountd/shown.h mountd/successor.c mountd/successor.h mountd/trial.c mountd/trial.h
+	mountd/preflight.c mountd/preflight.h mountd/shown.c mountd/shown.h mountd/trial.c mountd/trial.h \
+	mountd/restart/fallback.c mountd/restart/fallback.h \
+	mountd/restart/reliance.c mountd/restart/reliance.h \
+	mountd/restart/reload.c mountd/restart/reload.h \
+	mountd/restart/running.c mountd/restart/running.h \
+	mountd/restart/successor.c mountd/restart/successor.h
 etcfsd_LDADD = libmountd.a $(API_LIBS) libaudit.a libcopy.a libexposed.a libschedule.a libtree.a $(FS_LIBS) \
 	$(REPLICA_LIBS) $(BACKUP_LIBS) $(FUSE3_LIBS) $(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(JANSSON_LIBS)
 

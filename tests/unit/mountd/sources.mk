@@ -2,11 +2,11 @@
 MOUNTD_TESTS = \
 	tests/unit/mountd/config/test_config \
 	tests/unit/mountd/config/test_option \
-	tests/unit/mountd/test_readiness
+	tests/unit/mountd/systemd/test_readiness
 check_PROGRAMS += $(MOUNTD_TESTS)
 QUICK_TESTS += $(MOUNTD_TESTS)
 
 MOUNTD_TEST_LIBS = libmountd.a $(REPLICA_LIBS) $(TLS_LIBS) libbase.a $(HTTP_PARSER_LIBS) $(UNIT_LIBS)
 tests_unit_mountd_config_test_config_LDADD = $(MOUNTD_TEST_LIBS)
 tests_unit_mountd_config_test_option_LDADD = $(MOUNTD_TEST_LIBS)
-tests_unit_mountd_test_readiness_LDADD = $(MOUNTD_TEST_LIBS)
+tests_unit_mountd_systemd_test_readiness_LDADD = $(MOUNTD_TEST_LIBS)

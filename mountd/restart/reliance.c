@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mountd/config/reliance.h"
+#include "mountd/restart/reliance.h"
 
 #include <ctype.h>
 #include <netdb.h>

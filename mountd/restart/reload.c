@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mountd/reload.h"
+#include "mountd/restart/reload.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "mountd/readiness.h"
+#include "mountd/systemd/readiness.h"
 
 /* A service manager with a socket; `name` as in NOTIFY_SOCKET. */
 static int manager_listen(const char *name)

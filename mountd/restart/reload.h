@@ -15,7 +15,7 @@ enum reload_result {
 	RELOAD_DONE = 'd',
 	RELOAD_REMOUNTED = 'm', /* done, with a new mount: a failure if there was one before */
 	RELOAD_REFUSED = 'r',   /* the daemon has not stopped */
-	RELOAD_FELL_BACK = 'f', /* see mountd/fallback.h */
+	RELOAD_FELL_BACK = 'f', /* see mountd/restart/fallback.h */
 };
 
 /* ERR_OK: the next daemon serves, and has kept the mount. Otherwise ERR_INVALID with the problem. */

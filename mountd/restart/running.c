@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mountd/running.h"
+#include "mountd/restart/running.h"
 
 #include <errno.h>
 #include <limits.h>

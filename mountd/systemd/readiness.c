@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mountd/readiness.h"
+#include "mountd/systemd/readiness.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mountd/fallback.h"
+#include "mountd/restart/fallback.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +13,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
-#include "mountd/successor.h"
+#include "mountd/restart/successor.h"
 
 /* Each has the number of a descriptor. Older programs ignore them, because their options begin with ETCFS_. */
 #define FALLBACK_PROGRAM "ETCFSD_FALLBACK_PROGRAM"

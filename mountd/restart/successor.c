@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mountd/successor.h"
+#include "mountd/restart/successor.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "mountd/readiness.h"
+#include "mountd/systemd/readiness.h"
 #include "store/kv.h"
 
 enum {

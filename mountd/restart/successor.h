@@ -24,5 +24,5 @@ bool successor_is_checked(void);
 enum err successor_check_version(struct problem *ret_problem) MUST_USE;
 /* Returns only after a failure, which is logged. Then the takeover still belongs to the caller. */
 void successor_run(char **argv, struct fs_takeover *takeover);
-/* The same for the program with this descriptor: see mountd/fallback.h. */
+/* The same for the program with this descriptor: see mountd/restart/fallback.h. */
 void successor_run_former(int program, char **argv, struct fs_takeover *takeover);
