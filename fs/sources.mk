@@ -1,6 +1,6 @@
 # The files of fs/. Each layer uses those above it in this file.
-noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-replay.a libfs-call.a libfs-lock.a libfs-stage.a \
-	libfs-virtual.a libfs-op.a
+noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-replay.a libfs-call.a \
+	libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
@@ -19,15 +19,19 @@ libfs_watchers_a_SOURCES = \
 	fs/watchers/watchers.c fs/watchers/watchers.h
 FS_WATCHERS_LIBS = libfs-watchers.a $(FS_NODE_LIBS)
 
+libfs_helper_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+libfs_helper_a_SOURCES = \
+	fs/helper/fuse.h \
+	fs/helper/helper.c fs/helper/helper.h \
+	fs/helper/helper_call.c fs/helper/helper_call.h \
+	fs/helper/helper_do.c \
+	fs/helper/helper_process.c fs/helper/helper_process.h
+FS_HELPER_LIBS = libfs-helper.a $(FS_WATCHERS_LIBS)
+
 libfs_replay_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_replay_a_SOURCES = \
 	fs/replay/expirer.c fs/replay/expirer.h \
 	fs/replay/file_event.c fs/replay/file_event.h \
-	fs/replay/fuse.h \
-	fs/replay/helper.c fs/replay/helper.h \
-	fs/replay/helper_call.c fs/replay/helper_call.h \
-	fs/replay/helper_do.c \
-	fs/replay/helper_process.c fs/replay/helper_process.h \
 	fs/replay/replay.c fs/replay/replay.h \
 	fs/replay/replay_answer.c \
 	fs/replay/replay_change.c \
@@ -38,7 +42,7 @@ libfs_replay_a_SOURCES = \
 	fs/replay/shadow.c fs/replay/shadow.h \
 	fs/replay/step.h \
 	fs/replay/step_queue.c fs/replay/step_queue.h
-FS_REPLAY_LIBS = libfs-replay.a $(FS_WATCHERS_LIBS)
+FS_REPLAY_LIBS = libfs-replay.a $(FS_HELPER_LIBS)
 
 libfs_call_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_call_a_SOURCES = \
@@ -53,11 +57,11 @@ libfs_call_a_SOURCES = \
 	fs/call/last_lookups.c fs/call/last_lookups.h \
 	fs/call/last_nodes.c fs/call/last_nodes.h \
 	fs/call/mountpoint.c fs/call/mountpoint.h \
-	fs/call/swap.c fs/call/swap.h \
 	fs/call/own.c fs/call/own.h \
 	fs/call/reply.c fs/call/reply.h \
 	fs/call/solo.c fs/call/solo.h \
 	fs/call/state.c fs/call/state.h \
+	fs/call/swap.c fs/call/swap.h \
 	fs/call/timed_reply.c fs/call/timed_reply.h \
 	fs/call/timeouts.c fs/call/timeouts.h \
 	fs/call/unlinking.c fs/call/unlinking.h \

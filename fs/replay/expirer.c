@@ -19,8 +19,7 @@
 #include "base/role.h"
 #include "base/thread.h"
 #include "fs/options.h"
-#include "fs/replay/helper.h"
-#include "fs/replay/helper_process.h"
+#include "fs/helper/helper.h"
 
 enum { EXPIRER_AGAIN_MS = 10 /* after a call that did not reach its name */, EXPIRER_LATELY_MS = 2000 };
 

@@ -18,7 +18,7 @@
 #pragma once
 
 #include "fs/node/node.h"
-#include "fs/replay/fuse.h"
+#include "fs/helper/helper.h"
 
 struct expirer_options {
 	const char *mount_point; /* lent */

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "fs/replay/helper_call.h"
+#include "fs/helper/helper.h"
 #include "store/kv.h"
 #include "store/object/note.h"
 #include "store/object/object.h"

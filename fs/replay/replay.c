@@ -14,7 +14,7 @@
 #include "base/metric.h"
 #include "base/role.h"
 #include "base/wait.h"
-#include "fs/replay/helper.h"
+#include "fs/helper/helper.h"
 #include "fs/replay/replay_run.h"
 #include "fs/replay/replay_state.h"
 

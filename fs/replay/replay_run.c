@@ -25,7 +25,7 @@
 #include "base/memory.h"
 #include "base/role.h"
 #include "base/wait.h"
-#include "fs/replay/helper.h"
+#include "fs/helper/helper.h"
 #include "base/filename.h"
 #include "fs/replay/replay_state.h"
 #include "fs/replay/shadow.h"

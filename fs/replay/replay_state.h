@@ -8,7 +8,7 @@
 #include "base/arena.h"
 #include "base/histogram.h"
 #include "base/map.h"
-#include "fs/replay/helper_process.h"
+#include "fs/helper/helper.h"
 #include "base/thread.h"
 #include "fs/replay/replay.h"
 #include "fs/replay/step_queue.h"

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fs/replay/helper_call.h"
+#include "fs/helper/helper.h"
 #include "fs/node/node.h"
 
 struct step_lane; /* of the queue */

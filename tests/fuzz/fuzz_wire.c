@@ -2,7 +2,7 @@
 /* Data from peers and from entries of the log: frames, messages of the core, commands and configurations; and messages
  * from the helper process. The first byte chooses the kind. */
 #include "base/check.h"
-#include "fs/replay/helper_call.h"
+#include "fs/helper/helper_call.h"
 #include "base/filename.h"
 #include "base/proto.h"
 #include "replica/health/digest.h"

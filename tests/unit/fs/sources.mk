@@ -7,7 +7,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/node/test_node \
 	tests/unit/fs/node/test_node_replaced \
 	tests/unit/fs/replay/test_file_event \
-	tests/unit/fs/replay/test_helper \
+	tests/unit/fs/helper/test_helper \
 	tests/unit/fs/replay/test_replay \
 	tests/unit/fs/replay/test_step_queue \
 	tests/unit/fs/watchers/test_scan \
@@ -45,8 +45,8 @@ tests_unit_fs_node_test_node_replaced_LDADD = tests/unit/store/libfixture.a $(FS
 
 tests_unit_fs_replay_test_file_event_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_replay_test_file_event_LDADD = $(FS_REPLAY_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_replay_test_helper_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_replay_test_helper_LDADD = $(FS_REPLAY_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_helper_test_helper_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_helper_test_helper_LDADD = $(FS_HELPER_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_replay_test_replay_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_replay_test_replay_LDADD = $(FS_REPLAY_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_replay_test_step_queue_CPPFLAGS = $(FS_TEST_CPPFLAGS)

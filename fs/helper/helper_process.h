@@ -8,8 +8,8 @@
 #include <sys/types.h>
 
 #include "base/err.h"
-#include "fs/replay/fuse.h"
-#include "fs/replay/helper_call.h"
+#include "fs/helper/fuse.h"
+#include "fs/helper/helper_call.h"
 
 struct helper_process {
 	_Atomic pid_t pid;            /* 0: none; handlers read it to recognise the helper's requests */

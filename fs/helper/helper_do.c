@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/kernel.h"
-#include "fs/replay/helper.h"
+#include "fs/helper/helper.h"
 #include "fs/node/node.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/replay/helper_process.h"
+#include "fs/helper/helper_process.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "fs/replay/helper.h"
+#include "fs/helper/helper.h"
 
 extern char **environ;
 

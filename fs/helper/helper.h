@@ -15,7 +15,9 @@
  */
 #pragma once
 
-#include "fs/replay/helper_call.h"
+#include "fs/helper/fuse.h"
+#include "fs/helper/helper_call.h"
+#include "fs/helper/helper_process.h"
 
 enum {
 	HELPER_SOCKET = 3, /* its end of the socket, after the standard descriptors */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/replay/helper.h"
+#include "fs/helper/helper.h"
 
 #include <errno.h>
 #include <fcntl.h>

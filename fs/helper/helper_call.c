@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/replay/helper_call.h"
+#include "fs/helper/helper_call.h"
 
 #include <string.h>
 

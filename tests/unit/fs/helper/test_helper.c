@@ -14,8 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fs/replay/helper.h"
-#include "fs/replay/helper_process.h"
+#include "fs/helper/helper.h"
+#include "fs/helper/helper_process.h"
 #include "fs/node/node.h"
 
 struct world {
