@@ -51,7 +51,7 @@ static void fs_node_deleted(void *argument, struct node *node, const struct kv_r
 
 static bool fs_is_own(struct fs *fs, const struct note *note)
 {
-	return note && note->mount == fs->nonce && inflight_claim(&fs->inflight, note->op);
+	return note && note->mount == fs->nonce && inflight_claim(fs->inflight, note->op);
 }
 
 /* ---- files that other members write, see writing.h ---- */
@@ -210,6 +210,22 @@ bool fs_helper_main(int argc, char **argv, int *ret_status)
 	return helper_main(argc, argv, ret_status);
 }
 
+static void fs_init_tables(struct fs *fs)
+{
+	fs->inflight = memory_new(sizeof *fs->inflight);
+	*fs->inflight = INFLIGHT_INIT;
+	fs->timeouts = memory_new(sizeof *fs->timeouts);
+	*fs->timeouts = TIMEOUTS_INIT(*fs->timeouts);
+	fs->unlinking = memory_new(sizeof *fs->unlinking);
+	*fs->unlinking = UNLINKING_INIT;
+	fs->last_lookups = LAST_LOOKUPS_INIT;
+	fs->writing = WRITING_INIT;
+	fs->last_getattr = LAST_NODES_INIT;
+	fs->last_stale = LAST_NODES_INIT;
+	fs->last_opened = LAST_NODES_INIT;
+	fs->last_moved = LAST_NODES_INIT;
+}
+
 static struct fs *fs_new(const struct fs_options *options, struct replica *replica)
 {
 	struct fs *fs = memory_new(sizeof *fs);
@@ -228,17 +244,10 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->started_ns = clock_wall_ns();
 	pthread_mutex_init(&fs->workers_mutex, NULL);
 	wait_cond_init(&fs->worker_left);
-	solo_init(&fs->solo);
+	fs->solo = memory_new(sizeof *fs->solo);
+	solo_init(fs->solo);
 	pthread_mutex_init(&fs->handles_mutex, NULL);
-	fs->inflight = INFLIGHT_INIT;
-	fs->timeouts = TIMEOUTS_INIT(fs->timeouts);
-	fs->unlinking = UNLINKING_INIT;
-	fs->last_lookups = LAST_LOOKUPS_INIT;
-	fs->writing = WRITING_INIT;
-	fs->last_getattr = LAST_NODES_INIT;
-	fs->last_stale = LAST_NODES_INIT;
-	fs->last_opened = LAST_NODES_INIT;
-	fs->last_moved = LAST_NODES_INIT;
+	fs_init_tables(fs);
 	fs->nodes = node_table_new(fs->options.root_key, stage_free);
 	fs->history = history_table_new();
 	fs->inbox.mailbox = mailbox_new(INBOX_LETTERS_MAX);
@@ -293,12 +302,16 @@ static void fs_free(struct fs *fs)
 	watchers_free(fs->watchers);
 	node_table_free(fs->nodes);
 	history_table_free(fs->history);
-	inflight_fini(&fs->inflight);
+	inflight_fini(fs->inflight);
+	free(fs->inflight);
+	free(fs->timeouts);
+	free(fs->unlinking);
 	writing_fini(&fs->writing);
 	map_fini(&fs->handles);
 	pthread_cond_destroy(&fs->worker_left);
 	pthread_mutex_destroy(&fs->workers_mutex);
-	solo_fini(&fs->solo);
+	solo_fini(fs->solo);
+	free(fs->solo);
 	pthread_mutex_destroy(&fs->handles_mutex);
 	free((void *)fs->options.mount_point);
 	free((void *)fs->options.root_key);

@@ -52,12 +52,12 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 static ssize_t session_receive(struct fs *fs, int fd, void *buffer, size_t size)
 {
 	const struct fuse_in_header *header = buffer;
-	solo_begin_read(&fs->solo);
+	solo_begin_read(fs->solo);
 	/* While changes are being committed, the replica needs the CPU, and polling would delay its threads. */
-	if (session_has_answered && inflight_count(&fs->inflight) == 0)
+	if (session_has_answered && inflight_count(fs->inflight) == 0)
 		busy_poll(fd);
 	ssize_t got = read(fd, buffer, size);
-	solo_end_read(&fs->solo, got >= (ssize_t)sizeof *header ? header->pid : 0);
+	solo_end_read(fs->solo, got >= (ssize_t)sizeof *header ? header->pid : 0);
 	return got;
 }
 

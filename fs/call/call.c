@@ -124,7 +124,7 @@ enum verdict call_directory(struct call *call, struct kv_view *view, size_t at, 
 
 static void call_unlist(struct call *call)
 {
-	if (timeouts_remove(&call->fs->timeouts, call))
+	if (timeouts_remove(call->fs->timeouts, call))
 		call_unref(call);
 }
 
@@ -226,7 +226,7 @@ void call_arm(struct call *call)
 	fuse_req_interrupt_func(call->req, call_interrupted, call);
 	/* A page of a mapping waits for at most one commit, and an error would lose the page. */
 	if (call->fs->options.request_limit_ms != 0 && !call->info.writepage)
-		timeouts_add(&call->fs->timeouts, call);
+		timeouts_add(call->fs->timeouts, call);
 	if (!state_move(&call->interrupt, CALL_ARMING, CALL_ARMED))
 		call_post_interrupt(call);
 }
@@ -258,7 +258,7 @@ void call_answer_overdue(struct fs *fs)
 {
 	uint64_t limit_ns = fs->options.request_limit_ms * CLOCK_NS_PER_MS, now_ns = clock_steady_ns();
 	struct call *call;
-	while (limit_ns != 0 && now_ns > limit_ns && (call = timeouts_take(&fs->timeouts, now_ns - limit_ns))) {
+	while (limit_ns != 0 && now_ns > limit_ns && (call = timeouts_take(fs->timeouts, now_ns - limit_ns))) {
 		call_give_up(call);
 		if (call->kind->canceled)
 			call->kind->canceled(call);
@@ -415,7 +415,7 @@ static bool call_has_met_alarm(const struct call *call, enum err refused)
 static void call_proposed(void *argument, enum err err, struct kv_result *result)
 {
 	struct call *call = argument;
-	inflight_remove(&call->fs->inflight, call->op);
+	inflight_remove(call->fs->inflight, call->op);
 	if (call_postpone(call, err))
 		return;
 	call->in_doubt = err == ERR_UNKNOWN_OUTCOME;
@@ -445,7 +445,7 @@ static void call_propose(struct call *call)
 {
 	AUTO_BUFFER struct buffer note;
 	buffer_init(&note, LIMIT_NOTE_BYTES);
-	call->op = inflight_add(&call->fs->inflight, call);
+	call->op = inflight_add(call->fs->inflight, call);
 	call->plan->note.mount = call->fs->nonce;
 	call->plan->note.op = call->op;
 	enum err err = note_encode(&call->plan->note, &note);
@@ -467,6 +467,6 @@ static void call_propose(struct call *call)
 		err = replica_propose(call->fs->replica, &command, call->deadline_ns, call_proposed, call);
 	if (err == ERR_OK)
 		return;
-	inflight_remove(&call->fs->inflight, call->op);
+	inflight_remove(call->fs->inflight, call->op);
 	call_finish(call, errno_of_write(err));
 }

@@ -17,6 +17,7 @@
 #pragma once
 
 #include <stdatomic.h>
+#include <sys/queue.h>
 
 #include "base/arena.h"
 #include "base/check.h"
@@ -197,8 +198,12 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory);
 /* Other folders use these headers, too. */
 #include "fs/call/errno.h"
 #include "fs/call/folder.h"
+#include "fs/call/inflight.h"
 #include "fs/call/mountpoint.h"
 #include "fs/call/own.h"
 #include "fs/call/reply.h"
+#include "fs/call/solo.h"
 #include "fs/call/swap.h"
 #include "fs/call/timed_reply.h"
+#include "fs/call/timeouts.h"
+#include "fs/call/unlinking.h"

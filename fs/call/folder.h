@@ -11,7 +11,11 @@
  */
 #pragma once
 
-#include "fs/call/call.h"
+#include "fs/helper/helper.h"
+#include "fs/node/node.h"
+#include "store/object/object.h"
+
+struct fs;
 
 uint64_t folder_id(uint64_t directory, struct bytes beginning);
 

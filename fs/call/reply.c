@@ -31,7 +31,7 @@ bool reply_forget_name(void *fs, const struct cached_name *name)
 
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)
 {
-	if (unlinking_has(&fs->unlinking, node_id(node), thread))
+	if (unlinking_has(fs->unlinking, node_id(node), thread))
 		reply_forget_attr(fs, node_id(node));
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of the mount, for the files of fs/. */
+/* The state that all layers of the mount share. The tables of higher layers are opaque pointers here. */
 #pragma once
 
 #include <pthread.h>
@@ -8,27 +8,16 @@
 #include "base/caller.h"
 #include "fs/call/counts.h"
 #include "fs/call/inbox.h"
-#include "fs/call/inflight.h"
 #include "fs/call/init.h"
 #include "fs/call/last_lookups.h"
 #include "fs/call/last_nodes.h"
-#include "fs/call/solo.h"
-#include "fs/call/timeouts.h"
-#include "fs/call/unlinking.h"
 #include "fs/call/writing.h"
+#include "fs/helper/helper.h"
 #include "fs/node/node.h"
 #include "fs/options.h"
-#include "fs/replay/replay.h"
+#include "fs/watchers/watchers.h"
 #include "replica/replica.h"
 #include "store/object/object.h"
-
-struct background;
-struct backlog;
-struct cache;
-struct dirty_list;
-struct lock_table;
-struct pages;
-struct history_table;
 
 enum { FS_WORKERS = 4 }; /* more would only compete for /dev/fuse; none of them ever waits for the cluster */
 
@@ -40,9 +29,9 @@ struct fs {
 	struct history_table *history;
 	struct replay *replay;
 	struct watchers *watchers;
-	struct inflight inflight;
-	struct timeouts timeouts;
-	struct unlinking unlinking;
+	struct inflight *inflight;
+	struct timeouts *timeouts;
+	struct unlinking *unlinking;
 	struct last_lookups last_lookups;
 	struct writing writing;
 	struct last_nodes last_getattr;
@@ -63,7 +52,7 @@ struct fs {
 	pthread_mutex_t workers_mutex; /* protects workers_running; worker_left: a worker has ended */
 	pthread_cond_t worker_left;
 	size_t workers_running;
-	struct solo solo;
+	struct solo *solo;
 	pthread_mutex_t handles_mutex; /* protects the two members below; a leaf */
 	struct map handles;            /* open handles, by number */
 	uint64_t handles_given;

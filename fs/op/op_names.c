@@ -31,7 +31,7 @@ static void names_set_unlinking(struct call *call, uint64_t until_ns)
 	struct unlinking_file file = {
 	    .id = CALL_AS(names_call, call)->unlinked, .thread = call->thread, .until_ns = until_ns};
 	if (file.id != 0)
-		unlinking_add(&call->fs->unlinking, &file);
+		unlinking_add(call->fs->unlinking, &file);
 }
 
 /* See unlinking.h. */

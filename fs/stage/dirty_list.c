@@ -94,7 +94,7 @@ static struct stage **dirty_list_copy(struct dirty_list *list, size_t *ret_count
 
 static bool dirty_list_has_turn(const struct dirty_list *list)
 {
-	return inflight_count(&list->fs->inflight) < DIRTY_LIST_UNDER_WAY_MAX;
+	return inflight_count(list->fs->inflight) < DIRTY_LIST_UNDER_WAY_MAX;
 }
 
 bool dirty_list_commit_idle(struct dirty_list *list, uint64_t now_ns)
