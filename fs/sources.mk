@@ -1,6 +1,6 @@
 # The files of fs/. Each layer uses those above it in this file.
-noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-replay.a libfs-call.a \
-	libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
+noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a libfs-replay.a \
+	libfs-call.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
@@ -28,6 +28,19 @@ libfs_helper_a_SOURCES = \
 	fs/helper/helper_process.c fs/helper/helper_process.h
 FS_HELPER_LIBS = libfs-helper.a $(FS_WATCHERS_LIBS)
 
+libfs_state_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+libfs_state_a_SOURCES = \
+	fs/state/counts.c fs/state/counts.h \
+	fs/state/folder.c fs/state/folder.h \
+	fs/state/inbox.c fs/state/inbox.h \
+	fs/state/init.c fs/state/init.h \
+	fs/state/last_lookups.c fs/state/last_lookups.h \
+	fs/state/last_nodes.c fs/state/last_nodes.h \
+	fs/state/own.c fs/state/own.h \
+	fs/state/state.c fs/state/state.h \
+	fs/state/writing.c fs/state/writing.h
+FS_STATE_LIBS = libfs-state.a $(FS_HELPER_LIBS)
+
 libfs_replay_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_replay_a_SOURCES = \
 	fs/replay/expirer.c fs/replay/expirer.h \
@@ -42,30 +55,21 @@ libfs_replay_a_SOURCES = \
 	fs/replay/shadow.c fs/replay/shadow.h \
 	fs/replay/step.h \
 	fs/replay/step_queue.c fs/replay/step_queue.h
-FS_REPLAY_LIBS = libfs-replay.a $(FS_HELPER_LIBS)
+FS_REPLAY_LIBS = libfs-replay.a $(FS_STATE_LIBS)
 
 libfs_call_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_call_a_SOURCES = \
 	fs/call/cache.c fs/call/cache.h \
 	fs/call/call.c fs/call/call.h \
-	fs/call/counts.c fs/call/counts.h \
 	fs/call/errno.c fs/call/errno.h \
-	fs/call/folder.c fs/call/folder.h \
-	fs/call/inbox.c fs/call/inbox.h \
 	fs/call/inflight.c fs/call/inflight.h \
-	fs/call/init.c fs/call/init.h \
-	fs/call/last_lookups.c fs/call/last_lookups.h \
-	fs/call/last_nodes.c fs/call/last_nodes.h \
 	fs/call/mountpoint.c fs/call/mountpoint.h \
-	fs/call/own.c fs/call/own.h \
 	fs/call/reply.c fs/call/reply.h \
 	fs/call/solo.c fs/call/solo.h \
-	fs/call/state.c fs/call/state.h \
 	fs/call/swap.c fs/call/swap.h \
 	fs/call/timed_reply.c fs/call/timed_reply.h \
 	fs/call/timeouts.c fs/call/timeouts.h \
-	fs/call/unlinking.c fs/call/unlinking.h \
-	fs/call/writing.c fs/call/writing.h
+	fs/call/unlinking.c fs/call/unlinking.h
 FS_CALL_LIBS = libfs-call.a $(FS_REPLAY_LIBS)
 
 libfs_lock_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)

@@ -23,7 +23,7 @@
 #include "base/check.h"
 #include "base/mailbox.h"
 #include "fs/call/cache.h"
-#include "fs/call/state.h"
+#include "fs/state/state.h"
 #include "fs/replay/replay.h"
 #include "store/object/plan.h"
 
@@ -197,10 +197,8 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory);
 
 /* Other folders use these headers, too. */
 #include "fs/call/errno.h"
-#include "fs/call/folder.h"
 #include "fs/call/inflight.h"
 #include "fs/call/mountpoint.h"
-#include "fs/call/own.h"
 #include "fs/call/reply.h"
 #include "fs/call/solo.h"
 #include "fs/call/swap.h"

@@ -6,7 +6,7 @@
 #include <sys/uio.h>
 
 #include "base/bug.h"
-#include "fs/call/folder.h"
+#include "fs/state/state.h"
 
 enum { ONLY_ATTRIBUTES = -1 /* fuse_lowlevel.h: a negative offset */ };
 

@@ -286,7 +286,7 @@ bool stage_commit_closing(struct stage *stage, struct call *call);
  * kernel sends RELEASE long after close(2) has returned. If another program has opened the file for writing since
  * then, its own close tells when its content is complete. */
 void stage_commit_last(struct stage *stage);
-/* Tells other nodes which files were closed, unless they were told too often just now: see fs/call/writing.h. */
+/* Tells other nodes which files were closed, unless they were told too often just now: see fs/state/writing.h. */
 void stage_report_closes(struct fs *fs);
 /* Queues the call for the end of the running commit. With the mutex held. */
 void stage_wait_locked(struct stage *stage, struct call *call);

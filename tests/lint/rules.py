@@ -58,7 +58,7 @@ LAYERS = {
     "store/backup": ["source", "archive", "etcd"],
     "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror", "census",
                 "node", "repair", "upstream", "health", "observer"],
-    "fs": ["node", "watchers", "helper", "replay", "call", "lock", "stage", "virtual", "op"],
+    "fs": ["node", "watchers", "helper", "state", "replay", "call", "lock", "stage", "virtual", "op"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc",
             "rollout", "control"],
     "client": ["terminal", "node", "local"],

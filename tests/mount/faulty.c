@@ -16,7 +16,7 @@
 
 #include "base/bug.h"
 #include "base/check.h"
-#include "fs/call/init.h"
+#include "fs/state/init.h"
 #include "store/object/object.h"
 #include "store/store.h"
 

@@ -12,14 +12,14 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/replay/test_step_queue \
 	tests/unit/fs/watchers/test_scan \
 	tests/unit/fs/call/test_unlinking \
-	tests/unit/fs/call/test_last_lookups \
+	tests/unit/fs/state/test_last_lookups \
 	tests/unit/fs/call/test_mountpoint \
 	tests/unit/fs/call/test_errno \
-	tests/unit/fs/call/test_inbox \
-	tests/unit/fs/call/test_last_nodes \
+	tests/unit/fs/state/test_inbox \
+	tests/unit/fs/state/test_last_nodes \
 	tests/unit/fs/call/test_solo \
 	tests/unit/fs/call/test_timed_reply \
-	tests/unit/fs/call/test_writing \
+	tests/unit/fs/state/test_writing \
 	tests/unit/fs/stage/test_working_copy \
 	tests/unit/fs/stage/test_page_copies \
 	tests/unit/fs/stage/test_mode \
@@ -54,22 +54,22 @@ tests_unit_fs_replay_test_step_queue_LDADD = $(FS_REPLAY_LIBS) $(FS_TEST_GROUND)
 
 tests_unit_fs_call_test_unlinking_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_unlinking_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_last_lookups_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_last_lookups_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_state_test_last_lookups_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_state_test_last_lookups_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_mountpoint_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_mountpoint_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_errno_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_errno_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_inbox_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_last_nodes_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_state_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_state_test_inbox_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_state_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_state_test_last_nodes_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_solo_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
 tests_unit_fs_call_test_timed_reply_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_writing_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_writing_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_state_test_writing_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_state_test_writing_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 
 tests_unit_fs_stage_test_working_copy_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_stage_test_working_copy_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)

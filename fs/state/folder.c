@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/folder.h"
+#include "fs/state/folder.h"
 
 #include "base/filename.h"
 #include "base/random.h"
-#include "fs/call/state.h"
+#include "fs/state/state.h"
 
 #define FOLDER_ID (UINT64_C(1) << 60)
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/inbox.h"
+#include "fs/state/inbox.h"
 
 void inbox_wake(struct inbox *inbox)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/last_nodes.h"
+#include "fs/state/last_nodes.h"
 
 #include "base/clock.h"
 #include "fs/options.h"

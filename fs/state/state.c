@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/state.h"
+#include "fs/state/state.h"
 
 #include "base/clock.h"
-#include "fs/call/folder.h"
+#include "fs/state/folder.h"
 
 enum {
 	FS_GROUPS_MAX = 65536, /* NGROUPS_MAX of Linux */

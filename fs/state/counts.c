@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/counts.h"
+#include "fs/state/counts.h"
 
 #include <errno.h>
 #include <linux/fuse.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/init.h"
+#include "fs/state/init.h"
 
 #include <string.h>
 

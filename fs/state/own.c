@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/own.h"
+#include "fs/state/own.h"
 
 #include <limits.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/last_lookups.h"
+#include "fs/state/last_lookups.h"
 
 #include "fs/options.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/writing.h"
+#include "fs/state/writing.h"
 
 #include "base/clock.h"
 #include "tests/unit/unit.h"
