@@ -76,7 +76,7 @@ enum bug {
 	BUG_READERS_IGNORED,       /* the page cache is shown a new content at once */
 	BUG_NEW_SIZE_TRUSTED,      /* the kernel is trusted to take the attributes of a read that has waited */
 	BUG_REPLAY_PASSES_READERS, /* the replay drops the pages while they are still read from the old content */
-	BUG_EVICTED_NAME_KEPT,     /* fs/node/cached_names.h: an evicted name stays valid in the kernel */
+	BUG_EVICTED_NAME_KEPT,     /* fs/cache/cached_names.h: an evicted name stays valid in the kernel */
 	BUG_OVERDUE_NAME_KEPT,     /* an overdue name stays valid in the kernel */
 	BUG_OPENED_WHILE_LEASED,   /* fs/stage/paged.h: rule 1, at OPEN */
 	BUG_LEASED_BESIDE_OTHERS,  /* rule 1, at GETATTR */

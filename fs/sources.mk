@@ -1,10 +1,9 @@
 # The files of fs/. Each layer uses those above it in this file.
-noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a libfs-replay.a \
-	libfs-call.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
+noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a libfs-cache.a \
+	libfs-replay.a libfs-call.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
-	fs/node/cached_names.c fs/node/cached_names.h \
 	fs/node/listing.c fs/node/listing.h \
 	fs/node/node.c fs/node/node.h \
 	fs/node/node_follow.c \
@@ -41,9 +40,18 @@ libfs_state_a_SOURCES = \
 	fs/state/writing.c fs/state/writing.h
 FS_STATE_LIBS = libfs-state.a $(FS_HELPER_LIBS)
 
+libfs_cache_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+libfs_cache_a_SOURCES = \
+	fs/cache/cache.h \
+	fs/cache/cached_names.c fs/cache/cached_names.h \
+	fs/cache/expirer.c fs/cache/expirer.h \
+	fs/cache/reader.c fs/cache/reader.h \
+	fs/cache/timed_reply.c fs/cache/timed_reply.h \
+	fs/cache/unlinking.c fs/cache/unlinking.h
+FS_CACHE_LIBS = libfs-cache.a $(FS_STATE_LIBS)
+
 libfs_replay_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_replay_a_SOURCES = \
-	fs/replay/expirer.c fs/replay/expirer.h \
 	fs/replay/file_event.c fs/replay/file_event.h \
 	fs/replay/replay.c fs/replay/replay.h \
 	fs/replay/replay_answer.c \
@@ -55,7 +63,7 @@ libfs_replay_a_SOURCES = \
 	fs/replay/shadow.c fs/replay/shadow.h \
 	fs/replay/step.h \
 	fs/replay/step_queue.c fs/replay/step_queue.h
-FS_REPLAY_LIBS = libfs-replay.a $(FS_STATE_LIBS)
+FS_REPLAY_LIBS = libfs-replay.a $(FS_CACHE_LIBS)
 
 libfs_call_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_call_a_SOURCES = \
@@ -67,9 +75,7 @@ libfs_call_a_SOURCES = \
 	fs/call/reply.c fs/call/reply.h \
 	fs/call/solo.c fs/call/solo.h \
 	fs/call/swap.c fs/call/swap.h \
-	fs/call/timed_reply.c fs/call/timed_reply.h \
-	fs/call/timeouts.c fs/call/timeouts.h \
-	fs/call/unlinking.c fs/call/unlinking.h
+	fs/call/timeouts.c fs/call/timeouts.h
 FS_CALL_LIBS = libfs-call.a $(FS_REPLAY_LIBS)
 
 libfs_lock_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
@@ -94,7 +100,6 @@ libfs_stage_a_SOURCES = \
 	fs/stage/mode.c fs/stage/mode.h \
 	fs/stage/page_copies.c fs/stage/page_copies.h \
 	fs/stage/paged.c fs/stage/paged.h \
-	fs/stage/reader.c fs/stage/reader.h \
 	fs/stage/remains.c fs/stage/remains.h \
 	fs/stage/stage.c fs/stage/stage.h \
 	fs/stage/stage_replaced.c \

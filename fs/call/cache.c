@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "fs/call/call.h"
-#include "fs/call/timed_reply.h"
+#include "fs/cache/cache.h"
 
 /* Attributes that end with a lease. */
 struct leased {

@@ -202,6 +202,5 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory);
 #include "fs/call/reply.h"
 #include "fs/call/solo.h"
 #include "fs/call/swap.h"
-#include "fs/call/timed_reply.h"
+#include "fs/cache/cache.h"
 #include "fs/call/timeouts.h"
-#include "fs/call/unlinking.h"

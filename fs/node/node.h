@@ -32,7 +32,6 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
-#include "fs/node/cached_names.h"
 #include "fs/node/listing.h"
 #include "store/kv.h"
 

@@ -28,7 +28,7 @@
 #include "base/err.h"
 #include "fs/node/node.h"
 #include "fs/options.h"
-#include "fs/replay/expirer.h"
+#include "fs/cache/cache.h"
 #include "fs/helper/helper.h"
 #include "fs/watchers/watchers.h"
 #include "store/kv.h"

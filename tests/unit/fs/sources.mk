@@ -2,7 +2,7 @@
 FS_TEST_GROUND = libsolo.a libstore.a libbase.a $(UNIT_LIBS) $(FUSE3_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 FS_TEST_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 FS_QUICK_TESTS = \
-	tests/unit/fs/node/test_cached_names \
+	tests/unit/fs/cache/test_cached_names \
 	tests/unit/fs/node/test_listing \
 	tests/unit/fs/node/test_node \
 	tests/unit/fs/node/test_node_replaced \
@@ -11,19 +11,19 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/replay/test_replay \
 	tests/unit/fs/replay/test_step_queue \
 	tests/unit/fs/watchers/test_scan \
-	tests/unit/fs/call/test_unlinking \
+	tests/unit/fs/cache/test_unlinking \
 	tests/unit/fs/state/test_last_lookups \
 	tests/unit/fs/call/test_mountpoint \
 	tests/unit/fs/call/test_errno \
 	tests/unit/fs/state/test_inbox \
 	tests/unit/fs/state/test_last_nodes \
 	tests/unit/fs/call/test_solo \
-	tests/unit/fs/call/test_timed_reply \
+	tests/unit/fs/cache/test_timed_reply \
 	tests/unit/fs/state/test_writing \
 	tests/unit/fs/stage/test_working_copy \
 	tests/unit/fs/stage/test_page_copies \
 	tests/unit/fs/stage/test_mode \
-	tests/unit/fs/stage/test_reader \
+	tests/unit/fs/cache/test_reader \
 	tests/unit/fs/virtual/test_content \
 	tests/unit/fs/virtual/test_history \
 	tests/unit/fs/virtual/test_past \
@@ -38,7 +38,7 @@ check_PROGRAMS += $(FS_QUICK_TESTS) $(FS_TESTS)
 QUICK_TESTS += $(FS_QUICK_TESTS)
 TESTS += $(FS_TESTS)
 
-tests_unit_fs_node_test_cached_names_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_cache_test_cached_names_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_listing_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_node_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_node_replaced_LDADD = tests/unit/store/libfixture.a $(FS_NODE_LIBS) $(FS_TEST_GROUND)
@@ -52,8 +52,8 @@ tests_unit_fs_replay_test_replay_LDADD = $(FS_REPLAY_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_replay_test_step_queue_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_replay_test_step_queue_LDADD = $(FS_REPLAY_LIBS) $(FS_TEST_GROUND)
 
-tests_unit_fs_call_test_unlinking_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_unlinking_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_cache_test_unlinking_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_cache_test_unlinking_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_last_lookups_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_last_lookups_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_mountpoint_CPPFLAGS = $(FS_TEST_CPPFLAGS)
@@ -65,9 +65,9 @@ tests_unit_fs_state_test_inbox_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_last_nodes_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_solo_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
-tests_unit_fs_call_test_timed_reply_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_cache_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_cache_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
+tests_unit_fs_cache_test_timed_reply_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_writing_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_writing_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 
@@ -77,8 +77,8 @@ tests_unit_fs_stage_test_page_copies_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_stage_test_page_copies_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_stage_test_mode_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_stage_test_mode_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_stage_test_reader_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_stage_test_reader_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_cache_test_reader_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_cache_test_reader_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 
 tests_unit_fs_virtual_test_content_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_virtual_test_content_LDADD = $(FS_VIRTUAL_LIBS) $(FS_TEST_GROUND)

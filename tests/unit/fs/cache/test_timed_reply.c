@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The test takes the place of libfuse, and is held up at each step of an answer. */
-#include "fs/call/timed_reply.h"
+#include "fs/cache/timed_reply.h"
 
 #include <poll.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/replay/expirer.h"
+#include "fs/cache/expirer.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/unlinking.h"
+#include "fs/cache/unlinking.h"
 
 #include "base/clock.h"
 #include "tests/unit/unit.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/node/cached_names.h"
+#include "fs/cache/cached_names.h"
 
 #include <sys/stat.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Makes the kernel forget cached names (fs/node/cached_names.h), without taking the lock of their directory. A program
+ * Makes the kernel forget cached names (fs/cache/cached_names.h), without taking the lock of their directory. A program
  * can hold that lock while it waits for the directory's attributes, and these wait for the names. So neither
  * FUSE_NOTIFY_INVAL_ENTRY nor the replay can do this: both need the lock.
  *
@@ -17,6 +17,7 @@
  */
 #pragma once
 
+#include "fs/cache/cached_names.h"
 #include "fs/node/node.h"
 #include "fs/helper/helper.h"
 

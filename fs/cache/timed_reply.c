@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/timed_reply.h"
+#include "fs/cache/timed_reply.h"
 
 #include <signal.h>
 #include <stdbool.h>

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/uio.h>
 
-#include "fs/replay/replay.h"
+#include "fs/helper/helper.h"
 
 /* For a thread that tolerates the signal at any time. Its timer then stays set after an answer, which saves two system
  * calls for each further answer under the same lease. */

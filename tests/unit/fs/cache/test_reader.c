@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/stage/reader.h"
+#include "fs/cache/reader.h"
 
 #include "tests/unit/unit.h"
 
