@@ -61,7 +61,7 @@ enum bug {
 	BUG_MARKER_UNGUARDED,             /* a removal relies on a directory's marker that may be gone */
 	BUG_COUNT,                        /* of those above. The others are for tests/mount/faulty.c */
 
-	BUG_CACHED_WITHOUT_LEASE,  /* fs/call/cache.h: rule 1 */
+	BUG_CACHED_WITHOUT_LEASE,  /* fs/cache/cache.h: rule 1 */
 	BUG_CACHED_AFTER_RECALL,   /* rule 2 */
 	BUG_ATTRIBUTES_KEPT,       /* rule 3 */
 	BUG_NAMES_NOT_DOUBTED,     /* rule 3 */
@@ -78,7 +78,7 @@ enum bug {
 	BUG_REPLAY_PASSES_READERS, /* the replay drops the pages while they are still read from the old content */
 	BUG_EVICTED_NAME_KEPT,     /* fs/cache/cached_names.h: an evicted name stays valid in the kernel */
 	BUG_OVERDUE_NAME_KEPT,     /* an overdue name stays valid in the kernel */
-	BUG_OPENED_WHILE_LEASED,   /* fs/stage/paged.h: rule 1, at OPEN */
+	BUG_OPENED_WHILE_LEASED,   /* fs/cache/paged.h: rule 1, at OPEN */
 	BUG_LEASED_BESIDE_OTHERS,  /* rule 1, at GETATTR */
 	BUG_CACHED_READS_IGNORED,  /* rule 2 */
 	BUG_READERS_OUTLAST_SAVE,  /* rule 2 */

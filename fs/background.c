@@ -121,6 +121,7 @@ static void *background_run(void *argument)
 		background_read_inbox(background, letters, clock_steady_ns());
 		call_answer_overdue(background->fs);
 		cache_review(background->fs->cache);
+		held_review(background->fs);
 		background_continue_locks(background->fs);
 		background_replay_closes(background->fs);
 		stage_report_closes(background->fs);

@@ -257,14 +257,16 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->pages = pages_new(fs);
 	fs->watchers = watchers_new(options->read_lease_ms);
 	fs->names = cached_names_new();
-	fs->cache = cache_new(fs, (struct cache_readers){.lease = paged_lease, .end_lease = paged_end_lease});
+	fs->cache = cache_new(fs);
+	fs->held = held_new();
+	fs->page_flusher = page_flusher_new(fs->options.mount_point);
 	fs->expirer = expirer_new(&(struct expirer_options){.mount_point = fs->options.mount_point,
 	                                                    .nodes = fs->nodes,
 	                                                    .names = fs->names,
 	                                                    .attributes = fs_attributes,
 	                                                    .begins = cache_expiry_begins,
-	                                                    .invalidate = reply_forget_name,
-	                                                    .ended = cache_continue,
+	                                                    .invalidate = cache_forget_name,
+	                                                    .ended = held_continue,
 	                                                    .argument = fs});
 	struct replay_options replay = {
 	    .mount_point = fs->options.mount_point,
@@ -276,7 +278,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	    .attributes = fs_attributes,
 	    .child = fs_child,
 	    .await_readers = pages_await_readers,
-	    .arrived = cache_continue,
+	    .arrived = held_continue,
 	    .is_open = fs_is_open,
 	    .watchers = fs->watchers,
 	    .argument = fs,
@@ -297,6 +299,8 @@ static void fs_free(struct fs *fs)
 	pages_free(fs->pages);
 	replay_free(fs->replay);
 	expirer_free(fs->expirer);
+	page_flusher_free(fs->page_flusher);
+	held_free(fs->held);
 	cache_free(fs->cache);
 	cached_names_free(fs->names);
 	watchers_free(fs->watchers);
@@ -514,7 +518,7 @@ void fs_stop(struct fs *fs)
 	pages_stop(fs->pages);
 	lock_table_stop(fs->locks);
 	session_unmount(fs);
-	cache_give_up(fs->cache);
+	held_give_up(fs);
 	dirty_list_commit_all(fs->dirty_list, until_ns); /* content written during the unmount */
 	dirty_list_wait(fs->dirty_list, until_ns);
 	lock_lease_revoke(fs->locks);
@@ -579,7 +583,7 @@ void fs_close(struct fs *fs)
 	if (!fs)
 		return;
 	/* The replica has answered all calls that waited for it. */
-	cache_give_up(fs->cache);
+	held_give_up(fs);
 	check(atomic_load(&fs->calls) == 0);
 	if (!fs->options.stays_closed)
 		mountpoint_release(fs->options.mount_point, fs->mount_point_mode);

@@ -42,9 +42,17 @@ FS_STATE_LIBS = libfs-state.a $(FS_HELPER_LIBS)
 
 libfs_cache_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_cache_a_SOURCES = \
-	fs/cache/cache.h \
+	fs/cache/attributes.c \
+	fs/cache/cache.c fs/cache/cache.h \
+	fs/cache/cache_state.h \
 	fs/cache/cached_names.c fs/cache/cached_names.h \
+	fs/cache/dentries.c \
 	fs/cache/expirer.c fs/cache/expirer.h \
+	fs/cache/invalidate.c \
+	fs/cache/lease.c \
+	fs/cache/page_flusher.c fs/cache/page_flusher.h \
+	fs/cache/paged.c fs/cache/paged.h \
+	fs/cache/read_policy.c fs/cache/read_policy.h \
 	fs/cache/reader.c fs/cache/reader.h \
 	fs/cache/timed_reply.c fs/cache/timed_reply.h \
 	fs/cache/unlinking.c fs/cache/unlinking.h
@@ -67,9 +75,9 @@ FS_REPLAY_LIBS = libfs-replay.a $(FS_CACHE_LIBS)
 
 libfs_call_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_call_a_SOURCES = \
-	fs/call/cache.c fs/call/cache.h \
 	fs/call/call.c fs/call/call.h \
 	fs/call/errno.c fs/call/errno.h \
+	fs/call/held.c fs/call/held.h \
 	fs/call/inflight.c fs/call/inflight.h \
 	fs/call/mountpoint.c fs/call/mountpoint.h \
 	fs/call/reply.c fs/call/reply.h \
@@ -99,7 +107,6 @@ libfs_stage_a_SOURCES = \
 	fs/stage/handle_save.c \
 	fs/stage/mode.c fs/stage/mode.h \
 	fs/stage/page_copies.c fs/stage/page_copies.h \
-	fs/stage/paged.c fs/stage/paged.h \
 	fs/stage/remains.c fs/stage/remains.h \
 	fs/stage/stage.c fs/stage/stage.h \
 	fs/stage/stage_replaced.c \

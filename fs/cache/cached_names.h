@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The names that the kernel may use without asking, and those that it must be made to forget. The caller passes the
- * time. fs/call/cache.h explains the whole.
+ * time. fs/cache/cache.h explains the whole.
  *
  *     none ── add ──> cached ── doubt ──> doubted ── expire ──> expiring ── done ──> none
  *                       │ ^──── confirm ─────┘                     ^

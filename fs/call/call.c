@@ -14,16 +14,42 @@
 
 enum { CALL_ALARM_ATTEMPTS_MAX = 8 }; /* a change that is too large for the reserve may raise no alarm at all */
 
+struct read_rule call_rule(const struct call *call)
+{
+	return read_policy(call->fs->options.reads, call->cover.lease, call->kind->need);
+}
+
+struct cache_request call_cache_request(struct call *call)
+{
+	return (struct cache_request){.fs = call->fs,
+	                              .inode = call->nodes[0],
+	                              .thread = call->thread,
+	                              .cover = &call->cover,
+	                              .caching = call_rule(call).caching,
+	                              .paged = call->paged,
+	                              .is_current = call->fresh,
+	                              .has_waited = call->has_waited,
+	                              .scratch = &call->scratch};
+}
+
+void call_find_lease(struct call *call)
+{
+	if (!call->kind->is_leased)
+		return;
+	const struct cache_request request = call_cache_request(call);
+	call->cover = cache_find_lease(&request, &call->arena);
+}
+
 static uint64_t call_deadline_ns(const struct call *call)
 {
 	struct fs *fs = call->fs;
-	enum call_need need = call->kind->need;
-	if (need == CALL_CHANGES || (need == CALL_WRITES_ON && fs_is_local(fs)))
+	enum read_timeout timeout = call_rule(call).timeout;
+	if (timeout == TIMEOUT_WRITE)
 		return fs_deadline_ns(fs, fs->options.write_timeout_ms);
 	uint64_t timeout_ms = fs->options.read_timeout_ms;
-	if (need == CALL_READS_ROOT && atomic_load(&fs->root_failed) && replica_place(fs->replica).leader_id == 0)
+	if (timeout == TIMEOUT_ROOT && atomic_load(&fs->root_failed) && replica_place(fs->replica).leader_id == 0)
 		return call->begun_ns; /* no barrier will succeed soon */
-	if (need == CALL_READS_ROOT)
+	if (timeout == TIMEOUT_ROOT)
 		return call->begun_ns + (timeout_ms < CALL_ROOT_MS ? timeout_ms : CALL_ROOT_MS) * CLOCK_NS_PER_MS;
 	bool again = atomic_load(&fs->failed_thread) == call->thread &&
 	             call->begun_ns < atomic_load(&fs->failed_ns) + CALL_FAILED_MS * CLOCK_NS_PER_MS &&
@@ -47,8 +73,8 @@ struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kin
 		call->umask = context->umask;
 	}
 	atomic_store(&call->references, 1);
-	bool reads_here = fs_is_local(fs) && replica_serves(fs->replica);
-	call->fresh = kind->need == CALL_READS_HERE || (reads_here && kind->need != CALL_WRITES_ON);
+	enum read_wait wait = call_rule(call).wait;
+	call->fresh = wait == WAIT_NONE || (wait == WAIT_UNLESS_SERVING && replica_serves(fs->replica));
 	call->begun_ns = clock_steady_ns();
 	call->deadline_ns = call_deadline_ns(call);
 	atomic_fetch_add(&fs->calls, 1);
@@ -110,7 +136,7 @@ static void call_note_stale(struct call *call, int error)
 {
 	if (error == ESTALE && call->stale_node != 0)
 		last_nodes_set(&call->fs->last_stale, call->thread, call->stale_node);
-	else if (call->kind->need == CALL_CHANGES || call->kind->need == CALL_WRITES_ON)
+	else if (call->kind->need == REQUEST_CHANGE || call->kind->need == REQUEST_OPEN_FOR_WRITE)
 		last_nodes_forget(&call->fs->last_stale, call->thread);
 }
 
@@ -130,8 +156,9 @@ static void call_unlist(struct call *call)
 
 static bool call_is_read(const struct call *call)
 {
-	enum call_need need = call->kind->need;
-	return need == CALL_READS || need == CALL_READS_ON || need == CALL_READS_ROOT || call->kind->is_read;
+	enum request_kind need = call->kind->need;
+	return need == REQUEST_READ || need == REQUEST_READ_AFTER_GETATTR || need == REQUEST_READ_ROOT ||
+	       call->kind->is_read;
 }
 
 /* A change that its plan has refused, such as the mkdir of a name that exists, is no save. */
@@ -316,30 +343,37 @@ void call_work(struct call *call)
 		call_finish(call, verdict_errno(verdict));
 }
 
+/* After an error, the kernel may send another of these requests in the same system call: see CALL_FAILED_MS. */
+static bool call_may_be_repeated(const struct call *call)
+{
+	enum request_kind need = call->kind->need;
+	return need == REQUEST_READ || need == REQUEST_READ_AFTER_GETATTR || need == REQUEST_OPEN_FOR_WRITE;
+}
+
 static void call_ready(void *argument, enum err err)
 {
 	struct call *call = argument;
 	bool waited = err == ERR_OK;
 	if (waited)
 		fs_end_grace(call->fs);
-	if (err == ERR_TIMEOUT && call->kind->need <= CALL_WRITES_ON && !call_is_canceled(call)) {
+	if (err == ERR_TIMEOUT && call_may_be_repeated(call) && !call_is_canceled(call)) {
 		atomic_store(&call->fs->failed_thread, call->thread);
 		atomic_store(&call->fs->failed_begun_ns, call->begun_ns);
 		atomic_store(&call->fs->failed_ns, clock_steady_ns());
 	}
 	if (call_postpone(call, err))
 		return;
-	if (call->kind->need == CALL_READS_ROOT) {
+	if (call_rule(call).timeout == TIMEOUT_ROOT) {
 		atomic_store(&call->fs->root_failed, err == ERR_TIMEOUT);
 		err = ERR_OK;
 	}
 	if (err != ERR_OK || call_is_canceled(call)) {
-		bool writes = call->kind->plan || (call->kind->need == CALL_WRITES_ON && fs_is_local(call->fs));
+		bool writes = call->kind->plan || call_rule(call).timeout == TIMEOUT_WRITE;
 		call_finish(call, writes ? errno_of_write(err) : errno_of_read(err));
 		return;
 	}
 	call->fresh = waited;
-	cache_covers(call); /* the lease comes with the barrier */
+	call_find_lease(call); /* the lease comes with the barrier */
 	/* The handle belongs to an open file. A program that gets EINTR may close the file, which frees the handle. */
 	if (call->handle && !call_move(call, CALL_WAITING, CALL_COMMITTED))
 		call_finish(call, EINTR);
@@ -367,24 +401,34 @@ static bool call_is_own(const struct call *call)
 	       (call->caller.uid == 0 && replica_place(call->fs->replica).leader_id == 0 && own_program(call->thread));
 }
 
+/* Applies the rules that depend on the call's inode. call_new() has applied the others, and a handler that needs a
+ * barrier in every read mode, as locks do, has cleared call->fresh since. */
+static bool call_skips_barrier(struct call *call)
+{
+	struct node *inode = call->nodes[0];
+	enum read_wait wait = call_rule(call).wait;
+	if (call->cover.lease == REQUEST_LEASED)
+		return wait == WAIT_NONE;
+	/* A file whose attributes are cached for long is opened without a GETATTR. */
+	return wait == WAIT_UNLESS_GETATTR && !atomic_load(&node_cached(inode)->is_long) &&
+	       last_nodes_is(&call->fs->last_getattr, call->thread, node_id(inode));
+}
+
 void call_run(struct call *call)
 {
 	if (call_is_canceled(call)) {
 		call_finish(call, EINTR);
 		return;
 	}
-	bool changes = call->kind->plan != NULL || call->kind->need == CALL_WRITES_ON;
+	bool changes = call->kind->plan != NULL || call->kind->need == REQUEST_OPEN_FOR_WRITE;
 	if (changes && replica_reads_only(call->fs->replica)) {
 		call_finish(call, EROFS);
 		return;
 	}
 	if (call->kind->commits_first && call->kind->commits_first(call))
 		return;
-	bool follows = call->kind->need == CALL_READS_ON || call->kind->need == CALL_WRITES_ON;
-	call->fresh |= cache_covers(call);
-	/* A file whose attributes are cached for long is opened without a GETATTR. */
-	if (follows && !call->fresh && !fs_is_local(call->fs) && !atomic_load(&node_cached(call->nodes[0])->is_long))
-		call->fresh = last_nodes_is(&call->fs->last_getattr, call->thread, node_id(call->nodes[0]));
+	call_find_lease(call);
+	call->fresh = call->fresh || call_skips_barrier(call);
 	call->is_own = !changes && !call->fresh && call_is_own(call);
 	if (call->kind->plan || call->fresh || call->is_own)
 		call_work(call);
@@ -457,7 +501,7 @@ static void call_propose(struct call *call)
 	if (call->caller.uid != 0 && top_writes_reserved(&command.txn))
 		err = ERR_PERMISSION;
 	if (command.is_shown && !fs_reads_pages(call->fs)) /* a write of a mapping voids no answer that is under way */
-		reply_forget_attr(call->fs, node_id(call->nodes[0]));
+		cache_forget_attr(call->fs, node_id(call->nodes[0]));
 	else if (command.is_shown)
 		cache_drop_paged(call->fs->cache, call->nodes[0]);
 	call_arm(call);

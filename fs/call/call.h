@@ -22,11 +22,12 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/mailbox.h"
-#include "fs/call/cache.h"
+#include "fs/cache/cache.h"
 #include "fs/state/state.h"
 #include "fs/replay/replay.h"
 #include "store/object/plan.h"
 
+struct call;
 struct stage;
 struct handle;
 
@@ -48,24 +49,10 @@ enum {
 	CALL_RETRY_MS = 1000, /* after ESTALE, the kernel's second try begins within this time */
 };
 
-enum call_need {
-	CALL_READS, /* linearizable: after a barrier */
-	/* The same, but a barrier for the attributes of nodes[0] is enough: the kernel has just asked for them
-	 * (last_nodes.h). */
-	CALL_READS_ON,
-	/* The same, also with --reads=local: without a quorum, a program that opens a file for writing gets an error at
-	 * once, because the file cannot be saved. */
-	CALL_WRITES_ON,
-	/* After a barrier, or without one if it takes too long: `.etcfs/` is also shown without a quorum. */
-	CALL_READS_ROOT,
-	CALL_READS_HERE, /* the state that is applied here is new enough */
-	CALL_CHANGES,
-};
-
 struct call_kind {
-	enum call_need need;
+	enum request_kind need;
 	bool is_leased; /* it reads only what a read lease covers of nodes[0], so that one replaces the barrier */
-	bool is_read;   /* with CALL_READS_HERE: the metrics count it as a read, like the other CALL_READS… */
+	bool is_read;   /* with REQUEST_NO_BARRIER: the metrics count it as a read, like a REQUEST_READ */
 	/* An operation with arguments or findings of its own keeps them in a struct that begins with the call: this is
 	 * its size. 0: `struct call` is enough. */
 	size_t size;
@@ -97,7 +84,7 @@ struct call_found {
 
 struct call {
 	struct mailbox_letter letter;  /* to the background thread */
-	struct call *next_waiter;      /* for the same stage or lease, or in cache_hold() */
+	struct call *next_waiter;      /* for the same stage or lease, or in call_hold() */
 	TAILQ_ENTRY(call) next_listed; /* see timeouts.h */
 	bool is_listed;
 	struct fs *fs;
@@ -122,11 +109,12 @@ struct call {
 	struct plan *plan;
 	uint64_t parked[2]; /* directories */
 	struct cache_cover cover;
+	struct paged_access paged;
 	struct {
 		bool (*waits)(struct call *call);
 		void (*then)(struct call *call);
 		uint64_t directory, since_ms;
-	} held; /* see cache_hold() */
+	} held; /* see call_hold() */
 
 	/* ---- arguments and findings that several operations share ---- */
 	struct node *nodes[CALL_NODES_MAX]; /* pinned; [0] the node or the parent, [1] the new parent */
@@ -158,6 +146,11 @@ bool call_take_node(struct call *call, size_t at, fuse_ino_t id);
 void call_run(struct call *call);
 /* Both, for nodes[0]. */
 void call_start(struct call *call, fuse_ino_t id);
+/* Updates call->cover. */
+void call_find_lease(struct call *call);
+/* The call's row of the read policy, given the lease that was last found. */
+struct read_rule call_rule(const struct call *call);
+struct cache_request call_cache_request(struct call *call);
 /* Looks or plans now. For kinds that start their calls without call_run(). */
 void call_work(struct call *call);
 /* Looks or plans again after a barrier. */
@@ -197,10 +190,10 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory);
 
 /* Other folders use these headers, too. */
 #include "fs/call/errno.h"
+#include "fs/call/held.h"
 #include "fs/call/inflight.h"
 #include "fs/call/mountpoint.h"
 #include "fs/call/reply.h"
 #include "fs/call/solo.h"
 #include "fs/call/swap.h"
-#include "fs/cache/cache.h"
 #include "fs/call/timeouts.h"

@@ -2,44 +2,22 @@
 #include "fs/call/reply.h"
 
 #include <errno.h>
-#include <linux/fuse.h>
-#include <sys/uio.h>
 
 #include "base/bug.h"
 #include "fs/state/state.h"
 
-enum { ONLY_ATTRIBUTES = -1 /* fuse_lowlevel.h: a negative offset */ };
-
-void reply_forget_attr(struct fs *fs, uint64_t id)
-{
-	fuse_lowlevel_notify_inval_inode(fs->session, id, ONLY_ATTRIBUTES, 0);
-}
-
-/* Older versions of libfuse and of the kernel's headers lack FUSE_EXPIRE_ONLY, which keeps the mounts on the name.
- * Kernels before 6.2 ignore the flag. */
-bool reply_forget_name(void *fs, const struct cached_name *name)
-{
-	struct {
-		struct fuse_out_header header;
-		uint64_t directory;
-		uint32_t name_size, only_expire;
-	} notice = {{.error = FUSE_NOTIFY_INVAL_ENTRY}, name->directory, (uint32_t)strlen(name->name), 1};
-	const struct iovec parts[] = {{&notice, sizeof notice}, {(void *)name->name, notice.name_size + 1}};
-	notice.header.len = (uint32_t)(parts[0].iov_len + parts[1].iov_len);
-	return writev(fuse_session_fd(((struct fs *)fs)->session), parts, 2) >= 0 || errno == ENOENT;
-}
-
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)
 {
 	if (unlinking_has(fs->unlinking, node_id(node), thread))
-		reply_forget_attr(fs, node_id(node));
+		cache_forget_attr(fs, node_id(node));
 }
 
 /* A folder has the attributes of its directory, and nothing tells the kernel when they change. Nor does anything
  * while the replay is failing. */
-static double reply_local_s(struct fs *fs, const struct node *node)
+static double reply_local_s(const struct call *call, const struct node *node)
 {
-	return fs_is_local(fs) && !folder_is(node_id(node)) && !replay_is_failing(fs->replay) ? REPLY_CACHE_S : 0.0;
+	bool keeps = call_rule(call).caching == KEEP_UNTIL_CHANGED;
+	return keeps && !folder_is(node_id(node)) && !replay_is_failing(call->fs->replay) ? REPLY_CACHE_S : 0.0;
 }
 
 static void reply_prepare(struct call *call, struct node *node)
@@ -52,7 +30,7 @@ struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const 
                                     const struct call_found *found)
 {
 	reply_prepare(call, found->node);
-	double cache_s = reply_local_s(call->fs, found->node);
+	double cache_s = reply_local_s(call, found->node);
 	if (cache_s > 0 && replay_is_pending(call->fs->replay, parent, name))
 		cache_s = 0;
 	/* The table knows only one of a file's names, so after a snapshot the kernel could be made to ask only for that
@@ -79,11 +57,20 @@ void reply_entry(struct call *call, fuse_ino_t parent, const char *name)
 	reply_found(call, &param);
 }
 
+static double reply_leased_name_s(struct call *call)
+{
+	const struct call_found *found = &call->found;
+	const struct cache_dentry dentry = {call->name, found->node, &found->stat, found->key, found->permissions};
+	struct cache_request request = call_cache_request(call);
+	request.awaits_replay = replay_is_pending(call->fs->replay, node_id(request.inode), call->name);
+	return cache_name_s(&request, &dentry);
+}
+
 void reply_lookup(struct call *call)
 {
 	struct fuse_entry_param param = reply_param(call, node_id(call->nodes[0]), call->name, &call->found);
 	if (fs_has_leases(call->fs))
-		param.entry_timeout = cache_name_s(call);
+		param.entry_timeout = reply_leased_name_s(call);
 	if (HAS_BUG(ATTRIBUTES_WITH_NAME))
 		param.attr_timeout = param.entry_timeout;
 	reply_found(call, &param);
@@ -94,16 +81,21 @@ void reply_lookup(struct call *call)
 void reply_attr(struct call *call, const struct stat *stat)
 {
 	reply_prepare(call, call->nodes[0]);
-	fuse_reply_attr(call->req, stat, reply_local_s(call->fs, call->nodes[0]));
+	fuse_reply_attr(call->req, stat, reply_local_s(call, call->nodes[0]));
 }
 
 void reply_getattr(struct call *call, const struct stat *stat, enum cache_file file)
 {
+	struct fs *fs = call->fs;
+	if (!fs_has_leases(fs)) {
+		reply_attr(call, stat);
+		return;
+	}
 	reply_prepare(call, call->nodes[0]);
-	if (fs_has_leases(call->fs))
-		cache_reply_attr(call, stat, file);
-	else
-		fuse_reply_attr(call->req, stat, reply_local_s(call->fs, call->nodes[0]));
+	struct cache_request request = call_cache_request(call);
+	request.awaits_replay =
+	    !fs->init.has_stable_names && replay_is_pending(fs->replay, node_id(request.inode), NULL);
+	cache_reply_attr(&request, call->req, stat, file);
 }
 
 void reply_xattr(fuse_req_t req, struct bytes data, size_t size, int error)

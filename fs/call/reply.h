@@ -7,11 +7,6 @@
 /* For attributes that never change, and with --reads=local, where the replay corrects them. */
 #define REPLY_CACHE_S 3600.0
 
-/* Makes the kernel drop the node's attributes, and those in answers that are under way. Does not wait: for attributes
- * alone, the kernel takes no lock of the file. */
-void reply_forget_attr(struct fs *fs, uint64_t id);
-/* As expirer_options.invalidate. Waits for the kernel's lock of the directory. */
-bool reply_forget_name(void *fs, const struct cached_name *name);
 /* Call this before a thread gets attributes (0: for the helper). The kernel must not learn the link count of a file
  * that is losing a name, see unlinking.h. */
 void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread);

@@ -166,8 +166,8 @@ static int do_stat(int object)
 	return errno_of(statx(object, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &fresh));
 }
 
-/* The daemon's answer to the open makes the kernel drop all pages: see pages.h. The size is refreshed first, because
- * the kernel may have cached that, too. */
+/* The daemon's answer to the open makes the kernel drop all pages: see page_flusher.h. The size is refreshed first,
+ * because the kernel may have cached that, too. */
 static int do_pages(int object)
 {
 	char path[32];

@@ -98,13 +98,14 @@ void node_forget(struct node_table *table, uint64_t id, uint64_t count);
 void node_set_awaited(struct node_table *table, uint64_t record_id, bool is_awaited);
 /* The kernel is told the node's attributes now, for a program. */
 void node_set_asked(struct node *node);
-/* The state of the node in the caches of the kernel: see fs/call/cache.h. */
+/* The state of the node in the caches of the kernel: see fs/cache/cache.h. */
 struct node_cached {
 	_Atomic uint64_t permissions; /* a hash; 0: unknown */
 	_Atomic uint64_t opened_ms;   /* steady clock: when a program last opened the file */
 	_Atomic uint64_t changed_ms;  /* steady clock: when a program of this machine last changed it */
 	_Atomic uint64_t moved_ns;    /* steady clock: when the replay last renamed it; UINT64_MAX: it is doing so */
 	_Atomic uint32_t arrivals;    /* directories that the replay has yet to move into this one from elsewhere */
+	struct paged *_Atomic paged;  /* The state of its page cache, once the file has been opened. */
 	_Atomic bool is_long;         /* its attributes, for longer than a lease */
 };
 struct node_cached *node_cached(struct node *node);

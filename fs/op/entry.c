@@ -23,7 +23,7 @@ static void entry_overlay(struct fs *fs, struct node *node, const struct object 
 		entry_overlay_directory(fs, node, object, stat);
 	struct stage *stage = node_get_stage(fs->nodes, node);
 	if (stage && !stage_stat(stage, stat) && !object->is_directory)
-		paged_stat(stage, kv_content_revision(&object->record), stat);
+		paged_stat(&stage->paged, kv_content_revision(&object->record), stat);
 }
 
 enum verdict entry_of_object(struct fs *fs, struct kv_view *view, struct node *parent, struct bytes segment,

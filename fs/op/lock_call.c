@@ -249,7 +249,7 @@ static void lock_release(struct call *call, struct kv_view *view, const struct l
 static void lock_deliver(struct call *call)
 {
 	if (fs_is_local(call->fs)) /* it may have the old size */
-		reply_forget_attr(call->fs, node_id(call->nodes[0]));
+		cache_forget_attr(call->fs, node_id(call->nodes[0]));
 	if (call_move(call, CALL_WAITING, CALL_COMMITTED)) {
 		call_finish(call, 0);
 		return;
@@ -322,7 +322,7 @@ static enum verdict lock_look(struct call *call, struct kv_view *view)
 		return VERDICT_WAIT;
 	if (request->granted && request->action == LOCK_ACQUIRE) {
 		lock_holder_update(locks, request);
-		paged_give_way(node_get_stage(call->fs->nodes, call->nodes[0]));
+		paged_give_way(paged_find(call->nodes[0]));
 		pages_flush(call->fs->pages, call, lock_deliver);
 	} else if (lock_state_read(locks, view, request->place->object, request, &call->scratch, &state) != ERR_OK) {
 		call_finish(call, EIO);
@@ -361,7 +361,7 @@ static void lock_canceled(struct call *call)
 	lock_unpark(call->fs->locks, &CALL_AS(lock_call, call)->request);
 }
 
-static const struct call_kind lock_kind = {.need = CALL_READS_HERE,
+static const struct call_kind lock_kind = {.need = REQUEST_NO_BARRIER,
                                            .size = sizeof(struct lock_call),
                                            .look = lock_look,
                                            .finish = lock_finish,

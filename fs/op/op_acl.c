@@ -41,7 +41,7 @@ static enum verdict acl_get_look(struct call *call, struct kv_view *view)
 	return err == ERR_OK ? VERDICT_GO : err == ERR_NOT_FOUND ? VERDICT_NO_ATTRIBUTE : VERDICT_UNREADABLE;
 }
 
-static const struct call_kind acl_get_kind = {.need = CALL_READS_HERE,
+static const struct call_kind acl_get_kind = {.need = REQUEST_NO_BARRIER,
                                               .is_read = true,
                                               .size = sizeof(struct xattr_call),
                                               .look = acl_get_look,
@@ -109,7 +109,7 @@ static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct
 	return plan_attr(plan, &object, &attr);
 }
 
-static const struct call_kind acl_set_kind = {.need = CALL_CHANGES,
+static const struct call_kind acl_set_kind = {.need = REQUEST_CHANGE,
                                               .is_leased = true,
                                               .size = sizeof(struct acl_call),
                                               .commits_first = commit_first_node,
@@ -128,7 +128,7 @@ static enum verdict acl_set_staged_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind acl_set_staged_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct acl_call), .look = acl_set_staged_look};
+    .need = REQUEST_NO_BARRIER, .size = sizeof(struct acl_call), .look = acl_set_staged_look};
 
 bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes list)
 {

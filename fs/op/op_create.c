@@ -136,7 +136,7 @@ static void create_now_finish(struct call *call, int error)
 	create_finish(call, error == 0 && call->revision != 0 ? create_open_made(call) : error);
 }
 
-static const struct call_kind create_now_kind = {.need = CALL_CHANGES,
+static const struct call_kind create_now_kind = {.need = REQUEST_CHANGE,
                                                  .size = sizeof(struct create_call),
                                                  .commits_first = commit_first_names,
                                                  .plan = create_now_plan,
@@ -203,7 +203,7 @@ static enum verdict create_look(struct call *call, struct kv_view *view)
 	return verdict == VERDICT_GO ? create_stage(call, view, &directory, &dentry) : verdict;
 }
 
-static const struct call_kind create_kind = {.need = CALL_WRITES_ON,
+static const struct call_kind create_kind = {.need = REQUEST_OPEN_FOR_WRITE,
                                              .is_leased = true,
                                              .size = sizeof(struct create_call),
                                              .look = create_look,

@@ -318,13 +318,13 @@ static void readdir_end(struct call *call, int error)
 		node_forget(call->fs->nodes, answer->counted[i], 1);
 }
 
-static const struct call_kind readdir_start_kind = {.need = CALL_READS,
+static const struct call_kind readdir_start_kind = {.need = REQUEST_READ,
                                                     .is_leased = true,
                                                     .size = sizeof(struct readdir_call),
                                                     .look = readdir_look,
                                                     .reply = readdir_answer,
                                                     .end = readdir_end};
-static const struct call_kind readdir_kind = {.need = CALL_READS_HERE,
+static const struct call_kind readdir_kind = {.need = REQUEST_NO_BARRIER,
                                               .is_read = true,
                                               .size = sizeof(struct readdir_call),
                                               .look = readdir_look,

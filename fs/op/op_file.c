@@ -102,7 +102,7 @@ static enum verdict open_look(struct call *call, struct kv_view *view)
 	/* If a snapshot or a compaction took the old content, a reader also needs the file that has the name now. */
 	enum verdict verdict = file_open(call, view, node);
 	if (verdict == VERDICT_GO && fs_reads_pages(fs))
-		paged_open(call, view);
+		pages_admit_opened(call, view);
 	return verdict == VERDICT_ABSENT ? call_stale_once(call, 0) : verdict;
 }
 
@@ -147,10 +147,10 @@ static bool open_known(struct fs *fs, fuse_req_t req, fuse_ino_t id, struct fuse
 }
 
 static const struct call_kind open_kind = {
-    .need = CALL_READS_ON, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
+    .need = REQUEST_READ_AFTER_GETATTR, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
 
 static const struct call_kind open_to_write_kind = {
-    .need = CALL_WRITES_ON, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
+    .need = REQUEST_OPEN_FOR_WRITE, .is_leased = true, .look = open_look, .reply = open_answer, .end = file_end};
 
 void op_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
@@ -207,8 +207,11 @@ static enum verdict read_look(struct call *call, struct kv_view *view)
 {
 	struct read_call *read = CALL_AS(read_call, call);
 	struct reader *reader = &call->handle->reader;
-	if (paged_read(call->stage, read->offset, read->size, &call->scratch, &read->data))
+	int64_t shown = paged_read(&call->stage->paged, read->offset, read->size, &call->scratch, &read->data);
+	if (shown != 0) {
+		stage_paged(call->stage, shown);
 		return VERDICT_GO;
+	}
 	if (!call->handle->in_pieces)
 		return read_now(call, view, read->offset, read->size);
 	if (read->offset == 0 || reader_reach(reader, read->offset, read->size) == READER_BEYOND) {
@@ -238,8 +241,8 @@ static void read_answer(struct call *call)
 
 /* A read shows every save that ended before it, unless it continues in the content of earlier reads (reader.h). */
 static const struct call_kind read_fresh_kind = {
-    .need = CALL_READS, .is_leased = true, .size = sizeof(struct read_call), .look = read_look, .reply = read_answer};
-static const struct call_kind read_kind = {.need = CALL_READS_HERE,
+    .need = REQUEST_READ, .is_leased = true, .size = sizeof(struct read_call), .look = read_look, .reply = read_answer};
+static const struct call_kind read_kind = {.need = REQUEST_NO_BARRIER,
                                            .is_read = true,
                                            .size = sizeof(struct read_call),
                                            .look = read_look,
@@ -305,11 +308,11 @@ static enum verdict write_back_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind write_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct write_call), .look = write_look, .reply = write_answer};
+    .need = REQUEST_NO_BARRIER, .size = sizeof(struct write_call), .look = write_look, .reply = write_answer};
 static const struct call_kind write_alone_kind = {
-    .need = CALL_WRITES_ON, .size = sizeof(struct write_call), .look = write_look, .reply = write_answer};
+    .need = REQUEST_OPEN_FOR_WRITE, .size = sizeof(struct write_call), .look = write_look, .reply = write_answer};
 static const struct call_kind write_back_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct write_call), .look = write_back_look, .reply = write_answer};
+    .need = REQUEST_NO_BARRIER, .size = sizeof(struct write_call), .look = write_back_look, .reply = write_answer};
 
 /* If files can be opened without a quorum, write(2) reports that there is none; otherwise close(2) does. */
 static const struct call_kind *write_kind_of(struct fs *fs, const struct fuse_file_info *info)
@@ -354,7 +357,7 @@ static void save_finish(struct call *call, int error)
 	fuse_reply_err(call->req, error != 0 ? error : file_failure(call->fs, call->handle));
 }
 
-static const struct call_kind save_kind = {.need = CALL_CHANGES, .finish = save_finish};
+static const struct call_kind save_kind = {.need = REQUEST_CHANGE, .finish = save_finish};
 
 /* Answers the request when the staged content is committed. */
 static void file_save(fuse_req_t req, fuse_ino_t id, struct handle *handle,
@@ -449,7 +452,7 @@ void op_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	handle_free(fs, handle);
 	fuse_reply_err(req, 0);
 	if (fs_reads_pages(fs))
-		cache_continue(fs);
+		held_continue(fs);
 }
 
 /* ---- fallocate ---- */
@@ -471,7 +474,7 @@ static enum verdict fallocate_look(struct call *call, struct kv_view *view)
 }
 
 static const struct call_kind fallocate_kind = {
-    .need = CALL_READS_HERE, .size = sizeof(struct fallocate_call), .look = fallocate_look};
+    .need = REQUEST_NO_BARRIER, .size = sizeof(struct fallocate_call), .look = fallocate_look};
 
 /* Reserves no space: a value takes its space when it is saved. Never answer ENOSYS: the kernel would send no more
  * fallocate requests for this mount. */

@@ -128,7 +128,7 @@ static void getlk_answer(struct call *call)
 	fuse_reply_lock(call->req, &answer);
 }
 
-static const struct call_kind getlk_kind = {.need = CALL_READS,
+static const struct call_kind getlk_kind = {.need = REQUEST_READ,
                                             .size = sizeof(struct getlk_call),
                                             .commits_first = getlk_commits_first,
                                             .look = getlk_look,

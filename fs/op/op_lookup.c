@@ -30,7 +30,8 @@ static bool lookup_needs_barrier(struct call *call, struct kv_view *view)
 	if (!fs_has_leases(call->fs) || call->has_waited || call->is_own || S_ISDIR(found->stat.st_mode))
 		return false;
 	bool may_be_busy = cache_was_excluded(call->fs->cache, found->key) && !HAS_BUG(BUSY_LOOKUP_TRUSTED);
-	return (found->stat.st_nlink > 1 || may_be_busy) && !cache_covers_file(call, view, found->node);
+	return (found->stat.st_nlink > 1 || may_be_busy) &&
+	       !cache_covers_file(call->fs, view, found->node, &call->scratch);
 }
 
 /* Before Linux 6.14, the request that checks a cached name has the name of the moment at which it is read. If the
@@ -78,7 +79,7 @@ static void lookup_finish(struct call *call, int error)
 }
 
 static const struct call_kind lookup_kind = {
-    .need = CALL_READS_ON, .is_leased = true, .look = lookup_look, .finish = lookup_finish};
+    .need = REQUEST_READ_AFTER_GETATTR, .is_leased = true, .look = lookup_look, .finish = lookup_finish};
 
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
@@ -122,7 +123,7 @@ static enum verdict getattr_look(struct call *call, struct kv_view *view)
 		verdict =
 		    entry_stat(call->fs, view, call->nodes[0], &call->scratch, &CALL_AS(getattr_call, call)->stat);
 	bool is_directory = verdict == VERDICT_GO && S_ISDIR(CALL_AS(getattr_call, call)->stat.st_mode);
-	return is_directory && call->kind->is_leased && cache_holds(call, view) ? VERDICT_WAIT : verdict;
+	return is_directory && call->kind->is_leased && call_hold_directory(call, view) ? VERDICT_WAIT : verdict;
 }
 
 static enum cache_file getattr_file(struct call *call)
@@ -141,7 +142,7 @@ static enum cache_file getattr_file(struct call *call)
 
 static void getattr_finish(struct call *call, int error)
 {
-	bool waited = error == 0 && call->fresh && call->kind->need != CALL_READS_HERE;
+	bool waited = error == 0 && call->fresh && call->kind->need != REQUEST_NO_BARRIER;
 	struct node *node = call->nodes[0];
 	/* The attributes of a folder are those of its directory. */
 	uint64_t id =
@@ -153,18 +154,18 @@ static void getattr_finish(struct call *call, int error)
 		fuse_reply_err(call->req, error);
 }
 
-static const struct call_kind getattr_kind = {.need = CALL_READS,
+static const struct call_kind getattr_kind = {.need = REQUEST_READ,
                                               .is_leased = true,
                                               .size = sizeof(struct getattr_call),
                                               .look = getattr_look,
                                               .finish = getattr_finish};
-static const struct call_kind getattr_root_kind = {.need = CALL_READS_ROOT,
+static const struct call_kind getattr_root_kind = {.need = REQUEST_READ_ROOT,
                                                    .is_leased = true,
                                                    .size = sizeof(struct getattr_call),
                                                    .look = getattr_look,
                                                    .finish = getattr_finish};
 
-static const struct call_kind getattr_here_kind = {.need = CALL_READS_HERE,
+static const struct call_kind getattr_here_kind = {.need = REQUEST_NO_BARRIER,
                                                    .is_read = true,
                                                    .size = sizeof(struct getattr_call),
                                                    .look = getattr_look,
@@ -174,7 +175,7 @@ void op_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
 	const struct call_kind *kind = id == FUSE_ROOT_ID ? &getattr_root_kind : &getattr_kind;
-	struct call *call = call_new(fs, req, pages_is_helper(fs->pages, req) ? &getattr_here_kind : kind);
+	struct call *call = call_new(fs, req, page_flusher_sent(fs->page_flusher, req) ? &getattr_here_kind : kind);
 	if (info && fs_reads_pages(fs))
 		call->handle = handle_of(fs, info);
 	call_start(call, id);
@@ -209,7 +210,7 @@ static void readlink_answer(struct call *call)
 }
 
 /* The walk has just passed the directory of the link. */
-static const struct call_kind readlink_kind = {.need = CALL_READS_HERE,
+static const struct call_kind readlink_kind = {.need = REQUEST_NO_BARRIER,
                                                .is_read = true,
                                                .size = sizeof(struct readlink_call),
                                                .look = readlink_look,

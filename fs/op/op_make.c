@@ -87,7 +87,7 @@ static void make_finish(struct call *call, int error)
 		fuse_reply_err(call->req, error);
 }
 
-static const struct call_kind make_kind = {.need = CALL_CHANGES,
+static const struct call_kind make_kind = {.need = REQUEST_CHANGE,
                                            .size = sizeof(struct make_call),
                                            .commits_first = commit_first_names,
                                            .plan = make_any_plan,

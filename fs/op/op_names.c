@@ -147,14 +147,14 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 	return verdict;
 }
 
-static const struct call_kind unlink_kind = {.need = CALL_CHANGES,
+static const struct call_kind unlink_kind = {.need = REQUEST_CHANGE,
                                              .size = sizeof(struct names_call),
                                              .commits_first = commit_first_unlinked,
                                              .plan = unlink_plan,
                                              .end = names_end};
 static const struct call_kind rmdir_kind = {
-    .need = CALL_CHANGES, .commits_first = commit_first_names, .plan = rmdir_plan};
-static const struct call_kind rename_kind = {.need = CALL_CHANGES,
+    .need = REQUEST_CHANGE, .commits_first = commit_first_names, .plan = rmdir_plan};
+static const struct call_kind rename_kind = {.need = REQUEST_CHANGE,
                                              .size = sizeof(struct names_call),
                                              .commits_first = commit_first_names,
                                              .plan = rename_plan,
@@ -167,7 +167,7 @@ static void names_remove(fuse_req_t req, fuse_ino_t parent, const char *name, co
 		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	call_park(call, 0, parent);
-	cache_run_removal(call);
+	call_run_removal(call);
 }
 
 void op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -198,7 +198,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	call_park(call, 0, parent);
 	if (new_parent != parent)
 		call_park(call, 1, new_parent);
-	cache_run_removal(call);
+	call_run_removal(call);
 }
 
 /* ---- link ---- */
@@ -226,7 +226,7 @@ static void link_finish(struct call *call, int error)
 }
 
 static const struct call_kind link_kind = {
-    .need = CALL_CHANGES, .commits_first = commit_first_node_and_names, .plan = link_plan, .finish = link_finish};
+    .need = REQUEST_CHANGE, .commits_first = commit_first_node_and_names, .plan = link_plan, .finish = link_finish};
 
 void op_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t new_parent, const char *new_name)
 {

@@ -108,7 +108,7 @@ static void setattr_finish(struct call *call, int error)
 		fuse_reply_err(call->req, error);
 }
 
-static const struct call_kind setattr_kind = {.need = CALL_CHANGES,
+static const struct call_kind setattr_kind = {.need = REQUEST_CHANGE,
                                               .is_leased = true,
                                               .size = sizeof(struct setattr_call),
                                               .commits_first = commit_first_node,
@@ -122,7 +122,7 @@ static enum verdict setattr_staged_look(struct call *call, struct kv_view *view)
 	return stage_ask_for(call, view, setattr_ask);
 }
 
-static const struct call_kind setattr_staged_kind = {.need = CALL_READS_HERE,
+static const struct call_kind setattr_staged_kind = {.need = REQUEST_NO_BARRIER,
                                                      .size = sizeof(struct setattr_call),
                                                      .look = setattr_staged_look,
                                                      .finish = setattr_finish};

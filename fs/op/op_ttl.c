@@ -120,7 +120,7 @@ static enum verdict ttl_plan(struct call *call, struct kv_view *view, struct pla
 }
 
 static const struct call_kind ttl_kind = {
-    .need = CALL_CHANGES, .size = sizeof(struct ttl_call), .commits_first = commit_first_node, .plan = ttl_plan};
+    .need = REQUEST_CHANGE, .size = sizeof(struct ttl_call), .commits_first = commit_first_node, .plan = ttl_plan};
 
 static void ttl_run(fuse_req_t req, fuse_ino_t id, uint64_t ttl_s)
 {
@@ -194,7 +194,7 @@ static enum verdict ttl_look(struct call *call, struct kv_view *view)
 	return VERDICT_WAIT;
 }
 
-static const struct call_kind ttl_look_kind = {.need = CALL_READS,
+static const struct call_kind ttl_look_kind = {.need = REQUEST_READ,
                                                .size = sizeof(struct xattr_call),
                                                .commits_first = commit_first_node_to_read,
                                                .look = ttl_look,

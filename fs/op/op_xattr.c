@@ -45,13 +45,13 @@ static enum verdict listxattr_look(struct call *call, struct kv_view *view)
 	           : verdict;
 }
 
-static const struct call_kind getxattr_kind = {.need = CALL_READS,
+static const struct call_kind getxattr_kind = {.need = REQUEST_READ,
                                                .is_leased = true,
                                                .size = sizeof(struct xattr_call),
                                                .commits_first = commit_first_node_to_read,
                                                .look = getxattr_look,
                                                .finish = reply_found_xattr};
-static const struct call_kind listxattr_kind = {.need = CALL_READS,
+static const struct call_kind listxattr_kind = {.need = REQUEST_READ,
                                                 .is_leased = true,
                                                 .size = sizeof(struct xattr_call),
                                                 .commits_first = commit_first_node_to_read,
@@ -79,11 +79,17 @@ static const struct {
 	struct call_kind kind;
 } xattr_of_node[] = {
     {XATTR_ETCFS "lock_token",
-     {.need = CALL_READS_HERE, .size = sizeof(struct xattr_call), .look = op_lock_token, .finish = reply_found_xattr}},
+     {.need = REQUEST_NO_BARRIER,
+      .size = sizeof(struct xattr_call),
+      .look = op_lock_token,
+      .finish = reply_found_xattr}},
     {XATTR_ETCFS "lock_left",
-     {.need = CALL_READS_HERE, .size = sizeof(struct xattr_call), .look = op_lock_left, .finish = reply_found_xattr}},
+     {.need = REQUEST_NO_BARRIER,
+      .size = sizeof(struct xattr_call),
+      .look = op_lock_left,
+      .finish = reply_found_xattr}},
     {XATTR_ETCFS "events_pending",
-     {.need = CALL_READS_HERE,
+     {.need = REQUEST_NO_BARRIER,
       .size = sizeof(struct xattr_call),
       .look = replay_pending_look,
       .finish = reply_found_xattr}},
@@ -187,7 +193,7 @@ static enum verdict setxattr_plan(struct call *call, struct kv_view *view, struc
 	return plan_attr(plan, &object, &attr);
 }
 
-static const struct call_kind setxattr_kind = {.need = CALL_CHANGES,
+static const struct call_kind setxattr_kind = {.need = REQUEST_CHANGE,
                                                .size = sizeof(struct setxattr_call),
                                                .commits_first = commit_first_node,
                                                .plan = setxattr_plan};

@@ -1,15 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Mapped pages and locks. Before a lock is released, the pages that programs here changed in mappings are saved. After
- * a lock is taken, the old pages are dropped, as NFS clients do. So programs on several nodes that share a mapping
- * under a lock lose no changes.
- *
- * The kernel does not report mappings, and sends no request before it releases a lock. But when a file is opened again
- * without FOPEN_KEEP_CACHE, the kernel writes its changed pages and drops all of them (Linux: fuse_open(),
- * invalidate_inode_pages2()). A helper process opens the file, because a thread that waits for pages could not be
- * killed: see helper.h. It is not the replay's helper, so no lock waits until watchers are told. It starts when it is
- * first needed.
- */
+/* Requests that have to wait for the kernel's page cache: for a flush (fs/cache/page_flusher.h), which one thread does
+ * for all of them, or for the readers of an older content (fs/cache/paged.h). */
 #pragma once
 
 #include "fs/call/call.h"
@@ -29,9 +20,11 @@ bool pages_are_idle(struct pages *pages);
  * once if no program can have mapped the file. */
 void pages_flush(struct pages *pages, struct call *call, void (*then)(struct call *call));
 
-/* For a call that shows the file nodes[0] to the kernel, see fs/stage/paged.h. `handle`: through which a program is
+/* For a call that shows the file nodes[0] to the kernel, see fs/cache/paged.h. `handle`: through which a program is
  * about to read; may be NULL. GO, AGAIN, WAIT. */
 enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle *handle);
+/* For OPEN, after pages_admit(). Makes the new handle a reader, or drops the cached attributes. */
+void pages_admit_opened(struct call *call, struct kv_view *view);
 /* For GETATTR without a handle. True: the kernel will pass these attributes to the program, and keep the older ones. So
  * the call need not wait. */
 bool pages_stat_past(struct call *call, struct kv_view *view, struct stat *ret_stat);
@@ -40,5 +33,3 @@ void pages_await_readers(void *fs, struct node *node);
 
 /* True: the helper sent the request, and it is answered. */
 bool pages_open(struct pages *pages, fuse_req_t req, struct fuse_file_info *info);
-/* True: the helper sent the request. For it, the attributes that are applied here are new enough. */
-bool pages_is_helper(struct pages *pages, fuse_req_t req);

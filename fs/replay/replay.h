@@ -11,7 +11,7 @@
  *  1. Only the notify role waits for the helper. No request waits for it, except briefly by rule 10 of cache.h. No
  *     thread of the daemon makes a call that the kernel may end only after a request was answered: if the daemon were
  *     killed during the call, it could not end, and every program that uses the mount would hang.
- *     fuse_lowlevel_notify_* are such calls, except the one for attributes alone (reply_forget_attr()).
+ *     fuse_lowlevel_notify_* are such calls, except the one for attributes alone (cache_forget_attr()).
  *  2. The steps of one directory run in the order of the changes. A rename keeps its place in both directories.
  *  3. A request of the helper changes nothing: it is answered from the step that is being replayed and from the applied
  *     state.

@@ -414,7 +414,7 @@ static void revalidate_held(void *argument, struct node *node)
 	struct node_look look = node_look(replay->options.nodes, node, NULL);
 	revalidate_node(replay, look.id);
 	if (look.parent_id == 0 || folder_is(look.id) || replay->options.reads != FS_READS_LOCAL)
-		return; /* no name is cached, or fs/call/cache.h sees to it */
+		return; /* no name is cached, or fs/cache/cache.h sees to it */
 	revalidate_name(replay, HELPER_REVALIDATE, node);
 }
 

@@ -82,7 +82,7 @@ void replay_count_pending(struct replay *replay);
 void step_set_moved(const struct step *step, uint64_t moved_ns);
 struct step *step_make(void); /* an empty one; freed with step_free() */
 /* If the step moves a directory that has a node to another parent, counts it in that parent's node_cached.arrivals
- * until the step is freed. See rule 10 in fs/call/cache.h. */
+ * until the step is freed. See rule 10 in fs/cache/cache.h. */
 void step_count_arrivals(struct step *step);
 void step_free(struct replay *replay, struct step *step);
 /* Frees a list of steps. */

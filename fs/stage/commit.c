@@ -379,7 +379,7 @@ static void commit_finish(struct call *call, int error)
 }
 
 static const struct call_kind commit_kind_of_call = {
-    .need = CALL_CHANGES, .size = sizeof(struct commit_call), .plan = commit_plan, .finish = commit_finish};
+    .need = REQUEST_CHANGE, .size = sizeof(struct commit_call), .plan = commit_plan, .finish = commit_finish};
 
 /* True: the content is kept, and a further try will not write it twice. */
 static bool stage_can_try_again(struct stage *stage, int error)

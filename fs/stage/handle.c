@@ -75,7 +75,7 @@ void handle_free(struct fs *fs, struct handle *handle)
 	if (handle->kind == HANDLE_FILE) {
 		if (handle->writable)
 			stage_end_writing(handle->stage);
-		paged_leave(handle);
+		paged_leave(&handle->stage->paged, &handle->paged);
 		stage_close(handle->stage, handle->number);
 		reader_stop(&handle->reader);
 	}

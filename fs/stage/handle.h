@@ -10,7 +10,6 @@
 
 #include "fs/call/call.h"
 #include "fs/node/node.h"
-#include "fs/stage/paged.h"
 #include "fs/cache/cache.h"
 
 enum handle_kind { HANDLE_FILE, HANDLE_DIRECTORY, HANDLE_VIRTUAL };

@@ -27,6 +27,7 @@ struct stage *stage_of(struct fs *fs, struct node *node)
 	stage->waiters_end = &stage->waiters;
 	pthread_mutex_init(&stage->mutex, NULL);
 	working_copy_init(&stage->copy, BYTES_NONE);
+	paged_init(&stage->paged, fs, node);
 	struct stage *there = node_offer_stage(fs->nodes, node, stage);
 	if (there != stage)
 		stage_free(stage);
@@ -38,7 +39,7 @@ void stage_free(struct stage *stage)
 	check(!stage->waiters);
 	working_copy_fini(&stage->copy);
 	page_copies_fini(&stage->page_copies);
-	paged_end(&stage->paged);
+	paged_fini(&stage->paged);
 	authors_fini(&stage->authors);
 	free((void *)stage->attr.xattrs.data);
 	free((void *)stage->orphan.key.data);
@@ -83,8 +84,7 @@ void stage_move(struct stage *stage, enum stage_state to)
 	stage->created_excl = stage->created_excl && to <= STAGE_DIRTY;
 	if (to == STAGE_COMMITTING)
 		stage->unsaved.emptier = 0;
-	if (to >= STAGE_DIRTY)
-		paged_end(&stage->paged);
+	paged_set_source(&stage->paged, to >= STAGE_DIRTY ? PAGED_FROM_BUFFER : PAGED_FROM_STORE);
 	if (to == STAGE_EMPTY) {
 		working_copy_fini(&stage->copy);
 		stage->content_revision = 0;
@@ -100,7 +100,8 @@ void stage_move(struct stage *stage, enum stage_state to)
 void stage_open(struct stage *stage)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	stage->handles++;
+	atomic_store(&node_cached(stage->node)->paged, &stage->paged);
+	paged_set_handles(&stage->paged, ++stage->handles);
 }
 
 /* The name is free for others. If a commit in doubt was applied, the file is not STAGED any more, and stays. */
@@ -122,6 +123,7 @@ void stage_close(struct stage *stage, uint64_t handle)
 	authors_forget(&stage->authors, handle);
 	check(stage->handles > 0);
 	bool last = --stage->handles == 0;
+	paged_set_handles(&stage->paged, stage->handles);
 	stage->created_excl = stage->created_excl && !last;
 	if (last)
 		page_copies_fini(&stage->page_copies);
@@ -571,6 +573,12 @@ bool stage_attr(struct stage *stage, struct attr *attr, struct arena *arena)
 	return shows;
 }
 
+static void stage_paged_locked(struct stage *stage, int64_t revision)
+{
+	if (stage->pages_revision != revision)
+		stage->pages_revision = stage->pages_revision == 0 ? revision : -1;
+}
+
 enum stage_answer stage_read(struct stage *stage, size_t offset, size_t size, struct arena *arena,
                              struct bytes *ret_data)
 {
@@ -581,12 +589,6 @@ enum stage_answer stage_read(struct stage *stage, size_t offset, size_t size, st
 		stage_paged_locked(stage, stage->state == STAGE_LOADED ? stage->content_revision : -1);
 	}
 	return current ? STAGE_DONE : STAGE_LOAD;
-}
-
-void stage_paged_locked(struct stage *stage, int64_t revision)
-{
-	if (stage->pages_revision != revision)
-		stage->pages_revision = stage->pages_revision == 0 ? revision : -1;
 }
 
 void stage_paged(struct stage *stage, int64_t revision)

@@ -36,7 +36,7 @@
 #include "fs/stage/authors.h"
 #include "fs/stage/doubt.h"
 #include "fs/stage/page_copies.h"
-#include "fs/stage/paged.h"
+#include "fs/cache/cache.h"
 #include "fs/stage/working_copy.h"
 #include "store/object/verdict.h"
 
@@ -96,7 +96,7 @@ struct stage {
 	struct fs *fs;
 	struct node *node;     /* the file */
 	bool listed;           /* in the list of dirty_list.h, whose mutex protects this */
-	pthread_mutex_t mutex; /* protects all below; a leaf */
+	pthread_mutex_t mutex; /* protects all below, except `paged`; takes only leaves */
 	enum stage_state state;
 	unsigned handles, writers; /* all, and those that write */
 
@@ -214,7 +214,6 @@ enum stage_answer stage_read(struct stage *stage, size_t offset, size_t size, st
                              struct bytes *ret_data) MUST_USE;
 /* The kernel was given a page of this revision. */
 void stage_paged(struct stage *stage, int64_t revision);
-void stage_paged_locked(struct stage *stage, int64_t revision);
 /* True: all pages that the kernel has cached are of this revision, so it can keep them. */
 bool stage_keeps_pages(struct stage *stage, int64_t revision);
 /* After a repair, a file may have another content at the same revision: loaded contents and pages count no more. */

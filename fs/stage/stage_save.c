@@ -155,6 +155,7 @@ static bool stage_load_one(struct fs *fs, struct cursor *cursor)
 	if (state != STAGE_EMPTY && state != STAGE_DIRTY && state != STAGE_ORPHAN)
 		return false;
 	stage->state = state;
+	paged_set_source(&stage->paged, state == STAGE_EMPTY ? PAGED_FROM_STORE : PAGED_FROM_BUFFER);
 	if (state != STAGE_EMPTY && !stage_load_content(stage, cursor))
 		return false;
 	if (state == STAGE_DIRTY)

@@ -42,6 +42,8 @@ struct fs {
 	struct cached_names *names;
 	struct expirer *expirer;
 	struct cache *cache;
+	struct held_calls *held;
+	struct page_flusher *page_flusher;
 	struct background *background;
 	struct inbox inbox;
 	struct dirty_list *dirty_list;
@@ -95,7 +97,7 @@ int64_t fs_now_ns(struct fs *fs);
 bool fs_is_local(const struct fs *fs);
 /* True: reads are linearizable, and use read leases. */
 bool fs_has_leases(const struct fs *fs);
-/* True: reads are linearizable, and go through the kernel's page cache. See fs/stage/paged.h. */
+/* True: reads are linearizable, and go through the kernel's page cache. See fs/cache/paged.h. */
 bool fs_reads_pages(const struct fs *fs);
 
 /* The object of a node. GO; STALE; AGAIN: names moved after the view was opened; UNREADABLE. */

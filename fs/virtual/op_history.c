@@ -232,7 +232,7 @@ static void history_when_answer(struct call *call)
 	history_reply_entry(call->fs, call->req, &found->place, &found->stat);
 }
 
-static const struct call_kind history_when_kind = {.need = CALL_READS_ROOT,
+static const struct call_kind history_when_kind = {.need = REQUEST_READ_ROOT,
                                                    .size = sizeof(struct history_when_call),
                                                    .look = history_when_look,
                                                    .reply = history_when_answer};

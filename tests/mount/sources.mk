@@ -152,8 +152,9 @@ tests_mount_rebel_LDADD = $(etcfsd_LDADD)
 # These files replace those of the libraries.
 check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
-	fs/cache/cached_names.c fs/cache/expirer.c fs/call/cache.c fs/call/reply.c fs/op/op_lookup.c \
-	fs/op/pages.c fs/replay/replay_run.c fs/stage/paged.c \
+	fs/cache/attributes.c fs/cache/cached_names.c fs/cache/dentries.c fs/cache/expirer.c \
+	fs/cache/invalidate.c fs/cache/lease.c fs/cache/paged.c fs/call/held.c fs/call/reply.c fs/op/op_lookup.c \
+	fs/op/pages.c fs/replay/replay_run.c \
 	replica/reads/holding.c replica/replica_read_leases.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \

@@ -222,7 +222,7 @@ def when_a_daemon_is_killed_no_program_hangs(cluster):
 
 
 if __name__ == "__main__":
-    # The first case can switch off rule 10 of fs/call/cache.h for a while, so the last one needs a new cluster.
+    # The first case can switch off rule 10 of fs/cache/cache.h for a while, so the last one needs a new cluster.
     run_groups(Group(Cluster(2), local_and_remote_calls_on_the_same_names,
                      no_call_fails_with_estale_while_directories_keep_their_parents,
                      remote_calls_alone_are_followed_exactly, a_helper_that_is_killed_is_replaced,

@@ -19,7 +19,7 @@ def _waits(node):
 
 
 def _cache(node, what, place):
-    """Before Linux 6.6, an open file is cached only after it has been read (fs/stage/paged.h)."""
+    """Before Linux 6.6, an open file is cached only after it has been read (fs/cache/paged.h)."""
     def is_cached():
         if isinstance(place, int):
             os.pread(place, 1, 0)

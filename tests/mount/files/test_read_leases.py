@@ -130,7 +130,7 @@ def after_a_rest_one_round_trip_is_enough_for_a_path(cluster):
 
 def reading_one_file_after_another_asks_once_for_each(cluster):
     """Attributes that are cached for long are dropped when the file is opened, and fstat would ask again. Before Linux
-    6.6, a file's attributes are not cached until it has been read once (fs/stage/paged.h), so each of the calls that
+    6.6, a file's attributes are not cached until it has been read once (fs/cache/paged.h), so each of the calls that
     load() makes after the open asks for them."""
     n1, reader, _ = cluster
     names = [f"many/{number}" for number in range(40)]

@@ -21,7 +21,7 @@ from lib.harness import Worker, errno_of, expect, load, save, scaled, sh, until
 from lib.runner import Group, run_groups
 
 ROUNDS = int(os.environ.get("ROUNDS", 20))
-ARRIVAL_SECONDS = 0.29  # just below CACHE_ARRIVAL_MS
+ARRIVAL_SECONDS = 0.29  # just below HELD_ARRIVAL_MS
 MOVES = 20
 # An access control list with an entry for user 7: a version, then tag, permissions and id of each entry.
 ACL = struct.pack("<I" + "HHi" * 5, 2, 1, 7, -1, 2, 5, 7, 4, 5, -1, 16, 5, -1, 32, 0, -1)
@@ -288,7 +288,7 @@ def a_new_file_that_others_use_joins_only_a_file_with_its_permissions(cluster):
 
 
 def a_moved_directory_waits_for_the_replay_but_not_for_a_stuck_one(cluster):
-    """The kernel cannot always move a directory by itself: see rule 10 in fs/call/cache.h. If every move could cause
+    """The kernel cannot always move a directory by itself: see rule 10 in fs/cache/cache.h. If every move could cause
     a wait that reaches the limit, programs that lock these parents would delay the events of the whole mount."""
     here, there, waited = cluster[1] / "moves", cluster[2] / "moves", []
     for number in range(MOVES):

@@ -2,6 +2,7 @@
 FS_TEST_GROUND = libsolo.a libstore.a libbase.a $(UNIT_LIBS) $(FUSE3_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 FS_TEST_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 FS_QUICK_TESTS = \
+	tests/unit/fs/cache/test_read_policy \
 	tests/unit/fs/cache/test_cached_names \
 	tests/unit/fs/node/test_listing \
 	tests/unit/fs/node/test_node \
@@ -106,3 +107,5 @@ tests_unit_fs_test_stage_many_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_test_takeover_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_test_takeover_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_watchers_test_scan_LDADD = $(FS_WATCHERS_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_cache_test_read_policy_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_cache_test_read_policy_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)

@@ -154,7 +154,7 @@ void save_finish(struct call *call, int error)
 	pthread_mutex_unlock(&the_world->mutex);
 }
 
-static const struct call_kind save_kind = {.need = CALL_CHANGES, .finish = save_finish};
+static const struct call_kind save_kind = {.need = REQUEST_CHANGE, .finish = save_finish};
 
 int wait_for_answer(struct world *world)
 {
@@ -229,7 +229,7 @@ static struct call *call_by(struct world *world, struct handle *handle, const st
 
 int write_at(struct world *world, struct handle *handle, off_t offset, const char *text)
 {
-	static const struct call_kind kind = {.need = CALL_READS_HERE, .look = write_look, .finish = save_finish};
+	static const struct call_kind kind = {.need = REQUEST_NO_BARRIER, .look = write_look, .finish = save_finish};
 	struct call *call = call_by(world, handle, &kind);
 	world->write = (struct stage_write){.data = bytes_of_string(text), .offset = (size_t)offset};
 	call_run(call);
@@ -238,14 +238,14 @@ int write_at(struct world *world, struct handle *handle, off_t offset, const cha
 
 int empty(struct world *world, struct handle *handle)
 {
-	static const struct call_kind kind = {.need = CALL_READS_HERE, .look = empty_look, .finish = save_finish};
+	static const struct call_kind kind = {.need = REQUEST_NO_BARRIER, .look = empty_look, .finish = save_finish};
 	call_run(call_by(world, handle, &kind));
 	return wait_for_answer(world);
 }
 
 void refuse(struct world *world, struct handle *handle)
 {
-	static const struct call_kind kind = {.need = CALL_READS_HERE, .look = refuse_look, .finish = save_finish};
+	static const struct call_kind kind = {.need = REQUEST_NO_BARRIER, .look = refuse_look, .finish = save_finish};
 	call_run(call_by(world, handle, &kind));
 	assert_int_equal(wait_for_answer(world), 0);
 }

@@ -89,7 +89,7 @@ static void then(struct call *call)
 
 static struct call *lock_begin(struct world *world)
 {
-	static const struct call_kind kind = {.need = CALL_READS_HERE, .finish = finish};
+	static const struct call_kind kind = {.need = REQUEST_NO_BARRIER, .finish = finish};
 	struct call *call = call_new(world->fs, NULL, &kind);
 	call->nodes[0] = node_pin(world->fs->nodes, world->mapped->node);
 	return call;

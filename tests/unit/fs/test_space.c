@@ -102,7 +102,7 @@ static void file_finish(struct call *call, int error)
 /* Returns the errno for a file of that size. */
 static int check_space(void)
 {
-	static const struct call_kind kind = {.need = CALL_READS_HERE, .look = file_look, .finish = file_finish};
+	static const struct call_kind kind = {.need = REQUEST_NO_BARRIER, .look = file_look, .finish = file_finish};
 	world.has_answer = false;
 	call_run(call_new(world.fs, NULL, &kind));
 	uint64_t until_ns = clock_steady_ns() + slow_scaled(UNIT_PATIENCE_MS) * CLOCK_NS_PER_MS;

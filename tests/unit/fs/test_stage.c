@@ -208,7 +208,7 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 static int rename_here(struct world *world, const char *from, const char *to)
 {
 	static const struct call_kind kind = {
-	    .need = CALL_CHANGES, .commits_first = commit_first_names, .plan = rename_plan, .finish = save_finish};
+	    .need = REQUEST_CHANGE, .commits_first = commit_first_names, .plan = rename_plan, .finish = save_finish};
 	struct call *call = call_new(world->fs, NULL, &kind);
 	call->nodes[0] = node_find(world->fs->nodes, NODE_ID_ROOT);
 	call->name = from;
@@ -422,7 +422,7 @@ static enum verdict interrupted_look(struct call *call, struct kv_view *view)
 
 static void a_file_is_not_closed_while_a_call_reads_it(void **state)
 {
-	static const struct call_kind kind = {.need = CALL_READS, .look = interrupted_look, .finish = save_finish};
+	static const struct call_kind kind = {.need = REQUEST_READ, .look = interrupted_look, .finish = save_finish};
 	struct world *world = *state;
 	client_puts(world, "old");
 	struct handle *handle = opened(world);

@@ -158,7 +158,7 @@ static void each_writer_gets_the_error_for_lost_content(void **state)
 
 static void an_interrupted_program_is_told_by_the_next_save(void **state)
 {
-	static const struct call_kind kind = {.need = CALL_CHANGES, .finish = save_finish};
+	static const struct call_kind kind = {.need = REQUEST_CHANGE, .finish = save_finish};
 	struct world *world = *state;
 	client_puts(world, "old");
 	struct handle *handle = opened(world);
@@ -263,7 +263,7 @@ static enum verdict shorten_look(struct call *call, struct kv_view *view)
 /* No program had the file open when it was deleted, but one still has an O_PATH descriptor. */
 static void a_deleted_file_that_is_cut_stays_short(void **state)
 {
-	static const struct call_kind kind = {.need = CALL_READS_HERE, .look = shorten_look, .finish = save_finish};
+	static const struct call_kind kind = {.need = REQUEST_NO_BARRIER, .look = shorten_look, .finish = save_finish};
 	struct world *world = *state;
 	client_puts(world, "0123456789");
 	struct handle *handle = opened(world);

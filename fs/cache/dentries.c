@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets the kernel cache dentries, and finds those that have become stale: rules 1, 4 and 7 of cache.h. */
+#include <errno.h>
+#include <linux/fuse.h>
+#include <sys/uio.h>
+
+#include "base/bug.h"
+#include "base/clock.h"
+#include "fs/cache/cache_state.h"
+
+/* Older versions of libfuse and of the kernel's headers lack FUSE_EXPIRE_ONLY, which keeps the mounts on the name.
+ * Kernels before 6.2 ignore the flag. */
+bool cache_forget_name(void *fs, const struct cached_name *name)
+{
+	struct {
+		struct fuse_out_header header;
+		uint64_t directory;
+		uint32_t name_size, only_expire;
+	} notice = {{.error = FUSE_NOTIFY_INVAL_ENTRY}, name->directory, (uint32_t)strlen(name->name), 1};
+	const struct iovec parts[] = {{&notice, sizeof notice}, {(void *)name->name, notice.name_size + 1}};
+	notice.header.len = (uint32_t)(parts[0].iov_len + parts[1].iov_len);
+	return writev(fuse_session_fd(((struct fs *)fs)->session), parts, 2) >= 0 || errno == ENOENT;
+}
+
+static bool cache_covers_name(const struct cache_request *request, const struct cache_dentry *found)
+{
+	return cache_lease_ns(request) != 0 &&
+	       (S_ISDIR(found->stat->st_mode) || HAS_BUG(BUSY_NAME_KEPT) ||
+	        !cache_was_excluded(request->fs->cache, found->key) ||
+	        replica_read_lease(request->fs->replica, found->key, request->cover->index) != 0);
+}
+
+/* The name is added before the lease is checked: a change after that finds it. */
+double cache_name_s(const struct cache_request *request, const struct cache_dentry *found)
+{
+	struct fs *fs = request->fs;
+	const struct node_look look = node_look(fs->nodes, found->inode, request->scratch);
+	const struct cached_name name = {.directory = node_id(request->inode),
+	                                 .node = look.id,
+	                                 .name = found->name,
+	                                 .type = found->stat->st_mode & S_IFMT,
+	                                 .permissions = found->permissions};
+	atomic_store(&node_cached(found->inode)->permissions, found->permissions);
+	bool is_changing = clock_steady_ms() < atomic_load(&node_cached(request->inode)->changed_ms) + CACHE_CHANGED_MS;
+	if (!cache_may_keep(request, found->inode, &look) || !bytes_equal(look.segment, bytes_of_string(found->name)) ||
+	    (!look.is_directory && (found->stat->st_nlink != 1 || is_changing)) || request->awaits_replay ||
+	    !cache_covers_name(request, found) ||
+	    !cached_names_add(fs->names, &name, request->thread, clock_steady_ms()))
+		return 0;
+	if (cache_covers_name(request, found))
+		return (double)cached_names_valid_ms(&name) / 1000;
+	cached_names_doubt(fs->names, name.directory, look.segment, 0);
+	return 0;
+}
+
+static bool cache_name_is_right(const struct cache_request *request, struct kv_view *view,
+                                const struct object *directory, const struct cached_name *name)
+{
+	struct dentry dentry;
+	return dentry_read(view, directory, name->name, request->scratch, &dentry) == VERDICT_GO &&
+	       dentry.kind != DENTRY_NEGATIVE && object_id(&dentry.object) == name->node &&
+	       dentry.object.names.count <= 1 && cache_permissions(&dentry.object) == name->permissions &&
+	       (dentry.object.is_directory || HAS_BUG(BUSY_NAME_KEPT) ||
+	        !cache_was_excluded(request->fs->cache, dentry.object.key));
+}
+
+static void cache_revalidate_dentries(const struct cache_request *request, struct kv_view *view)
+{
+	struct fs *fs = request->fs;
+	struct cached_name *doubted = NULL;
+	struct object directory;
+	size_t count = cached_names_doubted(fs->names, node_id(request->inode), request->scratch, &doubted);
+	bool exists = count != 0 && fs_object(fs, view, request->inode, request->scratch, &directory) == VERDICT_GO;
+	for (size_t i = 0; i < count && !HAS_BUG(NAMES_NOT_DOUBTED); i++) {
+		if (exists && cache_name_is_right(request, view, &directory, &doubted[i]))
+			cached_names_confirm(fs->names, &doubted[i], kv_view_revision(view));
+		else
+			cached_names_expire(fs->names, doubted[i].directory, doubted[i].name);
+	}
+}
+
+/* Rule 7 for a directory that is not looked up: the root, or a working directory. The helper's check of the permissions
+ * makes the kernel take them, and forget the access control lists. */
+static void cache_refresh_permissions(const struct cache_request *request)
+{
+	uint64_t permissions = request->cover->permissions;
+	_Atomic uint64_t *known = &node_cached(request->inode)->permissions;
+	if (permissions == 0 || atomic_load(known) == permissions || !expirer_works(request->fs->expirer))
+		return;
+	cached_names_expire_self(request->fs->names, node_id(request->inode), clock_steady_ms());
+	atomic_store(known, permissions);
+}
+
+void cache_revalidate_directory(const struct cache_request *request, struct kv_view *view)
+{
+	/* The root's attributes are also answered without a quorum. That must not make its dentries usable again. */
+	if (!request->is_current) {
+		cached_names_expire_in(request->fs->names, node_id(request->inode));
+		return;
+	}
+	cache_revalidate_dentries(request, view);
+	cache_refresh_permissions(request);
+}
