@@ -100,6 +100,7 @@ libfs_stage_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_stage_a_SOURCES = \
 	fs/stage/authors.c fs/stage/authors.h \
 	fs/stage/commit.c \
+	fs/stage/commit_failure.c fs/stage/commit_failure.h \
 	fs/stage/commit_first.c fs/stage/commit_first.h \
 	fs/stage/dirty_list.c fs/stage/dirty_list.h \
 	fs/stage/doubt.c fs/stage/doubt.h \

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "fs/call/call.h"
 #include "fs/lock/lock.h"
+#include "fs/stage/commit_failure.h"
 #include "fs/stage/dirty_list.h"
 #include "fs/stage/stage.h"
 #include "store/object/acl.h"
@@ -290,30 +291,39 @@ static void commit_doubts(const struct call *call, struct stage *stage)
 		stage->unsaved.doubt.mount_now = mount;
 }
 
+static unsigned commit_facts(const struct call *call, const struct stage *stage, int error)
+{
+	const struct unsaved *unsaved = &stage->unsaved;
+	/* During a restart, the program gets no error: the next daemon receives its request again (stage_saved()). */
+	bool is_postponed = error == EROFS && stage->fs->is_paused && stage->fs->init.can_resend;
+	bool may_be_confirmed = unsaved->doubt.op != 0 && !unsaved->doubt.is_compacted;
+	unsigned facts = 0;
+	facts |= error == EIO && !may_be_confirmed ? COMMIT_IS_PERMANENT : 0;
+	facts |= error == EIO && !call->in_doubt ? COMMIT_HAD_IO_ERROR : 0;
+	facts |= !is_postponed && commit_is_awaited(stage) ? COMMIT_IS_AWAITED : 0;
+	facts |= unsaved->reported ? COMMIT_WAS_REPORTED : 0;
+	facts |= unsaved->refused != VERDICT_GO ? COMMIT_IS_INCOMPLETE : 0;
+	facts |= !stage->stays_open ? COMMIT_ENDS_WRITING : 0;
+	facts |= stage->handles == 0 ? COMMIT_FILE_IS_CLOSED : 0;
+	return facts;
+}
+
 static void commit_failed(struct call *call, struct stage *stage, int error)
 {
-	/* The next daemon gets the request again, see stage_saved(). */
-	bool postponed = error == EROFS && stage->fs->is_paused && stage->fs->init.can_resend;
-	bool reported = !postponed && commit_is_awaited(stage), lacks = stage->unsaved.refused != VERDICT_GO;
 	commit_doubts(call, stage);
-	bool doubts = stage->unsaved.doubt.op != 0,
-	     lost = error == EIO && (!doubts || stage->unsaved.doubt.is_compacted);
-	/* Content that lacks a refused write is never saved. Keep it while the file is open for writing: otherwise
-	 * later writes would go into the old content. */
-	bool forgotten = stage->handles == 0 || (lacks && !stage->stays_open);
-	if (!lost && !forgotten) {
+	enum unsaved_fate fate = commit_failure_fate(commit_facts(call, stage, error));
+	if (fate == UNSAVED_RETRY || fate == UNSAVED_KEEP) {
 		stage->unsaved.cut_off = error == EROFS || call->in_doubt;
-		stage->unsaved.reported = reported || lacks || (error == EIO && !call->in_doubt);
+		stage->unsaved.reported = fate == UNSAVED_KEEP;
 		stage_move(stage, STAGE_DIRTY);
 		return;
 	}
-	bool has_authors = lost && authors_lose(&stage->authors);
-	/* Nobody knows which program wrote a page of a mapping. */
-	if (!reported && !stage->unsaved.reported && !forgotten && (!has_authors || stage->mapped))
+	bool has_authors = fate != UNSAVED_DISCARD && authors_lose(&stage->authors);
+	if (fate == UNSAVED_FAIL_ANY_WRITER && (!has_authors || stage->mapped))
 		stage->failure = error;
 	struct bytes name = node_look(call->fs->nodes, stage->node, &call->scratch).segment;
 	log_error("save_failed", "name=%.*s bytes=%zu error=%d (%s) lost=%s", (int)name.size, (const char *)name.data,
-	          stage->copy.size, error, strerror(error), doubts ? "perhaps" : "yes");
+	          stage->copy.size, error, strerror(error), stage->unsaved.doubt.op != 0 ? "perhaps" : "yes");
 	stage_move(stage, STAGE_EMPTY);
 }
 

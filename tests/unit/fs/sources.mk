@@ -21,6 +21,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/call/test_solo \
 	tests/unit/fs/cache/test_timed_reply \
 	tests/unit/fs/state/test_writing \
+	tests/unit/fs/stage/test_commit_failure \
 	tests/unit/fs/stage/test_working_copy \
 	tests/unit/fs/stage/test_page_copies \
 	tests/unit/fs/stage/test_mode \
@@ -109,3 +110,5 @@ tests_unit_fs_test_takeover_LDADD = $(FS_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_watchers_test_scan_LDADD = $(FS_WATCHERS_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_cache_test_read_policy_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_cache_test_read_policy_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_stage_test_commit_failure_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_stage_test_commit_failure_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)
