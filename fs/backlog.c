@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/queue.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -17,11 +16,11 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/wait.h"
 #include "fs/call/call.h"
+#include "fs/request_queue.h"
 
 enum {
 	BACKLOG_NOTIFY_RESEND = 7, /* linux/fuse.h since 6.9: FUSE_NOTIFY_RESEND */
@@ -30,23 +29,16 @@ enum {
 	BACKLOG_BUFFER_BYTES_MAX = 512 << 20,
 };
 
-struct backlog_request {
-	STAILQ_ENTRY(backlog_request) next;
-	size_t size;
-	uint8_t bytes[];
-};
-
 struct backlog {
 	int connection;
 	pthread_t thread;
 	bool runs;
 	atomic_bool is_stopping;
-	atomic_size_t count;
+	struct request_queue *requests;
 
 	pthread_mutex_t mutex; /* protects the rest; a leaf */
 	pthread_cond_t ended;
 	bool has_ended;
-	STAILQ_HEAD(, backlog_request) requests;
 };
 
 /* An answer, or with `unique` 0 a notification, whose code is in the place of the error. Returns an errno, or 0. */
@@ -58,22 +50,12 @@ static int backlog_send(int connection, uint64_t unique, int32_t error, struct b
 	return writev(connection, parts, body.size != 0 ? 2 : 1) < 0 ? errno : 0;
 }
 
-static void backlog_keep(struct backlog *backlog, const void *bytes, size_t size)
-{
-	struct backlog_request *request = memory_new(sizeof *request + size);
-	request->size = size;
-	memcpy(request->bytes, bytes, size);
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&backlog->mutex);
-	STAILQ_INSERT_TAIL(&backlog->requests, request, next);
-	atomic_fetch_add(&backlog->count, 1);
-}
-
 static void backlog_receive(struct backlog *backlog, const struct fuse_in_header *request, size_t size)
 {
 	if (own_thread((int32_t)request->pid))
 		backlog_send(backlog->connection, request->unique, -ENOENT, BYTES_NONE);
 	else
-		backlog_keep(backlog, request, size);
+		request_queue_add(backlog->requests, request, size);
 }
 
 /* Until it is stopped, or the connection has ended. */
@@ -115,7 +97,7 @@ static void backlog_load(struct backlog *backlog, int saved)
 	for (off_t at = 0; pread(saved, &header, sizeof header, at) == (ssize_t)sizeof header; at += header.len) {
 		AUTO_FREE void *request = memory_new(header.len);
 		check(header.len >= sizeof header && pread(saved, request, header.len, at) == (ssize_t)header.len);
-		backlog_keep(backlog, request, header.len);
+		request_queue_add(backlog->requests, request, header.len);
 	}
 }
 
@@ -144,7 +126,7 @@ struct backlog *backlog_start(int connection, int saved)
 	check(backlog->connection >= 0);
 	pthread_mutex_init(&backlog->mutex, NULL);
 	wait_cond_init(&backlog->ended);
-	STAILQ_INIT(&backlog->requests);
+	backlog->requests = request_queue_new();
 	backlog_send(connection, 0, FUSE_NOTIFY_INVAL_INODE, bytes_of(&root, sizeof root));
 	if (saved >= 0)
 		backlog_load(backlog, saved);
@@ -155,7 +137,7 @@ struct backlog *backlog_start(int connection, int saved)
 }
 
 /* The signal is repeated, because one that comes just before read(2) is lost. */
-void backlog_stop(struct backlog *backlog)
+static void backlog_stop(struct backlog *backlog)
 {
 	if (!backlog || !backlog->runs)
 		return;
@@ -171,41 +153,17 @@ void backlog_stop(struct backlog *backlog)
 	backlog->runs = false;
 }
 
-bool backlog_is_empty(struct backlog *backlog)
+struct request_queue *backlog_finish(struct backlog *backlog)
 {
-	return !backlog || atomic_load(&backlog->count) == 0;
-}
-
-static struct backlog_request *backlog_pop(struct backlog *backlog)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&backlog->mutex);
-	struct backlog_request *request = STAILQ_FIRST(&backlog->requests);
-	if (request) {
-		STAILQ_REMOVE_HEAD(&backlog->requests, next);
-		atomic_fetch_sub(&backlog->count, 1);
-	}
-	return request;
-}
-
-size_t backlog_take(struct backlog *backlog, void *buffer, size_t size)
-{
-	AUTO_FREE struct backlog_request *request = backlog_is_empty(backlog) ? NULL : backlog_pop(backlog);
-	if (!request)
-		return 0;
-	check(request->size <= size); /* the kernel demands the same of the buffer */
-	memcpy(buffer, request->bytes, request->size);
-	return request->size;
+	backlog_stop(backlog);
+	return backlog ? backlog->requests : NULL;
 }
 
 int backlog_save(struct backlog *backlog)
 {
 	backlog_stop(backlog);
 	int saved = memfd_create("etcfs-requests", MFD_CLOEXEC);
-	enum err err = saved >= 0 ? ERR_OK : err_from_errno(errno);
-	while (err == ERR_OK && !backlog_is_empty(backlog)) {
-		AUTO_FREE struct backlog_request *request = backlog_pop(backlog);
-		err = file_write_all(saved, bytes_of(request->bytes, request->size));
-	}
+	enum err err = saved >= 0 ? request_queue_write(backlog->requests, saved) : err_from_errno(errno);
 	if (err == ERR_OK)
 		return saved;
 	log_error("requests_lost",
@@ -222,8 +180,7 @@ void backlog_free(struct backlog *backlog)
 	if (!backlog)
 		return;
 	backlog_stop(backlog);
-	while (!backlog_is_empty(backlog))
-		free(backlog_pop(backlog));
+	request_queue_free(backlog->requests);
 	pthread_cond_destroy(&backlog->ended);
 	pthread_mutex_destroy(&backlog->mutex);
 	free(backlog);

@@ -26,10 +26,7 @@ int backlog_save(struct backlog *backlog);
 
 /* The other functions accept NULL, an empty backlog. */
 
-/* Ends the thread, if it still runs. */
-void backlog_stop(struct backlog *backlog);
-/* Moves the oldest request into the buffer, and returns its size. 0: there is none. ON_ANY_THREAD */
-size_t backlog_take(struct backlog *backlog, void *buffer, size_t size);
-bool backlog_is_empty(struct backlog *backlog);
+/* Ends the thread, and returns the requests for session_serve(). They are lent until backlog_free(). */
+struct request_queue *backlog_finish(struct backlog *backlog);
 /* Also stops it. Requests that are still kept get no answer: end the connection. */
 void backlog_free(struct backlog *backlog);

@@ -399,7 +399,7 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 		return NULL;
 	struct fs *fs = fs_new(options, replica);
 	struct takeover_problem problem = takeover_read(fs, options->takeover, fs_revision(fs));
-	if (!problem.reason && session_continue(fs, options->takeover->connection) != ERR_OK)
+	if (!problem.reason && session_continue(fs, &op_table, options->takeover->connection) != ERR_OK)
 		problem.reason = "this version needs different FUSE connection options";
 	*ret_is_lost = problem.reason && !problem.is_expected;
 	if (!problem.reason) {
@@ -467,7 +467,7 @@ bool fs_has_lost_mount(const struct fs *fs)
 enum err fs_start(struct fs *fs)
 {
 	bool is_new = !fs->session;
-	enum err err = is_new ? session_mount(fs) : ERR_OK;
+	enum err err = is_new ? session_mount(fs, &op_table) : ERR_OK;
 	if (err == ERR_OK)
 		err = background_start(fs->background);
 	if (err == ERR_OK)
@@ -483,7 +483,7 @@ enum err fs_start(struct fs *fs)
 	if (!is_new && fs->options.reads == FS_READS_OPEN)
 		atomic_store(&fs->old_names_until_ns, clock_steady_ns() + CLOCK_NS_PER_S);
 	if (err == ERR_OK)
-		err = session_serve(fs);
+		err = session_serve(fs, backlog_finish(fs->backlog));
 	if (err == ERR_OK)
 		err = watchers_start(fs->watchers, fs->device);
 	if (err == ERR_OK)

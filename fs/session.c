@@ -19,9 +19,8 @@
 #include "base/memory.h"
 #include "base/role.h"
 #include "base/wait.h"
-#include "fs/backlog.h"
 #include "fs/call/call.h"
-#include "fs/op/op.h"
+#include "fs/request_queue.h"
 
 static _Thread_local bool session_has_answered; /* since its last read: the program is likely to ask again at once */
 
@@ -64,7 +63,7 @@ static ssize_t session_receive(struct fs *fs, int fd, void *buffer, size_t size)
 static ssize_t session_read(int fd, void *buffer, size_t size, void *userdata)
 {
 	struct fs *fs = userdata;
-	size_t kept = backlog_take(fs->backlog, buffer, size);
+	size_t kept = request_queue_take(fs->queued, buffer, size);
 	ssize_t got = kept != 0 ? (ssize_t)kept : session_receive(fs, fd, buffer, size);
 	session_has_answered = false;
 	if (got > 0 && !atomic_load(&fs->init_answered))
@@ -122,21 +121,21 @@ static enum err session_mount_as_user(struct fs *fs, int *ret_fd)
 	return access("/dev/fuse", F_OK) == 0 ? ERR_PERMISSION : ERR_MOUNT;
 }
 
-static enum err session_make(struct fs *fs)
+static enum err session_make(struct fs *fs, const struct fuse_lowlevel_ops *operations)
 {
 	struct fuse_args arguments = FUSE_ARGS_INIT(0, NULL);
 	bool added = fuse_opt_add_arg(&arguments, "etcfs") == 0 && fuse_opt_add_arg(&arguments, "-o") == 0 &&
 	             fuse_opt_add_arg(&arguments, "fsname=etcfs,subtype=etcfs,default_permissions") == 0;
 	if (added)
-		fs->session = fuse_session_new(&arguments, &op_table, sizeof op_table, fs);
+		fs->session = fuse_session_new(&arguments, operations, sizeof *operations, fs);
 	fuse_opt_free_args(&arguments);
 	return fs->session ? ERR_OK : ERR_MOUNT;
 }
 
-enum err session_mount(struct fs *fs)
+enum err session_mount(struct fs *fs, const struct fuse_lowlevel_ops *operations)
 {
 	int fd = -1;
-	enum err err = session_make(fs);
+	enum err err = session_make(fs, operations);
 	if (err == ERR_OK)
 		err = geteuid() == 0 ? session_mount_as_root(fs, &fd) : session_mount_as_user(fs, &fd);
 	if (err == ERR_OK && fuse_session_custom_io(fs->session, &session_io, fd) != 0)
@@ -144,9 +143,9 @@ enum err session_mount(struct fs *fs)
 	return err;
 }
 
-enum err session_continue(struct fs *fs, int connection)
+enum err session_continue(struct fs *fs, const struct fuse_lowlevel_ops *operations, int connection)
 {
-	int fd = session_make(fs) == ERR_OK ? fcntl(connection, F_DUPFD_CLOEXEC, 0) : -1;
+	int fd = session_make(fs, operations) == ERR_OK ? fcntl(connection, F_DUPFD_CLOEXEC, 0) : -1;
 	if (fd < 0)
 		return ERR_MOUNT;
 	if (fuse_session_custom_io(fs->session, &session_io, fd) != 0) {
@@ -166,8 +165,9 @@ enum err session_continue(struct fs *fs, int connection)
  * none is left when all threads have ended. The kernel does not send the requests of the backlog again. */
 static bool session_is_done(struct fs *fs)
 {
-	return backlog_is_empty(fs->backlog) &&
-	       (atomic_load(&fs->is_stopping) || (atomic_load(&fs->is_draining) && pages_are_idle(fs->pages)));
+	return request_queue_is_empty(fs->queued) &&
+	       (atomic_load(&fs->is_stopping) ||
+	        (atomic_load(&fs->is_draining) && atomic_load(&fs->page_waiters) == 0));
 }
 
 static void *session_work(void *argument)
@@ -197,12 +197,12 @@ static void session_woken(int signal)
 {
 }
 
-enum err session_serve(struct fs *fs)
+enum err session_serve(struct fs *fs, struct request_queue *queued)
 {
 	/* Ends a read(2) of the connection with EINTR: see session_wait(). */
 	struct sigaction wake = {.sa_handler = session_woken};
 	sigaction(SIGRTMIN, &wake, NULL);
-	backlog_stop(fs->backlog);
+	fs->queued = queued;
 	for (; fs->worker_count < FS_WORKERS; fs->worker_count++) {
 		pthread_mutex_lock(&fs->workers_mutex);
 		int failed = pthread_create(&fs->workers[fs->worker_count], NULL, session_work, fs);

@@ -156,6 +156,7 @@ libfs_a_SOURCES = \
 	fs/backlog.c fs/backlog.h \
 	fs/environment.c fs/environment.h \
 	fs/fs.c fs/fs.h \
+	fs/request_queue.c fs/request_queue.h \
 	fs/session.c fs/session.h \
 	fs/takeover.c fs/takeover.h
 FS_LIBS = libfs.a $(FS_OP_LIBS)

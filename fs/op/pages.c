@@ -22,7 +22,6 @@ enum {
 struct pages {
 	struct fs *fs;
 	struct mailbox *mailbox;
-	atomic_size_t waiting; /* locks */
 	struct thread thread;
 };
 
@@ -72,7 +71,7 @@ static void pages_serve(struct pages *pages, struct mailbox_letter *letters)
 		else
 			letter->then(letter->call);
 		free(letter);
-		atomic_fetch_sub(&pages->waiting, 1);
+		atomic_fetch_sub(&pages->fs->page_waiters, 1);
 	}
 }
 
@@ -112,12 +111,12 @@ void pages_flush(struct pages *pages, struct call *call, void (*then)(struct cal
 	}
 	struct pages_letter *letter = memory_new(sizeof *letter);
 	*letter = (struct pages_letter){.call = call, .then = then};
-	atomic_fetch_add(&pages->waiting, 1);
+	atomic_fetch_add(&pages->fs->page_waiters, 1);
 	if (mailbox_post(pages->mailbox, &letter->link) == ERR_OK)
 		return;
 	free(letter);
 	pages_give_up(pages, call, then);
-	atomic_fetch_sub(&pages->waiting, 1);
+	atomic_fetch_sub(&pages->fs->page_waiters, 1);
 }
 
 static bool pages_are_behind(struct call *call)
@@ -197,11 +196,6 @@ void pages_await_readers(void *argument, struct node *node)
 	while (paged_is_behind(&stage->paged))
 		poll(NULL, 0, 1);
 	held_continue(fs);
-}
-
-bool pages_are_idle(struct pages *pages)
-{
-	return atomic_load(&pages->waiting) == 0;
 }
 
 bool pages_open(struct pages *pages, fuse_req_t req, struct fuse_file_info *info)

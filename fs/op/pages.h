@@ -13,8 +13,6 @@ enum err pages_start(struct pages *pages) MUST_USE;
 /* If another daemon follows, it gets the waiting requests and all later ones. Otherwise they go on, and the pages
  * stay as they are. */
 void pages_stop(struct pages *pages);
-/* No lock waits for pages. */
-bool pages_are_idle(struct pages *pages);
 
 /* Calls `then` when the pages of nodes[0] are written and dropped, on a thread with the role of FUSE. Calls it at
  * once if no program can have mapped the file. */

@@ -49,8 +49,10 @@ struct fs {
 	struct dirty_list *dirty_list;
 	struct lock_table *locks;
 	struct pages *pages;
+	atomic_size_t page_waiters; /* The number of calls that wait for a flush of mapped pages. */
 	struct fuse_session *session;
-	struct backlog *backlog; /* NULL: no takeover */
+	struct request_queue *queued; /* The requests that the backlog has read, or NULL. */
+	struct backlog *backlog;      /* NULL: no takeover */
 	pthread_t workers[FS_WORKERS];
 	size_t worker_count;
 	pthread_mutex_t workers_mutex; /* protects workers_running; worker_left: a worker has ended */
