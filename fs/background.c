@@ -15,6 +15,7 @@
 #include "base/thread.h"
 #include "fs/op/op.h"
 #include "fs/call/call.h"
+#include "fs/mount/mount.h"
 #include "fs/stage/stage.h"
 
 enum {

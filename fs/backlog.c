@@ -20,7 +20,7 @@
 #include "base/memory.h"
 #include "base/wait.h"
 #include "fs/call/call.h"
-#include "fs/request_queue.h"
+#include "fs/mount/mount.h"
 
 enum {
 	BACKLOG_NOTIFY_RESEND = 7, /* linux/fuse.h since 6.9: FUSE_NOTIFY_RESEND */

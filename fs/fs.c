@@ -22,7 +22,7 @@
 #include "fs/background.h"
 #include "fs/backlog.h"
 #include "fs/environment.h"
-#include "fs/session.h"
+#include "fs/mount/mount.h"
 #include "fs/takeover.h"
 
 enum {

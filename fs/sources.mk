@@ -1,6 +1,6 @@
 # The files of fs/. Each layer uses those above it in this file.
 noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a libfs-cache.a \
-	libfs-replay.a libfs-call.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
+	libfs-replay.a libfs-call.a libfs-mount.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
@@ -79,12 +79,19 @@ libfs_call_a_SOURCES = \
 	fs/call/errno.c fs/call/errno.h \
 	fs/call/held.c fs/call/held.h \
 	fs/call/inflight.c fs/call/inflight.h \
-	fs/call/mountpoint.c fs/call/mountpoint.h \
 	fs/call/reply.c fs/call/reply.h \
-	fs/call/solo.c fs/call/solo.h \
-	fs/call/swap.c fs/call/swap.h \
 	fs/call/timeouts.c fs/call/timeouts.h
 FS_CALL_LIBS = libfs-call.a $(FS_REPLAY_LIBS)
+
+libfs_mount_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+libfs_mount_a_SOURCES = \
+	fs/mount/mount.h \
+	fs/mount/mountpoint.c fs/mount/mountpoint.h \
+	fs/mount/request_queue.c fs/mount/request_queue.h \
+	fs/mount/session.c fs/mount/session.h \
+	fs/mount/solo.c fs/mount/solo.h \
+	fs/mount/swap.c fs/mount/swap.h
+FS_MOUNT_LIBS = libfs-mount.a $(FS_CALL_LIBS)
 
 libfs_lock_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_lock_a_SOURCES = \
@@ -94,7 +101,7 @@ libfs_lock_a_SOURCES = \
 	fs/lock/lock_legacy.c \
 	fs/lock/lock_save.c \
 	fs/lock/lock_table.c
-FS_LOCK_LIBS = libfs-lock.a $(FS_CALL_LIBS)
+FS_LOCK_LIBS = libfs-lock.a $(FS_MOUNT_LIBS)
 
 libfs_stage_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_stage_a_SOURCES = \
@@ -156,7 +163,5 @@ libfs_a_SOURCES = \
 	fs/backlog.c fs/backlog.h \
 	fs/environment.c fs/environment.h \
 	fs/fs.c fs/fs.h \
-	fs/request_queue.c fs/request_queue.h \
-	fs/session.c fs/session.h \
 	fs/takeover.c fs/takeover.h
 FS_LIBS = libfs.a $(FS_OP_LIBS)

@@ -21,7 +21,7 @@
 #include "fs/lock/lock.h"
 #include "fs/stage/stage.h"
 #include "fs/virtual/virtual.h"
-#include "fs/session.h"
+#include "fs/mount/mount.h"
 
 /* No limit in practice: the state is a copy of data that this process already holds. If there is no memory for it, the
  * allocator fails. */

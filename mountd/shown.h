@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The local copy at the mount point, while no daemon serves the mount: after its end, and until the next one is ready.
- * Copy and mount take turns without a moment in which the mount point is empty (fs/call/swap.h).
+ * Copy and mount take turns without a moment in which the mount point is empty (fs/mount/swap.h).
  *
  * A node that covers /etc (reliance_covers_etc()) has the machine's own files under both:
  *

@@ -192,8 +192,5 @@ void call_park(struct call *call, size_t at, fuse_ino_t directory);
 #include "fs/call/errno.h"
 #include "fs/call/held.h"
 #include "fs/call/inflight.h"
-#include "fs/call/mountpoint.h"
 #include "fs/call/reply.h"
-#include "fs/call/solo.h"
-#include "fs/call/swap.h"
 #include "fs/call/timeouts.h"

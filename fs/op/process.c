@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/directory.h"
-#include "fs/call/call.h"
+#include "fs/mount/mount.h"
 
 enum {
 	PROCESS_FDS_MAX = 256, /* to look at: a process with more of them is no shell */

@@ -37,7 +37,7 @@ SAMPLES = {
         (("replica/a.c", '#include "store/db.h"\n'), ("replica/a.c", '#include "store/store.h"\n')),
         (("raft/a.c", '#include "base/tls/tls.h"\n'), ("replica/a.c", '#include "base/tls/tls.h"\n')),
         (("store/object/a.c", '#include "store/db/row.h"\n'), ("store/object/a.c", '#include "store/kv.h"\n')),
-        (("fs/node/a.c", '#include "fs/session.h"\n'), ("fs/node/a.c", '#include "fs/options.h"\n')),
+        (("fs/node/a.c", '#include "fs/mount/session.h"\n'), ("fs/node/a.c", '#include "fs/options.h"\n')),
         (("fs/a.c", '#include "api/api.h"\n'), ("fs/a.c", '#include "replica/replica.h"\n')),
         (("cli/a.c", '#include "replica/replica.h"\n'), ("cli/a.c", '#include "api/control/control.h"\n')),
         (("fs/a.c", '#include "b.h"\n'), ("fs/a.c", '#include "fs/b.h"\n')),

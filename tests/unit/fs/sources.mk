@@ -14,11 +14,11 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/watchers/test_scan \
 	tests/unit/fs/cache/test_unlinking \
 	tests/unit/fs/state/test_last_lookups \
-	tests/unit/fs/call/test_mountpoint \
+	tests/unit/fs/mount/test_mountpoint \
 	tests/unit/fs/call/test_errno \
 	tests/unit/fs/state/test_inbox \
 	tests/unit/fs/state/test_last_nodes \
-	tests/unit/fs/call/test_solo \
+	tests/unit/fs/mount/test_solo \
 	tests/unit/fs/cache/test_timed_reply \
 	tests/unit/fs/state/test_writing \
 	tests/unit/fs/stage/test_commit_failure \
@@ -58,15 +58,15 @@ tests_unit_fs_cache_test_unlinking_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_cache_test_unlinking_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_last_lookups_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_last_lookups_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_mountpoint_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_call_test_mountpoint_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_mount_test_mountpoint_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_mount_test_mountpoint_LDADD = $(FS_MOUNT_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_call_test_errno_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_call_test_errno_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_inbox_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_last_nodes_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_call_test_solo_LDADD = $(FS_CALL_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_mount_test_solo_LDADD = $(FS_MOUNT_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_cache_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_cache_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
 tests_unit_fs_cache_test_timed_reply_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/swap.h"
+#include "fs/mount/swap.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "fs/call/mountpoint.h"
+#include "fs/mount/mountpoint.h"
 
 /* Has a mount for a moment. If a crash leaves that, nobody removes it recursively, and a boot ends it. */
 #define SWAP_STAGE "/run/etcfs-mount.XXXXXX"

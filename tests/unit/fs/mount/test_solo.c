@@ -3,7 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "base/clock.h"
-#include "fs/call/solo.h"
+#include "fs/mount/solo.h"
 
 enum { PROGRAM = 100, OTHER_PROGRAM = 200 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/call/solo.h"
+#include "fs/mount/solo.h"
 
 #include "base/clock.h"
 #include "base/wait.h"

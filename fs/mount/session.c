@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/session.h"
+#include "fs/mount/session.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +20,7 @@
 #include "base/role.h"
 #include "base/wait.h"
 #include "fs/call/call.h"
-#include "fs/request_queue.h"
+#include "fs/mount/mount.h"
 
 static _Thread_local bool session_has_answered; /* since its last read: the program is likely to ask again at once */
 

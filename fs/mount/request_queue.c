@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/request_queue.h"
+#include "fs/mount/request_queue.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
