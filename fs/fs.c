@@ -20,10 +20,9 @@
 #include "fs/lock/lock.h"
 #include "fs/virtual/virtual.h"
 #include "fs/background.h"
-#include "fs/backlog.h"
+#include "fs/restart/restart.h"
 #include "fs/environment.h"
 #include "fs/mount/mount.h"
-#include "fs/takeover.h"
 
 enum {
 	FS_LOCK_TTL_S = 10,

@@ -1,6 +1,7 @@
 # The files of fs/. Each layer uses those above it in this file.
 noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a libfs-cache.a \
-	libfs-replay.a libfs-call.a libfs-mount.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a
+	libfs-replay.a libfs-call.a libfs-mount.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a \
+	libfs-restart.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
@@ -8,7 +9,6 @@ libfs_node_a_SOURCES = \
 	fs/node/node.c fs/node/node.h \
 	fs/node/node_follow.c \
 	fs/node/node_replaced.c \
-	fs/node/node_save.c \
 	fs/node/node_table.h
 FS_NODE_LIBS = libfs-node.a libobject.a
 
@@ -66,7 +66,6 @@ libfs_replay_a_SOURCES = \
 	fs/replay/replay_change.c \
 	fs/replay/replay_replaced.c \
 	fs/replay/replay_run.c fs/replay/replay_run.h \
-	fs/replay/replay_save.c \
 	fs/replay/replay_state.h \
 	fs/replay/shadow.c fs/replay/shadow.h \
 	fs/replay/step.h \
@@ -99,7 +98,6 @@ libfs_lock_a_SOURCES = \
 	fs/lock/lock_holder.c \
 	fs/lock/lock_lease.c \
 	fs/lock/lock_legacy.c \
-	fs/lock/lock_save.c \
 	fs/lock/lock_table.c
 FS_LOCK_LIBS = libfs-lock.a $(FS_MOUNT_LIBS)
 
@@ -112,13 +110,11 @@ libfs_stage_a_SOURCES = \
 	fs/stage/dirty_list.c fs/stage/dirty_list.h \
 	fs/stage/doubt.c fs/stage/doubt.h \
 	fs/stage/handle.c fs/stage/handle.h \
-	fs/stage/handle_save.c \
 	fs/stage/mode.c fs/stage/mode.h \
 	fs/stage/page_copies.c fs/stage/page_copies.h \
 	fs/stage/remains.c fs/stage/remains.h \
 	fs/stage/stage.c fs/stage/stage.h \
 	fs/stage/stage_replaced.c \
-	fs/stage/stage_save.c \
 	fs/stage/working_copy.c fs/stage/working_copy.h
 FS_STAGE_LIBS = libfs-stage.a $(FS_LOCK_LIBS)
 
@@ -157,11 +153,22 @@ libfs_op_a_SOURCES = \
 	fs/op/temporary.c fs/op/temporary.h
 FS_OP_LIBS = libfs-op.a $(FS_VIRTUAL_LIBS)
 
+libfs_restart_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+libfs_restart_a_SOURCES = \
+	fs/restart/backlog.c fs/restart/backlog.h \
+	fs/restart/events.c \
+	fs/restart/file_buffers.c \
+	fs/restart/inodes.c \
+	fs/restart/locks.c \
+	fs/restart/open_files.c \
+	fs/restart/restart.h \
+	fs/restart/sections.h \
+	fs/restart/takeover.c fs/restart/takeover.h
+FS_RESTART_LIBS = libfs-restart.a $(FS_OP_LIBS)
+
 libfs_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_a_SOURCES = \
 	fs/background.c fs/background.h \
-	fs/backlog.c fs/backlog.h \
 	fs/environment.c fs/environment.h \
-	fs/fs.c fs/fs.h \
-	fs/takeover.c fs/takeover.h
-FS_LIBS = libfs.a $(FS_OP_LIBS)
+	fs/fs.c fs/fs.h
+FS_LIBS = libfs.a $(FS_RESTART_LIBS)

@@ -192,9 +192,3 @@ void lock_lease_revoke(struct lock_table *table);
 
 /* On the background thread: revokes the leases of earlier daemons of this node that were killed. */
 void lock_legacy_turn(struct lock_table *table);
-
-/* ---- for the next daemon, see takeover.h. ERR_CORRUPT ---- */
-
-/* Saves the holders and the lease. */
-void lock_table_save(struct lock_table *table, struct buffer *buffer);
-enum err lock_table_load(struct lock_table *table, struct cursor *cursor) MUST_USE;

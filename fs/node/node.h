@@ -210,16 +210,3 @@ static inline bool folder_is(uint64_t id)
 {
 	return id >> 60 == 1;
 }
-
-/* ---- for the next daemon, see takeover.h; ERR_CORRUPT ---- */
-
-struct buffer;
-struct cursor;
-/* Saves all nodes, parents first. */
-void node_table_save(struct node_table *table, struct buffer *buffer);
-/* Loads the nodes into a new table. They are pinned, because their holders are loaded later: then unpin them, and free
- * the array. */
-enum err node_table_load(struct node_table *table, struct cursor *cursor, struct node ***ret_nodes,
-                         size_t *ret_count) MUST_USE;
-/* The caller frees the array. The stages exist as long as their nodes. */
-size_t node_list_stages(struct node_table *table, struct stage ***ret_stages);

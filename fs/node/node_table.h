@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by node.c, node_follow.c, node_replaced.c and node_save.c: the table, and its functions for callers that hold
- * the mutex (…_locked). */
+/* Shared by node.c, node_follow.c, node_replaced.c and fs/restart/inodes.c: the table, and its functions for callers
+ * that hold the mutex (…_locked). */
 #pragma once
 
 #include <pthread.h>

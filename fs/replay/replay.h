@@ -73,11 +73,6 @@ void replay_stop(struct replay *replay);
 void replay_pause(struct replay *replay, uint64_t until_ns);
 void replay_free(struct replay *replay);
 
-/* For the next daemon, see takeover.h. ERR_CORRUPT. */
-struct cursor;
-void replay_save(struct replay *replay, struct buffer *buffer);
-enum err replay_load(struct replay *replay, struct cursor *cursor) MUST_USE;
-
 /* ---- on the apply role ---- */
 
 enum replay_origin {

@@ -53,8 +53,3 @@ void handle_free_all(struct fs *fs);
 
 /* NULL: the handle belongs to the replay's helper. */
 struct handle *handle_of(struct fs *fs, const struct fuse_file_info *info);
-
-/* ---- for the next daemon, see takeover.h. ERR_CORRUPT ---- */
-
-void handle_save_all(struct fs *fs, struct buffer *buffer);
-enum err handle_load_all(struct fs *fs, struct cursor *cursor) MUST_USE;

@@ -292,15 +292,6 @@ void stage_wait_locked(struct stage *stage, struct call *call);
 /* A `resume` that reports to the caller whether everything was saved. call->stage and call->info.fh must be set. */
 void stage_saved(struct call *call, int error);
 
-/* ---- for the next daemon, see takeover.h. ERR_CORRUPT ---- */
-
-/* The stages of all nodes: uncommitted content, and content that only open files still have. */
-void stage_save_all(struct fs *fs, struct buffer *buffer);
-enum err stage_load_all(struct fs *fs, struct cursor *cursor) MUST_USE;
-/* Commits without an answer. They end with the state, or with a u64 0. 0.1.0 ignores them, and takes over the rest. */
-void stage_save_doubts(struct fs *fs, struct buffer *buffer);
-enum err stage_load_doubts(struct fs *fs, struct cursor *cursor) MUST_USE;
-
 /* Other folders use these, too. */
 #include "fs/stage/commit_first.h"
 #include "fs/stage/dirty_list.h"

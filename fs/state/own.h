@@ -2,7 +2,7 @@
 /*
  * Requests that the daemon makes on its own mount. Its libraries read files such as /etc/hosts, which can be links into
  * the mount. These requests must not wait for the cluster: the node may need the file to find the cluster. So they read
- * what is applied here. Before the mount is served, they fail (fs/backlog.h).
+ * what is applied here. Before the mount is served, they fail (fs/restart/backlog.h).
  */
 #pragma once
 

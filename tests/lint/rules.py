@@ -59,7 +59,7 @@ LAYERS = {
     "replica": ["peer", "member", "reads", "loop", "snapshot", "feed", "mirror", "census",
                 "node", "repair", "upstream", "health", "observer"],
     "fs": ["node", "watchers", "helper", "state", "cache", "replay", "call", "mount", "lock", "stage",
-           "virtual", "op"],
+           "virtual", "op", "restart"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc",
             "rollout", "control"],
     "client": ["terminal", "node", "local"],
@@ -80,8 +80,11 @@ PROTOCOL_USER, PROTOCOL_HEADER = ("api", "rollout"), "api/control/control.h"
 SHARED_HEADERS = ("store/kv.h", "store/checksums.h", "store/cluster_version.h", "store/users.h", "store/store.h",
                   "store/backup/types.h", "replica/types.h", "fs/options.h")
 # Layers that implement their part's public headers. They may include these headers, and other parts may call them.
-FRONT_LAYERS = ("replica/node/", "replica/repair/", "replica/upstream/", "replica/health/", "replica/observer/")
-FRONT_HEADERS = ("replica/replica.h", "replica/finding.h")
+FRONT_LAYERS = ("replica/node/", "replica/repair/", "replica/upstream/", "replica/health/", "replica/observer/",
+                "fs/restart/")
+FRONT_HEADERS = ("replica/replica.h", "replica/finding.h", "fs/fs.h")
+# A restart serializes these private tables of lower layers.
+SERIALIZER, SERIALIZED_HEADERS = ("fs", "restart"), ("fs/node/node_table.h", "fs/replay/replay_state.h")
 
 # Libraries, and the parts that use each of them. The HTTP parser also reads URLs.
 LIBRARIES = {"rocksdb/": ("store",), "nng/": ("replica",), "fuse": ("fs",), "linux/fuse": ("fs",),
@@ -134,6 +137,8 @@ def _may_include(path, name):
     if target == layer or (is_test and not layer) or name in SHARED_HEADERS:
         return True
     if (part, layer) == PROTOCOL_USER and name == PROTOCOL_HEADER:
+        return True
+    if (part, layer) == SERIALIZER and name in SERIALIZED_HEADERS:
         return True
     if name in FRONT_HEADERS:
         return f"{part}/{layer}/" in FRONT_LAYERS

@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "fs/op/entry.h"
 #include "fs/stage/dirty_list.h"
+#include "fs/restart/sections.h"
 #include "tests/unit/fs/stage_fixture.h"
 
 /* Opens a file in a directory of the root. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The next mount gets the state of the old one: nodes and their places, staged content, and the positions of readers
  * and directory listings. */
-#include "fs/takeover.h"
+#include "fs/restart/takeover.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +14,7 @@
 #include "fs/fs.h"
 #include "fs/stage/handle.h"
 #include "fs/stage/stage.h"
+#include "fs/restart/sections.h"
 #include "tests/support/solo.h"
 #include "tests/unit/unit.h"
 

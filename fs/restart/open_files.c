@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "base/memory.h"
-#include "fs/stage/handle.h"
 #include "fs/stage/stage.h"
+#include "fs/restart/sections.h"
 #include "base/buffer.h"
 #include "base/cursor.h"
 

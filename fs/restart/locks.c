@@ -3,6 +3,7 @@
  * renews. If the lease has ended meanwhile, the holders find out as usual. */
 #include "base/memory.h"
 #include "fs/lock/lock.h"
+#include "fs/restart/sections.h"
 #include "base/buffer.h"
 #include "base/cursor.h"
 

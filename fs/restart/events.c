@@ -7,6 +7,7 @@
 #include "base/cursor.h"
 #include "base/memory.h"
 #include "fs/replay/replay_state.h"
+#include "fs/restart/sections.h"
 
 static void place_save(const struct step_place *place, struct buffer *buffer)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/backlog.h"
+#include "fs/restart/backlog.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/takeover.h"
+#include "fs/restart/takeover.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,12 +16,13 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "fs/backlog.h"
+#include "fs/restart/backlog.h"
 #include "fs/fs.h"
 #include "fs/lock/lock.h"
 #include "fs/stage/stage.h"
 #include "fs/virtual/virtual.h"
 #include "fs/mount/mount.h"
+#include "fs/restart/sections.h"
 
 /* No limit in practice: the state is a copy of data that this process already holds. If there is no memory for it, the
  * allocator fails. */

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "fs/node/node_table.h"
+#include "fs/restart/sections.h"
 #include "base/buffer.h"
 #include "base/cursor.h"
 

@@ -9,7 +9,7 @@
 #include "fs/stage/stage.h"
 #include "base/buffer.h"
 #include "base/cursor.h"
-#include "fs/stage/dirty_list.h"
+#include "fs/restart/sections.h"
 
 enum {
 	STAGE_LOST = 1,
