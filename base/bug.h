@@ -113,7 +113,7 @@ enum bug {
 	BUG_STAGES_OUTAGE_COUNTS,           /* time without a quorum counts toward the deadlines */
 	BUG_STAGES_STALE_PLAN_STORED,       /* a decision is stored although the plan has changed since */
 	BUG_STAGES_REVERT_UNGUARDED,        /* the same, although the files have changed since */
-	/* For tests/sim/sync/, one for each promise. */
+	/* For tests/sim/sync/, at least one for each promise. */
 	BUG_SYNC_KEPT_FORGOTTEN,     /* a local change that was replaced is not reported */
 	BUG_SYNC_PACKAGES_PUBLISH,   /* what a package manager changes counts as an edit */
 	BUG_SYNC_ACCESS_CONFLICTS,   /* a local change of an access file keeps the cluster's version away */
@@ -122,6 +122,10 @@ enum bug {
 	BUG_SYNC_PENDING_UNREPORTED, /* a path with held files is reported as being in sync */
 	BUG_SYNC_DELETIONS_HELD,     /* each deletion counts as the loss of all files */
 	BUG_SYNC_CHANGE_UNLISTED,    /* a round about several files leaves one of them out */
+	BUG_SYNC_FAILED_EDIT_PASSES, /* an edit that fails its test is published if the previous files fail too */
+	BUG_SYNC_WIPE_APPLIED,       /* the machines follow when the cluster loses all files of a path */
+	BUG_SYNC_EMPTIED_REFILLED,   /* a machine that adds a deliberately emptied directory publishes its own files */
+	BUG_SYNC_MODE_NOT_FLUSHED,   /* a directory's new mode is recorded before it is durable */
 };
 
 #ifdef PLANT_BUGS

@@ -2,14 +2,18 @@
 #include "client/local/reload.h"
 
 #include <fnmatch.h>
+#include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 
-enum { RELOAD_IDLE_SECONDS = 1 };
+enum { RELOAD_IDLE_SECONDS = 1, RELOAD_TICK_US = 4000 /* by which the timestamp of a file can be early */ };
+
+#define RELOAD_EXITED " exited after its reload"
 
 /*
- * Runs `systemctl $verb $unit`, or restarts the unit if it has failed.
+ * Runs `systemctl $verb $unit`. If the unit has failed or $has_exited, it is restarted instead, provided it $may_start.
  *
  * Restarts on request count towards a unit's start limit (systemd.unit(5), StartLimitBurst=), so a few quick saves
  * would stop it. reset-failed clears that count, but it also makes a failed unit look as if it was stopped on purpose.
@@ -17,17 +21,39 @@ enum { RELOAD_IDLE_SECONDS = 1 };
  *
  * systemctl returns as soon as it has forked a service of Type=simple, or sent SIGHUP to one. The service gets a second
  * to reject its files. With Restart=, it may then be in a restart loop and not yet failed.
+ *
+ * A running service that exits has failed even with status 0, unless it is meant to exit: it runs once, a socket or
+ * a timer starts it again, its ExecCondition= is false, or somebody has queued a job to stop it.
  */
 static const char reload_unit_script[] =
     "unit() { systemctl \"$@\" -- \"$unit\"; }\n"
-    "if ! unit is-failed --quiet; then\n"
+    "is_running() { case $(unit show -P ActiveState) in active | reloading) ;; *) false ;; esac; }\n"
+    "fail_if_exited() {\n"
+    "  [ \"$was_running$has_exited\" ] || return 0\n"
+    "  case $(unit show -P ActiveState) in\n"
+    "  inactive | deactivating) [ -z \"$(unit show -P Job)\" ] ;;\n"
+    "  activating) [ \"$(unit show -P SubState)\" = auto-restart ] ;;\n"
+    "  *) false ;;\n"
+    "  esac || return 0\n"
+    "  [ \"$(unit show -P Result)\" = success ] || return 0\n"
+    "  case \"$(unit show -P Type) $(unit show -P TriggeredBy)\" in oneshot* | *.socket* | *.timer*) return ;; esac\n"
+    "  echo \"$unit" RELOAD_EXITED ": see journalctl -u $unit\" >&2\n"
+    "  exit 1\n"
+    "}\n"
+    "was_running= crashed=\n"
+    "if is_running; then was_running=yes has_exited=; fi\n"
+    "if [ -z \"$has_exited\" ] && ! unit is-failed --quiet; then\n"
     "  unit reset-failed 2>/dev/null\n"
-    "  unit $verb || exit\n"
+    "  systemctl $verb \"$unit\" || { status=$?; fail_if_exited; exit $status; }\n"
+    "elif [ -z \"$may_start\" ]; then\n"
+    "  echo \"$unit has failed, and was not restarted: see journalctl -u $unit\" >&2\n"
+    "  exit 1\n"
     "elif since=$(unit show -P StateChangeTimestampMonotonic); ! said=$(unit restart 2>&1); then\n"
     "  [ \"$since\" != \"$(unit show -P StateChangeTimestampMonotonic)\" ] || { echo \"$said\" >&2; exit 1; }\n"
     "  unit reset-failed && unit restart || exit\n"
     "fi\n"
     "sleep $idle\n"
+    "fail_if_exited\n"
     "for fact in $(unit show -p Result -p NRestarts); do\n"
     "  case $fact in Result=success | Result=exec-condition | NRestarts=[01]) ;; *) crashed=yes ;; esac\n"
     "done\n"
@@ -40,24 +66,49 @@ bool reload_is_unit(const char *reload)
 	return reload[strspn(reload, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@-\\")] == '\0';
 }
 
-static const char *reload_script_of_unit(const char *verb, const char *unit, struct arena *arena)
+/* The values of --reload that name one unit. People also spell the command out, and that needs the same care. */
+static const struct reload_form {
+	const char *prefix, *verb;
+	const char *standby_verb; /* for a verb that would start a stopped unit, one that does not; otherwise NULL */
+	bool restarts_failed;
+} reload_forms[] = {
+    {"", "try-reload-or-restart --", NULL, true},
+    {"systemctl restart ", "restart --", "try-restart --", true},
+    {"systemctl reload-or-restart ", "reload-or-restart --", "try-reload-or-restart --", true},
+    {"systemctl reload ", "reload", NULL, false},
+    {"systemctl try-restart ", "try-restart", NULL, false},
+    {"systemctl try-reload-or-restart ", "try-reload-or-restart", NULL, false},
+};
+
+struct reload_unit {
+	const char *name; /* NULL: the value is another command */
+	const struct reload_form *form;
+	bool is_standby, has_exited;
+};
+
+static struct reload_unit reload_parse(const char *reload)
 {
-	return arena_format(arena, "verb=%s unit='%s' idle=%d crashed=\n%s", verb, unit, RELOAD_IDLE_SECONDS,
-	                    reload_unit_script);
+	for (size_t at = 0; at < sizeof reload_forms / sizeof *reload_forms; at++) {
+		size_t size = strlen(reload_forms[at].prefix);
+		if (strncmp(reload, reload_forms[at].prefix, size) == 0 && reload_is_unit(reload + size))
+			return (struct reload_unit){.name = reload + size, .form = &reload_forms[at]};
+	}
+	return (struct reload_unit){0};
 }
 
-/* People also spell a restart out, and that has the same start limit. */
+static const char *reload_script_of_unit(struct reload_unit unit, struct arena *arena)
+{
+	const struct reload_form *form = unit.form;
+	return arena_format(arena, "verb='%s' unit='%s' idle=%d may_start=%s has_exited=%s\n%s",
+	                    unit.is_standby && form->standby_verb != NULL ? form->standby_verb : form->verb, unit.name,
+	                    RELOAD_IDLE_SECONDS, form->restarts_failed && !unit.is_standby ? "yes" : "",
+	                    unit.has_exited ? "yes" : "", reload_unit_script);
+}
+
 const char *reload_script(const char *reload, struct arena *arena)
 {
-	static const char *const verbs[] = {"restart", "reload-or-restart"};
-	if (reload_is_unit(reload))
-		return reload_script_of_unit("try-reload-or-restart", reload, arena);
-	for (size_t at = 0; at < sizeof verbs / sizeof *verbs; at++) {
-		const char *prefix = arena_format(arena, "systemctl %s ", verbs[at]);
-		if (strncmp(reload, prefix, strlen(prefix)) == 0 && reload_is_unit(reload + strlen(prefix)))
-			return reload_script_of_unit(verbs[at], reload + strlen(prefix), arena);
-	}
-	return reload;
+	const struct reload_unit unit = reload_parse(reload);
+	return unit.name != NULL ? reload_script_of_unit(unit, arena) : reload;
 }
 
 /* A unit that has crashed is `failed`, or has a Result. But a unit is also inactive while it waits for its turn or for
@@ -74,13 +125,8 @@ static const char reload_stopped_script[] =
 /* The unit that this value reloads without starting it. NULL: it is another command, or it would start the unit. */
 static const char *reload_find_unit(const char *reload)
 {
-	static const char *const prefixes[] = {"", "systemctl reload ", "systemctl try-restart ",
-	                                       "systemctl try-reload-or-restart "};
-	for (size_t at = 0; at < sizeof prefixes / sizeof *prefixes; at++)
-		if (strncmp(reload, prefixes[at], strlen(prefixes[at])) == 0 &&
-		    reload_is_unit(reload + strlen(prefixes[at])))
-			return reload + strlen(prefixes[at]);
-	return NULL;
+	const struct reload_unit unit = reload_parse(reload);
+	return unit.name != NULL && unit.form->standby_verb == NULL ? unit.name : NULL;
 }
 
 static bool reload_unit_is_stopped(const char *unit, struct arena *arena)
@@ -111,6 +157,24 @@ bool reload_is_stopped(const struct synced *synced)
 	return has_unit;
 }
 
+bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
+{
+	AUTO_ARENA struct arena arena = {0};
+	int64_t since_us = ((int64_t)clock_steady_ns() - (clock_wall_ns() - changed_ns)) / 1000 + RELOAD_TICK_US;
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const char *unit = reload_parse(synced->reloads.words[at]).name;
+		if (unit == NULL)
+			continue;
+		const char *script = arena_format(
+		    &arena,
+		    "! [ \"$(timeout 2 systemctl show -P InactiveEnterTimestampMonotonic -- '%s')\" -gt %" PRId64 " ]",
+		    unit, MAX(since_us, 0));
+		if (shell_run(&(struct shell_job){.command = script}, &arena).failure != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */
 static bool reload_has_units(const struct synced *synced)
 {
@@ -128,25 +192,43 @@ static void reload_run_one(const char *name, const char *script, struct shell_re
 	shell_run_next(&job, result, arena);
 }
 
-struct shell_result reload_run(const struct synced *synced, struct arena *arena)
+static void reload_run_unit(const struct synced *synced, const char *reload, const char **exited_units,
+                            struct shell_result *result, struct arena *arena)
+{
+	struct reload_unit unit = reload_parse(reload);
+	const char *word = arena_format(arena, " %s ", unit.name);
+	unit.has_exited = *exited_units != NULL && strstr(*exited_units, word) != NULL;
+	/* `systemctl reload` fails on a standby, although its service will read the files when it starts. */
+	if (!unit.form->restarts_failed && !unit.has_exited && reload_unit_is_stopped(unit.name, arena))
+		return;
+	unit.is_standby = synced->stopped_if != NULL && reload_condition_holds(synced->stopped_if, arena);
+	reload_run_one(reload, reload_script_of_unit(unit, arena), result, arena);
+	const char *report = arena_format(arena, "%s" RELOAD_EXITED ": see journalctl -u %s", unit.name, unit.name);
+	if (!unit.has_exited && result->output != NULL && strstr(result->output, report) != NULL)
+		*exited_units = arena_format(arena, "%s%s", *exited_units ?: "", word);
+}
+
+struct shell_result reload_run(const struct synced *synced, const char **exited_units, struct arena *arena)
 {
 	struct shell_result result = {0};
 	if (reload_has_units(synced)) /* sd_booted(3): without a running systemd, there is nothing to reload */
 		reload_run_one("systemctl daemon-reload", "systemctl daemon-reload || [ ! -d /run/systemd/system ]",
 		               &result, arena);
 	for (size_t at = 0; at < synced->reloads.count; at++) {
-		/* `systemctl reload` fails on a standby, although its service will read the files when it starts. */
-		const char *reload = synced->reloads.words[at], *unit = reload_find_unit(reload);
-		if (unit == NULL || unit == reload || !reload_unit_is_stopped(unit, arena))
-			reload_run_one(reload, reload_script(reload, arena), &result, arena);
+		const char *reload = synced->reloads.words[at];
+		if (reload_parse(reload).name != NULL)
+			reload_run_unit(synced, reload, exited_units, &result, arena);
+		else
+			reload_run_one(reload, reload, &result, arena);
 	}
+	if (result.failure == NULL)
+		*exited_units = NULL;
 	return result;
 }
 
 int64_t reload_idle_ns(const struct synced *synced)
 {
-	AUTO_ARENA struct arena arena = {0};
 	const char *last = synced->reloads.count != 0 ? synced->reloads.words[synced->reloads.count - 1] : NULL;
-	bool is_unit = last != NULL && reload_script(last, &arena) != last;
+	bool is_unit = last != NULL && reload_parse(last).name != NULL;
 	return is_unit ? RELOAD_IDLE_SECONDS * (int64_t)CLOCK_NS_PER_S : 0;
 }

@@ -7,13 +7,18 @@
 
 /* How many commands reload_run() runs. Each takes at most SHELL_SECONDS_MAX. */
 unsigned reload_count(const struct synced *synced);
-/* All of them run, even if one fails. */
-struct shell_result reload_run(const struct synced *synced, struct arena *arena);
+/* All of them run, even if one fails. No unit is started while --stopped-if is true.
+ *
+ * To systemd, a unit that has exited with status 0 at its reload looks as if it was stopped on purpose. So the caller
+ * keeps a list of those for the next call, which treats them as failed. It becomes NULL when all reloads succeed. */
+struct shell_result reload_run(const struct synced *synced, const char **exited_units, struct arena *arena);
 /* How long a successful reload_run() only waits at its end, to see whether a unit crashes. */
 int64_t reload_idle_ns(const struct synced *synced);
 /* Whether the service is stopped on purpose. The command in --stopped-if decides that. Without one, the path must
  * reload systemd units, and all of them must be inactive without having failed. */
 bool reload_is_stopped(const struct synced *synced);
+/* Whether systemd has seen one of the path's units stop after this timestamp of a file. */
+bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns);
 
 /* False: the value of --reload is a command. */
 bool reload_is_unit(const char *reload);

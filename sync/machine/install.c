@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/bug.h"
 #include "base/calendar.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -118,12 +119,16 @@ enum err install_stage(const struct install *install, struct name *name, const s
 	static uint32_t slot_count;
 	name->saved.staged.slot = ++slot_count;
 	name->saved.staged.old = *old;
-	name->saved.staged.is_partial = name_is_partial(name);
+	name->saved.staged.is_partial = name_is_partial(name) || name->decision.lacks_new_owner;
 	name->saved.staged.new = name_is_partial(name) ? name->decision.partial.version : name->at[SIDE_CLUSTER];
 	name->saved.staged.inode = 0;
 	version_set_content(&name->saved.staged.new, content);
 	if (name->decision.doubt == DOUBT_KEEPS_OWNER && old->mode != 0 && !name_is_refused(name, SIDE_LOCAL))
 		name->saved.staged.new.owner = old->owner;
+	if (name->decision.lacks_new_owner) { /* the new mode is meant for the new owner */
+		name->saved.staged.new.owner = old->owner;
+		name->saved.staged.new.mode = name->base.mode;
+	}
 	if (name->saved.staged.new.mode == 0 || (name_is_directory(name) && old->mode != 0))
 		return ERR_OK;
 	const struct owner *owner = owners_find(install->owners, name->saved.staged.new.owner);
@@ -257,7 +262,8 @@ static int place_change_directory(struct place *place)
 		return EAGAIN;
 	bool is_owned = strcmp(old->owner, new->owner) == 0 ||
 	                (fchmod(fd, both & ALLPERMS) == 0 && fchown(fd, owner->uid, owner->gid) == 0);
-	return is_owned && fchmod(fd, new->mode &ALLPERMS) == 0 && fsync(fd) == 0 ? 0 : errno;
+	bool is_changed = is_owned && fchmod(fd, new->mode &ALLPERMS) == 0;
+	return is_changed && (HAS_BUG(SYNC_MODE_NOT_FLUSHED) || fsync(fd) == 0) ? 0 : errno;
 }
 
 static int place_install(struct place *place)
@@ -320,6 +326,35 @@ static void install_one(struct install *install, struct name *name, int slots)
 		name->at[SIDE_LOCAL].owner = installed.text;
 }
 
+/* A failure, as for an owner's quota, is ignored, because it must not block a revocation. */
+static void install_set_attributes(const char *directory, uid_t uid, gid_t gid, mode_t mode)
+{
+	AUTO_FD int fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	int status = fd < 0 ? -1 : fchown(fd, uid, gid) | fchmod(fd, mode & ALLPERMS);
+	(void)status;
+}
+
+/* `cp -a` copies the mode and owner of a saved directory onto its original, and sync would publish that. So each saved
+ * directory looks like its original, and `kept` itself like "/". The directory above `kept` keeps them all private. */
+static bool install_mirror_parents(const char *kept, const char *path, const char *spares)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (!install_make_parents(kept, NULL, spares))
+		return false;
+	for (const char *slash = path; slash != NULL; slash = strchr(slash + 1, '/')) {
+		const char *original = arena_format(&arena, "%.*s", (int)(slash - path), path);
+		const char *copy = arena_format(&arena, "%s%s", kept, original);
+		struct stat facts;
+		if (lstat(copy, &facts) == 0 && S_ISDIR(facts.st_mode))
+			continue;
+		if (!spare_make_directory(spares, AT_FDCWD, copy))
+			return false;
+		if (lstat(slash != path ? original : "/", &facts) == 0 && S_ISDIR(facts.st_mode))
+			install_set_attributes(copy, facts.st_uid, facts.st_gid, facts.st_mode);
+	}
+	return true;
+}
+
 bool install_keep(const char **kept, const char *file, const char *path, const char *spares, struct arena *arena)
 {
 	AUTO_ARENA struct arena scratch = {0};
@@ -328,7 +363,7 @@ bool install_keep(const char **kept, const char *file, const char *path, const c
 		*kept = arena_format(arena, SYNCED_KEPT "/%s", calendar_rfc3339(clock_wall_ns(), 9).text);
 	}
 	char *copy = arena_format(&scratch, "%s%s", *kept, path);
-	return install_make_parents(copy, NULL, spares) && link(file, copy) == 0 && disk_sync(dirname(copy));
+	return install_mirror_parents(*kept, path, spares) && link(file, copy) == 0 && disk_sync(dirname(copy));
 }
 
 static bool install_copy(const struct disk_file *file, const char *copy)
@@ -358,7 +393,7 @@ static void place_note_open_copy(struct place *place, const struct disk_file *fi
 
 /* Saves the file in the slot. From another filesystem, it is copied. But a program that still has the file open would
  * write to the original, and a copy would lack an ACL. Such a file stays on its filesystem, behind a symbolic link. */
-static bool place_keep(struct place *place)
+static bool place_keep_file(struct place *place)
 {
 	struct install *install = place->install;
 	const char *slot = install_slot(install, place->name, place->arena);
@@ -378,6 +413,25 @@ static bool place_keep(struct place *place)
 	place_note_open_copy(place, &file, kept);
 	return install_keep(&kept, slot, place->path, install->spares, place->arena) &&
 	       symlink(arena_format(place->arena, "%s%s", kept, place->path), copy) == 0 && disk_sync(dirname(copy));
+}
+
+/* The same installation may have changed or removed directories above the file. They are saved as they were before. */
+static bool place_keep(struct place *place)
+{
+	struct install *install = place->install;
+	if (!place_keep_file(place))
+		return false;
+	const char *top = arena_format(place->arena, "%s%s", install->kept, install->synced->path);
+	for (const struct name *above = place->name->parent; above != NULL; above = above->parent) {
+		const struct version *old = &above->saved.staged.old;
+		if (!name_is_staged(above) || !S_ISDIR(old->mode))
+			continue;
+		struct owner ids = {.text = old->owner};
+		const struct owner *owner = owner_parse_ids(&ids) ? &ids : owners_find(install->owners, old->owner);
+		owner = owner ?: &ids; /* root, if the account has just been deleted */
+		install_set_attributes(name_path(above, top, place->arena), owner->uid, owner->gid, old->mode);
+	}
+	return true;
 }
 
 void install_note_kept(struct name *name, const char *copy, uint64_t fingerprint, struct arena *arena)
@@ -446,6 +500,13 @@ static bool install_sweep_forced(struct place *place)
 	return true;
 }
 
+/* A command says where it has saved the replaced files. If it has failed or died halfway, a later round completes its
+ * steps, and has to report the files that it replaces. */
+static bool install_is_unannounced(const struct name *name)
+{
+	return !name->decision.is_chosen && !name->saved.is_unsynced && !name->saved.is_accepted;
+}
+
 static bool install_sweep_expected(struct place *place)
 {
 	struct name *name = place->name;
@@ -455,7 +516,14 @@ static bool install_sweep_expected(struct place *place)
 	                                             is_staged ? &name->saved.staged.new : &name->saved.staged.old);
 	if (is_displaced)
 		outcome_displaced(name);
-	return !(is_displaced || (inode != 0 && !is_staged && name->saved.staged.keeps_old)) || place_keep(place);
+	else if (inode == 0 || is_staged || !name->saved.staged.keeps_old)
+		return true;
+	if (!place_keep(place))
+		return false;
+	if (!is_displaced && install_is_unannounced(name))
+		install_note_kept(name, arena_format(place->arena, "%s%s", place->install->kept, place->path),
+		                  earlier_fingerprint(&name->saved.staged.old), place->install->names->arena);
+	return true;
 }
 
 /* A program may have opened the file just before the exchange. So the slot is read once more, as late as possible.
@@ -498,7 +566,9 @@ void install_finish(struct install *install)
 		}
 	}
 	install_sync_directories(install);
-	FOR_EACH_NAME(name, install->names)
+	for (size_t at = install->names->count; at-- > 0;) { /* place_keep() needs the steps of the directories */
+		struct name *name = install->names->all[at];
 		if (name_is_staged(name) && (slots < 0 || install_sweep(install, name, slots)))
 			memset(&name->saved.staged, 0, sizeof name->saved.staged);
+	}
 }

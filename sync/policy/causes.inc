@@ -160,6 +160,10 @@ CAUSE(PARTLY_APPLIED, "change-partly-applied", CHECK, WHEN_FIXED, PUSH, "Fix the
 CAUSE(CHANGE_FAILED_TEST, "change-failed-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Correct the change, or pull to install it without a test.",
       "the cluster's version failed the test on this machine")
+CAUSE(EDIT_FAILS_TEST, "edit-fails-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
+      "Fix the file or the service, and start the service.",
+      "it was not published, because the test fails both with and without this edit; it will be published once the "
+      "service runs with it and passes the test")
 CAUSE(EDIT_STUCK, "edit-not-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix the local file.",
       "the edit failed the test, but could not be reverted; fix the file, or discard the edit with 'etcfs sync pull'")
 

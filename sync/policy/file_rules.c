@@ -22,6 +22,8 @@ static void files_mark_removal(struct names *names, enum side side)
 		             (name_exists(name, side) || (side == SIDE_LOCAL && name->facts.is_busy));
 		has_lost_top |= name->parent == NULL && name->base.mode != 0 && !name_exists(name, side);
 	}
+	if (side == SIDE_CLUSTER && HAS_BUG(SYNC_WIPE_APPLIED))
+		return;
 	if (has_lost_top || (had_files > 1 && !has_files) || HAS_BUG(SYNC_DELETIONS_HELD))
 		accident_mark_missing(names, side);
 }
@@ -39,7 +41,8 @@ static bool files_exist(const struct names *names, enum side side)
 static void files_begin(const struct policy *policy)
 {
 	const struct name *top = names_find(policy->names, "/");
-	bool is_emptied = policy->cluster->was_emptied && top != NULL && name_exists(top, SIDE_CLUSTER);
+	bool is_emptied = policy->cluster->was_emptied && top != NULL && name_exists(top, SIDE_CLUSTER) &&
+	                  !HAS_BUG(SYNC_EMPTIED_REFILLED);
 	if (files_exist(policy->names, SIDE_LOCAL) && (is_emptied || files_exist(policy->names, SIDE_CLUSTER)))
 		accident_mark_differences(policy->names, CAUSE_ADDED);
 }
@@ -51,9 +54,13 @@ static bool files_cluster_wins(const struct name *name)
 
 static void files_find_revocations(const struct policy *policy)
 {
-	FOR_EACH_NAME(name, policy->names)
+	FOR_EACH_NAME(name, policy->names) {
 		if (name_is_copied(name))
 			name->decision.is_revocation = access_is_revoked(policy, name);
+		if (name_is_to_apply(name) && name->decision.lacks_new_owner)
+			name->decision.cause =
+			    cause_with(policy->arena, CAUSE_OWNER_MISSING, name->at[SIDE_CLUSTER].owner);
+	}
 }
 
 static const char *files_show(const struct synced *synced, const struct name *name, struct arena *arena)

@@ -155,6 +155,15 @@ struct cause guard_template(const struct policy *policy, struct name *name)
 
 /* ---- tests and stages ---- */
 
+/* The test fails with a local edit, and also with the previous files. That does not clear the edit, because its author
+ * may have restarted the service with it, and a reload does not revive a dead service. The edit is tested again when
+ * the service recovers, or when the path is edited again (verify_retry_edits()). */
+struct cause guard_failed_edit(const struct policy *policy, struct name *name)
+{
+	return guard_if(name_is_to_publish(name) && name->saved.has_failed && verify_is_needed(policy, name),
+	                CAUSE_EDIT_FAILS_TEST);
+}
+
 /* A local edit has failed the test, but is still on the disk: the file was open for writing or could not be replaced,
  * or the previous version's copy or owner was missing. Publishing it would break the other machines, so it is held
  * until the file changes again, or a later test of the path replaces the record of that failure. */
@@ -234,7 +243,7 @@ struct cause guard_stage(const struct policy *policy, struct name *name)
 
 struct cause guard_running_test(const struct policy *policy, struct name *name)
 {
-	return guard_if(policy->synced->tests.count != 0 && verify_is_running(&policy->state->verification) &&
-	                    !verify_is_urgent(name),
-	                CAUSE_AWAITS_TEST);
+	const struct verification *verification = &policy->state->verification;
+	bool is_running = policy->synced->tests.count != 0 && verify_is_running(verification);
+	return guard_if((is_running || verification->swap != SWAP_NONE) && !verify_is_urgent(name), CAUSE_AWAITS_TEST);
 }

@@ -12,6 +12,7 @@ struct cause guard_except_list(const struct policy *policy, struct name *name);
 /* It also merges a local edit into its template. */
 struct cause guard_template(const struct policy *policy, struct name *name);
 struct cause guard_access_name(const struct policy *policy, struct name *name);
+struct cause guard_failed_edit(const struct policy *policy, struct name *name);
 struct cause guard_stuck_edit(const struct policy *policy, struct name *name);
 void guard_find_way_back(const struct policy *policy);
 struct cause guard_stage(const struct policy *policy, struct name *name);

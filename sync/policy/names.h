@@ -94,6 +94,7 @@ struct saved {
 	} tested;
 	bool has_passed;       /* an unpublished local edit has passed the test */
 	struct version passed; /* the version of that edit */
+	bool has_failed;       /* the local version has failed the test, and stays because the previous one fails too */
 	struct {
 		bool is_open; /* it was sent to the node, and the outcome is unknown */
 		struct version version;
@@ -163,6 +164,7 @@ struct decision {
 	struct cause refusals[SIDES]; /* those of the facts, or the policy's own */
 	enum doubt doubt;
 	bool keeps_ids;        /* its owner has no account here, so the new file gets the local file's uid and gid */
+	bool lacks_new_owner;  /* only the cluster's content is installed, and the file then stays on hold */
 	struct bytes template; /* the template with the local edit merged in, if that is what is published */
 	struct {
 		struct version version; /* mode 0: the cluster's version is applied as it is */

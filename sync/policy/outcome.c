@@ -33,7 +33,7 @@ void outcome_done(struct name *name, enum side from)
 	name->base = name->at[target] = name->at[from];
 	name->saved.stamps[target] = 0;
 	name->saved.mark = CAUSE_NONE;
-	name->saved.is_reloaded = false;
+	name->saved.is_reloaded = name->saved.has_failed = false;
 	name->decision.cause = NO_CAUSE;
 	name->decision.is_done = true;
 }
@@ -53,11 +53,11 @@ void outcome_partly_done(struct name *name, const struct version *installed)
 void outcome_undone(struct name *name, const struct version *installed)
 {
 	name->at[SIDE_LOCAL] = *installed;
-	if (name->saved.mark != CAUSE_NONE)
+	if (name->saved.mark != CAUSE_NONE || name->saved.has_failed)
 		name->decision.cause = NO_CAUSE;
 	name->saved.mark = CAUSE_NONE;
 	name->saved.stamps[SIDE_LOCAL] = 0;
-	name->saved.is_reloaded = false;
+	name->saved.is_reloaded = name->saved.has_failed = false;
 }
 
 void outcome_stop(struct name *name, struct cause cause)

@@ -73,6 +73,7 @@ static const struct rule {
     {.pass = verify_clear_way_for_access},
     {.pass = verify_hold_rejected},
     {.pass = guard_find_way_back},
+    {.guard = guard_failed_edit},
     {.guard = guard_stuck_edit},
     {.guard = guard_stage},
     {.guard = guard_running_test},
@@ -253,6 +254,7 @@ void policy_judge_local(const struct policy *policy, const struct circumstances 
 	if (!policy->is_first)
 		accident_mark(policy->names, circumstances);
 	policy->rules->mark_removal(policy->names, SIDE_LOCAL);
+	verify_note_edits(policy);
 	policy_decide_alone(policy->names);
 }
 

@@ -128,13 +128,19 @@ struct cause refusal_of_template(const struct name *name)
 	return name->saved.templating == TEMPLATING_UNDECIDED && is_wanted ? NO_CAUSE : name->facts.rendition->failure;
 }
 
-/* If the user or group of an access file was deleted here, the file is still in use, and a revocation must reach it. */
+/* A revocation must reach an access file even if its user or group does not exist here, so the file keeps its local
+ * owner. If the account was merely deleted here, that completes the step. If the cluster has given the file to another
+ * account, each new content is installed, and the file stays on hold until that account exists. */
 static struct cause refusal_of_missing_owner(const struct policy *policy, struct name *name)
 {
 	const struct version *cluster = &name->at[SIDE_CLUSTER], *local = &name->at[SIDE_LOCAL];
-	bool has_same_owner = S_ISREG(name->base.mode) && strcmp(name->base.owner, cluster->owner) == 0;
-	name->decision.keeps_ids = name_controls_access(name) && has_same_owner && S_ISREG(cluster->mode) &&
-	                           S_ISREG(local->mode) && !policy->ask->has_owner(policy->source, local->owner);
+	if (name_controls_access(name) && S_ISREG(name->base.mode) && S_ISREG(cluster->mode) && S_ISREG(local->mode)) {
+		bool is_orphan = strcmp(name->base.owner, cluster->owner) == 0 &&
+		                 !policy->ask->has_owner(policy->source, local->owner);
+		name->decision.lacks_new_owner =
+		    !is_orphan && (!version_has_content_of(cluster, &name->base) || name->saved.mark == CAUSE_RESTORED);
+		name->decision.keeps_ids = is_orphan || name->decision.lacks_new_owner;
+	}
 	return name->decision.keeps_ids ? NO_CAUSE : cause_with(policy->arena, CAUSE_OWNER_MISSING, cluster->owner);
 }
 

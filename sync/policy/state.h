@@ -47,6 +47,7 @@ struct verification {
 	bool has_lost_contact;
 	bool precedes_change; /* the test has run while the machine was waiting for its stage */
 	bool is_broken;       /* a change has failed its first test, and no test has passed since */
+	bool must_pass;       /* a change may have stopped the service, so being a standby does not excuse an edit */
 	bool is_standby;      /* the service was stopped on purpose. It is not saved: each round finds out at its end */
 };
 
@@ -71,6 +72,7 @@ struct state {
 	const char *own_lines; /* of /etc/hosts, when it last had any names; NULL: none */
 
 	bool reload_is_due;
+	const char *exited_units; /* see reload_run() */
 	struct reload_run reload;
 	struct verification verification;
 	struct cause trouble; /* a hold of the whole path */

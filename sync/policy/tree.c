@@ -45,14 +45,17 @@ static bool tree_has_harmless_mode(const struct name *directory)
 	       (local->mode & (S_IWGRP | S_IWOTH)) == 0 && strcmp(local->owner, directory->base.owner) == 0;
 }
 
-/* Whether a step may be made although a directory above it is held. A local chmod or chown of a directory must not
- * keep a revocation from the access files in it. */
+/* Whether a step may be made although a directory above it is held. A chmod or chown of a directory must not keep a
+ * revocation from the access files in it, nor a fix from a service that fails with or without it. */
 static bool tree_passes(const struct name *name, const struct name *above)
 {
 	bool is_applied = name->decision.step == STEP_APPLY;
 	enum cause_code mark = above->saved.mark;
 	if (name_is_refused(above, SIDE_CLUSTER))
-		return above->decision.doubt == DOUBT_HELD && is_applied && name_controls_access(name);
+		return (above->decision.doubt == DOUBT_HELD || above->decision.cause.code == CAUSE_OWNER_MISSING) &&
+		       is_applied && name_controls_access(name);
+	if (cause_is(above->decision.cause, CLASS_TEST) && (name_controls_access(name) || above->saved.has_failed))
+		return true;
 	if (!is_applied && name->facts.access == ACCESS_KEYS && name->base.mode != 0 && tree_has_harmless_mode(above))
 		return true;
 	return name->decision.is_chosen ||

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/bug.h"
 #include "base/check.h"
 #include "sync/policy/earlier.h"
 #include "sync/policy/outcome.h"
@@ -121,7 +122,8 @@ bool verify_is_needed(const struct policy *policy, const struct name *name)
 static bool verify_is_edit(const struct policy *policy, const struct name *name)
 {
 	return verify_is_needed(policy, name) && !name_is_held(name) && name->saved.mark == CAUSE_NONE &&
-	       !name->facts.is_busy && !name->facts.is_ignored && !policy->synced->is_receive_only;
+	       !name->saved.has_failed && !name->facts.is_busy && !name->facts.is_ignored &&
+	       !policy->synced->is_receive_only;
 }
 
 bool verify_is_stuck(const struct name *name)
@@ -140,7 +142,7 @@ bool verify_is_correction(const struct name *name)
 bool verify_can_test(const struct policy *policy, const struct name *name)
 {
 	return verify_is_needed(policy, name) && name->saved.mark == CAUSE_NONE && !verify_is_stuck(name) &&
-	       !generated_is_suspect(name) && !policy->synced->is_receive_only;
+	       !name->saved.has_failed && !generated_is_suspect(name) && !policy->synced->is_receive_only;
 }
 
 static bool verify_is_step(const struct policy *policy, const struct name *name, enum step step)
@@ -165,6 +167,40 @@ static void verify_record(struct name *name, enum side from)
 	name->saved.tested.is_incoming |= from == SIDE_CLUSTER;
 }
 
+/* ---- edits that have failed, and were put back ---- */
+
+static void verify_retry_edit(struct name *name)
+{
+	name->saved.has_failed = false;
+	if (name->decision.cause.code == CAUSE_EDIT_FAILS_TEST)
+		outcome_stop(name, NO_CAUSE);
+}
+
+/* A service that has recovered may not have read the edits, so they still need a reload and a test of their own. */
+static void verify_retry_edits(const struct names *names)
+{
+	FOR_EACH_NAME(name, names)
+		verify_retry_edit(name);
+}
+
+/* The output of a reload is no reason for another test, which would reload again. If a failed edit is undone, nothing
+ * is left to test, but the service may still be running with that edit. */
+void verify_note_edits(const struct policy *policy)
+{
+	bool has_edit = false;
+	FOR_EACH_NAME(name, policy->names) {
+		if (!name->facts.has_changed[SIDE_LOCAL])
+			continue;
+		bool is_undone = name->saved.has_failed && !verify_is_needed(policy, name);
+		policy->state->reload_is_due |= is_undone;
+		has_edit |= is_undone || (verify_is_needed(policy, name) && name->saved.mark == CAUSE_NONE &&
+		                          !generated_is_suspect(name));
+		verify_retry_edit(name);
+	}
+	if (has_edit)
+		verify_retry_edits(policy->names);
+}
+
 /* ---- the results of probes ---- */
 
 static bool verify_tests_edit(const struct name *name)
@@ -179,20 +215,25 @@ static bool verify_was_reloaded(const struct policy *policy, const struct name *
 	                                (policy->synced->reloads.count != 0 && !name->saved.tested.is_unread));
 }
 
+/* The change stays in place. A standby cannot pass a test, so its edits count as if they had. */
 static void verify_accept(const struct policy *policy, enum verify_phase phase)
 {
-	const struct names *names = policy->names;
-	FOR_EACH_NAME(name, names) {
+	struct verification *verification = &policy->state->verification;
+	bool has_failed = phase == VERIFY_FAILING && verification->must_pass && !HAS_BUG(SYNC_FAILED_EDIT_PASSES);
+	FOR_EACH_NAME(name, policy->names) {
 		if (!name->saved.tested.is_edit)
 			continue;
-		if (verify_was_reloaded(policy, name)) {
+		if (has_failed) {
+			name->saved.has_failed = version_equal(&name->saved.tested.new, &name->at[SIDE_LOCAL]);
+			verification->is_broken = true;
+		} else if (verify_was_reloaded(policy, name)) {
 			name->saved.has_passed = true;
 			name->saved.passed = name->saved.tested.new;
 		}
 		name->saved.kept.text = verify_is_correction(name) ? NULL : name->saved.kept.text;
 		memset(&name->saved.tested, 0, sizeof name->saved.tested);
 	}
-	policy->state->verification.attempts = 0;
+	verification->attempts = 0;
 	verify_move(policy, phase);
 }
 
@@ -243,6 +284,7 @@ static void verify_judge_change(const struct policy *policy, const struct probe_
 	bool is_expected = verification->was_failing || is_starting;
 	bool is_excused = is_expected && !result->has_lost_contact && !names_have(names, verify_tests_edit);
 	verification->is_broken |= !is_expected && verification->phase == VERIFY_TESTING;
+	verification->must_pass |= verification->is_broken;
 	if (!is_excused && names_have(names, name_is_tested))
 		verify_revert(policy, result);
 	else
@@ -284,10 +326,12 @@ void verify_note_reboot(struct verification *verification)
 	verification->retries |= verify_is_running(verification) && verification->attempts < VERIFY_ATTEMPTS;
 }
 
-/* An edit that was put back because the previous files fail too counts as accepted. A path without a test remembers
+/* The test of an edit ends when it is put back because the previous files fail too. A path without a test remembers
  * only that its reload was failing before the last change, until a reload succeeds. */
 void verify_resume(const struct policy *policy)
 {
+	if (policy->state->verification.swap != SWAP_NONE)
+		return;
 	if (policy->state->verification.phase == VERIFY_FAILING)
 		verify_accept(policy, VERIFY_FAILING);
 	if (policy->synced->tests.count == 0) {
@@ -315,6 +359,10 @@ bool verify_judge(const struct policy *policy, const struct probe_result *result
 	if (!has_failed) {
 		policy->state->verification.is_broken = false;
 		policy->state->ready_by_ms = 0;
+	}
+	if (!has_failed && phase != VERIFY_BASELINE) { /* a baseline can pass although the reload fails */
+		policy->state->verification.must_pass = false;
+		verify_retry_edits(policy->names);
 	}
 	if (phase == VERIFY_BASELINE)
 		verify_note_baseline(policy, result);
@@ -437,6 +485,7 @@ bool verify_end_steps(const struct policy *policy)
 		struct saved *saved = &name->saved;
 		saved->has_passed =
 		    saved->has_passed && !name_is_done(name) && !version_equal(&saved->passed, &name->base);
+		saved->has_failed &= !name_is_base(name, SIDE_LOCAL);
 		if (name_is_done(name) && verify_is_exempt(policy, name))
 			memset(&saved->tested, 0, sizeof saved->tested);
 		if (verify_has_rejected(policy) && generated_is_likely(name))
@@ -481,8 +530,12 @@ void verify_settle(const struct policy *policy, bool is_asked, bool has_result)
 		verification->retries = verification->had_contact = false;
 		verify_move(policy, VERIFY_REPEATING);
 	}
-	if (verification->phase == VERIFY_IDLE && !names_have(names, name_is_pending))
+	if (verification->phase == VERIFY_IDLE && !names_have(names, name_is_pending)) {
 		verification->attempts = 0;
+		verification->must_pass &= verification->was_failing;
+	}
+	if (verification->phase == VERIFY_IDLE || verification->phase == VERIFY_REJECTED)
+		verify_retry_edits(names); /* no probe is waiting for the service to recover */
 	if (verification->phase == VERIFY_FAILING)
 		verify_forget_change(names);
 }

@@ -16,6 +16,7 @@
  *  2. Access files, and those of a push or a pull, never wait and are never reverted. A first sync is not reverted
  *     either, but it waits for its stage.
  *  3. A local edit is published only in the version that has passed, and is saved in SYNCED_KEPT if it is reverted.
+ *     One that is put back is held. Only a machine that was a standby before the edit publishes it untested.
  *  4. Reverting needs only the local disk, even if that is full (sync/round/revert.h).
  *  5. While a service may still be starting after a reboot, a repeated test reverts nothing.
  */
@@ -85,6 +86,8 @@ bool verify_can_test(const struct policy *policy, const struct name *name);
 void verify_note_reboot(struct verification *verification);
 /* After the state is loaded, and after each swap is complete. */
 void verify_resume(const struct policy *policy);
+/* After the local listing: a new edit gives those that have failed another test. */
+void verify_note_edits(const struct policy *policy);
 /* After the local listing: acts on the result of the probe, which may make a swap due. False: it cannot be used now. */
 bool verify_judge(const struct policy *policy, const struct probe_result *result);
 

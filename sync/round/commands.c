@@ -3,6 +3,7 @@
 #include "sync/round/phases.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "client/local/checks.h"
@@ -110,6 +111,8 @@ enum err commands_check(struct round *round, enum step step, struct problem *ret
 /* Whether the service is stopped on purpose. Finding that out runs a command, so it is done once in a round at most. */
 static bool commands_find_stopped(struct round *round)
 {
+	if (round->state.exited_units != NULL && round->synced->stopped_if == NULL)
+		return false;
 	if (round->service == SERVICE_UNKNOWN)
 		round->service = reload_is_stopped(round->synced) ? SERVICE_STOPPED : SERVICE_EXPECTED;
 	return round->service == SERVICE_STOPPED;
@@ -123,6 +126,24 @@ void commands_note_stopped(struct round *round)
 		round->state.verification.was_failing |= commands_find_stopped(round);
 }
 
+/* The author may have restarted the service before sync has seen the edit. A unit that has then exited with status 0
+ * looks like a standby's, except for the time at which it stopped. */
+void commands_note_edits(struct round *round)
+{
+	const struct policy policy = round_policy(round);
+	int64_t edited_ns = policy.now_ns;
+	FOR_EACH_NAME(name, policy.names)
+		if (verify_includes(&policy, name, SIDE_LOCAL) && name->facts.ctime_ns != 0)
+			edited_ns = MIN(edited_ns, name->facts.ctime_ns);
+	round->state.verification.must_pass |=
+	    !commands_find_stopped(round) || reload_has_stopped_since(round->synced, edited_ns);
+}
+
+static bool commands_has_failed_edit(const struct name *name)
+{
+	return name->saved.has_failed;
+}
+
 /* A unit that a change has stopped looks like a standby, so it counts as broken until a test passes. A declared standby
  * never passes one, so the declaration is believed as soon as that change has been dealt with. */
 void commands_judge_standby(struct round *round)
@@ -130,7 +151,8 @@ void commands_judge_standby(struct round *round)
 	struct verification *verification = &round->state.verification;
 	bool is_declared = round->synced->stopped_if != NULL;
 	bool has_failed_reload = is_declared && round->state.trouble.code == CAUSE_RELOAD_FAILED;
-	if (is_declared && verification->is_broken && !verify_is_running(verification))
+	if (is_declared && verification->is_broken && !verify_is_running(verification) &&
+	    !names_have(&round->state.names, commands_has_failed_edit))
 		verification->is_broken = !commands_find_stopped(round);
 	bool may_be_standby = has_failed_reload ? verification->was_failing
 	                                        : round->synced->is_staged || verification->phase == VERIFY_FAILING;
@@ -159,7 +181,7 @@ static void commands_run_reload(struct round *round)
 	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
 	state->reload = (struct reload_run){.began_ns = disk_now_ns(),
 	                                    .was_quiet = generated_is_quiet(&state->names, clock_wall_ns())};
-	struct shell_result result = reload_run(round->synced, &round->arena);
+	struct shell_result result = reload_run(round->synced, &state->exited_units, &round->arena);
 	state->reload.ended_ns = clock_wall_ns() - (result.failure == NULL ? reload_idle_ns(round->synced) : 0);
 	commands_end(round, began_ms, &result);
 	FOR_EACH_NAME(name, &state->names) {

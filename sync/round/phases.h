@@ -26,6 +26,8 @@ bool commands_may_reload(struct round *round);
 void commands_reload(struct round *round);
 /* Call it before the service sees a change. If it is declared stopped now, a failure is not blamed on the change. */
 void commands_note_stopped(struct round *round);
+/* Call it as soon as local edits need a test. They must pass it unless the service was stopped before the edits. */
+void commands_note_edits(struct round *round);
 /* At the end of a round: sets `is_standby`. */
 void commands_judge_standby(struct round *round);
 

@@ -4,6 +4,7 @@
 #include "sync/round/phases.h"
 
 #include <pwd.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/proto.h"
@@ -38,6 +39,8 @@ static size_t publish_pick(const struct round *round)
 		name->saved.publishing.is_open = true;
 		name->saved.publishing.version = name->at[SIDE_LOCAL];
 		name->saved.publishing.stamp = name->saved.stamps[SIDE_CLUSTER];
+		if (name->decision.is_chosen) /* a running test must not revert a push whose answer is lost */
+			memset(&name->saved.tested, 0, sizeof name->saved.tested);
 		bytes += name->facts.size;
 		count++;
 	}

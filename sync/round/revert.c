@@ -290,9 +290,13 @@ static enum err revert_exchange(struct round *round, struct install *swap, struc
 	state->verification.serial = serial;
 	state->spares = round->state.spares;
 	TRY(install_begin(swap, problem));
-	for (size_t at = 0; at < round->state.names.count; at++)
-		if (revert_is_swapped(round, round->state.names.all[at]))
-			TRY(revert_stage(round, swap, round->state.names.all[at], problem));
+	FOR_EACH_NAME(name, &round->state.names) {
+		enum err err = revert_is_swapped(round, name) ? revert_stage(round, swap, name, problem) : ERR_OK;
+		if (err != ERR_OK) {
+			install_clear(swap); /* a revocation may need the space */
+			return err;
+		}
+	}
 	names_sort(swap->names);
 	TRY(install_end_staging(swap, problem));
 	TRY(state_save(swap->synced, state, problem));

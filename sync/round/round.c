@@ -203,7 +203,7 @@ static void round_advance(struct round *round)
 		round->phase++;
 		round_check_invariants(round);
 	}
-	round->state.trouble = NO_CAUSE;
+	round->state.trouble = round->swap_trouble;
 }
 
 /* ---- the end ---- */

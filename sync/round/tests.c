@@ -26,6 +26,7 @@ static void tests_follow_boot(const struct policy *policy, const char *boot_id)
 	uint64_t start_ms = MAX(TESTS_START_MS, policy->synced->test_timeout_ms);
 	if (strcmp(state->boot_id, boot_id) != 0) {
 		verify_note_reboot(&state->verification);
+		state->exited_units = NULL;
 		state->ready_by_ms = state->boot_id[0] != '\0' ? policy->now_ms + TESTS_BAKING_START_MS : 0;
 	} else if (state->ready_by_ms != 0 && policy->now_ms >= state->ready_by_ms) {
 		uint64_t ended_ms = boot_ended_ms(), limit_ms = MIN(policy->now_ms, state->boot_until_ms);
@@ -37,15 +38,30 @@ static void tests_follow_boot(const struct policy *policy, const char *boot_id)
 		state->ready_by_ms = policy->now_ms + start_ms;
 }
 
+/* A revert can be stuck for a long time, as on a full disk, and must not block revocations meanwhile. So the service's
+ * round continues, although only with access files. A repeated attempt leaves the remaining spares to those. */
+static enum err tests_resume_swap(struct round *round, struct problem *problem)
+{
+	const char *spares = round->source.spares;
+	if (round->source.kind->find_own != NULL)
+		round->source.kind->find_own(&round->state.names);
+	if (round->trouble_before.code == CAUSE_LOCAL_ERROR)
+		round->source.spares = NULL;
+	enum err err = revert_swap(round, problem);
+	round->source.spares = spares;
+	if (err == ERR_OK || cluster_error_passes(err) || round->watcher == NULL ||
+	    round->state.verification.swap == SWAP_NONE)
+		return err;
+	round->state.trouble = round->swap_trouble = cause_with(&round->arena, CAUSE_LOCAL_ERROR, problem->text);
+	return ERR_OK;
+}
+
 enum err tests_resume(struct round *round, struct problem *ret_problem)
 {
 	const struct policy policy = round_policy(round);
 	tests_follow_boot(&policy, machine_boot_id(&round->arena));
-	if (round->state.verification.swap != SWAP_NONE) {
-		if (round->source.kind->find_own != NULL)
-			round->source.kind->find_own(policy.names);
-		TRY(revert_swap(round, ret_problem));
-	}
+	if (round->state.verification.swap != SWAP_NONE)
+		TRY(tests_resume_swap(round, ret_problem));
 	verify_resume(&policy);
 	if (round->synced->tests.count == 0 && round->is_adding)
 		revert_remove_copies(round->synced);
@@ -85,6 +101,8 @@ static bool tests_judge(struct round *round, const struct policy *policy)
 	if (is_change && result.failure[0] == '\0' && verification->had_room &&
 	    names_have(policy->names, name_is_tested) && reserve_room(&reserve) < TESTS_FULL_BYTES)
 		snprintf(result.failure, sizeof result.failure, "the disk became full after the change was installed");
+	if (verification->phase == VERIFY_REVERTED && verification->was_failing)
+		commands_note_edits(round); /* a standby may have become active during the test */
 	FOR_EACH_NAME(name, policy->names)
 		if (is_change && !name_is_base(name, SIDE_LOCAL))
 			name->facts.author = round->watcher->find_author(round->watcher->argument, &name, 1);
@@ -112,6 +130,8 @@ enum err tests_use_result(struct round *round, struct problem *ret_problem)
 static enum err tests_begin(struct round *round, enum side from, struct problem *problem)
 {
 	const struct policy policy = round_policy(round);
+	if (from == SIDE_LOCAL)
+		commands_note_edits(round);
 	if (!round->has_baseline) {
 		verify_begin_baseline(&policy);
 		return ERR_OK;
@@ -150,7 +170,7 @@ enum err tests_end_round(struct round *round, struct problem *ret_problem)
 {
 	const struct policy policy = round_policy(round);
 	bool has_untested_edit = verify_end_steps(&policy);
-	if (round->synced->tests.count == 0)
+	if (round->synced->tests.count == 0 || round->state.verification.swap != SWAP_NONE)
 		return ERR_OK;
 	if (has_untested_edit && commands_may_reload(round))
 		TRY(tests_begin(round, SIDE_LOCAL, ret_problem));

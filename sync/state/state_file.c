@@ -83,6 +83,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(saved.mounts, mounts)                                                                                    \
 	PLAIN(saved.rewrites, rewrites)                                                                                \
 	PLAIN(saved.is_reloaded, is_reloaded)                                                                          \
+	PLAIN(saved.has_failed, has_failed)                                                                            \
 	PLAIN(saved.is_unsynced, is_unsynced)                                                                          \
 	PLAIN(saved.is_default, is_default)                                                                            \
 	PLAIN(saved.is_accepted, is_accepted)                                                                          \
@@ -123,6 +124,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	TEXT(verification.output, output)                                                                              \
 	PLAIN(verification.is_broken, is_broken)                                                                       \
 	PLAIN(verification.precedes_change, precedes_change)                                                           \
+	PLAIN(verification.must_pass, must_pass)                                                                       \
 	PLAIN(verification.had_room, had_room)                                                                         \
 	PLAIN(verification.has_lost_contact, has_lost_contact)
 
@@ -144,6 +146,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(packages.of[MANAGER_RPM], rpm_stamp)                                                                     \
 	PLAIN(location.filesystem, location_filesystem)                                                                \
 	PLAIN(location.is_exposed, location_is_exposed)                                                                \
+	TEXT(exited_units, exited_units)                                                                               \
 	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \
 	PLAIN(reload.began_ns, reload_began_ns)                                                                        \

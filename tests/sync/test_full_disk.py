@@ -97,6 +97,24 @@ def a_revert_is_logged_only_when_it_has_succeeded(site):
         _wait_logged(a, "sync_reverted")
 
 
+def a_stuck_revert_does_not_block_a_revocation(site):
+    """The previous file fits into no spare, and its filesystem has no reserve."""
+    gate = "! grep -q bad $ROOT/live || { until test -e $ROOT/full; do sleep 0.1; done; false; }"
+    script = f"{APP}; seq 50000 >>app/main; seq 3 >app/authorized_keys"
+    with _with_small_disks(site, script, f"--reload 'cp /etc/app/main $ROOT/live; {gate}' --test true") as a:
+        before = a.text("app/main")
+        save(site[1] / "app/main", "bad\n")
+        until(lambda: load(a.root / "live") == "bad\n", ARRIVAL_SECONDS, "the change is in effect")
+        a.sh("find etcfs-sync/.work -size +100k -delete; sh $ROOT/fill; touch $ROOT/full")
+        _wait_logged(a, "cause=local-error")
+        save(site[1] / "app/authorized_keys", "3\n")
+        a.wait_for("app/authorized_keys", "3\n")
+        expect(a.text("app/main") == "bad\n" and _row(a)["state"] != "done", "the revert is still stuck")
+        a.sh("rm /etc/fill* /var/lib/fill*")
+        a.wait_for("app/main", before)
+        expect(a.text("app/authorized_keys") == "3\n", "the revocation stays")
+
+
 def a_full_disk_lets_revocations_and_earlier_versions_through(site):
     script = f"{APP}; echo key >app/authorized_keys; printf 'anna\\nbert\\n' >app/authorized_keys2"
     with _with_small_disks(site, script, "") as a:

@@ -109,6 +109,33 @@ def a_missing_account_does_not_block_a_revocation(site):
         expect(a.owner("app/authorized_keys") == "sshd:users", "the other machine keeps the owner, too")
 
 
+def a_revocation_arrives_although_its_new_owner_is_missing(site):
+    with site.syncing(2, "mkdir -p app/keys; seq 3 >app/keys/authorized_keys") as (a, b):
+        b.wait_same()
+        a.sh("groupadd --system deploy; chgrp -R deploy app/keys")
+        for line, rest in ((1, "2\n3\n"), (2, "3\n")):
+            a.sh(f"sed -i /{line}/d app/keys/authorized_keys")
+            b.wait_for("app/keys/authorized_keys", rest)
+            b.wait_cause("/etc/app/keys/authorized_keys", "owner-missing")
+        b.sh("groupadd --system deploy")
+        b.wait_same()
+        expect({machine.owner("app/keys/authorized_keys") for machine in (a, b)} == {"root:deploy"},
+               "the new owner follows")
+
+
+def saved_directories_look_like_their_originals(site):
+    """The pull leaves one directory as it is, changes another, and removes a third."""
+    with site.machines(1) as (a,):
+        a.sh("mkdir -p app/changed; touch app/main; chown redis app; etcfs sync add /etc/app; mkdir -m 2750 app/gone; "
+             "chmod 711 app/changed; chown sshd:users app/*/; touch app/changed/own app/gone/own")
+        show = "stat -c '%n %a %U:%G' . etc etc/app etc/app/*/"
+        before = a.sh(f"cd /; {show}")
+        a.sync("pull /etc/app")
+        saved = a.sh(f"cd etcfs-sync/.kept/*; {show}")
+        expect(saved == before, f"cp -a would restore the modes and owners:\n{saved}")
+        expect(a.sh("stat -c %a:%U etcfs-sync/.kept") == "700:root\n", "only root can reach them")
+
+
 def editors_keep_the_owner_in_the_key(site):
     """No machine is running sync, so the key alone carries the owner to the new machine."""
     saves = ("sed -i s/^/x/ main", "sed -i.bak s/^/x/ main; rm main.bak", f"{VIM} -c 's/^/x/' -c wq main",

@@ -7,6 +7,7 @@ import contextlib
 import json
 import subprocess
 import sys
+import time
 
 from lib.harness import expect, save, until
 from lib.runner import cases_in, run
@@ -27,6 +28,7 @@ case "$1 $2" in
 "show -P") cat "$ROOT/unit/$3" 2>/dev/null || echo ;;
 is-failed*) test -e "$ROOT/unit/failed-$4" ;;
 "reload app") grep -qx active "$ROOT/unit/ActiveState" ;;
+restart*) echo active >"$ROOT/unit/ActiveState"; rm -f "$ROOT/down"; exec "$0" try-reload ;;
 try-reload*) ! grep -q deadly /etc/app/main || { echo inactive >"$ROOT/unit/ActiveState"; touch "$ROOT/down"; } ;;
 esac
 """
@@ -217,11 +219,43 @@ def a_standby_does_not_wait_for_the_test_timeout(site):
 
 
 def a_service_that_a_change_has_stopped_is_no_standby(site):
+    """The reload succeeds, because this kind of unit is allowed to exit."""
     with _with_unit(site, "--test-timeout 1s") as a:
+        _set_unit(a, Type="oneshot", RemainAfterExit="yes")
         save(site[1] / "app/main", "deadly\n")
         _wait_row(a, "check_failed", "test-suspended")
         save(site[1] / "app/main", "better\n")
         _wait_row(a, "check_failed", "test-failing")
+
+
+def a_unit_that_exits_at_its_reload_is_started_after_the_revert(site):
+    with _with_unit(site) as a:
+        a.sync("add /etc/app --reload app --staged")
+        _wait_logged(a, "sync_serves", 2)
+        a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 0")
+        save(site[1] / "app/main", "deadly\n")
+        _wait_plan(site, "/app", "reverted")
+        a.wait_for("app/main", "good\n")
+        _wait_row(a, "done", "")
+        a.sh("grep -x active $ROOT/unit/ActiveState")
+
+
+def a_unit_that_has_stopped_after_an_edit_does_not_excuse_it(site):
+    with _with_unit(site, "--test-timeout 1s") as a:
+        a.kill()
+        a.sh("echo deadly >app/main; sleep 0.1; systemctl restart app")
+        _set_unit(a, InactiveEnterTimestampMonotonic=time.monotonic_ns() // 1000)
+        a.serve().wait_cause("/etc/app/main", "edit-fails-test")
+        _wait_row(a, "check_failed", "test-failing")
+
+
+def a_failover_that_an_edit_causes_does_not_excuse_the_next_one(site):
+    with site.syncing(1, APP, f"{DECLARED} --test true") as (a,):
+        a.settle().sh("echo deadly >app/main")
+        _wait_logged(a, "cause=test-suspended")
+        a.sh("echo deadly too >app/main")
+        _wait_logged(a, "cause=edit-fails-test")
+        expect(site[1].etcfs("get", "/app/main") == "good\n", "the machine that has taken over is spared")
 
 
 def a_failover_during_the_bake_time_leaves_a_standby(site):

@@ -18,11 +18,24 @@ reset-failed*) rm -f started failed ;;
 *restart\\ *) [ ! -e started ] && touch started && { [ ! -e crashes ] || touch failed; } ;;
 esac
 """
+# A unit that exits with status 0 when it is reloaded.
+EXITING = """#!/bin/sh
+cd "$ROOT"
+case $* in
+*LoadState*) echo loaded ;;
+*ActiveState*) cat state ;;
+*"-P Result"*) echo success ;;
+*TriggeredBy*) echo "$TRIGGER" ;;
+is-failed*) grep -q failed state ;;
+restart* | reload-or-restart*) echo active >state ;;
+*reload*) echo inactive >state ;;
+esac
+"""
 UNIT = "systemd/system/app.service"
 
 
-def _install_systemctl(machine):
-    (machine.root / "bin/systemctl").write_text(SYSTEMCTL)
+def _install_systemctl(machine, script=SYSTEMCTL):
+    (machine.root / "bin/systemctl").write_text(script)
     machine.sh("chmod +x $ROOT/bin/systemctl; touch $ROOT/started; mkdir -p systemd/system")
 
 
@@ -41,6 +54,26 @@ def a_unit_that_crashes_after_its_reload_is_a_failure(site):
         _install_systemctl(a)
         said = a.sh("echo 1 >app; touch $ROOT/crashes; etcfs sync add /etc/app --reload app", status=1)
         expect("journalctl -u app" in said, said)
+
+
+def a_running_unit_that_exits_at_its_reload_is_a_failure(site):
+    for reload, trigger in (("app", ""), ("systemctl reload app", "app.path"), ("app", "app.socket")):
+        with site.machines(1) as (a,):
+            _install_systemctl(a, EXITING)
+            said = a.sh(f"echo 1 >app; echo active >$ROOT/state; TRIGGER={trigger} etcfs sync add /etc/app "
+                        f"--reload '{reload}'", status=0 if "socket" in trigger else 1)
+            expect(("app exited after its reload" in said) != ("socket" in trigger), said)
+
+
+def no_unit_is_started_on_a_declared_standby(site):
+    with site.machines(1) as (a,):
+        _install_systemctl(a, EXITING)
+        for number, (state, reload) in enumerate((("failed", "app"), ("failed", "systemctl restart app"),
+                                                  ("inactive", "systemctl restart app"),
+                                                  ("inactive", "systemctl reload-or-restart app"))):
+            said = a.sh(f"echo {number} >app; echo {state} >$ROOT/state; "
+                        f"etcfs sync add /etc/app --reload '{reload}' --stopped-if true; cat $ROOT/state")
+            expect(said.split()[-1] == state, f"{reload} leaves the unit {state}:\n{said}")
 
 
 def sudoers_must_have_an_owner_and_a_mode_that_sudo_accepts(site):

@@ -98,11 +98,33 @@ def a_failing_service_does_not_block_its_repair(site):
         expect("was not reverted" in _wait_failed(a, "the test"), "the failure is reported")
         expect(_reloads(a) == ["good", "first"], "an incoming change stays")
         a.sh("echo second >app/main")
-        until(lambda: site[1].etcfs("get", "/app/main") == "second\n", SECONDS, "an edit is published")
-        _wait_live(a, "second")
+        _wait_logged(a, "cause=edit-fails-test")
+        expect(site[1].etcfs("get", "/app/main") == "first\n" and _reloads(a)[-1] == "second", "an edit stays here")
         a.sh("rm $ROOT/down")
-        _wait_logged(a, "sync_recovered")
-        a.sync("")
+        until(lambda: site[1].etcfs("get", "/app/main") == "second\n", SECONDS, "it is published once it passes")
+        a.wait_same()
+
+
+def an_edit_that_has_killed_the_service_stays_on_its_machine(site):
+    """Its author restarts the service before sync has seen the edit, and no reload can revive the service."""
+    reload = "--reload '! grep fatal /etc/app/main || touch $ROOT/down; test ! -e $ROOT/down'"
+    options = f"{reload} --test 'test ! -e $ROOT/down'"
+    with site.syncing(1, f"{APP}; echo key >app/mode/authorized_keys", options) as (a,):
+        a.settle().sh("touch $ROOT/down; chmod 750 app/mode; echo fatal | tee app/main >app/kind")
+        a.wait_cause("/etc/app/main", "edit-fails-test")
+        a.kill()
+        a.serve().sh("etcfs rollout --wait /etc/app", status=1)
+        expect("held_files" in _findings(site[1]) and a.text("app/main") == "fatal\n", "it stays, and is reported")
+        a.sh("rm app/mode/authorized_keys")
+        until(lambda: not (site[1] / "app/mode/authorized_keys").exists(), SECONDS, "a revocation is published")
+        save(site[1] / "app/mode/fix", "fix\n")
+        a.wait_for("app/mode/fix", "fix\n")
+        a.sync("push /etc/app/kind", status=None)
+        expect([site[1].etcfs("get", f"/app/{name}") for name in ("main", "kind")] == ["good\n", "fatal\n"],
+               "only the pushed file is published")
+        a.sh("echo fixed >app/main; rm $ROOT/down")
+        until(lambda: tree(a / "app") == tree(site[1] / "app") and a.text("app/main") == "fixed\n", SECONDS,
+              "the correction is published with the rest")
 
 
 def a_service_without_a_reload_does_not_count_as_already_failing(site):

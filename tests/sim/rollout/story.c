@@ -216,7 +216,8 @@ static bool story_has_arrived(const char *text)
 }
 
 /* A service that is started with bad files fails again, so the repair begins with good ones. An edit that was made
- * while its machine could not publish it may have become a conflict, which the administrator discards. */
+ * while its machine could not publish it may have become a conflict, which the administrator discards. If that
+ * conflict keeps the rollout from ending, the administrator eventually stops waiting. */
 static void story_repair(void)
 {
 	story_save(CHANGE_GOOD, NULL);
@@ -227,7 +228,7 @@ static void story_repair(void)
 		if (coordinator_plan()->phase == ETCFS__CONTROL__STAGE_PHASE__stopped && coordinator_promote())
 			story_follow(0, true);
 		for (EACH_MACHINE(machine))
-			if (coordinator_plan()->phase == ETCFS__CONTROL__STAGE_PHASE__idle &&
+			if ((coordinator_plan()->phase == ETCFS__CONTROL__STAGE_PHASE__idle || attempt == 2) &&
 			    strstr(machine->report_text, "/etc/app" CHANGED_NAME ": conflict") != NULL)
 				machine_run(machine, "pull", CHANGED_NAME);
 	}

@@ -93,7 +93,7 @@ WRAP(struct shell_result, checks_run, const struct synced *synced, const struct 
 	return result;
 }
 
-WRAP(struct shell_result, reload_run, const struct synced *synced, struct arena *arena)
+WRAP(struct shell_result, reload_run, const struct synced *synced, const char **exited_units, struct arena *arena)
 {
 	struct machine *machine = current->machine;
 	process_effect();
