@@ -294,7 +294,7 @@ void checker_pardon(const struct machine *machine, const char *what)
 {
 }
 
-void checker_excuse(enum excuse excuse)
+void checker_excuse(enum excuse kind, const struct machine *machine, const char *name, const char *why)
 {
 }
 
@@ -302,7 +302,6 @@ void events_expect_retry(void)
 {
 }
 
-bool checker_has_unpublished_edit(const struct machine *machine)
+void checker_excuse_edits(const struct machine *machine, const char *why)
 {
-	return false;
 }

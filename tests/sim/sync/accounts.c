@@ -108,7 +108,7 @@ static const char *pick_victim(const struct machine *machine)
 {
 	const char *user = pick_user(machine);
 	if (user != NULL && strstr(find_line(machine, GROUP, "sudo"), user) != NULL)
-		checker_excuse(EXCUSES_ALL);
+		checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, ALL_FILES, "last-administrator");
 	return user;
 }
 
@@ -177,11 +177,11 @@ static bool account_truncate(struct machine *machine)
 }
 
 const struct event account_events[] = {
-    {"passwd", SHAPE_USERS, 3, EXCUSES_NOTHING, account_password},
-    {"useradd", SHAPE_USERS, 5, EXCUSES_NOTHING, account_add},
-    {"userdel", SHAPE_USERS, 4, EXCUSES_NOTHING, account_delete},
-    {"lock-or-unlock", SHAPE_USERS, 4, EXCUSES_NOTHING, account_toggle_lock},
-    {"gpasswd", SHAPE_USERS, 3, EXCUSES_NOTHING, account_toggle_admin},
-    {"truncated-passwd", SHAPE_USERS, 1, EXCUSES_ALL, account_truncate},
+    {"passwd", SHAPE_USERS, 3, REACH_NONE, account_password},
+    {"useradd", SHAPE_USERS, 5, REACH_NONE, account_add},
+    {"userdel", SHAPE_USERS, 4, REACH_NONE, account_delete},
+    {"lock-or-unlock", SHAPE_USERS, 4, REACH_NONE, account_toggle_lock},
+    {"gpasswd", SHAPE_USERS, 3, REACH_NONE, account_toggle_admin},
+    {"truncated-passwd", SHAPE_USERS, 1, REACH_FILES, account_truncate},
     {0},
 };

@@ -8,11 +8,6 @@
 #include "tests/sim/sync/notes.h"
 #include "tests/sim/sync/service.h"
 
-void checker_excuse(enum excuse excuse)
-{
-	excused = excuse > excused ? excuse : excused;
-}
-
 struct view checker_view(const struct machine *machine)
 {
 	return seen_of(machine)->files;
@@ -47,12 +42,11 @@ bool checker_awaits_judgment(const struct machine *machine)
 	return seen_of(machine)->unjudged != NULL;
 }
 
-bool checker_has_unpublished_edit(const struct machine *machine)
+void checker_excuse_edits(const struct machine *machine, const char *why)
 {
 	for (EACH_NOTE(note))
 		if (note->kind == NOTE_EDIT && note->machine == machine && note->is_open)
-			return true;
-	return false;
+			checker_excuse(EXCUSES_HOLDS, machine, note->file.name, why);
 }
 
 bool checker_has_own_values(struct view files)
@@ -97,7 +91,7 @@ static struct view checker_look_after_save(struct machine *machine, struct view 
 		seen->names_before_save = names;
 		note_add(NOTE_NAMED, machine, any_version(names), NULL);
 		if (seen->owed_names != NULL) /* the second save during one exchange: "saved-while-replaced" */
-			checker_excuse(EXCUSES_HOLDS);
+			checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "saved-while-replaced");
 		seen->owed_names = NULL;
 	}
 	return changes;
@@ -112,6 +106,13 @@ static void checker_show(const struct machine *machine, const char *what, const 
 		           file->content);
 }
 
+/* The mount has no machine, and never holds anything. */
+static void except_conflict(const struct machine *machine, const char *name, const char *other)
+{
+	if (machine != NULL)
+		checker_excuse(EXCUSES_HOLDS, machine, strlen(name) < strlen(other) ? name : other, "conflict");
+}
+
 /* Accounts depend on each other through their IDs, so any two concurrent changes may conflict. */
 void checker_touch(const struct machine *machine, struct file file)
 {
@@ -121,8 +122,10 @@ void checker_touch(const struct machine *machine, struct file file)
 		bool is_same = strcmp(note->file.name, file.name) == 0;
 		if (is_same ? note->file.hash != file.hash
 		            : world_is(SHAPE_USERS) || name_is_below(note->file.name, file.name) ||
-		                  name_is_below(file.name, note->file.name))
-			checker_excuse(EXCUSES_ALL);
+		                  name_is_below(file.name, note->file.name)) {
+			except_conflict(machine, file.name, note->file.name);
+			except_conflict(note->machine, file.name, note->file.name);
+		}
 	}
 	note_add(NOTE_TOUCHED, machine, file, NULL);
 }
@@ -136,10 +139,10 @@ static void except_hidden_accident(const struct machine *machine)
 }
 
 /* "hosts-emptied": sync cannot tell the deliberate removal of the last address from an accident. */
-static void except_emptied_hosts(struct file old, struct file new)
+static void except_emptied_hosts(const struct machine *machine, struct file old, struct file new)
 {
 	if (world_is(SHAPE_HOSTS) && strcmp(old.content, new.content) != 0 && strchr(new.content, '.') == NULL)
-		checker_excuse(EXCUSES_HOLDS);
+		checker_excuse(EXCUSES_HOLDS, machine, new.name, "hosts-emptied");
 }
 
 static bool file_has_content_of(struct file file, struct file other)
@@ -154,7 +157,7 @@ static void except_earlier_content(const struct machine *machine, struct file ol
 	for (EACH_NOTE(note))
 		if (note_is(note, NOTE_HAD, machine, any_version(new.name)) && file_has_content_of(new, note->file) &&
 		    !file_has_content_of(new, old))
-			checker_excuse(EXCUSES_HOLDS);
+			checker_excuse(EXCUSES_HOLDS, machine, new.name, "earlier-content");
 }
 
 static void checker_note_edit(struct machine *machine, struct file old, struct file new)
@@ -166,11 +169,12 @@ static void checker_note_edit(struct machine *machine, struct file old, struct f
 	bool is_arriving = new.mode != 0 && !is_return &&note_was_made(NOTE_PUBLISHED, NULL, new) &&
 	                   machine->worker != NULL && !machine->worker->is_idle;
 	except_hidden_accident(machine);
-	except_emptied_hosts(old, new);
+	except_emptied_hosts(machine, old, new);
 	except_earlier_content(machine, old, new);
 	if (is_return || seen_of(machine)->is_booting || machine->is_receive_only || machine->runs_dpkg ||
 	    seen_of(machine)->is_joining)
-		checker_excuse(EXCUSES_ALL);
+		checker_excuse(EXCUSES_HOLDS, machine, new.name,
+		               is_return ? "earlier-content" : "edit-at-wrong-place-or-time");
 	checker_touch(machine, new);
 	notes_close(NOTE_EDIT, machine, old);
 	notes_close(NOTE_ACCIDENT, machine, new);
@@ -268,7 +272,7 @@ void checker_see_join(struct machine *machine)
 	checker_see_accident(machine, "image");
 	const struct view differences = checker_differences(machine);
 	for (EACH_NOTE(note))
-		note->is_open &= note->machine != machine || note->kind == NOTE_HAD;
+		note->is_open &= note->machine != machine || note->kind == NOTE_HAD || note->kind == NOTE_TOUCHED;
 	for (EACH_FILE(file, differences))
 		note_add(NOTE_ACCIDENT, machine, *file, "file from before the first sync");
 	seen_of(machine)->is_joining = true;

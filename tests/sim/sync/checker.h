@@ -52,14 +52,18 @@ void checker_see_reload(const struct machine *machine);
 void checker_see_report(struct machine *machine);
 void checker_see_command(const struct process *process, enum cli_exit status);
 
-/* Something has happened that the manual names as a reason for a hold. It counts until all machines agree again. */
+/* Something has happened that the manual names as a reason for a hold. It covers one file or ALL_FILES, on one machine
+ * or ALL_MACHINES, until all machines agree again. Nothing excuses the publication of an edit that fails its test. */
 enum excuse {
 	EXCUSES_NOTHING,
 	EXCUSES_HOLDS,
-	EXCUSES_ALL, /* the test may also have been failing before a change, or a change may have been exempt from it */
+	EXCUSES_HARM, /* a harmful change from the cluster may also stay: the test was skipped or already failing */
 };
-void checker_excuse(enum excuse excuse);
-bool checker_has_unpublished_edit(const struct machine *machine);
+#define ALL_FILES ""
+#define ALL_MACHINES NULL
+void checker_excuse(enum excuse kind, const struct machine *machine, const char *name, const char *why);
+/* Excuses holds of the machine's edits that are not published yet. */
+void checker_excuse_edits(const struct machine *machine, const char *why);
 bool checker_awaits_judgment(const struct machine *machine); /* sync has not reported on an accident yet */
 bool checker_is_level(const struct machine *machine);        /* it has the cluster's files, and reports that */
 /* Call it when the temporary faults are over and nothing changes any more. True: all machines agree. */

@@ -42,8 +42,7 @@ static void checker_judge_publication(const struct machine *machine, struct file
 	if (old.mode != 0 && !S_ISDIR(old.mode) && note_find_open(NOTE_HAD, machine, old) == NULL &&
 	    !except_account_revocation(new))
 		world_fail(PROMISE_NOTHING_LOST, "%s has published %s over a version that it never had", who, path);
-	if (strstr(new.content, LINE_HARMFUL) != NULL && strstr(old.content, LINE_HARMFUL) == NULL &&
-	    excused != EXCUSES_ALL)
+	if (strstr(new.content, LINE_HARMFUL) != NULL && strstr(old.content, LINE_HARMFUL) == NULL)
 		world_fail(PROMISE_ONLY_CHECKED, "%s has published %s, which fails the test", who, path);
 	checker_judge_dependencies(machine, new);
 }
@@ -88,13 +87,23 @@ static void checker_judge_keys(struct view old_keys, const struct process *sende
 	}
 }
 
+/* A push skips the test, and does not ask whether other machines keep an administrator. */
+static void checker_note_push(const struct machine *machine, struct file old, struct file new)
+{
+	checker_touch(machine, new);
+	if (strstr(new.content, LINE_HARMFUL) != NULL)
+		checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, new.name, "harmful-push");
+	if (world_is(SHAPE_USERS) && strcmp(file_grants(&old), file_grants(&new)) != 0)
+		checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, new.name, "last-administrator");
+}
+
 static void checker_note_key(struct file old, struct file new, const struct process *sender)
 {
 	const struct machine *machine = sender != NULL ? sender->machine : NULL;
 	if (sender == NULL)
 		checker_touch(NULL, new);
 	else if (sender->intent == INTENT_PUSH && name_is_below(new.name, sender->chosen))
-		checker_touch(machine, new);
+		checker_note_push(machine, old, new);
 	else if (node_revision() > 2 && !(sender->intent == INTENT_PUSH && S_ISDIR(new.mode)))
 		checker_judge_publication(machine, old, new);
 	if (sender != NULL && world.setup.has_check && S_ISREG(new.mode) &&

@@ -185,8 +185,9 @@ static bool except_revocation(const struct machine *machine, const struct note *
 	const struct file wanted = view_get(checker_cluster_view(machine), revoked->file.name);
 	bool is_held = report_find_hold(machine->report, local.name)[0] != '\0';
 	/* "Access files": a file stays on hold if it differs from a restored cluster, or if all files were deleted. */
-	bool except_restored_cluster = was_restored && is_held;
-	bool except_all_deleted = strstr(machine->report_text, "files were removed") != NULL;
+	bool except_restored_cluster =
+	    was_restored && is_held && strstr(machine->report_text, "cluster was restored") != NULL;
+	bool except_all_deleted = is_held && strstr(machine->report_text, "files were removed") != NULL;
 	/* "How sync handles changes to access": these conflicts are held on request. */
 	bool except_on_conflict_hold = is_held && machine->synced.on_conflict == SYNCED_CONFLICT_HOLD;
 	/* "The last administrator". */
@@ -194,40 +195,82 @@ static bool except_revocation(const struct machine *machine, const struct note *
 	    strstr(machine->report_text, "without an administrator") != NULL &&
 	    view_get(checker_view(machine), FORMAT("%.*s:member:sudo", (int)strcspn(local.name, ":"), local.name))
 	            .mode != 0;
-	return machine->worker == NULL || machine_has_granted(machine, revoked) ||
-	       except_locked_account(machine, local.name) || except_restored_cluster || except_all_deleted ||
-	       except_on_conflict_hold || except_last_administrator || except_paused(machine, local, wanted) ||
-	       (is_held && except_moved_rule(machine, revoked));
+	return excuses_count("access granted again", machine_has_granted(machine, revoked)) ||
+	       excuses_count("access of a locked account", except_locked_account(machine, local.name)) ||
+	       excuses_count("access after restore-cluster", except_restored_cluster) ||
+	       excuses_count("access after all files were deleted", except_all_deleted) ||
+	       excuses_count("access with --on-conflict hold", except_on_conflict_hold) ||
+	       excuses_count("access of the last administrator", except_last_administrator) ||
+	       excuses_count("access during a pause", except_paused(machine, local, wanted)) ||
+	       excuses_count("access by a moved rule", is_held && except_moved_rule(machine, revoked));
 }
 
-static void checker_settle_revocation(const struct note *revoked)
+static void checker_settle_revocation(const struct machine *machine, const struct note *revoked)
 {
-	for (EACH_MACHINE(machine))
-		if (file_has_grant(view_get(checker_view(machine), revoked->file.name), revoked->text) &&
-		    !except_revocation(machine, revoked))
-			world_fail(PROMISE_REVOCATIONS_ARRIVE, "%s still has in %s the revoked line %s, and reports %s",
-			           machine->label, view_path(revoked->file.name), revoked->text, machine->report_text);
+	if (file_has_grant(view_get(checker_view(machine), revoked->file.name), revoked->text) &&
+	    !except_revocation(machine, revoked))
+		world_fail(PROMISE_REVOCATIONS_ARRIVE, "%s still has in %s the revoked line %s, and reports %s",
+		           machine->label, view_path(revoked->file.name), revoked->text, machine->report_text);
+}
+
+/* A local edit stays in place while it is held, which checker_settle_difference() judges. */
+static void checker_settle_harm(const struct machine *machine, struct file file)
+{
+	bool is_own = file.hash != view_get(checker_cluster_view(machine), file.name).hash &&
+	              (report_find_hold(machine->report, file.name)[0] != '\0' || machine->synced.is_paused);
+	if (strstr(file.content, LINE_HARMFUL) != NULL && !excuses_count("harm in a held file", is_own) &&
+	    !excuses_cover(EXCUSES_HARM, machine, file.name))
+		world_fail(PROMISE_ONLY_CHECKED, "%s has kept a change of %s that fails its test", machine->label,
+		           view_path(file.name));
+}
+
+/* Some reasons for a hold are in the file itself, so they follow it through a copy, a rename or a push. */
+static bool except_content(const struct machine *machine, const char *name)
+{
+	const struct file local = view_get(checker_view(machine), name),
+	                  wanted = view_get(checker_cluster_view(machine), name);
+	return excuses_count("hold of own values", checker_has_own_values((struct view){&local, 1})) ||
+	       excuses_count("hold of an unknown owner", strcmp(wanted.owner, "db:db") == 0);
+}
+
+/* Changes pass a check or a test together, so such a hold can be the fault of another file. */
+static void checker_settle_difference(const struct machine *machine, const char *name)
+{
+	const char *hold = report_find_hold(machine->report, name);
+	bool is_joint = strstr(hold, "check") != NULL || strstr(hold, "the test") != NULL ||
+	                strstr(hold, "parent directory is on hold") != NULL ||
+	                (hold[0] == '\0' && (world.setup.has_check || world.setup.has_test));
+	if (!excuses_cover(EXCUSES_HOLDS, machine, name) && !except_content(machine, name) &&
+	    !(is_joint && excuses_cover(EXCUSES_HOLDS, machine, ALL_FILES)))
+		world_fail(PROMISE_NO_UNDESERVED_HOLD, "nothing has gone wrong with %s, but %s reports %s",
+		           view_path(name), machine->label, machine->report_text);
 }
 
 static void checker_settle_machine(const struct machine *machine)
 {
+	const struct view files = checker_view(machine), differences = checker_differences(machine);
+	for (EACH_NOTE(note))
+		if (note->is_open && note->kind == NOTE_REVOKED)
+			checker_settle_revocation(machine, note);
 	checker_judge_report(machine);
-	if (excused != EXCUSES_ALL && view_mentions(checker_view(machine), LINE_HARMFUL))
-		world_fail(PROMISE_ONLY_CHECKED, "%s has kept a change that fails its test", machine->label);
-	if (excused == EXCUSES_NOTHING && (!checker_is_level(machine) || machine->report->kept != 0))
+	for (EACH_FILE(file, files))
+		checker_settle_harm(machine, *file);
+	for (EACH_FILE(file, differences))
+		checker_settle_difference(machine, file->name);
+	if (differences.count == 0 && (!checker_is_level(machine) || machine->report->kept != 0) &&
+	    !excuses_cover(EXCUSES_HOLDS, machine, ALL_FILES))
 		world_fail(PROMISE_NO_UNDESERVED_HOLD, "nothing has gone wrong, but %s reports %s", machine->label,
 		           machine->report_text);
+	excuses_end_machine();
 }
 
 bool checker_settle(void)
 {
 	bool agree = true;
-	for (EACH_NOTE(note)) {
+	for (EACH_NOTE(note))
 		if (note->is_open && note->kind == NOTE_EDIT && note->machine->worker != NULL)
 			checker_settle_edit(note);
-		if (note->is_open && note->kind == NOTE_REVOKED)
-			checker_settle_revocation(note);
-	}
+
 	for (EACH_MACHINE(machine)) {
 		if (machine->worker != NULL)
 			checker_settle_machine(machine);
@@ -238,7 +281,8 @@ bool checker_settle(void)
 	}
 	for (EACH_NOTE(note))
 		note->is_open &= !agree || note->kind == NOTE_HAD || note->kind == NOTE_REVOKED;
-	excused = agree ? EXCUSES_NOTHING : excused;
+	if (agree)
+		excuses_reset();
 	was_restored &= !agree;
 	return agree;
 }

@@ -70,9 +70,11 @@ static void inode_notify_parent(const struct inode *inode, uint32_t mask)
 static void volume_commit(struct volume *volume)
 {
 	for (struct inode **link = &volume->dirty, *inode; (inode = *link) != NULL;) {
+		mode_t mode = S_ISDIR(inode->durable.mode) ? inode->durable.mode : inode->now.mode;
 		inode->durable = inode->now;
 		inode->durable.content = inode->flushed;
-		inode->is_dirty = inode->flushed.data != inode->now.content.data;
+		inode->durable.mode = mode;
+		inode->is_dirty = inode->flushed.data != inode->now.content.data || mode != inode->now.mode;
 		if (inode->is_dirty)
 			link = &inode->next_dirty;
 		else
@@ -80,10 +82,16 @@ static void volume_commit(struct volume *volume)
 	}
 }
 
+static void inode_flush(struct inode *inode)
+{
+	inode->flushed = inode->now.content;
+	inode->durable.mode = inode->now.mode;
+}
+
 static void volume_flush(struct volume *volume)
 {
 	for (struct inode *inode = volume->dirty; inode != NULL; inode = inode->next_dirty)
-		inode->flushed = inode->now.content;
+		inode_flush(inode);
 	volume_commit(volume);
 }
 
@@ -105,7 +113,7 @@ static struct image *inode_dirty(struct inode *inode)
 
 void inode_sync(struct inode *inode)
 {
-	inode->flushed = inode->now.content;
+	inode_flush(inode);
 	volume_commit(inode->volume);
 }
 

@@ -3,7 +3,8 @@
  * The filesystems of one machine, in memory.
  *
  * Durability is that of a journaling filesystem: any fsync() commits all earlier changes of names and attributes on
- * its volume, but only the contents of its own file. Everything is written back after half a minute.
+ * its volume, but only the contents of its own file. As POSIX allows, a new mode of an existing directory also needs an
+ * fsync() of its own. Everything is written back after half a minute.
  */
 #pragma once
 

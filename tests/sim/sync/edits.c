@@ -30,7 +30,7 @@ static const struct file *pick_spare(const struct machine *machine)
 	if (file == NULL || strcmp(file->name, world.setup.anchor) == 0 || strstr(file->name, "included") != NULL)
 		return NULL;
 	if (strcmp(file->name, TEMPLATE_NAME) == 0 || view_get(checker_view(machine), world.setup.anchor).mode == 0)
-		checker_excuse(EXCUSES_ALL);
+		checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "template-or-last-file-deleted");
 	return file;
 }
 
@@ -195,9 +195,23 @@ static bool harm_is_possible(void)
 	return world.setup.has_test && !view_mentions(node_keys(), LINE_HARMFUL);
 }
 
+static void service_is_started(struct machine *machine)
+{
+	machine->has_outage = false;
+	events_expect_retry();
+}
+
+/* Some authors restart the service themselves. It then dies, and no reload revives it. */
 static bool edit_harmfully(struct machine *machine)
 {
-	return harm_is_possible() && append(machine, FORMAT("#" LINE_HARMFUL " %u\n", ++world.serial));
+	if (!harm_is_possible() || !append(machine, FORMAT("#" LINE_HARMFUL " %u\n", ++world.serial)))
+		return false;
+	if (world.serial % 3 == 0) {
+		world_trace(machine->label, "the author restarts the service");
+		machine->has_outage = machine->has_loaded_harm = true;
+		timer_set(20 * SECONDS, service_is_started, machine);
+	}
+	return true;
 }
 
 static bool put(const char *line)
@@ -345,30 +359,30 @@ static bool edit_unknown_owner(struct machine *machine)
 }
 
 const struct event edit_events[] = {
-    {"append", SHAPES_FILES, 6, EXCUSES_NOTHING, edit_append},
-    {"remove-line", SHAPES_FILES, 2, EXCUSES_NOTHING, edit_remove_line},
-    {"revoke", SHAPES_ACCESS, 6, EXCUSES_NOTHING, edit_remove_line},
-    {"same-edit", SHAPES_FILES, 1, EXCUSES_NOTHING, edit_everywhere},
-    {"slow-save", SHAPES_FILES, 2, EXCUSES_NOTHING, edit_slowly},
-    {"several-files", SHAPES_CONFIG, 2, EXCUSES_NOTHING, edit_several},
-    {"syntax-error", SHAPES_FILES, 2, EXCUSES_ALL, edit_break},
-    {"fix-syntax-error", SHAPES_FILES, 4, EXCUSES_NOTHING, edit_fix},
-    {"newer-syntax", SHAPES_CONFIG | SHAPE_FILE, 1, EXCUSES_ALL, edit_for_newer},
-    {"sudo-rs", SHAPE_SUDOERS, 3, EXCUSES_ALL, edit_for_newer},
-    {"harmful-edit", SHAPES_FILES, 3, EXCUSES_HOLDS, edit_harmfully},
-    {"edit-on-mount", SHAPES_FILES, 2, EXCUSES_NOTHING, edit_on_mount},
-    {"harmful-edit-on-mount", SHAPES_FILES, 3, EXCUSES_HOLDS, edit_harmfully_on_mount},
-    {"list-all-machines", SHAPE_HOSTS, 1, EXCUSES_NOTHING, edit_list_machines},
-    {"create", SHAPES_TREE, 3, EXCUSES_NOTHING, edit_create},
-    {"private-key", SHAPES_CONFIG, 1, EXCUSES_ALL, edit_private_key},
-    {"link", SHAPES_CONFIG, 1, EXCUSES_NOTHING, edit_link},
-    {"copy", SHAPES_TREE, 1, EXCUSES_NOTHING, edit_copy},
-    {"copied-template", SHAPES_CONFIG, 2, EXCUSES_ALL, edit_copy_template},
-    {"rename", SHAPES_TREE, 2, EXCUSES_NOTHING, edit_rename},
-    {"delete", SHAPES_TREE, 3, EXCUSES_NOTHING, edit_delete},
-    {"change-directory", SHAPES_CONFIG, 2, EXCUSES_NOTHING, edit_directory},
-    {"chmod", SHAPES_FILES, 1, EXCUSES_NOTHING, edit_mode},
-    {"chown", SHAPES_CONFIG | SHAPE_KEYS | SHAPE_FILE, 1, EXCUSES_NOTHING, edit_owner},
-    {"chown-to-unknown", SHAPES_CONFIG | SHAPE_FILE, 1, EXCUSES_ALL, edit_unknown_owner},
+    {"append", SHAPES_FILES, 6, REACH_NONE, edit_append},
+    {"remove-line", SHAPES_FILES, 2, REACH_NONE, edit_remove_line},
+    {"revoke", SHAPES_ACCESS, 6, REACH_NONE, edit_remove_line},
+    {"same-edit", SHAPES_FILES, 1, REACH_NONE, edit_everywhere},
+    {"slow-save", SHAPES_FILES, 2, REACH_NONE, edit_slowly},
+    {"several-files", SHAPES_CONFIG, 2, REACH_NONE, edit_several},
+    {"syntax-error", SHAPES_FILES, 2, REACH_FILES, edit_break},
+    {"fix-syntax-error", SHAPES_FILES, 4, REACH_NONE, edit_fix},
+    {"newer-syntax", SHAPES_CONFIG | SHAPE_FILE, 1, REACH_FILES_EVERYWHERE, edit_for_newer},
+    {"sudo-rs", SHAPE_SUDOERS, 3, REACH_FILES_EVERYWHERE, edit_for_newer},
+    {"harmful-edit", SHAPES_FILES, 3, REACH_FILES, edit_harmfully},
+    {"edit-on-mount", SHAPES_FILES, 2, REACH_NONE, edit_on_mount},
+    {"harmful-edit-on-mount", SHAPES_FILES, 3, REACH_FILES_EVERYWHERE, edit_harmfully_on_mount},
+    {"list-all-machines", SHAPE_HOSTS, 1, REACH_NONE, edit_list_machines},
+    {"create", SHAPES_TREE, 3, REACH_NONE, edit_create},
+    {"private-key", SHAPES_CONFIG, 1, REACH_FILES, edit_private_key},
+    {"link", SHAPES_CONFIG, 1, REACH_NONE, edit_link},
+    {"copy", SHAPES_TREE, 1, REACH_NONE, edit_copy},
+    {"copied-template", SHAPES_CONFIG, 2, REACH_FILES, edit_copy_template},
+    {"rename", SHAPES_TREE, 2, REACH_NONE, edit_rename},
+    {"delete", SHAPES_TREE, 3, REACH_NONE, edit_delete},
+    {"change-directory", SHAPES_CONFIG, 2, REACH_NONE, edit_directory},
+    {"chmod", SHAPES_FILES, 1, REACH_NONE, edit_mode},
+    {"chown", SHAPES_CONFIG | SHAPE_KEYS | SHAPE_FILE, 1, REACH_NONE, edit_owner},
+    {"chown-to-unknown", SHAPES_CONFIG | SHAPE_FILE, 1, REACH_FILES_EVERYWHERE, edit_unknown_owner},
     {0},
 };

@@ -34,15 +34,30 @@ void events_choose(void)
 	events_choose_from(fault_events, 2 + world_below(8));
 }
 
+static void events_excuse(const struct event *event, const struct machine *machine, struct view changes)
+{
+	if (event->reach == REACH_FILES_EVERYWHERE || event->reach == REACH_CLUSTER)
+		machine = ALL_MACHINES;
+	if (event->reach >= REACH_MACHINE)
+		checker_excuse(event->reach == REACH_SERVICE ? EXCUSES_HARM : EXCUSES_HOLDS, machine, ALL_FILES,
+		               event->name);
+	else if (event->reach != REACH_NONE)
+		for (EACH_FILE(file, changes))
+			checker_excuse(EXCUSES_HOLDS, machine, file->name, event->name);
+}
+
 void events_run_one(struct machine *machine)
 {
+	const struct view files = checker_view(machine), published = checker_cluster_view(machine);
 	for (unsigned tries = 0; tries < EVENTS_TRIES; tries++) {
 		const struct event *event = choices[world_below(choice_count)];
 		if (!event->run(machine))
 			continue;
 		world_trace(machine->label, "EVENT %s", event->name);
 		world_count("event", event->name);
-		checker_excuse(event->excuse);
+		const struct view changes = view_changes(files, checker_view(machine));
+		events_excuse(event, machine,
+		              changes.count != 0 ? changes : view_changes(published, checker_cluster_view(machine)));
 		world.changed_ns = world.now_ns;
 		return;
 	}

@@ -4,11 +4,21 @@
 
 #include "tests/sim/sync/checker.h"
 
+/* Where an event excuses holds. */
+enum reach {
+	REACH_NONE,
+	REACH_FILES,            /* those that it has changed, on its machine */
+	REACH_FILES_EVERYWHERE, /* those that it has changed there or on the mount, on all machines */
+	REACH_MACHINE,          /* all files on its machine */
+	REACH_SERVICE,          /* the same, with EXCUSES_HARM */
+	REACH_CLUSTER,
+};
+
 struct event {
 	const char *name; /* NULL ends a table */
 	unsigned shapes;
 	unsigned weight;
-	enum excuse excuse;
+	enum reach reach;
 	bool (*run)(struct machine *machine); /* false: it is not possible now, and nothing has happened */
 };
 
@@ -25,4 +35,5 @@ int64_t events_retry_ns(void); /* by when that has happened */
 const struct file *edits_pick(const struct machine *machine);
 void accounts_install(struct machine *machine);
 void accounts_add_system_user(struct machine *machine, const char *name);
+bool fault_power_cut(struct machine *machine);
 void faults_back_up(struct machine *machine);

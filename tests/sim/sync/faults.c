@@ -28,6 +28,7 @@ static bool damage(struct machine *machine, const char *what)
 	const char *path = view_path(file->name);
 	disk_replace(&machine->disk, path,
 	             FORMAT("%s# %s %u\n", disk_text(&machine->disk, path), what, ++world.serial));
+	checker_excuse(EXCUSES_HOLDS, machine, file->name, what);
 	checker_see_accident(machine, what);
 	return true;
 }
@@ -39,7 +40,7 @@ static bool fault_crash(struct machine *machine)
 	if (!machine->serves)
 		return false;
 	if (machine->command != NULL || machine->worker == NULL)
-		checker_excuse(EXCUSES_ALL);
+		checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "interrupted-command");
 	machine_kill_service(machine);
 	timer_set(SECONDS, machine_start_service, machine);
 	return true;
@@ -65,7 +66,6 @@ static void boot(struct machine *machine)
 static void script_runs(struct machine *machine)
 {
 	damage(machine, "boot script");
-	checker_excuse(EXCUSES_ALL);
 }
 
 static void boot_with_early_script(struct machine *machine)
@@ -85,7 +85,6 @@ static void late_script_runs(struct machine *machine)
 	machine->scripted = view_changes(before, checker_view(machine)).files[0];
 	if (world_one_in(2))
 		machine->boot_ends_ns = world.now_ns + 10 * MS;
-	checker_excuse(EXCUSES_ALL);
 }
 
 static void boot_with_late_script(struct machine *machine)
@@ -99,8 +98,11 @@ static bool go_down(struct machine *machine, timer_action *come_back)
 {
 	if (!machine->is_up)
 		return false;
-	if (checker_has_unpublished_edit(machine) || machine->writer.inode != NULL || machine->command != NULL)
-		checker_excuse(EXCUSES_ALL);
+	checker_excuse_edits(machine, "reboot");
+	if (machine->writer.inode != NULL)
+		checker_excuse(EXCUSES_HOLDS, machine, machine->writer.file.name, "reboot");
+	if (machine->command != NULL)
+		checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "interrupted-command");
 	machine_halt(machine);
 	return lasts(come_back, machine);
 }
@@ -121,7 +123,7 @@ static bool fault_late_script(struct machine *machine)
 }
 
 /* A change of only the machine's own lines is not published, so nobody flushes it, and the cut can tear the file. */
-static bool fault_power_cut(struct machine *machine)
+bool fault_power_cut(struct machine *machine)
 {
 	if (machine->is_unmounted || !go_down(machine, boot))
 		return false;
@@ -130,7 +132,7 @@ static bool fault_power_cut(struct machine *machine)
 	    machine->agent_file != NULL && machine->agent_file == disk_find(&machine->disk, world.setup.path);
 	disk_cut_power(&machine->disk);
 	if (is_from_agent && strcmp(text, disk_text(&machine->disk, world.setup.path)) != 0)
-		checker_excuse(EXCUSES_HOLDS);
+		checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "torn-hosts");
 	checker_see_power_cut(machine);
 	return true;
 }
@@ -228,6 +230,7 @@ static bool fault_package(struct machine *machine)
 {
 	if (!is_calm(machine))
 		return false;
+	checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "package");
 	machine->runs_dpkg = true;
 	disk_find(&machine->disk, DPKG_LOCK)->record_holder = machine;
 	disk_write(&machine->disk, "/var/lib/dpkg/updates/0000", "unpacked\n", 0644);
@@ -438,7 +441,7 @@ static void reconnect(struct machine *machine)
 static bool disconnect(struct machine *machine, bool *how)
 {
 	if (world.setup.has_test)
-		checker_excuse(EXCUSES_ALL);
+		checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "lost-contact");
 	*how = true;
 	machine_notify(machine, NULL);
 	return lasts(reconnect, machine);
@@ -526,41 +529,41 @@ static bool command_remove(struct machine *machine)
 }
 
 const struct event fault_events[] = {
-    {"status", SHAPES_ALL, 1, EXCUSES_NOTHING, command_look},
-    {"crash", SHAPES_ALL, 5, EXCUSES_NOTHING, fault_crash},
-    {"stop", SHAPES_ALL, 2, EXCUSES_NOTHING, fault_stop},
-    {"reboot", SHAPES_ALL, 2, EXCUSES_NOTHING, fault_reboot},
-    {"early-boot-script", SHAPES_FILES, 2, EXCUSES_NOTHING, fault_early_script},
-    {"late-boot-script", SHAPES_FILES, 2, EXCUSES_NOTHING, fault_late_script},
-    {"power-cut", SHAPES_ALL, 5, EXCUSES_NOTHING, fault_power_cut},
-    {"full-disk", SHAPES_ALL, 2, EXCUSES_ALL, fault_full_disk},
-    {"read-only-disk", SHAPES_ALL, 2, EXCUSES_NOTHING, fault_read_only},
-    {"unmount", SHAPE_OUTSIDE, 4, EXCUSES_NOTHING, fault_unmount},
-    {"lost-events", SHAPES_ALL, 2, EXCUSES_NOTHING, fault_lose_events},
-    {"package", SHAPES_ALL, 2, EXCUSES_ALL, fault_package},
-    {"package-everywhere", SHAPES_FILES, 1, EXCUSES_ALL, fault_package_everywhere},
-    {"remove-all", SHAPES_FILES, 2, EXCUSES_ALL, fault_remove_all},
-    {"empty-hosts", SHAPE_HOSTS, 2, EXCUSES_ALL, fault_empty_hosts},
-    {"restore-etc", SHAPES_ALL & ~SHAPE_OUTSIDE, 4, EXCUSES_ALL, fault_restore},
-    {"rename-host", SHAPES_FILES, 2, EXCUSES_ALL, fault_rename},
-    {"google-hosts", SHAPE_HOSTS, 4, EXCUSES_NOTHING, fault_google},
-    {"clone", SHAPES_ALL, 2, EXCUSES_ALL, fault_clone},
-    {"broken-check", SHAPES_FILES, 2, EXCUSES_ALL, fault_broken_check},
-    {"slow-command", SHAPES_ALL, 2, EXCUSES_NOTHING, fault_slow_command},
-    {"broken-reload", SHAPES_ALL, 2, EXCUSES_ALL, fault_broken_reload},
-    {"outage", SHAPES_FILES, 3, EXCUSES_ALL, fault_outage},
-    {"generated-file", SHAPES_CONFIG, 1, EXCUSES_ALL, fault_generate},
-    {"lost-quorum", SHAPES_ALL, 3, EXCUSES_NOTHING, fault_partition},
-    {"node-down", SHAPES_ALL, 2, EXCUSES_NOTHING, fault_node_down},
-    {"closed-stage", SHAPES_FILES, 4, EXCUSES_NOTHING, fault_stage},
-    {"lost-answer", SHAPES_ALL, 3, EXCUSES_NOTHING, fault_lose_answer},
-    {"compaction", SHAPES_ALL, 1, EXCUSES_NOTHING, fault_compact},
-    {"restore-cluster", SHAPES_ALL, 2, EXCUSES_ALL, fault_restore_cluster},
-    {"push", SHAPES_ALL, 2, EXCUSES_ALL, command_push},
-    {"pull", SHAPES_ALL, 2, EXCUSES_ALL, command_pull},
-    {"pause-or-resume", SHAPES_ALL, 3, EXCUSES_ALL, command_pause},
-    {"ack", SHAPES_ALL, 2, EXCUSES_NOTHING, command_ack},
-    {"add-again", SHAPES_ALL, 1, EXCUSES_NOTHING, command_add},
-    {"remove", SHAPES_ALL, 1, EXCUSES_ALL, command_remove},
+    {"status", SHAPES_ALL, 1, REACH_NONE, command_look},
+    {"crash", SHAPES_ALL, 5, REACH_NONE, fault_crash},
+    {"stop", SHAPES_ALL, 2, REACH_NONE, fault_stop},
+    {"reboot", SHAPES_ALL, 2, REACH_NONE, fault_reboot},
+    {"early-boot-script", SHAPES_FILES, 2, REACH_NONE, fault_early_script},
+    {"late-boot-script", SHAPES_FILES, 2, REACH_NONE, fault_late_script},
+    {"power-cut", SHAPES_ALL, 5, REACH_NONE, fault_power_cut},
+    {"full-disk", SHAPES_ALL, 2, REACH_MACHINE, fault_full_disk},
+    {"read-only-disk", SHAPES_ALL, 2, REACH_NONE, fault_read_only},
+    {"unmount", SHAPE_OUTSIDE, 4, REACH_NONE, fault_unmount},
+    {"lost-events", SHAPES_ALL, 2, REACH_NONE, fault_lose_events},
+    {"package", SHAPES_ALL, 2, REACH_NONE, fault_package},
+    {"package-everywhere", SHAPES_FILES, 1, REACH_NONE, fault_package_everywhere},
+    {"remove-all", SHAPES_FILES, 2, REACH_FILES, fault_remove_all},
+    {"empty-hosts", SHAPE_HOSTS, 2, REACH_FILES, fault_empty_hosts},
+    {"restore-etc", SHAPES_ALL & ~SHAPE_OUTSIDE, 4, REACH_MACHINE, fault_restore},
+    {"rename-host", SHAPES_FILES, 2, REACH_MACHINE, fault_rename},
+    {"google-hosts", SHAPE_HOSTS, 4, REACH_NONE, fault_google},
+    {"clone", SHAPES_ALL, 2, REACH_SERVICE, fault_clone},
+    {"broken-check", SHAPES_FILES, 2, REACH_MACHINE, fault_broken_check},
+    {"slow-command", SHAPES_ALL, 2, REACH_NONE, fault_slow_command},
+    {"broken-reload", SHAPES_ALL, 2, REACH_SERVICE, fault_broken_reload},
+    {"outage", SHAPES_FILES, 3, REACH_SERVICE, fault_outage},
+    {"generated-file", SHAPES_CONFIG, 1, REACH_MACHINE, fault_generate},
+    {"lost-quorum", SHAPES_ALL, 3, REACH_NONE, fault_partition},
+    {"node-down", SHAPES_ALL, 2, REACH_NONE, fault_node_down},
+    {"closed-stage", SHAPES_FILES, 4, REACH_NONE, fault_stage},
+    {"lost-answer", SHAPES_ALL, 3, REACH_NONE, fault_lose_answer},
+    {"compaction", SHAPES_ALL, 1, REACH_NONE, fault_compact},
+    {"restore-cluster", SHAPES_ALL, 2, REACH_CLUSTER, fault_restore_cluster},
+    {"push", SHAPES_ALL, 2, REACH_SERVICE, command_push},
+    {"pull", SHAPES_ALL, 2, REACH_SERVICE, command_pull},
+    {"pause-or-resume", SHAPES_ALL, 3, REACH_MACHINE, command_pause},
+    {"ack", SHAPES_ALL, 2, REACH_NONE, command_ack},
+    {"add-again", SHAPES_ALL, 1, REACH_NONE, command_add},
+    {"remove", SHAPES_ALL, 1, REACH_SERVICE, command_remove},
     {0},
 };

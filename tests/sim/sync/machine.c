@@ -221,8 +221,7 @@ static void except_unknown_writer(const struct process *process)
 	const struct machine *machine = process->machine;
 	if (process->command == command_sync || machine->boot_ends_ns == machine->booted_ns)
 		return;
-	if (checker_has_unpublished_edit(machine))
-		checker_excuse(EXCUSES_ALL);
+	checker_excuse_edits(machine, "unknown-writer");
 	if (world_is(SHAPES_ACCESS))
 		checker_pardon(machine, ACCIDENT_LATE_SCRIPT);
 }

@@ -184,8 +184,9 @@ static void summary_print(unsigned failures)
 	for (uint64_t at = 0; at < count && options.shows_digests; at++)
 		printf("%" PRIu64 " %016" PRIx64 "\n", options.first + at, digests[at]);
 	qsort(total->rows, total->row_count, sizeof *total->rows, tally_order);
-	for (size_t at = 0; at < total->row_count && options.shows_coverage; at++)
-		printf("%9" PRIu64 " %s\n", total->rows[at].count, total->rows[at].text);
+	for (size_t at = 0; at < total->row_count; at++)
+		if (options.shows_coverage || strncmp(total->rows[at].text, TALLY_EXCUSE, strlen(TALLY_EXCUSE)) == 0)
+			printf("%9" PRIu64 " %s\n", total->rows[at].count, total->rows[at].text);
 	getrusage(RUSAGE_CHILDREN, &used);
 	double cpu_ms = (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) * 1e3 +
 	                (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e3;

@@ -9,7 +9,6 @@ enum { NOTES_MAX = 4096 };
 
 struct note notes[NOTES_MAX];
 size_t note_count;
-enum excuse excused;
 bool was_restored;
 static struct seen seens[MACHINES_MAX];
 
@@ -17,7 +16,7 @@ void checker_reset(void)
 {
 	note_count = 0;
 	memset(seens, 0, machine_count * sizeof *seens);
-	excused = EXCUSES_NOTHING;
+	excuses_reset();
 	was_restored = false;
 }
 

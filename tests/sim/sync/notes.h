@@ -2,7 +2,7 @@
 /* What the parts of the checker remember during a run. */
 #pragma once
 
-#include "tests/sim/sync/checker.h"
+#include "tests/sim/sync/excuses.h"
 
 #define ANY_HASH UINT64_MAX
 
@@ -51,7 +51,6 @@ struct seen {
 	const char *unjudged; /* the same for an accident that a later edit can hide; NULL: there is none */
 };
 
-extern enum excuse excused;
 extern bool was_restored; /* the cluster, since all machines last agreed */
 
 struct seen *seen_of(const struct machine *machine);

@@ -43,7 +43,7 @@ static struct shell_result service_finish(const char *name, const char *output)
 	int64_t duration_ns = machine->next_command_ns != 0 ? machine->next_command_ns : world_between_ms(5, 60);
 	machine->next_command_ns = 0;
 	if (duration_ns >= SERVICE_TIMEOUT_NS)
-		checker_excuse(EXCUSES_ALL);
+		checker_excuse(EXCUSES_HARM, machine, ALL_FILES, "timeout");
 	process_sleep(duration_ns);
 	if (duration_ns >= SERVICE_TIMEOUT_NS) {
 		events_expect_retry();

@@ -39,6 +39,7 @@ SYNC_SIM_STORY = \
 	tests/sim/sync/checker_outcome.c \
 	tests/sim/sync/edits.c \
 	tests/sim/sync/events.c \
+	tests/sim/sync/excuses.c tests/sim/sync/excuses.h \
 	tests/sim/sync/faults.c \
 	tests/sim/sync/notes.c tests/sim/sync/notes.h \
 	tests/sim/sync/story.c
@@ -46,6 +47,7 @@ SYNC_SIM_STORY = \
 check_PROGRAMS += tests/sim/sync/sim
 # These files of the product have planted bugs, so the simulator has its own build of them.
 tests_sim_sync_sim_SOURCES = $(SYNC_SIM_SOURCES) $(SYNC_SIM_STORY) sync/policy/file_rules.c sync/policy/policy.c \
+	sync/machine/install.c sync/policy/verify.c \
 	sync/round/apply.c sync/round/status.c sync/source/files_list.c sync/source/scope.c sync/state/state_file.c
 tests_sim_sync_sim_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_sync_sim_LDFLAGS = $(SYNC_SIM_LINK)

@@ -22,6 +22,10 @@ const struct planted story_bugs[] = {
     PLANTED(SYNC_PENDING_UNREPORTED, PROMISE_NEVER_SILENT),
     PLANTED(SYNC_DELETIONS_HELD, PROMISE_NO_UNDESERVED_HOLD),
     PLANTED(SYNC_CHANGE_UNLISTED, PROMISE_ROUNDS_AGREE),
+    PLANTED(SYNC_FAILED_EDIT_PASSES, PROMISE_ONLY_CHECKED),
+    PLANTED(SYNC_WIPE_APPLIED, PROMISE_ACCIDENTS_STAY),
+    PLANTED(SYNC_EMPTIED_REFILLED, PROMISE_REVOCATIONS_ARRIVE),
+    PLANTED(SYNC_MODE_NOT_FLUSHED, PROMISE_NO_UNDESERVED_HOLD),
     {0},
 };
 
@@ -237,7 +241,6 @@ static void story_repair(void)
 {
 	for (unsigned attempt = 0; attempt < STORY_REPAIRS_MAX; attempt++) {
 		world_trace("story", "the administrator follows the advice");
-		checker_excuse(EXCUSES_ALL);
 		story_fix_causes();
 		for (EACH_MACHINE(machine))
 			story_advise(machine, attempt);
@@ -249,6 +252,73 @@ static void story_repair(void)
 		machine++;
 	world_fail(PROMISE_NO_UNDESERVED_HOLD, "the advice does not help: %s reports %s", machine->label,
 	           machine->report_text);
+}
+
+/* ---- endings: sequences that random events hardly ever produce. All machines agree when one begins ---- */
+
+/* Somebody runs `rm -r` on the mount. */
+static void story_wipe_cluster(void)
+{
+	const struct view files = checker_view(machines), keys = node_keys();
+	struct view rest = keys;
+	size_t count = 0;
+	for (EACH_FILE(file, files))
+		count += !S_ISDIR(file->mode);
+	bool keeps_top = count > 1 && world_one_in(2);
+	for (EACH_FILE(key, keys))
+		if (name_is_below(key->name, world.setup.key) && !(keeps_top && S_ISDIR(key->mode)))
+			rest = view_with(rest, file_of(key->name, 0, "", ""));
+	if (count == 0)
+		return;
+	node_put_all(rest);
+	checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, ALL_FILES, "wipe-cluster");
+	story_settle();
+	for (EACH_MACHINE(machine))
+		if (checker_view(machine).count != files.count)
+			world_fail(PROMISE_ACCIDENTS_STAY, "%s has deleted files after the path was wiped",
+			           machine->label);
+}
+
+/* All access is revoked, and then a machine that still has the files adds the path. */
+static void story_revoke_all(void)
+{
+	const struct view files = checker_view(machines);
+	story_command(&machines[1], "remove");
+	for (EACH_FILE(file, files))
+		if (!S_ISDIR(file->mode))
+			disk_remove(&machines->disk, view_path(file->name));
+	checker_see_edit(machines);
+	story_command(machines, "push");
+	checker_see_join(&machines[1]);
+	story_command(&machines[1], "add");
+	story_settle();
+}
+
+/* The power fails soon after a directory's new mode has arrived. */
+static void story_cut_after_chmod(void)
+{
+	const struct file top = view_get(node_keys(), FORMAT("%s/", world.setup.key));
+	if (top.mode == 0)
+		return;
+	node_put("/", top.mode ^ S_IRGRP, top.owner, "");
+	story_settle();
+	fault_power_cut(machines);
+	story_settle();
+}
+
+static void story_end(void)
+{
+	unsigned choice = world_below(8);
+	for (EACH_MACHINE(machine)) {
+		machine->loses_answer = false;
+		machine->next_command_ns = 0;
+	}
+	if (choice == 0 && world_is(SHAPES_FILES))
+		story_wipe_cluster();
+	else if (choice == 1 && world_is(SHAPES_TREE))
+		story_cut_after_chmod();
+	else if (choice < 4 && world_is(SHAPES_ACCESS))
+		story_revoke_all();
 }
 
 /* ---- the run ---- */
@@ -305,6 +375,7 @@ void story_run(uint64_t seed)
 			agree = true;
 		}
 	}
+	story_end();
 	for (EACH_MACHINE(machine)) {
 		story_digest_tree(machine->disk.volumes[VOLUME_ROOT].root, "");
 		world.outcome->rounds += machine->rounds;

@@ -62,7 +62,8 @@ struct setup {
 	const char *on_conflict; /* NULL: the default */
 };
 
-enum { TALLY_ROWS_MAX = 400, TALLY_TEXT_BYTES = 112 };
+enum { TALLY_ROWS_MAX = 600, TALLY_TEXT_BYTES = 112 };
+#define TALLY_EXCUSE "excuse" /* this group is printed even without --coverage */
 
 /* The outcome of a series of seeds, in memory that the parent process shares. */
 struct outcome {
