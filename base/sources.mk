@@ -38,6 +38,7 @@ libbase_a_SOURCES = \
 	base/name.c base/name.h \
 	base/nearest.c base/nearest.h \
 	base/on_disk.c base/on_disk.h \
+	base/owner.c base/owner.h \
 	base/path.c base/path.h \
 	base/problem.c base/problem.h \
 	base/proto.h \
@@ -56,7 +57,8 @@ libbase_a_SOURCES = \
 # Where the options of the daemon are. The rule runs each time, but changes the file only for another prefix, so that
 # make install prefix=DIR is right, too.
 BUILT_SOURCES += base/places.h
-client/node/client.$(OBJEXT) cli/cluster/setup.$(OBJEXT) mountd/config/site.$(OBJEXT): base/places.h
+client/node/client.$(OBJEXT) client/node/locate.$(OBJEXT) cli/cluster/setup.$(OBJEXT) \
+	mountd/config/site.$(OBJEXT): base/places.h
 .PHONY: places
 places:
 base/places.h: places

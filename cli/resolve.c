@@ -10,9 +10,11 @@
 
 #include "base/filename.h"
 #include "base/limits.h"
+#include "cli/cluster/cert.h"
 #include "cli/command_table.h"
 #include "cli/files/account_keys.h"
 #include "client/local/synced.h"
+#include "client/node/locate.h"
 
 #define RESOLVE_ATTRIBUTE "user.etcfs.key"
 
@@ -33,8 +35,10 @@ static const char *resolve_object(const char *path, struct arena *arena)
 {
 	char key[LIMIT_KEY_BYTES + 1];
 	ssize_t size = lgetxattr(path, RESOLVE_ATTRIBUTE, key, LIMIT_KEY_BYTES);
-	if (size <= 0)
-		return size == 0 ? "" : NULL;
+	if (size < 0 || !locate_is_on_mount(path))
+		return NULL;
+	if (size == 0)
+		return "";
 	if (size > 1 && key[size - 1] == '/')
 		size--;
 	return resolve_text(bytes_of(key, (size_t)size), arena);
@@ -246,6 +250,8 @@ enum cli_exit command_resolve(const struct command *command, struct arena *arena
 {
 	const char *argument = command->arguments;
 	enum cli_exit status = resolve_check_options(command, invocation);
+	if (status == EXIT_OK && strchr(command->options, 'D') != NULL && cert_check_directory(invocation) != EXIT_OK)
+		return EXIT_FAILED;
 	invocation->takes_local = strchr(command->options, 'L') != NULL;
 	if (status == EXIT_OK && invocation->users &&
 	    (command->run == command_log || command->run == command_diff || command->run == command_restore))

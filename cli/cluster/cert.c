@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/host.h"
 #include "base/name.h"
+#include "base/owner.h"
 #include "cli/local/etckeeper.h"
 #include "client/node/setup_node.h"
 #include "client/terminal/terminal.h"
@@ -27,6 +28,15 @@ const char *cert_directory(const struct invocation *invocation)
 	bool is_of_setup = invocation->directory == NULL && access(CERT_DIRECTORY "/" ISSUE_CA_CERT, F_OK) != 0 &&
 	                   access(CERT_SITE_DIRECTORY "/" ISSUE_CA_CERT, F_OK) == 0;
 	return is_of_setup ? CERT_SITE_DIRECTORY : cert_new_directory(invocation);
+}
+
+enum cli_exit cert_check_directory(const struct invocation *invocation)
+{
+	if (invocation->directory != NULL || !owner_is_foreign_to_sudo(CERT_DIRECTORY))
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "./" CERT_DIRECTORY
+	                    " belongs to another user, so it was not used; name the CA directory with --dir");
 }
 
 const char *cert_option(const struct invocation *invocation, struct arena *arena)

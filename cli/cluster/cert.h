@@ -53,6 +53,8 @@ enum cli_exit cert_publish(const struct invocation *invocation, struct issued_re
 
 /* Where the CA is. */
 const char *cert_directory(const struct invocation *invocation);
+/* Fails if another user could choose that directory. Prints its error. */
+enum cli_exit cert_check_directory(const struct invocation *invocation) MUST_USE;
 /* The words to add to the next commands: " --dir DIR", or "". */
 const char *cert_option(const struct invocation *invocation, struct arena *arena);
 /* "2031-12-21" */

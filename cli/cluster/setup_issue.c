@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/owner.h"
 #include "base/tls/tls.h"
 #include "cli/cluster/cert.h"
 #include "cli/cluster/setup.h"
@@ -147,7 +148,7 @@ const char *setup_file_name(const char *name, struct arena *arena)
 }
 
 /* Whether the member's file exists and needs no change. Once the CA has been moved away, only the options can be
- * compared. */
+ * compared, so another user's file could contain any certificates. */
 static bool setup_file_is_current(const struct setup *setup, const struct setup_member *member,
                                   const struct setup_node *node)
 {
@@ -160,7 +161,7 @@ static bool setup_file_is_current(const struct setup *setup, const struct setup_
 	if (!setup_sync_has_part(setup, found.parts[SETUP_PART_SYNC]))
 		return false;
 	if (!ca_has(setup, ISSUE_CA_KEY))
-		return true;
+		return !owner_is_foreign_to_sudo(setup_file_name(member->name, setup->arena));
 	if (!certificate_is_reusable(setup, member, &certificate) ||
 	    setup_file_make(node, ca_path(setup, member->name), setup->arena, &wanted, &ignored) != ERR_OK)
 		return false;

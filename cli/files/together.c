@@ -54,6 +54,8 @@ static const char *together_fact(const struct together *together, const char *di
 {
 	char value[LIMIT_KEY_BYTES];
 	ssize_t size = getxattr(directory, name, value, sizeof value);
+	if (size > 0 && !locate_is_on_mount(directory))
+		return NULL;
 	if (size > 0 && memchr(value, 0, (size_t)size) != NULL)
 		errno = EILSEQ;
 	else if (size > 0)
@@ -130,10 +132,10 @@ static enum cli_exit together_find_node(struct together *together)
 		return EXIT_OK;
 	const char *control = together_fact(together, directory, "user.etcfs.control");
 	if (control != NULL && invocation->user == NULL && access(control, W_OK) == 0)
-		invocation->endpoint = arena_format(together->arena, "unix://%s", control);
+		invocation->mount_socket = control;
 	else
 		invocation->endpoint = together_fact(together, directory, "user.etcfs.endpoint");
-	if (invocation->endpoint != NULL)
+	if (invocation->mount_socket != NULL || invocation->endpoint != NULL)
 		return EXIT_OK;
 	return command_fail(EXIT_NO_CONNECTION,
 	                    "cannot connect to the node that serves %s: it has no http:// client URL on the loopback "

@@ -8,9 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/time.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -20,10 +18,7 @@
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "client/node/endpoint.h"
-#include "client/node/setup_node.h"
 #include "client/terminal/terminal.h"
-
-#define CLIENT_SITE_SOCKET "/var/lib/etcfs/control.sock" /* of a node that etcfs setup has made */
 
 enum {
 	CLIENT_SPIN_MS = 120,
@@ -42,43 +37,6 @@ static const char *client_path_of_endpoint(const char *endpoint)
 {
 	static const char scheme[] = "unix://";
 	return strncmp(endpoint, scheme, sizeof scheme - 1) == 0 ? endpoint + sizeof scheme - 1 : NULL;
-}
-
-static bool client_is_there(const char *path)
-{
-	struct stat status;
-	return lstat(path, &status) == 0 || errno == EACCES;
-}
-
-/* NULL: the working directory is not on a mount of etcfs. */
-static const char *client_path_of_mount(struct arena *arena)
-{
-	char path[PATH_MAX];
-	ssize_t size = getxattr(".", "user.etcfs.control", path, sizeof path);
-	return size > 0 ? arena_dup_string(arena, bytes_of(path, (size_t)size)) : NULL;
-}
-
-/* The socket in the data directory that the options of this machine's node name. */
-static const char *client_path_of_options(struct arena *arena)
-{
-	struct bytes text;
-	struct setup_node node;
-	struct problem problem;
-	if (access(PLACES_CONFIG_FILE, R_OK) != 0 ||
-	    file_read(PLACES_CONFIG_FILE, SETUP_CONFIG_BYTES_MAX, arena, &text) != ERR_OK ||
-	    setup_node_read(text, PLACES_CONFIG_FILE, arena, &node, &problem) != ERR_OK || node.data_directory == NULL)
-		return CLIENT_SITE_SOCKET;
-	return arena_format(arena, "%s/control.sock", node.data_directory);
-}
-
-/* The usual places of a daemon's socket. If none exists, the error names the last one. */
-static const char *client_usual_path(struct arena *arena)
-{
-	static const char here[] = "default.etcfs/control.sock";
-	if (client_is_there(here))
-		return here;
-	const char *named = client_path_of_options(arena);
-	return client_is_there(named) || !client_is_there(CLIENT_SITE_SOCKET) ? named : CLIENT_SITE_SOCKET;
 }
 
 /* The control socket asks for no user and no certificate, and its callers may do everything. */
@@ -117,10 +75,11 @@ static enum cli_exit client_find(const struct invocation *invocation, struct are
 		client->path = endpoint;
 		return endpoint_open(invocation, endpoint, arena, &client->remote);
 	}
-	client->path =
-	    directory != NULL ? arena_format(arena, "%s/control.sock", directory) : client_path_of_mount(arena);
-	if (client->path == NULL)
-		client->path = client_usual_path(arena);
+	const struct located node =
+	    directory != NULL ? (struct located){arena_format(arena, "%s/control.sock", directory), LOCATE_TRUSTED}
+	                      : locate_node(invocation->mount_socket, arena);
+	client->path = node.socket;
+	client->trust = node.trust;
 	return client_check_local(invocation);
 }
 
@@ -144,15 +103,17 @@ const char *client_data_directory(const struct invocation *invocation, struct ar
 	const char *socket = endpoint != NULL ? client_path_of_endpoint(endpoint) : NULL;
 	if (socket == NULL && directory != NULL)
 		return directory;
-	if (socket == NULL)
-		socket = client_path_of_mount(arena);
-	return dirname(arena_format(arena, "%s", socket != NULL ? socket : client_usual_path(arena)));
+	if (socket == NULL) {
+		const struct located node = locate_node(invocation->mount_socket, arena);
+		socket = node.trust != LOCATE_FOREIGN ? node.socket : locate_configured_socket(arena);
+	}
+	return dirname(arena_format(arena, "%s", socket));
 }
 
 /* Why a socket may be missing, and what to do. */
 static const char *client_absence(const char *path)
 {
-	if (strcmp(path, CLIENT_SITE_SOCKET) != 0)
+	if (strcmp(path, LOCATE_SITE_SOCKET) != 0)
 		return "is etcfsd running, and is this its --data-dir?";
 	if (access(PLACES_CONFIG_FILE, F_OK) == 0)
 		return "etcfsd is not running, or is still starting; see 'systemctl status etcfsd'";
@@ -165,6 +126,12 @@ static enum cli_exit client_complain(const struct client *client, enum err err, 
 	const char *path = client->path;
 	if (client->remote.endpoint != NULL)
 		return command_fail_to(client->problem, EXIT_NO_CONNECTION, "%s", problem->text);
+	if (client->trust == LOCATE_FOREIGN)
+		return command_fail_to(
+		    client->problem, EXIT_NO_CONNECTION,
+		    "%s belongs to another user, so it was not used; name the node with --data-dir DIR (this machine's "
+		    "is %s)",
+		    path, dirname(arena_format(client->arena, "%s", locate_configured_socket(client->arena))));
 	if (err == ERR_NOT_FOUND)
 		return command_fail_to(client->problem, EXIT_NO_CONNECTION, "%s does not exist: %s", path,
 		                       client_absence(path));
@@ -181,8 +148,17 @@ static enum cli_exit client_complain(const struct client *client, enum err err, 
 static enum err client_connect_once(struct client *client, struct problem *problem)
 {
 	static const struct remote_protocol control = {CONTROL_PATH, CONTROL_UPGRADE};
-	return client->remote.endpoint != NULL ? remote_upgrade(&client->remote, &control, &client->stream, problem)
-	                                       : control_connect(client->path, &client->stream.fd);
+	if (client->remote.endpoint != NULL)
+		return remote_upgrade(&client->remote, &control, &client->stream, problem);
+	if (client->trust == LOCATE_FOREIGN)
+		return ERR_PERMISSION;
+	TRY(control_connect(client->path, &client->stream.fd));
+	/* The socket may have been replaced since it was found, or since the previous connection. */
+	if (client->trust == LOCATE_TRUSTED || locate_trusts_listener(client->stream.fd))
+		return ERR_OK;
+	stream_close(&client->stream);
+	client->trust = LOCATE_FOREIGN;
+	return ERR_PERMISSION;
 }
 
 /* Says once why it waits. */

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "api/control/control.h"
+#include "client/node/locate.h"
 #include "client/node/login.h"
 
 struct client {
@@ -14,6 +15,7 @@ struct client {
 	struct remote remote; /* without an endpoint: the node is on this machine */
 	uint32_t timeout_ms;  /* how long the daemon waits for the other nodes; 0: as configured */
 	uint64_t until_ms;    /* until when to wait for the next daemon during a restart, by clock_steady_ms() */
+	enum locate_trust trust;
 	struct buffer call, input;
 	const ProtobufCMethodDescriptor *method; /* of the call */
 	bool takes_local;                        /* the command has --local, so that is a remedy */

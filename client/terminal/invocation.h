@@ -28,9 +28,10 @@ struct invocation {
 	size_t argument_count;
 	char *const *program;                  /* CMD and its arguments, up to a NULL: see command_takes_program() */
 	const char *data_directory, *endpoint; /* NULL: not given */
+	const char *mount_socket;              /* set by a command that works on a mount: see locate_node() */
 	const char *certificates, *cacert, *cert, *key, *user;
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
-	const char *name, *mount, *join, *replace, *root, *sync_list;
+	const char *name, *mount, *join, *replace, *root, *sync_list, *preset;
 	const char *profile, *observer, *relay, *observe, *zone;
 	bool ephemeral;
 	const char *passphrase_file, *from, *with;

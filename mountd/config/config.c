@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/name.h"
+#include "base/owner.h"
 #include "base/quantity.h"
 #include "base/setting.h"
 #include "mountd/config/backups.h"
@@ -191,8 +192,14 @@ static enum err config_node(struct option_set *set, struct config *config, struc
 	config->data_directory = option_text(set, OPTION_DATA_DIR);
 	if (config->data_directory == NULL)
 		config->data_directory = site_default_directory(set);
-	if (config->data_directory == NULL)
+	if (config->data_directory == NULL) {
 		config->data_directory = arena_format(&set->arena, "%s.etcfs", name_plain(config->name, plain));
+		if (owner_is_foreign(config->data_directory))
+			return problem_set(
+			    problem,
+			    "./%s belongs to another user, so it was not used; name the data directory with --data-dir",
+			    config->data_directory);
+	}
 	if (config->data_directory[0] == '\0')
 		return problem_set(problem, "%s must not be an empty string; set it to a directory",
 		                   option_origin(set, OPTION_DATA_DIR));

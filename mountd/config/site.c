@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/owner.h"
 #include "base/places.h"
 
 #define SITE_DIRECTORY "/var/lib/etcfs"
@@ -26,7 +27,7 @@ void site_find_data(struct option_set *set, struct config *config)
 	const char *former = option_is_given(set, OPTION_DATA_DIR)
 	                         ? SITE_DIRECTORY
 	                         : arena_format(&set->arena, "%s.etcfs", name_plain(config->name, plain));
-	if (!config_holds_node(former))
+	if (!config_holds_node(former) || (former[0] != '/' && owner_is_foreign(former)))
 		return;
 	const char *warning = arena_format(
 	    &set->arena,
