@@ -25,6 +25,7 @@ libcli_a_SOURCES = \
 	cli/cluster/setup_machine.c cli/cluster/setup_machine.h \
 	cli/cluster/setup_members.c \
 	cli/cluster/setup_observer.c \
+	cli/cluster/setup_preset.c \
 	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
 	cli/cluster/setup_repeat.c \
 	cli/cluster/setup_sync.c \

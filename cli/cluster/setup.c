@@ -53,6 +53,7 @@ static enum err setup_run(struct setup *setup)
 	if (mount != NULL && (mount[0] != '/' || strpbrk(mount, "\"\n") != NULL))
 		return problem_set(&setup->problem, "--mount: '%s' is not an absolute path", mount);
 	TRY(setup_read_observer_options(setup));
+	TRY(setup_preset_read(setup));
 	bool has_file =
 	    setup->profile == NULL && invocation->argument_count == 1 && strchr(invocation->arguments[0], '=') == NULL;
 	bool has_cluster = invocation->join != NULL || setup_machine_is_set_up(&setup->machine);
@@ -73,6 +74,8 @@ static enum err setup_run(struct setup *setup)
 		                   invocation->ephemeral ? "--ephemeral" : "--observe");
 	TRY(setup_members_read(setup));
 	setup->status = EXIT_FAILED;
+	setup->is_read_only = setup->profile != NULL || invocation->read_only;
+	TRY(setup_preset_inherit(setup));
 	if (setup->profile != NULL)
 		return setup_add_observers(setup);
 	bool names_self = setup->self != NULL || setup->count == 0;
@@ -102,6 +105,7 @@ enum cli_exit command_setup(const struct invocation *invocation, struct arena *a
 		setup.ca_directory = setup_path(&setup.machine, CERT_SITE_DIRECTORY, arena);
 	if (setup_run(&setup) != ERR_OK)
 		return command_fail(setup.status, "%s", setup.problem.text);
+	setup_preset_warn(&setup);
 	bool is_for_others = setup.self == NULL && setup.count + (setup.profile != NULL) != 0;
 	if (!is_for_others && setup_sync_import(&setup) != EXIT_OK)
 		return EXIT_FAILED;

@@ -20,12 +20,20 @@ struct setup_member {
 
 #define SETUP_NEEDS_OBSERVER " requires --observer PROFILE, --relay PROFILE, or a setup file for an observer or relay"
 
+struct setup_preset {
+	const char *name;
+	struct setup_node settings;
+	/* Recognizes the preset in a configuration that an administrator may have edited. */
+	bool (*is_in_effect)(const struct setup_node *node);
+};
+
 struct setup {
 	const struct invocation *invocation;
 	struct arena *arena;
 	struct problem problem;
 	enum cli_exit status; /* of a problem */
 	struct setup_machine machine;
+	const struct setup_preset *preset; /* NULL: none */
 	const char *ca_directory;
 	const char *origin; /* for messages: where the setup file is read from */
 	struct setup_member members[COMMAND_ARGUMENTS_MAX];
@@ -34,6 +42,7 @@ struct setup {
 	const char *profile;          /* of --observer or --relay; NULL: the machines are members */
 	const char *upstreams;        /* for etcfsd --observe; NULL: none is known */
 	struct synced_list sync_list; /* of --sync-list, or else of the setup file */
+	bool is_read_only;            /* the machines are observers or read-only members */
 	bool changed;                 /* or would have, without --dry-run */
 };
 
@@ -86,6 +95,20 @@ enum err setup_add(struct setup *setup) MUST_USE;
 /* Call this once other machines depend on this node. `own` has no name if this machine's options were not read. */
 void setup_mark_existing(struct setup *setup, const struct setup_node *own);
 enum err setup_use(struct setup *setup) MUST_USE;
+
+/* ---- setup_preset.c ---- */
+
+/* These set setup->preset: from --preset, and, without that option, from this machine's configuration or the CA. */
+enum err setup_preset_read(struct setup *setup) MUST_USE;
+enum err setup_preset_inherit(struct setup *setup) MUST_USE;
+/* Records a new cluster's preset in the CA directory. */
+enum err setup_preset_record(struct setup *setup) MUST_USE;
+void setup_preset_apply(const struct setup *setup, struct setup_node *node);
+/* These return NULL if no preset is in effect. */
+const struct setup_preset *setup_preset_of(const struct setup_node *node);
+const struct setup_preset *setup_preset_of_machine(struct setup *setup);
+/* If the new machines let every local user write, says so on standard error. */
+void setup_preset_warn(const struct setup *setup);
 
 /* ---- setup_repeat.c ---- */
 

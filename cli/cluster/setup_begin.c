@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/interface.h"
+#include "base/owner.h"
 #include "cli/cluster/setup.h"
 
 enum { SETUP_MEMBERS_MAX = 9 /* of a new cluster: all of them vote */ };
@@ -78,7 +79,7 @@ static enum err begin_repeat(struct setup *setup, const struct setup_node *node)
 	TRY(setup_check_repeated(setup, node, (struct bytes){0}));
 	for (size_t at = 0; at < setup->count; at++) {
 		const char *file = setup_file_name(setup->members[at].name, setup->arena);
-		if (&setup->members[at] != setup->self && access(file, F_OK) == 0)
+		if (&setup->members[at] != setup->self && access(file, F_OK) == 0 && !owner_is_foreign_to_sudo(file))
 			setup->members[at].file = file;
 	}
 	return ERR_OK;
@@ -103,6 +104,7 @@ enum err setup_begin(struct setup *setup)
 		return ERR_OK;
 	}
 	TRY(setup_make_ca(setup));
+	TRY(setup_preset_record(setup));
 	for (size_t at = 0; at < setup->count; at++) {
 		struct setup_node other = setup_node_of(setup, &setup->members[at]);
 		other.initial_cluster = list;

@@ -171,6 +171,7 @@ struct setup_node setup_node_of(const struct setup *setup, const struct setup_me
 	                          .certificates = SETUP_CERTIFICATES,
 	                          .listen_peer_url = setup_member_url(member, setup->arena),
 	                          .zone = setup->invocation->zone};
+	setup_preset_apply(setup, &node);
 	if (!setup->invocation->read_only)
 		node_listen_for_observers(&node, &member->url, setup->arena);
 	bool is_missing = member == setup->self && member->place == SETUP_PLACE_ELSEWHERE &&

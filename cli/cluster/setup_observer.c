@@ -188,6 +188,7 @@ static enum err observers_write_file(struct setup *setup, const struct setup_nod
 	                          .observe = setup->upstreams,
 	                          .zone = setup->invocation->zone,
 	                          .ephemeral = setup->invocation->ephemeral ? "true" : NULL};
+	setup_preset_apply(setup, &node);
 	if (machine->url.host != NULL) {
 		struct url url =
 		    setup_address_is_number(machine->url.host) ? machine->url : setup_address_any(&machine->url);

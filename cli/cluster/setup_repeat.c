@@ -67,6 +67,10 @@ enum err setup_check_repeated(struct setup *setup, const struct setup_node *node
 	if (!setup_machine_read_record(&setup->machine, node, setup->arena, &record)) /* set up before 0.4.0 */
 		TRY(setup_read_own(setup, "run this command as root", &record.node));
 	const char *difference = repeat_find_difference(setup, &record.node, node);
+	/* Success tells the operator that the preset protects this machine, so the record is not enough for that. */
+	if (difference == NULL && setup->preset != NULL && setup_preset_of_machine(setup) != setup->preset)
+		difference = arena_format(setup->arena, "--preset %s requires listen-client-urls = %s",
+		                          setup->preset->name, node->listen_client_urls);
 	if (difference == NULL && !repeat_has_certificate(setup, node, &record, certificate))
 		difference = "the setup file contains a different certificate";
 	if (difference == NULL) {

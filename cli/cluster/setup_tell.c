@@ -135,7 +135,8 @@ void setup_tell_start(const struct setup *setup, const char *where, bool waits)
 		setup_print(setup, "\nThen start the daemon%s:\n  systemctl enable --now %setcfsd\n", where,
 		            waits ? "--no-block " : "");
 	else
-		setup_print(setup, "\nThen start the daemon%s:\n  etcfsd --config-file %s\n", where,
+		setup_print(setup, "\nThen start the daemon%s:\n  %setcfsd --config-file %s\n", where,
+		            setup->preset != NULL ? "mkdir -p " SETUP_RUNTIME_DIRECTORY " && " : "",
 		            setup->machine.config_file);
 }
 
@@ -154,7 +155,7 @@ void setup_tell_busy_port(const struct setup *setup, const struct setup_node *no
 	if (setup_is_in_use(setup, node->listen_observer_url))
 		setup_warn(setup, "\n%s is in use. Stop that program, or change listen-observer-urls in %s.\n",
 		           node->listen_observer_url, setup->machine.config_file);
-	if (setup_is_in_use(setup, "http://127.0.0.1:" SETUP_CLIENT_PORT))
+	if (node->listen_client_urls == NULL && setup_is_in_use(setup, "http://127.0.0.1:" SETUP_CLIENT_PORT))
 		setup_warn(setup,
 		           "\nPort " SETUP_CLIENT_PORT
 		           " is in use, perhaps by etcd. Stop that program, or add a line to %s:\n"

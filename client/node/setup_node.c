@@ -22,6 +22,7 @@ static const struct setup_row {
     {"replace", offsetof(struct setup_node, replace)},
     {"observe", offsetof(struct setup_node, observe)},
     {"listen-observer-urls", offsetof(struct setup_node, listen_observer_url)},
+    {"listen-client-urls", offsetof(struct setup_node, listen_client_urls)},
     {"zone", offsetof(struct setup_node, zone)},
     {"ephemeral", offsetof(struct setup_node, ephemeral)},
 };
@@ -31,6 +32,14 @@ enum { SETUP_ROWS = sizeof setup_rows / sizeof *setup_rows };
 static const char **setup_field(struct setup_node *node, const struct setup_row *row)
 {
 	return (const char **)((char *)node + row->offset);
+}
+
+void setup_node_merge(struct setup_node *node, const struct setup_node *settings)
+{
+	struct setup_node copy = *settings;
+	for (const struct setup_row *row = setup_rows; row < setup_rows + SETUP_ROWS; row++)
+		if (*setup_field(&copy, row) != NULL)
+			*setup_field(node, row) = *setup_field(&copy, row);
 }
 
 const char *setup_node_text(const struct setup_node *node, struct arena *arena)

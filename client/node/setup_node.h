@@ -8,6 +8,7 @@
 
 /* The places that docs/install.md names. */
 #define SETUP_DATA_DIRECTORY "/var/lib/etcfs"
+#define SETUP_RUNTIME_DIRECTORY "/run/etcfs"
 #define SETUP_MOUNT "/etc.d"
 #define SETUP_CERTIFICATES "/etc/etcfs-certificates"
 #define CERT_SITE_DIRECTORY "/etc/etcfs-ca" /* where `etcfs setup` keeps the CA */
@@ -19,13 +20,15 @@ enum { SETUP_CONFIG_BYTES_MAX = 256 << 10 };
 /* Each member is the option with its name. NULL: not given. */
 struct setup_node {
 	const char *name, *data_directory, *mount, *certificates;
-	const char *listen_peer_url, *advertise_peer_url;
+	const char *listen_peer_url, *advertise_peer_url, *listen_client_urls;
 	const char *initial_cluster, *initial_cluster_state;
 	const char *join, *replace;
 	const char *observe, *listen_observer_url, *zone, *ephemeral;
 	const char *other; /* an option that is not among these, if the text that was read has one */
 };
 
+/* Sets each option that `settings` has. The strings are lent until the node is last used. */
+void setup_node_merge(struct setup_node *node, const struct setup_node *settings);
 const char *setup_node_text(const struct setup_node *node, struct arena *arena);
 /* The strings are in the arena. ERR_INVALID with the problem, which names the file. */
 enum err setup_node_read(struct bytes text, const char *file, struct arena *arena, struct setup_node *ret_node,

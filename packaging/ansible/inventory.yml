@@ -4,6 +4,7 @@ all:
   vars:
     etcfs_package: /root/etcfs_0.5.0_amd64.deb
     etcfs_first_member: n1
+    etcfs_preset: files
     etcfs_profiles:
       web: [/nginx]
     etcfs_sync:

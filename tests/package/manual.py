@@ -107,6 +107,11 @@ def etcfs_commands(parent=""):
             yield from etcfs_commands(command)
 
 
+def confirmed(text):
+    """The commands for a test without a terminal, as if the reader answered each question with yes."""
+    return re.sub(r"etcfs sync (add|push|pull)(?! --yes)", r"\g<0> --yes", text)
+
+
 def paste(machine, text):
     """Pastes lines into an interactive shell. It expands `!`, and a command that reads its input takes the next lines.
     Each command must succeed. Returns the output."""

@@ -1,13 +1,13 @@
 # Installation, packages, and the first steps on a new machine.
 PACKAGE_TESTS = tests/package/test_demo.py tests/package/test_files.py tests/package/test_help.py \
 	tests/package/test_manual.py tests/package/test_names.py tests/package/test_recipes.py \
-	tests/package/test_setup.py tests/package/test_unit.py
+	tests/package/test_setup.py tests/package/test_unit.py tests/package/test_working_directory.py
 # A completion gives up after half a second.
 PACKAGE_TESTS_ALONE = tests/package/test_completion.py
 PACKAGE_TESTS_LONG = tests/package/test_ansible_long.py tests/package/test_ephemeral_long.py \
 	tests/package/test_ansible_options.py \
 	tests/package/test_manual_long.py tests/package/test_mount_etc_long.py \
-	tests/package/test_notify_unit_long.py \
+	tests/package/test_notify_unit_long.py tests/package/test_preset_long.py \
 	tests/package/test_observers_long.py tests/package/test_packages_long.py tests/package/test_sync_long.py \
 	tests/package/test_recipes_long.py tests/package/test_rollouts_long.py tests/package/test_pair_long.py \
 	tests/package/test_sync_boot_long.py tests/package/test_sync_revert_long.py \

@@ -124,6 +124,14 @@ def one_command_makes_a_cluster_with_a_synced_nginx(site):
     for machine in site.machines[:3]:
         expect(secret not in machine.run("journalctl --no-pager --all"), f"{machine.name} has logged no key")
         expect(not machine.run("find /run /root /tmp /etc -name '*.setup'"), f"{machine.name} has no setup file")
+        expect(":2379" not in machine.run("ss -ltn"), f"{machine.name} has the preset")
+
+
+@after(one_command_makes_a_cluster_with_a_synced_nginx)
+def a_node_without_the_preset_fails_the_play(site):
+    site[2].run("sed -i.old /^listen-client-urls/d /etc/etcfsd.conf")
+    expect("To convert this node" in site.play("--check", succeeds=False), "the role says what to do")
+    site[2].run("mv /etc/etcfsd.conf.old /etc/etcfsd.conf")
 
 
 @after(one_command_makes_a_cluster_with_a_synced_nginx)
@@ -258,7 +266,7 @@ def an_upgrade_recovers_if_the_old_daemon_crashes(site):
 
 if __name__ == "__main__":
     run_groups(Group(Hosts, no_cluster_is_created_with_limit_or_check, one_command_makes_a_cluster_with_a_synced_nginx,
-                     a_second_run_changes_nothing, an_observer_is_added_later,
+                     a_node_without_the_preset_fails_the_play, a_second_run_changes_nothing, an_observer_is_added_later,
                      a_path_may_have_another_source_and_more_options, a_bad_package_reaches_only_one_node,
                      an_upgrade_keeps_the_mounts_despite_a_held_file, no_node_is_upgraded_while_a_voter_is_down,
                      a_rebuilt_member_rejoins_only_on_request, a_rebuilt_first_member_creates_no_second_cluster),

@@ -31,7 +31,7 @@ def expect_members(site, *numbers):
         machine = site[number]
         machine.wait_healthy()
         expect(machine.run("cat /etc.d/nginx/nginx.conf") == "good\n", f"{machine.name} has the file")
-        expect("hello" in machine.run("etcdctl get /service/key"), f"{machine.name} has the key")
+        expect("hello" in machine.run("etcfs get /service/key"), f"{machine.name} has the key")
         until(lambda machine=machine: set(members(machine)) == names, READY_SECONDS, f"{machine.name} knows {names}")
 
 
@@ -63,7 +63,7 @@ def a_backup_is_made_every_day_or_at_once(site):
 
 @after(a_backup_is_made_every_day_or_at_once)
 def a_lost_directory_comes_back(site):
-    for first, last in (("etcfs restore --at", "etcfs restore --at -1h --yes"), ("etcfs restore --from", None)):
+    for first, last in (("etcfs restore --at", "etcfs restore --at -1h /"), ("etcfs restore --from", None)):
         site[1].run("rm -r /etc.d/nginx")
         follow(site, PAGE, "Restoring a file or a directory", first, last)
         expect_members(site, 1, 2, 3)

@@ -70,8 +70,9 @@ def join_small_node(machine, number, options=""):
 
 
 def three_machines_become_a_cluster(site):
+    """The pages for etcd clients use this cluster too, so it has no preset. test_preset_long.py has one with it."""
     setup, start = INSTALL.take("Three machines", "etcfs setup", "systemctl enable")
-    said = site[1].run(setup.text)
+    said = site[1].run(setup.text.replace(" --preset files", ""))
     for number in (2, 3):
         machine, file = site[number], f"etcfs-n{number}.setup"
         expect(f"scp {file} 10.0.0.{number}:" in said and f"etcfs setup {file}" in said, f"the next commands:\n{said}")
@@ -199,7 +200,7 @@ def machines_are_added_with_a_ca_outside_the_cluster(site):
 
 
 def a_fourth_machine_joins(site):
-    site[4].run("mkdir /etc.d")
+    site[4].run("mkdir /etc.d /run/etcfs")
     site[1].run("etcfs cert node --dir /etc/etcfs-ca n4 10.0.0.4 && "
                 "scp -r /etc/etcfs-ca/n4 10.0.0.4:/etc/etcfs-certificates")
     site[4].start(CLUSTER.take("Adding a node")[0].text)
@@ -315,6 +316,7 @@ def every_command_was_run(_):
     expect_all_run(pages.values(), {
         "apt install ./etcfs": "test_release_long.py",
         "tar -xf etcfs-": "test_release_long.py",
+        "echo 'listen-client-urls = unix:": "test_preset_long.py",
         "dnf install": "needs a RHEL derivative",
         "selinux-context =": "a setting: tests/kernel/test_selinux_long.py",
         " mountd/   config": "a drawing",

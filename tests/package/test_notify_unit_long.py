@@ -25,7 +25,8 @@ def the_unit_works_as_the_docs_say(site):
     machine, (enable, settings) = site[1], Page("docs/monitoring.md").take("Notifications")
     site.install(machine, repack(site.package, site.folder, "1.0"))
     save(machine / "usr/local/bin/mail", MAIL)
-    machine.run("chmod +x /usr/local/bin/mail && etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd")
+    machine.run("chmod +x /usr/local/bin/mail && etcfs setup --preset files n1=10.0.0.1 && "
+                "systemctl enable --now etcfsd")
     paste(machine, enable.text)
     _wait_mail(machine, "[/root][-s][etcfs: WARN no_backup][root]This is etcfs on n1.")
 

@@ -42,7 +42,7 @@ def change_services(site, text):
 def a_member_has_the_files_of_its_etc(site):
     for machine in site.machines:
         etc.prepare(site, machine)
-    site[1].run(f"etcfs setup n1={site[1].address} && systemctl enable --now etcfsd")
+    site[1].run(f"etcfs setup --preset files n1={site[1].address} && systemctl enable --now etcfsd")
     etc.admit_anna(site)
     for section in ("Set aside each machine's own files", "Import /etc from one machine"):
         follow(site, etc.PAGE, section, machine=1)

@@ -110,7 +110,7 @@ def the_alerts_and_the_dashboard_are_where_the_docs_say(site):
 def two_commands_make_three_machines_a_cluster(site):
     first, *others = site.machines
     names = " ".join(f"{machine.name}={machine.address}" for machine in site.machines)
-    said = first.run(f"cd /root && etcfs setup {names}")
+    said = first.run(f"cd /root && etcfs setup --preset files {names}")
     expect("is now the node n1" in said, said)
     for machine in others:
         shutil.move(first / f"root/etcfs-{machine.name}.setup", machine / "root")
@@ -153,7 +153,7 @@ def a_wrong_reload_fails_and_ends_nothing(site):
     machine = site.machines[1]
     right = (machine / "etc/etcfsd.conf").read_text()
     before = machine.run("systemctl show --property MainPID etcfsd")
-    for wrong, reason in ((right + "listen-client-urls = http://10.0.0.99:2379\n", "not an address of this machine"),
+    for wrong, reason in ((right.replace(".sock", ".sock,http://10.0.0.99:2379"), "not an address of this machine"),
                           (right.replace("/etc.d", "/etc.dd"), "cannot access /etc.dd")):
         (machine / "etc/etcfsd.conf").write_text(wrong)
         machine.run("systemctl reload etcfsd", 1)

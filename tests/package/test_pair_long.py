@@ -120,7 +120,7 @@ def two_machines_share_an_address_and_their_files(site):
     paste(n1, commands.text)
     wait_for(client, f"curl -s -m 1 {VIRTUAL}", "first")
     with requests(site):
-        paste(n2, commands.text)
+        n2.answer(commands.text, ["y"], "[y/N] ")
         note_published(site, n1, "first")
         publish(site, n2, n1, "second")
         n1.run("sed -i '1i # edited' /etc/keepalived/keepalived.conf")
@@ -174,12 +174,13 @@ def a_lost_machine_is_replaced(site):
         note_published(site, n2, "waiting")
         for item in add:
             paste(n2, item.text)
-        paste(n3, PAGE.take("Sharing the configuration")[1].text)
+        n3.answer(PAGE.take("Sharing the configuration")[1].text, ["y"], "[y/N] ")
         wait_served("waiting", n3)
         publish(site, n3, n2, "last")
         expect_healthy_pair(n2, n3)
     for machine in n2, n3:
         expect(log and log < changes(machine), f"{machine.name} has the whole log")
+        expect(":2379" not in machine.run("ss -ltn"), f"{machine.name} has the preset")
         for revision, text in site.history:
             expect(text in machine.run(f"etcfs get --revision {revision} /{SITE}"), f"revision {revision} has {text}")
     cut_power(site, n2, n3)

@@ -10,7 +10,7 @@ import shutil
 from lib.harness import expect, load, need, scaled, until
 from lib.runner import Group, after, run_groups
 from machines import READY_SECONDS, Site
-from manual import Page, paste
+from manual import Page, confirmed, paste
 from recipes import wait_for
 
 PAGE = Page("docs/recipes.md")
@@ -43,7 +43,7 @@ def answering(text):
 
 
 def three_machines_are_a_cluster(site):
-    site[1].run("etcfs setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3")
+    site[1].run("etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3")
     for number in (2, 3):
         site[1].run(f"scp etcfs-n{number}.setup {site[number].address}:")
         site[number].run(f"etcfs setup etcfs-n{number}.setup")
@@ -160,7 +160,7 @@ def ci_deploys_to_observers(site):
         start_nginx(site[number], answering("default"))
         site[1].run(f"scp etcfs-web.setup {site[number].address}:")
         site[number].run(f"hostname {site[number].name}")
-        paste(site[number], join.text)
+        paste(site[number], confirmed(join.text))
         wait_for(site[number], "curl -s http://127.0.0.1:8080/", "first")
     merge(site, answering("second"), "Second")
     for number in SERVERS:

@@ -12,7 +12,7 @@ from functools import partial
 from containers import TOOLS, need_control_groups
 from lib.harness import expect
 from lib.runner import Group, after, run_groups
-from manual import Page, expect_all_run, paste
+from manual import Page, confirmed, expect_all_run, paste
 from recipes import wait_for
 from test_packages_long import PATIENCE, SUITES, two_commands_make_three_machines_a_cluster
 from test_recipes_cluster_long import SECTIONS as CLUSTER_SECTIONS
@@ -53,7 +53,7 @@ def pair(site):
 def add_on_both(site, item):
     """The second machine has the same files as the first, or agrees to replace its own."""
     paste(site[1], item.text)
-    paste(site[2], item.text.replace("sync add", "sync add --yes"))
+    paste(site[2], confirmed(item.text))
 
 
 def roll_out(site, command, path):
@@ -132,7 +132,7 @@ def a_renewed_certificate_is_served_by_all(site):
     issue_certificate(site[1], "first")
     add, = PAGE.take("certbot")
     for machine in pair(site):
-        paste(machine, add.text)
+        paste(machine, confirmed(add.text))
     roll_out(site, f"echo '{TLS_SITE}' >/etc/nginx/conf.d/tls.conf", "/etc/nginx")
     for name in ("second", "third"):
         issue_certificate(site[1], name)
@@ -180,8 +180,7 @@ def every_block_was_run(_):
     """Some sections are left to test_recipes_cluster_long.py."""
     for section in CLUSTER_SECTIONS:
         PAGE.take(section)
-    expect_all_run([PAGE], {"etcfs sync add /etc/keepalived": "tests/sync/test_templates_long.py",
-                            "etcfs sync add --yes /etc/keepalived": "tests/sync/test_templates_long.py"})
+    expect_all_run([PAGE], {"etcfs sync add /etc/keepalived": "tests/sync/test_templates_long.py"})
 
 
 CASES = (three_machines_are_a_cluster, after(three_machines_are_a_cluster)(the_tutorial_works_as_written),

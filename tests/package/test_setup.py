@@ -21,6 +21,7 @@ from lib.harness import BUILDDIR, Skip, expect, load, save, scaled, sh, until
 from lib.runner import after, run
 
 FAILED, USAGE = 1, 2
+FILES, WARNING = "listen-client-urls = unix:///run/etcfs/client.sock", "every local user"
 READY_SECONDS, STOP_SECONDS = 30, 30
 
 
@@ -434,6 +435,51 @@ def the_file_of_a_relay_is_for_its_address(site):
     expect("would become the relay far" in site.setup("--dry-run --name far etcfs-far.setup"), "NAT")
 
 
+def expect_inherited(machine, words, name):
+    said = machine.setup(words)
+    file = machine.site.folder / f"etcfs-{name}.setup"
+    expect(FILES in load(file) and WARNING not in said, f"{words} passes the preset on:\n{said}")
+    file.unlink()
+
+
+def later_machines_inherit_the_preset(site):
+    first, second, keeper = (Machine(site, f"p{number}", f"127.0.0.{number}:2380") for number in (1, 2, 9))
+    expect("must be 'files'" in first.setup("--preset file", USAGE) and not first.root.exists(), "a typo is refused")
+    create = f"--preset files --name p1 p1={first.address} p2={second.address}"
+    said = first.setup(create) + second.setup("etcfs-p2.setup")
+    expect(FILES in load(first.config) and FILES in load(second.config) and WARNING not in said, said)
+    first.expect_unchanged(create)
+    shutil.copytree(first.root / "etc/etcfs-ca", keeper.root / "etc/etcfs-ca")
+    join = f"--join https://{first.address}"
+    expect_inherited(first, "p3=127.0.0.3", "p3")
+    for machine in first, keeper:
+        for words, name in ((f"{join} p3=127.0.0.3", "p3"), (f"{join} --replace p2 p2=127.0.0.2", "p2"),
+                            (f"{join} --read-only p4=127.0.0.4", "p4"), ("--observe 127.0.0.1 --observer p5", "p5"),
+                            ("--observe 127.0.0.1 --relay p5 p6=127.0.0.6", "p6")):
+            expect_inherited(machine, words, name)
+    keeper.setup(f"--name p1 p1={first.address}")
+    expect(FILES in load(keeper.config), "a cluster that is rebuilt with its CA has the preset")
+
+
+def a_cluster_without_the_preset_is_warned_and_can_be_converted(site):
+    first, second = Machine(site, "q1", "127.0.0.1"), Machine(site, "q2", "127.0.0.2")
+    create = f"--name q1 q1={first.address} q2={second.address}"
+    for machine, words in (first, create), (second, "--dry-run etcfs-q2.setup"):
+        said = machine.setup(f"{words} 2>&1 >/dev/null")
+        expect(WARNING in said and FILES in said, f"standard error has the warning: {said}")
+    expect("listen-client-urls" not in first.options(), "the default stays")
+    expect(WARNING not in second.setup("--preset files etcfs-q2.setup") and FILES in load(second.config), "one machine")
+    before = load(first.config)
+    for line in "", f"{FILES},http://127.0.0.1:2379", f"{FILES},tcp://127.0.0.1:2379":
+        save(first.config, f"{before}{line}\n")
+        expect(FILES in first.setup(f"--preset files {create}", FAILED), f"'{line}' does not pass for the preset")
+    for line in FILES, f"{FILES},https://127.0.0.1:2379":
+        save(first.config, f"{before}{line}\n")
+        first.expect_unchanged(create)
+        first.expect_unchanged(f"--preset files {create}")
+        expect_inherited(first, "q3=127.0.0.3", "q3")
+
+
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
         a_repeated_command_changes_nothing, an_interrupted_setup_can_be_repeated,
@@ -443,4 +489,5 @@ if __name__ == "__main__":
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
         a_machine_that_has_joined_gets_no_second_file, two_machines_are_warned_that_they_survive_no_failure,
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address, a_setup_file_can_be_piped,
+        later_machines_inherit_the_preset, a_cluster_without_the_preset_is_warned_and_can_be_converted,
         needs=["ip", "script", "setpriv", "strace", "unshare"])

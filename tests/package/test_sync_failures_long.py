@@ -12,7 +12,7 @@ from functools import partial
 from containers import need_control_groups
 from lib.harness import expect, scaled, until
 from lib.runner import Group, after, run_groups
-from manual import paste
+from manual import confirmed, paste
 from recipes import SECONDS, wait_for
 from test_packages_long import PATIENCE, SUITES, two_commands_make_three_machines_a_cluster
 from test_sync_long import ACCESS, AFTER_DPKG_SECONDS, NUMBERS, SSH, Machines, wait_same
@@ -113,7 +113,7 @@ def three_machines_sync_accounts_keys_and_sudoers(site):
     site[1].run("ssh-keygen -q -t ed25519 -N '' -f /root/key && useradd -p hash -G sudo boss")
     for machine in site.machines:
         for section in ("Accounts", "sudo, SSH keys and cron"):
-            paste(machine, ACCESS.take(section)[0].text)
+            paste(machine, confirmed(ACCESS.take(section)[0].text))
 
 
 def the_only_key_is_revoked(site):

@@ -15,7 +15,7 @@ from functools import partial
 from containers import SPARES, TOOLS, need_control_groups
 from lib.harness import expect, scaled, until
 from lib.runner import Group, after, run_groups
-from manual import Page, expect_all_run, follow, paste
+from manual import Page, confirmed, expect_all_run, follow, paste
 from recipes import SECONDS, SOFTWARE, block, wait_for
 from test_packages_long import (PATIENCE, SUITES, Packages, files, repack, two_commands_make_three_machines_a_cluster,
                                 wait_healthy)
@@ -259,7 +259,7 @@ def a_new_user_logs_in_at_all_and_has_sudo(site):
     before = [machine.run(own) for machine in site.machines]
     add, make = ACCESS.take("Accounts")
     for machine in site.machines:
-        paste(machine, add.text)
+        paste(machine, confirmed(add.text))
     site[1].answer(make.text, [PASSWORD, PASSWORD])
     site[1].run(f"echo '#!/bin/sh\necho {PASSWORD}' >/root/password && chmod 700 /root/password")
     for machine in site.others(site[1]):
@@ -274,7 +274,7 @@ def a_new_user_logs_in_at_all_and_has_sudo(site):
 def a_key_and_a_rule_count_on_all(site):
     add, admit = ACCESS.take("sudo, SSH keys and cron")
     for machine in site.machines:
-        paste(machine, add.text)
+        paste(machine, confirmed(add.text))
     site[2].run(f"useradd anna && echo anna:{PASSWORD} | chpasswd")
     site[1].run("ssh-keygen -q -t ed25519 -N '' -f /anna")
     paste(site[1], admit.text)

@@ -9,7 +9,7 @@ import sys
 from lib.harness import expect, scaled, sh, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
-from package.manual import Page
+from package.manual import Page, confirmed
 
 APP = "mkdir app; echo one >app/main"
 OFFLINE = "ETCFS_DATA_DIR=/nowhere etcfs sync"
@@ -233,8 +233,8 @@ def the_recipe_after_a_restore_keeps_a_removed_user_out(site):
         newest.sh(f"userdel bert; rm ssh/keys/bert sudoers.d/bert; {add}")
         newest.node = behind.node = restored[1]
         _says(newest.sh(compare, status=1), "-bert ALL=ALL", "-bert:x:")
-        newest.sh(push)
-        behind.sh(pull)
+        newest.sh(confirmed(push))
+        behind.sh(confirmed(pull))
         for machine in (newest, behind):
             access = machine.sh("cat passwd; ls ssh/keys sudoers.d")
             expect("anna" in access and "bert" not in access, f"{machine.name} has:\n{access}")

@@ -16,7 +16,7 @@ from lib.harness import BUILDDIR, expect, load, save, scaled, spawn, until
 from lib.restarts import restart
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site
-from package.manual import Page
+from package.manual import Page, confirmed
 
 APP = "mkdir app; echo good >app/main; echo good >app/other"
 CHECK = "--check '! grep -r bad /etc/app'"
@@ -321,7 +321,7 @@ def the_page_stops_a_bad_change_at_the_first_machine(site):
                 (machine.root / "bin" / name).write_text(text)
                 (machine.root / "bin" / name).chmod(0o755)
             machine.sh("mkdir -p nginx/conf.d; echo 'events {}' >nginx/nginx.conf")
-            machine.sh(add.text)
+            machine.sh(confirmed(add.text))
             machine.serve().settle("/etc/nginx")
         expect("3 machines install changes in stages" in a.sh(plan.text.replace("--bake 1m", "--bake 0")), "all three")
         a.sh(wait.text)

@@ -14,7 +14,7 @@ from lib.harness import BUILDDIR, expect, load, save, sh
 from lib.runner import cases_in, run
 from lib.synced import Site
 from sync.named import named_machines
-from package.manual import Page
+from package.manual import Page, confirmed
 
 UNPACKED = BUILDDIR / "unpacked/postfix-keepalived"
 RECIPES, TEMPLATES = Page("docs/recipes.md"), Page("docs/templates.md")
@@ -101,7 +101,7 @@ def keepalived_has_each_machines_priority(site):
         _paste(machines[0], first.text, "%d | 0r $ROOT/tags")
         machines[0].sh("ip address add 10.0.0.100/32 dev eth0")  # as keepalived does on the master
         for machine in machines[1:]:
-            machine.sh(others.text)
+            machine.sh(confirmed(others.text))
         for machine in machines:
             machine.serve()
         machines[0].sh(f"etcfs rollout --wait {path}")

@@ -12,6 +12,8 @@
 #                       (default: ansible_host)
 #   etcfs_observe       a list of the addresses that a new observer connects to (default: all members)
 
+# The preset of `etcfs setup`. Set it to "files" unless programs on the hosts need the etcd API.
+etcfs_preset: ""
 # Each profile and its paths. Set this for all hosts.
 etcfs_profiles: {}
 # The paths to sync.

@@ -56,7 +56,7 @@
 
     - name: Install the setup file
       ansible.builtin.command:
-        cmd: etcfs setup /run/etcfs-ansible.setup
+        argv: "{{ etcfs_setup + ['/run/etcfs-ansible.setup'] }}"
   always:
     - name: Delete the setup file
       ansible.builtin.file:

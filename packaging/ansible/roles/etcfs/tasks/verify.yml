@@ -27,3 +27,12 @@
     quiet: true
   when: etcfs_status.stdout | length > 0
   any_errors_fatal: true
+
+- name: Check that the node has the preset
+  ansible.builtin.shell: |
+    grep '^[[:space:]]*listen-client-urls' /etc/etcfsd.conf | grep -Eiqv '(http|tcp)://' && exit
+    echo 'Local users can reach the etcd API. To convert this node, see "The files preset" in docs/install.md.' >&2
+    exit 1
+  changed_when: false
+  check_mode: false
+  when: etcfs_preset == 'files'

@@ -5,6 +5,7 @@ etcfs_is_member: "{{ inventory_hostname in etcfs_member_hosts }}"
 etcfs_replaced_hosts: "{{ ([etcfs_replace] | flatten | join(' ')).replace(',', ' ').split() }}"
 etcfs_is_new: "{{ etcfs_state.stdout == 'new' }}"
 etcfs_needs_package: "{{ etcfs_is_new or not etcfs_program.stdout }}"
+etcfs_setup: "{{ ['etcfs', 'setup'] + (['--preset', etcfs_preset] if etcfs_preset else []) }}"
 
 etcfs_format: "{{ etcfs_package | splitext | last }}"
 etcfs_copy: /var/cache/etcfs-ansible{{ etcfs_format }}
