@@ -394,6 +394,7 @@ struct rpc_wait {
 	enum err err;
 	struct kv_result *result;
 	const char *deed; /* of a command: see rpc_refuse() */
+	bool is_guarded;  /* see rank_guard_txn() */
 	char *why;        /* for people, or NULL */
 	uint64_t id;
 };
@@ -427,6 +428,8 @@ static void rpc_wait_end(struct rpc_wait *wait)
 		kv_result_free(call->result);
 		call->result = wait->result;
 	}
+	if (wait->is_guarded && wait->err == ERR_OK)
+		wait->err = rank_unwrap_result(call, wait->result);
 	if (wait->err == ERR_PERMISSION && call->result != NULL && call->result->refused.size != 0)
 		rpc_refuse(call, wait->deed, call->result->refused);
 	if (call->ended)
@@ -562,6 +565,8 @@ void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_pr
 	enum err err = rank_check_write(call);
 	if (err == ERR_OK && command->kind == KV_COMMAND_TXN)
 		err = rank_check_txn(call, &command->txn);
+	if (err == ERR_OK && command->kind == KV_COMMAND_TXN)
+		wait->is_guarded = rank_guard_txn(call, &command->txn, &own.txn);
 	if (err == ERR_OK)
 		err = rpc_check_message(call);
 	if (err == ERR_OK)

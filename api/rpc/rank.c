@@ -92,15 +92,55 @@ static bool txn_needs_certificate(struct rpc_call *call, const struct kv_txn *tx
 	return !by_roles && top_changes_compaction_key(txn, exists);
 }
 
+static enum err rank_refuse_compaction_key(struct rpc_call *call)
+{
+	call->refusal = (struct refusal){
+	    .caller = call->caller, .deed = "write", .what = TOP_COMPACTION_KEY, .remedy = RANK_FOR_KUBERNETES};
+	return ERR_PERMISSION;
+}
+
 enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn)
 {
 	if (profile_is_touched(txn) || top_writes_reserved(txn))
 		return rank_check(call, RPC_NEEDS_ROOT); /* a role for all keys does not make an administrator */
 	enum err err = txn_needs_certificate(call, txn) ? rank_check(call, RPC_NEEDS_CERTIFICATE) : ERR_OK;
-	if (err == ERR_PERMISSION && call->refusal.remedy != NULL)
-		call->refusal = (struct refusal){
-		    .caller = call->caller, .deed = "write", .what = TOP_COMPACTION_KEY, .remedy = RANK_FOR_KUBERNETES};
-	return err;
+	return err == ERR_PERMISSION && call->refusal.remedy != NULL ? rank_refuse_compaction_key(call) : err;
+}
+
+bool rank_guard_txn(struct rpc_call *call, const struct kv_txn *txn, struct kv_txn *ret_guarded)
+{
+	if (rank_of(call) >= RPC_NEEDS_CERTIFICATE || !top_changes_compaction_key(txn, true))
+		return false;
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
+	bool is_exempt = kv_obeys_roles(view, call->caller) ||
+	                 rank_is_waived(call->caller, RPC_NEEDS_CERTIFICATE, kv_rules_version(view));
+	kv_view_close(view);
+	if (is_exempt)
+		return false;
+	struct kv_compare *absent = arena_take(&call->arena, sizeof *absent);
+	struct kv_op *nested = arena_take(&call->arena, sizeof *nested);
+	*absent = (struct kv_compare){.target = KV_CREATE, .result = KV_EQUAL, .range.start = TOP_COMPACTION_KEY};
+	*nested = (struct kv_op){.kind = KV_TXN, .txn = txn};
+	*ret_guarded = (struct kv_txn){.compares = absent,
+	                               .compare_count = 1,
+	                               .success = nested,
+	                               .success_count = 1,
+	                               .note = txn->note,
+	                               .as_etcd = txn->as_etcd};
+	return true;
+}
+
+enum err rank_unwrap_result(struct rpc_call *call, struct kv_result *result)
+{
+	if (!result->succeeded)
+		return rank_refuse_compaction_key(call);
+	if (result->response_count == 0) /* the proposal was repeated, or its result came with a snapshot */
+		return ERR_UNKNOWN_OUTCOME;
+	const struct kv_result *nested = result->responses[0].txn;
+	result->succeeded = nested->succeeded;
+	result->responses = nested->responses;
+	result->response_count = nested->response_count;
+	return ERR_OK;
 }
 
 /* A certificate is tied to its member by the peer URL. So a new URL can free the certificate of a member that only

@@ -147,6 +147,27 @@ static void a_change_is_refused(void **state)
 	rpc_answer_of(KV "Put", &put, &etcdserverpb__put_response__descriptor);
 }
 
+static void a_compaction_key_that_this_node_has_not_seen_is_not_deleted(void **state)
+{
+	const struct kv_op op = {.kind = KV_PUT, .put = {.key = B("compact_rev_key"), .value = B("1")}};
+	const struct kv_command create = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
+	Etcdserverpb__DeleteRangeRequest delete = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+	delete.key = proto_data(B("c"));
+	delete.range_end = proto_data(B("d"));
+	save(state, "cat", "");
+	caller = &user;
+	const Etcdserverpb__DeleteRangeResponse *answer =
+	    rpc_answer_of(KV "DeleteRange", &delete, &etcdserverpb__delete_range_response__descriptor);
+	assert_int_equal(answer->deleted, 1);
+	solo_precede_next(fixture_of(state)->replica, &create);
+	assert_refused(KV "DeleteRange", &delete, RPC_PERMISSION_DENIED,
+	               DENIED "write compact_rev_key: Kubernetes crashes if this key disappears, so leave it out of "
+	                      "the request; the API server itself needs a client certificate");
+	caller = &root;
+	answer = rpc_answer_of(KV "DeleteRange", &delete, &etcdserverpb__delete_range_response__descriptor);
+	assert_int_equal(answer->deleted, 1);
+}
+
 static void a_read_is_refused(void **state)
 {
 	Etcdserverpb__RangeRequest one = range_of("/b", ""), all = range_of("/", "0");
@@ -338,6 +359,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, rpc_fixture_end)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_change_is_refused),
+	    TEST(a_compaction_key_that_this_node_has_not_seen_is_not_deleted),
 	    TEST(a_read_is_refused),
 	    TEST(nobody_learns_what_a_closed_directory_lacks),
 	    TEST(a_known_count_opens_no_range),
