@@ -170,6 +170,7 @@ static bool exposed_wait(struct exposed *exposed, uint64_t until_ns)
 static void *exposed_run(void *argument)
 {
 	struct exposed *exposed = argument;
+	pthread_setname_np(pthread_self(), "etcfs-exposed");
 	const uint64_t credit_ns = EXPOSED_BURST_MS * CLOCK_NS_PER_MS * EXPOSED_CPU_DIVISOR;
 	uint64_t next_ns, repaid_ns = 0; /* when the CPU time used so far will be within the thread's share */
 	do {

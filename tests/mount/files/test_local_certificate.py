@@ -7,6 +7,7 @@ import os
 
 from lib import etcdctl
 from lib.cluster import Cluster
+from lib.faults import wait_ended, wait_finding
 from lib.harness import BUILDDIR, expect, save, sh, until
 from lib.runner import run
 from lib.users import GID, UID, User
@@ -70,6 +71,19 @@ def only_a_certificate_can_change_the_key_for_compactions(site):
     site.certified.does("etcdctl", "del", key)
 
 
+def the_remedy_for_another_prefix_keeps_the_api_server_working(site):
+    site.certified.does("etcdctl", "put", "compact_rev_key", "1")
+    site.certified.does("etcdctl", "put", "/cluster2/secrets/old", data="k8s\0")
+    wait_finding(site.node, "keys_exposed", "n1")
+    sh(site.node.status()["warning"].split(" run: ")[1])
+    for key in ("/cluster2/secrets/old", "/cluster2/secrets/new", "/cluster2/pods/new"):
+        site.certified.does("etcdctl", "put", key, data="k8s\0")
+        site.plain.is_refused("etcdctl", "get", key)
+    wait_ended(site.node, "keys_exposed")
+    site.certified.does("etcdctl", "del", "--prev-kv", "--prefix", "/cluster2/")
+    site.certified.does("etcdctl", "del", "compact_rev_key")
+
+
 def a_role_can_grant_the_key_for_compactions(site):
     for words in ("user add root:secret", "user grant-role root root", "user add api:secret", "role add api",
                   "role grant-permission api readwrite compact_rev_key", "user grant-role api api", "auth enable"):
@@ -100,4 +114,5 @@ def the_two_do_not_add_up_to_more(site):
 if __name__ == "__main__":
     run(Site(1, starts=False), the_certificate_opens_kubernetes, the_user_keeps_the_own_rights,
         the_two_do_not_add_up_to_more, only_a_certificate_can_change_the_key_for_compactions,
-        a_role_can_grant_the_key_for_compactions, needs=["etcdctl", "setpriv"])
+        the_remedy_for_another_prefix_keeps_the_api_server_working, a_role_can_grant_the_key_for_compactions,
+        needs=["etcdctl", "setpriv"])
