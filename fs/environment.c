@@ -20,7 +20,13 @@ void environment_add_status(void *argument, struct arena *arena, struct replica_
 {
 	struct fs *fs = argument;
 	status->vitals.has_old_kernel = kernel_is_older_than(KERNEL_MAJOR_MIN, KERNEL_MINOR_MIN);
-	status->vitals.events_fail = replay_is_failing(fs->replay);
+	bool is_late = replay_is_late(fs->replay);
+	if (is_late)
+		replica_status_warn(status,
+		                    "inotify events are late; check 'etcfs log' for a runaway writer, and check "
+		                    "whether the process etcfs-replay is stopped or blocked",
+		                    arena);
+	status->vitals.events_fail = is_late || replay_is_failing(fs->replay);
 	status->vitals.lacks_file_handles = replay_lacks_handles(fs->replay);
 	status->vitals.has_hidden_writers = atomic_load(&fs->has_hidden_writers);
 }

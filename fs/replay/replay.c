@@ -136,6 +136,11 @@ bool replay_is_failing(struct replay *replay)
 	return atomic_load(&replay->lacks_helper) || atomic_load(&replay->is_refused);
 }
 
+bool replay_is_late(struct replay *replay)
+{
+	return atomic_load(&replay->pending) != 0 && atomic_load(&replay->busy_ms) + REPLAY_LATE_MS < clock_steady_ms();
+}
+
 bool replay_lacks_handles(struct replay *replay)
 {
 	return atomic_load(&replay->lacks_handles);
@@ -151,6 +156,8 @@ uint32_t replay_links(struct replay *replay, fuse_ino_t node)
 
 void replay_count_pending(struct replay *replay)
 {
+	if (atomic_load(&replay->pending) == 0)
+		atomic_store(&replay->busy_ms, clock_steady_ms());
 	atomic_store(&replay->pending, replay->queue.count + (replay->queue.running != NULL));
 	if (replay->queue.count == 0)
 		replay->is_collapsed = false;

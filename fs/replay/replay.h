@@ -61,6 +61,9 @@ struct replay_options {
 struct replay *replay_new(const struct replay_options *options);
 /* True: changes of other nodes raise no events at the moment. */
 bool replay_is_failing(struct replay *replay);
+/* True if the replay has not caught up once during the last REPLAY_LATE_MS. */
+enum { REPLAY_LATE_MS = 10 * 1000 };
+bool replay_is_late(struct replay *replay);
 /* True: the helper has to find directories by their paths, and so misses changes in those that are already gone. */
 bool replay_lacks_handles(struct replay *replay);
 /* Starts the notify role and the helper, once the session is mounted and served, or about to be. */

@@ -31,6 +31,7 @@ struct replay {
 	_Atomic bool lacks_helper;  /* the last helper has failed */
 	_Atomic bool lacks_handles; /* see helper_is_denied_handles(): the helper is given paths instead */
 	_Atomic bool is_refused;    /* the last step failed because of a sandbox or a read-only filesystem */
+	_Atomic uint64_t busy_ms;   /* when `pending` last rose from 0, on the steady clock */
 	_Atomic size_t pending;     /* steps that wait or run */
 	_Atomic uint64_t unseen;    /* changes that were not repeated */
 	struct histogram delays;    /* from the making of a step to its end */

@@ -167,7 +167,8 @@ static const struct {
                            "on all members to over ten times its round trip, or run it with --reads=local; if files "
                            "in the mount's root directory change constantly, move them to a subdirectory"},
     [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
-                                        "etcfsd.service allows; the daemon's log shows what failed"},
+                                        "etcfsd.service allows; the daemon's log shows what failed, and 'etcfs status' "
+                                        "on that machine shows whether events are only late"},
     [FINDING_NO_FILE_HANDLES] =
         {"no_file_handles",
          "give etcfsd CAP_DAC_READ_SEARCH, allow open_by_handle_at, and run it outside a user namespace"},

@@ -83,6 +83,17 @@ def subdirectories_get_events_without_file_handles(cluster):
             expect(not findings(node, "no_events"), "events work")
 
 
+def late_events_are_reported(cluster):
+    with started(cluster, reads="local") as node:
+        expect_events(node, "punctual")
+        save(node / "late", "old")
+        with node.without_replay():
+            node.etcfs("del", "/late")
+            wait_finding(node, "no_events", "n1")
+            expect("inotify events are late" in node.etcfs("status"), "the status has the cause")
+        wait_ended(node, "no_events")
+
+
 def nothing_stays_cached_without_a_helper(cluster):
     need("systemd-analyze", "cc")
     with started(cluster, *SANDBOX, "--without", "open_tree", reads="local") as node:
@@ -161,4 +172,4 @@ if __name__ == "__main__":
         subdirectories_get_events_without_file_handles, nothing_stays_cached_without_a_helper,
         a_writer_outside_the_pid_namespace_saves_no_empty_file, a_writer_that_may_not_be_inspected_saves_no_empty_file,
         an_old_kernel_is_reported, open_files_survive_a_reload_before_linux_5_17,
-        helpers_return_after_many_failed_starts)
+        helpers_return_after_many_failed_starts, late_events_are_reported)
