@@ -148,6 +148,7 @@ static int main_open_signals(void)
 	sigaddset(&signals, SIGHUP);
 	sigaddset(&signals, SIGUSR1);
 	sigaddset(&signals, SIGUSR2);
+	sigaddset(&signals, RELOAD_REFUSAL_SIGNAL);
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -217,6 +218,7 @@ static bool main_refuses_successor(const struct config *config, struct node *nod
 {
 	if (!successor_refuses(argv, node_cluster_version(node), main_takeover_ms(config)))
 		return false;
+	node_note_refused_reload(node);
 	reload_answer(config, RELOAD_REFUSED);
 	return true;
 }
@@ -247,6 +249,10 @@ static enum err main_wait(const struct config *config, struct node *node, int si
 		struct signalfd_siginfo signal;
 		if (read(signals, &signal, sizeof signal) != (ssize_t)sizeof signal)
 			continue;
+		if (signal.ssi_signo == RELOAD_REFUSAL_SIGNAL) {
+			node_note_refused_reload(node);
+			continue;
+		}
 		if (signal.ssi_signo == SIGUSR2 && main_refuses_successor(config, node, argv))
 			continue;
 		if (signal.ssi_signo == SIGHUP && node_reopen_audit_log(node))
@@ -427,10 +433,15 @@ static enum err main_read_secrets(struct option_set *options, struct config *con
 	return ERR_INVALID;
 }
 
+static bool main_reloads(const struct option_set *options)
+{
+	return option_is_true(options, OPTION_RELOAD) && !option_is_true(options, OPTION_CHECK);
+}
+
 /* --check and --reload. Whatever may come later for a start, a successor needs at once. */
 static int main_check(struct option_set *options, struct config *config, struct problem *problem)
 {
-	bool reloads = option_is_true(options, OPTION_RELOAD) && !option_is_true(options, OPTION_CHECK);
+	bool reloads = main_reloads(options);
 	pid_t daemon = running_find(config->data_directory);
 	enum err err = config_find_doubts(options, config, problem);
 	if (err == ERR_OK)
@@ -514,7 +525,7 @@ static int main_configure(struct option_set *options, const struct fs_takeover *
 
 static int main_with_options(struct option_set *options, struct fs_takeover *takeover, int argc, char **argv)
 {
-	struct config config;
+	struct config config = {0};
 	struct problem problem;
 	enum err err =
 	    option_set_read(options, argc, (const char *const *)argv, (const char *const *)environ, &problem);
@@ -544,6 +555,10 @@ static int main_with_options(struct option_set *options, struct fs_takeover *tak
 		return main_sign_off(&config);
 	if (status == EXIT_SUCCESS)
 		return main_run(options, &config, takeover, argv);
+	if (status == EXIT_USAGE && main_reloads(options)) {
+		const char *named = option_text(options, OPTION_DATA_DIR) ?: site_default_directory(options);
+		reload_report_refusal(config.data_directory ?: named);
+	}
 	fprintf(stderr, "etcfsd: %s\n", visible_string(problem.text, &options->arena));
 	return status;
 }

@@ -47,6 +47,7 @@ struct node {
 	bool serves_at_once; /* --reads=local, and a state to read: no other node is needed */
 	bool listens_late;   /* see reliance_delays_listening() */
 	bool recovers;       /* see node_wants_recovery() */
+	atomic_bool reload_was_refused;
 	struct trial trial;
 	struct root_key root_key;
 };
@@ -115,6 +116,23 @@ static void node_open_published(const struct config *config, struct node *node)
 		tls_files_heed(node->feed_certificate, node->published);
 }
 
+void node_note_refused_reload(struct node *node)
+{
+	atomic_store(&node->reload_was_refused, true);
+}
+
+static void node_add_status(void *argument, struct arena *arena, struct replica_status *status)
+{
+	struct node *node = argument;
+	if (!atomic_load(&node->reload_was_refused))
+		return;
+	status->vitals.has_doubtful_options = true;
+	replica_status_warn(status,
+	                    "the last reload was refused, so this node still uses its old configuration, and may fail "
+	                    "to start again; correct the error that the reload reported, then reload again",
+	                    arena);
+}
+
 static enum err node_open_replica(const struct config *config, const struct node_patience *patience, struct node *node)
 {
 	struct replica_options options = node_replica_options(config);
@@ -128,6 +146,7 @@ static enum err node_open_replica(const struct config *config, const struct node
 	enum err err = replica_open(&options, &node->replica);
 	if (err != ERR_OK)
 		return err;
+	replica_add_status(node->replica, &(struct replica_status_source){node_add_status, node});
 	trial_init(&node->trial, node->replica);
 	root_key_init(&node->root_key, config->root_key, node->replica, node->trial.bell);
 	return ERR_OK;

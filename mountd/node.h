@@ -47,6 +47,8 @@ bool node_wants_restart(struct node *node);
 bool node_wants_recovery(struct node *node);
 /* Opens the audit log again. False: there is none. */
 bool node_reopen_audit_log(struct node *node);
+/* Health reports the finding `options` until another daemon replaces this one. */
+void node_note_refused_reload(struct node *node);
 /* Whether the mount was unmounted from outside. */
 bool node_is_unmounted(struct node *node);
 /* See fs_has_lost_mount(). A mount on /etc is never handed over, so it is not lost either. */

@@ -248,6 +248,8 @@ static const char *option_former(struct bytes text, struct arena *arena)
 static enum err option_read_line(struct option_set *set, const char *where, const struct setting_line *line,
                                  struct problem *problem)
 {
+	if (memchr(line->text.data, '\0', line->text.size) != NULL)
+		return problem_set(problem, "%s: this line is not valid UTF-8; save the file as UTF-8", where);
 	if (!line->has_value)
 		return problem_set(problem, "%s: invalid line '%.80s'; must be 'key = value' or 'key: value'", where,
 		                   arena_dup_string(&set->arena, line->text));
@@ -267,15 +269,17 @@ static enum err option_read_lines(struct option_set *set, const char *path, stru
                                   struct problem *problem)
 {
 	struct setting_line line = {0};
+	struct problem later;
+	enum err first = ERR_OK;
+	/* Only the first error is reported, but --reload still needs data-dir to tell the daemon about it. */
 	while (setting_next_line(&content, &line)) {
+		if (first != ERR_OK && option_find(line.name) != OPTION_DATA_DIR)
+			continue;
 		const char *where = arena_format(&set->arena, "%s:%zu", path, line.number);
-		if (memchr(line.text.data, '\0', line.text.size) != NULL)
-			return problem_set(problem, "%s: this line is not valid UTF-8; save the file as UTF-8", where);
-		enum err err = option_read_line(set, where, &line, problem);
-		if (err != ERR_OK)
-			return err;
+		enum err err = option_read_line(set, where, &line, first == ERR_OK ? problem : &later);
+		first = first == ERR_OK ? err : first;
 	}
-	return ERR_OK;
+	return first;
 }
 
 static enum err option_read_file(struct option_set *set, struct problem *problem)

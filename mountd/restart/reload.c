@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/pidfd.h>
@@ -13,6 +14,7 @@
 
 #include "base/memory.h"
 #include "fs/fs.h"
+#include "mountd/restart/running.h"
 
 /* The daemon gives the check of its successor --takeover-timeout, and then the successor. But its own value may be
  * longer than the one that this process has read. */
@@ -95,4 +97,14 @@ void reload_answer(const struct config *config, enum reload_result result)
 	ssize_t written = write(fifo, &byte, 1);
 	(void)written; /* it fails only if the reader has gone */
 	close(fifo);
+}
+
+void reload_report_refusal(const char *data_directory)
+{
+	const char *main_pid = getenv("MAINPID");
+	pid_t daemon = data_directory != NULL ? running_find(data_directory) : 0;
+	if (daemon == 0 && main_pid != NULL)
+		daemon = (pid_t)strtol(main_pid, NULL, 10);
+	if (daemon > 0)
+		kill(daemon, RELOAD_REFUSAL_SIGNAL);
 }

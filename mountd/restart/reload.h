@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include <signal.h>
 #include <sys/types.h>
 
 #include "mountd/config/config.h"
@@ -22,3 +23,9 @@ enum reload_result {
 enum err reload_request(const struct config *config, pid_t daemon, struct problem *ret_problem) MUST_USE;
 /* Does nothing if no process waits. Never blocks. */
 void reload_answer(const struct config *config, enum reload_result result);
+
+/* Older daemons, like most other programs, ignore this signal. */
+#define RELOAD_REFUSAL_SIGNAL SIGURG
+/* Tells the running daemon that --reload has refused its new configuration, so that health can warn. That configuration
+ * may name the wrong data directory, or none (NULL). The daemon is then found through systemd's $MAINPID. */
+void reload_report_refusal(const char *data_directory);

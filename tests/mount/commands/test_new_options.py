@@ -12,6 +12,7 @@ import subprocess
 from pathlib import Path
 
 from lib.cluster import Cluster, is_mounted
+from lib.faults import findings, wait_finding
 from lib.harness import BUILDDIR, expect, load, save, scaled, until
 from lib.runner import run
 
@@ -128,6 +129,27 @@ def each_mistake_is_refused(site):
     until(lambda: site.logged("successor_refused") == 1, SECONDS, "a signal is refused, too")
     site.expect_unharmed("after all mistakes")
     expect(site.logged("starting") == starts, "the daemon was not replaced")
+
+
+def health_warns_until_a_refused_reload_is_corrected(site):
+    """The node could not start again with this file. The typo precedes data-dir, by which --reload finds the daemon."""
+    def typo():
+        save(site.file, f"raed-timeout = 3s\n{load(site.file)}")
+
+    def correct():
+        site.write()
+        expect(site.reload().returncode == 0 and not findings(site.node, "options"), "a reload ends the finding")
+
+    correct()
+    typo()
+    expect(site.check().returncode == USAGE and not findings(site.node, "options"), "a check changes nothing")
+    for spoil, reload in ((typo, lambda: _run([*site.node.command(), "--reload"])), (site.file.unlink, site.reload),
+                          (typo, lambda: site.node.signal(signal.SIGUSR2))):
+        spoil()
+        reload()
+        wait_finding(site.node, "options", "n1")
+        expect("the last reload was refused" in site.node.etcfs("status"), "the status has the cause")
+        correct()
 
 
 def a_reload_keeps_the_data_directory(site):
@@ -253,6 +275,7 @@ def the_data_of_an_etcd_is_not_passed_over(site):
 
 if __name__ == "__main__":
     run(Configured(), each_mistake_is_refused, a_reload_keeps_the_data_directory,
+        health_warns_until_a_refused_reload_is_corrected,
         a_right_reload_returns_when_the_next_daemon_serves, the_former_daemon_returns_if_the_next_one_fails,
         a_node_moves_as_the_refusal_advises, a_missing_program_ends_nothing, a_reload_fails_if_the_daemon_ends,
         a_start_only_warns_of_what_earlier_versions_took, options_that_cannot_be_read_are_tried_again,
