@@ -420,6 +420,7 @@ struct replica_status {
 	bool damaged;             /* the log is damaged */
 	/* A majority has another state: this node serves nobody until it has installed theirs. */
 	bool differs;
+	bool out_of_space; /* the next change does not fit on the disk, so this node is falling behind */
 	const struct replica_trouble *trouble; /* see replica_trouble() */
 	/* The cluster knows this member's name and client URLs as the member itself reports them below. */
 	bool published;

@@ -80,7 +80,6 @@ static void replica_say_room(struct replica *replica, bool full, uint64_t room, 
 	bool changed = atomic_exchange(&replica->disk_full, full) != full;
 	if (full && (changed || now_ns >= replica->driver->room_said_ns + ROOM_SAY_MS * CLOCK_NS_PER_MS)) {
 		replica->driver->room_said_ns = now_ns;
-		replaced_drop(replica->options.data_directory);
 		log_warn("disk_full",
 		         "path=%s free_bytes=%" PRIu64 " remedy=\"free up space on this disk; no data has been lost\"",
 		         replica->options.data_directory, room);

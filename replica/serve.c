@@ -62,6 +62,12 @@ enum {
 	RESERVE_CHANGE_BYTES_MAX = 64 << 10, /* enough for the temporary copy of a long list of SSH keys */
 };
 
+static bool command_is_from_root(const struct kv_command *command)
+{
+	const struct caller *caller = &command->caller;
+	return (caller->kind == CALLER_PROGRAM || caller->kind == CALLER_CLIENT) && caller->uid == 0;
+}
+
 /*
  * By how much the command may exceed the quota. A user who has filled the quota must not be able to block their own
  * removal, but some revocations add a little data, such as a comment sign or the record of a deleted account.
@@ -72,10 +78,8 @@ enum {
  */
 static uint64_t replica_reserve_for(struct replica *replica, const struct kv_command *command)
 {
-	const struct caller *caller = &command->caller;
 	const struct kv_txn *txn = &command->txn;
-	bool is_root = (caller->kind == CALLER_PROGRAM || caller->kind == CALLER_CLIENT) && caller->uid == 0;
-	if (command->kind != KV_COMMAND_TXN || !is_root || !top_may_revoke(txn))
+	if (command->kind != KV_COMMAND_TXN || !command_is_from_root(command) || !top_may_revoke(txn))
 		return 0;
 	if (top_writes_reserved(txn))
 		return 3 * (uint64_t)RESERVE_SHARE_BYTES;
@@ -133,6 +137,17 @@ static enum err replica_lift_alarms(struct replica *replica, const struct kv_com
 	return err;
 }
 
+/* Most changes must leave the space that the store needs to clean up. Root's small changes only have to fit into the
+ * log, and a revocation may also use the part of the log that is kept for deletions. */
+static bool replica_has_space_for(struct replica *replica, const struct kv_command *command)
+{
+	uint64_t put_bytes = store_put_bytes(command);
+	if (replica_disk_takes(replica, put_bytes))
+		return true;
+	return command_is_from_root(command) && put_bytes <= RESERVE_CHANGE_BYTES_MAX &&
+	       (raftlog_has_room(replica->log, put_bytes) || replica_passes_alarms(replica, command));
+}
+
 static enum err replica_add_proposal(struct replica *replica, const struct kv_command *command, uint64_t deadline_ns,
                                      replica_proposed done, void *argument)
 {
@@ -143,7 +158,7 @@ static enum err replica_add_proposal(struct replica *replica, const struct kv_co
 		err = store_admit(replica->store, &own);
 	if (err == ERR_QUOTA && replica_passes_alarms(replica, command))
 		err = replica_lift_alarms(replica, &own, deadline_ns);
-	if (err == ERR_OK && !replica_disk_takes(replica, store_put_bytes(&own)))
+	if (err == ERR_OK && !replica_has_space_for(replica, command))
 		err = ERR_NO_SPACE;
 	return err == ERR_OK ? pending_add(replica->pending, &own, deadline_ns, done, argument) : err;
 }

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "base/problem.h"
 #include "base/role.h"
+#include "store/db/reserve.h"
 #include "store/dump/founding.h"
 #include "store/mvcc/content.h"
 #include "store/mvcc/link.h"
@@ -241,7 +242,22 @@ enum err store_mirror_commit(struct store *store, const struct store_progress *p
 	}
 	mirror_note_progress(batch, progress);
 	store_write(store);
-	return batch->unreadable ? batch->cause : ERR_OK;
+	enum err err = batch->unreadable ? batch->cause : ERR_OK;
+	if (err == ERR_NO_SPACE) { /* the database is unchanged, but the cache has the dropped rows */
+		row_cache_clear(&batch->row_cache);
+		batch->unreadable = false;
+	}
+	return err;
+}
+
+uint64_t store_mirror_needed_bytes(const struct store *store)
+{
+	return store->batch.needed_bytes;
+}
+
+bool store_mirror_finds_room(const struct store *store, uint64_t bytes)
+{
+	return reserve_finds_room(store->directory, bytes);
 }
 
 /* ---- a whole state ---- */
@@ -261,6 +277,8 @@ enum err store_refill_begin(struct store *store, int64_t revision, struct store_
 	if (revision < before->revision || revision >= FOUNDING_REVISION_MAX)
 		return ERR_PROTOCOL;
 	TRY(file_remove_tree(directory));
+	if (!reserve_finds_room(store->directory, RESERVE_BYTES_MIN))
+		return ERR_NO_SPACE;
 	TRY(database_open(directory, DATABASE_CREATE, &store->memory, &database));
 	database->is_unfinished = true;
 	atomic_store(&database->removed, true);

@@ -42,8 +42,11 @@ struct store_progress {
 	struct store_marks marks;
 	struct bytes label; /* for store_config(); empty: it stays */
 };
-/* Makes the changes durable and visible, and calls the observers. */
+/* Makes the changes durable and visible, and calls the observers. ERR_NO_SPACE: the changes are dropped, and can be
+ * added again when the disk has store_mirror_needed_bytes() free. */
 enum err store_mirror_commit(struct store *store, const struct store_progress *progress) MUST_USE;
+uint64_t store_mirror_needed_bytes(const struct store *store);
+bool store_mirror_finds_room(const struct store *store, uint64_t bytes);
 
 /* ---- a whole state, in a new database ---- */
 

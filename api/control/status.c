@@ -296,6 +296,7 @@ void control_status(struct rpc_call *call)
 	    .observing = status_observing(call, status.observing),
 	    .damaged = status.damaged,
 	    .differs = status.differs,
+	    .out_of_space = status.out_of_space,
 	    .term = status.term,
 	    .commit = status.commit,
 	    .applied = status.applied,

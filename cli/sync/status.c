@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs sync, which shows the state of the paths. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "cli/sync/show.h"
 #include "sync/machine/boot.h"
 #include "sync/service/serve.h"
+
+#define STATUS_OUT_OF_SPACE "etcfsd cannot store changes, because the disk of its data directory is full"
 
 /* The service knows since when a change has been waiting, even if the disk cannot record that. Its last report may be
  * older than the dry run, so it does not count once both sides are the same. Returns the reason if the path is late. */
@@ -16,10 +19,22 @@ static const char *status_find_age(const struct round *look, Etcfs__Control__Syn
 	uint64_t age_ms = round_state(look) != PATH_SAME ? serve_behind_ms(look->synced->path, arena, &reason) : 0;
 	if (observing != NULL && observing->age_ms > CONTROL_SYNC_LATE_MS && observing->age_ms > age_ms) {
 		age_ms = observing->age_ms;
-		reason = "this observer has lost contact with the cluster; see 'etcfs status'";
+		reason = look->cluster->status->out_of_space
+		             ? STATUS_OUT_OF_SPACE
+		             : "this observer has lost contact with the cluster; see 'etcfs status'";
 	}
 	path->behind_seconds = age_ms / CLOCK_MS_PER_S;
 	return age_ms > CONTROL_SYNC_LATE_MS ? reason : NULL;
+}
+
+/* The path was compared with the node's copy, which may lack a revocation that the cluster has. */
+static void status_mark_outdated(Etcfs__Control__SyncPath *path)
+{
+	if (strcmp(path->state, "same") != 0 && cause_find(path->cause) != CAUSE_NO_QUORUM)
+		return;
+	path->state = (char *)"waiting";
+	path->cause = (char *)cause_rows[CAUSE_NO_NODE].code;
+	path->reason = (char *)STATUS_OUT_OF_SPACE;
 }
 
 /* `late` is the reason why the path is behind, or NULL. */
@@ -54,16 +69,22 @@ enum cli_exit command_sync(const struct invocation *invocation, struct arena *ar
 	if (status != EXIT_OK)
 		return status;
 	size_t count = session.selected_count;
+	bool is_out_of_space = count != 0 && session.has_cluster && session.cluster.status->out_of_space;
 	const char **late = arena_zero(arena, count + 1, sizeof *late);
 	for (size_t at = 0; at < count; at++) {
 		session_run(&session, session.selected[at].synced, ROUND_DRY_RUN, NULL);
 		show_add(&session);
 		late[at] = status_find_age(&session.round, summary->paths[at], arena);
+		if (is_out_of_space)
+			status_mark_outdated(summary->paths[at]);
 	}
 	status = show_summary(&session);
 	for (size_t at = 0; at < count; at++)
 		if (status_warn(summary->paths[at], session.selected[at].synced, late[at]) != EXIT_OK)
 			status = EXIT_FAILED;
+	if (is_out_of_space)
+		status = command_fail(EXIT_FAILED, "no changes reach this machine, not even revocations; free up space "
+		                                   "on the disk of etcfsd's data directory");
 	if (count == 0 && !invocation->json)
 		printf("nothing is synced on this machine; see etcfs sync add --help\n");
 	if (count != 0 && !summary->serves)

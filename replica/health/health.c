@@ -36,7 +36,7 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
                          "third member if there are only two, or otherwise rejoin one of the members with --replace"},
     [HEALTH_DISK_FULL] =
         {"disk_full", "the data directory's disk is full",
-         "free up disk space; until then this node refuses writes and falls behind, but no data is lost"},
+         "free up disk space; until then this node may refuse writes and fall behind, but no data is lost"},
     [HEALTH_UNAUDITED] = {"audit_log_unwritten", "the audit log cannot be written",
                           "free up disk space, or check the log's directory; reads and writes still work, and the log "
                           "will resume where it stopped"},

@@ -204,6 +204,11 @@ static struct replica_history status_history(struct replica *replica, struct kv_
 	return history;
 }
 
+static bool member_waits_for_room(struct replica *replica)
+{
+	return atomic_load(&replica->log_waits) || snapshots_progress(replica->snapshots).lacks_room;
+}
+
 void member_describe(struct replica *replica, struct kv_view *view, struct arena *arena, struct replica_status *status)
 {
 	const struct snapshots_progress progress = snapshots_progress(replica->snapshots);
@@ -211,6 +216,7 @@ void member_describe(struct replica *replica, struct kv_view *view, struct arena
 	status->snapshot_done_bytes = progress.done_bytes;
 	status->snapshot_total_bytes = progress.total_bytes;
 	status->has_quorum = atomic_load(&replica->shown.leader) != 0;
+	status->out_of_space = member_waits_for_room(replica);
 	status->history = status_history(replica, view);
 	status_members(replica, view, arena, status);
 	status->is_pair = status_is_pair(replica, view, arena);
@@ -226,7 +232,7 @@ enum health member_health(struct replica *replica)
 	    .damaged = atomic_load(&replica->shown.damaged),
 	    .disputed = atomic_load(&replica->repair->mend.disputed),
 	    .disk_full = atomic_load(&replica->disk_full),
-	    .waits_for_room = atomic_load(&replica->log_waits) || snapshots_progress(replica->snapshots).lacks_room,
+	    .waits_for_room = member_waits_for_room(replica),
 	    .unaudited = atomic_load(&replica->reporting->unaudited),
 	    .was_refused = atomic_load(&replica->was_refused),
 	    .has_twin = atomic_load(&replica->has_twin),

@@ -22,6 +22,7 @@ enum {
 struct mirror {
 	struct store *store;
 	uint64_t cluster, tag;
+	bool was_snapshot; /* the latest piece was part of a snapshot */
 	/* Of the transfer under way: */
 	uint64_t pieces;
 	struct store_refill *refill; /* NULL: it is no snapshot */
@@ -118,9 +119,9 @@ struct feed_position mirror_position(const struct mirror *mirror)
 	    .cluster = mirror->cluster, .revision = revision, .tag = mirror->tag, .features = MIRROR_COPIES_RUNS};
 }
 
-size_t mirror_pending_bytes(const struct mirror *mirror)
+uint64_t mirror_needed_bytes(const struct mirror *mirror)
 {
-	return mirror->event_bytes;
+	return mirror->was_snapshot ? 0 : store_mirror_needed_bytes(mirror->store);
 }
 
 /* ---- items ---- */
@@ -277,13 +278,14 @@ static enum err mirror_end_piece(struct mirror *mirror, const Mirror__Piece *pie
 static enum err mirror_take_piece(struct mirror *mirror, const Mirror__Piece *piece)
 {
 	enum err err = ERR_OK;
+	mirror->was_snapshot = piece->is_snapshot;
 	TRY(mirror_begin_piece(mirror, piece));
 	for (size_t at = 0; at < piece->n_items && err == ERR_OK; at++)
 		err = mirror_take_item(mirror, piece->items[at]);
 	if (err == ERR_OK && piece->reached != NULL && mirror->event_count != 0)
 		err = ERR_PROTOCOL;
 	enum err ended = mirror_end_piece(mirror, piece, err == ERR_OK ? piece->reached : NULL);
-	if (!piece->is_snapshot && (err != ERR_OK || ended != ERR_OK))
+	if (!piece->is_snapshot && (err != ERR_OK || (ended != ERR_OK && ended != ERR_NO_SPACE)))
 		mirror->tag = 0; /* the changes do not fit this store, and never will */
 	return ended != ERR_OK ? ended : err;
 }

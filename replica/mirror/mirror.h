@@ -46,8 +46,8 @@ uint64_t mirror_cluster_of(struct kv_view *view);
  * snapshot. */
 enum err mirror_take(struct mirror *mirror, struct bytes piece) MUST_USE;
 void mirror_forget_transfer(struct mirror *mirror);
-/* The size of the unfinished change, which is not on disk yet. */
-size_t mirror_pending_bytes(const struct mirror *mirror);
+/* After ERR_NO_SPACE: the free space that the piece needed. 0: it was part of a snapshot, whose size is unknown. */
+uint64_t mirror_needed_bytes(const struct mirror *mirror);
 
 /* ---- origins; ON_ANY_THREAD ---- */
 

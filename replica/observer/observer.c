@@ -2,6 +2,7 @@
 #include "replica/observer/observer.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -10,14 +11,16 @@
 #include "base/random.h"
 #include "replica/health/health.h"
 #include "replica/upstream/upstream.h"
+#include "store/mirror.h"
 #include "store/object/profile.h"
 
 enum {
 	OBSERVER_NOTE_MS = 60000,
 	OBSERVER_RETRY_MS = 10 * 60 * 1000, /* with a full disk: the profile may have become smaller */
-	OBSERVER_SIGN_OFF_MS = 1500,    /* a report gets no reply, so the upstream must still respond this much later */
-	OBSERVER_ROOM_BYTES = 16 << 20, /* for the next file of the store's log, and a flush */
-	OBSERVER_COPIES = 3, /* of a piece on the disk: in that log, in a table, and while this is rewritten */
+	OBSERVER_SIGN_OFF_MS = 1500, /* a report gets no reply, so the upstream must still respond this much later */
+	/* A snapshot that did not fit is fetched again when the free space has doubled, within these limits. */
+	OBSERVER_GROWTH_BYTES_MIN = 2 << 20,
+	OBSERVER_GROWTH_BYTES_MAX = 16 << 20,
 };
 
 /* ---- the sink of the feed ---- */
@@ -32,34 +35,25 @@ static struct feed_position observer_position(void *argument)
 	return position;
 }
 
-/* A write that fails would end the process, and with it the mount. */
-static bool observer_has_room(struct replica *replica, size_t piece_bytes)
+/* Dropping an unfinished snapshot has freed space, but the same snapshot would only fill it again. */
+static void observer_await_room(struct replica *replica)
 {
-	uint64_t bytes = piece_bytes + mirror_pending_bytes(replica->observer->mirror);
+	struct observer *observer = replica->observer;
 	uint64_t room = file_room(replica->options.data_directory);
-	uint64_t needed = OBSERVER_ROOM_BYTES + OBSERVER_COPIES * bytes + replica->options.memory_bytes;
-	bool has_room = room >= needed;
-	atomic_store(&replica->disk_full, !has_room);
-	if (has_room)
-		return true;
+	uint64_t growth = MIN(MAX(room, OBSERVER_GROWTH_BYTES_MIN), OBSERVER_GROWTH_BYTES_MAX);
+	observer->retry_bytes = mirror_needed_bytes(observer->mirror) ?: room + growth;
+	observer->retry_ms = clock_steady_ms() + OBSERVER_RETRY_MS;
 	log_warn("disk_full",
-	         "path=%s free_bytes=%" PRIu64
-	         " remedy=\"free up enough space on this disk for the profile's files, plus %" PRIu64
-	         " MiB; no data has been lost\"",
-	         replica->options.data_directory, room, (needed >> 20) + 1);
-	/* Dropping an unfinished snapshot frees space, but the same snapshot would only fill it again. */
-	mirror_forget_transfer(replica->observer->mirror);
-	room = file_room(replica->options.data_directory);
-	replica->observer->retry_bytes = room < needed ? needed : room + OBSERVER_ROOM_BYTES;
-	replica->observer->retry_ms = clock_steady_ms() + OBSERVER_RETRY_MS;
-	return false;
+	         "path=%s free_bytes=%" PRIu64 " remedy=\"free up space until this disk has at least %" PRIu64
+	         " MiB available; no data has been lost\"",
+	         replica->options.data_directory, room, (observer->retry_bytes >> 20) + 1);
 }
 
 static void observer_review_room(struct replica *replica)
 {
 	struct observer *observer = replica->observer;
-	if (observer->retry_ms == 0 || (clock_steady_ms() < observer->retry_ms &&
-	                                file_room(replica->options.data_directory) < observer->retry_bytes))
+	if (observer->retry_ms == 0 ||
+	    (clock_steady_ms() < observer->retry_ms && !store_mirror_finds_room(replica->store, observer->retry_bytes)))
 		return;
 	observer->retry_ms = 0;
 	feed_client_reconnect(replica->upstream->client, observer->id);
@@ -68,10 +62,12 @@ static void observer_review_room(struct replica *replica)
 static enum err observer_take(void *argument, struct bytes piece)
 {
 	struct replica *replica = argument;
-	if (replica->options.feed.signs_off || replica->observer->retry_ms != 0 ||
-	    !observer_has_room(replica, piece.size))
+	if (replica->options.feed.signs_off || replica->observer->retry_ms != 0)
 		return ERR_NO_SPACE;
 	enum err err = mirror_take(replica->observer->mirror, piece);
+	atomic_store(&replica->disk_full, err == ERR_NO_SPACE);
+	if (err == ERR_NO_SPACE)
+		observer_await_room(replica);
 	if (err == ERR_PROTOCOL)
 		log_warn("feed_unreadable", "reason=\"the upstream's data does not fit this store\" "
 		                            "remedy=\"if this repeats, upgrade etcfs on this machine\"");
@@ -298,6 +294,7 @@ static void observer_describe(struct replica *replica, struct kv_view *view, str
 	    .age_ms = observer_age_ms(replica, &feed),
 	};
 	status->observing = observing;
+	status->out_of_space = atomic_load(&replica->disk_full);
 	status->has_quorum = replica_is_up_to_date(replica);
 }
 

@@ -208,13 +208,3 @@ void replaced_keep(struct store *store, const char *data_directory, const char *
 		replaced_write(store, directory, snapshot);
 	replaced_sweep(all);
 }
-
-void replaced_drop(const char *data_directory)
-{
-	AUTO_FREE char *all = memory_format("%s/replaced", data_directory);
-	if (access(all, F_OK) != 0)
-		return;
-	log_warn("replaced_removed", "path=%s reason=\"the disk is full\"", all);
-	enum err err = file_remove_tree(all);
-	(void)err; /* logged */
-}

@@ -8,8 +8,8 @@
  *     replaced/INDEX/1 …     the values
  *
  * A record that does not fit is left out. Its line in `keys` begins with `-`, and the log names it. Each replacement
- * removes the directories that are older than a month, and the oldest ones if there are too many. All are removed when
- * the disk is full. The log names whatever is removed.
+ * removes the directories that are older than a month, and the oldest ones if there are too many. The log names
+ * whatever is removed. A full disk removes nothing, because these may be the only copies.
  */
 #pragma once
 
@@ -25,5 +25,3 @@ enum {
 
 /* Call it before the snapshot in that directory replaces the store's state. ON_APPLY_THREAD */
 void replaced_keep(struct store *store, const char *data_directory, const char *snapshot);
-/* Removes all kept records. ON_ANY_THREAD */
-void replaced_drop(const char *data_directory);

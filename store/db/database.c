@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/bug.h"
@@ -12,6 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "store/db/reserve.h"
 
 enum {
 	MEMORY_BYTES_MIN = 8 << 20,
@@ -19,6 +21,7 @@ enum {
 	LOG_FILES_MAX = 2,    /* of RocksDB's own text log */
 	LOG_FILE_BYTES = 1 << 20,
 	MANIFEST_STEP_BYTES = 64 << 10, /* on a full disk only the reserve is free: the default is 4 MiB */
+	MARGIN_BYTES = 256 << 10,       /* for a mirror's metadata, and for what others write at the same time */
 	BLOCK_BYTES = 8 << 10,
 	FILE_BYTES = 16 << 20,
 	COMPACTION_BYTES_MAX = 25 * FILE_BYTES, /* rocksdb/advanced_options.h: max_compaction_bytes */
@@ -125,10 +128,23 @@ static void database_table_options(rocksdb_options_t *options, enum family famil
 	rocksdb_block_based_options_destroy(table);
 }
 
+/* RocksDB would preallocate MEMTABLE_BYTES_MAX for each file of its log (DBImpl::GetWalPreallocateBlockSize). All
+ * options that lower this size also make it flush on its own, even if the disk has no room. */
+static void database_forbid_preallocation(rocksdb_options_t *options)
+{
+	char *error = NULL;
+	rocksdb_options_t *defaults = rocksdb_options_create();
+	rocksdb_get_options_from_string(defaults, "allow_fallocate=false", options, &error);
+	check(error == NULL);
+	rocksdb_options_destroy(defaults);
+}
+
 static rocksdb_options_t *database_options(enum family family, enum database_mode mode,
                                            const struct database_memory *memory)
 {
 	rocksdb_options_t *options = rocksdb_options_create();
+	if (memory->is_mirror)
+		database_forbid_preallocation(options);
 	rocksdb_options_set_create_if_missing(options, mode == DATABASE_CREATE);
 	rocksdb_options_set_create_missing_column_families(options, mode == DATABASE_CREATE);
 	rocksdb_options_set_paranoid_checks(options, 1);
@@ -141,9 +157,6 @@ static rocksdb_options_t *database_options(enum family family, enum database_mod
 	rocksdb_options_set_max_background_jobs(options, 2);
 	rocksdb_options_set_stats_dump_period_sec(options, 0);
 	rocksdb_options_set_write_buffer_size(options, MEMTABLE_BYTES_MAX);
-	/* Otherwise a file of the log is preallocated with that size (DBImpl::GetWalPreallocateBlockSize). */
-	if (memory->is_mirror)
-		rocksdb_options_set_max_total_wal_size(options, memory->write_bytes);
 	rocksdb_options_set_max_write_buffer_number(options, MEMTABLES_MAX);
 	rocksdb_options_set_arena_block_size(options, 256 << 10); /* each family has at least one */
 	rocksdb_options_set_target_file_size_base(options, FILE_BYTES);
@@ -196,6 +209,7 @@ enum err database_open(const char *path, enum database_mode mode, const struct d
 	struct database *database = memory_new(sizeof *database);
 	database->path = memory_dup_string(path);
 	database->write_bytes = memory->write_bytes;
+	database->is_mirror = memory->is_mirror;
 	pthread_mutex_init(&database->flushing, NULL);
 	pthread_mutex_init(&database->writing, NULL);
 	atomic_init(&database->refs, 1);
@@ -271,14 +285,20 @@ bool database_is_full(const struct database *database)
 }
 
 /* Rows take less space in a table than in memory. RocksDB survives a compaction that fills the disk, but not a flush
- * beside it. */
+ * beside it. Nor does it survive a write to its log, so a mirror needs room for any compaction that the flush
+ * may start. */
 static bool database_has_room(struct database *database, uint64_t more_bytes)
 {
+	if (database->is_unfinished && !database->is_mirror)
+		return true; /* no log has its rows, so it must try */
 	if (database_sum(database, "rocksdb.num-running-compactions") +
 	        database_sum(database, "rocksdb.compaction-pending") !=
 	    0) {
 		uint64_t tables = database_sum(database, "rocksdb.total-sst-files-size");
 		more_bytes += tables < COMPACTION_BYTES_MAX ? tables : COMPACTION_BYTES_MAX;
+	} else if (database->is_mirror) {
+		uint64_t tables = database_sum(database, "rocksdb.total-sst-files-size");
+		more_bytes += MIN(tables, LEVEL_BYTES) + MARGIN_BYTES;
 	}
 	return file_room(database->path) >= database_sum(database, "rocksdb.cur-size-all-mem-tables") + more_bytes;
 }
@@ -294,7 +314,7 @@ uint64_t database_work_bytes(struct database *database)
 static bool database_is_overfull(struct database *database)
 {
 	return database_sum(database, "rocksdb.cur-size-all-mem-tables") >= database->write_bytes * MEMORY_RATIO_MAX &&
-	       (database->is_unfinished || database_has_room(database, 0));
+	       database_has_room(database, 0);
 }
 
 /* True: the disk has room for a flush. Writers must not outgrow it before the flush has begun. With ample room they
@@ -302,8 +322,7 @@ static bool database_is_overfull(struct database *database)
 static bool database_flush_begin(struct database *database)
 {
 	pthread_mutex_lock(&database->flushing);
-	database->holds_writers =
-	    !database->is_unfinished && !database_has_room(database, database->write_bytes * MEMORY_RATIO_MAX * 2);
+	database->holds_writers = !database_has_room(database, database->write_bytes * MEMORY_RATIO_MAX * 2);
 	if (!database->holds_writers)
 		return true;
 	pthread_mutex_lock(&database->writing);
@@ -362,12 +381,24 @@ bool database_flush(struct database *database)
 	return has_room;
 }
 
+/* The next opening turns the log into tables. A store's reserve has room for a usual log, but a database that is being
+ * filled is opened again without the reserve. */
+uint64_t database_needed_bytes(struct database *database, rocksdb_writebatch_t *batch)
+{
+	size_t size = 0;
+	rocksdb_writebatch_data(batch, &size);
+	uint64_t opening = database_sum(database, "rocksdb.cur-size-all-mem-tables") + size + RESERVE_BYTES_MIN;
+	uint64_t reserved = database->is_unfinished ? 0 : RESERVE_BYTES;
+	return size + MARGIN_BYTES + opening - MIN(opening, reserved);
+}
+
 enum err database_write(struct database *database, rocksdb_writebatch_t *batch)
 {
 	size_t size = 0;
 	rocksdb_writebatch_data(batch, &size);
 	pthread_mutex_lock(&database->writing);
-	enum err err = database_write_now(database, batch);
+	bool fits = !database->is_mirror || reserve_finds_room(database->path, database_needed_bytes(database, batch));
+	enum err err = fits ? database_write_now(database, batch) : ERR_NO_SPACE;
 	pthread_mutex_unlock(&database->writing);
 	if (err != ERR_OK || !database_is_to_be_measured(database, size))
 		return err;

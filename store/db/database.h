@@ -45,6 +45,7 @@ struct database {
 	_Atomic unsigned refs;
 	_Atomic bool removed; /* delete the files with the last reference */
 	bool is_unfinished;   /* no store has it yet, so a failed write does not end the process */
+	bool is_mirror;
 };
 
 enum database_mode { DATABASE_EXISTING, DATABASE_CREATE, DATABASE_READ_ONLY };
@@ -60,6 +61,9 @@ void database_unref(struct database *database);
  * failure ends the process, unless the database is unfinished: ERR_NO_SPACE, ERR_IO. Waits for a flush only if memory
  * has several times more data than it should. ON_ANY_THREAD */
 enum err database_write(struct database *database, rocksdb_writebatch_t *batch) MUST_USE;
+/* The free space that a mirror needs for this batch. With less, database_write() writes nothing, and returns
+ * ERR_NO_SPACE without logging it. */
+uint64_t database_needed_bytes(struct database *database, rocksdb_writebatch_t *batch);
 /* Of a mirror: makes the writes so far durable. Fails as database_write(). */
 enum err database_sync(struct database *database) MUST_USE;
 /* Is a flush due? */

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -15,6 +16,20 @@ static uint64_t reserve_size(const char *path)
 {
 	struct stat status;
 	return stat(path, &status) == 0 ? (uint64_t)status.st_size : 0;
+}
+
+/* When users have filled an ext4 filesystem, it still has the blocks that it keeps for root. The count of free blocks
+ * also includes some that nobody gets, so only an attempt can tell. */
+bool reserve_finds_room(const char *directory, uint64_t bytes)
+{
+	struct statvfs status;
+	if (file_room(directory) >= bytes)
+		return true;
+	if (statvfs(directory, &status) != 0 || status.f_bfree == status.f_bavail ||
+	    (uint64_t)status.f_bfree * status.f_frsize < bytes)
+		return false;
+	AUTO_FD int fd = open(directory, O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
+	return fd >= 0 && fallocate(fd, 0, 0, (off_t)bytes) == 0;
 }
 
 void reserve_give(const char *directory)
@@ -32,13 +47,12 @@ void reserve_give(const char *directory)
 
 enum err reserve_check(const char *directory)
 {
-	uint64_t room = file_room(directory);
-	if (room >= RESERVE_OPEN_BYTES)
+	if (reserve_finds_room(directory, RESERVE_OPEN_BYTES))
 		return ERR_OK;
 	log_error("disk_full",
 	          "path=%s free_bytes=%" PRIu64 " reason=\"opening the store needs more\" remedy=\"free %d MiB on this "
 	          "disk, and restart the node; no data has been lost\"",
-	          directory, room, RESERVE_BYTES >> 20);
+	          directory, file_room(directory), RESERVE_BYTES >> 20);
 	return ERR_NO_SPACE;
 }
 

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -17,6 +18,8 @@ enum {
 	RESERVE_START_BYTES = 64 << 10, /* for the small files that the rest of a start writes */
 };
 
+/* Whether this process can write so many more bytes to the directory's disk, without the reserve. */
+bool reserve_finds_room(const char *directory, uint64_t bytes);
 /* Deletes the reserve if there is little space. Call it before a write that must not run out of space. */
 void reserve_give(const char *directory);
 /* Is there enough space to open a database? The directory must exist. ERR_NO_SPACE: logged with the remedy. */

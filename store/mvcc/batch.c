@@ -280,6 +280,8 @@ void batch_write(struct batch *batch)
 	if (err == ERR_OK && batch->syncs)
 		err = database_sync(batch->base->database);
 	batch->syncs = false;
+	if (err == ERR_NO_SPACE)
+		batch->needed_bytes = database_needed_bytes(batch->base->database, batch->writes);
 	if (err != ERR_OK)
 		batch_fail(batch, err);
 }

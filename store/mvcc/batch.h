@@ -53,6 +53,7 @@ struct batch {
 	bool lacks;            /* see batch_lacks() */
 	bool unreadable;       /* see batch_fail() */
 	enum err cause;        /* the first error, if unreadable */
+	uint64_t needed_bytes; /* the free space that a mirror needed for the last write that did not fit */
 };
 
 void batch_init(struct batch *batch);

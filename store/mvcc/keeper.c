@@ -53,10 +53,10 @@ static uint64_t keeper_sweep_step(struct keeper *keeper, struct kv_view *view, b
 {
 	size_t events = 0;
 	enum sweep_outcome sweep = sweep_step(view, &events);
-	*more = sweep == SWEEP_MORE;
+	*more = sweep == SWEEP_MORE || sweep == SWEEP_LATER;
 	unsigned waiters = atomic_load(&keeper->kv->sweep_waiters) + kv_is_erasing(keeper->kv);
 	if (sweep != SWEEP_DONE)
-		return *more ? keeper_rest_ns(events, waiters) : LOOK_MS * CLOCK_NS_PER_MS;
+		return sweep == SWEEP_MORE ? keeper_rest_ns(events, waiters) : LOOK_MS * CLOCK_NS_PER_MS;
 	atomic_store(&keeper->kv->swept, kv_view_etcd_compacted(view));
 	uint64_t rest_ns = erase_step(&keeper->erase, keeper->kv, view);
 	*more = rest_ns != 0;

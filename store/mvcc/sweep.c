@@ -205,6 +205,8 @@ enum sweep_outcome sweep_step(struct kv_view *view, size_t *ret_events)
 	}
 	if (err == ERR_OK)
 		return more ? SWEEP_MORE : SWEEP_DONE;
+	if (err == ERR_NO_SPACE) /* the observer reports its full disk */
+		return SWEEP_LATER;
 	log_error("sweep_failed", "path=%s condition=%s", view->database->path, err_name(err));
 	return SWEEP_FAILED;
 }

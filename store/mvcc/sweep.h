@@ -5,9 +5,9 @@
 
 #include "store/mvcc/view.h"
 
-enum sweep_outcome { SWEEP_MORE, SWEEP_DONE, SWEEP_FAILED };
+enum sweep_outcome { SWEEP_MORE, SWEEP_DONE, SWEEP_LATER, SWEEP_FAILED };
 /* One step. DONE: everything that the view's compactions made unreadable is deleted. The number of events measures the
- * cost. */
+ * cost. LATER: a mirror's disk has no room for the step. */
 enum sweep_outcome sweep_step(struct kv_view *view, size_t *ret_events);
 
 /* ---- the writes of one step ---- */

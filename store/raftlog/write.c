@@ -90,6 +90,9 @@ static enum err segment_take_or_make(struct raftlog *log, uint64_t bytes, struct
 		return ERR_OK;
 	uint64_t first =
 	    RAFTLOG_SEGMENT_BYTES_FIRST < log->segment_bytes ? RAFTLOG_SEGMENT_BYTES_FIRST : log->segment_bytes;
+	/* On a nearly full disk, the entry may still fit although a segment of the usual size does not. */
+	if (log->disk.running && file_room(log->disk.directory) < size_bytes + first)
+		first = RAFTLOG_SEGMENT_BYTES_MIN;
 	if (size_bytes <= first)
 		return raftlog_segment_make(&log->disk, "segment.new", first, RAFTLOG_FILL_ZEROS, ret_segment);
 	/* For a large entry. Writing zeros first would take as long again, and the next entries would wait. The
@@ -103,7 +106,7 @@ static enum err segment_provide(struct raftlog *log, uint64_t bytes, struct raft
 	for (;;) {
 		enum err err = segment_take_or_make(log, bytes, ret_segment);
 		if (err != ERR_NO_SPACE || !log->disk.running || log->wait_for_room == NULL ||
-		    !log->wait_for_room(log->argument, bytes + RAFTLOG_SEGMENT_BYTES_FIRST))
+		    !log->wait_for_room(log->argument, bytes + RAFTLOG_SEGMENT_BYTES_MIN))
 			return err;
 	}
 }
@@ -117,7 +120,7 @@ bool raftlog_has_room(struct raftlog *log, uint64_t bytes)
 	bool has = (active != NULL && active->file.size_bytes - active->end >= bytes) ||
 	           (spare != NULL && (*spare)->file.size_bytes >= bytes);
 	pthread_mutex_unlock(&log->mutex);
-	return has || file_room(log->disk.directory) >= bytes + RAFTLOG_SEGMENT_BYTES_FIRST;
+	return has || file_room(log->disk.directory) >= bytes + RAFTLOG_SEGMENT_BYTES_MIN;
 }
 
 enum err raftlog_roll(struct raftlog *log, uint64_t bytes)

@@ -37,6 +37,12 @@ void rocksdb_options_destroy(rocksdb_options_t *options)
 	free(options);
 }
 
+void rocksdb_get_options_from_string(const rocksdb_options_t *base, const char *text, rocksdb_options_t *ret_options,
+                                     char **ret_error)
+{
+	*ret_options = *base;
+}
+
 void rocksdb_options_set_create_if_missing(rocksdb_options_t *options, unsigned char create)
 {
 	options->create = create != 0;
@@ -167,7 +173,6 @@ ENGINE_IGNORES(rocksdb_options_set_max_log_file_size, rocksdb_options_t, size_t)
 ENGINE_IGNORES(rocksdb_options_set_info_log_level, rocksdb_options_t, int)
 ENGINE_IGNORES(rocksdb_options_set_max_background_jobs, rocksdb_options_t, int)
 ENGINE_IGNORES(rocksdb_options_set_manifest_preallocation_size, rocksdb_options_t, size_t)
-ENGINE_IGNORES(rocksdb_options_set_max_total_wal_size, rocksdb_options_t, uint64_t)
 ENGINE_IGNORES(rocksdb_options_set_stats_dump_period_sec, rocksdb_options_t, unsigned int)
 ENGINE_IGNORES(rocksdb_options_set_max_write_buffer_number, rocksdb_options_t, int)
 ENGINE_IGNORES(rocksdb_options_set_arena_block_size, rocksdb_options_t, size_t)

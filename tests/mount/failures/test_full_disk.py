@@ -67,6 +67,8 @@ def expect_saved(node, count):
 def a_full_disk_loses_nothing(_):
     with SmallDisk(1) as cluster:
         node = cluster[1].start().wait_ready()
+        (node.data / "replaced/7").mkdir(parents=True)
+        save(node.data / "replaced/7/1", "the only copy")
         count = next(number for number in range(FILES_MAX) if errno_of(save, node / f"{number}", text_of(number)))
         fill_to_the_last_byte(node)
         errors = [errno_of(save, node / "more", text_of(number)) for number in range(30)]
@@ -74,6 +76,7 @@ def a_full_disk_loses_nothing(_):
         expect_saved(node, count)
         os.unlink(node / f"{count - 1}")
         node.wait_logged(f"disk_full path={node.data}")
+        expect(load(node.data / "replaced/7/1") == "the only copy", "the files that a repair has saved are kept")
         sh(f"mount -o remount,size={MORE_MIB}m '{node.data}'")
         save(node / "after", text_of(0))
         node.kill()

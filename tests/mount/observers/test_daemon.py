@@ -178,7 +178,7 @@ def a_full_disk_only_delays_changes(cluster):
             sh("cat /dev/zero >ballast", cwd=observer.data, status=1)
             save(cluster[1] / "full/a/file", "2")
             until(lambda: "disk" in load(observer / ".etcfs/health"), 20, "it names the disk")
-            observer.wait_logged("the profile's files, plus")
+            observer.wait_logged("until this disk has at least")
             expect(load(observer / "full/a/file") == "1", "it shows its files")
             observer.stop()
             expect(load(observer.ensure_running() / "full/a/file") == "1", "it starts on the full disk")
