@@ -21,7 +21,8 @@ enum { SURVIVOR_READ_ENTRIES = 256, SURVIVOR_READ_BYTES = 8 << 20 };
 
 /* ---- the plan ---- */
 
-/* The other voter could have promoted such a learner, and the two would have been a majority. */
+/* If the other voter runs 0.5.0 or older, it could have promoted such a learner without this member, and the two would
+ * have been a majority. Later releases need both voters for that: see loop_changed_config(). */
 static bool survivor_is_candidate(const struct replica *replica, bool reads_only, bool wants_no_vote)
 {
 	return replica->options.voters_max != 1 && !reads_only && !wants_no_vote;
@@ -46,7 +47,8 @@ static void survivor_note(const struct replica *replica, struct bytes payload, c
 	for (size_t at = 0; at < config.count; at++)
 		voters += config.members[at].voter;
 	const struct raft_member *self = raft_config_find(&config, replica->identity.member);
-	past->was_needed &= self != NULL && self->voter && voters <= 2 && !raft_config_is_joint(&config);
+	/* In a joint configuration these are the new voters. Each commit needs their majority, also after it ends. */
+	past->was_needed &= self != NULL && self->voter && voters <= 2;
 	for (size_t at = 0; at < configuration.fact_count; at++) {
 		struct kv_member fact = configuration.facts[at];
 		const struct raft_member *member = raft_config_find(&config, fact.id);
@@ -92,13 +94,16 @@ struct kv_member_list replica_unapplied_members(struct replica *replica, struct 
 	return survivor_read_past(replica, atomic_load(&replica->shown.last_index), arena).added;
 }
 
+/* A sole voter has no partner that could promote anyone. It lacks a quorum if it lost its peer while removing it. */
 static bool survivor_has_candidate(const struct replica *replica, const struct replica_status *status)
 {
+	bool has_partner = false, has_candidate = false;
 	for (const struct replica_member_status *it = status->members; it < status->members + status->member_count;
-	     it++)
-		if (!it->is_voter && survivor_is_candidate(replica, it->reads_only, it->wants_no_vote))
-			return true;
-	return false;
+	     it++) {
+		has_partner |= it->is_voter && !it->self;
+		has_candidate |= !it->is_voter && survivor_is_candidate(replica, it->reads_only, it->wants_no_vote);
+	}
+	return has_partner && has_candidate;
 }
 
 static enum err survivor_check_self(struct replica *replica, const struct replica_status *status,
@@ -129,13 +134,29 @@ static enum err survivor_check_self(struct replica *replica, const struct replic
 	return ERR_OK;
 }
 
-static enum err survivor_check_others(const struct replica_status *status, uint64_t last_index, struct problem *problem)
+/* Whether the members that respond are a majority of the voters, and of the old ones in a joint configuration. */
+static bool survivor_hears_quorum(struct replica *replica, const struct replica_status *status)
 {
-	size_t voters = 0, heard = 0;
+	size_t voters = 0, heard = 0, old_voters = 0, old_heard = 0;
+	pthread_mutex_lock(&replica->facts_mutex);
+	for (size_t at = 0; at < status->member_count; at++) {
+		const struct raft_member *member = raft_config_find(&replica->config, status->members[at].id);
+		if (member == NULL)
+			continue;
+		voters += member->voter;
+		heard += member->voter && status->members[at].reachable;
+		old_voters += member->voter_outgoing;
+		old_heard += member->voter_outgoing && status->members[at].reachable;
+	}
+	pthread_mutex_unlock(&replica->facts_mutex);
+	return heard > voters / 2 && (old_voters == 0 || old_heard > old_voters / 2);
+}
+
+static enum err survivor_check_others(struct replica *replica, const struct replica_status *status, uint64_t last_index,
+                                      struct problem *problem)
+{
 	for (const struct replica_member_status *it = status->members; it < status->members + status->member_count;
 	     it++) {
-		voters += it->is_voter;
-		heard += it->is_voter && it->reachable;
 		if (!it->self && it->reachable && !it->reads_only && it->last_index > last_index)
 			return problem_set(
 			    problem,
@@ -143,7 +164,7 @@ static enum err survivor_check_others(const struct replica_status *status, uint6
 			    "or stop etcfsd there to discard them",
 			    it->name);
 	}
-	if (heard > voters / 2)
+	if (survivor_hears_quorum(replica, status))
 		return problem_set(problem, "a majority of the voters is responding, so the cluster may get its quorum "
 		                            "back; see 'etcfs health'");
 	return ERR_OK;
@@ -156,7 +177,7 @@ enum err replica_plan_recovery(struct replica *replica, const struct replica_sta
 	struct replica_recovery plan = {.term = atomic_load(&replica->shown.term),
 	                                .last_index = atomic_load(&replica->shown.last_index)};
 	TRY(survivor_check_self(replica, status, ret_problem));
-	TRY(survivor_check_others(status, plan.last_index, ret_problem));
+	TRY(survivor_check_others(replica, status, plan.last_index, ret_problem));
 	plan.was_refused = refused_since_leader(replica);
 	plan.is_complete = !plan.was_refused && !survivor_has_candidate(replica, status) &&
 	                   survivor_read_past(replica, plan.last_index, &arena).was_needed;

@@ -324,7 +324,7 @@ static void decision_demote(const struct roster *roster, const struct roster_mem
 	decision_take(roster, decision);
 }
 
-/* The same entry takes the member's vote away. */
+/* The member also loses its vote. */
 static void decision_read_only(const struct decision_question *question, const struct roster_member *member,
                                struct decision *decision)
 {
@@ -347,10 +347,16 @@ static void decision_read_only(const struct decision_question *question, const s
 		return;
 	}
 	struct kv_member fact = roster_fact(member);
-	fact.reads_only = true;
-	roster_step_say(&decision->step, &fact);
 	if (member->voter)
 		roster_step_change(&decision->step, RAFT_CHANGE_LEARNER, fact.id);
+	/* A pair changes through a joint configuration, which still needs this member's vote if the leader restarts.
+	 * So the member first becomes a learner, and the repeated request makes it read-only. */
+	if (member->voter && roster_voters_after(question->roster, &decision->step) == 1) {
+		decision->err = ERR_BUSY;
+	} else {
+		fact.reads_only = true;
+		roster_step_say(&decision->step, &fact);
+	}
 	decision_take(question->roster, decision);
 }
 

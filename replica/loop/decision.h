@@ -16,7 +16,7 @@
 
 struct decision {
 	/* ERR_OK with `take`: take the step, then the change is done. ERR_OK: it was done already. ERR_BUSY: not now,
-	 * ask again. ERR_NOT_FOUND, ERR_EXISTS, ERR_INVALID: refused. */
+	 * ask again; with `take`, the step prepares the change. ERR_NOT_FOUND, ERR_EXISTS, ERR_INVALID: refused. */
 	enum err err;
 	bool take;
 	/* With ERR_BUSY: transfer leadership to the member; the next leader then finds the change done. */

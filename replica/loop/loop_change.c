@@ -131,12 +131,33 @@ static void reform_follow(struct loop *loop, const struct raft_status *status)
 
 /* ---- proposing ---- */
 
-/* The present configuration with the changes: in one step if at most one voter differs, else through a joint
- * configuration (thesis §4.3). */
+/* Whether there are exactly two voters, and the step changes who votes. */
+static bool step_changes_pair(const struct roster_step *step, const struct raft_config *config)
+{
+	size_t voters = 0;
+	bool changes_voters = false;
+	for (size_t i = 0; i < config->count; i++)
+		voters += config->members[i].voter;
+	for (size_t i = 0; i < step->change_count; i++) {
+		const struct raft_member *member = raft_config_find(config, step->changes[i].id);
+		changes_voters |= (member != NULL && member->voter) != (step->changes[i].op == RAFT_CHANGE_VOTER);
+	}
+	return voters == 2 && changes_voters;
+}
+
+/*
+ * The present configuration with the changes: in one step if at most one voter differs, else through a joint
+ * configuration (thesis §4.3).
+ *
+ * A single step is committed by the new voters alone, so the leader of a pair could continue without its peer, and the
+ * peer would never know. But `etcfs recover` concludes from the peer's log that it took part in every commit. So a pair
+ * always uses a joint configuration, which both voters must store.
+ */
 static enum err loop_changed_config(const struct loop *loop, const struct roster_step *step, struct raft_config *config)
 {
 	raft_config_copy(config, raft_config_now(loop->core));
-	enum err err = raft_config_change(config, step->changes, step->change_count);
+	enum err err = step_changes_pair(step, config) ? ERR_INVALID
+	                                               : raft_config_change(config, step->changes, step->change_count);
 	if (err != ERR_INVALID)
 		return err;
 	err = raft_config_enter_joint(config, step->changes, step->change_count);
@@ -285,7 +306,8 @@ static void loop_carry_out(struct loop *loop, const struct roster *roster, const
 		decision->take = false;
 		return;
 	}
-	loop->reform.kind = change->kind;
+	if (decision->err == ERR_OK) /* otherwise the step only prepares the change, and answers nobody */
+		loop->reform.kind = change->kind;
 	loop->reform.id = decision->id;
 	loop->reform.claim = change->claim;
 	memcpy(loop->reform.why, decision->why, sizeof loop->reform.why);

@@ -8,11 +8,12 @@ import fcntl
 import json
 import os
 import shutil
+import signal
 import sys
 
 from lib.cluster import Cluster, Node
 from lib.faults import wait_finding
-from lib.harness import expect, load, need, save, until
+from lib.harness import expect, load, need, save, scaled, until
 from lib.observers import ObservedCluster, revision_of
 from lib.recovery import YES, lose, recover
 from lib.restarts import restart
@@ -84,6 +85,48 @@ def a_change_that_is_not_known_to_be_committed_is_kept(_):
         lose(left.start(), lost)
         left.etcfs("get", "--local", "/last", status=3)
         expect(recover(left)["complete"] and load(left / "last") == "words", "it was applied")
+
+
+def _change_without_peer(cluster, verb, name):
+    """n2 freezes, and the leader n1 begins a change before it notices. Then all members lose power."""
+    leader, peer = cluster[1], cluster[2]
+    leader.etcfs("leader", "move", leader.name)
+    save(leader / "file", "old")
+    changes = leader.logged("member_change ")
+    peer.signal(signal.SIGSTOP)
+    leader.etcfs("member", verb, name, "--timeout", "1s", status=None)
+    leader.wait_logged("member_change ", changes)
+    leader.etcfs("put", "/file", "new", "--timeout", "1s", status=None)
+    expect(leader.etcfs("get", "--local", "/file") == "old", f"after `member {verb}`, nothing is committed without n2")
+    cluster.kill_all()
+
+
+def the_leader_of_a_pair_cannot_drop_its_peer_unnoticed(_):
+    for verb, survivor in (("remove", 2), ("remove", 1)):
+        with Cluster(2, election_timeout=f"{scaled(1000):.0f}ms") as cluster:
+            _change_without_peer(cluster, verb, "n2")
+            left = cluster[survivor].start()
+            lose(left, cluster[3 - survivor])
+            expect(recover(left)["complete"], f"after `member {verb}`, {left.name} has every acknowledged change")
+            save(left / "file", "after")
+
+
+def the_leader_of_a_pair_cannot_add_a_voter_unnoticed(_):
+    with Cluster(3, election_timeout=f"{scaled(1000):.0f}ms") as cluster:
+        cluster[1].etcfs("member", "demote", "n3")
+        _change_without_peer(cluster, "promote", "n3")
+
+
+def one_of_a_pair_gives_up_its_vote_before_it_becomes_read_only(_):
+    with ObservedCluster(2) as cluster:
+        leader = cluster[1]
+        cluster.wait_applied()
+        leader.etcfs("member", "promote", "n2")
+        leader.etcfs("member", "read-only", "n2")
+        expect(leader.members()["n2"]["reads_only"], "the command returns when the member is read-only")
+        leader.wait_logged("member_change what=read-only", 1)
+        cluster[2].kill()
+        save(leader / "file", "alone")
 
 
 def _expect_possible_loss(cluster, left, first, *words):
