@@ -77,6 +77,7 @@ static enum err compact_find(struct rpc_call *call, struct kv_view *view, Etcfs_
 {
 	const char *when = ((const Etcfs__Control__CompactRequest *)call->request)->when;
 	int64_t revision = 0, time_ns = 0;
+	TRY(tree_check_past(call, view, when));
 	enum err err = tree_when(view, when, clock_wall_ns(), &revision);
 	if (err == ERR_COMPACTED)
 		revision = kv_view_compacted(view);

@@ -67,9 +67,6 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
 		                   "invalid revision or time '%.64s'; expected a revision (4711), a time "
 		                   "(2026-12-01T13:00:00Z) or an age (-10m)",
 		                   when);
-	if (err == ERR_FUTURE && strchr(when, '-') != NULL)
-		return rpc_explain(
-		    call, err, "%.64s is in the future; choose an earlier time, or a revision from 'etcfs log'", when);
 	if (err == ERR_FUTURE)
 		return rpc_explain(call, err, "revision %s is in the future; the latest is %lld", when,
 		                   (long long)kv_view_revision(view));
@@ -77,6 +74,17 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
 		return rpc_explain(call, err, "%s is too old: the history only goes back to revision %lld", when,
 		                   (long long)kv_view_compacted(view));
 	return err;
+}
+
+enum err tree_check_past(struct rpc_call *call, struct kv_view *view, const char *text)
+{
+	struct when when;
+	int64_t now_ns = clock_wall_ns();
+	if (when_parse(text, now_ns, &when) != ERR_OK || when.kind != WHEN_TIME ||
+	    !when_is_future(when.time_ns, now_ns, kv_view_time_ns(view)))
+		return ERR_OK;
+	return rpc_explain(call, ERR_FUTURE,
+	                   "%.64s is in the future; choose an earlier time, or a revision from 'etcfs log'", text);
 }
 
 /* ---- hidden names ---- */
@@ -312,6 +320,7 @@ static enum err restore_find(struct rpc_call *call, const char *text, struct pla
 	struct kv_view *view = planned->tree.view;
 	if (planned->at_revision != 0) /* on a second try an age must mean the same revision */
 		return ERR_OK;
+	TRY(tree_check_past(call, view, text));
 	enum err err = tree_find_when(call, view, text, &planned->at_revision);
 	if (err == ERR_OK)
 		err = restore_check_time(call, text, planned);

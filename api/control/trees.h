@@ -12,6 +12,9 @@ enum err tree_check_path(struct rpc_call *call, ProtobufCBinaryData path) MUST_U
 enum err tree_check_cluster(struct rpc_call *call, struct kv_view *view, const char *id) MUST_USE;
 /* "" is the revision of the view. The errors of tree_when(), explained. */
 enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char *when, int64_t *ret_revision) MUST_USE;
+/* A time in the future finds the newest revision. Calls that change or erase something refuse it with this check,
+ * because it is probably a mistake. ERR_FUTURE, explained. */
+enum err tree_check_past(struct rpc_call *call, struct kv_view *view, const char *text) MUST_USE;
 
 /* The names below a path that a caller may know: the permissions of then and of now must both allow it. */
 struct tree_sights {

@@ -80,11 +80,6 @@ static enum cli_exit moment_of_date(const char *text, struct arena *arena, int64
 	long long number = strtoll(digits, &end, 10);
 	if (end == digits || number <= 0)
 		return moment_of_age(text, arena, ret_time_ns) == ERR_OK ? EXIT_OK : moment_unknown(text);
-	/* The daemon checks this too, unless it is older. It also does not know what was typed. */
-	if (when_is_future(number, clock_wall_ns(), 0))
-		return command_fail(
-		    EXIT_FAILED, "'%s' is in the future (%s); choose an earlier time, or a revision from 'etcfs log'",
-		    text, calendar_local("%a %d %b %Y %H:%M:%S %Z", number / (int64_t)CLOCK_NS_PER_S).text);
 	*ret_time_ns = number;
 	return EXIT_OK;
 }
@@ -117,7 +112,7 @@ static void moment_say_zone(const char *text, int64_t time_ns, struct arena *are
 		command_fail(EXIT_OK, "note: '%s' has no time zone, so local time is assumed: %s", text, local.text);
 }
 
-enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *ret_moment)
+static enum cli_exit moment_parse(const char *text, struct arena *arena, struct moment *ret_moment)
 {
 	struct when when;
 	struct moment moment = {.when = text};
@@ -136,12 +131,38 @@ enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *
 	return EXIT_OK;
 }
 
+/* A time that was copied from etcfs log is by the leader's clock, which may be a little ahead. Only the daemon can tell
+ * whether such a time is in the future. */
+static bool moment_is_future(const char *text, const struct moment *moment)
+{
+	bool may_be_from_log = when_parse(text, 0, &(struct when){0}) == ERR_OK;
+	return when_is_future(moment->time_ns, clock_wall_ns(), may_be_from_log ? INT64_MAX : 0);
+}
+
+enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *ret_moment)
+{
+	enum cli_exit status = moment_parse(text, arena, ret_moment);
+	if (status != EXIT_OK || !moment_is_future(text, ret_moment))
+		return status;
+	return command_fail(
+	    EXIT_FAILED, "'%s' is in the future (%s); choose an earlier time, or a revision from 'etcfs log'", text,
+	    calendar_local("%a %d %b %Y %H:%M:%S %Z", ret_moment->time_ns / (int64_t)CLOCK_NS_PER_S).text);
+}
+
+enum cli_exit moment_read_any(const char *text, struct arena *arena, struct moment *ret_moment)
+{
+	enum cli_exit status = moment_parse(text, arena, ret_moment);
+	if (status == EXIT_OK && moment_is_future(text, ret_moment))
+		command_fail(EXIT_OK, "warning: '%s' is in the future, so the latest revision is used", text);
+	return status;
+}
+
 enum cli_exit moment_read_at(const struct invocation *invocation, struct arena *arena, struct moment *ret_moment)
 {
 	if (invocation->at != NULL && invocation->revision != NULL)
 		return command_fail(EXIT_USAGE, "--at and --revision cannot be used together");
 	if (invocation->at != NULL && strcmp(invocation->at, "now") != 0)
-		return moment_read(invocation->at, arena, ret_moment);
+		return moment_read_any(invocation->at, arena, ret_moment);
 	*ret_moment = (struct moment){.when = ""};
 	return EXIT_OK;
 }

@@ -12,9 +12,11 @@ struct moment {
 };
 
 /* Parses what base/when.h reads, where a time without a zone is UTC. Asks date(1) about anything else, in local time:
- * "10 minutes ago", yesterday, 14:05. Prints the reason for a failure. */
+ * "10 minutes ago", yesterday, 14:05. Refuses a time in the future. Prints the reason for a failure. */
 enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *ret_moment) MUST_USE;
-/* The `when` of --at; empty without it, and for "now". Refuses --at together with --revision. */
+/* The same for commands that change nothing, where a time in the future only causes a warning. */
+enum cli_exit moment_read_any(const char *text, struct arena *arena, struct moment *ret_moment) MUST_USE;
+/* The --at of such a command. `when` is empty without it, and for "now". Refuses --at together with --revision. */
 enum cli_exit moment_read_at(const struct invocation *invocation, struct arena *arena,
                              struct moment *ret_moment) MUST_USE;
 

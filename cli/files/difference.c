@@ -281,7 +281,7 @@ enum cli_exit difference_of_cluster(const struct invocation *invocation, const c
 {
 	struct moment moment = {.when = when};
 	struct difference_side side = {.source = invocation, .content = difference_content};
-	enum cli_exit status = strcmp(when, "now") != 0 ? moment_read(when, arena, &moment) : EXIT_OK;
+	enum cli_exit status = strcmp(when, "now") != 0 ? moment_read_any(when, arena, &moment) : EXIT_OK;
 	if (status == EXIT_OK)
 		status = tree_list(invocation, path, moment.when, arena, &side.listing);
 	*ret_side = side;

@@ -181,12 +181,9 @@ void op_history_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 static enum verdict history_revision(struct kv_view *view, const char *name, int64_t *ret_revision)
 {
 	struct when when;
-	int64_t now_ns = clock_wall_ns();
-	if (when_parse(name, now_ns, &when) != ERR_OK)
+	if (when_parse(name, clock_wall_ns(), &when) != ERR_OK)
 		return VERDICT_ABSENT;
 	if (when.kind == WHEN_TIME) {
-		if (when_is_future(when.time_ns, now_ns, kv_view_time_ns(view)))
-			return VERDICT_FUTURE;
 		enum err err = kv_revision_at(view, when.time_ns, ret_revision);
 		return err == ERR_OK ? VERDICT_GO : err == ERR_NOT_FOUND ? VERDICT_COMPACTED : VERDICT_UNREADABLE;
 	}

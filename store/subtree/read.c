@@ -13,8 +13,6 @@ enum err tree_when(struct kv_view *view, const char *text, int64_t now_ns, int64
 	if (err != ERR_OK)
 		return err;
 	if (when.kind == WHEN_TIME) {
-		if (when_is_future(when.time_ns, now_ns, kv_view_time_ns(view)))
-			return ERR_FUTURE;
 		err = kv_revision_at(view, when.time_ns, ret_revision);
 		return err == ERR_NOT_FOUND ? ERR_COMPACTED : err;
 	}

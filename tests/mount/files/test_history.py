@@ -102,7 +102,7 @@ def a_time_means_the_newest_revision_at_that_time(cluster):
               "an age finds the first content")
         expect(load(at(node, "-0ms", "timed")) == "second", "-0ms means now")
         soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 300))
-        expect(errno_of(load, at(node, soon, "timed")) == errno.ERANGE, "a time in the future is refused")
+        expect(load(at(node, soon, "timed")) == "second", "a time in the future means the newest revision")
 
 
 def names_that_are_no_revision_do_not_exist(cluster):

@@ -4,6 +4,7 @@
 
 import contextlib
 import os
+import time
 
 from lib import etcdctl
 from lib.harness import expect, load, save, until
@@ -81,10 +82,15 @@ def a_time_in_the_future_erases_nothing(cluster):
     old = etcdctl.revision(node)
     save(node / "file", "new")
     expect("'6 months ago'" in node.etcfs("compact", "6 months", status=2), "a duration is no time")
-    for when in ("tomorrow", "+6 months", "2100-01-01"):
-        for words in (("compact", when), ("get", "--at", when, "/file"), ("ls", "--at", when, "/"),
-                      ("diff", old, when, "/"), ("export", "--at", when, "/", node.folder / "out")):
-            expect("in the future" in node.etcfs(*words, status=None), f"{words} is refused")
+    soon = time.strftime("%FT%TZ", time.gmtime(time.time() + 300))  # so near that only the daemon can judge it
+    for when in ("tomorrow", "+6 months", "2100-01-01", soon):
+        for words in (("compact", when), ("restore", "--at", when, "/file")):
+            expect("in the future" in node.etcfs(*words, status=1), f"{words} is refused")
+        expect("new" in node.etcfs("get", "--at", when, "/file"), f"get accepts {when}")
+        expect("file" in node.etcfs("ls", "--at", when, "/"), f"ls accepts {when}")
+        expect("+new" in node.etcfs("diff", old, when, "/", status=None), f"diff accepts {when}")
+        node.etcfs("export", "--at", when, "/", node.folder / when)
+        expect(load(node.folder / when / "file") == "new", f"export accepts {when}")
     node.etcfs("compact", "-6mo")
     expect(load(node / f".etcfs/at/{old}/file") == "old", "the history is still there")
 

@@ -610,8 +610,7 @@ static void a_point_of_the_history_is_a_revision(void **state)
 	struct kv_view *view = planning(world, "/a")->view;
 	assert_int_equal(tree_when(view, arena_format(&world->arena, "%d", (int)then), 0, &revision), ERR_OK);
 	assert_int_equal(revision, then);
-	assert_int_equal(tree_when(view, "2100-01-01", 0, &revision), ERR_FUTURE);
-	assert_int_equal(tree_when(view, "2100-01-01", INT64_MAX / 2, &revision), ERR_OK);
+	assert_int_equal(tree_when(view, "2100-01-01", 0, &revision), ERR_OK);
 	assert_int_equal(revision, then + 1);
 	assert_int_equal(tree_when(view, "1000000", 0, &revision), ERR_FUTURE);
 	assert_int_equal(tree_when(view, "soon", 0, &revision), ERR_INVALID);
