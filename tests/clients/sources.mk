@@ -29,6 +29,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_prometheus_long.py \
 	tests/clients/test_upgrade.py \
 	tests/clients/test_upgrade_fourth.py \
+	tests/clients/test_upgrade_fifth.py \
 	tests/clients/test_upgrade_history.py \
 	tests/clients/test_upgrade_learners.py \
 	tests/clients/test_upgrade_many_long.py \
@@ -36,6 +37,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_upgrade_snapshot.py \
 	tests/clients/test_upgrade_sync.py \
 	tests/clients/test_upgrade_sync_fourth.py \
+	tests/clients/test_upgrade_sync_fifth.py \
 	tests/clients/test_upgrade_third.py \
 	tests/clients/test_upgrade_watches.py \
 	tests/clients/test_users_long.py \
