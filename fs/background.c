@@ -121,6 +121,7 @@ static void *background_run(void *argument)
 		struct mailbox_letter *letters = mailbox_drain(background->fs->inbox.mailbox, until_ns);
 		background_read_inbox(background, letters, clock_steady_ns());
 		call_answer_overdue(background->fs);
+		outage_review(background->fs->outage);
 		cache_review(background->fs->cache);
 		held_review(background->fs);
 		background_continue_locks(background->fs);

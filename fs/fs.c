@@ -236,6 +236,8 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 		fs->options.lock_ttl_s = FS_LOCK_TTL_S;
 	fs->replica = replica;
 	fs->kv = replica_kv(replica);
+	fs->connection_mode = options->reads == FS_READS_AVAILABLE ? FS_READS_LINEARIZABLE : options->reads;
+	fs->outage = outage_new(&fs->options, replica);
 	fs->nonce = random_from_system();
 	fs->mount_point_mode = MOUNTPOINT_MODE_UNKNOWN;
 	fs->owner_uid = geteuid();
@@ -299,6 +301,7 @@ static void fs_free(struct fs *fs)
 	replay_free(fs->replay);
 	expirer_free(fs->expirer);
 	page_flusher_free(fs->page_flusher);
+	outage_free(fs->outage);
 	held_free(fs->held);
 	cache_free(fs->cache);
 	cached_names_free(fs->names);
@@ -437,6 +440,7 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	fs->has_lost_mount = is_lost;
 	environment_check();
 	replica_add_status(replica, &(struct replica_status_source){.add = environment_add_status, .argument = fs});
+	replica_add_status(replica, &(struct replica_status_source){.add = outage_add_status, .argument = fs->outage});
 	struct kv_observer observer = {
 	    .changed = fs_changed, .replaced = fs_replaced, .argument = fs, .leased = fs_leased};
 	replica_observe(replica, &observer);
@@ -449,6 +453,7 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	    replica, &(struct replica_writers){.tell = fs_report_writing, .heard = fs_receive_writing, .argument = fs});
 	replica_add_metrics(replica, &(struct metrics_source){.write = counts_metrics, .argument = &fs->counts});
 	replica_add_metrics(replica, &(struct metrics_source){.write = replay_metrics, .argument = fs->replay});
+	replica_add_metrics(replica, &(struct metrics_source){.write = outage_metrics, .argument = fs->outage});
 	*ret_fs = fs;
 	return ERR_OK;
 }
@@ -466,6 +471,7 @@ bool fs_has_lost_mount(const struct fs *fs)
 enum err fs_start(struct fs *fs)
 {
 	bool is_new = !fs->session;
+	outage_review(fs->outage);
 	enum err err = is_new ? session_mount(fs, &op_table) : ERR_OK;
 	if (err == ERR_OK)
 		err = background_start(fs->background);
@@ -479,7 +485,7 @@ enum err fs_start(struct fs *fs)
 		         "mount=%s reason=\"the existing mount keeps its SELinux label\" remedy=\"to apply the new "
 		         "--selinux-context, stop etcfsd and start it again\"",
 		         fs->options.mount_point);
-	if (!is_new && fs->options.reads == FS_READS_OPEN)
+	if (!is_new && fs->connection_mode == FS_READS_OPEN)
 		atomic_store(&fs->old_names_until_ns, clock_steady_ns() + CLOCK_NS_PER_S);
 	if (err == ERR_OK)
 		err = session_serve(fs, backlog_finish(fs->backlog));
@@ -499,6 +505,11 @@ enum err fs_start_instead(struct fs *fs)
 {
 	fs->replaces_mount = true;
 	return fs_start(fs);
+}
+
+bool fs_serves_last_state(struct fs *fs)
+{
+	return outage_is_active(fs->outage);
 }
 
 bool fs_is_unmounted(struct fs *fs)

@@ -51,6 +51,8 @@ enum err fs_start_instead(struct fs *fs) MUST_USE;
 bool fs_is_taken_over(const struct fs *fs);
 /* True if this is a new mount, although an earlier daemon with the same mount point could have handed over its own. */
 bool fs_has_lost_mount(const struct fs *fs);
+/* True during an outage with --reads=available. */
+bool fs_serves_last_state(struct fs *fs);
 /* True once the kernel has dropped the mount (somebody unmounted it). */
 bool fs_is_unmounted(struct fs *fs);
 void fs_stop(struct fs *fs); /* commits staged content (for at most the write timeout), then unmounts */

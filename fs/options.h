@@ -9,12 +9,13 @@
 /* The next daemon gets the number, see takeover.h. */
 enum fs_reads {
 	FS_READS_LINEARIZABLE,
-	FS_READS_LOCAL, /* the state of this node; the kernel caches until something changes */
-	FS_READS_OPEN,  /* linearizable, on a connection with the flags of the former mode `open` */
+	FS_READS_LOCAL,     /* the state of this node; the kernel caches until something changes */
+	FS_READS_OPEN,      /* linearizable, on a connection with the flags of the former mode `open` */
+	FS_READS_AVAILABLE, /* linearizable, except during an outage: see fs/state/outage.h */
 };
 
 /* As --reads takes them; ends with NULL. */
-#define FS_READS_NAMES ((const char *const[]){"linearizable", "local", "open", NULL})
+#define FS_READS_NAMES ((const char *const[]){"linearizable", "local", "open", "available", NULL})
 
 /* The descriptors that a daemon leaves to the next one, see fs_hand_over(); -1: none. */
 struct fs_takeover {
@@ -32,7 +33,7 @@ struct fs_options {
 	const char *label; /* the SELinux context of all files; NULL: the policy decides. Lent until fs_close() */
 	enum fs_reads reads;
 	uint64_t read_lease_ms; /* the longest time of a read lease; 0: linearizable reads use none */
-	uint64_t read_timeout_ms, write_timeout_ms;
+	uint64_t read_timeout_ms, write_timeout_ms, election_timeout_ms;
 	uint64_t uninterruptible_ms;  /* a call ignores signals for so long: shells do not report EINTR of close(2) */
 	uint64_t takeover_timeout_ms; /* how long programs wait for a daemon that took over the mount to catch up */
 	uint64_t lock_ttl_s;          /* after this time, a silent node loses its locks; 0: the default, 10 */

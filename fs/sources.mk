@@ -35,6 +35,8 @@ libfs_state_a_SOURCES = \
 	fs/state/init.c fs/state/init.h \
 	fs/state/last_lookups.c fs/state/last_lookups.h \
 	fs/state/last_nodes.c fs/state/last_nodes.h \
+	fs/state/outage.c fs/state/outage.h \
+	fs/state/outage_timer.c fs/state/outage_timer.h \
 	fs/state/own.c fs/state/own.h \
 	fs/state/state.c fs/state/state.h \
 	fs/state/writing.c fs/state/writing.h

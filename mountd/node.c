@@ -274,6 +274,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .uninterruptible_ms = node_uninterruptible_ms(config),
 	    .read_timeout_ms = config->read_timeout_ms,
 	    .write_timeout_ms = config->write_timeout_ms,
+	    .election_timeout_ms = config->election_timeout_ms,
 	    .takeover_timeout_ms = config->takeover_timeout_ms,
 	    .lock_ttl_s = config->lock_ttl_s,
 	    .file_bytes_max = config->file_bytes_max,
@@ -452,9 +453,11 @@ bool node_is_ready(struct node *node)
 	bool has_quorum = trial_passed(&node->trial);
 	if (node_lacks_etc(node))
 		return false;
-	if (node->shows_copy && (has_quorum || node->serves_at_once))
+	bool may_fall_back = node->config->reads == FS_READS_AVAILABLE && replica_has_last_state(node->replica);
+	if (node->shows_copy && (has_quorum || node->serves_at_once || may_fall_back))
 		node->mount_err = node_replace_copy(node);
-	return node->mount_err == ERR_OK && ((has_quorum && root_key_settle(&node->root_key)) || node->serves_at_once);
+	bool serves_alone = node->serves_at_once || (node->fs_started && fs_serves_last_state(node->fs));
+	return node->mount_err == ERR_OK && ((has_quorum && root_key_settle(&node->root_key)) || serves_alone);
 }
 
 int node_bell(struct node *node)

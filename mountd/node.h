@@ -30,7 +30,7 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 /* For --sign-off, instead of node_open(). Logged. ERR_TIMEOUT: no upstream has responded. */
 enum err node_sign_off(const struct config *config) MUST_USE;
 enum err node_start(struct node *node) MUST_USE;
-/* Whether this node's reads and writes work, or with --reads=local, whether it has data to show. Stays true from
+/* Whether this node's reads and writes work, or its read mode lets it serve without a quorum. Stays true from
  * then on. Asks the cluster if it does not know. Call it also afterwards: it keeps --root-key protected. If the local
  * copy is at the mount point, the mount replaces it now. */
 bool node_is_ready(struct node *node);

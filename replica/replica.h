@@ -128,6 +128,9 @@ uint64_t replica_new_id(struct replica *replica);
 /* True if a caller that accepts an older state may read the state here without a barrier. If false, a barrier tells
  * why. ON_ANY_THREAD */
 bool replica_serves(struct replica *replica);
+/* True if this member's state is fit to be shown during an outage: it has applied the log at least up to its own
+ * admission, is not damaged, and does not know that the cluster has continued without it. ON_ANY_THREAD */
+bool replica_has_last_state(struct replica *replica);
 
 /* After the barrier, a view opened here shows every change that was acknowledged anywhere before the call. ERR_OK with
  * *ret_pending false: that is true already (a leader with its lease), and `ready` never runs. ERR_OK with *ret_pending
@@ -333,6 +336,7 @@ struct replica_vitals {
 	/* Its store and its Raft log have erased what every `etcfs compact` before this index removed. 0: its program
 	 * is older, and does not erase its Raft log. */
 	uint64_t erased_before;
+	uint32_t stale_since_s; /* When its mount began to serve its last state (fs/state/outage.h), or 0. */
 };
 
 enum { REPLICA_LATE_S = 5 };

@@ -150,6 +150,7 @@ libreplica_a_SOURCES = \
 	replica/health/digest.c replica/health/digest.h \
 	replica/health/dropped.c \
 	replica/health/finding.c \
+	replica/health/finding_kinds.c replica/health/finding_kinds.h \
 	replica/health/forwarding.c \
 	replica/health/health.c replica/health/health.h \
 	replica/health/history_faults.c replica/health/history_faults.h \

@@ -61,10 +61,21 @@ enum read_caching {
 	KEEP_UNTIL_CHANGED, /* Until the replay of a remote change corrects them. */
 };
 
+/* What happens during an outage (fs/state/outage.h). Unless it is ignored, the start of an outage also takes the place
+ * of --read-timeout. */
+enum read_outage {
+	OUTAGE_IGNORED,
+	/* The request is answered from this machine's state. It has no lease, so nothing is cached. Whatever may have
+	 * expired meanwhile still fails with EIO: files with a time to live, and reads through a locked descriptor. */
+	OUTAGE_LAST_STATE,
+	OUTAGE_READ_ONLY, /* The request fails with EROFS. */
+};
+
 struct read_rule {
 	enum read_wait wait;
 	enum read_timeout timeout;
 	enum read_caching caching;
+	enum read_outage outage;
 };
 
 struct read_rule read_policy(enum fs_reads mode, enum request_lease lease, enum request_kind kind);

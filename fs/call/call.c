@@ -302,6 +302,13 @@ bool call_is_canceled(struct call *call)
 
 static void call_propose(struct call *call);
 
+bool call_may_have_expired(struct call *call, struct kv_view *view, struct node *inode)
+{
+	struct object object;
+	return call->reads_last_state && fs_object(call->fs, view, inode, &call->scratch, &object) == VERDICT_GO &&
+	       !object.is_directory && object.record.lease != 0;
+}
+
 static enum verdict call_look_once(struct call *call)
 {
 	struct kv_view *view = fs_view(call->fs);
@@ -310,6 +317,8 @@ static enum verdict call_look_once(struct call *call)
 	if (call->kind->plan) {
 		plan_init(call->plan, &call->scratch);
 		verdict = call->kind->plan(call, view, call->plan);
+	} else if (call_may_have_expired(call, view, call->nodes[0])) {
+		verdict = VERDICT_UNREADABLE;
 	} else {
 		verdict = call->kind->look(call, view);
 	}
@@ -350,9 +359,32 @@ static bool call_may_be_repeated(const struct call *call)
 	return need == REQUEST_READ || need == REQUEST_READ_AFTER_GETATTR || need == REQUEST_OPEN_FOR_WRITE;
 }
 
+static void call_resume(struct call *call)
+{
+	/* The handle belongs to an open file. A program that gets EINTR may close the file, which frees the handle. */
+	if (call->handle && !call_move(call, CALL_WAITING, CALL_COMMITTED))
+		call_finish(call, EINTR);
+	else
+		call_work(call);
+}
+
+/* Only what a lease could cover falls back, which excludes questions about locks and times to live. The commit of a
+ * file buffer has no request. It waits for --write-timeout as usual, because its data would be lost otherwise. */
+static enum read_outage call_outage(const struct call *call)
+{
+	enum read_outage outage = call_rule(call).outage;
+	bool is_exempt = call->req == NULL || (outage == OUTAGE_LAST_STATE && !call->kind->is_leased);
+	return is_exempt ? OUTAGE_IGNORED : outage;
+}
+
 static void call_ready(void *argument, enum err err)
 {
 	struct call *call = argument;
+	outage_note_barrier(call->fs->outage, err);
+	if (err == ERR_TIMEOUT && call->awaits_outage && !call_is_canceled(call)) {
+		call_wait_for_barrier(call);
+		return;
+	}
 	bool waited = err == ERR_OK;
 	if (waited)
 		fs_end_grace(call->fs);
@@ -374,11 +406,31 @@ static void call_ready(void *argument, enum err err)
 	}
 	call->fresh = waited;
 	call_find_lease(call); /* the lease comes with the barrier */
-	/* The handle belongs to an open file. A program that gets EINTR may close the file, which frees the handle. */
-	if (call->handle && !call_move(call, CALL_WAITING, CALL_COMMITTED))
-		call_finish(call, EINTR);
-	else
-		call_work(call);
+	call_resume(call);
+}
+
+/* The root keeps its shorter deadline, but its wait counts towards an outage, because it is the first of most walks. */
+static uint64_t call_barrier_deadline_ns(struct call *call)
+{
+	struct outage *outage = call->fs->outage;
+	bool may_fall_back = call_outage(call) != OUTAGE_IGNORED && outage_is_possible(outage);
+	uint64_t outage_ns = may_fall_back ? outage_deadline_ns(outage, call->begun_ns) : 0;
+	call->awaits_outage = may_fall_back && call_rule(call).timeout != TIMEOUT_ROOT;
+	return call->awaits_outage ? outage_ns : call->deadline_ns;
+}
+
+/* Returns true if an outage has decided the call, which may then have ended. */
+static bool call_meets_outage(struct call *call)
+{
+	enum read_outage outage = outage_is_active(call->fs->outage) ? call_outage(call) : OUTAGE_IGNORED;
+	if (outage == OUTAGE_READ_ONLY)
+		call_finish(call, EROFS);
+	if (outage == OUTAGE_LAST_STATE) {
+		call->fresh = false;
+		call->reads_last_state = true;
+		call_resume(call);
+	}
+	return outage != OUTAGE_IGNORED;
 }
 
 void call_wait_for_barrier(struct call *call)
@@ -386,8 +438,10 @@ void call_wait_for_barrier(struct call *call)
 	bool pending = false;
 	struct counts *counts = &call->fs->counts; /* the call may have ended when the barrier returns */
 	call->has_waited = true;
+	if (call_meets_outage(call))
+		return;
 	call_arm(call);
-	enum err err = replica_barrier(call->fs->replica, call->deadline_ns, call_ready, call, &pending);
+	enum err err = replica_barrier(call->fs->replica, call_barrier_deadline_ns(call), call_ready, call, &pending);
 	if (err != ERR_OK || !pending)
 		call_ready(call, err);
 	else
@@ -425,6 +479,8 @@ void call_run(struct call *call)
 		call_finish(call, EROFS);
 		return;
 	}
+	if (changes && call_meets_outage(call))
+		return;
 	if (call->kind->commits_first && call->kind->commits_first(call))
 		return;
 	call_find_lease(call);

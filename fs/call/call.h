@@ -100,6 +100,8 @@ struct call {
 	bool in_doubt;         /* the outcome of its proposal is unknown */
 	bool fresh;            /* new views show everything that was acknowledged before the call */
 	bool has_waited;       /* for a barrier */
+	bool awaits_outage;    /* Its barrier has the deadline of the outage timer, instead of its own. */
+	bool reads_last_state; /* It is answered during an outage, so the answer may be stale. */
 	bool is_own;           /* of the daemon itself, which must not wait */
 	bool is_misnamed;      /* it takes a value by its escaped name, while listings show the plain one */
 	unsigned attempts;
@@ -146,6 +148,8 @@ bool call_take_node(struct call *call, size_t at, fuse_ino_t id);
 void call_run(struct call *call);
 /* Both, for nodes[0]. */
 void call_start(struct call *call, fuse_ino_t id);
+/* True if the call reads the last state, and the inode has a time to live, so it may be gone on the other machines. */
+bool call_may_have_expired(struct call *call, struct kv_view *view, struct node *inode);
 /* Updates call->cover. */
 void call_find_lease(struct call *call);
 /* The call's row of the read policy, given the lease that was last found. */

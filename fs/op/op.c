@@ -24,7 +24,7 @@ static void answer_init(void *userdata, struct fuse_conn_info *connection)
 	/* With the writeback cache, the kernel would decide the sizes and times of the files in it. With
 	 * HANDLE_KILLPRIV, it would keep the set-user-ID bit after chown(f, -1, -1), which then sends no request. */
 	connection->want &= ~(unsigned)(FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_HANDLE_KILLPRIV);
-	if (fs->options.reads == FS_READS_OPEN)
+	if (fs->connection_mode == FS_READS_OPEN)
 		connection->want &= ~(unsigned)FUSE_CAP_READDIRPLUS_AUTO;
 	connection->time_gran = 1;
 }

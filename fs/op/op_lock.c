@@ -181,6 +181,14 @@ int op_lock_failure(struct fs *fs, const struct handle *handle)
 	return lock_status_of_handle(fs->locks, object, handle->number) == LOCK_LOST ? EIO : 0;
 }
 
+bool op_lock_needs_quorum(const struct call *call)
+{
+	if (!call->reads_last_state || call->handle == NULL)
+		return false;
+	uint64_t object = node_record_id(call->fs->nodes, call->nodes[0]);
+	return lock_status_of_handle(call->fs->locks, object, call->handle->number) != LOCK_NONE;
+}
+
 /* ---- fencing ---- */
 
 /* A caller that gets a token has the lock for the whole lease time, counted from the start of its request, unless it

@@ -8,6 +8,7 @@
 #include "fs/call/call.h"
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
+#include "fs/op/op_lock.h"
 #include "fs/op/pages.h"
 #include "fs/stage/stage.h"
 
@@ -56,6 +57,8 @@ static enum verdict lookup_look(struct call *call, struct kv_view *view)
 	}
 	if (verdict == VERDICT_GO)
 		call->nodes[CALL_NODES_MAX - 1] = call->found.node;
+	if (verdict == VERDICT_GO && call_may_have_expired(call, view, call->found.node))
+		return VERDICT_UNREADABLE;
 	if (verdict == VERDICT_GO && lookup_may_be_misnamed(call)) {
 		last_nodes_forget(&call->fs->last_getattr, call->thread);
 		return VERDICT_STALE;
@@ -116,6 +119,8 @@ struct getattr_call {
 
 static enum verdict getattr_look(struct call *call, struct kv_view *view)
 {
+	if (op_lock_needs_quorum(call))
+		return VERDICT_UNREADABLE;
 	if (!call->handle && pages_stat_past(call, view, &CALL_AS(getattr_call, call)->stat))
 		return VERDICT_GO;
 	enum verdict verdict = call->kind->is_leased ? pages_admit(call, view, call->handle) : VERDICT_GO;

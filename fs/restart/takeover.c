@@ -42,7 +42,7 @@ static void terms_save(struct fs *fs, struct buffer *buffer)
 	buffer_put_u64(buffer, place.cluster_id);
 	buffer_put_u64(buffer, place.member_id);
 	buffer_put_sized(buffer, bytes_of_string(fs->options.root_key));
-	buffer_put_u8(buffer, (uint8_t)fs->options.reads);
+	buffer_put_u8(buffer, (uint8_t)fs->connection_mode);
 }
 
 /* Node ids come from the store, and the kernel caches data for as long as the last daemon told it to. */
@@ -58,10 +58,11 @@ static struct takeover_problem terms_compare(struct fs *fs, struct cursor *curso
 		return (struct takeover_problem){.reason = "it was left by a different member"};
 	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(fs->options.root_key)))
 		return (struct takeover_problem){.reason = "--root-key differs", .is_expected = true};
-	bool wants_local = fs_is_local(fs);
-	fs->options.reads = cursor_u8(cursor); /* the two linearizable modes differ only in flags, which have to stay */
-	if (fs_is_local(fs) != wants_local)
+	fs->connection_mode = cursor_u8(cursor); /* the linearizable modes differ only in flags, which have to stay */
+	if (fs->connection_mode > FS_READS_OPEN || (fs->connection_mode == FS_READS_LOCAL) != fs_is_local(fs))
 		return (struct takeover_problem){.reason = "--reads differs", .is_expected = true};
+	if (fs->options.reads != FS_READS_AVAILABLE)
+		fs->options.reads = fs->connection_mode;
 	return (struct takeover_problem){0};
 }
 
@@ -99,7 +100,7 @@ static void takeover_save(struct fs *fs, struct buffer *buffer)
 	history_save(fs->history, buffer);
 	replay_save(fs->replay, buffer);
 	last_lookups_save(&fs->last_lookups, buffer);
-	if (fs->options.reads == FS_READS_OPEN)
+	if (fs->connection_mode == FS_READS_OPEN)
 		walks_save(fs, buffer);
 	stage_save_doubts(fs, buffer);
 	if (kv_cluster_version(fs->kv) < KV_CLUSTER_WHY) /* 0.2.0 may come next, and would refuse the rest */
@@ -207,8 +208,8 @@ static struct takeover_problem takeover_load(struct fs *fs, struct cursor *curso
 	    handle_load_all(fs, cursor) == ERR_OK && lock_table_load(fs->locks, cursor) == ERR_OK &&
 	    history_load(fs->history, cursor) == ERR_OK && replay_load(fs->replay, cursor) == ERR_OK &&
 	    last_lookups_load(&fs->last_lookups, cursor) == ERR_OK &&
-	    (fs->options.reads != FS_READS_OPEN || walks_load(fs, cursor)) && stage_load_doubts(fs, cursor) == ERR_OK &&
-	    writing_load_awaited(&fs->writing, cursor, clock_steady_ns());
+	    (fs->connection_mode != FS_READS_OPEN || walks_load(fs, cursor)) &&
+	    stage_load_doubts(fs, cursor) == ERR_OK && writing_load_awaited(&fs->writing, cursor, clock_steady_ns());
 	takeover_keep_awaited(fs);
 	nodes_unpin(fs, nodes, count);
 	if (!whole)

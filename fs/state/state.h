@@ -12,6 +12,7 @@
 #include "fs/state/init.h"
 #include "fs/state/last_lookups.h"
 #include "fs/state/last_nodes.h"
+#include "fs/state/outage.h"
 #include "fs/state/own.h"
 #include "fs/state/writing.h"
 #include "fs/helper/helper.h"
@@ -41,6 +42,7 @@ struct fs {
 	struct last_nodes last_opened, last_moved; /* see fs/op/moved.h; the second has ids of records */
 	struct cached_names *names;
 	struct expirer *expirer;
+	struct outage *outage;
 	struct cache *cache;
 	struct held_calls *held;
 	struct page_flusher *page_flusher;
@@ -80,6 +82,9 @@ struct fs {
 	_Atomic bool has_hidden_writers; /* a program that /proc does not show has truncated a file */
 	bool has_lost_mount;             /* see fs_has_lost_mount() */
 	struct init init;
+	/* The read mode for which the connection was set up, and which the next daemon is told. `available` uses the
+	 * connection of a linearizable mode, so switching to it, or to a release that lacks it, keeps the mount. */
+	enum fs_reads connection_mode;
 	_Atomic uint64_t answers;      /* to the kernel; see session.c */
 	uint32_t owner_uid, owner_gid; /* of `.etcfs/` */
 	int64_t started_ns;

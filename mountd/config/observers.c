@@ -46,12 +46,14 @@ enum err observers_prepare(struct option_set *set, struct problem *ret_problem)
 		set->values[OPTION_MEMORY].text = "8MiB";
 	if (!option_is_given(set, OPTION_READS))
 		set->values[OPTION_READS].text = FS_READS_NAMES[FS_READS_LOCAL];
-	if (strcasecmp(option_text(set, OPTION_READS), FS_READS_NAMES[FS_READS_LINEARIZABLE]) != 0)
+	const char *reads = option_text(set, OPTION_READS);
+	if (strcasecmp(reads, FS_READS_NAMES[FS_READS_LINEARIZABLE]) != 0 &&
+	    strcasecmp(reads, FS_READS_NAMES[FS_READS_AVAILABLE]) != 0)
 		return ERR_OK;
 	return problem_set(ret_problem,
-	                   "%s: observers do not support linearizable reads; remove the option, or make this machine a "
+	                   "%s: observers do not support %s reads; remove the option, or make this machine a "
 	                   "member with --join",
-	                   option_origin(set, OPTION_READS));
+	                   option_origin(set, OPTION_READS), reads);
 }
 
 static enum err observers_url(struct option_set *set, enum option option, const char *text, struct url *ret_url,

@@ -40,8 +40,10 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "The flag is ignored on machines without SELinux. A reload or restart keeps the existing mount,\n"
         "so to change the label, stop the daemon and start it again."),
     ROW(READS, "reads", "KIND", "linearizable", MOUNT,
-        "Read mode: linearizable or local.\n"
+        "Read mode: linearizable, available or local.\n"
         "`linearizable`: a read sees every write that finished before it began, on any node.\n"
+        "`available`: the same, but if the node cannot confirm that for three election timeouts, the mount\n"
+        "shows its last state, read-only. A key that is revoked meanwhile stays valid on this machine.\n"
         "`local`: a read returns this node's data. It works without a quorum, but may be stale.\n"
         "Observers always use local reads."),
     ROW(REUSE_DIRECTORY_ATTRIBUTES, "reuse-directory-attributes", NULL, "false", FORMER, "No effect."),

@@ -250,6 +250,20 @@ enum health member_health(struct replica *replica)
 	return health_of(&facts);
 }
 
+bool replica_has_last_state(struct replica *replica)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_member self;
+	if (replica_refuses(replica) != ERR_OK || atomic_load(&replica->shown.damaged) ||
+	    member_health(replica) == HEALTH_LEFT_BEHIND)
+		return false;
+	struct kv_view *view = kv_view_open(store_kv(replica->store));
+	bool is_admitted =
+	    kv_view_index(view) != 0 && kv_member(view, replica->identity.member, &arena, &self) == ERR_OK;
+	kv_view_close(view);
+	return is_admitted;
+}
+
 void replica_set_unaudited(struct replica *replica, bool unaudited)
 {
 	atomic_store(&replica->reporting->unaudited, unaudited);

@@ -30,6 +30,7 @@ MOUNT_TESTS = \
 	tests/mount/events/test_reload.py \
 	tests/mount/events/test_watched.py \
 	tests/mount/failures/test_behind.py \
+	tests/mount/failures/test_available.py \
 	tests/mount/failures/test_crash.py \
 	tests/mount/failures/test_full_disk.py \
 	tests/mount/failures/test_no_leader.py \

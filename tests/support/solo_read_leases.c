@@ -19,3 +19,8 @@ uint64_t replica_barrier_passed_ns(struct replica *replica)
 {
 	return replica_place(replica).leader_id != 0 ? clock_steady_ns() : 0;
 }
+
+bool replica_has_last_state(struct replica *replica)
+{
+	return replica_serves(replica);
+}

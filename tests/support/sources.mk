@@ -1,6 +1,7 @@
 # Support for tests: a replica with one member (solo.h), and the filesystem on it to try by hand.
 check_LIBRARIES += libsolo.a
 libsolo_a_SOURCES = tests/support/solo.c tests/support/solo.h replica/health/finding.c replica/health/health.c \
+	replica/health/finding_kinds.c \
 	replica/health/history_faults.c \
 	tests/support/solo_history.c tests/support/solo_inquiry.c \
 	tests/support/solo_read_leases.c replica/census/record.c replica/census/revocations.c

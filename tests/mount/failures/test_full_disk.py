@@ -8,6 +8,7 @@ import errno
 import os
 import random
 import re
+import signal
 import subprocess
 import time
 
@@ -62,6 +63,14 @@ def text_of(number):
 def expect_saved(node, count):
     for number in range(count):
         expect(load(node / f"{number}") == text_of(number), f"{number} has its saved content")
+
+
+def stall_the_log(cluster, node):
+    """Fills the node's disk, and saves more than its log has room for."""
+    fill_to_the_last_byte(node)
+    until(lambda: cluster.leader() is not node, 30, "a node with room leads")
+    for number in range(20):
+        save(cluster[2] / f"{number}", text_of(number))
 
 
 def a_full_disk_loses_nothing(_):
@@ -121,10 +130,7 @@ def a_follower_waits_for_room(_):
         node.options["reads"] = "local"
         cluster.start()
         save(node / "kept", "kept")
-        fill_to_the_last_byte(node)
-        until(lambda: cluster.leader() is not node, 30, "a node with room leads")
-        for number in range(20):
-            save(cluster[2] / f"{number}", text_of(number))
+        stall_the_log(cluster, node)
         begins = 0
         for _ in range(2):
             until(lambda: "disk_stalled" in load(node.log)[begins:], 30, "the log waits for a segment")
@@ -137,6 +143,22 @@ def a_follower_waits_for_room(_):
         os.remove(node.data / "ballast")
         until(lambda: load(node / ".etcfs/health") == "healthy\n" and os.path.exists(node / "19"), 30, "it catches up")
         expect_saved(node, 20)
+
+
+def a_reload_on_a_full_disk_leaves_the_daemon_running(_):
+    with SmallDisk(3) as cluster:
+        node, reload = cluster[1], " ".join([*cluster[1].command(), "--reload"])
+        cluster.start()
+        save(node / "kept", "kept")
+        with open(node / "kept", encoding="ascii") as kept:
+            stall_the_log(cluster, node)
+            expect("is full" in sh(reload, status=2), "the reload says why it is refused")
+            node.signal(signal.SIGUSR2)
+            node.wait_logged("successor_refused")
+            sh(f"mount -o remount,size={MORE_MIB}m '{node.data}'")
+            expect_saved(node.wait_ready(), 20)
+            sh(reload)
+            expect(kept.read() == "kept", "the file is still open")
 
 
 def a_node_starts_on_a_disk_without_a_free_byte(cluster):
@@ -203,4 +225,5 @@ def a_snapshot_that_does_not_fit_asks_for_room(_):
 if __name__ == "__main__":
     run(SmallDisk(1), a_node_starts_on_a_disk_without_a_free_byte, a_full_disk_loses_nothing,
         a_node_frees_the_disk_that_it_has_filled, a_replay_that_does_not_fit_stays_in_memory, a_follower_waits_for_room,
+        a_reload_on_a_full_disk_leaves_the_daemon_running,
         a_first_start_and_a_restore_ask_for_room, a_snapshot_that_does_not_fit_asks_for_room)

@@ -13,6 +13,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/replay/test_step_queue \
 	tests/unit/fs/watchers/test_scan \
 	tests/unit/fs/cache/test_unlinking \
+	tests/unit/fs/state/test_outage_timer \
 	tests/unit/fs/state/test_last_lookups \
 	tests/unit/fs/mount/test_mountpoint \
 	tests/unit/fs/call/test_errno \
@@ -112,3 +113,5 @@ tests_unit_fs_cache_test_read_policy_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_cache_test_read_policy_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_stage_test_commit_failure_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_stage_test_commit_failure_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_state_test_outage_timer_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_state_test_outage_timer_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)

@@ -60,12 +60,27 @@ static void linearizable_answers_are_cached_only_under_a_lease(void **state)
 	for_each_row(expect_caching);
 }
 
+static void expect_outage(struct row row)
+{
+	bool writes = row.kind == REQUEST_CHANGE || row.kind == REQUEST_OPEN_FOR_WRITE;
+	if (row.mode == FS_READS_AVAILABLE && row.kind != REQUEST_NO_BARRIER)
+		assert_int_equal(row.rule.outage, writes ? OUTAGE_READ_ONLY : OUTAGE_LAST_STATE);
+	else
+		assert_int_equal(row.rule.outage, OUTAGE_IGNORED);
+}
+
+static void only_the_available_mode_falls_back_and_only_for_reads(void **state)
+{
+	for_each_row(expect_outage);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(only_a_lease_or_the_local_mode_replaces_the_barrier),
 	    cmocka_unit_test(only_the_root_is_answered_after_a_timeout),
 	    cmocka_unit_test(linearizable_answers_are_cached_only_under_a_lease),
+	    cmocka_unit_test(only_the_available_mode_falls_back_and_only_for_reads),
 	};
 	return UNIT_RUN(tests);
 }
