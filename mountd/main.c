@@ -451,6 +451,8 @@ static int main_check(struct option_set *options, struct config *config, struct 
 		                  "no daemon is running with --data-dir %s; check the path, or stop the daemon first "
 		                  "if you want to move its data",
 		                  config->data_directory);
+	if (err == ERR_OK && (reloads || successor_is_checked()))
+		err = reload_check_room(config, problem);
 	if (err == ERR_OK)
 		err = main_read_secrets(options, config, problem);
 	if (err == ERR_OK)

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/memory.h"
 #include "fs/fs.h"
 #include "mountd/restart/running.h"
@@ -19,6 +20,17 @@
 /* The daemon gives the check of its successor --takeover-timeout, and then the successor. But its own value may be
  * longer than the one that this process has read. */
 enum { RELOAD_SPARE_MS = 30 * 1000 };
+
+enum { RELOAD_ROOM_MIB = 16 }; /* the largest segment of the Raft log, which observers do not have */
+
+enum err reload_check_room(const struct config *config, struct problem *ret_problem)
+{
+	if (config->is_observer || file_room(config->data_directory) >= (uint64_t)RELOAD_ROOM_MIB << 20)
+		return ERR_OK;
+	return problem_set(ret_problem,
+	                   "the disk of %s is full, so the old daemon keeps running; free up %d MiB, then reload again",
+	                   config->data_directory, RELOAD_ROOM_MIB);
+}
 
 static char *reload_path(const struct config *config)
 {

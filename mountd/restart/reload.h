@@ -19,6 +19,9 @@ enum reload_result {
 	RELOAD_FELL_BACK = 'f', /* see mountd/restart/fallback.h */
 };
 
+/* On a full disk, the Raft log may be waiting for space. A daemon that is asked to stop during that wait can only exit,
+ * which would lose the mount. ERR_INVALID with the problem. */
+enum err reload_check_room(const struct config *config, struct problem *ret_problem) MUST_USE;
 /* ERR_OK: the next daemon serves, and has kept the mount. Otherwise ERR_INVALID with the problem. */
 enum err reload_request(const struct config *config, pid_t daemon, struct problem *ret_problem) MUST_USE;
 /* Does nothing if no process waits. Never blocks. */
