@@ -175,9 +175,13 @@ static void *exposed_run(void *argument)
 	uint64_t next_ns, repaid_ns = 0; /* when the CPU time used so far will be within the thread's share */
 	do {
 		uint64_t began_ns = clock_thread_ns();
+		/* Health can be wrong until the first scan has ended, so that one runs at full speed. */
+		bool is_first =
+		    exposed->search.scans == 0 || (exposed->search.scans == 1 && exposed->search.cursor_size != 0);
 		bool is_scanning = exposed_step(exposed);
 		uint64_t now_ns = clock_steady_ns();
-		repaid_ns = MAX(repaid_ns, now_ns) + (clock_thread_ns() - began_ns) * EXPOSED_CPU_DIVISOR;
+		if (!is_first)
+			repaid_ns = MAX(repaid_ns, now_ns) + (clock_thread_ns() - began_ns) * EXPOSED_CPU_DIVISOR;
 		next_ns = is_scanning ? now_ns : now_ns + EXPOSED_INTERVAL_MS * CLOCK_NS_PER_MS;
 		if (repaid_ns > next_ns + credit_ns)
 			next_ns = repaid_ns - credit_ns;

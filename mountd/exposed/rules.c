@@ -34,7 +34,7 @@ static void rules_add_role(struct rules *rules, const struct kv_role *role)
 	}
 }
 
-bool rules_update(struct rules *rules, struct kv_view *view)
+static bool rules_update_roles(struct rules *rules, struct kv_view *view)
 {
 	struct kv_users users;
 	struct kv_name_list names = {0};
@@ -50,6 +50,16 @@ bool rules_update(struct rules *rules, struct kv_view *view)
 			if (kv_role(view, names.names[at], &rules->arena, &role) == ERR_OK)
 				rules_add_role(rules, &role);
 	return true;
+}
+
+bool rules_update(struct rules *rules, struct kv_view *view)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_record record;
+	bool had_kubernetes = rules->has_kubernetes;
+	bool has_new_roles = rules_update_roles(rules, view);
+	rules->has_kubernetes = kv_look(view, TOP_COMPACTION_KEY, &arena, &record) == ERR_OK;
+	return has_new_roles || rules->has_kubernetes != had_kubernetes;
 }
 
 /* Returns the highest directory of the key that a grant covers, or else the key itself. Empty: no grant has the key. */
@@ -177,15 +187,14 @@ struct bytes rules_check_saved(const struct rules *rules, struct kv_view *view, 
 
 /* Large values are not read, because every Kubernetes cluster also has small objects. Any local user could put a fake
  * object, so a local user's objects count only once an API server has written its compaction key. */
-static bool record_is_of_kubernetes(struct kv_view *view, const struct kv_record *record)
+static bool record_is_of_kubernetes(const struct rules *rules, struct kv_view *view, const struct kv_record *record)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct kv_record found;
-	if (kv_look(view, record->key, &arena, &found) != ERR_OK || found.value.data == NULL ||
-	    !bytes_have_prefix(found.value, KUBERNETES_MAGIC))
+	if (!rules->has_kubernetes && record->author.uid != 0 && record->author.uid != CALLER_NOBODY)
 		return false;
-	return record->author.uid == 0 || record->author.uid == CALLER_NOBODY ||
-	       kv_look(view, TOP_COMPACTION_KEY, &arena, &found) == ERR_OK;
+	return kv_look(view, record->key, &arena, &found) == ERR_OK && found.value.data != NULL &&
+	       bytes_have_prefix(found.value, KUBERNETES_MAGIC);
 }
 
 static void rules_check_readers(const struct rules *rules, struct kv_view *view, const struct kv_record *record,
@@ -198,7 +207,7 @@ static void rules_check_readers(const struct rules *rules, struct kv_view *view,
 	    sync_attr_find_owner(&attr, &owner) || top_is_reserved(record->key))
 		return;
 	bool is_from_client = record->attr.size == 0 || record->attr_is_older || record->is_open;
-	bool is_of_kubernetes = is_from_client && record_is_of_kubernetes(view, record);
+	bool is_of_kubernetes = is_from_client && record_is_of_kubernetes(rules, view, record);
 	const struct bytes granted = rules_find_grant(rules, record->key);
 	bool needs_role = granted.size != 0 || (is_from_client && rules->users.are_enabled);
 	if (!is_of_kubernetes && !needs_role)

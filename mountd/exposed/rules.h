@@ -19,13 +19,14 @@ struct exposure {
 
 struct rules {
 	const struct exposed_options *options;
+	bool has_kubernetes; /* an API server has written its compaction key */
 	struct kv_users users;
 	struct kv_range *granted; /* the ranges of all roles, except those that cover the whole mount */
 	size_t granted_count;
 	struct arena arena;
 };
 
-/* Reloads the roles if they have changed, and returns whether they had. */
+/* Reloads the facts that concern all keys, such as the roles. Returns whether they have changed. */
 bool rules_update(struct rules *rules, struct kv_view *view);
 
 /* Whether root wrote this version as a file. Puts by etcd clients do not count, because they set no attributes. */
