@@ -40,7 +40,7 @@ def put(endpoint, key):
 
 
 def hand_over(site, name, machine):
-    shutil.move(site[1] / f"etcfs-{name}.setup", machine.root)
+    shutil.move(site[1] / f"etcfs-{name}.setup", machine / f"etcfs-{name}.setup")
 
 
 def expect_closed(site, machine):
