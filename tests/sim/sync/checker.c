@@ -295,6 +295,10 @@ bool except_no_worse(const struct machine *machine, struct file old, struct file
 
 static void checker_judge_install(const struct machine *machine, struct file old, struct file new)
 {
+	/* "Tests": a change from the cluster stays if the test was already failing. */
+	if (machine->has_failed_baseline && strstr(new.content, LINE_HARMFUL) != NULL &&
+	    note_was_made(NOTE_PUBLISHED, NULL, new))
+		checker_excuse(EXCUSES_HARM, machine, new.name, "failed-baseline");
 	bool is_revert = note_was_made(NOTE_HAD, machine, new);
 	if (world.setup.has_check && S_ISREG(new.mode) && !is_revert && !note_was_made(NOTE_CHECKED, machine, new) &&
 	    !except_no_worse(machine, old, new))

@@ -144,6 +144,8 @@ static bool edit_slowly(struct machine *machine)
 	size_t size = world_below((unsigned)strlen(text) - 1);
 	while (size != 0 && text[size - 1] != '\n')
 		size--;
+	if (strstr(file->content, LINE_HARMFUL) != NULL) /* "Tests": a file that is being written is not reverted */
+		checker_excuse(EXCUSES_HARM, machine, file->name, "slow-save");
 	machine->writer.inode = inode;
 	machine->writer.old = *file;
 	machine->writer.file = file_of(file->name, file->mode, file->owner, view_shared(text));

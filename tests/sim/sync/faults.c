@@ -551,7 +551,7 @@ const struct event fault_events[] = {
     {"broken-check", SHAPES_FILES, 2, REACH_MACHINE, fault_broken_check},
     {"slow-command", SHAPES_ALL, 2, REACH_NONE, fault_slow_command},
     {"broken-reload", SHAPES_ALL, 2, REACH_SERVICE, fault_broken_reload},
-    {"outage", SHAPES_FILES, 3, REACH_SERVICE, fault_outage},
+    {"outage", SHAPES_FILES, 3, REACH_MACHINE, fault_outage},
     {"generated-file", SHAPES_CONFIG, 1, REACH_MACHINE, fault_generate},
     {"lost-quorum", SHAPES_ALL, 3, REACH_NONE, fault_partition},
     {"node-down", SHAPES_ALL, 2, REACH_NONE, fault_node_down},

@@ -44,6 +44,7 @@ struct machine {
 	bool is_flaky;                  /* one run of its test in five fails */
 	bool is_stopped;                /* its service is stopped on purpose */
 	bool has_loaded_harm;           /* the service runs with files that fail its test */
+	bool has_failed_baseline;       /* the test was failing before the last change */
 	int64_t next_command_ns;        /* how long the next check or reload takes; 0: as usual */
 	/* A program that is in the middle of a save: */
 	struct {

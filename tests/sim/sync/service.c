@@ -210,6 +210,8 @@ WRAP(bool, probe_read, struct probe *probe)
 	         failure[0] != '\0' && is_lost ? ", and " : "",
 	         is_lost ? "this machine lost contact with the cluster" : "");
 	world_show(machine->label, "tests: %s", probe->result.failure[0] != '\0' ? probe->result.failure : "ok");
+	if (job->kind == PROBE_BASELINE)
+		current->machine->has_failed_baseline = failure[0] != '\0';
 	probe->has_result = true;
 	probe_end(probe);
 	return true;
