@@ -251,8 +251,10 @@ static bool edit_create(struct machine *machine)
 	return name != NULL && save(machine, name, new_line());
 }
 
+/* Outside /etc, the views leave the file out until a power cut has emptied it, so its excuse has to name it. */
 static bool edit_private_key(struct machine *machine)
 {
+	checker_excuse(EXCUSES_HOLDS, machine, "/deploy", "private-key");
 	return new_name(machine) != NULL && save(machine, "/deploy", FORMAT(PRIVATE_KEY "\n%u\n", ++world.serial));
 }
 
@@ -376,7 +378,7 @@ const struct event edit_events[] = {
     {"harmful-edit-on-mount", SHAPES_FILES, 3, REACH_FILES_EVERYWHERE, edit_harmfully_on_mount},
     {"list-all-machines", SHAPE_HOSTS, 1, REACH_NONE, edit_list_machines},
     {"create", SHAPES_TREE, 3, REACH_NONE, edit_create},
-    {"private-key", SHAPES_CONFIG, 1, REACH_FILES, edit_private_key},
+    {"private-key", SHAPES_CONFIG, 1, REACH_NONE, edit_private_key},
     {"link", SHAPES_CONFIG, 1, REACH_NONE, edit_link},
     {"copy", SHAPES_TREE, 1, REACH_NONE, edit_copy},
     {"copied-template", SHAPES_CONFIG, 2, REACH_FILES, edit_copy_template},
