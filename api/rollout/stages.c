@@ -225,7 +225,10 @@ static enum standing followed_standing(const Etcfs__Control__Followed *followed,
 		                                     : STANDING_PASSED;
 	if (followed->awaits_stage)
 		return is_failing || is_held ? STANDING_AILING : STANDING_WAITING;
-	if (is_held || (is_failing && followed->was_failing))
+	/* A booting machine reports that it is waiting for its service. If that was failing before the change, the wait
+	 * must not end in a revert. */
+	bool is_booting = strcmp(followed->cause, "booting") == 0;
+	if (is_held || ((is_failing || is_booting) && followed->was_failing))
 		return HAS_BUG(STAGES_FAILING_MACHINE_PASSES) ? STANDING_PASSED : STANDING_UNFIT;
 	if (is_failing)
 		return STANDING_FAILED;
