@@ -60,6 +60,9 @@ jobs:
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
+      # Each run of the long tier gives the simulators seeds that no earlier run has used. Other tiers have fixed seeds.
+      - if: env.TIER == 'long'
+        run: echo "SIM_SEED_OFFSET=${GITHUB_RUN_NUMBER}000000" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
       - run: ./bootstrap
       # While CI is set, a skipped case fails the run. Some long tests need more than this machine has.
       - run: make -C build -j"$(nproc)" ${{ matrix.target }} ${TIER:+CI=}

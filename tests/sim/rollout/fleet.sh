@@ -1,4 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # Rollouts on 1,000 machines.
-exec tests/sim/rollout/sim --seed 1000
+seed=$((${SIM_SEED_OFFSET:-0} / 1000 * 1000 + 1000))
+echo "seed $seed"
+exec tests/sim/rollout/sim --seed "$seed"
