@@ -11,6 +11,7 @@
 
 /* A trouble still shows in a machine's reports for a while after it has ended, at most until sync's next retry. */
 #define PROMISES_AFTERMATH_NS (70 * SECONDS)
+#define PROMISES_HARMLESS (TROUBLE_HELD | TROUBLE_SLOW | TROUBLE_BOOTING)
 #define PROMISES_ABSENT (TROUBLE_OFF | TROUBLE_CUT_OFF | TROUBLE_BOOTING | TROUBLE_PAUSED | TROUBLE_STANDBY)
 
 static struct promises {
@@ -29,8 +30,9 @@ static struct seen {
 	uint64_t disk_changes;
 	unsigned has, runs; /* the changes on its disk and in its service */
 	bool has_had[CHANGES_IN_RUN_MAX];
-	bool had_place;      /* for an earlier one, even if it could not install it */
-	bool has_place;      /* its gate has been open for the present change */
+	bool was_sent[CHANGES_IN_RUN_MAX]; /* by a rollout, unlike an edit that was made on it */
+	bool had_place;                    /* for an earlier one, even if it could not install it */
+	bool has_place;                    /* its gate has been open for the present change */
 	unsigned edit;       /* the last change that was made on it, unless that has been published; 0: none */
 	bool was_given;      /* an unapproved change, since the last one that was approved */
 	unsigned exposed_to; /* the change at whose save it still had that one, or was broken by it */
@@ -80,13 +82,22 @@ static size_t change_places(const struct change *change, const Etcfs__Control__P
 	return places;
 }
 
-static size_t change_count_exposed(unsigned number)
+/* Counts how often each excuse keeps a promise from being broken. NULL: there is none. */
+static bool promises_accept(const char *excuse)
+{
+	if (excuse != NULL)
+		world_count("excuse", excuse);
+	return excuse != NULL;
+}
+
+/* Leaves out the machines that have had one of these troubles lately. */
+static size_t change_count_exposed(unsigned number, unsigned troubles)
 {
 	int64_t since_ns = promises.changes[number].saved_ns - PROMISES_AFTERMATH_NS;
 	size_t count = 0;
 	for (EACH_MACHINE(machine))
 		count += seens[machine - machines].exposed_to == number &&
-		         (troubles_since(machine, since_ns) & PROMISES_ABSENT) == 0;
+		         (troubles_since(machine, since_ns) & troubles) == 0;
 	return count;
 }
 
@@ -101,11 +112,15 @@ static void promises_see_installation(const struct machine *machine, unsigned nu
 		           number, change->installed, places);
 	bool is_fresh = !seen->was_given && !seen->had_place;
 	change->installed_afresh += is_fresh;
-	if (is_fresh && places < machine_count && change->installed_afresh + change_count_exposed(number) > places)
+	seen->was_given = seen->was_sent[number] = true;
+	if (!is_fresh || places >= machine_count ||
+	    change->installed_afresh + change_count_exposed(number, 0) <= places)
+		return;
+	if (change->installed_afresh + change_count_exposed(number, PROMISES_ABSENT) > places)
 		world_fail(PROMISE_SAME_MACHINES,
 		           "%s installs change %u instead of a machine that an earlier attempt has reached",
 		           machine->label, number);
-	seen->was_given = true;
+	promises_accept("a fresh machine is chosen, because an exposed one was unavailable");
 }
 
 void promises_see_place(const struct machine *machine)
@@ -148,6 +163,8 @@ const char *promises_see_change(enum change_kind kind, const struct machine *aut
 {
 	unsigned number = promises.count++;
 	check(number < CHANGES_IN_RUN_MAX);
+	if (kind == CHANGE_GOOD)
+		world_count("excuses are counted among", "good changes");
 	promises.changes[number] = (struct change){.kind = kind, .saved_ns = world.now_ns};
 	if (author != NULL) {
 		seens[author - machines].has_had[number] = true;
@@ -165,8 +182,8 @@ void checker_see_cluster(struct view old_keys, const struct process *sender)
 		struct seen *seen = &seens[machine - machines];
 		seen->had_place |= seen->has_place;
 		seen->edit = seen->edit != number ? seen->edit : 0;
-		if (seen->was_given &&
-		    (!promises.changes[seen->has].is_approved || (troubles_of(machine) & TROUBLE_DEAD) != 0))
+		bool has_attempt = seen->was_sent[seen->has] && !promises.changes[seen->has].is_approved;
+		if (seen->was_given && (has_attempt || seen->was_sent[troubles_killed_by(machine)]))
 			seen->exposed_to = number;
 	}
 }
@@ -209,26 +226,71 @@ static bool promises_has_own_edit(const struct machine *machine, const struct ch
 	       (seen->has == seen->edit || promises.changes[seen->edit].saved_ns >= change->saved_ns);
 }
 
-/* If a machine disappears, its disk fills up or its test begins to fail, nobody can tell that the change is not the
- * cause. Other problems can only stop a rollout, and a hold on another file, a boot or a standby not even that. */
-static bool promises_excuse_failure(const struct change *change, bool is_reverted)
+/* If the machine disappears, its disk fills up or its test begins to fail, nobody can tell that the change is not the
+ * cause. */
+static const char *machine_excuse_revert(const struct machine *machine, const struct change *change)
 {
-	const unsigned harmless = TROUBLE_HELD | TROUBLE_SLOW | TROUBLE_BOOTING | TROUBLE_STANDBY;
-	bool are_all_stopped = true;
-	for (EACH_MACHINE(machine)) {
-		unsigned had = troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS);
-		unsigned begun = troubles_begun_since(machine, change->saved_ns - 10 * SECONDS);
-		if (!machine->synced.is_staged)
-			continue;
-		if (machine->is_flaky || (had & (TROUBLE_OFF | TROUBLE_CUT_OFF)) != 0 ||
-		    (begun & (TROUBLE_OUTAGE | TROUBLE_DEAD | TROUBLE_STANDBY | TROUBLE_FULL)) != 0 ||
-		    (!is_reverted && ((had & ~harmless) != 0 || promises_has_own_edit(machine, change))))
+	unsigned had = troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS);
+	unsigned begun = troubles_begun_since(machine, change->saved_ns - 10 * SECONDS);
+	if (machine->is_flaky)
+		return "a good change is reverted by a flaky test";
+	if ((had & (TROUBLE_OFF | TROUBLE_CUT_OFF)) != 0)
+		return "a good change is reverted by a machine that disappeared";
+	if ((begun & (TROUBLE_OUTAGE | TROUBLE_DEAD | TROUBLE_STANDBY | TROUBLE_FULL)) != 0)
+		return "a good change is reverted by a machine that broke during the rollout";
+	return NULL;
+}
+
+/* A standby gets a place only as a last resort. */
+static bool promises_has_healthy_machine(const struct change *change)
+{
+	for (EACH_MACHINE(machine))
+		if (machine->synced.is_staged && !promises_has_own_edit(machine, change) &&
+		    (troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS) & ~PROMISES_HARMLESS) == 0)
 			return true;
-		if ((had & TROUBLE_STANDBY) != 0 && (had & TROUBLE_BOOTING) != 0 && !is_reverted)
-			return true; /* it cannot know yet that its service will not start */
-		are_all_stopped &= (had & TROUBLE_STANDBY) != 0;
+	return false;
+}
+
+/* Older problems can only stop a rollout, and a hold on another file or a boot not even that. */
+static const char *machine_excuse_stop(const struct machine *machine, const struct change *change)
+{
+	unsigned had = troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS);
+	unsigned begun = troubles_begun_since(machine, change->saved_ns - 10 * SECONDS);
+	if (machine->is_flaky || (had & ~(PROMISES_HARMLESS | TROUBLE_STANDBY)) != 0)
+		return "a good change is stopped by a machine that is in trouble";
+	if (promises_has_own_edit(machine, change))
+		return "a good change is stopped by a machine with an edit of its own";
+	if ((had & TROUBLE_STANDBY) == 0)
+		return NULL;
+	if ((begun & TROUBLE_STANDBY) != 0 || (had & TROUBLE_BOOTING) != 0)
+		return "a good change is stopped by a machine that was not known to be a standby";
+	return promises_has_healthy_machine(change)
+	           ? NULL
+	           : "a good change is stopped by a standby, with no healthy machine left";
+}
+
+static const struct machine *promises_find_machine(const char *label)
+{
+	const struct machine *machine = machines;
+	while (strcmp(machine->label, label) != 0)
+		check(++machine < machines + machine_count);
+	return machine;
+}
+
+/* A revert needs an excuse for the machine that it blames, and a stop for every machine of the stage. */
+static bool promises_excuse_failure(const Etcfs__Control__Plan *plan, const Etcfs__Control__StageFailure *failure)
+{
+	const struct change *change = change_at(plan->trying);
+	const char *excuse = NULL;
+	if (failure->is_reverted)
+		return promises_accept(machine_excuse_revert(promises_find_machine(failure->machine), change));
+	for (size_t at = 0; at < plan->n_machines + plan->n_excused; at++) {
+		const char *label = at < plan->n_machines ? plan->machines[at] : plan->excused[at - plan->n_machines];
+		excuse = machine_excuse_stop(promises_find_machine(label), change);
+		if (excuse == NULL)
+			break;
 	}
-	return are_all_stopped && !is_reverted;
+	return promises_accept(excuse);
 }
 
 void promises_see_failure(const Etcfs__Control__Plan *plan, const Etcfs__Control__StageFailure *failure)
@@ -236,7 +298,7 @@ void promises_see_failure(const Etcfs__Control__Plan *plan, const Etcfs__Control
 	const struct change *change = change_at(plan->trying);
 	bool is_unapproved = strstr(failure->reason, "not approved") != NULL;
 	world_count(failure->is_reverted ? "reverted" : "stopped", failure->reason);
-	if (change->kind == CHANGE_GOOD && !is_unapproved && !promises_excuse_failure(change, failure->is_reverted))
+	if (change->kind == CHANGE_GOOD && !is_unapproved && !promises_excuse_failure(plan, failure))
 		world_fail(PROMISE_FAIR, "the good change %td was %s: %s: %s", change - promises.changes,
 		           failure->is_reverted ? "reverted" : "stopped", failure->machine, failure->reason);
 }
@@ -249,12 +311,15 @@ void promises_check_undone(void)
 		const struct seen *seen = &seens[machine - machines];
 		const struct change *change = &promises.changes[seen->has];
 		unsigned had = troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS);
-		if (seen->has == seen->edit && strstr(machine->report_text, ": conflict") != NULL)
+		if (!promises.changes[wanted].is_approved || change->is_approved)
 			continue;
 		if (change->kind == CHANGE_FILLS_DISK)
 			had &= ~(troubles_begun_since(machine, change->saved_ns) & TROUBLE_FULL);
-		if (promises.changes[wanted].is_approved && !change->is_approved &&
-		    (had & ~(TROUBLE_HELD | TROUBLE_SLOW)) == 0)
+		if (seen->has == seen->edit && strstr(machine->report_text, ": conflict") != NULL)
+			promises_accept("an unapproved edit stays on its machine as a conflict");
+		else if ((had & ~(TROUBLE_HELD | TROUBLE_SLOW)) != 0)
+			promises_accept("an unapproved change stays on a machine that is in trouble");
+		else
 			world_fail(PROMISE_UNDONE, "%s still has change %u, and reports %s", machine->label, seen->has,
 			           machine->report_text);
 	}

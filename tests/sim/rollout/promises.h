@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The promises of a rollout plan. They are checked against the files on the machines, the real state of their services
- * and the administrator's commands, and never against the machines that the plan names.
+ * and the administrator's commands, and never against the machines that the plan names. An excuse covers only the
+ * machine that has the trouble, and each run prints how often it applied.
  *
  *  1. A change reaches no more machines than its stage has places. It has earned a further stage only if it has really
  *     worked on some machine for the bake time, or if the administrator has promoted it.

@@ -20,7 +20,7 @@ static const char *const change_lines[CHANGE_KINDS] = {[CHANGE_GOOD] = "works",
                                                            ("fills the disk, which is " LINE_HARMFUL)};
 
 static struct health {
-	unsigned troubles;
+	unsigned troubles, killed_by;
 	int64_t began_ns[TROUBLE_KINDS], ended_ns[TROUBLE_KINDS]; /* 0: never */
 	int64_t fails_from_ns;                                    /* 0: the loaded files will not fail later */
 } healths[MACHINES_MAX];
@@ -53,6 +53,11 @@ void troubles_reset(void)
 unsigned troubles_of(const struct machine *machine)
 {
 	return healths[machine - machines].troubles;
+}
+
+unsigned troubles_killed_by(const struct machine *machine)
+{
+	return (troubles_of(machine) & TROUBLE_DEAD) != 0 ? healths[machine - machines].killed_by : 0;
 }
 
 static unsigned troubles_dated_since(const int64_t *times_ns, int64_t since_ns)
@@ -104,12 +109,15 @@ static void trouble_note(struct machine *machine, enum trouble trouble, bool beg
 /* A lethal change ends the service even if its files are reverted a moment later. */
 void troubles_see_load(struct machine *machine)
 {
-	enum change_kind kind = change_kind(disk_text(&machine->disk, view_path(CHANGED_NAME)));
+	const char *text = disk_text(&machine->disk, view_path(CHANGED_NAME));
+	enum change_kind kind = change_kind(text);
 	bool runs = (troubles_of(machine) & (TROUBLE_STANDBY | TROUBLE_DEAD)) == 0;
 	healths[machine - machines].fails_from_ns =
 	    kind == CHANGE_FAILS_LATER ? world.now_ns + BAKE_S * SECONDS / 2 : 0;
-	if (runs && kind == CHANGE_KILLS)
+	if (runs && kind == CHANGE_KILLS) {
+		healths[machine - machines].killed_by = change_number(text);
 		trouble_note(machine, TROUBLE_DEAD, true);
+	}
 	if (runs && kind == CHANGE_FILLS_DISK)
 		trouble_note(machine, TROUBLE_FULL, true);
 	troubles_show(machine);

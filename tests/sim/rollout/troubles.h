@@ -40,6 +40,8 @@ enum change_kind change_kind(const char *text);
 
 void troubles_reset(void);
 unsigned troubles_of(const struct machine *machine);
+/* The number of the change that has ended its service. 0: the service is not dead. */
+unsigned troubles_killed_by(const struct machine *machine);
 /* The troubles that it has had, and those that have begun, at some time since then. */
 unsigned troubles_since(const struct machine *machine, int64_t since_ns);
 unsigned troubles_begun_since(const struct machine *machine, int64_t since_ns);
