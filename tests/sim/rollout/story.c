@@ -215,6 +215,15 @@ static bool story_has_arrived(const char *text)
 	return !coordinator_is_busy() && coordinator_plan()->phase == ETCFS__CONTROL__STAGE_PHASE__idle;
 }
 
+/* A bad edit stays in place, and is held, if the previous files fail their test too. */
+static bool story_has_unwanted_edit(const struct machine *machine)
+{
+	for (size_t at = 0; at < machine->report->n_files; at++)
+		if (strcmp(machine->report->files[at]->cause, "edit-fails-test") == 0)
+			return change_kind(promises_machine_text(machine)) != CHANGE_GOOD;
+	return strstr(machine->report_text, "/etc/app" CHANGED_NAME ": conflict") != NULL;
+}
+
 /* A service that is started with bad files fails again, so the repair begins with good ones. An edit that was made
  * while its machine could not publish it may have become a conflict, which the administrator discards. If that
  * conflict keeps the rollout from ending, the administrator eventually stops waiting. */
@@ -229,7 +238,7 @@ static void story_repair(void)
 			story_follow(0, true);
 		for (EACH_MACHINE(machine))
 			if ((coordinator_plan()->phase == ETCFS__CONTROL__STAGE_PHASE__idle || attempt == 2) &&
-			    strstr(machine->report_text, "/etc/app" CHANGED_NAME ": conflict") != NULL)
+			    story_has_unwanted_edit(machine))
 				machine_run(machine, "pull", CHANGED_NAME);
 	}
 	story_wait(80 * SECONDS);
