@@ -60,9 +60,11 @@ bool access_only_revokes(const struct policy *policy, const struct name *name, e
 	return name->facts.access != ACCESS_NONE && access_compare(policy, name, side, access_only_drops_lines);
 }
 
+/* A pause protects edited lines, but a local chmod or chown must not delay a revocation. */
 bool access_loses_lines(const struct policy *policy, const struct name *name)
 {
-	return name->facts.access != ACCESS_NONE && name_is_to_apply(name) && !name->decision.overrides &&
+	bool is_edited = name->decision.overrides && !version_has_content_of(&name->at[SIDE_LOCAL], &name->base);
+	return name->facts.access != ACCESS_NONE && name_is_to_apply(name) && !is_edited &&
 	       access_compare(policy, name, SIDE_CLUSTER, access_drops_any_line);
 }
 

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Each promise of the sync simulator catches the bug that is planted for it, within the usual seeds.
 set -e
-# These seeds have found real bugs: a failed pull that is completed later, and a push during a test without an answer.
-tests/sim/sync/sim --seed 500035
-tests/sim/sync/sim --seed 501074
+# These seeds have found real bugs.
+tests/sim/sync/sim --seed 500035 # a failed pull is completed later
+tests/sim/sync/sim --seed 501074 # a push during a test gets no answer
+tests/sim/sync/sim --seed 701402 # a paused machine has another mode for a file that loses a rule
 exec tests/sim/sync/sim --bugs
