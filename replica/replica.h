@@ -129,7 +129,8 @@ uint64_t replica_new_id(struct replica *replica);
  * why. ON_ANY_THREAD */
 bool replica_serves(struct replica *replica);
 /* True if this member's state is fit to be shown during an outage: it has applied the log at least up to its own
- * admission, is not damaged, and does not know that the cluster has continued without it. ON_ANY_THREAD */
+ * admission, is neither damaged nor copied, and does not know that the cluster has continued without it.
+ * ON_ANY_THREAD */
 bool replica_has_last_state(struct replica *replica);
 
 /* After the barrier, a view opened here shows every change that was acknowledged anywhere before the call. ERR_OK with

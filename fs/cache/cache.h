@@ -17,11 +17,13 @@
  *   names and attributes of other files                                   CACHED_NAMES_FILE_MS
  *   missing names, hard-linked and busy files, unsaved content            not at all
  *
+ * A file is busy if it changes so often that the leader excludes it from the lease on its directory.
+ *
  * open(2) always reaches the daemon. Since Linux 6.6, so does read(2), which bypasses the page cache (reader.h). Older
  * kernels read through the page cache (paged.h). Mappings always use it, and are refreshed at locks (page_flusher.h).
  *
  * With --reads=local, there are no leases, and the rules below do not apply. The kernel caches dentries, attributes and
- * pages until the replay (fs/replay/) corrects them, shortly after a change has been applied here.
+ * pages, also for read(2), until the replay (fs/replay/) corrects them shortly after a change has been applied here.
  *
  * Rules:
  *  1. The kernel may cache only what was read under a lease that still runs.
@@ -34,7 +36,7 @@
  *  6. Attributes come only with GETATTR. Dropping them makes the kernel ignore answers that are under way, but not the
  *     first LOOKUP of an object (Linux: attr_version in fuse_change_attributes()).
  *  7. After an ignored answer, the kernel checks the permissions that it had before. So attributes are cached, and
- *     later dropped, only if it has the present ones.
+ *     later dropped, only if the kernel already knows the current permissions.
  *  8. Before a lease that excludes a busy file is used, the file's name begins to expire and its attributes are
  *     dropped. Having passed the directory then proves nothing about that file, so its LOOKUP needs its own barrier.
  *  9. Before this node proposes a change that recalls none of its leases, the kernel has dropped the leased attributes

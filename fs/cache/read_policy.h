@@ -24,13 +24,14 @@ enum request_kind {
 	REQUEST_READ_AFTER_GETATTR,
 	/* GETATTR of the mount's root, through which every path into `.etcfs/` leads. */
 	REQUEST_READ_ROOT,
-	/* OPEN for writing, and CREATE. They should fail without a quorum, because the file could not be saved. */
+	/* OPEN for writing, and CREATE. They should fail without a quorum, because the file could not be saved.
+	 * With --reads=local, WRITE is treated the same while no leader is known. */
 	REQUEST_OPEN_FOR_WRITE,
 	/* A change of the store. It is proposed without waiting, because its guards are checked when it is applied. The
 	 * wait applies only before the change is refused, so that the refusal does not come from a stale state. */
 	REQUEST_CHANGE,
-	/* Relies on an earlier request, or uses only unsaved data: READLINK, WRITE, a page fault, and the rest of a
-	 * file or listing. */
+	/* Relies on an earlier request, or uses only unsaved data: READLINK, an ACL, WRITE, a page fault, and the
+	 * rest of a file or listing. */
 	REQUEST_NO_BARRIER,
 	REQUEST_KINDS,
 };
@@ -47,7 +48,8 @@ enum read_wait {
 	WAIT_BARRIER,
 };
 
-/* How long the wait may take, and what happens then. */
+/* How long the wait may take, and what happens then. A barrier that only waits for this machine to apply entries that
+ * it already has does not time out. */
 enum read_timeout {
 	TIMEOUT_READ,  /* After --read-timeout, the request fails with EIO. */
 	TIMEOUT_WRITE, /* After --write-timeout, the request fails with EROFS. */
@@ -68,7 +70,9 @@ enum read_outage {
 	/* The request is answered from this machine's state. It has no lease, so nothing is cached. Whatever may have
 	 * expired meanwhile still fails with EIO: files with a time to live, and reads through a locked descriptor. */
 	OUTAGE_LAST_STATE,
-	OUTAGE_READ_ONLY, /* The request fails with EROFS. */
+	/* The request fails with EROFS. A file that is already open keeps buffering its writes, and only its commit can
+	 * fail. If single writes were refused, the others could be saved with a gap after the outage. */
+	OUTAGE_READ_ONLY,
 };
 
 struct read_rule {

@@ -317,13 +317,10 @@ static const struct call_kind write_back_kind = {
     .need = REQUEST_NO_BARRIER, .size = sizeof(struct write_call), .look = write_back_look, .reply = write_answer};
 
 /* If files can be opened without a quorum, write(2) reports that there is none; otherwise close(2) does. */
-static const struct call_kind *write_kind_of(struct fs *fs, struct stage *buffer, const struct fuse_file_info *info)
+static const struct call_kind *write_kind_of(struct fs *fs, const struct fuse_file_info *info)
 {
 	if (info->writepage)
 		return &write_back_kind;
-	/* A save that has begun must get all its writes. Otherwise a part of it could be committed after the outage. */
-	if (outage_is_active(fs->outage) && !stage_look(buffer).is_ahead)
-		return &write_alone_kind;
 	return fs_is_local(fs) && replica_place(fs->replica).leader_id == 0 ? &write_alone_kind : &write_kind;
 }
 
@@ -336,7 +333,7 @@ void op_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t size, off_
 		fuse_reply_err(req, error);
 		return;
 	}
-	struct call *call = call_new(fs, req, write_kind_of(fs, handle->stage, info));
+	struct call *call = call_new(fs, req, write_kind_of(fs, info));
 	/* An interrupted write may go on after its handle is freed. */
 	call->stage = handle->stage;
 	call->info = *info;

@@ -8,7 +8,7 @@ static const struct {
 	unsigned facts;
 	enum unsaved_fate fate;
 } rows[] = {
-    /* The data is lost. If no program has been told, and one can still be, the error must wait for it. */
+    /* The data is lost. If no program has been told yet, the error is kept for a later fsync or close. */
     {COMMIT_IS_PERMANENT | COMMIT_IS_AWAITED, UNSAVED_FAIL_WRITERS},
     {COMMIT_IS_PERMANENT | COMMIT_WAS_REPORTED, UNSAVED_FAIL_WRITERS},
     {COMMIT_IS_PERMANENT | COMMIT_FILE_IS_CLOSED, UNSAVED_FAIL_WRITERS},

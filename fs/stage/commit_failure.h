@@ -5,13 +5,14 @@
  *
  * A close(2) or fsync(2) that waits for the commit always returns its error. After --write-timeout, that is:
  *
- *   EROFS   The commit reached no leader. It was not applied, and never will be.
+ *   EROFS   This attempt reached no leader. It was not applied, and never will be.
  *   EIO     The commit was sent, but not answered. Such an uncertain commit may still be applied, completely or not at
  *           all, whatever happens to the data here. A later attempt first looks for it in the change log (doubt.h), so
  *           nothing is written twice.
  *
  * During close(2), the file still counts as open, because the kernel sends RELEASE only afterwards. So a close that
- * times out gets UNSAVED_KEEP, and the data is discarded a moment later, unless the file has another writer.
+ * times out gets UNSAVED_KEEP, and the data is discarded a moment later, unless the file has another writer. A new
+ * file keeps its data until its readers have closed it too, because they have nothing else to read.
  */
 #pragma once
 

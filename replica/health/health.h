@@ -77,6 +77,7 @@ struct reporting {
 	atomic_bool unaudited; /* see replica_set_unaudited() */
 	atomic_bool reads;     /* one of the node's own reads is under way */
 	atomic_uint_fast64_t read_asked_ns;
+	atomic_uint_fast64_t left_behind_ns;           /* When a peer was last seen in a newer cluster, or 0. */
 	uint64_t dropped_running[DROPPED_RUNNING_MAX]; /* ids, followed by zeros; protected by facts_mutex */
 	struct thread dropped_thread;                  /* started by the keeper, and joined after it */
 	/* Used by the keeper alone. */

@@ -250,12 +250,22 @@ enum health member_health(struct replica *replica)
 	return health_of(&facts);
 }
 
+/* Once a peer has said that it continues in a new cluster, that stays true when it becomes unreachable. Only a quorum
+ * of this cluster disproves it. */
+static bool member_was_left_behind(struct replica *replica)
+{
+	if (atomic_load(&replica->shown.leader) == 0 &&
+	    transport_refusal(replica->transport) == TRANSPORT_NEWER_CLUSTER)
+		atomic_store(&replica->reporting->left_behind_ns, clock_steady_ns());
+	return atomic_load(&replica->reporting->left_behind_ns) > replica_barrier_passed_ns(replica);
+}
+
 bool replica_has_last_state(struct replica *replica)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct kv_member self;
 	if (replica_refuses(replica) != ERR_OK || atomic_load(&replica->shown.damaged) ||
-	    member_health(replica) == HEALTH_LEFT_BEHIND)
+	    atomic_load(&replica->has_twin) || member_was_left_behind(replica))
 		return false;
 	struct kv_view *view = kv_view_open(store_kv(replica->store));
 	bool is_admitted =

@@ -80,22 +80,26 @@ def whatever_needs_the_cluster_still_fails(cluster):
     os.setxattr(node / "expiring", "user.etcfs.ttl", b"1h")
     locked, expiring = os.open(node / "locked", os.O_RDONLY), os.open(node / "expiring", os.O_RDONLY)
     writer, begun = os.open(node / "plain", os.O_WRONLY), os.open(node / "begun", os.O_WRONLY | os.O_TRUNC)
+    os.write(begun, b"begun, ")
+    os.fsync(begun)
     fcntl.flock(locked, fcntl.LOCK_EX)
     with _others_frozen(cluster, node):
         _wait_outage(node)  # nobody has read, so the node has found out by itself
-        for call in ((save, node / "plain", "x"), (save, node / "new", "x"), (os.write, writer, b"x"),
+        for call in ((save, node / "plain", "x"), (save, node / "new", "x"),
                      (os.unlink, node / "plain"), (os.rename, node / "plain", node / "new"), (os.mkdir, node / "new"),
                      (os.chmod, node / "plain", 0o600)):
             _expect_error(errno.EROFS, *call)
         for call in ((os.read, locked, 9), (os.read, expiring, 9), (os.open, node / "expiring", os.O_PATH)):
             _expect_error(errno.EIO, *call)
         _expect_error(errno.ENOLCK, fcntl.flock, writer, fcntl.LOCK_EX)
+        os.write(writer, b"x")
+        _expect_error(errno.EROFS, os.close, writer)
         expect(load(node / "locked") == "locked", "a descriptor without the lock can read")
         os.write(begun, b"finished")
     os.close(begun)
-    for fd in (locked, expiring, writer):
+    for fd in (locked, expiring):
         try_close(fd)
-    expect(load(cluster[2] / "begun") == "finished", "a save that spans the outage is complete")
+    expect(load(cluster[2] / "begun") == "begun, finished", "a save that spans the outage is complete")
     expect(load(cluster[2] / "plain") == "plain" and not (cluster[2] / "new").exists(), "nothing else has changed")
 
 
@@ -182,6 +186,21 @@ def a_new_or_damaged_node_has_no_last_state(cluster):
     expect("damaged" in load(node / ".etcfs/health"), "the node knows that it is damaged")
 
 
+def a_node_that_was_left_behind_stops_serving(cluster):
+    survivor, node = cluster
+    save(node / "file", "x")
+    node.stop()
+    until(lambda: not survivor.status()["has_quorum"], SECONDS, "the survivor has no quorum")
+    survivor.etcfs("recover", "--yes", "--rolled-back", "no")
+    node.start()
+    until(lambda: is_mounted(node.mount) and "new cluster" in load(node / ".etcfs/health"), SECONDS, "it finds out")
+    until(lambda: not Metrics(node).value(SINCE), SECONDS, "the node serves no last state")
+    _expect_no_fallback(node)
+    survivor.kill()
+    until(lambda: "new cluster" not in load(node / ".etcfs/health"), SECONDS, "its peer is merely unreachable")
+    _expect_no_fallback(node)
+
+
 def a_full_disk_is_an_outage(cluster):
     node = cluster[1]
     node.options["reads"] = "available"
@@ -210,6 +229,8 @@ if __name__ == "__main__":
               a_node_boots_without_a_quorum, a_reload_switches_the_mode_during_an_outage),
         Group(_OldKernel(2, **OPTIONS), whatever_needs_the_cluster_still_fails, label="old-kernel"),
         Group(Cluster(3, starts=False, **OPTIONS), a_new_or_damaged_node_has_no_last_state),
+        Group(Cluster(2, **OPTIONS), a_node_that_was_left_behind_stops_serving),
         Group(SmallDisk(3), a_full_disk_is_an_outage),
         exhaustive=[whatever_needs_the_cluster_still_fails, a_paused_daemon_tries_again_first, a_full_disk_is_an_outage,
-                    a_reload_switches_the_mode_during_an_outage, a_new_or_damaged_node_has_no_last_state])
+                    a_reload_switches_the_mode_during_an_outage, a_new_or_damaged_node_has_no_last_state,
+                    a_node_that_was_left_behind_stops_serving])
