@@ -73,11 +73,6 @@ static bool path_is_magic(const struct path_place *place, int link)
 	       !(fstatat(place->directory, place->name, &facts, 0) == 0 && S_ISREG(facts.st_mode));
 }
 
-static bool path_trusts(uid_t owner)
-{
-	return owner == 0 || owner == geteuid();
-}
-
 /* The owner and the target are read from one descriptor, so they belong to the same link. */
 static bool path_follow_link(struct path_search *search, int link, uid_t owner)
 {
@@ -89,15 +84,11 @@ static bool path_follow_link(struct path_search *search, int link, uid_t owner)
 	place->is_magic = path_is_magic(place, link);
 	if (place->is_magic)
 		return true;
-	if (fstat(place->directory, &facts) != 0)
-		return false;
-	if (path_trusts(owner))
-		owner = facts.st_uid;
 	AUTO_FREE char *target = memory_new(PATH_MAX + 1);
 	if (readlinkat(link, "", target, PATH_MAX) < 0 || !path_walk(search, target, PATH_FOLLOWS_END))
 		return false;
-	return path_trusts(owner) || (!place->is_magic && path_place_stat(place, &facts) && facts.st_uid == owner) ||
-	       path_fail(ENOLINK);
+	return owner == 0 || owner == geteuid() ||
+	       (!place->is_magic && path_place_stat(place, &facts) && facts.st_uid == owner) || path_fail(ENOLINK);
 }
 
 static bool path_follow(struct path_search *search)
@@ -210,7 +201,7 @@ bool path_make_directory(const char *path, mode_t mode)
 const char *path_strerror(int error)
 {
 	return error == ENOLINK
-	           ? "the path leads through another user's symbolic link, or a link in that user's directory, to "
-	             "something that this user does not own; if that is intended, specify the real path"
+	           ? "the path leads through another user's symbolic link to something that this user does "
+	             "not own; if that is intended, specify the real path"
 	           : strerror(error);
 }

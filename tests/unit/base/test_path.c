@@ -108,15 +108,6 @@ static void a_foreign_link_leads_only_to_what_its_owner_has(void **state)
 	                 outcome(openat(top, "ours/file", O_RDONLY)));
 }
 
-static void a_link_counts_as_that_of_its_directorys_owner(void **state)
-{
-	UNIT_NEED(CAP_CHOWN);
-	assert_return_code(fchown(top, OTHER_UID, OTHER_UID), errno);
-	assert_int_equal(outcome(path_open(top, "link/file", O_RDONLY, 0)), -ENOLINK);
-	assert_return_code(fchownat(top, "ours", OTHER_UID, OTHER_UID, 0), errno);
-	assert_true(outcome(path_open(top, "link/file", O_RDONLY, 0)) > 0);
-}
-
 static void a_direct_path_has_no_links(void **state)
 {
 	assert_true(outcome(path_open_direct(top, "ours/file", O_RDONLY)) > 0);
@@ -147,7 +138,6 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(own_links_resolve_as_in_the_kernel, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_pipe_is_reached_through_proc, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_foreign_link_leads_only_to_what_its_owner_has, folder_begin, folder_end),
-	    cmocka_unit_test_setup_teardown(a_link_counts_as_that_of_its_directorys_owner, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_direct_path_has_no_links, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_place_does_not_follow_a_later_link, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(only_a_regular_file_is_opened, folder_begin, folder_end),
