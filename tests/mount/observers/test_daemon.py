@@ -6,6 +6,7 @@ import errno
 import fcntl
 import json
 import os
+import signal
 import shlex
 import socket
 import sys
@@ -181,7 +182,15 @@ def a_full_disk_only_delays_changes(cluster):
             observer.wait_logged("until this disk has at least")
             expect(load(observer / "full/a/file") == "1", "it shows its files")
             observer.stop()
-            expect(load(observer.ensure_running() / "full/a/file") == "1", "it starts on the full disk")
+            # The restart frees the store's reserve, and the change would fit into that space.
+            cluster[1].signal(signal.SIGSTOP)
+            try:
+                expect(load(observer.ensure_running() / "full/a/file") == "1", "it starts on the full disk")
+                sh("cat /dev/zero >>ballast", cwd=observer.data, status=1)
+                refusals = observer.logged("until this disk has at least")
+            finally:
+                cluster[1].signal(signal.SIGCONT)
+            observer.wait_logged("until this disk has at least", refusals)
             os.unlink(observer.data / "ballast")
             _wait_for(observer / "full/a/file", "2")
         finally:
