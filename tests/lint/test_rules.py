@@ -28,7 +28,7 @@ def body(*lines):
     return "int thing_do(int a)\n{\n" + "".join(line + "\n" for line in lines) + "}\n"
 
 
-LAYERS = {"fs": ["node", "call"]}  # of the samples
+LAYERS = {"fs": ["node", "cache", "call"]}  # of the samples
 
 # {rule: [((path, bad text), (path, good text))]}
 SAMPLES = {

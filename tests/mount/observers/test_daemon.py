@@ -6,8 +6,8 @@ import errno
 import fcntl
 import json
 import os
-import signal
 import shlex
+import signal
 import socket
 import sys
 import time

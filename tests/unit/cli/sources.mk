@@ -13,6 +13,7 @@ CLI_TESTS = \
 check_PROGRAMS += $(CLI_TESTS)
 QUICK_TESTS += $(CLI_TESTS)
 
+tests_unit_cli_test_command_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=locate_is_on_mount
 tests_unit_cli_test_command_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_common_test_moment_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_files_test_lines_LDADD = $(CLI_LIBS) $(UNIT_LIBS)

@@ -287,6 +287,13 @@ static void numbers_are_above_zero(void **state)
 
 /* ---- paths on a mount: any directory with the attribute that gives the keys of its files works like one ---- */
 
+/* The product trusts the attribute only on a FUSE mount, which a unit test cannot have. */
+bool __wrap_locate_is_on_mount(const char *path);
+bool __wrap_locate_is_on_mount(const char *path)
+{
+	return true;
+}
+
 #define LONG "0123456789ABCDEF0123456789ABCDEF0123456789ABCDEF0123456789AB"
 
 static void make(const char *path, const char *key, size_t size)
