@@ -200,6 +200,19 @@ static bool followed_holds_only_others(const Etcfs__Control__Followed *followed,
 	return true;
 }
 
+/* A conflict has kept a file of the change from being installed, so the test fails with the machine's own version. If
+ * another part of the change had failed the test, sync would have reverted it, and would report a different cause. */
+static bool followed_fails_without_change(const Etcfs__Control__Followed *followed, const struct stages_change *change)
+{
+	if (strcmp(followed->cause, "test-failing") != 0)
+		return false;
+	for (size_t at = 0; at < followed->n_files; at++)
+		if (strcmp(followed->files[at]->cause, "conflict") == 0 &&
+		    change->includes(change->argument, proto_bytes(followed->files[at]->key)))
+			return true;
+	return false;
+}
+
 static enum standing followed_standing(const Etcfs__Control__Followed *followed, const struct stages_change *change)
 {
 	bool is_failing = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed ||
@@ -228,7 +241,8 @@ static enum standing followed_standing(const Etcfs__Control__Followed *followed,
 	/* A booting machine reports that it is waiting for its service. If that was failing before the change, the wait
 	 * must not end in a revert. */
 	bool is_booting = strcmp(followed->cause, "booting") == 0;
-	if (is_held || ((is_failing || is_booting) && followed->was_failing))
+	if (is_held || ((is_failing || is_booting) && followed->was_failing) ||
+	    followed_fails_without_change(followed, change))
 		return HAS_BUG(STAGES_FAILING_MACHINE_PASSES) ? STANDING_PASSED : STANDING_UNFIT;
 	if (is_failing)
 		return STANDING_FAILED;
