@@ -11,7 +11,7 @@ import time
 
 from lib.cluster import Cluster, is_mounted
 from lib.faults import findings, wait_ended, wait_finding
-from lib.harness import BUILDDIR, Worker, errno_of, expect, load, save, scaled, try_close, until
+from lib.harness import BUILDDIR, Worker, errno_of, expect, load, save, scaled, sh, try_close, until
 from lib.metrics import Metrics
 from lib.recorder import Recorder
 from lib.restarts import restart
@@ -169,7 +169,8 @@ def a_reload_switches_the_mode_during_an_outage(cluster):
 
 def _expect_no_fallback(node):
     until(lambda: is_mounted(node.mount), SECONDS, "the node has mounted")
-    _expect_error(errno.EIO, os.listdir, node.mount)
+    # A thread whose read has just failed would not wait again, so each attempt needs a new process.
+    expect("Input/output error" in sh(f"cat '{node / 'file'}'", status=1), "reads fail")
     expect(not findings(node, "stale_reads"), "the node does not claim to serve a last state")
 
 
@@ -191,6 +192,7 @@ def a_node_that_was_left_behind_stops_serving(cluster):
     save(node / "file", "x")
     node.stop()
     until(lambda: not survivor.status()["has_quorum"], SECONDS, "the survivor has no quorum")
+    until(lambda: not survivor.members()[node.name]["reachable"], SECONDS, "the survivor misses its peer")
     survivor.etcfs("recover", "--yes", "--rolled-back", "no")
     node.start()
     until(lambda: is_mounted(node.mount) and "new cluster" in load(node / ".etcfs/health"), SECONDS, "it finds out")
