@@ -158,7 +158,7 @@ bool successor_refuses(char **argv, unsigned cluster_version, uint64_t limit_ms)
 	AUTO_FREE char **words = words_with(argv, check_flag), **variables = words_with(environ, version);
 	posix_spawn_file_actions_t actions;
 	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_addclosefrom_np(&actions, SUCCESSOR_FD_FIRST); /* as in fs/helper_process.c */
+	posix_spawn_file_actions_addclosefrom_np(&actions, SUCCESSOR_FD_FIRST); /* as in helper_process.c */
 	int error = posix_spawnp(&pid, words[0], &actions, NULL, words, variables);
 	posix_spawn_file_actions_destroy(&actions);
 	const char *failure = error != 0 ? strerror(error) : check_failure(pid, limit_ms);

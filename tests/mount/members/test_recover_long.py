@@ -26,7 +26,8 @@ def _killed_before(node, call, number, follows):
         expect("attached" in strace.stderr.readline(), "strace is attached")
         yield
     finally:
-        strace.terminate()
+        # If strace detached in order, it would wait for ever for a thread that is spawning a helper.
+        strace.kill()
         strace.communicate(timeout=scaled(30))
 
 
