@@ -87,10 +87,14 @@ libcli_a_SOURCES = \
 	cli/local/saved.c cli/local/saved.h \
 	cli/local/writer.c cli/local/writer.h \
 	cli/notify/changes.c cli/notify/changes.h \
+	cli/notify/diff.c cli/notify/diff.h \
+	cli/notify/greeting.c cli/notify/greeting.h \
 	cli/notify/message.c cli/notify/message.h \
+	cli/notify/net_changes.c cli/notify/net_changes.h \
 	cli/notify/notify.c \
 	cli/notify/policy.c cli/notify/policy.h \
 	cli/notify/survey.c cli/notify/survey.h \
+	cli/notify/text.c cli/notify/text.h \
 	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \
 	cli/rollout/plan.c \
@@ -121,7 +125,8 @@ nodist_libcli_a_SOURCES += cli/notify/notify.pb-c.c cli/notify/notify.pb-c.h
 BUILT_SOURCES += cli/notify/notify.pb-c.c cli/notify/notify.pb-c.h
 EXTRA_DIST += cli/notify/notify.proto
 cli/notify/changes.$(OBJEXT) cli/notify/message.$(OBJEXT) cli/notify/notify.$(OBJEXT) cli/notify/policy.$(OBJEXT) \
-	cli/notify/survey.$(OBJEXT): cli/notify/notify.pb-c.h
+	cli/notify/diff.$(OBJEXT) cli/notify/greeting.$(OBJEXT) cli/notify/net_changes.$(OBJEXT) \
+	cli/notify/survey.$(OBJEXT) cli/notify/text.$(OBJEXT): cli/notify/notify.pb-c.h
 
 bin_PROGRAMS += etcfs
 etcfs_SOURCES = cli/main.c

@@ -2,7 +2,6 @@
 #include "cli/notify/message.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -10,7 +9,6 @@
 
 #include "api/control/control.h"
 #include "base/log.h"
-#include "base/visible.h"
 #include "client/local/shell.h"
 
 #define MESSAGE_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 .,:/@_+-"
@@ -34,68 +32,26 @@ static const char *subject_add(const char *subject, const char *label, Notify__N
 
 /* Commands paste the subject into a mail header, into JSON, or into the command line of ssh. So it has no character
  * that is special in any of these. */
-static char *message_subject(const Notify__Message *message, struct arena *arena)
+static char *message_subject(const Notify__Message *message, const struct text_extras *extras, struct arena *arena)
 {
 	const char *text = message->n_problems != 0 ? arena_format(arena, " %s", message->problems[0]->level) : "";
 	text = subject_add(text, "", message->problems, message->n_problems, arena);
 	text = subject_add(text, text[0] != '\0' ? ", cleared:" : " cleared:", message->cleared, message->n_cleared,
 	                   arena);
+	if (message->n_problems == 0 && message->n_cleared != 0)
+		text = subject_add(text, ", still open:", extras->lasting, extras->lasting_count, arena);
 	if (message->n_changes != 0)
 		text = arena_format(arena, "%s%s %s %s%s", text, text[0] != '\0' ? "," : "",
 		                    message->changes[0]->files[0]->key, message->changes[0]->files[0]->action,
 		                    message->n_changes > 1 || message->changes[0]->n_files > 1 ? ", and more" : "");
+	else if (message->omits_changes && text[0] == '\0')
+		text = " files changed";
+	if (extras->greeting != NULL)
+		text = arena_format(arena, "%s%s %s", text, text[0] != '\0' ? "," : "", extras->greeting);
 	char *subject = arena_format(arena, "etcfs:%.*s", MESSAGE_SUBJECT_BYTES_MAX, text);
 	for (char *rest = subject; *(rest += strspn(rest, MESSAGE_SAFE)) != '\0';)
 		*rest = '_';
 	return subject;
-}
-
-/* mail(1) takes a line that begins with a tilde for a command, and sendmail ends at a line with only a dot. So no line
- * begins with the text of a user. */
-static void message_print_lines(const char *prefix, const char *text)
-{
-	for (size_t size; text[0] != '\0'; text += size + (text[size] != '\0')) {
-		size = strcspn(text, "\n");
-		printf("%s%.*s\n", prefix, (int)size, text);
-	}
-}
-
-static void message_print_change(const Notify__Change *change)
-{
-	printf("\nRevision %" PRId64 " at %.19sZ%s%s%s%s\n", change->revision, change->time,
-	       change->author[0] != '\0' ? " by " : "", change->author, change->node[0] != '\0' ? " on " : "",
-	       change->node);
-	message_print_lines("  | ", change->message);
-	for (size_t at = 0; at < change->n_files; at++) {
-		const Notify__File *file = change->files[at];
-		printf("  %s %s%s%s\n", file->action, file->key, file->note[0] != '\0' ? ": " : "", file->note);
-		message_print_lines("    ", file->diff);
-	}
-	if (change->omits_files)
-		puts("  and further files, which 'etcfs log' shows");
-}
-
-static void message_print(const Notify__Message *message)
-{
-	AUTO_ARENA struct arena arena = {0};
-	printf("This is etcfs on %s.\n", message->node);
-	for (size_t at = 0; at < message->n_problems; at++) {
-		const Notify__Notice *notice = message->problems[at];
-		printf("\n%s %s: %s\n", notice->level, notice->name, notice->text);
-		for (size_t line = 0; line < notice->n_details; line++)
-			printf("  %s\n", notice->details[line]);
-		if (notice->since[0] != '\0')
-			printf("  First seen at %s.%s\n", visible_string(notice->since, &arena),
-			       notice->is_over ? " It is over now." : "");
-		printf("  What to do: %s\n", notice->remedy);
-	}
-	for (size_t at = 0; at < message->n_cleared; at++) /* these may come from another machine's notifier */
-		printf("\nCLEARED %s, which was: %s\n", visible_string(message->cleared[at]->name, &arena),
-		       visible_string(message->cleared[at]->text, &arena));
-	for (size_t at = 0; at < message->n_changes; at++)
-		message_print_change(message->changes[at]);
-	if (message->omits_changes)
-		puts("\nThere were further changes, which 'etcfs log' shows.");
 }
 
 /* Runs in the child. The message is a file, so it does not matter whether the command reads all of it. */
@@ -106,8 +62,10 @@ static bool message_become_command(const void *argument)
 	if (file >= 0 && dup2(file, STDOUT_FILENO) >= 0 && dup2(file, STDIN_FILENO) >= 0) {
 		if (delivery->invocation->json)
 			control_print_json(stdout, &delivery->message->base, CONTROL_ONE_LINE);
+		else if (delivery->is_retry)
+			text_print_short(delivery->message, &delivery->extras);
 		else
-			message_print(delivery->message);
+			text_print(delivery->message, &delivery->extras);
 		if (fflush(stdout) == 0 && lseek(file, 0, SEEK_SET) == 0 && dup2(STDERR_FILENO, STDOUT_FILENO) >= 0 &&
 		    setenv("ETCFS_SUBJECT", delivery->message->subject, 1) == 0)
 			execl("/bin/sh", "sh", "-c", delivery->invocation->exec, (char *)NULL);
@@ -126,7 +84,7 @@ static void message_wait(const void *argument)
 bool message_send(const struct delivery *delivery, struct arena *arena)
 {
 	Notify__Message *message = delivery->message;
-	message->subject = message_subject(message, arena);
+	message->subject = message_subject(message, &delivery->extras, arena);
 	const struct shell_job job = {
 	    .name = "the command", .function = message_become_command, .waiting = message_wait, .argument = delivery};
 	const struct shell_result result = shell_run(&job, arena);

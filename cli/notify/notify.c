@@ -15,7 +15,9 @@
 #include "base/proto.h"
 #include "base/random.h"
 #include "cli/notify/changes.h"
+#include "cli/notify/greeting.h"
 #include "cli/notify/message.h"
+#include "cli/notify/net_changes.h"
 #include "cli/notify/survey.h"
 #include "client/node/client.h"
 
@@ -25,9 +27,11 @@ struct notifier {
 	struct invocation invocation; /* quiet */
 	struct problem problem;
 	struct notify_policy policy;
-	const char *name;  /* of the file and the keys; notifiers with the same command and paths work together */
-	const char *file;  /* in the data directory */
-	const char *claim; /* tells this process from the others */
+	const char *name;     /* of the file and the keys; notifiers with the same command and paths work together */
+	const char *file;     /* in the data directory */
+	const char *claim;    /* tells this process from the others */
+	const char *greeting; /* NULL until the cluster has answered */
+	struct arena *arena;  /* of these strings */
 	char node[SYS_NMLN];
 	bool is_connected, reads_only;
 	unsigned failures;        /* of the command, in a row */
@@ -122,6 +126,10 @@ static enum err notifier_ask_cluster(struct notifier *notifier, const Etcfs__Con
 	const Notify__State *shared = state_unpack(proto_bytes(record.value), arena);
 	TRY(notifier_catch_up(notifier, status, shared->revision));
 	survey_add_plans(notifier->plans, seen, arena);
+	const char *greeting =
+	    notifier->greeting == NULL ? greeting_compose(&notifier->invocation, notifier->node, arena) : NULL;
+	if (greeting != NULL)
+		notifier->greeting = arena_format(notifier->arena, "%s", greeting);
 	seen->shared = shared;
 	seen->revision = status->revision;
 	seen->changed_revision = notifier->changed_revision;
@@ -156,25 +164,45 @@ static void notifier_claim(void *argument)
 	notifier_put(notifier, "claim", bytes_of_string(notifier->claim), &arena);
 }
 
+static const char *notifier_owed_greeting(const struct notifier *notifier)
+{
+	return notifier->policy.state->owes_greeting ? notifier->greeting : NULL;
+}
+
 /* A slow command keeps its claim, so that no other member repeats the message. One that has failed does not, because it
  * could hang again and again, and the others would never get their turn. */
 static bool notifier_run(struct notifier *notifier, Notify__Message *message, bool has_claim, struct arena *arena)
 {
-	const struct delivery delivery = {&notifier->invocation, message,
-	                                  has_claim && notifier->failures == 0 ? notifier_claim : NULL, notifier};
+	struct delivery delivery = {.invocation = &notifier->invocation,
+	                            .message = message,
+	                            .extras.greeting = notifier_owed_greeting(notifier),
+	                            .is_retry = notifier->failures != 0,
+	                            .waiting = has_claim && notifier->failures == 0 ? notifier_claim : NULL,
+	                            .argument = notifier};
+	delivery.extras.lasting_count =
+	    notify_policy_lasting(&notifier->policy, message, arena, &delivery.extras.lasting);
 	message->node = notifier->node;
 	notifier->failures = message_send(&delivery, arena) ? 0 : notifier->failures + 1;
-	if (notifier->failures == 0)
-		unlink(notifier->failing_path);
-	return notifier->failures == 0;
+	if (notifier->failures != 0)
+		return false;
+	unlink(notifier->failing_path);
+	notifier->policy.failures = 0;
+	if (delivery.extras.greeting != NULL) {
+		notifier->policy.state->owes_greeting = false;
+		notifier->policy.is_unsaved = true;
+	}
+	return true;
 }
 
 /* Another member has probably sent what this one could not. So only a message of its own can show that its command
- * works again, and end the finding. */
-static void notifier_try_again(struct notifier *notifier, struct arena *arena)
+ * works again, and end the finding. The greeting is such a message too. */
+static void notifier_test_command(struct notifier *notifier, struct arena *arena)
 {
+	bool is_failing = notifier->failures >= NOTIFIER_FAILING;
+	if (!is_failing && notifier_owed_greeting(notifier) == NULL)
+		return;
 	Notify__Notice notice = NOTIFY__NOTICE__INIT, *notices[] = {&notice};
-	Notify__Message message = {.base = PROTO_BASE(notify__message), .n_cleared = 1, .cleared = notices};
+	Notify__Message message = {.base = PROTO_BASE(notify__message), .n_cleared = is_failing, .cleared = notices};
 	notice.name = (char *)"notify_failing";
 	notice.member = notifier->node;
 	notice.level = (char *)"WARN";
@@ -203,13 +231,15 @@ static void notifier_send(struct notifier *notifier, const struct observation *s
 	Notify__Message message = NOTIFY__MESSAGE__INIT;
 	struct changes_span span = {notifier->policy.state->revision, seen->shared != NULL ? seen->revision : 0};
 	notify_policy_fill(&notifier->policy, &message, arena);
-	enum err err = changes_describe(&notifier->invocation, span, &message, arena);
+	enum err err = notifier->invocation.json ? changes_describe(&notifier->invocation, span, &message, arena)
+	                                         : net_changes_describe(&notifier->invocation, span, &message, arena);
 	if (err != ERR_OK) {
 		log_warn("notify_changes_unread", "reason=\"%s\"", err_text(err));
 		message.n_changes = 0; /* they are left for the next message */
+		message.omits_changes = false;
 		span.until = 0;
 	}
-	bool is_empty = message.n_problems + message.n_cleared + message.n_changes == 0;
+	bool is_empty = message.n_problems + message.n_cleared + message.n_changes == 0 && !message.omits_changes;
 	if (is_empty ? err != ERR_OK : !notifier_run(notifier, &message, seen->shared != NULL, arena)) {
 		notify_policy_failed(&notifier->policy, clock_steady_ms());
 		return;
@@ -250,8 +280,8 @@ static enum cli_exit notifier_round(struct notifier *notifier)
 		notifier_claim(notifier);
 	else if (action == NOTIFY_SEND)
 		notifier_send(notifier, &seen, &arena);
-	else if (notifier->failures >= NOTIFIER_FAILING && seen.now_ms >= notifier->policy.retry_at_ms)
-		notifier_try_again(notifier, &arena);
+	else if (seen.now_ms >= notifier->policy.retry_at_ms)
+		notifier_test_command(notifier, &arena);
 	notifier_show_failures(notifier);
 	notifier_save(notifier, &arena);
 	return EXIT_OK;
@@ -279,6 +309,7 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	notifier->name = arena_format(arena, "notify.%08" PRIx32, group);
 	notifier->file = arena_format(arena, "%s/%s", directory, notifier->name);
 	notifier->lock_path = arena_format(arena, "%s/notify.lock", directory);
+	notifier->arena = arena;
 	notifier->lock = -1;
 	notifier->failing_path = arena_format(arena, "%s.failing", notifier->file);
 	notifier->failures = access(notifier->failing_path, F_OK) == 0 ? NOTIFIER_FAILING : 0;
@@ -288,6 +319,7 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	if (file_read(notifier->file, NOTIFIER_STATE_BYTES_MAX, arena, &saved) != ERR_OK)
 		saved = BYTES_NONE;
 	notify_policy_init(&notifier->policy, state_unpack(saved, arena));
+	notifier->policy.state->owes_greeting |= access(notifier->file, F_OK) != 0;
 	enum cli_exit status;
 	while ((status = notifier_round(notifier)) == EXIT_OK)
 		poll(NULL, 0, NOTIFY_ROUND_MS);

@@ -7,9 +7,10 @@
 #include "api/control/control.h"
 
 enum {
-	POLICY_STEP_MS_MAX = 10000, /* nothing is known about a longer gap between two observations */
-	POLICY_BATCH_MS = 10000,    /* how long a due notice waits for others that are about to be due */
-	POLICY_CLEAR_MS = 30000,    /* four times as long with each repeat */
+	POLICY_STEP_MS_MAX = 10000,   /* nothing is known about a longer gap between two observations */
+	POLICY_BATCH_MS = 10000,      /* how long a due notice waits for others that are about to be due */
+	POLICY_CLEAR_MS = 30000,      /* four times as long with each repeat */
+	POLICY_CLEAR_MS_MAX = 270000, /* if a problem comes every ten minutes, it or its absence lasts longer */
 	POLICY_REPEATS_MAX = 5,
 	POLICY_FORGET_MS = 24 * 3600 * 1000,
 	POLICY_DAEMON_MS = 5 * 60 * 1000, /* the other members normally report a dead daemon much earlier */
@@ -63,6 +64,7 @@ static void policy_renew(struct notify_policy *policy, const Notify__State *old)
 	Notify__State *state = policy->state = arena_take(&policy->arena, sizeof *state);
 	notify__state__init(state);
 	state->revision = old->revision;
+	state->owes_greeting = old->owes_greeting;
 	state->tracks = arena_zero(&policy->arena, NOTIFY_TRACKS_MAX, sizeof(void *));
 	FOR_EACH_TRACK(track, old) {
 		if (state->n_tracks < NOTIFY_TRACKS_MAX && !track_is_over(track, old->n_tracks > NOTIFY_TRACKS_MAX / 2))
@@ -84,6 +86,15 @@ void notify_policy_fini(struct notify_policy *policy)
 	arena_fini(&policy->arena);
 }
 
+/* Some machine has sent the news about the track. */
+static void policy_settle(struct notify_policy *policy, Notify__Track *track)
+{
+	track->is_due = false;
+	track->differs_ms = track->returned_ms = 0;
+	track->has_ended = track->told[0] != '\0' && track->notice->is_over;
+	policy->is_unsaved = true;
+}
+
 static void policy_tell(struct notify_policy *policy, Notify__Track *track, const char *level)
 {
 	if (strcmp(track->told, level) == 0)
@@ -91,9 +102,7 @@ static void policy_tell(struct notify_policy *policy, Notify__Track *track, cons
 	track->repeats += track->told[0] != '\0';
 	track->was_seen &= level[0] != '\0';
 	track->told = arena_format(&policy->arena, "%s", level);
-	track->is_due = false;
-	track->differs_ms = 0;
-	policy->is_unsaved = true;
+	policy_settle(policy, track);
 }
 
 static void policy_move_revision(struct notify_policy *policy, int64_t revision)
@@ -120,10 +129,10 @@ static void policy_adopt(struct notify_policy *policy, const struct observation 
 		if (shared == NULL || shared->sent_revision <= track->sent_revision)
 			continue;
 		track->sent_revision = shared->sent_revision;
-		/* It was reported, and has cleared again, while this notifier was stopped. */
-		if (track->is_due && track->sent_revision >= track->due_revision) {
-			track->is_due = false;
-			track->differs_ms = 0;
+		/* Another machine has reported its return, or all of it while this notifier was stopped. */
+		if (!track->is_due || track->sent_revision >= track->due_revision) {
+			policy_settle(policy, track);
+			track->has_ended = shared->has_ended;
 		}
 	}
 	policy->revision = seen->revision;
@@ -131,14 +140,18 @@ static void policy_adopt(struct notify_policy *policy, const struct observation 
 	policy_move_revision(policy, MAX(own, seen->shared->revision) ?: seen->revision);
 }
 
-/* Bad news is never delayed beyond the grace period. Instead, a problem that keeps coming back takes ever longer to
- * count as cleared. So does one that only another machine has seen, such as a link that is broken in one direction. */
+/* A new or worse problem is never delayed beyond the grace period. Instead, one that keeps coming back takes longer to
+ * count as cleared. One that only another machine has seen, such as a link that is broken in one direction, takes
+ * hours. */
 static uint64_t track_patience_ms(const Notify__Track *track)
 {
 	if (track->told[0] == '\0')
 		return strcmp(track->notice->name, "etcfsd_down") == 0 ? POLICY_DAEMON_MS : NOTIFY_GRACE_MS;
-	unsigned repeats = track->was_seen ? MIN(track->repeats, POLICY_REPEATS_MAX) : POLICY_REPEATS_MAX;
-	return (uint64_t)POLICY_CLEAR_MS << (2 * repeats);
+	if (track->is_present && strcmp(track->notice->level, "ERROR") == 0 && strcmp(track->told, "ERROR") != 0)
+		return NOTIFY_GRACE_MS;
+	if (!track->was_seen)
+		return (uint64_t)POLICY_CLEAR_MS << (2 * POLICY_REPEATS_MAX);
+	return MIN((uint64_t)POLICY_CLEAR_MS << (2 * MIN(track->repeats, POLICY_REPEATS_MAX)), POLICY_CLEAR_MS_MAX);
 }
 
 static const char *track_news(const Notify__Track *track)
@@ -150,6 +163,27 @@ static bool gap_hides(const struct gap *gap, const Notify__Notice *notice)
 {
 	return strcmp(gap->member, notice->member) == 0 &&
 	       (gap->name == NULL || (strcmp(gap->name, notice->name) == 0 && notice->path[0] == '\0'));
+}
+
+/* A problem can end and come back before it has counted as cleared. The administrator may have seen it end, so it is
+ * news again if it lasts. */
+static void policy_observe_return(struct notify_policy *policy, Notify__Track *track, uint64_t step_ms)
+{
+	if (track->told[0] == '\0' || track->notice->event[0] != '\0')
+		return;
+	if (track->notice->is_over) {
+		policy->is_unsaved |= !track->has_ended;
+		track->has_ended = true;
+		track->returned_ms = 0;
+	} else if (track->has_ended && track->is_present) {
+		track->returned_ms += step_ms;
+	}
+}
+
+/* How long there has been something to say. */
+static uint64_t track_news_ms(const Notify__Track *track)
+{
+	return MAX(track->differs_ms, track->is_present ? track->returned_ms : 0);
 }
 
 static void policy_observe(struct notify_policy *policy, Notify__Track *track, const struct observation *seen,
@@ -167,7 +201,8 @@ static void policy_observe(struct notify_policy *policy, Notify__Track *track, c
 		track->notice = control_copy(&seen->notices[at]->base, &policy->arena);
 	else if (!is_known && !is_new)
 		step_ms = 0;
-	if (!is_new || track->is_due || track->differs_ms != 0)
+	bool begins = is_new ? !track->is_due && track->differs_ms == 0 : track->has_ended && track->returned_ms == 0;
+	if (!begins)
 		track->notice->since = since;
 	track->was_seen |= track->is_present;
 	track->absent_ms = track->is_present ? 0 : track->absent_ms + step_ms;
@@ -177,8 +212,9 @@ static void policy_observe(struct notify_policy *policy, Notify__Track *track, c
 		track->differs_ms += step_ms;
 	else
 		track->differs_ms -= is_new ? MIN(track->differs_ms, step_ms) : track->differs_ms;
+	policy_observe_return(policy, track, step_ms);
 	/* If the command fails, a new problem stays due although it may be over by the next attempt. */
-	bool is_due = track->differs_ms >= track_patience_ms(track) || (is_new && track->is_due);
+	bool is_due = track_news_ms(track) >= track_patience_ms(track) || (is_new && track->is_due);
 	if (is_due && !track->is_due)
 		track->due_revision = policy->revision ?: INT64_MAX;
 	policy->is_unsaved |= is_due != track->is_due;
@@ -198,8 +234,8 @@ static bool policy_has_message(struct notify_policy *policy, const struct observ
 	is_due |= policy->owes_record && seen->shared != NULL;
 	FOR_EACH_TRACK(track, policy->state) {
 		is_due |= track->is_due;
-		is_growing |= !track->is_due && track->differs_ms != 0 &&
-		              track->differs_ms + POLICY_BATCH_MS >= track_patience_ms(track);
+		is_growing |= !track->is_due && track_news_ms(track) != 0 &&
+		              track_news_ms(track) + POLICY_BATCH_MS >= track_patience_ms(track);
 	}
 	policy->due_ms = is_due ? policy->due_ms + step_ms : 0;
 	return is_due && (!is_growing || policy->due_ms > POLICY_BATCH_MS);
@@ -258,6 +294,29 @@ void notify_policy_fill(const struct notify_policy *policy, Notify__Message *mes
 	}
 }
 
+static bool notice_is_among(const Notify__Notice *notice, Notify__Notice *const *notices, size_t count)
+{
+	for (size_t at = 0; at < count; at++)
+		if (notice_is(notice, notices[at]))
+			return true;
+	return false;
+}
+
+size_t notify_policy_lasting(const struct notify_policy *policy, const Notify__Message *message, struct arena *arena,
+                             Notify__Notice ***ret_notices)
+{
+	size_t count = 0;
+	*ret_notices = arena_zero(arena, NOTIFY_TRACKS_MAX, sizeof(void *));
+	FOR_EACH_TRACK(track, policy->state) {
+		bool lasts = track->notice->event[0] == '\0' ? track->absent_ms == 0 : track->is_present;
+		if (track->told[0] != '\0' && lasts &&
+		    !notice_is_among(track->notice, message->problems, message->n_problems) &&
+		    !notice_is_among(track->notice, message->cleared, message->n_cleared))
+			(*ret_notices)[count++] = track->notice;
+	}
+	return count;
+}
+
 void notify_policy_sent(struct notify_policy *policy, int64_t revision)
 {
 	FOR_EACH_TRACK(track, policy->state) {
@@ -266,6 +325,7 @@ void notify_policy_sent(struct notify_policy *policy, int64_t revision)
 		track->is_unshared = true;
 		track->sent_revision = MAX(track->sent_revision, policy->revision);
 		policy_tell(policy, track, track_news(track));
+		policy_settle(policy, track);
 	}
 	policy_move_revision(policy, MAX(revision, policy->state->revision));
 	policy->owes_record = policy->alone_ms != 0;

@@ -61,6 +61,9 @@ void notify_policy_fini(struct notify_policy *policy);
 enum notify_action notify_policy_step(struct notify_policy *policy, const struct observation *seen);
 /* Adds what is due, with the errors first. The notices are lent until the next step. */
 void notify_policy_fill(const struct notify_policy *policy, Notify__Message *message, struct arena *arena);
+/* The problems that were reported earlier and still last, except those in the message. They are lent too. */
+size_t notify_policy_lasting(const struct notify_policy *policy, const Notify__Message *message, struct arena *arena,
+                             Notify__Notice ***ret_notices);
 /* The outcome of NOTIFY_SEND. `revision`: the message had the changes up to this one; 0: none. */
 void notify_policy_sent(struct notify_policy *policy, int64_t revision);
 void notify_policy_failed(struct notify_policy *policy, uint64_t now_ms);

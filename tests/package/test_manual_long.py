@@ -327,6 +327,7 @@ def every_command_was_run(_):
         "etcfs cert revoke --publish": "tests/mount/observers/test_published_crl.py",
         "arc=": "tests/clients/test_who_observes.py",
         "systemctl enable --now etcfs-notify": "needs systemd: test_notify_unit_long.py",
+        "#!/bin/sh\nmail": "needs systemd: test_notify_unit_long.py",
         "[Service]\nEnvironment='COMMAND": "needs systemd: test_notify_unit_long.py",
         "rule_files:": "a file for Prometheus: tests/clients/test_prometheus_long.py",
         "journalctl": "needs systemd: test_packages_long.py"})

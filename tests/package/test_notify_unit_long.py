@@ -22,7 +22,7 @@ def _wait_mail(machine, text):
 
 
 def the_unit_works_as_the_docs_say(site):
-    machine, (enable, settings) = site[1], Page("docs/monitoring.md").take("Notifications")
+    machine, (enable, script, settings) = site[1], Page("docs/monitoring.md").take("Notifications")
     site.install(machine, repack(site.package, site.folder, "1.0"))
     save(machine / "usr/local/bin/mail", MAIL)
     machine.run("chmod +x /usr/local/bin/mail && etcfs setup --preset files n1=10.0.0.1 && "
@@ -30,7 +30,8 @@ def the_unit_works_as_the_docs_say(site):
     paste(machine, enable.text)
     _wait_mail(machine, "[/root][-s][etcfs: WARN no_backup][root]This is etcfs on n1.")
 
-    (machine / "etc/systemd/system/etcfs-notify.service.d").mkdir()
+    save(machine / "usr/local/sbin/etcfs-alert", f"{script.text}\n")
+    machine.run("chmod 700 /usr/local/sbin/etcfs-alert && mkdir /etc/systemd/system/etcfs-notify.service.d")
     save(machine / "etc/systemd/system/etcfs-notify.service.d/override.conf", settings.text)
     machine.run("systemctl daemon-reload && systemctl restart etcfs-notify")
     _wait_mail(machine, "[etcfs: WARN no_backup][ops@example.com]")

@@ -23,7 +23,9 @@ class _Session(socketserver.StreamRequestHandler):
             if line.startswith(b"DATA"):
                 self.wfile.write(b"354 continue\r\n")
                 text = b"".join(iter(lambda: self.rfile.readline() or b".\r\n", b".\r\n"))
-                self.server.mails.append(email.message_from_string(text.decode().replace("\r\n", "\n")))
+                mail = email.message_from_string(text.decode().replace("\r\n", "\n"))
+                is_greeting = mail.get("Subject", "").startswith("etcfs: notifications enabled")
+                (self.server.greetings if is_greeting else self.server.mails).append(mail)
             self.wfile.write(b"250 ok\r\n")
 
 
@@ -34,6 +36,7 @@ class Notifiers(contextlib.AbstractContextManager):
         self.words, self.speed, self.before, self.processes, self.taken = words, speed, before, {}, 0
         self.server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), _Session)
         self.mails = self.server.mails = []
+        self.greetings = self.server.greetings = []
         threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, kind, *_):
@@ -49,7 +52,7 @@ class Notifiers(contextlib.AbstractContextManager):
         self.server.shutdown()
         self.server.server_close()
 
-    def start(self, *nodes):
+    def start(self, *nodes, programs=BUILDDIR):
         environment = dict(os.environ)
         if self.speed != 1:
             libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
@@ -62,11 +65,14 @@ class Notifiers(contextlib.AbstractContextManager):
             connections = self.log(node).count("notify_connected")
             with open(node.folder / "notify.log", "a", encoding="utf-8") as log:
                 self.processes[node] = spawn(
-                    [BUILDDIR / "etcfs", "--data-dir", node.data, "notify", "--exec", command, *self.words], log,
+                    [programs / "etcfs", "--data-dir", node.data, "notify", "--exec", command, *self.words], log,
                     env=environment, cwd=node.folder)
             until(lambda node=node, old=connections: self.log(node).count("notify_connected") > old and
                   any(node.data.glob("notify.*")), MAIL_SECONDS, f"the notifier of {node.name} has begun")
         return self
+
+    def wait_greeted(self):
+        until(lambda: len(self.greetings) >= len(self.processes), MAIL_SECONDS, "each notifier has sent its greeting")
 
     def kill(self, node):
         self.processes[node].kill()

@@ -19,9 +19,10 @@ SPEED = 15
 
 
 @contextlib.contextmanager
-def _notifying(*words, **options):
-    """A new cluster has no backup, so there is a first mail."""
+def _notifying(*words, files=":", **options):
+    """A new cluster has no backup, so there is a first mail. `files` is a script that fills the mount before."""
     with Site(1) as site, Notifiers(*words, speed=SPEED, **options) as notifiers:
+        sh(f"umask 022; {files}", cwd=site[1].mount)
         notifiers.start(site[1]).next("no_backup")
         yield site, notifiers
 
@@ -41,9 +42,8 @@ def _until_change(notifiers, last):
 
 
 def a_change_has_its_author_message_and_diff(_):
-    with _notifying("/app", "/web") as (site, notifiers):
+    with _notifying("/app", "/web", files="mkdir app; echo one >app/main") as (site, notifiers):
         site[1].etcfs("put", "/other", "unwatched\n")
-        site[1].etcfs("put", "/app/main", "one\n")
         _apply(site, "main", "two\n", "the second try")
         site[1].etcfs("put", "/web/last", "")
         said = _until_change(notifiers, "/web/last")
@@ -51,6 +51,59 @@ def a_change_has_its_author_message_and_diff(_):
                          said) and "/other" not in said, said)
         log = site[1].etcfs("log") + (site[1] / ".etcfs/log").read_text()
         expect("notify" not in log, f"the history has no bookkeeping: {log}")
+
+
+def each_file_is_reported_once_with_all_its_authors(_):
+    files = "mkdir app; cd app; for name in a b c back sed; do echo old-$name >$name; done; chmod 666 a"
+    with _notifying("/app", "/app/a", files=files) as (site, notifiers):
+        notifiers.kill(site[1])
+        sh("""umask 022; setpriv --reuid nobody sh -c 'echo between >a'
+              for name in a b c; do
+                  touch .$name.swp 4913; rm 4913; mv $name $name~; echo new-$name >$name; rm $name~ .$name.swp
+              done
+              echo between >back; echo old-back >back; echo between >brief; rm brief; sed -i s/old/new/ sed
+              touch .open.swp""", cwd=site[1] / "app")
+        said = notifiers.start(site[1]).next("/app/sed changed", "by nobody on n1, root on n1\n  changed /app/a\n",
+                                             "changed /app/back: same content", "created and deleted /app/brief",
+                                             *(f"-old-{name}\n    +new-{name}\n" for name in ("a", "b", "c", "sed")))
+        expect(said.count("/app/") == 6 and "between" not in said, said)
+
+
+def old_content_that_was_protected_meanwhile_has_no_diff(_):
+    with _notifying("/", files="mkdir -m 700 inner; echo secret | tee a b c") as (site, notifiers):
+        notifiers.kill(site[1])
+        sh("umask 022; chmod 600 a; rm a; mv b inner; mv c d; chmod 600 d; echo public | tee a b c", cwd=site[1].mount)
+        said = notifiers.start(site[1]).next("changed", *(f"changed /{name}: private" for name in "abc"))
+        expect("secret" not in said, said)
+
+
+def a_rejected_message_is_followed_by_a_short_one(_):
+    with _notifying("/app", before='[ "$(stat -L -c %s /dev/stdin)" -le 2000 ] || exit 22') as (site, notifiers):
+        site[1].etcfs("put", "/app/long", "allow all\n" * 300)
+        notifiers.next("/app/long created", "created /app/long by root", "etcfs log", "STILL OPEN no_backup")
+        site[1].etcfs("put", "/app/short", "one\n")
+        notifiers.next("/app/short created", "+one")
+
+
+def the_greeting_names_the_paths_and_is_sent_once(_):
+    with _notifying("/app", "/motd", "/etc", "app", files="mkdir app; touch motd") as (site, notifiers):
+        notifiers.kill(site[1])
+        notifiers.start(site[1])
+        site[1].etcfs("put", "/app/last", "")
+        said = _until_change(notifiers, "/app/last")
+        expect(len(notifiers.greetings) == 1 and "enabled" not in said, "a restart sends no greeting")
+        expect("nothing matches /etc app, watching /app /motd." in notifiers.greetings[0].get_payload(), "it has paths")
+        expect('notify_path_matches_nothing paths="/etc app"' in notifiers.log(site[1]), "the log has them too")
+
+
+def a_command_that_cannot_send_is_found_before_the_first_problem(_):
+    with Site(1) as site, Notifiers(speed=SPEED, before="[ -e installed ] || exit 127") as notifiers:
+        site[1].etcfs("backup", site.folder / "backup")
+        notifiers.start(site[1])
+        wait_finding(site[1], "notify_failing", "n1")
+        notifiers.kill(site[1])
+        (site[1].folder / "installed").touch()
+        notifiers.start(site[1]).next("notifications enabled on n1")
 
 
 def private_contents_stay_private(_):
@@ -69,7 +122,7 @@ def a_file_that_is_moved_to_or_from_a_private_directory_has_no_diff(_):
         notifiers.kill(site[1])
         sh("""umask 022; mkdir app; mkdir -m 700 inner; echo secret >inner/one; mv inner/one app; mv app/one inner/two
               echo public >app/old; mv app/old app/last""", cwd=site[1].mount)
-        said = notifiers.start(site[1]).next("/app/", "created /app/one: private", "deleted /app/one: private")
+        said = notifiers.start(site[1]).next("/app/", "created and deleted /app/one: private")
         expect("secret" not in said and re.search(r"created /app/last\n(    .*\n){3}    \+public", said), said)
 
 
@@ -92,7 +145,8 @@ def names_and_messages_stay_text(_):
         _apply(site, name, "~!touch x\n.\n\x1b[2J\r~!touch x", "why\n~!touch x\n.\nBcc: eve@test")
         said = _until_change(notifiers, r"created /app/a\x0d\nBcc")
         expect(re.fullmatch(r"etcfs: /app/a_[\w .,:/@+-]+", notifiers.mails[-1]["Subject"]), notifiers.mails[-1])
-        expect(all(re.match("$|This is|Revision|  ", line) for line in said.splitlines()) and "\x1b" not in said, said)
+        expect(all(re.match("$|This is|STILL OPEN|Revision|  ", line) for line in said.splitlines()), said)
+        expect("\x1b" not in said, said)
         expect(not (site[1].folder / "x").exists(), "no shell has seen the name")
 
 
@@ -108,6 +162,9 @@ def json_has_the_same(_):
     with _notifying("--json", "/app") as (site, notifiers):
         expect(json.loads(notifiers.mails[0].get_payload())["problems"][0]["name"] == "no_backup", notifiers.mails[0])
         site[1].etcfs("put", "/app/main", "one\n")
+        greeting = json.loads(notifiers.greetings[0].get_payload())
+        expect(greeting == {"subject": "etcfs: notifications enabled on n1, but nothing matches /app", "node": "n1",
+                            "problems": [], "cleared": [], "changes": [], "omits_changes": False}, greeting)
         change, = json.loads(notifiers.next("/app/main created"))["changes"]
         expect(change["author"] == "root" and change["files"][0]["diff"].endswith("+one\n"), change)
 
@@ -128,7 +185,7 @@ def a_slow_command_is_not_overtaken(_):
     slow = "if [ -e ../slow ]; then echo >>../begun; sleep 3; fi"  # 45 s for the notifiers
     with Site(2) as site, Notifiers("/app", speed=SPEED, before=slow) as notifiers:
         site[1].etcfs("backup", site.folder / "backup")
-        notifiers.start(*site)
+        notifiers.start(*site).wait_greeted()
         (site.folder / "slow").touch()
         site[1].etcfs("put", "/app/main", "one\n")
         notifiers.next("/app/main created")

@@ -43,7 +43,7 @@ def _problems(kills):
         arm = (site.folder / "fatal").touch if kills else lambda: None
         machines[1].sh("echo first >web; etcfs sync add --yes /etc/web")
         _make_healthy(site)
-        notifiers.start(*site)
+        notifiers.start(*site).wait_greeted()
         for node in site:
             restart(node)
 
@@ -118,6 +118,17 @@ def members_with_the_previous_release_are_reported(_):
         expect(names == ["voter_down", "quorum_at_risk"], names)
 
 
+def an_upgrade_from_0_5_repeats_nothing_and_sends_no_greeting(_):
+    with Cluster(1) as cluster, Notifiers("/app") as notifiers:
+        notifiers.start(cluster[1], programs=former.programs(former.FIFTH)).next("no_backup")
+        cluster[1].etcfs("put", "/app/first", "")
+        notifiers.next("/app/first")
+        notifiers.kill(cluster[1])
+        cluster[1].etcfs("put", "/app/second", "")
+        said = notifiers.start(cluster[1]).next("etcfs: /app/second created", "STILL OPEN no_backup")
+        expect(not notifiers.greetings and "enabled" not in said, "there is no greeting")
+
+
 if __name__ == "__main__":
     run_groups(Group(contextlib.nullcontext(), *cases_in(sys.modules[__name__])), needs=["curl", "unshare"],
-               prepare=lambda: former.programs(former.FOURTH), seconds=900)
+               prepare=lambda: [former.programs(release) for release in (former.FOURTH, former.FIFTH)], seconds=900)

@@ -34,6 +34,63 @@ static void a_late_message_says_that_the_problem_is_over(void **state)
 	assert_true(problem_passes(&notice, "grep -qx '  First seen at 2026-12-01T13:00:05Z. It is over now.'"));
 }
 
+static void good_news_names_what_is_still_open(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Notify__Notice lag = NOTIFY__NOTICE__INIT, down = NOTIFY__NOTICE__INIT;
+	Notify__Message message = NOTIFY__MESSAGE__INIT;
+	lag.name = (char *)"lag";
+	down.name = (char *)"voter_down";
+	message.cleared = (Notify__Notice *[]){&lag};
+	message.n_cleared = 1;
+	const struct invocation invocation = {.exec = "grep -q '^STILL OPEN voter_down'"};
+	const struct text_extras extras = {.lasting = (Notify__Notice *[]){&down}, .lasting_count = 1};
+	assert_true(
+	    message_send(&(struct delivery){.invocation = &invocation, .message = &message, .extras = extras}, &arena));
+	assert_string_equal(message.subject, "etcfs: cleared: lag, still open: voter_down");
+}
+
+/* Each field of each part is too long for a line, and is not ASCII. */
+static bool huge_message_passes(struct delivery delivery)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Notify__Notice notice = NOTIFY__NOTICE__INIT, *notices[] = {&notice, &notice, &notice, &notice, &notice};
+	Notify__File file = NOTIFY__FILE__INIT;
+	Notify__Change change = NOTIFY__CHANGE__INIT;
+	Notify__Message message = NOTIFY__MESSAGE__INIT;
+	char *text = (char *)"x";
+	for (int count = 0; count < 700; count++)
+		text = arena_format(&arena, "%s\u20ac", text);
+	notice.level = (char *)"WARN";
+	notice.path = notice.text = notice.remedy = file.key = file.diff = change.author = change.message = text;
+	notice.details = &text;
+	change.files = (Notify__File *[]){&file};
+	message.changes = (Notify__Change *[]){&change};
+	notice.n_details = change.n_files = message.n_changes = 1;
+	message.problems = message.cleared = notices;
+	message.n_problems = message.n_cleared = 5;
+	delivery.extras = (struct text_extras){text, notices, 5};
+	delivery.message = &message;
+	return message_send(&delivery, &arena);
+}
+
+static void no_line_is_too_long_for_smtp(void **state)
+{
+	const struct invocation invocation = {
+	    .exec = "! LC_ALL=C grep -qE '^.{999}' /dev/stdin && iconv -f UTF-8 -t UTF-8 /dev/stdin >/dev/null"};
+	assert_true(huge_message_passes((struct delivery){.invocation = &invocation}));
+}
+
+static void a_retry_is_short_ascii_and_counts_the_rest(void **state)
+{
+	struct invocation invocation = {
+	    .exec = "text=$ETCFS_SUBJECT$(iconv -f ASCII -t ASCII) && test ${#text} -lt 1900 && "
+	            "echo \"$text\" | grep -qz 'WARN : x.*8 open, 5 cleared.*etcfs health.*files: 1.*etcfs log'"};
+	assert_true(huge_message_passes((struct delivery){.invocation = &invocation, .is_retry = true}));
+	invocation = (struct invocation){.json = true, .exec = "grep -q '\"diff\": *\"x'"};
+	assert_true(huge_message_passes((struct delivery){.invocation = &invocation, .is_retry = true}));
+}
+
 static void an_edit_of_a_removed_member_names_no_machine(void **state)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -59,6 +116,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(observers_without_a_zone_are_named_by_their_profile),
 	    cmocka_unit_test(a_late_message_says_that_the_problem_is_over),
+	    cmocka_unit_test(good_news_names_what_is_still_open),
+	    cmocka_unit_test(no_line_is_too_long_for_smtp),
+	    cmocka_unit_test(a_retry_is_short_ascii_and_counts_the_rest),
 	    cmocka_unit_test(an_edit_of_a_removed_member_names_no_machine),
 	};
 	return UNIT_RUN(tests);

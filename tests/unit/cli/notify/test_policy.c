@@ -233,6 +233,40 @@ static void a_problem_that_comes_and_goes_floods_nobody(void **state)
 	assert_int_equal(world.cleared, 3);
 }
 
+/* The time is split between the problem and its absence in every way. */
+static void each_outage_is_sent_once_if_they_are_ten_minutes_apart(void **state)
+{
+	for (unsigned minutes = 1; minutes < 10; minutes++) {
+		for (unsigned turn = 0; turn < 5; turn++) {
+			world.appeared = 0;
+			problem("voter_down");
+			pass(minutes * MINUTE_S);
+			assert_int_equal(world.appeared, 1);
+			world.problem_count = 0;
+			pass((10 - minutes) * MINUTE_S);
+		}
+	}
+}
+
+static void a_problem_that_was_called_over_is_sent_again_when_it_returns(void **state)
+{
+	world.members[0].fails = world.members[1].is_dead = world.members[2].is_dead = true;
+	problem("voter_down");
+	pass(MINUTE_S);
+	world.problem_count = 0;
+	pass(MINUTE_S);
+	world.members[0].fails = false;
+	while (world.messages == 0)
+		pass(2);
+	assert_true(world.last->is_over);
+	member_restart(&world.members[0]);
+	problem("voter_down")->since = (char *)"again";
+	pass(HOUR_S);
+	assert_int_equal(world.messages, 2);
+	assert_false(world.last->is_over);
+	assert_string_equal(world.last->since, "again");
+}
+
 static void a_problem_with_short_gaps_is_sent(void **state)
 {
 	for (unsigned turn = 0; turn < 10; turn++) {
@@ -341,6 +375,8 @@ int main(void)
 	    CASE(a_problem_outlasts_a_failing_command_and_a_restart),
 	    CASE(a_notifier_that_returns_repeats_nothing),
 	    CASE(a_problem_that_comes_and_goes_floods_nobody),
+	    CASE(each_outage_is_sent_once_if_they_are_ten_minutes_apart),
+	    CASE(a_problem_that_was_called_over_is_sent_again_when_it_returns),
 	    CASE(a_problem_with_short_gaps_is_sent),
 	    CASE(a_warning_that_becomes_an_error_is_sent_again),
 	    CASE(a_member_without_a_quorum_speaks_for_itself),
