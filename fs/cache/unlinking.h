@@ -16,8 +16,8 @@
 enum {
 	UNLINKING_FILES = 1024, /* at once; if two files share a slot, one is forgotten */
 	/* How long a file stays listed after the answer: until the caller has run, which has nothing left to wait for.
-	 * Meanwhile the kernel does not learn of link changes by others either, so the time is short; see name_unpin()
-	 * in helper_do.c. */
+	 * Meanwhile the kernel does not learn of link changes by others either, so the time is short; see
+	 * links_refresh() in helper_do.c. */
 	UNLINKING_MS = 50,
 };
 

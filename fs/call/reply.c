@@ -23,6 +23,8 @@ static double reply_local_s(const struct call *call, const struct node *node)
 static void reply_prepare(struct call *call, struct node *node)
 {
 	reply_invalidate_attr(call->fs, node, call->thread);
+	if (replay_is_unlinking(call->fs->replay, node_id(node)))
+		cache_forget_attr(call->fs, node_id(node));
 	watchers_tell(call->fs->watchers, node, call->thread);
 }
 

@@ -178,16 +178,6 @@ static int do_pages(int object)
 	return open_close(open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC));
 }
 
-/* For each removed name, the kernel subtracts a link from its own count, which may be up to date already. At zero, it
- * would end the watches of a file that has other names, but not while the name is held. So the name is held until the
- * kernel has asked for the count. Before Linux 5.16, a rename subtracts no link from the file that it replaces, whose
- * watchers would get no IN_DELETE_SELF. Asking for the count corrects that, too. */
-static int name_pin(int directory, const char *name, const struct helper_call *call)
-{
-	bool may_miscount = call->has_other_names || (call->kind == HELPER_RENAME && kernel_is_older_than(5, 16));
-	return may_miscount ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
-}
-
 /* The link count: from the daemon or from the kernel's cache, as `sync` says. */
 static unsigned links_of(int object, int sync)
 {
@@ -195,17 +185,37 @@ static unsigned links_of(int object, int sync)
 	return statx(object, "", AT_EMPTY_PATH | sync, STATX_NLINK, &status) == 0 ? status.stx_nlink : 0;
 }
 
-/* The kernel does not learn the count while a program here removes another name of the file (unlinking.h): so this
- * tries again. */
+/* Raises the kernel's link count to the daemon's. The kernel ignores the answer if another one overtakes it, or while a
+ * program here removes another name of the file (unlinking.h), so this tries again. */
+static void links_refresh(int object)
+{
+	for (int tries = 0; tries < LINK_TRIES_MAX; tries++) {
+		unsigned wanted = links_of(object, AT_STATX_FORCE_SYNC);
+		if (links_of(object, AT_STATX_DONT_SYNC) >= wanted)
+			break;
+		poll(NULL, 0, 1);
+	}
+}
+
+/* For each removed name, the kernel subtracts a link from its own count, which may be up to date already. At zero, it
+ * would refuse link(2), and end the watches of a file that has other names. So it first gets a count that includes the
+ * name (replay_is_unlinking()). In case that fails, the name is held, which keeps the watches, until the kernel has
+ * asked again. Before Linux 5.16, a rename subtracts no link from the file that it replaces, whose watchers would get
+ * no IN_DELETE_SELF. Asking for the count corrects that, too. */
+static int name_pin(int directory, const char *name, const struct helper_call *call)
+{
+	bool may_miscount = call->has_other_names || (call->kind == HELPER_RENAME && kernel_is_older_than(5, 16));
+	int held = may_miscount ? openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
+	if (held >= 0 && call->has_other_names)
+		links_refresh(held);
+	return held;
+}
+
 static void name_unpin(int held)
 {
 	if (held < 0)
 		return;
-	for (int tries = 0; tries < LINK_TRIES_MAX; tries++) {
-		if (links_of(held, AT_STATX_FORCE_SYNC) == 0 || links_of(held, AT_STATX_DONT_SYNC) != 0)
-			break;
-		poll(NULL, 0, 1);
-	}
+	links_refresh(held);
 	close(held);
 }
 

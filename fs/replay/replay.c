@@ -154,6 +154,11 @@ uint32_t replay_links(struct replay *replay, fuse_ino_t node)
 	return step_queue_links(&replay->queue, node);
 }
 
+bool replay_is_unlinking(struct replay *replay, fuse_ino_t node)
+{
+	return atomic_load(&replay->unlinking) == node && clock_steady_ms() < atomic_load(&replay->unlinking_until_ms);
+}
+
 void replay_count_pending(struct replay *replay)
 {
 	if (atomic_load(&replay->pending) == 0)

@@ -133,6 +133,9 @@ bool replay_is_pending(struct replay *replay, fuse_ino_t parent, const char *nam
 /* The same for the name of a directory, and for those of all directories above it. A step that creates or moves one of
  * them makes the kernel drop that name, and with it every mount at or below it (d_invalidate() in Linux). */
 bool replay_is_pending_above(struct replay *replay, struct node *directory, struct arena *arena);
+/* True while the helper removes one of the file's several names. The kernel must then take the link count only from
+ * the helper's answers, which still include that name: see name_pin() in helper_do.c. */
+bool replay_is_unlinking(struct replay *replay, fuse_ino_t node);
 /* Another member closed a file whose new content was reported before: tells watchers here. ON_ANY_THREAD */
 void replay_closed(struct replay *replay, uint64_t record_id);
 /* Makes the kernel ask for the node's attributes soon. If mtime or size has changed, the kernel drops the pages. */

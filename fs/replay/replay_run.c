@@ -32,7 +32,8 @@
 
 enum {
 	STEP_TRIES_MAX = 3,
-	REFUSED_SAY_S = 60, /* between log lines */
+	STEP_UNLINKING_MS = 2000, /* a stuck helper must not keep new attributes from the kernel for longer */
+	REFUSED_SAY_S = 60,       /* between log lines */
 	HELPER_DEATHS_MAX =
 	    5, /* in a row, without a finished step in between: then the next helper starts only after a pause */
 };
@@ -143,12 +144,13 @@ static bool object_is_there(struct replay *replay, const struct step_object *obj
 	return object->node != NULL && node_look(replay->options.nodes, object->node, NULL).state != NODE_GONE;
 }
 
-static bool step_file_has_other_names(struct replay *replay, const struct step *step)
+/* The file that loses one of several names, or 0. */
+static uint64_t step_linked_file(struct replay *replay, const struct step *step)
 {
 	const struct step_object *file = step->kind == HELPER_REMOVE   ? &step->object
 	                                 : step->kind == HELPER_RENAME ? &step->other
 	                                                               : NULL;
-	return file != NULL && !file->is_directory && object_is_there(replay, file);
+	return file != NULL && !file->is_directory && object_is_there(replay, file) ? file->id : 0;
 }
 
 static void step_begin(struct replay *replay, struct step *step)
@@ -207,16 +209,20 @@ static enum err step_try(struct replay *replay, struct step *step, bool by_path,
 {
 	AUTO_ARENA struct arena paths = {0};
 	struct arena *arena = by_path || replay_lacks_handles(replay) ? &paths : NULL;
+	uint64_t linked_file = step_linked_file(replay, step);
 	struct helper_call call = {
 	    .kind = step->kind,
 	    .type = step_type(replay, step),
-	    .has_other_names = step_file_has_other_names(replay, step),
+	    .has_other_names = linked_file != 0,
 	    .at = place_of(replay, &step->at, arena),
 	    .to = place_of(replay, &step->to, arena),
 	};
 	int error = EIO;
 	step_begin(replay, step);
+	atomic_store(&replay->unlinking_until_ms, clock_steady_ms() + STEP_UNLINKING_MS);
+	atomic_store(&replay->unlinking, linked_file);
 	enum err err = helper_process_ask(&replay->helper, &call, &error);
+	atomic_store(&replay->unlinking, 0);
 	bool requested = step_end(replay);
 	*ret_error = requested ? 0 : error;
 	return err;

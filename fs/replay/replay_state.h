@@ -36,6 +36,8 @@ struct replay {
 	_Atomic uint64_t unseen;    /* changes that were not repeated */
 	struct histogram delays;    /* from the making of a step to its end */
 	_Atomic uint64_t phantoms;  /* number of phantoms that got an id */
+	_Atomic uint64_t unlinking; /* The file of replay_is_unlinking(), or 0. */
+	_Atomic uint64_t unlinking_until_ms;
 
 	pthread_mutex_t mutex; /* a leaf; protects the members up to the blank line */
 	pthread_cond_t wake;

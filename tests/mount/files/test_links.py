@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hard links on three nodes: a file with several names is one file, for programs and for clients of etcd."""
 
+import ctypes
 import errno
 import fcntl
 import os
 import shutil
+import struct
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import etcdctl
@@ -15,6 +17,7 @@ from lib.recorder import Recorder
 from lib.runner import run
 
 NAMES_MAX = 1000  # LIMIT_NAMES
+LIBC = ctypes.CDLL(None)
 ROUNDS = 15
 LINKS = 25  # number of links that are added and removed
 
@@ -22,6 +25,14 @@ LINKS = 25  # number of links that are added and removed
 def facts(path):
     status = os.lstat(path)
     return status.st_ino, status.st_nlink, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def cached_links(fd):
+    """The link count that the kernel has for an open file, without a request to the daemon."""
+    empty_path, dont_sync, statx_nlink, nlink_offset = 0x1000, 0x4000, 4, 16
+    status = ctypes.create_string_buffer(256)
+    expect(LIBC.statx(fd, b"", empty_path | dont_sync, statx_nlink, status) == 0, "statx works")
+    return struct.unpack_from("I", status, nlink_offset)[0]
 
 
 def all_names_of_a_file_show_the_same_file(cluster):
@@ -139,6 +150,26 @@ def a_watch_ends_with_the_last_name_of_the_file(cluster):
     os.unlink(n2 / "watched")
     expect([line.split()[1] for line in recorder.end(n2 / "marks")][-2:] == ["DELETE_SELF", "IGNORED"],
            "the watch gets DELETE_SELF when the last name is removed")
+
+
+def the_kernel_keeps_a_link_while_the_removal_of_another_name_is_replayed(cluster):
+    """The kernel refuses to link a file whose count it believes to be zero."""
+    n1, n2 = cluster[1], cluster[2]
+    os.mkdir(n1 / "counted")
+    save(n1 / "counted/file", "x")
+    recorder = Recorder({}, n1 / "counted")
+    with n1.without_replay():
+        for _ in range(8 * LINKS):
+            os.link(n2 / "counted/file", n2 / "counted/there")
+            os.unlink(n2 / "counted/there")
+        fd = os.open(n1 / "counted/file", os.O_RDONLY)
+        counts = set()
+        workers = [Worker(lambda: (counts.add(cached_links(fd)), os.fstat(fd))) for _ in range(3)]
+    recorder.end(n2 / "counted")
+    for worker in workers:
+        worker.stop()
+    os.close(fd)
+    expect(min(counts) > 0, "the kernel never counts zero links")
 
 
 def an_unsaved_file_can_be_linked(cluster):
@@ -314,6 +345,7 @@ if __name__ == "__main__":
     run(SteadyCluster(3), all_names_of_a_file_show_the_same_file, links_are_refused_as_on_a_local_disk,
         all_types_except_directories_can_have_links, names_move_and_are_replaced_one_by_one,
         an_open_file_outlives_its_names, a_watch_ends_with_the_last_name_of_the_file, an_unsaved_file_can_be_linked,
+        the_kernel_keeps_a_link_while_the_removal_of_another_name_is_replayed,
         clients_of_etcd_write_and_watch_any_name, a_lock_made_of_links_has_one_holder,
         a_save_is_never_seen_in_part_under_any_name, programs_keep_links, packages_and_accounts_are_changed,
         locks_and_access_lists_belong_to_the_file_not_the_name, a_link_over_the_maximum_is_refused,
