@@ -47,7 +47,7 @@ struct metrics_source {
 };
 
 /* All sources of a program. Their metrics make one text. {0} has no source. */
-enum { METRICS_SOURCES_MAX = 12 };
+enum { METRICS_SOURCES_MAX = 16 };
 struct metrics_sources {
 	struct metrics_source all[METRICS_SOURCES_MAX];
 	size_t count;

@@ -35,6 +35,8 @@
 #include "mountd/restart/running.h"
 #include "mountd/shown.h"
 #include "mountd/restart/successor.h"
+#include "mountd/supervisor/supervised.h"
+#include "mountd/supervisor/supervisor.h"
 
 enum {
 	EXIT_FAILED = 1,
@@ -243,6 +245,10 @@ static enum err main_wait(const struct config *config, struct node *node, int si
 			log_info("restarting", "reason=\"etcfs recover was run\"");
 			return ERR_OK;
 		}
+		if (supervised_is_abandoned()) {
+			log_warn("stopping", "reason=\"the supervisor has exited, and no other one has started\"");
+			return ERR_OK;
+		}
 		main_report(node, began_ns);
 		if (poll(polled, readiness_is_reached() ? 1 : 2, MAIN_POLL_MS) <= 0 || polled[0].revents == 0)
 			continue;
@@ -336,6 +342,7 @@ static void main_begin_serving(struct option_set *options, const struct config *
 {
 	main_set_alarm(0);
 	fallback_forget();
+	supervised_note_serving(options, main_takeover_ms(config));
 	config_record_doubts(options, config);
 	log_info("serving", "mount=%s", config->mount_point != NULL ? config->mount_point : "none");
 	if (readiness_is_reached()) /* a restart in place does not wait for readiness */
@@ -583,11 +590,13 @@ int main(int argc, char **argv)
 		option_complete(argc - 2, (const char *const *)argv + 2);
 		return EXIT_SUCCESS;
 	}
+	supervisor_begin(argc, argv);
 	struct fs_takeover takeover = successor_take();
 	struct option_set options;
 	option_set_init(&options);
 	site_take();
 	fallback_take(&options);
+	supervised_take_options(&options);
 	status = main_with_options(&options, &takeover, argc, argv);
 	if (status != EXIT_SUCCESS)
 		fallback_run(argv, &takeover);
@@ -595,5 +604,6 @@ int main(int argc, char **argv)
 		status = EXIT_FAILED;
 	option_set_fini(&options);
 	fs_takeover_end(&takeover); /* if it failed before it had taken the mount over */
+	supervised_end();
 	return status;
 }

@@ -23,6 +23,7 @@
 #include "mountd/restart/reliance.h"
 #include "mountd/root_key.h"
 #include "mountd/shown.h"
+#include "mountd/supervisor/supervised.h"
 #include "mountd/systemd/readiness.h"
 #include "mountd/trial.h"
 #include "store/object/law.h"
@@ -119,6 +120,7 @@ static void node_open_published(const struct config *config, struct node *node)
 void node_note_refused_reload(struct node *node)
 {
 	atomic_store(&node->reload_was_refused, true);
+	supervised_note_failed_reload();
 }
 
 static void node_add_status(void *argument, struct arena *arena, struct replica_status *status)
@@ -147,6 +149,8 @@ static enum err node_open_replica(const struct config *config, const struct node
 	if (err != ERR_OK)
 		return err;
 	replica_add_status(node->replica, &(struct replica_status_source){node_add_status, node});
+	atomic_store(&node->reload_was_refused, supervised_inherits_failed_reload());
+	supervised_report_crashes(node->replica);
 	trial_init(&node->trial, node->replica);
 	root_key_init(&node->root_key, config->root_key, node->replica, node->trial.bell);
 	return ERR_OK;
@@ -419,8 +423,10 @@ static enum err node_replace_copy(struct node *node)
 
 enum err node_start(struct node *node)
 {
-	if (node->fs != NULL && !fs_is_taken_over(node->fs))
+	if (node->fs != NULL && !fs_is_taken_over(node->fs)) {
 		api_note_new_mount(node->api);
+		supervised_note_new_mount();
+	}
 	enum err err = replica_start(node->replica);
 	node->replica_started = err == ERR_OK;
 	if (err == ERR_OK && node->exposed != NULL)
@@ -604,6 +610,7 @@ enum err node_sign_off(const struct config *config)
 
 void node_free(struct node *node)
 {
+	supervised_withdraw_mount();
 	node_stop_schedule(node);
 	/* Under a service manager, the copy follows the mount. Otherwise the directory comes back as it was. But the
 	 * machine's own /etc may have accounts that were removed long ago. */
@@ -640,6 +647,7 @@ struct fs_takeover node_leave(struct node *node)
 	node_stop_api(node, true);
 	if (node->copy != NULL)
 		copy_stop(node->copy); /* this may take a moment, too */
+	supervised_withdraw_mount();
 	if (node->fs_started && node->covers_etc) {
 		/* The loader of the next daemon reads /etc, and would wait for ever. */
 		shown_leave_etc(node->config);

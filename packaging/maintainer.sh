@@ -24,8 +24,16 @@ path_of() {
 		sed -n -E "s/^\s*$1\s*[=:]\s*[\"']?(\/[^\"'#]*[^\"'#[:space:]\/]).*/\1/p" /etc/etcfsd.conf | tail -n 1
 }
 
+main_process() {
+	systemctl show --property MainPID --value etcfsd.service
+}
+
+# After a failed upgrade from 0.5.0, a new supervisor runs the old daemon. Without a supervisor, the child is a helper,
+# which has the same program as the daemon.
 running_program() {
-	echo "/proc/$(systemctl show --property MainPID --value etcfsd.service)/exe"
+	main=$(main_process)
+	child=$(cut -d ' ' -f 1 "/proc/$main/task/$main/children" 2>/dev/null) || true
+	echo "/proc/${child:-$main}/exe"
 }
 
 # Version 0.4.0 can crash while it hands over. systemd then starts the installed daemon, and whoever upgrades the next
@@ -63,7 +71,7 @@ reload_daemon() {
 		return 0
 		;;
 	esac
-	old_program=$(running_program)
+	old_program=/proc/$(main_process)/exe
 	if [ "$2" = downgrade ]; then
 		echo "etcfs: $1 keeps running, because an older version may not be able to read its data."
 		echo "etcfs: /usr/share/doc/etcfs/docs/upgrade.md explains when a downgrade is possible."

@@ -105,7 +105,7 @@ static bool foreign_is_ours(const char *name)
 	enum option option = 0;
 	while (option < OPTION_COUNT && strcmp(option_rows[option].name, name) != 0)
 		option++;
-	return option < OPTION_COUNT && !option_runs_no_daemon(option);
+	return option < OPTION_COUNT && !option_is_flag_only(option);
 }
 
 struct foreign_variables foreign_find(const char *const *environment, struct arena *arena)

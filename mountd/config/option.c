@@ -157,7 +157,7 @@ static bool option_only_prints(const struct option_set *set)
 	       option_is_true(set, OPTION_VERSION);
 }
 
-static enum err option_read_flags(struct option_set *set, int argc, const char *const *argv, struct problem *problem)
+enum err option_read_flags(struct option_set *set, int argc, const char *const *argv, struct problem *problem)
 {
 	for (int at = 1; at < argc; at++) {
 		enum err err = option_read_flag(set, argv, &at, problem);
@@ -172,6 +172,11 @@ bool option_runs_no_daemon(enum option option)
 	return option == OPTION_HELP || option == OPTION_HELP_ALL || option == OPTION_VERSION ||
 	       option == OPTION_CHECK || option == OPTION_RELOAD || option == OPTION_SHOW_COPY ||
 	       option == OPTION_SIGN_OFF;
+}
+
+bool option_is_flag_only(enum option option)
+{
+	return option == OPTION_SUPERVISE || option_runs_no_daemon(option);
 }
 
 /* ---- the environment ---- */
@@ -208,7 +213,7 @@ static enum err option_read_variable(struct option_set *set, const char *variabl
 	for (enum option option = 0; option < OPTION_COUNT; option++) {
 		char expected[OPTION_NAME_BYTES_MAX];
 		option_environment_name(option, expected);
-		if (option_runs_no_daemon(option) || !bytes_equal(name, bytes_of_string(expected)))
+		if (option_is_flag_only(option) || !bytes_equal(name, bytes_of_string(expected)))
 			continue;
 		return option_read_text(set, option, bytes_of_string(equals + 1),
 		                        (struct option_value){NULL, equals + 1, OPTION_FROM_ENVIRONMENT, 0},
@@ -257,7 +262,7 @@ static enum err option_read_line(struct option_set *set, const char *where, cons
 	if (option == OPTION_COUNT)
 		return option_unknown(set, arena_format(&set->arena, "%s: ", where),
 		                      arena_dup_string(&set->arena, line->name), problem);
-	if (option == OPTION_CONFIG_FILE || option_runs_no_daemon(option))
+	if (option == OPTION_CONFIG_FILE || option_is_flag_only(option))
 		return problem_set(problem, "%s: %s cannot be set in a configuration file; pass it on the command line",
 		                   where, option_rows[option].name);
 	struct option_value value = {NULL, option_former(line->written, &set->arena), OPTION_FROM_FILE, line->number};

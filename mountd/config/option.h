@@ -100,6 +100,7 @@ enum option {
 	OPTION_CONFIG_FILE,
 	OPTION_LOG_LEVEL,
 	OPTION_AUDIT_LOG,
+	OPTION_SUPERVISE,
 	OPTION_SHOW_COPY,
 	OPTION_SIGN_OFF,
 	OPTION_CHECK,
@@ -138,14 +139,17 @@ void option_set_fini(struct option_set *set);
  * cannot be read, which may pass; else ERR_INVALID. */
 enum err option_set_read(struct option_set *set, int argc, const char *const *argv, const char *const *environment,
                          struct problem *ret_problem) MUST_USE;
+/* The first step of option_set_read(), which touches no file. */
+enum err option_read_flags(struct option_set *set, int argc, const char *const *argv, struct problem *problem) MUST_USE;
 
 const char *option_text(const struct option_set *set, enum option option); /* or NULL */
 /* The value as version 0.1.0 read it, with comments and invisible spaces. NULL: the same value. */
 const char *option_former_text(const struct option_set *set, enum option option);
 bool option_is_given(const struct option_set *set, enum option option);
 bool option_is_true(const struct option_set *set, enum option option);
-/* With such an option, the program does one thing and exits. It is allowed only as a flag. */
+/* With such an option, the program does one thing and exits. */
 bool option_runs_no_daemon(enum option option);
+bool option_is_flag_only(enum option option);
 /* "--name", "ETCFS_NAME" or "name in FILE": the source of the value, for messages. The memory belongs to the set. */
 const char *option_origin(struct option_set *set, enum option option);
 /* "--name". Static. */

@@ -61,7 +61,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
     ROW(LOCK_TTL, "lock-ttl", "TIME", "10s", MOUNT,
         "How long the cluster keeps the locks of an unreachable node, from 2s to 1h."),
     ROW(TAKEOVER_TIMEOUT, "takeover-timeout", "TIME", "30s", MOUNT,
-        "How long programs wait for the new daemon during a live restart (SIGUSR2).\n"
+        "How long programs wait for the new daemon during a live restart or after a crash.\n"
         "After that their calls fail, and the next daemon remounts. The new daemon always gets at least\n"
         "5s to start. Once it has started, programs wait up to this long again for it to catch up."),
     ROW(MAX_FILE_SIZE, "max-file-size", "SIZE", "1MiB", MOUNT,
@@ -375,6 +375,11 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "instead of a file to log to the systemd journal, with searchable fields. With this option,\n"
         "SIGHUP reopens the file (for logrotate) instead of stopping the node. See docs/monitoring.md for\n"
         "the fields."),
+    ROW(SUPERVISE, "supervise", NULL, "false", PROGRAM,
+        "Run the daemon under a supervisor process, which keeps the mount if the daemon crashes.\n"
+        "The supervisor also replaces a daemon that has been frozen for a third of --takeover-timeout,\n"
+        "but not one that is only slow. This option is accepted only on the command line.\n"
+        "etcfsd.service uses a supervisor without it."),
     ROW(SHOW_COPY, "show-copy", NULL, "false", PROGRAM,
         "Mount the local copy (--copy-to) read-only at --mount, and exit.\n"
         "This does nothing without --copy-to, if a daemon is serving the mount, or if a new daemon is\n"

@@ -44,7 +44,23 @@ static bool fallback_pass(const char *variable, int fd)
 	return kept >= 0 && setenv(variable, text, 1) == 0;
 }
 
-static void fallback_read_options(int fd, struct option_set *set)
+void fallback_clear_environment(void)
+{
+	unsetenv(FALLBACK_PROGRAM);
+	unsetenv(FALLBACK_OPTIONS);
+	unsetenv(FALLBACK_RETURNED);
+}
+
+int fallback_save_options(const struct option_set *set)
+{
+	int fd = memfd_create("etcfs-options", MFD_CLOEXEC);
+	if (fd < 0 || file_write_all(fd, set->file_text) == ERR_OK)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+void fallback_read_options(int fd, struct option_set *set)
 {
 	struct stat status;
 	if (fstat(fd, &status) != 0)
@@ -87,9 +103,9 @@ void fallback_forget(void)
 
 void fallback_offer(const struct option_set *set)
 {
-	int program = open("/proc/self/exe", O_PATH | O_CLOEXEC), options = memfd_create("etcfs-options", MFD_CLOEXEC);
-	if (program < 0 || options < 0 || file_write_all(options, set->file_text) != ERR_OK ||
-	    !fallback_pass(FALLBACK_OPTIONS, options) || !fallback_pass(FALLBACK_PROGRAM, program))
+	int program = open("/proc/self/exe", O_PATH | O_CLOEXEC), options = fallback_save_options(set);
+	if (program < 0 || options < 0 || !fallback_pass(FALLBACK_OPTIONS, options) ||
+	    !fallback_pass(FALLBACK_PROGRAM, program))
 		log_warn("fallback_missing",
 		         "reason=\"%s\" consequence=\"the node will exit if the new daemon fails to start\"",
 		         strerror(errno));

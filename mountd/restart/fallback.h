@@ -22,3 +22,10 @@ void fallback_forget(void);
 void fallback_offer(const struct option_set *set);
 /* Executes the previous program. Returns if there is none, or after a failure, which is logged. */
 void fallback_run(char **argv, struct fs_takeover *takeover);
+/* Instead of fallback_take(), in a process that has left the way back to its child. */
+void fallback_clear_environment(void);
+
+/* Returns a file in memory with the text of --config-file, or -1. */
+int fallback_save_options(const struct option_set *set);
+/* Makes option_set_read() use such a file instead of --config-file. */
+void fallback_read_options(int fd, struct option_set *set);

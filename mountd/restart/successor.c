@@ -23,8 +23,6 @@ enum {
 	SUCCESSOR_FDS_MAX = 3,
 };
 
-#define SUCCESSOR_STATE "etcfs-state"
-#define SUCCESSOR_CONNECTION "etcfs-connection"
 #define SUCCESSOR_REQUESTS "etcfs-requests"
 /* In the environment of --check. Older programs ignore it, because their options begin with ETCFS_. */
 #define SUCCESSOR_VERSION "ETCFSD_CLUSTER_VERSION"
@@ -79,11 +77,8 @@ struct fs_takeover successor_take(void)
 			names += size + (names[size] == ':');
 		}
 	environment_clear();
-	if (takeover.connection >= 0 ||
-	    takeover.state >= 0) { /* if this daemon ends, programs must get errors at once */
-		readiness_unstore(SUCCESSOR_STATE);
-		readiness_unstore(SUCCESSOR_CONNECTION);
-	}
+	if (takeover.connection >= 0 || takeover.state >= 0)
+		successor_withdraw(); /* if this daemon ends, programs must get errors at once */
 	if (takeover.connection < 0 && takeover.state >= 0)
 		takeover_report_loss(&takeover);
 	fs_takeover_begin(&takeover);
@@ -98,9 +93,13 @@ bool successor_entrust(const struct fs_takeover *takeover)
 	       readiness_store(SUCCESSOR_CONNECTION, takeover->connection) && readiness_wait();
 }
 
-/* Moves the descriptors to the numbers where the next daemon expects them. Descriptors that were there before are
- * not used any more. */
-static void descriptors_pass(struct fs_takeover *takeover)
+void successor_withdraw(void)
+{
+	readiness_unstore(SUCCESSOR_STATE);
+	readiness_unstore(SUCCESSOR_CONNECTION);
+}
+
+void successor_pass(struct fs_takeover *takeover)
 {
 	fs_takeover_pause(takeover);
 	int *const fds[SUCCESSOR_FDS_MAX] = {&takeover->state, &takeover->connection, &takeover->requests};
@@ -190,7 +189,7 @@ enum err successor_check_version(struct problem *ret_problem)
 static void successor_prepare(struct fs_takeover *takeover)
 {
 	if (takeover->connection >= 0)
-		descriptors_pass(takeover);
+		successor_pass(takeover);
 	readiness_pass_on();
 }
 

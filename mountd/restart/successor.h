@@ -10,10 +10,17 @@
 #include "base/problem.h"
 #include "fs/fs.h"
 
+#define SUCCESSOR_STATE "etcfs-state"
+#define SUCCESSOR_CONNECTION "etcfs-connection"
+
 /* The descriptors that this process got at its start. Call it once. */
 struct fs_takeover successor_take(void);
 /* Gives the descriptors to the service manager. False: there is none, or it did not answer; logged. */
 bool successor_entrust(const struct fs_takeover *takeover);
+/* Makes the service manager close its copies. */
+void successor_withdraw(void);
+/* Copies the descriptors to the numbers where successor_take() expects them, replacing whatever was there. */
+void successor_pass(struct fs_takeover *takeover);
 /* Whether the next program would end at once, because it is broken, its options are wrong, or it is too old for the
  * cluster's version. Runs it with --check, for at most that time; logged. */
 bool successor_refuses(char **argv, unsigned cluster_version, uint64_t limit_ms);

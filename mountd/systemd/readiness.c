@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 
 enum {
@@ -23,8 +24,12 @@ enum {
 	READINESS_TEXT_BYTES = 256,
 };
 
-/* For the next program that is executed in the same process: "1" or "0". There is no option with this name. */
-#define READINESS_VARIABLE "ETCFSD_READY"
+static int readiness_socket = -1;
+
+void readiness_redirect(int socket)
+{
+	readiness_socket = socket;
+}
 
 bool readiness_is_awaited(void)
 {
@@ -55,8 +60,9 @@ static bool readiness_tell(const char *assignments, int passed)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un address;
-	socklen_t address_size = readiness_address(path, &address);
-	if (address_size == 0)
+	bool is_redirected = readiness_socket >= 0;
+	socklen_t address_size = is_redirected ? 0 : readiness_address(path, &address);
+	if (address_size == 0 && !is_redirected)
 		return false;
 	struct iovec text = {.iov_base = (char *)assignments, .iov_len = strlen(assignments)};
 	union {
@@ -65,18 +71,19 @@ static bool readiness_tell(const char *assignments, int passed)
 	} control = {.header = {.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
 	memcpy(CMSG_DATA(&control.header), &passed, sizeof passed);
 	struct msghdr message = {
-	    .msg_name = &address,
+	    .msg_name = is_redirected ? NULL : &address,
 	    .msg_namelen = address_size,
 	    .msg_iov = &text,
 	    .msg_iovlen = 1,
 	    .msg_control = passed >= 0 ? &control : NULL,
 	    .msg_controllen = passed >= 0 ? sizeof control.room : 0,
 	};
-	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	int fd = is_redirected ? readiness_socket : socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	bool sent = fd >= 0 && sendmsg(fd, &message, MSG_NOSIGNAL) >= 0;
 	if (!sent)
-		log_warn("readiness_unsent", "socket=%s reason=\"%s\"", path, strerror(errno));
-	if (fd >= 0)
+		log_warn("readiness_unsent", "socket=%s reason=\"%s\"", is_redirected ? "supervisor" : path,
+		         strerror(errno));
+	if (fd >= 0 && !is_redirected)
 		close(fd);
 	return sent;
 }
@@ -84,6 +91,16 @@ static bool readiness_tell(const char *assignments, int passed)
 void readiness_send(const char *assignments)
 {
 	(void)readiness_tell(assignments, -1);
+}
+
+bool readiness_offer(const char *assignments)
+{
+	struct sockaddr_un address;
+	socklen_t size = readiness_address(getenv("NOTIFY_SOCKET"), &address);
+	if (size == 0)
+		return true;
+	AUTO_FD int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	return sendto(fd, assignments, strlen(assignments), MSG_NOSIGNAL, (struct sockaddr *)&address, size) >= 0;
 }
 
 void readiness_extend(uint64_t more_ms)

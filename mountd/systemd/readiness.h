@@ -5,6 +5,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* For the next program that is executed in the same process: "1" or "0". There is no option with this name. */
+#define READINESS_VARIABLE "ETCFSD_READY"
+
+/* Sends all later messages to this connected socket instead. That does not affect readiness_is_awaited(). */
+void readiness_redirect(int socket);
 /* Whether a service manager has started this program, and will restart it. */
 bool readiness_is_awaited(void);
 /* Asks the manager to wait longer for the start, with the reason. Call it at least every few seconds. It sends a
@@ -22,6 +27,8 @@ void readiness_inherit(void);
 void readiness_pass_on(void);
 /* Sends a message such as "STOPPING=1". Does nothing without NOTIFY_SOCKET. A failure is logged. */
 void readiness_send(const char *assignments);
+/* The same without blocking. False if the manager cannot take the message now. */
+bool readiness_offer(const char *assignments);
 /* Asks the service manager to allow at least this much more time for the current reload or stop. */
 void readiness_extend(uint64_t more_ms);
 /* Asks the manager to keep a descriptor under a short name, and to pass it to the next start of the service. False:

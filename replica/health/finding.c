@@ -202,6 +202,18 @@ static void diagnosis_of_count(struct diagnosis *diagnosis, enum finding_kind ki
 		diagnosis_add(diagnosis, kind, member, "has %" PRIu32 " %s%s", count, thing, count == 1 ? "" : "s");
 }
 
+static void diagnosis_of_crash(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	const struct replica_vitals *vitals = &member->vitals;
+	if (vitals->mount_lost_s != 0)
+		diagnosis_add(diagnosis, FINDING_CRASHED, member,
+		              "lost its mount in a crash, so programs that were using it before %s need a restart",
+		              calendar_utc("%F %T UTC", vitals->mount_lost_s).text);
+	else if (vitals->crashed_s != 0)
+		diagnosis_add(diagnosis, FINDING_CRASHED, member, "recovered from a crash of its daemon at %s",
+		              calendar_utc("%F %T UTC", vitals->crashed_s).text);
+}
+
 static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replica_member_status *member)
 {
 	const struct replica_vitals *vitals = &member->vitals;
@@ -243,6 +255,7 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 		if (flags[at].holds)
 			diagnosis_add(diagnosis, flags[at].kind, member, "%s", flags[at].text);
 	diagnosis_of_trouble(diagnosis, member);
+	diagnosis_of_crash(diagnosis, member);
 	diagnosis_of_count(diagnosis, FINDING_RELOAD_FAILED, member, "failed reload", vitals->failed_reloads);
 	diagnosis_of_count(diagnosis, FINDING_CHECK_FAILED, member, "failed check", vitals->failed_checks);
 	diagnosis_of_count(diagnosis, FINDING_HELD_FILES, member, "held file", vitals->held_files);

@@ -88,6 +88,9 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
                            "in the mount's root directory change constantly, move them to a subdirectory"},
     [FINDING_STALE_READS] = {"stale_reads", "restore its connection to a majority of the voters, or free up its disk; "
                                             "until then, revoked keys and permissions stay valid there"},
+    [FINDING_CRASHED] =
+        {"crashed",
+         "run 'journalctl -u etcfsd' on that machine to see the cause; this warning ends an hour after the crash"},
     [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
                                         "etcfsd.service allows; the daemon's log shows what failed, and 'etcfs status' "
                                         "on that machine shows whether events are only late"},

@@ -24,7 +24,7 @@ import tempfile
 from pathlib import Path
 
 from lib import crashes
-from lib.harness import BUILDDIR, Failure, children, errno_of, expect, of_threads, scaled, sh, until
+from lib.harness import BUILDDIR, Failure, children, errno_of, expect, has_exited, of_threads, scaled, sh, until
 from lib.metrics import Metrics
 
 DATA_BYTES_MAX = 2 << 30  # so that a leaking daemon is killed, and not the machine
@@ -166,20 +166,38 @@ class Node:
         if self.is_running:
             self.stop()
 
+    def daemon_pid(self):
+        """With the option `supervise`, self.process is the supervisor, and the daemon is its child."""
+        if not self.options.get("supervise"):
+            return self.process.pid
+
+        def daemons():
+            expect(self.is_running, f"the supervisor of {self.name} ended with status {self.process.returncode}")
+            return children(self.process.pid)
+        return until(daemons, READY_SECONDS, f"{self.name} has a daemon")[0]
+
     def signal(self, number):
+        """A supervisor forwards signals to its daemon. Those that it cannot catch go to both processes."""
+        if self.options.get("supervise") and self.is_running and number in (signal.SIGKILL, signal.SIGSTOP):
+            self.process.send_signal(signal.SIGSTOP)
+            until(lambda: self._has_stopped(self.process.pid), STOP_SECONDS, f"{self.name}'s supervisor has stopped")
+            for pid in children(self.process.pid):
+                os.kill(pid, number)
         self.process.send_signal(number)
         if number == signal.SIGSTOP:
             until(self._has_stopped, STOP_SECONDS, f"{self.name} has stopped")
 
-    def _has_stopped(self):
+    def _has_stopped(self, pid=None):
         """The other threads run on until one has taken the signal. After that, none leaves the kernel."""
         return not self.is_running or any(text.rpartition(") ")[2][:1] in ("T", "t")
-                                          for (text,) in of_threads(self.process.pid, "stat"))
+                                          for (text,) in of_threads(pid or self.daemon_pid(), "stat"))
 
     def kill(self):
         self.signal(signal.SIGCONT)
+        daemons = children(self.process.pid) if self.options.get("supervise") else []
         self.signal(signal.SIGKILL)
         self.process.wait(scaled(STOP_SECONDS))
+        until(lambda: all(map(has_exited, daemons)), STOP_SECONDS, f"the daemon of {self.name} has exited")
 
     def stop(self):
         """Stops the daemon as an operator does. It must unmount and exit with status 0."""
@@ -233,7 +251,7 @@ class Node:
             with contextlib.suppress(OSError):
                 return Path(f"/proc/{pid}/comm").read_text(encoding="ascii").strip()
             return None
-        return [pid for pid in children(self.process.pid) if name_of(pid) == name]
+        return [pid for pid in children(self.daemon_pid()) if name_of(pid) == name]
 
     @contextlib.contextmanager
     def without_replay(self):
@@ -252,7 +270,7 @@ class Node:
         """How many requests the kernel sends for the action, on average. The daemon reads each with one system call.
         Its other work counts, too, so the result is a little too high."""
         def reads():
-            return int(Path(f"/proc/{self.process.pid}/io").read_text(encoding="ascii").split("syscr:")[1].split()[0])
+            return int(Path(f"/proc/{self.daemon_pid()}/io").read_text("ascii").split("syscr:")[1].split()[0])
         before = reads()
         for _ in range(times):
             action(*arguments)

@@ -3,6 +3,7 @@
 at them. The runner asks after each case, and a cluster asks before it removes its directory."""
 
 import os
+import re
 import shutil
 import signal
 import sys
@@ -40,6 +41,12 @@ def _signal_of(status):
     return signal.Signals(number) if 0 < number < signal.SIGRTMIN and number not in SENT_BY_TESTS else None
 
 
+def _statuses(process, log):
+    """A supervisor outlives its daemons, so their crashes show only in the log."""
+    text = log.read_text(errors="replace") if "--supervise" in process.args and log.exists() else ""
+    return [process.returncode, *(-int(number) for number in re.findall(r"daemon_crashed \S+ signal=(\d+)", text))]
+
+
 def _keep(process, name, log):
     if not log.exists():
         return "its log was removed"
@@ -52,5 +59,5 @@ def expect_none():
     with _lock:
         ended = [(process, *_watched.pop(process)) for process in list(_watched) if process.poll() is not None]
     crashes = [f"{name} died of {cause.name}; {_keep(process, name, log)}" for process, name, log in ended
-               if (cause := _signal_of(process.returncode))]
+               for status in _statuses(process, log) if (cause := _signal_of(status))]
     expect(not crashes, "\n".join(crashes))

@@ -51,7 +51,7 @@ def stalled(node, stall=STALL):
     function that says whether the node has noticed."""
     before = _stalls(node)
     with tempfile.TemporaryFile("w+") as said:
-        strace = subprocess.Popen(["strace", "-f", "-o", "/dev/null", "-p", str(node.process.pid),
+        strace = subprocess.Popen(["strace", "-f", "-o", "/dev/null", "-p", str(node.daemon_pid()),
                                    "-e", "trace=fdatasync,fsync",
                                    "-e", f"inject=fdatasync,fsync:delay_enter={stall}"], stderr=said)
         try:

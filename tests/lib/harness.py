@@ -160,6 +160,13 @@ def children(pid):
     return []
 
 
+def has_exited(pid):
+    """Whether all threads of a process have exited, even if its parent has not waited for it."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return all("State:\tZ" in text and "Threads:\t1\n" in text for (text,) in of_threads(pid, "status"))
+    return True
+
+
 def errno_of(action, *arguments):
     """The errno with which a call fails; 0 if it succeeds."""
     try:

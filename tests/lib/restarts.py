@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Restarts the daemon of a node in place."""
 
+import os
 import signal
 
 from lib.harness import expect, until
@@ -23,10 +24,19 @@ def _says_that_it_serves(node):
     return text.rfind(" serving ") > text.rfind(" starting ")
 
 
-def restart(node):
-    """Restarts in place: the process stays, with a new daemon. The previous daemon may have answered before it has
-    logged that it serves."""
+def _replace(node, trigger):
+    """The previous daemon may have answered before it has logged that it serves."""
     until(lambda: _says_that_it_serves(node), RESTART_SECONDS, f"{node.name} serves")
     served = serves(node)
-    node.signal(signal.SIGUSR2)
+    trigger()
     wait_served(node, served)
+
+
+def restart(node):
+    """Restarts in place: the process stays, with a new daemon."""
+    _replace(node, lambda: node.signal(signal.SIGUSR2))
+
+
+def crash(node, number=signal.SIGKILL):
+    """Sends a signal to a supervised daemon, and waits until the next one serves."""
+    _replace(node, lambda: os.kill(node.daemon_pid(), number))

@@ -65,12 +65,13 @@ LAYERS = {
     "client": ["terminal", "node", "local"],
     "sync": ["policy", "machine", "state", "cluster", "source", "round", "service"],
     "cli": ["common", "local", "keys", "files", "sync", "rollout", "cluster", "notify"],
-    "mountd": ["config", "systemd", "restart"],
+    "mountd": ["config", "systemd", "restart", "supervisor"],
 }
 
 # Other layers include only x/x.h of a layer x/. Of these layers, they may include each header.
 OPEN_LAYERS = ("store/db/", "store/mvcc/", "store/auth/", "store/txn/", "store/dump/", "api/proto/", "api/auth/",
-               "api/rollout/", "client/", "sync/", "cli/", "mountd/config/", "mountd/systemd/", "mountd/restart/")
+               "api/rollout/", "client/", "sync/", "cli/", "mountd/config/", "mountd/systemd/", "mountd/restart/",
+               "mountd/supervisor/")
 
 # The control protocol is shared with the daemon's clients. The coordinator of rollouts is one of them, so its layer may
 # use the protocol, although it is below the layer that serves it.

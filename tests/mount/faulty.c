@@ -16,6 +16,8 @@
 
 #include "base/bug.h"
 #include "base/check.h"
+#include "base/file.h"
+#include "base/memory.h"
 #include "fs/state/init.h"
 #include "store/object/object.h"
 #include "store/store.h"
@@ -100,6 +102,21 @@ size_t faulty_store_apply(struct store *store, const struct store_entry *entries
 	while (path != NULL && access(path, F_OK) == 0)
 		poll(NULL, 0, 1);
 	return real_store_apply(store, entries, count, wanted, ret_results);
+}
+
+int real_reply_statfs(void *request, const void *answer) __asm__("__real_fuse_reply_statfs");
+int faulty_reply_statfs(void *request, const void *answer) __asm__("__wrap_fuse_reply_statfs");
+
+/* FAULTY_HANG names a directory. If it has a file that is named after this process, statfs(2) blocks the thread that
+ * handles it: for a FIFO, in I/O until the FIFO has a writer, and for a regular file, for ever, as in a deadlock. */
+int faulty_reply_statfs(void *request, const void *answer)
+{
+	const char *directory = getenv("FAULTY_HANG");
+	AUTO_FREE char *path = directory != NULL ? memory_format("%s/%d", directory, (int)getpid()) : NULL;
+	AUTO_FD int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	while (fd >= 0 && lseek(fd, 0, SEEK_SET) == 0)
+		poll(NULL, 0, -1);
+	return real_reply_statfs(request, answer);
 }
 
 int64_t real_clock_wall_ns(void) __asm__("__real_clock_wall_ns");

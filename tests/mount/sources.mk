@@ -31,6 +31,7 @@ MOUNT_TESTS = \
 	tests/mount/events/test_watched.py \
 	tests/mount/failures/test_behind.py \
 	tests/mount/failures/test_available.py \
+	tests/mount/failures/test_supervisor.py \
 	tests/mount/failures/test_crash.py \
 	tests/mount/failures/test_full_disk.py \
 	tests/mount/failures/test_no_leader.py \
@@ -159,7 +160,7 @@ tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
 	replica/reads/holding.c replica/replica_read_leases.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns
+	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

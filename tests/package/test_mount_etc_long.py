@@ -139,7 +139,7 @@ def the_mount_is_back_after_a_crash(site):
     machine = site[2]
     for _ in range(3):
         pid = machine.run(f"{PID} etcfsd")
-        machine.run(f"kill -KILL {pid}")
+        machine.run("kill -KILL $(cat /var/lib/etcfs/lock)")
         until(lambda pid=pid: machine.run(f"{PID} etcfsd", None) != pid, READY_SECONDS, "the daemon has ended")
         wait_mounted(machine)
         expect_shared(site, machine)

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "mountd/supervisor/unit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/log.h"
+#include "base/memory.h"
+
+#define UNIT_VARIABLE "ETCFSD_SUPERVISE"
+
+static const char *unit_directories(void)
+{
+	return getenv("RUNTIME_DIRECTORY") ?: "";
+}
+
+bool unit_is_supervised(void)
+{
+	return strcmp(getenv(UNIT_VARIABLE) ?: "", "1") == 0 && unit_directories()[0] == '/';
+}
+
+char *unit_path(const char *name)
+{
+	const char *directories = unit_directories();
+	return memory_format("%.*s/%s", (int)strcspn(directories, ":"), directories, name);
+}
+
+static bool unit_remove(const char *name)
+{
+	AUTO_FREE char *path = unit_path(name);
+	return unlink(path) == 0;
+}
+
+void unit_follow_upgrade(void)
+{
+	if (unit_directories()[0] == '/' && unit_remove(UNIT_WANTED))
+		setenv(UNIT_VARIABLE, "1", 0);
+}
+
+void unit_set_marker(const char *name)
+{
+	if (!unit_is_supervised())
+		return;
+	AUTO_FREE char *path = unit_path(name);
+	AUTO_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
+		log_warn("marker_unsaved", "path=%s error=\"%s\"", path, strerror(errno));
+}
+
+bool unit_take_marker(const char *name)
+{
+	return unit_is_supervised() && unit_remove(name);
+}
