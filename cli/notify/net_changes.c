@@ -143,7 +143,7 @@ static enum err net_add_file(struct net *net, struct key_history history)
 	const struct key_edit *first = history.edits, *last = history_last(&history);
 	bool is_new = first->event->created, is_gone = edit_deletes(last);
 	/* Vim's swap file exists while somebody has the file open, even if they only read it. */
-	bool is_swap = fnmatch(".*.sw[a-p]", edit_name(last, net->arena), 0) == 0;
+	bool is_swap = fnmatch(".*.sw[a-p]?(x)", edit_name(last, net->arena), FNM_EXTMATCH) == 0;
 	if (is_swap || (is_new && is_gone && edit_ends_temporary_file(last, net->arena)))
 		return ERR_OK;
 	if (++net->file_count > NET_FILES_MAX) {
