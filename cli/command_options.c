@@ -150,7 +150,7 @@ const struct command_option command_options[] = {
     {"--patch", NULL, 'P', 'p', offsetof(struct invocation, patch), "also show a diff of each change"},
     {"--git", "DIR", 'P', 0, offsetof(struct invocation, git), "export the history to this git repository instead"},
     {"--rolled-back", "yes|no", 'Q', 0, offsetof(struct invocation, rolled_back),
-     "whether this disk was ever restored from a snapshot"},
+     "whether this disk was restored, and has not caught up"},
     {"--dry-run", NULL, 'd', 'n', offsetof(struct invocation, dry_run),
      "show what would change, without changing anything"},
     {"--yes", NULL, 'y', 'y', offsetof(struct invocation, yes), "do not ask for confirmation"},

@@ -110,6 +110,26 @@ static void recover_tell_loss(const struct recovery *recovery, bool is_answered)
 	printf("Programs that have files open on the mount will have to be restarted.\n");
 }
 
+/* Either answer does harm if it is wrong, so there is no default. Release 0.5.0 asked the opposite question, so a
+ * habitual "y" is not accepted either. False: the input has ended. */
+static bool recover_ask_rolled_back(struct recovery *recovery)
+{
+	char answer[64];
+	fflush(stdout);
+	fputs("A disk that was restored from a snapshot or a backup may lack changes, so 'yes' moves the history to a\n"
+	      "file, and holds the synced files that differ. A restore does not count if this machine has caught up\n"
+	      "with the other one since.\n",
+	      stderr);
+	do {
+		fputs("Was this machine's disk rolled back? [yes/no] ", stderr);
+		fflush(stderr);
+		if (fgets(answer, sizeof answer, stdin) == NULL)
+			return false;
+		recovery->result.complete = strcasecmp(answer, "no\n") == 0;
+	} while (!recovery->result.complete && strcasecmp(answer, "yes\n") != 0);
+	return true;
+}
+
 static enum cli_exit recover_confirm(struct recovery *recovery)
 {
 	const struct invocation *invocation = recovery->invocation;
@@ -117,9 +137,8 @@ static enum cli_exit recover_confirm(struct recovery *recovery)
 	bool is_answered = invocation->rolled_back != NULL || !recovery->result.complete;
 	recover_tell_members(recovery);
 	if (!is_answered && has_person && !invocation->dry_run) {
-		/* A hasty Enter must choose the careful way. */
-		recovery->result.complete = terminal_confirm(
-		    "Are you sure that this machine's disk has never been restored from a snapshot or a backup?");
+		if (!recover_ask_rolled_back(recovery))
+			return trees_declined();
 		is_answered = true;
 	}
 	if (!invocation->json)
@@ -134,7 +153,7 @@ static enum cli_exit recover_confirm(struct recovery *recovery)
 	return command_fail(EXIT_USAGE, "nothing was changed; to continue without a terminal, pass --yes%s",
 	                    is_answered ? ""
 	                                : ", and say with '--rolled-back no' or '--rolled-back yes' whether this "
-	                                  "machine's disk was ever restored from a snapshot or a backup");
+	                                  "machine's disk was restored from a snapshot and has not caught up since");
 }
 
 /* ---- the work ---- */

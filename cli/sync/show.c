@@ -130,6 +130,13 @@ static void show_choices(const struct session *session, const Etcfs__Control__Sy
 	bool may_push = !session->cluster.facts.is_read_only && !session->cluster.facts.is_observer;
 	for (size_t at = 0; at < session->list.count; at++)
 		may_push &= !session->list.all[at].is_receive_only || strcmp(session->list.all[at].path, path) != 0;
+	if (!session->cluster.facts.has_quorum && !session->cluster.facts.is_observer) {
+		fprintf(stderr,
+		        "'etcfs sync diff', 'push' and 'pull' need a quorum. Until it is back, edit the file, or undo "
+		        "a change with:\n  etcfs restore --local --at TIME %s\n",
+		        path);
+		return;
+	}
 	fprintf(stderr, "A file stays held until you fix the cause or choose which version to keep. These commands "
 	                "also accept a single file:\n");
 	fprintf(stderr, "  etcfs sync diff %s    show the differences\n", path);

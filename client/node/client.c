@@ -451,6 +451,14 @@ static enum cli_exit client_exit_of(const struct client *client, enum err err)
 	return err == ERR_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED;
 }
 
+static const char *client_quorum_hint(const struct client *client)
+{
+	static const char *const methods[] = {"member_change", NULL};
+	if (client_calls_one_of(client, methods))
+		return "; if the missing voters are gone for good, run 'etcfs recover'";
+	return client->takes_local ? ", or use --local to read this node's copy" : "";
+}
+
 static enum cli_exit client_refused(const struct client *client, const Etcfs__Control__Answer *answer)
 {
 	enum err err = control_err_of_name(answer->error);
@@ -470,7 +478,7 @@ static enum cli_exit client_refused(const struct client *client, const Etcfs__Co
 	else if (err == ERR_TIMEOUT || err == ERR_NO_LEADER)
 		return command_fail_to(client->problem, EXIT_FAILED,
 		                       "no quorum (%s); run 'etcfs status' to check the members%s", text,
-		                       client->takes_local ? ", or use --local to read this node's copy" : "");
+		                       client_quorum_hint(client));
 	return command_fail_to(client->problem, client_exit_of(client, err), "%s", text);
 }
 

@@ -125,6 +125,20 @@ static bool member_is_sound(const struct replica_member_status *member)
 	       (health == HEALTH_WELL || (health >= HEALTH_FIRST_START && health != HEALTH_DISK_FULL));
 }
 
+/* NULL: the cluster is not one voter and a learner that could become its partner. */
+static const char *diagnosis_pair_remedy(const struct diagnosis *diagnosis)
+{
+	const struct replica_status *status = diagnosis->status;
+	if (diagnosis->voters != 1 || status->member_count != 2)
+		return NULL;
+	const struct replica_member_status *learner = &status->members[status->members[0].is_voter ? 1 : 0];
+	if (learner->reads_only)
+		return NULL;
+	return arena_format(diagnosis->arena,
+	                    "to make a pair, run 'etcfs member promote %s'; otherwise add a third member",
+	                    member_word(learner, diagnosis->arena));
+}
+
 static void diagnosis_of_quorum(struct diagnosis *diagnosis)
 {
 	const struct replica_status *status = diagnosis->status;
@@ -146,8 +160,10 @@ static void diagnosis_of_quorum(struct diagnosis *diagnosis)
 	} else if (diagnosis->voters == 2 && status->is_pair) {
 		return; /* the administrator has accepted that it needs both voters */
 	} else if (diagnosis->voters < 3 && status->member_count > 1) {
-		diagnosis_add(diagnosis, FINDING_FEW_VOTERS, NULL, "%s: a single failure can stop all writes",
-		              diagnosis->voters == 2 ? "there are only two voters" : "there is only one voter");
+		struct finding *finding =
+		    diagnosis_add(diagnosis, FINDING_FEW_VOTERS, NULL, "%s: a single failure can stop all writes",
+		                  diagnosis->voters == 2 ? "there are only two voters" : "there is only one voter");
+		finding->remedy = diagnosis_pair_remedy(diagnosis) ?: finding->remedy;
 	} else if (diagnosis->voters > 1 && diagnosis->voters_sound <= diagnosis->voters / 2 + 1) {
 		diagnosis_add(diagnosis, FINDING_QUORUM_AT_RISK, NULL,
 		              "only %zu of %zu voters are working: one more failure will stop all writes",

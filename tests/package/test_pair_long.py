@@ -169,7 +169,7 @@ def a_lost_machine_is_replaced(site):
         n2.run(nginx("return 200 waiting"))
         wait_served("waiting", n2)
         recover, *add = PAGE.take("Replacing a machine")
-        n2.answer(recover.text, ["y", "y"], "[y/N] ")
+        n2.answer(recover.text, ["no", "y"], "] ")
         wait_healthy(n2)
         note_published(site, n2, "waiting")
         for item in add:

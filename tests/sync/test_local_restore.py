@@ -73,6 +73,17 @@ def a_whole_directory_goes_back_and_is_published_later(site):
         a.wait_same()
 
 
+def a_hold_during_an_outage_suggests_what_needs_no_quorum(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; etcfs sync add --yes /etc/app; echo mine >app/main")
+        save(site[1] / "app/main", "theirs\n")
+        a.serve().wait_cause("/etc/app/main", "conflict")
+        expect("etcfs sync pull /etc/app" in a.sh("etcfs sync", status=1), "with a quorum, it offers a choice")
+        with site.outage():
+            said = a.sh("etcfs sync", status=1)
+            expect("restore --local" in said and "etcfs sync pull /etc/app" not in said, said)
+
+
 def a_time_during_the_outage_spares_what_was_done_before_it(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; mkdir app/keys app/.ssh; echo key | tee app/keys/leaver >app/.ssh/authorized_keys; "

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The command line as a person uses it: on a terminal, with typed answers."""
 
+import itertools
 import os
 import pty
 import subprocess
@@ -12,18 +13,18 @@ SECONDS = 30
 
 def typed(node, *words, answer="", status=0):
     """Returns everything that is shown. The answer is typed when the question appears. Without an answer, there must be
-    no question."""
+    no question. A list has one answer for each question."""
     here, there = pty.openpty()
     command = [BUILDDIR / "etcfs", "--data-dir", node.data, *words]
     process = subprocess.Popen([str(word) for word in command], stdin=there, stdout=there, stderr=there,
                                env={**os.environ, "NO_COLOR": "1"})
     os.close(there)
-    shown = b""
+    shown, answers = b"", iter(answer) if isinstance(answer, list) else itertools.repeat(answer)
     try:
         while more := _read(here):
             shown += more
-            if answer and shown.endswith(b"[y/N] "):
-                os.write(here, f"{answer}\n".encode())
+            if answer and shown.endswith((b"[y/N] ", b"[yes/no] ")):
+                os.write(here, f"{next(answers)}\n".encode())
         shown = shown.decode(errors="surrogateescape")
         expect(process.wait(scaled(SECONDS)) == status, f"etcfs {words} ended with {process.returncode}:\n{shown}")
     finally:

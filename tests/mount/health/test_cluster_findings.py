@@ -76,6 +76,7 @@ def a_cluster_that_shrinks_to_two_warns(cluster):
 
 def a_promoted_second_member_makes_a_pair_until_there_was_a_third(cluster):
     expect("only one voter" in wait_finding(cluster[1], "few_voters"), "a learner makes no pair")
+    expect("etcfs member promote n2" in wait_finding(cluster[1], "few_voters"), "it names the missing step")
     cluster.wait_applied(*cluster.nodes)
     cluster[1].etcfs("member", "promote", "n2")
     a_pair_is_healthy(cluster)
