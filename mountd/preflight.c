@@ -77,7 +77,8 @@ static enum err preflight_port(const struct preflight *preflight, const struct p
 	freeaddrinfo(list);
 	if (error == EADDRNOTAVAIL)
 		return problem_set(preflight->problem,
-		                   "%s: %s is not an address of this machine; run 'ip address' to list its addresses",
+		                   "%s: %s is not an address of this machine; run 'ip address' to list its addresses, "
+		                   "and see docs/recovery.md if they have changed",
 		                   port->flag, host);
 	if (error == EADDRINUSE)
 		return problem_set(

@@ -5,6 +5,7 @@
 #include "replica/compactor.h"
 #include "replica/dialled.h"
 #include "replica/health/health.h"
+#include "replica/moved.h"
 #include "replica/node/node.h"
 #include "replica/repair/repair.h"
 #include "replica/upstream/upstream.h"
@@ -47,6 +48,7 @@ struct driver {
 	struct topology topology;
 	struct compactor compactor;
 	struct dialled dialled;
+	struct moved moved;
 	uint64_t flush_asked_ns, flush_asked_index, standing_said_ns;
 	uint64_t burst_first_index, burst_last_index, burst_last_ns; /* the entries since the last pause in writes */
 	uint64_t erase_began_ns; /* when the keeper first saw the erasure that is under way; 0: there is none */
@@ -138,3 +140,7 @@ void replica_keeper_start(struct replica *replica);
 void replica_keeper_stop(struct replica *replica);
 /* Tells the transport the peers that the state and the configuration name. */
 void replica_peers_refresh(struct replica *replica);
+/* The same at the start. */
+void replica_peers_begin(struct replica *replica);
+/* The URLs that the state should have for this member, whose record is `known`. Freed with free(). */
+char *replica_own_urls(struct replica *replica, const struct kv_member *known);

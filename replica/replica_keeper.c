@@ -157,22 +157,14 @@ static void keeper_end_promise(struct replica *replica, uint64_t now_ns)
 
 /* ---- members ---- */
 
-/* This member's URL in the initial cluster; NULL: it is not listed there. */
-static const char *keeper_initial_url(const struct replica *replica)
-{
-	for (size_t i = 0; i < replica->options.initial_count; i++)
-		if (strcmp(replica->options.initial_cluster[i].name, replica->options.name) == 0)
-			return replica->options.initial_cluster[i].url;
-	return NULL;
-}
-
 static void keeper_peer(struct replica *replica, const struct kv_member *member)
 {
 	if (member->id == replica->identity.member)
 		return;
-	const char *urls = member->peer_urls, *name = member->name != NULL ? member->name : "";
+	const char *urls = moved_urls(&replica->driver->moved, member),
+	           *name = member->name != NULL ? member->name : "";
 	/* A member with this node's own address is the one that this node replaces on the same machine. */
-	const char *own = keeper_initial_url(replica);
+	const char *own = moved_configured_url(&replica->options, replica->options.name);
 	AUTO_FREE char *first = address_with_scheme(urls, "tcp");
 	bool elsewhere = urls[0] != 0 && (own == NULL || strcmp(address_of(first), address_of(own)) != 0);
 	if (!elsewhere)
@@ -234,28 +226,28 @@ void replica_peers_refresh(struct replica *replica)
 	replica_forget_removed(replica, &list);
 }
 
+void replica_peers_begin(struct replica *replica)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_member_list list = {0};
+	if (replica_world_members(replica, &arena, &list, NULL) == ERR_OK)
+		moved_init(&replica->driver->moved, &replica->options, &replica->identity, &list);
+	replica_peers_refresh(replica);
+}
+
 static bool keeper_member_differs(const struct kv_member *one, const struct kv_member *other)
 {
 	return strcmp(one->name, other->name) != 0 || strcmp(one->peer_urls, other->peer_urls) != 0 ||
 	       strcmp(one->client_urls, other->client_urls) != 0 || !bytes_equal(one->seal_key, other->seal_key);
 }
 
-/* The URL with which this member began, or joined. */
-static const char *keeper_first_url(const struct replica *replica)
-{
-	const struct identity *identity = &replica->identity;
-	const struct kv_member *first = members_find(identity->members, identity->member_count, identity->member);
-	if (first == NULL)
-		first = members_find(identity->contacts, identity->contact_count, identity->member);
-	return first != NULL ? first->peer_urls : NULL;
-}
-
 /* The URLs that the state should have for this member: the one in the options. But if the member began with that
  * address, keep the state's: it may have been changed since. The scheme is always that of the options, once all members
  * know https URLs. */
-static char *keeper_own_urls(struct replica *replica, const struct kv_member *known)
+char *replica_own_urls(struct replica *replica, const struct kv_member *known)
 {
-	const char *url = keeper_initial_url(replica), *first = keeper_first_url(replica);
+	const char *url = moved_configured_url(&replica->options, replica->options.name),
+	           *first = moved_first_url(&replica->identity, known->id);
 	if (url == NULL)
 		return memory_dup_string(known->peer_urls);
 	bool is_first = first != NULL && strcmp(address_of(url), address_of(first)) == 0;
@@ -289,14 +281,14 @@ static void keeper_publish(struct replica *replica, struct arena *arena)
 		return;
 	/* The others take only new client URLs from a member that only reads. */
 	bool reads_only = replica_reads_only(replica);
-	AUTO_FREE char *urls = keeper_own_urls(replica, known);
+	AUTO_FREE char *urls = replica_own_urls(replica, known);
 	const struct kv_command command = {.kind = KV_COMMAND_MEMBER,
 	                                   .member = {.id = known->id,
 	                                              .name = reads_only ? known->name : replica->options.name,
 	                                              .peer_urls = reads_only ? known->peer_urls : urls,
 	                                              .client_urls = replica->options.client_urls,
 	                                              .seal_key = keeper_seal_key(replica, reads_only)}};
-	const char *first = keeper_first_url(replica);
+	const char *first = moved_first_url(&replica->identity, known->id);
 	const struct dialled_facts facts = {
 	    .urls = command.member.peer_urls, .first_url = reads_only ? NULL : first, .is_alone = list.count == 1};
 	dialled_review(&replica->driver->dialled, &replica->options, &facts);

@@ -73,7 +73,7 @@ static enum err member_open(struct replica *replica)
 static enum err member_start(struct replica *replica)
 {
 	crew_start(replica->crew);
-	replica_peers_refresh(replica);
+	replica_peers_begin(replica);
 	transport_start(replica->transport);
 	snapshots_start(replica->snapshots);
 	replica_keeper_start(replica);
@@ -138,6 +138,7 @@ static void member_close(struct replica *replica)
 	loop_free(replica->loop);
 	crew_free(replica->crew);
 	dialled_fini(&replica->driver->dialled);
+	moved_fini(&replica->driver->moved);
 }
 
 static bool member_serves(struct replica *replica)

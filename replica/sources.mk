@@ -170,6 +170,7 @@ libreplica_a_SOURCES = \
 	replica/survivor.c replica/survivor.h \
 	replica/history_meter.c replica/history_meter.h \
 	replica/dialled.c replica/dialled.h \
+	replica/moved.c replica/moved.h \
 	replica/finding.h \
 	replica/private.h \
 	replica/recovery.c replica/recovery.h \

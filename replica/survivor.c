@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/memory.h"
 #include "base/random.h"
 #include "base/role.h"
 #include "replica/private.h"
@@ -316,6 +317,8 @@ static enum err survivor_found(struct survivor *survivor)
 	kv_view_close(view);
 	TRY(err);
 	TRY(identity_derive(&options, &survivor->arena, &derived));
+	AUTO_FREE char *urls = replica_own_urls(replica, &self);
+	self.peer_urls = urls;
 	identity.members = &self;
 	identity.member_count = 1;
 	identity.contact_count = 0;

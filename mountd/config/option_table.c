@@ -166,7 +166,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "`new`: create the cluster, unless the data directory already belongs to one.\n"
         "`existing`: never create a cluster. A node without data joins through the other members in\n"
         "--initial-cluster. Its peer URL must first be added with `etcdctl member add` or\n"
-        "`etcfs member add`."),
+        "`etcfs member add`. A member whose address has changed looks for the others at those URLs."),
     ROW(INITIAL_CLUSTER_TOKEN, "initial-cluster-token", "TOKEN", "etcfs-cluster", CLUSTER,
         "Distinguishes clusters whose members have the same names and URLs."),
     ROW(LISTEN_PEER_URLS, "listen-peer-urls", "URL", NULL, CLUSTER,

@@ -345,13 +345,13 @@ static size_t identity_shared_members(const struct identity *one, const struct i
 }
 
 /* A member that joined names no cluster when it starts again, or only the members that it asked. So nothing can
- * contradict the stored one. */
+ * contradict the stored one. The members of an existing cluster may all have moved: see replica/moved.h. */
 static bool identity_names_its_cluster(const struct identity *stored, const struct identity *derived)
 {
 	if (stored->joined && (derived->member_count == 1 || derived->cluster_exists))
 		return true;
 	return stored->token == derived->token &&
-	       (derived->names_no_cluster || identity_shared_members(stored, derived) != 0);
+	       (derived->names_no_cluster || derived->cluster_exists || identity_shared_members(stored, derived) != 0);
 }
 
 /* Ids are derived from the first URLs. If all members have moved, the new options share no id with the stored
@@ -361,8 +361,8 @@ static const char *identity_cluster_remedy(const struct identity *stored, const 
 	return stored->token != derived->token
 	           ? "use the --initial-cluster-token that the cluster was created with, or set --data-dir to this "
 	             "cluster's data directory"
-	           : "if the addresses of all members have changed, remove --initial-cluster, because the data "
-	             "directory already lists the members; otherwise set --data-dir to this cluster's data directory";
+	           : IDENTITY_MOVED_REMEDY
+	           "; if no address has changed, set --data-dir to this cluster's data directory";
 }
 
 enum err identity_check(const char *data_directory, const struct identity *stored, const struct identity *derived)
@@ -397,8 +397,9 @@ enum err identity_check(const char *data_directory, const struct identity *store
 		          data_directory);
 		return ERR_WRONG_CLUSTER;
 	}
-	log_warn("initial_cluster_ignored", "path=%s reason=\"the data directory already lists the members\"",
-	         data_directory);
+	if (!derived->cluster_exists)
+		log_warn("initial_cluster_ignored", "path=%s reason=\"the data directory already lists the members\"",
+		         data_directory);
 	return ERR_OK;
 }
 

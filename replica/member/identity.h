@@ -14,6 +14,11 @@
 #include "replica/types.h"
 #include "store/kv.h"
 
+#define IDENTITY_MOVED_REMEDY                                                                                          \
+	"if most members have new addresses, list all members in --initial-cluster on each one, and set "              \
+	"--initial-cluster-state=existing (see docs/recovery.md); run `etcfs recover` after that only if the "         \
+	"others are lost"
+
 struct identity {
 	uint64_t cluster, member, token;
 	uint64_t

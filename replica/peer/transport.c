@@ -94,7 +94,8 @@ static enum err transport_listen(struct transport *transport)
 	log_error("listen_failed", "url=%s error=\"%s\" remedy=\"%s\"", url,
 	          addresses.count != 0 ? stream_error_text(error) : addresses.error,
 	          err == ERR_ADDRESS_IN_USE ? "stop the program that uses this port, or listen on another one"
-	                                    : "listen on an address of this machine, such as tcp://HOST:PORT");
+	                                    : "listen on an address of this machine, such as tcp://HOST:PORT; "
+	                                      "if its address has changed, see docs/recovery.md");
 	return err == ERR_ADDRESS_IN_USE || err == ERR_PERMISSION ? err : ERR_ADDRESS_INVALID;
 }
 

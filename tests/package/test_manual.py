@@ -54,7 +54,7 @@ def a_cluster_has_worked_for_two_hours(site):
 
 @after(a_cluster_has_worked_for_two_hours)
 def a_backup_is_made_every_day_or_at_once(site):
-    site[1].run("mkdir /backup; echo 'backup-every = 2s' >>/etc/etcfsd.conf")  # the disk for backups is mounted
+    site[1].run("echo 'backup-every = 2s' >>/etc/etcfsd.conf")
     follow(site, PAGE, "Backups", last="systemctl reload")
     until(lambda: list((site[1] / "backup/etcfs").glob("*.backup")), READY_SECONDS, "there is a backup")
     said = follow(site, PAGE, "Backups", "etcfs backup")
@@ -130,6 +130,24 @@ def a_node_moves_to_another_address(site):
 
 
 @after(a_node_moves_to_another_address)
+def all_nodes_move_together(site):
+    *commands, options = PAGE.take("When all addresses have changed")
+    log = site[1].run("etcfs log --json")
+    for number, old in (1, "10.0.0.1"), (2, "10.0.1.2"):
+        site[number].run(f"systemctl stop etcfsd && ip address add 10.0.2.{number}/24 dev eth0 && sed -i -E "
+                         f"'s/{old}/10.0.2.{number}/; /^(join|replace|initial-cluster(-state)?) /d' /etc/etcfsd.conf")
+    (site.folder / "10.0.2.2").symlink_to(site[2].root)  # for scp
+    for item in commands:
+        site[1].run(item.text)
+    for number in 1, 2:
+        site[number].run(f"echo '{options.text}' >>/etc/etcfsd.conf && systemctl start --no-block etcfsd")
+    expect_members(site, 1, 2)
+    until(lambda: site[2].run("etcfs member list").count("https://10.0.2.") == 2, READY_SECONDS, "the list is new")
+    expect(site[2].run("etcfs log --json") == log, "the history is the same")
+    site[1].run("sed -i '/^initial-cluster /d' /etc/etcfsd.conf")  # with an empty disk, it would try to join
+
+
+@after(all_nodes_move_together)
 def the_first_node_begins_no_second_cluster_with_a_new_disk(site):
     site[1].power_off()
     shutil.rmtree(site[1] / "var/lib/etcfs")
@@ -214,8 +232,8 @@ def every_command_was_run(_):
 if __name__ == "__main__":
     run(Site(), a_cluster_has_worked_for_two_hours, a_backup_is_made_every_day_or_at_once, a_lost_directory_comes_back,
         a_lost_disk_is_replaced, a_lost_machine_is_replaced, a_machine_is_replaced_at_a_new_address_beside_a_reader,
-        one_machine_of_three_becomes_a_cluster,
-        a_node_moves_to_another_address, the_first_node_begins_no_second_cluster_with_a_new_disk,
+        one_machine_of_three_becomes_a_cluster, a_node_moves_to_another_address, all_nodes_move_together,
+        the_first_node_begins_no_second_cluster_with_a_new_disk,
         the_machine_that_is_left_may_have_joined, a_lost_cluster_begins_again, a_cluster_moves_from_etcd_and_to_etcd,
         every_command_and_option_of_the_docs_exists, every_command_was_run,
         needs=["ip", "unshare", "nsenter", "setpriv", "faketime", "etcdctl", "etcd", "/usr/bin/python3"])

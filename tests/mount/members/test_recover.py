@@ -52,8 +52,9 @@ def one_of_two_voters_keeps_everything_and_gets_a_new_partner(_):
         expect("pass --yes" in left.etcfs("recover", status=2), "a script must agree")
         expect("--rolled-back no" in left.etcfs("recover", "--yes", status=2), "--yes does not vouch for the disk")
         expect("n2 at" in left.etcfs("recover", "--dry-run") and not left.status()["has_quorum"], "a dry run")
-        typed(left, "recover", answer="n", status=1)
-        said = typed(left, "recover", answer="y")
+        expect("etcfs recover" in left.etcfs("member", "remove", "--timeout", "1s", "n2", status=1), "the way out")
+        expect("may have missed" in typed(left, "recover", answer=["yes", "n"], status=1), "yes means rolled back")
+        said = typed(left, "recover", answer=["", "y", "no", "y"])
         expect("every acknowledged change" in said and f"--name n2 --listen-peer-urls {lost.peer_url}" in said, said)
         expect(load(left / "file") == "2" and left.etcfs("get", "/file", "--revision", first) == "1", "the history")
         save(left / "file", "3")
@@ -73,6 +74,57 @@ def one_of_two_voters_keeps_everything_and_gets_a_new_partner(_):
         lines = left.options["audit_log"].read_text().splitlines()
         expect(sum(line.startswith(f'{{"revision":{first},') and "/file" in line for line in lines) == 1,
                f"the audit log does not begin again: {lines}")
+
+
+def _move(cluster):
+    """Gives each stopped node a new address, and a list with all of them."""
+    for node in cluster:
+        node.peer_port = cluster.ports.take()
+    for node in cluster:
+        node.options.update(initial_cluster=",".join(other.peer for other in cluster), join=None,
+                            listen_peer_urls=node.peer_url, initial_advertise_peer_urls=None)
+
+
+def _wait_listed(node, *members):
+    until(lambda: {row["peer_urls"] for row in node.members().values()} == {member.peer_url for member in members}, 30,
+          f"{node.name} lists the new addresses")
+
+
+def members_that_all_move_need_no_recovery(_):
+    """They move twice. n3 has joined later, and is the last to come back."""
+    with Cluster(2) as cluster:
+        cluster.join(cluster[1]).wait_ready()
+        cluster.wait_voters(*cluster)
+        first = _two_versions(cluster[1])
+        for turn in range(2):
+            for node in cluster:
+                node.stop()
+            _move(cluster)
+            if turn == 0:
+                expect(cluster[1].start().process.wait(scaled(30)) != 0, "it could be another cluster's directory")
+                cluster[1].wait_logged("--initial-cluster-state=existing")
+            for node in cluster:
+                node.options["initial_cluster_state"] = "existing"
+            cluster[1].start()
+            cluster[2].ensure_running()
+            cluster[3].ensure_running()
+            for node in cluster:
+                _wait_listed(node.wait_ready(), *cluster)
+                expect(node.etcfs("get", "/file", "--revision", first) == "1", "the history is there")
+
+
+def a_survivor_recovers_at_its_configured_address(_):
+    with Cluster(2) as cluster:
+        left, lost = cluster
+        _two_versions(left)
+        left.stop()
+        lost.stop()
+        _move(cluster)
+        left.options["initial_cluster"] = None
+        lose(left.start())
+        left.wait_logged("address_changed")
+        expect(recover(left)["complete"], "nothing is lost")
+        _wait_listed(left, left)
 
 
 def a_change_that_is_not_known_to_be_committed_is_kept(_):
@@ -431,4 +483,4 @@ def a_damaged_or_diverged_member_is_refused(_):
 
 if __name__ == "__main__":
     CASES = cases_in(sys.modules[__name__])
-    run(contextlib.nullcontext(), *CASES, exhaustive=CASES[2:], seconds=900)
+    run(contextlib.nullcontext(), *CASES, exhaustive=CASES[4:], seconds=900)
