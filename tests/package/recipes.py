@@ -100,7 +100,7 @@ def a_job_of_cron_runs_on_one_machine(site):
     paste(site[1], MAKE_COPY)
     for number in (1, 2):
         paste(site[number], CRON_READS_COPY)
-    for_synced = block(SOFTWARE, "Running a cron job on only one machine", "mkdir")  # as it is: test_sync_long.py
+    for_synced = block(SOFTWARE, "Running a cron job on only one machine", "install")  # as it is: test_sync_long.py
     paste(site[1], for_synced.replace("/etc/cron.d/", "/etc.d/cron.d/"))
     for machine in (site[1], site[2]):
         wait_for(machine, "cat /etc/cron.d/report", "make-report")
