@@ -84,6 +84,14 @@ enum bug {
 	BUG_READERS_OUTLAST_SAVE,  /* rule 2 */
 	BUG_LEASED_BEFORE_SIZED,   /* rule 3 */
 
+	BUG_DEAD_HELPER_OBEYED,       /* fs/restart/leftovers.h: rule 1 */
+	BUG_RESENT_CHANGE_EXECUTED,   /* rule 2 */
+	BUG_INCOMPLETE_FILE_RENAMED,  /* a file that lost writes in a crash can replace another one */
+	BUG_ATTRIBUTES_OUTLIVE_CRASH, /* the kernel keeps the attributes that a crashed daemon gave it */
+	BUG_NAMES_OUTLIVE_CRASH,      /* the same for names */
+	BUG_STEPS_LOST_IN_CRASH,      /* queued events are not recovered */
+	BUG_MISSED_CHANGES_SKIPPED,   /* a change that the crash has interrupted raises no events */
+
 	/* For tests/sim/feed.c. */
 	BUG_FEED_POSITION_OF_HELLO, /* the stream begins where the observer was when it dialled */
 	BUG_FEED_TRANSFER_KEPT,     /* an unfinished transfer outlasts its connection */

@@ -16,6 +16,7 @@
 #include "fs/op/op.h"
 #include "fs/call/call.h"
 #include "fs/mount/mount.h"
+#include "fs/restart/restart.h"
 #include "fs/stage/stage.h"
 
 enum {
@@ -124,6 +125,7 @@ static void *background_run(void *argument)
 		outage_review(background->fs->outage);
 		cache_review(background->fs->cache);
 		held_review(background->fs);
+		leftovers_review(background->fs);
 		background_continue_locks(background->fs);
 		background_replay_closes(background->fs);
 		stage_report_closes(background->fs);

@@ -22,156 +22,12 @@
 #include "fs/background.h"
 #include "fs/restart/restart.h"
 #include "fs/environment.h"
+#include "fs/follow/follow.h"
 #include "fs/mount/mount.h"
 
 enum {
 	FS_LOCK_TTL_S = 10,
 };
-
-/* ---- following the store, on the apply role ---- */
-
-/* A content is readable until the change that dropped it is compacted, so the newest view has it. */
-static void fs_node_deleted(void *argument, struct node *node, const struct kv_record *prev)
-{
-	struct fs *fs = argument;
-	struct stage *stage = stage_of(fs, node);
-	if (!stage_wants_last(stage, prev)) {
-		stage_orphan(stage, prev);
-		return;
-	}
-	AUTO_ARENA struct arena arena = {0};
-	struct kv_record last = *prev;
-	struct kv_view *view = kv_view_open(fs->kv);
-	enum err err = kv_content(view, &arena, &last);
-	(void)err; /* logged: then the content is lost */
-	stage_orphan(stage, &last);
-	kv_view_close(view);
-}
-
-static bool fs_is_own(struct fs *fs, const struct note *note)
-{
-	return note && note->mount == fs->nonce && inflight_claim(fs->inflight, note->op);
-}
-
-/* ---- files that other members write, see writing.h ---- */
-
-static uint64_t fs_written_id(const struct kv_change *change, const struct note *note)
-{
-	for (size_t i = 0; i < change->event_count; i++)
-		if (change->events[i].type == KV_EVENT_PUT && bytes_equal(change->events[i].record.key, note->path))
-			return change->events[i].record.id;
-	return 0;
-}
-
-/* The member may have closed the file before its change is applied here. Then watchers get the close together with the
- * change. Returns the file if it stays open, or 0. */
-static uint64_t fs_follow_writing(struct fs *fs, const struct kv_change *change, struct note *note)
-{
-	bool is_open = note_is_of_open(note), writes = note->kind <= NOTE_APPEND || is_open;
-	if (!writes || change->proposer == replica_place(fs->replica).member_id)
-		return 0;
-	uint64_t file = fs_written_id(change, note);
-	if (file == 0)
-		return 0;
-	if (writing_ended(&fs->writing, change->proposer, file))
-		node_set_awaited(fs->nodes, file, false);
-	if (is_open && writing_is_closed(&fs->writing, change->proposer, file, change->index, clock_steady_ns()))
-		note->kind = note->kind == NOTE_WRITING ? NOTE_WRITE : NOTE_CREATE;
-	return note_is_of_open(note) ? file : 0;
-}
-
-_Static_assert((int)WRITING_SAVES_BYTES_MAX == (int)REPLICA_SAVES_BYTES_MAX, "a status has all last saves");
-
-static void fs_receive_writing(void *argument, const struct replica_writing *writing)
-{
-	struct fs *fs = argument;
-	const struct writing_report report = {writing->member, writing->applied, writing->files, writing->count,
-	                                      writing->last_saves};
-	if (writing_receive(&fs->writing, &report, clock_steady_ns()))
-		inbox_wake(&fs->inbox);
-}
-
-static struct replica_writing fs_report_writing(void *argument, struct arena *arena)
-{
-	struct fs *fs = argument;
-	struct writing_report report = writing_report(&fs->writing, clock_steady_ns(), arena);
-	return (struct replica_writing){
-	    .applied = report.applied, .files = report.files, .count = report.count, .last_saves = report.last_saves};
-}
-
-/* ---- each change ---- */
-
-/* The change without the events that the same change undid: no program sees those. Memory: the arena. */
-static struct kv_change fs_net_change(const struct kv_change *change, struct arena *arena)
-{
-	struct kv_change net = *change;
-	struct kv_event *events = arena_take(arena, change->event_count * sizeof *events);
-	net.events = events;
-	net.event_count = 0;
-	for (size_t i = 0; i < change->event_count; i++)
-		if (!change->events[i].is_brief)
-			events[net.event_count++] = change->events[i];
-	return net;
-}
-
-static void fs_follow(struct fs *fs, const struct kv_change *change)
-{
-	struct note decoded;
-	/* If the note cannot be read, the change is replayed from its events. */
-	bool has = change->note.size != 0 && note_decode(change->note, &decoded) == ERR_OK;
-	const struct note *note = has ? &decoded : NULL;
-	uint64_t open_file = has ? fs_follow_writing(fs, change, &decoded) : 0;
-	if (change->time_ns > atomic_load(&fs->newest_time_ns))
-		atomic_store(&fs->newest_time_ns, change->time_ns);
-	cache_follow(fs->cache, change);
-	lock_table_changed(fs->locks, change);
-	remains_follow(fs, change);
-	replay_changing(fs->replay, change, note, fs_is_own(fs, note) ? REPLAY_OWN : REPLAY_REMOTE);
-	node_follow(fs->nodes, change, note, fs_node_deleted, fs);
-	replay_changed(fs->replay);
-	if (open_file != 0)
-		node_set_awaited(fs->nodes, open_file, true);
-	/* Only now may a report close the file: its events are queued, and a new file has its node. */
-	if (open_file != 0 &&
-	    !writing_goes_on(&fs->writing, change->proposer, open_file, change->index, clock_steady_ns()))
-		replay_closed(fs->replay, open_file);
-	if (!node_has_suspects(fs->nodes))
-		return;
-	struct kv_view *view = kv_view_open(fs->kv);
-	node_follow_directories(fs->nodes, view);
-	kv_view_close(view);
-}
-
-static void fs_changed(void *argument, const struct kv_change *change)
-{
-	AUTO_ARENA struct arena arena;
-	size_t at = 0;
-	while (at < change->event_count && !change->events[at].is_brief)
-		at++;
-	arena_init(&arena);
-	const struct kv_change net = at < change->event_count ? fs_net_change(change, &arena) : *change;
-	fs_follow(argument, &net);
-}
-
-static void fs_replaced(void *argument, struct kv_view *before)
-{
-	struct fs *fs = argument;
-	struct kv_view *view = kv_view_open(fs->kv);
-	cache_follow_replaced(fs->cache, kv_view_revision(view));
-	replay_replacing(fs->replay, before);
-	node_follow_replaced(fs->nodes, &(struct node_states){.before = before, .now = view}, fs_node_deleted, fs);
-	lock_table_replaced(fs->locks, view);
-	stage_forget_all(fs);
-	replay_replaced(fs->replay, view);
-	kv_view_close(view);
-}
-
-static void fs_leased(void *argument, const struct kv_lease_event *event)
-{
-	struct fs *fs = argument;
-	if (event->type == KV_LEASE_ENDED)
-		lock_lease_ended(fs->locks, event->lease.id);
-}
 
 /* ---- callbacks of the replay and the expirer ---- */
 
@@ -249,7 +105,8 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	solo_init(fs->solo);
 	pthread_mutex_init(&fs->handles_mutex, NULL);
 	fs_init_tables(fs);
-	fs->nodes = node_table_new(fs->options.root_key, stage_free);
+	fs->ledger = options->keeps_ledger ? ledger_new() : NULL;
+	fs->nodes = node_table_new(fs->options.root_key, stage_free, fs->ledger);
 	fs->history = history_table_new();
 	fs->inbox.mailbox = mailbox_new(INBOX_LETTERS_MAX);
 	fs->dirty_list = dirty_list_new(fs);
@@ -257,7 +114,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->locks = lock_table_new(fs);
 	fs->pages = pages_new(fs);
 	fs->watchers = watchers_new(options->read_lease_ms);
-	fs->names = cached_names_new();
+	fs->names = cached_names_new(fs->ledger);
 	fs->cache = cache_new(fs);
 	fs->held = held_new();
 	fs->page_flusher = page_flusher_new(fs->options.mount_point);
@@ -277,6 +134,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	    .names = fs->names,
 	    .nodes = fs->nodes,
 	    .attributes = fs_attributes,
+	    .ledger = fs->ledger,
 	    .child = fs_child,
 	    .await_readers = pages_await_readers,
 	    .arrived = held_continue,
@@ -290,6 +148,8 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 
 static void fs_free(struct fs *fs)
 {
+	ledger_abandon(fs->ledger);
+	leftovers_free(fs->leftovers);
 	backlog_free(fs->backlog);
 	session_free(fs);
 	handle_free_all(fs);
@@ -308,6 +168,7 @@ static void fs_free(struct fs *fs)
 	watchers_free(fs->watchers);
 	node_table_free(fs->nodes);
 	history_table_free(fs->history);
+	ledger_free(fs->ledger);
 	inflight_fini(fs->inflight);
 	free(fs->inflight);
 	free(fs->timeouts);
@@ -405,6 +266,8 @@ static struct fs *fs_take_over(const struct fs_options *options, struct replica 
 		problem.reason = "this version needs different FUSE connection options";
 	*ret_is_lost = problem.reason && !problem.is_expected;
 	if (!problem.reason) {
+		if (options->takeover->crash != NULL)
+			recovery_drop_attributes(fs);
 		fs->backlog = options->takeover->backlog;
 		options->takeover->backlog = NULL;
 		takeover_close(options->takeover);
@@ -441,16 +304,12 @@ enum err fs_open(const struct fs_options *options, struct replica *replica, stru
 	environment_check();
 	replica_add_status(replica, &(struct replica_status_source){.add = environment_add_status, .argument = fs});
 	replica_add_status(replica, &(struct replica_status_source){.add = outage_add_status, .argument = fs->outage});
-	struct kv_observer observer = {
-	    .changed = fs_changed, .replaced = fs_replaced, .argument = fs, .leased = fs_leased};
-	replica_observe(replica, &observer);
+	follow_subscribe(fs);
 	replica_set_cache(replica, &(struct replica_cache){.recalled = cache_recalled,
 	                                                   .excluded = cache_excluded,
 	                                                   .suspended = cache_suspended,
 	                                                   .root_size = strlen(fs->options.root_key) + 1,
 	                                                   .argument = fs->cache});
-	replica_share_writing(
-	    replica, &(struct replica_writers){.tell = fs_report_writing, .heard = fs_receive_writing, .argument = fs});
 	replica_add_metrics(replica, &(struct metrics_source){.write = counts_metrics, .argument = &fs->counts});
 	replica_add_metrics(replica, &(struct metrics_source){.write = replay_metrics, .argument = fs->replay});
 	replica_add_metrics(replica, &(struct metrics_source){.write = outage_metrics, .argument = fs->outage});
@@ -488,7 +347,7 @@ enum err fs_start(struct fs *fs)
 	if (!is_new && fs->connection_mode == FS_READS_OPEN)
 		atomic_store(&fs->old_names_until_ns, clock_steady_ns() + CLOCK_NS_PER_S);
 	if (err == ERR_OK)
-		err = session_serve(fs, backlog_finish(fs->backlog));
+		err = session_serve(fs, backlog_finish(fs->backlog), leftovers_refuse);
 	if (err == ERR_OK)
 		err = watchers_start(fs->watchers, fs->device);
 	if (err == ERR_OK)
@@ -560,7 +419,8 @@ _Static_assert(CACHED_NAMES_DIRECTORY_MS + 2 * CACHED_NAMES_TAKE_MS <= FS_PREPAR
 /* The next daemon would not correct what the kernel has cached. */
 bool fs_prepare_pause(struct fs *fs, uint64_t until_ns)
 {
-	return cache_empty(fs->cache, until_ns) || fs_is_unmounted(fs);
+	return (cache_empty(fs->cache, until_ns) && leftovers_await_helpers(fs->leftovers, until_ns)) ||
+	       fs_is_unmounted(fs);
 }
 
 void fs_pause(struct fs *fs)

@@ -22,6 +22,7 @@ struct fs_takeover {
 	int state, connection;
 	int requests;            /* only from a daemon that could not start: see fs_takeover_pause() */
 	struct backlog *backlog; /* owned, see fs_takeover_begin(); NULL: none */
+	struct crash *crash; /* Owned. What fs_takeover_begin() has read if the state is a ledger; otherwise NULL. */
 };
 #define FS_TAKEOVER_NONE ((struct fs_takeover){.state = -1, .connection = -1, .requests = -1})
 
@@ -46,6 +47,7 @@ struct fs_options {
 	bool stays_closed;
 	bool
 	    is_covered; /* by fs_mount_point_cover() or fs_mount_point_swap(): the directory is checked and protected */
+	bool keeps_ledger;            /* The mount is to survive a crash: see fs_recovery_state(). */
 	struct fs_takeover *takeover; /* taken: FS_TAKEOVER_NONE afterwards */
 };
 

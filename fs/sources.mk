@@ -1,16 +1,27 @@
 # The files of fs/. Each layer uses those above it in this file.
-noinst_LIBRARIES += libfs.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a libfs-cache.a \
-	libfs-replay.a libfs-call.a libfs-mount.a libfs-lock.a libfs-stage.a libfs-virtual.a libfs-op.a \
-	libfs-restart.a
+noinst_LIBRARIES += libfs.a libfs-ledger.a libfs-node.a libfs-watchers.a libfs-helper.a libfs-state.a \
+	libfs-cache.a libfs-replay.a libfs-call.a libfs-mount.a libfs-lock.a libfs-stage.a libfs-follow.a \
+	libfs-virtual.a libfs-op.a libfs-restart.a
+
+libfs_ledger_a_SOURCES = \
+	fs/ledger/layout.h \
+	fs/ledger/ledger.c fs/ledger/ledger.h \
+	fs/ledger/ledger_read.c
+nodist_libfs_ledger_a_SOURCES = fs/ledger/ledger.pb-c.c fs/ledger/ledger.pb-c.h
+BUILT_SOURCES += fs/ledger/ledger.pb-c.c fs/ledger/ledger.pb-c.h
+EXTRA_DIST += fs/ledger/ledger.proto
+fs/ledger/ledger.pb-c.h: fs/ledger/ledger.pb-c.c
+FS_LEDGER_LIBS = libfs-ledger.a libobject.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
 	fs/node/listing.c fs/node/listing.h \
 	fs/node/node.c fs/node/node.h \
 	fs/node/node_follow.c \
+	fs/node/node_ledger.c \
 	fs/node/node_replaced.c \
 	fs/node/node_table.h
-FS_NODE_LIBS = libfs-node.a libobject.a
+FS_NODE_LIBS = libfs-node.a $(FS_LEDGER_LIBS)
 
 libfs_watchers_a_SOURCES = \
 	fs/watchers/askers.h \
@@ -116,9 +127,17 @@ libfs_stage_a_SOURCES = \
 	fs/stage/page_copies.c fs/stage/page_copies.h \
 	fs/stage/remains.c fs/stage/remains.h \
 	fs/stage/stage.c fs/stage/stage.h \
+	fs/stage/stage_ledger.c fs/stage/stage_ledger.h \
+	fs/stage/stage_orphan.c \
 	fs/stage/stage_replaced.c \
 	fs/stage/working_copy.c fs/stage/working_copy.h
 FS_STAGE_LIBS = libfs-stage.a $(FS_LOCK_LIBS)
+
+libfs_follow_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+libfs_follow_a_SOURCES = \
+	fs/follow/follow.c fs/follow/follow.h \
+	fs/follow/missed.c
+FS_FOLLOW_LIBS = libfs-follow.a $(FS_STAGE_LIBS)
 
 libfs_virtual_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_virtual_a_SOURCES = \
@@ -129,7 +148,7 @@ libfs_virtual_a_SOURCES = \
 	fs/virtual/past.c fs/virtual/past.h \
 	fs/virtual/reader.c fs/virtual/reader.h \
 	fs/virtual/virtual.h
-FS_VIRTUAL_LIBS = libfs-virtual.a $(FS_STAGE_LIBS)
+FS_VIRTUAL_LIBS = libfs-virtual.a $(FS_FOLLOW_LIBS)
 
 libfs_op_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_op_a_SOURCES = \
@@ -158,11 +177,17 @@ FS_OP_LIBS = libfs-op.a $(FS_VIRTUAL_LIBS)
 libfs_restart_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_restart_a_SOURCES = \
 	fs/restart/backlog.c fs/restart/backlog.h \
+	fs/restart/crash.c fs/restart/crash.h \
 	fs/restart/events.c \
 	fs/restart/file_buffers.c \
 	fs/restart/inodes.c \
+	fs/restart/leftovers.c fs/restart/leftovers.h \
 	fs/restart/locks.c \
 	fs/restart/open_files.c \
+	fs/restart/recovery.c fs/restart/recovery.h \
+	fs/restart/recovery_events.c \
+	fs/restart/recovery_files.c \
+	fs/restart/recovery_inodes.c \
 	fs/restart/restart.h \
 	fs/restart/sections.h \
 	fs/restart/takeover.c fs/restart/takeover.h

@@ -27,6 +27,7 @@ struct name {
 	uint64_t waiting_ms; /* when a sweep first found it expiring; 0: none has */
 	bool is_overdue;
 	int64_t doubted_revision;
+	struct ledger_entry entry;
 	LIST_ENTRY(name) in_directory;
 	TAILQ_ENTRY(name) in_queue;
 	char text[];
@@ -47,6 +48,7 @@ struct taker {
 };
 
 struct cached_names {
+	struct ledger *ledger;
 	pthread_mutex_t mutex; /* protects all below; a leaf */
 	pthread_cond_t work, progress, overdue;
 	struct map by_name, directories;
@@ -148,8 +150,19 @@ static struct name *name_new(struct cached_names *names, const struct cached_nam
 	return name;
 }
 
+static void name_record(struct cached_names *names, struct name *name)
+{
+	Ledger__Dentry dentry = {.base = PROTO_BASE(ledger__dentry),
+	                         .directory = name->cached.directory,
+	                         .inode = name->cached.node,
+	                         .name = proto_data(bytes_of_string(name->text)),
+	                         .type = name->cached.type};
+	ledger_put(names->ledger, &name->entry, LEDGER_RECORD(DENTRY, .dentry = &dentry));
+}
+
 static void name_free(struct cached_names *names, struct name *name)
 {
+	ledger_remove(names->ledger, &name->entry);
 	uint64_t hash = name_hash(name->cached.directory, bytes_of_string(name->text));
 	if (map_find(&names->by_name, hash) == name)
 		map_remove(&names->by_name, hash);
@@ -167,9 +180,10 @@ static struct cached_name name_copy(const struct name *name, struct arena *arena
 	return copy;
 }
 
-struct cached_names *cached_names_new(void)
+struct cached_names *cached_names_new(struct ledger *ledger)
 {
 	struct cached_names *names = memory_new(sizeof *names);
+	names->ledger = ledger;
 	pthread_mutex_init(&names->mutex, NULL);
 	wait_cond_init(&names->work);
 	wait_cond_init(&names->progress);
@@ -227,17 +241,23 @@ bool cached_names_add(struct cached_names *names, const struct cached_name *cach
 	    (directory != NULL && directory->pins != 0))
 		return false;
 	struct name *name = map_find(&names->by_name, name_hash(cached->directory, text));
+	struct ledger_entry entry = {0};
 	if (name != NULL) {
 		if (name != name_find(names, cached->directory, text) || name->cached.node != cached->node ||
 		    name_is_under_way(names, name, now_ms))
 			return false;
+		entry = name->entry; /* the kernel has the name meanwhile, so it must stay in the ledger */
+		name->entry = (struct ledger_entry){0};
 		name_free(names, name);
 	}
 	if (names->by_name.count >= CACHED_NAMES_KEPT)
 		pthread_cond_signal(&names->work);
-	if (names->by_name.count >= CACHED_NAMES_MAX)
+	if (entry.offset == 0 && names->by_name.count >= CACHED_NAMES_MAX)
 		return false;
-	name_new(names, cached, now_ms)->thread = thread;
+	name = name_new(names, cached, now_ms);
+	name->thread = thread;
+	name->entry = entry;
+	name_record(names, name);
 	taker->node = cached->node;
 	taker->since_ms = now_ms;
 	taker->answers++;
@@ -345,6 +365,14 @@ void cached_names_doubt_all(struct cached_names *names, int64_t revision)
 	void *name;
 	for (size_t at = 0; map_next(&names->by_name, &at, &hash, &name);)
 		name_doubt(names, name, revision);
+}
+
+void cached_names_recover(struct cached_names *names, const struct cached_name *cached, uint64_t now_ms)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	struct name *name = name_new(names, cached, now_ms);
+	name_record(names, name);
+	name_doubt(names, name, 0);
 }
 
 size_t cached_names_doubted(struct cached_names *names, uint64_t directory, struct arena *arena,

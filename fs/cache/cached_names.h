@@ -30,6 +30,7 @@
 #include <sys/types.h>
 
 #include "base/arena.h"
+#include "fs/ledger/ledger.h"
 
 enum {
 	/* A restart in place waits until all have expired. If eviction falls behind, further names are not cached. */
@@ -54,7 +55,7 @@ struct cached_name {
 };
 
 struct cached_names;
-struct cached_names *cached_names_new(void);
+struct cached_names *cached_names_new(struct ledger *ledger);
 void cached_names_free(struct cached_names *names);
 
 /* ---- caching ---- */
@@ -80,6 +81,8 @@ void cached_names_sweep(struct cached_names *names, uint64_t now_ms);
 /* The name may have changed at this revision. */
 void cached_names_doubt(struct cached_names *names, uint64_t directory, struct bytes name, int64_t revision);
 void cached_names_doubt_all(struct cached_names *names, int64_t revision);
+/* Adds a name that a crashed daemon has let the kernel cache. It is doubted from the start. */
+void cached_names_recover(struct cached_names *names, const struct cached_name *name, uint64_t now_ms);
 /* The doubted names of a directory, in the arena. Returns their number. */
 size_t cached_names_doubted(struct cached_names *names, uint64_t directory, struct arena *arena,
                             struct cached_name **ret_names);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "base/memory.h"
 #include "fs/options.h"
 
@@ -10,12 +11,13 @@ static void reader_end(struct reader *reader)
 {
 	free(reader->content);
 	reader->content = NULL;
-	reader->active = false;
+	reader->active = reader->has_crc = false;
 }
 
 static bool reader_is_at(const struct reader *reader, size_t offset)
 {
-	return reader->active && offset == reader->next && offset != 0;
+	return reader->active && offset != 0 &&
+	       (offset == reader->next || (reader->may_repeat && offset == reader->last));
 }
 
 static void reader_keep(struct reader *reader, struct bytes content)
@@ -49,7 +51,9 @@ bool reader_continue(struct reader *reader, size_t offset, size_t size, struct a
 	bool goes_on = reader_is_at(reader, offset);
 	if (goes_on) {
 		*ret_data = arena_dup(arena, bytes_part(bytes_of(reader->content, reader->size), offset, size));
-		reader->next += ret_data->size;
+		reader->last = offset;
+		reader->next = offset + ret_data->size;
+		reader->may_repeat = false;
 	}
 	if (!goes_on || ret_data->size == 0)
 		reader_end(reader);
@@ -60,7 +64,45 @@ void reader_begin(struct reader *reader, struct bytes content, size_t served)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
 	reader_keep(reader, content);
+	reader->last = 0;
 	reader->next = served;
+}
+
+bool reader_describe(struct reader *reader, int64_t revision, Ledger__Reading *ret_reading)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
+	if (reader->content != NULL && !reader->has_crc) {
+		reader->crc = crc32c(0, bytes_of(reader->content, reader->size));
+		reader->revision = revision;
+		reader->has_crc = true;
+	}
+	*ret_reading = (Ledger__Reading){.base = PROTO_BASE(ledger__reading),
+	                                 .revision = reader->revision,
+	                                 .size = reader->size,
+	                                 .crc = reader->crc,
+	                                 .last_offset = reader->last,
+	                                 .next_offset = reader->next};
+	return reader->active;
+}
+
+bool reader_recover(struct reader *reader, const Ledger__Reading *reading, struct bytes content)
+{
+	content = bytes_part(content, 0, reading->size);
+	if (content.size != reading->size || crc32c(0, content) != reading->crc ||
+	    reading->last_offset > reading->next_offset || reading->next_offset > content.size)
+		return false;
+	reader_begin(reader, content, reading->next_offset);
+	reader->last = reading->last_offset;
+	reader->may_repeat = true;
+	return true;
+}
+
+bool reader_recover_end(struct reader *reader, const Ledger__Reading *reading)
+{
+	reader->size = reader->next = reading->size;
+	reader->active = reading->next_offset == reading->size &&
+	                 (reading->last_offset == 0 || reading->last_offset == reading->size);
+	return reader->active;
 }
 
 void reader_stop(struct reader *reader)

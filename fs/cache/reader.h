@@ -16,6 +16,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "fs/ledger/ledger.h"
 
 enum { READER_BYTES_MAX = 1 << 20 }; /* larger contents are not kept: each read sees the current one */
 
@@ -24,6 +25,11 @@ struct reader {
 	bool active;
 	uint8_t *content; /* owned; NULL: empty, or an older daemon has dropped it after all of it was read */
 	size_t size, next;
+	size_t last;     /* The offset of the latest read. */
+	bool may_repeat; /* The daemon has crashed, so the kernel may send that read again. */
+	bool has_crc;    /* The next two members describe the content for the ledger: see reader_describe(). */
+	uint32_t crc;
+	int64_t revision;
 };
 
 #define READER_INIT ((struct reader){.mutex = PTHREAD_MUTEX_INITIALIZER})
@@ -39,5 +45,11 @@ void reader_grow(struct reader *reader, struct bytes current);
 bool reader_continue(struct reader *reader, size_t offset, size_t size, struct arena *arena, struct bytes *ret_data);
 /* The reader was at the start of the file: the first `served` bytes of the content were returned. */
 void reader_begin(struct reader *reader, struct bytes content, size_t served);
+/* For the ledger, after each read. `revision` is that of the read's view. False: the reader has no content. */
+bool reader_describe(struct reader *reader, int64_t revision, Ledger__Reading *ret_reading);
+/* Continues after a crash. False: this is not the content that was being read. */
+bool reader_recover(struct reader *reader, const Ledger__Reading *reading, struct bytes content);
+/* The same if that content is no longer known. False: the program has not read all of it yet. */
+bool reader_recover_end(struct reader *reader, const Ledger__Reading *reading);
 /* The next read sees the current content. Also frees the memory. */
 void reader_stop(struct reader *reader);

@@ -188,6 +188,8 @@ void call_finish(struct call *call, int error)
 		else
 			fuse_reply_err(call->req, error);
 	}
+	if (call->owes_events)
+		ledger_end(call->fs->ledger);
 	if (call->kind->end)
 		call->kind->end(call, error);
 	call_unref(call);

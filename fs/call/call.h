@@ -104,6 +104,9 @@ struct call {
 	bool reads_last_state; /* It is answered during an outage, so the answer may be stale. */
 	bool is_own;           /* of the daemon itself, which must not wait */
 	bool is_misnamed;      /* it takes a value by its escaped name, while listings show the plain one */
+	/* Its change is applied, and the kernel raises the events when it gets the answer. Until then the call keeps a
+	 * transaction of the ledger open, so that the next daemon replays the change after a crash. */
+	bool owes_events;
 	unsigned attempts;
 	int32_t thread; /* that makes the request, as the kernel numbers it; 0: none */
 	uint64_t begun_ns, deadline_ns, op;

@@ -33,5 +33,10 @@ bool inflight_claim(struct inflight *inflight, uint64_t op)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&inflight->mutex);
 	struct call *call = map_find(&inflight->calls, op);
-	return call && call_move(call, CALL_WAITING, CALL_COMMITTED) && !call->is_misnamed;
+	if (!call || !call_move(call, CALL_WAITING, CALL_COMMITTED) || call->is_misnamed)
+		return false;
+	call->owes_events = call->req != NULL;
+	if (call->owes_events)
+		ledger_begin(call->fs->ledger);
+	return true;
 }

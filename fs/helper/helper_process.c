@@ -84,6 +84,7 @@ static enum err helper_process_greet(struct helper_process *helper)
 	enum err err = answer_wait(helper, &ready);
 	if (err != ERR_OK)
 		return err;
+	ledger_put(helper->ledger, &helper->entry, LEDGER_RECORD(HELPER_PID, .helper_pid = helper->child));
 	atomic_store(&helper->pid, helper->child);
 	return send(helper->socket, "", 1, MSG_NOSIGNAL) == 1 ? answer_wait(helper, &ready) : ERR_CLOSED;
 }
@@ -178,6 +179,7 @@ int helper_process_end(struct helper_process *helper)
 			continue;
 	}
 	helper->child = 0;
+	ledger_remove(helper->ledger, &helper->entry);
 	atomic_store(&helper->pid, 0); /* only after the reaping: the pid may be used again */
 	return status;
 }

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "fs/helper/fuse.h"
 #include "fs/helper/helper_call.h"
+#include "fs/ledger/ledger.h"
 
 struct helper_process {
 	_Atomic pid_t pid;            /* 0: none; handlers read it to recognise the helper's requests */
@@ -18,7 +19,9 @@ struct helper_process {
 	int stop;                     /* an eventfd; readable: a waiting call gives up */
 	uint32_t number;              /* of the last call */
 	uint64_t failed_ms, retry_ms; /* see helper_process_retry_ms() */
-	bool gave_up; /* an answer was left unread: it takes no more calls, or the socket would fill up */
+	bool gave_up;          /* an answer was left unread: it takes no more calls, or the socket would fill up */
+	struct ledger *ledger; /* Gets the pid of a helper that pretends to make changes. Otherwise NULL. */
+	struct ledger_entry entry;
 };
 
 void helper_process_init(struct helper_process *helper);

@@ -68,6 +68,7 @@ struct lock_holder {
 	uint64_t handle;         /* of its last lock request */
 	int32_t pid;
 	bool lost;
+	struct ledger_entry entry;
 };
 
 struct lock_place {

@@ -29,6 +29,7 @@ static struct lock_holder *holder_find_locked(const struct lock_place *place, co
 static void holder_remove_locked(struct lock_table *table, struct lock_holder *holder)
 {
 	LIST_REMOVE(holder, next);
+	ledger_remove(table->fs->ledger, &holder->entry);
 	free(holder);
 	atomic_fetch_sub(&table->holders, 1);
 }
@@ -50,6 +51,8 @@ void lock_holder_update(struct lock_table *table, const struct lock_request *req
 		}
 		holder->handle = request->handle;
 		holder->pid = request->lock.pid;
+		ledger_put(table->fs->ledger, &holder->entry,
+		           LEDGER_RECORD(LOCKING_FILE, .locking_file = holder->handle));
 	}
 }
 

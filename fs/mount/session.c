@@ -182,7 +182,8 @@ static void *session_work(void *argument)
 			continue;
 		if (size <= 0)
 			break; /* 0: unmounted */
-		fuse_session_process_buf(fs->session, &buffer);
+		if (!fs->refuses(fs, bytes_of(buffer.mem, (size_t)size)))
+			fuse_session_process_buf(fs->session, &buffer);
 	}
 	free(buffer.mem);
 	/* The first thread that ends sets this: the kernel ends the others in the same way. */
@@ -197,12 +198,14 @@ static void session_woken(int signal)
 {
 }
 
-enum err session_serve(struct fs *fs, struct request_queue *queued)
+enum err session_serve(struct fs *fs, struct request_queue *queued,
+                       bool (*refuses)(struct fs *fs, struct bytes request))
 {
 	/* Ends a read(2) of the connection with EINTR: see session_wait(). */
 	struct sigaction wake = {.sa_handler = session_woken};
 	sigaction(SIGRTMIN, &wake, NULL);
 	fs->queued = queued;
+	fs->refuses = refuses;
 	for (; fs->worker_count < FS_WORKERS; fs->worker_count++) {
 		pthread_mutex_lock(&fs->workers_mutex);
 		int failed = pthread_create(&fs->workers[fs->worker_count], NULL, session_work, fs);

@@ -7,8 +7,10 @@
 
 /* Makes the session and mounts it. ERR_MOUNT; a failed mount is logged. */
 enum err session_mount(struct fs *fs, const struct fuse_lowlevel_ops *operations) MUST_USE;
-/* Starts the threads. They answer the queued requests first, which may be NULL, and are lent until the threads end. */
-enum err session_serve(struct fs *fs, struct request_queue *queued) MUST_USE;
+/* Starts the threads. They answer the queued requests first, which may be NULL, and are lent until the threads end.
+ * `refuses` sees each request first, and returns true if it has answered it. */
+enum err session_serve(struct fs *fs, struct request_queue *queued,
+                       bool (*refuses)(struct fs *fs, struct bytes request)) MUST_USE;
 /* Instead of session_mount(): continues with the connection of another daemon, which left its INIT in fs->init.
  * ERR_MOUNT. ERR_UNSUPPORTED: this daemon would give the kernel another answer to INIT. */
 enum err session_continue(struct fs *fs, const struct fuse_lowlevel_ops *operations, int connection) MUST_USE;

@@ -12,19 +12,22 @@ void listing_init(struct listing *listing)
 	pthread_mutex_init(&listing->mutex, NULL);
 }
 
+static void listing_clear_locked(struct listing *listing)
+{
+	while (listing->part_count != 0)
+		ledger_remove(listing->ledger, &listing->parts[--listing->part_count]);
+	map_fini(&listing->numbers);
+	listing->count = listing->recorded = 0;
+	listing->names_size = 0;
+}
+
 void listing_fini(struct listing *listing)
 {
-	map_fini(&listing->numbers);
+	listing_clear_locked(listing);
+	free(listing->parts);
 	free(listing->places);
 	free(listing->names);
 	pthread_mutex_destroy(&listing->mutex);
-}
-
-static void listing_clear_locked(struct listing *listing)
-{
-	map_fini(&listing->numbers);
-	listing->count = 0;
-	listing->names_size = 0;
 }
 
 bool listing_open(struct listing *listing)
@@ -93,6 +96,28 @@ size_t listing_number(struct listing *listing, struct bytes segment, bool is_dir
 	listing->names_size += segment.size;
 	map_set(&listing->numbers, hash, (void *)(uintptr_t)number);
 	return number;
+}
+
+void listing_record(struct listing *listing, struct ledger *ledger, const Ledger__Listing *owner)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&listing->mutex);
+	if (ledger == NULL || listing->recorded == listing->count)
+		return;
+	AUTO_ARENA struct arena arena = {0};
+	Ledger__Listing part = *owner;
+	part.n_segments = part.n_are_directories = listing->count - listing->recorded;
+	part.segments = arena_zero(&arena, part.n_segments, sizeof *part.segments);
+	part.are_directories = arena_zero(&arena, part.n_segments, sizeof *part.are_directories);
+	for (size_t i = 0; i < part.n_segments; i++) {
+		const struct listing_place *place = &listing->places[listing->recorded++];
+		part.segments[i] = proto_data(place_segment(listing, place));
+		part.are_directories[i] = place->is_directory;
+	}
+	struct ledger_entry entry = {0};
+	ledger_put(ledger, &entry, LEDGER_RECORD(LISTING, .listing = &part));
+	listing->ledger = ledger;
+	listing->parts = memory_resize(listing->parts, listing->part_count + 1, sizeof entry);
+	listing->parts[listing->part_count++] = entry;
 }
 
 bool listing_child(struct listing *listing, size_t number, struct arena *arena, struct bytes *ret_segment,

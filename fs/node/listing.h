@@ -17,6 +17,7 @@
 
 #include "base/arena.h"
 #include "base/map.h"
+#include "fs/ledger/ledger.h"
 #include "fs/options.h"
 
 enum {
@@ -41,6 +42,9 @@ struct listing {
 	char *names;
 	size_t names_size, names_capacity;
 	struct map numbers; /* hash of a child → its number */
+	struct ledger *ledger;
+	struct ledger_entry *parts; /* The records that together have the first `recorded` places. */
+	size_t part_count, recorded;
 };
 
 void listing_init(struct listing *listing);
@@ -51,6 +55,8 @@ void listing_close(struct listing *listing);
 /* Starts again, for a listing with a single reader: the numbers begin again. */
 void listing_rewind(struct listing *listing);
 size_t listing_number(struct listing *listing, struct bytes segment, bool is_directory);
+/* Adds the new positions to the ledger. `owner` names the open directory, or the inode of a shared listing. */
+void listing_record(struct listing *listing, struct ledger *ledger, const Ledger__Listing *owner);
 /* The child with this number; the segment is in the arena. False: the number was never assigned. */
 bool listing_child(struct listing *listing, size_t number, struct arena *arena, struct bytes *ret_segment,
                    bool *ret_is_directory);

@@ -66,7 +66,10 @@ void node_state_set_locked(struct node_table *table, struct node *node, enum nod
 		map_set(&table->staged, node->id, node);
 	else if (node->state == NODE_STAGED)
 		map_remove(&table->staged, node->id);
+	bool is_recorded = node->state == state && node->place_entry.offset != 0;
 	node->state = state;
+	if (!is_recorded)
+		node_record_place_locked(table, node);
 }
 
 void node_mark_gone_locked(struct node_table *table, struct node *node)
@@ -106,6 +109,7 @@ void node_put_locked(struct node_table *table, struct node *node, struct node *p
 	node->place_next = map_find(&table->by_place, hash);
 	map_set(&table->by_place, hash, node);
 	node->pins--;
+	node_record_place_locked(table, node);
 }
 
 /* ---- keys ---- */
@@ -225,6 +229,8 @@ static void node_fini(struct node_table *table, struct node *node)
 	if (node->listing)
 		listing_fini(node->listing);
 	free(node->listing);
+	ledger_remove(table->ledger, &node->place_entry);
+	ledger_remove(table->ledger, &node->inode_entry);
 	free((void *)node->segment.data);
 }
 
@@ -266,9 +272,10 @@ void node_suspect_locked(struct node_table *table, struct node *node)
 	table->suspects = node;
 }
 
-struct node_table *node_table_new(const char *root_key, void (*stage_free)(struct stage *stage))
+struct node_table *node_table_new(const char *root_key, void (*stage_free)(struct stage *stage), struct ledger *ledger)
 {
 	struct node_table *table = memory_new(sizeof *table);
+	table->ledger = ledger;
 	table->stage_free = stage_free;
 	table->root_prefix = memory_format("%s/", root_key);
 	pthread_mutex_init(&table->mutex, NULL);
@@ -423,6 +430,7 @@ void node_set_awaited(struct node_table *table, uint64_t record_id, bool is_awai
 	if (node == NULL || node->is_awaited == is_awaited)
 		return;
 	node->is_awaited = is_awaited;
+	node_record_place_locked(table, node);
 	if (is_awaited)
 		node->pins++;
 	else
@@ -433,6 +441,7 @@ void node_count_lookup(struct node_table *table, struct node *node)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
 	node->lookups++;
+	node_record_lookups_locked(table, node);
 }
 
 void node_forget(struct node_table *table, uint64_t id, uint64_t count)
@@ -442,6 +451,7 @@ void node_forget(struct node_table *table, uint64_t id, uint64_t count)
 	if (node && node != &table->root) {
 		check(node->lookups >= count);
 		node->lookups -= count;
+		node_record_lookups_locked(table, node);
 		node_sweep_locked(table, node);
 	}
 }
@@ -519,6 +529,7 @@ void node_commit(struct node_table *table, struct node *node, uint64_t record_id
 		node->record_id = record_id;
 		if (!map_find(&table->by_record, record_id))
 			map_set(&table->by_record, record_id, node);
+		node_record_place_locked(table, node);
 	}
 	if (node->state == NODE_STAGED)
 		node_state_set_locked(table, node, NODE_LINKED);

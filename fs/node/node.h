@@ -63,7 +63,7 @@ struct node_look {
 };
 
 /* `root_key` as in fs_options: the root directory has the key root_key + "/". Calls stage_free with the mutex held. */
-struct node_table *node_table_new(const char *root_key, void (*stage_free)(struct stage *stage));
+struct node_table *node_table_new(const char *root_key, void (*stage_free)(struct stage *stage), struct ledger *ledger);
 void node_table_free(struct node_table *table);
 
 /* ---- finding; each result is pinned, or NULL ---- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by node.c, node_follow.c, node_replaced.c and fs/restart/inodes.c: the table, and its functions for callers
- * that hold the mutex (…_locked). */
+/* Shared by fs/node/ and fs/restart/: the table, and its functions for callers that hold the mutex
+ * (…_locked). */
 #pragma once
 
 #include <pthread.h>
@@ -24,6 +24,7 @@ struct node {
 	struct node_staging staging;
 	struct stage *stage;
 	struct listing *listing;
+	struct ledger_entry inode_entry, place_entry;
 	struct node *place_next;   /* in its slot of by_place */
 	struct node *suspect_next; /* in the table's list of suspects */
 };
@@ -31,6 +32,7 @@ struct node {
 struct node_table {
 	char *root_prefix; /* root_key + "/" */
 	void (*stage_free)(struct stage *stage);
+	struct ledger *ledger;
 	pthread_mutex_t mutex; /* protects all below, and the nodes */
 	pthread_cond_t followed;
 	struct node root, keys;
@@ -64,6 +66,9 @@ void node_put_at_key_locked(struct node_table *table, struct node *node, struct 
 void node_detach_locked(struct node_table *table, struct node *node);
 void node_state_set_locked(struct node_table *table, struct node *node, enum node_state state);
 void node_mark_gone_locked(struct node_table *table, struct node *node);
+/* These two bring the ledger up to date. */
+void node_record_lookups_locked(struct node_table *table, struct node *node);
+void node_record_place_locked(struct node_table *table, struct node *node);
 void node_unpin_locked(struct node_table *table, struct node *node);
 void node_suspect_locked(struct node_table *table, struct node *node);
 enum err node_key_locked(struct node_table *table, const struct node *node, struct arena *arena,

@@ -297,6 +297,7 @@ static enum verdict readdir_look(struct call *call, struct kv_view *view)
 	/* An entry has at least 24 bytes (fuse.h: struct fuse_dirent). */
 	readdir.counted = arena_zero(&call->scratch, readdir.entries.size / 24 + 1, sizeof(uint64_t));
 	enum verdict verdict = readdir_enter(&readdir) ? readdir_from(&readdir) : VERDICT_ABSENT;
+	handle_record_listing(call->fs, call->handle);
 	answer->entries = bytes_of(readdir.entries.data, readdir.entries.used);
 	answer->counted = readdir.counted;
 	answer->counted_count = readdir.counted_count;

@@ -203,19 +203,10 @@ static enum verdict read_now(struct call *call, struct kv_view *view, size_t off
 	return is_staged ? VERDICT_GO : verdict;
 }
 
-static enum verdict read_look(struct call *call, struct kv_view *view)
+static enum verdict read_in_pieces(struct call *call, struct kv_view *view)
 {
 	struct read_call *read = CALL_AS(read_call, call);
 	struct reader *reader = &call->handle->reader;
-	if (op_lock_needs_quorum(call))
-		return VERDICT_UNREADABLE;
-	int64_t shown = paged_read(&call->stage->paged, read->offset, read->size, &call->scratch, &read->data);
-	if (shown != 0) {
-		stage_paged(call->stage, shown);
-		return VERDICT_GO;
-	}
-	if (!call->handle->in_pieces)
-		return read_now(call, view, read->offset, read->size);
 	if (read->offset == 0 || reader_reach(reader, read->offset, read->size) == READER_BEYOND) {
 		enum verdict verdict = read_now(call, view, 0, SIZE_MAX);
 		if (verdict != VERDICT_GO)
@@ -231,6 +222,38 @@ static enum verdict read_look(struct call *call, struct kv_view *view)
 	if (reader_continue(reader, read->offset, read->size, &call->scratch, &read->data))
 		return VERDICT_GO;
 	return read_now(call, view, read->offset, read->size);
+}
+
+/* The reader drops its content at the end of the file. But if a crash swallows that answer, the repeated read must
+ * find the end again, and not the rest of a longer, newer content. So the ledger keeps the content until a read
+ * returns something else. */
+static void read_record(struct call *call, struct kv_view *view)
+{
+	const struct read_call *read = CALL_AS(read_call, call);
+	Ledger__Reading reading;
+	if (call->fs->ledger == NULL)
+		return;
+	bool is_active = reader_describe(&call->handle->reader, kv_view_revision(view), &reading);
+	bool is_at_end = read->data.size == 0 && read->offset == reading.size && read->offset == reading.last_offset;
+	handle_record(call->fs, call->handle, is_active || is_at_end ? &reading : NULL);
+}
+
+static enum verdict read_look(struct call *call, struct kv_view *view)
+{
+	struct read_call *read = CALL_AS(read_call, call);
+	if (op_lock_needs_quorum(call))
+		return VERDICT_UNREADABLE;
+	int64_t shown = paged_read(&call->stage->paged, read->offset, read->size, &call->scratch, &read->data);
+	if (shown != 0) {
+		stage_paged(call->stage, shown);
+		return VERDICT_GO;
+	}
+	if (!call->handle->in_pieces)
+		return read_now(call, view, read->offset, read->size);
+	enum verdict verdict = read_in_pieces(call, view);
+	if (verdict == VERDICT_GO)
+		read_record(call, view);
+	return verdict;
 }
 
 static void read_answer(struct call *call)

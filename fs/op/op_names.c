@@ -121,6 +121,11 @@ static enum verdict names_check_file_key(struct call *call, struct kv_view *view
 	return err == ERR_OK ? VERDICT_EXISTS : err == ERR_NOT_FOUND ? VERDICT_GO : VERDICT_UNREADABLE;
 }
 
+static bool names_is_incomplete(struct call *call, const struct dentry *dentry)
+{
+	return dentry->kind == DENTRY_FILE && stage_refuses_name(call->fs, object_id(&dentry->object));
+}
+
 static enum verdict rename_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
 	struct dentry from, to;
@@ -134,6 +139,9 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 		verdict = names_check_file_key(call, view, &from, &to);
 	if (verdict != VERDICT_GO)
 		return verdict;
+	if (names_is_incomplete(call, &from) ||
+	    (CALL_AS(names_call, call)->mode == PLAN_EXCHANGE && names_is_incomplete(call, &to)))
+		return VERDICT_LOST;
 	call->is_misnamed = names_is_unlisted(&from);
 	if (CALL_AS(names_call, call)->mode == PLAN_EXCHANGE)
 		plan->version = kv_cluster_version(call->fs->kv);
@@ -210,6 +218,8 @@ static enum verdict link_plan(struct call *call, struct kv_view *view, struct pl
 	enum verdict verdict = fs_object(call->fs, view, call->nodes[0], &call->scratch, &object);
 	if (verdict == VERDICT_STALE)
 		return call_gone(call, 0);
+	if (verdict == VERDICT_GO && stage_refuses_name(call->fs, object_id(&object)))
+		return VERDICT_LOST;
 	if (verdict == VERDICT_GO)
 		verdict = names_dentry(call, view, 1, call->new_name, &dentry);
 	return verdict == VERDICT_GO ? plan_link(plan, &object, &dentry) : verdict;

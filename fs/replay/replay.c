@@ -25,6 +25,7 @@ struct replay *replay_new(const struct replay_options *options)
 	replay->options.mount_point = memory_dup_string(options->mount_point);
 	replay->root = memory_format("%s/", options->root_key);
 	helper_process_init(&replay->helper);
+	replay->helper.ledger = options->ledger;
 	pthread_mutex_init(&replay->stop_mutex, NULL);
 	pthread_mutex_init(&replay->mutex, NULL);
 	wait_cond_init(&replay->wake);
@@ -219,6 +220,26 @@ void step_count_arrivals(struct step *step)
 		place_count_arrival(&step->at, &step->other);
 }
 
+static Ledger__StepName place_describe(const struct step_place *place, const struct step_object *object)
+{
+	return (Ledger__StepName){.base = PROTO_BASE(ledger__step_name),
+	                          .directory = place->directory_id,
+	                          .name = proto_data(place->name != NULL ? bytes_of_string(place->name) : BYTES_NONE),
+	                          .object = object->id,
+	                          .is_directory = object->is_directory};
+}
+
+void step_record(struct replay *replay, struct step *step)
+{
+	Ledger__StepName at = place_describe(&step->at, &step->object), to = place_describe(&step->to, &step->other);
+	Ledger__Step described = {.base = PROTO_BASE(ledger__step),
+	                          .kind = step->kind,
+	                          .is_refresh = step->is_refresh,
+	                          .at = &at,
+	                          .to = step->to.name != NULL ? &to : NULL};
+	ledger_put(replay->options.ledger, &step->entry, LEDGER_RECORD(STEP, .step = &described));
+}
+
 static void place_fini(struct node_table *nodes, struct step_place *place)
 {
 	if (place->is_arrival)
@@ -230,6 +251,7 @@ static void place_fini(struct node_table *nodes, struct step_place *place)
 void step_free(struct replay *replay, struct step *step)
 {
 	struct node_table *nodes = replay->options.nodes;
+	ledger_remove(replay->options.ledger, &step->entry);
 	place_fini(nodes, &step->at);
 	place_fini(nodes, &step->to);
 	node_unpin(nodes, step->object.node);

@@ -42,6 +42,7 @@ struct replay_options {
 	enum fs_reads reads;        /* if local, the steps correct the names and attributes in the kernel */
 	struct cached_names *names; /* otherwise these expire before a step moves or removes them; may be NULL */
 	struct node_table *nodes;
+	struct ledger *ledger;
 	/* The node's attributes as applied here, without a barrier; for a GONE node, the last known ones. Called on the
 	 * FUSE and notify roles, with no lock held. ERR_NOT_FOUND. */
 	enum err (*attributes)(void *argument, struct node *node, struct stat *ret_stat);

@@ -12,9 +12,6 @@
 #include "fs/replay/replay_state.h"
 #include "fs/replay/shadow.h"
 
-/* Ids of phantoms: between the store's own ids (a counter) and those of KV_ID_OWN. */
-#define PHANTOM_ID_FIRST (UINT64_C(1) << 62)
-
 /* A step between the two parts, with the objects that get their nodes in the second one. */
 struct prepared {
 	struct prepared *next;
@@ -382,10 +379,14 @@ void replay_queue(struct replay *replay, struct step *step)
 	if (pushed == STEP_FULL && !replay->is_off) {
 		if (!replay->is_collapsed) {
 			absorbed = step_queue_collapse(&replay->queue);
+			for (struct step *kept = replay->queue.first; kept != NULL; kept = kept->next)
+				step_record(replay, kept);
 			replay->is_collapsed = replay->queue.count > STEP_QUEUE_MAX - STEP_QUEUE_FREED_MIN;
 		}
 		pushed = step_queue_push(&replay->queue, step);
 	}
+	if (pushed == STEP_ADDED)
+		step_record(replay, step);
 	replay->counts.coalesced += pushed == STEP_COALESCED;
 	replay->counts.dropped += pushed == STEP_FULL;
 	replay->all_stale |= pushed == STEP_FULL && replay->options.reads == FS_READS_LOCAL;

@@ -13,6 +13,9 @@
 #include "fs/replay/replay.h"
 #include "fs/replay/step_queue.h"
 
+/* Ids of phantoms: between the store's own ids (a counter) and those of KV_ID_OWN. */
+#define PHANTOM_ID_FIRST (UINT64_C(1) << 62)
+
 struct prepared;
 struct replacement;
 
@@ -87,6 +90,8 @@ struct step *step_make(void); /* an empty one; freed with step_free() */
 /* If the step moves a directory that has a node to another parent, counts it in that parent's node_cached.arrivals
  * until the step is freed. See rule 10 in fs/cache/cache.h. */
 void step_count_arrivals(struct step *step);
+/* Writes a queued step into the ledger, where it stays until it is freed. */
+void step_record(struct replay *replay, struct step *step);
 void step_free(struct replay *replay, struct step *step);
 /* Frees a list of steps. */
 void step_free_all(struct replay *replay, struct step *first);

@@ -29,6 +29,7 @@ struct step_object {
 
 struct step {
 	struct step *next;
+	struct ledger_entry entry;
 	enum helper_kind kind;
 	bool is_refresh;  /* ignore the kind: `object` was at the name; report what is there now */
 	bool is_linked;   /* the link that it removes is still counted, see step_queue_links() */

@@ -81,9 +81,7 @@ static void *backlog_run(void *argument)
 	return NULL;
 }
 
-/* The kernel sends again the requests that the last daemon has postponed (call_postpone()). Before Linux 6.9 it cannot
- * (EINVAL), and there are none. */
-static void backlog_ask_again(int connection)
+void backlog_ask_again(int connection)
 {
 	int error = backlog_send(connection, 0, BACKLOG_NOTIFY_RESEND, BYTES_NONE);
 	if (error != 0 && error != EINVAL)
@@ -130,8 +128,6 @@ struct backlog *backlog_start(int connection, int saved)
 	backlog_send(connection, 0, FUSE_NOTIFY_INVAL_INODE, bytes_of(&root, sizeof root));
 	if (saved >= 0)
 		backlog_load(backlog, saved);
-	else
-		backlog_ask_again(connection);
 	backlog_start_thread(backlog);
 	return backlog;
 }

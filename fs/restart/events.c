@@ -79,6 +79,8 @@ static void step_load(struct replay *replay, struct cursor *cursor)
 	             step->at.directory && step->at.name;
 	if (!sound || step_queue_push(&replay->queue, step) != STEP_ADDED)
 		step_free(replay, step);
+	else
+		step_record(replay, step);
 }
 
 enum err replay_load(struct replay *replay, struct cursor *cursor)

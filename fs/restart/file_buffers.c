@@ -24,7 +24,12 @@ enum {
 
 /* Saved with the attributes that were changed, whose bits leave these free. Older daemons never set them, and ignore
  * them. */
-enum { STAGE_CUT_OFF = 1 << 29, STAGE_CREATED_EXCL = 1 << 28, STAGE_HAS_GUESTS = 1 << 27 };
+enum {
+	STAGE_CUT_OFF = 1 << 29,
+	STAGE_CREATED_EXCL = 1 << 28,
+	STAGE_HAS_GUESTS = 1 << 27,
+	STAGE_INCOMPLETE = 1 << 26,
+};
 
 static void working_copy_save(const struct working_copy *copy, struct buffer *buffer)
 {
@@ -102,7 +107,8 @@ static void stage_save(const struct stage *stage, struct buffer *buffer)
 	buffer_put_u8(buffer, (uint8_t)state);
 	buffer_put_u8(buffer, stage_flags(stage));
 	int more = (stage->unsaved.cut_off ? STAGE_CUT_OFF : 0) | (stage->created_excl ? STAGE_CREATED_EXCL : 0) |
-	           (stage->unsaved.has_guests ? STAGE_HAS_GUESTS : 0);
+	           (stage->unsaved.has_guests ? STAGE_HAS_GUESTS : 0) |
+	           (stage->incomplete_until_ms > clock_steady_ms() ? STAGE_INCOMPLETE : 0);
 	buffer_put_u32(buffer, (uint32_t)(stage->unsaved.attr_set | more));
 	buffer_put_u32(buffer, (uint32_t)stage->failure);
 	buffer_put_u32(buffer, (uint32_t)stage->writer);
@@ -142,7 +148,7 @@ static bool stage_load_one(struct fs *fs, struct cursor *cursor)
 	if (stage->known_open)
 		writing_add(&fs->writing, node_record_id(fs->nodes, node), 0);
 	int more = (int)cursor_u32(cursor);
-	stage->unsaved.attr_set = more & ~(STAGE_CUT_OFF | STAGE_CREATED_EXCL | STAGE_HAS_GUESTS);
+	stage->unsaved.attr_set = more & ~(STAGE_CUT_OFF | STAGE_CREATED_EXCL | STAGE_HAS_GUESTS | STAGE_INCOMPLETE);
 	stage->unsaved.has_guests = more & STAGE_HAS_GUESTS;
 	stage->unsaved.cut_off = more & STAGE_CUT_OFF;
 	stage->created_excl = more & STAGE_CREATED_EXCL;
@@ -160,6 +166,9 @@ static bool stage_load_one(struct fs *fs, struct cursor *cursor)
 		return false;
 	if (state == STAGE_DIRTY)
 		dirty_list_add(fs->dirty_list, stage);
+	if (more & STAGE_INCOMPLETE)
+		stage_mark_incomplete(stage, clock_steady_ms() + STAGE_INCOMPLETE_MS);
+	stage_record_locked(stage);
 	return !cursor->bad;
 }
 

@@ -88,6 +88,7 @@ static bool node_load(struct node_table *table, struct cursor *cursor, struct lo
 	node.revision = (int64_t)cursor_varint(cursor);
 	if (node.id == NODE_ID_KEYS && !cursor->bad) {
 		table->keys.lookups = node.lookups;
+		node_record_lookups_locked(table, &table->keys);
 		table->keys.pins++;
 		loaded_add(loaded, &table->keys);
 		return true;

@@ -59,12 +59,16 @@ enum {
 	HANDLE_WROTE = 16,
 	HANDLE_REPLACING = 32,
 	HANDLE_EMPTIER = 64,
+	/* The first two bits make older daemons refuse its writes, too. */
+	HANDLE_IS_BROKEN = HANDLE_WRITABLE | HANDLE_NO_SPACE | 128,
 };
 
 static uint8_t handle_writing(const struct handle *handle)
 {
+	if (handle->state == HANDLE_BROKEN)
+		return HANDLE_IS_BROKEN;
 	if (!handle->writable)
-		return 0;
+		return handle->state == HANDLE_DORMANT ? HANDLE_WRITABLE : 0;
 	struct author author = authors_get(&handle->stage->authors, handle->number);
 	return HANDLE_WRITABLE | (author.refused == VERDICT_NO_SPACE ? HANDLE_NO_SPACE : 0) |
 	       (author.refused == VERDICT_TOO_LARGE ? HANDLE_TOO_LARGE : 0) | (author.lost ? HANDLE_LOST : 0) |
@@ -87,6 +91,7 @@ static void handle_load_author(struct handle *handle, uint8_t writing)
 		handle->stage->unsaved.emptier = handle->number;
 	if (writing & ~(HANDLE_WRITABLE | HANDLE_REPLACING | HANDLE_EMPTIER))
 		authors_set(&handle->stage->authors, author);
+	stage_record_locked(handle->stage);
 }
 
 static void handle_save(struct handle *handle, struct buffer *buffer)
@@ -123,8 +128,7 @@ void handle_save_all(struct fs *fs, struct buffer *buffer)
 		handle_save(handle, buffer);
 }
 
-/* Opens again what was open in the earlier daemon. */
-static struct handle *handle_reopen(struct fs *fs, enum handle_kind kind, struct node *node, int flags)
+struct handle *handle_reopen(struct fs *fs, enum handle_kind kind, struct node *node, int flags)
 {
 	switch (kind) {
 	case HANDLE_FILE:
@@ -143,7 +147,7 @@ static bool handle_load(struct fs *fs, struct cursor *cursor)
 	enum handle_kind kind = cursor_u8(cursor);
 	uint64_t id = cursor_u64(cursor);
 	uint8_t writing = cursor_u8(cursor);
-	int flags = writing != 0 ? O_WRONLY : O_RDONLY;
+	int flags = writing != 0 && writing != HANDLE_IS_BROKEN ? O_WRONLY : O_RDONLY;
 	flags |= cursor_u8(cursor) != 0 ? O_APPEND : 0;
 	bool past_cache = cursor_u8(cursor) != 0, in_pieces = cursor_u8(cursor) != 0;
 	if (cursor->bad || number == 0 || map_find(&fs->handles, number))
@@ -154,16 +158,24 @@ static bool handle_load(struct fs *fs, struct cursor *cursor)
 	node_unpin(fs->nodes, node);
 	if (!handle)
 		return false;
-	if (handle->stage)
+	if (writing == HANDLE_IS_BROKEN)
+		handle_set_state(fs, handle, HANDLE_BROKEN);
+	else if (handle->stage)
 		handle_load_author(handle, writing);
 	handle->past_cache = past_cache;
 	handle->in_pieces = in_pieces;
-	if (kind == HANDLE_FILE)
-		return reader_load(&handle->reader, cursor);
+	if (kind == HANDLE_FILE) {
+		bool is_whole = reader_load(&handle->reader, cursor);
+		if (is_whole)
+			handle_record_reader(fs, handle, node_table_revision(fs->nodes));
+		return is_whole;
+	}
 	if (kind == HANDLE_DIRECTORY) {
 		if (cursor_u8(cursor) != 0 && node)
 			handle_share_listing(fs, handle);
-		return listing_load(handle->listing, cursor);
+		bool is_whole = listing_load(handle->listing, cursor);
+		handle_record_listing(fs, handle);
+		return is_whole;
 	}
 	handle->content = arena_dup(&handle->arena, cursor_sized(cursor));
 	return !cursor->bad;

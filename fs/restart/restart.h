@@ -17,9 +17,13 @@
  *
  * Read leases are not carried over, so the kernel first has to drop what it has cached under them (cache_empty()). The
  * metrics start from zero, and clients of the etcd API have to reconnect. Saved files are in the store anyway.
+ *
+ * A daemon that crashes serializes nothing. The next one then continues from its ledger: see recovery.h.
  */
 #pragma once
 
 #include "fs/restart/backlog.h"
+#include "fs/restart/leftovers.h"
+#include "fs/restart/recovery.h"
 #include "fs/restart/sections.h"
 #include "fs/restart/takeover.h"

@@ -4,7 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/cursor.h"
-#include "fs/state/state.h"
+#include "fs/stage/stage.h"
 
 /* Saves all nodes, parents first. */
 void node_table_save(struct node_table *table, struct buffer *buffer);
@@ -22,6 +22,8 @@ enum err stage_load_all(struct fs *fs, struct cursor *cursor) MUST_USE;
 void stage_save_doubts(struct fs *fs, struct buffer *buffer);
 enum err stage_load_doubts(struct fs *fs, struct cursor *cursor) MUST_USE;
 
+/* Opens again what was open in the earlier daemon. NULL: the kind or the inode is wrong. */
+struct handle *handle_reopen(struct fs *fs, enum handle_kind kind, struct node *node, int flags);
 void handle_save_all(struct fs *fs, struct buffer *buffer);
 enum err handle_load_all(struct fs *fs, struct cursor *cursor) MUST_USE;
 

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -16,13 +17,12 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "fs/restart/backlog.h"
 #include "fs/fs.h"
 #include "fs/lock/lock.h"
 #include "fs/stage/stage.h"
 #include "fs/virtual/virtual.h"
 #include "fs/mount/mount.h"
-#include "fs/restart/sections.h"
+#include "fs/restart/restart.h"
 
 /* No limit in practice: the state is a copy of data that this process already holds. If there is no memory for it, the
  * allocator fails. */
@@ -32,24 +32,26 @@
 
 /* ---- terms that must be the same for a daemon to continue with the connection ---- */
 
-static void terms_save(struct fs *fs, struct buffer *buffer)
+static void terms_save(struct fs *fs, uint8_t format, struct buffer *buffer)
 {
 	struct replica_place place = replica_place(fs->replica);
 	buffer_put_sized(buffer, bytes_of_string(TAKEOVER_MAGIC));
-	buffer_put_u8(buffer, TAKEOVER_FORMAT);
+	buffer_put_u8(buffer, format);
 	AUTO_FREE char *mount_point = mountpoint_absolute(fs->options.mount_point);
 	buffer_put_sized(buffer, bytes_of_string(mount_point));
 	buffer_put_u64(buffer, place.cluster_id);
 	buffer_put_u64(buffer, place.member_id);
 	buffer_put_sized(buffer, bytes_of_string(fs->options.root_key));
 	buffer_put_u8(buffer, (uint8_t)fs->connection_mode);
+	buffer_put_sized(buffer, bytes_of(fs->init.request, fs->init.request_size));
+	buffer_put_sized(buffer, bytes_of(fs->init.answer, fs->init.answer_size));
 }
 
 /* Node ids come from the store, and the kernel caches data for as long as the last daemon told it to. */
-static struct takeover_problem terms_compare(struct fs *fs, struct cursor *cursor)
+static struct takeover_problem terms_compare(struct fs *fs, uint8_t format, struct cursor *cursor)
 {
 	struct replica_place place = replica_place(fs->replica);
-	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(TAKEOVER_MAGIC)) || cursor_u8(cursor) != TAKEOVER_FORMAT)
+	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(TAKEOVER_MAGIC)) || cursor_u8(cursor) != format)
 		return (struct takeover_problem){.reason = "it was left by a different version"};
 	cursor_sized(cursor); /* the mount point: takeover_is_of() compares it */
 	bool is_member = cursor_u64(cursor) == place.cluster_id;
@@ -89,9 +91,7 @@ static void walks_save(struct fs *fs, struct buffer *buffer)
 
 static void takeover_save(struct fs *fs, struct buffer *buffer)
 {
-	terms_save(fs, buffer);
-	buffer_put_sized(buffer, bytes_of(fs->init.request, fs->init.request_size));
-	buffer_put_sized(buffer, bytes_of(fs->init.answer, fs->init.answer_size));
+	terms_save(fs, TAKEOVER_FORMAT, buffer);
 	buffer_put_u64(buffer, (uint64_t)atomic_load(&fs->newest_time_ns));
 	node_table_save(fs->nodes, buffer);
 	stage_save_all(fs, buffer);
@@ -133,12 +133,68 @@ enum err takeover_write(struct fs *fs, struct fs_takeover *ret_takeover)
 	return err;
 }
 
+/* A new mount gets INIT at once, but another thread answers it. */
+static bool init_await(struct fs *fs)
+{
+	while (!fs->init.was_answered && atomic_load(&fs->answers) == 0 && !fs_is_unmounted(fs))
+		poll(NULL, 0, 1);
+	return !fs_is_unmounted(fs);
+}
+
+struct fs_takeover fs_recovery_state(struct fs *fs)
+{
+	if (fs->ledger == NULL || geteuid() != 0 || !init_await(fs)) /* fusermount(1) controls a user's mount */
+		return FS_TAKEOVER_NONE;
+	AUTO_BUFFER struct buffer preamble;
+	buffer_init(&preamble, LEDGER_PREAMBLE_BYTES);
+	terms_save(fs, TAKEOVER_LEDGER_FORMAT, &preamble);
+	Ledger__Start start = {
+	    .base = PROTO_BASE(ledger__start), .steady_ms = clock_steady_ms(), .quick_crashes = fs->quick_crashes};
+	ledger_put(fs->ledger, &fs->start_entry, LEDGER_RECORD(START, .start = &start));
+	return (struct fs_takeover){.state = ledger_share(fs->ledger, buffer_bytes(&preamble)),
+	                            .connection = fuse_session_fd(fs->session),
+	                            .requests = -1};
+}
+
 /* ---- taking over ---- */
+
+/* Empty if the state cannot be read. */
+static struct bytes state_map(const struct fs_takeover *takeover)
+{
+	struct stat status;
+	size_t size = fstat(takeover->state, &status) == 0 ? (size_t)status.st_size : 0;
+	void *state = size != 0 ? mmap(NULL, size, PROT_READ, MAP_PRIVATE, takeover->state, 0) : MAP_FAILED;
+	return state != MAP_FAILED ? bytes_of(state, size) : BYTES_NONE;
+}
+
+static void state_unmap(struct bytes state)
+{
+	if (state.size != 0)
+		munmap((void *)state.data, state.size);
+}
+
+/* NULL if the last daemon has handed its state over in order. */
+static struct crash *state_read_crash(const struct fs_takeover *takeover)
+{
+	struct bytes state = state_map(takeover);
+	struct cursor cursor = cursor_over(state);
+	cursor_sized(&cursor);
+	bool is_ledger = cursor_u8(&cursor) == TAKEOVER_LEDGER_FORMAT;
+	struct crash *crash = is_ledger ? crash_read(bytes_part(state, LEDGER_PREAMBLE_BYTES, SIZE_MAX)) : NULL;
+	state_unmap(state);
+	return crash;
+}
 
 void fs_takeover_begin(struct fs_takeover *takeover)
 {
 	if (takeover->connection < 0)
 		return;
+	crash_free(takeover->crash);
+	takeover->crash = state_read_crash(takeover);
+	if (takeover->requests < 0 && takeover->crash != NULL)
+		crash_release_requests(takeover->crash, takeover->connection);
+	else if (takeover->requests < 0)
+		backlog_ask_again(takeover->connection);
 	takeover->backlog = backlog_start(takeover->connection, takeover->requests);
 	if (takeover->requests >= 0)
 		close(takeover->requests);
@@ -197,11 +253,6 @@ static struct takeover_problem takeover_load(struct fs *fs, struct cursor *curso
 {
 	struct node **nodes = NULL;
 	size_t count = 0;
-	struct takeover_problem problem = terms_compare(fs, cursor);
-	if (problem.reason)
-		return problem;
-	if (!init_load(fs, cursor))
-		return (struct takeover_problem){.reason = "the saved state is damaged"};
 	atomic_store(&fs->newest_time_ns, (int64_t)cursor_u64(cursor));
 	bool whole =
 	    node_table_load(fs->nodes, cursor, &nodes, &count) == ERR_OK && stage_load_all(fs, cursor) == ERR_OK &&
@@ -216,21 +267,25 @@ static struct takeover_problem takeover_load(struct fs *fs, struct cursor *curso
 		return (struct takeover_problem){.reason = "the saved state is damaged"};
 	if (node_table_revision(fs->nodes) > revision)
 		return (struct takeover_problem){.reason = "the store on disk is older than the saved state"};
+	fs->leftovers = leftovers_new(fs, LEFTOVERS_OF_HAND_OVER);
 	return (struct takeover_problem){0};
 }
 
 struct takeover_problem takeover_read(struct fs *fs, const struct fs_takeover *takeover, int64_t revision)
 {
-	struct stat status;
-	if (fstat(takeover->state, &status) != 0)
-		return (struct takeover_problem){.reason = strerror(errno)};
-	size_t size = (size_t)status.st_size;
-	void *state = size != 0 ? mmap(NULL, size, PROT_READ, MAP_PRIVATE, takeover->state, 0) : MAP_FAILED;
-	if (state == MAP_FAILED)
+	struct bytes state = state_map(takeover);
+	if (state.size == 0)
 		return (struct takeover_problem){.reason = "the saved state is empty"};
-	struct cursor cursor = cursor_over(bytes_of(state, size));
-	struct takeover_problem problem = takeover_load(fs, &cursor, revision);
-	munmap(state, size);
+	struct cursor cursor = cursor_over(state);
+	struct takeover_problem problem =
+	    terms_compare(fs, takeover->crash != NULL ? TAKEOVER_LEDGER_FORMAT : TAKEOVER_FORMAT, &cursor);
+	if (!problem.reason && !init_load(fs, &cursor))
+		problem.reason = "the saved state is damaged";
+	if (!problem.reason && takeover->crash != NULL)
+		problem.reason = recovery_load(fs, takeover->crash);
+	else if (!problem.reason)
+		problem = takeover_load(fs, &cursor, revision);
+	state_unmap(state);
 	return problem;
 }
 
@@ -239,6 +294,7 @@ struct takeover_problem takeover_read(struct fs *fs, const struct fs_takeover *t
 void takeover_close(struct fs_takeover *takeover)
 {
 	backlog_free(takeover->backlog);
+	crash_free(takeover->crash);
 	if (takeover->connection >= 0)
 		close(takeover->connection);
 	if (takeover->state >= 0)

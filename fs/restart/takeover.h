@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "fs/call/call.h"
 
-enum { TAKEOVER_FORMAT = 3 };
+enum { TAKEOVER_FORMAT = 3, TAKEOVER_LEDGER_FORMAT = 128 /* the preamble of a ledger */ };
 
 struct takeover_problem {
 	const char *reason; /* for the log; NULL: there is no problem */

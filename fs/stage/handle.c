@@ -30,6 +30,7 @@ struct handle *handle_new_file(struct fs *fs, struct node *node, int flags)
 	stage_open(handle->stage);
 	if (handle->writable)
 		stage_begin_writing(handle->stage);
+	handle_record(fs, handle, NULL);
 	return handle;
 }
 
@@ -52,23 +53,74 @@ struct handle *handle_new_directory(struct fs *fs, struct node *node)
 	handle->node = node ? node_pin(fs->nodes, node) : NULL;
 	listing_init(&handle->own_listing);
 	handle->listing = &handle->own_listing;
+	handle_record(fs, handle, NULL);
 	return handle;
 }
 
 bool handle_share_listing(struct fs *fs, struct handle *handle)
 {
 	handle->listing = node_listing(fs->nodes, handle->node);
+	handle_record(fs, handle, NULL);
 	return listing_open(handle->listing);
 }
 
 struct handle *handle_new_virtual(struct fs *fs)
 {
 	struct handle *handle = handle_new(fs, HANDLE_VIRTUAL);
+	handle_record(fs, handle, NULL);
 	return handle;
+}
+
+void handle_record(struct fs *fs, struct handle *handle, Ledger__Reading *reading)
+{
+	Ledger__OpenFile file = {.base = PROTO_BASE(ledger__open_file),
+	                         .number = handle->number,
+	                         .kind = handle->kind,
+	                         .inode = handle->node ? node_id(handle->node) : 0,
+	                         .writes = handle->state == HANDLE_DORMANT || handle->writable,
+	                         .appends = handle->append,
+	                         .is_broken = handle->state == HANDLE_BROKEN,
+	                         .shares_listing = handle->kind == HANDLE_DIRECTORY && handle_shares_listing(handle),
+	                         .reading = reading};
+	ledger_put(fs->ledger, &handle->entry, LEDGER_RECORD(OPEN_FILE, .open_file = &file));
+}
+
+void handle_record_reader(struct fs *fs, struct handle *handle, int64_t revision)
+{
+	Ledger__Reading reading;
+	if (fs->ledger != NULL)
+		handle_record(fs, handle, reader_describe(&handle->reader, revision, &reading) ? &reading : NULL);
+}
+
+void handle_record_listing(struct fs *fs, struct handle *handle)
+{
+	Ledger__Listing owner = {.base = PROTO_BASE(ledger__listing)};
+	if (handle_shares_listing(handle))
+		owner.inode = node_id(handle->node);
+	else
+		owner.open_file = handle->number;
+	listing_record(handle->listing, fs->ledger, &owner);
+}
+
+void handle_set_state(struct fs *fs, struct handle *handle, enum handle_state state)
+{
+	handle->state = state;
+	handle_record(fs, handle, NULL);
+}
+
+void handle_wake(struct handle *handle)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&handle->stage->mutex);
+	if (handle->state != HANDLE_DORMANT)
+		return;
+	handle->stage->writers++;
+	handle->writable = true;
+	handle->state = HANDLE_ACTIVE;
 }
 
 void handle_free(struct fs *fs, struct handle *handle)
 {
+	ledger_remove(fs->ledger, &handle->entry);
 	pthread_mutex_lock(&fs->handles_mutex);
 	map_remove(&fs->handles, handle->number);
 	pthread_mutex_unlock(&fs->handles_mutex);

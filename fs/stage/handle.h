@@ -14,9 +14,19 @@
 
 enum handle_kind { HANDLE_FILE, HANDLE_DIRECTORY, HANDLE_VIRTUAL };
 
+enum handle_state {
+	HANDLE_ACTIVE,
+	/* It was open for writing when the daemon crashed, and has not been used since. The crash may have swallowed
+	 * its OPEN or its RELEASE, so it counts as a writer only from its next request on. */
+	HANDLE_DORMANT,
+	HANDLE_BROKEN, /* A crash has taken its writes, its lock or its content. It can only be closed. */
+};
+
 struct handle {
 	uint64_t number; /* key in fs->handles, and the kernel's name for the handle */
 	enum handle_kind kind;
+	_Atomic enum handle_state state;
+	struct ledger_entry entry;
 	struct node *node;   /* pinned; NULL: VIRTUAL */
 	struct stage *stage; /* FILE: open */
 	bool writable, append;
@@ -47,6 +57,15 @@ static inline bool handle_shares_listing(const struct handle *handle)
 {
 	return handle->listing != &handle->own_listing;
 }
+/* Brings the handle's record in the ledger up to date. `reading` is NULL unless the next read has to continue in a
+ * certain content. */
+void handle_record(struct fs *fs, struct handle *handle, Ledger__Reading *reading);
+/* The same with the state of the handle's reader, which has its content from this revision. */
+void handle_record_reader(struct fs *fs, struct handle *handle, int64_t revision);
+void handle_record_listing(struct fs *fs, struct handle *handle);
+void handle_set_state(struct fs *fs, struct handle *handle, enum handle_state state);
+/* Makes a dormant handle active. */
+void handle_wake(struct handle *handle);
 void handle_free(struct fs *fs, struct handle *handle);
 /* Call it when no more requests come. */
 void handle_free_all(struct fs *fs);

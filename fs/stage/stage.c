@@ -37,6 +37,7 @@ struct stage *stage_of(struct fs *fs, struct node *node)
 void stage_free(struct stage *stage)
 {
 	check(!stage->waiters);
+	ledger_remove(stage->fs->ledger, &stage->entry);
 	working_copy_fini(&stage->copy);
 	page_copies_fini(&stage->page_copies);
 	paged_fini(&stage->paged);
@@ -95,6 +96,7 @@ void stage_move(struct stage *stage, enum stage_state to)
 		bytes_replace(&stage->doubted, BYTES_NONE);
 		authors_clear(&stage->authors);
 	}
+	stage_record_locked(stage);
 }
 
 void stage_open(struct stage *stage)
@@ -136,6 +138,8 @@ void stage_close(struct stage *stage, uint64_t handle)
 		stage_move(stage, STAGE_EMPTY);
 	if (last)
 		stage->failure = 0;
+	if (stage->entry.offset != 0 && stage->state <= STAGE_LOADED)
+		stage_record_locked(stage);
 	bool has_emptied = stage->unsaved.emptier == handle;
 	if (has_emptied)
 		stage->unsaved.emptier = 0;
@@ -310,6 +314,8 @@ static void stage_mark_dirty(struct stage *stage, const struct call *call)
 	stage->written_ns = clock_steady_ns();
 	if (stage->state == STAGE_LOADED)
 		stage_move(stage, STAGE_DIRTY);
+	else if (stage->state == STAGE_ORPHAN)
+		stage_record_locked(stage);
 }
 
 uint32_t stage_mode_after_write(const struct attr *attr, const struct call *call)
@@ -476,6 +482,7 @@ enum stage_answer stage_resize(struct stage *stage, size_t size, struct call *ca
 		working_copy_resize(&stage->copy, size);
 		stage->orphan.lost = false;
 		if (size == 0) {
+			stage->incomplete_until_ms = 0;
 			stage->unsaved.refused = VERDICT_GO;
 			authors_forget(&stage->authors, stage_author(call));
 		}
@@ -692,102 +699,4 @@ bool stage_is_idle(struct stage *stage, uint64_t now_ns)
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
 	uint64_t idle_ms = stage->unsaved.wrote ? STAGE_IDLE_MS : STAGE_IDLE_UNWRITTEN_MS;
 	return now_ns >= stage->written_ns + idle_ms * CLOCK_NS_PER_MS;
-}
-
-/* No program had the file open: keep only the place of its content in the history. */
-static void stage_lose(struct stage *stage, const struct kv_record *last)
-{
-	stage->orphan.lost = true;
-	if (!last)
-		return;
-	bytes_replace(&stage->orphan.key, last->key);
-	stage->orphan.revision = last->mod_revision;
-	stage->orphan.size = last->value.size;
-}
-
-static bool stage_lacks(const struct stage *stage, const struct kv_record *last)
-{
-	return stage->state <= STAGE_LOADED && !(last && kv_content_revision(last) == stage->content_revision);
-}
-
-/* A symbolic link is read without a handle. */
-static bool stage_is_read(const struct stage *stage, const struct kv_record *last)
-{
-	struct attr attr;
-	return stage->handles != 0 || (attr_of_file(last, &attr) == ERR_OK && S_ISLNK(attr.mode));
-}
-
-bool stage_wants_last(struct stage *stage, const struct kv_record *last)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	return last && stage_is_read(stage, last) && stage_lacks(stage, last);
-}
-
-void stage_orphan(struct stage *stage, const struct kv_record *last)
-{
-	struct attr attr;
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	bool is_old = stage_lacks(stage, last);
-	if (is_old) {
-		bool has_value = last && (last->value.data || last->value.size == 0),
-		     keeps = has_value && stage_is_read(stage, last);
-		working_copy_fini(&stage->copy);
-		working_copy_init(&stage->copy, keeps ? last->value : BYTES_NONE);
-		if (!keeps)
-			stage_lose(stage, last);
-	}
-	if (is_old && last && attr_of_file(last, &attr) == ERR_OK)
-		stage_set_attributes(stage, &attr);
-	stage->attr.ctime_ns = fs_now_ns(stage->fs);
-	/* A running commit notices it by itself. */
-	if (stage->state != STAGE_COMMITTING)
-		stage_move(stage, STAGE_ORPHAN);
-}
-
-enum verdict stage_recover(struct stage *stage, struct kv_view *view, struct arena *arena)
-{
-	struct kv_record record;
-	pthread_mutex_lock(&stage->mutex);
-	bool lost = stage->state == STAGE_ORPHAN && stage->orphan.lost;
-	struct bytes key = arena_dup(arena, stage->orphan.key);
-	int64_t revision = stage->orphan.revision;
-	pthread_mutex_unlock(&stage->mutex);
-	if (!lost)
-		return VERDICT_GO;
-	/* A compaction keeps the record that the key had then, however old it is. */
-	int64_t readable = revision > kv_view_compacted(view) ? revision : kv_view_compacted(view);
-	if (key.size == 0 || kv_get_at(view, key, readable, arena, &record) != ERR_OK ||
-	    record.mod_revision != revision)
-		return VERDICT_STALE;
-	pthread_mutex_lock(&stage->mutex);
-	if (stage->state == STAGE_ORPHAN && stage->orphan.lost) {
-		working_copy_fini(&stage->copy);
-		working_copy_init(&stage->copy, record.value);
-		stage->orphan.lost = false;
-	}
-	pthread_mutex_unlock(&stage->mutex);
-	return VERDICT_GO;
-}
-
-void stage_revive(struct stage *stage)
-{
-	pthread_mutex_lock(&stage->mutex);
-	bool changed = stage->state == STAGE_ORPHAN && stage->handles != 0 &&
-	               (!working_copy_is_clean(&stage->copy) || stage->unsaved.attr_set != 0);
-	if (stage->state == STAGE_ORPHAN)
-		stage_move(stage, changed ? STAGE_DIRTY : STAGE_EMPTY);
-	stage->orphan.lost = false;
-	pthread_mutex_unlock(&stage->mutex);
-	if (changed)
-		dirty_list_add(stage->fs->dirty_list, stage);
-}
-
-void stage_revive_if_linked(struct stage *stage)
-{
-	if (!stage_look(stage).is_orphan)
-		return;
-	struct node_look look = node_look(stage->fs->nodes, stage->node, NULL);
-	/* While an object is being deleted, its node is still LINKED, but has no parent. */
-	if (look.state == NODE_LINKED && look.parent_id != 0)
-		stage_revive(stage);
 }

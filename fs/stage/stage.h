@@ -129,6 +129,8 @@ struct stage {
 	/* errno of a commit that no caller waited for, and whose content was dropped, if its authors are not known: the
 	 * next fsync or close returns it, also if the file was written again meanwhile. */
 	int failure;
+	uint64_t incomplete_until_ms; /* On the steady clock: see stage_mark_incomplete(). Otherwise 0. */
+	struct ledger_entry entry;
 
 	/* The kernel's cached pages. */
 	struct paged paged;
@@ -298,3 +300,4 @@ void stage_saved(struct call *call, int error);
 #include "fs/stage/handle.h"
 #include "fs/stage/mode.h"
 #include "fs/stage/remains.h"
+#include "fs/stage/stage_ledger.h"

@@ -28,6 +28,9 @@ struct fs {
 	struct fs_options options; /* owns its strings */
 	struct replica *replica;
 	struct kv *kv;
+	struct ledger *ledger; /* NULL if the mount does not survive a crash. */
+	struct ledger_entry start_entry, revision_entry;
+	unsigned quick_crashes; /* As in struct crash. */
 	struct node_table *nodes;
 	struct history_table *history;
 	struct replay *replay;
@@ -53,8 +56,10 @@ struct fs {
 	struct pages *pages;
 	atomic_size_t page_waiters; /* The number of calls that wait for a flush of mapped pages. */
 	struct fuse_session *session;
-	struct request_queue *queued; /* The requests that the backlog has read, or NULL. */
-	struct backlog *backlog;      /* NULL: no takeover */
+	struct request_queue *queued;                         /* The requests that the backlog has read, or NULL. */
+	struct backlog *backlog;                              /* NULL: no takeover */
+	struct leftovers *leftovers;                          /* NULL for a new mount. */
+	bool (*refuses)(struct fs *fs, struct bytes request); /* See session_serve(). */
 	pthread_t workers[FS_WORKERS];
 	size_t worker_count;
 	pthread_mutex_t workers_mutex; /* protects workers_running; worker_left: a worker has ended */

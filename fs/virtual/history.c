@@ -40,6 +40,11 @@ void history_table_free(struct history_table *table)
 	free(table);
 }
 
+void history_skip_ids(struct history_table *table, uint64_t given)
+{
+	table->given = given;
+}
+
 /* Never 0, because a map has no key 0. */
 static uint64_t history_hash(int64_t revision, struct bytes key)
 {

@@ -32,6 +32,9 @@ struct history_table;
 struct history_table *history_table_new(void);
 void history_table_free(struct history_table *table);
 
+/* Makes a new table continue with higher numbers than this one. */
+void history_skip_ids(struct history_table *table, uint64_t given);
+
 /* Returns the id of the place, and counts one more lookup. */
 uint64_t history_look_up(struct history_table *table, const struct history_place *place);
 void history_forget(struct history_table *table, uint64_t id, uint64_t count);

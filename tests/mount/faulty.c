@@ -5,20 +5,24 @@
  * pauses between its look at the store and its look at the stage. FAULTY_CLOCK names a file with the nanoseconds, as
  * an int64_t, that its wall clock is ahead; the file may change. With FAULTY_SHORT_INIT, INIT is that of Linux 5.15;
  * if the value is "ignored", the daemon does not keep it, like version 0.3.0. While the file that FAULTY_STALL names
- * exists, the daemon applies no entry.
+ * exists, the daemon applies no entry. FAULTY_CRASH names a directory, in which a file with the name of one of the
+ * moments below makes the daemon kill itself there, once.
  */
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/bug.h"
 #include "base/check.h"
 #include "base/file.h"
 #include "base/memory.h"
-#include "fs/state/init.h"
+#include "fs/call/call.h"
+#include "fs/replay/replay_state.h"
 #include "store/object/object.h"
 #include "store/store.h"
 
@@ -51,6 +55,13 @@ static const char *const faulty_names[] = {
     [BUG_CACHED_READS_IGNORED] = "cached-reads-ignored",
     [BUG_READERS_OUTLAST_SAVE] = "readers-outlast-save",
     [BUG_LEASED_BEFORE_SIZED] = "leased-before-sized",
+    [BUG_DEAD_HELPER_OBEYED] = "dead-helper-obeyed",
+    [BUG_RESENT_CHANGE_EXECUTED] = "resent-change-executed",
+    [BUG_INCOMPLETE_FILE_RENAMED] = "incomplete-file-renamed",
+    [BUG_ATTRIBUTES_OUTLIVE_CRASH] = "attributes-outlive-crash",
+    [BUG_NAMES_OUTLIVE_CRASH] = "names-outlive-crash",
+    [BUG_STEPS_LOST_IN_CRASH] = "steps-lost-in-crash",
+    [BUG_MISSED_CHANGES_SKIPPED] = "missed-changes-skipped",
 };
 
 __attribute__((constructor)) static void faulty_plant(void)
@@ -132,4 +143,66 @@ int64_t faulty_clock_wall_ns(void)
 		close(fd);
 	}
 	return real_clock_wall_ns() + ahead_ns;
+}
+
+/* ---- planted crashes ---- */
+
+static void faulty_crash_at(const char *moment)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *directory = getenv("FAULTY_CRASH");
+	if (directory != NULL && unlink(arena_format(&arena, "%s/crash-%s", directory, moment)) == 0)
+		raise(SIGKILL);
+}
+
+bool real_replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent,
+                        const char *name) __asm__("__real_replay_lookup");
+bool faulty_replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent,
+                          const char *name) __asm__("__wrap_replay_lookup");
+
+bool faulty_replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	if (helper_process_sent(&replay->helper, req))
+		faulty_crash_at("replayed-lookup");
+	return real_replay_lookup(replay, req, parent, name);
+}
+
+void real_replay_changed(struct replay *replay) __asm__("__real_replay_changed");
+void faulty_replay_changed(struct replay *replay) __asm__("__wrap_replay_changed");
+
+void faulty_replay_changed(struct replay *replay)
+{
+	faulty_crash_at("before-events");
+	real_replay_changed(replay);
+}
+
+void real_inflight_remove(struct inflight *inflight, uint64_t op) __asm__("__real_inflight_remove");
+void faulty_inflight_remove(struct inflight *inflight, uint64_t op) __asm__("__wrap_inflight_remove");
+
+void faulty_inflight_remove(struct inflight *inflight, uint64_t op)
+{
+	faulty_crash_at("before-answer");
+	real_inflight_remove(inflight, op);
+}
+
+int real_fuse_reply_buf(fuse_req_t req, const char *data, size_t size) __asm__("__real_fuse_reply_buf");
+int faulty_fuse_reply_buf(fuse_req_t req, const char *data, size_t size) __asm__("__wrap_fuse_reply_buf");
+
+int faulty_fuse_reply_buf(fuse_req_t req, const char *data, size_t size)
+{
+	faulty_crash_at("before-data");
+	return real_fuse_reply_buf(req, data, size);
+}
+
+int real_helper_do(int root, const struct helper_call *call) __asm__("__real_helper_do");
+int faulty_helper_do(int root, const struct helper_call *call) __asm__("__wrap_helper_do");
+
+int faulty_helper_do(int root, const struct helper_call *call)
+{
+	/* A helper that is killed with its daemon sometimes finishes its system call first. This one always does. */
+	if (getenv("FAULTY_CRASH") != NULL && call->kind == HELPER_REMOVE)
+		prctl(PR_SET_PDEATHSIG, 0);
+	int error = real_helper_do(root, call);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	return error;
 }

@@ -156,11 +156,13 @@ check_PROGRAMS += tests/mount/faulty
 tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
 	fs/cache/attributes.c fs/cache/cached_names.c fs/cache/dentries.c fs/cache/expirer.c \
 	fs/cache/invalidate.c fs/cache/lease.c fs/cache/paged.c fs/call/held.c fs/call/reply.c fs/op/op_lookup.c \
-	fs/op/pages.c fs/replay/replay_run.c \
+	fs/op/pages.c fs/replay/replay_run.c fs/restart/leftovers.c fs/restart/recovery.c \
+	fs/restart/recovery_events.c fs/restart/recovery_files.c fs/restart/recovery_inodes.c \
 	replica/reads/holding.c replica/replica_read_leases.c
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs
+	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs \
+	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

@@ -31,6 +31,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/virtual/test_history \
 	tests/unit/fs/virtual/test_past \
 	tests/unit/fs/op/test_lock_graph \
+	tests/unit/fs/ledger/test_ledger \
 	tests/unit/fs/test_handle \
 	tests/unit/fs/test_space \
 	tests/unit/fs/test_stage \
@@ -115,3 +116,5 @@ tests_unit_fs_stage_test_commit_failure_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_stage_test_commit_failure_LDADD = $(FS_STAGE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_outage_timer_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_outage_timer_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_ledger_test_ledger_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_ledger_test_ledger_LDADD = $(FS_LEDGER_LIBS) $(FS_TEST_GROUND)

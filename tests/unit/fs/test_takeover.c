@@ -265,7 +265,7 @@ static void a_truncated_table_is_refused(void **state)
 	struct node *file = see(world->old, directory, "file", false, ID_FILE);
 	node_table_save(world->old->nodes, &world->saved);
 	for (size_t size = 0; size < world->saved.size; size++) {
-		struct node_table *table = node_table_new("", stage_free);
+		struct node_table *table = node_table_new("", stage_free, NULL);
 		struct cursor cursor = cursor_over(bytes_of(world->saved.data, size));
 		struct node **nodes;
 		size_t count;

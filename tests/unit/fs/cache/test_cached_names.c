@@ -13,7 +13,7 @@ static uint64_t now_ms;
 
 static int setup(void **state)
 {
-	names = cached_names_new();
+	names = cached_names_new(NULL);
 	arena_init(&arena);
 	now_ms = 5000;
 	return 0;

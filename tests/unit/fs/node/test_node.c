@@ -19,7 +19,7 @@ struct world {
 static int setup(void **state)
 {
 	struct world *world = calloc(1, sizeof *world);
-	world->table = node_table_new("/r", NULL);
+	world->table = node_table_new("/r", NULL, NULL);
 	world->root = node_find(world->table, NODE_ID_ROOT);
 	world->revision = 10;
 	node_table_followed(world->table, world->revision);

@@ -24,7 +24,7 @@ static int setup(void **state)
 {
 	world = (struct world){0};
 	fixture_open(&world.fixture);
-	world.table = node_table_new("", stage_dropped);
+	world.table = node_table_new("", stage_dropped, NULL);
 	world.root = node_find(world.table, NODE_ID_ROOT);
 	return 0;
 }

@@ -58,7 +58,7 @@ static int world_make(void **state)
 	    .memory_bytes = 16 << 20,
 	};
 	assert_int_equal(replica_open(&replica, &world.replica), ERR_OK);
-	world.nodes = node_table_new("", NULL);
+	world.nodes = node_table_new("", NULL, NULL);
 	struct replay_options options = {
 	    .mount_point = "/nowhere",
 	    .root_key = "",
