@@ -286,6 +286,7 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .quota_bytes = config->quota_bytes,
 	    .stays_closed = readiness_is_awaited(),
 	    .is_covered = node->shows_copy,
+	    .keeps_ledger = supervised_is_active() && !node->covers_etc, /* a new daemon needs /etc to start */
 	    .takeover = takeover,
 	};
 	return fs_open(&options, node->replica, &node->fs);
@@ -407,15 +408,23 @@ static enum err node_listen_late(struct node *node)
 	return err == ERR_OK ? node_start_api(node) : err;
 }
 
+static enum err node_start_fs(struct node *node, enum err (*start)(struct fs *fs))
+{
+	enum err err = start(node->fs);
+	node->fs_started = err == ERR_OK;
+	if (err == ERR_OK)
+		supervised_share_mount(fs_recovery_state(node->fs));
+	return err;
+}
+
 /* Somebody may have unmounted the copy in the meantime. */
 static enum err node_replace_copy(struct node *node)
 {
 	bool is_shown = shown_is_there(node->config);
 	enum err err = is_shown || node->covers_etc ? ERR_OK : fs_mount_point_prepare(node->config->mount_point, NULL);
 	if (err == ERR_OK)
-		err = is_shown ? fs_start_instead(node->fs) : fs_start(node->fs);
+		err = node_start_fs(node, is_shown ? fs_start_instead : fs_start);
 	node->shows_copy = false;
-	node->fs_started = err == ERR_OK;
 	if (err == ERR_OK)
 		copy_start(node->copy);
 	return err;
@@ -435,10 +444,8 @@ enum err node_start(struct node *node)
 		root_key_begin(&node->root_key);
 		err = node->listens_late ? ERR_OK : node_start_api(node);
 	}
-	if (err == ERR_OK && node->fs != NULL && !node->shows_copy) {
-		err = fs_start(node->fs);
-		node->fs_started = err == ERR_OK;
-	}
+	if (err == ERR_OK && node->fs != NULL && !node->shows_copy)
+		err = node_start_fs(node, fs_start);
 	if (err == ERR_OK && node->listens_late)
 		err = node_listen_late(node);
 	/* It looks up users, perhaps in files of the mount, which is served now. */

@@ -12,7 +12,7 @@
 #include "fs/restart/backlog.h"
 
 enum {
-	CRASH_QUICK_MS = 1000,
+	CRASH_QUICK_MS = 500,
 	CRASH_RESENDS_MAX = 1, /* After more quick crashes, a request may be their cause, so it is not sent again. */
 };
 
