@@ -77,7 +77,7 @@ def a_hold_during_an_outage_suggests_what_needs_no_quorum(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; etcfs sync add --yes /etc/app; echo mine >app/main")
         save(site[1] / "app/main", "theirs\n")
-        a.serve().wait_cause("/etc/app/main", "conflict")
+        a.serve().settle().wait_cause("/etc/app/main", "conflict")
         expect("etcfs sync pull /etc/app" in a.sh("etcfs sync", status=1), "with a quorum, it offers a choice")
         with site.outage():
             said = a.sh("etcfs sync", status=1)
@@ -110,7 +110,7 @@ def a_change_in_the_cluster_is_a_conflict(site):
             _undo(a, good, "/etc/app/main")
             expect((a.text("app/main"), a.text("app/other")) == ("first\n", "second\n"), "only that file goes back")
         save(site[2] / "app/main", "third\n")
-        a.serve().wait_cause("/etc/app/main", "conflict")
+        a.serve().settle().wait_cause("/etc/app/main", "conflict")
         expect((a.text("app/main"), load(site[1] / "app/main")) == ("first\n", "third\n"), "both versions stay")
 
 
