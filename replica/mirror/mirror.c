@@ -2,6 +2,7 @@
 #include "replica/mirror/mirror.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/cursor.h"
 #include "base/memory.h"
@@ -13,7 +14,11 @@
 
 enum {
 	MIRROR_CHANGE_BYTES_MAX = 1 << 30, /* four times the limit of a transaction; the end of a lease has none */
-	MIRROR_LABEL_ORIGIN = 16,          /* the label has the cluster, the tag, and two moments at these offsets */
+	MIRROR_TRIM_BYTES_MIN = 2 << 20,   /* less history is not worth a snapshot */
+	MIRROR_TRIM_ROOM_BYTES =
+	    16 << 20, /* the history stays while this much is free beside the room for a snapshot */
+	MIRROR_SNAPSHOT_BYTES_MIN = 2 << 20, /* to create and open a second database */
+	MIRROR_LABEL_ORIGIN = 16,            /* the label has the cluster, the tag, and two moments at these offsets */
 	MIRROR_LABEL_REACHED = 32,
 	MIRROR_LABEL_TIMELINE = 48, /* any number of moments follow */
 	MIRROR_LABEL_BYTES_MAX = MIRROR_LABEL_TIMELINE + TIMELINE_MOMENTS_MAX * sizeof(struct feed_moment),
@@ -23,6 +28,8 @@ struct mirror {
 	struct store *store;
 	uint64_t cluster, tag;
 	bool was_snapshot; /* the latest piece was part of a snapshot */
+	bool is_trimming;
+	uint64_t trimmed_bytes; /* the store's size on disk after the last snapshot, even if that failed */
 	/* Of the transfer under way: */
 	uint64_t pieces;
 	struct store_refill *refill; /* NULL: it is no snapshot */
@@ -115,13 +122,45 @@ struct feed_position mirror_position(const struct mirror *mirror)
 	struct kv_view *view = kv_view_open(store_kv(mirror->store));
 	int64_t revision = kv_view_index(view) != 0 ? kv_view_revision(view) : 0;
 	kv_view_close(view);
-	return (struct feed_position){
-	    .cluster = mirror->cluster, .revision = revision, .tag = mirror->tag, .features = MIRROR_COPIES_RUNS};
+	return (struct feed_position){.cluster = mirror->cluster,
+	                              .revision = revision,
+	                              .tag = mirror->is_trimming ? 0 : mirror->tag,
+	                              .features = MIRROR_COPIES_RUNS};
 }
 
 uint64_t mirror_needed_bytes(const struct mirror *mirror)
 {
 	return mirror->was_snapshot ? 0 : store_mirror_needed_bytes(mirror->store);
+}
+
+/* ---- dropping the history ---- */
+
+static struct kv_stats mirror_stats(const struct mirror *mirror)
+{
+	struct kv_stats stats;
+	struct kv_view *view = kv_view_open(store_kv(mirror->store));
+	enum err err = kv_stats(view, &stats);
+	kv_view_close(view);
+	return err == ERR_OK ? stats : (struct kv_stats){0};
+}
+
+/* Deleting rows frees no space until RocksDB has rewritten its files, which needs more room than a new database does.
+ * A snapshot is on disk twice for a moment: in RocksDB's log, and in its tables. */
+bool mirror_plan_trim(struct mirror *mirror, uint64_t room_bytes)
+{
+	struct kv_view *view = kv_view_open(store_kv(mirror->store));
+	uint64_t live_bytes = kv_view_used_bytes(view), needed_bytes = 2 * live_bytes + MIRROR_SNAPSHOT_BYTES_MIN;
+	kv_view_close(view);
+	if (mirror->was_snapshot || room_bytes < needed_bytes || room_bytes > needed_bytes + MIRROR_TRIM_ROOM_BYTES)
+		return false;
+	uint64_t allowed_bytes = MAX(room_bytes - needed_bytes, MIRROR_TRIM_BYTES_MIN);
+	mirror->is_trimming = mirror_stats(mirror).disk_bytes > MAX(live_bytes, mirror->trimmed_bytes) + allowed_bytes;
+	return mirror->is_trimming;
+}
+
+bool mirror_is_trimming(const struct mirror *mirror)
+{
+	return mirror->is_trimming;
 }
 
 /* ---- items ---- */
@@ -298,5 +337,9 @@ enum err mirror_take(struct mirror *mirror, struct bytes packed)
 	enum err err = piece != NULL ? mirror_take_piece(mirror, piece) : ERR_PROTOCOL;
 	if (err != ERR_OK)
 		mirror_forget_transfer(mirror);
+	if (mirror->was_snapshot && mirror->refill == NULL) {
+		mirror->is_trimming = false;
+		mirror->trimmed_bytes = mirror_stats(mirror).disk_bytes;
+	}
 	return err;
 }

@@ -46,6 +46,11 @@ uint64_t mirror_cluster_of(struct kv_view *view);
  * snapshot. */
 enum err mirror_take(struct mirror *mirror, struct bytes piece) MUST_USE;
 void mirror_forget_transfer(struct mirror *mirror);
+/* Call it after a piece, with the free space of the disk. True: the history is about to fill the disk, so the position
+ * now asks for a snapshot, which has no history. The caller must reconnect. */
+bool mirror_plan_trim(struct mirror *mirror, uint64_t room_bytes);
+/* That snapshot is still to come. If it does not fit, the position asks for changes again. */
+bool mirror_is_trimming(const struct mirror *mirror);
 /* After ERR_NO_SPACE: the free space that the piece needed. 0: it was part of a snapshot, whose size is unknown. */
 uint64_t mirror_needed_bytes(const struct mirror *mirror);
 

@@ -59,15 +59,34 @@ static void observer_review_room(struct replica *replica)
 	feed_client_reconnect(replica->upstream->client, observer->id);
 }
 
+/* After ERR_NO_SPACE, the feed drops all pieces until it has reconnected. */
+static enum err observer_store(struct replica *replica, struct bytes piece)
+{
+	struct observer *observer = replica->observer;
+	bool was_trimming = mirror_is_trimming(observer->mirror);
+	enum err err = mirror_take(observer->mirror, piece);
+	bool trims = (err == ERR_OK || err == ERR_NO_SPACE) && !was_trimming &&
+	             mirror_plan_trim(observer->mirror, file_room(replica->options.data_directory));
+	atomic_store(&replica->disk_full, err == ERR_NO_SPACE);
+	if (trims)
+		log_warn("dropping_history",
+		         "path=%s reason=\"the disk is nearly full\" remedy=\"free up space on this disk\"",
+		         replica->options.data_directory);
+	if (trims || (was_trimming && err == ERR_NO_SPACE)) {
+		feed_client_reconnect(replica->upstream->client, observer->id);
+		return ERR_NO_SPACE;
+	}
+	if (err == ERR_NO_SPACE)
+		observer_await_room(replica);
+	return err;
+}
+
 static enum err observer_take(void *argument, struct bytes piece)
 {
 	struct replica *replica = argument;
 	if (replica->options.feed.signs_off || replica->observer->retry_ms != 0)
 		return ERR_NO_SPACE;
-	enum err err = mirror_take(replica->observer->mirror, piece);
-	atomic_store(&replica->disk_full, err == ERR_NO_SPACE);
-	if (err == ERR_NO_SPACE)
-		observer_await_room(replica);
+	enum err err = observer_store(replica, piece);
 	if (err == ERR_PROTOCOL)
 		log_warn("feed_unreadable", "reason=\"the upstream's data does not fit this store\" "
 		                            "remedy=\"if this repeats, upgrade etcfs on this machine\"");

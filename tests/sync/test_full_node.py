@@ -105,6 +105,36 @@ def an_observer_survives_changes_that_fill_its_disk(_):
         expect(all((observer / name).read_bytes() == content for name, content in files.items()), "nothing is damaged")
 
 
+def an_observer_drops_its_history_before_that_fills_its_disk(_):
+    with _observing(TMPFS) as (cluster, observer, machine):
+        member = cluster[1]
+        observer.stop()
+        _leave(observer, 15 * MIB)
+        for situation in ("catching up", "following"):
+            for _ in range(25):
+                (member / "large").write_bytes(os.urandom(MIB))
+            observer.ensure_running()
+            _expect_arrival(member, machine, f"revoked after {situation}")
+            expect((observer / "large").read_bytes() == (member / "large").read_bytes(), "it has the last version")
+
+
+def an_observer_without_room_for_a_snapshot_continues_with_changes(_):
+    with _observing(TMPFS) as (cluster, observer, machine):
+        member = cluster[1]
+        observer.stop()
+        _leave(observer, 15 * MIB)
+        (member / "large").mkdir()
+        for _ in range(9):
+            (member / "large/0").write_bytes(os.urandom(MIB))
+        save(member / "app/keys", "revoked")
+        for number in range(12):
+            (member / f"large/{number}").write_bytes(os.urandom(MIB))
+        observer.ensure_running().wait_logged("dropping_history")
+        until(lambda: load(observer / "app/keys") == "revoked", ARRIVAL_SECONDS, "the revocation arrives")
+        observer.wait_logged("until this disk has at least")
+        _expect_report_and_recovery(member, machine)
+
+
 def an_observer_uses_the_blocks_that_users_cannot_fill(_):
     with _observing(EXT4) as (cluster, observer, machine):
         _leave(observer, 0)
