@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/exposed/rules.h"
 
+#include "base/crc32c.h"
 #include "store/object/object.h"
 #include "store/object/sync_attr.h"
 #include "store/object/top.h"
@@ -11,6 +12,38 @@ enum { RULES_DEPTH_MAX = 16 };
 
 /* The start of an object in Kubernetes' protobuf encoding. */
 #define KUBERNETES_MAGIC BYTES_LITERAL("k8s\0")
+
+void rules_clear_cache(struct rules *rules)
+{
+	map_fini(&rules->cache);
+	map_init(&rules->cache);
+	arena_fini(&rules->cache_arena);
+}
+
+void rules_fini(struct rules *rules)
+{
+	rules_clear_cache(rules);
+	arena_fini(&rules->profile_arena);
+	arena_fini(&rules->arena);
+}
+
+/* ---- observers ---- */
+
+void rules_load_profiles(struct rules *rules, struct kv_view *view)
+{
+	arena_fini(&rules->profile_arena);
+	if (profile_list(view, &rules->profile_arena, &rules->profiles, &rules->profile_count) != ERR_OK)
+		rules->profile_count = 0;
+}
+
+/* Observers do not know the roles, so the members check on their behalf. */
+static bool rules_is_observed(const struct rules *rules, struct bytes key)
+{
+	for (size_t at = 0; at < rules->profile_count; at++)
+		if (profile_includes(&rules->profiles[at], key))
+			return true;
+	return false;
+}
 
 /* ---- roles ---- */
 
@@ -44,7 +77,9 @@ static bool rules_update_roles(struct rules *rules, struct kv_view *view)
 	                                               (!users.are_enabled || users.revision == rules->users.revision)))
 		return false;
 	arena_fini(&rules->arena);
-	*rules = (struct rules){.options = rules->options, .users = users};
+	rules->users = users;
+	rules->granted = NULL;
+	rules->granted_count = 0;
 	if (users.are_enabled && kv_role_names(view, &rules->arena, &names) == ERR_OK)
 		for (size_t at = 0; at < names.count; at++)
 			if (kv_role(view, names.names[at], &rules->arena, &role) == ERR_OK)
@@ -103,8 +138,9 @@ static bool rules_allows(const struct rules *rules, struct bytes key)
 }
 
 struct ancestors {
-	bool admit_users;   /* every local user can reach the key on the mount */
-	bool admit_clients; /* every etcd client can reach it, while authentication is disabled */
+	struct bytes parent; /* the lowest one */
+	bool admit_users;    /* every local user can reach the key on the mount */
+	bool admit_clients;  /* every etcd client can reach it, while authentication is disabled */
 	/* One of them belongs to a user only because that user's client created it. The user can replace every
 	 * file below it. */
 	bool is_claimed;
@@ -149,14 +185,33 @@ static size_t rules_root_size(const struct rules *rules, struct bytes key)
 	return rules_shows(rules, key) ? strlen(rules->options->root_key) : 0;
 }
 
-static struct ancestors ancestors_read(const struct rules *rules, struct kv_view *view, struct bytes key)
+static struct ancestors ancestors_read(const struct rules *rules, struct kv_view *view, struct bytes parent)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct ancestors ancestors = {.admit_users = true, .admit_clients = true};
+	struct ancestors ancestors = {.parent = parent, .admit_users = true, .admit_clients = true};
 	struct object directory;
-	for (size_t at = rules_root_size(rules, key), depth = 0; at < key.size && depth < RULES_DEPTH_MAX; at++)
-		if (key.data[at] == '/' && object_read(view, bytes_of(key.data, at + 1), &arena, &directory) == ERR_OK)
+	for (size_t at = rules_root_size(rules, parent), depth = 0; at < parent.size && depth < RULES_DEPTH_MAX; at++)
+		if (parent.data[at] == '/' &&
+		    object_read(view, bytes_of(parent.data, at + 1), &arena, &directory) == ERR_OK)
 			ancestors_add(&ancestors, &directory, depth++);
+	return ancestors;
+}
+
+/* The result points into the key. */
+static struct ancestors ancestors_get(struct rules *rules, struct kv_view *view, struct bytes key)
+{
+	struct bytes parent = key;
+	while (parent.size != 0 && !object_key_is_directory(parent))
+		parent.size--;
+	uint64_t hash = (uint64_t)crc32c(0, parent) + 1;
+	struct ancestors *cached = map_find(&rules->cache, hash);
+	if (cached == NULL || !bytes_equal(cached->parent, parent)) {
+		cached = arena_take(&rules->cache_arena, sizeof *cached);
+		*cached = ancestors_read(rules, view, arena_dup(&rules->cache_arena, parent));
+		map_set(&rules->cache, hash, cached);
+	}
+	struct ancestors ancestors = *cached;
+	ancestors.parent.data = ancestors.shared.data = ancestors.implicit.data = key.data;
 	return ancestors;
 }
 
@@ -168,14 +223,24 @@ bool rules_is_roots_save(const struct kv_record *record)
 	       !object_key_is_directory(record->key);
 }
 
-struct bytes rules_check_saved(const struct rules *rules, struct kv_view *view, const struct kv_record *record)
+static bool value_is_of_kubernetes(struct bytes value)
+{
+	return value.data != NULL && bytes_have_prefix(value, KUBERNETES_MAGIC);
+}
+
+bool rules_may_expose(const struct kv_record *record)
+{
+	return rules_is_roots_save(record) || value_is_of_kubernetes(record->value);
+}
+
+struct bytes rules_check_saved(struct rules *rules, struct kv_view *view, const struct kv_record *record)
 {
 	struct attr attr;
 	bool serves_anyone = rules->options->serves_users && !rules->users.are_enabled;
 	if ((!serves_anyone && !rules_shows(rules, record->key)) || rules_allows(rules, record->key) ||
 	    attr_of_file(record, &attr) != ERR_OK)
 		return BYTES_NONE;
-	const struct ancestors ancestors = ancestors_read(rules, view, record->key);
+	const struct ancestors ancestors = ancestors_get(rules, view, record->key);
 	bool is_shared =
 	    record->is_open && !top_is_obeyed(bytes_from(record->key, rules_root_size(rules, record->key)));
 	/* Like a directory, a shared file belongs to the user who put it, and that user's chmod does not protect it. */
@@ -193,11 +258,12 @@ static bool record_is_of_kubernetes(const struct rules *rules, struct kv_view *v
 	struct kv_record found;
 	if (!rules->has_kubernetes && record->author.uid != 0 && record->author.uid != CALLER_NOBODY)
 		return false;
-	return kv_look(view, record->key, &arena, &found) == ERR_OK && found.value.data != NULL &&
-	       bytes_have_prefix(found.value, KUBERNETES_MAGIC);
+	if (record->value.data != NULL)
+		return value_is_of_kubernetes(record->value);
+	return kv_look(view, record->key, &arena, &found) == ERR_OK && value_is_of_kubernetes(found.value);
 }
 
-static void rules_check_readers(const struct rules *rules, struct kv_view *view, const struct kv_record *record,
+static void rules_check_readers(struct rules *rules, struct kv_view *view, const struct kv_record *record,
                                 struct exposure *exposure)
 {
 	struct attr attr;
@@ -206,26 +272,28 @@ static void rules_check_readers(const struct rules *rules, struct kv_view *view,
 	if (attr_of_file(record, &attr) != ERR_OK || !S_ISREG(attr.mode) || (attr.mode & S_IROTH) == 0 ||
 	    sync_attr_find_owner(&attr, &owner) || top_is_reserved(record->key))
 		return;
+	const struct ancestors ancestors = ancestors_get(rules, view, record->key);
+	if (!ancestors.admit_users && !ancestors.is_claimed)
+		return;
 	bool is_from_client = record->attr.size == 0 || record->attr_is_older || record->is_open;
 	bool is_of_kubernetes = is_from_client && record_is_of_kubernetes(rules, view, record);
 	const struct bytes granted = rules_find_grant(rules, record->key);
 	bool needs_role = granted.size != 0 || (is_from_client && rules->users.are_enabled);
 	if (!is_of_kubernetes && !needs_role)
 		return;
-	const struct ancestors ancestors = ancestors_read(rules, view, record->key);
 	const struct bytes created = ancestors.implicit.size != 0 ? ancestors.implicit : record->key;
 	if (ancestors.admit_users || (is_of_kubernetes && ancestors.is_claimed))
 		exposure->targets[is_of_kubernetes ? EXPOSURE_KUBERNETES : EXPOSURE_ROLE] =
 		    granted.size != 0 && ancestors.admit_users ? granted : created;
 }
 
-struct exposure rules_check(const struct rules *rules, struct kv_view *view, const struct kv_record *record)
+struct exposure rules_check(struct rules *rules, struct kv_view *view, const struct kv_record *record)
 {
 	struct exposure exposure = {0};
 	if (rules_is_roots_save(record))
 		exposure.targets[EXPOSURE_REWRITABLE] = rules_check_saved(rules, view, record);
-	if (!object_key_is_directory(record->key) && rules_shows(rules, record->key) &&
-	    !rules_allows(rules, record->key))
+	if (!object_key_is_directory(record->key) && !rules_allows(rules, record->key) &&
+	    (rules_shows(rules, record->key) || rules_is_observed(rules, record->key)))
 		rules_check_readers(rules, view, record, &exposure);
 	return exposure;
 }

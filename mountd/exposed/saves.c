@@ -24,6 +24,7 @@ void saves_init(struct saves *saves, const char *data_directory)
 	for (size_t at = 0; list != NULL && at < list->n_keys; at++)
 		if (list->keys[at].len != 0)
 			saves_add(saves, proto_bytes(list->keys[at]));
+	saves->has_finding = list != NULL && list->has_finding;
 	saves->is_dirty = false;
 }
 
@@ -75,7 +76,10 @@ void saves_flush(struct saves *saves)
 		return;
 	for (size_t at = 0; at < saves->count; at++)
 		keys[at] = proto_data(saves->keys[at]);
-	const Exposed__Saves list = {.base = PROTO_BASE(exposed__saves), .n_keys = saves->count, .keys = keys};
+	const Exposed__Saves list = {.base = PROTO_BASE(exposed__saves),
+	                             .n_keys = saves->count,
+	                             .keys = keys,
+	                             .has_finding = saves->has_finding};
 	uint8_t *packed = arena_take(&arena, exposed__saves__get_packed_size(&list));
 	saves->is_dirty =
 	    file_replace(saves->path, bytes_of(packed, exposed__saves__pack(&list, packed)), SAVES_MODE) != ERR_OK;

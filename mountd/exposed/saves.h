@@ -13,6 +13,7 @@ struct saves {
 	char *path;
 	struct bytes keys[SAVES_MAX]; /* owned; oldest first */
 	size_t count;
+	bool has_finding; /* the next daemon reports keys_exposed until its first scan has ended */
 	bool is_dirty;
 	uint64_t retry_ms; /* after a failed write */
 };

@@ -6,6 +6,19 @@
 
 enum { SEARCH_PAGE_KEYS = 256 };
 
+void scope_include(struct scope *scope, struct bytes key)
+{
+	size_t common = 0;
+	if (scope->size == 0) {
+		memcpy(scope->key, key.data, key.size);
+		scope->size = key.size;
+	}
+	for (size_t at = 0; at < scope->size && at < key.size && scope->key[at] == key.data[at]; at++)
+		if (key.data[at] == '/')
+			common = at + 1;
+	scope->size = common;
+}
+
 void search_init(struct search *search, const struct exposed_options *options)
 {
 	search->rules.options = options;
@@ -15,7 +28,7 @@ void search_init(struct search *search, const struct exposed_options *options)
 void search_fini(struct search *search)
 {
 	saves_fini(&search->saves);
-	arena_fini(&search->rules.arena);
+	rules_fini(&search->rules);
 }
 
 static void examples_add(struct example *examples, struct bytes key, struct bytes target)
@@ -80,14 +93,42 @@ void search_note_root(struct search *search, struct kv_view *view, const struct 
 		saves_add(&search->saves, record->key);
 	else
 		saves_remove(&search->saves, record->key);
+	if (record->attr.size != 0)
+		search_note_change(search, view, record);
 }
 
-void search_note_change(struct search *search, struct kv_view *view, struct bytes key)
+static void search_visit_key(struct search *search, struct kv_view *view, struct bytes key)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct kv_record record;
 	if (search_find(search, view, key, &arena, &record))
 		search_visit(search, view, &record);
+}
+
+/* The keys of a new directory need no scan, because each of them has its own event. */
+static void search_note_directory(struct search *search, struct kv_view *view, const struct kv_record *marker)
+{
+	struct kv_directory directory;
+	if (kv_directory(view, marker->key, &directory) == ERR_OK && directory.children != 0 &&
+	    directory.create_revision < marker->mod_revision)
+		scope_include(&search->next, marker->key);
+}
+
+static bool exposure_is_empty(struct exposure exposure)
+{
+	for (size_t kind = 0; kind < EXPOSURE_KINDS; kind++)
+		if (exposure.targets[kind].size != 0)
+			return false;
+	return true;
+}
+
+/* A newer version of the key has its own event, so the key is read only to confirm an exposure. */
+void search_note_change(struct search *search, struct kv_view *view, const struct kv_record *record)
+{
+	if (object_key_is_directory(record->key))
+		search_note_directory(search, view, record);
+	else if (!exposure_is_empty(rules_check(&search->rules, view, record)))
+		search_visit_key(search, view, record->key);
 }
 
 static void search_review_kind(struct search *search, struct kv_view *view, enum exposure_kind kind)
@@ -102,7 +143,7 @@ static void search_review_kind(struct search *search, struct kv_view *view, enum
 		    search_check(search, view, &record).targets[kind].size == example->target_size)
 			continue;
 		example->last_scan = search->scans + 1;
-		search->needs_scan = true;
+		scope_include(&search->next, BYTES_LITERAL("/"));
 	}
 }
 
@@ -113,7 +154,7 @@ void search_review(struct search *search, struct kv_view *view)
 		search_review_kind(search, view, kind);
 	/* A scan can take long, and does not find missing keys. A visit may remove the key from the list. */
 	for (size_t at = search->saves.count; at-- > 0;)
-		search_note_change(search, view, arena_dup(&arena, search->saves.keys[at]));
+		search_visit_key(search, view, arena_dup(&arena, search->saves.keys[at]));
 }
 
 static void search_end_scan(struct search *search)
@@ -123,24 +164,28 @@ static void search_end_scan(struct search *search)
 		for (size_t at = 0; at < SEARCH_EXAMPLES_MAX; at++)
 			if (search->examples[kind][at].last_scan == search->scans)
 				search->examples[kind][at].key_size = 0;
-	log_debug("exposure_scanned", "scans=%llu", (unsigned long long)search->scans);
+	log_debug("exposure_scanned", "scope=%s scans=%llu", search->current.size == 1 ? "store" : "directory",
+	          (unsigned long long)search->scans);
 }
 
 bool search_scan(struct search *search, struct kv_view *view)
 {
 	AUTO_ARENA struct arena arena = {0};
 	if (search->cursor_size == 0) {
-		if (!search->needs_scan)
+		if (search->next.size == 0)
 			return false;
-		search->needs_scan = false;
+		search->current = search->next;
+		search->next.size = 0;
 		search->scans++;
-		search->cursor[search->cursor_size++] = '/';
+		search->cursor_size = search->current.size;
+		memcpy(search->cursor, search->current.key, search->cursor_size);
 	}
-	const struct kv_range_request request = {
-	    .range = {bytes_of(search->cursor, search->cursor_size), kv_prefix(BYTES_LITERAL("/"), &arena).end},
-	    .limit = SEARCH_PAGE_KEYS,
-	    .keys_only = true,
-	    .known_count = INT64_MAX};
+	rules_clear_cache(&search->rules);
+	const struct kv_range scope = kv_prefix(bytes_of(search->current.key, search->current.size), &arena);
+	const struct kv_range_request request = {.range = {bytes_of(search->cursor, search->cursor_size), scope.end},
+	                                         .limit = SEARCH_PAGE_KEYS,
+	                                         .keys_only = true,
+	                                         .known_count = INT64_MAX};
 	struct kv_response page;
 	if (kv_range(view, &request, &arena, &page) != ERR_OK)
 		return false; /* the error was logged, and the next call tries again */
@@ -148,7 +193,7 @@ bool search_scan(struct search *search, struct kv_view *view)
 		search_visit(search, view, &page.records[at]);
 	if (page.record_count < SEARCH_PAGE_KEYS) {
 		search_end_scan(search);
-		return search->needs_scan;
+		return search->next.size != 0;
 	}
 	const struct bytes next = object_key_after(page.records[page.record_count - 1].key, &arena);
 	memcpy(search->cursor, next.data, next.size);

@@ -22,11 +22,19 @@ struct example {
 	uint64_t last_scan; /* the key is no longer exposed, and the example ends with this scan; otherwise 0 */
 };
 
+/* The directory that a scan covers. */
+struct scope {
+	uint8_t key[LIMIT_KEY_BYTES];
+	size_t size; /* 0: nothing */
+};
+/* Widens the scope to the lowest directory that also contains the key, which begins with '/'. */
+void scope_include(struct scope *scope, struct bytes key);
+
 struct search {
 	struct rules rules;
 	struct saves saves;
 	struct example examples[EXPOSURE_KINDS][SEARCH_EXAMPLES_MAX];
-	bool needs_scan;
+	struct scope current, next;
 	uint64_t scans; /* how many have started */
 	uint8_t cursor[LIMIT_KEY_BYTES + 1];
 	size_t cursor_size; /* 0 unless a scan is running */
@@ -37,8 +45,8 @@ void search_init(struct search *search, const struct exposed_options *options);
 void search_fini(struct search *search);
 /* Root has saved this record, or has deleted its key if it has no attributes. The view may be newer. */
 void search_note_root(struct search *search, struct kv_view *view, const struct kv_record *record);
-/* The key has changed. */
-void search_note_change(struct search *search, struct kv_view *view, struct bytes key);
+/* A change has written this record, or has changed the permissions of this directory. The view may be newer. */
+void search_note_change(struct search *search, struct kv_view *view, const struct kv_record *record);
 /* Checks the examples and root's remembered saves again. Call it after a batch of changes. */
 void search_review(struct search *search, struct kv_view *view);
 /* Scans the next few keys, if a scan is needed. Returns true if more work is left. */

@@ -113,10 +113,38 @@ def only_a_start_scans_unchanged_keys(cluster):
     expect(node.logged("exposure_scanned") > scans, "the log shows scans")
     scans = node.logged("exposure_scanned")
     os.utime(node / "many")
+    sh("mkdir -p new/sub && echo x >new/sub/file", cwd=node.mount)
     _expose(node, "z3")
     _wait_advice(node, "/z1/secret", "/z2/secret", "/z3")
     expect(node.logged("exposure_scanned") == scans, "changes and status requests need no scan")
+    whole, partial = (node.logged(f"exposure_scanned scope={scope}") for scope in ("store", "directory"))
+    os.chmod(node / "new", 0o750)
+    node.wait_logged("exposure_scanned scope=directory", partial)
+    expect(node.logged("exposure_scanned scope=store") == whole, "a chmod scans only its directory")
     _follow_advice(node)
+
+
+def a_move_that_overflows_the_queue_is_checked(cluster):
+    node, tree = cluster[1], cluster.folder / "long"
+    deep = tree / "private/moved" / "/".join(["d" * 200] * 4)
+    sh(f"mkdir -p {deep} && chmod 700 {tree}/private && cd {deep} && seq 700 | xargs touch")
+    node.etcfs("import", tree)
+    etcdctl.put(node, "/private/moved/secret", OBJECT)
+    _expose(node, "checked")
+    _wait_advice(node, "/checked")
+    os.rename(node / "private/moved", node / "moved")
+    _wait_advice(node, "/checked", "/moved/secret")
+    _follow_advice(node)
+    node.etcfs("del", "--recursive", "/moved")
+
+
+def a_member_checks_the_keys_that_only_observers_show(_):
+    with Cluster(1, root_key="/files") as cluster:
+        node = cluster[1]
+        for name in ("hidden", "observed"):
+            etcdctl.put(node, f"/{name}/secret", OBJECT)
+        node.etcfs("profile", "add", "web", "/observed")
+        _wait_advice(node, "/observed/secret")
 
 
 def an_operator_can_allow_sharing(cluster):
@@ -155,4 +183,5 @@ if __name__ == "__main__":
     run(Cluster(2, bcrypt_cost=4), only_root_sees_which_of_its_files_clients_can_rewrite, a_user_cannot_end_the_finding,
         the_commands_are_safe_for_any_name, kubernetes_objects_below_another_prefix_are_reported,
         only_a_start_scans_unchanged_keys, keys_that_roles_protect_are_reported, an_operator_can_allow_sharing,
+        a_move_that_overflows_the_queue_is_checked, a_member_checks_the_keys_that_only_observers_show,
         needs=["etcdctl", "setpriv"])
