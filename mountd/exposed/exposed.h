@@ -2,7 +2,8 @@
 /*
  * Detects keys that are exposed to other users, for the finding keys_exposed. It never changes permissions.
  *
- * A thread scans the store at startup, and then checks the changes that can expose a key. Status requests only read its latest result. An idle store costs nothing, and after that scan the thread is limited to a small share of one core.
+ * A thread scans the store at startup, and then checks the changes that can expose a key. Status requests only read its
+ * latest result. An idle store costs nothing, and after that scan the thread is limited to a small share of one core.
  */
 #pragma once
 
