@@ -60,7 +60,7 @@ const struct command_option command_options[] = {
      "the CA directory (default: ./certificates, or else /etc/etcfs-ca)"},
     {"--dir", "DIR", 's', 0, offsetof(struct invocation, directory), "the CA directory (default: /etc/etcfs-ca)"},
     {"--preset", "NAME", 's', 0, offsetof(struct invocation, preset),
-     "files: serve the etcd API only on root's Unix socket"},
+     "files: no etcd port, and a mount that survives outages"},
     {"--mount", "DIR", 's', 0, offsetof(struct invocation, mount), "the mount point (default: /etc.d)"},
     {"--name", "NAME", 's', 0, offsetof(struct invocation, name),
      "which node this machine is; with --observer: the new observer"},

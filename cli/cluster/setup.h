@@ -107,7 +107,7 @@ void setup_preset_apply(const struct setup *setup, struct setup_node *node);
 /* These return NULL if no preset is in effect. */
 const struct setup_preset *setup_preset_of(const struct setup_node *node);
 const struct setup_preset *setup_preset_of_machine(struct setup *setup);
-/* If the new machines let every local user write, says so on standard error. */
+/* Says on standard error what the preset gives up, or that every local user can write without it. */
 void setup_preset_warn(const struct setup *setup);
 
 /* ---- setup_repeat.c ---- */

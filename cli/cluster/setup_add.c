@@ -84,8 +84,10 @@ static enum err add_check_name(struct setup *setup, const struct setup_node *own
 	const Etcfs__Control__Member *known = members_find(list, member->name);
 	const char *name = member->name, *replace = setup->invocation->replace;
 	bool is_same = known != NULL && member_has_url(known, &member->url, setup->arena);
-	/* A member that was only announced with `etcfs member add` has reported neither of these yet. */
-	bool has_started = known != NULL && (known->client_urls[0] != '\0' || known->version[0] != '\0');
+	/* A member that was only announced with `etcfs member add` has none of these yet. One that is down may have
+	 * only its vote: the files preset has no client URLs, and a node forgets the others' versions at a restart. */
+	bool has_started =
+	    known != NULL && (known->voter || known->client_urls[0] != '\0' || known->version[0] != '\0');
 	/* A replacement under the same name is never complete, because the machine may have been lost again. */
 	member->has_joined = is_same && has_started && (known->reads_only || !setup->invocation->read_only) &&
 	                     (replace == NULL ||

@@ -24,7 +24,11 @@ static bool files_is_in_effect(const struct setup_node *node)
 }
 
 static const struct setup_preset setup_presets[] = {
-    {.name = "files", .settings = {.listen_client_urls = PRESET_CLIENT_URL}, .is_in_effect = files_is_in_effect},
+    {.name = "files",
+     .settings = {.listen_client_urls = PRESET_CLIENT_URL,
+                  .reads = "available",
+                  .copy_directory = SETUP_COPY_DIRECTORY},
+     .is_in_effect = files_is_in_effect},
 };
 
 enum { SETUP_PRESETS = sizeof setup_presets / sizeof *setup_presets };
@@ -97,13 +101,23 @@ void setup_preset_apply(const struct setup *setup, struct setup_node *node)
 {
 	if (setup->preset != NULL)
 		setup_node_merge(node, &setup->preset->settings);
+	if (node->observe != NULL) /* an observer always reads its own state, and refuses other modes */
+		node->reads = NULL;
 }
 
 void setup_preset_warn(const struct setup *setup)
 {
-	if (setup->preset != NULL || setup->is_read_only || !setup->changed)
+	if (!setup->changed)
 		return;
 	fflush(stdout);
+	if (setup->preset != NULL)
+		command_fail(
+		    EXIT_OK,
+		    "note: with --preset files, a machine keeps showing its last files while it is disconnected or "
+		    "its daemon is stopped, so a key that you revoke meanwhile stays valid there; see \"The files "
+		    "preset\" in docs/install.md");
+	if (setup->preset != NULL || setup->is_read_only)
+		return;
 	command_fail(
 	    EXIT_OK,
 	    "warning: without --preset files, every local user can create files through the etcd port, and can "

@@ -23,6 +23,8 @@ static const struct setup_row {
     {"observe", offsetof(struct setup_node, observe)},
     {"listen-observer-urls", offsetof(struct setup_node, listen_observer_url)},
     {"listen-client-urls", offsetof(struct setup_node, listen_client_urls)},
+    {"reads", offsetof(struct setup_node, reads)},
+    {"copy-to", offsetof(struct setup_node, copy_directory)},
     {"zone", offsetof(struct setup_node, zone)},
     {"ephemeral", offsetof(struct setup_node, ephemeral)},
 };

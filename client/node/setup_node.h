@@ -9,6 +9,7 @@
 /* The places that docs/install.md names. */
 #define SETUP_DATA_DIRECTORY "/var/lib/etcfs"
 #define SETUP_RUNTIME_DIRECTORY "/run/etcfs"
+#define SETUP_COPY_DIRECTORY "/var/lib/etcfs-copy"
 #define SETUP_MOUNT "/etc.d"
 #define SETUP_CERTIFICATES "/etc/etcfs-certificates"
 #define CERT_SITE_DIRECTORY "/etc/etcfs-ca" /* where `etcfs setup` keeps the CA */
@@ -22,6 +23,7 @@ struct setup_node {
 	const char *name, *data_directory, *mount, *certificates;
 	const char *listen_peer_url, *advertise_peer_url, *listen_client_urls;
 	const char *initial_cluster, *initial_cluster_state;
+	const char *reads, *copy_directory;
 	const char *join, *replace;
 	const char *observe, *listen_observer_url, *zone, *ephemeral;
 	const char *other; /* an option that is not among these, if the text that was read has one */

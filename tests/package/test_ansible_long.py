@@ -125,6 +125,7 @@ def one_command_makes_a_cluster_with_a_synced_nginx(site):
         expect(secret not in machine.run("journalctl --no-pager --all"), f"{machine.name} has logged no key")
         expect(not machine.run("find /run /root /tmp /etc -name '*.setup'"), f"{machine.name} has no setup file")
         expect(":2379" not in machine.run("ss -ltn"), f"{machine.name} has the preset")
+        machine.run("grep -x 'reads = available' /etc/etcfsd.conf && grep ^copy-to /etc/etcfsd.conf")
 
 
 @after(one_command_makes_a_cluster_with_a_synced_nginx)
@@ -249,10 +250,10 @@ def make_crash_at_reload(site, machine):
 def an_upgrade_recovers_if_the_old_daemon_crashes(site):
     site.observers, site.package = True, repack(site.original, site.folder, "0.4.0",
                                                 (former.programs(former.FOURTH) / "etcfsd").read_bytes())
-    site.play()
+    site.play("-e etcfs_preset=")  # that daemon does not know the preset's read mode
     programs = make_crash_at_reload(site, site[4])
     site.package = repack(site.original, site.folder, "2.0")
-    said = site.play("--verbose --limit n4")
+    said = site.play("--verbose --limit n4 -e etcfs_preset=")
     for program in programs:
         program.kill()
     expect("stale_mount_removed" in site[4].run("journalctl -u etcfsd"), "the old daemon has crashed")

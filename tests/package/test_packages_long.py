@@ -175,9 +175,13 @@ def a_boot_does_not_wait_for_a_quorum(site):
     first, machine, last = site.machines
     for other in (first, last):
         other.run("systemctl stop etcfsd")
+    machine.reboot()
+    recipes.wait_for(machine, "cat /etc.d/.etcfs/health", "serving its last state")
+    expect(machine.run("systemctl start etcfsd && cat /etc.d/motd") == "good morning\n", "the preset serves the files")
+    machine.run("sed -i /^reads/d /etc/etcfsd.conf")
     machine.stop("reboot")
     machine.boot("systemctl is-active multi-user.target")
-    expect(machine.run("systemctl is-active etcfsd", None) == "activating\n", "the daemon still waits")
+    expect(machine.run("systemctl is-active etcfsd", None) == "activating\n", "in the default mode, the daemon waits")
     for other in (first, last):
         other.run("systemctl start --no-block etcfsd")
     for each in site.machines:
@@ -186,8 +190,7 @@ def a_boot_does_not_wait_for_a_quorum(site):
 
 def the_sandbox_allows_backups_and_a_copy(site):
     machine = site.machines[1]
-    machine.run("printf 'copy-to = /var/lib/etcfs-copy\\nbackup-dir = /var/tmp/backups\\n' >>/etc/etcfsd.conf && "
-                "systemctl reload etcfsd")
+    machine.run("echo 'backup-dir = /var/tmp/backups' >>/etc/etcfsd.conf && systemctl reload etcfsd")
     until(lambda: list((machine / "var/tmp").glob("backups/*.backup")), READY_SECONDS, "there is a backup")
     until(lambda: (machine / "var/lib/etcfs-copy/files/motd").exists(), READY_SECONDS, "there is a copy")
     machine.run("systemctl enable etcfs-copy && systemctl disable --now etcfsd")

@@ -22,6 +22,7 @@ from lib.runner import after, run
 
 FAILED, USAGE = 1, 2
 FILES, WARNING = "listen-client-urls = unix:///run/etcfs/client.sock", "every local user"
+READS, COPY, NOTE = "reads = available", "copy-to = /var/lib/etcfs-copy", "stays valid there"
 READY_SECONDS, STOP_SECONDS = 30, 30
 
 
@@ -233,6 +234,41 @@ def a_dead_mount_is_named_with_its_remedy(site):
     machine.setup("--name crashed")
 
 
+def a_machine_that_shows_its_copy_can_be_set_up_again(site):
+    machine = Machine(site, "stopped", "no address")
+    mount, files = machine.root / "etc.d", machine.root / "var/lib/etcfs-copy/files"
+    sh(f"mkdir -p {mount} {files} && touch {files}/motd && mount --bind {files} {mount}")
+    try:
+        expect(f"run 'umount -l {mount}'" in machine.setup("--name stopped", FAILED), "no daemon would replace it")
+        machine.setup("--preset files --name stopped")
+    finally:
+        sh(f"umount -l {mount}")
+
+
+def a_voter_that_is_down_keeps_its_name(_):
+    """These members have no client URLs, and n1 has not heard from n2 since it restarted."""
+    with Site() as site:
+        n1, n2 = site.machines[:2]
+        n1.setup(f"--name n1 n1={n1.address}")
+        n1.start()
+        until(n1.is_healthy, READY_SECONDS, "n1 is healthy")
+        n1.setup(f"n2={n2.address}")
+        n2.setup("etcfs-n2.setup && rm etcfs-n2.setup")
+        n2.start()
+        until(n2.is_healthy, READY_SECONDS, "n2 has joined")
+        etcfs = f"{BUILDDIR}/etcfs --data-dir {n1.root}/var/lib/etcfs"
+        until(lambda: "promoted!" in sh(f"{etcfs} member promote n2 && echo promoted!", status=None), READY_SECONDS,
+              "the leader knows that n2 has caught up")
+        sh(f"{etcfs} put /applied yes")
+        n2.stop()
+        n1.stop()
+        n1.start()
+        until(lambda: len(re.findall(r'"voter": ?true', sh(f"{etcfs} status --json", status=None))) == 2,
+              READY_SECONDS, "n1 lists both voters")
+        expect("--replace n2" in n1.setup(f"n2={n2.address}"), "the same address needs no file")
+        expect("--replace n2" in n1.setup("n2=127.0.0.9", FAILED), "another address is refused")
+
+
 def a_machine_with_the_ca_joins_without_a_file(site):
     """The machine of the CA was lost, and the CA was kept: it takes its own place again."""
     lost = Machine(site, "lost")
@@ -439,6 +475,7 @@ def expect_inherited(machine, words, name):
     said = machine.setup(words)
     file = machine.site.folder / f"etcfs-{name}.setup"
     expect(FILES in load(file) and WARNING not in said, f"{words} passes the preset on:\n{said}")
+    expect(COPY in load(file) and (READS in load(file)) == ("--observe" not in words), f"{words}: the read settings")
     file.unlink()
 
 
@@ -446,8 +483,10 @@ def later_machines_inherit_the_preset(site):
     first, second, keeper = (Machine(site, f"p{number}", f"127.0.0.{number}:2380") for number in (1, 2, 9))
     expect("must be 'files'" in first.setup("--preset file", USAGE) and not first.root.exists(), "a typo is refused")
     create = f"--preset files --name p1 p1={first.address} p2={second.address}"
-    said = first.setup(create) + second.setup("etcfs-p2.setup")
-    expect(FILES in load(first.config) and FILES in load(second.config) and WARNING not in said, said)
+    for machine, words in (first, create), (second, "etcfs-p2.setup"):
+        said = machine.setup(f"{words} 2>&1 >/dev/null")
+        expect(NOTE in said and WARNING not in said, f"standard error says what the preset gives up: {said}")
+        expect(all(line in load(machine.config) for line in (FILES, READS, COPY)), load(machine.config))
     first.expect_unchanged(create)
     shutil.copytree(first.root / "etc/etcfs-ca", keeper.root / "etc/etcfs-ca")
     join = f"--join https://{first.address}"
@@ -490,4 +529,5 @@ if __name__ == "__main__":
         a_machine_that_has_joined_gets_no_second_file, two_machines_are_warned_that_they_survive_no_failure,
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address, a_setup_file_can_be_piped,
         later_machines_inherit_the_preset, a_cluster_without_the_preset_is_warned_and_can_be_converted,
+        a_machine_that_shows_its_copy_can_be_set_up_again, a_voter_that_is_down_keeps_its_name,
         needs=["ip", "script", "setpriv", "strace", "unshare"])
