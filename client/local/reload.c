@@ -175,6 +175,20 @@ bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
 	return false;
 }
 
+bool reload_keeps_running(const struct synced *synced)
+{
+	AUTO_ARENA struct arena arena = {0};
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const struct reload_unit unit = reload_parse(synced->reloads.words[at]);
+		if (unit.name != NULL && strstr(unit.form->verb, "reload") != NULL &&
+		    reload_condition_holds(
+		        arena_format(&arena, "[ \"$(systemctl show -P CanReload -- '%s')\" = yes ]", unit.name),
+		        &arena))
+			return true;
+	}
+	return false;
+}
+
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */
 static bool reload_has_units(const struct synced *synced)
 {

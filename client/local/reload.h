@@ -19,6 +19,8 @@ int64_t reload_idle_ns(const struct synced *synced);
 bool reload_is_stopped(const struct synced *synced);
 /* Whether systemd has seen one of the path's units stop after this timestamp of a file. */
 bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns);
+/* Whether one of the path's units is reloaded without a restart. */
+bool reload_keeps_running(const struct synced *synced);
 
 /* False: the value of --reload is a command. */
 bool reload_is_unit(const char *reload);

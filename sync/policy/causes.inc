@@ -267,7 +267,7 @@ CAUSE(STANDBY, "standby", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Nothing, 
 CAUSE(TEST_REVERTED, "test-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Correct the change, and repeat it.",
       CONTROL_REVERTED "{failure}")
 CAUSE(TEST_SUSPENDED, "test-suspended", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
-      "Fix the service; sync then retries the change.",
+      "Fix the service, and repeat the edit if it was made here.",
       CONTROL_REVERTED "{failure}; reverting has not fixed the problem, so the change may not be the cause")
 
 /* ---- loaded by sync/state/state_file.c without a known code, and shown until a round decides again ---- */

@@ -39,6 +39,8 @@ struct verification {
 	enum swap swap;    /* that is due or has begun, and is not complete */
 	uint32_t attempts; /* of this change that have failed */
 	bool retries;      /* the change is tried again after its revert */
+	uint32_t reboots;  /* during this attempt */
+	bool may_be_fatal; /* the reverted edit may keep the service from starting: see verify_revert() */
 	/* Before the change: */
 	bool was_failing, had_contact, had_room;
 	const char *peers; /* as in struct probe_result */

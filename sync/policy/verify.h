@@ -6,7 +6,7 @@
  *     IDLE ── BASELINE ── IDLE ── TESTING ─┬─ IDLE       the change has passed
  *       │                                  ├─ FAILING    the test failed before the change too, so the change stays
  *       └────────────────────── REPEATING ─┴─ REVERTED ─┬─ REJECTED    the previous files work: the change is at fault
- *                                                       ├─ SUSPENDED   they do not; the change is retried later
+ *                                                       ├─ SUSPENDED   they do not; the change may be retried later
  *                                                       └─ FAILING     they failed before too, so an edit is put back
  *
  * verify.c has the complete table of moves. The phase is part of the saved state. The tests themselves run in another
@@ -18,7 +18,8 @@
  *  3. A local edit is published only in the version that has passed, and is saved in SYNCED_KEPT if it is reverted.
  *     One that is put back is held. Only a machine that was a standby before the edit publishes it untested.
  *  4. Reverting needs only the local disk, even if that is full (sync/round/revert.h).
- *  5. While a service may still be starting after a reboot, a repeated test reverts nothing.
+ *  5. While a service may still be starting after a reboot, a failed test reverts nothing.
+ *  6. Sync never puts an edit that may have killed the service back into a service that runs with the previous files.
  */
 #pragma once
 
@@ -49,6 +50,8 @@ enum { PROBE_TEXT_BYTES = 1000 };
 struct probe_result {
 	uint64_t serial; /* of the job */
 	bool has_lost_contact;
+	bool has_failed_service;        /* the reload or the test has failed, and not only the connection */
+	bool was_restarted;             /* set by the round: somebody else has stopped the service since a local edit */
 	unsigned doubted_runs;          /* as in struct runs */
 	char failure[PROBE_TEXT_BYTES]; /* "": it has passed */
 	char output[CAPTURE_BYTES_MAX + PROBE_TEXT_BYTES];
@@ -61,7 +64,7 @@ struct probe_result {
 bool verify_is_running(const struct verification *verification);
 bool verify_has_failed(const struct verification *verification);
 /* Whether a service that is not running may have been stopped on purpose, rather than by a change. */
-bool verify_may_be_standby(const struct verification *verification);
+bool verify_may_be_standby(const struct state *state);
 /* Whether the last change has passed its test in a stage, and that stage still needs a repeated test to pass. */
 bool verify_is_baking(const struct policy *policy);
 /* No cause: there is nothing to report. */

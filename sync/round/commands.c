@@ -126,17 +126,29 @@ void commands_note_stopped(struct round *round)
 		round->state.verification.was_failing |= commands_find_stopped(round);
 }
 
-/* The author may have restarted the service before sync has seen the edit. A unit that has then exited with status 0
- * looks like a standby's, except for the time at which it stopped. */
-void commands_note_edits(struct round *round)
+/* When the oldest of the untested edits was saved. */
+static int64_t commands_edited_ns(struct round *round)
 {
 	const struct policy policy = round_policy(round);
 	int64_t edited_ns = policy.now_ns;
 	FOR_EACH_NAME(name, policy.names)
 		if (verify_includes(&policy, name, SIDE_LOCAL) && name->facts.ctime_ns != 0)
 			edited_ns = MIN(edited_ns, name->facts.ctime_ns);
+	return edited_ns;
+}
+
+/* The author may have restarted the service before sync has seen the edit. A unit that has then exited with status 0
+ * looks like a standby's, except for the time at which it stopped. */
+void commands_note_edits(struct round *round)
+{
 	round->state.verification.must_pass |=
-	    !commands_find_stopped(round) || reload_has_stopped_since(round->synced, edited_ns);
+	    !commands_find_stopped(round) || reload_has_stopped_since(round->synced, commands_edited_ns(round));
+}
+
+bool commands_find_restart(struct round *round)
+{
+	return reload_keeps_running(round->synced) &&
+	       reload_has_stopped_since(round->synced, commands_edited_ns(round));
 }
 
 static bool commands_has_failed_edit(const struct name *name)
@@ -157,7 +169,7 @@ void commands_judge_standby(struct round *round)
 	bool may_be_standby = has_failed_reload ? verification->was_failing
 	                                        : round->synced->is_staged || verification->phase == VERIFY_FAILING;
 	verification->is_standby =
-	    may_be_standby && verify_may_be_standby(verification) && commands_find_stopped(round);
+	    may_be_standby && verify_may_be_standby(&round->state) && commands_find_stopped(round);
 }
 
 /* ---- reloads ---- */

@@ -28,6 +28,8 @@ void commands_reload(struct round *round);
 void commands_note_stopped(struct round *round);
 /* Call it as soon as local edits need a test. They must pass it unless the service was stopped before the edits. */
 void commands_note_edits(struct round *round);
+/* Whether a unit has stopped since an untested edit, although sync's own reload does not restart it. */
+bool commands_find_restart(struct round *round);
 /* At the end of a round: sets `is_standby`. */
 void commands_judge_standby(struct round *round);
 

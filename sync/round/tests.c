@@ -101,6 +101,7 @@ static bool tests_judge(struct round *round, const struct policy *policy)
 	if (is_change && result.failure[0] == '\0' && verification->had_room &&
 	    names_have(policy->names, name_is_tested) && reserve_room(&reserve) < TESTS_FULL_BYTES)
 		snprintf(result.failure, sizeof result.failure, "the disk became full after the change was installed");
+	result.was_restarted = is_change && result.failure[0] != '\0' && commands_find_restart(round);
 	if (verification->phase == VERIFY_REVERTED && verification->was_failing)
 		commands_note_edits(round); /* a standby may have become active during the test */
 	FOR_EACH_NAME(name, policy->names)

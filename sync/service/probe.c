@@ -200,6 +200,7 @@ static void probe_run(const struct invocation *invocation, const struct synced *
 		lost = probe_wait_for_contact(invocation, synced, job, began_ms, &arena);
 	result->doubted_runs = runs.doubted_runs;
 	result->has_lost_contact = lost != NULL;
+	result->has_failed_service = tested.failure != NULL;
 	snprintf(result->failure, sizeof result->failure, "%s%s%s", tested.failure ?: "",
 	         tested.failure != NULL && lost != NULL ? ", and " : "", lost ?: "");
 	snprintf(result->output, sizeof result->output, "%s", tested.output ?: "");

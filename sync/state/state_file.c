@@ -125,6 +125,8 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(verification.is_broken, is_broken)                                                                       \
 	PLAIN(verification.precedes_change, precedes_change)                                                           \
 	PLAIN(verification.must_pass, must_pass)                                                                       \
+	PLAIN(verification.reboots, reboots)                                                                           \
+	PLAIN(verification.may_be_fatal, may_be_fatal)                                                                 \
 	PLAIN(verification.had_room, had_room)                                                                         \
 	PLAIN(verification.has_lost_contact, has_lost_contact)
 

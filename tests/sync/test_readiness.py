@@ -249,6 +249,19 @@ def a_unit_that_has_stopped_after_an_edit_does_not_excuse_it(site):
         _wait_row(a, "check_failed", "test-failing")
 
 
+def an_edit_that_kills_the_service_during_another_test_is_not_tried_again(site):
+    """The reload starts the service if it is down, but a running service ignores the file."""
+    gate = "while test -e $ROOT/hold; do touch $ROOT/waits; sleep 0.05; done"
+    reload = "rm -f $ROOT/down; ! grep better /etc/app/main || touch $ROOT/hold"
+    with _with_unit(site, f"--reload '{reload}' --test '{gate}' --test-timeout 1s") as a:
+        a.sh("echo better >app/main")
+        until((a.root / "waits").exists, ARRIVAL_SECONDS, "the first edit is being tested")
+        a.sh("echo fatal >app/main; sleep 0.1; touch $ROOT/down")
+        _set_unit(a, CanReload="yes", InactiveEnterTimestampMonotonic=time.monotonic_ns() // 1000)
+        a.sh("rm $ROOT/hold; etcfs rollout --wait /app", status=1)
+        expect(a.text("app/main") == site[1].etcfs("get", "/app/main") == "good\n", "the edit is reverted")
+
+
 def a_failover_that_an_edit_causes_does_not_excuse_the_next_one(site):
     with site.syncing(1, APP, f"{DECLARED} --test true") as (a,):
         a.settle().sh("echo deadly >app/main")

@@ -133,15 +133,51 @@ def a_service_without_a_reload_does_not_count_as_already_failing(site):
         expect(a.text("app/main") == site[1].etcfs("get", "/app/main") == "good\n", "the edit is reverted")
 
 
-def an_edit_is_tried_again_after_an_unrelated_outage(site):
-    with site.syncing(1, APP, OPTIONS) as (a,):
-        a.sh("echo slow >app/main")
-        _wait_testing(a, "slow")
-        a.sh("touch $ROOT/down $ROOT/go")
-        expect("may not be the cause" in _wait_failed(a, "the change was reverted"), "it says so")
-        a.sh("rm $ROOT/down")
-        until(lambda: site[1].etcfs("get", "/app/main") == "slow\n", SECONDS, "the edit is published")
-        a.sync("")
+def _expect_second_attempt(site, machine, is_retried):
+    until(lambda: re.search("sync_reverted.*(sync_tested|cause=test-reverted)", machine.log.read_text(), re.DOTALL),
+          SECONDS, "the change has passed, or is rejected")
+    machine.sh("etcfs rollout --wait /etc/app; etcfs sync", status=0 if is_retried else 1)
+    texts = {machine.text("app/main"), site[1].etcfs("get", "/app/main")}
+    expect(texts == {"slow\n" if is_retried else "good\n"}, f"the two sides have {texts}")
+
+
+def only_an_incoming_change_is_tried_again_after_the_service_was_down(site):
+    """The author of an edit may have restarted the service, which a reload would not repeat."""
+    for is_edit in (False, True):
+        with site.syncing(1, APP, f"{OPTIONS} --test-timeout 1s") as (a,):
+            save((a.settle() if is_edit else site[1]) / "app/main", "slow\n")
+            _wait_testing(a, "slow")
+            a.sh("touch $ROOT/down $ROOT/go")
+            expect("may not be the cause" in _wait_failed(a, "the change was reverted"), "it says so")
+            a.sh("rm $ROOT/down")
+            _expect_second_attempt(site, a, not is_edit)
+
+
+def an_edit_is_tried_again_only_if_nothing_but_the_connection_has_failed(site):
+    """After a reboot, the service may have taken the port of etcfsd."""
+    for accident in ("none", "crash", "reboot"):
+        with site.syncing(1, APP, f"--reload 'rm -f $ROOT/down' {OPTIONS} --test-timeout 1s") as (a,):
+            a.settle().sh("echo slow >app/main")
+            _wait_testing(a, "slow")
+            (a.reboot if accident == "reboot" else a.kill)()
+            a.sh("touch $ROOT/go $ROOT/down" if accident == "crash" else "touch $ROOT/go")
+            a.serve("env", "ETCFS_DATA_DIR=/nowhere")
+            _wait_live(a, "good")
+            a.kill()
+            _expect_second_attempt(site, a.serve(), accident == "none")
+
+
+def a_test_waits_for_the_service_after_one_reboot_but_not_after_two(site):
+    with site.syncing(1, APP, f"{OPTIONS} --test 'echo >>$ROOT/runs' --test-timeout 1s") as (a,):
+        save(site[1] / "app/main", "slowbad\n")
+        _wait_testing(a, "slowbad")
+        a.reboot().sh("touch $ROOT/go; : >$ROOT/runs")
+        a.serve()
+        until(lambda: (a.root / "runs").stat().st_size > 6 or "sync_reverted" in a.log.read_text(), SECONDS,
+              "the test is repeated beyond its timeout")
+        expect("sync_reverted" not in a.log.read_text(), "the change stays")
+        a.reboot().serve()
+        _wait_logged(a, "sync_reverted")
 
 
 def an_edit_during_a_test_gets_its_own_test(site):
@@ -344,4 +380,5 @@ def add_says_when_a_test_would_protect_nothing(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900)
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900,
+        exhaustive=[an_edit_is_tried_again_only_if_nothing_but_the_connection_has_failed])

@@ -205,7 +205,8 @@ WRAP(bool, probe_read, struct probe *probe)
 	const char *failure = job->reload.failure
 	                          ?: current->probe.verdict == RUNS_PASSED ? ""
 	                                                                   : "the test 'app ping' exited with status 1";
-	probe->result = (struct probe_result){.serial = job->serial, .has_lost_contact = is_lost};
+	probe->result = (struct probe_result){
+	    .serial = job->serial, .has_lost_contact = is_lost, .has_failed_service = failure[0] != '\0'};
 	snprintf(probe->result.failure, sizeof probe->result.failure, "%s%s%s", failure,
 	         failure[0] != '\0' && is_lost ? ", and " : "",
 	         is_lost ? "this machine lost contact with the cluster" : "");
