@@ -66,6 +66,7 @@ libsync_a_SOURCES = \
 	sync/service/child.c sync/service/child.h \
 	sync/service/probe.c sync/service/probe.h \
 	sync/service/serve.c sync/service/serve.h \
+	sync/service/standbys.c sync/service/standbys.h \
 	sync/service/watches.c sync/service/watches.h \
 	sync/service/worker.c sync/service/worker.h \
 	sync/service/writers.c sync/service/writers.h \

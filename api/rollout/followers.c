@@ -143,7 +143,7 @@ static void followers_count(struct followers *followers)
 			const Etcfs__Control__Followed *path = one->report->paths[at];
 			bool syncs = path->by == ETCFS__CONTROL__FOLLOWED_BY__sync;
 			held += path->held;
-			bool counts = !path->is_standby || path->held != 0;
+			bool counts = !path->is_standby || path->lacks_active || path->held != 0;
 			bool fails_reload = counts && path->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
 			checks += counts && path->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed;
 			reloads += fails_reload;

@@ -102,6 +102,19 @@ void spare_keep_names(const char *directory)
 		      S_IFREG | 0600, 0);
 }
 
+bool spare_is_used_up(const char *spares, size_t file_count)
+{
+	AUTO_DIRECTORY DIR *directory = opendir(spares);
+	size_t files = 0, directories = 0;
+	if (directory == NULL)
+		return false;
+	for (const char *name; (name = directory_next(directory)) != NULL;) {
+		directories += name[0] == SPARE_DIRECTORY_MARK;
+		files += spare_capacity(dirfd(directory), name) > 0;
+	}
+	return directories == 0 || files < file_count;
+}
+
 /* ---- using ---- */
 
 /* It chooses the smallest spare that is large enough, because truncating it frees the remaining blocks. */

@@ -28,6 +28,8 @@ struct spare_plan {
 void spare_keep(const char *spares, const struct spare_plan *plan, uint64_t room);
 /* Prepares one of sync's own directories for the names that spares will get there. Errors are ignored. */
 void spare_keep_names(const char *directory);
+/* Whether too few are left for a change of this many files. False if the path has no directory of spares. */
+bool spare_is_used_up(const char *spares, size_t file_count);
 
 /* Opens a spare file for writing exactly `size` bytes. The caller then renames or removes it. Only root can access the
  * file. Returns -1 after an error. */

@@ -256,6 +256,8 @@ CAUSE(LOCAL_ERROR, "local-error", ERROR, WHEN_FIXED, NOTHING, "Free up space, or
 /* ---- the whole path: these are reported, but hold no file themselves ---- */
 CAUSE(ACCOUNTS_NEED_REPAIR, "accounts-need-repair", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Repair the line or the home that the message names.", "{problem}")
+CAUSE(SPARES_USED_UP, "reserve-used-up", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION, "Free up disk space.",
+      "the disk is full and sync has used up its reserve, so the next revocation may be held; free up some space")
 CAUSE(RELOAD_POSTPONED, "reload-postponed", CHECK, WHEN_FIXED, PULL | REVOCATION, "Fix the local files.",
       "the {action} is postponed until you fix the local files: {failure}")
 CAUSE(RELOAD_FAILED, "reload-failed", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
@@ -264,6 +266,10 @@ CAUSE(TEST_FAILING, "test-failing", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, 
       "{failure}{excuse}")
 CAUSE(STANDBY, "standby", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Nothing, if it was stopped on purpose.",
       "the service is stopped, as on a standby, so changes are installed without a test")
+CAUSE(ALL_STANDBYS, "all-standbys", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
+      "Start the service on one machine, or correct --stopped-if.",
+      "the service is stopped, and every machine that syncs this path is a standby; start the service on one of them, "
+      "or correct --stopped-if")
 CAUSE(TEST_REVERTED, "test-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Correct the change, and repeat it.",
       CONTROL_REVERTED "{failure}")
 CAUSE(TEST_SUSPENDED, "test-suspended", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,

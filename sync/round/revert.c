@@ -28,6 +28,7 @@ enum {
 	/* Each change uses up one spare directory, and one spare file for each file that it replaces. Deleting a user
 	 * replaces up to six files. */
 	REVERT_ACCESS_SPARES = 24,
+	REVERT_REVOCATION_FILES = 6,
 	REVERT_ABORT_SPARES = 4, /* as large as the path's largest file */
 	REVERT_SPARE_BYTES_MAX = LIMIT_VALUE_BYTES_DEFAULT,
 };
@@ -224,6 +225,16 @@ void revert_make_room(struct round *round)
 	round->uses_reserve = true;
 	round->state.spares = reserve_state_spares(&reserve, &round->arena);
 	round->source.spares = reserve_file_spares(&reserve, &round->arena);
+}
+
+/* Most rounds load only some of the files, so a path that was short of spares is not searched for access files again. */
+bool revert_lacks_spares(struct round *round)
+{
+	const struct reserve reserve = revert_reserve(round);
+	return reserve_room(&reserve) < reserve.bytes &&
+	       (synced_is_users(round->synced) || round->trouble_before.code == CAUSE_SPARES_USED_UP ||
+	        access_largest_size(round->synced, &round->state.names, 0) != 0) &&
+	       spare_is_used_up(reserve_file_spares(&reserve, &round->arena), REVERT_REVOCATION_FILES);
 }
 
 /* ---- swapping ---- */

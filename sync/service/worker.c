@@ -17,6 +17,7 @@
 #include "sync/service/channel.h"
 #include "sync/service/probe.h"
 #include "sync/service/service.pb-c.h"
+#include "sync/service/standbys.h"
 #include "sync/service/watches.h"
 
 enum {
@@ -60,6 +61,7 @@ struct worker {
 	Etcfs__Control__Followed *outcome;
 	struct arena outcome_arena;
 	struct agreement agreement;
+	struct standbys standbys;
 	struct journal journal;
 	struct probe probe;
 };
@@ -285,6 +287,7 @@ static void worker_report(struct worker *worker, const struct round *round)
 	AUTO_ARENA struct arena old = worker->outcome_arena;
 	worker->outcome_arena = (struct arena){0};
 	worker->outcome = report_describe(round, worker->outcome, worker->moment, &worker->outcome_arena);
+	standbys_report(&worker->standbys, worker->outcome);
 	uint64_t now_ms = clock_steady_ms();
 	bool has_ended = round_cause(round).code == CAUSE_NONE ||
 	                 (round->phase == PHASE_APPLIED && round->waits.code == CAUSE_CHANGING);
@@ -344,6 +347,7 @@ static void worker_round(struct worker *worker)
 	                      .is_asked = worker->moment.question != worker->outcome->question};
 	round_run(&round);
 	uint64_t again_ms = agreement_seek(&worker->agreement, &round);
+	standbys_survey(&worker->standbys, &round);
 	if (is_open)
 		cluster_close(&cluster);
 	if (round_has_local(&round))

@@ -18,9 +18,9 @@ APP = "mkdir app; echo one >app/main; echo one >app/other"
 LATE_SECONDS = 30
 
 
-def _late_members(node):
+def _members_with(node, name):
     findings = json.loads(node.etcfs("health", "--json", status=None))["findings"]
-    return {finding["member"] for finding in findings if finding["name"] == "sync_behind"}
+    return {finding["member"] for finding in findings if finding["name"] == name}
 
 
 def _metric(node):
@@ -49,13 +49,25 @@ def a_change_that_waits_for_30_seconds_raises_the_alarm(site):
                     until(lambda: "behind" in machine.sync("", status=None), ARRIVAL_SECONDS, "it is late")
                     said = machine.sync("", status=1)
                     expect(re.search(f"/etc/app has been behind for .*{reason}", said), said)
-                until(lambda: _late_members(site[3]) == {"n1", "n2"}, ARRIVAL_SECONDS, "another member warns")
+                until(lambda: _members_with(site[3], "sync_behind") == {"n1", "n2"}, ARRIVAL_SECONDS, "another member warns")
                 expect(min(_metric(a.node), _metric(b.node)) >= LATE_SECONDS > _metric(c.node), "the metric")
                 c.sync("")
         os.kill(worker, signal.SIGKILL)
         for machine in (a, b, c):
             machine.wait_for("app/main", "two\n")
-        until(lambda: not _late_members(site[3]), ARRIVAL_SECONDS, "the warnings end")
+        until(lambda: not _members_with(site[3], "sync_behind"), ARRIVAL_SECONDS, "the warnings end")
+
+
+def health_warns_if_every_machine_is_a_standby(site):
+    options = "--test 'test ! -e $ROOT/off' --stopped-if 'test -e $ROOT/off'"
+    with site.syncing(2, APP, options) as (a, b):
+        for machine in (a, b):
+            machine.settle().sh("touch $ROOT/off")
+        save(site[1] / "app/main", "two\n")
+        until(lambda: _members_with(site[3], "check_failed") == {"n1", "n2"}, 60 + 2 * ARRIVAL_SECONDS, "health warns")
+        expect("correct --stopped-if" in a.sh("etcfs rollout --wait /app", status=1), "the rollout says what to do")
+        b.sh("rm $ROOT/off")
+        until(lambda: not _members_with(site[3], "check_failed"), 2 * ARRIVAL_SECONDS, "one active machine is enough")
 
 
 def a_disk_that_cannot_be_written_is_named_and_retried(site):
@@ -98,5 +110,5 @@ def a_failed_check_is_repeated_when_another_path_changes(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"],
-        exhaustive=[a_change_that_waits_for_30_seconds_raises_the_alarm])
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"], seconds=600,
+        exhaustive=[a_change_that_waits_for_30_seconds_raises_the_alarm, health_warns_if_every_machine_is_a_standby])

@@ -190,6 +190,19 @@ def keys_are_revoked_while_a_service_keeps_the_disk_full(site):
             expect(left == "", f"the reserve is removed with the path:\n{left}")
 
 
+def health_warns_before_a_revocation_finds_no_spare(site):
+    with _with_small_disks(site, f"{APP}; seq 3 >app/authorized_keys", "") as a:
+        a.kill()
+        a.sh("rm -r etcfs-sync/.work/reserve:* etcfs-sync/.work/spare:*/[0-9]*; sh $ROOT/fill")
+        _wait_row(a.serve(), "held", "reserve-used-up")
+        expect("held_files" in site[1].etcfs("health", status=None) and "used up" in a.sync("", status=1), "both warn")
+        save(site[1] / "app/authorized_keys", "3\n")
+        _wait_row(a, "held", "local-error")
+        a.sh("rm /etc/fill* /var/lib/fill*")
+        a.wait_for("app/authorized_keys", "3\n")
+        _wait_row(a, "done", "")
+
+
 def ordinary_changes_leave_the_spares_to_revocations(site):
     with _with_small_disks(site, APP, "") as a:
         save(site[1] / "app/main", "better\n")
