@@ -43,6 +43,7 @@ struct followers {
 	_Atomic uint64_t stopped_ms; /* from when on one counts as stopped; UINT64_MAX: all run */
 	_Atomic uint32_t synced_paths, paused_paths, kept_files;
 	_Atomic uint64_t behind_ms;            /* the highest that was reported */
+	_Atomic uint64_t unheld_ms;            /* the same, among the paths whose delay no hold explains */
 	_Atomic uint64_t heard_ms, overdue_ms; /* the last report of etcfs sync, and when its silence is a hang */
 };
 
@@ -115,12 +116,13 @@ static void followers_count_sync(struct followers *followers)
 {
 	const struct follower *sync = followers_find(followers, CONTROL_SYNC_NAME);
 	uint32_t paused = 0, kept = 0;
-	uint64_t behind_ms = 0, overdue_ms = UINT64_MAX;
+	uint64_t behind_ms = 0, unheld_ms = 0, overdue_ms = UINT64_MAX;
 	for (size_t at = 0; sync != NULL && at < sync->report->n_paths; at++) {
 		const Etcfs__Control__Followed *path = sync->report->paths[at];
 		paused += path->is_paused;
 		kept += path->kept;
 		behind_ms = MAX(behind_ms, path->behind_ms);
+		unheld_ms = MAX(unheld_ms, path->is_behind_by_hold ? 0 : path->behind_ms);
 	}
 	if (sync != NULL && sync->report->interval_ms != 0 && followers_hear(followers, sync)) {
 		overdue_ms = sync->heard_ms + (uint64_t)sync->report->interval_ms * FOLLOWER_MISSED_REPORTS_MAX;
@@ -130,6 +132,7 @@ static void followers_count_sync(struct followers *followers)
 	atomic_store(&followers->paused_paths, paused);
 	atomic_store(&followers->kept_files, kept);
 	atomic_store(&followers->behind_ms, behind_ms);
+	atomic_store(&followers->unheld_ms, unheld_ms);
 	atomic_store(&followers->overdue_ms, overdue_ms);
 }
 
@@ -446,7 +449,7 @@ static struct sync_lag followers_lag(struct followers *followers)
 	if (hangs)
 		behind_ms += now_ms - heard_ms;
 	return (struct sync_lag){.behind_s = (uint32_t)MIN(behind_ms / CLOCK_MS_PER_S, UINT32_MAX),
-	                         .is_late = hangs || behind_ms > CONTROL_SYNC_LATE_MS};
+	                         .is_late = hangs || atomic_load(&followers->unheld_ms) > CONTROL_SYNC_LATE_MS};
 }
 
 /* All users of the machine can read the status, so it names no file. */

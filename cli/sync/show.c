@@ -124,6 +124,27 @@ static bool show_is_partly_applied(const Etcfs__Control__SyncPath *path)
 	return false;
 }
 
+/* The remedy of each cause is given once, for the first file or path that has it. */
+static void show_remedy(ProtobufCBinaryData path, const char *cause, bool is_shown[CAUSES], struct arena *arena)
+{
+	enum cause_code code = cause_find(cause);
+	if (cause_rows[code].class != CLASS_WAIT && code != CAUSE_STANDBY && !is_shown[code])
+		fprintf(stderr, "What to do about %s: %s\n", table_escape(proto_bytes(path), 0, arena),
+		        cause_rows[code].advice);
+	is_shown[code] = true;
+}
+
+static void show_remedies(const Etcfs__Control__SyncSummary *summary, struct arena *arena)
+{
+	bool is_shown[CAUSES] = {0};
+	for (size_t at = 0; at < summary->n_paths; at++) {
+		const Etcfs__Control__SyncPath *path = summary->paths[at];
+		show_remedy(path->path, path->cause, is_shown, arena);
+		for (size_t file = 0; file < path->n_files; file++)
+			show_remedy(path->files[file]->path, path->files[file]->cause, is_shown, arena);
+	}
+}
+
 static void show_choices(const struct session *session, const Etcfs__Control__SyncPath *held, struct arena *arena)
 {
 	const char *path = table_escape(proto_bytes(held->path), 0, arena);
@@ -166,6 +187,8 @@ enum cli_exit show_summary(struct session *session)
 			example = path;
 	}
 	fflush(stdout);
+	if (!invocation->json)
+		show_remedies(summary, &arena);
 	if (example != NULL && !invocation->json)
 		show_choices(session, example, &arena);
 	return status;

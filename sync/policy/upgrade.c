@@ -17,6 +17,20 @@ bool upgrade_is_plausible(const struct name *name)
 	       name->saved.templating == TEMPLATING_NONE && !name->saved.publishing.is_open;
 }
 
+static bool upgrade_delays(const struct name *name)
+{
+	return name->decision.cause.code == CAUSE_TOGETHER || name->decision.cause.code == CAUSE_EDIT_NEEDS_HELD;
+}
+
+/* dpkg's database cannot be read while dpkg is running, so meanwhile it is enough that the file was a conffile. */
+bool upgrade_is_routine(const struct names *names, const struct name *name)
+{
+	bool is_known = name->facts.conffile.hash != 0;
+	bool may_be_upgrade = is_known ? name->facts.upgrade != 0 : name->saved.conffile.hash != 0;
+	return name->decision.cause.code == CAUSE_DPKG && may_be_upgrade && name_exists(name, SIDE_LOCAL) &&
+	       name_is_base(name, SIDE_CLUSTER) && !name_controls_access(name) && !names_have(names, upgrade_delays);
+}
+
 bool upgrade_compare(const struct policy *policy, struct name *name)
 {
 	if (name->facts.is_agreed)

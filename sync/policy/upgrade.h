@@ -13,6 +13,8 @@
 
 /* Whether the change is an upgrade, provided that both versions have the hashes of their struct conffile. */
 bool upgrade_is_plausible(const struct name *name);
+/* Whether its hold is expected to end by itself, and no other change is waiting for that. */
+bool upgrade_is_routine(const struct names *names, const struct name *name);
 /* Two rows of the policy's list. */
 bool upgrade_compare(const struct policy *policy, struct name *name);
 void upgrade_keep_apart(const struct policy *policy);

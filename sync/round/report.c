@@ -11,6 +11,7 @@
 #include "base/proto.h"
 #include "client/local/template_facts.h"
 #include "sync/machine/sshd.h"
+#include "sync/policy/upgrade.h"
 #include "sync/round/upgrades.h"
 
 /* With these, the report of SYNCED_MAX paths stays below the node's limit. */
@@ -85,7 +86,8 @@ static void report_add_holds(Etcfs__Control__Followed *path, const struct round 
 		    .path = proto_data(bytes_of_string(round_show(round, name, arena))),
 		    .key = proto_data(bytes_of_string(name_path(name, round->synced->key, arena))),
 		    .reason = report_text(name->decision.cause.text, arena),
-		    .cause = (char *)cause_rows[name->decision.cause.code].code};
+		    .cause = (char *)cause_rows[name->decision.cause.code].code,
+		    .awaits_upgrades = upgrade_is_routine(names, name)};
 	}
 	path->unlisted_revision = unlisted <= INT64_MAX ? unlisted : 0;
 }
@@ -125,6 +127,21 @@ static void report_add_oldest(Etcfs__Control__Followed *path, const struct round
 	    report_text(round_cause(round).code != CAUSE_NONE || oldest == NULL ? round_cause(round).text
 	                                                                        : report_name(round, oldest, arena),
 	                arena);
+}
+
+static bool report_waits_too_long(const struct name *name)
+{
+	return !name_is_held(name) && name_age_ms(name, clock_steady_ms()) > CONTROL_SYNC_LATE_MS;
+}
+
+/* An error holds the whole path, and so explains the files that are waiting too. */
+static bool report_is_behind_by_hold(const struct round *round)
+{
+	const struct names *names = &round->state.names;
+	if (cause_is(round->state.trouble, CLASS_ERROR))
+		return true;
+	return (round_trouble(round).code != CAUSE_NONE || names_have(names, name_is_held)) &&
+	       !names_have(names, report_waits_too_long);
 }
 
 static bool report_lacks_cluster_version(const struct name *name)
@@ -229,6 +246,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	path->preview = round->preview != NULL ? control_copy(&round->preview->base, arena) : NULL;
 	report_add_holds(path, round, arena);
 	report_add_oldest(path, round, arena);
+	path->is_behind_by_hold = report_is_behind_by_hold(round);
 	upgrades_report(round, path, arena);
 	return path;
 }

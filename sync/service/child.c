@@ -167,6 +167,7 @@ void child_add_silence(struct child *child, Etcfs__Control__Followed *path)
 		child->died_ms = 0;
 	if (path->behind_ms != 0 || silent_ms > CHILD_SILENT_MS)
 		path->behind_ms += silent_ms;
+	path->is_behind_by_hold &= silent_ms <= CONTROL_SYNC_LATE_MS && child->died_ms == 0;
 	if (silent_ms > CHILD_SILENT_MS)
 		path->behind_reason =
 		    (char *)"the sync process for this path is busy or stuck; see 'journalctl -u etcfs-sync'";

@@ -235,11 +235,11 @@ static void serve_gather(struct serve *serve)
 		report_note(&serve->report, at, &serve->list.all[at], buffer_bytes(&child->outcome));
 		Etcfs__Control__Followed *path = serve->report.paths[at];
 		child_add_silence(child, path);
-		bool is_late = path->behind_ms > CONTROL_SYNC_LATE_MS;
+		bool is_late = path->behind_ms > CONTROL_SYNC_LATE_MS && !path->is_behind_by_hold;
 		if (is_late && !child->is_late)
 			log_warn("sync_behind", "path=%s reason=\"%s\"", serve->list.all[at].path, path->behind_reason);
 		child->is_late = is_late;
-		if (path->behind_ms != 0 && !is_late)
+		if (path->behind_ms != 0 && path->behind_ms <= CONTROL_SYNC_LATE_MS)
 			serve->report_due_ms = clock_steady_ms() + SERVE_AGAIN_MS;
 	}
 	for (size_t at = 0; at < serve->list.count; at++)

@@ -292,6 +292,8 @@ static void worker_report(struct worker *worker, const struct round *round)
 	bool has_ended = round_cause(round).code == CAUSE_NONE ||
 	                 (round->phase == PHASE_APPLIED && round->waits.code == CAUSE_CHANGING);
 	worker->stalled_ms = has_ended ? 0 : worker->stalled_ms != 0 ? worker->stalled_ms : now_ms;
+	if (!has_ended && round->waits.code != CAUSE_NONE && now_ms - worker->stalled_ms > CONTROL_SYNC_LATE_MS)
+		worker->outcome->is_behind_by_hold = false;
 	uint64_t age_ms = MAX(worker->outcome->behind_ms, has_ended ? 0 : now_ms + 1 - worker->stalled_ms);
 	worker->behind_ms = age_ms != 0 ? now_ms + 1 - age_ms : 0;
 	Sync__Progress progress = worker_progress(worker, &old);

@@ -162,7 +162,7 @@ class Oracle:
     def _silent_alarms(self, machine, tops):
         silent = [f"etcfs sync status {PATHS[top]}" for top in tops if not all(
             word in machine.sh(f"etcfs sync status {PATHS[top]} || echo exit=$?") for word in ("behind", "exit=1"))]
-        if findings(self.site[1], "sync_behind").get(machine.node.name, {}).get("level") != "WARN":
+        if not any(machine.node.name in findings(self.site[1], name) for name in ("sync_behind", "held_files")):
             silent.append("etcfs health")
         if Metrics(machine.node).value("etcfs_sync_behind_seconds") < LATE_SECONDS:
             silent.append("the metric")

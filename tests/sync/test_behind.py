@@ -58,6 +58,22 @@ def a_change_that_waits_for_30_seconds_raises_the_alarm(site):
         until(lambda: not _members_with(site[3], "sync_behind"), ARRIVAL_SECONDS, "the warnings end")
 
 
+def a_hold_gives_one_finding_but_hides_no_other_delay(site):
+    with site.syncing(3, APP, "--check '! grep typo /etc/app/main'") as (a, b, c):
+        for machine in (a, b, c):
+            machine.settle().sh("echo typo >app/main")
+            machine.wait_cause("/etc/app/main", "edit-fails-check")
+        expect("/etc/app/main: Fix the local file." in a.sync(">/dev/null", status=1), "the remedy is the cause's")
+        (worker,) = c.settle().workers()
+        os.kill(worker, signal.SIGSTOP)
+        with open(b / "app/other", "a", encoding="ascii"):
+            save(site[1] / "app/other", "two\n")
+            until(lambda: _metric(a.node) > LATE_SECONDS and {"n2", "n3"} <= _members_with(site[1], "sync_behind"),
+                  LATE_SECONDS + ARRIVAL_SECONDS, "an open file and a stuck worker are reported")
+        expect("n1" in _members_with(site[1], "held_files") - _members_with(site[1], "sync_behind"), "n1 only holds")
+        os.kill(worker, signal.SIGCONT)
+
+
 def health_warns_if_every_machine_is_a_standby(site):
     options = "--test 'test ! -e $ROOT/off' --stopped-if 'test -e $ROOT/off'"
     with site.syncing(2, APP, options) as (a, b):
@@ -111,4 +127,5 @@ def a_failed_check_is_repeated_when_another_path_changes(site):
 
 if __name__ == "__main__":
     run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"], seconds=600,
-        exhaustive=[a_change_that_waits_for_30_seconds_raises_the_alarm, health_warns_if_every_machine_is_a_standby])
+        exhaustive=[a_change_that_waits_for_30_seconds_raises_the_alarm, health_warns_if_every_machine_is_a_standby,
+                    a_hold_gives_one_finding_but_hides_no_other_delay])

@@ -73,7 +73,7 @@ def _problems(kills):
         site[1].etcfs("rollout", "promote", "/app")
         machines[2].wait_for("app/main", "better\n")
 
-        expect("sync_behind" in site[1].etcfs("health", status=None), "the hold has caused another finding")
+        expect("sync_behind" not in site[1].etcfs("health", status=None), "the hold has caused no other finding")
         machines[1].sync("pull --yes /etc/web")
         notifiers.next("cleared: held_files /etc/web on n2")
 
