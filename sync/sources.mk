@@ -35,6 +35,7 @@ libsync_a_SOURCES = \
 	sync/policy/guards.c sync/policy/guards.h \
 	sync/policy/join.c sync/policy/join.h \
 	sync/policy/names.c sync/policy/names.h \
+	sync/policy/outage_edits.c sync/policy/outage_edits.h \
 	sync/policy/outcome.c sync/policy/outcome.h \
 	sync/policy/partial.c sync/policy/partial.h \
 	sync/policy/policy.c sync/policy/policy.h \

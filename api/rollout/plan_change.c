@@ -182,6 +182,7 @@ static enum err change_promote(struct plan_change *change)
 {
 	Etcfs__Control__Plan *plan = &change->plan;
 	TRY(change_check_rollout(change));
+	change->status.released = revert_preview(change->tree.view, plan, change->tree.arena);
 	if (change->request->action == ETCFS__CONTROL__PLAN_ACTION__promote_all)
 		stages_end(plan, change->status.current);
 	else if (plan->stage != 0 && strcmp(plan->trying->hash, change->status.current->hash) == 0)

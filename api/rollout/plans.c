@@ -246,7 +246,10 @@ static const char *plan_stage_text(const Etcfs__Control__Plan *plan, struct aren
 {
 	const char *text = arena_format(arena, "stage %" PRIu32 " of %zu", plan->stage, plan->n_stages);
 	if (plan->phase == ETCFS__CONTROL__STAGE_PHASE__approval)
-		return arena_format(arena, "%s: waiting for approval", text);
+		return arena_format(arena, "%s: waiting for approval%s", text,
+		                    plan->has_outage_edit
+		                        ? "; it will not time out, because an edit has been in effect since an outage"
+		                        : "");
 	if (plan->n_machines == 0)
 		return arena_format(arena, "%s: waiting for a machine that can try the change", text);
 	if (plan->stage == plan->n_stages && plan->wanted != 0)

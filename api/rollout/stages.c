@@ -249,6 +249,12 @@ static enum standing followed_standing(const Etcfs__Control__Followed *followed,
 	return followed->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? STANDING_PASSED : STANDING_BUSY;
 }
 
+static bool followed_has_outage_edit(const Etcfs__Control__Followed *followed, const Etcfs__Control__Plan *plan)
+{
+	return plan_lacks_approval(plan) && followed->outage_ms > plan->approval_ms &&
+	       followed->outage_revision > (plan->idle_revision ?: plan->good->revision);
+}
+
 struct stages_machine stages_judge(const struct stages_change *change, const char *name, bool is_trusted,
                                    const Etcfs__Control__MachineReport *report)
 {
@@ -272,6 +278,7 @@ struct stages_machine stages_judge(const struct stages_change *change, const cha
 			                                  .reason = reason,
 			                                  .has_output = followed->output[0] != '\0',
 			                                  .has_recovered = since != 0 && followed->revision >= since};
+		machine.has_outage_edit |= is_trusted && followed_has_outage_edit(followed, change->plan);
 	}
 	return machine;
 }
@@ -335,6 +342,7 @@ static void step_count(struct step *step)
 		const struct stages_machine *machine = &step->input->machines[at];
 		bool is_named = bsearch(&machine->name, names, plan->n_machines, sizeof *names, name_order) != NULL;
 		step->all[machine->standing]++;
+		plan->has_outage_edit |= machine->has_outage_edit;
 		step->present += machine->standing != STANDING_ABSENT;
 		step->has_place[at] = is_named || names_have(plan->excused, plan->n_excused, machine->name);
 		if (is_named)
@@ -377,7 +385,10 @@ static bool step_give_up(struct step *step)
 /*
  * The order in which machines get the free places of a stage.
  *
- * Exposed machines come first, and among them those that an earlier attempt may have broken, because they have not been
+ * An edit from an outage is not reverted if nobody approves it, so it must not lock the administrator out of a further
+ * machine. Its own machine therefore gets the first place.
+ *
+ * Exposed machines come next, and among them those that an earlier attempt may have broken, because they have not been
  * healthy since. One that already has the change, for example because it was made there, takes a place too. Otherwise,
  * each edit on that machine would pass the earlier change on to another one.
  *
@@ -385,13 +396,14 @@ static bool step_give_up(struct step *step)
  * are already failing get places if there is still none that could pass, because the change may be the repair.
  */
 static const struct candidates {
-	enum { AMONG_BROKEN, AMONG_EXPOSED, AMONG_ALL, AS_LAST_RESORT } among;
+	enum { AMONG_BROKEN, AMONG_EXPOSED, AFTER_OUTAGE, AMONG_ALL, AS_LAST_RESORT } among;
 	enum standing standing;
 } stages_candidates[] = {
-    {AMONG_BROKEN, STANDING_FAILED},   {AMONG_BROKEN, STANDING_UNFIT},    {AMONG_BROKEN, STANDING_AILING},
-    {AMONG_BROKEN, STANDING_BUSY},     {AMONG_EXPOSED, STANDING_WAITING}, {AMONG_EXPOSED, STANDING_HOLDING},
-    {AMONG_EXPOSED, STANDING_PASSED},  {AMONG_ALL, STANDING_WAITING},     {AMONG_ALL, STANDING_HOLDING},
-    {AS_LAST_RESORT, STANDING_PASSED}, {AS_LAST_RESORT, STANDING_AILING}, {AS_LAST_RESORT, STANDING_STANDBY},
+    {AFTER_OUTAGE, STANDING_PASSED},   {AFTER_OUTAGE, STANDING_BUSY},      {AMONG_BROKEN, STANDING_FAILED},
+    {AMONG_BROKEN, STANDING_UNFIT},    {AMONG_BROKEN, STANDING_AILING},    {AMONG_BROKEN, STANDING_BUSY},
+    {AMONG_EXPOSED, STANDING_WAITING}, {AMONG_EXPOSED, STANDING_HOLDING},  {AMONG_EXPOSED, STANDING_PASSED},
+    {AMONG_ALL, STANDING_WAITING},     {AMONG_ALL, STANDING_HOLDING},      {AS_LAST_RESORT, STANDING_PASSED},
+    {AS_LAST_RESORT, STANDING_AILING}, {AS_LAST_RESORT, STANDING_STANDBY},
 };
 
 /* A machine that has failed without a place cannot have failed because of this change, so it is excused at once. */
@@ -403,6 +415,7 @@ static void step_name(struct step *step, const struct candidates *candidates)
 		if (step->has_place[at] || machine->standing != candidates->standing ||
 		    (candidates->among <= AMONG_EXPOSED && !plan_has_exposed(plan, machine->name)) ||
 		    (candidates->among == AMONG_BROKEN && machine->has_recovered) ||
+		    (candidates->among == AFTER_OUTAGE && !machine->has_outage_edit) ||
 		    (candidates->among == AS_LAST_RESORT && step->hopeful != 0))
 			continue;
 		if (machine->standing == STANDING_FAILED)
@@ -475,6 +488,8 @@ static bool step_pass(struct step *step)
 static bool step_lacks_approval_too_long(struct step *step)
 {
 	const Etcfs__Control__Plan *plan = step->plan;
+	if (plan->has_outage_edit)
+		return false;
 	step->timers->unapproved_ms += plan_lacks_approval(plan) ? step->elapsed_ms : 0;
 	return step->timers->unapproved_ms >= stages_limit_ms(plan) ||
 	       (plan->phase != ETCFS__CONTROL__STAGE_PHASE__running && step->timers->waited_ms >= plan->approval_ms);
@@ -556,12 +571,15 @@ static bool step_decide(struct step *step)
 	if (plan_tries(plan, hash))
 		return plan->phase == ETCFS__CONTROL__STAGE_PHASE__stopped
 		           ? step_run_stopped(step)
-		           : !step->input->lacks_reports && step_run(step);
+		           : !step->input->lacks_reports &&
+		                 (step_run(step) || plan->has_outage_edit != step->input->plan->has_outage_edit);
 	bool continues = HAS_BUG(STAGES_SECOND_CHANGE_CONTINUES) && plan->stage != 0;
-	if (plan->phase == ETCFS__CONTROL__STAGE_PHASE__idle)
-		plan->recovery_revision = step->input->revision;
-	else if (plan_used_places(plan) != 0)
+	if (plan->phase == ETCFS__CONTROL__STAGE_PHASE__idle) {
+		plan->recovery_revision = plan->idle_revision = step->input->revision;
+		plan->has_outage_edit = false;
+	} else if (plan_used_places(plan) != 0) {
 		plan->recovery_revision = 0;
+	}
 	if (!continues)
 		stages_interrupt(plan, step->arena);
 	plan->trying = step->input->current;

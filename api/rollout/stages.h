@@ -22,6 +22,7 @@
  *  4. A revert never changes `good`. Any difference that it leaves is staged as a new change.
  *  5. A machine keeps its place whatever happens to it, and the next stage begins only after a machine has passed.
  *  6. Only an administrator lets a change pass a stage that asks. Otherwise it is reverted, even if it has stopped.
+ *     The exception is an edit that an outage has already kept in effect for longer than the approval timeout.
  */
 #pragma once
 
@@ -56,8 +57,9 @@ struct stages_machine {
 	enum standing standing;
 	const char *reason; /* of a failure */
 	bool has_output;
-	bool has_recovered; /* it has been healthy since the last attempt */
-	const char *label;  /* for people; NULL: the name */
+	bool has_recovered;   /* it has been healthy since the last attempt */
+	bool has_outage_edit; /* the change includes its edit, as in Plan.has_outage_edit */
+	const char *label;    /* for people; NULL: the name */
 };
 struct stages_change {
 	const Etcfs__Control__Plan *plan;

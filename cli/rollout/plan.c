@@ -348,8 +348,10 @@ static enum cli_exit plan_change(const struct invocation *invocation, Etcfs__Con
 		           ? "the change was released to all machines"
 		           : visible_string(stored->text, arena));
 	fflush(stdout);
-	if (!invocation->json)
+	if (!invocation->json) {
 		staged_print_edits("reverted", stored->edits, arena);
+		staged_print_edits("released", stored->released, arena);
+	}
 	return EXIT_OK;
 }
 

@@ -53,6 +53,13 @@ struct verification {
 	bool is_standby;      /* the service was stopped on purpose. It is not saved: each round finds out at its end */
 };
 
+/* Local edits that were in effect while the cluster was unreachable, so that nobody could approve them. */
+struct outage_edits {
+	int64_t since_ns; /* by the wall clock; 0: none are waiting to be published */
+	uint64_t live_ms; /* how long the last ones had been in effect when they were published */
+	int64_t revision; /* since which the cluster has had those; 0: there were none */
+};
+
 struct state {
 	struct names names;
 	struct bytes dormant;                /* the names that state_load_some() has left packed */
@@ -77,6 +84,7 @@ struct state {
 	const char *exited_units; /* see reload_run() */
 	struct reload_run reload;
 	struct verification verification;
+	struct outage_edits outage;
 	struct cause trouble; /* a hold of the whole path */
 	const char *output;   /* of a check or reload that has failed; NULL: none */
 	uint32_t checksum;    /* of the file */

@@ -11,6 +11,7 @@
 #include "sync/policy/accounts.h"
 #include "sync/policy/earlier.h"
 #include "sync/policy/join.h"
+#include "sync/policy/outage_edits.h"
 #include "sync/policy/outcome.h"
 #include "sync/policy/tree.h"
 #include "sync/round/accept.h"
@@ -274,6 +275,7 @@ static void round_end(struct round *round)
 	if (round_has_local(round)) {
 		const struct policy policy = round_policy(round);
 		policy_end_round(&policy);
+		outage_edits_follow(&policy);
 		commands_judge_standby(round);
 		/* An account file has a malformed line, shadow or gshadow lacks root, or a former user's home or
 		 * crontab could not be secured. If passwd or group lacks root, the round has failed earlier. */

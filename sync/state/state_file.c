@@ -148,6 +148,9 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(packages.of[MANAGER_RPM], rpm_stamp)                                                                     \
 	PLAIN(location.filesystem, location_filesystem)                                                                \
 	PLAIN(location.is_exposed, location_is_exposed)                                                                \
+	PLAIN(outage.since_ns, outage_since_ns)                                                                        \
+	PLAIN(outage.live_ms, outage_live_ms)                                                                          \
+	PLAIN(outage.revision, outage_revision)                                                                        \
 	TEXT(exited_units, exited_units)                                                                               \
 	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \

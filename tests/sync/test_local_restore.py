@@ -6,6 +6,7 @@ import contextlib
 import json
 import shlex
 import sys
+import time
 
 from lib.cluster import Cluster
 from lib.harness import expect, load, save, until
@@ -99,6 +100,28 @@ def a_time_during_the_outage_spares_what_was_done_before_it(site):
             a.sh("touch app/.ssh/known_hosts")
             expect("may be a revocation" in _undo(a, moment, status=1), "the time of that deletion is now unknown")
             expect("leaver was deleted here" in _undo(a, good) and a.text("app/keys/leaver"), "a revision undoes all")
+
+
+def the_approval_timeout_spares_only_the_work_of_an_outage(site):
+    def plan():
+        return json.loads(site[1].etcfs("rollout", "plan", "--json"))["plans"][0]
+
+    with site.syncing(2, APP, f"{OPTIONS} --staged") as (a, b):
+        b.settle()
+        a.settle().sh("etcfs rollout plan /app --stages 1,ask,all --bake 0 --approval-timeout 1s")
+        with site.outage():
+            a.sh("echo urgent >app/main")
+            until(lambda: "sync_reloaded" in a.log.read_text(), 2 * ARRIVAL_SECONDS, "the edit is in effect")
+            time.sleep(1)  # the approval timeout
+            a.reboot().serve()
+        until(lambda: "will not time out" in plan()["text"], ARRIVAL_SECONDS, "the rollout waits for a person")
+        a.sh("etcfs rollout --wait --timeout 3s /app", status=1)
+        expect((a.text("app/main"), b.text("app/main")) == ("urgent\n", "first\n"), "the edit stays on its machine")
+        a.sh("etcfs rollout abort /app")
+        a.wait_for("app/main", "first\n")
+        a.settle().sh("echo later >app/main")
+        until(lambda: "not approved in time" in plan()["text"], ARRIVAL_SECONDS, "the next change has the timeout")
+        a.sh("etcfs rollout plan --remove /app")
 
 
 def a_change_in_the_cluster_is_a_conflict(site):

@@ -356,7 +356,8 @@ def a_new_machine_waits_for_its_stage(site):
         a.sync("wait --timeout 2s", status=1)
         path = a.paths()["/etc/app"]
         expect((path["state"], int(path["behind_seconds"]), a.text("app/main")) == ("waiting", 0, "good\n"), str(path))
-        a.sh("etcfs rollout promote /app; etcfs sync wait; grep new app/main")
+        said = a.sh("etcfs rollout promote /app >/dev/null; etcfs sync wait; grep new app/main")
+        expect("released: /app/main, changed by root on n1" in said, f"promote names the change: {said}")
 
 
 def the_test_is_repeated_after_the_bake_time(site):
