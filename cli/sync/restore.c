@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs restore on a machine that syncs the files. It normally changes only the cluster, and names the unpublished
  * local edits that it therefore has not undone. With --local, it changes only this machine. */
+#include <inttypes.h>
+
 #include "api/control/scope.h"
+#include "base/clock.h"
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/common/tree_client.h"
@@ -137,6 +140,18 @@ static void restore_describe(const struct session *session, const struct undo *u
 	}
 }
 
+/* The files may have had other contents at the time in --at, because the history lacks unpublished edits. */
+static void restore_print(const struct trees_restored *restored, struct arena *arena)
+{
+	const Etcfs__Control__RestoreResponse *response = &restored->response;
+	if (restored->moment.time_ns != 0)
+		fprintf(stderr,
+		        "from revision %" PRId64 ", the last one published before %s\n"
+		        "the restored files lose all edits that were not published by then, even earlier ones\n",
+		        response->at_revision, moment_words(restored->moment.time_ns, clock_wall_ns(), arena));
+	trees_print(response->changes, response->n_changes, arena);
+}
+
 static enum cli_exit restore_undo(struct session *session, const struct synced *synced, struct undo *undo,
                                   struct trees_restored *restored)
 {
@@ -149,13 +164,13 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 	bool changes = restored->response.n_changes != 0;
 	bool asks = changes && trees_asks_first(invocation);
 	if (asks && !invocation->json)
-		trees_print_restored(restored, session->arena);
+		restore_print(restored, session->arena);
 	if (asks && !session_confirms(session, "Restore this on this machine only?"))
 		return trees_declined();
 	if (!invocation->dry_run && (status = restore_run(session, synced, ROUND_WHOLE, undo)) != EXIT_OK)
 		return status;
 	if (!asks && !invocation->json)
-		trees_print_restored(restored, session->arena);
+		restore_print(restored, session->arena);
 	if (invocation->json)
 		control_print_json(stdout, &restored->response.base, CONTROL_INDENTED);
 	else if (!changes || invocation->dry_run)

@@ -94,7 +94,8 @@ def a_time_during_the_outage_spares_what_was_done_before_it(site):
             a.sh("rm app/keys/leaver app/.ssh/authorized_keys; echo earlier >app/other")
             moment = a.sh("date -u +%FT%T.%NZ").strip()
             a.sh(f"until echo mistake >app/main; test -n \"$(find app/main -newerct {moment})\"; do :; done")
-            _undo(a, moment)
+            said = _undo(a, moment)
+            expect(f"revision {good}, the last one published" in said and "as it was" not in said, said)
             files = [a.text(f"app/{name}") for name in ("main", "other", "keys/leaver", ".ssh/authorized_keys")]
             expect(files == ["first\n", "earlier\n", None, None], f"only the later change is undone: {files}")
             a.sh("touch app/.ssh/known_hosts")
