@@ -227,7 +227,7 @@ void revert_make_room(struct round *round)
 	round->source.spares = reserve_file_spares(&reserve, &round->arena);
 }
 
-/* Most rounds load only some of the files, so a path that was short of spares is not searched for access files again. */
+/* Most rounds load only some files, so a path that was short of spares is not searched for access files again. */
 bool revert_lacks_spares(struct round *round)
 {
 	const struct reserve reserve = revert_reserve(round);

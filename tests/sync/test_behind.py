@@ -49,7 +49,8 @@ def a_change_that_waits_for_30_seconds_raises_the_alarm(site):
                     until(lambda: "behind" in machine.sync("", status=None), ARRIVAL_SECONDS, "it is late")
                     said = machine.sync("", status=1)
                     expect(re.search(f"/etc/app has been behind for .*{reason}", said), said)
-                until(lambda: _members_with(site[3], "sync_behind") == {"n1", "n2"}, ARRIVAL_SECONDS, "another member warns")
+                until(lambda: _members_with(site[3], "sync_behind") == {"n1", "n2"}, ARRIVAL_SECONDS,
+                      "another member warns")
                 expect(min(_metric(a.node), _metric(b.node)) >= LATE_SECONDS > _metric(c.node), "the metric")
                 c.sync("")
         os.kill(worker, signal.SIGKILL)
