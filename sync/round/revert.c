@@ -228,13 +228,18 @@ void revert_make_room(struct round *round)
 }
 
 /* Most rounds load only some files, so a path that was short of spares is not searched for access files again. */
-bool revert_lacks_spares(struct round *round)
+void revert_warn_of_spares(struct round *round)
 {
 	const struct reserve reserve = revert_reserve(round);
-	return reserve_room(&reserve) < reserve.bytes &&
-	       (synced_is_users(round->synced) || round->trouble_before.code == CAUSE_SPARES_USED_UP ||
-	        access_largest_size(round->synced, &round->state.names, 0) != 0) &&
-	       spare_is_used_up(reserve_file_spares(&reserve, &round->arena), REVERT_REVOCATION_FILES);
+	if (reserve_room(&reserve) >= reserve.bytes)
+		return;
+	bool controls_access = synced_is_users(round->synced) || round->trouble_before.code == CAUSE_SPARES_USED_UP ||
+	                       access_largest_size(round->synced, &round->state.names, 0) != 0;
+	if (!controls_access ||
+	    !spare_is_used_up(reserve_file_spares(&reserve, &round->arena), REVERT_REVOCATION_FILES))
+		return;
+	round->state.trouble = cause_of(CAUSE_SPARES_USED_UP);
+	round->state.spares = reserve_state_spares(&reserve, &round->arena);
 }
 
 /* ---- swapping ---- */

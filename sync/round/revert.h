@@ -24,8 +24,8 @@ struct reserve revert_reserve(const struct round *round);
 void revert_keep_reserve(const struct round *round, enum reserve_claim claim);
 /* If the disk is full, releases that space until the end of the round, and lets the round use the spares. */
 void revert_make_room(struct round *round);
-/* Whether the path controls access, its disk is full, and its spares may not be enough for another revocation. */
-bool revert_lacks_spares(struct round *round);
+/* Sets the state's trouble if the disk is full, and the spares may not be enough for another revocation. */
+void revert_warn_of_spares(struct round *round);
 
 /* Carries out the swap that the saved state names. SWAP_TO_NEW puts back only local edits. */
 enum err revert_swap(struct round *round, struct problem *ret_problem) MUST_USE;

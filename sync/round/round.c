@@ -282,8 +282,8 @@ static void round_end(struct round *round)
 		if (accounts != NULL && accounts->trouble != NULL && round->state.trouble.code == CAUSE_NONE)
 			round->state.trouble = cause_with(&round->arena, CAUSE_ACCOUNTS_NEED_REPAIR, accounts->trouble);
 		/* The warning comes before a revocation is held, but it must not hide another problem. */
-		if (round_state(round) < PATH_HELD && revert_lacks_spares(round))
-			round->state.trouble = cause_of(CAUSE_SPARES_USED_UP);
+		if (round_state(round) < PATH_HELD)
+			revert_warn_of_spares(round);
 	}
 	if (round->kind == ROUND_DRY_RUN || round_save(round, &problem) == ERR_OK)
 		return;

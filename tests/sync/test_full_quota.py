@@ -113,7 +113,8 @@ def keys_are_revoked_in_a_users_file(site):
 
 
 def users_and_programs_leave_a_part_of_the_reserve(site):
-    script = "useradd -p one anna; useradd -p one bert; mkdir -p app/bert; echo bert >app/keys; chown redis: app/bert"
+    script = "useradd -p one anna; useradd -p one bert; mkdir -p app/bert; echo bert >app/keys; " \
+             "seq 2 >app/bert/authorized_keys; chown -R redis: app/bert"
     with site.syncing(2, script, path="--users") as (a, b):
         a.sync("add --yes /etc/app")
         b.sync("add --yes /etc/app")
@@ -123,7 +124,11 @@ def users_and_programs_leave_a_part_of_the_reserve(site):
              "printf %0${size}d 0 | install -m 644 -o redis /dev/stdin app/bert/$i; "
              "etcfs sync push --yes /etc/app/bert/$i; do :; done; rm app/bert/$i; done")
         expect(len(os.listdir(site[1] / "app/bert")) > 10, "the user's files have used up their share")
-        a.serve().sh("printf '#%01000d\\n' 0 >app/keys")
+        a.serve().sh("printf '#%01000d\\n2\\n' 1 >app/bert/authorized_keys")
+        a.wait_held("/etc/app/bert/authorized_keys", REFUSED)  # the user could repeat such an edit without end
+        a.sh("sed -i /#/d app/bert/authorized_keys")
+        b.wait_for("app/bert/authorized_keys", "2\n")
+        a.sh("printf '#%01000d\\n' 0 >app/keys")
         b.wait_for("app/keys", f"#{0:01000d}\n")
         sh("i=0; for size in 60000 3000 100 1; do while i=$((i + 1)); env printf %0${size}d 0 >junk$i; do :; done; "
            "done", cwd=site[1] / "")
