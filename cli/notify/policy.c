@@ -15,6 +15,8 @@ enum {
 	POLICY_FORGET_MS = 24 * 3600 * 1000,
 	POLICY_DAEMON_MS = 5 * 60 * 1000, /* the other members normally report a dead daemon much earlier */
 	POLICY_QUIET_MS = 5 * 60 * 1000,  /* ends a series of changes */
+	POLICY_ROUTINE_MS = 24 * 3600 * 1000,
+	POLICY_ROUTINE_SAVE_MS = 10 * 60 * 1000, /* a restart loses at most this much of that wait */
 	POLICY_RETRY_MS = 10000,
 	POLICY_DOUBLINGS_MAX = 5, /* of the waits for a retry and for further changes */
 };
@@ -27,6 +29,19 @@ static bool notice_is(const Notify__Notice *one, const Notify__Notice *other)
 {
 	return one != NULL && strcmp(one->name, other->name) == 0 && strcmp(one->member, other->member) == 0 &&
 	       strcmp(one->path, other->path) == 0 && strcmp(one->event, other->event) == 0;
+}
+
+static bool notice_is_among(const Notify__Notice *notice, Notify__Notice *const *notices, size_t count)
+{
+	for (size_t at = 0; at < count; at++)
+		if (notice_is(notice, notices[at]))
+			return true;
+	return false;
+}
+
+bool notify_is_routine(const struct observation *seen, const Notify__Notice *notice)
+{
+	return notice_is_among(notice, seen->routine, seen->routine_count);
 }
 
 static Notify__Track *state_find(const Notify__State *state, const Notify__Notice *notice)
@@ -180,6 +195,17 @@ static void policy_observe_return(struct notify_policy *policy, Notify__Track *t
 	}
 }
 
+/* Returns whether the problem is routine, and may still end by itself. */
+static bool policy_observe_routine(struct notify_policy *policy, Notify__Track *track, const struct observation *seen,
+                                   uint64_t step_ms)
+{
+	uint64_t before_ms = track->routine_ms;
+	bool waits = notify_is_routine(seen, track->notice) && before_ms < POLICY_ROUTINE_MS;
+	track->routine_ms = track->notice->is_over ? 0 : before_ms + (waits ? step_ms : 0);
+	policy->is_unsaved |= track->routine_ms / POLICY_ROUTINE_SAVE_MS != before_ms / POLICY_ROUTINE_SAVE_MS;
+	return waits;
+}
+
 /* How long there has been something to say. */
 static uint64_t track_news_ms(const Notify__Track *track)
 {
@@ -202,13 +228,15 @@ static void policy_observe(struct notify_policy *policy, Notify__Track *track, c
 	else if (!is_known && !is_new)
 		step_ms = 0;
 	bool begins = is_new ? !track->is_due && track->differs_ms == 0 : track->has_ended && track->returned_ms == 0;
-	if (!begins)
+	if (!begins || track->routine_ms != 0)
 		track->notice->since = since;
 	track->was_seen |= track->is_present;
 	track->absent_ms = track->is_present ? 0 : track->absent_ms + step_ms;
 	track->notice->is_over = is_known && track->absent_ms >= NOTIFY_GRACE_MS;
+	bool is_routine = policy_observe_routine(policy, track, seen, step_ms);
 	/* A new problem that is present most of the time becomes due, even if it has gaps. */
-	if (is_new ? track->is_present : track->notice->event[0] == '\0' && strcmp(track_news(track), track->told) != 0)
+	if (is_new ? track->is_present && !is_routine
+	           : track->notice->event[0] == '\0' && strcmp(track_news(track), track->told) != 0)
 		track->differs_ms += step_ms;
 	else
 		track->differs_ms -= is_new ? MIN(track->differs_ms, step_ms) : track->differs_ms;
@@ -292,14 +320,6 @@ void notify_policy_fill(const struct notify_policy *policy, Notify__Message *mes
 		else if (track->is_due && strcmp(track_news(track), "ERROR") != 0)
 			message->problems[message->n_problems++] = track->notice;
 	}
-}
-
-static bool notice_is_among(const Notify__Notice *notice, Notify__Notice *const *notices, size_t count)
-{
-	for (size_t at = 0; at < count; at++)
-		if (notice_is(notice, notices[at]))
-			return true;
-	return false;
 }
 
 size_t notify_policy_lasting(const struct notify_policy *policy, const Notify__Message *message, struct arena *arena,

@@ -29,6 +29,8 @@ struct observation {
 	uint64_t now_ms;
 	Notify__Notice **notices;
 	size_t notice_count;
+	Notify__Notice **routine; /* those of the notices that normally end by themselves within a day */
+	size_t routine_count;
 	struct gap *gaps;
 	size_t gap_count;
 	const Notify__State *shared; /* the cluster's record. NULL: there is no quorum, so the rest is unknown */
@@ -37,6 +39,8 @@ struct observation {
 	int64_t claim_revision;   /* 0: there is no claim newer than the record */
 	bool is_own_claim;
 };
+
+bool notify_is_routine(const struct observation *seen, const Notify__Notice *notice);
 
 struct notify_policy {
 	struct arena arena; /* of the state */

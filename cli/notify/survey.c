@@ -95,11 +95,12 @@ static void survey_add_rollout(const Etcfs__Control__PlanStatus *status, struct 
 		Notify__Notice *notice =
 		    survey_add_plan(seen, "rollout_approval", status->path, status->text, status->edits, arena);
 		notice->event = arena_format(arena, "%" PRId64 ".%" PRIu32, revision, plan->stage);
-		notice->remedy = arena_format(arena,
-		                              "review it with 'etcfs diff %" PRId64 " %" PRId64
-		                              " %s'; unless you run 'etcfs rollout promote --revision %" PRId64
-		                              " %s', it will be reverted",
-		                              plan->good->revision, revision, path, revision, path);
+		notice->remedy =
+		    arena_format(arena,
+		                 "review it with 'etcfs diff %" PRId64 " %" PRId64
+		                 " %s'; unless you run 'etcfs rollout promote --revision %" PRId64 " %s', it will %s",
+		                 plan->good->revision, revision, path, revision, path,
+		                 plan->has_outage_edit ? "not reach the other machines" : "be reverted");
 	}
 	if (strcmp(status->state, "stopped") == 0 || strcmp(status->state, "invalid") == 0)
 		survey_add_plan(seen, "rollout_stopped", status->path, status->text, status->edits, arena)->remedy =
@@ -129,14 +130,18 @@ static void survey_add_hold(struct observation *seen, const char *name, const ch
 	    survey_add(seen, name, member,
 	               arena_format(arena, "%s %s on %s%s%s", path, what, member, why[0] ? ": " : "", why), arena);
 	notice->path = path;
-	notice->remedy = arena_format(arena, "run 'etcfs sync' on %s, or 'etcfs rollout', to see why and what to do",
-	                              notice->member);
+	notice->remedy = arena_format(arena, "%s%sFor details, run 'etcfs sync' on %s, or 'etcfs rollout'.",
+	                              row->advice ?: "", row->advice != NULL ? " " : "", notice->member);
+	if (file->awaits_upgrades) {
+		seen->routine = arena_more(arena, seen->routine, seen->routine_count, sizeof(void *));
+		seen->routine[seen->routine_count++] = notice;
+	}
 }
 
 static void survey_add_followed(struct observation *seen, const char *member, const Etcfs__Control__Followed *followed,
                                 struct arena *arena)
 {
-	if (followed->is_standby && followed->held == 0) /* health does not report it either */
+	if (followed->is_standby && !followed->lacks_active && followed->held == 0) /* health ignores it too */
 		return;
 	const char *name = followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed    ? "check_failed"
 	                   : followed->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed ? "reload_failed"
@@ -144,7 +149,9 @@ static void survey_add_followed(struct observation *seen, const char *member, co
 	                                                                                      : NULL;
 	const Etcfs__Control__HeldFile whole = {
 	    .path = followed->by == ETCFS__CONTROL__FOLLOWED_BY__sync ? followed->path : followed->key,
-	    .cause = followed->cause};
+	    .cause = followed->cause,
+	    .awaits_upgrades =
+	        followed->state == ETCFS__CONTROL__FOLLOWED_STATE__held && followed->n_upgrades == followed->held};
 	if (name != NULL)
 		survey_add_hold(seen, name, member, &whole, arena);
 	for (size_t at = 0; at < followed->n_files && seen->notice_count < SURVEY_HOLDS_MAX; at++)
@@ -175,8 +182,8 @@ static bool name_is_of_paths(const char *name)
 	       strcmp(name, "reload_failed") == 0;
 }
 
-/* Whether other notices say the same, with the paths. A machine that has a hold or no quorum also falls behind after a
- * while, which is no news. */
+/* Whether other notices say the same, with the paths. A machine without a quorum also falls behind after a while, which
+ * is no news. Up to release 0.5.0, so does one that has a hold. A hold that is not reported yet explains nothing. */
 static bool finding_is_replaced(const Etcfs__Control__Finding *finding, const Etcfs__Control__StatusResponse *status,
                                 const struct observation *seen)
 {
@@ -187,7 +194,8 @@ static bool finding_is_replaced(const Etcfs__Control__Finding *finding, const Et
 	for (size_t at = 0; at < seen->notice_count; at++) {
 		const Notify__Notice *notice = seen->notices[at];
 		is_replaced |= strcmp(notice->member, finding->member) == 0 &&
-		               (is_behind ? name_is_of_paths(notice->name) : notice->path[0] != '\0');
+		               (is_behind ? name_is_of_paths(notice->name) && !notify_is_routine(seen, notice)
+		                          : notice->path[0] != '\0');
 	}
 	return is_replaced;
 }

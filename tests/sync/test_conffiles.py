@@ -11,6 +11,7 @@ from lib.harness import expect, save, sh, until
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Machine
+from sync.notifiers import MAIL_SECONDS, Notifiers
 
 NAMES = ("main", "edited", "unseen", "differs", "scripted", "saved", "dropped", "etc/sudoers")
 PLAN = "plan /app --bake 0 --stages 1,ask,all"
@@ -206,5 +207,23 @@ def an_observer_must_agree_but_cannot_choose(cluster):
     observer.ensure_stopped()
 
 
+def an_upgrade_is_mailed_only_if_it_controls_access_or_delays_a_change(cluster):
+    def wait_mailed(name):
+        def mailed():
+            return "".join(mail.get_payload() for mail in notifiers.mails)
+        until(lambda: f"/etc/app/{name} is on hold" in mailed(), MAIL_SECONDS, f"a mail names {name}")
+        return mailed()
+
+    with _syncing(cluster, cluster.nodes[:2]) as (a, _), Notifiers(speed=15) as notifiers:
+        _upgrade([a], _package(cluster, 2, **{"main": "2", "etc/sudoers": "2"}))
+        a.settle()
+        notifiers.start(cluster[1])
+        said = wait_mailed("etc/sudoers")
+        expect("Upgrade the other machines" in said and "/etc/app/main" not in said, said)
+        save(cluster[1] / "app/main", "3")
+        wait_mailed("main")
+
+
 if __name__ == "__main__":
-    run(ObservedCluster(3), *cases_in(sys.modules[__name__]), needs=["dpkg", "dpkg-deb"])
+    run(ObservedCluster(3), *cases_in(sys.modules[__name__]), needs=["dpkg", "dpkg-deb", "curl"],
+        exhaustive=[an_upgrade_is_mailed_only_if_it_controls_access_or_delays_a_change])

@@ -20,7 +20,7 @@ static struct world {
 	struct member members[MEMBERS];
 	uint64_t now_ms;
 	Notify__Notice *problems[PROBLEMS_MAX];
-	size_t problem_count;
+	size_t problem_count, routine_count;
 	const char *silent;
 	Notify__State *shared;
 	int64_t revision, changed_revision, shared_revision, claim_revision;
@@ -94,6 +94,8 @@ static enum notify_action member_step(struct member *member)
 	const struct observation seen = {.now_ms = world.now_ms,
 	                                 .notices = world.problems,
 	                                 .notice_count = member->is_blind ? 0 : world.problem_count,
+	                                 .routine = world.problems,
+	                                 .routine_count = world.routine_count,
 	                                 .gaps = &(struct gap){.member = world.silent},
 	                                 .gap_count = world.silent != NULL,
 	                                 .shared = member->is_alone ? NULL : world.shared,
@@ -365,6 +367,22 @@ static void constant_changes_are_sent_ever_less_often(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, world_begin, world_end)
 
+static void a_routine_problem_is_news_after_a_day(void **state)
+{
+	problem("held_files");
+	world.members[1].is_dead = world.members[2].is_dead = true;
+	for (unsigned upgrade = 0; upgrade < 2; upgrade++) {
+		world.problem_count = world.routine_count = 0;
+		pass(MINUTE_S);
+		world.problem_count = world.routine_count = 1;
+		pass(23 * HOUR_S);
+	}
+	assert_int_equal(world.messages, 0);
+	member_restart(&world.members[0]);
+	pass(HOUR_S + MINUTE_S);
+	assert_int_equal(world.appeared, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -383,6 +401,7 @@ int main(void)
 	    CASE(what_was_sent_without_a_quorum_is_not_repeated_with_one),
 	    CASE(what_cannot_be_seen_has_not_cleared),
 	    CASE(each_approval_is_news_and_its_end_is_not),
+	    CASE(a_routine_problem_is_news_after_a_day),
 	    CASE(constant_changes_are_sent_ever_less_often),
 	};
 	return UNIT_RUN(tests);
