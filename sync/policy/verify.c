@@ -271,7 +271,7 @@ static void verify_revert(const struct policy *policy, const struct probe_result
 		has_later_edit |= has_author ? !generated_is_likely(name) : !generated_is_suspect(name);
 		verify_record(name, SIDE_LOCAL);
 	}
-	bool blames_service = result->has_failed_service || verification->reboots != 0;
+	bool blames_service = result->has_failed_service || result->has_lost_node || verification->reboots != 0;
 	verification->may_be_fatal = blames_service && (has_later_edit ? result->was_restarted : has_author);
 	verification->attempts++;
 	verification->retries =

@@ -50,6 +50,7 @@ enum { PROBE_TEXT_BYTES = 1000 };
 struct probe_result {
 	uint64_t serial; /* of the job */
 	bool has_lost_contact;
+	bool has_lost_node;             /* etcfsd itself is down, perhaps because the service has taken its port */
 	bool has_failed_service;        /* the reload or the test has failed, and not only the connection */
 	bool was_restarted;             /* set by the round: somebody else has stopped the service since a local edit */
 	unsigned doubted_runs;          /* as in struct runs */

@@ -17,6 +17,8 @@
 #include "sync/cluster/cluster.h"
 #include "sync/policy/runs.h"
 
+#define PROBE_NO_NODE "this machine lost contact with etcfsd"
+
 enum {
 	PROBE_INTERVAL_MS = 1000,
 	PROBE_CONNECT_MS = 1500,      /* enough to repeat one lost packet */
@@ -145,7 +147,7 @@ static const char *probe_check_contact(const struct invocation *invocation, cons
 	struct cluster cluster;
 	struct problem ignored;
 	if (cluster_open(invocation, arena, &cluster, &ignored) != ERR_OK)
-		return "this machine lost contact with etcfsd";
+		return PROBE_NO_NODE;
 	const Etcfs__Control__Observing *observing = cluster.status->observing;
 	bool is_reachable =
 	    cluster.status->has_quorum && (observing != NULL ? observing->age_ms < clock_steady_ms() - began_ms
@@ -200,6 +202,7 @@ static void probe_run(const struct invocation *invocation, const struct synced *
 		lost = probe_wait_for_contact(invocation, synced, job, began_ms, &arena);
 	result->doubted_runs = runs.doubted_runs;
 	result->has_lost_contact = lost != NULL;
+	result->has_lost_node = lost != NULL && strcmp(lost, PROBE_NO_NODE) == 0;
 	result->has_failed_service = tested.failure != NULL;
 	snprintf(result->failure, sizeof result->failure, "%s%s%s", tested.failure ?: "",
 	         tested.failure != NULL && lost != NULL ? ", and " : "", lost ?: "");

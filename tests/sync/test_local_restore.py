@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""etcfs restore --local undoes changes on the surviving machine of a pair."""
+"""Edits on the surviving machine of a pair, and etcfs restore --local, which undoes changes there."""
 
 import contextlib
 import json
@@ -12,6 +12,7 @@ from lib.cluster import Cluster
 from lib.harness import expect, load, save, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
+from sync import test_verify as verify
 from sync.named import named_machines
 
 APP = "mkdir app; echo first >app/main; echo first >app/other"
@@ -123,6 +124,20 @@ def the_approval_timeout_spares_only_the_work_of_an_outage(site):
         a.settle().sh("echo later >app/main")
         until(lambda: "not approved in time" in plan()["text"], ARRIVAL_SECONDS, "the next change has the timeout")
         a.sh("etcfs rollout plan --remove /app")
+
+
+def an_edit_is_tried_again_only_if_nothing_but_the_quorum_was_lost(site):
+    site[2].etcfs("rollout", "--forget", "/", status=None)  # the sync service of an earlier case
+    for accident in ("none", "crash", "reboot"):
+        with site.syncing(1, verify.APP, f"--reload 'rm -f $ROOT/down' {verify.OPTIONS} --test-timeout 1s") as (a,):
+            a.settle().sh("echo slow >app/main")
+            verify._wait_testing(a, "slow")
+            with site.outage():
+                if accident == "reboot":
+                    a.reboot().serve()
+                a.sh("touch $ROOT/down $ROOT/go" if accident == "crash" else "touch $ROOT/go")
+                verify._wait_live(a, "good")
+            verify._expect_second_attempt(site, a, accident == "none")
 
 
 def a_change_in_the_cluster_is_a_conflict(site):
@@ -267,4 +282,5 @@ def templates_and_hosts_keep_each_machines_values(site):
 
 if __name__ == "__main__":
     run(Pair(2, election_timeout="500ms"), *cases_in(sys.modules[__name__]),
-        needs=["ip", "script", "strace", "visudo"])
+        needs=["ip", "script", "strace", "visudo"], seconds=600,
+        exhaustive=[an_edit_is_tried_again_only_if_nothing_but_the_quorum_was_lost])

@@ -153,18 +153,16 @@ def only_an_incoming_change_is_tried_again_after_the_service_was_down(site):
             _expect_second_attempt(site, a, not is_edit)
 
 
-def an_edit_is_tried_again_only_if_nothing_but_the_connection_has_failed(site):
-    """After a reboot, the service may have taken the port of etcfsd."""
-    for accident in ("none", "crash", "reboot"):
-        with site.syncing(1, APP, f"--reload 'rm -f $ROOT/down' {OPTIONS} --test-timeout 1s") as (a,):
-            a.settle().sh("echo slow >app/main")
-            _wait_testing(a, "slow")
-            (a.reboot if accident == "reboot" else a.kill)()
-            a.sh("touch $ROOT/go $ROOT/down" if accident == "crash" else "touch $ROOT/go")
-            a.serve("env", "ETCFS_DATA_DIR=/nowhere")
-            _wait_live(a, "good")
-            a.kill()
-            _expect_second_attempt(site, a.serve(), accident == "none")
+def an_edit_is_not_tried_again_after_etcfsd_was_down(site):
+    """The service may have taken the port of etcfsd."""
+    with site.syncing(1, APP, OPTIONS) as (a,):
+        a.settle().sh("echo slow >app/main")
+        _wait_testing(a, "slow")
+        a.kill()
+        a.serve("env", "ETCFS_DATA_DIR=/nowhere").sh("touch $ROOT/go")
+        _wait_live(a, "good")
+        a.kill()
+        _expect_second_attempt(site, a.serve(), False)
 
 
 def a_test_waits_for_the_service_after_one_reboot_but_not_after_two(site):
@@ -381,5 +379,4 @@ def add_says_when_a_test_would_protect_nothing(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900,
-        exhaustive=[an_edit_is_tried_again_only_if_nothing_but_the_connection_has_failed])
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900)
