@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The longest wait of a program that reads a file in a loop at a follower, with the settings of the files preset."""
+
+import contextlib
+import os
+import signal
+import statistics
+import threading
+import time
+from functools import partial
+
+from figures import LONG_SECONDS, Table, by_turns, daemons, wait_idle
+from lib import restarts
+from lib.cluster import Cluster
+from lib.harness import BUILDDIR, errno_of, load, save, sh, until
+from sides import Ours, fill
+
+MANY_KEYS = 100_000
+READ_EVERY_SECONDS = 0.005
+BEFORE_SECONDS, AFTER_SECONDS = 2, 6  # the reader gets a read lease first, and a second pause would show afterwards
+GIVE_UP_SECONDS = 90
+
+
+class Reader(threading.Thread):
+    """A wait lasts from one successful read to the next."""
+
+    def __init__(self, path):
+        super().__init__(daemon=True)
+        self.path, self.stopping = path, threading.Event()
+        self.read_at, self.longest, self.errors = time.monotonic(), 0, 0
+
+    def run(self):
+        while not self.stopping.wait(READ_EVERY_SECONDS):
+            if errno_of(load, self.path):
+                self.errors += 1
+                continue
+            now = time.monotonic()
+            self.longest, self.read_at = max(self.longest, now - self.read_at), now
+
+
+def _signal_daemon(number, _, node):
+    os.kill(node.daemon_pid(), number)
+
+
+def _reload(_, node):
+    restarts.restart(node)
+
+
+def _kill_leader(cluster, _):
+    cluster.leader().kill()
+
+
+def _kill_others(cluster, node):
+    for other in cluster:
+        if other is not node:
+            other.kill()
+
+
+def _has_preset(build):
+    return "--supervise" in sh(f"{build}/etcfsd --help-all")
+
+
+@contextlib.contextmanager
+def _cluster(build, keys):
+    options = {"supervise": True, "reads": "available"} if _has_preset(build) else {}
+    with Cluster(3, starts=False, **options) as cluster:
+        for node in cluster:
+            node.program, node.options["copy_to"] = build / "etcfsd", node.folder / "copy"
+        cluster.start()
+        if keys:
+            fill(Ours(cluster), keys)
+        save(cluster[1] / "read", "text")
+        for node in cluster:
+            until((node.folder / "copy/files/read").exists, LONG_SECONDS, f"{node.name} has its local copy")
+        wait_idle(daemons(cluster))
+        yield cluster
+        for node in cluster.running:
+            node.kill()
+
+
+def _measure(build, event, keys):
+    with _cluster(build, keys) as cluster:
+        node = cluster.followers()[0]
+        reader = Reader(node / "read")
+        reader.start()
+        try:
+            time.sleep(BEFORE_SECONDS)
+            event(cluster, node)
+            end = time.monotonic() + AFTER_SECONDS
+            until(lambda: reader.read_at > end, GIVE_UP_SECONDS, "reads work again")
+        finally:
+            reader.stopping.set()
+        reader.join()
+        return reader
+
+
+def _cells(readers):
+    waits = [reader.longest for reader in readers]
+    return f"{statistics.median(waits):.2f} / {max(waits):.2f}", sum(reader.errors for reader in readers)
+
+
+def pauses(options):
+    many = MANY_KEYS // options.divisor
+    crash, freeze = (partial(_signal_daemon, number) for number in (signal.SIGKILL, signal.SIGSTOP))
+    events = (("the daemon crashes", crash, 0), (f"the same with {many:,} keys", crash, many), ("reload", _reload, 0),
+              ("the leader dies", _kill_leader, 0), ("the quorum is lost", _kill_others, 0),
+              ("the daemon freezes", freeze, 0))
+    builds = [BUILDDIR, options.former] if options.former else [BUILDDIR]
+    columns = ("this build", "failed reads", "former", "failed reads")[:2 * len(builds)]
+    table = Table("Longest pause of a reader", "seconds, median / worst", *columns)
+    for name, event, keys in events:
+        # Up to version 0.5.0, reads do not resume by themselves after the other events.
+        able = [build for build in builds if event in (_reload, _kill_leader) or _has_preset(build)]
+        results = by_turns(options.rounds, *(partial(_measure, build, event, keys) for build in able))
+        cells = [cell for readers in results for cell in _cells(readers)]
+        table.row(name, *cells, *[""] * (len(columns) - len(cells)))
