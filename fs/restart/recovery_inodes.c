@@ -48,8 +48,9 @@ bool recover_place(struct recovery *recovery, const Ledger__Record *record)
 	struct node *inode = recovery_inode(recovery, place->inode);
 	if (inode == NULL)
 		return true;
+	bool is_local_file = !inode->is_directory && inode->id & KV_ID_OWN; /* only these begin without a record */
 	if (node_is_top(table, inode) || place->state > NODE_GONE ||
-	    (inode->is_directory && (place->state == NODE_STAGED || place->record_id != 0)))
+	    (!is_local_file && (place->state == NODE_STAGED || place->record_id != 0)))
 		return false;
 	if (place->record_id != 0)
 		node_commit(table, inode, place->record_id, 0);

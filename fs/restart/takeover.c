@@ -53,10 +53,9 @@ static struct takeover_problem terms_compare(struct fs *fs, uint8_t format, stru
 	struct replica_place place = replica_place(fs->replica);
 	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(TAKEOVER_MAGIC)) || cursor_u8(cursor) != format)
 		return (struct takeover_problem){.reason = "it was left by a different version"};
-	cursor_sized(cursor); /* the mount point: takeover_is_of() compares it */
-	bool is_member = cursor_u64(cursor) == place.cluster_id;
-	is_member = cursor_u64(cursor) == place.member_id && is_member;
-	if (!is_member)
+	cursor_sized(cursor);                     /* the mount point: takeover_is_of() compares it */
+	uint64_t cluster_id = cursor_u64(cursor); /* 0 in the ledger of a new observer, which learns it later */
+	if (cursor_u64(cursor) != place.member_id || (cluster_id != 0 && cluster_id != place.cluster_id))
 		return (struct takeover_problem){.reason = "it was left by a different member"};
 	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(fs->options.root_key)))
 		return (struct takeover_problem){.reason = "--root-key differs", .is_expected = true};

@@ -8,6 +8,7 @@ FUZZ_TARGETS = \
 	tests/fuzz/fuzz_disk \
 	tests/fuzz/fuzz_feed \
 	tests/fuzz/fuzz_json \
+	tests/fuzz/fuzz_ledger \
 	tests/fuzz/fuzz_mirror \
 	tests/fuzz/fuzz_node \
 	tests/fuzz/fuzz_port \
@@ -50,6 +51,11 @@ tests_fuzz_fuzz_feed_LDADD = $(FUZZ_MAIN) $(REPLICA_FEED_LIBS)
 tests_fuzz_fuzz_json_SOURCES = tests/fuzz/fuzz_json.c tests/fuzz/fuzz.h
 tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_json_LDADD = $(FUZZ_MAIN) $(API_JSON_LIBS) libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)
+tests_fuzz_fuzz_ledger_SOURCES = tests/fuzz/fuzz_ledger.c $(FUZZ_ROWS)
+tests_fuzz_fuzz_ledger_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
+tests_fuzz_fuzz_ledger_LDFLAGS = $(FUZZ_LINK) \
+	-Wl,--wrap=follow_subscribe,--wrap=replica_add_status,--wrap=replica_add_metrics,--wrap=replica_set_cache
+tests_fuzz_fuzz_ledger_LDADD = $(FUZZ_MAIN) $(FS_LIBS) $(FS_TEST_GROUND)
 tests_fuzz_fuzz_mirror_SOURCES = tests/fuzz/fuzz_mirror.c $(FUZZ_ROWS)
 tests_fuzz_fuzz_mirror_LDFLAGS = $(FUZZ_LINK)
 tests_fuzz_fuzz_mirror_LDADD = $(FUZZ_MAIN) libreplica.a $(REPLICA_MIRROR_LIBS)

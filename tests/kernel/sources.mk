@@ -4,6 +4,7 @@ KERNEL_TESTS = \
 	tests/mount/commands/test_copy.py \
 	tests/mount/events/test_events.py \
 	tests/mount/events/test_events_masks.py \
+	tests/mount/failures/test_survival.py \
 	tests/mount/files/test_locks.py \
 	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_paged_reads.py \

@@ -2,11 +2,16 @@
 """Restarts the daemon of a node in place."""
 
 import os
+import re
 import signal
+import time
+from datetime import datetime
 
 from lib.harness import expect, until
 
 RESTART_SECONDS = 30
+QUICK_CRASH_SECONDS = 0.5  # CRASH_QUICK_MS
+KERNEL_RESENDS = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 9)
 
 
 def serves(node):
@@ -22,6 +27,13 @@ def wait_served(node, served):
 def _says_that_it_serves(node):
     text = node.log.read_text(errors="replace")
     return text.rfind(" serving ") > text.rfind(" starting ")
+
+
+def wait_settled(node):
+    """Waits until the daemon has served for so long that its crash would not count as part of a crash loop."""
+    until(lambda: _says_that_it_serves(node), RESTART_SECONDS, f"{node.name} serves")
+    since = datetime.fromisoformat(re.findall(r"(\S+Z) .* serving ", node.log.read_text(errors="replace"))[-1])
+    time.sleep(max(0, since.timestamp() + QUICK_CRASH_SECONDS - time.time()))
 
 
 def _replace(node, trigger):

@@ -105,6 +105,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_netns.py \
 	tests/mount/failures/test_stops_random.py \
+	tests/mount/failures/test_survival.py \
 	tests/mount/failures/test_clocks.py \
 	tests/mount/files/test_long_history.py \
 	tests/mount/files/test_purge.py \
@@ -131,6 +132,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_reads_long.py \
 	tests/mount/failures/test_snapshot_faults.py \
 	tests/mount/failures/test_stops_long.py \
+	tests/mount/failures/test_survival_long.py \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
 	tests/mount/members/test_recover_long.py \

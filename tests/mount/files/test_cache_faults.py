@@ -1,6 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the tests of the kernel's caches: each planted fault (faulty.c) must make a case fail, for the right reason."""
+"""Tests the tests of the kernel's caches and of crash recovery: each planted fault (faulty.c) must make a case fail,
+for the right reason."""
 
 import test_far_reads as far
 import test_many_names as names
@@ -10,6 +11,7 @@ import test_whole_files as whole
 from lib.cluster import FaultyCluster
 from lib.harness import Failure, expect
 from lib.runner import Group, run_groups
+from mount.failures import test_survival as survival
 
 FAULTS = (
     ("cached-without-lease", leases.a_recall_ends_the_cached_directory_and_none_is_cached_without_a_lease, "the time"),
@@ -39,6 +41,15 @@ FAR_FAULTS = (
     ("busy-lookup-trusted", far.a_busy_file_is_never_stale, "the new target"),
     ("one-link-leased", far.a_hard_linked_file_is_read_without_the_leader, "the other name"),
 )
+CRASH_FAULTS = (
+    ("dead-helper-obeyed", survival.the_old_helper_deletes_nothing, "the newer file"),
+    ("resent-change-executed", survival.an_interrupted_change_is_made_once_and_reported, "the outcome"),
+    ("incomplete-file-renamed", survival.a_file_that_lost_writes_replaces_no_other, "the good file"),
+    ("attributes-outlive-crash", survival.cached_names_and_sizes_are_not_stale, "its new size"),
+    ("names-outlive-crash", survival.cached_names_and_sizes_are_not_stale, "the names"),
+    ("steps-lost-in-crash", survival.queued_events_are_raised, "the queued events"),
+    ("missed-changes-skipped", survival.a_change_that_was_being_followed_raises_its_events, "gets the change"),
+)
 
 
 def _group(bug, case, words):
@@ -53,8 +64,10 @@ def _group(bug, case, words):
     is_found.__name__ = f"{bug.replace('-', '_')}_is_found"
     if (bug, case, words) in FAR_FAULTS:
         return Group(far.FarCluster(bug), is_found)
+    if (bug, case, words) in CRASH_FAULTS:
+        return Group(survival.CrashingCluster(bug), is_found)
     return Group(FaultyCluster(bug, old_kernel=case in whole.CASES + whole.LEASED_CASES), is_found)
 
 
 if __name__ == "__main__":
-    run_groups(*(_group(*fault) for fault in FAULTS + FAR_FAULTS))
+    run_groups(*(_group(*fault) for fault in FAULTS + FAR_FAULTS + CRASH_FAULTS))
