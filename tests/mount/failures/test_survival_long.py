@@ -122,9 +122,9 @@ def kill_at_once(cluster, node, chance):
 
 
 def kill_in_reload(cluster, node, chance):
-    reloads = node.logged(" restarting ")
+    reloads = node.logged(" stopping ")
     os.kill(node.daemon_pid(), signal.SIGUSR2)
-    node.wait_logged(" restarting ", reloads)
+    node.wait_logged(" stopping ", reloads)
     time.sleep(chance.uniform(0, 0.3))
 
 
