@@ -66,9 +66,10 @@ static void supervisor_signal(const struct supervisor *supervisor, int signal)
 	pidfd_send_signal(supervisor->process, signal, NULL, 0);
 }
 
-static uint64_t supervisor_timeout_ms(void)
+static void supervisor_update_timeout(struct supervisor *supervisor)
 {
-	return record_read().takeover_timeout_ms ?: SUPERVISOR_TIMEOUT_MS;
+	supervisor->supervision.timeout_ms = record_read().takeover_timeout_ms ?: SUPERVISOR_TIMEOUT_MS;
+	liveness_resume_after(supervisor->supervision.timeout_ms);
 }
 
 /* ---- starting a daemon ---- */
@@ -185,7 +186,7 @@ static void supervisor_handle_message(struct supervisor *supervisor, const struc
 		return;
 	if (inbox_message_is(message, INHERITED_SERVING)) {
 		daemon->serving_ms = daemon->serving_ms ?: clock_steady_ms();
-		supervisor->supervision.timeout_ms = supervisor_timeout_ms();
+		supervisor_update_timeout(supervisor);
 		supervisor_follow_program(supervisor);
 		return;
 	}
@@ -319,7 +320,7 @@ static void supervisor_run(char **argv)
 		if (!supervisor_adopt(&supervisor) && supervisor_fork(&supervisor))
 			return;
 	}
-	supervisor.supervision.timeout_ms = supervisor_timeout_ms();
+	supervisor_update_timeout(&supervisor);
 	do {
 		supervisor_watch(&supervisor);
 		supervisor_handle_exit(&supervisor);
