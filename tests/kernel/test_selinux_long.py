@@ -29,6 +29,13 @@ def a_node_starts(machine):
 
 
 @after(a_node_starts)
+def the_mount_survives_a_restart_and_a_crash(machine):
+    machine.sh("echo 1 >/etc.d/kept; exec 3</etc.d/kept; systemctl restart etcfsd\n"
+               "daemon=$(cat /var/lib/etcfs/lock); kill -KILL $daemon; tail --pid $daemon -f /dev/null; grep 1 <&3")
+    machine.wait("etcfs health | grep 'recovered from a crash'")
+
+
+@after(a_node_starts)
 def a_synced_cron_job_runs(machine):
     job = "echo '* * * * * root touch /tmp/{0}' >{1}".format
     machine.sh(f"{job('before', '/etc/cron.d/replaced')}; etcfs sync add --yes /etc/cron.d\n"

@@ -10,8 +10,9 @@ import subprocess
 import time
 
 from lib.cluster import Cluster, is_mounted
-from lib.faults import findings, wait_finding
+from lib.faults import findings, give_clock, set_clock, wait_ended, wait_finding
 from lib.harness import BUILDDIR, children, expect, has_exited, load, save, scaled, sh, until
+from lib.metrics import Metrics
 from lib.restarts import crash, restart
 from lib.runner import run
 
@@ -38,6 +39,20 @@ def _allow_hangs(node):
 
 def _occupy_all_threads(node):
     return [subprocess.Popen(["stat", "-f", node.mount], stdout=subprocess.DEVNULL) for _ in range(CALLERS)]
+
+
+def health_reports_a_crash_for_an_hour(_):
+    with _supervised(give_clock) as node:
+        restart(node)
+        expect(not findings(node, "crashed"), "a reload is no crash")
+        with open(node / "file", encoding="ascii") as file:
+            crash(node)
+            expect(file.read() == "text", "the file is still open")
+        restart(node)
+        expect("recovered from a crash" in wait_finding(node, "crashed", "n1"), "the mount was kept")
+        set_clock(node, 3600)
+        wait_ended(node, "crashed")
+        expect(Metrics(node).value("etcfs_crashes_total") == 1, "the metric still counts it")
 
 
 def other_members_report_a_lost_mount(_):
@@ -77,6 +92,14 @@ def a_stopped_daemon_is_replaced(_):
     with _supervised() as node:
         crash(node, signal.SIGSTOP)
         expect(node.logged("daemon_frozen") and load(node.wait_ready() / "file") == "text", "the next daemon serves")
+
+
+def a_deadlocked_daemon_is_replaced(_):
+    with _supervised(_allow_hangs) as node:
+        save(node.folder / str(node.daemon_pid()), "")
+        for caller in _occupy_all_threads(node):
+            caller.wait(scaled(SECONDS))
+        expect(node.logged("daemon_frozen") and load(node / "file") == "text", "the next daemon serves")
 
 
 def a_daemon_that_waits_for_its_disk_is_kept(_):
@@ -124,8 +147,8 @@ def a_failed_start_keeps_its_exit_status(_):
 
 
 if __name__ == "__main__":
-    SLOW = [a_daemon_that_waits_for_its_disk_is_kept,
+    SLOW = [a_deadlocked_daemon_is_replaced, a_daemon_that_waits_for_its_disk_is_kept,
             a_pause_of_all_processes_kills_nobody_and_ends_at_the_timeout]
-    run(contextlib.nullcontext(), other_members_report_a_lost_mount,
+    run(contextlib.nullcontext(), health_reports_a_crash_for_an_hour, other_members_report_a_lost_mount,
         a_recovery_uses_the_last_program_and_configuration_that_worked, a_stopped_daemon_is_replaced,
         no_process_outlasts_the_supervisor, a_failed_start_keeps_its_exit_status, *SLOW, exhaustive=SLOW)

@@ -1,0 +1,232 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""The supervisor under etcfsd.service, on a machine whose process 1 uses the mount."""
+
+import contextlib
+import itertools
+import re
+from functools import partial
+from pathlib import Path
+
+from containers import group_root, need_control_groups
+from lib import former
+from lib.harness import Skip, expect, load, save, sh, until
+from lib.runner import Group, run_groups
+from recipes import wait_for
+from test_packages_long import PATIENCE, READY_SECONDS, Packages, repack, wait_healthy
+
+MAIN, DAEMON = "$(systemctl show --property MainPID --value etcfsd)", "$(cat /var/lib/etcfs/lock)"
+CONFIG = "mount = /etc.d\ndata-dir = /var/lib/etcfs\ncopy-to = /var/lib/etcfs-copy\n"
+DROP_IN = "/etc/systemd/system/etcfsd.service.d/test.conf"
+NUMBERS = itertools.count()
+
+
+class Supervised(Packages):
+    def __enter__(self):
+        super().__enter__()
+        self.new, root = repack(self.package, self.folder, "1.0"), self.folder / "old"
+        unit = sh(f"git -c safe.directory='*' show {former.FIFTH}:mountd/systemd/etcfsd.service.in", cwd=former.SOURCE)
+        sh(f"dpkg-deb --raw-extract {self.package} {root}")
+        save(root / "lib/systemd/system/etcfsd.service",
+             unit.replace("@sbindir@", "/usr/sbin").replace("@sysconfdir@", "/etc"))
+        sh(f"dpkg-deb -Znone --build {root} {root}.deb")
+        self.old = repack(f"{root}.deb", self.folder, "0.5.0", (former.programs(former.FIFTH) / "etcfsd").read_bytes())
+        return self
+
+    def start(self, package):
+        machine = self[1]
+        machine.run(f"systemctl stop etcfsd; rm -f {DROP_IN}; mkdir -p /etc.d $(dirname {DROP_IN})")
+        save(machine / "etc/etcfsd.conf", CONFIG)
+        self.install(machine, package)
+        machine.run("systemctl daemon-reload && systemctl enable --now etcfsd && echo text >/etc.d/file")
+        wait_for(machine, "cat /var/lib/etcfs-copy/files/file", "text")
+        return machine
+
+
+@contextlib.contextmanager
+def _running(machine, unit, command):
+    machine.run(f"systemd-run --collect --unit {unit} sh -c '{command}'")
+    try:
+        yield
+    finally:
+        machine.run(f"systemctl stop {unit}", None)
+
+
+@contextlib.contextmanager
+def _mount_kept(machine):
+    log = f"/run/events{next(NUMBERS)}"
+    with _running(machine, "watcher", f"inotifywait --monitor --event close_write /etc.d >{log} 2>&1"):
+        wait_for(machine, f"cat {log}", "established")
+        yield
+        wait_for(machine, "systemctl show --property SubState etcfsd", "running")
+        wait_for(machine, f"etcfs put /later text >/dev/null; cat {log}", "later")
+    expect(machine.run("systemctl show --property NFileDescriptorStore --value etcfsd") == "0\n",
+           "systemd does not hold the mount")
+
+
+@contextlib.contextmanager
+def _daemon_replaced(machine):
+    before = machine.run(f"echo {DAEMON}")
+    yield
+    until(lambda: machine.run(f"echo {DAEMON}") != before, READY_SECONDS, "the next daemon runs")
+    wait_healthy(machine)
+
+
+def _is_supervised(machine):
+    return len(set(machine.run(f"echo {MAIN} {DAEMON}").split())) == 2
+
+
+def _crashes(machine):
+    return int(re.search(r"(?m)^etcfs_crashes_total (\d+)", machine.run("curl -s 127.0.0.1:2379/metrics"))[1])
+
+
+def _processes(machine):
+    """Those of the unit, by their pids outside the machine."""
+    with contextlib.suppress(OSError):
+        return load(machine.group / "system.slice/etcfsd.service/cgroup.procs").split()
+    return []
+
+
+def _expect_stopped(machine):
+    machine.run("systemctl stop etcfsd")
+    expect(not _processes(machine), "no process is left")
+    expect(machine.run("test ! -e /etc.d/.etcfs/health && cat /etc.d/file") == "text\n", "programs find the copy")
+
+
+def the_mount_never_waits_for_systemd(site):
+    machine = site.start(site.new)
+    machine.run("printf '[Service]\\nExecStart=sleep infinity\\n' >/etc.d/app.service && "
+                "systemctl link --runtime /etc.d/app.service && systemctl start app")
+    with _running(machine, "asker", "while sleep 0.01; do systemctl status app; done >/dev/null"):
+        for event in (*["systemctl restart etcfsd"] * 5, f"kill -KILL {MAIN}", f"kill -USR1 {DAEMON}",
+                      f"kill -KILL {DAEMON}", f"kill -STOP {DAEMON}; systemctl restart etcfsd"):
+            with _mount_kept(machine), _daemon_replaced(machine):
+                machine.run(event)
+    machine.run("systemctl stop app && systemctl disable --runtime app")
+    expect(_crashes(machine) in (1, 2), "only the kill counts, and the freeze unless the restart has ended it")
+    _expect_stopped(machine)
+
+
+def a_failed_restart_leaves_the_copy_and_no_process(site):
+    for mistake in (f"printf '[Service]\\nExecStart=\\nExecStart=/missing\\n' >{DROP_IN}",
+                    f"printf '[Service]\\nEnvironment=ETCFS_LISTEN_CLIENT_URLS=http://10.0.0.99:2379\\n' >{DROP_IN}"):
+        machine = site.start(site.new)
+        machine.run(f"{mistake} && systemctl daemon-reload && ! systemctl restart etcfsd")
+        _expect_stopped(machine)
+
+
+def a_daemon_stops_if_the_next_supervisor_hangs(site):
+    machine = site.start(site.new)
+    machine.run("echo 'takeover-timeout = 5s' >>/etc/etcfsd.conf && systemctl reload etcfsd && "
+                f"printf '[Service]\\nExecStartPre=sleep infinity\\n' >{DROP_IN} && systemctl daemon-reload && "
+                "systemctl restart --no-block etcfsd")
+    wait_for(machine, "journalctl -u etcfsd", "no other one has started")
+    _expect_stopped(machine)
+
+
+def a_kill_of_the_whole_unit_is_reported(site):
+    machine = site.start(site.new)
+    with _daemon_replaced(machine):
+        machine.run(f"kill -KILL {MAIN} {DAEMON}")
+    wait_for(machine, "etcfs health", "need a restart")
+
+
+@contextlib.contextmanager
+def _tiny_memory_group(name):
+    """Yields the group's file of processes, and the file that counts its kills."""
+    if own := re.search(r":memory:(.*)", load("/proc/self/cgroup")):  # version 1
+        group, events = Path(f"/sys/fs/cgroup/memory{own[1]}", name), "memory.oom_control"
+        limits = {"memory.swappiness": "0", "memory.limit_in_bytes": "1M"}
+    else:
+        group, events, limits = group_root() / name, "memory.events", {"memory.swap.max": "0", "memory.max": "1M"}
+    group.mkdir()
+    try:
+        for file, value in limits.items():
+            if not (group / file).exists():
+                raise Skip(f"control groups have no {file}")
+            save(group / file, value)
+        yield group / "cgroup.procs", group / events
+    finally:
+        group.rmdir()
+
+
+def the_mount_survives_an_out_of_memory_kill(site):
+    machine = site.start(site.new)
+    inner = machine.run(f"echo {DAEMON}").strip()
+    (daemon,) = (pid for pid in _processes(machine) if re.search(rf"NSpid:.*\t{inner}\n", load(f"/proc/{pid}/status")))
+    with _mount_kept(machine), _tiny_memory_group(f"{machine.space}-oom") as (members, events):
+        with _daemon_replaced(machine):
+            save(members, daemon)
+            machine.run("for n in $(seq 20); do head -c 1000000 /dev/urandom >/etc.d/large; done", None)
+        expect(re.search(r"oom_kill [1-9]", load(events)), "the kernel has killed the daemon")
+    wait_for(machine, "etcfs health", "recovered from a crash")
+
+
+def a_shutdown_stops_the_daemon_in_order(site):
+    machine = site.start(site.new)
+    machine.run("systemctl restart etcfsd")
+    wait_healthy(machine)
+    (machine / "var/lib/etcfs/stopped").unlink(missing_ok=True)
+    machine.stop()
+    expect((machine / "var/lib/etcfs/stopped").exists(), "the daemon has recorded a clean stop")
+    machine.boot()
+    wait_healthy(machine)
+
+
+def an_upgrade_keeps_the_mount_and_gains_the_protection(site):
+    machine = site.start(site.old)
+    with _mount_kept(machine):
+        said = site.install(machine, site.new)
+        expect("failed" not in said and _is_supervised(machine), f"a supervisor runs:\n{said}")
+        with _daemon_replaced(machine):
+            machine.run(f"kill -KILL {DAEMON}")
+        machine.run("systemctl reload etcfsd && systemctl restart etcfsd")
+    _expect_stopped(machine)
+
+
+def a_failed_upgrade_falls_back_and_says_so(site):
+    machine = site.start(site.old)
+    sh(f"dpkg-deb --extract {site.new} {machine / 'opt/new'}")
+    failing = ('#!/bin/bash\ncase "$*" in *--check | *--reload) ;; *) echo nonsense >>/etc/etcfsd.conf ;; esac\n'
+               'exec -a "$0" /opt/new/usr/sbin/etcfsd "$@"\n')
+    with _mount_kept(machine):
+        said = site.install(machine, repack(site.package, site.folder, "0.9", failing))
+        expect("keeps running" in said and _is_supervised(machine), f"the old daemon runs under a supervisor:\n{said}")
+        save(machine / "etc/etcfsd.conf", CONFIG)
+        site.install(machine, site.new)
+        with _daemon_replaced(machine):
+            machine.run(f"kill -KILL {DAEMON}")
+
+
+def a_downgrade_keeps_the_mount(site):
+    machine = site.start(site.new)
+    with _mount_kept(machine):
+        site.install(machine, site.old)
+        expect("0.5.0" in machine.run(f"systemctl reload etcfsd && /proc/{DAEMON}/exe --version"), "0.5.0 runs")
+        machine.run("systemctl restart etcfsd")
+        expect(not _is_supervised(machine), "the restart has ended the supervisor")
+        sh(f"cp {site.new} {machine / 'root/new.deb'}")
+        machine.run("dpkg --unpack /root/new.deb && systemctl daemon-reload && systemctl restart etcfsd")
+        expect(_is_supervised(machine) and _crashes(machine) == 0, "a restart upgrades it again, and nothing crashed")
+
+
+def an_old_unit_file_gets_no_supervisor(site):
+    machine = site.start(site.old)
+    machine.run("cp /lib/systemd/system/etcfsd.service /run/systemd/system/")
+    with _mount_kept(machine):
+        site.install(machine, site.new)
+        expect(not _is_supervised(machine), "the daemon is the main process after a reload")
+        machine.run("systemctl restart etcfsd")
+        expect(not _is_supervised(machine), "the daemon is the main process after a restart")
+    machine.run("rm /run/systemd/system/etcfsd.service")
+
+
+if __name__ == "__main__":
+    run_groups(Group(partial(Supervised, "bookworm", count=1), the_mount_never_waits_for_systemd,
+                     a_failed_restart_leaves_the_copy_and_no_process, a_daemon_stops_if_the_next_supervisor_hangs,
+                     a_kill_of_the_whole_unit_is_reported, the_mount_survives_an_out_of_memory_kill,
+                     a_shutdown_stops_the_daemon_in_order, an_upgrade_keeps_the_mount_and_gains_the_protection,
+                     a_failed_upgrade_falls_back_and_says_so, a_downgrade_keeps_the_mount,
+                     an_old_unit_file_gets_no_supervisor),
+               seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"],
+               prepare=need_control_groups)
