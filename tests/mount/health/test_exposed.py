@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each case provokes keys_exposed, and ends it with the commands that `etcfs status` prints."""
 
+import json
 import os
 import shlex
+from base64 import b64encode
 
 from lib import etcdctl
 from lib.cluster import Cluster
@@ -124,18 +126,13 @@ def only_a_start_scans_unchanged_keys(cluster):
     _follow_advice(node)
 
 
-def a_move_that_overflows_the_queue_is_checked(cluster):
-    node, tree = cluster[1], cluster.folder / "long"
-    deep = tree / "private/moved" / "/".join(["d" * 200] * 4)
-    sh(f"mkdir -p {deep} && chmod 700 {tree}/private && cd {deep} && seq 700 | xargs touch")
-    node.etcfs("import", tree)
-    etcdctl.put(node, "/private/moved/secret", OBJECT)
-    _expose(node, "checked")
-    _wait_advice(node, "/checked")
-    os.rename(node / "private/moved", node / "moved")
-    _wait_advice(node, "/checked", "/moved/secret")
+def a_change_that_overflows_the_queue_is_checked(cluster):
+    node, keys = cluster[1], [*(f"/registry/{number:04080}" for number in range(127)), "/the-last/secret"]
+    puts = [{"request_put": {"key": b64encode(key.encode()).decode(), "value": b64encode(OBJECT).decode()}}
+            for key in keys]
+    fetch(f"{node.client_url}/v3/kv/txn", json.dumps({"success": puts}).encode())
+    _wait_advice(node, "/the-last/secret")
     _follow_advice(node)
-    node.etcfs("del", "--recursive", "/moved")
 
 
 def a_member_checks_the_keys_that_only_observers_show(_):
@@ -183,5 +180,5 @@ if __name__ == "__main__":
     run(Cluster(2, bcrypt_cost=4), only_root_sees_which_of_its_files_clients_can_rewrite, a_user_cannot_end_the_finding,
         the_commands_are_safe_for_any_name, kubernetes_objects_below_another_prefix_are_reported,
         only_a_start_scans_unchanged_keys, keys_that_roles_protect_are_reported, an_operator_can_allow_sharing,
-        a_move_that_overflows_the_queue_is_checked, a_member_checks_the_keys_that_only_observers_show,
+        a_change_that_overflows_the_queue_is_checked, a_member_checks_the_keys_that_only_observers_show,
         needs=["etcdctl", "setpriv"])
