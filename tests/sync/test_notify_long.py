@@ -52,7 +52,7 @@ def _problems(kills):
         site[3].kill()
         _expect_one(site, notifiers, "voter_down on n3", "voter_down: n3 ", "quorum_at_risk")
         site[3].ensure_running()
-        notifiers.start(site[3]).next("cleared: voter_down on n3")
+        notifiers.start(site[3]).next("etcfs: cleared: ", "CLEARED voter_down, which was: n3 ")
 
         arm()
         machines[1].kill()
