@@ -105,7 +105,7 @@ def three_caddys_obtain_each_certificate_once(site):
 
     for number in (2, 3):
         site[number].power_off()
-    wait_for(site[1], "cat /etc.d/caddy-storage/missing", "Input/output error")
+    wait_for(site[1], "cat /etc.d/.etcfs/health", "serving its last state")
     expect(served_serial(site[1], NAMES[0]) == serials[0], "Caddy serves without a quorum")
 
 

@@ -397,7 +397,7 @@ def a_machine_without_a_quorum_boots_and_sends_its_edits_later(site):
         edit("before-a-boot")
         machine.stop("reboot")
         machine.boot("systemctl is-active multi-user.target")
-        expect(machine.run("systemctl is-active etcfsd", None) == "activating\n", "the daemon still waits")
+        wait_for(machine, "cat /etc.d/.etcfs/health", "serving its last state")
         edit("after-a-boot")
         wait_served([machine], site[1].run("curl -s http://127.0.0.1:8080/"))
         expect("a-boot" not in site[1].run("cat /etc/hosts /etc/passwd"), "nothing passes without a quorum")
