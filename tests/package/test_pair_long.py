@@ -88,7 +88,7 @@ def cut_power(site, machine, survivor):
     with requests(site, failover=True):
         machine.clean()
         ip(machine, "link set eth0 down")
-        ip(machine, f"address del {VIRTUAL}/32 dev eth0")
+        ip(machine, f"address flush dev eth0 to {VIRTUAL}/32")  # keepalived may have removed it as it died
         until(lambda: has_address(survivor), SECONDS, f"{survivor.name} has taken over")
     wait_for(survivor, "etcfs health", "no_quorum")
 
