@@ -77,11 +77,11 @@ def a_hold_gives_one_finding_but_hides_no_other_delay(site):
 
 def health_warns_if_every_machine_is_a_standby(site):
     options = "--test 'test ! -e $ROOT/off' --stopped-if 'test -e $ROOT/off'"
-    with site.syncing(2, APP, options) as (a, b):
-        for machine in (a, b):
+    with site.syncing(3, APP, options) as (a, b, c):
+        for machine in (a, b, c):
             machine.settle().sh("touch $ROOT/off")
         save(site[1] / "app/main", "two\n")
-        until(lambda: _members_with(site[3], "check_failed") == {"n1", "n2"}, 60 + 2 * ARRIVAL_SECONDS, "health warns")
+        until(lambda: len(_members_with(site[3], "check_failed")) == 3, 60 + 2 * ARRIVAL_SECONDS, "health warns")
         expect("correct --stopped-if" in a.sh("etcfs rollout --wait /app", status=1), "the rollout says what to do")
         b.sh("rm $ROOT/off")
         until(lambda: not _members_with(site[3], "check_failed"), 2 * ARRIVAL_SECONDS, "one active machine is enough")
