@@ -66,8 +66,11 @@ static enum err round_recover(struct round *round, struct problem *problem)
 		state_note_full_disk(round->synced);
 	if (names_have(&round->state.names, name_is_staged) || round->state.verification.swap != SWAP_NONE)
 		revert_make_room(round);
-	if (names_have(&round->state.names, name_is_staged))
+	if (names_have(&round->state.names, name_is_staged)) {
 		TRY(round->source.kind->install(&round->source, problem));
+		/* A test that has run in the meantime has not seen these files, so its result must not count. */
+		round->state.verification.serial += round->state.verification.phase == VERIFY_TESTING;
+	}
 	return tests_resume(round, problem);
 }
 
