@@ -4,12 +4,15 @@
 
 enum { MISSED_CHANGES_MAX = 50000 }; /* Only a snapshot brings so many. */
 
-/* The history does not say where else a hard-linked file was, so this takes a name that it has now. */
+/* The history does not say where else a hard-linked file was, so this takes a name that it has now, if any. */
 static enum err missed_find_other_name(struct kv_view *view, struct arena *arena, struct kv_event *event)
 {
 	struct kv_names names = {0};
-	if (event->has_prev && event->prev.is_linked)
-		TRY(kv_names(view, event->prev.id, arena, &names));
+	if (!event->has_prev || !event->prev.is_linked)
+		return ERR_OK;
+	enum err err = kv_names(view, event->prev.id, arena, &names);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	for (size_t i = 0; i < names.count; i++)
 		if (!bytes_equal(names.keys[i], event->record.key))
 			event->elsewhere = names.keys[i];

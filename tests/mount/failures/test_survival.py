@@ -243,6 +243,20 @@ def a_change_that_was_being_followed_raises_its_events(cluster):
     expect(load(here / "file") == "new", "the name has the new file")
 
 
+def hard_links_that_were_being_deleted_keep_the_mount(cluster):
+    there, here = _directory(cluster, "linked", file="text")
+    os.link(there / "file", there / "link")
+    cluster[2].wait_idle()
+    with _opened(here / "link") as fd, _opened(here) as directory:
+        for name, left in (("link", ["file", "marks"]), ("file", ["marks"])):
+            with _crashing(cluster[2], "before-events"):
+                os.unlink(there / name)
+            expect(sorted(os.listdir(directory)) == left, f"the open directory has {left}")
+            expect(os.pread(fd, 10, 0) == b"text", "the open file is still readable")
+            cluster[2].wait_idle()
+            expect(os.fstat(fd).st_nlink == len(left) - 1, "its link count is right")
+
+
 def the_close_of_a_remote_writer_is_reported(cluster):
     there, here = _directory(cluster, "closed", file="")
     recorder = Recorder({"d": here}, here / "marks")
@@ -288,6 +302,7 @@ if __name__ == "__main__":
                      a_replaced_file_stays_readable_without_its_history, queued_events_are_raised,
                      a_reader_finishes_the_version_that_it_began, a_file_that_lost_writes_replaces_no_other,
                      the_old_helper_deletes_nothing, an_interrupted_change_is_made_once_and_reported,
+                     hard_links_that_were_being_deleted_keep_the_mount,
                      the_close_of_a_remote_writer_is_reported, a_damaged_ledger_leads_to_a_new_mount),
                Group(CrashingCluster(reads="local"), *IN_ALL_MODES, label="local"),
                Group(ObservedCluster(1), a_new_observer_keeps_its_mount), needs=["etcdctl"])
