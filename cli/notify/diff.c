@@ -99,10 +99,12 @@ static enum err key_read_public(const struct invocation *invocation, struct key_
 }
 
 /* A rename is a delete and a put of the same file, which may be private under its other name. That name can be outside
- * the path, so this reads the whole change. In a very large one, it may still be missing. */
+ * the path, so this reads the whole change. In a very large one, it may still be missing.
+ * *ret_is_backup: the other name is NAME~, to which editors move a file while they save it. */
 static enum err event_check_other_names(const struct invocation *invocation, const Etcfs__Control__Event *event,
-                                        int64_t revision, struct arena *arena)
+                                        int64_t revision, struct arena *arena, bool *ret_is_backup)
 {
+	const char *backup = arena_format(arena, "%s~", arena_dup_string(arena, proto_bytes(event->record->key)));
 	const Etcfs__Control__LogRequest request = {
 	    .base = PROTO_BASE(etcfs__control__log_request), .before = revision + 1, .limit = 1};
 	const Etcfs__Control__LogResponse *page;
@@ -110,10 +112,12 @@ static enum err event_check_other_names(const struct invocation *invocation, con
 	TRY(client_try(invocation, "log", &request.base, arena, &page));
 	if (page->n_changes == 0 || page->changes[0]->n_events == CONTROL_LOG_EVENTS_MAX)
 		return ERR_LIMIT;
+	*ret_is_backup = false;
 	for (size_t at = 0; at < page->changes[0]->n_events; at++) {
 		const Etcfs__Control__Event *other = page->changes[0]->events[at];
 		if (other->type == event->type || strcmp(other->record->id, event->record->id) != 0)
 			continue;
+		*ret_is_backup |= bytes_equal(proto_bytes(other->record->key), bytes_of_string(backup));
 		bool is_old_name = other->type == ETCFS__CONTROL__EVENT_TYPE__delete;
 		TRY(key_find_public(invocation, other->record->key, revision - is_old_name, arena, &mode));
 		if (!is_old_name)
@@ -122,13 +126,22 @@ static enum err event_check_other_names(const struct invocation *invocation, con
 	return ERR_OK;
 }
 
-/* The diff shows the old content too. If somebody has protected it in between, it was not meant to be public. */
-static enum err history_check_public(const struct invocation *invocation, struct key_history history)
+/* The diff shows the old content too. If somebody has protected it in between, it was not meant to be public. The
+ * same may be true if they deleted it or moved it away, so *ret_shown has only the edits after that. */
+static enum err history_check_public(const struct invocation *invocation, struct key_history history,
+                                     struct key_history *ret_shown)
 {
-	for (const struct key_edit *edit = history.edits; edit < history.edits + history.count; edit++) {
+	const struct key_edit *last = &history.edits[history.count - 1];
+	*ret_shown = history;
+	for (const struct key_edit *edit = history.edits; edit <= last; edit++) {
 		AUTO_ARENA struct arena arena = {0};
 		uint32_t mode;
-		TRY(event_check_other_names(invocation, edit->event, edit->change->revision, &arena));
+		bool is_backup;
+		TRY(event_check_other_names(invocation, edit->event, edit->change->revision, &arena, &is_backup));
+		bool is_replaced = edit != last && edit[1].change->revision == edit->change->revision;
+		if (edit != last && edit->event->type == ETCFS__CONTROL__EVENT_TYPE__delete && !is_backup &&
+		    !is_replaced)
+			*ret_shown = (struct key_history){edit + 1, (size_t)(last - edit)};
 		if (edit != history.edits)
 			TRY(key_find_public(invocation, edit->event->record->key, edit->change->revision - 1, &arena,
 			                    &mode));
@@ -149,7 +162,7 @@ enum err diff_add(const struct invocation *invocation, struct key_history histor
 	if (*diffs_left == 0 || key.data[key.len - 1] == '/')
 		return ERR_OK;
 	--*diffs_left;
-	enum err err = history_check_public(invocation, history);
+	enum err err = history_check_public(invocation, history, &history);
 	if (err == ERR_OK)
 		err = key_read_public(invocation, history, &scratch, sides);
 	if (err == ERR_OK && !(lines_are_text(sides[0].content) && lines_are_text(sides[1].content))) {

@@ -77,6 +77,14 @@ def old_content_that_was_protected_meanwhile_has_no_diff(_):
         expect("secret" not in said, said)
 
 
+def old_content_that_was_deleted_or_moved_away_is_not_shown(_):
+    with _notifying("/", files="echo secret | tee a b") as (site, notifiers):
+        notifiers.kill(site[1])
+        sh("umask 022; rm a; mv b c; mv c d; chmod 600 d; echo new-a >a; echo new-b >b", cwd=site[1].mount)
+        said = notifiers.start(site[1]).next("changed", "+new-a", "+new-b")
+        expect("secret" not in said, said)
+
+
 def a_rejected_message_is_followed_by_a_short_one(_):
     with _notifying("/app", before='[ "$(stat -L -c %s /dev/stdin)" -le 2000 ] || exit 22') as (site, notifiers):
         site[1].etcfs("put", "/app/long", "allow all\n" * 300)
