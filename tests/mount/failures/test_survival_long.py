@@ -18,7 +18,8 @@ from lib.observers import ObservedCluster
 from lib.recorder import Recorder
 from lib.runner import run
 
-KILLS = 30 if "--few" in sys.argv else int(os.environ.get("KILLS", 500))
+PARTS = int((os.environ.get("TEST_PART") or "1/1").split("/")[1])
+KILLS = 30 if "--few" in sys.argv else int(os.environ.get("KILLS", 500)) // PARTS
 SEED = int(os.environ.get("SEED") or random.randrange(1 << 32))
 SECONDS = 120
 PAUSE_SECONDS = 0.01
