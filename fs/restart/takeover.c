@@ -135,9 +135,9 @@ enum err takeover_write(struct fs *fs, struct fs_takeover *ret_takeover)
 /* A new mount gets INIT at once, but another thread answers it. */
 static bool init_await(struct fs *fs)
 {
-	while (!fs->init.was_answered && atomic_load(&fs->answers) == 0 && !fs_is_unmounted(fs))
+	while (!fs->init.was_answered && atomic_load(&fs->answers) == 0 && !atomic_load(&fs->is_unmounted))
 		poll(NULL, 0, 1);
-	return !fs_is_unmounted(fs);
+	return !atomic_load(&fs->is_unmounted);
 }
 
 struct fs_takeover fs_recovery_state(struct fs *fs)
