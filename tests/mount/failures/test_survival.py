@@ -208,7 +208,8 @@ def cached_names_and_sizes_are_not_stale(cluster):
     until(lambda: cluster[2].requests_for(sizes, times=3) < FILES / 2, SECONDS, "the kernel caches the files")
     with _opened(here / names[0], os.O_PATH) as fd:
         restarts.crash(cluster[2])
-        until(cluster[2].helpers, SECONDS, "n2 has a helper")
+        # Both helpers start with the same name, and the one that expires names must not be stopped.
+        until(lambda: cluster[2].helpers("etcfs-names") and cluster[2].helpers(), SECONDS, "n2 has both helpers")
         with cluster[2].without_replay():
             for name in names[::2]:
                 save(there / name, "22")
