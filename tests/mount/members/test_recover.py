@@ -231,9 +231,13 @@ def an_uncommitted_removal_does_not_make_a_pair(_):
     """The other two voters never hear of it, and are a majority without the survivor."""
     with Cluster(3, election_timeout="2s") as cluster:
         left, others = cluster.leader(), cluster.followers()
-        for node in others:
+        save(left / "file", "1")
+        cluster.wait_applied()
+        for node in others:  # If they were killed, the leader could see its connections close, and refuse the removal.
+            node.process.send_signal(signal.SIGSTOP)
+        left.etcfs("member", "remove", "--timeout", "1s", others[0].name, status=None)
+        for node in others:  # lose() would let them run for a moment, in which they could store the removal.
             node.process.kill()
-        left.etcfs("member", "remove", "--timeout", "200ms", others[0].name, status=None)
         lose(left, *others)
         expect(left.members()[left.name]["last_index"] > left.status()["applied"], "the removal is only in the log")
         expect(not _would_be_complete(left), "changes may be missing")
