@@ -234,7 +234,7 @@ def an_uncommitted_removal_does_not_make_a_pair(_):
         save(left / "file", "1")
         cluster.wait_applied()
         for node in others:  # If they were killed, the leader could see its connections close, and refuse the removal.
-            node.process.send_signal(signal.SIGSTOP)
+            node.signal(signal.SIGSTOP)
         left.etcfs("member", "remove", "--timeout", "1s", others[0].name, status=None)
         for node in others:  # lose() would let them run for a moment, in which they could store the removal.
             node.process.kill()
