@@ -23,7 +23,8 @@ const char *moved_configured_url(const struct replica_options *options, const ch
 	return NULL;
 }
 
-/* NULL: the options have no new address for the member. They may still have its first after `etcfs member update`. */
+/* Returns the member's new address from the options, or NULL. Its original address does not count as new, because
+ * the options may still list it after `etcfs member update`. */
 static const char *moved_new_url(const struct replica_options *options, const struct identity *identity,
                                  const struct kv_member *member)
 {

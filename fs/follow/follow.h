@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells the mount's tables about each change of the store, in the order that they depend on. */
+/* Applies each change of the store to the mount's tables. Some tables read others, so the order matters. */
 #pragma once
 
 #include "fs/state/state.h"

@@ -60,7 +60,7 @@ static inline bool handle_shares_listing(const struct handle *handle)
 /* Brings the handle's record in the ledger up to date. `reading` is NULL unless the next read has to continue in a
  * certain content. */
 void handle_record(struct fs *fs, struct handle *handle, Ledger__Reading *reading);
-/* The same with the state of the handle's reader, which has its content from this revision. */
+/* Calls handle_record() with the state of the handle's reader. `revision` is that of the content being read. */
 void handle_record_reader(struct fs *fs, struct handle *handle, int64_t revision);
 void handle_record_listing(struct fs *fs, struct handle *handle);
 void handle_set_state(struct fs *fs, struct handle *handle, enum handle_state state);

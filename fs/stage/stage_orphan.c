@@ -62,7 +62,8 @@ enum verdict stage_recover(struct stage *stage, struct kv_view *view, struct are
 	pthread_mutex_unlock(&stage->mutex);
 	if (!lost)
 		return VERDICT_GO;
-	/* A compaction keeps the record that the key had then, however old it is. */
+	/* The revision may have been compacted. The record is still readable at the compaction's revision if the key
+	 * had not changed by then. */
 	int64_t readable = revision > kv_view_compacted(view) ? revision : kv_view_compacted(view);
 	if (key.size == 0 || kv_get_at(view, key, readable, arena, &record) != ERR_OK ||
 	    record.mod_revision != revision)

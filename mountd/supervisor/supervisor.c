@@ -271,7 +271,8 @@ static void supervisor_watch(struct supervisor *supervisor)
 	close(supervisor->process);
 }
 
-/* Returns the daemon's status. As process 1 of a container, we also inherit the helpers of crashed daemons. */
+/* Waits for the daemon, and returns its status. As process 1 of a container, the supervisor inherits the helpers of
+ * crashed daemons, so it reaps those too. */
 static int supervisor_reap(const struct supervisor *supervisor)
 {
 	int status = 0;
