@@ -1,5 +1,5 @@
 # Runs the tiers. This file comes after all that add tests.
-EXTRA_DIST += tests/runner/repeat.py tests/runner/report.py tests/runner/run.py
+EXTRA_DIST += tests/runner/needs.py tests/runner/repeat.py tests/runner/report.py tests/runner/run.py
 EXTRA_DIST += tests/runner/test_run.py
 EXTRA_DIST += tests/runner/shards.txt tests/runner/test_shards.py
 QUICK_TESTS += tests/runner/test_run.py tests/runner/test_shards.py
@@ -29,21 +29,31 @@ ORDERED_TESTS = $(filter $(FIRST_TESTS),$(TESTS)) $(TESTS)
 EXHAUSTIVE_TIER = TIER_FLAGS='--exhaustive-of "$(ORDERED_TESTS)"'
 
 .PHONY: check-changed check-quick check-exhaustive check-long check-sanitize check-sanitize-short sanitize-build
-# This replaces automake's rule. `make check` has built all programs before.
+# automake's check-am builds every program and library in these two lists, so we narrow them to what the chosen tests
+# need. `make check TESTS=` still builds all programs.
+BUILDABLE := $(check_PROGRAMS)
+NEEDED = $(shell $(PYTHON) $(srcdir)/tests/runner/needs.py --source $(srcdir) --programs '$(BUILDABLE)' $(TESTS))
+check-am: check_PROGRAMS = $(if $(strip $(TESTS)),$(NEEDED),$(BUILDABLE))
+check-am: check_LIBRARIES =
+
+.PHONY: test-programs
+test-programs:
+	@$(MAKE) $(AM_MAKEFLAGS) check TESTS=
+
+# This replaces automake's rule.
 check-TESTS: $(TESTS)
 	@$(RUN_TESTS) $(TIER_FLAGS) $(ORDERED_TESTS)
 
 check-quick:
 	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(QUICK_TESTS)' TIER_FLAGS=--without-exhaustive
 
-check-exhaustive:
+check-exhaustive: test-programs
 	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(EXHAUSTIVE_TESTS)' $(EXHAUSTIVE_TIER) TESTS_PER_CORE=3
 
 # Repeats the tests of check and check-exhaustive that have changed since a commit, under load.
 SINCE = HEAD
 TIMES = 10
-check-changed:
-	@$(MAKE) $(AM_MAKEFLAGS) check TESTS=
+check-changed: test-programs
 	@$(AM_TESTS_ENVIRONMENT) $(PYTHON) $(srcdir)/tests/runner/repeat.py --source $(srcdir) --since '$(SINCE)' \
 		--times $(TIMES) --tests '$(TESTS) $(EXHAUSTIVE_TESTS)' -- $(RUNNER)
 
@@ -54,7 +64,7 @@ shard_column = $(shell $(AWK) '$$1 == "$(SHARD)" {print $$$1}' $(SHARDS_TABLE))
 SHARDS = $(shell $(AWK) '/^[a-z]/ && !seen[$$1]++ {print $$1}' $(SHARDS_TABLE))
 SHARD_TESTS = $(or $(call shard_column,3),$(error There is no shard '$(SHARD)'. Choose one of: $(SHARDS)))
 LONG_TIER = $(if $(SHARD),TESTS='$(SHARD_TESTS)',TESTS='$(LONG_TESTS) $(EXHAUSTIVE_TESTS)' $(EXHAUSTIVE_TIER))
-check-long:
+check-long: test-programs
 	@TEST_PART='$(if $(SHARD),$(strip $(call shard_column,4)))' $(MAKE) $(AM_MAKEFLAGS) check $(LONG_TIER) \
 		TESTS_PER_CORE=1
 

@@ -97,6 +97,16 @@ def changed_tests_are_repeated_until_one_fails(folder):
          ["Round 1 of 3", "Round 2 of 3", "Round 2 of 3 has failed."])
 
 
+def only_the_programs_that_a_test_names_are_built(folder):
+    sh("""mkdir -p tests/lib tests/a; cd tests; echo 'exec tests/a/test.py' >a/test.sh
+        echo 'import os, cases' >a/test.py; printf 'from lib import (other,\\n tools)' >a/cases.py
+        echo 'from lib.deep import X' >lib/tools.py; echo 'X = "tests/a/used.so"' >lib/deep.py
+        echo 'X = "tests/a/unused"' >lib/unused.py""", cwd=folder)
+    needs = f"{RUN.with_name('needs.py')} --source . --programs 'tests/a/used.so tests/a/unused tests/a/unit'"
+    same(sh(f"{needs} tests/a/test.sh", cwd=folder), "tests/a/used.so\n")
+    same(sh(f"{needs} tests/a/unit", cwd=folder), "tests/a/unit\n")
+
+
 def a_failure_outside_of_the_cases_counts(folder):
     for script, said in (("echo 'ok   one'; exit 3", "FAIL a.sh: exit status 3"),
                          ("echo '[ RUN      ] one'; kill -KILL $$", "FAIL a.sh: one"),
@@ -145,4 +155,4 @@ if __name__ == "__main__":
         a_failure_outside_of_the_cases_counts, the_report_of_a_sanitizer_is_shown_from_its_start,
         tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests,
         the_two_tiers_together_run_each_case_once, the_exhaustive_cases_of_a_quick_test_wait_for_those_that_run_alone,
-        mounts=False)
+        only_the_programs_that_a_test_names_are_built, mounts=False)
