@@ -262,7 +262,7 @@ void call_arm(struct call *call)
 
 bool call_ignores_interrupt(struct call *call, uint64_t now_ns)
 {
-	return !call->kind->canceled && atomic_load(&call->state) == CALL_WAITING &&
+	return !atomic_load(&call->is_blocked) && atomic_load(&call->state) == CALL_WAITING &&
 	       now_ns < call->begun_ns + call->fs->options.uninterruptible_ms * CLOCK_NS_PER_MS;
 }
 

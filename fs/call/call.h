@@ -94,16 +94,17 @@ struct call {
 	struct arena scratch; /* for the last look or plan, and its findings */
 	_Atomic int state;    /* enum call_state */
 	_Atomic unsigned references;
-	_Atomic int interrupt; /* enum call_interrupt */
-	bool armed;            /* notices interrupts */
-	int timeout_error;     /* the errno if the call cannot wait any longer; 0: EIO */
-	bool in_doubt;         /* the outcome of its proposal is unknown */
-	bool fresh;            /* new views show everything that was acknowledged before the call */
-	bool has_waited;       /* for a barrier */
-	bool awaits_outage;    /* Its barrier has the deadline of the outage timer, instead of its own. */
-	bool reads_last_state; /* It is answered during an outage, so the answer may be stale. */
-	bool is_own;           /* of the daemon itself, which must not wait */
-	bool is_misnamed;      /* it takes a value by its escaped name, while listings show the plain one */
+	_Atomic int interrupt;   /* enum call_interrupt */
+	bool armed;              /* notices interrupts */
+	_Atomic bool is_blocked; /* It waits for another owner's lock, so a signal ends it immediately. */
+	int timeout_error;       /* the errno if the call cannot wait any longer; 0: EIO */
+	bool in_doubt;           /* the outcome of its proposal is unknown */
+	bool fresh;              /* new views show everything that was acknowledged before the call */
+	bool has_waited;         /* for a barrier */
+	bool awaits_outage;      /* Its barrier has the deadline of the outage timer, instead of its own. */
+	bool reads_last_state;   /* It is answered during an outage, so the answer may be stale. */
+	bool is_own;             /* of the daemon itself, which must not wait */
+	bool is_misnamed;        /* it takes a value by its escaped name, while listings show the plain one */
 	/* Its change is applied, and the kernel raises the events when it gets the answer. Until then the call keeps a
 	 * transaction of the ledger open, so that the next daemon replays the change after a crash. */
 	bool owes_events;

@@ -180,6 +180,8 @@ static void lock_wait(struct call *call, struct kv_view *view, const struct lock
 	struct lock_request *request = &CALL_AS(lock_call, call)->request;
 	const struct lock *waiter = lock_find_waiter(&state->own, request);
 	bool is_overdue = lock_request_is_overdue(request);
+	if (!atomic_exchange(&call->is_blocked, true) && atomic_load(&call->interrupt) == CALL_INTERRUPTED)
+		inbox_wake(&call->fs->inbox); /* The background thread has put off an earlier signal. */
 	if (is_overdue && !waiter) {
 		call_finish(call, ENOLCK);
 	} else if (waiter && (is_overdue || lock_deadlocks(call, view, waiter))) {

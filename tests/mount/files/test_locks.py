@@ -44,6 +44,21 @@ for _ in range(int(sys.argv[3])):
     struct.pack_into("q", page, at, number + 1)
     fcntl.lockf(fd, fcntl.LOCK_UN, 8, at)
 """
+# This calls libc directly, because Python would repeat a call after EINTR.
+LOCK_UNDER_A_TIMER = """
+import ctypes, fcntl, os, signal, sys
+libc, whole = ctypes.CDLL(None, use_errno=True), ctypes.c_long(0)
+signal.signal(signal.SIGALRM, lambda *_: None)
+for _ in range(5):
+    fd = os.open(sys.argv[1], os.O_RDWR)
+    for name, *arguments in (("lockf", os.F_TLOCK, whole), ("lockf", os.F_ULOCK, whole),
+                             ("flock", fcntl.LOCK_EX | fcntl.LOCK_NB), ("flock", fcntl.LOCK_UN),
+                             ("lockf", os.F_LOCK, whole), ("write", b"1", 1), ("close",)):
+        signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.002)
+        if getattr(libc, name)(fd, *arguments) < 0:
+            print(name, arguments, os.strerror(ctypes.get_errno()))
+        signal.setitimer(signal.ITIMER_REAL, 0)
+"""
 FLOCK = "hhqqi4x"  # struct flock with 64 bits
 LOCK_TYPES = {"read": fcntl.F_RDLCK, "write": fcntl.F_WRLCK, "none": fcntl.F_UNLCK}
 
@@ -173,6 +188,13 @@ def a_waiter_is_interrupted(cluster):
             waiter.send_signal(number)
             expect(waiter.wait(scaled(10)) == -number, "the signal ends the waiting process")
             until(lambda: not waiting(cluster[1]), 10, "the request is gone")
+
+
+def a_handled_signal_fails_no_call_that_waits_for_nobody(cluster):
+    save(cluster[1] / "timer", "0")
+    failed = subprocess.check_output([sys.executable, "-c", LOCK_UNDER_A_TIMER, cluster[2] / "timer"], text=True,
+                                     timeout=scaled(60))
+    expect(not failed, f"these calls have failed:\n{failed}")
 
 
 def readers_share_and_a_writer_waits_for_them(cluster):
@@ -433,6 +455,7 @@ if __name__ == "__main__":
         # A node that a busy machine stalls must not lose its locks, unless the case is about the lease.
         Group(SteadyCluster(3, lock_ttl="600s"), a_shared_number_is_raised_by_one_at_a_time,
               the_locks_of_a_killed_process_are_released, a_lock_is_free_as_soon_as_its_file_is_closed,
+              a_handled_signal_fails_no_call_that_waits_for_nobody,
               a_waiter_is_interrupted, readers_share_and_a_writer_waits_for_them, byte_ranges_are_split_and_joined,
               the_lowest_lock_of_the_first_holder_is_named, a_process_loses_its_ranges_by_any_close,
               an_open_file_keeps_its_ranges, a_deadlock_across_nodes_is_detected, sqlite_counts_on_all_nodes,
