@@ -26,7 +26,14 @@ void environment_add_status(void *argument, struct arena *arena, struct replica_
 		                    "inotify events are late; check 'etcfs log' for a runaway writer, and check "
 		                    "whether the process etcfs-replay is stopped or blocked",
 		                    arena);
-	status->vitals.events_fail = is_late || replay_is_failing(fs->replay);
+	bool has_lost = replay_has_lost_events(fs->replay);
+	if (has_lost)
+		replica_status_warn(
+		    status,
+		    "inotify events were lost in the last hour; search the daemon's log for event_lost, "
+		    "and reload the programs that watch those paths",
+		    arena);
+	status->vitals.events_fail = is_late || has_lost || replay_is_failing(fs->replay);
 	status->vitals.lacks_file_handles = replay_lacks_handles(fs->replay);
 	status->vitals.has_hidden_writers = atomic_load(&fs->has_hidden_writers);
 }

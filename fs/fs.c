@@ -44,6 +44,11 @@ static enum err fs_child(void *argument, struct node *parent, const char *name, 
 {
 	struct fs *fs = argument;
 	AUTO_ARENA struct arena arena = {0};
+	const struct filename_meaning meaning = filename_parse(name, &arena);
+	if (meaning.kind == FILENAME_FOLDER) { /* The helper also needs a folder whose last name has been removed. */
+		*ret_node = folder_make(fs, &(struct folder_place){parent, meaning.segment});
+		return ERR_OK;
+	}
 	struct call_found found;
 	enum verdict verdict = entry_find_now(fs, parent, name, &arena, &found);
 	if (verdict == VERDICT_GO)

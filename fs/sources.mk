@@ -74,12 +74,14 @@ FS_CACHE_LIBS = libfs-cache.a $(FS_STATE_LIBS)
 libfs_replay_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_replay_a_SOURCES = \
 	fs/replay/file_event.c fs/replay/file_event.h \
+	fs/replay/loss.c \
 	fs/replay/replay.c fs/replay/replay.h \
 	fs/replay/replay_answer.c \
 	fs/replay/replay_change.c \
 	fs/replay/replay_replaced.c \
 	fs/replay/replay_run.c fs/replay/replay_run.h \
 	fs/replay/replay_state.h \
+	fs/replay/route.c fs/replay/route.h \
 	fs/replay/shadow.c fs/replay/shadow.h \
 	fs/replay/step.h \
 	fs/replay/step_queue.c fs/replay/step_queue.h
@@ -130,6 +132,7 @@ libfs_stage_a_SOURCES = \
 	fs/stage/stage_ledger.c fs/stage/stage_ledger.h \
 	fs/stage/stage_orphan.c \
 	fs/stage/stage_replaced.c \
+	fs/stage/still_open.c fs/stage/still_open.h \
 	fs/stage/working_copy.c fs/stage/working_copy.h
 FS_STAGE_LIBS = libfs-stage.a $(FS_LOCK_LIBS)
 

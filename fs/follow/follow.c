@@ -50,7 +50,8 @@ static uint64_t fs_follow_writing(struct fs *fs, const struct kv_change *change,
 		return 0;
 	if (writing_ended(&fs->writing, change->proposer, file))
 		node_set_awaited(fs->nodes, file, false);
-	if (is_open && writing_is_closed(&fs->writing, change->proposer, file, change->index, clock_steady_ns()))
+	bool is_save = note->kind == NOTE_WRITING || note->kind == NOTE_CREATE_WRITING;
+	if (is_save && writing_is_closed(&fs->writing, change->proposer, file, change->index, clock_steady_ns()))
 		note->kind = note->kind == NOTE_WRITING ? NOTE_WRITE : NOTE_CREATE;
 	return note_is_of_open(note) ? file : 0;
 }

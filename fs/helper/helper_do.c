@@ -72,9 +72,8 @@ static int directory_open(int root, const struct helper_place *place)
 {
 	if (place->directory == NODE_ID_ROOT)
 		return fcntl(root, F_DUPFD_CLOEXEC, 0);
-	if (place->path[0] != 0)
-		return directory_open_path(root, place->path);
-	return directory_open_handle(root, place->directory);
+	int directory = directory_open_handle(root, place->directory);
+	return directory < 0 && place->path[0] != 0 ? directory_open_path(root, place->path) : directory;
 }
 
 static int errno_of(int result)

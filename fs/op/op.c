@@ -100,6 +100,8 @@ static void name_end(struct name *name)
 
 static void answer_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
+	if (parent == OP_VIRTUAL_DIRECTORY && replay_lookup_detour(replay_of(req), req, name))
+		return;
 	AUTO_NAME struct name at = name_begin(req, parent, name);
 	if (!expirer_lookup(fs_of(req)->expirer, req) && !op_lookup_keys(req, at.parent, at.name) &&
 	    !op_virtual_lookup(req, at.parent, at.name) && !replay_lookup(replay_of(req), req, at.parent, at.name))

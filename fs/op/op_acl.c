@@ -106,14 +106,15 @@ static enum verdict acl_set_plan(struct call *call, struct kv_view *view, struct
 	}
 	if (object.is_directory)
 		attr.tree_revision = object.directory.changed_revision;
-	return plan_attr(plan, &object, &attr);
+	return still_open_mark(call, plan_attr(plan, &object, &attr));
 }
 
 static const struct call_kind acl_set_kind = {.need = REQUEST_CHANGE,
                                               .is_leased = true,
                                               .size = sizeof(struct acl_call),
                                               .commits_first = commit_first_node,
-                                              .plan = acl_set_plan};
+                                              .plan = acl_set_plan,
+                                              .end = still_open_end};
 
 /* Like a chmod by the thread that is writing the file: see op_setattr.c. */
 static enum stage_answer acl_set_ask(struct call *call)

@@ -136,12 +136,18 @@ static void create_now_finish(struct call *call, int error)
 	create_finish(call, error == 0 && call->revision != 0 ? create_open_made(call) : error);
 }
 
+static void create_now_end(struct call *call, int error)
+{
+	file_end(call, error);
+	still_open_track(call, call->nodes[MAKE_NODE]);
+}
+
 static const struct call_kind create_now_kind = {.need = REQUEST_CHANGE,
                                                  .size = sizeof(struct create_call),
                                                  .commits_first = commit_first_names,
                                                  .plan = create_now_plan,
                                                  .finish = create_now_finish,
-                                                 .end = file_end};
+                                                 .end = create_now_end};
 
 /* ---- staged ---- */
 
@@ -223,8 +229,9 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 	if (!call_take_node(call, 0, parent))
 		return;
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
-	CALL_AS(create_call, call)->make = (struct make){
-	    .kind = now ? NOTE_CREATE_OPEN : NOTE_CREATE, .mode = S_IFREG | (mode & ~(mode_t)S_IFMT), .id = id};
+	enum note_kind open_kind = (info->flags & O_ACCMODE) != O_RDONLY ? NOTE_CREATE_WRITING : NOTE_CREATE_OPEN;
+	CALL_AS(create_call, call)->make =
+	    (struct make){.kind = now ? open_kind : NOTE_CREATE, .mode = S_IFREG | (mode & ~(mode_t)S_IFMT), .id = id};
 	if (now)
 		call->nodes[MAKE_NODE] = node_expect(fs->nodes, id, S_IFREG);
 	call->info = *info;

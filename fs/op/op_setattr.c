@@ -53,7 +53,7 @@ static enum verdict setattr_resize(struct call *call, struct kv_view *view, stru
 		attr->mtime_ns = attr->ctime_ns;
 	struct plan_content content = {
 	    .kind = NOTE_TRUNCATE, .value = bytes_of(value, size), .attr = attr_encode(attr, &call->scratch)};
-	return plan_content(plan, object, &content);
+	return still_open_mark(call, plan_content(plan, object, &content));
 }
 
 /* Another node replaced or deleted the object after the kernel's lookup: change the content that is left in the
@@ -94,7 +94,8 @@ static enum verdict setattr_plan(struct call *call, struct kv_view *view, struct
 		attr.tree_revision = object.directory.changed_revision;
 	if (asked->to_set & FUSE_SET_ATTR_SIZE)
 		return setattr_resize(call, view, plan, &object, &attr);
-	return setattr_changes(&object, &old, &attr) ? plan_attr(plan, &object, &attr) : VERDICT_DONE;
+	return setattr_changes(&object, &old, &attr) ? still_open_mark(call, plan_attr(plan, &object, &attr))
+	                                             : VERDICT_DONE;
 }
 
 static void setattr_finish(struct call *call, int error)
@@ -113,6 +114,7 @@ static const struct call_kind setattr_kind = {.need = REQUEST_CHANGE,
                                               .size = sizeof(struct setattr_call),
                                               .commits_first = commit_first_node,
                                               .plan = setattr_plan,
+                                              .end = still_open_end,
                                               .finish = setattr_finish};
 
 /* ---- staged ---- */

@@ -190,13 +190,14 @@ static enum verdict setxattr_plan(struct call *call, struct kv_view *view, struc
 	attr.ctime_ns = fs_now_ns(call->fs);
 	if (object.is_directory)
 		attr.tree_revision = object.directory.changed_revision;
-	return plan_attr(plan, &object, &attr);
+	return still_open_mark(call, plan_attr(plan, &object, &attr));
 }
 
 static const struct call_kind setxattr_kind = {.need = REQUEST_CHANGE,
                                                .size = sizeof(struct setxattr_call),
                                                .commits_first = commit_first_node,
-                                               .plan = setxattr_plan};
+                                               .plan = setxattr_plan,
+                                               .end = still_open_end};
 
 struct setxattr {
 	const char *name;

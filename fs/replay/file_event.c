@@ -156,6 +156,7 @@ static void file_events_add_noted(const struct kv_change *change, const struct n
 			file_events_add_open_file(change, put, file_events);
 		break;
 	case NOTE_TRUNCATE:
+	case NOTE_TRUNCATE_WRITING:
 		if (put != NULL)
 			file_events_add_file(change, put, HELPER_TRUNCATE, file_events);
 		break;
@@ -166,10 +167,11 @@ static void file_events_add_noted(const struct kv_change *change, const struct n
 	case NOTE_MKDIR:
 	case NOTE_SYMLINK:
 	case NOTE_MKNOD:
-	case NOTE_CREATE_OPEN: /* still open: the close is reported with the content */
+	case NOTE_CREATE_OPEN:
 		file_events_add_simple(change, note, HELPER_MAKE, file_events);
 		break;
 	case NOTE_ATTR:
+	case NOTE_ATTR_WRITING:
 		file_events_add_simple(change, note, HELPER_ATTR, file_events);
 		break;
 	case NOTE_RENAME:
@@ -236,22 +238,29 @@ static void file_events_add_put_file(const struct kv_change *change, const struc
                                      struct file_events *file_events)
 {
 	const struct kv_record *record = &event->record;
-	struct attr attr;
-	bool is_other = event->has_prev && event->prev.id != record->id;
-	bool is_new = is_other || key_is_new(change, event);
+	struct file_event file = {.kind = HELPER_MAKE, .key = record->key, .record_id = record->id};
+	struct attr attr = {0}, before;
+	bool is_new = event_is_new(change, event);
 	bool is_file = attr_of_file(record, &attr) != ERR_OK || S_ISREG(attr.mode);
-	if (is_other) /* as if the old object had been removed first */
-		file_events_add(
-		    file_events,
-		    (struct file_event){.kind = HELPER_REMOVE, .key = record->key, .record_id = event->prev.id});
-	if (is_new && !is_file)
-		file_events_add(file_events,
-		                (struct file_event){.kind = HELPER_MAKE, .key = record->key, .record_id = record->id});
-	else if (!is_new && kv_same_value(&event->prev, record) && !bytes_equal(event->prev.attr, record->attr))
-		file_events_add(file_events,
-		                (struct file_event){.kind = HELPER_ATTR, .key = record->key, .record_id = record->id});
-	else
+	if (event->has_prev && event->prev.id != record->id) {
+		struct file_event replacement = file;
+		replacement.replaced_id = event->prev.id;
+		file_events_add(file_events, replacement);
+		file.kind = HELPER_CONTENT;
+		file.follows_replacement = true;
+		if (is_file)
+			file_events_add(file_events, file);
+	} else if (is_new && !is_file) {
+		file_events_add(file_events, file);
+	} else if (!is_new && kv_same_value(&event->prev, record) && !bytes_equal(event->prev.attr, record->attr)) {
+		file.kind = HELPER_ATTR;
+		file_events_add(file_events, file);
+		file.kind = HELPER_CLOSE;
+		if (is_file && attr_of_file(&event->prev, &before) == ERR_OK && before.mtime_ns != attr.mtime_ns)
+			file_events_add(file_events, file);
+	} else {
 		file_events_add_file(change, event, HELPER_CONTENT, file_events);
+	}
 }
 
 /* If the directory exists anyway, its marker matters only when the attributes change. */

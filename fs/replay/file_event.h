@@ -5,6 +5,9 @@
  *
  * With a note, the change is the operation that the note names. Without one (a client of the API), its events decide:
  *  - A put of a new key: a file was created and written. A put of an existing key: its content was replaced.
+ *  - A put that gives a key to another file or link: that was renamed onto the name, because some watchers give up at a
+ *    deletion. A file was then also written, because others wait only for a close.
+ *  - A put that changes only attributes: they were set. If the time differs, the file was closed, too, as by touch(1).
  *  - A directory exists now because a key is below it: it was made first. Only the topmost new directory is reported,
  *    because nobody can watch inside a directory that did not exist.
  *  - A directory lost its last key: it was removed, the deepest one first.
@@ -27,9 +30,11 @@ enum file_event_name { FILE_EVENT_USUAL, FILE_EVENT_PLAIN, FILE_EVENT_ESCAPED };
 struct file_event {
 	enum helper_kind kind;
 	struct bytes key;
-	struct bytes to;    /* for RENAME, EXCHANGE; for LINK: a name that the file had before */
-	uint64_t record_id; /* of the file that is or was at the key; 0: a directory */
-	uint64_t other_id;  /* of the object that was at `to` before; 0: none, or an exchanged directory */
+	struct bytes to;          /* for RENAME, EXCHANGE; for LINK: a name that the file had before */
+	uint64_t record_id;       /* of the file that is or was at the key; 0: a directory */
+	uint64_t other_id;        /* of the object that was at `to` before; 0: none, or an exchanged directory */
+	uint64_t replaced_id;     /* For MAKE: the file or link that had the key before, or 0. */
+	bool follows_replacement; /* Until the table of nodes follows the change, it has the old file at the key. */
 
 	/* Set by shadow_correct(). A RENAME with `key` equal to `to` changes only the name. */
 	enum file_event_name name, to_name;

@@ -185,7 +185,8 @@ enum err replay_metrics(void *argument, struct buffer *buffer)
 	     counts.coalesced},
 	    {"etcfs_replay_repeated_total", "counter",
 	     "Local changes reported again after a remote change to the same name.", counts.repeated},
-	    {"etcfs_replay_dropped_total", "counter", "Changes dropped because the queue was full.", counts.dropped},
+	    {"etcfs_replay_dropped_total", "counter",
+	     "Changes dropped because the queue was full or no helper process was running.", counts.dropped},
 	    {"etcfs_replay_failed_total", "counter", "Changes that could not be replayed.", counts.failed},
 	    {"etcfs_replay_helper_starts_total", "counter", "Starts of the helper process.", counts.helper_starts},
 	};
@@ -202,6 +203,15 @@ struct step *step_make(void)
 	struct step *step = memory_new(sizeof *step);
 	step->made_ns = clock_steady_ns();
 	return step;
+}
+
+void step_make_replacement(struct replay *replay, struct step *step, struct step_object replaced)
+{
+	step->kind = HELPER_RENAME;
+	step->to = step->at;
+	step->other = replaced;
+	step->at.name = memory_dup_string(STEP_TEMPORARY_NAME);
+	node_pin(replay->options.nodes, step->at.directory);
 }
 
 static void place_count_arrival(struct step_place *place, const struct step_object *object)

@@ -16,7 +16,7 @@
  *  3. A request of the helper changes nothing: it is answered from the step that is being replayed and from the applied
  *     state.
  *  4. A step's nodes stay in the node table until the step has run.
- *  5. Once nothing is queued for a name, watchers know its current state.
+ *  5. Once nothing is queued for a name, watchers know its current state, or the loss of an event has been reported.
  */
 #pragma once
 
@@ -65,7 +65,9 @@ bool replay_is_failing(struct replay *replay);
 /* True if the replay has not caught up once during the last REPLAY_LATE_MS. */
 enum { REPLAY_LATE_MS = 10 * 1000 };
 bool replay_is_late(struct replay *replay);
-/* True: the helper has to find directories by their paths, and so misses changes in those that are already gone. */
+/* True if an event was lost during the last hour. */
+bool replay_has_lost_events(struct replay *replay);
+/* True if the helper has to find directories by their paths, and so can miss changes in those that are being moved. */
 bool replay_lacks_handles(struct replay *replay);
 /* Starts the notify role and the helper, once the session is mounted and served, or about to be. */
 enum err replay_start(struct replay *replay) MUST_USE;
@@ -102,6 +104,8 @@ void replay_replaced(struct replay *replay, struct kv_view *now);
 /* Each handler calls its function first. True: the request came from the helper, and has been answered. GETATTR and
  * LOOKUP of the helper are answered without a barrier. */
 bool replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent, const char *name);
+/* For a name in .etcfs/: see route.h. */
+bool replay_lookup_detour(struct replay *replay, fuse_req_t req, const char *name);
 bool replay_getattr(struct replay *replay, fuse_req_t req, fuse_ino_t node);
 /* An access control list. The kernel keeps the answer for all users, so the helper gets the true one. Answers only for
  * objects that are gone or not there yet: they have none. */

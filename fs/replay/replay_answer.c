@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "fs/replay/replay_state.h"
+#include "fs/replay/route.h"
 
 /* The handle of a file that the helper opened: no pointer and no counter has this value. */
 #define REPLAY_HANDLE UINT64_MAX
@@ -201,6 +201,26 @@ bool replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent, con
 		reply_node(replay, req, answer.object, NULL);
 		break;
 	}
+	return true;
+}
+
+/* The directory of the running step that has this detour, or 0. */
+static uint64_t detour_find(struct replay *replay, const char *name)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
+	const struct step *step = replay->running;
+	if (step != NULL && strcmp(name, ROUTE_DETOUR_AT) == 0)
+		return step->at.directory_id;
+	return step != NULL && strcmp(name, ROUTE_DETOUR_TO) == 0 ? step->to.directory_id : 0;
+}
+
+bool replay_lookup_detour(struct replay *replay, fuse_req_t req, const char *name)
+{
+	uint64_t directory = helper_process_sent(&replay->helper, req) ? detour_find(replay, name) : 0;
+	if (directory == 0)
+		return false;
+	atomic_store(&replay->is_on_detour, true);
+	reply_node(replay, req, (struct step_object){.id = directory, .is_directory = true}, NULL);
 	return true;
 }
 

@@ -31,10 +31,32 @@ struct preparation {
 	int64_t revision; /* of the change */
 };
 
+/* The store applies changes in batches, so the view may show a directory that a later change has created. */
+static bool directory_find(struct preparation *preparation, struct bytes prefix, struct kv_directory *ret_directory)
+{
+	return kv_directory(preparation->view, prefix, ret_directory) == ERR_OK &&
+	       ret_directory->create_revision <= preparation->revision;
+}
+
+/* If a later change has removed, moved or replaced the directory, only the history has the answer. */
 static bool directory_is_there(void *argument, struct bytes prefix, struct kv_directory *ret_directory)
 {
 	struct preparation *preparation = argument;
-	return kv_directory(preparation->view, prefix, ret_directory) == ERR_OK;
+	int64_t revision = preparation->revision;
+	bool is_there = directory_find(preparation, prefix, ret_directory);
+	if (kv_view_revision(preparation->view) == revision)
+		return is_there;
+	struct node *known = node_find_key(preparation->replay->options.nodes, prefix);
+	bool is_same = is_there && (known == NULL || node_id(known) == ret_directory->id);
+	node_unpin(preparation->replay->options.nodes, known);
+	if (is_same)
+		return true;
+	AUTO_ARENA struct arena arena = {0};
+	if (!shadow_has_directory(preparation->view, prefix, revision, &arena))
+		return false;
+	bool is_new = !shadow_has_directory(preparation->view, prefix, revision - 1, &arena);
+	*ret_directory = (struct kv_directory){.create_revision = is_new ? revision : 0};
+	return true;
 }
 
 enum side { SIDE_AT, SIDE_TO };
@@ -99,6 +121,11 @@ struct step_object replay_phantom_new(struct replay *replay, bool is_directory)
 	return (struct step_object){.id = id, .is_directory = is_directory};
 }
 
+struct node *replay_phantom_directory(struct replay *replay)
+{
+	return node_expect(replay->options.nodes, replay_phantom_new(replay, true).id, S_IFDIR);
+}
+
 static bool kind_makes(enum helper_kind kind)
 {
 	return kind == HELPER_CREATE || kind == HELPER_CREATE_WRITTEN || kind == HELPER_MAKE;
@@ -124,8 +151,10 @@ static void step_find(struct preparation *preparation, const struct file_event *
 	bool is_root = node_key_is_top(preparation->root, file_event->key);
 	step->kind = file_event->kind;
 	step->at.directory = node_find_key(nodes, is_root ? file_event->key : node_parent_key(file_event->key));
-	if (event_changes_name(file_event))
+	if (event_changes_name(file_event) || file_event->follows_replacement)
 		step->object.node = node_find_record(nodes, file_event->record_id);
+	else if (file_event->replaced_id != 0)
+		step->other.node = object_find(nodes, file_event->key, file_event->replaced_id);
 	else if (!kind_makes(step->kind) && !file_event->is_hiding)
 		step->object.node = object_find(nodes, file_event->key, file_event->record_id);
 	if (file_event->to.size == 0)
@@ -171,25 +200,28 @@ static bool step_is_seen(struct replay *replay, const struct file_event *file_ev
 	       name_may_be_in_folder(file_event->key) || name_may_be_in_folder(file_event->to);
 }
 
-/* False: the directory does not exist. */
-static bool place_complete(struct preparation *preparation, const struct file_event *file_event, enum side side,
+/* If a later change has taken the directory away, a phantom stands in, so that the other watchers get their events. */
+static void place_complete(struct preparation *preparation, const struct file_event *file_event, enum side side,
                            struct step_place *place)
 {
 	struct bytes key = side == SIDE_AT ? file_event->key : file_event->to;
 	bool is_root = node_key_is_top(preparation->root, key);
 	if (place->directory == NULL || node_id(place->directory) == 0) {
 		node_unpin(preparation->replay->options.nodes, place->directory);
-		place->directory = replay_bind_directory(preparation->replay, preparation->view, node_parent_key(key));
+		struct kv_directory directory;
+		place->directory =
+		    directory_find(preparation, node_parent_key(key), &directory)
+		        ? replay_bind_directory(preparation->replay, preparation->view, node_parent_key(key))
+		        : NULL;
 	}
 	if (place->directory == NULL)
-		return false;
+		place->directory = replay_phantom_directory(preparation->replay);
 	place->directory_id = node_id(place->directory);
 	const char *name = "";
 	if (!is_root)
 		name = filename_of_segment(node_key_segment(key), role_of(preparation, file_event, side),
 		                           preparation->arena);
 	place->name = memory_dup_string(name);
-	return true;
 }
 
 /* The object that moved from the key `of` to the key `there`. */
@@ -200,7 +232,7 @@ static struct prepared_object object_arrived(struct preparation *preparation, st
 	struct prepared_object object = {
 	    .key = there, .is_directory = object_key_is_directory(of), .record_id = record_id};
 	struct kv_directory directory;
-	if (record_id == 0 && object.is_directory && kv_directory(preparation->view, key, &directory) == ERR_OK)
+	if (record_id == 0 && object.is_directory && directory_find(preparation, key, &directory))
 		object.record_id = directory.id;
 	return object;
 }
@@ -218,6 +250,10 @@ static void objects_complete(struct preparation *preparation, const struct file_
 	else if (step->object.node == NULL)
 		prepared->object = object_arrived(preparation, moves ? file_event->to : file_event->key,
 		                                  file_event->key, file_event->record_id);
+	if (file_event->replaced_id != 0)
+		step_make_replacement(preparation->replay, step,
+		                      step->other.node != NULL ? object_of(step->other.node, false)
+		                                               : replay_phantom_new(preparation->replay, false));
 	if (!moves)
 		return;
 	bool other_is_directory = object_key_is_directory(file_event->to);
@@ -233,13 +269,14 @@ static struct prepared *prepare(struct preparation *preparation, const struct fi
 	struct replay *replay = preparation->replay;
 	struct step *step = step_make();
 	step_find(preparation, file_event, step);
-	bool moves = file_event->to.size != 0, is_seen = step_is_seen(replay, file_event, step);
-	atomic_fetch_add(&replay->unseen, !is_seen);
-	if (!is_seen || !place_complete(preparation, file_event, SIDE_AT, &step->at) ||
-	    (moves && !place_complete(preparation, file_event, SIDE_TO, &step->to))) {
+	if (!step_is_seen(replay, file_event, step)) {
+		atomic_fetch_add(&replay->unseen, 1);
 		step_free(replay, step);
 		return NULL;
 	}
+	place_complete(preparation, file_event, SIDE_AT, &step->at);
+	if (file_event->to.size != 0)
+		place_complete(preparation, file_event, SIDE_TO, &step->to);
 	struct prepared *prepared = memory_new(sizeof *prepared);
 	prepared->step = step;
 	objects_complete(preparation, file_event, prepared);
@@ -361,14 +398,15 @@ static struct node *object_bind(struct replay *replay, const struct prepared_obj
 	return node;
 }
 
-/* False: the object has no place, so there is nothing to report. */
-static bool object_bind_prepared(struct replay *replay, const struct prepared_object *prepared,
+/* If a later change has taken the object or its directory away, a phantom stands in. */
+static void object_bind_prepared(struct replay *replay, const struct prepared_object *prepared,
                                  struct step_object *object)
 {
 	if (prepared->key.size == 0)
-		return true;
-	*object = object_of(prepared->record_id != 0 ? object_bind(replay, prepared) : NULL, prepared->is_directory);
-	return object->id != 0;
+		return;
+	struct node *node = prepared->record_id != 0 ? object_bind(replay, prepared) : NULL;
+	*object =
+	    node != NULL ? object_of(node, prepared->is_directory) : replay_phantom_new(replay, prepared->is_directory);
 }
 
 void replay_queue(struct replay *replay, struct step *step)
@@ -388,11 +426,14 @@ void replay_queue(struct replay *replay, struct step *step)
 	if (pushed == STEP_ADDED)
 		step_record(replay, step);
 	replay->counts.coalesced += pushed == STEP_COALESCED;
-	replay->counts.dropped += pushed == STEP_FULL;
+	bool is_off = replay->is_off;
 	replay->all_stale |= pushed == STEP_FULL && replay->options.reads == FS_READS_LOCAL;
 	replay_count_pending(replay);
 	pthread_cond_signal(&replay->wake);
 	pthread_mutex_unlock(&replay->mutex);
+	if (pushed == STEP_FULL && (!is_off || atomic_load(&replay->lacks_helper)))
+		replay_report_loss(replay, step, &replay->counts.dropped,
+		                   is_off ? REPLAY_NO_HELPER : "the queue is full");
 	if (pushed != STEP_ADDED)
 		step_free(replay, step);
 	step_free_all(replay, absorbed);
@@ -405,23 +446,34 @@ void replay_changed(struct replay *replay)
 	while (next != NULL) {
 		struct prepared *prepared = next;
 		next = prepared->next;
-		if (object_bind_prepared(replay, &prepared->object, &prepared->step->object) &&
-		    object_bind_prepared(replay, &prepared->other, &prepared->step->other))
-			replay_queue(replay, prepared->step);
-		else
-			step_free(replay, prepared->step);
+		object_bind_prepared(replay, &prepared->object, &prepared->step->object);
+		object_bind_prepared(replay, &prepared->other, &prepared->step->other);
+		replay_queue(replay, prepared->step);
 		free(prepared);
 	}
 	arena_fini(&replay->prepared_keys);
 }
 
+static void close_queue_at(struct preparation *preparation, struct bytes key, uint64_t record_id)
+{
+	if (!node_key_is_shown(preparation->root, key))
+		return;
+	AUTO_FREE struct prepared *prepared =
+	    prepare(preparation, &(struct file_event){.kind = HELPER_CLOSE, .key = key, .record_id = record_id});
+	if (prepared != NULL && prepared->step->object.id != 0)
+		replay_queue(preparation->replay, prepared->step);
+	else if (prepared != NULL)
+		step_free(preparation->replay, prepared->step);
+}
+
+/* The member does not say by which name a hard-linked file was open, so the close is reported for each. */
 static void replay_queue_close(struct replay *replay, uint64_t record_id)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct node_table *nodes = replay->options.nodes;
-	struct file_event file_event = {.kind = HELPER_CLOSE, .record_id = record_id};
+	struct bytes key;
 	struct node *node = node_find_record(nodes, record_id);
-	bool has_name = node != NULL && node_key(nodes, node, &arena, &file_event.key, NULL) == ERR_OK;
+	bool has_name = node != NULL && node_key(nodes, node, &arena, &key, NULL) == ERR_OK;
 	node_unpin(nodes, node);
 	if (!has_name)
 		return;
@@ -430,13 +482,13 @@ static void replay_queue_close(struct replay *replay, uint64_t record_id)
 	                                  .arena = &arena,
 	                                  .root = bytes_of_string(replay->root)};
 	preparation.revision = kv_view_revision(preparation.view);
-	struct prepared *prepared = prepare(&preparation, &file_event);
+	close_queue_at(&preparation, key, record_id);
+	struct kv_names names;
+	bool is_linked = kv_names(preparation.view, record_id, &arena, &names) == ERR_OK && names.count > 1;
+	for (size_t i = 0; is_linked && i < names.count; i++)
+		if (!bytes_equal(names.keys[i], key))
+			close_queue_at(&preparation, names.keys[i], record_id);
 	kv_view_close(preparation.view);
-	if (prepared != NULL && prepared->step->object.id != 0)
-		replay_queue(replay, prepared->step);
-	else if (prepared != NULL)
-		step_free(replay, prepared->step);
-	free(prepared);
 }
 
 void replay_closed(struct replay *replay, uint64_t record_id)

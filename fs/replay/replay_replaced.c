@@ -8,6 +8,7 @@
  *  1. Nodes that have another place are renamed.
  *  2. Objects that have left a name in another way are removed, the deepest first.
  *  3. Objects that are new at a name are created, and those that differ are changed.
+ * A name that has a file or link in both states is never removed: the third pass renames the new object onto it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -140,6 +141,13 @@ static bool difference_keeps_object(const struct difference *difference)
 	       (object_id(&before->object) == object_id(&now->object) && strcmp(before->name, now->name) == 0);
 }
 
+static bool difference_replaces_file(const struct difference *difference)
+{
+	const struct sight *before = &difference->before, *now = &difference->now;
+	return before->what == SIGHT_OBJECT && now->what == SIGHT_OBJECT && !now->object.is_directory &&
+	       object_id(&before->object) != object_id(&now->object) && strcmp(before->name, now->name) == 0;
+}
+
 static bool sight_is_regular(const struct sight *sight)
 {
 	struct attr attr;
@@ -162,6 +170,15 @@ static bool sights_share_attributes(const struct sight *before, const struct sig
 	bool times_count = !now->object.is_directory && sights_share_content(before, now);
 	return was.mode == is.mode && was.uid == is.uid && was.gid == is.gid && bytes_equal(was.xattrs, is.xattrs) &&
 	       (!times_count || was.mtime_ns == is.mtime_ns);
+}
+
+/* True if a file with the same content has another time, as after touch(1). */
+static bool sight_was_touched(const struct sight *before, const struct sight *now)
+{
+	struct attr was, is;
+	return sight_is_regular(now) && sights_share_content(before, now) &&
+	       object_attr(&before->object, &was) == ERR_OK && object_attr(&now->object, &is) == ERR_OK &&
+	       was.mtime_ns != is.mtime_ns;
 }
 
 /* ---- steps ---- */
@@ -188,9 +205,9 @@ static struct step *step_new(enum helper_kind kind, struct step_place at, struct
 	return step;
 }
 
-/* Queues a step about the object that the name has now. */
-static void difference_report(struct replacement *replacement, const struct difference *difference,
-                              enum helper_kind kind)
+/* Makes a step about the object that the name has now. */
+static struct step *difference_step(struct replacement *replacement, const struct difference *difference,
+                                    enum helper_kind kind)
 {
 	struct replay *replay = replacement->replay;
 	const struct object *object = &difference->now.object;
@@ -201,9 +218,16 @@ static void difference_report(struct replacement *replacement, const struct diff
 	                                 .revision = object->is_directory ? 0 : kv_content_revision(&object->record)};
 	struct node *node = difference->now.name[0] == '\0' ? node_pin(replay->options.nodes, difference->directory)
 	                                                    : node_bind_anyway(replay->options.nodes, &place);
-	replay_queue(replay, step_new(kind, place_new(replay, difference->directory, difference->now.name),
-	                              object_new(replay, node)));
+	struct step *step =
+	    step_new(kind, place_new(replay, difference->directory, difference->now.name), object_new(replay, node));
 	node_unpin(replay->options.nodes, node);
+	return step;
+}
+
+static void difference_report(struct replacement *replacement, const struct difference *difference,
+                              enum helper_kind kind)
+{
+	replay_queue(replacement->replay, difference_step(replacement, difference, kind));
 }
 
 static void difference_report_changes(struct replacement *replacement, const struct difference *difference)
@@ -212,6 +236,8 @@ static void difference_report_changes(struct replacement *replacement, const str
 		difference_report(replacement, difference, HELPER_CONTENT);
 	if (!sights_share_attributes(&difference->before, &difference->now))
 		difference_report(replacement, difference, HELPER_ATTR);
+	if (sight_was_touched(&difference->before, &difference->now))
+		difference_report(replacement, difference, HELPER_CLOSE);
 }
 
 /* ---- the passes ---- */
@@ -250,20 +276,37 @@ static bool object_is_renamed(struct replacement *replacement, const struct obje
 
 /* If the object is elsewhere now, a phantom takes its place: the kernel would end a directory, and a file without other
  * names. */
+static struct step_object object_leaving(struct replay *replay, const struct object *object)
+{
+	struct node *node = node_find_record(replay->options.nodes, object_id(object));
+	bool loses_name = node != NULL &&
+	                  (object->names.count > 1 || node_look(replay->options.nodes, node, NULL).state == NODE_GONE);
+	struct step_object leaving =
+	    loses_name ? object_new(replay, node) : replay_phantom_new(replay, object->is_directory);
+	node_unpin(replay->options.nodes, node);
+	return leaving;
+}
+
 static void difference_remove(struct replacement *replacement, const struct difference *difference)
 {
 	struct replay *replay = replacement->replay;
 	const struct object *object = &difference->before.object;
 	if (difference->before.what != SIGHT_OBJECT || difference_keeps_object(difference) ||
-	    object_is_renamed(replacement, object))
+	    difference_replaces_file(difference) || object_is_renamed(replacement, object))
 		return;
-	struct node *node = node_find_record(replay->options.nodes, object_id(object));
-	bool loses_name = node != NULL &&
-	                  (object->names.count > 1 || node_look(replay->options.nodes, node, NULL).state == NODE_GONE);
-	replay_queue(
-	    replay, step_new(HELPER_REMOVE, place_new(replay, difference->directory, difference->before.name),
-	                     loses_name ? object_new(replay, node) : replay_phantom_new(replay, object->is_directory)));
-	node_unpin(replay->options.nodes, node);
+	replay_queue(replay, step_new(HELPER_REMOVE, place_new(replay, difference->directory, difference->before.name),
+	                              object_leaving(replay, object)));
+}
+
+/* Raises the same events as for a put that replaces a file: see file_event.h. */
+static void difference_replace(struct replacement *replacement, const struct difference *difference)
+{
+	struct replay *replay = replacement->replay;
+	struct step *step = difference_step(replacement, difference, HELPER_MAKE);
+	step_make_replacement(replay, step, object_leaving(replay, &difference->before.object));
+	replay_queue(replay, step);
+	if (sight_is_regular(&difference->now))
+		difference_report(replacement, difference, HELPER_CONTENT);
 }
 
 /* If the name had another object before, that one may have left it after the rename: then the name is created, too. */
@@ -274,6 +317,8 @@ static void difference_create(struct replacement *replacement, const struct diff
 		return;
 	if (difference_keeps_object(difference))
 		difference_report_changes(replacement, difference);
+	else if (difference_replaces_file(difference))
+		difference_replace(replacement, difference);
 	else if (difference->was_taken || !object_is_renamed(replacement, &now->object))
 		difference_report(replacement, difference, sight_is_regular(now) ? HELPER_CREATE_WRITTEN : HELPER_MAKE);
 }

@@ -27,11 +27,15 @@
 #include "base/wait.h"
 #include "fs/helper/helper.h"
 #include "base/filename.h"
-#include "fs/replay/replay_state.h"
+#include "fs/replay/route.h"
 #include "fs/replay/shadow.h"
 
 enum {
-	STEP_TRIES_MAX = 3,
+	STEP_TRIES_USUAL = 3, /* Later tries take the detour and use phantoms. */
+	STEP_TRIES_MAX = 5,
+	/* The kernel answers ESTALE if it has to move a directory's dentry while a local rename waits for the cluster.
+	 * These tries follow pauses that double from 1 ms. */
+	STEP_TRIES_STALE_MAX = STEP_TRIES_MAX + 10,
 	STEP_UNLINKING_MS = 2000, /* a stuck helper must not keep new attributes from the kernel for longer */
 	REFUSED_SAY_S = 60,       /* between log lines */
 	HELPER_DEATHS_MAX =
@@ -40,6 +44,13 @@ enum {
 
 /* ---- the helper ---- */
 
+static bool is_stopping(struct replay *replay)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
+	return replay->is_stopping;
+}
+
+/* Drops the queued steps and later ones. They count as lost unless the mount is gone. */
 static void replay_turn_off(struct replay *replay)
 {
 	pthread_mutex_lock(&replay->mutex);
@@ -47,6 +58,8 @@ static void replay_turn_off(struct replay *replay)
 	struct step *queued = step_queue_clear(&replay->queue);
 	replay_count_pending(replay);
 	pthread_mutex_unlock(&replay->mutex);
+	for (struct step *step = queued; step != NULL && atomic_load(&replay->lacks_helper); step = step->next)
+		replay_report_loss(replay, step, &replay->counts.dropped, REPLAY_NO_HELPER);
 	step_free_all(replay, queued);
 }
 
@@ -68,8 +81,8 @@ static bool helper_is_ours(struct replay *replay)
 /* Drops all steps until another helper runs. Only root can start one. */
 static void helper_retry_later(struct replay *replay)
 {
-	replay_turn_off(replay);
 	atomic_store(&replay->lacks_helper, true);
+	replay_turn_off(replay);
 	if (geteuid() == 0)
 		replay->retry_ns = clock_steady_ns() + helper_process_retry_ms(&replay->helper) * CLOCK_NS_PER_MS;
 }
@@ -106,7 +119,8 @@ static void helper_begin(struct replay *replay)
 		return;
 	}
 	helper_process_end(&replay->helper);
-	helper_retry_later(replay);
+	if (!is_stopping(replay)) /* Otherwise the next daemon gets the queued steps. */
+		helper_retry_later(replay);
 }
 
 /* The helper has ended: starts another one, unless the mount is gone or helpers keep ending. */
@@ -169,53 +183,38 @@ static bool step_end(struct replay *replay)
 	return requested;
 }
 
-/* The path of a directory below the mount, made of file names. NULL: it has none, or one too long for a system call. */
-static const char *directory_path(struct replay *replay, struct node *directory, struct arena *arena)
+/* The kernel would keep the directory's dentry at the detour. No step is running now, so a lookup drops it. */
+static void helper_leave_detour(struct replay *replay, const struct helper_place *place)
 {
-	struct bytes key;
-	if (directory == NULL || node_key(replay->options.nodes, directory, arena, &key, NULL) != ERR_OK)
-		return NULL;
-	char *path = arena_take(arena, HELPER_PATH_BYTES + 1);
-	bool is_in_root = bytes_have_prefix(key, bytes_of_string(replay->root));
-	size_t size = (size_t)(stpcpy(path, is_in_root ? "" : ".etcfs/" NODE_KEYS_NAME "/") - path);
-	for (struct bytes rest = bytes_from(key, is_in_root ? strlen(replay->root) : 0); rest.size != 0;) {
-		size_t length = (size_t)((const uint8_t *)memchr(rest.data, '/', rest.size) - rest.data);
-		const char *name = filename_of_segment(bytes_of(rest.data, length), FILENAME_OF_DIRECTORY, arena);
-		size_t name_size = strlen(name);
-		if (size + name_size + 1 > HELPER_PATH_BYTES)
-			return NULL;
-		memcpy(path + size, name, name_size);
-		path[size + name_size] = '/';
-		size += name_size + 1;
-		rest = bytes_from(rest, length + 1);
-	}
-	path[size] = 0;
-	return path;
+	struct helper_call call = {.kind = HELPER_STAT,
+	                           .at = {.directory = NODE_ID_ROOT, .path = "", .name = place->path},
+	                           .to = {.path = "", .name = ""}};
+	int error;
+	if (place->path[0] != 0 && helper_process_ask(&replay->helper, &call, &error) != ERR_OK)
+		log_debug("replay_look", "name=%s", place->path);
 }
 
-static struct helper_place place_of(struct replay *replay, const struct step_place *place, struct arena *arena)
+/* Returns 0 if the step's event was raised, given the result of the helper's system calls. */
+static int step_result(const struct step *step, bool is_requested, int error)
 {
-	const char *path = arena != NULL ? directory_path(replay, place->directory, arena) : NULL;
-	return (struct helper_place){
-	    .directory = place->directory_id,
-	    .path = path != NULL ? path : "",
-	    .name = place->name != NULL ? place->name : "",
-	};
+	if (is_requested) /* The kernel can still refuse the answer to a mkdir, and then it raises no event. */
+		return step->kind == HELPER_MAKE ? error : 0;
+	bool needs_request = step->kind < HELPER_CLOSE && step->object.id != step->other.id;
+	/* A call that succeeds without the request has reached another object, through an outdated name. */
+	return error == 0 && needs_request ? EAGAIN : error;
 }
 
-/* Sends the call once, with paths if asked to, or if handles do not work. *ret_error is 0 if the event was raised, even
- * if the call failed afterwards. */
-static enum err step_try(struct replay *replay, struct step *step, bool by_path, int *ret_error)
+/* Sends the call once. *ret_error is 0 if the event was raised, even if the call failed afterwards. */
+static enum err step_try(struct replay *replay, struct step *step, enum route route, int *ret_error)
 {
-	AUTO_ARENA struct arena paths = {0};
-	struct arena *arena = by_path || replay_lacks_handles(replay) ? &paths : NULL;
+	AUTO_ARENA struct arena arena = {0};
 	uint64_t linked_file = step_linked_file(replay, step);
 	struct helper_call call = {
 	    .kind = step->kind,
 	    .type = step_type(replay, step),
 	    .has_other_names = linked_file != 0,
-	    .at = place_of(replay, &step->at, arena),
-	    .to = place_of(replay, &step->to, arena),
+	    .at = route_find(replay, step, &step->at, route, &arena),
+	    .to = route_find(replay, step, &step->to, route, &arena),
 	};
 	int error = EIO;
 	step_begin(replay, step);
@@ -223,8 +222,11 @@ static enum err step_try(struct replay *replay, struct step *step, bool by_path,
 	atomic_store(&replay->unlinking, linked_file);
 	enum err err = helper_process_ask(&replay->helper, &call, &error);
 	atomic_store(&replay->unlinking, 0);
-	bool requested = step_end(replay);
-	*ret_error = requested ? 0 : error;
+	*ret_error = step_result(step, step_end(replay), error);
+	if (err == ERR_OK && atomic_exchange(&replay->is_on_detour, false)) {
+		helper_leave_detour(replay, &call.at);
+		helper_leave_detour(replay, &call.to);
+	}
 	return err;
 }
 
@@ -233,8 +235,41 @@ static void helper_revalidate(struct replay *replay, enum helper_kind kind, cons
 {
 	struct step step = {.kind = kind, .at = *place};
 	int error;
-	if (place->name != NULL && step_try(replay, &step, false, &error) != ERR_OK)
+	if (place->name != NULL && step_try(replay, &step, ROUTE_HANDLE, &error) != ERR_OK)
 		log_debug("replay_look", "directory=%" PRIu64 " name=%s", place->directory_id, place->name);
+}
+
+/* Returns a copy that borrows the names and the pins. Only the original corrects the link count. */
+static struct step step_borrow(const struct step *step)
+{
+	struct step copy = *step;
+	copy.is_refresh = copy.is_linked = false;
+	return copy;
+}
+
+static void place_substitute(struct replay *replay, struct step_place *place, struct node *phantom)
+{
+	if (!route_is_deleted(replay, place->directory))
+		return;
+	place->directory = phantom;
+	place->directory_id = node_id(phantom);
+}
+
+/* The kernel refuses every call in a directory that it has already removed, for example for a local rmdir(2). In a
+ * phantom directory, the call still reaches those who watch the file itself. The creation of a directory concerns only
+ * the watchers of its parent, so a phantom also serves if the kernel has the real one in another place by now. */
+static enum err step_try_with_phantoms(struct replay *replay, const struct step *step, int *ret_error)
+{
+	struct step copy = step_borrow(step);
+	struct node *at = replay_phantom_directory(replay), *to = replay_phantom_directory(replay);
+	place_substitute(replay, &copy.at, at);
+	place_substitute(replay, &copy.to, to);
+	if (step->kind == HELPER_MAKE && step->object.is_directory)
+		copy.object = replay_phantom_new(replay, true);
+	enum err err = step_try(replay, &copy, ROUTE_DETOUR, ret_error);
+	node_unpin(replay->options.nodes, at);
+	node_unpin(replay->options.nodes, to);
+	return err;
 }
 
 /* Tries the step. After a failure, makes the kernel ask for the names again, in case it had cached old ones, and tries
@@ -242,8 +277,12 @@ static void helper_revalidate(struct replay *replay, enum helper_kind kind, cons
 static int step_tries(struct replay *replay, struct step *step, unsigned *deaths)
 {
 	int error = 0;
-	for (int tries = 0; tries < STEP_TRIES_MAX; tries++) {
-		enum err err = step_try(replay, step, error == ESTALE, &error);
+	for (int tries = 0; tries < (error == ESTALE ? STEP_TRIES_STALE_MAX : STEP_TRIES_MAX); tries++) {
+		if (tries >= STEP_TRIES_MAX && !helper_process_sleep(&replay->helper, 1u << (tries - STEP_TRIES_MAX)))
+			break;
+		enum err err = tries < STEP_TRIES_USUAL
+		                   ? step_try(replay, step, tries == 0 ? ROUTE_HANDLE : ROUTE_PATH, &error)
+		                   : step_try_with_phantoms(replay, step, &error);
 		if (err == ERR_STOPPED || err == ERR_TOO_LARGE)
 			break;
 		if (err != ERR_OK) {
@@ -288,6 +327,16 @@ static void place_expire(struct replay *replay, const struct step_place *place)
 		cached_names_await(names, place->directory_id, UINT64_MAX);
 }
 
+static void step_fail(struct replay *replay, const struct step *step, int error)
+{
+	if (is_stopping(replay))
+		replay->is_interrupted = true;
+	else if (atomic_load(&replay->lacks_helper))
+		replay_report_loss(replay, step, &replay->counts.failed, REPLAY_NO_HELPER);
+	else if (atomic_load(&replay->helper.pid) != 0) /* Otherwise the mount is gone. */
+		replay_report_loss(replay, step, &replay->counts.failed, strerror(error));
+}
+
 static void step_do(struct replay *replay, struct step *step, unsigned *deaths)
 {
 	place_expire(replay, &step->at);
@@ -297,18 +346,15 @@ static void step_do(struct replay *replay, struct step *step, unsigned *deaths)
 	int error = step_tries(replay, step, deaths);
 	step_say_refused(replay, step, error);
 	if (error != 0)
-		log_debug("replay_failed", "kind=%d name=%s error=\"%s\"", (int)step->kind, step->at.name,
-		          strerror(error));
+		step_fail(replay, step, error);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
 	replay->counts.replayed += error == 0;
-	replay->counts.failed += error != 0;
 }
 
 static void step_do_kind(struct replay *replay, const struct step *step, enum helper_kind kind,
                          struct step_object object, unsigned *deaths)
 {
-	struct step part = *step; /* borrows the names and the pins; only the whole step corrects the link count */
-	part.is_refresh = part.is_linked = false;
+	struct step part = step_borrow(step);
 	part.kind = kind;
 	part.object = object;
 	step_do(replay, &part, deaths);
@@ -352,16 +398,32 @@ static struct step_object refresh_object_now(struct replay *replay, const struct
 	return (struct step_object){.node = node, .id = node_id(node), .is_directory = S_ISDIR(*ret_type)};
 }
 
+static void refresh_replace(struct replay *replay, const struct step *step, struct step_object now, unsigned *deaths)
+{
+	struct step part = step_borrow(step);
+	part.object = now;
+	step_make_replacement(replay, &part, refresh_object_before(replay, step));
+	step_do(replay, &part, deaths);
+	node_unpin(replay->options.nodes, part.at.directory);
+	free(part.at.name);
+}
+
 /* Many changes of one name: reports the difference between the object before them and the object that is there
  * now. */
 static void step_refresh(struct replay *replay, struct step *step, unsigned *deaths)
 {
+	if (step_place_is_temporary(&step->at))
+		return;
 	mode_t type;
 	struct step_object now = refresh_object_now(replay, step, &type);
 	if (step->object.id == now.id && now.id != 0) {
 		if (S_ISREG(type))
 			step_do_kind(replay, step, HELPER_CONTENT, now, deaths);
 		step_do_kind(replay, step, HELPER_ATTR, now, deaths);
+	} else if (step->object.id != 0 && now.id != 0 && !step->object.is_directory && !now.is_directory) {
+		refresh_replace(replay, step, now, deaths);
+		if (S_ISREG(type))
+			step_do_kind(replay, step, HELPER_CONTENT, now, deaths);
 	} else {
 		if (step->object.id != 0)
 			step_do_kind(replay, step, HELPER_REMOVE, refresh_object_before(replay, step), deaths);
@@ -404,12 +466,6 @@ static void revalidate_node(struct replay *replay, uint64_t id)
 	else
 		helper_revalidate(replay, HELPER_STAT, &(struct step_place){.directory_id = id, .name = empty});
 	node_unpin(replay->options.nodes, node);
-}
-
-static bool is_stopping(struct replay *replay)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);
-	return replay->is_stopping;
 }
 
 static void revalidate_held(void *argument, struct node *node)
@@ -470,10 +526,13 @@ static void work_end(struct replay *replay, struct work *work)
 	pthread_mutex_lock(&replay->mutex);
 	if (replay->is_stopping && (work->all_stale || work->stale.count != 0))
 		replay->all_stale = true; /* for the next daemon: the kernel may still have old data */
-	if (work->step != NULL) {
+	if (work->step != NULL && replay->is_interrupted) {
+		step_queue_put_back(&replay->queue, work->step);
+		work->step = NULL;
+	} else if (work->step != NULL) {
 		step_queue_done(&replay->queue, work->step);
-		replay_count_pending(replay);
 	}
+	replay_count_pending(replay);
 	pthread_mutex_unlock(&replay->mutex);
 	map_fini(&work->stale);
 	if (work->step == NULL)

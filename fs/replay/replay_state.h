@@ -23,6 +23,14 @@ struct replay_counts {
 	uint64_t replayed, coalesced, dropped, failed, repeated, helper_starts;
 };
 
+struct replay_losses {
+	_Atomic uint64_t last_ms;             /* When an event was last lost, on the steady clock, or 0. */
+	uint64_t period_end_ms, period_count; /* These limit the lines in the log. */
+	struct ledger_entry entry;
+};
+
+#define REPLAY_NO_HELPER "the helper process is not running"
+
 struct replay {
 	struct replay_options options;
 	char *root;                 /* the key of the root directory */
@@ -41,6 +49,8 @@ struct replay {
 	_Atomic uint64_t phantoms;  /* number of phantoms that got an id */
 	_Atomic uint64_t unlinking; /* The file of replay_is_unlinking(), or 0. */
 	_Atomic uint64_t unlinking_until_ms;
+	_Atomic bool is_on_detour; /* The helper has looked up a detour: see route.h. */
+	bool is_interrupted;       /* For the notify role: a stop has cut the running step short. */
 
 	pthread_mutex_t mutex; /* a leaf; protects the members up to the blank line */
 	pthread_cond_t wake;
@@ -56,6 +66,7 @@ struct replay {
 	struct step *running; /* the step that the helper runs; its requests are answered from it */
 	bool is_requested;    /* the request that makes the change has come */
 	struct replay_counts counts;
+	struct replay_losses losses;
 
 	struct prepared *prepared;  /* by the apply role, between replay_changing() and replay_changed() */
 	struct arena prepared_keys; /* those that the change does not have */
@@ -70,6 +81,12 @@ enum {
 /* A phantom is a substitute for an object that is gone and was never known, or that must not be touched: only its type
  * matters. */
 struct step_object replay_phantom_new(struct replay *replay, bool is_directory);
+/* A phantom in which steps can take place. It has a node, which is pinned and GONE. */
+struct node *replay_phantom_directory(struct replay *replay);
+/* Counts the step in `counter`, which is one of replay->counts, and logs its paths. Call it without the mutex. */
+void replay_report_loss(struct replay *replay, const struct step *step, uint64_t *counter, const char *reason);
+/* Call it with the mutex held, or before the replay starts. */
+void replay_set_lost_ms(struct replay *replay, uint64_t lost_ms);
 /* The number to add to the link count that the helper gets for a node: names whose removal is still to be replayed. So
  * the last removal ends the watches of an object that is gone. */
 uint32_t replay_links(struct replay *replay, fuse_ino_t node);
@@ -87,6 +104,8 @@ void replay_count_pending(struct replay *replay);
 /* If the step renames objects: sets their node_cached.moved_ns. */
 void step_set_moved(const struct step *step, uint64_t moved_ns);
 struct step *step_make(void); /* an empty one; freed with step_free() */
+/* Turns a step about a new object into the rename of that object over `replaced`, which is taken. */
+void step_make_replacement(struct replay *replay, struct step *step, struct step_object replaced);
 /* If the step moves a directory that has a node to another parent, counts it in that parent's node_cached.arrivals
  * until the step is freed. See rule 10 in fs/cache/cache.h. */
 void step_count_arrivals(struct step *step);

@@ -45,14 +45,18 @@ static bool shadow_read(struct kv_view *view, struct bytes prefix, int64_t revis
 	return true;
 }
 
-bool shadow_covers(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena)
+bool shadow_has_directory(struct kv_view *view, struct bytes prefix, int64_t revision, struct arena *arena)
 {
 	struct kv_record first;
 	struct kv_directory directory;
-	struct bytes prefix = object_key_in(key, BYTES_NONE, true, arena);
 	if (revision < kv_view_revision(view) && shadow_first(view, kv_prefix(prefix, arena), revision, arena, &first))
 		return first.id != 0;
 	return kv_directory(view, prefix, &directory) == ERR_OK;
+}
+
+bool shadow_covers(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena)
+{
+	return shadow_has_directory(view, object_key_in(key, BYTES_NONE, true, arena), revision, arena);
 }
 
 /* ---- the segments that a change may concern ---- */

@@ -25,5 +25,7 @@ struct shadow_change {
 
 /* Corrects the result of file_events_of_change(), so that the events lead to the names that a listing shows. */
 void shadow_correct(const struct shadow_change *of, struct file_events *file_events);
+/* True if a key is at or below the prefix at the revision. If the history cannot be read, the view decides. */
+bool shadow_has_directory(struct kv_view *view, struct bytes prefix, int64_t revision, struct arena *arena);
 /* True if a value at this key has its escaped name at the revision. */
 bool shadow_covers(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena);

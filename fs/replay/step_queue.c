@@ -136,7 +136,7 @@ uint32_t step_queue_links(const struct step_queue *queue, uint64_t node)
 	return (uint32_t)(uintptr_t)map_find(&queue->links, node);
 }
 
-/* The file that loses its name. 0: there is none, or it is a directory, whose links the kernel does not count. */
+/* The object that loses its name, or 0. */
 static uint64_t link_of(const struct step *step)
 {
 	const struct step_object *loser = NULL;
@@ -144,7 +144,7 @@ static uint64_t link_of(const struct step *step)
 		loser = &step->object;
 	else if (step->kind == HELPER_RENAME)
 		loser = &step->other;
-	return loser != NULL && !loser->is_directory ? loser->id : 0;
+	return loser != NULL ? loser->id : 0;
 }
 
 static void links_add(struct step_queue *queue, struct step *step)
@@ -322,6 +322,9 @@ static bool place_is_blocked(const struct step_queue *queue, const struct step_p
 
 static bool step_must_wait(struct step_queue *queue, struct step *step)
 {
+	const struct step_lane *removed = link_of(step) != 0 ? map_find(&queue->lanes, link_of(step)) : NULL;
+	if (removed != NULL && removed->blocked_pass == queue->pass)
+		return true;
 	if (place_is_blocked(queue, &step->at) || place_is_blocked(queue, &step->to))
 		return true;
 	return place_is_parked(&step->at) || place_is_parked(&step->to);
@@ -358,6 +361,16 @@ struct step *step_queue_take(struct step_queue *queue)
 		return step;
 	}
 	return NULL;
+}
+
+void step_queue_put_back(struct step_queue *queue, struct step *step)
+{
+	check(queue->running == step);
+	queue->running = NULL;
+	step->next = queue->first;
+	queue->first = step;
+	if (queue->count++ == 0)
+		queue->end = &step->next;
 }
 
 void step_queue_done(struct step_queue *queue, struct step *step)

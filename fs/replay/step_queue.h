@@ -3,7 +3,8 @@
  * The steps that wait, in the order of their changes. Not thread-safe. Knows only the ids of nodes, and owns no step.
  *
  * Invariants:
- *  1. Of two steps that share a directory, the earlier one is taken first. Steps of other directories may overtake.
+ *  1. Of two steps that share a directory, the earlier one is taken first. Steps of other directories may overtake,
+ *     except that the removal of a directory waits for the steps in it.
  *  2. While a local call is in flight in a directory, the directory's steps are parked. A step waits only for the calls
  *     that were in flight when it was first considered, so a stream of local calls cannot hold it back for ever.
  *  3. At most STEP_QUEUE_MAX steps wait. If there are more, step_queue_collapse() merges the steps of each name into
@@ -54,6 +55,8 @@ struct step *step_queue_collapse(struct step_queue *queue);
 /* The next step that may run. NULL: there is none, or all are parked. */
 struct step *step_queue_take(struct step_queue *queue);
 void step_queue_done(struct step_queue *queue, struct step *step);
+/* The running step was interrupted, and becomes the first one again. */
+void step_queue_put_back(struct step_queue *queue, struct step *step);
 /* Takes out all steps, in any state. */
 struct step *step_queue_clear(struct step_queue *queue);
 

@@ -9,6 +9,10 @@
 #include "fs/replay/replay_state.h"
 #include "fs/restart/sections.h"
 
+/* A step of this kind only carries the time of the last lost event, as the id of its object. Versions up to 0.5.0 skip
+ * such a step, whereas they would refuse a new section. */
+#define KIND_OF_LOSS HELPER_READY
+
 static void place_save(const struct step_place *place, struct buffer *buffer)
 {
 	buffer_put_u64(buffer, place->directory_id);
@@ -42,6 +46,9 @@ void replay_save(struct replay *replay, struct buffer *buffer)
 	buffer_put_u8(buffer, replay->all_stale || replay->stale.count != 0);
 	for (const struct step *step = replay->queue.first; step != NULL; step = step->next)
 		step_save(step, buffer);
+	if (replay_has_lost_events(replay))
+		step_save(&(struct step){.kind = KIND_OF_LOSS, .object.id = atomic_load(&replay->losses.last_ms)},
+		          buffer);
 	buffer_put_u8(buffer, 0);
 }
 
@@ -75,6 +82,8 @@ static void step_load(struct replay *replay, struct cursor *cursor)
 	place_load(replay, cursor, &step->to);
 	step->object = object_load(replay, cursor);
 	step->other = object_load(replay, cursor);
+	if (step->kind == KIND_OF_LOSS)
+		replay_set_lost_ms(replay, step->object.id);
 	bool sound = !cursor->bad && step->kind > HELPER_READY && step->kind < HELPER_REVALIDATE &&
 	             step->at.directory && step->at.name;
 	if (!sound || step_queue_push(&replay->queue, step) != STEP_ADDED)

@@ -40,6 +40,12 @@ static bool recover_helper(struct recovery *recovery, const Ledger__Record *reco
 	return leftovers_add_helper(recovery->fs, record->helper_pid);
 }
 
+static bool recover_lost_event(struct recovery *recovery, const Ledger__Record *record)
+{
+	replay_set_lost_ms(recovery->fs->replay, record->lost_event_ms);
+	return true;
+}
+
 /* These restore the tables as they were at the ledger's revision. Each needs those before it. */
 static const struct pass passes_before[] = {
     {LEDGER__RECORD__KIND__NOT_SET, recover_unknown},
@@ -52,6 +58,7 @@ static const struct pass passes_before[] = {
     {LEDGER__RECORD__KIND_OPEN_FILE, recover_open_file},
     {LEDGER__RECORD__KIND_LOCKING_FILE, recover_lock},
     {LEDGER__RECORD__KIND_LISTING, recover_listing},
+    {LEDGER__RECORD__KIND_LOST_EVENT_MS, recover_lost_event},
     {LEDGER__RECORD__KIND_STEP, recover_step},
     {0},
 };

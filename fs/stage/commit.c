@@ -230,8 +230,7 @@ static enum verdict commit_plan(struct call *call, struct kv_view *view, struct 
 
 /* ---- files that other nodes believe to be open ---- */
 
-/* With the mutex held. True: the file is no longer open for writing here, and watchers on other nodes wait for that. */
-static bool stage_stops_writing(struct stage *stage)
+bool stage_stops_writing(struct stage *stage)
 {
 	struct fs *fs = stage->fs;
 	stage->known_open = stage->known_open && stage->writers != 0;
@@ -365,7 +364,8 @@ static void commit_finish(struct call *call, int error)
 		commit_succeeded(call, stage);
 	else
 		commit_failed(call, stage, error);
-	bool closed = stage_stops_writing(stage);
+	bool is_awaited = stage->known_open; /* Otherwise the commit itself has reported the close. */
+	bool closed = stage_stops_writing(stage) && is_awaited;
 	bool lost = look.state == NODE_STAGED && stage->state == STAGE_EMPTY;
 	if (stage->handles == 0 && stage->state == STAGE_LOADED)
 		stage_move(stage, STAGE_EMPTY);

@@ -15,6 +15,8 @@ static bool note_is_commit(const struct note *note, enum doubt_of of)
 		return of == DOUBT_OF_CONTENT;
 	case NOTE_ATTR:
 		return of == DOUBT_OF_ATTRIBUTES;
+	case NOTE_ATTR_WRITING:
+	case NOTE_TRUNCATE_WRITING:
 	case NOTE_TRUNCATE:
 	case NOTE_UNLINK:
 	case NOTE_MKDIR:

@@ -287,6 +287,8 @@ bool stage_commit_closing(struct stage *stage, struct call *call);
  * kernel sends RELEASE long after close(2) has returned. If another program has opened the file for writing since
  * then, its own close tells when its content is complete. */
 void stage_commit_last(struct stage *stage);
+/* With the mutex held. True: the file is no longer open for writing here, and watchers on other nodes wait for that. */
+bool stage_stops_writing(struct stage *stage);
 /* Tells other nodes which files were closed, unless they were told too often just now: see fs/state/writing.h. */
 void stage_report_closes(struct fs *fs);
 /* Queues the call for the end of the running commit. With the mutex held. */
@@ -301,3 +303,4 @@ void stage_saved(struct call *call, int error);
 #include "fs/stage/mode.h"
 #include "fs/stage/remains.h"
 #include "fs/stage/stage_ledger.h"
+#include "fs/stage/still_open.h"

@@ -2,7 +2,7 @@
 /*
  * Files that programs keep writing after other members have got some of their content: because of fsync(2), because a
  * child has inherited the open file, or because nothing was written for a while. Then watchers on other nodes get the
- * change first, and the close when the file is closed.
+ * change first, and the close when the file is closed. The same applies to the changes of fs/stage/still_open.h.
  *
  * The note of a change says that its file is still open. A close changes nothing in the store, so it is not a change.
  * Instead, each member lists its open files in its status, and a file that is no longer listed is closed. So a lost

@@ -80,4 +80,4 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.job }}: watchers on {{ $labels.instance }} have missed changes'
-          description: Reload the services that watch files there. Look for replay_ in `journalctl -u etcfsd`.
+          description: Reload the services that watch files there. Look for event_lost in `journalctl -u etcfsd`.

@@ -256,7 +256,7 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	    {vitals->has_doubtful_options, FINDING_OPTIONS,
 	     "has a setting that looks wrong, or failed to reload its configuration"},
 	    {vitals->events_fail, FINDING_NO_EVENTS,
-	     "cannot raise inotify events for changes made on other nodes, and with --reads=local may show stale "
+	     "has failed to raise inotify events for changes made on other nodes, so programs may be using stale "
 	     "files"},
 	    {vitals->lacks_file_handles, FINDING_NO_FILE_HANDLES,
 	     "cannot open files by handle: reads are slower, some inotify events can be missed, and memory-mapped "

@@ -91,9 +91,10 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_CRASHED] =
         {"crashed",
          "run 'journalctl -u etcfsd' on that machine to see the cause; this warning ends an hour after the crash"},
-    [FINDING_NO_EVENTS] = {"no_events", "run etcfsd as root, with the capabilities and system calls that "
-                                        "etcfsd.service allows; the daemon's log shows what failed, and 'etcfs status' "
-                                        "on that machine shows whether events are only late"},
+    [FINDING_NO_EVENTS] = {"no_events",
+                           "run 'etcfs status' on that machine; if events were lost, reload the programs that watch "
+                           "the paths that the daemon has logged as event_lost, and check that it runs as root "
+                           "with the privileges in etcfsd.service; this warning ends an hour after the last loss"},
     [FINDING_NO_FILE_HANDLES] =
         {"no_file_handles",
          "give etcfsd CAP_DAC_READ_SEARCH, allow open_by_handle_at, and run it outside a user namespace"},

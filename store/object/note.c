@@ -26,7 +26,7 @@ enum err note_encode(const struct note *note, struct buffer *buffer)
 /* The key of a directory ends in '/', so both keys of a rename must be of the same kind. */
 static bool note_is_sound(const struct note *note)
 {
-	if (note->kind < NOTE_CREATE || note->kind > NOTE_CREATE_WRITING || note->path.size == 0)
+	if (note->kind < NOTE_CREATE || note->kind > NOTE_TRUNCATE_WRITING || note->path.size == 0)
 		return false;
 	bool two = note->kind == NOTE_RENAME || note->kind == NOTE_EXCHANGE || note->kind == NOTE_LINK;
 	return two == (note->to.size > 0);

@@ -29,12 +29,14 @@ enum note_kind {
 	NOTE_ATTR,     /* chmod, chown, utimes, xattrs */
 	NOTE_SYMLINK,
 	NOTE_MKNOD,       /* a file without content by mknod(2), a FIFO, a socket or a device */
-	NOTE_CREATE_OPEN, /* a new file that must exist before its caller can continue (O_EXCL): empty and still open */
+	NOTE_CREATE_OPEN, /* an empty file from open(2) with O_EXCL, whose close is reported only if it is written */
 	NOTE_LINK,        /* the object at `path` also gets the name `to` */
-	/* As WRITE and CREATE, but the writer has not closed the file: see fs/writing.h. Versions that do not know
-	 * these kinds derive the events from the change. */
+	/* As WRITE, CREATE, ATTR and TRUNCATE, but the file is open for writing: see fs/state/writing.h. Versions that
+	 * do not know these kinds derive the events from the change. */
 	NOTE_WRITING,
 	NOTE_CREATE_WRITING,
+	NOTE_ATTR_WRITING,
+	NOTE_TRUNCATE_WRITING,
 };
 
 struct note {
@@ -47,7 +49,7 @@ struct note {
 /* The file is still open. */
 static inline bool note_is_of_open(const struct note *note)
 {
-	return note->kind == NOTE_WRITING || note->kind == NOTE_CREATE_WRITING;
+	return note->kind >= NOTE_WRITING && note->kind <= NOTE_TRUNCATE_WRITING;
 }
 
 /* Appends the note. LIMIT_NOTE_BYTES of room suffice for any two keys. ERR_TOO_LARGE. */

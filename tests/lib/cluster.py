@@ -5,7 +5,7 @@
 
 Nodes are called n1, n2, ... A node is ready once its mount answers a linearizable read. If an exception leaves the
 block, the logs of all nodes are printed. Otherwise the daemons are asked to stop, and must stop cleanly. A daemon
-that crashes fails the test in any case (lib/crashes.py).
+that crashes fails the test in any case (lib/crashes.py), and so does one that loses an event (lib/lost_events.py).
 """
 
 import contextlib
@@ -23,7 +23,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from lib import crashes
+from lib import crashes, lost_events
 from lib.harness import BUILDDIR, Failure, children, errno_of, expect, has_exited, of_threads, scaled, sh, until
 from lib.metrics import Metrics
 
@@ -111,6 +111,7 @@ class Node:
         self._process = process
         if process:
             crashes.watch(process, self.name, self.log)
+            lost_events.watch(self.log)
 
     @property
     def peer_url(self):
@@ -353,6 +354,7 @@ class Cluster:
             node.clean()
         try:
             crashes.expect_none()
+            lost_events.expect_none()
         finally:
             shutil.rmtree(self.folder, ignore_errors=True)
 

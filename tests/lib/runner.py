@@ -26,7 +26,7 @@ import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import crashes, debian
+from lib import crashes, debian, lost_events
 from lib.harness import BUILDDIR, IS_EMULATED, Failure, Skip, expect, need, need_mounts, scaled
 
 SKIPPED = 77  # automake reads this status as "skipped"
@@ -180,6 +180,7 @@ def _run_case(name, case, value, report, seconds):
         finally:
             watchdog.cancel()
             crashes.expect_none()
+            lost_events.expect_none()
         report.passed(name, time.monotonic() - began)
 
 

@@ -31,6 +31,7 @@ EXTRA_DIST += \
 	tests/lib/learners.py \
 	tests/lib/ledger.py \
 	tests/lib/looks.py \
+	tests/lib/lost_events.py \
 	tests/lib/metrics.py \
 	tests/lib/mock_observer.py \
 	tests/lib/observers.py \

@@ -25,6 +25,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_together.py \
 	tests/mount/commands/test_waiting_commands.py \
 	tests/mount/events/test_events.py \
+	tests/mount/events/test_events_kept.py \
 	tests/mount/events/test_events_names.py \
 	tests/mount/events/test_events_snapshot.py \
 	tests/mount/events/test_reload.py \

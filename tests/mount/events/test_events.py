@@ -44,7 +44,7 @@ def bind(path):
 
 
 def lock(folder):
-    create(folder / "mine")
+    create(folder / "mine", "pid")
     os.link(folder / "mine", folder / "lock")
     os.unlink(folder / "mine")
     os.unlink(folder / "lock")
@@ -77,6 +77,7 @@ CHANGES = {
     "chmod of a directory": lambda at: os.chmod(at / "d", 0o700),
     "chown": lambda at: os.chown(at / "d/file", 1, 1),
     "utimes": lambda at: os.utime(at / "d/file", (1, 1)),
+    "touch": lambda at: sh(f"touch {at}/d/file"),
     "symlink": lambda at: os.symlink("file", at / "d/new"),
     "mkfifo": lambda at: os.mkfifo(at / "d/new"),
     "socket": lambda at: bind(at / "d/new"),
@@ -90,11 +91,10 @@ CHANGES = {
     "rename over one name of two": lambda at: os.rename(at / "d/file", at / "d/twin"),
     "a lock made of links, and given back": lambda at: lock(at / "d"),
 }
+# A close that saves nothing is not a change in the log, so its event can arrive after the recorder's mark.
+CLOSED_LATER = {CHANGES["create with O_EXCL, and leave empty"], CHANGES["touch"]}
 # The differences that docs/inotify.md explains: the events on another node.
-DIFFERENT = {
-    "create with O_EXCL, and leave empty": ["D CREATE new"],
-    "a lock made of links, and given back": ["D CREATE mine", "D CREATE lock", "D DELETE mine", "D DELETE lock"],
-}
+DIFFERENT = {"touch": ["D ATTRIB file", "D OPEN file", "D CLOSE_WRITE file", "F ATTRIB", "F OPEN", "F CLOSE_WRITE"]}
 WATCHED = {"D": "d", "E": "e", "F": "d/file", "O": "d/other", "S": "d/full", "I": "d/full/inside", "M": "d/empty",
            "T": "e/twin"}
 
@@ -136,6 +136,8 @@ def record(watched, there, change, here, mask="all"):
     recorder = Recorder({label: here / path for label, path in watched.items()}, here / "marks", mask)
     recorder.begin(there / "marks")
     change(there)
+    if change in CLOSED_LATER and masked(["D CLOSE_WRITE"], mask):
+        until(lambda: _closed(recorder.lines), 10, "the close is reported")
     return recorder.end(there / "marks")
 
 

@@ -17,21 +17,22 @@ FILLER_SAVES, FILLER_BYTES = 600, 16384  # more than the messages under way to a
 SNAPSHOT_SECONDS = 90
 
 BEFORE = """mkdir -p listed/gone listed/old far/folder far/removed marks
-for name in same written chmod removed replaced type left right gone/inner; do echo 1 > listed/$name; done
+for name in same written touched chmod removed replaced type left right gone/inner; do echo 1 > listed/$name; done
 for name in same written removed replaced renamed linked folder/inner removed/in; do echo 1 > far/$name.f; done
 ln far/linked.f far/other-name; ln -s old listed/link"""
 CHANGES = """cd listed; echo 2 > written; chmod 600 chmod; rm -r removed gone type; echo 2 > new; echo 2 > tmp
 mv tmp replaced; mkdir -p type made/below; mv old moved; ln -sfn moved link; mv left tmp; mv right left; mv tmp right
 cd ../far; echo 2 > written.f; rm -r removed.f removed; echo 2 > tmp; mv tmp replaced.f; mv renamed.f renamed.f~
-echo 2 > other-name; mv folder ../folder; echo 2 > ../folder/inner.f"""
+echo 2 > other-name; mv folder ../folder; echo 2 > ../folder/inner.f; touch ../listed/touched"""
 WATCHED = {"dir": "listed", "gone": "listed/gone", "folder": "far/folder", "in": "far/removed/in.f",
            **{name: f"far/{name}.f" for name in ("same", "written", "removed", "replaced", "renamed", "linked")}}
 WANTED = ["dir CLOSE_WRITE written", "dir MODIFY written", "dir ATTRIB chmod", "dir DELETE removed",
           "dir CLOSE_WRITE new", "dir CLOSE_WRITE replaced", "dir DELETE|ISDIR gone", "dir CREATE|ISDIR made",
           "dir DELETE type", "dir CREATE|ISDIR type", "dir MOVED_FROM|ISDIR old", "dir MOVED_TO|ISDIR moved",
-          "dir CREATE link", "dir CLOSE_WRITE left", "dir CLOSE_WRITE right", "gone DELETE inner", "gone DELETE_SELF",
+          "dir MOVED_TO link", "dir CLOSE_WRITE left", "dir CLOSE_WRITE right", "gone DELETE inner", "gone DELETE_SELF",
           "folder MOVE_SELF", "folder CLOSE_WRITE inner.f", "in DELETE_SELF", "written CLOSE_WRITE",
-          "removed DELETE_SELF", "replaced DELETE_SELF", "renamed MOVE_SELF", "linked CLOSE_WRITE"]
+          "removed DELETE_SELF", "replaced DELETE_SELF", "renamed MOVE_SELF", "linked CLOSE_WRITE",
+          "dir MOVED_TO replaced", "dir CLOSE_WRITE touched"]
 
 
 def _member(asked, name):
@@ -60,6 +61,7 @@ def _expect_differences(node, leader, recorder, names):
     told = f"{node.name} has raised:\n" + "\n".join(lines)
     expect(not (missing := [line for line in WANTED if line not in lines]), f"{missing} are missing. {told}")
     expect(not [line for line in lines if "same" in line.split()], f"an unchanged file has no event. {told}")
+    expect(not {"dir DELETE replaced", "dir DELETE link"} & set(lines), f"a replaced name is not deleted. {told}")
     expect(_follow(names, lines) == set(os.listdir(leader / folder / "listed")), f"the names are known. {told}")
     expect(errno_of(os.stat, node / folder / "listed/removed") != 0, "a removed name is gone")
     expect_alike(node / folder, leader / folder)

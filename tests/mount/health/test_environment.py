@@ -9,6 +9,7 @@ import resource
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
+from lib import lost_events
 from lib.cluster import Cluster
 from lib.faults import findings, health, wait_ended, wait_finding
 from lib.harness import BUILDDIR, LINUX, children, expect, load, need, save, scaled, sh, until
@@ -96,7 +97,7 @@ def late_events_are_reported(cluster):
 
 def nothing_stays_cached_without_a_helper(cluster):
     need("systemd-analyze", "cc")
-    with started(cluster, *SANDBOX, "--without", "open_tree", reads="local") as node:
+    with lost_events.excused(cluster[1]), started(cluster, *SANDBOX, "--without", "open_tree", reads="local") as node:
         wait_finding(node, "no_events", "n1")
         for text in ("short", "much longer"):
             node.etcfs("put", "/uncached", text)
@@ -144,7 +145,7 @@ def helpers_return_after_many_failed_starts(cluster):
     def is_cached():
         return node.requests_for(os.stat, node / "starved/kept") < 0.5
 
-    with started(cluster) as node:
+    with lost_events.excused(cluster[1]), started(cluster) as node:
         node.etcfs("put", "/starved/kept", "kept")
         node.etcfs("put", "/starved/gone", "gone")
         until(lambda: is_cached() and os.stat(node / "starved/gone"), SECONDS, "the kernel caches both names")
@@ -162,8 +163,10 @@ def helpers_return_after_many_failed_starts(cluster):
             until(lambda: logged("kernel_cache_off") >= failures + 2, SECONDS, "the daemon keeps trying")
             resource.prlimit(node.process.pid, resource.RLIMIT_STACK, usual)
             removal.result(scaled(SECONDS))
-        wait_ended(node, "no_events")
+        node.wait_logged(" replay_resumed ")
         expect_events(node, "recovered")
+        expect(node.logged(f" event_lost path={node.mount}/starved/missed ") and findings(node, "no_events"),
+               "the lost event is still reported")
         until(is_cached, SECONDS, "the kernel caches names again")
 
 

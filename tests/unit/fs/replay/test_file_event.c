@@ -60,6 +60,8 @@ static const char *events_below(const char *root, const struct directory *direct
 			size += (size_t)snprintf(text + size, sizeof text - size, " #%d", (int)one->record_id);
 		if (one->other_id != 0)
 			size += (size_t)snprintf(text + size, sizeof text - size, " #%d", (int)one->other_id);
+		if (one->replaced_id != 0)
+			size += (size_t)snprintf(text + size, sizeof text - size, " over #%d", (int)one->replaced_id);
 	}
 	arena_fini(&arena);
 	return text;
@@ -271,7 +273,7 @@ static void a_put_without_a_note_has_the_event_of_its_difference(void **state)
 	closed.prev.value = BYTES_LITERAL("y");
 	assert_string_equal(events_of(none, &closed, 1, NULL), "content /f #7");
 	closed.prev.id = 6;
-	assert_string_equal(events_of(none, &closed, 1, NULL), "remove /f #6; create-written /f #7");
+	assert_string_equal(events_of(none, &closed, 1, NULL), "make /f #7 over #6; content /f #7");
 	arena_fini(&arena);
 }
 

@@ -335,7 +335,7 @@ static void the_names_are_those_of_the_change_and_not_of_the_newest_state(void *
 	steps();
 	replay_changing(world.replay, &change, NULL, REPLAY_REMOTE);
 	replay_changed(world.replay);
-	assert_string_equal(steps(), "rename a .etcfs:va");
+	assert_string_equal(steps(), "rename a .etcfs:va; make a");
 }
 
 int main(void)

@@ -63,6 +63,36 @@ static void steps_run_in_the_order_of_their_changes(void **state)
 	step_queue_fini(&queue);
 }
 
+static void the_removal_of_a_directory_waits_for_the_steps_in_it(void **state)
+{
+	struct step_queue queue;
+	step_queue_init(&queue);
+	struct step *removal = step_new(HELPER_REMOVE, DIR_B, "a", DIR_A);
+	removal->object.is_directory = true;
+	push(&queue, step_new(HELPER_REMOVE, DIR_A, "inside", FILE_X));
+	push(&queue, removal);
+	step_queue_park(&queue, DIR_A);
+	assert_null(step_queue_take(&queue));
+	step_queue_unpark(&queue, DIR_A);
+	take(&queue, DIR_A, "inside");
+	take(&queue, DIR_B, "a");
+	step_queue_fini(&queue);
+}
+
+static void an_interrupted_step_runs_first_again(void **state)
+{
+	struct step_queue queue;
+	step_queue_init(&queue);
+	push(&queue, step_new(HELPER_CREATE, DIR_A, "one", FILE_X));
+	step_queue_put_back(&queue, step_queue_take(&queue));
+	push(&queue, step_new(HELPER_CREATE, DIR_A, "two", FILE_Y));
+	step_queue_put_back(&queue, step_queue_take(&queue));
+	take(&queue, DIR_A, "one");
+	take(&queue, DIR_A, "two");
+	assert_null(step_queue_take(&queue));
+	step_queue_fini(&queue);
+}
+
 static void steps_of_a_parked_directory_wait_and_others_run(void **state)
 {
 	struct step_queue queue;
@@ -239,6 +269,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(steps_run_in_the_order_of_their_changes),
+	    cmocka_unit_test(the_removal_of_a_directory_waits_for_the_steps_in_it),
+	    cmocka_unit_test(an_interrupted_step_runs_first_again),
 	    cmocka_unit_test(steps_of_a_parked_directory_wait_and_others_run),
 	    cmocka_unit_test(a_rename_waits_for_both_directories_and_blocks_later_steps_in_both),
 	    cmocka_unit_test(a_stream_of_local_calls_does_not_park_a_step_for_ever),

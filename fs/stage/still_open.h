@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Some changes of a file are committed immediately instead of through its buffer: its creation with O_EXCL, new
+ * attributes, or truncate(2). If the file is open for writing at that time, as it is in touch(1), watchers on other
+ * nodes must also get its close, although nothing may be left to save by then. See fs/state/writing.h.
+ */
+#pragma once
+
+#include "fs/call/call.h"
+
+/* Call this after planning a change of nodes[0]. If the file is open for writing, the plan's note will say so. Returns
+ * `result`, which is that of the planning. */
+enum verdict still_open_mark(struct call *call, enum verdict result);
+/* If the call has committed a note that says that the file is open, arranges for the close to be reported. */
+void still_open_track(struct call *call, struct node *file);
+/* still_open_track() for nodes[0], as a call_kind.end. */
+void still_open_end(struct call *call, int error);
