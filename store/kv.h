@@ -636,6 +636,8 @@ enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *
 /* The newest revision up to `until` that has put or deleted a key of the range; 0: none is known. The cost depends on
  * the keys of the range, and not on the length of the history. ERR_COMPACTED, ERR_FUTURE. */
 enum err kv_last_change(struct kv_view *view, struct kv_range range, int64_t until, int64_t *ret_revision) MUST_USE;
+/* Whether the range contains any key, now or in the history. The cost does not depend on the number of keys. */
+enum err kv_has_versions(struct kv_view *view, struct kv_range range, bool *ret_has) MUST_USE;
 
 /* The newest revision at a time, by the clock of the records. ERR_NOT_FOUND: the history begins later. */
 enum err kv_revision_at(struct kv_view *view, int64_t time_ns, int64_t *ret_revision) MUST_USE;

@@ -21,6 +21,7 @@ struct log_reading {
 	bool with_profiles;
 	struct bytes after; /* the events up to this key are left out; empty: none, or they have passed */
 	size_t names;       /* read so far */
+	bool follows_file;  /* The path is a single file, and we can jump from each version to the previous one. */
 };
 
 /* The permissions of the record count, or of the one that was deleted. */
@@ -132,23 +133,60 @@ static enum err log_change(struct log_reading *reading, const struct kv_change *
 	return message != NULL && change->message.size != 0 ? log_add_message(reading, message) : ERR_OK;
 }
 
+/* A path is a single file if the store has no key below it, not even a deleted one. */
+static enum err log_detect_file(struct log_reading *reading)
+{
+	struct arena *arena = &reading->call->arena;
+	struct bytes path = scope_trim(reading->path);
+	bool has_children;
+	if (path.size == 0 || reading->with_profiles || reading->after.size != 0)
+		return ERR_OK;
+	TRY(kv_has_versions(reading->view, kv_prefix(tree_with(path, '/', arena), arena), &has_children));
+	reading->follows_file = !has_children;
+	return ERR_OK;
+}
+
+/*
+ * Moves the revision back to the change that wrote the version which the file had at that revision.
+ *
+ * In two cases, we must read every change until the next match instead. While the file does not exist, a transaction
+ * can create and delete it without leaving a version. And if the caller may not see the version, the position of the
+ * next page would reveal when it was written.
+ */
+static enum err log_jump(struct log_reading *reading, int64_t *revision)
+{
+	struct kv_event event = {.type = KV_EVENT_PUT};
+	struct bytes key = scope_trim(reading->path);
+	arena_reset(&reading->call->scratch);
+	enum err err = kv_look_at(reading->view, key, *revision, &reading->call->scratch, &event.record);
+	event.record.key = key;
+	if (err == ERR_OK && control_hears(reading->reader, reading->path, &event))
+		*revision = event.record.mod_revision;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 /* Reads backwards from the revision. The next call continues at response->next. */
 static enum err log_gather(struct log_reading *reading, int64_t revision, size_t max,
                            Etcfs__Control__LogResponse *response)
 {
-	enum err err = ERR_OK;
+	enum err err = log_detect_file(reading);
+	bool jumps = reading->follows_file;
 	int turns = reading->after.size != 0 ? 1 : LOG_SCANNED_MAX;
 	for (int turn = 0;
 	     turn < turns && reading->names < LOG_NAMES_SCANNED_MAX && response->n_changes < max && err == ERR_OK;
 	     turn++) {
 		struct kv_change change;
 		Etcfs__Control__Change *message = NULL;
-		err = revision > 0 ? kv_changes_until(reading->log, revision, &change) : ERR_NOT_FOUND;
+		if (jumps && revision > 0)
+			err = log_jump(reading, &revision);
+		if (err == ERR_OK)
+			err = revision > 0 ? kv_changes_until(reading->log, revision, &change) : ERR_NOT_FOUND;
 		if (err == ERR_OK)
 			err = log_change(reading, &change, &message);
 		if (err != ERR_OK)
 			break;
 		revision = change.revision - 1;
+		jumps = reading->follows_file && message != NULL;
 		if (message != NULL)
 			response->changes[response->n_changes++] = message;
 	}

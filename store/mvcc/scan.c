@@ -240,3 +240,14 @@ enum err kv_last_change(struct kv_view *view, struct kv_range range, int64_t unt
 		*ret_revision = last;
 	return err;
 }
+
+enum err kv_has_versions(struct kv_view *view, struct kv_range range, bool *ret_has)
+{
+	struct scan scan;
+	scan_open(&scan, &(struct scan_options){.view = view, .range = range}); /* at revision 0: with deleted keys */
+	bool has = scan_head_at_row(&scan) || scan.past_key.data != NULL;
+	enum err err = scan_close(&scan);
+	if (err == ERR_OK)
+		*ret_has = has;
+	return err;
+}

@@ -9,7 +9,7 @@ import subprocess
 
 from lib import etcdctl
 from lib.faults import findings, wait_ended, wait_finding
-from lib.harness import errno_of, expect, load, save, until
+from lib.harness import errno_of, expect, load, save, sh, until
 from lib.observers import ObservedCluster
 from lib.runner import Group, run_groups
 
@@ -58,6 +58,21 @@ def the_log_finds_old_changes_behind_many_others(cluster):
     expect(found[:2] == revisions, f"{found} begins with {revisions}")
 
 
+def the_log_of_a_file_agrees_with_the_log_of_its_directory(cluster):
+    """The first follows the versions of the file, and the second reads every change."""
+    node = cluster[1]
+    (node / "both").mkdir()
+    for step in ("echo 1 >file", "chmod 600 file", "ln file link", "echo 2 >link", "rm link", "sed -i s/2/3/ file",
+                 "mv file away", "mv away file", "rm file", "ln -s other file", "mkdir was", "touch was/below",
+                 "rm -r was", "touch was"):
+        sh(f"{step} && echo >>other", cwd=node / "both")
+    everything = node.etcfs("log", "--limit", 1000, "/both").splitlines()
+    for path in ("/both/file", "/both/link", "/both/was"):
+        found = {line.split()[0] for line in node.etcfs("log", "--limit", 1000, path).splitlines()}
+        wanted = {line.split()[0] for line in everything if path in line}
+        expect(len(wanted) >= 3 and found == wanted, f"the revisions of {path} are {found}, not {wanted}")
+
+
 def the_size_limits_the_history_without_an_alarm(cluster):
     node, revisions = cluster[1], []
     for _ in range(2 * HISTORY_BYTES // FILE_BYTES):
@@ -99,4 +114,5 @@ if __name__ == "__main__":
                      only_the_files_of_members_outlast_the_retention, the_log_finds_old_changes_behind_many_others,
                      the_size_limits_the_history_without_an_alarm),
                Group(ObservedCluster(1, history_bytes=HISTORY_BYTES),
-                     health_names_the_busiest_writer_before_the_history_is_cut), needs=["etcdctl"])
+                     health_names_the_busiest_writer_before_the_history_is_cut,
+                     the_log_of_a_file_agrees_with_the_log_of_its_directory), needs=["etcdctl"])

@@ -189,6 +189,23 @@ static void the_log_goes_backwards_along_a_path(void **state)
 	assert_int_equal(last->next, 0);
 }
 
+/* One call reads at most 2,000 changes, so it can only return all versions if it jumps over the other changes. */
+static void the_log_of_a_file_reads_only_its_versions(void **state)
+{
+	struct fixture *fixture = fixture_of(state);
+	for (int version = 0; version < 20; version++) {
+		fixture_put_elsewhere(fixture, "/a", BYTES_LITERAL("1"));
+		for (int other = 0; other < 110; other++)
+			fixture_put_elsewhere(fixture, "/ab", BYTES_LITERAL("2"));
+	}
+	Etcfs__Control__LogRequest request = ETCFS__CONTROL__LOG_REQUEST__INIT;
+	request.path = proto_data(BYTES_LITERAL("/a"));
+	const Etcfs__Control__LogResponse *page = fixture_response(
+	    fixture, fixture_ask(fixture, "log", false, &request), &etcfs__control__log_response__descriptor);
+	assert_int_equal(page->n_changes, 20);
+	assert_int_equal(page->next, 0);
+}
+
 static void the_log_names_the_user_if_it_is_known(void **state)
 {
 	struct fixture *fixture = fixture_of(state);
@@ -456,6 +473,7 @@ int main(void)
 	    CASE(a_recursive_list_goes_on_where_it_stopped),
 	    CASE(an_empty_store_has_a_root),
 	    CASE(the_log_goes_backwards_along_a_path),
+	    CASE(the_log_of_a_file_reads_only_its_versions),
 	    CASE(the_log_names_the_user_if_it_is_known),
 	    CASE(the_status_tells_how_many_older_records_are_converted),
 	    CASE(the_log_is_not_read_for_a_client_that_has_left),
