@@ -200,7 +200,7 @@ static enum err key_check_use(const struct sign_key *key, const struct sign_opti
 static const struct sign_method *method_find(const char *name)
 {
 	for (size_t at = 0; at < sizeof sign_methods / sizeof *sign_methods; at++)
-		if (strcmp(sign_methods[at].name, name) == 0)
+		if (strcasecmp(sign_methods[at].name, name) == 0)
 			return &sign_methods[at];
 	return NULL;
 }

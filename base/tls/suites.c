@@ -6,6 +6,7 @@
  * A new context already has the system's crypto policy from openssl.cnf. Everything here only narrows it, so a
  * connection has to satisfy both the policy and the options.
  */
+#include <ctype.h>
 #include <openssl/err.h>
 #include <string.h>
 
@@ -39,6 +40,14 @@ static const char *suites_find(const char *name, struct arena *arena)
 	return strcmp(found, "(NONE)") != 0 ? found : NULL;
 }
 
+static const char *suites_to_upper(const char *name, struct arena *arena)
+{
+	char *upper = arena_format(arena, "%s", name);
+	for (char *at = upper; *at != '\0'; at++)
+		*at = (char)toupper((unsigned char)*at);
+	return upper;
+}
+
 struct suites {
 	const char *list; /* for TLS 1.2, in OpenSSL's form; "": none */
 	bool has_1_3;     /* a suite of TLS 1.3 was named. As in etcd, all of those are allowed anyway */
@@ -46,6 +55,8 @@ struct suites {
 
 static enum err suites_add(struct suites *suites, const char *name, struct arena *arena, struct problem *problem)
 {
+	if (suites_find(name, arena) == NULL)
+		name = suites_to_upper(name, arena);
 	const char *found = suites_find(name, arena);
 	if (found == NULL && suites_is_broken(name))
 		log_warn("cipher_suite_ignored",

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/proto.h"
 #include "base/random.h"
+#include "base/setting.h"
 #include "base/visible.h"
 #include "cli/common/observer_list.h"
 #include "cli/files/trees.h"
@@ -224,9 +225,9 @@ static enum cli_exit accept_choose(struct survey *survey, const char *only)
 	Etcfs__Control__AcceptGroup **chosen = NULL;
 	size_t count = 0;
 	for (char *rest = only != NULL ? arena_format(&survey->arena, "%s", only) : NULL; rest != NULL;) {
-		const char *id = strsep(&rest, ",");
+		const char *id = arena_dup_string(&survey->arena, setting_trim(bytes_of_string(strsep(&rest, ","))));
 		Etcfs__Control__AcceptGroup *group = map_find(&survey->groups, strtoull(id, NULL, 16) ?: 1);
-		if (group == NULL || strcmp(group->id, id) != 0)
+		if (group == NULL || strcasecmp(group->id, id) != 0)
 			return command_fail(
 			    EXIT_NOT_FOUND,
 			    "nothing was changed, because no machine reports the ID '%s'; its files may have "

@@ -36,8 +36,8 @@ static Etcfs__Control__Stage *plan_parse_stage(const char *text, struct arena *a
 	bool is_percent = size > 1 && word[size - 1] == '%';
 	uint64_t number;
 	etcfs__control__stage__init(stage);
-	stage->needs_approval = strcmp(word, "ask") == 0;
-	stage->percent = strcmp(word, "all") == 0 ? PLAN_ALL_PERCENT : 0;
+	stage->needs_approval = strcasecmp(word, "ask") == 0;
+	stage->percent = strcasecmp(word, "all") == 0 ? PLAN_ALL_PERCENT : 0;
 	if (stage->needs_approval || stage->percent != 0)
 		return stage;
 	word[size - is_percent] = '\0';

@@ -545,11 +545,11 @@ static enum err config_token_setting(struct option_set *set, struct config *conf
 	uint64_t ttl_ms;
 	size_t size = value != NULL ? (size_t)(value - word) : 0;
 	for (size_t at = 0; at < sizeof files / sizeof *files; at++)
-		if (value != NULL && strlen(files[at].name) == size && strncmp(word, files[at].name, size) == 0) {
+		if (value != NULL && strlen(files[at].name) == size && strncasecmp(word, files[at].name, size) == 0) {
 			*files[at].to = value + 1;
 			return ERR_OK;
 		}
-	if (strncmp(word, "ttl=", 4) != 0)
+	if (strncasecmp(word, "ttl=", 4) != 0)
 		return problem_set(
 		    problem, "%s: invalid JWT setting '%.80s'; use sign-method=, pub-key=, priv-key= or ttl=", origin,
 		    word);
@@ -581,9 +581,9 @@ static enum err config_token(struct option_set *set, struct config *config, stru
 {
 	const char *origin = option_origin(set, OPTION_AUTH_TOKEN), *text = option_text(set, OPTION_AUTH_TOKEN);
 	struct setting_list words = setting_list(text, &set->arena);
-	config->has_token_key = words.count > 0 && strcmp(words.words[0], "jwt") == 0;
+	config->has_token_key = words.count > 0 && strcasecmp(words.words[0], "jwt") == 0;
 	if (!config->has_token_key)
-		return strcmp(text, "simple") == 0
+		return strcasecmp(text, "simple") == 0
 		           ? config_token_ttl(set, config, problem)
 		           : problem_set(
 		                 problem,

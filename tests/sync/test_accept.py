@@ -143,7 +143,7 @@ def an_id_covers_only_the_files_and_the_restore_that_were_shown(_):
         seen = _groups(cluster, 3)[0]["id"]
         expect("no machine syncs" in _accept(cluster, "--yes", "/etc/app", status=3), "a wrong path is no success")
         edited.sh("echo edited >app/main")
-        said = _accept(cluster, "--yes", "--only", seen, status=1)
+        said = _accept(cluster, "--yes", "--only", f" {seen.upper()}", status=1)
         expect("web/o1: /etc/app still has files on hold" in said, said)
         expect([machine.text("app/main") for machine in machines] == ["old\n", "edited\n", "old\n"], "it is spared")
 

@@ -55,7 +55,7 @@ def a_reverted_rollout_gives_roots_file_back_to_root(site):
     with site.syncing(3, SERVICE, "--staged") as (a, b, _):
         _add_secret(site, a)
         site[1].etcfs("rollout", "--wait", "/app")
-        site[1].etcfs("rollout", "plan", "/app", "--stages", "1,ask,all", "--bake", "0")
+        site[1].etcfs("rollout", "plan", "/app", "--stages", "1, Ask, ALL", "--bake", "0")
         a.sh(REPLACE_SECRET)
         b.wait_for("app/key", "junk\n")
         site[1].etcfs("rollout", "abort", "/app")

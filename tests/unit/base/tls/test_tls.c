@@ -426,7 +426,7 @@ static void all_lists_of_a_file_count(void **state)
 
 static void suites_have_the_names_of_go(void **state)
 {
-	options.ciphers = "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305, TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305 "
+	options.ciphers = "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305, tls_ecdhe_ecdsa_with_chacha20_poly1305 "
 	                  "TLS_AES_128_GCM_SHA256,TLS_RSA_WITH_RC4_128_SHA,TLS_RSA_WITH_3DES_EDE_CBC_SHA";
 	make();
 	assert_int_equal(judged(NULL, TLS1_2_VERSION), TLS_OPEN);

@@ -334,6 +334,9 @@ static void tokens_are_simple_or_for_the_web(void **state)
 	assert_string_equal(config.token_key.private_file, "none.key");
 	assert_int_equal(config_check_certificate(&config, &problem), ERR_INVALID);
 	assert_non_null(strstr(problem.text, "none.key"));
+	assert_int_equal(MAKE("--auth-token", "JWT, Priv-Key=None.key, Sign-Method=es256, TTL=10m"), ERR_OK);
+	assert_int_equal(config_check_certificate(&config, &problem), ERR_INVALID);
+	assert_non_null(strstr(problem.text, "None.key"));
 	refused(MAKE("--auth-token", "plain"), "invalid token type");
 	refused(MAKE("--auth-token", ""), "invalid token type");
 	refused(MAKE("--auth-token", "simple,ttl=1m"), "invalid token type");
