@@ -43,6 +43,11 @@ jobs:
         target: ${{ fromJSON(needs.plan.outputs.targets) }}
     env:
       TIER: ${{ startsWith(matrix.target, 'check-long') && 'long' || '' }}
+      # The first case needs the host's PID namespace. The others need user namespaces, which Ubuntu restricts.
+      EXPECTED_SKIPS: >-
+        tests/mount/events/test_watched.py:only_watched_changes_are_repeated
+        tests/package/test_demo.py:an_ordinary_user_sees_everything_and_can_join_in
+        tests/package/test_demo.py:a_container_is_told_what_it_lacks_and_sees_the_keys
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
@@ -64,7 +69,7 @@ jobs:
       - if: env.TIER == 'long'
         run: echo "SIM_SEED_OFFSET=${GITHUB_RUN_NUMBER}000000" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
       - run: ./bootstrap
-      # While CI is set, a skipped case fails the run. Some long tests need more than this machine has.
+      # While CI is set, any other skipped case fails the run. Some long tests need more than this machine has.
       - run: make -C build -j"$(nproc)" ${{ matrix.target }} ${TIER:+CI=}
       - if: failure()
         uses: actions/upload-artifact@v7

@@ -105,12 +105,14 @@ def a_purge_names_the_units_that_require_etcfs(_):
 
 
 def the_command_for_the_tarball_keeps_linked_directories(_):
-    """/usr/local/share/man is a link on Arch, and /usr/local/sbin on Fedora."""
+    """/usr/local/share/man is a link on Arch, and /usr/local/sbin on Fedora. The manual runs the command as root. For
+    other users, tar applies the umask and drops the setgid bit, so they try a mode that survives this."""
+    mode = 2775 if os.geteuid() == 0 else 700
     command = re.search(r"(?m)^tar .* -C /usr/local .*", (TOP / "docs/install.md").read_text())[0]
     with Place() as folder:
-        sh("mkdir -p top/sbin top/lib local/bin && mkdir -m 2775 local/lib && ln -s bin local/sbin && "
+        sh(f"mkdir -p top/sbin top/lib local/bin && mkdir -m {mode} local/lib && ln -s bin local/sbin && "
            f"touch top/sbin/etcfsd && tar -czf etcfs-0-linux-x.tar.gz top && {command.replace('/usr/', '')} && "
-           "test -L local/sbin -a -f local/bin/etcfsd -a $(stat -c %a local/lib) = 2775", cwd=folder)
+           f"test -L local/sbin -a -f local/bin/etcfsd -a $(stat -c %a local/lib) = {mode}", cwd=folder)
 
 
 if __name__ == "__main__":

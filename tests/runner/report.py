@@ -91,6 +91,12 @@ def _skipped(results):
             yield from (f"SKIP {test}: {name}" for test, name in cases)
 
 
+def skipped_names(results):
+    """Returns each skipped case as TEST:CASE."""
+    return [f"{result.test}:{case.name.partition(': ')[0]}"
+            for result in results for case in result.cases if case.verdict == "SKIP"]
+
+
 def summary(results):
     """The lines that end a run: the slowest tests, the skipped cases, the failed ones, and the count."""
     if len(results) > SLOWEST_COUNT:

@@ -4,7 +4,8 @@
 
 automake's own runner cannot do this: it needs -j, runs no test alone, and counts programs instead of cases.
 
-In the environment, TEST_JOBS sets how many tests run at a time. If CI is set, a skipped case fails the run.
+In the environment, TEST_JOBS sets how many tests run at a time. If CI is set, a skipped case fails the run, unless
+EXPECTED_SKIPS names it as TEST:CASE. The duration of each test is appended to durations.tsv.
 """
 
 import argparse
@@ -17,7 +18,7 @@ import sys
 import time
 from pathlib import Path
 
-from report import Result, count, read_cases, summary
+from report import Result, count, read_cases, skipped_names, summary
 
 JOBS_MAX = 16  # more tests would use up the inotify instances of a user, 128 by default
 INTERPRETERS = {".py": [sys.executable], ".sh": ["/bin/sh"]}
@@ -83,6 +84,9 @@ class Run:
         result = Result(test, log, time.monotonic() - began, usage.ru_utime + usage.ru_stime, cases)
         self.results.append(result)
         print(f"{result.verdict}: {test} ({result.seconds:.1f} s, {result.cpu_seconds:.1f} s of CPU)", flush=True)
+        with open("durations.tsv", "a", encoding="utf-8") as file:
+            print(time.strftime("%FT%T"), test, self.tiers.get(test, "all"), result.verdict, f"{result.seconds:.1f}",
+                  f"{usage.ru_utime:.1f}", f"{usage.ru_stime:.1f}", sep="\t", file=file)
 
 
 def main():
@@ -114,9 +118,13 @@ def main():
     run.through((set(tests), jobs))
     if run.is_stopped:
         return "interrupted"
+    expected = os.environ.get("EXPECTED_SKIPS", "").split()
+    unexpected = [name for name in skipped_names(run.results) if name not in expected] if os.environ.get("CI") else []
+    if unexpected:
+        print(f"\nThe run fails, because CI is set and EXPECTED_SKIPS lacks {len(unexpected)} of the skipped cases. "
+              f"The first is {unexpected[0]}")
     print("\n".join(summary(run.results)))
-    counts = count(run.results)
-    return 1 if counts["FAIL"] or (counts["SKIP"] and os.environ.get("CI")) else 0
+    return 1 if count(run.results)["FAIL"] or unexpected else 0
 
 
 if __name__ == "__main__":

@@ -3,6 +3,10 @@ EXTRA_DIST += tests/runner/needs.py tests/runner/repeat.py tests/runner/report.p
 EXTRA_DIST += tests/runner/test_run.py
 EXTRA_DIST += tests/runner/shards.txt tests/runner/test_shards.py
 QUICK_TESTS += tests/runner/test_run.py tests/runner/test_shards.py
+RUNNER_TESTS = tests/runner/test_install.py tests/runner/test_without_root.py
+EXTRA_DIST += $(RUNNER_TESTS) tests/runner/install.sh tests/runner/no_services.sh
+EXHAUSTIVE_TESTS += $(RUNNER_TESTS)
+CLEANFILES += durations.tsv
 
 # The quick tests are last: they fill the gaps while the others end.
 TESTS += $(QUICK_TESTS) $(ALONE_TESTS)

@@ -64,6 +64,21 @@ def a_skip_is_named_and_fails_in_ci(folder):
     same(ran(folder, scripts, CI="true")[0], 1)
 
 
+def only_the_expected_skips_pass_in_ci(folder):
+    scripts = {"a": "echo 'SKIP one: no fish'; echo 'SKIP two: no fish'"}
+    same(ran(folder, scripts, CI="true", EXPECTED_SKIPS="a.sh:one a.sh:two b.sh:absent")[0], 0)
+    status, lines = ran(folder, scripts, CI="true", EXPECTED_SKIPS="a.sh:one b.sh:two")
+    same((status, lines[2].split()[-1]), (1, "a.sh:two"))
+    same(ran(folder, {"a": "echo 'FAIL one'"}, CI="true", EXPECTED_SKIPS="a.sh:one")[0], 1)
+
+
+def the_durations_of_all_runs_are_kept(folder):
+    ran(folder, {"slow": "sleep 0.2"})
+    ran(folder, {"bad": "false"})
+    slow, bad = (line.split("\t") for line in Path(folder, "durations.tsv").read_text().splitlines()[-2:])
+    same((slow[1:4], float(slow[4]) >= 0.2, bad[1:4]), (["slow.sh", "all", "PASS"], True, ["bad.sh", "all", "FAIL"]))
+
+
 def many_skips_for_one_reason_are_counted(folder):
     skips = "for n in $(seq 6); do echo SKIP case$n: not root; done"
     _, lines = ran(folder, {"a": skips, "b": f"{skips}; echo SKIP other: no fish"}, TEST_JOBS="1")
@@ -155,4 +170,5 @@ if __name__ == "__main__":
         a_failure_outside_of_the_cases_counts, the_report_of_a_sanitizer_is_shown_from_its_start,
         tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests,
         the_two_tiers_together_run_each_case_once, the_exhaustive_cases_of_a_quick_test_wait_for_those_that_run_alone,
-        only_the_programs_that_a_test_names_are_built, mounts=False)
+        only_the_programs_that_a_test_names_are_built, only_the_expected_skips_pass_in_ci,
+        the_durations_of_all_runs_are_kept, mounts=False)
