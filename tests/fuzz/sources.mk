@@ -89,7 +89,7 @@ tests_fuzz_fuzz_wire_LDADD = $(FUZZ_MAIN) $(FS_LIBS) $(REPLICA_ALL) libraft.a $(
 
 # Hostile requests of an ordinary user, with the real permissions. It has its own main program.
 check_PROGRAMS += tests/fuzz/test_amend
-TESTS += tests/fuzz/test_amend
+EXHAUSTIVE_TESTS += tests/fuzz/test_amend
 tests_fuzz_test_amend_SOURCES = tests/fuzz/test_amend.c $(API_FIXTURE)
 tests_fuzz_test_amend_LDADD = $(API_TEST_LIBS)
 tests_fuzz_test_amend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rpc_call_new

@@ -113,7 +113,7 @@ ENGINE_TESTS = tests/sim/engine_model tests/sim/engine_apply tests/sim/engine_sw
 	tests/sim/engine_database
 ENGINE_TEST_LIBS = tests/unit/store/libfixture.a libstore.a libbase.a $(UNIT_LIBS) $(PROTOBUF_C_LIBS)
 check_PROGRAMS += $(ENGINE_TESTS)
-TESTS += $(ENGINE_TESTS)
+EXHAUSTIVE_TESTS += $(ENGINE_TESTS)
 tests_sim_engine_model_SOURCES = \
 	tests/unit/store/test_model.c $(STORE_CHANCE) $(ENGINE_SOURCES)
 tests_sim_engine_model_LDADD = $(ENGINE_TEST_LIBS)
@@ -132,6 +132,6 @@ check_PROGRAMS += tests/sim/stages
 tests_sim_stages_SOURCES = tests/sim/stages.c api/rollout/stages.c
 tests_sim_stages_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_stages_LDADD = $(CONTROL_LIBS)
-TESTS += tests/sim/stages
+EXHAUSTIVE_TESTS += tests/sim/stages
 EXTRA_DIST += tests/sim/stages-many.sh
 EXHAUSTIVE_TESTS += tests/sim/stages-many.sh
