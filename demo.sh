@@ -143,7 +143,7 @@ start_node() {
 	mount_option=--mount=$demo_dir/$1/mnt
 	[ -z "$no_fuse" ] || mount_option=
 	start "$demo_dir/$1/log" "$build_dir/etcfsd" --name "$1" --data-dir "$demo_dir/$1/data" \
-		${mount_option:+"$mount_option"} --initial-cluster "$members" \
+		${mount_option:+"$mount_option" --reads=available} --supervise --initial-cluster "$members" \
 		--listen-peer-urls "tcp://127.0.0.1:$(peer_port "$1")" \
 		--listen-client-urls "http://127.0.0.1:$(client_port "$1")"
 }
@@ -251,6 +251,46 @@ show_sync() {
 	stop TERM n?/sync.log
 }
 
+# The process that start_node starts is the supervisor. The daemon writes its own pid into its lock file.
+daemon_pid() {
+	cat "$1/data/lock"
+}
+
+show_crash() {
+	heading "A watcher survives a crash of its own daemon"
+	say "inotifywait watches the mount of n3 again. A supervisor keeps the mount, and replaces the daemon."
+	: >events
+	start events inotifywait -m -q -e close_write --format '  %e %f' n3/mnt
+	await "inotifywait to start" is_watching
+	show "kill -9 $(daemon_pid n3)    # the daemon of n3"
+	await "the new daemon of n3" is_serving n3
+	show 'echo "still watching" > n1/mnt/motd'
+	await "the event on n3" grep -q motd events
+	stop TERM events
+	printf '\nThe same inotifywait received:\n'
+	cat events
+}
+
+show_outage() {
+	heading "Without a quorum, the files stay readable"
+	show_and_expect 'cat n3/mnt/motd' "still watching"
+	printf '\nn1 and n2 are stopped. After a few seconds, n3 serves its last state, and refuses changes.\n'
+	stop TERM n1/log n2/log
+	await "n3 to notice the outage" is_serving_last_state n3
+	show_and_expect 'cat n3/mnt/motd' "still watching"
+	! show 'echo "all alone" > n3/mnt/motd' 2>&1 || fail "a save has succeeded without a quorum"
+	printf '\nn1 and n2 are started again.\n'
+	for node in n1 n2; do start_node $node; done
+	for node in $nodes; do
+		await "$node to start" is_serving "$node"
+		await "$node to have a quorum" touch "$node/mnt/motd"
+	done
+}
+
+is_serving_last_state() {
+	cat "$1/mnt/motd" && etcfs --data-dir "$1/data" health | grep -q stale_reads
+}
+
 has_new_leader() {
 	new_leader=$(etcfs --data-dir "$other/data" leader) && [ "$new_leader" != "$leader" ]
 }
@@ -271,7 +311,11 @@ show_failover() {
 		read_during="etcfs --data-dir $leader/data get /during"
 	fi
 	show "$save_before"
-	printf '\n$ kill -9 %s    # the daemon of %s, which is the leader\n' "$(cat "$leader/log.pid")" "$leader"
+	daemon=$(daemon_pid "$leader")
+	printf '\n$ kill -9 %s %s    # the leader %s and its supervisor\n' \
+		"$(cat "$leader/log.pid")" "$daemon" "$leader"
+	kill -s STOP "$(cat "$leader/log.pid")" # The supervisor must not start another daemon in between.
+	kill -s KILL "$daemon"
 	stop KILL "$demo_dir/$leader/log"
 	await "a new leader" has_new_leader
 	show "etcfs --data-dir $other/data leader"
@@ -317,7 +361,13 @@ for node in $nodes; do
 	start_node "$node"
 done
 for node in $nodes; do await "$node to start" is_serving "$node"; done
-if [ -z "$no_fuse" ]; then show_mounts; else show_keys; fi
+if [ -z "$no_fuse" ]; then
+	show_mounts
+	show_crash
+	show_outage
+else
+	show_keys
+fi
 [ $mounts = none ] || show_sync
 show_failover
 say ""

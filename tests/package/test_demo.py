@@ -23,6 +23,7 @@ USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--pdeath
 CONTAINER = ["unshare", "--map-root-user", "sh", "-ec",
              'echo 0 >/proc/sys/user/max_user_namespaces; exec setpriv --bounding-set=-sys_admin "$@"', "sh"]
 MOUNT, KEYS, SYNC, FAILOVER = "inotify events", "etcfs watch printed", "a typo does not", "The leader is killed"
+CRASH, OUTAGE = "The same inotifywait received", "Read-only file system"
 
 
 class Demo(tempfile.TemporaryDirectory):
@@ -55,7 +56,7 @@ class Demo(tempfile.TemporaryDirectory):
 
     def expect_parts(self, devices, prefix, *parts):
         said = self.output(devices, prefix, self.top, "--once")
-        shown = tuple(part for part in (MOUNT, KEYS, SYNC, FAILOVER) if part in said)
+        shown = tuple(part for part in (MOUNT, CRASH, OUTAGE, KEYS, SYNC, FAILOVER) if part in said)
         expect(shown == parts and said.endswith("The demo is done.\n"), said)
 
 
@@ -66,7 +67,7 @@ def _need_user_namespaces():
 
 def root_sees_everything(demo):
     expect(demo.output("fuse", [], "--probe") == "", "nothing is left out")
-    demo.expect_parts("fuse", [], MOUNT, SYNC, FAILOVER)
+    demo.expect_parts("fuse", [], MOUNT, CRASH, OUTAGE, SYNC, FAILOVER)
 
 
 def an_ordinary_user_sees_everything_and_can_join_in(demo):
@@ -75,7 +76,7 @@ def an_ordinary_user_sees_everything_and_can_join_in(demo):
     try:
         until(lambda: "PATH=" in load(place / "output") or process.poll() is not None, 120, "the demo has ended")
         said = load(place / "output")
-        expect(all(part in said for part in (MOUNT, SYNC, FAILOVER, "keep running")), said)
+        expect(all(part in said for part in (MOUNT, CRASH, OUTAGE, SYNC, FAILOVER, "keep running")), said)
         enter, prepare = (line.strip() for line in said.splitlines()[-2:])
         typed = f"{prepare} && cat n2/mnt/before && etcfs --data-dir n1/data get /before"
         expect(sh(f"{' '.join(USER)} {enter} sh -c '{typed}'").count("saved before the crash") == 2, "it can be used")
@@ -97,4 +98,5 @@ def a_container_is_told_what_it_lacks_and_sees_the_keys(demo):
 if __name__ == "__main__":
     run_groups(Group(lambda: Demo(prefix="etcfs-demo-test."), root_sees_everything,
                      an_ordinary_user_sees_everything_and_can_join_in,
-                     a_container_is_told_what_it_lacks_and_sees_the_keys), needs=["inotifywait", "ip"])
+                     a_container_is_told_what_it_lacks_and_sees_the_keys), needs=["inotifywait", "ip"],
+               exhaustive=[an_ordinary_user_sees_everything_and_can_join_in])
