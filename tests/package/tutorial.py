@@ -7,7 +7,6 @@ from which the page can be updated.
 """
 
 import dataclasses
-import re
 import shlex
 
 from lib.harness import expect
@@ -32,8 +31,30 @@ def expect_greeting(site, item, greeting):
     wait_for(site[item.machine], item.text, greeting)
 
 
+def expect_event(site, watch, save, read):
+    site[watch.machine].run(f"{watch.text.removesuffix('&')} >/run/events 2>&1 & echo $! >/run/events.pid")
+    wait_for(site[watch.machine], "cat /proc/$(cat /run/events.pid)/fdinfo/*", "inotify wd")
+    run_item(site, save)
+    wait_for(site[watch.machine], "cat /run/events", save.output)
+    run_item(site, read, read.output)
+
+
+def use_the_mount(site):
+    create, watch, save, read = PAGE.take("Use the mount")
+    run_item(site, create)
+    expect_event(site, watch, save, read)
+
+
+def undo_a_change(site):
+    log, restore, read = PAGE.take("Undo a change")
+    shown, real = (text.splitlines()[1].split()[0] for text in (log.output, run_item(site, log)))
+    expect(f"--at {shown} " in restore.text, "the page restores the previous revision of its log")
+    run_item(site, dataclasses.replace(restore, text=restore.text.replace(f"--at {shown} ", f"--at {real} ")))
+    run_item(site, read, read.output)
+
+
 def make_a_change(site):
-    for item in PAGE.take("Share a directory"):
+    for item in PAGE.take("Sync a directory"):
         run_item(site, item)
     edit, wait, fetch = PAGE.take("Make a change")
     run_item(site, edit)
@@ -63,21 +84,12 @@ def resolve_a_conflict(site):
     run_item(site, held, "held", "hello.conf", status=1)
     run_item(site, diff, "bonjour", "hola", status=1)
     run_item(site, push)
-    run_item(site, wait, "done")
+    run_item(site, wait)
     expect_greeting(site, fetch, "hola")
 
 
-def undo_a_change(site):
-    log, restore, wait, fetch = PAGE.take("Undo a change")
-    shown, real = (re.search(r"(?m)^ *(\d+) .* create ", text)[1] for text in (log.output, run_item(site, log)))
-    expect(f"--at {shown} " in restore.text, "the page restores the first revision of its log")
-    run_item(site, dataclasses.replace(restore, text=restore.text.replace(f"--at {shown} ", f"--at {real} ")))
-    run_item(site, wait, "done")
-    expect_greeting(site, fetch, "hello")
-
-
 def the_tutorial_works_as_written(site):
-    for step in (make_a_change, make_a_mistake, resolve_a_conflict, undo_a_change):
+    for step in (use_the_mount, undo_a_change, make_a_change, make_a_mistake, resolve_a_conflict):
         step(site)
     for item in PAGE.take("Clean up"):
         run_item(site, item)
@@ -87,19 +99,16 @@ def the_tutorial_works_as_written(site):
 
 def the_readme_works_as_written(site):
     """The files are younger than the minute of the example, so the undo goes back to a revision."""
-    add, edit, read, undo, watch, save = README.take("etcfs", last="echo")
+    watch, save, read, undo = README.take("etcfs", last="etcfs restore")
+    before = site[1].run("cat /etc.d/.etcfs/revision").strip()
+    expect_event(site, watch, save, read)
+    run_item(site, dataclasses.replace(undo, text=undo.text.replace("-1m", before)))
+    site[1].run("test ! -e /etc.d/motd")
+    add, edit, read = README.take("etcfs", first="etcfs sync add")
     for machine in (site[1], site[2]):
         machine.run(add.text)
-    before = site[1].run("cat /etc.d/.etcfs/revision").strip()
     run_item(site, edit)
     wait_for(site[read.machine], read.text, read.output)
-    run_item(site, dataclasses.replace(undo, text=undo.text.replace("-1m", before)))
-    for machine in (site[1], site[2]):
-        wait_for(machine, read.text, "worker_processes auto;")
-    site[watch.machine].start(f"{watch.text}\nwait")
-    wait_for(site[watch.machine], "cat /proc/$(pgrep -x inotifywait)/fdinfo/*", "inotify wd")
-    site[save.machine].run(save.text)
-    wait_for(site[watch.machine], "cat /var/log/started.log", save.output)
     for machine in (site[1], site[2]):
         machine.run("etcfs sync remove /etc/nginx")
     expect_all_run([README], {"./bootstrap": "installs packages and builds"})
