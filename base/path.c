@@ -9,9 +9,15 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/memory.h"
 
 enum { PATH_LINKS_MAX = 40 /* path_resolution(7) */ };
+
+/* Programs such as ln -sf and tar rename a new link, or set its owner, right after they have created it. */
+enum { PATH_LINK_SETTLES_MS = 100 };
+
+#define PATH_UNKNOWN_USER ((uid_t)-1)
 
 struct path_search {
 	struct path_place *place;
@@ -73,10 +79,45 @@ static bool path_is_magic(const struct path_place *place, int link)
 	       !(fstatat(place->directory, place->name, &facts, 0) == 0 && S_ISREG(facts.st_mode));
 }
 
+static bool path_trusts(uid_t user)
+{
+	return user == 0 || user == geteuid();
+}
+
+static int64_t path_time_ms(struct statx_timestamp time)
+{
+	return time.tv_sec * (int64_t)CLOCK_MS_PER_S + time.tv_nsec / (int64_t)CLOCK_NS_PER_MS;
+}
+
+/* A rename updates the link's change time. On a filesystem without creation times, it cannot be detected. */
+static bool path_link_may_have_moved(int link)
+{
+	struct statx times;
+	return statx(link, "", AT_EMPTY_PATH, STATX_BTIME | STATX_CTIME, &times) == 0 &&
+	       (times.stx_mask & STATX_BTIME) != 0 &&
+	       path_time_ms(times.stx_ctime) - path_time_ms(times.stx_btime) > PATH_LINK_SETTLES_MS;
+}
+
+/* Returns the user who may have put the link at this place. That is not always its owner, because whoever can write to
+ * a directory can also rename root's links in it. */
+static uid_t path_link_author(const struct path_place *place, int link, uid_t owner)
+{
+	struct stat directory;
+	if (!path_trusts(owner) || !path_link_may_have_moved(link))
+		return owner;
+	if (fstat(place->directory, &directory) != 0)
+		return PATH_UNKNOWN_USER;
+	if (!path_trusts(directory.st_uid))
+		return directory.st_uid;
+	mode_t others = S_IWOTH | (directory.st_gid != 0 && directory.st_gid != getegid() ? S_IWGRP : 0);
+	return (directory.st_mode & others) != 0 && (directory.st_mode & S_ISVTX) == 0 ? PATH_UNKNOWN_USER : owner;
+}
+
 /* The owner and the target are read from one descriptor, so they belong to the same link. */
 static bool path_follow_link(struct path_search *search, int link, uid_t owner)
 {
 	struct path_place *place = search->place;
+	uid_t author = path_link_author(place, link, owner);
 	struct stat facts;
 	if (search->links_left == 0)
 		return path_fail(ELOOP);
@@ -87,8 +128,8 @@ static bool path_follow_link(struct path_search *search, int link, uid_t owner)
 	AUTO_FREE char *target = memory_new(PATH_MAX + 1);
 	if (readlinkat(link, "", target, PATH_MAX) < 0 || !path_walk(search, target, PATH_FOLLOWS_END))
 		return false;
-	return owner == 0 || owner == geteuid() ||
-	       (!place->is_magic && path_place_stat(place, &facts) && facts.st_uid == owner) || path_fail(ENOLINK);
+	return path_trusts(author) || (!place->is_magic && path_place_stat(place, &facts) && facts.st_uid == author) ||
+	       path_fail(ENOLINK);
 }
 
 static bool path_follow(struct path_search *search)
@@ -201,7 +242,7 @@ bool path_make_directory(const char *path, mode_t mode)
 const char *path_strerror(int error)
 {
 	return error == ENOLINK
-	           ? "the path leads through another user's symbolic link to something that this user does "
-	             "not own; if that is intended, specify the real path"
+	           ? "the path leads through another user's symbolic link, or one that they may have renamed, to "
+	             "something that this user does not own; if that is intended, specify the real path"
 	           : strerror(error);
 }

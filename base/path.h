@@ -4,7 +4,8 @@
  * any name in it by a symbolic link at any moment, so a path is resolved once, and all further work uses descriptors.
  *
  *  1. In a path that the user has specified, a link of root or of this user is followed. Another user's link is
- *     followed only to something that this other user owns. Otherwise the error is ENOLINK.
+ *     followed only to something that this other user owns. Otherwise the error is ENOLINK. A link also counts as
+ *     another user's if they can write to its directory, and it has changed since it was created.
  *  2. Below such a path, the names come from the cluster or from a listing, and no link is followed.
  *
  * openat2(2) has no mode for the first rule, and systemd's RestrictSUIDSGID= blocks that call. Nothing is logged here:

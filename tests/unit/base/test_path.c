@@ -8,10 +8,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/path.h"
 
-enum { OTHER_UID = 4242 };
+enum { OTHER_UID = 4242, LINK_SETTLED_MS = 200 };
 
 static char folder[64];
 static int top;
@@ -108,6 +109,35 @@ static void a_foreign_link_leads_only_to_what_its_owner_has(void **state)
 	                 outcome(openat(top, "ours/file", O_RDONLY)));
 }
 
+static bool link_is_settled(void)
+{
+	struct stat facts;
+	assert_return_code(fstatat(top, "link", &facts, AT_SYMLINK_NOFOLLOW), errno);
+	int64_t created_ns = facts.st_ctim.tv_sec * (int64_t)CLOCK_NS_PER_S + facts.st_ctim.tv_nsec;
+	return clock_wall_ns() - created_ns > LINK_SETTLED_MS * (int64_t)CLOCK_NS_PER_MS;
+}
+
+static void a_link_that_another_user_may_have_renamed_is_theirs(void **state)
+{
+	UNIT_NEED(CAP_CHOWN);
+	assert_return_code(fchown(top, OTHER_UID, OTHER_UID), errno);
+	assert_true(outcome(path_open(top, "link/file", O_RDONLY, 0)) > 0);
+	(link_is_settled());
+	assert_return_code(renameat(top, "link", top, "moved"), errno);
+	static const struct {
+		uid_t owner;
+		mode_t mode;
+		bool is_followed;
+	} directories[] = {
+	    {OTHER_UID, 0755, false}, {0, 0775, false}, {0, 0757, false}, {0, 01777, true}, {0, 0755, true}};
+	for (size_t at = 0; at < sizeof directories / sizeof *directories; at++) {
+		assert_return_code(fchown(top, directories[at].owner, OTHER_UID), errno);
+		assert_return_code(fchmod(top, directories[at].mode), errno);
+		assert_int_equal(outcome(path_open(top, "moved/file", O_RDONLY, 0)),
+		                 directories[at].is_followed ? outcome(openat(top, "ours/file", O_RDONLY)) : -ENOLINK);
+	}
+}
+
 static void a_direct_path_has_no_links(void **state)
 {
 	assert_true(outcome(path_open_direct(top, "ours/file", O_RDONLY)) > 0);
@@ -138,6 +168,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(own_links_resolve_as_in_the_kernel, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_pipe_is_reached_through_proc, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_foreign_link_leads_only_to_what_its_owner_has, folder_begin, folder_end),
+	    cmocka_unit_test_setup_teardown(a_link_that_another_user_may_have_renamed_is_theirs, folder_begin,
+	                                    folder_end),
 	    cmocka_unit_test_setup_teardown(a_direct_path_has_no_links, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(a_place_does_not_follow_a_later_link, folder_begin, folder_end),
 	    cmocka_unit_test_setup_teardown(only_a_regular_file_is_opened, folder_begin, folder_end),
