@@ -195,6 +195,18 @@ static void policy_observe_return(struct notify_policy *policy, Notify__Track *t
 	}
 }
 
+/* The finding about a crash lasts for an hour, and only its text shows that there has been another one, which may have
+ * lost the mount. So a new text counts as the end and the return of the problem. */
+static void policy_observe_crash(struct notify_policy *policy, Notify__Track *track, const Notify__Notice *notice)
+{
+	if (track->told[0] == '\0' || track->has_ended || strcmp(notice->name, "crashed") != 0 ||
+	    strcmp(notice->text, track->notice->text) == 0)
+		return;
+	track->has_ended = true;
+	track->repeats++;
+	policy->is_unsaved = true;
+}
+
 /* Returns whether the problem is routine, and may still end by itself. */
 static bool policy_observe_routine(struct notify_policy *policy, Notify__Track *track, const struct observation *seen,
                                    uint64_t step_ms)
@@ -223,10 +235,12 @@ static void policy_observe(struct notify_policy *policy, Notify__Track *track, c
 	for (size_t gap = 0; gap < seen->gap_count; gap++)
 		is_known &= !gap_hides(&seen->gaps[gap], track->notice);
 	char *since = track->notice->since;
-	if (track->is_present)
+	if (track->is_present) {
+		policy_observe_crash(policy, track, seen->notices[at]);
 		track->notice = control_copy(&seen->notices[at]->base, &policy->arena);
-	else if (!is_known && !is_new)
+	} else if (!is_known && !is_new) {
 		step_ms = 0;
+	}
 	bool begins = is_new ? !track->is_due && track->differs_ms == 0 : track->has_ended && track->returned_ms == 0;
 	if (!begins || track->routine_ms != 0)
 		track->notice->since = since;

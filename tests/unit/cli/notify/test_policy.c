@@ -292,6 +292,25 @@ static void a_warning_that_becomes_an_error_is_sent_again(void **state)
 	assert_int_equal(world.messages, 2);
 }
 
+static void another_crash_is_sent_while_the_finding_lasts(void **state)
+{
+	Notify__Notice *crash = problem("crashed");
+	static const char *const texts[] = {"recovered", "lost its mount", "lost its mount again"};
+	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++) {
+		crash->text = (char *)texts[at];
+		pass(10 * MINUTE_S);
+		assert_int_equal(world.messages, at + 1);
+		assert_string_equal(world.last->text, texts[at]);
+	}
+	world.messages = 0;
+	for (unsigned second = 0; second < HOUR_S; second += 10) {
+		crash->text = arena_format(&world.arena, "recovered at %u", second);
+		pass(10);
+	}
+	assert_in_range(world.messages, 10, 14);
+	assert_int_equal(world.cleared, 0);
+}
+
 static void a_member_without_a_quorum_speaks_for_itself(void **state)
 {
 	world.members[0].is_alone = world.members[1].is_blind = world.members[2].is_dead = true;
@@ -397,6 +416,7 @@ int main(void)
 	    CASE(a_problem_that_was_called_over_is_sent_again_when_it_returns),
 	    CASE(a_problem_with_short_gaps_is_sent),
 	    CASE(a_warning_that_becomes_an_error_is_sent_again),
+	    CASE(another_crash_is_sent_while_the_finding_lasts),
 	    CASE(a_member_without_a_quorum_speaks_for_itself),
 	    CASE(what_was_sent_without_a_quorum_is_not_repeated_with_one),
 	    CASE(what_cannot_be_seen_has_not_cleared),
