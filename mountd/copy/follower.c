@@ -10,6 +10,7 @@
 #include "base/label.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "mountd/copy/flush.h"
 #include "mountd/copy/update.h"
 
 /* ---- one tree ---- */
@@ -28,9 +29,9 @@ static bool follower_gives_up(void *argument)
 	return now_ns >= atomic_load(&follower->until_ns);
 }
 
-static enum err follower_sync(struct follower *follower)
+static enum err follower_sync(struct follower *follower, int tree)
 {
-	if (syncfs(follower->target.directory) == 0)
+	if (copy_flush_filesystem(tree) == 0)
 		return ERR_OK;
 	return trouble_at(&follower->trouble, "sync", follower->target.directory, ".");
 }
@@ -55,7 +56,7 @@ static enum err follower_update_other(struct follower *follower, struct kv_view 
 	follower->compared = 0;
 	err = update_run(&options, &follower->left_out, &follower->trouble);
 	if (err == ERR_OK && !options.syncs_each)
-		err = follower_sync(follower);
+		err = follower_sync(follower, tree);
 	close(tree);
 	return err;
 }

@@ -3,6 +3,7 @@ noinst_LIBRARIES += libcopy.a
 libcopy_a_SOURCES = \
 	mountd/copy/attributes.c mountd/copy/attributes.h \
 	mountd/copy/copy.c mountd/copy/copy.h \
+	mountd/copy/flush.c mountd/copy/flush.h \
 	mountd/copy/follower.c mountd/copy/follower.h \
 	mountd/copy/inode.c mountd/copy/inode.h \
 	mountd/copy/keys.c mountd/copy/keys.h \

@@ -1,6 +1,7 @@
 # The tests of mountd/copy/.
 COPY_TESTS = \
 	tests/unit/mountd/copy/test_crash \
+	tests/unit/mountd/copy/test_flush \
 	tests/unit/mountd/copy/test_follower
 check_PROGRAMS += $(COPY_TESTS)
 TESTS += $(COPY_TESTS)
@@ -11,3 +12,4 @@ COPY_TEST_LIBS = tests/unit/mountd/copy/libfixture.a libcopy.a libobject.a libso
 	$(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 tests_unit_mountd_copy_test_follower_LDADD = $(COPY_TEST_LIBS)
 tests_unit_mountd_copy_test_crash_LDADD = $(COPY_TEST_LIBS)
+tests_unit_mountd_copy_test_flush_LDADD = $(COPY_TEST_LIBS)

@@ -23,6 +23,7 @@
 #include "base/check.h"
 #include "base/file.h"
 #include "base/memory.h"
+#include "mountd/copy/flush.h"
 #include "tests/unit/mountd/copy/fixture.h"
 #include "tests/unit/unit.h"
 
@@ -219,7 +220,7 @@ int fsync(int fd)
 	return 0; /* there is no power cut */
 }
 
-int syncfs(int fd)
+int copy_flush_filesystem(int fd)
 {
 	if (step())
 		return -1;
