@@ -12,7 +12,7 @@
 
 enum {
 	SLOT_FREE = 0x65657266,
-	SLOT_STEP_BYTES = 16,
+	SLOT_STEP_BYTES = 8,
 	SLOT_SMALL_BYTES_MAX = 256, /* The sizes of larger slots are powers of two. */
 	SLOT_DEFERRED = 1,          /* The lowest bit of a version. */
 };
