@@ -93,6 +93,7 @@ libcli_a_SOURCES = \
 	cli/notify/net_changes.c cli/notify/net_changes.h \
 	cli/notify/notify.c \
 	cli/notify/policy.c cli/notify/policy.h \
+	cli/notify/running.c cli/notify/running.h \
 	cli/notify/survey.c cli/notify/survey.h \
 	cli/notify/text.c cli/notify/text.h \
 	cli/rollout/accept.c \

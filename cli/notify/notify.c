@@ -18,6 +18,7 @@
 #include "cli/notify/greeting.h"
 #include "cli/notify/message.h"
 #include "cli/notify/net_changes.h"
+#include "cli/notify/running.h"
 #include "cli/notify/survey.h"
 #include "client/node/client.h"
 
@@ -269,6 +270,8 @@ static enum cli_exit notifier_round(struct notifier *notifier)
 	if (status == EXIT_OK && !notifier->is_connected)
 		log_info("notify_connected", "node=%s", notifier->node);
 	notifier->is_connected = status == EXIT_OK;
+	if (notifier->is_connected)
+		notify_running_renew();
 	seen.now_ms = clock_steady_ms();
 	bool is_first = notifier->policy.state->revision == 0;
 	enum notify_action action = notify_policy_step(&notifier->policy, &seen);
@@ -320,6 +323,7 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 		saved = BYTES_NONE;
 	notify_policy_init(&notifier->policy, state_unpack(saved, arena));
 	notifier->policy.state->owes_greeting |= access(notifier->file, F_OK) != 0;
+	notify_running_begin(directory);
 	enum cli_exit status;
 	while ((status = notifier_round(notifier)) == EXIT_OK)
 		poll(NULL, 0, NOTIFY_ROUND_MS);

@@ -18,6 +18,8 @@
 #define VITALS_DAY_MS INT64_C(86400000)
 #define VITALS_BACKUP_FILE "backup.time"
 #define VITALS_NOTIFY_FILE "notify.lock" /* locked by a notifier that keeps failing: cli/notify/notify.c */
+
+#define VITALS_NOTIFY_RUNNING_FILE "notify.running" /* unlocked if the notifier has died: cli/notify/running.h */
 enum { VITALS_BACKUP_BYTES_MAX = 32, VITALS_BACKUP_MODE = 0600 };
 
 void vitals_init(struct vitals *vitals)
@@ -212,12 +214,19 @@ static uint64_t vitals_erased_before(struct replica *replica)
 	return kv_is_erasing(kv) || raftlog_erasure(replica->log).erased < index ? MAX(index, 1) : index + 1;
 }
 
-static bool vitals_notify_fails(const struct replica *replica, struct arena *arena)
+/* Returns F_RDLCK, F_WRLCK or F_UNLCK for a file in the data directory, or -1 if there is no such file. */
+static int vitals_lock_type(const struct replica *replica, const char *name, struct arena *arena)
 {
 	struct flock lock = {.l_type = F_WRLCK};
-	AUTO_FD int fd = open(arena_format(arena, "%s/" VITALS_NOTIFY_FILE, replica->options.data_directory),
+	AUTO_FD int fd = open(arena_format(arena, "%s/%s", replica->options.data_directory, name),
 	                      O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 ? lock.l_type : -1;
+}
+
+static bool vitals_notify_fails(const struct replica *replica, struct arena *arena)
+{
+	return vitals_lock_type(replica, VITALS_NOTIFY_FILE, arena) == F_RDLCK ||
+	       vitals_lock_type(replica, VITALS_NOTIFY_RUNNING_FILE, arena) == F_UNLCK;
 }
 
 void vitals_gather(struct replica *replica, struct arena *arena, struct replica_status *status)

@@ -5,6 +5,7 @@ import contextlib
 import email
 import glob
 import os
+import signal
 import socketserver
 import threading
 
@@ -68,14 +69,14 @@ class Notifiers(contextlib.AbstractContextManager):
                     [programs / "etcfs", "--data-dir", node.data, "notify", "--exec", command, *self.words], log,
                     env=environment, cwd=node.folder)
             until(lambda node=node, old=connections: self.log(node).count("notify_connected") > old and
-                  any(node.data.glob("notify.*")), MAIL_SECONDS, f"the notifier of {node.name} has begun")
+                  any(node.data.glob("notify.????????")), MAIL_SECONDS, f"the notifier of {node.name} has begun")
         return self
 
     def wait_greeted(self):
         until(lambda: len(self.greetings) >= len(self.processes), MAIL_SECONDS, "each notifier has sent its greeting")
 
-    def kill(self, node):
-        self.processes[node].kill()
+    def kill(self, node, number=signal.SIGKILL):
+        self.processes[node].send_signal(number)
         self.processes[node].wait(scaled(10))
 
     @staticmethod

@@ -6,6 +6,7 @@ notifiers in real time, and tests/unit/cli/notify/ simulates their hours."""
 import contextlib
 import json
 import re
+import signal
 import sys
 
 from lib.faults import wait_finding
@@ -210,6 +211,16 @@ def a_command_that_keeps_failing_is_a_finding(_):
         (site[1].folder / "fails").unlink()
         notifiers.start(site[1]).next("cleared: notify_failing on n1", "This is etcfs on n1")
         until(lambda: not findings(site[2], "notify_failing"), MAIL_SECONDS, "the finding has ended")
+
+
+def a_dead_notifier_is_a_finding_but_a_stopped_one_is_not(_):
+    with _notifying() as (site, notifiers):
+        notifiers.kill(site[1])
+        expect("has died" in wait_finding(site[1], "notify_failing", "n1"), "it says what to do")
+        notifiers.start(site[1])
+        until(lambda: not findings(site[1], "notify_failing"), MAIL_SECONDS, "the finding has ended")
+        notifiers.kill(site[1], signal.SIGTERM)
+        expect(not findings(site[1], "notify_failing"), "the administrator has stopped it")
 
 
 def a_failed_check_is_sent_without_its_output(_):
