@@ -2,6 +2,7 @@
 """The longest wait of a program that reads a file in a loop at a follower, with the settings of the files preset."""
 
 import contextlib
+import ctypes
 import os
 import signal
 import statistics
@@ -12,13 +13,16 @@ from functools import partial
 from figures import LONG_SECONDS, Table, by_turns, daemons, wait_idle
 from lib import restarts
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, errno_of, load, save, sh, until
+from lib.harness import BUILDDIR, errno_of, expect, load, save, until
+from lib.manager import Manager
+from machine import has_supervisor
 from sides import Ours, fill
 
 MANY_KEYS = 100_000
 READ_EVERY_SECONDS = 0.005
 BEFORE_SECONDS, AFTER_SECONDS = 2, 6  # the reader gets a read lease first, and a second pause would show afterwards
 GIVE_UP_SECONDS = 90
+CLONE_FILES = 0x400
 
 
 class Reader(threading.Thread):
@@ -30,6 +34,8 @@ class Reader(threading.Thread):
         self.read_at, self.longest, self.errors = time.monotonic(), 0, 0
 
     def run(self):
+        # A new daemon must not inherit the open file, because closing it would wait for that daemon.
+        expect(ctypes.CDLL(None).unshare(CLONE_FILES) == 0, "the reader has descriptors of its own")
         while not self.stopping.wait(READ_EVERY_SECONDS):
             if errno_of(load, self.path):
                 self.errors += 1
@@ -46,6 +52,23 @@ def _reload(_, node):
     restarts.restart(node)
 
 
+def _run_as_unit(node):
+    """Starts the node again as etcfsd.service does."""
+    node.stop()
+    node.manager = Manager(node.folder)
+    node.prefix = ["env", "ETCFSD_SUPERVISE=1", f"RUNTIME_DIRECTORY={node.folder}", *node.prefix]
+    node.manager.start(node)
+    node.wait_ready()
+
+
+def _restart(_, node):
+    """Takes the steps of `systemctl restart`, without the time that systemd itself needs."""
+    (node.folder / "supervisor.restart").touch()
+    node.signal(signal.SIGUSR1)
+    node.process.wait()
+    node.manager.start(node)
+
+
 def _kill_leader(cluster, _):
     cluster.leader().kill()
 
@@ -56,13 +79,9 @@ def _kill_others(cluster, node):
             other.kill()
 
 
-def _has_preset(build):
-    return "--supervise" in sh(f"{build}/etcfsd --help-all")
-
-
 @contextlib.contextmanager
 def _cluster(build, keys):
-    options = {"supervise": True, "reads": "available"} if _has_preset(build) else {}
+    options = {"supervise": True, "reads": "available"} if has_supervisor(build / "etcfsd") else {}
     with Cluster(3, starts=False, **options) as cluster:
         for node in cluster:
             node.program, node.options["copy_to"] = build / "etcfsd", node.folder / "copy"
@@ -81,6 +100,8 @@ def _cluster(build, keys):
 def _measure(build, event, keys):
     with _cluster(build, keys) as cluster:
         node = cluster.followers()[0]
+        if event is _restart:
+            _run_as_unit(node)
         reader = Reader(node / "read")
         reader.start()
         try:
@@ -103,14 +124,15 @@ def pauses(options):
     many = MANY_KEYS // options.divisor
     crash, freeze = (partial(_signal_daemon, number) for number in (signal.SIGKILL, signal.SIGSTOP))
     events = (("the daemon crashes", crash, 0), (f"the same with {many:,} keys", crash, many), ("reload", _reload, 0),
-              ("the leader dies", _kill_leader, 0), ("the quorum is lost", _kill_others, 0),
+              ("restart", _restart, 0), ("the leader dies", _kill_leader, 0), ("the quorum is lost", _kill_others, 0),
               ("the daemon freezes", freeze, 0))
     builds = [BUILDDIR, options.former] if options.former else [BUILDDIR]
     columns = ("this build", "failed reads", "former", "failed reads")[:2 * len(builds)]
     table = Table("Longest pause of a reader", "seconds, median / worst", *columns)
     for name, event, keys in events:
         # Up to version 0.5.0, reads do not resume by themselves after the other events.
-        able = [build for build in builds if event in (_reload, _kill_leader) or _has_preset(build)]
+        able = [build for build in builds
+                if event in (_reload, _restart, _kill_leader) or has_supervisor(build / "etcfsd")]
         results = by_turns(options.rounds, *(partial(_measure, build, event, keys) for build in able))
         cells = [cell for readers in results for cell in _cells(readers)]
         table.row(name, *cells, *[""] * (len(columns) - len(cells)))

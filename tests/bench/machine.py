@@ -23,12 +23,19 @@ READER_PAUSE_SECONDS = 0.01
 GIT = "GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 git"
 
 
+def has_supervisor(program):
+    return "--supervise" in sh(f"'{program}' --help-all")
+
+
 @contextlib.contextmanager
 def started(cluster, program, *prefix):
-    """Starts a cluster that has starts=False. `program`: another etcfsd. `prefix`: a command that runs it."""
+    """Starts a cluster that has starts=False. `program`: another etcfsd. `prefix`: a command that runs it.
+    Without a prefix, the daemons are supervised, as in the packaged unit."""
     with cluster:
         for node in cluster:
             node.program, node.prefix = program or node.program, [*node.prefix, *prefix]
+            if not prefix and has_supervisor(node.program):
+                node.options["supervise"] = True
         cluster.start()
         yield cluster
 

@@ -32,6 +32,7 @@ EXTRA_DIST += \
 	tests/lib/ledger.py \
 	tests/lib/looks.py \
 	tests/lib/lost_events.py \
+	tests/lib/manager.py \
 	tests/lib/metrics.py \
 	tests/lib/mock_observer.py \
 	tests/lib/observers.py \
