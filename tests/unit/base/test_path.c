@@ -122,7 +122,7 @@ static void a_link_that_another_user_may_have_renamed_is_theirs(void **state)
 	UNIT_NEED(CAP_CHOWN);
 	assert_return_code(fchown(top, OTHER_UID, OTHER_UID), errno);
 	assert_true(outcome(path_open(top, "link/file", O_RDONLY, 0)) > 0);
-	(link_is_settled());
+	WAIT_FOR(link_is_settled());
 	assert_return_code(renameat(top, "link", top, "moved"), errno);
 	static const struct {
 		uid_t owner;
