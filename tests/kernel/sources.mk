@@ -19,6 +19,8 @@ EXTRA_DIST += tests/kernel/check.py tests/kernel/guest.sh tests/kernel/image.py 
 LONG_TESTS += tests/kernel/test_arm64_long.py tests/kernel/test_selinux_long.py
 EXTRA_DIST += tests/kernel/test_arm64_long.py tests/kernel/arm64_machine.py tests/kernel/guest.py
 EXTRA_DIST += tests/kernel/test_selinux_long.py tests/kernel/selinux_machine.py
+LONG_TESTS += tests/kernel/test_faults_long.py
+EXTRA_DIST += tests/kernel/test_faults_long.py
 
 # make check-kernel KERNEL_TESTS='tests/mount/failures/test_crash.py tests/unit/mountd/copy/test_crash' runs others.
 .PHONY: check-kernel

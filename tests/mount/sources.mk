@@ -120,6 +120,9 @@ MOUNT_TESTS_LONG = \
 	tests/mount/commands/test_own_mount_long.py \
 	tests/mount/events/test_events_many.py \
 	tests/mount/events/test_events_stress.py \
+	tests/mount/events/test_promise.py \
+	tests/mount/events/test_promise_long.py \
+	tests/mount/events/test_viper_long.py \
 	tests/mount/events/test_watched_long.py \
 	tests/mount/events/test_watchers.py \
 	tests/mount/failures/test_behind_long.py \
@@ -174,8 +177,19 @@ EXTRA_DIST += $(MOUNT_TESTS) $(MOUNT_TESTS_ALONE) $(MOUNT_TESTS_LONG)
 EXTRA_DIST += \
 	tests/mount/commands/sandbox.py \
 	tests/mount/commands/terminal.py \
+	tests/mount/events/promise/__init__.py \
+	tests/mount/events/promise/edits.py \
+	tests/mount/events/promise/entrances.py \
+	tests/mount/events/promise/faults.py \
+	tests/mount/events/promise/files.py \
+	tests/mount/events/promise/inotify.py \
+	tests/mount/events/promise/programs.py \
+	tests/mount/events/promise/site.py \
+	tests/mount/events/promise/trial.py \
+	tests/mount/events/promise/watchers.py \
 	tests/mount/events/watchers/Watch.java \
 	tests/mount/events/watchers/chokidar_watch.js \
+	tests/mount/events/watchers/viper_watch.go \
 	tests/mount/events/watchers/watchdog_watch.py \
 	tests/mount/failures/networked.py \
 	tests/mount/failures/pause.py \

@@ -13,7 +13,7 @@ import sys
 import time
 
 from lib import faults, restarts
-from lib.harness import Worker, errno_of, expect, load, save, until
+from lib.harness import IS_EMULATED, Worker, errno_of, expect, load, save, until
 from lib.observers import ObservedCluster
 from lib.recorder import Recorder
 from lib.runner import run
@@ -22,7 +22,7 @@ PARTS = int((os.environ.get("TEST_PART") or "1/1").split("/")[1])
 KILLS = 30 if "--few" in sys.argv else int(os.environ.get("KILLS", 500)) // PARTS
 SEED = int(os.environ.get("SEED") or random.randrange(1 << 32))
 SECONDS = 120
-PAUSE_SECONDS = 0.01
+PAUSE_SECONDS = 0.3 if IS_EMULATED else 0.01  # The programs must leave some CPU time for the next daemon.
 SNAPSHOT_COUNT = 50
 NAMES_KEPT = 10
 LOST = " mounted "  # in the log, for each new mount
@@ -208,6 +208,6 @@ def random_kills_lose_no_save_and_no_event(cluster):
 
 
 if __name__ == "__main__":
-    run(ObservedCluster(3, election_timeout="1s", supervise=True, snapshot_count=SNAPSHOT_COUNT,
-                        takeover_timeout="600s", read_timeout="30s"),
+    run(ObservedCluster(3, election_timeout="3s" if IS_EMULATED else "1s", supervise=True,
+                        snapshot_count=SNAPSHOT_COUNT, takeover_timeout="600s", read_timeout="30s"),
         random_kills_lose_no_save_and_no_event, seconds=KILLS * 30, flags=["--few"])

@@ -1,0 +1,57 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""If a program would follow a change on a local disk, it follows it on every node, however the change was made.
+
+Each case makes random changes with its name as the seed. promise/trial.py explains how the watchers are checked."""
+
+import os
+
+from lib.harness import IS_EMULATED, Skip, expect
+from lib.runner import run
+from promise import edits, entrances, faults
+from promise.site import Site
+from promise.trial import Trial
+
+EMULATED_ROUNDS_MAX = 2
+NEEDS = ["ip", "nsenter", "ss"]
+INITIAL_PID_NAMESPACE = "pid:[4026531836]"
+
+
+def need_all_processes():
+    if os.readlink("/proc/self/ns/pid") != INITIAL_PID_NAMESPACE:
+        raise Skip("this container shows only its own processes, so the daemon does not scan /proc for watchers")
+
+
+def _case(name, rounds, make_changes, allowed_edits=edits.ALL):
+    def case(site):
+        with Trial(site, name, allowed_edits) as trial:
+            for _ in range(min(rounds, EMULATED_ROUNDS_MAX) if IS_EMULATED else rounds):
+                trial.run_round(make_changes)
+        expect(trial.counts["watchers checked"] > trial.counts["watchers excused"], "most watchers work on tmpfs")
+    case.__name__ = f"watchers_follow_{name}"
+    return case
+
+
+def _through(*ways):
+    def no_fault(trial):
+        trial.change_some(ways)
+    return no_fault
+
+
+CASES = [
+    _case("touched_files", 2, _through(entrances.mount), [edits.touch]),
+    _case("replaced_files_and_links", 2, _through(entrances.together, entrances.apply, entrances.restore),
+          [edits.replace, edits.replace_all, edits.swap_link]),
+    _case("deleted_directories", 3, faults.late_replay, [edits.delete_directory, edits.replace_directory]),
+    _case("all_kinds_of_changes", 12, faults.no_fault),
+    _case("changes_after_being_idle", 1, faults.idle_watchers),
+    _case("changes_that_are_replayed_late", 4, faults.late_replay),
+    _case("files_that_expire", 1, faults.expiry),
+    _case("changes_during_a_reload", 1, faults.reload),
+    _case("changes_during_a_crash", 1, faults.crash),
+    _case("changes_during_a_partition", 1, faults.partition),
+    _case("changes_in_a_snapshot", 1, faults.snapshot),
+]
+
+if __name__ == "__main__":
+    run(Site(), *CASES, needs=NEEDS, prepare=need_all_processes)
