@@ -190,13 +190,21 @@ static void file_events_add_noted(const struct kv_change *change, const struct n
 struct directory_cache {
 	const struct file_event_state *state;
 	struct bytes vanished; /* this directory, and all above it that ended, are found already */
+	struct bytes arrived;  /* The result of arrived_directory(). */
 	struct bytes prefix;
 	bool there;
 	struct kv_directory directory;
 };
 
+static bool has_arrived(const struct directory_cache *cache, struct bytes key)
+{
+	return cache->arrived.size != 0 && bytes_have_prefix(key, cache->arrived);
+}
+
 static bool directory_look(struct directory_cache *cache, struct bytes prefix, struct kv_directory *ret_directory)
 {
+	if (has_arrived(cache, prefix)) /* The directory that had this key before is gone. */
+		return false;
 	if (!bytes_equal(cache->prefix, prefix)) {
 		cache->prefix = prefix;
 		cache->there = cache->state->directory(cache->state->argument, prefix, &cache->directory);
@@ -321,45 +329,73 @@ static void file_events_add_vanished(struct file_events *vanished, struct file_e
 			file_events_add(file_events, vanished->list[at]);
 }
 
-static bool is_below_root(const struct file_event_state *state, const struct kv_event *event)
+static bool is_below_root(const struct file_event_state *state, struct bytes key)
 {
-	return node_key_is_shown(state->root, event->record.key) && !is_root(state, event->record.key);
+	return node_key_is_shown(state->root, key) && !is_root(state, key);
+}
+
+/* The key of a directory that a mount with another root has moved into this root, or BYTES_NONE. It keeps its old
+ * create_revision, so only the note shows that it is new here. */
+static struct bytes arrived_directory(const struct file_event_state *state, const struct note *note,
+                                      struct arena *arena)
+{
+	if (note == NULL || (note->kind != NOTE_RENAME && note->kind != NOTE_EXCHANGE))
+		return BYTES_NONE;
+	struct bytes key = BYTES_NONE;
+	if (is_below_root(state, note->to))
+		key = file_event_moved_key(note->to, note->path, arena);
+	else if (note->kind == NOTE_EXCHANGE && is_below_root(state, note->path))
+		key = file_event_moved_key(note->path, note->to, arena);
+	return object_key_is_directory(key) ? key : BYTES_NONE;
 }
 
 /* Removals come first, because a new object may take the name of a removed one. */
 static void file_events_add_unnoted(const struct file_event_state *state, const struct kv_change *change,
-                                    struct file_events *file_events)
+                                    struct bytes arrived, struct file_events *file_events)
 {
-	struct directory_cache cache = {.state = state};
+	struct directory_cache cache = {.state = state, .arrived = arrived};
 	struct file_events vanished = {.arena = file_events->arena};
 	for (size_t at = 0; at < change->event_count; at++) {
 		const struct kv_event *event = &change->events[at];
-		if (bytes_equal(event->record.key, state->root))
+		struct bytes key = event->record.key;
+		if (bytes_equal(key, state->root))
 			file_events_add_marker(event, file_events);
-		if (event->type == KV_EVENT_PUT || !is_below_root(state, event))
+		bool is_displaced = event->has_prev && has_arrived(&cache, key);
+		if ((event->type == KV_EVENT_PUT && !is_displaced) || !is_below_root(state, key))
 			continue;
-		if (!object_key_is_directory(event->record.key))
-			file_events_add(file_events, (struct file_event){.kind = HELPER_REMOVE,
-			                                                 .key = event->record.key,
-			                                                 .record_id = event->record.id});
-		find_vanished(&cache, event->record.key, &vanished);
+		uint64_t id = is_displaced ? event->prev.id : event->record.id;
+		if (!object_key_is_directory(key))
+			file_events_add(file_events,
+			                (struct file_event){.kind = HELPER_REMOVE, .key = key, .record_id = id});
+		find_vanished(&cache, key, &vanished);
 	}
 	file_events_add_vanished(&vanished, file_events);
-	/* A write to a file with several names is reported under one of them. */
-	for (size_t at = 0; at < change->event_count; at++)
-		if (change->events[at].type == KV_EVENT_PUT && !change->events[at].is_echo &&
-		    is_below_root(state, &change->events[at]))
-			file_events_add_put(&cache, change, &change->events[at], file_events);
+	if (arrived.size != 0)
+		file_events_add(file_events, (struct file_event){.kind = HELPER_MAKE, .key = arrived});
+	/* A file with several names is reported under each, because a command may have saved it under another name
+	 * than its user did. */
+	for (size_t at = 0; at < change->event_count; at++) {
+		const struct kv_event *event = &change->events[at];
+		if (event->type == KV_EVENT_PUT && is_below_root(state, event->record.key) &&
+		    !has_arrived(&cache, event->record.key))
+			file_events_add_put(&cache, change, event, file_events);
+	}
+}
+
+/* A mount with another root may have moved the object into this root or out of it, or made or removed the root. */
+static bool note_applies(const struct file_event_state *state, const struct note *note)
+{
+	if (note->kind == NOTE_ATTR)
+		return node_key_is_shown(state->root, note->path);
+	return is_below_root(state, note->path) && (note->to.size == 0 || is_below_root(state, note->to));
 }
 
 void file_events_of_change(const struct file_event_state *state, const struct kv_change *change,
                            const struct note *note, struct file_events *file_events)
 {
 	check(object_key_is_directory(state->root));
-	/* A mount with another root may have moved the object into this root, or out of it. */
-	if (note != NULL && node_key_is_shown(state->root, note->path) &&
-	    (note->to.size == 0 || node_key_is_shown(state->root, note->to)))
+	if (note != NULL && note_applies(state, note))
 		file_events_add_noted(change, note, file_events);
 	else
-		file_events_add_unnoted(state, change, file_events);
+		file_events_add_unnoted(state, change, arrived_directory(state, note, file_events->arena), file_events);
 }

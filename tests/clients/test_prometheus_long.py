@@ -17,7 +17,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import etcdctl
+from lib import etcdctl, lost_events
 from lib.cluster import SteadyCluster
 from lib.harness import Failure, Worker, errno_of, expect, load, save, sh, spawn, until
 from lib.metrics import Metrics
@@ -229,12 +229,11 @@ def a_mount_becomes_read_only(cluster):
         time.sleep(0.5)
 
     node = cluster[3]
-    with trial(cluster), running("inotifywait", "--monitor", node.mount):
+    with trial(cluster), lost_events.excused(node), running("inotifywait", "--monitor", node.mount):
         sh(f"mount --internal-only -o remount,ro '{node.mount}'")
         with repeating(change):
             expect_firing(cluster, "EtcfsEventsMissed", instance=node.target)
-        sh(f"mount --internal-only -o remount,rw '{node.mount}'")
-        change()  # health reports no_events until the node has repeated a change successfully
+        node.stop()  # Otherwise health would report the lost events for an hour.
 
 
 TRIALS = (a_voter_dies, the_quorum_is_lost, all_nodes_die, the_quota_refuses_a_save,

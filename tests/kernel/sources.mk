@@ -3,6 +3,7 @@ KERNEL_TESTS = \
 	tests/posix/test_posix.py \
 	tests/mount/commands/test_copy.py \
 	tests/mount/events/test_events.py \
+	tests/mount/events/test_events_kept.py \
 	tests/mount/events/test_events_masks.py \
 	tests/mount/failures/test_survival.py \
 	tests/mount/files/test_locks.py \

@@ -118,6 +118,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \
 	tests/mount/commands/test_own_mount_long.py \
+	tests/mount/events/test_events_kept_long.py \
 	tests/mount/events/test_events_many.py \
 	tests/mount/events/test_events_stress.py \
 	tests/mount/events/test_promise.py \

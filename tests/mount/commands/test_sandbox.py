@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from lib import etcdctl
+from lib import etcdctl, lost_events
 from lib.cluster import Cluster
 from lib.harness import expect, load, of_threads, save, spawn, until
 from lib.restarts import restart
@@ -105,10 +105,13 @@ def a_refused_system_call_is_in_the_log(cluster):
     prepare(cluster[1] / "refusal")
     node.stop()
     node.prefix = [*node.usual, *SANDBOX, "--without", "utimensat"]
-    node.start().wait_ready()
-    expect((node / "refusal/d/file").exists(), "the kernel knows the directory")
-    os.chmod(cluster[1] / "refusal/d/file", 0o600)
-    until(lambda: "replay_refused" in load(node.log), 20, "the log says that events are missing")
+    with lost_events.excused(node):
+        node.start().wait_ready()
+        expect((node / "refusal/d/file").exists(), "the kernel knows the directory")
+        os.chmod(cluster[1] / "refusal/d/file", 0o600)
+        until(lambda: "replay_refused" in load(node.log), 20, "the log says that events are missing")
+        node.wait_logged(f" event_lost path={node.mount}/refusal/d/file ")
+        node.stop()
 
 
 if __name__ == "__main__":

@@ -8,15 +8,16 @@ import itertools
 import os
 import signal
 
-from lib import former, lost_events
+from lib import lost_events
 from lib.cluster import SteadyCluster
-from lib.harness import BUILDDIR, expect, load, save, sh, until
+from lib.harness import expect, load, save, sh, until
 from lib.metrics import Metrics
 from lib.recorder import Recorder
 from lib.restarts import crash, restart, wait_settled
 from lib.runner import Group, run_groups
 
 SECONDS = 20
+LINES_SHOWN = 40
 LONG_NAME = "n" * 300
 TREE = "mkdir -p marks d/sub; echo old | tee d/file d/sub/inner; ln -s file d/link"
 WATCHED = {"top": ".", "d": "d", "file": "d/file", "sub": "d/sub", "inner": "d/sub/inner"}
@@ -57,7 +58,7 @@ class Scene:
         try:
             until(lambda: set(wanted) <= set(self.events()), SECONDS, f"the watcher gets {wanted}")
         finally:
-            print(self.recorder.end(self.there / "marks"))
+            print(self.recorder.end(self.there / "marks")[:LINES_SHOWN])
         expect(not set(never) & set(self.events()), f"the watcher gets none of {never}")
 
     def expect_replaced(self, *more):
@@ -74,9 +75,10 @@ def a_replaced_file_is_renamed_onto_its_name(cluster):
 
 def a_file_that_is_changed_in_place_keeps_its_watches(cluster):
     for script in ("echo new >d/file", "touch d/file"):
-        scene = Scene(cluster)
+        scene = Scene(cluster, "ln d/file backup")
         scene.together(script)
-        scene.expect("d CLOSE_WRITE file", "file CLOSE_WRITE", never=["file DELETE_SELF", "d MOVED_TO file"])
+        scene.expect("d CLOSE_WRITE file", "file CLOSE_WRITE", "top CLOSE_WRITE backup",
+                     never=["file DELETE_SELF", "d MOVED_TO file"])
 
 
 def each_command_renames_a_link_onto_its_name(cluster):
@@ -201,42 +203,12 @@ def a_lost_event_is_logged_and_reported(cluster):
         until(is_reported, SECONDS, "the loss is reported, although events work again")
 
 
-def events_work_with_the_previous_release(cluster):
-    def install(folder):
-        sh(f"cp {folder}/etcfsd {node.program}.new; mv {node.program}.new {node.program}")
-
-    node, previous = cluster[2], former.programs(former.FIFTH)
-    node.stop()
-    node.program = node.folder / "etcfsd"
-    install(BUILDDIR)
-    node.start().wait_ready()
-    scene = Scene(cluster)
-    with scene.delayed():
-        scene.together("sed -i s/old/new/ d/file")
-        cluster.wait_applied()
-        install(previous)
-        restart(node)
-    scene.expect_replaced()
-    scene = Scene(cluster)
-    sh("touch d/file; set -C; : >d/empty; echo new >d/new", cwd=scene.there)
-    scene.expect("file ATTRIB", "d CLOSE_WRITE empty", "d CLOSE_WRITE new")
-    scene = Scene(cluster)
-    with scene.delayed():
-        cluster[1].etcfs("rm", "-r", f"{scene.key}/d")
-        expect(not os.path.exists(scene.here / "d"), "the directory is gone")
-        install(BUILDDIR)
-        restart(node)
-    scene.expect(*ALL_DELETED)
-
-
 if __name__ == "__main__":
     IN_BOTH_MODES = (a_replaced_file_is_renamed_onto_its_name, a_deleted_directory_reaches_the_watchers_inside,
                      a_local_rmdir_does_not_swallow_the_events_inside)
     run_groups(Group(SteadyCluster(2), *IN_BOTH_MODES, a_file_that_is_changed_in_place_keeps_its_watches,
                      each_command_renames_a_link_onto_its_name, later_changes_in_a_batch_do_not_hide_earlier_ones,
-                     any_change_of_an_open_file_is_followed_by_its_close, a_close_needs_no_commit,
-                     events_work_with_the_previous_release),
+                     any_change_of_an_open_file_is_followed_by_its_close, a_close_needs_no_commit),
                Group(SteadyCluster(2, reads="local"), *IN_BOTH_MODES, label="local"),
                Group(SteadyCluster(2, supervise=True), queued_events_survive_a_reload_and_a_crash,
-                     a_lost_event_is_logged_and_reported),
-               exhaustive=[events_work_with_the_previous_release])
+                     a_lost_event_is_logged_and_reported))

@@ -234,6 +234,18 @@ static void the_root_itself_is_never_made_or_removed(void **state)
 	assert_string_equal(events_of(first, &marker, 1, &said), "attr /");
 }
 
+static void a_directory_from_outside_the_root_is_new(void **state)
+{
+	const struct directory directories[] = {{"/etc/d/", 1}, {"/etc/d/sub/", 1}, {0}};
+	const struct kv_event moved[] = {deleted("/out/sub/f", 7), put("/etc/d/sub/f", "", 7, NOW)};
+	struct note said = note(NOTE_RENAME, "/out/", "/etc/d/");
+	assert_string_equal(events_below("/etc/", directories, moved, 2, &said), "make /etc/d/");
+	const struct kv_event swapped[] = {put_over("/out/sub/f", "", 6, 7), put_over("/etc/d/sub/f", "", 7, 6)};
+	said = note(NOTE_EXCHANGE, "/etc/d/", "/out/");
+	assert_string_equal(events_below("/etc/", directories, swapped, 2, &said),
+	                    "remove /etc/d/sub/f #6; remove /etc/d/sub/; remove /etc/d/; make /etc/d/");
+}
+
 static void keys_outside_the_root_have_no_events(void **state)
 {
 	struct kv_event events[] = {put("elsewhere", "x", 7, NOW), deleted("elsewhere/f", 8)};
@@ -285,11 +297,11 @@ static void removals_come_before_new_objects(void **state)
 	assert_string_equal(events_of(none, both, 2, NULL), "remove /a/b #3; remove /a/; create-written /a #7");
 }
 
-static void a_write_to_a_file_with_several_names_is_one_event(void **state)
+static void a_write_to_a_file_with_several_names_has_an_event_for_each(void **state)
 {
 	struct kv_event events[] = {put("/etc/f", "content", 7, 3), put("/etc/g", "content", 7, 3)};
 	events[1].is_echo = true;
-	assert_string_equal(events_of(etc, events, 2, NULL), "content /etc/f #7");
+	assert_string_equal(events_of(etc, events, 2, NULL), "content /etc/f #7; content /etc/g #7");
 	struct note said = note(NOTE_LINK, "/etc/f", "/etc/new");
 	struct kv_event new = put("/etc/new", "content", 7, NOW);
 	assert_string_equal(events_of(etc, &new, 1, &said), "link /etc/new > /etc/f #7");
@@ -298,7 +310,7 @@ static void a_write_to_a_file_with_several_names_is_one_event(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(a_write_to_a_file_with_several_names_is_one_event),
+	    cmocka_unit_test(a_write_to_a_file_with_several_names_has_an_event_for_each),
 	    cmocka_unit_test(a_noted_operation_has_its_own_event),
 	    cmocka_unit_test(a_noted_removal_names_the_object_that_it_took),
 	    cmocka_unit_test(a_rename_names_the_object_that_it_replaced),
@@ -309,6 +321,7 @@ int main(void)
 	    cmocka_unit_test(directories_that_end_with_their_last_key_are_removed_deepest_first),
 	    cmocka_unit_test(a_marker_of_a_client_is_an_event_only_if_it_makes_the_directory),
 	    cmocka_unit_test(the_root_itself_is_never_made_or_removed),
+	    cmocka_unit_test(a_directory_from_outside_the_root_is_new),
 	    cmocka_unit_test(keys_outside_the_root_have_no_events),
 	    cmocka_unit_test(a_put_without_a_note_has_the_event_of_its_difference),
 	    cmocka_unit_test(removals_come_before_new_objects),
