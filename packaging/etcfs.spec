@@ -42,7 +42,10 @@ fi
 
 %postun
 #FUNCTIONS#
-[ "$1" = 0 ] || exit 0
+if [ "$1" != 0 ]; then
+	after_replacement "$(/usr/sbin/etcfsd --version 2>/dev/null | cut -d ' ' -f 2)"
+	exit 0
+fi
 # rpm has no purge, so this is the only chance to disable the units.
 units=$(disable_units | sort -u | xargs)
 if [ -n "$units" ]; then

@@ -98,6 +98,25 @@ after_install() {
 		control_units restart etcfs-notify.service || true
 }
 
+# after_replacement NEW_VERSION
+# Runs in the package that has just been replaced. Releases before 0.6.0 reject the settings below, one of which the
+# files preset writes. After a downgrade, the next restart or boot would leave neither the mount nor the local copy.
+after_replacement() {
+	case $1 in
+	0.[1-5].*) ;;
+	*) return 0 ;;
+	esac
+	newer="^\s*(reads\s*[=:]\s*[\"']?available|allow-exposed-keys\s*[=:])"
+	lines=$(grep -HnsiE "$newer" /etc/etcfsd.conf) || return 0
+	if sed -i --follow-symlinks -E "/$newer/I s/^/# /" /etc/etcfsd.conf; then
+		echo "etcfs: etcfsd $1 cannot start with these lines, so they were commented out."
+		echo "etcfs: restore them after your next upgrade:"
+	else
+		echo "etcfs: etcfsd $1 cannot start with these lines. Remove them before you restart or reboot:"
+	fi
+	printf '%s\n' "$lines" | sed 's/^/etcfs:   /'
+}
+
 # before_removal [PURGE_COMMAND]
 # Stops the daemon, and turns the mount point back into an ordinary directory.
 before_removal() {

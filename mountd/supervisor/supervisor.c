@@ -331,13 +331,14 @@ static void supervisor_run(char **argv)
 /* ---- the unit's other commands ---- */
 
 /* For ExecStopPost=. systemd kills only the supervisor. So if the next supervisor could not be started, or if a stop
- * has timed out, a daemon is left that nobody else would stop. */
+ * has timed out or has canceled a restart, a daemon is left that nobody else would stop. */
 static void supervisor_stop_orphan(void)
 {
 	record_open();
 	pid_t daemon = record_find_daemon();
 	AUTO_FD int process = daemon > 0 ? pidfd_open(daemon, 0) : -1;
-	if (unit_take_marker(UNIT_ACTIVE) || process < 0)
+	bool was_active = unit_take_marker(UNIT_ACTIVE);
+	if (process < 0 || (was_active && unit_expedite_restart()))
 		return;
 	struct pollfd exited = {.fd = process, .events = POLLIN};
 	pidfd_send_signal(process, SIGTERM, NULL, 0);

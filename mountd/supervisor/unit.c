@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -12,6 +14,7 @@
 #include "base/memory.h"
 
 #define UNIT_VARIABLE "ETCFSD_SUPERVISE"
+#define UNIT_NAME_VARIABLE "ETCFSD_UNIT"
 
 static const char *unit_directories(void)
 {
@@ -54,4 +57,25 @@ void unit_set_marker(const char *name)
 bool unit_take_marker(const char *name)
 {
 	return unit_is_supervised() && unit_remove(name);
+}
+
+/* Runs a shell command with the unit's name in $1, and returns whether it succeeded. */
+static bool unit_run(const char *command)
+{
+	const char *name = getenv(UNIT_NAME_VARIABLE), *words[] = {"/bin/sh", "-c", command, "sh", name, NULL};
+	pid_t child;
+	int status;
+	return name != NULL && posix_spawn(&child, words[0], NULL, NULL, (char *const *)words, environ) == 0 &&
+	       waitpid(child, &status, 0) == child && status == 0;
+}
+
+bool unit_expedite_restart(void)
+{
+	if (strcmp(getenv("SERVICE_RESULT") ?: "", "success") != 0) {
+		if (unit_run("systemctl show --property Restart \"$1\" | grep -qx Restart=no"))
+			return false;
+		/* With this job mode, the request never replaces a stop that is already queued. */
+		unit_run("systemctl restart --no-block --job-mode=fail \"$1\" 2>/dev/null");
+	}
+	return !unit_run("systemctl list-jobs --no-legend \"$1\" | grep -q ' stop '");
 }

@@ -26,3 +26,7 @@ char *unit_path(const char *name);
 /* These do nothing outside such a unit. unit_take_marker() removes the marker, and returns whether it existed. */
 void unit_set_marker(const char *name);
 bool unit_take_marker(const char *name);
+/* For ExecStopPost=, if a daemon has outlived its supervisor. While systemd waits for RestartSec=, a stop runs none of
+ * the unit's commands, so it would miss that daemon. This skips the wait. Returns false if no supervisor will follow,
+ * because the unit is being stopped or has Restart=no. */
+bool unit_expedite_restart(void);

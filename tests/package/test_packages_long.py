@@ -10,12 +10,14 @@ without packages.
 """
 
 import os
+import re
 import shutil
 from functools import partial
 from pathlib import Path
 
 import recipes
 from containers import Site, need_control_groups
+from lib import former
 from lib.harness import expect, load, make_package, scaled, sh, until
 from lib.runner import Group, after, run_groups
 from manual import TOP, Page
@@ -57,6 +59,28 @@ def repack(package, folder, version, program=None):
     sh(f"dpkg-deb -Znone --build {place} {place}.deb")
     shutil.rmtree(place)
     return Path(f"{place}.deb")
+
+
+def former_package(folder, commit, version):
+    """A package with the programs, units and maintainer scripts of a release. The programs are built for /usr/local."""
+    def git(words):
+        return sh(f"git -c safe.directory='*' {words}", cwd=former.SOURCE)
+
+    programs, root = former.programs(commit), folder / "former"
+    sh(f"dpkg-deb --raw-extract {built('bookworm')} {root} && cd {root} && rm DEBIAN/md5sums && "
+       f"cp {programs}/etcfsd usr/sbin && cp {programs}/etcfs usr/bin && rm lib/systemd/system/* && "
+       f"sed -i 's/^Version: .*/Version: {version}/' DEBIAN/control")
+    for name in git(f"ls-tree --name-only {commit} debian/ mountd/systemd/").split():
+        text = git(f"show {commit}:{name}")
+        if name.endswith(".service.in"):
+            text = re.sub("@(s?bin)dir@", r"/usr/\1", text).replace("@sysconfdir@", "/etc")
+            (root / "lib/systemd/system" / Path(name).stem).write_text(text)
+        elif name.startswith("debian/etcfs.p"):
+            text = re.sub("#FUNCTIONS#", lambda _: git(f"show {commit}:packaging/maintainer.sh"), text)
+            (root / "DEBIAN" / name.rpartition(".")[2]).write_text(text)
+    sh(f"dpkg-deb -Znone --build {root} {root}.deb")
+    shutil.rmtree(root)
+    return Path(f"{root}.deb")
 
 
 class Packages(Site):
@@ -193,7 +217,7 @@ def the_sandbox_allows_backups_and_a_copy(site):
     machine.run("echo 'backup-dir = /var/tmp/backups' >>/etc/etcfsd.conf && systemctl reload etcfsd")
     until(lambda: list((machine / "var/tmp").glob("backups/*.backup")), READY_SECONDS, "there is a backup")
     until(lambda: (machine / "var/lib/etcfs-copy/files/motd").exists(), READY_SECONDS, "there is a copy")
-    machine.run("systemctl enable etcfs-copy && systemctl disable --now etcfsd")
+    machine.run("systemctl disable --now etcfsd && systemctl enable etcfs-copy")
     for then in (machine.reboot, lambda: machine.run("systemctl enable --now etcfsd")):
         expect(machine.run("cat /etc.d/motd") == "good morning\n", "programs find the copy")
         expect("Read-only" in machine.run("touch /etc.d/motd", 1), "nobody can change it")
