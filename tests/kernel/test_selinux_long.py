@@ -36,6 +36,27 @@ def the_mount_survives_a_restart_and_a_crash(machine):
 
 
 @after(a_node_starts)
+def the_mount_survives_a_kill_of_the_supervisor(machine):
+    machine.sh("echo 1 >/etc.d/kept; exec 3</etc.d/kept; daemon=$(cat /var/lib/etcfs/lock)\n"
+               "systemctl kill --kill-whom=main --signal=KILL etcfsd; tail --pid $daemon -f /dev/null; grep 1 <&3")
+    machine.wait("systemctl is-active etcfsd")
+
+
+@after(a_node_starts)
+def the_mount_survives_an_out_of_memory_kill(machine):
+    """In a container, systemd may lack the memory controller, and then OOMPolicy= has no effect. Here, a file in
+    memory uses up the unit's limit, and the kernel chooses the daemon."""
+    machine.sh("echo 1 >/etc.d/kept; exec 3</etc.d/kept; daemon=$(cat /var/lib/etcfs/lock); choom -n 1000 -p $daemon\n"
+               "main=$(systemctl show --property MainPID etcfsd); cd /sys/fs/cgroup/system.slice/etcfsd.service\n"
+               "echo 64M >memory.max\n"
+               "(echo 0 >cgroup.procs; while grep -qx 'oom_kill 0' memory.events; do head -c 1M /dev/zero; done\n"
+               " echo max >memory.max) >/dev/shm/filler\n"
+               "rm /dev/shm/filler; tail --pid $daemon -f /dev/null; grep 1 <&3; echo 2 >/etc.d/kept\n"
+               "systemctl is-active etcfsd; test $main = $(systemctl show --property MainPID etcfsd)")
+    machine.wait("journalctl -u etcfsd | grep 'OOM killer'")
+
+
+@after(a_node_starts)
 def a_synced_cron_job_runs(machine):
     job = "echo '* * * * * root touch /tmp/{0}' >{1}".format
     machine.sh(f"{job('before', '/etc/cron.d/replaced')}; etcfs sync add --yes /etc/cron.d\n"

@@ -90,6 +90,23 @@ def a_node_mounts_on_the_host(site):
     expect(not findings(host) & {"no_events", "no_file_handles", "hidden_writers"}, findings(host))
 
 
+def expect_crash_survived(site):
+    host, log = site[2], site.folder / "events"
+    watcher = host.start(f"exec inotifywait --event close_write {FILES}/nginx", log)
+    until(lambda: "established" in load(log), READY_SECONDS, "the watch has begun")
+    host.run("main=$(podman inspect -f {{.State.Pid}} etcfs) && kill -KILL $(cat /proc/$main/task/$main/children)")
+    wait_for(host, "podman logs etcfs", "daemon_crashed")
+    site[1].run("echo >/etc.d/nginx/later")
+    until(lambda: watcher.poll() is not None, READY_SECONDS, "the host gets an event")
+    expect("CLOSE later" in load(log), load(log))
+    wait_for(host, "podman exec etcfs etcfs health", "recovered from a crash")
+
+
+@after(a_node_mounts_on_the_host)
+def the_mount_survives_a_crash_of_the_daemon(site):
+    expect_crash_survived(site)
+
+
 @after(a_node_mounts_on_the_host)
 def the_mount_returns_after_a_crash(site):
     """The other container runs a daemon only because the image has no other program that keeps running."""
@@ -135,6 +152,7 @@ def the_container_of_the_daemonset_observes(site):
              f"--volume /etc/etcfs-certificates:/etc/etcfs-certificates:ro {IMAGE} {arguments}")
     expect_files_and_events(site)
     expect(not findings(host) & {"no_events", "no_file_handles", "hidden_writers"}, findings(host))
+    expect_crash_survived(site)  # Here the supervisor is process 1.
     member.run("systemctl stop etcfsd")
     host.run("podman kill etcfs && podman wait etcfs && podman start etcfs")
     wait_for(host, f"ls {FILES}/nginx", "conf")
@@ -143,6 +161,6 @@ def the_container_of_the_daemonset_observes(site):
 
 if __name__ == "__main__":
     run(partial(Hosts, "bookworm", 2), the_image_loads, it_replaces_etcd_without_privileges, a_node_mounts_on_the_host,
-        the_mount_returns_after_a_crash, missing_privileges_have_the_documented_effects,
-        the_container_of_the_daemonset_observes,
+        the_mount_survives_a_crash_of_the_daemon, the_mount_returns_after_a_crash,
+        missing_privileges_have_the_documented_effects, the_container_of_the_daemonset_observes,
         seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"], prepare=prepare)

@@ -137,12 +137,14 @@ def a_stop_leaves_the_copy(site):
 
 def the_mount_is_back_after_a_crash(site):
     machine = site[2]
-    for _ in range(3):
-        pid = machine.run(f"{PID} etcfsd")
-        machine.run("kill -KILL $(cat /var/lib/etcfs/lock)")
-        until(lambda pid=pid: machine.run(f"{PID} etcfsd", None) != pid, READY_SECONDS, "the daemon has ended")
+    lock, daemon = machine / "var/lib/etcfs/lock", "$(cat /var/lib/etcfs/lock)"
+    for event in (*[f"kill -KILL {daemon}"] * 3, f"kill -STOP {daemon}", f"kill -KILL $({PID} etcfsd)"):
+        pid = lock.read_text()
+        machine.run(event)
+        until(lambda pid=pid: lock.read_text() != pid, READY_SECONDS, f"the next daemon runs after {event}")
         wait_mounted(machine)
         expect_shared(site, machine)
+        wait_for(machine, "etcfs health", "need a restart")
 
 
 def a_machine_without_a_quorum_lets_its_user_in(site):

@@ -5,7 +5,6 @@ test_image_long.py tests the container image."""
 
 import contextlib
 import re
-import shutil
 import tempfile
 from functools import partial
 from pathlib import Path
@@ -193,6 +192,16 @@ def an_older_or_broken_rpm_does_not_replace_the_daemon(site):
         rpm(machine, "--upgrade --oldpackage etcfs-*.rpm")
 
 
+@after(the_rpm_starts_nothing)
+def an_rpm_downgrade_disables_newer_settings(site):
+    machine = site[1]
+    machine.run("echo 'reads = available' >>/etc/etcfsd.conf")
+    other_rpm(site, machine, "0.5.0", "#!/bin/sh\necho etcfsd 0.5.0\n")
+    expect("reads = available" in (said := rpm(machine, "--upgrade --oldpackage other.rpm")), said)
+    machine.run("grep -x '# reads = available' /etc/etcfsd.conf")
+    rpm(machine, "--upgrade etcfs-*.rpm")
+
+
 @after(an_rpm_upgrade_keeps_the_mount_and_restarts_sync)
 def erasing_the_rpm_keeps_the_data(site):
     machine = site[1]
@@ -210,25 +219,6 @@ def erasing_the_rpm_keeps_the_data(site):
     units = "etcfsd etcfs-sync etcfs-reload@dbus"
     states = machine.run(f"systemctl is-enabled {units}; systemctl is-active {units}")
     expect(states == "enabled\n" * 3 + "active\n" * 3, f"the printed command restores all services:\n{states}")
-
-
-def package_of_0_3_0(folder):
-    """A package with the programs, units and maintainer scripts of 0.3.0. Those programs were built for /usr/local."""
-    programs, root = former.programs(former.THIRD), folder / "former"
-    sh(f"dpkg-deb --raw-extract {packages.built('bookworm')} {root} && cd {root} && rm DEBIAN/md5sums && "
-       f"cp {programs}/etcfsd usr/sbin && cp {programs}/etcfs usr/bin && rm lib/systemd/system/* && "
-       "sed -i 's/^Version: .*/Version: 0.3.0~deb12/' DEBIAN/control")
-    git = partial(sh, cwd=former.SOURCE)
-    for name in git(f"git -c safe.directory='*' ls-tree --name-only {former.THIRD} debian/ mountd/systemd/").split():
-        text = git(f"git -c safe.directory='*' show {former.THIRD}:{name}")
-        if name.endswith(".service.in"):
-            text = re.sub("@(s?bin)dir@", r"/usr/\1", text).replace("@sysconfdir@", "/etc")
-            (root / "lib/systemd/system" / Path(name).stem).write_text(text)
-        elif name.startswith("debian/etcfs.p"):
-            (root / "DEBIAN" / name.rpartition(".")[2]).write_text(text)
-    sh(f"dpkg-deb -Znone --build {root} {root}.deb")
-    shutil.rmtree(root)
-    return Path(f"{root}.deb")
 
 
 def upgrade_to_portable(site, machine, package):
@@ -250,7 +240,7 @@ def the_native_package_upgrades_to_the_portable_one(site):
 
 
 def version_0_3_0_upgrades_to_the_portable_package(site):
-    upgrade_to_portable(site, site[2], package_of_0_3_0(site.folder))
+    upgrade_to_portable(site, site[2], packages.former_package(site.folder, former.THIRD, "0.3.0~deb12"))
 
 
 def the_tarball_installs_and_upgrades(site):
@@ -270,8 +260,8 @@ if __name__ == "__main__":
            a_lock_survives_a_reload, the_cluster_survives_a_crash_of_each_node,
            an_ordinary_user_mounts_with_the_systems_fusermount, a_purge_leaves_only_data)
     others = (the_rpm_starts_nothing, an_rpm_upgrade_keeps_the_mount_and_restarts_sync,
-              an_older_or_broken_rpm_does_not_replace_the_daemon, erasing_the_rpm_keeps_the_data,
-              the_tarball_installs_and_upgrades)
+              an_older_or_broken_rpm_does_not_replace_the_daemon, an_rpm_downgrade_disables_newer_settings,
+              erasing_the_rpm_keeps_the_data, the_tarball_installs_and_upgrades)
     run_groups(
         Group(tempfile.TemporaryDirectory, every_file_has_a_checksum, every_artifact_has_the_same_programs_and_notices,
               the_sources_are_those_that_the_notices_name, the_rpm_needs_only_what_rhel_9_has, label="files"),

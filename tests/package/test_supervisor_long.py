@@ -5,37 +5,41 @@
 import contextlib
 import itertools
 import re
+import time
 from functools import partial
 from pathlib import Path
 
 from containers import group_root, need_control_groups
 from lib import former
-from lib.harness import Skip, expect, load, save, sh, until
+from lib.harness import Skip, expect, load, save, scaled, sh, spawn, until
 from lib.runner import Group, run_groups
 from recipes import wait_for
-from test_packages_long import PATIENCE, READY_SECONDS, Packages, repack, wait_healthy
+from test_packages_long import PATIENCE, READY_SECONDS, Packages, former_package, repack, wait_healthy
 
 MAIN, DAEMON = "$(systemctl show --property MainPID --value etcfsd)", "$(cat /var/lib/etcfs/lock)"
 CONFIG = "mount = /etc.d\ndata-dir = /var/lib/etcfs\ncopy-to = /var/lib/etcfs-copy\n"
 DROP_IN = "/etc/systemd/system/etcfsd.service.d/test.conf"
+UNIT_GROUP = "system.slice/etcfsd.service"
+# The keys are a controller and the version of control groups.
+LIMITS = {("memory", 1): {"memory.swappiness": "0", "memory.limit_in_bytes": "1M"},
+          ("memory", 2): {"memory.swap.max": "0", "memory.max": "1M"},
+          ("cpu", 1): {"cpu.cfs_period_us": "1000000", "cpu.cfs_quota_us": "1000"},
+          ("cpu", 2): {"cpu.max": "1000 1000000"}}
+TIMEOUT_SECONDS = 6
 NUMBERS = itertools.count()
 
 
 class Supervised(Packages):
     def __enter__(self):
         super().__enter__()
-        self.new, root = repack(self.package, self.folder, "1.0"), self.folder / "old"
-        unit = sh(f"git -c safe.directory='*' show {former.FIFTH}:mountd/systemd/etcfsd.service.in", cwd=former.SOURCE)
-        sh(f"dpkg-deb --raw-extract {self.package} {root}")
-        save(root / "lib/systemd/system/etcfsd.service",
-             unit.replace("@sbindir@", "/usr/sbin").replace("@sysconfdir@", "/etc"))
-        sh(f"dpkg-deb -Znone --build {root} {root}.deb")
-        self.old = repack(f"{root}.deb", self.folder, "0.5.0", (former.programs(former.FIFTH) / "etcfsd").read_bytes())
+        self.new = repack(self.package, self.folder, "1.0")
+        self.old = former_package(self.folder, former.FIFTH, "0.5.0")
         return self
 
     def start(self, package):
         machine = self[1]
         machine.run(f"systemctl stop etcfsd; rm -f {DROP_IN}; mkdir -p /etc.d $(dirname {DROP_IN})")
+        machine.run("ln -sf /etc/etcfsd.conf /usr/local/etc/")  # for the older programs
         save(machine / "etc/etcfsd.conf", CONFIG)
         self.install(machine, package)
         machine.run("systemctl daemon-reload && systemctl enable --now etcfsd && echo text >/etc.d/file")
@@ -76,6 +80,10 @@ def _is_supervised(machine):
     return len(set(machine.run(f"echo {MAIN} {DAEMON}").split())) == 2
 
 
+def _state(machine):
+    return machine.run("systemctl show --property SubState --value etcfsd").strip()
+
+
 def _crashes(machine):
     return int(re.search(r"(?m)^etcfs_crashes_total (\d+)", machine.run("curl -s 127.0.0.1:2379/metrics"))[1])
 
@@ -83,7 +91,7 @@ def _crashes(machine):
 def _processes(machine):
     """Those of the unit, by their pids outside the machine."""
     with contextlib.suppress(OSError):
-        return load(machine.group / "system.slice/etcfsd.service/cgroup.procs").split()
+        return load(machine.group / UNIT_GROUP / "cgroup.procs").split()
     return []
 
 
@@ -115,6 +123,21 @@ def a_failed_restart_leaves_the_copy_and_no_process(site):
         _expect_stopped(machine)
 
 
+def a_stop_finds_a_daemon_that_has_lost_its_supervisor(site):
+    """The drop-ins hold the unit in a state that normally lasts a second or less."""
+    gate = ("ExecStopPost=\nExecStopPost=sh -c 'until systemctl list-jobs | grep -q stop; do sleep 0.1; done'\n"
+            "ExecStopPost=/usr/sbin/etcfsd --config-file /etc/etcfsd.conf --show-copy")
+    for settings, event, states in (("RestartSec=1h", f"kill -KILL {MAIN}", ("auto-restart", "running")),
+                                    ("Restart=no", f"kill -KILL {MAIN}", ("failed",)),
+                                    (gate, f"kill -KILL {MAIN}", ("stop-post",)),
+                                    (gate, "systemctl restart --no-block etcfsd", ("stop-post",))):
+        machine = site.start(site.new)
+        save(machine / DROP_IN[1:], f"[Service]\n{settings}\n")
+        machine.run(f"systemctl daemon-reload && old={MAIN} && {event} && while [ {MAIN} = $old ]; do sleep 0.1; done")
+        until(lambda machine=machine, states=states: _state(machine) in states, READY_SECONDS, f"one of {states}")
+        _expect_stopped(machine)
+
+
 def a_daemon_stops_if_the_next_supervisor_hangs(site):
     machine = site.start(site.new)
     machine.run("echo 'takeover-timeout = 5s' >>/etc/etcfsd.conf && systemctl reload etcfsd && "
@@ -132,34 +155,71 @@ def a_kill_of_the_whole_unit_is_reported(site):
 
 
 @contextlib.contextmanager
-def _tiny_memory_group(name):
-    """Yields the group's file of processes, and the file that counts its kills."""
-    if own := re.search(r":memory:(.*)", load("/proc/self/cgroup")):  # version 1
-        group, events = Path(f"/sys/fs/cgroup/memory{own[1]}", name), "memory.oom_control"
-        limits = {"memory.swappiness": "0", "memory.limit_in_bytes": "1M"}
+def _daemon_limited(machine, controller):
+    """Moves the daemon alone into a control group with the LIMITS of this controller, and yields the group."""
+    inner, name = machine.run(f"echo {DAEMON}").strip(), f"{machine.space}-{controller}"
+    (daemon,) = (pid for pid in _processes(machine) if re.search(rf"NSpid:.*\t{inner}\n", load(f"/proc/{pid}/status")))
+    if own := re.search(rf":{controller}(?:,\w+)?:(.*)", load("/proc/self/cgroup")):
+        home = Path(f"/sys/fs/cgroup/{controller}{own[1]}")
+        group, limits = home / name, LIMITS[controller, 1]
     else:
-        group, events, limits = group_root() / name, "memory.events", {"memory.swap.max": "0", "memory.max": "1M"}
+        home, group, limits = machine.group / UNIT_GROUP, group_root() / name, LIMITS[controller, 2]
     group.mkdir()
     try:
         for file, value in limits.items():
             if not (group / file).exists():
                 raise Skip(f"control groups have no {file}")
             save(group / file, value)
-        yield group / "cgroup.procs", group / events
+        save(group / "cgroup.procs", daemon)
+        yield group
     finally:
+        for pid in load(group / "cgroup.procs").split():
+            save(home / "cgroup.procs", pid)
         group.rmdir()
 
 
 def the_mount_survives_an_out_of_memory_kill(site):
     machine = site.start(site.new)
-    inner = machine.run(f"echo {DAEMON}").strip()
-    (daemon,) = (pid for pid in _processes(machine) if re.search(rf"NSpid:.*\t{inner}\n", load(f"/proc/{pid}/status")))
-    with _mount_kept(machine), _tiny_memory_group(f"{machine.space}-oom") as (members, events):
-        with _daemon_replaced(machine):
-            save(members, daemon)
-            machine.run("for n in $(seq 20); do head -c 1000000 /dev/urandom >/etc.d/large; done", None)
-        expect(re.search(r"oom_kill [1-9]", load(events)), "the kernel has killed the daemon")
+    with _mount_kept(machine), _daemon_replaced(machine), _daemon_limited(machine, "memory") as group:
+        machine.run("for n in $(seq 20); do head -c 1000000 /dev/urandom >/etc.d/large; done", None)
+        sh("grep -qs 'oom_kill [1-9]' memory.oom_control memory.events", cwd=group)
     wait_for(machine, "etcfs health", "recovered from a crash")
+
+
+@contextlib.contextmanager
+def _daemon_starved(machine):
+    """A busy loop uses up the little CPU time that the group has."""
+    loop = spawn(["sh", "-c", "while :; do :; done"], None)
+    try:
+        with _daemon_limited(machine, "cpu") as group:
+            save(group / "cgroup.procs", str(loop.pid))
+            yield
+    finally:
+        loop.kill()
+        loop.wait()
+
+
+@contextlib.contextmanager
+def _unit_paused(machine):
+    save(machine.group / UNIT_GROUP / "cgroup.freeze", "1")
+    try:
+        yield
+    finally:
+        save(machine.group / UNIT_GROUP / "cgroup.freeze", "0")
+
+
+def a_starved_or_paused_daemon_is_kept(site):
+    machine = site.start(site.new)
+    machine.run(f"echo 'takeover-timeout = {TIMEOUT_SECONDS}s' >>/etc/etcfsd.conf && systemctl reload etcfsd")
+    for stall in (_daemon_starved, _unit_paused):
+        with _mount_kept(machine):
+            with stall(machine):
+                callers = machine.start("yes /etc.d | head -n 6000 | xargs -P 12 -n 500 stat -f", site.folder / "calls")
+                time.sleep(2 * TIMEOUT_SECONDS)
+                is_slow = callers.poll() is None
+            expect(callers.wait(scaled(READY_SECONDS)) == 0, "no call has failed")
+        expect(_crashes(machine) == 0, f"{stall.__name__}: the daemon was not killed")
+        expect(is_slow, f"{stall.__name__}: the callers had to wait")
 
 
 def a_shutdown_stops_the_daemon_in_order(site):
@@ -171,6 +231,16 @@ def a_shutdown_stops_the_daemon_in_order(site):
     expect((machine / "var/lib/etcfs/stopped").exists(), "the daemon has recorded a clean stop")
     machine.boot()
     wait_healthy(machine)
+
+
+def a_service_that_starts_before_the_daemon_finds_the_copy(site):
+    machine = site.start(site.new)
+    save(machine / DROP_IN[1:], "[Service]\nExecStartPre=-cp /etc.d/file /run/early\n")
+    machine.reboot()
+    expect(machine.run("cat /run/early") == "text\n", "enabling etcfsd was enough")
+    machine.run("systemctl disable etcfsd")
+    machine.reboot()
+    machine.run("! mountpoint /etc.d")
 
 
 def an_upgrade_keeps_the_mount_and_gains_the_protection(site):
@@ -210,6 +280,20 @@ def a_downgrade_keeps_the_mount(site):
         expect(_is_supervised(machine) and _crashes(machine) == 0, "a restart upgrades it again, and nothing crashed")
 
 
+def a_downgrade_disables_the_settings_that_the_older_daemon_rejects(site):
+    settings = ("reads = available", "allow-exposed-keys: /service")
+    for command in ("reload", "restart"):
+        machine = site.start(site.new)
+        save(machine / "etc/etcfsd.conf", CONFIG + "".join(f"{line}\n" for line in settings))
+        expect("etcfs:" not in (said := site.install(machine, site.new)), f"an upgrade keeps them:\n{said}")
+        with _mount_kept(machine):
+            said = site.install(machine, site.old)
+            expect("0.5.0" in machine.run(f"systemctl {command} etcfsd && /proc/{DAEMON}/exe --version"), "0.5.0 runs")
+            expect(all(line in said for line in settings), f"the package names the lines:\n{said}")
+        expect(load(machine / "etc/etcfsd.conf").startswith(CONFIG), "the other lines are unchanged")
+        _expect_stopped(machine)
+
+
 def an_old_unit_file_gets_no_supervisor(site):
     machine = site.start(site.old)
     machine.run("cp /lib/systemd/system/etcfsd.service /run/systemd/system/")
@@ -224,9 +308,12 @@ def an_old_unit_file_gets_no_supervisor(site):
 if __name__ == "__main__":
     run_groups(Group(partial(Supervised, "bookworm", count=1), the_mount_never_waits_for_systemd,
                      a_failed_restart_leaves_the_copy_and_no_process, a_daemon_stops_if_the_next_supervisor_hangs,
+                     a_stop_finds_a_daemon_that_has_lost_its_supervisor, a_starved_or_paused_daemon_is_kept,
+                     a_service_that_starts_before_the_daemon_finds_the_copy,
                      a_kill_of_the_whole_unit_is_reported, the_mount_survives_an_out_of_memory_kill,
                      a_shutdown_stops_the_daemon_in_order, an_upgrade_keeps_the_mount_and_gains_the_protection,
                      a_failed_upgrade_falls_back_and_says_so, a_downgrade_keeps_the_mount,
+                     a_downgrade_disables_the_settings_that_the_older_daemon_rejects,
                      an_old_unit_file_gets_no_supervisor),
                seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"],
                prepare=need_control_groups)

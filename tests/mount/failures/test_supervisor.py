@@ -7,11 +7,14 @@ import os
 import shutil
 import signal
 import subprocess
+import tempfile
 import time
+from pathlib import Path
 
 from lib.cluster import Cluster, is_mounted
+from lib.disk import Disk
 from lib.faults import findings, give_clock, set_clock, wait_ended, wait_finding
-from lib.harness import BUILDDIR, children, expect, has_exited, load, save, scaled, sh, until
+from lib.harness import BUILDDIR, children, enter_namespace, expect, has_exited, load, save, scaled, sh, until
 from lib.metrics import Metrics
 from lib.restarts import crash, restart
 from lib.runner import run
@@ -114,6 +117,23 @@ def a_daemon_that_waits_for_its_disk_is_kept(_):
         expect(not node.logged("daemon_frozen"), "the daemon was not killed")
 
 
+def a_daemon_whose_filesystem_is_frozen_is_kept(_):
+    def prepare(node):
+        node.data = node.options["data_dir"] = disk.top / "data"
+    with tempfile.TemporaryDirectory() as folder, Disk(Path(folder, "disk"), 256) as disk, _supervised(prepare) as node:
+        try:
+            sh(f"fsfreeze --freeze {disk.top}")
+            callers = [subprocess.Popen(["mkdir", node / "new"]), *_occupy_all_threads(node)]
+            time.sleep(2 * FROZEN_SECONDS)
+            expect(callers[0].poll() != 0, "the daemon cannot save")
+        finally:
+            sh(f"fsfreeze --unfreeze {disk.top}")
+        for caller in callers:
+            caller.wait(scaled(SECONDS))
+        save(node.wait_ready() / "file", "later")
+        expect(Metrics(node).value("etcfs_crashes_total") == 0, "the daemon was not killed")
+
+
 def a_pause_of_all_processes_kills_nobody_and_ends_at_the_timeout(_):
     with _supervised() as node:
         daemon = node.daemon_pid()
@@ -148,7 +168,8 @@ def a_failed_start_keeps_its_exit_status(_):
 
 if __name__ == "__main__":
     SLOW = [a_deadlocked_daemon_is_replaced, a_daemon_that_waits_for_its_disk_is_kept,
-            a_pause_of_all_processes_kills_nobody_and_ends_at_the_timeout]
+            a_daemon_whose_filesystem_is_frozen_is_kept, a_pause_of_all_processes_kills_nobody_and_ends_at_the_timeout]
     run(contextlib.nullcontext(), health_reports_a_crash_for_an_hour, other_members_report_a_lost_mount,
         a_recovery_uses_the_last_program_and_configuration_that_worked, a_stopped_daemon_is_replaced,
-        no_process_outlasts_the_supervisor, a_failed_start_keeps_its_exit_status, *SLOW, exhaustive=SLOW)
+        no_process_outlasts_the_supervisor, a_failed_start_keeps_its_exit_status, *SLOW, exhaustive=SLOW,
+        prepare=lambda: enter_namespace("--mount"))
