@@ -60,7 +60,8 @@ static enum verdict names_dentry_looked_up(struct call *call, struct kv_view *vi
 {
 	struct fs *fs = call->fs;
 	enum verdict verdict = names_dentry(call, view, parent, name, ret_dentry);
-	if (verdict != VERDICT_GO || ret_dentry->kind == DENTRY_NEGATIVE)
+	bool is_free = verdict == VERDICT_GO && ret_dentry->kind == DENTRY_NEGATIVE;
+	if (verdict != VERDICT_GO || (is_free && name == call->name))
 		return verdict;
 	uint64_t id = last_lookups_find(&fs->last_lookups, call->thread, node_id(call->nodes[parent]), name);
 	/* The kernel may have used the cached name of a directory, which has expired since. */
@@ -69,12 +70,13 @@ static enum verdict names_dentry_looked_up(struct call *call, struct kv_view *vi
 		return VERDICT_STALE;
 	struct node *found = id != 0 ? node_find(fs->nodes, id) : NULL;
 	bool is_other = found && node_look(fs->nodes, found, &call->scratch).is_directory &&
-	                node_record_id(fs->nodes, found) != object_id(&ret_dentry->object);
+	                (is_free || node_record_id(fs->nodes, found) != object_id(&ret_dentry->object));
 	bool is_gone = is_other && node_look(fs->nodes, found, NULL).state == NODE_GONE;
 	node_unpin(fs->nodes, found);
 	if (is_gone && name == call->name) /* the object of the call, not the one that a rename replaces */
 		return call_gone(call, parent);
-	return is_other ? VERDICT_STALE : VERDICT_GO;
+	/* If the target of a rename has moved away, the kernel would still mark it as removed, and end its watches. */
+	return is_other && !(is_free && is_gone) ? VERDICT_STALE : VERDICT_GO;
 }
 
 /* `rm -r` lists a value under its escaped name, and removes the directory beside it first. Watchers know the plain name

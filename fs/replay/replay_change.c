@@ -59,6 +59,22 @@ static bool directory_is_there(void *argument, struct bytes prefix, struct kv_di
 	return true;
 }
 
+/* Returns the id of a directory for which the table had no node, or 0 if the view no longer shows it. If the one in the
+ * view does have a node, a later change has moved it there. */
+static uint64_t directory_identify(struct preparation *preparation, struct bytes prefix)
+{
+	struct kv_directory directory;
+	if (!directory_find(preparation, prefix, &directory))
+		return 0;
+	if (kv_view_revision(preparation->view) == preparation->revision ||
+	    directory.create_revision == preparation->revision)
+		return directory.id;
+	struct node *elsewhere = node_find_record(preparation->replay->options.nodes, directory.id);
+	uint64_t id = elsewhere == NULL ? directory.id : 0;
+	node_unpin(preparation->replay->options.nodes, elsewhere);
+	return id;
+}
+
 enum side { SIDE_AT, SIDE_TO };
 
 static enum filename_role role_of(struct preparation *preparation, const struct file_event *file_event, enum side side)
@@ -206,14 +222,10 @@ static void place_complete(struct preparation *preparation, const struct file_ev
 {
 	struct bytes key = side == SIDE_AT ? file_event->key : file_event->to;
 	bool is_root = node_key_is_top(preparation->root, key);
-	if (place->directory == NULL || node_id(place->directory) == 0) {
-		node_unpin(preparation->replay->options.nodes, place->directory);
-		struct kv_directory directory;
-		place->directory =
-		    directory_find(preparation, node_parent_key(key), &directory)
-		        ? replay_bind_directory(preparation->replay, preparation->view, node_parent_key(key))
-		        : NULL;
-	}
+	if (place->directory == NULL) /* The other place of the step may have bound it just now. */
+		place->directory = node_find_key(preparation->replay->options.nodes, node_parent_key(key));
+	if (place->directory == NULL && directory_identify(preparation, node_parent_key(key)) != 0)
+		place->directory = replay_bind_directory(preparation->replay, preparation->view, node_parent_key(key));
 	if (place->directory == NULL)
 		place->directory = replay_phantom_directory(preparation->replay);
 	place->directory_id = node_id(place->directory);
@@ -231,9 +243,8 @@ static struct prepared_object object_arrived(struct preparation *preparation, st
 	struct bytes key = file_event_moved_key(there, of, preparation->arena);
 	struct prepared_object object = {
 	    .key = there, .is_directory = object_key_is_directory(of), .record_id = record_id};
-	struct kv_directory directory;
-	if (record_id == 0 && object.is_directory && directory_find(preparation, key, &directory))
-		object.record_id = directory.id;
+	if (record_id == 0 && object.is_directory)
+		object.record_id = directory_identify(preparation, key);
 	return object;
 }
 

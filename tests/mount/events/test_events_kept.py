@@ -7,10 +7,11 @@ import contextlib
 import itertools
 import os
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import lost_events
-from lib.cluster import SteadyCluster
-from lib.harness import expect, load, save, sh, until
+from lib.cluster import FaultyCluster, SteadyCluster
+from lib.harness import expect, load, save, scaled, sh, until
 from lib.metrics import Metrics
 from lib.recorder import Recorder
 from lib.restarts import crash, restart, wait_settled
@@ -134,16 +135,43 @@ def _in_one_batch(node):
 
 
 def later_changes_in_a_batch_do_not_hide_earlier_ones(cluster):
-    replaced, renamed, left = Scene(cluster), Scene(cluster), Scene(cluster)
+    replaced, renamed, left, reused = (Scene(cluster) for _ in range(4))
     with _in_one_batch(cluster[2]):
         cluster[1].etcfs("rm", "-r", f"{replaced.key}/d")
         sh(TREE, cwd=replaced.there)
         cluster[1].etcfs("del", f"{renamed.key}/d/file")
         sh("mv d e; echo new >e/file", cwd=renamed.there)
         sh("mkdir -p trash/below; mv d/file trash/below; rm -r trash", cwd=left.there)
+        sh("mkdir e; rmdir e; mv d e; echo new >e/file", cwd=reused.there)
     replaced.expect(*ALL_DELETED, "top CREATE|ISDIR d")
-    renamed.expect("d MOVE_SELF", "d CLOSE_WRITE file", never=["d DELETE_SELF"])
+    for scene in (renamed, reused):
+        scene.expect("d MOVE_SELF", "d CLOSE_WRITE file", never=["d DELETE_SELF"])
     left.expect("d MOVED_FROM file", "file DELETE_SELF")
+
+
+def a_local_rename_spares_a_directory_that_has_moved_away(cluster):
+    """n2 is behind, so its kernel believes that the rename replaces d/sub."""
+    scene, stall = Scene(cluster, "mkdir other"), cluster[2].folder / "stall"
+    os.unlink(scene.there / "d/sub/inner")
+    scene.recorder.wait_mark(scene.there / "marks", "emptied")
+    with ThreadPoolExecutor(1) as pool:
+        stall.touch()
+        try:
+            os.rename(scene.there / "d/sub", scene.there / "moved")
+            applied = cluster[1].status()["applied"]
+            rename = pool.submit(os.rename, scene.here / "other", scene.here / "d/sub")
+            until(lambda: cluster[1].status()["applied"] > applied, SECONDS, "n2 has proposed its rename")
+        finally:
+            stall.unlink()
+        rename.result(scaled(SECONDS))
+    save(scene.there / "moved/new", "")
+    scene.expect("sub CREATE new", never=["sub DELETE_SELF"])
+
+
+def _stallable_cluster():
+    cluster = FaultyCluster()
+    cluster.options["reads"] = "local"
+    return cluster
 
 
 def any_change_of_an_open_file_is_followed_by_its_close(cluster):
@@ -210,5 +238,6 @@ if __name__ == "__main__":
                      each_command_renames_a_link_onto_its_name, later_changes_in_a_batch_do_not_hide_earlier_ones,
                      any_change_of_an_open_file_is_followed_by_its_close, a_close_needs_no_commit),
                Group(SteadyCluster(2, reads="local"), *IN_BOTH_MODES, label="local"),
+               Group(_stallable_cluster, a_local_rename_spares_a_directory_that_has_moved_away),
                Group(SteadyCluster(2, supervise=True), queued_events_survive_a_reload_and_a_crash,
                      a_lost_event_is_logged_and_reported))

@@ -338,6 +338,23 @@ static void the_names_are_those_of_the_change_and_not_of_the_newest_state(void *
 	assert_string_equal(steps(), "rename a .etcfs:va; make a");
 }
 
+/* Otherwise the replayed removal of the earlier directory would end the watches of the later one. */
+static void a_new_directory_is_not_taken_for_one_that_moves_there_later(void **state)
+{
+	put(0, "/d/file");
+	uint64_t later = hold("d", NULL);
+	put(0, "/e/");
+	struct kv_change change = {.revision = node_table_revision(world.nodes)};
+	drop(NOTE_RMDIR, "/e/");
+	move("/d/", "/e/");
+	steps();
+	replay_changing(world.replay, &change, &(struct note){.kind = NOTE_MKDIR, .path = BYTES_LITERAL("/e/")},
+	                REPLAY_REMOTE);
+	replay_changed(world.replay);
+	assert_int_not_equal(world.replay->queue.first->object.id, later);
+	assert_string_equal(steps(), "make e");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -352,6 +369,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_file_beside_a_directory_has_an_escaped_name, world_make, world_end),
 	    cmocka_unit_test_setup_teardown(a_value_is_renamed_when_a_directory_comes_or_goes, world_make, world_end),
 	    cmocka_unit_test_setup_teardown(the_names_are_those_of_the_change_and_not_of_the_newest_state, world_make,
+	                                    world_end),
+	    cmocka_unit_test_setup_teardown(a_new_directory_is_not_taken_for_one_that_moves_there_later, world_make,
 	                                    world_end),
 	};
 	return UNIT_RUN(tests);
