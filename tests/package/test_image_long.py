@@ -18,6 +18,7 @@ PAGE = Page("docs/containers.md")
 # The machine is a container itself. It has no cgroup controllers, and cannot change sysctls or raise limits.
 PODMAN_CONFIG = '[containers]\npids_limit = 0\ndefault_sysctls = []\ndefault_ulimits = []\n'
 IMAGE, FILES = re.search(r"localhost/etcfs:[\d.]+", PAGE.text)[0], "/mnt/etcfs/files"
+FIND_PROCESSES = "main=$(podman inspect -f {{.State.Pid}} etcfs) && daemon=$(cat /proc/$main/task/$main/children)"
 
 
 class Hosts(Portable):
@@ -94,7 +95,7 @@ def expect_crash_survived(site):
     host, log = site[2], site.folder / "events"
     watcher = host.start(f"exec inotifywait --event close_write {FILES}/nginx", log)
     until(lambda: "established" in load(log), READY_SECONDS, "the watch has begun")
-    host.run("main=$(podman inspect -f {{.State.Pid}} etcfs) && kill -KILL $(cat /proc/$main/task/$main/children)")
+    host.run(f"{FIND_PROCESSES} && kill -KILL $daemon")
     wait_for(host, "podman logs etcfs", "daemon_crashed")
     site[1].run("echo >/etc.d/nginx/later")
     until(lambda: watcher.poll() is not None, READY_SECONDS, "the host gets an event")
@@ -111,7 +112,11 @@ def the_mount_survives_a_crash_of_the_daemon(site):
 def the_mount_returns_after_a_crash(site):
     """The other container runs a daemon only because the image has no other program that keeps running."""
     host, other = site[2], "podman run --detach --name other --network none --cap-drop all"
-    host.run(f"{other} --volume /mnt/etcfs:/mnt/etcfs:rslave {IMAGE} && podman kill etcfs && podman wait etcfs")
+    host.run(f"{other} --volume /mnt/etcfs:/mnt/etcfs:rslave {IMAGE} && podman kill etcfs && podman wait etcfs && "
+             "podman start etcfs")
+    expect_files_and_events(site)
+    # With --pid host, podman kills only the supervisor, and the daemon may have time to unmount.
+    host.run(f"{FIND_PROCESSES} && kill -STOP $main && kill -KILL $daemon $main && podman wait etcfs")
     said = host.run(f"podman run --rm --network none --volume {FILES}:/files {IMAGE} --version", None)
     expect("not connected" in said, f"a container cannot start with a dead mount as its volume:\n{said}")
     host.run("podman start etcfs")

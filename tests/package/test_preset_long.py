@@ -98,7 +98,7 @@ def a_lost_member_is_reported_and_its_replacement_has_the_preset(site):
     site[1].run("chmod +x /usr/local/bin/mail")
     follow(site, MONITORING, "Notifications", last="systemctl enable", machine=1)
     site[3].run(f"systemctl stop etcfsd && ! {check} && rm -r /etc/etcfsd.conf /etc/etcfs-certificates /var/lib/etcfs")
-    expect(site[3].run("cat /etc.d/motd") == "roots\n", "the local copy is at the mount point")
+    expect(site[3].run("cat /etc.d/ssh/keys/anna") == "key\n", "the local copy is at the mount point")
     wait_for(site[1], "cat /root/mails", "voter_down")
     site[1].run("systemctl stop etcfs-notify && etcfs setup --replace n3 n3=10.0.0.3")
     hand_over(site, "n3", site[3])
