@@ -43,8 +43,9 @@ jobs:
         target: ${{ fromJSON(needs.plan.outputs.targets) }}
     env:
       TIER: ${{ startsWith(matrix.target, 'check-long') && 'long' || '' }}
-      # The first case needs the host's PID namespace. The others need user namespaces, which Ubuntu restricts.
+      # The first two cases need the host's PID namespace. The others need user namespaces, which Ubuntu restricts.
       EXPECTED_SKIPS: >-
+        tests/mount/events/test_promise.py:watchers_follow_changes_after_being_idle
         tests/mount/events/test_watched.py:only_watched_changes_are_repeated
         tests/package/test_demo.py:an_ordinary_user_sees_everything_and_can_join_in
         tests/package/test_demo.py:a_container_is_told_what_it_lacks_and_sees_the_keys

@@ -104,6 +104,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/files/test_far_reads.py \
 	tests/mount/events/test_events_masks.py \
+	tests/mount/events/test_promise.py \
 	tests/mount/failures/test_netns.py \
 	tests/mount/failures/test_stops_random.py \
 	tests/mount/failures/test_survival.py \
@@ -121,7 +122,6 @@ MOUNT_TESTS_LONG = \
 	tests/mount/events/test_events_kept_long.py \
 	tests/mount/events/test_events_many.py \
 	tests/mount/events/test_events_stress.py \
-	tests/mount/events/test_promise.py \
 	tests/mount/events/test_promise_long.py \
 	tests/mount/events/test_viper_long.py \
 	tests/mount/events/test_watched_long.py \

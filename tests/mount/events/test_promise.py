@@ -4,9 +4,7 @@
 
 Each case makes random changes with its name as the seed. promise/trial.py explains how the watchers are checked."""
 
-import os
-
-from lib.harness import IS_EMULATED, Skip, expect
+from lib.harness import IS_EMULATED, expect
 from lib.runner import run
 from promise import edits, entrances, faults
 from promise.site import Site
@@ -14,12 +12,6 @@ from promise.trial import Trial
 
 EMULATED_ROUNDS_MAX = 2
 NEEDS = ["ip", "nsenter", "ss"]
-INITIAL_PID_NAMESPACE = "pid:[4026531836]"
-
-
-def need_all_processes():
-    if os.readlink("/proc/self/ns/pid") != INITIAL_PID_NAMESPACE:
-        raise Skip("this container shows only its own processes, so the daemon does not scan /proc for watchers")
 
 
 def _case(name, rounds, make_changes, allowed_edits=edits.ALL):
@@ -54,4 +46,4 @@ CASES = [
 ]
 
 if __name__ == "__main__":
-    run(Site(), *CASES, needs=NEEDS, prepare=need_all_processes)
+    run(Site(), *CASES, needs=NEEDS)

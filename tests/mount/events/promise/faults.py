@@ -9,9 +9,13 @@ import signal
 import time
 
 from lib import restarts
-from lib.harness import until
+from lib.harness import Skip, until
 from promise import edits, entrances, files
 from promise.site import ROOT, SECONDS, encoded, metric, revision
+
+INITIAL_PID_NAMESPACE = "pid:[4026531836]"
+SEES_ALL_PROCESSES = os.readlink("/proc/self/ns/pid") == INITIAL_PID_NAMESPACE
+NO_SCAN = "this container shows only its own processes, so the daemon does not scan /proc for watchers"
 
 
 def no_fault(trial):
@@ -25,6 +29,8 @@ def idle_watchers(trial):
 
     This must come before the first reload or crash. A daemon that has taken over a mount also replays every change if
     the machine has a process that it may not inspect."""
+    if not SEES_ALL_PROCESSES:
+        raise Skip(NO_SCAN)
     site, key = trial.site, f"{ROOT}/unwatched"
 
     def skips_change():
