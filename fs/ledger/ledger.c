@@ -48,8 +48,11 @@ static struct slot *slot_at(const struct ledger *ledger, size_t offset)
 static bool ledger_grow(struct ledger *ledger, size_t needed)
 {
 	size_t size = needed + needed / LEDGER_GROWTH_PART + LEDGER_GROWTH_BYTES;
-	bool has_room = ledger->fd >= 0 && TEMP_FAILURE_RETRY(fallocate(ledger->fd, 0, (off_t)ledger->size,
-	                                                                (off_t)(size - ledger->size))) == 0;
+	if (size > UINT32_MAX) /* An entry has 32 bits for its offset, which is enough for 30 million inodes. */
+		errno = EFBIG;
+	bool has_room =
+	    size <= UINT32_MAX && ledger->fd >= 0 &&
+	    TEMP_FAILURE_RETRY(fallocate(ledger->fd, 0, (off_t)ledger->size, (off_t)(size - ledger->size))) == 0;
 	void *memory = has_room ? mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, ledger->fd, 0) : MAP_FAILED;
 	if (memory == MAP_FAILED) {
 		log_warn("crash_recovery_off",
@@ -184,7 +187,7 @@ static void ledger_write(struct ledger *ledger, struct ledger_entry *entry, cons
 	slot->version = ledger->version | (ledger->transactions != 0 ? deferral : 0);
 	ledger__record__pack(record, (uint8_t *)(slot + 1));
 	slot->check = slot_check(slot, length);
-	entry->offset = offset;
+	entry->offset = (uint32_t)offset;
 	if (old != 0 && slot->version & SLOT_DEFERRED)
 		slot_free_later(ledger, old);
 	else if (old != 0)

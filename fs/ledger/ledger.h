@@ -23,7 +23,7 @@ enum { LEDGER_PREAMBLE_BYTES = 16384 };
 
 /* Refers to one record. The object that the record describes contains it, and starts with all zeros. */
 struct ledger_entry {
-	size_t offset;
+	uint32_t offset;
 };
 
 /* A record of one kind, for example LEDGER_RECORD(INODE, .inode = &inode). */

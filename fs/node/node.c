@@ -229,6 +229,7 @@ static void node_fini(struct node_table *table, struct node *node)
 	if (node->listing)
 		listing_fini(node->listing);
 	free(node->listing);
+	free(node->staging);
 	ledger_remove(table->ledger, &node->place_entry);
 	ledger_remove(table->ledger, &node->inode_entry);
 	free((void *)node->segment.data);
@@ -553,13 +554,15 @@ void node_update_revision(struct node_table *table, struct node *node, int64_t r
 void node_set_staging(struct node_table *table, struct node *directory, struct node_staging staging)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
-	directory->staging = staging;
+	if (directory->staging == NULL)
+		directory->staging = memory_new(sizeof staging);
+	*directory->staging = staging;
 }
 
 struct node_staging node_staging(struct node_table *table, const struct node *directory)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
-	return directory->staging;
+	return directory->staging != NULL ? *directory->staging : (struct node_staging){0};
 }
 
 size_t node_staged_count(struct node_table *table)

@@ -105,8 +105,8 @@ struct node_cached {
 	_Atomic uint64_t changed_ms;  /* steady clock: when a program of this machine last changed it */
 	_Atomic uint64_t moved_ns;    /* steady clock: when the replay last renamed it; UINT64_MAX: it is doing so */
 	_Atomic uint32_t arrivals;    /* directories that the replay has yet to move into this one from elsewhere */
-	struct paged *_Atomic paged;  /* The state of its page cache, once the file has been opened. */
 	_Atomic bool is_long;         /* its attributes, for longer than a lease */
+	struct paged *_Atomic paged;  /* The state of its page cache, once the file has been opened. */
 };
 struct node_cached *node_cached(struct node *node);
 

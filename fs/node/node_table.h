@@ -10,18 +10,20 @@
 #include "fs/node/node.h"
 #include "fs/options.h"
 
+/* The kernel can hold an inode for every key, so the fields are arranged to leave no padding. */
 struct node {
 	uint64_t id, record_id; /* both 0: a directory that only its children hold; not in by_id and by_record */
-	enum node_state state;
+	enum node_state state : 8;
 	bool is_directory;
 	bool is_suspect, is_awaited; /* each has a pin */
-	uint64_t lookups, pins;
+	uint32_t pins;
+	uint64_t lookups;
 	_Atomic uint64_t asked_ns; /* steady clock: when the kernel was last told the attributes */
 	struct node_cached cached;
 	struct node *parent;  /* pinned */
 	struct bytes segment; /* owned */
 	int64_t revision;
-	struct node_staging staging;
+	struct node_staging *staging; /* NULL until a file is created in this directory. */
 	struct stage *stage;
 	struct listing *listing;
 	struct ledger_entry inode_entry, place_entry;
