@@ -80,6 +80,9 @@ static void suspects_add(struct suspects *suspects, struct suspect suspect)
 	struct bytes root = suspects->of->root;
 	if (!node_key_is_shown(root, suspect.prefix) || node_key_is_top(root, suspect.prefix))
 		return;
+	/* A directory with an empty name cannot shadow a value, because that key is the marker of its parent. */
+	if (object_key_is_directory(shadow_value_key(suspect.prefix)))
+		return;
 	struct node *parent = node_find_key(suspects->of->nodes, node_parent_key(suspect.prefix));
 	node_unpin(suspects->of->nodes, parent);
 	if (parent == NULL)
