@@ -219,9 +219,9 @@ def a_restore_raises_events_for_the_changes_only(cluster):
     text = "\n".join(told)
     for wanted in (r"w CREATE\S* goes", r"changes MODIFY", r"changes CLOSE_WRITE", r"mode ATTRIB", r"w DELETE new"):
         expect(re.search(wanted, text), f"no {wanted} in\n{text}")
-    for first, then in ((r"w DELETE link", r"w CREATE link"), (r"w DELETE\|ISDIR kind", r"w CREATE kind"),
-                        (r"w DELETE turns", r"w CREATE\|ISDIR turns")):
+    for first, then in (r"w DELETE\|ISDIR kind", r"w CREATE kind"), (r"w DELETE turns", r"w CREATE\|ISDIR turns"):
         expect(re.search(rf"(?ms)^{first}$.*^{then}$", text), f"no {first} before {then} in\n{text}")
+    expect("w MOVED_TO link" in text and "w DELETE link" not in text, f"the link is replaced by a rename:\n{text}")
     expect(not re.search(r"(?m)^same |same$", text), f"unchanged files must not have events:\n{text}")
 
 
