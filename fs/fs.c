@@ -36,7 +36,10 @@ static enum err fs_attributes(void *argument, struct node *node, struct stat *re
 	struct fs *fs = argument;
 	AUTO_ARENA struct arena arena = {0};
 	enum err err = entry_stat_now(fs, node, &arena, ret_stat) == VERDICT_GO ? ERR_OK : ERR_NOT_FOUND;
-	reply_invalidate_attr(fs, node, 0);
+	/* The kernel may still have to subtract a link for a local removal. The helper must not take that link for the
+	 * one that its own removal needs, so it is told to wait for a higher count: see links_refresh(). */
+	if (reply_invalidate_attr(fs, node, 0) && err == ERR_OK && replay_is_unlinking(fs->replay, node_id(node)))
+		ret_stat->st_nlink++;
 	return err;
 }
 

@@ -6,10 +6,12 @@
 #include "base/bug.h"
 #include "fs/state/state.h"
 
-void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)
+bool reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread)
 {
-	if (unlinking_has(fs->unlinking, node_id(node), thread))
+	bool is_losing_name = unlinking_has(fs->unlinking, node_id(node), thread);
+	if (is_losing_name)
 		cache_forget_attr(fs, node_id(node));
+	return is_losing_name;
 }
 
 /* A folder has the attributes of its directory, and nothing tells the kernel when they change. Nor does anything
@@ -55,7 +57,13 @@ static void reply_found(struct call *call, const struct fuse_entry_param *param)
 
 void reply_entry(struct call *call, fuse_ino_t parent, const char *name)
 {
-	const struct fuse_entry_param param = reply_param(call, parent, name, &call->found);
+	struct fuse_entry_param param = reply_param(call, parent, name, &call->found);
+	/* The kernel takes the link count from the answer to link(2) even after an invalidation, so the count must
+	 * include the name that the helper is about to remove. */
+	if (replay_is_unlinking(call->fs->replay, param.ino)) {
+		param.attr.st_nlink += replay_links(call->fs->replay, param.ino);
+		param.attr_timeout = 0;
+	}
 	reply_found(call, &param);
 }
 

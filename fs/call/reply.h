@@ -8,8 +8,8 @@
 #define REPLY_CACHE_S 3600.0
 
 /* Call this before a thread gets attributes (0: for the helper). The kernel must not learn the link count of a file
- * that is losing a name, see unlinking.h. */
-void reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread);
+ * that is losing a name, see unlinking.h. Returns true if the kernel will therefore ignore the answer. */
+bool reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread);
 struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const char *name,
                                     const struct call_found *found);
 /* Answers with call->found, and counts a lookup of the kernel. */

@@ -22,7 +22,7 @@ enum {
 	FILEID_INO64_GEN = 0x81, /* the kernel's type of a FUSE file handle: node id in two halves, generation */
 	FILEID_WORDS = 3,
 	RENAME_TRIES_MAX = 3,
-	LINK_TRIES_MAX = 100, /* a millisecond each: twice UNLINKING_MS */
+	LINK_TRIES_MAX = 500, /* Each takes a millisecond, and they must outlast a commit plus UNLINKING_MS. */
 };
 
 static const struct timespec only_mtime[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = UTIME_NOW}};

@@ -87,9 +87,6 @@ struct node *replay_phantom_directory(struct replay *replay);
 void replay_report_loss(struct replay *replay, const struct step *step, uint64_t *counter, const char *reason);
 /* Call it with the mutex held, or before the replay starts. */
 void replay_set_lost_ms(struct replay *replay, uint64_t lost_ms);
-/* The number to add to the link count that the helper gets for a node: names whose removal is still to be replayed. So
- * the last removal ends the watches of an object that is gone. */
-uint32_t replay_links(struct replay *replay, fuse_ino_t node);
 /* The node of a directory that the view has, pinned. It is made if necessary, because the kernel may hold an object
  * below a directory without holding the directory. NULL: there is no such directory. */
 struct node *replay_bind_directory(struct replay *replay, struct kv_view *view, struct bytes prefix);

@@ -172,6 +172,30 @@ def the_kernel_keeps_a_link_while_the_removal_of_another_name_is_replayed(cluste
     expect(min(counts) > 0, "the kernel never counts zero links")
 
 
+def local_and_replayed_removals_do_not_use_up_the_same_link(cluster):
+    n1, n2 = cluster[1], cluster[2]
+    os.mkdir(n1 / "raced")
+    save(n1 / "raced/file", "x")
+    recorder = Recorder({}, n1 / "raced")
+    fd, counts = os.open(n1 / "raced/file", os.O_RDONLY), set()
+    workers = [Worker(lambda: (counts.add(cached_links(fd)), os.fstat(fd))) for _ in range(3)]
+    for number in range(2 * LINKS):
+        os.link(n2 / "raced/file", n2 / "raced/there")
+        recorder.wait_mark(n2 / "raced", f"mark{number}")
+        with n1.without_replay():
+            os.unlink(n2 / "raced/there")
+            if number % 2:
+                os.link(n1 / "raced/file", n1 / "raced/here")
+        if not number % 2:
+            os.link(n1 / "raced/file", n1 / "raced/here")
+        os.unlink(n1 / "raced/here")
+    recorder.stop()
+    for worker in workers:
+        worker.stop()
+    os.close(fd)
+    expect(min(counts) > 0, "the kernel never counts zero links")
+
+
 def an_unsaved_file_can_be_linked(cluster):
     n1, n2 = cluster[1], cluster[2]
     with open(n1 / "fresh", "w", encoding="ascii") as file:
@@ -346,6 +370,7 @@ if __name__ == "__main__":
         all_types_except_directories_can_have_links, names_move_and_are_replaced_one_by_one,
         an_open_file_outlives_its_names, a_watch_ends_with_the_last_name_of_the_file, an_unsaved_file_can_be_linked,
         the_kernel_keeps_a_link_while_the_removal_of_another_name_is_replayed,
+        local_and_replayed_removals_do_not_use_up_the_same_link,
         clients_of_etcd_write_and_watch_any_name, a_lock_made_of_links_has_one_holder,
         a_save_is_never_seen_in_part_under_any_name, programs_keep_links, packages_and_accounts_are_changed,
         locks_and_access_lists_belong_to_the_file_not_the_name, a_link_over_the_maximum_is_refused,
