@@ -43,6 +43,16 @@ static enum err fs_attributes(void *argument, struct node *node, struct stat *re
 	return err;
 }
 
+/* The answers to the expirer's helper lack the name that the replay is removing, so the kernel must ignore them. */
+static enum err fs_expirer_attributes(void *argument, struct node *node, struct stat *ret_stat)
+{
+	struct fs *fs = argument;
+	enum err err = fs_attributes(fs, node, ret_stat);
+	if (replay_is_unlinking(fs->replay, node_id(node)))
+		cache_forget_attr(fs, node_id(node));
+	return err;
+}
+
 static enum err fs_child(void *argument, struct node *parent, const char *name, struct node **ret_node)
 {
 	struct fs *fs = argument;
@@ -129,7 +139,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs->expirer = expirer_new(&(struct expirer_options){.mount_point = fs->options.mount_point,
 	                                                    .nodes = fs->nodes,
 	                                                    .names = fs->names,
-	                                                    .attributes = fs_attributes,
+	                                                    .attributes = fs_expirer_attributes,
 	                                                    .begins = cache_expiry_begins,
 	                                                    .invalidate = cache_forget_name,
 	                                                    .ended = held_continue,

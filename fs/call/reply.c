@@ -59,11 +59,11 @@ void reply_entry(struct call *call, fuse_ino_t parent, const char *name)
 {
 	struct fuse_entry_param param = reply_param(call, parent, name, &call->found);
 	/* The kernel takes the link count from the answer to link(2) even after an invalidation, so the count must
-	 * include the name that the helper is about to remove. */
-	if (replay_is_unlinking(call->fs->replay, param.ino)) {
-		param.attr.st_nlink += replay_links(call->fs->replay, param.ino);
+	 * include the names that the helper has yet to remove. */
+	uint32_t pending = S_ISDIR(param.attr.st_mode) ? 0 : replay_links(call->fs->replay, param.ino);
+	param.attr.st_nlink += pending;
+	if (pending != 0)
 		param.attr_timeout = 0;
-	}
 	reply_found(call, &param);
 }
 

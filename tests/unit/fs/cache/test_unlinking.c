@@ -4,7 +4,8 @@
 #include "base/clock.h"
 #include "tests/unit/unit.h"
 
-enum { ME = 700, OTHER = 701, A_FILE = 4096, ANOTHER = A_FILE + 1, RIVAL = A_FILE + UNLINKING_FILES };
+/* No real thread has such a high id. */
+enum { ME = 1 << 23, OTHER = ME + 1, A_FILE = 4096, ANOTHER = A_FILE + 1, RIVAL = A_FILE + UNLINKING_FILES };
 
 static void a_file_is_listed_until_its_time_is_over(void **state)
 {
