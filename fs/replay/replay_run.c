@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -327,6 +328,13 @@ static void place_expire(struct replay *replay, const struct step_place *place)
 		cached_names_await(names, place->directory_id, UINT64_MAX);
 }
 
+/* A client can create a key whose name alone is too long for a system call. No program can open it by its path, so
+ * it has no events, and health must not warn because of it. */
+static bool place_is_reachable(const struct step_place *place)
+{
+	return place->name != NULL && strlen(place->name) < PATH_MAX;
+}
+
 static void step_fail(struct replay *replay, const struct step *step, int error)
 {
 	if (is_stopping(replay))
@@ -341,6 +349,8 @@ static void step_do(struct replay *replay, struct step *step, unsigned *deaths)
 {
 	place_expire(replay, &step->at);
 	place_expire(replay, &step->to);
+	if (!place_is_reachable(&step->at) && !place_is_reachable(&step->to))
+		return;
 	if (step->object.node != NULL && replay->options.await_readers != NULL)
 		replay->options.await_readers(replay->options.argument, step->object.node);
 	int error = step_tries(replay, step, deaths);
