@@ -19,8 +19,8 @@ enum {
 	 * Meanwhile the kernel does not learn of link changes by others either, so the time is short; see
 	 * links_refresh() in helper_do.c. */
 	UNLINKING_MS = 50,
-	/* On a busy machine, the caller may not have got a CPU by then. The file stays listed for up to this much longer
-	 * while the caller is runnable. */
+	/* On a busy machine, the caller may not have got a CPU by then. The file stays listed for up to this much
+	 * longer while the caller is runnable. */
 	UNLINKING_RUNNABLE_MS = 400,
 };
 
