@@ -418,7 +418,6 @@ struct kv_event {
 	/* etcd's clients are told the same, a DELETE (the key became a folder), or nothing (it is a folder). */
 	enum kv_told { KV_TOLD_ALL, KV_TOLD_DELETE, KV_TOLD_NOTHING } told;
 	/* Only for observers, and for objects with several keys: */
-	bool is_echo;           /* PUT: the put was to another key of the object */
 	struct bytes elsewhere; /* a key that the object still has, after it left this one; empty: none */
 };
 

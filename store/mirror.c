@@ -89,7 +89,7 @@ struct mirroring {
 	struct edit edit;
 	const struct store_move *moves;
 	size_t move_count;
-	struct kv_record last; /* that was put */
+	struct bytes last_key; /* The key of the previous put. */
 };
 
 static const struct store_move *mirror_find_move(const struct mirroring *mirroring, struct bytes key)
@@ -112,7 +112,7 @@ static void mirror_carry(struct mirroring *mirroring, const struct store_move *m
 	struct edit *edit = &mirroring->edit;
 	for (size_t size = move->to.size; size <= key.size; size++) {
 		struct bytes prefix = bytes_of(key.data, size);
-		if (!layout_is_directory(prefix) || bytes_have_prefix(mirroring->last.key, prefix))
+		if (!layout_is_directory(prefix) || bytes_have_prefix(mirroring->last_key, prefix))
 			continue;
 		const struct branch *former = mirror_former(edit->batch, move, prefix);
 		if (!former->exists)
@@ -144,8 +144,7 @@ static enum err mirror_put(struct mirroring *mirroring, struct slot *slot, const
 	TRY(edit_put(edit, slot, &record));
 	if (slot_is_single(slot) && !stays_single)
 		link_join(edit, record.id, record.key);
-	slot->is_echo = is_same && record.id == mirroring->last.id;
-	mirroring->last = record;
+	mirroring->last_key = record.key;
 	return ERR_OK;
 }
 

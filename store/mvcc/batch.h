@@ -21,7 +21,6 @@ struct slot {
 	bool dirty;              /* differs from the database */
 	bool touched, was_live;
 	struct kv_record was;
-	bool is_echo;   /* put because another key of its object was put */
 	bool is_target; /* of the current move */
 	bool was_put;   /* the transaction put it, and then deleted it */
 	size_t place;   /* index in the edit's `touched` */

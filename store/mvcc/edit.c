@@ -45,7 +45,7 @@ static enum err edit_touch(struct edit *edit, struct slot *slot, size_t size_byt
 		slot->touched = true;
 		slot->was_live = slot->live;
 		slot->was = slot->record;
-		slot->is_echo = slot->was_put = false;
+		slot->was_put = false;
 	}
 	if (edit->unbounded)
 		return ERR_OK;
@@ -87,7 +87,6 @@ static void edit_keep_put(struct edit *edit, struct slot *slot)
 	struct slot *put = arena_zero(&edit->batch->arena, 1, sizeof *put);
 	put->node.key = slot->node.key;
 	put->record = slot->record;
-	put->is_echo = slot->is_echo;
 	put->brief_of = slot;
 	enum err err = kv_content(edit->batch->base, &edit->batch->arena, &put->record); /* it goes into the change */
 	if (err != ERR_OK)
@@ -360,7 +359,6 @@ static void edit_settle_slot(struct edit *edit, struct slot *slot, struct kv_eve
 	    .carries_prev = carries,
 	    .prev = slot->was,
 	    .told = slot_told(slot),
-	    .is_echo = slot->is_echo,
 	    .elsewhere = left ? link_elsewhere(batch, slot->was.id) : BYTES_NONE,
 	};
 }
@@ -379,7 +377,6 @@ static struct kv_event edit_brief_event(const struct edit *edit, const struct sl
 	    .carries_prev = slot->brief_of != NULL && edit_carries(edit, key),
 	    .prev = key->was,
 	    .told = slot->record.is_hidden ? KV_TOLD_NOTHING : KV_TOLD_ALL,
-	    .is_echo = slot->is_echo,
 	    .is_brief = true,
 	};
 }

@@ -88,12 +88,10 @@ enum err link_spread(struct edit *edit, const struct slot *slot)
 		struct slot *other = batch_slot(edit->batch, names->keys[i]);
 		if (other == slot)
 			continue;
-		bool again = edit_wrote(edit, other);
 		struct kv_record now = slot->record;
 		now.create_revision = other->record.create_revision;
 		now.version = edit_version(edit, other);
 		err = edit_put(edit, other, &now);
-		other->is_echo = other->is_echo || !again;
 	}
 	return err;
 }

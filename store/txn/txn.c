@@ -206,7 +206,6 @@ static enum err put_execute(struct txn_run *run, const struct kv_put *put, struc
 	put_folder(run, put, slot, &now);
 	put_leave(batch, was, &now);
 	err = edit_put(run->edit, slot, &now);
-	slot->is_echo = false;
 	return err == ERR_OK ? link_spread(run->edit, slot) : err;
 }
 

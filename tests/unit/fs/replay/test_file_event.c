@@ -300,7 +300,6 @@ static void removals_come_before_new_objects(void **state)
 static void a_write_to_a_file_with_several_names_has_an_event_for_each(void **state)
 {
 	struct kv_event events[] = {put("/etc/f", "content", 7, 3), put("/etc/g", "content", 7, 3)};
-	events[1].is_echo = true;
 	assert_string_equal(events_of(etc, events, 2, NULL), "content /etc/f #7; content /etc/g #7");
 	struct note said = note(NOTE_LINK, "/etc/f", "/etc/new");
 	struct kv_event new = put("/etc/new", "content", 7, NOW);

@@ -59,9 +59,7 @@ static void a_put_at_one_key_is_a_put_at_all_in_one_revision(void **state)
 	assert_int_equal(kv_content_revision(&b), 5);
 	assert_int_equal(b.version, 2);
 	assert_int_equal(newest(f)->event_count, 2);
-	assert_false(newest(f)->events[0].is_echo);
 	assert_bytes(newest(f)->events[0].record.key, "/d/b");
-	assert_true(newest(f)->events[1].is_echo);
 	assert_bytes(newest(f)->events[1].prev.value, "2");
 }
 
