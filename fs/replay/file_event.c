@@ -372,8 +372,8 @@ static void file_events_add_unnoted(const struct file_event_state *state, const 
 	file_events_add_vanished(&vanished, file_events);
 	if (arrived.size != 0)
 		file_events_add(file_events, (struct file_event){.kind = HELPER_MAKE, .key = arrived});
-	/* A file with several names is reported under each, because a command may have saved it under another name
-	 * than its user did. */
+	/* A file with several hard links is reported under each name. A command such as `etcfs together` cannot tell
+	 * which name the program wrote to, and saves the file under any one of them. */
 	for (size_t at = 0; at < change->event_count; at++) {
 		const struct kv_event *event = &change->events[at];
 		if (event->type == KV_EVENT_PUT && is_below_root(state, event->record.key) &&
@@ -382,7 +382,8 @@ static void file_events_add_unnoted(const struct file_event_state *state, const 
 	}
 }
 
-/* A mount with another root may have moved the object into this root or out of it, or made or removed the root. */
+/* Nodes can mount different subtrees. A note describes what happened on this mount only if all of its paths are inside
+ * our subtree. For example, a rename that leaves the subtree is a deletion here. */
 static bool note_applies(const struct file_event_state *state, const struct note *note)
 {
 	if (note->kind == NOTE_ATTR)

@@ -138,8 +138,9 @@ bool replay_is_pending(struct replay *replay, fuse_ino_t parent, const char *nam
 /* The same for the name of a directory, and for those of all directories above it. A step that creates or moves one of
  * them makes the kernel drop that name, and with it every mount at or below it (d_invalidate() in Linux). */
 bool replay_is_pending_above(struct replay *replay, struct node *directory, struct arena *arena);
-/* The number to add to the link count that the helper gets for a node: names whose removal is still to be replayed. So
- * the last removal ends the watches of an object that is gone. */
+/* Returns how many names of a file are already deleted in the store, but still wait to be replayed. They are added to
+ * the link count that the helper sees, so that the kernel reaches zero, and ends the watches, only at the last
+ * removal. */
 uint32_t replay_links(struct replay *replay, fuse_ino_t node);
 /* True while the helper removes one of the file's several names. The kernel must then take the link count only from
  * the helper's answers, which still include that name: see name_pin() in helper_do.c. */

@@ -204,7 +204,8 @@ bool replay_lookup(struct replay *replay, fuse_req_t req, fuse_ino_t parent, con
 	return true;
 }
 
-/* The directory of the running step that has this detour, or 0. */
+/* The helper is looking up `name` in .etcfs/. If that is one of the temporary names of route.h, returns the id of the
+ * directory that it stands for in the running step. Otherwise returns 0. */
 static uint64_t detour_find(struct replay *replay, const char *name)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&replay->mutex);

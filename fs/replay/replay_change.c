@@ -38,7 +38,8 @@ static bool directory_find(struct preparation *preparation, struct bytes prefix,
 	       ret_directory->create_revision <= preparation->revision;
 }
 
-/* If a later change has removed, moved or replaced the directory, only the history has the answer. */
+/* Tells whether the directory existed just after the change that is being replayed. The view may already include later
+ * changes. If one of them has removed, moved or replaced the directory, this has to read the history. */
 static bool directory_is_there(void *argument, struct bytes prefix, struct kv_directory *ret_directory)
 {
 	struct preparation *preparation = argument;
@@ -59,8 +60,9 @@ static bool directory_is_there(void *argument, struct bytes prefix, struct kv_di
 	return true;
 }
 
-/* Returns the id of a directory for which the table had no node, or 0 if the view no longer shows it. If the one in the
- * view does have a node, a later change has moved it there. */
+/* Finds the id of a directory that has no node at this path. Returns 0 if a later change in the same batch has removed
+ * or replaced it. If the directory that the view shows here has a node at another path, it is such a replacement: the
+ * table of nodes has not followed its move yet. */
 static uint64_t directory_identify(struct preparation *preparation, struct bytes prefix)
 {
 	struct kv_directory directory;
@@ -216,7 +218,9 @@ static bool step_is_seen(struct replay *replay, const struct file_event *file_ev
 	       name_may_be_in_folder(file_event->key) || name_may_be_in_folder(file_event->to);
 }
 
-/* If a later change has taken the directory away, a phantom stands in, so that the other watchers get their events. */
+/* Fills in the directory and the name of one side of a step. If a later change has already removed or moved the
+ * directory, the step uses a phantom (step.h) instead, so that the watchers of the file itself still get their
+ * event. */
 static void place_complete(struct preparation *preparation, const struct file_event *file_event, enum side side,
                            struct step_place *place)
 {
@@ -409,7 +413,8 @@ static struct node *object_bind(struct replay *replay, const struct prepared_obj
 	return node;
 }
 
-/* If a later change has taken the object or its directory away, a phantom stands in. */
+/* Gives the object of a step its node. If a later change has already removed the object or its directory, the step uses
+ * a phantom (step.h) instead, which raises the same event in the parent. */
 static void object_bind_prepared(struct replay *replay, const struct prepared_object *prepared,
                                  struct step_object *object)
 {
@@ -477,7 +482,8 @@ static void close_queue_at(struct preparation *preparation, struct bytes key, ui
 		step_free(preparation->replay, prepared->step);
 }
 
-/* The member does not say by which name a hard-linked file was open, so the close is reported for each. */
+/* The node that closed the file reports only its id, and not the path by which it was opened. So if the file has
+ * several hard links, the close is reported for each of them. */
 static void replay_queue_close(struct replay *replay, uint64_t record_id)
 {
 	AUTO_ARENA struct arena arena = {0};

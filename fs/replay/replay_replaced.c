@@ -205,7 +205,8 @@ static struct step *step_new(enum helper_kind kind, struct step_place at, struct
 	return step;
 }
 
-/* Makes a step about the object that the name has now. */
+/* Creates a step that raises an event of this kind for difference->now, which is the file or directory that the
+ * snapshot has at this name. The caller must queue the step. */
 static struct step *difference_step(struct replacement *replacement, const struct difference *difference,
                                     enum helper_kind kind)
 {

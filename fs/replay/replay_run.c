@@ -159,7 +159,8 @@ static bool object_is_there(struct replay *replay, const struct step_object *obj
 	return object->node != NULL && node_look(replay->options.nodes, object->node, NULL).state != NODE_GONE;
 }
 
-/* The file that loses one of several names, or 0. */
+/* If the step deletes or replaces one hard link of a file that has others, returns the id of that file. Otherwise
+ * returns 0. */
 static uint64_t step_linked_file(struct replay *replay, const struct step *step)
 {
 	const struct step_object *file = step->kind == HELPER_REMOVE   ? &step->object
@@ -184,7 +185,9 @@ static bool step_end(struct replay *replay)
 	return requested;
 }
 
-/* The kernel would keep the directory's dentry at the detour. No step is running now, so a lookup drops it. */
+/* After the helper has reached a directory through a temporary name in .etcfs/ (route.h), the kernel believes that the
+ * directory is located there. Now that the step has ended, looking up that name fails, which makes the kernel forget
+ * it. */
 static void helper_leave_detour(struct replay *replay, const struct helper_place *place)
 {
 	struct helper_call call = {.kind = HELPER_STAT,
@@ -195,13 +198,15 @@ static void helper_leave_detour(struct replay *replay, const struct helper_place
 		log_debug("replay_look", "name=%s", place->path);
 }
 
-/* Returns 0 if the step's event was raised, given the result of the helper's system calls. */
+/* Returns 0 if the step has raised its event, or else an errno. `error` is the result of the helper's system calls, and
+ * `is_requested` says whether the daemon has received the FUSE request that they were meant to cause. */
 static int step_result(const struct step *step, bool is_requested, int error)
 {
 	if (is_requested) /* The kernel can still refuse the answer to a mkdir, and then it raises no event. */
 		return step->kind == HELPER_MAKE ? error : 0;
 	bool needs_request = step->kind < HELPER_CLOSE && step->object.id != step->other.id;
-	/* A call that succeeds without the request has reached another object, through an outdated name. */
+	/* If the call succeeded but the expected request never arrived, an outdated dentry has led the helper to
+	 * another file. The step must then be tried again. */
 	return error == 0 && needs_request ? EAGAIN : error;
 }
 
@@ -240,7 +245,9 @@ static void helper_revalidate(struct replay *replay, enum helper_kind kind, cons
 		log_debug("replay_look", "directory=%" PRIu64 " name=%s", place->directory_id, place->name);
 }
 
-/* Returns a copy that borrows the names and the pins. Only the original corrects the link count. */
+/* Copies a queued step, so that the caller can run a variation of it. The copy points to the names and nodes of the
+ * original, so it must not be freed or outlive the original. is_linked is cleared because the queue has counted a
+ * pending removal only for the original (step_queue_links()), and must subtract it only once. */
 static struct step step_borrow(const struct step *step)
 {
 	struct step copy = *step;
@@ -256,9 +263,10 @@ static void place_substitute(struct replay *replay, struct step_place *place, st
 	place->directory_id = node_id(phantom);
 }
 
-/* The kernel refuses every call in a directory that it has already removed, for example for a local rmdir(2). In a
- * phantom directory, the call still reaches those who watch the file itself. The creation of a directory concerns only
- * the watchers of its parent, so a phantom also serves if the kernel has the real one in another place by now. */
+/* This is the last resort for a step that keeps failing. It replaces directories with phantoms (step.h) in two cases.
+ * If the kernel has already removed the parent directory, for example after a local rmdir(2), it refuses every call
+ * there, but a call in a phantom parent still notifies the watchers of the file itself. And if a new directory has
+ * already moved elsewhere, the kernel may refuse to create it, but creating a phantom raises the same event. */
 static enum err step_try_with_phantoms(struct replay *replay, const struct step *step, int *ret_error)
 {
 	struct step copy = step_borrow(step);

@@ -81,7 +81,8 @@ enum {
 /* A phantom is a substitute for an object that is gone and was never known, or that must not be touched: only its type
  * matters. */
 struct step_object replay_phantom_new(struct replay *replay, bool is_directory);
-/* A phantom in which steps can take place. It has a node, which is pinned and GONE. */
+/* Creates a phantom (step.h) that serves as the parent directory of a step whose real parent is gone. The caller must
+ * unpin the node. */
 struct node *replay_phantom_directory(struct replay *replay);
 /* Counts the step in `counter`, which is one of replay->counts, and logs its paths. Call it without the mutex. */
 void replay_report_loss(struct replay *replay, const struct step *step, uint64_t *counter, const char *reason);
@@ -101,7 +102,8 @@ void replay_count_pending(struct replay *replay);
 /* If the step renames objects: sets their node_cached.moved_ns. */
 void step_set_moved(const struct step *step, uint64_t moved_ns);
 struct step *step_make(void); /* an empty one; freed with step_free() */
-/* Turns a step about a new object into the rename of that object over `replaced`, which is taken. */
+/* Turns a step that creates an object into one that renames it from a temporary name onto its real name. `replaced` is
+ * the object that had the name before, and its pin is taken. */
 void step_make_replacement(struct replay *replay, struct step *step, struct step_object replaced);
 /* If the step moves a directory that has a node to another parent, counts it in that parent's node_cached.arrivals
  * until the step is freed. See rule 10 in fs/cache/cache.h. */

@@ -36,8 +36,10 @@ bool route_is_deleted(struct replay *replay, struct node *directory)
 	        status.st_nlink == 0);
 }
 
-/* Returns NULL if the helper has to take the detour. A directory has only one dentry, so the detour would take it away
- * from programs. That cannot happen after a handle has failed, but it can if the helper is denied handles. */
+/* Returns the path that the helper tries if the directory's handle fails, "" for none, or NULL for the detour. A
+ * directory has only one dentry, and the detour moves it into .etcfs/, which disturbs programs that are using it. If a
+ * handle has failed, there is no dentry to move. A helper that may not use handles cannot know that, so it prefers the
+ * real path. */
 static const char *route_choose(struct replay *replay, struct node *directory, enum route route, struct arena *arena)
 {
 	if (node_look(replay->options.nodes, directory, NULL).state == NODE_GONE ||

@@ -136,7 +136,7 @@ uint32_t step_queue_links(const struct step_queue *queue, uint64_t node)
 	return (uint32_t)(uintptr_t)map_find(&queue->links, node);
 }
 
-/* The object that loses its name, or 0. */
+/* Returns the id of the file or directory that the step deletes or replaces, or 0 if there is none. */
 static uint64_t link_of(const struct step *step)
 {
 	const struct step_object *loser = NULL;
