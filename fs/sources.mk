@@ -94,6 +94,7 @@ libfs_call_a_SOURCES = \
 	fs/call/held.c fs/call/held.h \
 	fs/call/inflight.c fs/call/inflight.h \
 	fs/call/reply.c fs/call/reply.h \
+	fs/call/system_call.c fs/call/system_call.h \
 	fs/call/timeouts.c fs/call/timeouts.h
 FS_CALL_LIBS = libfs-call.a $(FS_REPLAY_LIBS)
 

@@ -120,7 +120,9 @@ struct call {
 		bool (*waits)(struct call *call);
 		void (*then)(struct call *call);
 		uint64_t directory, since_ms;
-	} held; /* see call_hold() */
+		bool has_no_lock; /* The caller is known not to hold the kernel's lock of that directory. */
+		int error;        /* The answer, once the call has waited too long. */
+	} held;                   /* see call_hold() */
 
 	/* ---- arguments and findings that several operations share ---- */
 	struct node *nodes[CALL_NODES_MAX]; /* pinned; [0] the node or the parent, [1] the new parent */

@@ -8,9 +8,11 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "fs/call/call.h"
+#include "fs/call/system_call.h"
 
 struct held_calls {
 	_Atomic uint64_t arrivals_resume_ms; /* Rule 10 is off until this time of the steady clock. */
+	struct last_nodes sent_back;         /* For each thread, the directory at which it last got ESTALE from here. */
 	pthread_mutex_t mutex;               /* Protects the list. Only leaves are taken while it is held. */
 	struct call *first;                  /* The waiting calls, linked by next_waiter. */
 };
@@ -18,6 +20,7 @@ struct held_calls {
 struct held_calls *held_new(void)
 {
 	struct held_calls *calls = memory_new(sizeof *calls);
+	calls->sent_back = LAST_NODES_INIT;
 	pthread_mutex_init(&calls->mutex, NULL);
 	return calls;
 }
@@ -50,12 +53,31 @@ static bool held_awaits_expiry(struct call *call)
 	return cached_names_are_expiring(call->fs->names, call->held.directory);
 }
 
+/* After ESTALE, the kernel releases its locks and walks the path again. So the thread's next request for the same
+ * directory comes from that walk, before it can have locked the directory again. */
+static void held_note_second_walk(struct call *call)
+{
+	struct last_nodes *sent_back = &call->fs->held->sent_back;
+	const struct last_nodes_thread last = last_nodes_get(sent_back, call->thread);
+	if (last.node != call->held.directory)
+		return;
+	last_nodes_forget(sent_back, call->thread);
+	call->held.has_no_lock = call->begun_ns < last.set_ns + CALL_RETRY_MS * CLOCK_NS_PER_MS;
+}
+
+static bool held_may_have_lock(struct call *call)
+{
+	if (!call->held.has_no_lock)
+		call->held.has_no_lock = system_call_only_reads(call->thread);
+	return !call->held.has_no_lock;
+}
+
 /* 0: the call waits on. `stuck`: see HELD_STUCK_MS. */
-static int held_overdue(const struct call *call, uint64_t now_ms, uint64_t stuck)
+static int held_overdue(struct call *call, uint64_t now_ms, uint64_t stuck)
 {
 	if (now_ms < call->held.since_ms + HELD_STUCK_MS)
 		return 0;
-	if (stuck != 0 && call->held.directory == stuck)
+	if (stuck != 0 && call->held.directory == stuck && held_may_have_lock(call))
 		return ESTALE;
 	return now_ms > call->held.since_ms + call->fs->options.read_timeout_ms ? EIO : 0;
 }
@@ -67,7 +89,8 @@ static void held_release(struct held_calls *calls, uint64_t now_ms, uint64_t stu
 	pthread_mutex_lock(&calls->mutex);
 	for (struct call **at = &calls->first, *call; (call = *at) != NULL;) {
 		bool waits = call->held.waits(call);
-		if (waits && held_overdue(call, now_ms, stuck) == 0) {
+		call->held.error = waits ? held_overdue(call, now_ms, stuck) : 0;
+		if (waits && call->held.error == 0) {
 			at = &call->next_waiter;
 			continue;
 		}
@@ -83,7 +106,9 @@ static void held_release(struct held_calls *calls, uint64_t now_ms, uint64_t stu
 	}
 	for (struct call *next; overdue != NULL; overdue = next) {
 		next = overdue->next_waiter;
-		call_finish(overdue, held_overdue(overdue, now_ms, stuck));
+		if (overdue->held.error == ESTALE)
+			last_nodes_set(&calls->sent_back, overdue->thread, stuck);
+		call_finish(overdue, overdue->held.error);
 	}
 }
 
@@ -114,6 +139,7 @@ bool call_hold_directory(struct call *call, struct kv_view *view)
 	if (call->is_own)
 		return false;
 	call->held.directory = node_id(call->nodes[0]);
+	held_note_second_walk(call);
 	if (call_hold(call, held_awaits_arrival, call_look_again))
 		return true;
 	if (!fs_has_leases(call->fs))

@@ -12,8 +12,9 @@ struct fs;
 struct kv_view;
 
 enum {
-	/* A request that has waited so long where the helper is stuck gets ESTALE: its caller may hold the lock that
-	 * the helper waits for. The kernel then releases it, and repeats the call. Others wait for the read timeout. */
+	/* The helper can be stuck on a directory's lock, whose holder waits here for the helper. After this time, the
+	 * requests that may come from the holder get ESTALE, so the kernel releases the lock and repeats the call. The
+	 * others wait until the read timeout, because the kernel repeats a call only once, and fstat(2) never. */
 	HELD_STUCK_MS = 1500,
 	/* The limit for rule 10, which the next held_review() enforces. The request may come from a program that has
 	 * locked the new parent. Then the helper cannot move anything into it until the request is answered. */

@@ -11,6 +11,7 @@ import random
 import signal
 import sys
 import time
+import traceback
 
 from lib import faults, restarts
 from lib.harness import IS_EMULATED, Worker, errno_of, expect, load, save, until
@@ -94,8 +95,8 @@ class Programs:
                     number_in(text)
                 expect(not self.is_current or int(text.split()[0]) >= saved, f"{self.node.name} reads no old save")
             os.listdir(self.node / "d")
-        except OSError as error:
-            self.errors.append(error)
+        except OSError:
+            self.errors.append(traceback.format_exc())
         time.sleep(PAUSE_SECONDS)
 
     def has_lost_mount(self):

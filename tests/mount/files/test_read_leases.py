@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import etcdctl
 from lib.cluster import Cluster, FaultyCluster, SteadyCluster
@@ -422,6 +423,21 @@ def a_helper_that_is_only_slow_causes_no_error(cluster):
     expect(error == 0, f"fstat of the directory fails with {os.strerror(error)}")
 
 
+def a_helper_that_is_stuck_for_seconds_causes_no_error(cluster):
+    """The kernel does not repeat fstat after ESTALE, and repeats open only once. The wait is long enough for two."""
+    n1, reader, _ = cluster
+    for name in "stuck/removed", "stuck/held":
+        _make(n1, name)
+        _hold(reader, name)
+    with contextlib.closing(Eyes(reader / "stuck")) as eyes, _without_steps(n1, reader, "stuck"):
+        calls = {"fstat": (os.fstat, eyes.directory), "listing": (os.listdir, reader / "stuck"),
+                 "read": (load, reader / "stuck/held"), "save": (save, reader / "stuck/held", "new")}
+        with _late_expirer(reader, 4), ThreadPoolExecutor(len(calls)) as pool:
+            os.unlink(n1 / "stuck/removed")
+            errors = dict(zip(calls, pool.map(lambda call: errno_of(*call), calls.values()), strict=True))
+    expect(not any(errors.values()), f"the calls end with {errors}")
+
+
 def a_key_that_becomes_a_directory_is_seen_at_once(cluster):
     n1, reader, _ = cluster
     etcdctl.put(n1, "/keys/name", b"v")
@@ -587,7 +603,8 @@ if __name__ == "__main__":
                      mounts_and_working_directories_stay_when_names_expire, a_helper_that_was_killed_is_replaced,
                      a_name_in_a_removed_working_directory_expires, a_lookup_that_ends_its_call_holds_up_no_removal,
                      threads_that_share_a_slot_remove_files_without_errors,
-                     a_helper_that_is_only_slow_causes_no_error, a_key_that_becomes_a_directory_is_seen_at_once,
+                     a_helper_that_is_only_slow_causes_no_error, a_helper_that_is_stuck_for_seconds_causes_no_error,
+                     a_key_that_becomes_a_directory_is_seen_at_once,
                      only_saves_of_what_a_stopped_node_has_read_wait_for_it_and_only_once),
                Group(Cluster(3), the_old_name_is_gone_after_each_rename, no_answer_is_old,
                      without_a_quorum_nothing_is_shown_from_the_caches,
