@@ -125,10 +125,7 @@ static int create_open_made(struct call *call)
 		return error;
 	call->handle = handle_new_file(call->fs, call->found.node, call->info.flags);
 	stage_created_excl(call->handle, call->thread, call->info.flags);
-	struct kv_view *view = kv_view_open(call->fs->kv);
-	enum verdict verdict = stage_recover(call->handle->stage, view, &call->scratch);
-	kv_view_close(view);
-	return verdict == VERDICT_GO ? 0 : ENOENT;
+	return stage_recover(call->handle->stage, &call->scratch) == VERDICT_GO ? 0 : ENOENT;
 }
 
 static void create_now_finish(struct call *call, int error)

@@ -55,7 +55,7 @@ enum verdict file_open(struct call *call, struct kv_view *view, struct node *nod
 	if (!stage_admit(call->stage, call))
 		return VERDICT_FORBIDDEN;
 	/* The file may have been deleted before it had this handle. */
-	enum verdict verdict = stage_recover(call->stage, view, &call->scratch);
+	enum verdict verdict = stage_recover(call->stage, &call->scratch);
 	if (verdict != VERDICT_GO || !(call->info.flags & O_TRUNC))
 		return verdict == VERDICT_STALE ? VERDICT_ABSENT : verdict;
 	verdict = file_check_space(call, view, &(struct stage_write){.cuts = true});

@@ -119,7 +119,7 @@ static bool file_survives(struct recovery *recovery, struct handle *handle, cons
 	if ((file->writes && (was_unsaved || map_find(&recovery->locked, file->inode) != NULL)) ||
 	    (was_unsaved && stage_look(handle->stage).is_orphan))
 		return false;
-	return stage_recover(handle->stage, recovery->view, &arena) == VERDICT_GO &&
+	return stage_recover(handle->stage, &arena) == VERDICT_GO &&
 	       (file->reading == NULL || file_recover_reader(recovery, handle, file->reading));
 }
 

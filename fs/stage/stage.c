@@ -179,10 +179,10 @@ enum verdict stage_load(struct stage *stage, struct kv_view *view, struct arena 
 	struct attr attr;
 	struct bytes content;
 	if (stage_look(stage).is_lost)
-		return stage_recover(stage, view, arena);
+		return stage_recover(stage, arena);
 	enum verdict verdict = fs_object(stage->fs, view, stage->node, arena, &object);
 	if (verdict == VERDICT_STALE && stage_look(stage).is_orphan) /* it was deleted just now */
-		return stage_recover(stage, view, arena);
+		return stage_recover(stage, arena);
 	if (verdict != VERDICT_GO)
 		return verdict;
 	if (object.is_directory)

@@ -261,7 +261,7 @@ bool stage_is_idle(struct stage *stage, uint64_t now_ns);
 bool stage_wants_last(struct stage *stage, const struct kv_record *last);
 void stage_orphan(struct stage *stage, const struct kv_record *last);
 /* Reads the content of a lost orphan from the history. GO; STALE: its removal is compacted. */
-enum verdict stage_recover(struct stage *stage, struct kv_view *view, struct arena *arena) MUST_USE;
+enum verdict stage_recover(struct stage *stage, struct arena *arena) MUST_USE;
 /* The object is in the store after all: a snapshot had hidden where it was moved to, or it was moved out of the mounted
  * directory and back (--root-key). */
 void stage_revive(struct stage *stage);

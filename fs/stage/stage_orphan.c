@@ -52,7 +52,7 @@ void stage_orphan(struct stage *stage, const struct kv_record *last)
 		stage_move(stage, STAGE_ORPHAN);
 }
 
-enum verdict stage_recover(struct stage *stage, struct kv_view *view, struct arena *arena)
+enum verdict stage_recover(struct stage *stage, struct arena *arena)
 {
 	struct kv_record record;
 	pthread_mutex_lock(&stage->mutex);
@@ -62,11 +62,14 @@ enum verdict stage_recover(struct stage *stage, struct kv_view *view, struct are
 	pthread_mutex_unlock(&stage->mutex);
 	if (!lost)
 		return VERDICT_GO;
+	/* The request's own view will not do, because the file's last save can be newer than that view. */
+	struct kv_view *view = kv_view_open(stage->fs->kv);
 	/* The revision may have been compacted. The record is still readable at the compaction's revision if the key
 	 * had not changed by then. */
 	int64_t readable = revision > kv_view_compacted(view) ? revision : kv_view_compacted(view);
-	if (key.size == 0 || kv_get_at(view, key, readable, arena, &record) != ERR_OK ||
-	    record.mod_revision != revision)
+	bool is_found = key.size != 0 && kv_get_at(view, key, readable, arena, &record) == ERR_OK;
+	kv_view_close(view);
+	if (!is_found || record.mod_revision != revision)
 		return VERDICT_STALE;
 	pthread_mutex_lock(&stage->mutex);
 	if (stage->state == STAGE_ORPHAN && stage->orphan.lost) {

@@ -277,10 +277,28 @@ static void a_deleted_file_that_is_cut_stays_short(void **state)
 	call_run(call);
 	assert_int_equal(wait_for_answer(world), 0);
 	handle = handle_new_file(world->fs, node, O_RDONLY);
-	struct kv_view *view = fs_view(world->fs);
-	assert_int_equal(stage_recover(handle->stage, view, &world->arena), VERDICT_GO);
-	kv_view_close(view);
+	assert_int_equal(stage_recover(handle->stage, &world->arena), VERDICT_GO);
 	expect_read(world, handle, "012");
+	handle_free(world->fs, handle);
+	node_unpin(world->fs->nodes, node);
+}
+
+/* A node that is catching up can apply both changes while one request is being handled. */
+static void a_file_that_is_saved_and_deleted_during_its_open_can_be_read(void **state)
+{
+	struct world *world = *state;
+	client_puts(world, "first");
+	struct handle *handle = opened(world);
+	struct node *node = node_pin(world->fs->nodes, handle->node);
+	handle_free(world->fs, handle);
+	struct kv_view *view = fs_view(world->fs);
+	client_puts(world, "last");
+	client_deletes(world);
+	handle = handle_new_file(world->fs, node, O_RDONLY);
+	enum verdict verdict = stage_load(handle->stage, view, &world->arena);
+	kv_view_close(view);
+	assert_int_equal(verdict, VERDICT_GO);
+	expect_read(world, handle, "last");
 	handle_free(world->fs, handle);
 	node_unpin(world->fs->nodes, node);
 }
@@ -303,6 +321,7 @@ int main(void)
 	    CASE(a_deleted_file_can_be_written_without_a_quorum),
 	    CASE(a_file_that_comes_back_keeps_its_unsaved_content),
 	    CASE(a_deleted_file_that_is_cut_stays_short),
+	    CASE(a_file_that_is_saved_and_deleted_during_its_open_can_be_read),
 	};
 	return UNIT_RUN(tests);
 }
