@@ -75,6 +75,12 @@ AC_SUBST([HARDEN_CPPFLAGS])
 AC_SUBST([HARDEN_CFLAGS])
 AC_SUBST([HARDEN_LDFLAGS])
 
+# There are hundreds of unit tests, and gold links them in less than half the time. The product does not use it.
+user_LDFLAGS=$LDFLAGS LDFLAGS="-fuse-ld=gold $HARDEN_LDFLAGS $LDFLAGS"
+AC_LINK_IFELSE([AC_LANG_PROGRAM()], [UNIT_LINKER=-fuse-ld=gold], [UNIT_LINKER=])
+LDFLAGS=$user_LDFLAGS
+AC_SUBST([UNIT_LINKER])
+
 # Each new compiler has new warnings, and those must not stop a user's build.
 AC_ARG_ENABLE([werror],
   [AS_HELP_STRING([--enable-werror], [treat warnings as errors @<:@only if the variable CI is set@:>@])],

@@ -6,11 +6,11 @@ libunit_a_SOURCES = tests/unit/unit.c tests/unit/unit.h tests/support/slow.h
 # The tiers (docs/internals/testing.md). A test is added to one of these lists.
 # check-quick, and check too: it needs neither root nor a cluster, and takes a few seconds at most.
 QUICK_TESTS =
-# check: it needs neither a network nor the git history.
+# check: a script that shows that a feature works. It may leave cases to check-exhaustive.
 TESTS =
 # check, first and next to quick tests only: it measures a documented timeout.
 ALONE_TESTS =
-# check-exhaustive, and check-sanitize too: it tries a whole matrix or many seeds, or builds an earlier release.
+# check-exhaustive, and check-sanitize too: edge cases, rare failures, matrices, many seeds, slow unit tests.
 EXHAUSTIVE_TESTS =
 # check-long: all others.
 LONG_TESTS =

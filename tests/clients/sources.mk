@@ -1,8 +1,6 @@
 # Clients of etcd, existing ones and our own. Each script runs alone, and skips itself if a package is missing.
 CLIENTS_TESTS = \
-	tests/clients/test_certificates.py \
 	tests/clients/test_etcd_snapshot.py \
-	tests/clients/test_expiry.py \
 	tests/clients/test_hardened.py \
 	tests/clients/test_kubeadm.py \
 	tests/clients/test_lock.py \
@@ -10,10 +8,15 @@ CLIENTS_TESTS = \
 	tests/clients/test_metrics_port.py \
 	tests/clients/test_page.py \
 	tests/clients/test_python_etcd3.py \
-	tests/clients/test_stop.py \
 	tests/clients/test_tls.py \
-	tests/clients/test_user_tools.py \
+	tests/clients/test_user_tools.py
+CLIENTS_TESTS_EXHAUSTIVE = \
+	tests/clients/test_certificates.py \
+	tests/clients/test_expiry.py \
+	tests/clients/test_stop.py \
 	tests/clients/test_users.py \
+	tests/clients/test_watch.py \
+	tests/clients/test_who_can.py \
 	tests/clients/test_who_observes.py
 # Tests that take minutes, build a former release or another etcd, or need npm or conda-forge.
 CLIENTS_TESTS_LONG = \
@@ -45,7 +48,8 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_who_can_long.py \
 	tests/clients/test_who_observes_long.py
 TESTS += $(CLIENTS_TESTS)
-EXTRA_DIST += $(CLIENTS_TESTS) $(CLIENTS_TESTS_LONG)
+EXHAUSTIVE_TESTS += $(CLIENTS_TESTS_EXHAUSTIVE)
+EXTRA_DIST += $(CLIENTS_TESTS) $(CLIENTS_TESTS_EXHAUSTIVE) $(CLIENTS_TESTS_LONG)
 EXTRA_DIST += \
 	tests/clients/alert_cases.yml \
 	tests/clients/callers.py \
@@ -76,5 +80,3 @@ EXTRA_DIST += \
 	tests/clients/world.py \
 	tests/clients/writers.py
 LONG_TESTS += $(CLIENTS_TESTS_LONG)
-EXHAUSTIVE_TESTS += tests/clients/test_watch.py tests/clients/test_who_can.py
-EXTRA_DIST += tests/clients/test_watch.py tests/clients/test_who_can.py

@@ -4,7 +4,8 @@
 
 
 from lib.runner import run
-from moves import CASES, Moves
+from moves import CASES, Moves, etcd_moves_to_etcfs, etcfs_moves_to_etcd
 
 if __name__ == "__main__":
-    run(Moves(etcd="etcd", restore="etcdctl snapshot restore"), *CASES, needs=["etcd", "etcdctl"])
+    run(Moves(etcd="etcd", restore="etcdctl snapshot restore"), *CASES, needs=["etcd", "etcdctl"],
+        essential=[etcfs_moves_to_etcd, etcd_moves_to_etcfs])

@@ -184,5 +184,4 @@ if __name__ == "__main__":
         Group(Hardened(1, like_rhel), a_policy_that_rules_out_the_certificate_is_refused,
               a_reload_under_such_a_policy_is_refused),
         Group(Hardened(1, like_rhel), a_port_that_some_clients_can_use_is_not_refused),
-        needs=["curl", "etcdctl", "openssl"],
-        exhaustive=[hardened.a_certificate_is_revoked, hardened.a_scheduled_encrypted_backup_is_restored])
+        needs=["curl", "etcdctl", "openssl"], essential=[hardened.a_cluster_with_tls_and_users_works])

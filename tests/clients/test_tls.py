@@ -322,4 +322,4 @@ if __name__ == "__main__":
         a_silent_client_is_dropped, a_crowd_is_served, a_restart_in_place_needs_a_whole_pair,
         a_restart_in_place_serves_it_again, wrong_files_are_told_at_the_start, old_versions_are_refused,
         a_revoked_client_is_disconnected, only_certified_clients_are_served, the_audit_log_names_the_certificate,
-        needs=["etcdctl", "curl", "openssl"])
+        needs=["etcdctl", "curl", "openssl"], essential=[every_interface_is_served, websockets_are_served])

@@ -180,5 +180,4 @@ if __name__ == "__main__":
     run(ObservedCluster(1, starts=False), each_certificate_opens_the_connections_of_the_table,
         revoked_observers_are_cut_off_until_they_get_a_new_certificate,
         a_revoked_relay_is_refused_from_below_and_from_above, kinds_share_no_name_and_a_renewal_keeps_the_kind,
-        a_foreign_ca_makes_them_as_the_page_says, needs=["openssl"],
-        exhaustive=[each_certificate_opens_the_connections_of_the_table])
+        a_foreign_ca_makes_them_as_the_page_says, needs=["openssl"])

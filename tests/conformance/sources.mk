@@ -1,12 +1,16 @@
 # Comparison with etcd. Each script runs alone, and skips itself if something is missing.
 CONFORMANCE_TESTS = \
 	tests/conformance/test_access.py \
-	tests/conformance/test_hostile.py \
 	tests/conformance/test_kubernetes.py
+CONFORMANCE_TESTS_EXHAUSTIVE = \
+	tests/conformance/test_chance.py \
+	tests/conformance/test_cluster.py \
+	tests/conformance/test_conformance.py \
+	tests/conformance/test_hostile.py
 TESTS += $(CONFORMANCE_TESTS)
-EXHAUSTIVE_TESTS += tests/conformance/test_chance.py
+EXHAUSTIVE_TESTS += $(CONFORMANCE_TESTS_EXHAUSTIVE)
 LONG_TESTS += tests/conformance/test_chance_long.py
-EXTRA_DIST += $(CONFORMANCE_TESTS) tests/conformance/test_chance.py tests/conformance/test_chance_long.py
+EXTRA_DIST += $(CONFORMANCE_TESTS) $(CONFORMANCE_TESTS_EXHAUSTIVE) tests/conformance/test_chance_long.py
 EXTRA_DIST += \
 	tests/conformance/cases_access.py \
 	tests/conformance/cases_cluster.py \
@@ -31,5 +35,3 @@ EXTRA_DIST += \
 	tests/conformance/recorded/seed_6.txt \
 	tests/conformance/recording.py \
 	tests/conformance/suite.py
-EXHAUSTIVE_TESTS += tests/conformance/test_cluster.py tests/conformance/test_conformance.py
-EXTRA_DIST += tests/conformance/test_cluster.py tests/conformance/test_conformance.py

@@ -76,15 +76,16 @@ def run(context, *cases, **options):
     run_groups(Group(context, *cases), **options)
 
 
-def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=CASE_SECONDS_MAX, flags=(), exhaustive=()):
+def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=CASE_SECONDS_MAX, flags=(), essential=(),
+               exhaustive=()):
     """Does what the command line says, and ends the script.
 
     needs: programs without which all cases are skipped. mounts: they are also skipped where root cannot mount FUSE.
     prepare: is called once before the first context; it may raise Skip. seconds: the limit for one case.
-    flags: the script's own switches, which it looks up in sys.argv. exhaustive: the cases that make check leaves to
-    make check-exhaustive."""
+    flags: the script's own switches, which it looks up in sys.argv. essential: make check runs only these cases, and
+    leaves the others to make check-exhaustive. exhaustive: it leaves only these."""
     sys.stdout.reconfigure(line_buffering=True)
-    chosen = _choose(_names_of_tier(groups, exhaustive), flags)
+    chosen = _choose(_names_of_tier(groups, essential, exhaustive), flags)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     # Processes that a shell starts in the background ignore SIGINT, and so would our child processes.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -99,10 +100,14 @@ def run_groups(*groups, needs=(), mounts=True, prepare=None, seconds=CASE_SECOND
     _end(report.close())
 
 
-def _names_of_tier(groups, exhaustive):
+def _names_of_tier(groups, essential, exhaustive):
     """tests/runner/run.py sets TEST_TIER if it runs a script in two parts."""
     cases, tier = [named for group in groups for named in group.cases], os.environ.get("TEST_TIER")
-    expect(set(exhaustive) <= {case for _, case in cases}, "each exhaustive case must be a case of a group")
+    known = {case for _, case in cases}
+    expect({*essential, *exhaustive} <= known, "each essential or exhaustive case must be a case of a group")
+    if essential:
+        expect(not exhaustive, "list either the essential cases or the exhaustive ones")
+        exhaustive = known - set(essential)
     return [name for name, case in cases if not tier or (case in exhaustive) == (tier == "exhaustive")]
 
 

@@ -15,36 +15,19 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_log.py \
 	tests/mount/commands/test_log_git.py \
 	tests/mount/commands/test_mount_etc.py \
-	tests/mount/commands/test_new_options.py \
-	tests/mount/commands/test_own_mount.py \
 	tests/mount/commands/test_profile.py \
 	tests/mount/commands/test_restore.py \
-	tests/mount/commands/test_sandbox.py \
-	tests/mount/commands/test_service.py \
 	tests/mount/commands/test_takeover.py \
 	tests/mount/commands/test_together.py \
-	tests/mount/commands/test_waiting_commands.py \
 	tests/mount/events/test_events.py \
-	tests/mount/events/test_events_kept.py \
-	tests/mount/events/test_events_names.py \
-	tests/mount/events/test_events_snapshot.py \
 	tests/mount/events/test_reload.py \
 	tests/mount/events/test_watched.py \
-	tests/mount/failures/test_behind.py \
 	tests/mount/failures/test_available.py \
-	tests/mount/failures/test_supervisor.py \
+	tests/mount/failures/test_behind.py \
 	tests/mount/failures/test_crash.py \
-	tests/mount/failures/test_full_disk.py \
-	tests/mount/failures/test_no_leader.py \
 	tests/mount/failures/test_partition.py \
-	tests/mount/failures/test_pause.py \
-	tests/mount/failures/test_recovery.py \
-	tests/mount/failures/test_reloads.py \
-	tests/mount/failures/test_stall.py \
-	tests/mount/failures/test_stops.py \
-	tests/mount/files/test_burst.py \
+	tests/mount/failures/test_supervisor.py \
 	tests/mount/files/test_compaction.py \
-	tests/mount/files/test_emptied.py \
 	tests/mount/files/test_ephemeral.py \
 	tests/mount/files/test_hidden_names.py \
 	tests/mount/files/test_history.py \
@@ -52,70 +35,87 @@ MOUNT_TESTS = \
 	tests/mount/files/test_large_files.py \
 	tests/mount/files/test_links.py \
 	tests/mount/files/test_lists.py \
-	tests/mount/files/test_local_certificate.py \
 	tests/mount/files/test_local_reads.py \
 	tests/mount/files/test_locks.py \
-	tests/mount/files/test_mount_point.py \
 	tests/mount/files/test_one_world.py \
-	tests/mount/files/test_open_reads.py \
 	tests/mount/files/test_other_keys.py \
 	tests/mount/files/test_permissions.py \
+	tests/mount/files/test_purge.py \
 	tests/mount/files/test_quota.py \
-	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_read_leases.py \
-	tests/mount/files/test_removed.py \
 	tests/mount/files/test_root_key.py \
 	tests/mount/files/test_semantics.py \
-	tests/mount/files/test_talk.py \
-	tests/mount/files/test_whole_files.py \
 	tests/mount/files/test_tools.py \
 	tests/mount/health/test_cluster_findings.py \
-	tests/mount/health/test_environment.py \
 	tests/mount/health/test_health_command.py \
-	tests/mount/health/test_machine_findings.py \
 	tests/mount/members/test_join.py \
-	tests/mount/members/test_learners.py \
 	tests/mount/members/test_member_calls.py \
 	tests/mount/members/test_members.py \
 	tests/mount/members/test_peer_tls.py \
 	tests/mount/members/test_readers.py \
 	tests/mount/members/test_recover.py \
-	tests/mount/members/test_renewal.py \
 	tests/mount/members/test_restore_cluster.py \
+	tests/mount/members/test_revocation.py \
 	tests/mount/observers/test_border.py \
 	tests/mount/observers/test_census.py \
-	tests/mount/observers/test_census_limits.py \
-	tests/mount/observers/test_census_refused.py \
-	tests/mount/observers/test_clients.py \
 	tests/mount/observers/test_daemon.py \
-	tests/mount/observers/test_events.py \
-	tests/mount/members/test_revocation.py
+	tests/mount/observers/test_events.py
 # Tests that measure a documented timeout.
 MOUNT_TESTS_ALONE = \
 	tests/mount/failures/test_no_quorum.py \
 	tests/mount/files/test_request_limit.py \
 	tests/mount/health/test_exposed.py \
 	tests/mount/health/test_reloaded.py
-# Whole matrices and soaks, of which the tests above have a part.
+# Edge cases, rare failures, whole matrices and soak tests.
 MOUNT_TESTS_EXHAUSTIVE = \
-	tests/mount/files/test_listings.py \
-	tests/mount/observers/test_published_crl.py \
-	tests/mount/observers/test_voters.py \
-	tests/mount/files/test_reads_upgrade.py \
-	tests/mount/files/test_far_reads.py \
+	tests/mount/commands/test_new_options.py \
+	tests/mount/commands/test_own_mount.py \
+	tests/mount/commands/test_sandbox.py \
+	tests/mount/commands/test_service.py \
+	tests/mount/commands/test_waiting_commands.py \
+	tests/mount/events/test_events_kept.py \
 	tests/mount/events/test_events_masks.py \
+	tests/mount/events/test_events_names.py \
+	tests/mount/events/test_events_snapshot.py \
 	tests/mount/events/test_promise.py \
+	tests/mount/failures/test_clocks.py \
+	tests/mount/failures/test_full_disk.py \
 	tests/mount/failures/test_netns.py \
+	tests/mount/failures/test_no_leader.py \
+	tests/mount/failures/test_pause.py \
+	tests/mount/failures/test_recovery.py \
+	tests/mount/failures/test_reloads.py \
+	tests/mount/failures/test_stall.py \
+	tests/mount/failures/test_stops.py \
 	tests/mount/failures/test_stops_random.py \
 	tests/mount/failures/test_survival.py \
-	tests/mount/failures/test_clocks.py \
+	tests/mount/files/test_burst.py \
+	tests/mount/files/test_emptied.py \
+	tests/mount/files/test_far_reads.py \
+	tests/mount/files/test_listings.py \
+	tests/mount/files/test_local_certificate.py \
 	tests/mount/files/test_long_history.py \
-	tests/mount/files/test_purge.py \
 	tests/mount/files/test_many_names.py \
+	tests/mount/files/test_mount_point.py \
+	tests/mount/files/test_open_reads.py \
+	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_permissions_matrix.py \
 	tests/mount/files/test_read_leases_soak.py \
-	tests/mount/files/test_removed_modes.py
+	tests/mount/files/test_reads_upgrade.py \
+	tests/mount/files/test_removed.py \
+	tests/mount/files/test_removed_modes.py \
+	tests/mount/files/test_talk.py \
+	tests/mount/files/test_whole_files.py \
+	tests/mount/health/test_environment.py \
+	tests/mount/health/test_machine_findings.py \
+	tests/mount/members/test_learners.py \
+	tests/mount/members/test_renewal.py \
+	tests/mount/observers/test_census_limits.py \
+	tests/mount/observers/test_census_refused.py \
+	tests/mount/observers/test_clients.py \
+	tests/mount/observers/test_published_crl.py \
+	tests/mount/observers/test_voters.py
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \
 	tests/mount/commands/test_own_mount_long.py \

@@ -1,7 +1,15 @@
 # Installation, packages, and the first steps on a new machine.
-PACKAGE_TESTS = tests/package/test_demo.py tests/package/test_files.py tests/package/test_help.py \
-	tests/package/test_manual.py tests/package/test_names.py tests/package/test_recipes.py \
-	tests/package/test_setup.py tests/package/test_unit.py tests/package/test_working_directory.py
+PACKAGE_TESTS = \
+	tests/package/test_demo.py \
+	tests/package/test_files.py \
+	tests/package/test_help.py \
+	tests/package/test_recipes.py \
+	tests/package/test_setup.py \
+	tests/package/test_unit.py \
+	tests/package/test_working_directory.py
+PACKAGE_TESTS_EXHAUSTIVE = \
+	tests/package/test_manual.py \
+	tests/package/test_names.py
 # A completion gives up after half a second.
 PACKAGE_TESTS_ALONE = tests/package/test_completion.py
 PACKAGE_TESTS_LONG = tests/package/test_ansible_long.py tests/package/test_ephemeral_long.py \
@@ -19,8 +27,9 @@ if !SANITIZE
 EXHAUSTIVE_TESTS += tests/package/test_portable.py
 endif
 TESTS += $(PACKAGE_TESTS)
+EXHAUSTIVE_TESTS += $(PACKAGE_TESTS_EXHAUSTIVE)
 ALONE_TESTS += $(PACKAGE_TESTS_ALONE)
-EXTRA_DIST += $(PACKAGE_TESTS) $(PACKAGE_TESTS_ALONE) $(PACKAGE_TESTS_LONG)
+EXTRA_DIST += $(PACKAGE_TESTS) $(PACKAGE_TESTS_EXHAUSTIVE) $(PACKAGE_TESTS_ALONE) $(PACKAGE_TESTS_LONG)
 EXTRA_DIST += \
 	tests/package/bin/etcdutl \
 	tests/package/bin/scp \

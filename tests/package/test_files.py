@@ -118,4 +118,5 @@ def the_command_for_the_tarball_keeps_linked_directories(_):
 if __name__ == "__main__":
     run(lambda: Place(prefix="etcfs-install-"), the_tarball_is_complete, a_user_can_install_into_a_directory,
         the_debian_package_agrees_with_the_rest, the_debian_package_depends_on_all_that_it_calls,
-        a_purge_names_the_units_that_require_etcfs, the_command_for_the_tarball_keeps_linked_directories, mounts=False)
+        a_purge_names_the_units_that_require_etcfs, the_command_for_the_tarball_keeps_linked_directories, mounts=False,
+        exhaustive=[a_user_can_install_into_a_directory])

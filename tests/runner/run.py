@@ -22,12 +22,12 @@ from report import Result, count, read_cases, skipped_names, summary
 
 JOBS_MAX = 16  # more tests would use up the inotify instances of a user, 128 by default
 INTERPRETERS = {".py": [sys.executable], ".sh": ["/bin/sh"]}
-EXHAUSTIVE_MARK = re.compile(r"\bexhaustive=|\bUNIT_EXHAUSTIVE\(")
+EXHAUSTIVE_MARK = re.compile(r"\b(essential|exhaustive)=")
 
 
 def has_exhaustive_cases(source, test):
-    path = source / (test if Path(test).suffix else f"{test}.c")
-    return path.exists() and EXHAUSTIVE_MARK.search(path.read_text())
+    path = source / test
+    return path.suffix in INTERPRETERS and path.exists() and EXHAUSTIVE_MARK.search(path.read_text())
 
 
 class Run:
@@ -95,6 +95,7 @@ def main():
     parser.add_argument("--per-core", type=int, required=True, help="tests at a time for each processor")
     parser.add_argument("--alone", type=str.split, default=[], help="tests that run first, one for each processor")
     parser.add_argument("--quick", type=str.split, default=[], help="light tests that may run next to those")
+    parser.add_argument("--first", type=str.split, default=[], help="file names of the tests that should start early")
     parser.add_argument("--without-exhaustive", action="store_true", help="leave out the exhaustive cases of the tests")
     parser.add_argument("--exhaustive-of", type=str.split, default=[], help="also run these tests' exhaustive cases")
     parser.add_argument("tests", nargs="*")
@@ -102,7 +103,7 @@ def main():
     tiers = {test: "exhaustive" for test in options.exhaustive_of if test not in options.tests}
     tiers |= {test: "check" for test in options.tests if options.without_exhaustive}
     tiers = {test: tier for test, tier in tiers.items() if has_exhaustive_cases(options.source, test)}
-    tests = list(dict.fromkeys([*options.tests, *tiers]))
+    tests = sorted(dict.fromkeys([*options.tests, *tiers]), key=lambda test: Path(test).name not in options.first)
     if not tests:
         return 0
     cores = len(os.sched_getaffinity(0))

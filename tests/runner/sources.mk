@@ -14,23 +14,24 @@ if SANITIZE
 TESTS += $(EXHAUSTIVE_TESTS)
 endif
 # The longest tests of their tier start first.
-FIRST_TESTS = %/test_who_can.py %/test_conformance.py %/test_cluster.py %/sim %/stack-short.sh %/test_behind.py \
-	%/test_burst.py %/test_no_quorum.py %/test_events.py %/test_mend %/test_netns.py %/test_partition.py \
-	%/test_peer_tls.py %/test_readers.py %/test_read_leases.py %/test_random_faults.py %/test_takeover.py \
-	%/test_mirror %/test_rollout.py %/test_accidents.py %/test_cluster_findings.py %/test_full_disk.py \
-	%/test_recover.py %/test_access.py %/test_verify.py %/test_places.py %/test_readiness.py %/test_stages.py
+FIRST_TESTS = lint.py sim sim-quick.sh stack-short.sh test_accept.py test_access.py test_accidents.py \
+	test_available.py test_behind.py test_checks.py test_cluster.py test_cluster_findings.py test_conformance.py \
+	test_crash.py test_demo.py test_events.py test_files.py test_full_disk.py test_kubeadm.py \
+	test_local_restore.py test_mend test_metrics.py test_mirror test_netns.py test_no_quorum.py test_notify.py \
+	test_partition.py test_places.py test_posix.py test_random_faults.py test_read_leases.py test_readers.py \
+	test_readiness.py test_recipes.py test_recover.py test_rollout.py test_setup.py test_stages.py \
+	test_takeover.py test_templates.py test_verify.py test_who_can.py
 
 # Most tests wait most of the time.
 TESTS_PER_CORE = 4
 RUNNER = $(PYTHON) $(srcdir)/tests/runner/run.py --source $(srcdir) --per-core $(TESTS_PER_CORE) \
-	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)' --quick '$(QUICK_TESTS)'
+	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)' --quick '$(QUICK_TESTS)' --first '$(FIRST_TESTS)'
 RUN_TESTS = $(AM_TESTS_ENVIRONMENT) $(RUNNER)
 # A test that is named on the command line runs all its cases, and so does every test with sanitizers.
 if !SANITIZE
 TIER_FLAGS = $(if $(filter file,$(origin TESTS)),--without-exhaustive)
 endif
-ORDERED_TESTS = $(filter $(FIRST_TESTS),$(TESTS)) $(TESTS)
-EXHAUSTIVE_TIER = TIER_FLAGS='--exhaustive-of "$(ORDERED_TESTS)"'
+EXHAUSTIVE_TIER = TIER_FLAGS='--exhaustive-of "$(TESTS)"'
 
 .PHONY: check-changed check-quick check-exhaustive check-long check-sanitize check-sanitize-short sanitize-build
 # automake's check-am builds every program and library in these two lists, so we narrow them to what the chosen tests
@@ -40,13 +41,21 @@ NEEDED = $(shell $(PYTHON) $(srcdir)/tests/runner/needs.py --source $(srcdir) --
 check-am: check_PROGRAMS = $(if $(strip $(TESTS)),$(NEEDED),$(BUILDABLE))
 check-am: check_LIBRARIES =
 
+# Building a quick unit test takes longer than running it, so its own source file is not optimized. The code under test
+# comes from the same libraries as the product's.
+QUICK_UNIT_TESTS = $(filter tests/unit/%,$(QUICK_TESTS))
+if !SANITIZE
+$(addsuffix .o,$(QUICK_UNIT_TESTS)): private CFLAGS += -O0 -U_FORTIFY_SOURCE
+$(QUICK_UNIT_TESTS): private AM_LDFLAGS += $(UNIT_LINKER)
+endif
+
 .PHONY: test-programs
 test-programs:
 	@$(MAKE) $(AM_MAKEFLAGS) check TESTS=
 
 # This replaces automake's rule.
 check-TESTS: $(TESTS)
-	@$(RUN_TESTS) $(TIER_FLAGS) $(ORDERED_TESTS)
+	@$(RUN_TESTS) $(TIER_FLAGS) $(TESTS)
 
 check-quick:
 	@$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(QUICK_TESTS)' TIER_FLAGS=--without-exhaustive

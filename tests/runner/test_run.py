@@ -91,13 +91,20 @@ def the_two_tiers_together_run_each_case_once(folder):
 from lib.runner import run
 def short(_): pass
 def long(_): pass
-run(nullcontext(), short, long, mounts=False, exhaustive""" + "=[long])"  # in one piece, it would mark this script
-    Path(folder, "marked.py").write_text(script)
+run(nullcontext(), short, long, mounts=False, {}=[{}])"""
     found = {"PYTHONPATH": str(RUN.parents[1]), "BUILDDIR": str(BUILDDIR), "PYTHONDONTWRITEBYTECODE": "1"}
-    for options, cases in ((["--without-exhaustive", "marked.py"], ["short"]), (["marked.py"], ["short", "long"]),
-                           (["--exhaustive-of", "marked.py plain.sh"], ["long"])):
-        same(ran(folder, {}, *options, **found)[1][-1], f"{len(cases)} passed, 0 failed, 0 skipped")
-        same(re.findall(r"(?m)^ok +(\w+)", Path(folder, "marked.log").read_text()), cases)
+    for mark in (("exhaustive", "long"), ("essential", "short")):
+        Path(folder, "marked.py").write_text(script.format(*mark))
+        for options, cases in ((["--without-exhaustive", "marked.py"], ["short"]), (["marked.py"], ["short", "long"]),
+                               (["--exhaustive-of", "marked.py plain.sh"], ["long"])):
+            same(ran(folder, {}, *options, **found)[1][-1], f"{len(cases)} passed, 0 failed, 0 skipped")
+            same(re.findall(r"(?m)^ok +(\w+)", Path(folder, "marked.log").read_text()), cases)
+
+
+def the_exhaustive_part_of_a_slow_test_starts_first(folder):
+    Path(folder, "slow.sh").write_text("# essential" + "=")  # in one piece, it would mark this script
+    _, lines = ran(folder, {"b": "", "a": ""}, "--first", "slow.sh", "--exhaustive-of", "slow.sh", TEST_JOBS="1")
+    same([line.split()[1] for line in lines[:3]], ["slow.sh", "b.sh", "a.sh"])
 
 
 def changed_tests_are_repeated_until_one_fails(folder):
@@ -171,4 +178,4 @@ if __name__ == "__main__":
         tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests,
         the_two_tiers_together_run_each_case_once, the_exhaustive_cases_of_a_quick_test_wait_for_those_that_run_alone,
         only_the_programs_that_a_test_names_are_built, only_the_expected_skips_pass_in_ci,
-        the_durations_of_all_runs_are_kept, mounts=False)
+        the_durations_of_all_runs_are_kept, the_exhaustive_part_of_a_slow_test_starts_first, mounts=False)

@@ -271,4 +271,5 @@ def the_plan_in_a_backup_stays_in_force(_):
 
 
 if __name__ == "__main__":
-    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd"])
+    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd"],
+        essential=[accepting_and_forgetting_are_in_the_audit_log])

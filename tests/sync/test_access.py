@@ -535,4 +535,5 @@ def a_hanging_command_delays_only_its_own_path(site):
 
 
 if __name__ == "__main__":
-    run(Site(2), *cases_in(sys.modules[__name__]), needs=["visudo", "rsync", "setfacl", "userdel"])
+    run(Site(2), *cases_in(sys.modules[__name__]), needs=["visudo", "rsync", "setfacl", "userdel"],
+        essential=[a_held_key_or_account_can_still_be_revoked, a_revoked_key_does_not_return])

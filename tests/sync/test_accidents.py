@@ -465,4 +465,5 @@ def a_save_lists_only_its_own_file(site):
 
 if __name__ == "__main__":
     run(Site(2), *cases_in(sys.modules[__name__]), needs=["strace", "rsync", "useradd"],
-        prepare=lambda: enter_namespace("--mount"))
+        prepare=lambda: enter_namespace("--mount"),
+        essential=[a_change_that_is_first_seen_after_a_reboot_is_held, a_receive_only_machine_never_publishes])

@@ -220,5 +220,4 @@ def an_id_or_name_from_a_directory_service_is_held(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd", "pwck"],
-        exhaustive=[a_truncated_file_changes_nothing_in_the_cluster])
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd", "pwck"])

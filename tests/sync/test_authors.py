@@ -162,6 +162,5 @@ def without_the_capability_files_are_still_synced(site):
 
 
 if __name__ == "__main__":
-    CASES = cases_in(sys.modules[__name__])
-    run(Site(1), *CASES, exhaustive=[case for case in CASES if case is not the_log_names_one_person_or_nobody],
-        needs=["setpriv", "useradd"])
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["setpriv", "useradd"],
+        essential=[the_log_names_one_person_or_nobody])

@@ -127,6 +127,4 @@ def a_failed_check_is_repeated_when_another_path_changes(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"], seconds=600,
-        exhaustive=[a_change_that_waits_for_30_seconds_raises_the_alarm, health_warns_if_every_machine_is_a_standby,
-                    a_hold_gives_one_finding_but_hides_no_other_delay])
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["nsenter"], seconds=600)

@@ -241,4 +241,6 @@ def the_recipe_after_a_restore_keeps_a_removed_user_out(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["git", "useradd"])
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["git", "useradd"],
+        essential=[list_shows_the_options_and_add_names_those_it_drops, a_pause_needs_no_daemon_and_survives_add,
+                   status_shows_the_named_paths, a_dry_run_changes_nothing, patterns_exclude_or_are_refused])

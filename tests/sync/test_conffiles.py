@@ -226,4 +226,4 @@ def an_upgrade_is_mailed_only_if_it_controls_access_or_delays_a_change(cluster):
 
 if __name__ == "__main__":
     run(ObservedCluster(3), *cases_in(sys.modules[__name__]), needs=["dpkg", "dpkg-deb", "curl"],
-        exhaustive=[an_upgrade_is_mailed_only_if_it_controls_access_or_delays_a_change])
+        essential=[an_upgrade_is_published_when_the_last_machine_has_it])

@@ -463,4 +463,6 @@ def a_save_at_the_moment_of_the_exchange_wins(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["etcdctl", "strace", "setfacl", "ssh-keygen"])
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["etcdctl", "strace", "setfacl", "ssh-keygen"],
+        essential=[every_kind_of_change_arrives_in_both_directions, a_change_on_both_sides_is_held_and_shown_everywhere,
+                   owners_travel_by_name, remove_leaves_the_files])

@@ -283,4 +283,4 @@ def templates_and_hosts_keep_each_machines_values(site):
 if __name__ == "__main__":
     run(Pair(2, election_timeout="500ms"), *cases_in(sys.modules[__name__]),
         needs=["ip", "script", "strace", "visudo"], seconds=600,
-        exhaustive=[an_edit_is_tried_again_only_if_nothing_but_the_quorum_was_lost])
+        essential=[a_whole_directory_goes_back_and_is_published_later])

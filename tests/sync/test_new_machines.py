@@ -274,4 +274,5 @@ def a_package_that_is_installed_late_leaves_no_defaults(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd"])
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd"],
+        essential=[a_setup_file_carries_a_list, the_cluster_replaces_the_defaults_before_the_reload])

@@ -251,6 +251,4 @@ def a_standby_is_no_news(_):
 
 if __name__ == "__main__":
     run_groups(Group(contextlib.nullcontext(), *cases_in(sys.modules[__name__])), needs=["curl", "unshare"],
-               exhaustive=[a_message_outlasts_a_command_that_fails_or_hangs, a_failed_check_is_sent_without_its_output,
-                           a_slow_command_is_not_overtaken, a_command_that_keeps_failing_is_a_finding,
-                           a_standby_is_no_news])
+               essential=[a_change_has_its_author_message_and_diff])

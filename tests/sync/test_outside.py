@@ -291,7 +291,6 @@ def a_check_sees_the_files_of_a_top_level_mount_point(site):
 
 
 if __name__ == "__main__":
-    CASES = cases_in(sys.modules[__name__])
-    ALWAYS = a_missing_filesystem_is_neither_a_deletion_nor_filled
-    run(Site(1), *CASES, exhaustive=[case for case in CASES if case is not ALWAYS],
-        needs=["setfacl", "ssh-keygen", "strace"], prepare=lambda: enter_namespace("--mount"))
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["setfacl", "ssh-keygen", "strace"],
+        prepare=lambda: enter_namespace("--mount"),
+        essential=[a_missing_filesystem_is_neither_a_deletion_nor_filled])

@@ -250,6 +250,4 @@ def a_git_export_leaves_out_the_plans(cluster):
 
 
 if __name__ == "__main__":
-    run(_Site(3), *cases_in(sys.modules[__name__]), needs=["git"],
-        exhaustive=[a_file_that_keeps_restarting_the_rollout_is_named,
-                    an_observers_pattern_is_named_overridden_and_dropped])
+    run(_Site(3), *cases_in(sys.modules[__name__]), needs=["git"])

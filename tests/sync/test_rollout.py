@@ -360,4 +360,5 @@ def a_cause_has_the_same_code_everywhere(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["useradd"])
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["useradd"],
+        essential=[a_reload_that_fails_on_one_machine_fails_the_rollout])

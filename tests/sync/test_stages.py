@@ -475,6 +475,4 @@ def a_stage_takes_one_of_two_observers_with_the_same_name(cluster):
 
 
 if __name__ == "__main__":
-    run(_Site(3), *cases_in(sys.modules[__name__]), seconds=600, exhaustive=[
-        a_stage_takes_one_of_two_observers_with_the_same_name,
-        a_key_file_is_confirmed_beside_a_held_file_and_a_staged_one])
+    run(_Site(3), *cases_in(sys.modules[__name__]), seconds=600, essential=[a_change_waits_for_approval])

@@ -377,4 +377,5 @@ def a_new_machine_and_a_package_upgrade(site):
 
 
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]), needs=["ip", "nsenter", "hostname"])
+    run(Site(3), *cases_in(sys.modules[__name__]), needs=["ip", "nsenter", "hostname"],
+        essential=[an_edit_flows_back_into_the_template])

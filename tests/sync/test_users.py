@@ -189,4 +189,5 @@ def the_lock_of_the_accounts_is_respected(site):
 
 if __name__ == "__main__":
     # usermod and userdel refuse to change a user whose id any process has.
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd", "pwck"])
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["useradd", "pwck"],
+        essential=[accounts_passwords_and_groups_travel])

@@ -379,4 +379,5 @@ def add_says_when_a_test_would_protect_nothing(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900)
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["strace"], seconds=900,
+        essential=[a_bad_change_is_reverted_once_and_a_fix_follows])

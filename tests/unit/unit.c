@@ -49,29 +49,6 @@ static void unit_skipped_case(void **state)
 	unit_skip(unit_why_not);
 }
 
-/* ---- tiers ---- */
-
-enum { UNIT_EXHAUSTIVE_MAX = 8 };
-static CMUnitTestFunction unit_exhaustive_tests[UNIT_EXHAUSTIVE_MAX];
-static size_t unit_exhaustive_count;
-
-void unit_exhaustive(CMUnitTestFunction test)
-{
-	if (unit_exhaustive_count == UNIT_EXHAUSTIVE_MAX)
-		abort();
-	unit_exhaustive_tests[unit_exhaustive_count++] = test;
-}
-
-/* tests/runner/run.py sets TEST_TIER if it runs a program in two parts. */
-static bool unit_is_in_tier(CMUnitTestFunction test)
-{
-	const char *tier = getenv("TEST_TIER");
-	bool is_exhaustive = false;
-	for (size_t i = 0; i < unit_exhaustive_count; i++)
-		is_exhaustive |= unit_exhaustive_tests[i] == test;
-	return tier == NULL || *tier == '\0' || is_exhaustive == (strcmp(tier, "exhaustive") == 0);
-}
-
 /* ---- running ---- */
 
 static bool unit_has(const struct CMUnitTest *tests, size_t count, const char *name)
@@ -122,7 +99,7 @@ int unit_run(const char *name, const struct CMUnitTest *tests, size_t count, CMF
 		abort();
 	for (size_t i = 0; i < count; i++) {
 		const struct CMUnitTest skipped = {.name = tests[i].name, .test_func = unit_skipped_case};
-		if (unit_is_selected(tests[i].name) && unit_is_in_tier(tests[i].test_func))
+		if (unit_is_selected(tests[i].name))
 			selected[selected_count++] = unit_why_not == NULL ? tests[i] : skipped;
 	}
 	int status = EXIT_SUCCESS;

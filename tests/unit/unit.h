@@ -34,10 +34,6 @@ enum {
 int unit_run(const char *name, const struct CMUnitTest *tests, size_t count, CMFixtureFunction setup,
              CMFixtureFunction teardown);
 
-/* Call this before UNIT_RUN(): make check then leaves the case to make check-exhaustive. */
-#define UNIT_EXHAUSTIVE(test) unit_exhaustive(test)
-void unit_exhaustive(CMUnitTestFunction test);
-
 /* Ends the running case as skipped. Not for a setup, where cmocka takes it for an error. */
 void unit_skip(const char *why);
 /* Call this before UNIT_RUN(): it then skips every case, and runs no setup. */

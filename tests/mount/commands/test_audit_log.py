@@ -226,4 +226,7 @@ if __name__ == "__main__":
         calls_that_make_no_revision_are_written_where_they_were_made,
         a_restart_continues_the_file, a_rotated_file_is_continued, a_full_disk_harms_nothing_else,
         compacted_changes_are_said, a_node_with_a_snapshot_writes_its_history,
-        a_file_on_the_mount_is_refused, the_journal_gets_the_same, needs=["etcdctl"])
+        a_file_on_the_mount_is_refused, the_journal_gets_the_same, needs=["etcdctl"],
+        essential=[every_node_says_who_changed_what, each_refusal_is_written_where_it_happened,
+                   calls_that_make_no_revision_are_written_where_they_were_made, a_restart_continues_the_file,
+                   a_rotated_file_is_continued])

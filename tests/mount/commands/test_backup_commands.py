@@ -308,4 +308,6 @@ if __name__ == "__main__":
         a_snapshot_without_attributes_opens_no_file, a_restore_leaves_keys_with_a_lease_alone,
         a_damaged_file_changes_nothing, a_backup_goes_through_no_link_or_pipe_of_another_user, mistakes_are_explained,
         a_backup_goes_to_the_file_of_a_descriptor, empty_stores_do_not_differ,
-        needs=["setfacl", "setfattr", "etcdctl", "strace"])
+        needs=["setfacl", "setfattr", "etcdctl", "strace"],
+        essential=[a_backup_has_everything, files_come_back_from_a_backup_in_one_revision,
+                   snapshots_of_etcd_and_encrypted_backups])

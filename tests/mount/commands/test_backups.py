@@ -288,4 +288,5 @@ if __name__ == "__main__":
     run(Disks(), they_come_by_themselves_and_some_are_kept, a_restart_continues_the_interval,
         a_full_disk_keeps_the_older_ones, on_a_full_disk_it_helps_to_keep_fewer, a_disk_that_cannot_be_used_is_reported,
         the_disk_of_the_data_keeps_free_space, they_can_be_encrypted, only_what_the_passphrase_opens_counts,
-        a_disk_that_hangs_holds_up_nobody)
+        a_disk_that_hangs_holds_up_nobody,
+        essential=[they_come_by_themselves_and_some_are_kept, a_restart_continues_the_interval])

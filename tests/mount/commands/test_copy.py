@@ -321,4 +321,5 @@ if __name__ == "__main__":
         programs_find_the_copy_while_the_daemon_does_not_run, a_restart_in_place_keeps_the_mount,
         a_daemon_that_cannot_start_leaves_the_copy, the_copy_stays_until_the_node_has_a_quorum,
         the_mount_point_is_never_empty, a_copy_that_was_removed_while_it_was_shown_is_made_again,
-        the_copy_hides_no_other_files, needs=["etcdctl", "setpriv"])
+        the_copy_hides_no_other_files, needs=["etcdctl", "setpriv"],
+        essential=[changes_of_another_node_are_copied, programs_find_the_copy_while_the_daemon_does_not_run])

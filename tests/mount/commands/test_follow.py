@@ -280,4 +280,5 @@ if __name__ == "__main__":
         a_path_without_a_slash_is_a_key_or_a_directory, in_a_pipe_a_line_ends_with_the_value,
         as_process_1_it_ends_by_a_signal,
         a_command_that_hangs_ends_with_the_watch, a_job_of_all_machines_runs_once, wrong_options_are_refused,
-        needs=["setpriv", "unshare"])
+        needs=["setpriv", "unshare"],
+        essential=[a_command_runs_at_the_start_and_after_changes_at_any_depth, a_job_of_all_machines_runs_once])

@@ -397,4 +397,4 @@ if __name__ == "__main__":
         no_name_leads_out_of_the_directory, one_odd_key_does_not_stop_an_export, a_user_copies_what_a_user_may_read,
         a_refused_attribute_costs_no_other, one_odd_file_does_not_stop_an_import, secrets_are_left_out,
         a_key_is_refused_under_any_path, needs=["setfacl", "setfattr", "etcdctl", "openssl"],
-        exhaustive=[a_large_tree_takes_few_revisions_and_can_be_interrupted])
+        essential=[a_tree_comes_and_goes_as_cp_a_copies_it, an_export_overwrites_nothing_by_accident])

@@ -455,4 +455,5 @@ if __name__ == "__main__":
               a_service_manager_keeps_the_mount_between_two_daemons,
               a_daemon_says_that_the_service_manager_has_lost_the_mount, a_stop_after_a_restart_unmounts),
         Group(Replaceable(3, takeover_timeout="5s"), no_program_waits_longer_than_the_takeover_timeout),
-        exhaustive=[a_program_survives_ten_restarts_under_load, mappings_lose_no_update_under_a_lock])
+        essential=[changes_during_a_restart_raise_their_events_afterwards,
+                   locks_and_lock_requests_survive_a_restart, a_new_program_at_the_same_path_takes_over])

@@ -439,5 +439,5 @@ if __name__ == "__main__":
         a_command_that_loses_its_copy_does_not_write_directly, without_namespaces_the_refusal_has_a_remedy,
         without_a_quorum_the_work_is_kept,
         needs=["git", "tar", "setfacl", "setfattr", "setpriv", "unshare", "inotifywait", "etcdctl", "ssh", "strace"],
-        exhaustive=[keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them,
-                    a_user_copies_a_tree_of_several_pages_and_applies_kept_work])
+        essential=[the_root_of_an_empty_store_takes_files, tar_and_cp_make_one_revision_with_all_attributes,
+                   only_changed_files_are_written_and_watchers_are_told, a_command_that_fails_changes_nothing])

@@ -232,7 +232,4 @@ if __name__ == "__main__":
         Group(_OldKernel(2, **OPTIONS), whatever_needs_the_cluster_still_fails, label="old-kernel"),
         Group(Cluster(3, starts=False, **OPTIONS), a_new_or_damaged_node_has_no_last_state),
         Group(Cluster(2, **OPTIONS), a_node_that_was_left_behind_stops_serving),
-        Group(SmallDisk(3), a_full_disk_is_an_outage),
-        exhaustive=[whatever_needs_the_cluster_still_fails, a_paused_daemon_tries_again_first, a_full_disk_is_an_outage,
-                    a_reload_switches_the_mode_during_an_outage, a_new_or_damaged_node_has_no_last_state,
-                    a_node_that_was_left_behind_stops_serving])
+        Group(SmallDisk(3), a_full_disk_is_an_outage), essential=[a_program_reads_and_watches_through_an_outage])

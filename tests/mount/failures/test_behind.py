@@ -226,5 +226,5 @@ def a_node_votes_and_leads_after_a_snapshot(cluster):
 if __name__ == "__main__":
     run(Cluster(3, snapshot_count=50), a_follower_catches_up_by_snapshot, the_old_leader_catches_up_by_snapshot,
         open_files_survive_a_snapshot, open_files_survive_a_snapshot_and_a_restart_in_place,
-        a_node_votes_and_leads_after_a_snapshot, seconds=600,
-        exhaustive=[open_files_survive_a_snapshot_and_a_restart_in_place])  # 3,600 saves, and four waits for the log
+        a_node_votes_and_leads_after_a_snapshot, essential=[a_follower_catches_up_by_snapshot],
+        seconds=600)  # 3,600 saves, and four waits for the log

@@ -118,4 +118,4 @@ if __name__ == "__main__":
                      a_clock_that_is_corrected_before_the_first_change_leaves_no_trace,
                      future_times_erase_nothing_and_a_restore_ends_them),
                Group(Cluster(3, heartbeat_interval="20ms", election_timeout="200ms"), a_leader_waits_for_another_clock),
-               needs=["etcdctl"], exhaustive=[a_leader_waits_for_another_clock])
+               needs=["etcdctl"])

@@ -132,4 +132,4 @@ if __name__ == "__main__":
         a_leader_that_only_sends_is_replaced, a_leader_that_only_receives_is_replaced,
         a_broken_link_between_two_nodes_does_not_stop_saves,
         a_node_that_cannot_connect_uses_the_connections_of_the_others, a_node_without_answers_reports_it_everywhere,
-        needs=["ip", "bridge", "nsenter"])
+        needs=["ip", "bridge", "nsenter"], essential=[a_leader_that_is_cut_off_reports_it_and_shows_no_old_data])

@@ -51,5 +51,4 @@ def a_node_whose_clock_is_set_back_reaches_the_others(cluster):
 
 if __name__ == "__main__":
     run(Cluster(3), a_stopped_follower_shows_no_old_data_as_new, a_stopped_leader_shows_no_old_data_as_new,
-        a_node_whose_clock_is_set_back_reaches_the_others,
-        exhaustive=[a_stopped_follower_shows_no_old_data_as_new, a_stopped_leader_shows_no_old_data_as_new])
+        a_node_whose_clock_is_set_back_reaches_the_others)

@@ -122,5 +122,4 @@ def a_stop_saves_all_of_them(cluster):
 
 if __name__ == "__main__":
     run(Cluster(3), the_end_of_the_program_holds_up_nobody, files_that_wait_to_be_saved_take_turns,
-        a_stop_saves_all_of_them,
-        exhaustive=[the_end_of_the_program_holds_up_nobody, files_that_wait_to_be_saved_take_turns])
+        a_stop_saves_all_of_them)

@@ -124,4 +124,5 @@ def invalid_times_to_live_are_refused(cluster):
 if __name__ == "__main__":
     run(Cluster(3), a_file_is_removed_when_its_time_is_over, a_file_that_is_renewed_stays,
         only_users_who_can_unlink_a_file_can_make_it_expire, a_file_expires_with_all_its_names,
-        invalid_times_to_live_are_refused, needs=["etcdctl", "getfattr"])
+        invalid_times_to_live_are_refused, needs=["etcdctl", "getfattr"],
+        essential=[a_file_is_removed_when_its_time_is_over])

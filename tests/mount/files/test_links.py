@@ -376,4 +376,6 @@ if __name__ == "__main__":
         locks_and_access_lists_belong_to_the_file_not_the_name, a_link_over_the_maximum_is_refused,
         links_survive_restarts_and_reach_nodes_that_were_away,
         needs=["git", "rsync", "tar", "etcdctl", "dpkg-deb", "useradd", "setfacl"],
-        exhaustive=[a_link_over_the_maximum_is_refused])
+        essential=[all_names_of_a_file_show_the_same_file, links_are_refused_as_on_a_local_disk,
+                   names_move_and_are_replaced_one_by_one, an_open_file_outlives_its_names,
+                   clients_of_etcd_write_and_watch_any_name])

@@ -130,4 +130,5 @@ class WithLocalReader(Cluster):
 if __name__ == "__main__":
     run(WithLocalReader(), a_list_set_on_one_node_is_valid_on_all,
         default_lists_are_inherited_on_every_node, a_list_holds_while_others_write_the_file, copies_keep_the_lists,
-        the_past_is_protected_by_the_lists_of_then_and_of_today, needs=["setfacl", "getfacl", "rsync"])
+        the_past_is_protected_by_the_lists_of_then_and_of_today, needs=["setfacl", "getfacl", "rsync"],
+        essential=[a_list_set_on_one_node_is_valid_on_all, default_lists_are_inherited_on_every_node])

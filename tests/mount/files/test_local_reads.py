@@ -134,4 +134,5 @@ if __name__ == "__main__":
     run(Cluster(3, reads="local"), a_reader_sees_whole_files_in_their_order,
         a_cached_listing_follows_the_directory, a_save_updates_the_attributes_of_the_file,
         a_mode_that_only_this_node_still_has_is_set_again, a_node_that_was_killed_starts_again,
-        after_all_were_killed_one_node_shows_its_files_alone)
+        after_all_were_killed_one_node_shows_its_files_alone,
+        essential=[a_cached_listing_follows_the_directory, after_all_were_killed_one_node_shows_its_files_alone])

@@ -467,4 +467,7 @@ if __name__ == "__main__":
               a_killed_daemon_loses_its_locks, a_restarted_daemon_releases_the_locks_of_the_killed_one,
               a_command_ends_before_others_have_its_lock, a_paused_node_loses_its_locks, no_lock_is_left,
               label="expiry"),
-        needs=["flock"])
+        needs=["flock"],
+        essential=[the_locks_of_a_killed_process_are_released, readers_share_and_a_writer_waits_for_them,
+                   byte_ranges_are_split_and_joined, a_deadlock_across_nodes_is_detected,
+                   one_command_at_a_time_runs_with_a_new_file])

@@ -299,4 +299,7 @@ if __name__ == "__main__":
         a_key_that_is_a_value_and_a_prefix_is_a_file_and_a_directory, keys_outside_the_root_are_not_shown,
         a_copy_of_odd_names_has_the_same_keys, files_with_escaped_names_can_be_saved_and_removed,
         events_have_the_names_that_listings_show, removing_a_folder_does_not_remove_its_directory,
-        a_save_leaves_the_lease_of_a_key, a_save_is_one_event_for_a_watcher, needs=["etcdctl"])
+        a_save_leaves_the_lease_of_a_key, a_save_is_one_event_for_a_watcher, needs=["etcdctl"],
+        essential=[a_put_is_a_file_on_every_node, programs_on_every_node_get_events_for_puts_and_deletes,
+                   a_save_is_one_revision_with_the_content_of_the_file, a_delete_removes_both_key_and_file,
+                   a_transaction_changes_files_at_once])

@@ -156,4 +156,4 @@ if __name__ == "__main__":
     run(Modes(), each_key_is_a_file, files_are_keys, the_directory_is_roots_alone,
         a_listing_does_not_open_the_keys_of_kubernetes, changes_raise_the_same_events_as_on_tmpfs,
         watches_get_puts_also_after_a_restart_in_place, a_mount_with_a_root_key_has_no_such_directory,
-        needs=["etcdctl", "setpriv"])
+        needs=["etcdctl", "setpriv"], essential=[files_are_keys])

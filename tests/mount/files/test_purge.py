@@ -97,4 +97,4 @@ def a_time_in_the_future_erases_nothing(cluster):
 
 if __name__ == "__main__":
     run(ObservedCluster(3), every_member_erases_its_log_and_its_store, a_member_that_is_down_is_named_and_erases_later,
-        a_time_in_the_future_erases_nothing, needs=["etcdctl"])
+        a_time_in_the_future_erases_nothing, needs=["etcdctl"], essential=[every_member_erases_its_log_and_its_store])

@@ -612,4 +612,5 @@ if __name__ == "__main__":
                      a_node_stops_cleanly_while_its_root_waits_for_a_quorum),
                Group(FaultyCluster(old_kernel=True), an_old_kernel_caches_no_directory_in_which_a_rename_waits),
                Group(FaultyCluster(slow_stat=True), a_stat_that_outlasts_a_save_caches_nothing_old),
-               Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"])
+               Group(Cluster(1, read_leases="false"), with_leases_off_a_node_caches_nothing), needs=["etcdctl"],
+               essential=[stat_needs_no_request_on_any_node, a_save_ends_the_cached_attributes])

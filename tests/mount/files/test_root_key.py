@@ -138,4 +138,5 @@ if __name__ == "__main__":
     run(Cluster(2), the_root_is_roots_from_the_start, the_sticky_bit_closes_the_root,
         the_rules_outlast_the_directory_and_a_backup, nobody_owns_the_directories_above,
         a_user_who_came_first_loses_the_root, permissions_that_somebody_set_stay, kubernetes_stays_closed,
-        a_node_without_a_quorum_claims_later, needs=["etcdctl", "setpriv"])
+        a_node_without_a_quorum_claims_later, needs=["etcdctl", "setpriv"],
+        essential=[the_root_is_roots_from_the_start])

@@ -279,5 +279,4 @@ if __name__ == "__main__":
         a_follower_sees_saves_of_another_follower_at_once, a_program_that_keeps_a_file_open_reads_new_saves,
         a_read_behind_the_start_is_new_too, a_file_that_was_created_for_reading_is_there_after_its_close,
         attributes_that_came_with_a_name_are_not_shown_later, the_kernel_asks_once_for_the_attributes_of_a_file,
-        paths_stay_exact_if_attributes_of_directories_are_reused,
-        exhaustive=[paths_stay_exact_if_attributes_of_directories_are_reused])
+        paths_stay_exact_if_attributes_of_directories_are_reused)

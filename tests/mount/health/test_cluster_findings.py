@@ -217,4 +217,4 @@ if __name__ == "__main__":
                      a_cluster_that_shrinks_to_two_warns),
                Group(Cluster(2), a_pair_is_healthy),
                Group(SteadyCluster(2), a_promoted_second_member_makes_a_pair_until_there_was_a_third),
-               needs=["curl", "etcdctl", "strace"])
+               needs=["curl", "etcdctl", "strace"], essential=[a_dead_voter_is_named_by_all_others])

@@ -208,4 +208,6 @@ if __name__ == "__main__":
         a_member_moves_to_another_address, a_removal_that_would_lose_the_quorum_is_refused,
         a_dead_node_is_replaced_by_one_command, a_lost_disk_is_replaced_under_the_same_name_and_address,
         a_removed_node_reports_it_and_ends, a_leader_can_be_removed,
-        an_initial_member_that_comes_after_another_was_removed_is_replaced)
+        an_initial_member_that_comes_after_another_was_removed_is_replaced,
+        essential=[one_node_becomes_three_while_files_are_saved, leadership_moves_to_the_requested_node,
+                   a_demoted_member_has_all_files_and_no_vote])

@@ -390,4 +390,5 @@ if __name__ == "__main__":
         a_shared_certificate_is_refused, an_administrator_lets_it_write_again,
         a_node_that_has_missed_it_follows_the_former_reader,
         a_lost_machine_is_replaced_at_a_new_address, it_still_only_reads_after_a_restore,
-        without_tls_nobody_is_told_to_only_read, needs=["openssl", "ss"])
+        without_tls_nobody_is_told_to_only_read, needs=["openssl", "ss"],
+        essential=[a_machine_is_added_that_only_reads, programs_there_see_every_change, programs_there_change_nothing])

@@ -487,4 +487,5 @@ def a_damaged_or_diverged_member_is_refused(_):
 
 if __name__ == "__main__":
     CASES = cases_in(sys.modules[__name__])
-    run(contextlib.nullcontext(), *CASES, exhaustive=CASES[4:], seconds=900)
+    run(contextlib.nullcontext(), *CASES, seconds=900,
+        essential=[one_of_two_voters_keeps_everything_and_gets_a_new_partner])

@@ -246,4 +246,4 @@ if __name__ == "__main__":
         a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused,
         a_passphrase_is_only_for_encrypted_backups, what_roles_protected_is_closed,
         a_server_with_users_asks_for_a_login, a_snapshot_for_etcd_keeps_the_owners_of_directories,
-        needs=["setfattr", "setfacl", "curl"])
+        needs=["setfattr", "setfacl", "curl"], essential=[a_lost_cluster_begins_again_with_everything])

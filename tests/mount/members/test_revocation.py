@@ -339,4 +339,5 @@ if __name__ == "__main__":
         without_names_those_that_expire_soon_are_renewed, the_end_of_the_ca_is_announced,
         a_list_of_openssl_is_continued, revocations_at_the_same_time_all_count,
         a_published_list_reaches_the_client_ports, the_key_of_a_lost_machine_is_not_reused, needs=["openssl"],
-        exhaustive=[a_published_list_reaches_the_client_ports, the_key_of_a_lost_machine_is_not_reused])
+        essential=[a_renewed_certificate_is_used_without_a_restart,
+                   a_revoked_user_is_refused_with_all_its_certificates])

@@ -315,7 +315,4 @@ if __name__ == "__main__":
         a_file_that_is_replaced_from_outside_is_never_missing, a_snapshot_raises_events_only_for_differences,
         the_mount_is_right_whatever_crosses_the_border, an_observer_follows_a_restored_cluster_but_never_goes_back,
         observers_keep_their_files_if_the_cluster_starts_empty,
-        needs=["setfacl"],
-        exhaustive=[a_file_that_is_replaced_from_outside_is_never_missing,
-                    the_mount_is_right_whatever_crosses_the_border,
-                    observers_keep_their_files_if_the_cluster_starts_empty])
+        needs=["setfacl"], essential=[a_secret_is_in_no_byte_of_an_observer])

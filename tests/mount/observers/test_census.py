@@ -154,4 +154,6 @@ def a_clone_counts_a_new_disk_does_not_and_the_gone_are_forgotten(site):
 
 
 if __name__ == "__main__":
-    run(Site(), *cases_in(sys.modules[__name__]))
+    run(Site(), *cases_in(sys.modules[__name__]),
+        essential=[nothing_is_said_of_observers_until_there_are_some, each_member_has_the_sums_and_the_names,
+                   a_rollout_waits_for_those_whose_profile_has_the_path])

@@ -114,5 +114,4 @@ def beyond_the_limit_only_the_largest_profile_suffers(_):
 
 
 if __name__ == "__main__":
-    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]),
-        exhaustive=[a_rollout_to_ten_thousand])
+    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]))

@@ -236,4 +236,5 @@ run(ObservedCluster(1), wrong_options_are_refused_with_their_remedy, the_mount_o
     a_first_start_shows_nothing_until_an_upstream_answers, a_killed_observer_starts_from_its_disk,
     a_reload_keeps_open_files_and_watches, a_full_disk_only_delays_changes, the_copy_loses_what_leaves_the_profile,
     the_audit_log_has_each_change_once, an_observer_is_never_younger_than_its_relay,
-    the_permissions_of_the_root_follow, the_log_names_a_root_key_outside_the_profile)
+    the_permissions_of_the_root_follow, the_log_names_a_root_key_outside_the_profile,
+    essential=[the_mount_only_reads_and_the_kernel_caches_it, a_killed_observer_starts_from_its_disk])

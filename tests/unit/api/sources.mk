@@ -26,7 +26,7 @@ API_FLOOR_TESTS = \
 	tests/unit/api/service/test_client
 check_PROGRAMS += $(API_FLOOR_QUICK_TESTS) $(API_FLOOR_TESTS)
 QUICK_TESTS += $(API_FLOOR_QUICK_TESTS)
-TESTS += $(API_FLOOR_TESTS)
+EXHAUSTIVE_TESTS += $(API_FLOOR_TESTS)
 
 tests_unit_api_proto_test_proto_LDADD = $(API_PROTO_LIBS) libbase.a $(PROTOBUF_C_LIBS) $(UNIT_LIBS)
 tests_unit_api_service_test_access_LDADD = $(API_SERVICE_LIBS) libbase.a $(UNIT_LIBS)
@@ -99,7 +99,7 @@ API_TESTS = \
 	tests/unit/api/test_transports
 check_PROGRAMS += $(API_QUICK_TESTS) $(API_TESTS)
 QUICK_TESTS += $(API_QUICK_TESTS)
-TESTS += $(API_TESTS)
+EXHAUSTIVE_TESTS += $(API_TESTS)
 
 API_FIXTURE = tests/unit/api/fixture.c tests/unit/api/fixture.h
 API_TEST_LIBS = $(API_LIBS) $(TREE_LIBS) libsolo.a libstore.a libbase.a \

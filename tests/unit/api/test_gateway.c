@@ -562,6 +562,5 @@ int main(void)
 	    CASE(a_client_may_leave_at_any_time),
 	    CASE(any_request_is_survived),
 	};
-	UNIT_EXHAUSTIVE(any_request_is_survived);
 	return UNIT_RUN(tests);
 }

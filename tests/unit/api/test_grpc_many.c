@@ -229,6 +229,5 @@ int main(void)
 	    CASE(keep_alives_in_a_burst_are_all_answered),
 	    CASE(watches_that_are_asked_for_in_a_burst_are_all_made),
 	};
-	UNIT_EXHAUSTIVE(large_tokens_count);
 	return UNIT_RUN(tests);
 }

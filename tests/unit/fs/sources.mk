@@ -40,7 +40,7 @@ FS_QUICK_TESTS = \
 FS_TESTS = tests/unit/fs/test_pages
 check_PROGRAMS += $(FS_QUICK_TESTS) $(FS_TESTS)
 QUICK_TESTS += $(FS_QUICK_TESTS)
-TESTS += $(FS_TESTS)
+EXHAUSTIVE_TESTS += $(FS_TESTS)
 
 tests_unit_fs_cache_test_cached_names_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_node_test_listing_LDADD = $(FS_NODE_LIBS) $(FS_TEST_GROUND)

@@ -30,7 +30,6 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/peer/test_address \
 	tests/unit/replica/peer/test_security \
 	tests/unit/replica/peer/test_stream \
-	tests/unit/replica/reads/test_footprint \
 	tests/unit/replica/reads/test_grants \
 	tests/unit/replica/reads/test_holding \
 	tests/unit/replica/snapshot/test_fetch \
@@ -52,6 +51,7 @@ REPLICA_TESTS = \
 	tests/unit/replica/mirror/test_mirror \
 	tests/unit/replica/mirror/test_timeline \
 	tests/unit/replica/peer/test_transport \
+	tests/unit/replica/reads/test_footprint \
 	tests/unit/replica/test_cluster \
 	tests/unit/replica/test_install \
 	tests/unit/replica/test_lease_cluster \
@@ -65,7 +65,7 @@ REPLICA_TESTS = \
 	tests/unit/replica/node/test_version
 check_PROGRAMS += $(REPLICA_QUICK_TESTS) $(REPLICA_TESTS)
 QUICK_TESTS += $(REPLICA_QUICK_TESTS)
-TESTS += $(REPLICA_TESTS)
+EXHAUSTIVE_TESTS += $(REPLICA_TESTS)
 check_PROGRAMS += tests/unit/replica/peer/test_redial
 ALONE_TESTS += tests/unit/replica/peer/test_redial
 EXTRA_DIST += tests/unit/replica/install-long.sh

@@ -16,7 +16,7 @@ RAFTLOG_TESTS = \
 	tests/unit/store/raftlog/test_crash
 check_PROGRAMS += $(RAFTLOG_QUICK_TESTS) $(RAFTLOG_TESTS)
 QUICK_TESTS += $(RAFTLOG_QUICK_TESTS)
-TESTS += $(RAFTLOG_TESTS)
+EXHAUSTIVE_TESTS += $(RAFTLOG_TESTS)
 RAFTLOG_TEST_LIBS = tests/unit/store/raftlog/libmemorydisk.a $(STORE_RAFTLOG_LIBS) libbase.a $(UNIT_LIBS)
 tests_unit_store_raftlog_test_cache_LDADD = $(RAFTLOG_TEST_LIBS)
 tests_unit_store_raftlog_test_commit_LDADD = $(RAFTLOG_TEST_LIBS)
@@ -65,11 +65,11 @@ STORE_TESTS = \
 	tests/unit/store/test_crash \
 	tests/unit/store/dump/test_load \
 	tests/unit/store/test_lost \
+	tests/unit/store/test_model \
 	tests/unit/store/test_snapshot
-check_PROGRAMS += $(STORE_QUICK_TESTS) $(STORE_TESTS) tests/unit/store/test_model
+check_PROGRAMS += $(STORE_QUICK_TESTS) $(STORE_TESTS)
 QUICK_TESTS += $(STORE_QUICK_TESTS)
-TESTS += $(STORE_TESTS)
-EXHAUSTIVE_TESTS += tests/unit/store/test_model
+EXHAUSTIVE_TESTS += $(STORE_TESTS)
 STORE_TEST_LIBS = tests/unit/store/libfixture.a libstore.a libbase.a $(UNIT_LIBS) $(PROTOBUF_C_LIBS) $(ROCKSDB_LIBS)
 tests_unit_store_auth_test_accounts_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_auth_test_roles_LDADD = $(STORE_TEST_LIBS)

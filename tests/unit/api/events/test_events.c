@@ -258,12 +258,11 @@ static int64_t some_revision(void)
 
 static void watcher_add(struct watcher *watcher)
 {
-	uint8_t start, end;
-	struct kv_range range = {.start = bytes_of(&start, 1)};
 	watcher->first_key = (unsigned)random_below(&chance, KEYS);
 	watcher->last_key = watcher->first_key + (unsigned)random_below(&chance, KEYS - watcher->first_key);
-	start = (uint8_t)('a' + watcher->first_key);
-	end = (uint8_t)('a' + watcher->last_key + 1);
+	uint8_t start = (uint8_t)('a' + watcher->first_key);
+	uint8_t end = (uint8_t)('a' + watcher->last_key + 1);
+	struct kv_range range = {.start = bytes_of(&start, 1)};
 	if (watcher->last_key == KEYS - 1 && one_in(2))
 		range.end = bytes_of("", 1);
 	else if (watcher->last_key != watcher->first_key || one_in(2))

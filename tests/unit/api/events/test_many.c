@@ -439,7 +439,5 @@ int main(void)
 	    CASE(no_change_waits_for_the_next),
 	    CASE(a_large_change_takes_many_turns),
 	};
-	UNIT_EXHAUSTIVE(a_slow_one_costs_no_memory);
-	UNIT_EXHAUSTIVE(a_loop_that_is_late_costs_bounded_memory_and_loses_nothing);
 	return UNIT_RUN(tests);
 }

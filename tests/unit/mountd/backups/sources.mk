@@ -9,7 +9,7 @@ SCHEDULE_QUICK_TESTS = \
 SCHEDULE_TESTS = tests/unit/mountd/backups/test_schedule
 check_PROGRAMS += $(SCHEDULE_QUICK_TESTS) $(SCHEDULE_TESTS)
 QUICK_TESTS += $(SCHEDULE_QUICK_TESTS)
-TESTS += $(SCHEDULE_TESTS)
+EXHAUSTIVE_TESTS += $(SCHEDULE_TESTS)
 
 SCHEDULE_TEST_LIBS = libschedule.a libbase.a $(UNIT_LIBS)
 SCHEDULE_FAKE = tests/unit/mountd/backups/fake_backup.c tests/unit/mountd/backups/fake_backup.h

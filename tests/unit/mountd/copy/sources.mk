@@ -4,7 +4,7 @@ COPY_TESTS = \
 	tests/unit/mountd/copy/test_flush \
 	tests/unit/mountd/copy/test_follower
 check_PROGRAMS += $(COPY_TESTS)
-TESTS += $(COPY_TESTS)
+EXHAUSTIVE_TESTS += $(COPY_TESTS)
 
 check_LIBRARIES += tests/unit/mountd/copy/libfixture.a
 tests_unit_mountd_copy_libfixture_a_SOURCES = tests/unit/mountd/copy/fixture.c tests/unit/mountd/copy/fixture.h

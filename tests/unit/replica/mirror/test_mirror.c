@@ -619,8 +619,5 @@ int main(void)
 	    CASE(a_run_that_does_not_match_causes_a_full_snapshot),
 	    CASE(an_older_observer_gets_no_runs),
 	};
-	UNIT_EXHAUSTIVE(a_mirror_has_the_files_and_the_history_of_its_profile);
-	UNIT_EXHAUSTIVE(a_path_that_was_removed_and_added_again_is_sent_again);
-	UNIT_EXHAUSTIVE(a_crash_among_the_runs_leaves_the_old_files);
 	return UNIT_RUN(tests);
 }

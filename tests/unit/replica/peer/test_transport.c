@@ -566,6 +566,5 @@ int main(void)
 	    cmocka_unit_test(silent_strangers_keep_no_member_out),
 	};
 	int failed = UNIT_RUN(tests);
-	UNIT_EXHAUSTIVE(a_node_may_stop_when_it_has_just_connected);
 	return failed + UNIT_RUN_GROUP("over TLS", secured, ends_certify, ends_forget);
 }

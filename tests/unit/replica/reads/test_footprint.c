@@ -268,6 +268,5 @@ int main(void)
 	    TEST(after_an_unknown_command_no_directory_is_sure_until_it_is_applied),
 	    TEST(no_random_command_changes_a_directory_that_it_does_not_reach),
 	};
-	UNIT_EXHAUSTIVE(no_random_command_changes_a_directory_that_it_does_not_reach);
 	return FIXTURE_RUN(tests);
 }

@@ -18,7 +18,7 @@ BACKUP_QUICK_TESTS = \
 BACKUP_TESTS = tests/unit/store/backup/source/test_source
 check_PROGRAMS += $(BACKUP_QUICK_TESTS) $(BACKUP_TESTS)
 QUICK_TESTS += $(BACKUP_QUICK_TESTS)
-TESTS += $(BACKUP_TESTS)
+EXHAUSTIVE_TESTS += $(BACKUP_TESTS)
 
 BACKUP_ARCHIVE_TEST_LIBS = tests/unit/store/backup/archive/libsaved.a tests/unit/store/libfixture.a \
 	$(BACKUP_ARCHIVE_LIBS) $(ROCKSDB_LIBS) $(UNIT_LIBS)

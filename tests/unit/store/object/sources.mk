@@ -13,7 +13,7 @@ OBJECT_QUICK_TESTS = \
 OBJECT_TESTS = tests/unit/store/object/test_law
 check_PROGRAMS += $(OBJECT_QUICK_TESTS) $(OBJECT_TESTS)
 QUICK_TESTS += $(OBJECT_QUICK_TESTS)
-TESTS += $(OBJECT_TESTS)
+EXHAUSTIVE_TESTS += $(OBJECT_TESTS)
 
 tests_unit_store_object_test_access_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)
 tests_unit_store_object_test_acl_LDADD = libobject.a libstore.a libbase.a $(UNIT_LIBS)

@@ -219,6 +219,5 @@ int main(void)
 	    cmocka_unit_test(what_is_damaged_or_another_logs_says_nothing),
 	    cmocka_unit_test(a_log_that_begins_after_a_snapshot_is_committed_up_to_there),
 	};
-	UNIT_EXHAUSTIVE(a_power_cut_takes_no_more_than_what_was_not_synced);
 	return UNIT_RUN(tests);
 }

@@ -195,6 +195,5 @@ int main(void)
 	    cmocka_unit_test(a_crash_at_any_call_loses_nothing_that_was_reported),
 	    cmocka_unit_test(term_and_vote_survive_a_power_failure_in_the_start_after_a_kill),
 	};
-	UNIT_EXHAUSTIVE(a_crash_at_any_call_loses_nothing_that_was_reported);
 	return UNIT_RUN(tests);
 }
