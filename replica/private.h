@@ -20,6 +20,9 @@ struct driver {
 	atomic_size_t inbox_readers;            /* messages in the inbox from members that only read */
 	atomic_uint_fast64_t written;           /* all writes up to this write_id are durable */
 	atomic_uint_fast64_t erase_index;       /* for raftlog_erase(), from the keeper; 0: nothing to do */
+	/* The node is stopping, and has given up a write that was waiting for disk space. The write was never
+	 * acknowledged, and the log duty drops all work after it, as a crash would. */
+	bool log_is_abandoned;
 	atomic_bool owes_status;                /* the keeper sends one in its next round */
 	int64_t time_floor_ns;                  /* see replica_entry_time(); used by the raft role alone */
 	atomic_size_t write_bytes;              /* payload of the current write */

@@ -53,25 +53,32 @@ static void batch_add(struct batch *batch, const struct write_job *job)
 		                                                        .payload = entry_payload(&job->entries[i])};
 }
 
+static void replica_write_entries(struct replica *replica, struct batch *batch)
+{
+	batch->write.entries = batch->entries;
+	batch->write.count = batch->count;
+	uint64_t began_ns = clock_steady_ns();
+	atomic_store(&replica->driver->write_bytes, batch->payload_bytes);
+	atomic_store(&replica->write_began_ns, began_ns);
+	if (HAS_BUG(WRITTEN_BEFORE_SYNC))
+		atomic_store(&replica->driver->written, batch->write_id);
+	if (!raftlog_write(replica->log, &batch->write)) {
+		replica->driver->log_is_abandoned = true;
+		return;
+	}
+	histogram_add(&replica->writes_took, clock_steady_ns() - began_ns);
+	atomic_store(&replica->write_began_ns, 0);
+	atomic_store(&replica->driver->written, batch->write_id);
+	crew_want(replica->crew, CREW_RAFT);
+}
+
 /* Writes what was gathered. */
 static void replica_write_batch(struct replica *replica, struct batch *batch)
 {
-	if (batch->write_id != 0) {
-		batch->write.entries = batch->entries;
-		batch->write.count = batch->count;
-		uint64_t began_ns = clock_steady_ns();
-		atomic_store(&replica->driver->write_bytes, batch->payload_bytes);
-		atomic_store(&replica->write_began_ns, began_ns);
-		if (HAS_BUG(WRITTEN_BEFORE_SYNC))
-			atomic_store(&replica->driver->written, batch->write_id);
-		raftlog_write(replica->log, &batch->write);
-		histogram_add(&replica->writes_took, clock_steady_ns() - began_ns);
-		atomic_store(&replica->write_began_ns, 0);
-		atomic_store(&replica->driver->written, batch->write_id);
-		crew_want(replica->crew, CREW_RAFT);
-	}
+	if (batch->write_id != 0 && !replica->driver->log_is_abandoned)
+		replica_write_entries(replica, batch);
 	/* Trimmed entries were applied and flushed, so they come before every write of the batch. */
-	if (batch->trim_to != 0)
+	if (batch->trim_to != 0 && !replica->driver->log_is_abandoned)
 		raftlog_trim(replica->log, batch->trim_to);
 	free(batch->entries);
 	*batch = (struct batch){0};
@@ -79,6 +86,11 @@ static void replica_write_batch(struct replica *replica, struct batch *batch)
 
 static void replica_reset_log(struct replica *replica, struct write_job *job)
 {
+	if (replica->driver->log_is_abandoned) { /* The next start finishes the installation. */
+		letter_free(job->reset_to);
+		job->reset_to = NULL;
+		return;
+	}
 	if (!HAS_BUG(INSTALL_KEEPS_LOG))
 		raftlog_reset(replica->log, job->reset_to->index, job->reset_to->term);
 	enum err err = installing_forget(replica->options.data_directory);
@@ -110,7 +122,7 @@ void replica_log(void *argument)
 	}
 	replica_write_batch(replica, &batch);
 	uint64_t erase_index = atomic_exchange(&replica->driver->erase_index, 0);
-	if (erase_index != 0)
+	if (erase_index != 0 && !replica->driver->log_is_abandoned)
 		raftlog_erase(replica->log, erase_index);
 	while ((job = STAILQ_FIRST(&jobs)) != NULL) {
 		STAILQ_REMOVE_HEAD(&jobs, next);

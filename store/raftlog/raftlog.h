@@ -29,8 +29,8 @@ struct raftlog_options {
 	uint64_t cluster_id, member_id;
 	size_t segment_bytes;        /* 0: the default, 16 MiB; a larger entry gets a segment of its own */
 	const struct raftlog_io *io; /* NULL: the system's calls */
-	/* A write needs a segment, and the disk is full. Returns when it is worth another try. False, or NULL: the
-	 * process ends. */
+	/* A write needs a segment, and the disk is full. Returns true when it is worth another try. If it returns
+	 * false, raftlog_write() gives up, and any other function ends the process. So do all if this is NULL. */
 	bool (*wait_for_room)(void *argument, uint64_t bytes);
 	void *argument;
 };
@@ -71,8 +71,9 @@ struct raftlog_batch {
 };
 /* Returns when everything is durable. The term never decreases, and each term has one vote. A damaged log accepts
  * only term and vote (no entries, no truncation) until raftlog_reset(). Only one thread at a time may write, trim or
- * reset. ON_LOG_THREAD */
-void raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
+ * reset. Returns false only if wait_for_room has given up. Then the log may have a part of the batch, as after a crash,
+ * and must not be changed again. ON_LOG_THREAD */
+bool raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
 
 /* Records that entries <= index are committed; they must be durable on this node. The next start knows this if only
  * the process has ended. After a power cut it may know an older index, from a few tenths of a second before. Takes

@@ -105,9 +105,10 @@ static enum err segment_provide(struct raftlog *log, uint64_t bytes, struct raft
 {
 	for (;;) {
 		enum err err = segment_take_or_make(log, bytes, ret_segment);
-		if (err != ERR_NO_SPACE || !log->disk.running || log->wait_for_room == NULL ||
-		    !log->wait_for_room(log->argument, bytes + RAFTLOG_SEGMENT_BYTES_MIN))
+		if (err != ERR_NO_SPACE || !log->disk.running || log->wait_for_room == NULL)
 			return err;
+		if (!log->wait_for_room(log->argument, bytes + RAFTLOG_SEGMENT_BYTES_MIN))
+			return ERR_STOPPED;
 	}
 }
 
@@ -268,7 +269,7 @@ static bool vote_adopt(struct raftlog *log, uint64_t term, uint64_t vote)
 	return true;
 }
 
-static void write_healthy(struct raftlog *log, const struct raftlog_batch *batch)
+static bool write_healthy(struct raftlog *log, const struct raftlog_batch *batch)
 {
 	bool vote_is_new = vote_adopt(log, batch->term, batch->vote);
 	struct raftlog_batch_record record = {.after = log->last};
@@ -281,23 +282,29 @@ static void write_healthy(struct raftlog *log, const struct raftlog_batch *batch
 	for (size_t done = 0; done < batch->count || something; record.after = log->last, something = false) {
 		const struct raftlog_entry *rest = batch->entries + done;
 		done += batch_measure(rest, batch->count - done, &record);
-		raftlog_must(log, batch_write(log, &record, rest));
+		enum err err = batch_write(log, &record, rest);
+		if (err == ERR_STOPPED)
+			return false;
+		raftlog_must(log, err);
 	}
 	if (vote_is_new)
 		raftlog_must(log, raftlog_identity_store(log, 1));
+	return true;
 }
 
-void raftlog_write(struct raftlog *log, const struct raftlog_batch *batch)
+bool raftlog_write(struct raftlog *log, const struct raftlog_batch *batch)
 {
+	bool is_written = true;
 	write_enter(log);
 	if (log->damage == NULL) {
-		write_healthy(log, batch);
+		is_written = write_healthy(log, batch);
 	} else {
 		check(batch->count == 0 && batch->truncate_from == 0);
 		if (vote_adopt(log, batch->term, batch->vote)) /* both slots, because the log has no second copy yet */
 			raftlog_must(log, raftlog_identity_store(log, RAFTLOG_SLOTS));
 	}
 	write_leave(log);
+	return is_written;
 }
 
 /* ---- trimming ---- */

@@ -138,9 +138,9 @@ static void checker_voted(unsigned node, uint64_t term, uint64_t vote)
 
 /* ---- calls to the log ---- */
 
-void __real_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
-void __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
-void __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch)
+bool __real_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
+bool __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
+bool __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch)
 {
 	unsigned node = world_node();
 	struct view_of_log *disk = &checker.subjects[node].disk;
@@ -153,7 +153,8 @@ void __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch
 		counters_add(COUNTER_TRUNCATED);
 		disk->cut_from = batch->truncate_from;
 	}
-	__real_raftlog_write(log, batch);
+	if (!__real_raftlog_write(log, batch))
+		return false;
 	disk->cut_from = UINT64_MAX;
 	log_truncate(disk, batch->truncate_from);
 	for (size_t i = 0; i < batch->count; i++)
@@ -161,6 +162,7 @@ void __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch
 	disk->term = batch->term;
 	disk->vote = batch->vote;
 	checker_voted(node, batch->term, batch->vote);
+	return true;
 }
 
 void __real_raftlog_trim(struct raftlog *log, uint64_t index);

@@ -14,6 +14,7 @@ import time
 
 from lib.cluster import Cluster, is_mounted
 from lib.harness import errno_of, expect, load, save, scaled, sh, until
+from lib.manager import Manager
 from lib.runner import run
 
 DISK_MIB, MORE_MIB = 60, 640
@@ -161,6 +162,33 @@ def a_reload_on_a_full_disk_leaves_the_daemon_running(_):
             expect(kept.read() == "kept", "the file is still open")
 
 
+def a_restart_on_a_full_disk_keeps_the_mount(_):
+    with SmallDisk(3) as cluster:
+        node, manager = cluster[1], Manager(cluster.folder)
+        node.options["reads"] = "available"
+        cluster.start()
+        save(node / "kept", "kept")
+        node.stop()
+        starts = node.logged(" ready ")
+        manager.start(node)
+        node.wait_logged(" ready ", starts)
+        directory = os.open(node.mount, os.O_PATH)
+        stalls = node.logged("disk_stalled")
+        stall_the_log(cluster, node)
+        for _ in range(2):
+            node.wait_logged("disk_stalled", stalls)
+            node.signal(signal.SIGUSR1)
+            expect(node.process.wait(scaled(30)) == 0, "the daemon gives up its write, and exits with status 0")
+            until(lambda: len(manager.kept) == 2, 30, "the service manager has the mount")
+            stalls = node.logged("disk_stalled")
+            manager.start(node)
+            expect(load(f"/proc/self/fd/{directory}/kept") == "kept", "the open directory still works")
+        os.close(directory)
+        sh(f"mount -o remount,size={MORE_MIB}m '{node.data}'")
+        until(lambda: load(node / ".etcfs/health") == "healthy\n" and os.path.exists(node / "19"), 30, "it catches up")
+        expect_saved(node, 20)
+
+
 def a_node_starts_on_a_disk_without_a_free_byte(cluster):
     node, ballast = cluster[1], cluster[1].data / "ballast"
     node.start()
@@ -225,5 +253,5 @@ def a_snapshot_that_does_not_fit_asks_for_room(_):
 if __name__ == "__main__":
     run(SmallDisk(1), a_node_starts_on_a_disk_without_a_free_byte, a_full_disk_loses_nothing,
         a_node_frees_the_disk_that_it_has_filled, a_replay_that_does_not_fit_stays_in_memory, a_follower_waits_for_room,
-        a_reload_on_a_full_disk_leaves_the_daemon_running,
+        a_reload_on_a_full_disk_leaves_the_daemon_running, a_restart_on_a_full_disk_keeps_the_mount,
         a_first_start_and_a_restore_ask_for_room, a_snapshot_that_does_not_fit_asks_for_room)
