@@ -236,7 +236,6 @@ def a_node_keeps_a_copy(site):
     expect(not rest, "the page has one command there")
     with by_hand(site[1], options):
         wait_for(site[1], "cat /var/lib/etcfs-copy/files/motd", "good")
-    follow(site, SOFTWARE, "At the mount point", machine=1)
 
 
 def a_site_makes_its_own_certificates(site):

@@ -59,7 +59,6 @@ for earlier, case in itertools.pairwise(CASES):
 def every_block_was_run(_):
     expect_all_run([recipes.SOFTWARE], {
         "etcfsd --copy-to": "test_manual_long.py",
-        "systemctl enable etcfs-copy": "test_manual_long.py",
         "  [Service]": "needs systemd: test_packages_long.py"})
 
 
