@@ -284,7 +284,8 @@ static enum err mountpoint_check_empty(const char *path)
 	if (directory_next(directory) != NULL)
 		return mountpoint_refuse(
 		    ERR_EXISTS, path, "the directory is not empty",
-		    "a mount would hide its files; move them elsewhere, or choose an empty directory with --mount");
+		    "a mount would hide its files; move them elsewhere, or choose an empty directory with --mount; "
+		    "if it still shows an old local copy, unmount that with 'umount'");
 	return ERR_OK;
 }
 
