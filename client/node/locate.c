@@ -67,7 +67,8 @@ struct located locate_node(const char *mount_socket, struct arena *arena)
 {
 	const char *found = mount_socket ?: locate_mount_socket(arena);
 	bool is_replaceable = false;
-	if (found == NULL && socket_may_exist(LOCATE_DEFAULT_SOCKET)) {
+	/* After su(1), the working directory may be unsearchable. That is no sign of a node in it. */
+	if (found == NULL && access(".", X_OK) == 0 && socket_may_exist(LOCATE_DEFAULT_SOCKET)) {
 		found = LOCATE_DEFAULT_SOCKET;
 		is_replaceable = owner_is_foreign(LOCATE_DEFAULT_DIRECTORY);
 	}

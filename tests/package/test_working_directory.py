@@ -93,10 +93,16 @@ def another_users_data_directory_must_be_named(site):
     expect(REFUSAL in said and "--data-dir" in said, said)
 
 
+@after(root_and_a_user_each_run_a_node)
+def an_unsearchable_directory_has_no_node(site):
+    said = site[1].run(f"mkdir -m 700 /srv/closed && cd /srv/closed && {USER} etcfs status", NO_CONNECTION)
+    expect("/var/lib/etcfs/control.sock: permission denied" in said, said)
+
+
 if __name__ == "__main__":
     run(Site(), root_and_a_user_each_run_a_node, another_users_node_must_be_named,
         the_listener_decides_even_if_root_owns_the_path, the_configuration_may_name_another_users_node,
         a_link_to_roots_socket_does_not_hide_the_nodes_secrets, attributes_apply_only_on_a_mount,
         another_users_ca_must_be_named, another_users_setup_file_is_not_passed_on,
-        another_users_data_directory_must_be_named,
+        another_users_data_directory_must_be_named, an_unsearchable_directory_has_no_node,
         needs=["ip", "unshare", "nsenter", "setpriv", "setfattr", "/usr/bin/python3"])
