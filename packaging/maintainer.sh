@@ -56,6 +56,15 @@ explain_failure() {
 	fi
 }
 
+# A removal stops these units but leaves them enabled, and starting the daemon does not start them. Their services would
+# silently stop following edits. They can start before the daemon, because they wait for it.
+start_reload_units() {
+	find /etc/systemd/system -path '*.wants/etcfs-reload@?*.service' -printf '%f\n' | while read -r unit; do
+		control_units start "$unit" ||
+			echo "etcfs: $unit is not running. To start it, run: systemctl start $unit"
+	done
+}
+
 reload_daemon() {
 	case $(systemctl show --property ActiveState --value etcfsd.service) in
 	active) ;;
@@ -66,6 +75,7 @@ reload_daemon() {
 		;;
 	*)
 		# Also after a removal, which has stopped it.
+		start_reload_units
 		! systemctl --quiet is-enabled etcfsd.service || [ ! -f /etc/etcfsd.conf ] ||
 			echo "etcfs: etcfsd is not running. To start it, run: systemctl start etcfsd"
 		return 0

@@ -104,6 +104,18 @@ def a_purge_names_the_units_that_require_etcfs(_):
         expect(listed() == ["fstab", "nginx.service.d/etcfs.conf", "web.service"], f"the warnings name {listed()}")
 
 
+def a_reinstallation_starts_the_enabled_units(_):
+    with Place() as folder:
+        script = (TOP / "packaging/maintainer.sh").read_text().replace("/etc/", f"{folder}/")
+        (folder / "script").write_text(script + """
+            has_systemd() { true; }
+            systemctl() { case $1 in show) echo inactive ;; *start) echo "started $2" ;; esac; }
+            after_install 1.0 upgrade""")
+        said = sh("mkdir -p systemd/system && cd systemd/system && mkdir a.target.wants etcfs-reload@off.service.d && "
+                  "touch a.target.wants/etcfs-reload@web.service && sh -e ../../script", cwd=folder)
+        expect(sorted(re.findall(r"started etcfs-(.*)\.service", said)) == ["notify", "reload@web", "sync"], said)
+
+
 def the_command_for_the_tarball_keeps_linked_directories(_):
     """/usr/local/share/man is a link on Arch, and /usr/local/sbin on Fedora. The manual runs the command as root. For
     other users, tar applies the umask and drops the setgid bit, so they try a mode that survives this."""
@@ -118,5 +130,6 @@ def the_command_for_the_tarball_keeps_linked_directories(_):
 if __name__ == "__main__":
     run(lambda: Place(prefix="etcfs-install-"), the_tarball_is_complete, a_user_can_install_into_a_directory,
         the_debian_package_agrees_with_the_rest, the_debian_package_depends_on_all_that_it_calls,
-        a_purge_names_the_units_that_require_etcfs, the_command_for_the_tarball_keeps_linked_directories, mounts=False,
+        a_purge_names_the_units_that_require_etcfs, a_reinstallation_starts_the_enabled_units,
+        the_command_for_the_tarball_keeps_linked_directories, mounts=False,
         exhaustive=[a_user_can_install_into_a_directory])

@@ -268,13 +268,14 @@ def a_removal_leaves_only_data(site):
     killed = site.machines[2]
     killed.run("systemctl kill --kill-who=all --signal=KILL etcfsd && systemctl stop etcfsd", None)
     for machine in site.machines[1:]:
-        machine.run("dpkg --remove etcfs")
+        machine.run("systemctl enable --now etcfs-reload@absent && dpkg --remove etcfs")
         said = machine.run("cat /proc/mounts /proc/[0-9]*/comm", None)  # a process may end meanwhile
         expect("systemd" in said and "etcfs" not in said, "nothing runs, nothing is mounted")
         machine.run("touch /etc.d/mine && rm /etc.d/mine")
         expect((machine / "etc/etcfsd.conf").exists(), "a removal keeps the options")
         expect("systemctl start etcfsd" in site.install(machine, repack(site.package, site.folder, "4.5")),
                "the next installation says that the daemon does not run")
+        machine.run("systemctl is-active etcfs-reload@absent")
         unit = machine / "etc/systemd/system/dependent.service"
         unit.write_text("[Unit]\nRequires=etcfsd.service\n[Service]\nExecStart=true\n")
         said = machine.run("apt-get purge --yes etcfs")
