@@ -40,6 +40,7 @@ libcli_a_SOURCES = \
 	cli/common/moment.c cli/common/moment.h \
 	cli/common/observer_list.c cli/common/observer_list.h \
 	cli/common/progress.c cli/common/progress.h \
+	cli/common/stale_reads.h \
 	cli/common/tree_client.c cli/common/tree_client.h \
 	cli/files/account_keys.c cli/files/account_keys.h \
 	cli/files/backup.c \

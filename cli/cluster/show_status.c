@@ -9,6 +9,7 @@
 #include "cli/cluster/show_cas.h"
 #include "cli/cluster/show_health.h"
 #include "cli/cluster/show_observers.h"
+#include "cli/common/stale_reads.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
 #include "client/terminal/terminal.h"
@@ -67,7 +68,9 @@ static void status_print_head(const Etcfs__Control__StatusResponse *status, stru
 		status_say(COLOUR_BAD,
 		           visible_string(arena_format(arena, "%s; %s", status->trouble, status->remedy), arena));
 	if (!status->has_quorum)
-		status_say(COLOUR_BAD, "writes will time out; reads still work with --reads=local");
+		status_say(COLOUR_BAD, status_has_stale_reads(status)
+		                           ? "writes will fail; the mount is still readable"
+		                           : "writes will time out; reads still work with --reads=local");
 	if (status->reads_only)
 		printf("%s was made read-only by an administrator. To allow writes and locks here, run this on another "
 		       "member: etcfs member read-write %s\n",

@@ -23,6 +23,7 @@
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "base/random.h"
+#include "cli/common/stale_reads.h"
 #include "cli/keys/followed.h"
 #include "cli/keys/reload_report.h"
 #include "cli/keys/tee.h"
@@ -87,22 +88,49 @@ static void reload_note_change(struct reload *reload)
 	reload->due_ms = (settled_ms < latest_ms ? settled_ms : latest_ms) + reload->delay_ms;
 }
 
-/* Whether programs can read the files on this node. If not, the command would fail, or see nothing. */
-static bool reload_is_served(struct reload *reload)
+/* Returns NULL if the node does not answer. */
+static const Etcfs__Control__StatusResponse *reload_get_status(struct reload *reload, struct arena *arena)
 {
-	AUTO_ARENA struct arena arena;
-	arena_init(&arena);
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *status;
-	if (client_ask(reload->invocation, "status", &request.base, &arena, &status) != EXIT_OK)
-		return false;
+	if (client_ask(reload->invocation, "status", &request.base, arena, &status) != EXIT_OK)
+		return NULL;
 	reload->is_on_observer = status->observing != NULL;
-	bool serves = status->observing != NULL ? status->observing->has_files : status->trouble[0] == '\0';
-	if (!serves && !reload->said_why)
-		command_fail(EXIT_FAILED, "the command will run once the node is serving files: %s", status->trouble);
-	reload->said_why = !serves;
 	reload->must_run |= reload->was_cut_off && (!status->kept_mount || reload->has_failed);
-	return serves;
+	return status;
+}
+
+static void reload_explain_wait(struct reload *reload, const Etcfs__Control__StatusResponse *status)
+{
+	if (status == NULL || status->trouble[0] == '\0' || reload->said_why)
+		return;
+	command_fail(EXIT_FAILED, "the command will run once the node is serving files: %s", status->trouble);
+	reload->said_why = true;
+}
+
+/*
+ * Reads the files. Returns false if programs cannot read them on this node, because the command would then fail, or see
+ * nothing. An unhealthy member may still serve its files, for example with a full disk, and a change that has arrived
+ * may be a revocation. So we try the same kind of read as its mount.
+ */
+static bool reload_read_files(struct reload *reload, struct followed *ret_followed)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__StatusResponse *status = reload_get_status(reload, &arena);
+	if (status == NULL)
+		return false;
+	struct invocation reader = *reload->invocation;
+	bool may_serve = status->observing == NULL || status->observing->has_files;
+	if (status->observing == NULL && status->trouble[0] != '\0') {
+		reader.local = status_has_stale_reads(status);
+		may_serve = (reader.local || status->has_quorum) && !status->damaged && !status->differs;
+	}
+	if (!may_serve || !followed_find(&reader, reload->path, ret_followed)) {
+		reload_explain_wait(reload, status);
+		return false;
+	}
+	reload->said_why = false;
+	return true;
 }
 
 /* ---- the command ---- */
@@ -203,7 +231,7 @@ static void reload_warn_of_absence(const struct reload *reload)
 static bool reload_run_if_served(struct reload *reload)
 {
 	struct followed now;
-	if (!reload_is_served(reload) || !followed_find(reload->invocation, reload->path, &now)) {
+	if (!reload_read_files(reload, &now)) {
 		reload->due_ms = clock_steady_ms() + RELOAD_AGAIN_MS;
 		return true;
 	}
@@ -288,7 +316,7 @@ static enum cli_exit reload_watch(struct reload *reload)
 		return status;
 	reload->was_cut_off = true;
 	if (client.lacked_quorum)
-		(void)reload_is_served(reload); /* says why it waits */
+		reload_explain_wait(reload, reload_get_status(reload, &arena));
 	poll(NULL, 0, RELOAD_RECONNECT_MS);
 	return EXIT_OK;
 }

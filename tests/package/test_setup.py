@@ -330,6 +330,9 @@ def two_machines_are_warned_that_they_survive_no_failure(site):
         said = sh(f"{BUILDDIR}/etcfs setup --root root --name m0 {words}", cwd=folder)
         expect(("the cluster stops on both" in said) == (count == 2), said)
         expect(("etcfs restore --local" in said and "etcfs recover" in said) == (count == 2), said)
+        expect(("The mount and the etcd API are unavailable" in said) == (count == 2), said)
+        said = sh(f"mkdir b && cd b && {BUILDDIR}/etcfs setup --preset files --root root --name m0 {words}", cwd=folder)
+        expect(("the mount is read-only" in said) == (count == 2) and "unavailable" not in said, said)
 
 
 @after(the_first_machine_makes_a_file_for_each_other_one)

@@ -7,6 +7,7 @@ import errno
 import fcntl
 import os
 import signal
+import subprocess
 import time
 
 from lib.cluster import Cluster, is_mounted
@@ -16,7 +17,7 @@ from lib.metrics import Metrics
 from lib.recorder import Recorder
 from lib.restarts import restart
 from lib.runner import Group, run_groups
-from test_full_disk import SmallDisk, stall_the_log, text_of
+from test_full_disk import SmallDisk, stall_the_log, text_of, wait_until_full
 
 SECONDS = 30
 OUTAGE_SECONDS = 3  # three election timeouts
@@ -63,6 +64,9 @@ def a_program_reads_and_watches_through_an_outage(cluster):
         expect(began <= Metrics(node).value(SINCE) <= time.time(), "the metric says since when")
         expect("last state, read-only, since" in load(node / ".etcfs/health"), "so does the health file")
         node.wait_logged(" reads_stale ")
+        until(lambda: not node.status()["has_quorum"], SECONDS, "the node misses its leader")
+        said = node.etcfs("status", status=1)
+        expect("the mount is still readable" in said and "--reads=local" not in said, said)
         node.etcfs("get", "/app/file", status=1)
         expect(load(node / "app/file") == "one", "only the mount falls back")
     reader.stop()
@@ -216,6 +220,35 @@ def a_full_disk_is_an_outage(cluster):
     expect(load(node / "19") == text_of(19), "with free space, reads are current again")
 
 
+def a_full_disk_does_not_delay_a_reload(cluster):
+    node, loaded = cluster[1], cluster.folder / "loaded"
+    node.options["reads"] = "available"
+    cluster.start()
+    save(node / "keys", "one")
+    save(loaded, "")
+    with subprocess.Popen([BUILDDIR / "etcfs", "--data-dir", node.data, "watch", "--exec",
+                           f"cat {node.mount}/keys >{loaded}", "/keys"], stdin=subprocess.DEVNULL) as watcher:
+        try:
+            until(lambda: load(loaded) == "one", SECONDS, "the command runs at the start")
+            disk = os.statvfs(node.data)
+            sh(f"fallocate -l {disk.f_bavail * disk.f_frsize - (10 << 20)} {node.data}/ballast")
+            wait_until_full(node)
+            until(lambda: cluster.leader() is not node, SECONDS, "a node with room leads")
+            save(cluster[2] / "keys", "two")
+            until(lambda: load(loaded) == "two", SECONDS, "it runs while small changes still fit")
+            watcher.send_signal(signal.SIGSTOP)
+            save(cluster[2] / "keys", "three")
+            expect(load(node / "keys") == "three", "the change has arrived")
+            stall_the_log(cluster, node)
+            _wait_outage(node)
+            watcher.send_signal(signal.SIGCONT)
+            until(lambda: load(loaded) == "three", SECONDS, "it runs for the last change before an outage")
+        finally:
+            watcher.kill()
+    os.remove(node.data / "ballast")
+    _wait_current(node)
+
+
 class _OldKernel(Cluster):
     def start(self):
         self[1].program = BUILDDIR / "tests/mount/faulty"
@@ -232,4 +265,5 @@ if __name__ == "__main__":
         Group(_OldKernel(2, **OPTIONS), whatever_needs_the_cluster_still_fails, label="old-kernel"),
         Group(Cluster(3, starts=False, **OPTIONS), a_new_or_damaged_node_has_no_last_state),
         Group(Cluster(2, **OPTIONS), a_node_that_was_left_behind_stops_serving),
+        Group(SmallDisk(3), a_full_disk_does_not_delay_a_reload),
         Group(SmallDisk(3), a_full_disk_is_an_outage), essential=[a_program_reads_and_watches_through_an_outage])
