@@ -239,6 +239,21 @@ bool path_make_directory(const char *path, mode_t mode)
 	return path_find_name(AT_FDCWD, path, &place) && mkdirat(place.directory, place.name, mode) == 0;
 }
 
+bool path_read_link(const char *path, struct path_link *ret_link)
+{
+	AUTO_PLACE struct path_place place;
+	struct stat facts;
+	*ret_link = (struct path_link){0};
+	if (!path_search((struct path_search){&place, 0}, AT_FDCWD, path, PATH_KEEPS_END))
+		return false;
+	int fd = path_place_open(&place, O_PATH, 0);
+	bool is_link = fd >= 0 && fstat(fd, &facts) == 0 && S_ISLNK(facts.st_mode) &&
+	               readlinkat(fd, "", ret_link->target, sizeof ret_link->target - 1) > 0;
+	ret_link->is_trusted = is_link && path_trusts(path_link_author(&place, fd, facts.st_uid));
+	path_close(fd);
+	return is_link;
+}
+
 const char *path_strerror(int error)
 {
 	return error == ENOLINK

@@ -45,5 +45,12 @@ int path_open_regular(const char *path, struct stat *ret_facts);
 /* Like mkdir(2), by rule 1. */
 bool path_make_directory(const char *path, mode_t mode);
 
+struct path_link {
+	char target[PATH_MAX];
+	bool is_trusted; /* By rule 1, the link is root's or this user's. */
+};
+/* Reads a link without accessing its target. The directories above it must not be links. */
+bool path_read_link(const char *path, struct path_link *ret_link);
+
 /* Like strerror(3), but explains ENOLINK. */
 const char *path_strerror(int error);

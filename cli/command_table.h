@@ -50,7 +50,7 @@ void command_print_help(const struct command *command, FILE *file);
 void command_print_overview(FILE *file);
 
 /* Replaces paths of files on a mount by their keys: words that begin with a dot or with the mount point. With a mount
- * at /etc.d, /etc.d/nginx/site.conf and, in /etc.d/nginx, ./site.conf both become /nginx/site.conf. Prints the reason
- * on EXIT_USAGE. */
+ * at /etc.d, /etc.d/nginx/site.conf and, in /etc.d/nginx, ./site.conf both become /nginx/site.conf. Some commands also
+ * accept an alias (cli/alias.h). Prints the reason for a failure. */
 enum cli_exit command_resolve(const struct command *command, struct arena *arena,
                               struct invocation *invocation) MUST_USE;

@@ -10,10 +10,12 @@
 
 #include "base/filename.h"
 #include "base/limits.h"
+#include "cli/alias.h"
 #include "cli/cluster/cert.h"
 #include "cli/command_table.h"
 #include "cli/files/account_keys.h"
 #include "client/local/synced.h"
+#include "client/node/client.h"
 #include "client/node/locate.h"
 
 #define RESOLVE_ATTRIBUTE "user.etcfs.key"
@@ -218,13 +220,49 @@ static enum cli_exit resolve_check_options(const struct command *command, const 
 	return EXIT_OK;
 }
 
-static enum cli_exit resolve_argument(const struct command *command, const char *name, struct arena *arena,
-                                      const char **word)
+/* The other commands take raw keys, or names that the store need not know: those in a backup, or of future files. */
+static bool resolve_accepts_alias(const struct command *command, const struct invocation *invocation)
 {
-	if (resolve_is_key(name)) {
-		enum cli_exit status = resolve_check_past(command, *word, arena);
-		return status == EXIT_OK ? resolve_word(arena, word) : status;
-	}
+	command_run *const accepting[] = {
+	    command_edit,          command_log,        command_diff,    command_restore,      command_export,
+	    command_apply,         command_import,     command_rollout, command_rollout_plan, command_rollout_promote,
+	    command_rollout_abort, command_rollout_ack};
+	for (size_t i = 0; i < sizeof accepting / sizeof *accepting; i++)
+		if (command->run == accepting[i])
+			return invocation->from == NULL && !client_is_remote(invocation);
+	return false;
+}
+
+/* A link to the mount may itself be a synced file. */
+static bool resolve_alias_is_synced(const char *word, const struct alias *alias, struct arena *arena)
+{
+	if (!command_is_path(word))
+		return resolve_synced(word, arena) != word;
+	return strcmp(alias->prefix, word) == 0 && resolve_synced_relative(word, arena) != NULL;
+}
+
+static enum cli_exit resolve_key(const struct command *command, const struct invocation *invocation,
+                                 struct arena *arena, const char **word)
+{
+	struct alias alias;
+	const char *key = NULL;
+	enum cli_exit status = EXIT_OK;
+	if (*word != NULL && resolve_accepts_alias(command, invocation) && alias_find(*word, arena, &alias) &&
+	    !resolve_alias_is_synced(*word, &alias, arena))
+		status = alias_resolve(invocation, *word, alias, arena, &key);
+	if (key != NULL)
+		*word = resolve_slash(*word, key, arena);
+	if (key != NULL || status != EXIT_OK)
+		return status;
+	status = resolve_check_past(command, *word, arena);
+	return status == EXIT_OK ? resolve_word(arena, word) : status;
+}
+
+static enum cli_exit resolve_argument(const struct command *command, const struct invocation *invocation,
+                                      const char *name, struct arena *arena, const char **word)
+{
+	if (resolve_is_key(name))
+		return resolve_key(command, invocation, arena, word);
 	if ((*word)[0] == '\0' && strncmp(name, "[VALUE", 6) != 0)
 		return command_fail(EXIT_USAGE, "arguments must not be empty; usage: etcfs %s %s", command->name,
 		                    command->arguments);
@@ -260,7 +298,7 @@ enum cli_exit command_resolve(const struct command *command, struct arena *arena
 	               invocation->argument_count > 0;
 	const char *rest = follows ? resolve_cut_at_link(arena, &invocation->arguments[0]) : "";
 	for (size_t i = 0; i < invocation->argument_count && status == EXIT_OK; i++) {
-		status = resolve_argument(command, argument, arena, &invocation->arguments[i]);
+		status = resolve_argument(command, invocation, argument, arena, &invocation->arguments[i]);
 		if (strchr(argument, ' ') != NULL) /* the last one may be repeated */
 			argument = strchr(argument, ' ') + 1;
 	}
@@ -270,6 +308,5 @@ enum cli_exit command_resolve(const struct command *command, struct arena *arena
 		invocation->arguments[0] = arena_format(arena, "%s%s", invocation->arguments[0], rest);
 	if (invocation->as != NULL && command_is_path(invocation->as))
 		return resolve_word(arena, &invocation->as);
-	status = resolve_check_past(command, invocation->to, arena);
-	return status == EXIT_OK ? resolve_word(arena, &invocation->to) : status;
+	return resolve_key(command, invocation, arena, &invocation->to);
 }

@@ -5,6 +5,7 @@ libcli_a_SOURCES = \
 	cli/command_line.c \
 	cli/command_options.c \
 	cli/command_table.c cli/command_table.h cli/command_table_cluster.inc \
+	cli/alias.c cli/alias.h \
 	cli/complete.c cli/complete.h \
 	cli/remount.c cli/remount.h \
 	cli/resolve.c \
