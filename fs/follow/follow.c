@@ -32,8 +32,9 @@ static bool fs_is_own(struct fs *fs, const struct note *note)
 
 static uint64_t fs_written_id(const struct kv_change *change, const struct note *note)
 {
+	struct bytes key = note->moves_open_file ? note->to : note->path;
 	for (size_t i = 0; i < change->event_count; i++)
-		if (change->events[i].type == KV_EVENT_PUT && bytes_equal(change->events[i].record.key, note->path))
+		if (change->events[i].type == KV_EVENT_PUT && bytes_equal(change->events[i].record.key, key))
 			return change->events[i].record.id;
 	return 0;
 }

@@ -16,6 +16,7 @@ struct names_call {
 	struct call call;
 	uint64_t unlinked;          /* a file that loses one of several names */
 	enum plan_rename_mode mode; /* of a rename */
+	uint64_t renamed;           /* The record id of a file that is renamed. */
 };
 
 static enum verdict names_dentry(struct call *call, struct kv_view *view, size_t parent, const char *name,
@@ -150,11 +151,20 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 	verdict = plan_rename(plan, &from, &to, CALL_AS(names_call, call)->mode, fs_now_ns(call->fs));
 	if (verdict == VERDICT_GO && call->caller.uid == 0)
 		sync_owner_pass_on_rename(view, plan, &to, moved_id(call));
-	if (verdict == VERDICT_GO && from.kind == DENTRY_FILE)
+	if (verdict == VERDICT_GO && from.kind == DENTRY_FILE) {
 		moved_note_rename(call, &from.object);
+		CALL_AS(names_call, call)->renamed = object_id(&from.object);
+		still_open_mark_rename(call, object_id(&from.object));
+	}
 	if (verdict == VERDICT_GO && to.kind == DENTRY_FILE)
 		names_begin_unlinking(call, &to.object);
 	return verdict;
+}
+
+static void rename_answer(struct call *call)
+{
+	still_open_track_rename(call, CALL_AS(names_call, call)->renamed);
+	fuse_reply_err(call->req, 0);
 }
 
 static const struct call_kind unlink_kind = {.need = REQUEST_CHANGE,
@@ -168,6 +178,7 @@ static const struct call_kind rename_kind = {.need = REQUEST_CHANGE,
                                              .size = sizeof(struct names_call),
                                              .commits_first = commit_first_names,
                                              .plan = rename_plan,
+                                             .reply = rename_answer,
                                              .end = names_end};
 
 static void names_remove(fuse_req_t req, fuse_ino_t parent, const char *name, const struct call_kind *kind)

@@ -238,7 +238,7 @@ struct stage_look {
 	bool is_cut_off; /* an orphan needs no quorum */
 	bool is_orphan;
 	bool is_lost; /* an orphan whose content is not in memory, because no program had it open */
-	bool is_open, is_mapped, had_ranges;
+	bool is_open, has_one_writer, is_mapped, had_ranges;
 };
 struct stage_look stage_look(struct stage *stage);
 /* With the mutex held: the content is dirty, and is to be saved even if no caller asks for that. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/stage/still_open.h"
 
+#include "base/clock.h"
 #include "fs/stage/stage.h"
 
 enum verdict still_open_mark(struct call *call, enum verdict result)
@@ -34,4 +35,26 @@ void still_open_track(struct call *call, struct node *file)
 void still_open_end(struct call *call, int error)
 {
 	still_open_track(call, call->nodes[0]);
+}
+
+void still_open_mark_rename(struct call *call, uint64_t record_id)
+{
+	struct node *file = node_find_record(call->fs->nodes, record_id);
+	struct stage *buffer = file != NULL ? node_get_stage(call->fs->nodes, file) : NULL;
+	if (buffer != NULL && call->plan->note.to.size != 0) {
+		AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&buffer->mutex);
+		call->plan->note.moves_open_file = buffer->known_open;
+	}
+	node_unpin(call->fs->nodes, file);
+}
+
+void still_open_track_rename(struct call *call, uint64_t record_id)
+{
+	if (call->index == 0 || !call->plan->note.moves_open_file)
+		return;
+	writing_save_again(&call->fs->writing, record_id, call->index, clock_steady_ns());
+	struct node *file = node_find_record(call->fs->nodes, record_id);
+	if (file != NULL)
+		still_open_track(call, file);
+	node_unpin(call->fs->nodes, file);
 }

@@ -5,6 +5,9 @@
 #include "base/limits.h"
 
 enum { NOTE_VERSION = 1 };
+/* This flag is stored in `op`, which only the mount that wrote the note uses. With a new kind or field, older releases
+ * would ignore the whole note, and report the rename as a deletion. */
+#define NOTE_MOVES_OPEN_FILE (UINT64_C(1) << 63)
 
 enum err note_encode(const struct note *note, struct buffer *buffer)
 {
@@ -17,7 +20,7 @@ enum err note_encode(const struct note *note, struct buffer *buffer)
 	head[0] = NOTE_VERSION;
 	head[1] = (uint8_t)note->kind;
 	buffer_put_u64(buffer, note->mount);
-	buffer_put_varint(buffer, note->op);
+	buffer_put_varint(buffer, note->op | (note->moves_open_file ? NOTE_MOVES_OPEN_FILE : 0));
 	buffer_put_sized(buffer, note->path);
 	buffer_put_sized(buffer, note->to);
 	return ERR_OK;
@@ -40,7 +43,9 @@ enum err note_decode(struct bytes encoded, struct note *ret_note)
 		return ERR_FORMAT_NEWER;
 	struct note note = {.kind = (enum note_kind)cursor_u8(&cursor)};
 	note.mount = cursor_u64(&cursor);
-	note.op = cursor_varint(&cursor);
+	uint64_t op = cursor_varint(&cursor);
+	note.op = op & ~NOTE_MOVES_OPEN_FILE;
+	note.moves_open_file = (op & NOTE_MOVES_OPEN_FILE) != 0;
 	note.path = cursor_sized(&cursor);
 	note.to = cursor_sized(&cursor);
 	if (version == 0 || !cursor_is_done(&cursor) || !note_is_sound(&note))

@@ -44,12 +44,14 @@ struct note {
 	uint64_t mount; /* a random number that the mount chose when it started */
 	uint64_t op;    /* the number of the operation in that mount, from 1 */
 	struct bytes path, to;
+	bool
+	    moves_open_file; /* For RENAME and EXCHANGE: the file from `path` has a close that is yet to be reported. */
 };
 
 /* The file is still open. */
 static inline bool note_is_of_open(const struct note *note)
 {
-	return note->kind >= NOTE_WRITING && note->kind <= NOTE_TRUNCATE_WRITING;
+	return note->moves_open_file || (note->kind >= NOTE_WRITING && note->kind <= NOTE_TRUNCATE_WRITING);
 }
 
 /* Appends the note. LIMIT_NOTE_BYTES of room suffice for any two keys. ERR_TOO_LARGE. */
