@@ -651,6 +651,8 @@ void control_import(struct rpc_call *call)
 static enum err amend_read(struct rpc_call *call, const Etcfs__Control__AmendRequest *request, struct tree_amend *asked)
 {
 	size_t count = request->n_files + request->n_removed;
+	if (request->n_swapped > count)
+		count = request->n_swapped;
 	if (count > TREE_OPS_MAX) /* before each name becomes a key, which can be far longer */
 		return rpc_explain(
 		    call, ERR_LIMIT,
@@ -672,6 +674,11 @@ static enum err amend_read(struct rpc_call *call, const Etcfs__Control__AmendReq
 	}
 	for (size_t at = 0; at < request->n_removed; at++)
 		removed[at] = apply_key(call, path, proto_bytes(request->removed[at]));
+	struct bytes *swapped = arena_zero(&call->scratch, request->n_swapped + 1, sizeof *swapped);
+	for (size_t at = 0; at < request->n_swapped; at++)
+		swapped[at] = apply_key(call, path, proto_bytes(request->swapped[at]));
+	asked->swapped = swapped;
+	asked->swapped_count = request->n_swapped;
 	asked->wants = wants;
 	asked->count = request->n_files;
 	asked->removed = removed;

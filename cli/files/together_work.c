@@ -351,6 +351,32 @@ static enum cli_exit work_request_name(const struct work *work, struct work_name
 	return status;
 }
 
+/* Lists the directories that the command has replaced with different ones. All lists are sorted by name, so the first
+ * entry that does not come before a directory tells whether anything in it has changed. */
+static void work_request_swaps(const struct work *work, Etcfs__Control__AmendRequest *request)
+{
+	size_t file = 0, removed = 0;
+	for (size_t at = 0; at < work->name_count; at++) {
+		const struct work_name *directory = work->names[at];
+		struct bytes name = directory->walked.name;
+		if (!S_ISDIR(directory->shown.mode) || directory->before == NULL || work_is_in_place(directory))
+			continue;
+		while (file < request->n_files &&
+		       bytes_compare(name_order(proto_bytes(request->files[file]->name)), name) < 0)
+			file++;
+		while (removed < request->n_removed && bytes_compare(proto_bytes(request->removed[removed]), name) < 0)
+			removed++;
+		bool differs =
+		    (file < request->n_files && bytes_have_prefix(proto_bytes(request->files[file]->name), name)) ||
+		    (removed < request->n_removed && bytes_have_prefix(proto_bytes(request->removed[removed]), name));
+		if (!differs)
+			continue;
+		request->swapped =
+		    arena_more(work->arena, request->swapped, request->n_swapped, sizeof *request->swapped);
+		request->swapped[request->n_swapped++] = directory->shown.name;
+	}
+}
+
 enum cli_exit work_request(const struct work *work, Etcfs__Control__AmendRequest *request)
 {
 	const struct work_original *lost = work_find_lost(work);
@@ -374,5 +400,6 @@ enum cli_exit work_request(const struct work *work, Etcfs__Control__AmendRequest
 		    arena_more(work->arena, request->removed, request->n_removed, sizeof *request->removed);
 		request->removed[request->n_removed++] = work->originals[at].file.real->name;
 	}
+	work_request_swaps(work, request);
 	return status;
 }

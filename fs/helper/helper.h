@@ -29,6 +29,8 @@ enum {
 };
 
 #define HELPER_ARGUMENT "--etcfs-replay-helper" /* argv[1]; then the daemon's pid and the mount point */
+/* A replacement is reported as a rename from this name, which no key can have (base/filename.h). */
+#define HELPER_TEMPORARY_NAME ".etcfs:new"
 
 /* Makes one call below the root directory of the mount. Returns the errno of the failure, or 0. */
 int helper_do(int root, const struct helper_call *call);

@@ -229,6 +229,9 @@ static int do_remove(int directory, const struct helper_call *call)
 static int do_rename(int from, int to, const struct helper_call *call)
 {
 	unsigned flags = call->kind == HELPER_EXCHANGE ? RENAME_EXCHANGE : 0;
+	/* A swapped directory still exists. If its name is cached, a plain rename would mark it as removed. */
+	if (S_ISDIR(call->type) && strcmp(call->at.name, HELPER_TEMPORARY_NAME) == 0)
+		flags = RENAME_NOREPLACE;
 	int error = ESTALE, held = name_pin(to, call->to.name, call);
 	for (int tries = 0; tries < RENAME_TRIES_MAX && error == ESTALE; tries++) {
 		/* If a program has already found the directory at its new place, a lookup at the old place moves it

@@ -274,8 +274,11 @@ static void file_events_add_put_file(const struct kv_change *change, const struc
 /* If the directory exists anyway, its marker matters only when the attributes change. */
 static void file_events_add_marker(const struct kv_event *event, struct file_events *file_events)
 {
-	if (!bytes_equal(event->record.attr, event->has_prev ? event->prev.attr : BYTES_NONE))
-		file_events_add(file_events, (struct file_event){.kind = HELPER_ATTR, .key = event->record.key});
+	struct bytes before = event->has_prev ? event->prev.attr : BYTES_NONE, now = event->record.attr;
+	if (!bytes_equal(before, now))
+		file_events_add(file_events, (struct file_event){.kind = HELPER_ATTR,
+		                                                 .key = event->record.key,
+		                                                 .is_swap = attr_shows_swap(before, now)});
 }
 
 static void file_events_add_put(struct directory_cache *cache, const struct kv_change *change,

@@ -35,6 +35,7 @@ struct file_event {
 	uint64_t other_id;        /* of the object that was at `to` before; 0: none, or an exchanged directory */
 	uint64_t replaced_id;     /* For MAKE: the file or link that had the key before, or 0. */
 	bool follows_replacement; /* Until the table of nodes follows the change, it has the old file at the key. */
+	bool is_swap;             /* For ATTR: the directory has a new attr.swap_stamp. */
 
 	/* Set by shadow_correct(). A RENAME with `key` equal to `to` changes only the name. */
 	enum file_event_name name, to_name;

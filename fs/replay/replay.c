@@ -210,7 +210,7 @@ void step_make_replacement(struct replay *replay, struct step *step, struct step
 	step->kind = HELPER_RENAME;
 	step->to = step->at;
 	step->other = replaced;
-	step->at.name = memory_dup_string(STEP_TEMPORARY_NAME);
+	step->at.name = memory_dup_string(HELPER_TEMPORARY_NAME);
 	node_pin(replay->options.nodes, step->at.directory);
 }
 

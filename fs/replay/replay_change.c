@@ -16,6 +16,7 @@
 struct prepared {
 	struct prepared *next;
 	struct step *step;
+	bool is_swap;
 	struct prepared_object {
 		struct bytes key;  /* where the object is; empty: it needs no node */
 		bool is_directory; /* does not follow from the key, which may be that of an exchanged object */
@@ -294,6 +295,7 @@ static struct prepared *prepare(struct preparation *preparation, const struct fi
 		place_complete(preparation, file_event, SIDE_TO, &step->to);
 	struct prepared *prepared = memory_new(sizeof *prepared);
 	prepared->step = step;
+	prepared->is_swap = file_event->is_swap;
 	objects_complete(preparation, file_event, prepared);
 	return prepared;
 }
@@ -455,6 +457,31 @@ void replay_queue(struct replay *replay, struct step *step)
 	step_free_all(replay, absorbed);
 }
 
+static struct step *step_make_phantom_mkdir(struct replay *replay, const struct step_place *place)
+{
+	struct step *step = step_make();
+	step->kind = HELPER_MAKE;
+	step->at = (struct step_place){.directory = node_pin(replay->options.nodes, place->directory),
+	                               .directory_id = place->directory_id,
+	                               .name = memory_dup_string(place->name)};
+	step->object = replay_phantom_new(replay, true);
+	return step;
+}
+
+/* We do not know whether the new directory was created or renamed into place, so the parent gets both events. They are
+ * raised with phantoms, because renaming the real directory would raise MOVE_SELF, and programs would drop the watch
+ * that they have just set on it. The last step makes the kernel attach the real directory to its name again. */
+void replay_queue_swap(struct replay *replay, struct step *step)
+{
+	if (step->at.name[0] != '\0' && replay_is_seen(replay, step->at.directory)) {
+		replay_queue(replay, step_make_phantom_mkdir(replay, &step->at));
+		struct step *rename = step_make_phantom_mkdir(replay, &step->at);
+		step_make_replacement(replay, rename, (struct step_object){0});
+		replay_queue(replay, rename);
+	}
+	replay_queue(replay, step);
+}
+
 void replay_changed(struct replay *replay)
 {
 	struct prepared *next = replay->prepared;
@@ -464,7 +491,10 @@ void replay_changed(struct replay *replay)
 		next = prepared->next;
 		object_bind_prepared(replay, &prepared->object, &prepared->step->object);
 		object_bind_prepared(replay, &prepared->other, &prepared->step->other);
-		replay_queue(replay, prepared->step);
+		if (prepared->is_swap)
+			replay_queue_swap(replay, prepared->step);
+		else
+			replay_queue(replay, prepared->step);
 		free(prepared);
 	}
 	arena_fini(&replay->prepared_keys);

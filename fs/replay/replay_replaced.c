@@ -148,6 +148,27 @@ static bool difference_replaces_file(const struct difference *difference)
 	       object_id(&before->object) != object_id(&now->object) && strcmp(before->name, now->name) == 0;
 }
 
+/* Returns the time at which the directory got its name. An observer is not told that for the directories above its
+ * profile, whose markers all have the create_revision 1 (filter_above()). */
+static int64_t directory_named_ns(const struct object *object)
+{
+	if (object->has_record && object->record.create_revision == 1)
+		return 0;
+	return object->directory.moved_time_ns != 0 ? object->directory.moved_time_ns
+	                                            : object->directory.create_time_ns;
+}
+
+/* Whether another directory has taken the name. The id does not always show that, because `etcfs together` keeps it,
+ * and an observer assigns ids by path. */
+static bool difference_swaps_directory(const struct difference *difference)
+{
+	const struct object *before = &difference->before.object, *now = &difference->now.object;
+	if (difference->before.what != SIGHT_OBJECT || !now->is_directory)
+		return false;
+	return object_id(before) != object_id(now) || attr_shows_swap(before->record.attr, now->record.attr) ||
+	       (directory_named_ns(before) != 0 && directory_named_ns(now) > directory_named_ns(before));
+}
+
 static bool sight_is_regular(const struct sight *sight)
 {
 	struct attr attr;
@@ -316,7 +337,9 @@ static void difference_create(struct replacement *replacement, const struct diff
 	const struct sight *now = &difference->now;
 	if (now->what != SIGHT_OBJECT)
 		return;
-	if (difference_keeps_object(difference))
+	if (difference_swaps_directory(difference))
+		replay_queue_swap(replacement->replay, difference_step(replacement, difference, HELPER_ATTR));
+	else if (difference_keeps_object(difference))
 		difference_report_changes(replacement, difference);
 	else if (difference_replaces_file(difference))
 		difference_replace(replacement, difference);

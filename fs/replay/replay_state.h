@@ -102,6 +102,9 @@ void replay_count_pending(struct replay *replay);
 /* If the step renames objects: sets their node_cached.moved_ns. */
 void step_set_moved(const struct step *step, uint64_t moved_ns);
 struct step *step_make(void); /* an empty one; freed with step_free() */
+/* Tells the watchers of a directory's parent that another directory has taken its name. `step` is a HELPER_ATTR step
+ * for the directory, and is taken. */
+void replay_queue_swap(struct replay *replay, struct step *step);
 /* Turns a step that creates an object into one that renames it from a temporary name onto its real name. `replaced` is
  * the object that had the name before, and its pin is taken. */
 void step_make_replacement(struct replay *replay, struct step *step, struct step_object replaced);

@@ -20,12 +20,9 @@ struct step_place {
 	bool is_arrival;       /* it is counted in the directory's node_cached.arrivals */
 };
 
-/* A replaced file is reported as a rename from this name, which no key can have (base/filename.h). */
-#define STEP_TEMPORARY_NAME ".etcfs:new"
-
 static inline bool step_place_is_temporary(const struct step_place *place)
 {
-	return strcmp(place->name, STEP_TEMPORARY_NAME) == 0;
+	return strcmp(place->name, HELPER_TEMPORARY_NAME) == 0;
 }
 
 /* An object: a node of the table, or a phantom. A phantom is an id without an object, for a removed object that the

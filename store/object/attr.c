@@ -23,7 +23,7 @@ struct bytes attr_encode(const struct attr *attr, struct arena *arena)
 	AUTO_BUFFER struct buffer buffer;
 	buffer_init(&buffer, ATTR_FIXED_BYTES_MAX + attr->xattrs.size);
 	buffer_put_u8(&buffer, ATTR_VERSION);
-	buffer_put_varint(&buffer, attr->mode);
+	buffer_put_varint(&buffer, (uint64_t)attr->swap_stamp << 32 | attr->mode);
 	buffer_put_varint(&buffer, attr->uid);
 	buffer_put_varint(&buffer, sync_attr_stored_gid(attr));
 	buffer_put_varint(&buffer, attr->rdev);
@@ -41,7 +41,8 @@ static enum err attr_parse(struct bytes encoded, struct attr *ret_attr)
 	uint8_t version = cursor_u8(&cursor);
 	if (version > ATTR_VERSION)
 		return ERR_FORMAT_NEWER;
-	struct attr attr = {.mode = (uint32_t)cursor_varint(&cursor)};
+	uint64_t mode = cursor_varint(&cursor);
+	struct attr attr = {.mode = (uint32_t)mode, .swap_stamp = (uint32_t)(mode >> 32)};
 	attr.uid = (uint32_t)cursor_varint(&cursor);
 	attr.gid = (uint32_t)cursor_varint(&cursor);
 	attr.rdev = cursor_varint(&cursor);
@@ -68,6 +69,18 @@ uint32_t attr_encoded_gid(struct bytes encoded)
 {
 	struct attr attr;
 	return attr_parse(encoded, &attr) == ERR_OK ? attr.gid : 0;
+}
+
+uint32_t attr_encoded_swap_stamp(struct bytes encoded)
+{
+	struct attr attr;
+	return attr_parse(encoded, &attr) == ERR_OK ? attr.swap_stamp : 0;
+}
+
+bool attr_shows_swap(struct bytes before, struct bytes now)
+{
+	uint32_t stamp = attr_encoded_swap_stamp(now);
+	return stamp != 0 && stamp != attr_encoded_swap_stamp(before);
 }
 
 static void attr_set_times(struct attr *attr, int64_t time_ns)

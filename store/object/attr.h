@@ -12,6 +12,7 @@
  *
  * Format: version 1, then varints mode, uid, gid, rdev; three times of 8 bytes; varint tree_revision; the size of the
  * xattrs, and each xattr as a sized name and a sized value, in the order of names. A newer version is refused.
+ * The upper 32 bits of the mode's varint hold swap_stamp. Releases before 0.6.0 ignore them.
  */
 #pragma once
 
@@ -40,6 +41,9 @@ struct attr {
 	int64_t atime_ns, mtime_ns, ctime_ns;
 	/* for a directory: its changed_revision when the times were set; 0: since its creation */
 	int64_t tree_revision;
+	/* If a command in `etcfs together` replaces a directory, the store keeps the directory and updates its files.
+	 * A new stamp then tells the mounts to report the swap to watchers. It is 0 until the first swap. */
+	uint32_t swap_stamp;
 	struct bytes xattrs; /* see xattr.h */
 };
 
@@ -48,6 +52,10 @@ struct bytes attr_encode(const struct attr *attr, struct arena *arena);
 enum err attr_decode(struct bytes encoded, struct attr *ret_attr) MUST_USE;
 /* The group as it is stored. For a synced key, the decoded one may differ: store/object/sync_attr.h. */
 uint32_t attr_encoded_gid(struct bytes encoded);
+/* Returns 0 if the attributes are missing or cannot be read. */
+uint32_t attr_encoded_swap_stamp(struct bytes encoded);
+/* Whether a directory has got a new swap_stamp between these two versions of its encoded attributes. */
+bool attr_shows_swap(struct bytes before, struct bytes now);
 
 /* The effective attributes, borrowed from the record. ERR_CORRUPT, ERR_FORMAT_NEWER. */
 enum err attr_of_file(const struct kv_record *record, struct attr *ret_attr) MUST_USE;

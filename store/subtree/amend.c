@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "base/problem.h"
 #include "store/subtree/permit.h"
 
 struct amend {
@@ -45,6 +46,11 @@ static enum err amend_list(struct amend *amend, int64_t revision, struct tree_re
 static bool amend_wants(const struct amend *amend, struct bytes key)
 {
 	return tree_has_key(amend->wanted, amend->asked->count, key);
+}
+
+static bool amend_swaps(const struct amend *amend, struct bytes key)
+{
+	return tree_has_key(amend->asked->swapped, amend->asked->swapped_count, key);
 }
 
 /* NULL: the key is not wanted. */
@@ -100,6 +106,12 @@ static enum err amend_check_request(struct amend *amend)
 		if (!amend_is_inside(amend, key) || (at > 0 && bytes_compare(asked->removed[at - 1], key) >= 0) ||
 		    amend_removes(amend, tree_parent(key)))
 			return amend_fail(amend, ERR_INVALID, key, "cannot be removed at this place of the list");
+	}
+	for (size_t at = 0; at < asked->swapped_count; at++) {
+		struct bytes key = asked->swapped[at];
+		if (!amend_is_inside(amend, key) || !tree_is_directory(key) || amend_removes(amend, key) ||
+		    (at > 0 && bytes_compare(asked->swapped[at - 1], key) >= 0))
+			return amend_fail(amend, ERR_INVALID, key, "cannot be swapped at this place of the list");
 	}
 	for (size_t at = 0; at < asked->count; at++) {
 		const struct tree_want *want = &asked->wants[at];
@@ -198,7 +210,7 @@ static enum err amend_keep_parent(struct amend *amend, size_t first)
 		if (tree_parent(asked->removed[at - 1]).size == parent.size)
 			return ERR_OK; /* it was kept for that name */
 	enum err err = kv_directory(amend->plan->view, parent, &directory);
-	if (err != ERR_OK || directory.marker || amend_wants(amend, parent))
+	if (err != ERR_OK || directory.marker || amend_wants(amend, parent) || amend_swaps(amend, parent))
 		return err;
 	int64_t left = directory.children;
 	for (size_t at = first; at < asked->removed_count && bytes_have_prefix(asked->removed[at], parent); at++)
@@ -322,6 +334,8 @@ static enum err amend_write(struct amend *amend, const struct tree_want *want, s
 	if (is_directory && now != NULL) /* a client of etcd can have given it one */
 		wanted.value = now->value;
 	wanted.attr = attr_encode(&attr, scratch);
+	if (is_same && amend_swaps(amend, want->key))
+		return tree_plan_write(plan, now, &wanted, TREE_OBJECT_SWAPPED);
 	return tree_plan_write(plan, now, &wanted, is_same ? TREE_OBJECT_SAME : TREE_OBJECT_NEW);
 }
 
@@ -370,6 +384,28 @@ static enum err amend_wanted(struct amend *amend, enum amend_round round)
 	return err;
 }
 
+/* Records that a directory was swapped. If the request also changes its attributes, amend_write() has done that. */
+static enum err amend_swap(struct amend *amend, struct bytes key)
+{
+	AUTO_ARENA struct arena scratch = {0};
+	struct kv_directory directory;
+	struct kv_record *now;
+	struct attr attr;
+	TRY(amend_go_on(amend));
+	TRY(permit_reach(&amend->permit, key));
+	if (!amend_exists(amend, key))
+		return amend_fail(amend, ERR_CONFLICT, key, "no longer exists");
+	TRY(permit_remove(&amend->permit, key));
+	if (amend_wants(amend, key))
+		return ERR_OK;
+	TRY(amend_get(amend, key, &scratch, &now));
+	TRY(kv_directory(amend->plan->view, key, &directory));
+	TRY(attr_of_directory(key, &directory, now, &attr));
+	const struct kv_record wanted = {
+	    .key = key, .value = now != NULL ? now->value : BYTES_NONE, .attr = attr_encode(&attr, &scratch)};
+	return tree_plan_write(amend->plan, now, &wanted, TREE_OBJECT_SWAPPED);
+}
+
 /* ---- the whole plan ---- */
 
 static enum err amend_read(struct amend *amend)
@@ -403,6 +439,8 @@ enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked)
 		err = amend_wanted(&amend, AMEND_WRITES);
 	if (err == ERR_OK)
 		err = amend_wanted(&amend, AMEND_LINKS);
+	for (size_t at = 0; at < asked->swapped_count && err == ERR_OK; at++)
+		err = amend_swap(&amend, asked->swapped[at]);
 	map_fini(&amend.moved);
 	return err == ERR_OK ? tree_plan_check(plan) : err;
 }

@@ -57,6 +57,7 @@ enum tree_object {
 	TREE_OBJECT_FITTING, /* the present one, unless it has other names or another type */
 	TREE_OBJECT_SAME,    /* the present one, with all its names; it has the wanted type */
 	TREE_OBJECT_NEW,
+	TREE_OBJECT_SWAPPED, /* The present directory, which gets a new attr.swap_stamp. */
 };
 enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted,
                          enum tree_object object) MUST_USE;

@@ -247,6 +247,21 @@ static bool plan_keeps_lease(const struct tree_plan *plan, const struct kv_recor
 	       tree_attr(wanted, &attr_wanted) != ERR_OK || attr_now.uid == attr_wanted.uid;
 }
 
+/* Returns the attributes to store. A directory keeps its swap_stamp unless it is swapped again, because a node that
+ * catches up from a snapshot has yet to see it. */
+static struct bytes plan_stamp(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted,
+                               enum tree_object object)
+{
+	struct attr attr;
+	uint32_t stamp = now != NULL ? attr_encoded_swap_stamp(now->attr) : 0;
+	if (object == TREE_OBJECT_SWAPPED)
+		stamp = (uint32_t)(kv_view_revision(plan->view) % UINT32_MAX) + 1;
+	if (stamp == attr_encoded_swap_stamp(wanted->attr) || attr_decode(wanted->attr, &attr) != ERR_OK)
+		return arena_dup(plan->arena, wanted->attr);
+	attr.swap_stamp = stamp;
+	return attr_encode(&attr, plan->arena);
+}
+
 enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted)
 {
 	return tree_plan_write(plan, now, wanted, TREE_OBJECT_FITTING);
@@ -266,7 +281,7 @@ enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, co
 		change = TREE_CHANGED;
 		differs = true;
 	}
-	if (err != ERR_OK || !differs)
+	if (err != ERR_OK || (!differs && object != TREE_OBJECT_SWAPPED))
 		return err;
 	plan->bytes += wanted->key.size + wanted->value.size + wanted->attr.size;
 	err = tree_plan_check(plan);
@@ -285,12 +300,13 @@ enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, co
 	uint64_t id = is_other ? plan->new_id(plan->argument) : directory.id;
 	plan_op(plan, KV_PUT)->put = (struct kv_put){.key = key,
 	                                             .value = arena_dup(plan->arena, wanted->value),
-	                                             .attr = arena_dup(plan->arena, wanted->attr),
+	                                             .attr = plan_stamp(plan, now, wanted, object),
 	                                             .id = id,
 	                                             .keep_lease = plan_keeps_lease(plan, now, wanted),
 	                                             .closes = (closes || plan->takes_over) && !wanted->is_open,
 	                                             .opens = wanted->is_open};
-	plan_tell(plan, change, key);
+	if (differs)
+		plan_tell(plan, change, key);
 	return tree_plan_check(plan);
 }
 

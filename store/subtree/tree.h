@@ -195,6 +195,8 @@ struct tree_amend {
 	size_t count;
 	const struct bytes *removed; /* keys, ascending; that of a directory stands for everything below it */
 	size_t removed_count;
+	const struct bytes *swapped; /* The keys of directories that others have replaced in the copy, ascending. */
+	size_t swapped_count;
 	/* ERR_CONFLICT if one of these keys has changed since, or a key without a lease at or below `watched`. */
 	int64_t base_revision;
 	struct bytes watched;

@@ -354,6 +354,16 @@ def a_user_gets_the_same_result_as_on_the_mount(site):
     expect_same_text(state(direct), state(copied), "the results")
 
 
+def a_user_swaps_a_directory_only_in_a_writable_parent(site):
+    folder = home(site[1], "user-swaps")
+    sh(f"install -d -o {USER.pw_uid} -g {USER.pw_gid} conf roots/conf", cwd=folder)
+    script = "cp -a {0} new; echo x >new/file; rmdir {0}; mv new {0}"
+    said = makes_revisions(site[1], 1, together, folder, script.format("conf"), user=AS_USER, options=["--json"])
+    expect(len(json.loads(said)["changes"]) == 1, f"only the file is listed as a change:\n{said}")
+    said = makes_revisions(site[1], 0, together, folder, script.format("roots/conf"), user=AS_USER, status=1)
+    expect("remove /user-swaps/roots/conf/" in said, said)
+
+
 def a_user_gets_past_no_permission(site):
     n1 = site[1]
     folder = home(n1, "user")
@@ -432,6 +442,7 @@ if __name__ == "__main__":
         changes_of_others_are_not_overwritten_and_the_work_is_kept, keys_keep_their_leases_and_may_change_meanwhile,
     late_events_for_a_new_directory_do_not_take_the_copy_away,
         work_beyond_a_limit_is_kept, a_user_gets_the_same_result_as_on_the_mount, a_user_gets_past_no_permission,
+        a_user_swaps_a_directory_only_in_a_writable_parent,
         a_user_copies_a_tree_of_several_pages_and_applies_kept_work,
         keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them,
         work_is_kept_if_memory_is_short, ssh_of_a_user_takes_the_files_of_root,

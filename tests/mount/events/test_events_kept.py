@@ -68,6 +68,52 @@ class Scene:
         expect(sorted(os.listdir(self.here / "d")) == ["file", "link", "sub"], "no other name has appeared")
 
 
+def a_swapped_directory_is_reported_in_its_parent(cluster):
+    for script in ("cp -a sub new; echo new > new/inner; mv sub old; mv new sub", "rm -r sub; mkdir sub",
+                   "mkdir -m 700 new; echo new > new/inner; rm -r sub; mv new sub"):
+        scene = Scene(cluster)
+        held = os.open(scene.here / "d/sub", os.O_PATH)
+        scene.together(f"cd d; {script}")
+        until(lambda scene=scene: "d ATTRIB|ISDIR sub" in scene.events(), SECONDS, "the swap is replayed")
+        path = os.readlink(f"/proc/self/fd/{held}")
+        os.close(held)
+        expect(path == str(scene.here / "d/sub"), f"a program in the directory keeps its path: {path}")
+        save(scene.here / "d/sub/later", "")
+        scene.expect("d CREATE|ISDIR sub", "d MOVED_TO|ISDIR sub", "sub CREATE later",
+                     never=["sub MOVE_SELF", "sub DELETE_SELF", "top MOVED_TO|ISDIR d"])
+
+
+def a_swapped_implicit_directory_is_reported(cluster):
+    scene = Scene(cluster)
+    scene.writer.etcfs("put", f"{scene.key}/d/implicit/key", "old")
+    scene.together("rm -r d/implicit; mkdir d/implicit")
+    scene.expect("d MOVED_TO|ISDIR implicit")
+    expect(os.listdir(scene.here / "d/implicit") == [], "the new directory is empty")
+
+
+def other_changes_of_a_directory_are_no_swap(cluster):
+    scene = Scene(cluster)
+    scene.together("rm -r d/sub; mkdir d/sub; echo new > d/sub/inner")
+    scene.together("chmod 700 d/sub; sed -i s/new/newer/ d/sub/inner")
+    scene.together("cp -a d/sub same; rm -r d/sub; mv same d/sub; echo new > d/file")
+    scene.expect("d CLOSE_WRITE file")
+    expect(scene.events().count("d MOVED_TO|ISDIR sub") == 1, "only the first command has swapped the directory")
+
+
+def only_the_last_duplicate_of_a_descriptor_reports_the_close(cluster):
+    scene = Scene(cluster)
+    sh("exec 3>new 4<>file; echo x >&3; echo x >&4; mv new final; mv file sub; exec 3>&- 4>&-", cwd=scene.there / "d")
+    scene.expect("d CLOSE_WRITE final", "sub CLOSE_WRITE file", never=["d CLOSE_WRITE new", "d CLOSE_WRITE file"])
+
+
+def another_open_of_the_file_does_not_delay_a_close(cluster):
+    for mode in ("rb", "ab"):
+        scene = Scene(cluster)
+        with open(scene.there / "d/file", mode):
+            save(scene.there / "d/file", "new")
+            scene.expect("d CLOSE_WRITE file")
+
+
 def a_replaced_file_is_renamed_onto_its_name(cluster):
     scene = Scene(cluster)
     scene.together("sed -i s/old/new/ d/file")
@@ -233,10 +279,13 @@ def a_lost_event_is_logged_and_reported(cluster):
 
 if __name__ == "__main__":
     IN_BOTH_MODES = (a_replaced_file_is_renamed_onto_its_name, a_deleted_directory_reaches_the_watchers_inside,
-                     a_local_rmdir_does_not_swallow_the_events_inside)
+                     a_local_rmdir_does_not_swallow_the_events_inside, a_swapped_directory_is_reported_in_its_parent)
     run_groups(Group(SteadyCluster(2), *IN_BOTH_MODES, a_file_that_is_changed_in_place_keeps_its_watches,
                      each_command_renames_a_link_onto_its_name, later_changes_in_a_batch_do_not_hide_earlier_ones,
-                     any_change_of_an_open_file_is_followed_by_its_close, a_close_needs_no_commit),
+                     any_change_of_an_open_file_is_followed_by_its_close, a_close_needs_no_commit,
+                     a_swapped_implicit_directory_is_reported, other_changes_of_a_directory_are_no_swap,
+                     only_the_last_duplicate_of_a_descriptor_reports_the_close,
+                     another_open_of_the_file_does_not_delay_a_close),
                Group(SteadyCluster(2, reads="local"), *IN_BOTH_MODES, label="local"),
                Group(_stallable_cluster, a_local_rename_spares_a_directory_that_has_moved_away),
                Group(SteadyCluster(2, supervise=True), queued_events_survive_a_reload_and_a_crash,

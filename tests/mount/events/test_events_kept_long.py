@@ -47,6 +47,11 @@ def events_work_with_the_previous_release(cluster):
     sh("touch d/file; set -C; : >d/empty; echo new >d/new", cwd=scene.there)
     scene.expect("file ATTRIB", "d CLOSE_WRITE empty", "d CLOSE_WRITE new")
     scene = Scene(cluster)
+    scene.together("rm -r d/sub; mkdir d/sub; echo new >d/sub/inner")
+    sh("exec 3>new; echo x >&3; mv new final; exec 3>&-", cwd=scene.there / "d")
+    scene.expect("sub CLOSE_WRITE inner", "d CLOSE_WRITE final")
+    expect(os.stat(scene.here / "d/sub").st_mode == os.stat(scene.there / "d/sub").st_mode, "the stamp is ignored")
+    scene = Scene(cluster)
     with scene.delayed():
         cluster[1].etcfs("rm", "-r", f"{scene.key}/d")
         expect(not os.path.exists(scene.here / "d"), "the directory is gone")

@@ -63,6 +63,11 @@ def replace(top, name, text):
     os.rename(f"{top}/{name}.new", f"{top}/{name}")
 
 
+def rename_while_open(top, name, text):
+    path = _place(top, name)
+    harness.sh(f"exec 3>{path}.new; printf %s '{text}' >&3; mv {path}.new {path}; exec 3>&-")
+
+
 def replace_with_backup_link(top, name, text):
     """This is how dpkg saves a file."""
     _if_present(os.link, f"{top}/{name}", f"{top}/{name}~")
@@ -153,6 +158,6 @@ def mirror(top, entries):
 # An edit that is listed twice is chosen twice as often.
 OF_KEYS = [overwrite, overwrite, empty, delete, replace_all, delete_directory]
 OF_CONTENT = [*OF_KEYS, append, write_and_fsync, replace, replace, replace_with_backup_link, move_away_and_write,
-              delete_and_write, rotate, swap_link, swap_link, move_directory_away, replace_directory]
+              delete_and_write, rotate, swap_link, swap_link, move_directory_away, replace_directory, rename_while_open]
 INSIDE_APPLICATION = [*OF_CONTENT, touch, touch, touch]
 ALL = [*INSIDE_APPLICATION, replace_application]

@@ -33,6 +33,7 @@ def etcd_api(trial, app):
 
 def apply(trial, app):
     trial.edit_reference(app, edits.OF_CONTENT)
+    app.last_edit = ()  # Like rsync, the command copies only the result.
     command = trial.chance.choice([["apply"], ["apply", "--archive"], ["import"]])
     app.changes[-1] += f" ({' '.join(command)})"
     trial.site.writer.etcfs(*command, "--delete", "--yes", "--to", app.key, app.reference)

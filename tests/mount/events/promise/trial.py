@@ -32,6 +32,7 @@ class App:
         self.entries = files.tree(reference)
         self.versions = []  # These pairs of a revision and its entries can be restored.
         self.touch_times = {}  # This names a file if the latest change was to touch it.
+        self.last_edit = ()  # This has the edit and the file name of the latest change, if the cluster saw that edit.
         self.changes = collections.deque(maxlen=CHANGES_SHOWN)
 
 
@@ -84,6 +85,7 @@ class Trial(contextlib.ExitStack):
         edit = self.chance.choice([edit for edit in choices if edit in self.allowed_edits])
         name, text = self.chance.choice(names), f"v{self.counts['changes']}"
         app.changes[-1] += f" {edit.__name__} {name}"
+        app.last_edit = (edit, name)
         if edit is edits.touch:
             app.touch_times[name] = time.monotonic()
         edit(app.reference, name, text)
@@ -95,6 +97,7 @@ class Trial(contextlib.ExitStack):
         self.changed.add(app)
         app.changes.append(f"v{self.counts['changes']} in round {self.counts['rounds']}: {entrance.__name__}")
         app.touch_times.clear()
+        app.last_edit = ()
         names = ["", *app.entries]
         for node in self.site.watching:
             if self.chance.random() < 0.5:

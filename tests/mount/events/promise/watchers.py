@@ -6,7 +6,7 @@ import collections
 import os
 import time
 
-from promise import files
+from promise import edits, files
 
 SELF_EVENTS = ("DELETE_SELF", "MOVE_SELF")
 EVENTS_SHOWN = 12
@@ -150,6 +150,27 @@ class FinishedWrites(FromParent):
         return super().problem(app)
 
 
+class Closes(FromParent):
+    """Waits only for CLOSE_WRITE. It is checked only after an edit that closes the file under its final name."""
+
+    EVENTS = ("CLOSE_WRITE", *SELF_EVENTS)
+
+    def problem(self, app):
+        return super().problem(app) if self.has_quit or app.last_edit == (edits.rename_while_open, self.path) else ""
+
+
+class SwappedDirectory(FromParent):
+    """Reloads a file when its directory appears in the parent. It is checked only after a swap of that directory."""
+
+    EVENTS = ("CREATE", "MOVED_TO", *SELF_EVENTS)
+
+    def reloads_for(self, path):
+        return path == os.path.dirname(self.path)
+
+    def problem(self, app):
+        return super().problem(app) if self.has_quit or edits.replace_directory in app.last_edit else ""
+
+
 class Viper(FromParent):
     """Stops watching for good when its file is deleted, as the Go library viper does."""
 
@@ -173,4 +194,5 @@ class SwappedLink(FromParent):
 
 CHOICES = [(Directory, ""), (Directory, "conf.d"), (Tree, ""), (File, "main"), (File, "token"), (File, "conf.d/a"),
            (File, "conf.d/b"), (File, "conf.d/deep/c"), (FinishedWrites, "main"), (FinishedWrites, "extra"),
-           (Viper, "main"), (Viper, "extra"), (SwappedLink, "token")]
+           (Viper, "main"), (Viper, "extra"), (SwappedLink, "token"), (Closes, "main"), (Closes, "extra"),
+           (SwappedDirectory, "conf.d/a")]
