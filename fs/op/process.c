@@ -15,8 +15,9 @@
 enum {
 	PROCESS_FDS_MAX = 256, /* to look at: a process with more of them is no shell */
 	PROCESS_READER_FDS_MAX = 4096,
-	PROCESS_INFO_BYTES = 512,           /* of fdinfo: pos, flags, mnt_id and ino come first */
-	PROCESS_LIST_BYTES = (2 + 16) * 24, /* This holds the entries for ".", ".." and 16 descriptors. */
+	PROCESS_INFO_BYTES = 512,     /* of fdinfo: pos, flags, mnt_id and ino come first */
+	PROCESS_LIST_BYTES = 16 * 24, /* This holds the directory entries of 16 descriptors. */
+	PROCESS_LIST_START = 2 + 3,   /* In /proc/PID/fd, descriptor N is at position 2 + N. */
 };
 
 static uint64_t fdinfo_number(const char *info, const char *name)
@@ -81,13 +82,14 @@ static bool descriptor_writes(int directory, const char *name, uint64_t id)
 {
 	char path[64], info[PROCESS_INFO_BYTES];
 	struct stat link;
-	if (name[0] == '.' || fstatat(directory, name, &link, AT_SYMLINK_NOFOLLOW) != 0 || !(link.st_mode & S_IWUSR))
+	if (fstatat(directory, name, &link, AT_SYMLINK_NOFOLLOW) != 0 || !(link.st_mode & S_IWUSR))
 		return false;
 	snprintf(path, sizeof path, "../fdinfo/%.16s", name);
 	return fdinfo_read(directory, path, info) && fdinfo_number(info, "\nino:") == kv_id_inode(id);
 }
 
-/* This avoids readdir(3), which would make the kernel list a thousand descriptors of a large server. */
+/* This avoids readdir(3), which would make the kernel list a thousand descriptors of a large server. It skips the
+ * standard streams, which makes it much faster for most programs, and keeps `command >file 2>&1` an ordinary save. */
 bool process_keeps_writing(int32_t thread, uint64_t id)
 {
 	char path[64];
@@ -96,7 +98,8 @@ bool process_keeps_writing(int32_t thread, uint64_t id)
 	if (directory < 0)
 		return false;
 	_Alignas(struct dirent64) char list[PROCESS_LIST_BYTES + sizeof(struct dirent64)];
-	ssize_t size = getdents64(directory, list, PROCESS_LIST_BYTES);
+	ssize_t size =
+	    lseek(directory, PROCESS_LIST_START, SEEK_SET) < 0 ? 0 : getdents64(directory, list, PROCESS_LIST_BYTES);
 	bool writes = false;
 	for (ssize_t at = 0; at < size && !writes;) {
 		const struct dirent64 *entry = (const void *)(list + at);

@@ -44,8 +44,8 @@ struct note {
 	uint64_t mount; /* a random number that the mount chose when it started */
 	uint64_t op;    /* the number of the operation in that mount, from 1 */
 	struct bytes path, to;
-	bool
-	    moves_open_file; /* For RENAME and EXCHANGE: the file from `path` has a close that is yet to be reported. */
+	/* For RENAME and EXCHANGE: the file from `path` has a close that is yet to be reported. */
+	bool moves_open_file;
 };
 
 /* The file is still open. */

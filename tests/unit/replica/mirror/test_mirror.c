@@ -144,7 +144,8 @@ static void apply_noted(struct kv_op op, const char *message)
 	buffer_init(&note, LIMIT_NOTE_BYTES);
 	enum note_kind kind = op.kind == KV_MOVE ? NOTE_RENAME : op.kind == KV_LINK ? NOTE_LINK : NOTE_EXCHANGE;
 	if (op.kind >= KV_MOVE)
-		assert_int_equal(note_encode(&(struct note){kind, 1, 1, op.move.from, op.move.to}, &note), ERR_OK);
+		assert_int_equal(note_encode(&(struct note){kind, 1, 1, op.move.from, op.move.to, false}, &note),
+		                 ERR_OK);
 	struct kv_command command = {.kind = KV_COMMAND_TXN,
 	                             .message = bytes_of_string(message),
 	                             .txn = {.success = &op, .success_count = 1, .note = buffer_bytes(&note)}};
