@@ -58,8 +58,6 @@ static bool alias_reach_mount(const char *word, struct arena *arena, struct alia
 		unread = strlen(next.rest) < unread ? strlen(next.rest) : unread;
 		is_on_mount = command_is_path(next.resolved);
 		alias_step(&alias, !is_on_mount, arena);
-		if (is_on_mount && command_is_path(start) && alias.link_count == 0) /* The first name may be a link. */
-			alias = (struct alias){.resolved = arena_format(arena, "%s", start), .rest = word};
 	}
 	alias.prefix = arena_dup_string(arena, bytes_of(word, size - unread));
 	*ret_alias = alias;
@@ -68,8 +66,8 @@ static bool alias_reach_mount(const char *word, struct arena *arena, struct alia
 
 bool alias_find(const char *word, struct arena *arena, struct alias *ret_alias)
 {
-	return alias_reach_mount(word, arena, ret_alias) &&
-	       (ret_alias->link_count != 0 || (word[0] != '/' && !command_is_path(word)));
+	return (word[0] == '/' || command_is_path(word)) && alias_reach_mount(word, arena, ret_alias) &&
+	       ret_alias->link_count != 0;
 }
 
 /* ---- asking the node ---- */
@@ -111,21 +109,6 @@ static const char *alias_key(struct alias *alias, const Etcfs__Control__StatusRe
 	return node->mount_key[0] == '\0' && rest[0] == '\0' ? "/" : arena_format(arena, "%s%s", node->mount_key, rest);
 }
 
-/* Like alias_look_up(), for the keys that the word could also mean. Some commands add a missing leading slash. */
-static enum err alias_find_conflict(const struct invocation *invocation, const char *word, struct alias alias,
-                                    const Etcfs__Control__StatusResponse *node, struct arena *arena)
-{
-	enum err err = alias_look_up(invocation, alias.prefix, arena);
-	if (command_is_path(word)) /* A word such as ./nginx is never a key, so the lookup only confirms the quorum. */
-		return err == ERR_OK ? ERR_NOT_FOUND : err;
-	if (err != ERR_NOT_FOUND || word[0] == '/')
-		return err;
-	const char *key = alias_key(&alias, node, false, arena);
-	if (key != NULL && bytes_equal(bytes_of_string(key + 1), scope_trim(bytes_of_string(word))))
-		return ERR_NOT_FOUND;
-	return alias_look_up(invocation, arena_format(arena, "/%s", alias.prefix), arena);
-}
-
 enum cli_exit alias_resolve(const struct invocation *invocation, const char *word, struct alias alias,
                             struct arena *arena, const char **ret_key)
 {
@@ -139,14 +122,16 @@ enum cli_exit alias_resolve(const struct invocation *invocation, const char *wor
 		return status;
 	/* The mount would block without a quorum, so we access it only after the cluster has confirmed a read. */
 	lookup.local |= !node->has_quorum || node->out_of_space;
-	enum err err = alias_find_conflict(&lookup, word, alias, node, arena);
+	enum err err = alias_look_up(&lookup, alias.prefix, arena);
+	if (err == ERR_OK && command_is_path(word)) /* A word such as ./nginx is never a key. */
+		err = ERR_NOT_FOUND;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return command_fail(EXIT_FAILED, "cannot look up %s: %s; run 'etcfs status' to check the node", word,
 		                    err_text(err));
 	const char *key = alias_key(&alias, node, err == ERR_NOT_FOUND && !lookup.local, arena);
 	if (key == NULL || bytes_equal(bytes_of_string(key), scope_trim(bytes_of_string(word))))
 		return EXIT_OK;
-	if (err == ERR_OK && (alias.link_count == 0 || alias.is_foreign))
+	if (err == ERR_OK && alias.is_foreign)
 		return EXIT_OK;
 	if (err == ERR_OK)
 		return command_fail(

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * An alias is a local path that leads into the mount without naming it: /etc/nginx/site.conf if /etc/nginx is a link to
- * /etc.d/nginx, or site.conf in that directory. Such a word is also a valid key. It keeps that meaning if the store has
- * anything at or below its prefix (here /etc/nginx), now or in the history.
+ * /etc.d/nginx. Such a word is also a valid key. It keeps that meaning if the store has anything at or below its prefix
+ * (here /etc/nginx), now or in the history.
  */
 #pragma once
 

@@ -49,8 +49,8 @@ def commands_follow_a_link_into_the_mount(cluster):
 def relative_paths_and_chains_of_links_work(cluster):
     node, link = cluster[1], _link(cluster, "app")
     sh("ln -s app-link chain && ln -s loop loop && ln -s conf.d chain/current", cwd=cluster.folder)
-    for cwd, word in ((link, "conf.d/site"), (link, "current/site"), (node.mount, "app"), (link.parent, "./chain"),
-                      (link.parent, "chain/current/site"), ("/", f"{link}/../app//conf.d/")):
+    for cwd, word in ((link, "./conf.d/site"), (link, "./current/site"), (link.parent, "./chain"),
+                      (link.parent, "./chain/current/site"), ("/", f"{link}/../app//conf.d/")):
         expect("/app/conf.d/site" in node.etcfs("log", word, cwd=cwd), f"{word} in {cwd}")
     expect("/app/current" in node.etcfs("log", link / "current"), "a link on the mount stands for itself")
     node.etcfs("log", cluster.folder / "loop", status=NOT_FOUND)
@@ -68,8 +68,7 @@ def a_name_that_the_store_knows_stays_a_key(cluster):
         sh(f"{script} && touch later && touch later", cwd=node.mount)
         node.etcfs("compact", "--yes")
         expect("treated as a key" in node.etcfs("log", link, status=None), f"without a history, after {script}")
-    node.etcfs("put", "bare/key", "value")
-    expect(" bare/key" in node.etcfs("log", "bare", cwd=link), "a key without a slash wins over a relative path")
+    node.etcfs("log", "conf.d", cwd=link, status=NOT_FOUND)  # Without a leading dot, a name is a key.
 
 
 def another_users_link_is_refused(cluster):
