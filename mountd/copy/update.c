@@ -8,15 +8,21 @@
 
 #include "base/directory.h"
 #include "base/map.h"
+#include "base/problem.h"
+#include "mountd/copy/flush.h"
 #include "mountd/copy/inode.h"
 
 enum { UPDATE_PAGE = 128 /* children that are listed at once */ };
+
+/* One flush of very many files keeps the disk busy for seconds. That delays each fsync(2) of the Raft log, and of a
+ * daemon that starts after a crash. So a large update is flushed in steps of this many changes. */
+enum { UPDATE_FLUSH_CHANGES = 2048 };
 
 struct update {
 	const struct update_options *options;
 	struct inode_writer writer;
 	int here; /* the directory that is being updated */
-	uint64_t changes;
+	uint64_t changes, flushed_changes;
 	bool lacks_space; /* for a name: the update goes on, because later names may free some */
 	/* The inode numbers of files with several names, by their ids, once one of the names is as it should be. */
 	struct map several;
@@ -171,6 +177,14 @@ static enum err update_subdirectory(struct update *update, const struct spot *sp
 	return err == ERR_OK ? update_go(update, "..") : err;
 }
 
+static enum err update_flush_step(struct update *update)
+{
+	if (update->changes < update->flushed_changes + UPDATE_FLUSH_CHANGES)
+		return ERR_OK;
+	update->flushed_changes = update->changes;
+	return copy_flush_filesystem(update->here) == 0 ? ERR_OK : update_failed(update, "sync", update->here, ".");
+}
+
 /* The keys are those below the name; NULL: all. */
 static enum err update_segment(struct update *update, const struct object *parent, struct bytes segment,
                                const struct keys *keys)
@@ -182,6 +196,7 @@ static enum err update_segment(struct update *update, const struct object *paren
 	struct stat *status = arena_zero(&arena, 1, sizeof *status);
 	if (update->options->gives_up(update->options->argument))
 		return ERR_STOPPED;
+	TRY(update_flush_step(update));
 	if (spot.name == NULL)
 		return ERR_OK;
 	enum verdict verdict = dentry_of(update->options->view, parent, &meaning, &arena, dentry);
