@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,6 +93,10 @@ static bool descriptor_writes(int directory, const char *name, uint64_t id)
  * standard streams, which makes it much faster for most programs, and keeps `command >file 2>&1` an ordinary save. */
 bool process_keeps_writing(int32_t thread, uint64_t id)
 {
+	/* Duplicates are typical of shells. For a worker thread, the search would mostly find the files of the other
+	 * workers, and slow down their parallel saves by a tenth. */
+	if (tgkill(thread, thread, 0) != 0 && errno == ESRCH)
+		return false;
 	char path[64];
 	snprintf(path, sizeof path, "/proc/%d/fd", (int)thread);
 	int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
