@@ -17,9 +17,9 @@ struct driver {
 	atomic_bool disk_has_plenty;
 
 	atomic_size_t inbox_bytes;
-	atomic_size_t inbox_readers;            /* messages in the inbox from members that only read */
-	atomic_uint_fast64_t written;           /* all writes up to this write_id are durable */
-	atomic_uint_fast64_t erase_index;       /* for raftlog_erase(), from the keeper; 0: nothing to do */
+	atomic_size_t inbox_readers;      /* messages in the inbox from members that only read */
+	atomic_uint_fast64_t written;     /* all writes up to this write_id are durable */
+	atomic_uint_fast64_t erase_index; /* for raftlog_erase(), from the keeper; 0: nothing to do */
 	/* The node is stopping, and has given up a write that was waiting for disk space. The write was never
 	 * acknowledged, and the log duty drops all work after it, as a crash would. */
 	bool log_is_abandoned;

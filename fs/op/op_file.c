@@ -435,18 +435,6 @@ static bool file_close_saves(fuse_req_t req, const struct handle *handle)
 	return look.is_dirty && (look.has_writes || file_is_closed_for_good(req, handle));
 }
 
-/* The kernel sends FLUSH for every close(2), but raises CLOSE_WRITE only when the last duplicate of the descriptor is
- * closed. If one is left, in this process or in its parent, other nodes must not report the close yet. But if the file
- * was opened for writing more than once, a descriptor that is left may belong to another open(2). */
-static bool file_stays_open(fuse_req_t req, const struct handle *handle)
-{
-	int32_t thread = fuse_req_ctx(req)->pid;
-	if (!process_is_opener(thread, handle->opener))
-		return true;
-	return stage_look(handle->stage).has_one_writer &&
-	       process_keeps_writing(thread, node_record_id(fs_of(req)->nodes, handle->node));
-}
-
 void op_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct handle *handle = handle_of(fs_of(req), info);
@@ -455,10 +443,14 @@ void op_flush(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		return;
 	}
 	stage_revive_if_linked(handle->stage);
+	if (handle->writable)
+		atomic_store(&handle->stage->flushed_opener, handle->opener);
 	if (op_lock_flush(req, info))
 		return;
 	if (file_close_saves(req, handle))
-		file_save(req, id, handle, file_stays_open(req, handle) ? stage_commit : stage_commit_closing);
+		file_save(req, id, handle,
+		          process_is_opener(fuse_req_ctx(req)->pid, handle->opener) ? stage_commit_closing
+		                                                                    : stage_commit);
 	else
 		file_reply_saved(req, handle);
 }

@@ -8,6 +8,7 @@
 #include "fs/op/entry.h"
 #include "fs/op/moved.h"
 #include "fs/op/op.h"
+#include "fs/op/process.h"
 #include "fs/stage/stage.h"
 #include "store/object/sync_owner.h"
 
@@ -129,6 +130,12 @@ static bool names_is_incomplete(struct call *call, const struct dentry *dentry)
 	return dentry->kind == DENTRY_FILE && stage_refuses_name(call->fs, object_id(&dentry->object));
 }
 
+static bool rename_probe_writer(struct fs *fs, int32_t thread, uint64_t record_id)
+{
+	enum process_answer answer = process_has_file(thread, &(struct process_file){fs->device, record_id, 0});
+	return answer == PROCESS_HAS_FILE || answer == PROCESS_MAY_HAVE_FILE;
+}
+
 static enum verdict rename_plan(struct call *call, struct kv_view *view, struct plan *plan)
 {
 	struct dentry from, to;
@@ -154,7 +161,7 @@ static enum verdict rename_plan(struct call *call, struct kv_view *view, struct 
 	if (verdict == VERDICT_GO && from.kind == DENTRY_FILE) {
 		moved_note_rename(call, &from.object);
 		CALL_AS(names_call, call)->renamed = object_id(&from.object);
-		still_open_mark_rename(call, object_id(&from.object));
+		still_open_mark_rename(call, object_id(&from.object), rename_probe_writer);
 	}
 	if (verdict == VERDICT_GO && to.kind == DENTRY_FILE)
 		names_begin_unlinking(call, &to.object);

@@ -29,6 +29,3 @@ enum process_answer {
 };
 /* Whether the process of this thread has a descriptor of the file. */
 enum process_answer process_has_file(int32_t thread, const struct process_file *file);
-/* Whether the process of this thread can still write to the file with this id, as a shell can after `echo >&3`. Every
- * save waits for this check, so it looks only at the first few descriptors, and returns false if in doubt. */
-bool process_keeps_writing(int32_t thread, uint64_t id);

@@ -655,7 +655,6 @@ struct stage_look stage_look(struct stage *stage)
 	                           .is_orphan = is_orphan,
 	                           .is_lost = is_orphan && stage->orphan.lost,
 	                           .is_open = stage->handles != 0,
-	                           .has_one_writer = stage->writers == 1,
 	                           .is_mapped = stage->mapped,
 	                           .had_ranges = stage->had_ranges};
 }

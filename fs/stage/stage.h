@@ -126,6 +126,8 @@ struct stage {
 	uint64_t replacing;
 	bool had_ranges; /* byte ranges were locked here: the kernel must send FLUSH at each close */
 	bool known_open; /* other nodes know that the committed content is still being written: see writing.h */
+	/* The thread that opened the writable file of the latest FLUSH, or 0. It needs no mutex. */
+	_Atomic int32_t flushed_opener;
 	/* errno of a commit that no caller waited for, and whose content was dropped, if its authors are not known: the
 	 * next fsync or close returns it, also if the file was written again meanwhile. */
 	int failure;
@@ -238,7 +240,7 @@ struct stage_look {
 	bool is_cut_off; /* an orphan needs no quorum */
 	bool is_orphan;
 	bool is_lost; /* an orphan whose content is not in memory, because no program had it open */
-	bool is_open, has_one_writer, is_mapped, had_ranges;
+	bool is_open, is_mapped, had_ranges;
 };
 struct stage_look stage_look(struct stage *stage);
 /* With the mutex held: the content is dirty, and is to be saved even if no caller asks for that. */

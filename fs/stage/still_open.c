@@ -37,13 +37,18 @@ void still_open_end(struct call *call, int error)
 	still_open_track(call, call->nodes[0]);
 }
 
-void still_open_mark_rename(struct call *call, uint64_t record_id)
+void still_open_mark_rename(struct call *call, uint64_t record_id, still_open_probe has_file)
 {
 	struct node *file = node_find_record(call->fs->nodes, record_id);
 	struct stage *buffer = file != NULL ? node_get_stage(call->fs->nodes, file) : NULL;
 	if (buffer != NULL && call->plan->note.to.size != 0) {
-		AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&buffer->mutex);
-		call->plan->note.moves_open_file = buffer->known_open;
+		pthread_mutex_lock(&buffer->mutex);
+		bool is_awaited = buffer->known_open;
+		int32_t opener = buffer->writers != 0 ? atomic_load(&buffer->flushed_opener) : 0;
+		pthread_mutex_unlock(&buffer->mutex);
+		/* After `echo >&3`, the save has reported a close, although the shell still has the file. An ordinary
+		 * save looks the same until its RELEASE is handled, so only the process can tell them apart. */
+		call->plan->note.moves_open_file = is_awaited || (opener != 0 && has_file(call->fs, opener, record_id));
 	}
 	node_unpin(call->fs->nodes, file);
 }

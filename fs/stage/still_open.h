@@ -15,8 +15,10 @@ enum verdict still_open_mark(struct call *call, enum verdict result);
 void still_open_track(struct call *call, struct node *file);
 /* still_open_track() for nodes[0], as a call_kind.end. */
 void still_open_end(struct call *call, int error);
-/* Call this after planning the rename of a file. If other nodes are waiting for its close, the note will say so,
- * because they must report the close under the new name, even if they learn of it before they apply the rename. */
-void still_open_mark_rename(struct call *call, uint64_t record_id);
+/* Whether the process of this thread has a descriptor of the file. */
+typedef bool (*still_open_probe)(struct fs *fs, int32_t thread, uint64_t record_id);
+/* Call this after planning the rename of a file. If a writer still has it open, the note will say so, because other
+ * nodes must report the close under the new name, even if they learn of it before they apply the rename. */
+void still_open_mark_rename(struct call *call, uint64_t record_id, still_open_probe has_file);
 /* Call this when that rename is committed, before the program gets its answer and can close the file. */
 void still_open_track_rename(struct call *call, uint64_t record_id);

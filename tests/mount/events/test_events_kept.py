@@ -100,10 +100,16 @@ def other_changes_of_a_directory_are_no_swap(cluster):
     expect(scene.events().count("d MOVED_TO|ISDIR sub") == 1, "only the first command has swapped the directory")
 
 
-def only_the_last_duplicate_of_a_descriptor_reports_the_close(cluster):
+def the_last_duplicate_of_a_descriptor_closes_the_renamed_file(cluster):
     scene = Scene(cluster)
     sh("exec 3>new 4<>file; echo x >&3; echo x >&4; mv new final; mv file sub; exec 3>&- 4>&-", cwd=scene.there / "d")
-    scene.expect("d CLOSE_WRITE final", "sub CLOSE_WRITE file", never=["d CLOSE_WRITE new", "d CLOSE_WRITE file"])
+    scene.expect("d CLOSE_WRITE final", "sub CLOSE_WRITE file")
+    scene = Scene(cluster)
+    sh("(exec >new; echo x >&1; exec 3>&1 3>&-; mv new final)", cwd=scene.there / "d")
+    scene.expect("d CLOSE_WRITE final")
+    scene = Scene(cluster)
+    sh("echo x >closed; mv closed moved", cwd=scene.there / "d")
+    scene.expect("d CLOSE_WRITE closed", "d MOVED_TO moved", never=["d CLOSE_WRITE moved"])
 
 
 def another_open_of_the_file_does_not_delay_a_close(cluster):
@@ -284,7 +290,7 @@ if __name__ == "__main__":
                      each_command_renames_a_link_onto_its_name, later_changes_in_a_batch_do_not_hide_earlier_ones,
                      any_change_of_an_open_file_is_followed_by_its_close, a_close_needs_no_commit,
                      a_swapped_implicit_directory_is_reported, other_changes_of_a_directory_are_no_swap,
-                     only_the_last_duplicate_of_a_descriptor_reports_the_close,
+                     the_last_duplicate_of_a_descriptor_closes_the_renamed_file,
                      another_open_of_the_file_does_not_delay_a_close),
                Group(SteadyCluster(2, reads="local"), *IN_BOTH_MODES, label="local"),
                Group(_stallable_cluster, a_local_rename_spares_a_directory_that_has_moved_away),
