@@ -17,7 +17,7 @@ def typed(node, *words, answer="", status=0):
     here, there = pty.openpty()
     command = [BUILDDIR / "etcfs", "--data-dir", node.data, *words]
     process = subprocess.Popen([str(word) for word in command], stdin=there, stdout=there, stderr=there,
-                               env={**os.environ, "NO_COLOR": "1"})
+                               env={**os.environ, "NO_COLOR": "1", "TERM": "xterm"})
     os.close(there)
     shown, answers = b"", iter(answer) if isinstance(answer, list) else itertools.repeat(answer)
     try:

@@ -108,9 +108,7 @@ def _expect_nothing_made(node):
 
 def ports_that_are_taken(cluster):
     node = cluster[1]
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", cluster.ports.take()))
-        taken.listen()
+    with socket.create_server(("127.0.0.1", cluster.ports.take())) as taken:
         url = f"127.0.0.1:{taken.getsockname()[1]}"
         refused(node.command(initial_cluster=f"n1=tcp://{url}"), FAILED, url, "in use")
         shutil.rmtree(node.data)

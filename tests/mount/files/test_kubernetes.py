@@ -24,7 +24,7 @@ def _changed_by(node, command):
 
 def vim_saves_only_the_object(cluster):
     for options in ("", "backupcopy=no", "backupcopy=yes backup"):
-        vim = f"vim -u NONE -i NONE -N -T dumb --not-a-term --cmd 'set directory=.,~ backupdir=.,~ {options}'"
+        vim = f"vim.tiny -u NONE -i NONE -N -T dumb --not-a-term --cmd 'set directory=.,~ backupdir=.,~ {options}'"
         keys = _changed_by(cluster[1], f"{vim} -c s/old/new/ -c wq app")
         expect(set(keys) == {f"/{FOLDER}/app"} and load(cluster[1] / FOLDER / "app") == "new\n", f"{options}: {keys}")
 
@@ -62,4 +62,4 @@ def objects_and_other_directories_are_not_affected(cluster):
 if __name__ == "__main__":
     run(SteadyCluster(1), vim_saves_only_the_object, programs_that_replace_the_file_change_nothing,
         no_call_makes_a_temporary_name, objects_and_other_directories_are_not_affected,
-        needs=["etcdctl", "perl", "vim"])
+        needs=["etcdctl", "perl", "vim.tiny"])
