@@ -208,15 +208,22 @@ def cached_names_and_sizes_are_not_stale(cluster):
     until(lambda: cluster[2].requests_for(sizes, times=3) < FILES / 2, SECONDS, "the kernel caches the files")
     with _opened(here / names[0], os.O_PATH) as fd:
         restarts.crash(cluster[2])
-        # Both helpers start with the same name, and the one that expires names must not be stopped.
+        # Both helpers start with the same name, and the one that expires names must be told apart.
         until(lambda: cluster[2].helpers("etcfs-names") and cluster[2].helpers(), SECONDS, "n2 has both helpers")
         with cluster[2].without_replay():
-            for name in names[::2]:
-                save(there / name, "22")
+            # Expiring the file's name would also drop its attributes, and hide that they have outlived the crash.
+            expirer, = cluster[2].helpers("etcfs-names")
+            os.kill(expirer, signal.SIGSTOP)
+            try:
+                for name in names[::2]:
+                    save(there / name, "22")
+                cluster.wait_applied()
+                expect(os.fstat(fd).st_size == 2, "a file that is not looked up again has its new size")
+            finally:
+                os.kill(expirer, signal.SIGCONT)
             for name in names[1::2]:
                 os.unlink(there / name)
             cluster.wait_applied()
-            expect(os.fstat(fd).st_size == 2, "a file that is not looked up again has its new size")
             expect(sizes() == [2, None] * (FILES // 2), "the names are current")
 
 
