@@ -49,7 +49,7 @@ def events_work_with_the_previous_release(cluster):
     scene = Scene(cluster)
     scene.together("rm -r d/sub; mkdir d/sub; echo new >d/sub/inner")
     sh("exec 3>new; echo x >&3; mv new final; exec 3>&-", cwd=scene.there / "d")
-    scene.expect("sub CLOSE_WRITE inner", "d CLOSE_WRITE final")
+    scene.expect("sub CLOSE_WRITE inner", "d CLOSE_WRITE new", "d MOVED_TO final")  # 0.5.0 ignores only the flag.
     expect(os.stat(scene.here / "d/sub").st_mode == os.stat(scene.there / "d/sub").st_mode, "the stamp is ignored")
     scene = Scene(cluster)
     with scene.delayed():
