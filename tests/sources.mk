@@ -10,6 +10,8 @@ QUICK_TESTS =
 TESTS =
 # check, first and next to quick tests only: it measures a documented timeout.
 ALONE_TESTS =
+# These tests of check-exhaustive run alone, because they need all processors.
+EXHAUSTIVE_ALONE_TESTS =
 # check-exhaustive, and check-sanitize too: edge cases, rare failures, matrices, many seeds, slow unit tests.
 EXHAUSTIVE_TESTS =
 # check-long: all others.

@@ -175,6 +175,8 @@ tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)
 ALONE_TESTS += $(MOUNT_TESTS_ALONE)
+# The readers of this test keep the processors busy, so it is much slower beside other tests.
+EXHAUSTIVE_ALONE_TESTS += tests/mount/events/test_promise.py
 EXTRA_DIST += $(MOUNT_TESTS) $(MOUNT_TESTS_ALONE) $(MOUNT_TESTS_LONG)
 EXTRA_DIST += \
 	tests/mount/commands/sandbox.py \
