@@ -62,7 +62,7 @@ enum verdict stage_recover(struct stage *stage, struct arena *arena)
 	pthread_mutex_unlock(&stage->mutex);
 	if (!lost)
 		return VERDICT_GO;
-	/* The request's own view will not do, because the file's last save can be newer than that view. */
+	/* Read the latest state of the store, because the file may have been saved again since the request began. */
 	struct kv_view *view = kv_view_open(stage->fs->kv);
 	/* The revision may have been compacted. The record is still readable at the compaction's revision if the key
 	 * had not changed by then. */
