@@ -320,7 +320,7 @@ struct replica_vitals {
 	struct tls_revocations revocations, relay_revocations;
 	int64_t backup_s; /* when its newest backup began, since 1970; 0: it has made none */
 	bool makes_backups, backup_fails, copy_fails;
-	bool has_plain_port, has_doubtful_options, has_exposed_keys;
+	bool has_plain_port, has_doubtful_options, has_exposed_keys, has_old_mount;
 	bool notify_fails; /* `etcfs notify` has died, or its command keeps failing */
 	bool has_old_kernel, events_fail, lacks_file_handles, has_hidden_writers; /* see fs/environment.h */
 	uint32_t held_files;                                                      /* by etcfs sync */
@@ -448,6 +448,9 @@ struct replica_status {
 	const char *root_warnings;             /* further warnings that name files, so only root may see them */
 	const struct replica_backups *backups; /* NULL: it makes none */
 	struct replica_vitals vitals;          /* of this node */
+	/* One process of each service or container that uses an earlier mount. Only root may see them. */
+	uint32_t *old_mount_pids;
+	size_t old_mount_pid_count;
 	struct replica_rollouts rollouts;
 	struct replica_member_status *members;
 	size_t member_count;
@@ -462,7 +465,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 
 /* A part of the program that uses the replica, and adds to its status. Call replica_add_status() before
  * replica_start(); the source is asked until replica_close(). */
-enum { REPLICA_STATUS_SOURCES_MAX = 12 };
+enum { REPLICA_STATUS_SOURCES_MAX = 16 };
 struct replica_status_source {
 	/* The added texts are static or in the arena. Must be short. ON_ANY_THREAD */
 	void (*add)(void *argument, struct arena *arena, struct replica_status *status);
@@ -474,6 +477,13 @@ static inline void replica_status_warn(struct replica_status *status, const char
 	bool is_first = status->warnings == NULL;
 	status->warnings =
 	    arena_format(arena, "%s%s%s", is_first ? "" : status->warnings, is_first ? "" : "\n", warning);
+}
+
+static inline void replica_status_warn_root(struct replica_status *status, const char *warning, struct arena *arena)
+{
+	bool is_first = status->root_warnings == NULL;
+	status->root_warnings =
+	    arena_format(arena, "%s%s%s", is_first ? "" : status->root_warnings, is_first ? "" : "\n", warning);
 }
 
 static inline void replica_status_add_certificate(struct replica_status *status, const struct tls_files_state *files,

@@ -292,6 +292,8 @@ void control_status(struct rpc_call *call)
 	    .kept_mount = !call->service->has_new_mount,
 	    .mount = shape_string(call->service->mount_point, arena),
 	    .mount_key = shape_string(call->service->mount_key, arena),
+	    .old_mount_pids = status.old_mount_pids,
+	    .n_old_mount_pids = caller_is_judged(call->caller) ? 0 : status.old_mount_pid_count,
 	    .reads_only = status.reads_only,
 	    .observing = status_observing(call, status.observing),
 	    .damaged = status.damaged,

@@ -243,7 +243,7 @@ static void exposed_add_status(void *argument, struct arena *arena, struct repli
 	pthread_mutex_lock(&exposed->mutex);
 	status->vitals.has_exposed_keys = exposed->advice != NULL;
 	if (exposed->advice != NULL)
-		status->root_warnings = arena_dup_string(arena, bytes_of_string(exposed->advice));
+		replica_status_warn_root(status, exposed->advice, arena);
 	pthread_mutex_unlock(&exposed->mutex);
 }
 

@@ -248,6 +248,8 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	     "has revocations that are missing from the cluster's list"},
 	    {vitals->sync_is_stopped, FINDING_SYNC_STOPPED, "has a sync service or watcher that is not running"},
 	    {vitals->backup_fails, FINDING_BACKUP_FAILING, "has missed its last automatic backup"},
+	    {vitals->has_old_mount, FINDING_OLD_MOUNT,
+	     "has services or containers that still use a dead mount, or can write to its local copy"},
 	    {vitals->copy_fails, FINDING_COPY_FAILING, "cannot update its local copy"},
 	    {vitals->notify_fails, FINDING_NOTIFY_FAILING, "cannot send notifications"},
 	    {vitals->has_plain_port, FINDING_PLAIN_PORT, "accepts connections from the network without TLS"},

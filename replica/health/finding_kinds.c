@@ -72,6 +72,8 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_HISTORY_SETTINGS] = {"history_settings",
                                   "copy the --history, --history-bytes and --auto-compaction-* settings of the member "
                                   "that keeps the most to all other members, and reload them"},
+    [FINDING_OLD_MOUNT] = {"old_mount", "run 'etcfs status' as root on that machine to see which programs need a "
+                                        "restart, and which files to rescue first"},
     [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
     [FINDING_NOTIFY_FAILING] = {"notify_failing",
                                 "run 'journalctl -u etcfs-notify' on that machine to see why its command fails; if the "

@@ -24,7 +24,7 @@ enum {
 #define REPORT_VITALS(EACH) \
 	EACH(quota_bytes) EACH(write_ms) EACH(clock_behind_ms) EACH(certificate_expiry_s) \
 	EACH(certificate_expires_soon) EACH(certificate_is_unfit) EACH(crl_is_overdue) EACH(backup_s) \
-	EACH(makes_backups) EACH(backup_fails) EACH(copy_fails) EACH(has_plain_port) \
+	EACH(makes_backups) EACH(backup_fails) EACH(copy_fails) EACH(has_plain_port) EACH(has_old_mount) \
 	EACH(has_doubtful_options) EACH(held_files) EACH(failed_checks) EACH(failed_reloads) \
 	EACH(sync_is_stopped) EACH(sync_behind_s) EACH(paused_paths) EACH(kept_files) \
 	EACH(has_old_kernel) EACH(events_fail) EACH(lacks_file_handles) EACH(has_hidden_writers) \
