@@ -3,8 +3,11 @@
 #include <string.h>
 
 #include "base/standard_streams.h"
-#include "cli/command_table.h"
-#include "cli/complete.h"
+#include "cli/parser/arguments.h"
+#include "cli/parser/commands.h"
+#include "cli/parser/complete.h"
+#include "cli/parser/help.h"
+#include "cli/parser/parse.h"
 #include "cli/remount.h"
 #include "client/terminal/signals.h"
 #include "client/terminal/terminal.h"
@@ -32,7 +35,7 @@ int main(int argc, char **argv)
 	else if (invocation.help)
 		command_print_help(command, stdout);
 	else if (invocation.version)
-		status = command_version(&invocation, &arena);
+		status = cmd_version.run(&invocation, &arena);
 	else
 		status = command->run(&invocation, &arena);
 	return (int)(status == EXIT_OK ? command_flush() : status);

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/mount.h>
 
-#include "cli/command_table.h"
+#include "cli/parser/commands.h"
 
 enum { REMOUNT_SOURCE = 1, REMOUNT_POINT, REMOUNT_DASH_O, REMOUNT_OPTIONS, REMOUNT_WORDS };
 enum { REMOUNT_EXIT_USAGE = 1, REMOUNT_EXIT_FAILED = 32 }; /* mount(8) */

@@ -1,14 +1,7 @@
 # The files of cli/.
 noinst_LIBRARIES += libcli.a
 libcli_a_SOURCES = \
-	cli/command_help.c \
-	cli/command_line.c \
-	cli/command_options.c \
-	cli/command_table.c cli/command_table.h cli/command_table_cluster.inc \
-	cli/alias.c cli/alias.h \
-	cli/complete.c cli/complete.h \
 	cli/remount.c cli/remount.h \
-	cli/resolve.c \
 	cli/cluster/cert.c cli/cluster/cert.h \
 	cli/cluster/cert_issued.c \
 	cli/cluster/cert_observer.c \
@@ -36,7 +29,7 @@ libcli_a_SOURCES = \
 	cli/cluster/show_health.c cli/cluster/show_health.h \
 	cli/cluster/show_observers.c cli/cluster/show_observers.h \
 	cli/cluster/show_status.c \
-	cli/common/command.h \
+	cli/common/command.h cli/common/options.inc \
 	cli/common/message.c cli/common/message.h \
 	cli/common/moment.c cli/common/moment.h \
 	cli/common/observer_list.c cli/common/observer_list.h \
@@ -98,6 +91,13 @@ libcli_a_SOURCES = \
 	cli/notify/running.c cli/notify/running.h \
 	cli/notify/survey.c cli/notify/survey.h \
 	cli/notify/text.c cli/notify/text.h \
+	cli/parser/alias.c cli/parser/alias.h \
+	cli/parser/arguments.c cli/parser/arguments.h \
+	cli/parser/commands.c cli/parser/commands.h cli/parser/commands.inc \
+	cli/parser/complete.c cli/parser/complete.h \
+	cli/parser/help.c cli/parser/help.h \
+	cli/parser/parse.c cli/parser/parse.h \
+	cli/parser/resolve.c cli/parser/resolve.h \
 	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \
 	cli/rollout/plan.c \

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Makes a manual page: awk -f manual.awk TABLES.c PAGE.in
+# Makes a manual page: awk -f manual.awk SOURCES... PAGE.in
 #
 # It copies the page, and replaces each of these lines by a list that it makes from the tables:
 #   .\" table: flags SECTION     the rows of mountd/config/option_table.c in this section
-#   .\" table: commands GROUP    the commands of cli/command_table.c in this group
-#   .\" table: options           the options of cli/command_options.c
+#   .\" table: commands GROUP    the commands of cli/parser/commands.inc that declare this group
+#   .\" table: options           the options of cli/common/options.inc
 # It reads the source instead of running the program, so that a build for another architecture works.
 #
 # In a help text, an empty line begins a paragraph, an indented line is an example, and `this` is bold. "`this`:"
@@ -83,73 +83,95 @@ function print_flag(row,    fallback) {
 	print_item(usage("--" text[row, 2], text[row, 3]) fallback, text[row, 6])
 }
 
-# A command is {group, name, arguments, min, max, letters, summary, help}, and an option is
-# {name, argument, letter, short name, offsetof(type, member), help}.
-function takes(command, option) {
-	return table[command] == "commands" && table[option] == "options" && length(word[option, 3]) == 1 &&
-	       index(text[command, 6], word[option, 3]) != 0
+# Reads the designated initializers of a command or an option. Strings and characters go to declared[id, MEMBER], and
+# the options that a command lists go to takes[id, OPTION].
+function read_declaration(id, source,    member, token) {
+	for (; match(source, /"([^"\\]|\\.)*"|'.'|\.?[A-Za-z0-9_]+/); source = substr(source, RSTART + RLENGTH)) {
+		token = substr(source, RSTART, RLENGTH)
+		if (token ~ /^\./)
+			member = substr(token, 2)
+		else if (token ~ /^["']/)
+			declared[id, member] = declared[id, member] unquote(token)
+		else if (member == "options")
+			takes[id, token] = 1
+	}
 }
 
-function print_command(row,    tag, option) {
-	tag = bold(text[row, 2])
-	for (option = 1; option <= rows; option++)
-		if (takes(row, option) && text[option, 1] != "--timeout") # nearly all commands have it
-			tag = tag " [" usage(text[option, 1], text[option, 2]) "]"
-	print_item(tag " \\fI" escape(text[row, 3]) "\\fP", sentence(text[row, 7]) "\n\n" text[row, 8])
+function option_usage(id) {
+	return usage(declared[id, "name"], declared[id, "argument"])
 }
 
-function print_option(row,    short, takers, command) {
-	short = word[row, 4] != "0" ? bold("-" word[row, 4]) ", " : ""
-	for (command = 1; command <= rows; command++)
-		if (takes(command, row) && text[command, 1] != "")
-			takers = takers (takers == "" ? "\nCommands: `" : ", `") text[command, 2] "`"
-	if (text[row, 7] == "")
-		text[row, 7] = "the same as " text[row - 1, 1]
-	print_item(short usage(text[row, 1], text[row, 2]), sentence(text[row, 7]) (takers != "" ? takers "." : ""))
+function print_command(id,    tag, at) {
+	tag = bold(declared[id, "name"])
+	for (at = 1; at <= option_count; at++)
+		if (takes[id, options[at]] && declared[options[at], "name"] != "--timeout") # nearly all have it
+			tag = tag " [" option_usage(options[at]) "]"
+	tag = tag " \\fI" escape(declared[id, "usage"]) "\\fP"
+	print_item(tag, sentence(declared[id, "summary"]) "\n\n" declared[id, "help"])
+}
+
+function print_option(id, previous,    short, help, takers, at) {
+	short = declared[id, "short_name"] != "" ? bold("-" declared[id, "short_name"]) ", " : ""
+	help = declared[id, "help"] != "" ? declared[id, "help"] : "the same as " declared[previous, "name"]
+	for (at = 1; at <= command_count; at++)
+		if (takes[commands[at], id] && declared[commands[at], "group"] != "")
+			takers = takers (takers == "" ? "\nCommands: `" : ", `") declared[commands[at], "name"] "`"
+	print_item(short option_usage(id), sentence(help) (takers != "" ? takers "." : ""))
 }
 
 function sentence(words) {
 	return toupper(substr(words, 1, 1)) substr(words, 2) "."
 }
 
-function read_line(line,    words, file) {
-	split(line, words, /[ "]+/)
-	if (source != "" && line ~ /^(    (ROW\(|\{)|\};)/) {
-		table[++rows] = kind
+/^const struct option_row .*\{$/, /^\};/ {
+	if (source != "" && /^(    ROW\(|\};)/) {
+		rows++
 		read_row(source)
 		source = ""
 	}
-	if (line ~ /^const struct .*\{$/)
-		kind = words[3] == "option_row" ? "flags" : words[3] == "command" ? "commands" : "options"
-	else if (line ~ /^\};/)
-		kind = ""
-	else if (kind != "" && words[1] == "#include") {
-		# The included rows are in the table's own directory.
-		file = FILENAME
-		sub(/.*\//, "", words[2])
-		sub(/[^\/]*$/, words[2], file)
-		while ((getline line < file) > 0)
-			if (line ~ /^ /)
-				read_line(line)
-	} else if (kind != "")
-		source = source line
+	if (/^ /)
+		source = source $0
 }
 
-FILENAME ~ /\.c$/ {
-	read_line($0)
-	next
+/^const struct command cmd_.*\{$/, /^\};/ {
+	source = source $0
+	if (/^\};/) {
+		split(source, names, " ")
+		read_declaration(names[4], source)
+		source = ""
+	}
 }
+
+/^OPTION\(/, /\)$/ {
+	source = source $0
+	if (/\)$/) {
+		split(source, names, /[(,]/)
+		options[++option_count] = names[2]
+		read_declaration(names[2], source)
+		source = ""
+	}
+}
+
+/^ *COMMAND\(/ {
+	for (column = 1; column <= NF; column++) {
+		split($column, names, /[()]/)
+		commands[++command_count] = "cmd_" names[2]
+	}
+}
+
+FILENAME !~ /\.in$/ { next }
 
 $1 == ".\\\"" && $2 == "table:" {
 	part = $4 ($5 != "" ? " " $5 : "")
 	print ".Bl -tag -width 4n"
-	for (row = 1; row <= rows; row++)
-		if (table[row] == $3 && $3 == "flags" && word[row, 5] == part)
+	for (row = 1; $3 == "flags" && row <= rows; row++)
+		if (word[row, 5] == part)
 			print_flag(row)
-		else if (table[row] == $3 && $3 == "commands" && text[row, 1] == part)
-			print_command(row)
-		else if (table[row] == $3 && $3 == "options")
-			print_option(row)
+	for (row = 1; $3 == "commands" && row <= command_count; row++)
+		if (declared[commands[row], "group"] == part)
+			print_command(commands[row])
+	for (row = 1; $3 == "options" && row <= option_count; row++)
+		print_option(options[row], options[row - 1])
 	print ".El"
 	next
 }

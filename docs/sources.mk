@@ -1,10 +1,11 @@
 # The files of docs/.
 man_MANS = docs/etcfs.1 docs/etcfsd.8
 CLEANFILES += $(man_MANS)
-docs/etcfs.1: cli/command_table.c cli/command_table_cluster.inc cli/command_options.c
+docs/etcfs.1: $(libcli_a_SOURCES)
 docs/etcfsd.8: mountd/config/option_table.c
 $(man_MANS): %: %.in docs/manual.awk
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(AWK) -f $(srcdir)/docs/manual.awk $(filter %.c,$^) $< >$@.new && mv $@.new $@
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(AWK) -f $(srcdir)/docs/manual.awk $(filter %.c %.inc,$^) $< >$@.new && \
+		mv $@.new $@
 
 EXTRA_DIST += $(man_MANS:=.in) docs/manual.awk
 EXTRA_DIST += \

@@ -49,7 +49,24 @@ const char *cert_day(int64_t time_s, struct arena *arena)
 	return arena_dup_string(arena, bytes_of_string(calendar_utc("%Y-%m-%d", time_s).text));
 }
 
-enum cli_exit command_cert_init(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_cert = {
+    .name = "cert",
+    .group = "Setup",
+    .summary = "create, list, renew and revoke certificates",
+    .usage = "COMMAND",
+    .help = "Manages a private CA that issues certificates for nodes and users. etcfs setup does this for\n"
+            "you, so you mostly need these commands for users, renewals and revocations. Only revoke\n"
+            "--publish needs etcfsd. Keep the CA directory (--dir) on one machine: anyone with its ca.key can\n"
+            "issue certificates.\n"
+            "\n"
+            "Example\n"
+            "  etcfs cert init\n"
+            "  etcfs cert node n1 10.0.0.1\n"
+            "  scp -r certificates/n1 10.0.0.1:/etc/etcfs-certificates\n"
+            "  etcfsd --name n1 --certificates /etc/etcfs-certificates ...\n",
+};
+
+static enum cli_exit command_cert_init(const struct invocation *invocation, struct arena *arena)
 {
 	const char *directory = cert_new_directory(invocation), *option = cert_option(invocation, arena);
 	struct problem problem;
@@ -67,6 +84,19 @@ enum cli_exit command_cert_init(const struct invocation *invocation, struct aren
 	               directory, cert_day(expiry_s, arena), option);
 	return EXIT_OK;
 }
+
+const struct command cmd_cert_init = {
+    .name = "cert init",
+    .group = "Setup",
+    .summary = "create a CA",
+    .options = {OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_init,
+    .help = "Creates ca.crt and ca.key, valid for 20 years. An existing CA is never overwritten.\n"
+            "\n"
+            "Example\n"
+            "  etcfs cert init\n",
+};
 
 /* A user and a node of the same name share a directory, which is copied as a whole. */
 static enum err cert_refuse_shared(const char *directory, struct problem *ret_problem)
@@ -228,6 +258,28 @@ enum cli_exit command_cert_node(const struct invocation *invocation, struct aren
 	return EXIT_OK;
 }
 
+const struct command cmd_cert_node = {
+    .name = "cert node",
+    .group = "Setup",
+    .summary = "issue a certificate for a node",
+    .usage = "NAME [HOST...]",
+    .arguments = {{.type = ARG_MEMBER}, {.type = ARG_TEXT, .optional = true}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_node,
+    .help = "Writes node.crt, node.key and ca.crt to the subdirectory NAME of the CA directory. Copy that to\n"
+            "the node, and pass it to etcfsd --certificates. The certificate is valid for 5 years.\n"
+            "\n"
+            "Each HOST is a name or address at which others reach the node. NAME, localhost, 127.0.0.1 and\n"
+            "::1 are always included. To add hosts, run the command again and copy the new files; the daemon\n"
+            "picks them up within seconds. Previous hosts are kept unless you delete node.crt first.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs cert node n1 10.0.0.1\n"
+            "  etcfs cert node n2 10.0.0.2 n2.example.com\n",
+};
+
 /* ---- users ---- */
 
 /* The name is also that of a directory. */
@@ -239,7 +291,7 @@ static bool cert_is_user(const char *name)
 	return name[0] != '\0' && name[0] != '.' && name[0] != '-';
 }
 
-enum cli_exit command_cert_user(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_cert_user(const struct invocation *invocation, struct arena *arena)
 {
 	const char *name = invocation->arguments[0];
 	struct issue_request request = {
@@ -273,3 +325,25 @@ enum cli_exit command_cert_user(const struct invocation *invocation, struct aren
 	               request.directory, request.directory, request.directory, request.directory);
 	return EXIT_OK;
 }
+
+const struct command cmd_cert_user = {
+    .name = "cert user",
+    .group = "Setup",
+    .summary = "issue a certificate for a client",
+    .usage = "NAME",
+    .arguments = {{.type = ARG_MEMBER}},
+    .options = {OPT_ADMIN, OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_user,
+    .help = "Writes user.crt, user.key and ca.crt, which clients on other machines need, to the subdirectory\n"
+            "NAME of the CA directory. If authentication is enabled, the client logs in as the user NAME.\n"
+            "\n"
+            "The client can read world-readable files and use the keys that clients have created. With\n"
+            "--admin, it has root access to all files, and can manage users, members and backups. Renewal\n"
+            "keeps these rights; to withdraw them, revoke the certificate and delete its directory.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs cert user alice\n"
+            "  etcfs cert user --admin bob\n"
+            "  etcfs --endpoint https://10.0.0.1:2379 --certificates certificates/alice status\n",
+};

@@ -59,3 +59,5 @@ enum cli_exit cert_check_directory(const struct invocation *invocation) MUST_USE
 const char *cert_option(const struct invocation *invocation, struct arena *arena);
 /* "2031-12-21" */
 const char *cert_day(int64_t time_s, struct arena *arena);
+/* Runs etcfs cert node. With a profile in the invocation, it issues the certificate of a relay. */
+command_run command_cert_node;

@@ -169,7 +169,7 @@ static void list_print(const struct issued_list *list, struct arena *arena)
 	table_print(&table, stdout);
 }
 
-enum cli_exit command_cert_list(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_cert_list(const struct invocation *invocation, struct arena *arena)
 {
 	struct issued_list list;
 	struct problem problem;
@@ -183,6 +183,21 @@ enum cli_exit command_cert_list(const struct invocation *invocation, struct aren
 		cert_report_ca(&list.items[0], EXIT_OK, arena);
 	return cert_report_unread(&list);
 }
+
+const struct command cmd_cert_list = {
+    .name = "cert list",
+    .group = "Setup",
+    .summary = "list the certificates and their expiry dates",
+    .options = {OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_list,
+    .help = "Shows the CA and each certificate it has issued, with its kind, expiry date, state and hosts.\n"
+            "The states are valid, expires soon (within 90 days), expired, revoked, and other CA. One marked\n"
+            "former was replaced or deleted here, but still works until it expires or is revoked.\n"
+            "\n"
+            "Example\n"
+            "  etcfs cert list\n",
+};
 
 /* ---- renew ---- */
 
@@ -249,7 +264,7 @@ static enum cli_exit renew_one(const char *ca_directory, const struct issued *it
 	return EXIT_OK;
 }
 
-enum cli_exit command_cert_renew(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_cert_renew(const struct invocation *invocation, struct arena *arena)
 {
 	const char *directory = cert_directory(invocation);
 	struct issued_list list;
@@ -277,6 +292,26 @@ enum cli_exit command_cert_renew(const struct invocation *invocation, struct are
 		               CERT_SOON_DAYS);
 	return cert_report_unread(&list) != EXIT_OK ? EXIT_FAILED : status;
 }
+
+const struct command cmd_cert_renew = {
+    .name = "cert renew",
+    .group = "Setup",
+    .summary = "renew certificates before they expire",
+    .usage = "[NAME...]",
+    .arguments = {{.type = ARG_MEMBER, .optional = true}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_renew,
+    .help = "Issues new keys and certificates for the given names, or for all that expire within 90 days,\n"
+            "and tells you where to copy them. Hosts and rights stay the same, and daemons need no restart.\n"
+            "The old certificates remain valid, and revoked ones are not renewed. A certificate cannot\n"
+            "outlive its CA, so the command fails if the CA expires within 90 days.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs cert renew\n"
+            "  etcfs cert renew n1 alice\n",
+};
 
 /* ---- revoke ---- */
 
@@ -360,7 +395,7 @@ static void revoke_tell_observers(const struct invocation *invocation, const str
 		    "it still trusts any revoked relay or member listed in its --observe.\n");
 }
 
-enum cli_exit command_cert_revoke(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_cert_revoke(const struct invocation *invocation, struct arena *arena)
 {
 	const char *directory = cert_directory(invocation);
 	struct issued_list list;
@@ -381,3 +416,29 @@ enum cli_exit command_cert_revoke(const struct invocation *invocation, struct ar
 	revoke_tell_observers(invocation, &list);
 	return cert_report_unread(&list);
 }
+
+const struct command cmd_cert_revoke = {
+    .name = "cert revoke",
+    .group = "Setup",
+    .summary = "revoke all certificates of a node or user",
+    .usage = "NAME...",
+    .arguments = {{.type = ARG_MEMBER, .optional_with = OPT_PUBLISH}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_PUBLISH, OPT_FORMER, OPT_PUBLISH_TIMEOUT, OPT_CERT_DIR, OPT_DRY_RUN, OPT_YES},
+    .precondition = cert_check_directory,
+    .run = command_cert_revoke,
+    .help = "Adds every certificate ever issued for these names to crl.pem in the CA directory. Revoking a\n"
+            "profile name disconnects all observers that share its certificate. A revocation cannot be\n"
+            "undone, but you can issue a new certificate for the same name.\n"
+            "\n"
+            "With --publish, the cluster distributes the list to all members, relays and observers. The\n"
+            "command first shows which of them will be disconnected, and refuses to break the quorum. It\n"
+            "fails if a member or relay responds but does not enforce the list. Without names, --publish\n"
+            "distributes the existing list.\n"
+            "\n"
+            "Without --publish, copy crl.pem to the --certificates directory of every node and observer.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs cert revoke --publish bob\n"
+            "  etcfs cert revoke --publish --former n2\n",
+};

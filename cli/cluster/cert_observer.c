@@ -52,7 +52,7 @@ static enum cli_exit observer_issue_each(const struct invocation *invocation, st
 	return EXIT_OK;
 }
 
-enum cli_exit command_cert_observer(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_cert_observer(const struct invocation *invocation, struct arena *arena)
 {
 	const char *profile = invocation->arguments[0];
 	struct cert_node node = {.name = profile, .profile = profile, .ca_directory = cert_directory(invocation)};
@@ -75,6 +75,29 @@ enum cli_exit command_cert_observer(const struct invocation *invocation, struct 
 	return EXIT_OK;
 }
 
+const struct command cmd_cert_observer = {
+    .name = "cert observer",
+    .group = "Setup",
+    .summary = "issue certificates for the observers of a profile",
+    .usage = "PROFILE [NAME...]",
+    .arguments = {{.type = ARG_PROFILE}, {.type = ARG_MEMBER, .optional = true}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_observer,
+    .help = "Writes node.crt, node.key and ca.crt to the subdirectory PROFILE of the CA directory, for use\n"
+            "with etcfsd --observe URL --certificates DIR. The certificate only gives access to the files of\n"
+            "the profile. All its observers share it, so you can put it in a machine image. A profile cannot\n"
+            "have the same name as a node, relay or user.\n"
+            "\n"
+            "With names, each of these machines gets its own certificate in the subdirectory NAME instead.\n"
+            "You can then revoke one machine without affecting the others.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs cert observer web\n"
+            "  etcfs cert observer web web7 web8\n",
+};
+
 void cert_warn_of_former_profile(const struct cert_node *relay, struct arena *arena)
 {
 	struct issued_list list = {0};
@@ -94,7 +117,7 @@ void cert_warn_of_former_profile(const struct cert_node *relay, struct arena *ar
 	}
 }
 
-enum cli_exit command_cert_relay(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_cert_relay(const struct invocation *invocation, struct arena *arena)
 {
 	struct problem problem;
 	if (invocation->profile == NULL)
@@ -105,3 +128,21 @@ enum cli_exit command_cert_relay(const struct invocation *invocation, struct are
 		return command_fail(EXIT_USAGE, "%s", problem.text);
 	return command_cert_node(invocation, arena);
 }
+
+const struct command cmd_cert_relay = {
+    .name = "cert relay",
+    .group = "Setup",
+    .summary = "issue a certificate for a relay",
+    .usage = "NAME HOST...",
+    .arguments = {{.type = ARG_MEMBER}, {.type = ARG_TEXT}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_PROFILE, OPT_CERT_DIR},
+    .precondition = cert_check_directory,
+    .run = command_cert_relay,
+    .help = "A relay is an observer that serves other observers. It receives the files of --profile, and can\n"
+            "serve any profile whose paths are all in that one. Root on a relay can send arbitrary files to\n"
+            "its observers. NAME and HOST are the same as for etcfs cert node.\n"
+            "\n"
+            "Example\n"
+            "  etcfs cert relay r1 --profile rack 10.0.1.1\n",
+};

@@ -77,40 +77,170 @@ static enum cli_exit member_change(const struct invocation *invocation, Etcfs__C
 	return EXIT_OK;
 }
 
-enum cli_exit command_member_add(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member = {
+    .name = "member",
+    .group = "Cluster",
+    .summary = "list, add, remove and change members",
+    .usage = "COMMAND",
+    .help = "Manages which machines belong to the cluster, and which of them vote. You rarely need it to add\n"
+            "a machine: one started with etcfsd --join adds itself, and can vote once it has caught up.\n"
+            "\n"
+            "You can run these commands on any node. NAME is a member's name or ID. A command returns when a\n"
+            "majority has accepted the change. Changes that would cost the cluster its quorum are refused.\n",
+};
+
+static enum cli_exit command_member_add(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__add, arena);
 }
 
-enum cli_exit command_member_remove(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member_add = {
+    .name = "member add",
+    .group = "Cluster",
+    .summary = "add a member before starting its node",
+    .usage = "NAME URL",
+    .arguments = {{.type = ARG_MEMBER}, {.type = ARG_TEXT}},
+    .options = {OPT_TIMEOUT, OPT_READ_ONLY},
+    .run = command_member_add,
+    .help = "Registers a new member with this peer URL, so that you decide in advance who joins. With\n"
+            "--read-only, it receives every file but cannot change any; see etcfs member read-only --help.\n"
+            "The member does not vote until it has caught up. Afterwards, run this on the new machine:\n"
+            "  etcfsd --join URL-OF-ANY-MEMBER --name NAME --listen-peer-urls URL --mount DIR\n"
+            "\n"
+            "Examples\n"
+            "  etcfs member add n4 tcp://10.0.0.4:2380\n"
+            "  etcfs member add --read-only web7 https://10.0.0.17:2380\n",
+};
+
+static enum cli_exit command_member_remove(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__remove, arena);
 }
 
-enum cli_exit command_member_promote(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member_remove = {
+    .name = "member remove",
+    .group = "Cluster",
+    .summary = "permanently remove a member from the cluster",
+    .usage = "NAME",
+    .arguments = {{.type = ARG_MEMBER}},
+    .options = {OPT_TIMEOUT},
+    .run = command_member_remove,
+    .help = "The member's daemon stops, and its data directory cannot be used again; the machine can rejoin\n"
+            "with an empty one. Removal is refused if too few of the remaining voters are running. In that\n"
+            "case, start one of them first, or replace a dead member with a new node:\n"
+            "  etcfsd --join URL --replace NAME\n"
+            "\n"
+            "Examples\n"
+            "  etcfs member remove n3\n"
+            "  etcfs member remove 8e9e05c52164694d\n",
+};
+
+static enum cli_exit command_member_promote(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__promote, arena);
 }
 
-enum cli_exit command_member_demote(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member_promote = {
+    .name = "member promote",
+    .group = "Cluster",
+    .summary = "make a member a voter",
+    .usage = "NAME",
+    .arguments = {{.type = ARG_MEMBER}},
+    .options = {OPT_TIMEOUT},
+    .run = command_member_promote,
+    .help = "Members that have caught up are promoted automatically, up to etcfsd --voters and always up to\n"
+            "an odd number. Use this command to add a voter beyond that, or to undo a demotion. The member\n"
+            "must have caught up first.\n"
+            "\n"
+            "Example\n"
+            "  etcfs member promote n4\n",
+};
+
+static enum cli_exit command_member_demote(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__demote, arena);
 }
 
-enum cli_exit command_member_update(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member_demote = {
+    .name = "member demote",
+    .group = "Cluster",
+    .summary = "make a member a non-voter",
+    .usage = "NAME",
+    .arguments = {{.type = ARG_MEMBER}},
+    .options = {OPT_TIMEOUT},
+    .run = command_member_demote,
+    .help = "The member still receives every file, but no longer counts toward the quorum. Use this for a\n"
+            "slow or distant machine, or before a long outage. It stays a non-voter until you run etcfs\n"
+            "member promote.\n"
+            "\n"
+            "Example\n"
+            "  etcfs member demote n5\n",
+};
+
+static enum cli_exit command_member_update(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__update, arena);
 }
 
-enum cli_exit command_member_read_only(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member_update = {
+    .name = "member update",
+    .group = "Cluster",
+    .summary = "change the peer URL of a member",
+    .usage = "NAME URL",
+    .arguments = {{.type = ARG_MEMBER}, {.type = ARG_TEXT}},
+    .options = {OPT_TIMEOUT},
+    .run = command_member_update,
+    .help = "Use this when a member moves to a new address. Afterwards, start its daemon at that address.\n"
+            "\n"
+            "Example\n"
+            "  etcfs member update n2 tcp://10.0.1.2:2380\n",
+};
+
+static enum cli_exit command_member_read_only(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__read_only, arena);
 }
 
-enum cli_exit command_member_read_write(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_member_read_only = {
+    .name = "member read-only",
+    .group = "Cluster",
+    .summary = "make a member read-only",
+    .usage = "NAME",
+    .arguments = {{.type = ARG_MEMBER}},
+    .options = {OPT_TIMEOUT},
+    .run = command_member_read_only,
+    .help = "Use this for machines that only consume configuration. The member still receives every file and\n"
+            "event, but does not vote. Writes there fail with \"Read-only file system\", and locks with \"No\n"
+            "locks available\". The other members enforce this, so even root on that machine cannot change\n"
+            "files, although it can still read all of them.\n"
+            "\n"
+            "All members must use TLS, and this member needs a certificate of its own. Once a cluster has a\n"
+            "read-only member, machines that join by themselves are read-only too. To add one that can\n"
+            "write, run etcfs member add before it joins.\n"
+            "\n"
+            "Example\n"
+            "  etcfs member read-only web7\n",
+};
+
+static enum cli_exit command_member_read_write(const struct invocation *invocation, struct arena *arena)
 {
 	return member_change(invocation, ETCFS__CONTROL__MEMBER_CHANGE_KIND__read_write, arena);
 }
+
+const struct command cmd_member_read_write = {
+    .name = "member read-write",
+    .group = "Cluster",
+    .summary = "allow a read-only member to write again",
+    .usage = "NAME",
+    .arguments = {{.type = ARG_MEMBER}},
+    .options = {OPT_TIMEOUT},
+    .run = command_member_read_write,
+    .help = "Undoes etcfs member read-only. Run it as root on a read-write member, or use an administrator's\n"
+            "certificate.\n"
+            "\n"
+            "Example\n"
+            "  etcfs member read-write web7\n",
+};
 
 /* ---- leader ---- */
 
@@ -124,7 +254,7 @@ static void leader_print(const struct invocation *invocation, const Etcfs__Contr
 		printf("%s%s\n", visible_string(leader->name, &arena), after);
 }
 
-enum cli_exit command_leader(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_leader(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	Etcfs__Control__MemberResponse leader = ETCFS__CONTROL__MEMBER_RESPONSE__INIT;
@@ -147,7 +277,20 @@ enum cli_exit command_leader(const struct invocation *invocation, struct arena *
 	return EXIT_OK;
 }
 
-enum cli_exit command_leader_move(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_leader = {
+    .name = "leader",
+    .group = "Cluster",
+    .summary = "show the leader, or transfer leadership",
+    .run = command_leader,
+    .help = "Prints the name of the Raft leader, or fails if this node does not know of one. A disconnected\n"
+            "node may print the previous leader, so do not use this to run a job on only one machine: use\n"
+            "etcfs lock for that.\n"
+            "\n"
+            "Example\n"
+            "  etcfs leader\n",
+};
+
+static enum cli_exit command_leader_move(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__LeaderMoveRequest request = ETCFS__CONTROL__LEADER_MOVE_REQUEST__INIT;
 	const Etcfs__Control__MemberResponse *leader;
@@ -158,3 +301,19 @@ enum cli_exit command_leader_move(const struct invocation *invocation, struct ar
 		leader_print(invocation, leader, " leads");
 	return status;
 }
+
+const struct command cmd_leader_move = {
+    .name = "leader move",
+    .group = "Cluster",
+    .summary = "transfer leadership to another member",
+    .usage = "[NAME]",
+    .arguments = {{.type = ARG_MEMBER, .optional = true}},
+    .options = {OPT_TIMEOUT},
+    .run = command_leader_move,
+    .help = "Makes NAME the leader, or by default the most up-to-date voter. Writes pause for a few\n"
+            "milliseconds. Use it before maintenance; a daemon that shuts down cleanly does it by itself.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs leader move\n"
+            "  etcfs leader move n2\n",
+};

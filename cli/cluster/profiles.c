@@ -61,20 +61,67 @@ static enum cli_exit profile_change(const struct invocation *invocation, Etcfs__
 	return EXIT_OK;
 }
 
-enum cli_exit command_profile_add(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_profile = {
+    .name = "profile",
+    .group = "Cluster",
+    .summary = "choose which files observers receive",
+    .usage = "COMMAND",
+    .help = "An observer (etcfsd --observe) is a read-only machine that is not a member of the cluster. It\n"
+            "receives only the files and directories in the profile that its certificate names. Only\n"
+            "administrators can manage profiles. Changes to them appear in etcfs log.\n",
+};
+
+static enum cli_exit command_profile_add(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__ProfileChangeRequest request = ETCFS__CONTROL__PROFILE_CHANGE_REQUEST__INIT;
 	return profile_change(invocation, request, arena);
 }
 
-enum cli_exit command_profile_remove(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_profile_add = {
+    .name = "profile add",
+    .group = "Cluster",
+    .summary = "create a profile, or add paths to it",
+    .usage = "PROFILE PATH...",
+    .arguments = {{.type = ARG_PROFILE}, {.type = ARG_RAW_KEY}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_TIMEOUT, OPT_MESSAGE},
+    .run = command_profile_add,
+    .help = "The profile's observers receive everything at and below each PATH, regardless of permissions.\n"
+            "Symbolic links are not followed. After a change, observers download only the files that they lack.\n"
+            "\n"
+            "If you use relays, add the paths to their profile first: a relay only serves profiles whose\n"
+            "paths are all in its own.\n"
+            "\n"
+            "Example\n"
+            "  etcfs profile add web /nginx /ssh/keys\n",
+};
+
+static enum cli_exit command_profile_remove(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__ProfileChangeRequest request = {
 	    .base = PROTO_BASE(etcfs__control__profile_change_request), .remove = true};
 	return profile_change(invocation, request, arena);
 }
 
-enum cli_exit command_profile_list(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_profile_remove = {
+    .name = "profile remove",
+    .group = "Cluster",
+    .summary = "remove paths from a profile, or delete the profile",
+    .usage = "PROFILE [PATH...]",
+    .arguments = {{.type = ARG_PROFILE}, {.type = ARG_RAW_KEY, .optional = true}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_TIMEOUT, OPT_MESSAGE},
+    .run = command_profile_remove,
+    .help = "Removes everything at and below PATH from the profile, and its observers delete those files.\n"
+            "Without PATH, deletes the profile: its observers are disconnected, but keep their files. To\n"
+            "make them delete everything, remove the path / instead.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs profile remove web /ssh/keys\n"
+            "  etcfs profile remove web\n",
+};
+
+static enum cli_exit command_profile_list(const struct invocation *invocation, struct arena *arena)
 {
 	static const struct table_column columns[] = {
 	    {"PROFILE", TABLE_LEFT}, {"REVISION", TABLE_RIGHT}, {"PATHS", TABLE_LEFT}};
@@ -100,3 +147,15 @@ enum cli_exit command_profile_list(const struct invocation *invocation, struct a
 		table_print(&table, stdout);
 	return EXIT_OK;
 }
+
+const struct command cmd_profile_list = {
+    .name = "profile list",
+    .group = "Cluster",
+    .summary = "list the profiles and their paths",
+    .options = {OPT_TIMEOUT, OPT_LOCAL},
+    .run = command_profile_list,
+    .help = "REVISION shows when the profile last changed. With --json, prints one line per profile.\n"
+            "\n"
+            "Example\n"
+            "  etcfs profile list\n",
+};

@@ -287,7 +287,7 @@ static enum cli_exit recover_run(struct recovery *recovery, uint64_t last_index)
 	return EXIT_OK;
 }
 
-enum cli_exit command_recover(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_recover(const struct invocation *invocation, struct arena *arena)
 {
 	struct recovery recovery = {invocation, arena, .result = ETCFS__CONTROL__RECOVER_RESULT__INIT};
 	Etcfs__Control__RecoverRequest request = ETCFS__CONTROL__RECOVER_REQUEST__INIT;
@@ -315,3 +315,23 @@ enum cli_exit command_recover(const struct invocation *invocation, struct arena 
 		printf("a dry run: nothing was changed\n");
 	return status;
 }
+
+const struct command cmd_recover = {
+    .name = "recover",
+    .group = "Cluster",
+    .summary = "continue on this member after losing most voters for good",
+    .options = {OPT_ROLLED_BACK, OPT_DRY_RUN, OPT_YES},
+    .run = command_recover,
+    .help = "Makes this member the only voter of a new cluster, which the old members cannot rejoin with\n"
+            "their data. Run it on one survivor while etcfsd is running. It shows what may be lost, and asks\n"
+            "first. The old state is kept in the data directory, and the mount is mounted again.\n"
+            "\n"
+            "One of two voters has every acknowledged change, unless its disk was restored from a snapshot.\n"
+            "It keeps the history, and sync publishes its waiting edits. Any other survivor may have missed\n"
+            "changes, so sync holds the files that differ, and the history is moved to a backup file.\n"
+            "Scripts must pass --yes, and on one of two voters also --rolled-back.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs recover\n"
+            "  etcfs recover --yes --rolled-back no\n",
+};

@@ -93,7 +93,7 @@ static enum err setup_run(struct setup *setup)
 	return setup_begin(setup);
 }
 
-enum cli_exit command_setup(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_setup(const struct invocation *invocation, struct arena *arena)
 {
 	const char *root = invocation->root != NULL ? invocation->root : "";
 	struct setup setup = {.invocation = invocation,
@@ -113,3 +113,57 @@ enum cli_exit command_setup(const struct invocation *invocation, struct arena *a
 		setup_tell_json(&setup);
 	return EXIT_OK;
 }
+
+const struct command cmd_setup = {
+    .name = "setup",
+    .group = "Setup",
+    .summary = "create a cluster, or add machines to one",
+    .usage = "[NAME=ADDRESS... | FILE]",
+    .arguments = {{.type = ARG_LOCAL_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_READ_ONLY, OPT_SETUP_DIR, OPT_PRESET, OPT_MOUNT, OPT_NAME, OPT_JOIN, OPT_REPLACE, OPT_OBSERVER,
+                OPT_RELAY, OPT_OBSERVE, OPT_ZONE, OPT_EPHEMERAL, OPT_SETUP_ROOT, OPT_SYNC_LIST, OPT_DRY_RUN},
+    .run = command_setup,
+    .help = "Prepares this machine to run etcfsd by creating its configuration file, certificate and mount\n"
+            "point. For each other machine, it writes a setup file with everything that machine needs. It\n"
+            "asks no questions, and never overwrites a node's configuration or certificate. You can safely\n"
+            "repeat a command; --json reports whether anything changed, and lists the setup files.\n"
+            "\n"
+            "To create a cluster of three machines, run the first command on one of them. Copy the setup\n"
+            "files to the other two, and run the second command there. Then start etcfsd on all three:\n"
+            "  etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
+            "  etcfs setup etcfs-n2.setup\n"
+            "  systemctl enable --now --no-block etcfsd\n"
+            "\n"
+            "Machines that you add later inherit the preset. Without it, every local user can create files\n"
+            "through the etcd port, so omit it only if you have etcd clients.\n"
+            "\n"
+            "If FILE is -, the setup file is read from standard input, so you need not copy it:\n"
+            "  ssh 10.0.0.2 etcfs setup - < etcfs-n2.setup\n"
+            "\n"
+            "Without arguments, it creates a single-node cluster. To add a machine later, run it again on\n"
+            "the first machine, which holds the CA:\n"
+            "  etcfs setup n4=10.0.0.4\n"
+            "\n"
+            "To add a read-only member to a running cluster (see etcfs member read-only --help):\n"
+            "  etcfs setup --read-only web7=10.0.0.17\n"
+            "\n"
+            "To write one setup file for all observers of a profile, or one for a relay (see etcfs profile):\n"
+            "  etcfs setup --observer web\n"
+            "  etcfs setup --relay site --zone rack1 r1=10.0.1.5\n"
+            "\n"
+            "To give an observer its own certificate, so that you can revoke it alone:\n"
+            "  etcfs setup --observer web --name web7\n"
+            "\n"
+            "To make the new machines sync the same paths as an existing one (see etcfs sync import --help):\n"
+            "  etcfs sync export > web.list\n"
+            "  etcfs setup --observer web --sync-list web.list\n"
+            "\n"
+            "To replace a machine that has died or lost its disk:\n"
+            "  etcfs setup --replace n2 n2=10.0.0.2\n"
+            "If that machine held the CA, restore the CA to /etc/etcfs-ca on the new one, and run there:\n"
+            "  etcfs setup --join https://10.0.0.2:2380 --replace n1 n1=10.0.0.1\n"
+            "\n"
+            "ADDRESS is an IP address or host name, with an optional port (default: 2380). See NEW MACHINES\n"
+            "in etcfs(1).\n",
+};

@@ -150,7 +150,7 @@ static enum cli_exit health_ask(const struct invocation *invocation, struct aren
 }
 
 /* As a monitoring plug-in, it also says on standard output why it cannot tell. */
-enum cli_exit command_health(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_health(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__Health health = ETCFS__CONTROL__HEALTH__INIT;
 	struct problem problem = {0};
@@ -170,3 +170,22 @@ enum cli_exit command_health(const struct invocation *invocation, struct arena *
 		observers_print_groups(health.observers, arena);
 	return command_flush() == EXIT_OK && is_known ? health_exit(health.verdict) : EXIT_HEALTH_UNKNOWN;
 }
+
+const struct command cmd_health = {
+    .name = "health",
+    .group = "Cluster",
+    .summary = "check the cluster for problems, and suggest fixes",
+    .options = {OPT_TIMEOUT, OPT_EXCLUDE},
+    .usage_status = EXIT_HEALTH_UNKNOWN,
+    .run = command_health,
+    .help = "Lists every problem found on any member, with the name of the finding and what to do about it.\n"
+            "ERROR means that something is failing now. WARN means that something is about to fail, or that\n"
+            "one more failure would be serious. It works on any node, even without a quorum.\n"
+            "\n"
+            "Like a Nagios plugin, it exits with 0 for OK, 1 for WARN, 2 for ERROR and 3 for UNKNOWN.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs health\n"
+            "  etcfs health --exclude plain_port\n"
+            "  etcfs health --json | jq -r '.findings[].member'\n",
+};

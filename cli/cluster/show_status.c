@@ -283,7 +283,7 @@ static void status_print(const struct invocation *invocation, const Etcfs__Contr
 	status_show_members(status, arena);
 }
 
-enum cli_exit command_status(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_status(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *response;
@@ -304,6 +304,24 @@ enum cli_exit command_status(const struct invocation *invocation, struct arena *
 		observers_print_groups(response->health->observers, arena);
 	return response->has_quorum ? EXIT_OK : EXIT_FAILED;
 }
+
+const struct command cmd_status = {
+    .name = "status",
+    .group = "Cluster",
+    .summary = "show the state of the cluster and of each node",
+    .options = {OPT_OBSERVERS},
+    .run = command_status,
+    .help = "Shows each member's role, lag, store size and start time, and why a member is unreachable or\n"
+            "does not vote. An asterisk marks the node that answered. The lag of an unreachable member is\n"
+            "based on its last report. Observers are summarized by profile and zone.\n"
+            "\n"
+            "It also shows this node's automatic backups and the progress of data conversion after an\n"
+            "upgrade, and on a terminal the health and quota. Without a quorum, it exits with status 1.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs status\n"
+            "  etcfs status --json | jq -r .leader\n",
+};
 
 /* ---- members ---- */
 
@@ -334,7 +352,7 @@ static void members_print(const Etcfs__Control__MembersResponse *list, struct ar
 	table_print(&table, stdout);
 }
 
-enum cli_exit command_members(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_members(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__MembersRequest request = ETCFS__CONTROL__MEMBERS_REQUEST__INIT;
 	const Etcfs__Control__MembersResponse *response;
@@ -347,3 +365,24 @@ enum cli_exit command_members(const struct invocation *invocation, struct arena 
 		members_print(response, arena);
 	return EXIT_OK;
 }
+
+const struct command cmd_member_list = {
+    .name = "member list",
+    .group = "Cluster",
+    .summary = "list the members and their addresses",
+    .run = command_members,
+    .help = "Shows each member's name, ID and URLs, and whether it votes. Works without a quorum.\n"
+            "\n"
+            "Example\n"
+            "  etcfs member list --json | jq -r '.members[] | select(.voter).name'\n",
+};
+
+const struct command cmd_members = {
+    .name = "members",
+    .summary = "list the members and their addresses",
+    .run = command_members,
+    .help = "An alias of etcfs member list. Works without a quorum.\n"
+            "\n"
+            "Example\n"
+            "  etcfs members\n",
+};

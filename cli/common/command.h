@@ -1,47 +1,87 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of the table of commands, and the functions that run them. */
+/* How a command declares itself. The parser, the help, the completion and etcfs(1) all read these declarations. */
 #pragma once
 
 #include "client/terminal/invocation.h"
 
-enum { COMMANDS_MAX = 96 /* rows of each table */ };
+/* The type of an argument or of an option's value. It determines how the word is checked, resolved and completed. */
+enum argument_type {
+	ARG_NONE,
+	ARG_TEXT,
+	ARG_DATA, /* Unlike all other types, it may be empty. */
+	ARG_TIME, /* A point in the history. */
+	ARG_MEMBER,
+	ARG_LEASE,
+	ARG_PROFILE,
+	ARG_CONFLICT_RULE,
+	ARG_COMMAND, /* A word of an etcfs command's name. */
+	ARG_PROGRAM, /* All further words belong to this program, even if they look like options. */
+	ARG_LOCAL_FILE,
+	ARG_LOCAL_DIRECTORY,
+	ARG_SYNCED_FILE, /* A local file that this machine syncs. */
+
+	/* For the remaining types, the command receives a key, however the user spelled it (cli/parser/resolve.h). */
+	ARG_RAW_KEY, /* Local links into the mount are not followed. */
+	ARG_RAW_KEY_TO_CHANGE,
+	ARG_RAW_KEY_TO_WATCH,
+	ARG_SYNCED_KEY,  /* A raw key that is completed from the synced paths. */
+	ARG_KEY_TO_SYNC, /* A raw key that keeps its meaning even if it is also a synced path. */
+	ARG_PATH_TO_READ,
+	ARG_PATH_TO_CHANGE,
+	ARG_TYPE_COUNT,
+};
+
+enum option_id {
+	OPT_NONE,
+#define OPTION(id, ...) id,
+#include "cli/common/options.inc"
+#undef OPTION
+	OPT_END,
+};
+
+enum option_scope {
+	OPTION_LISTED, /* Only the commands that list the option accept it. */
+	OPTION_GLOBAL,
+	OPTION_REMOTE, /* It is global, but only the overview shows it, and an empty value counts as none. */
+};
+
+struct command_option {
+	enum option_id id;
+	enum option_scope scope;
+	const char *name;
+	const char *argument; /* What the help calls the value, or NULL for a switch. */
+	enum argument_type type;
+	char short_name;
+	bool repeats;
+	size_t offset;    /* Its field in struct invocation: a bool, a string, or an array of strings if it repeats. */
+	const char *help; /* NULL if this is another spelling of the previous option. */
+};
+
+struct command_argument {
+	enum argument_type type;
+	enum option_id optional_with; /* The argument may be omitted if this switch is on. */
+	bool optional;
+	bool names_account; /* With --users, the argument is the name of an account instead. */
+};
+
+enum { COMMAND_DECLARED_ARGUMENTS_MAX = 3, COMMAND_OPTIONS_MAX = 24 };
 
 /* Runs a command that was parsed. Prints its errors. */
 typedef enum cli_exit command_run(const struct invocation *invocation, struct arena *arena);
 
+/* docs/manual.awk reads the declarations from the source, so their texts must be string literals. */
 struct command {
-	const char *group;     /* its title in the help; NULL: neither the help nor a shell offers the command */
-	const char *name;      /* of one or more words: "member add" is found below "member" */
-	const char *arguments; /* as the help shows them */
-	size_t arguments_min, arguments_max;
-	const char *options; /* the letters of its options: see cli/command_options.c */
-	const char *summary; /* one line */
-	const char *help;    /* a description, and examples; etcfs(1) has it, too */
-	/* NULL: this command only has subcommands. If it has both, an argument that could be a subcommand needs a path:
-	 * ./check */
-	command_run *run;
+	const char *name;  /* One or two words: "member add" is a subcommand of "member". */
+	const char *alias; /* Another spelling of the name's last word, or NULL. */
+	const char *group; /* Its heading in the overview. Without one, the command is neither listed nor completed. */
+	const char *summary;
+	const char *usage; /* The arguments as the help shows them, or NULL if there are none. */
+	struct command_argument arguments[COMMAND_DECLARED_ARGUMENTS_MAX];
+	size_t repeats_up_to; /* If set, the last argument can be repeated until there are this many in total. */
+	enum option_id options[COMMAND_OPTIONS_MAX];
+	enum cli_exit usage_status; /* If set, it replaces the exit status for a wrong command line. */
+	/* If set, it is called before the arguments are resolved. It prints why the command cannot run. */
+	enum cli_exit (*precondition)(const struct invocation *invocation);
+	command_run *run; /* NULL if the command only has subcommands. */
+	const char *help; /* A description and examples. */
 };
-
-command_run command_health, command_status, command_members;
-command_run command_member_add, command_member_remove, command_member_promote, command_member_demote,
-    command_member_update, command_member_read_only, command_member_read_write;
-command_run command_leader, command_leader_move, command_recover;
-command_run command_get, command_put, command_del, command_ls;
-command_run command_lease_grant, command_lease_keep, command_lease_revoke, command_lease_list;
-command_run command_watch, command_log, command_diff, command_compact;
-command_run command_notify;
-command_run command_lock, command_locks;
-command_run command_setup;
-command_run command_together, command_edit, command_restore, command_apply, command_import, command_export;
-command_run command_backup, command_backup_check, command_backup_ls, command_backup_cat, command_backup_diff,
-    command_backup_extract;
-command_run command_sync, command_sync_add, command_sync_remove, command_sync_diff, command_sync_push,
-    command_sync_pull, command_sync_ack, command_sync_serve, command_rollout;
-command_run command_sync_list, command_sync_pause, command_sync_resume, command_sync_export, command_sync_import,
-    command_sync_wait, command_sync_template;
-command_run command_sync_accept;
-command_run command_rollout_plan, command_rollout_promote, command_rollout_abort, command_rollout_ack;
-command_run command_cert_init, command_cert_node, command_cert_user, command_cert_list, command_cert_renew,
-    command_cert_revoke, command_cert_observer, command_cert_relay;
-command_run command_profile_add, command_profile_remove, command_profile_list;
-command_run command_help, command_version;

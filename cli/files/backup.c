@@ -285,7 +285,7 @@ static enum cli_exit backup_warn_of_readers(const struct invocation *invocation,
 	return status;
 }
 
-enum cli_exit command_backup(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_backup(const struct invocation *invocation, struct arena *arena)
 {
 	struct target target = {.name = invocation->arguments[0], .place.directory = -1, .fd = -1};
 	if (invocation->bare && !invocation->etcd)
@@ -300,3 +300,27 @@ enum cli_exit command_backup(const struct invocation *invocation, struct arena *
 	target_close(&target);
 	return status == EXIT_OK ? backup_print_end(invocation, &target, arena) : status;
 }
+
+const struct command cmd_backup = {
+    .name = "backup",
+    .group = "Backups",
+    .summary = "back up the cluster to a file, or inspect a backup",
+    .usage = "FILE",
+    .arguments = {{.type = ARG_LOCAL_FILE}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_HISTORY, OPT_ETCD, OPT_BARE, OPT_PASSPHRASE_FILE},
+    .run = command_backup,
+    .help = "Saves a consistent copy of all files, keys, leases and users in FILE ('-' for standard output).\n"
+            "To recover single files from it, use etcfs restore --from; to rebuild a whole cluster, use\n"
+            "etcfsd --restore. If you encrypt it, keep a copy of the passphrase somewhere else.\n"
+            "\n"
+            "FILE is readable only by its owner, and is not replaced until the new backup is safely on disk.\n"
+            "It cannot be another user's link or pipe. If it is named like a subcommand, write ./check.\n"
+            "\n"
+            "--etcd writes a snapshot that etcdutl can restore, with all keys and their history. Adding\n"
+            "--bare omits the keys that record file attributes and read-only members.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs backup /backup/monday.etcfs\n"
+            "  etcfs backup --passphrase-file /root/passphrase - | ssh host 'cat > monday.etcfs'\n"
+            "  etcfs backup --etcd snapshot.db\n",
+};

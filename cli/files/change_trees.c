@@ -303,7 +303,7 @@ static enum cli_exit apply_directory_times(const struct invocation *invocation,
 	return request.n_files != 0 ? client_ask(invocation, "apply", &request.base, arena, &response) : EXIT_OK;
 }
 
-enum cli_exit command_apply(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_apply(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__ApplyRequest request = ETCFS__CONTROL__APPLY_REQUEST__INIT;
 	request.archive = invocation->archive;
@@ -324,3 +324,29 @@ enum cli_exit command_apply(const struct invocation *invocation, struct arena *a
 		foreign_warn(invocation);
 	return status;
 }
+
+const struct command cmd_apply = {
+    .name = "apply",
+    .group = "Many files",
+    .summary = "copy a local directory to the cluster atomically",
+    .usage = "DIR",
+    .arguments = {{.type = ARG_LOCAL_DIRECTORY}},
+    .options = {OPT_TIMEOUT, OPT_TO, OPT_DELETE, OPT_WITH_SECRETS, OPT_ARCHIVE, OPT_CHECK, OPT_MESSAGE, OPT_DRY_RUN,
+                OPT_YES},
+    .run = command_apply,
+    .help = "Deploys a local directory, such as a git checkout, to the path given by --to (default: /).\n"
+            "Files, directories and symbolic links that differ are written in one revision, or not at all.\n"
+            "DIR can also be a single file. For a tree that is too large for one revision, use etcfs import.\n"
+            "\n"
+            "New files belong to you (and to the group of a setgid directory) and keep their local mode.\n"
+            "Existing files keep their owner and extended attributes. --archive preserves everything that cp\n"
+            "-a does instead: owners, modes, times, ACLs, extended attributes, hard links, special files.\n"
+            "\n"
+            "On a terminal, it asks first if files would be deleted or --to is missing. See COPYING TREES in\n"
+            "etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs apply --to /nginx ./nginx\n"
+            "  etcfs apply --delete --dry-run --to /nginx ./nginx\n"
+            "  etcfs apply --archive --to /host /backup/host\n",
+};

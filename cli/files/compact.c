@@ -87,7 +87,7 @@ static void compact_print(const struct invocation *invocation, const Etcfs__Cont
 	printf("If they included a secret, rotate it.\n");
 }
 
-enum cli_exit command_compact(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_compact(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__CompactRequest request = ETCFS__CONTROL__COMPACT_REQUEST__INIT;
 	const Etcfs__Control__CompactResponse *response;
@@ -113,3 +113,28 @@ enum cli_exit command_compact(const struct invocation *invocation, struct arena 
 		compact_print(invocation, &done, arena);
 	return status;
 }
+
+const struct command cmd_compact = {
+    .name = "compact",
+    .group = "History",
+    .summary = "permanently erase old versions of all files",
+    .usage = "[WHEN]",
+    .arguments = {{.type = ARG_TIME, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_DRY_RUN, OPT_YES},
+    .run = command_compact,
+    .help = "Use this after a secret was saved by mistake: first delete or overwrite the file, then compact.\n"
+            "It erases every version that was replaced or deleted up to WHEN (default: now) from the history\n"
+            "and the members' disks. Current files are not affected. This cannot be undone, so it is for\n"
+            "administrators only, and asks first on a terminal.\n"
+            "\n"
+            "The command returns when this node has erased the data, and lists the places that may still\n"
+            "hold a copy, such as backups and stopped members. Always rotate a leaked secret as well.\n"
+            "\n"
+            "You do not need this to stay within the quota: old history does not count toward it, and\n"
+            "expires automatically (see etcfsd --history). etcdctl compact only affects the keys of etcd\n"
+            "clients and Kubernetes. etcfs restore --help explains WHEN.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs del /ssl/leaked.key && etcfs compact\n"
+            "  etcfs compact --dry-run -1h\n",
+};

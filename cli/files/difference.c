@@ -302,7 +302,7 @@ enum cli_exit difference_show_file(const struct invocation *invocation, int64_t 
 	return (before != NULL && after != NULL ? difference_both : difference_alone)(&difference, before, after);
 }
 
-enum cli_exit command_diff(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_diff(const struct invocation *invocation, struct arena *arena)
 {
 	struct difference_side sides[2];
 	const char *path = invocation->argument_count > 2 ? invocation->arguments[2] : "/";
@@ -318,3 +318,26 @@ enum cli_exit command_diff(const struct invocation *invocation, struct arena *ar
 	const char *what = invocation->account != NULL ? arena_format(arena, "account %s", invocation->account) : path;
 	return status == EXIT_OK ? difference_show(invocation, sides, what) : difference_trouble();
 }
+
+const struct command cmd_diff = {
+    .name = "diff",
+    .group = "History",
+    .summary = "compare two points in the history",
+    .usage = "A B [PATH]",
+    .arguments = {{.type = ARG_TIME},
+                  {.type = ARG_TIME},
+                  {.type = ARG_PATH_TO_READ, .optional = true, .names_account = true}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_USERS},
+    .run = command_diff,
+    .help = "Shows how a file or directory (default: /) changed between A and B. Each can be a revision\n"
+            "(4711), a time (2026-12-01T13:00:00Z), an age (-10m) or now. With --users, it compares the\n"
+            "synced accounts, and PATH is a user or group name.\n"
+            "\n"
+            "Text files are shown as a unified diff that patch(1) accepts. Added, removed and binary files\n"
+            "get one line each, as do changes of type, mode, owner, link or extended attributes. Timestamps\n"
+            "are ignored. Exits with 0 if nothing differs, 1 if something does, and 2 on error.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs diff -10m now /nginx\n"
+            "  etcfs diff 4711 4712\n",
+};

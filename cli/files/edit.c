@@ -300,7 +300,7 @@ static enum cli_exit edit_in_folder(struct edit *edit)
 	return status;
 }
 
-enum cli_exit command_edit(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_edit(const struct invocation *invocation, struct arena *arena)
 {
 	struct edit edit = {.invocation = invocation, .arena = arena};
 	edit.path = bytes_of_string(invocation->arguments[0]);
@@ -316,3 +316,24 @@ enum cli_exit command_edit(const struct invocation *invocation, struct arena *ar
 		status = edit_make_folder(&edit);
 	return status == EXIT_OK ? edit_in_folder(&edit) : status;
 }
+
+const struct command cmd_edit = {
+    .name = "edit",
+    .group = "Files",
+    .summary = "edit a file or directory, and save it atomically",
+    .usage = "PATH",
+    .arguments = {{.type = ARG_PATH_TO_CHANGE}},
+    .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE},
+    .run = command_edit,
+    .help = "Opens a temporary copy of a file or directory in your editor ($VISUAL, $EDITOR or vi), and\n"
+            "saves all your changes in one revision when the editor exits. Files keep their mode and owner,\n"
+            "and a missing file is created. In a directory, your editor's backup files are saved too.\n"
+            "\n"
+            "If the editor fails, or someone else changes the same files in the meantime, nothing is saved,\n"
+            "and etcfs tells you where to find your copy. See PRIVATE COPIES in etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs edit -m 'More workers' /nginx/site.conf\n"
+            "  etcfs edit --check 'nginx -t' /nginx/site.conf\n"
+            "  EDITOR='code --wait' etcfs edit /nginx\n",
+};

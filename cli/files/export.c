@@ -61,7 +61,7 @@ static enum cli_exit export_all(struct extraction *export, const char *when)
 	return status;
 }
 
-enum cli_exit command_export(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_export(const struct invocation *invocation, struct arena *arena)
 {
 	struct extraction export = {.invocation = invocation, .target = invocation->arguments[1]};
 	struct moment moment = {.when = ""};
@@ -75,3 +75,21 @@ enum cli_exit command_export(const struct invocation *invocation, struct arena *
 		                 invocation->at != NULL ? " at " : "", invocation->at != NULL ? invocation->at : "");
 	return extraction_end(&export, status, arena_format(arena, ", as of revision %" PRId64, export.revision));
 }
+
+const struct command cmd_export = {
+    .name = "export",
+    .group = "Many files",
+    .summary = "copy files from the cluster to a local directory",
+    .usage = "PATH DIR",
+    .arguments = {{.type = ARG_PATH_TO_READ}, {.type = ARG_LOCAL_DIRECTORY}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_AT, OPT_FORCE_REPLACE},
+    .run = command_export,
+    .help = "Copies a file or directory out of the cluster, preserving everything that cp -a does. The copy\n"
+            "is consistent: all files come from the latest revision, or from the one chosen with --at. DIR\n"
+            "must be new or empty unless you pass --force, which replaces each existing file atomically and\n"
+            "leaves unrelated files alone. See COPYING TREES in etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs export /nginx /tmp/nginx\n"
+            "  etcfs export --at yesterday /nginx /tmp/nginx-of-yesterday\n",
+};

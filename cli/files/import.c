@@ -454,7 +454,7 @@ static enum cli_exit import_copy(struct import *import)
 	return status;
 }
 
-enum cli_exit command_import(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_import(const struct invocation *invocation, struct arena *arena)
 {
 	struct import import = {.invocation = invocation, .arena = arena};
 	bool asks = trees_asks_first(invocation) && (invocation->remove || invocation->to == NULL);
@@ -486,3 +486,25 @@ enum cli_exit command_import(const struct invocation *invocation, struct arena *
 		        : "");
 	return status;
 }
+
+const struct command cmd_import = {
+    .name = "import",
+    .group = "Many files",
+    .summary = "copy a local tree of any size to the cluster",
+    .usage = "DIR",
+    .arguments = {{.type = ARG_LOCAL_DIRECTORY}},
+    .options = {OPT_TIMEOUT, OPT_TO, OPT_DELETE, OPT_WITH_SECRETS, OPT_DRY_RUN, OPT_YES},
+    .run = command_import,
+    .help = "Copies a local file or directory to the path given by --to (default: /). Like cp -a, it\n"
+            "preserves owners, modes, times, ACLs, extended attributes, hard links and special files. Only\n"
+            "differences are written, in as few revisions as possible, and each file is replaced atomically.\n"
+            "If the import is interrupted, run it again to continue.\n"
+            "\n"
+            "Sockets, and files larger than etcfsd --max-file-size, cannot be imported. If there are any, it\n"
+            "lists them and asks whether to continue; in a script, pass --yes. It also asks if files would\n"
+            "be deleted or --to is missing. See COPYING TREES in etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs import /etc/nginx --to /nginx\n"
+            "  etcfs import --delete --dry-run /etc/nginx --to /nginx\n",
+};

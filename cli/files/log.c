@@ -115,7 +115,7 @@ static enum cli_exit log_print(const struct invocation *invocation, const Etcfs_
 }
 
 /* Reads pages until there are enough changes or no older ones. */
-enum cli_exit command_log(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_log(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__LogRequest request = ETCFS__CONTROL__LOG_REQUEST__INIT;
 	int64_t wanted = LOG_CHANGES_DEFAULT, shown = 0;
@@ -148,3 +148,29 @@ enum cli_exit command_log(const struct invocation *invocation, struct arena *are
 		                    invocation->account != NULL ? invocation->account : invocation->arguments[0]);
 	return status;
 }
+
+const struct command cmd_log = {
+    .name = "log",
+    .group = "History",
+    .summary = "show who changed what, newest first",
+    .usage = "[KEY]",
+    .arguments = {{.type = ARG_PATH_TO_READ, .optional = true, .names_account = true}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_USERS, OPT_PATCH, OPT_GIT, OPT_LIMIT},
+    .run = command_log,
+    .help = "Shows the last 20 changes at or below KEY (default: all keys), and who made each, if known.\n"
+            "Clients on other machines appear as nobody. KEY can also be the path of a file on the mount. On\n"
+            "a terminal, and with --patch or --json, it also shows the login user behind sudo and the\n"
+            "--message of the change. With --users, it shows changes to synced accounts, and KEY is a user\n"
+            "or group name.\n"
+            "\n"
+            "With --git, it exports the history of KEY to the branch etcfs of a bare git repository, with one\n"
+            "commit for each revision. DIR is created if it is missing, and only you can access it. Run the\n"
+            "command again to add the newer revisions. Owners and most permissions are not exported.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs log\n"
+            "  etcfs log --git /srv/etc.git\n"
+            "  etcfs log --users anna\n"
+            "  etcfs log -p ./site.conf\n"
+            "  etcfs log --limit 100 /nginx\n",
+};

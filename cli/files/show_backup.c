@@ -22,7 +22,7 @@ static bool check_heard(void *argument, const struct backup_progress *progress)
 	return false;
 }
 
-enum cli_exit command_backup_check(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_backup_check(const struct invocation *invocation, struct arena *arena)
 {
 	struct backup *backup;
 	struct progress progress;
@@ -42,6 +42,23 @@ enum cli_exit command_backup_check(const struct invocation *invocation, struct a
 	return status;
 }
 
+const struct command cmd_backup_check = {
+    .name = "backup check",
+    .group = "Backups",
+    .summary = "verify a backup, and summarize its contents",
+    .usage = "FILE",
+    .arguments = {{.type = ARG_LOCAL_FILE}},
+    .options = {OPT_PASSPHRASE_FILE},
+    .run = command_backup_check,
+    .help = "Reads a whole etcfs backup or etcd snapshot and verifies every checksum. Like backup ls, cat\n"
+            "and extract, it works without a cluster, and '-' means standard input. If an etcd client has\n"
+            "compacted its keys, their history starts later than that of files; --json reports that point as\n"
+            "oldest_complete_revision.\n"
+            "\n"
+            "Example\n"
+            "  etcfs backup check monday.etcfs\n",
+};
+
 /* ---- ls, cat ---- */
 
 static const char *backup_path(const struct invocation *invocation)
@@ -49,7 +66,7 @@ static const char *backup_path(const struct invocation *invocation)
 	return invocation->argument_count > 1 ? invocation->arguments[1] : "/";
 }
 
-enum cli_exit command_backup_ls(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_backup_ls(const struct invocation *invocation, struct arena *arena)
 {
 	struct backup *backup;
 	struct tree_listing listing;
@@ -70,6 +87,21 @@ enum cli_exit command_backup_ls(const struct invocation *invocation, struct aren
 	return status;
 }
 
+const struct command cmd_backup_ls = {
+    .name = "backup ls",
+    .group = "Backups",
+    .summary = "list a directory in a backup",
+    .usage = "FILE [PATH]",
+    .arguments = {{.type = ARG_LOCAL_FILE}, {.type = ARG_RAW_KEY, .optional = true}},
+    .options = {OPT_LIST_RECURSIVE, OPT_LONG, OPT_PASSPHRASE_FILE},
+    .run = command_backup_ls,
+    .help = "Lists PATH, or / by default, in the same format as etcfs ls.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs backup ls monday.etcfs /nginx\n"
+            "  etcfs backup ls --recursive --long monday.etcfs\n",
+};
+
 /* As `etcfs get --json`. */
 static void cat_print_json(const struct kv_record *record, int64_t revision, struct arena *arena)
 {
@@ -89,7 +121,7 @@ static void cat_print_json(const struct kv_record *record, int64_t revision, str
 	control_print_json(stdout, &response.base, CONTROL_INDENTED);
 }
 
-enum cli_exit command_backup_cat(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_backup_cat(const struct invocation *invocation, struct arena *arena)
 {
 	struct backup *backup;
 	struct kv_record record;
@@ -104,6 +136,20 @@ enum cli_exit command_backup_cat(const struct invocation *invocation, struct are
 	backup_close(backup);
 	return status;
 }
+
+const struct command cmd_backup_cat = {
+    .name = "backup cat",
+    .group = "Backups",
+    .summary = "print a file from a backup",
+    .usage = "FILE PATH",
+    .arguments = {{.type = ARG_LOCAL_FILE}, {.type = ARG_RAW_KEY}},
+    .options = {OPT_PASSPHRASE_FILE},
+    .run = command_backup_cat,
+    .help = "Writes the contents of the file to standard output.\n"
+            "\n"
+            "Example\n"
+            "  etcfs backup cat monday.etcfs /nginx/site.conf\n",
+};
 
 /* ---- diff ---- */
 
@@ -127,7 +173,7 @@ static enum cli_exit diff_read(const struct invocation *invocation, const char *
 	return saved_list(*backup, backup_path(invocation), arena, &side->listing);
 }
 
-enum cli_exit command_backup_diff(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_backup_diff(const struct invocation *invocation, struct arena *arena)
 {
 	struct backup *backups[2] = {NULL, NULL};
 	struct difference_side sides[2];
@@ -141,6 +187,22 @@ enum cli_exit command_backup_diff(const struct invocation *invocation, struct ar
 	backup_close(backups[1]);
 	return status;
 }
+
+const struct command cmd_backup_diff = {
+    .name = "backup diff",
+    .group = "Backups",
+    .summary = "compare a backup with the cluster or another backup",
+    .usage = "FILE [PATH]",
+    .arguments = {{.type = ARG_LOCAL_FILE}, {.type = ARG_RAW_KEY, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_WITH, OPT_PASSPHRASE_FILE},
+    .run = command_backup_diff,
+    .help = "Shows what has changed in PATH (default: /) since the backup was made. The output and exit\n"
+            "status are the same as for etcfs diff.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs backup diff monday.etcfs /nginx\n"
+            "  etcfs backup diff monday.etcfs --with tuesday.etcfs\n",
+};
 
 /* ---- extract ---- */
 
@@ -158,7 +220,7 @@ static enum cli_exit extract_add(void *argument, const struct kv_record *record,
 	return status == EXIT_OK ? extraction_add(&extract->extraction, file) : status;
 }
 
-enum cli_exit command_backup_extract(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_backup_extract(const struct invocation *invocation, struct arena *arena)
 {
 	struct extract extract = {.path = invocation->arguments[1],
 	                          .extraction = {.invocation = invocation, .target = invocation->arguments[2]}};
@@ -175,3 +237,19 @@ enum cli_exit command_backup_extract(const struct invocation *invocation, struct
 	backup_close(extract.backup);
 	return extraction_end(&extract.extraction, status, "");
 }
+
+const struct command cmd_backup_extract = {
+    .name = "backup extract",
+    .group = "Backups",
+    .summary = "copy files from a backup to a local directory",
+    .usage = "FILE PATH DIR",
+    .arguments = {{.type = ARG_LOCAL_FILE}, {.type = ARG_RAW_KEY}, {.type = ARG_LOCAL_DIRECTORY}},
+    .options = {OPT_FORCE_REPLACE, OPT_PASSPHRASE_FILE},
+    .run = command_backup_extract,
+    .help = "Extracts a file or directory with its owners, modes, times and other attributes. DIR must be\n"
+            "new or empty unless you pass --force. If any of the files is damaged, nothing is written.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs backup extract monday.etcfs /nginx /tmp/nginx\n"
+            "  etcfs backup extract monday.etcfs / /tmp/everything\n",
+};

@@ -276,7 +276,7 @@ static enum cli_exit together_save(struct together *together)
 	return status == EXIT_OK || status == EXIT_NO_CONNECTION ? (enum cli_exit)status : EXIT_FAILED;
 }
 
-enum cli_exit command_together(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_together(const struct invocation *invocation, struct arena *arena)
 {
 	struct together together = {
 	    .invocation = *invocation, .arena = arena, .request = ETCFS__CONTROL__AMEND_REQUEST__INIT};
@@ -304,3 +304,33 @@ enum cli_exit command_together(const struct invocation *invocation, struct arena
 	room_pass_signal(&together.room);
 	return (enum cli_exit)ended;
 }
+
+const struct command cmd_together = {
+    .name = "together",
+    .group = "Many files",
+    .summary = "run a command, and save all its changes atomically",
+    .usage = "DIR CMD [ARG...]",
+    .arguments = {{.type = ARG_LOCAL_DIRECTORY}, {.type = ARG_PROGRAM}},
+    .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE, OPT_DRY_RUN},
+    .run = command_together,
+    .help = "Runs CMD with a private copy of DIR, a directory on the mount, in place of the real one. If CMD\n"
+            "succeeds, all its changes are saved in one revision, so other machines never see half of them.\n"
+            "For many files, this is also much faster than writing to the mount. If CMD fails, nothing is\n"
+            "saved, and etcfs exits with its status. Put the options of etcfs before CMD.\n"
+            "\n"
+            "While CMD runs, it shares no changes or locks in DIR with other programs, and the rest of the\n"
+            "mount is read-only for it. It may create DIR. Choose a small DIR: the copy is held in memory,\n"
+            "and one revision is limited to about 16,000 changes and 64 MiB.\n"
+            "\n"
+            "If someone else changes DIR in the meantime, or saving fails, nothing is saved. Your changes\n"
+            "are then kept in $TMPDIR or /tmp, and etcfs tells you how to apply them.\n"
+            "\n"
+            "Users other than root need user namespaces. They appear to own every file in the copy, but can\n"
+            "only save changes that the mount would allow. See PRIVATE COPIES in etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs together /etc.d/nginx tar -xf sites.tar -C /etc.d/nginx\n"
+            "  etcfs together /etc.d/app git clone https://git.example/app.git /etc.d/app\n"
+            "  etcfs together --check 'nginx -t' . sed -i s/8080/8443/ site.conf\n"
+            "  etcfs together --dry-run . git pull\n",
+};

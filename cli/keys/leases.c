@@ -36,7 +36,17 @@ enum cli_exit lease_check_id(const char *id)
 	return command_fail(EXIT_USAGE, "invalid lease ID '%s'; run 'etcfs lease list' to see the existing leases", id);
 }
 
-enum cli_exit command_lease_grant(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_lease = {
+    .name = "lease",
+    .group = "Files",
+    .summary = "manage leases, which make keys expire",
+    .usage = "COMMAND",
+    .help = "A lease is a timer that you attach keys to with etcfs put --lease. When it expires, all its\n"
+            "keys are deleted atomically. A service keeps its keys by renewing the lease, which is cheap\n"
+            "because it writes nothing to disk. Lease IDs are the same as in etcdctl.\n",
+};
+
+static enum cli_exit command_lease_grant(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__LeaseResponse *response;
 	enum cli_exit status = lease_grant(invocation, invocation->arguments[0], arena, &response);
@@ -47,7 +57,23 @@ enum cli_exit command_lease_grant(const struct invocation *invocation, struct ar
 	return status;
 }
 
-enum cli_exit command_lease_keep(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_lease_grant = {
+    .name = "lease grant",
+    .group = "Files",
+    .summary = "create a lease and print its ID",
+    .usage = "TIME",
+    .arguments = {{.type = ARG_TEXT}},
+    .options = {OPT_TIMEOUT},
+    .run = command_lease_grant,
+    .help = "Creates a lease that expires after TIME, such as 30s, 5m or 1h30m, unless it is renewed.\n"
+            "\n"
+            "Example\n"
+            "  lease=$(etcfs lease grant 30s)\n"
+            "  etcfs put --lease $lease /services/web/n1 10.0.0.4:80\n"
+            "  while etcfs lease keep-alive $lease; do sleep 10; done\n",
+};
+
+static enum cli_exit command_lease_keep(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__LeaseKeepRequest request = {
 	    .base = PROTO_BASE(etcfs__control__lease_keep_request),
@@ -57,7 +83,22 @@ enum cli_exit command_lease_keep(const struct invocation *invocation, struct are
 	return status == EXIT_OK ? client_change(invocation, "lease_keep", &request.base, arena) : status;
 }
 
-enum cli_exit command_lease_revoke(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_lease_keep_alive = {
+    .name = "lease keep-alive",
+    .group = "Files",
+    .summary = "renew a lease",
+    .usage = "ID",
+    .arguments = {{.type = ARG_LEASE}},
+    .options = {OPT_TIMEOUT},
+    .run = command_lease_keep,
+    .help = "Resets the lease to its full time to live, and exits. Repeat the command for as long as you\n"
+            "need the lease. It fails if the lease has already expired.\n"
+            "\n"
+            "Example\n"
+            "  etcfs lease keep-alive 694d71ddacfda227\n",
+};
+
+static enum cli_exit command_lease_revoke(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__LeaseRevokeRequest request = {
 	    .base = PROTO_BASE(etcfs__control__lease_revoke_request),
@@ -67,6 +108,21 @@ enum cli_exit command_lease_revoke(const struct invocation *invocation, struct a
 	enum cli_exit status = lease_check_id(request.id);
 	return status == EXIT_OK ? client_change(invocation, "lease_revoke", &request.base, arena) : status;
 }
+
+const struct command cmd_lease_revoke = {
+    .name = "lease revoke",
+    .group = "Files",
+    .summary = "revoke a lease and delete its keys",
+    .usage = "ID",
+    .arguments = {{.type = ARG_LEASE}},
+    .options = {OPT_TIMEOUT, OPT_FORCE_REVOKE},
+    .run = command_lease_revoke,
+    .help = "Deletes the lease and all its keys atomically. A lease that backs a node's file locks requires\n"
+            "--force, because other machines could take those locks while their holders are still running.\n"
+            "\n"
+            "Example\n"
+            "  etcfs lease revoke 694d71ddacfda227\n",
+};
 
 /* ---- all leases ---- */
 
@@ -94,7 +150,7 @@ static void leases_add(struct table *table, const Etcfs__Control__LeasesResponse
 	}
 }
 
-enum cli_exit command_lease_list(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_lease_list(const struct invocation *invocation, struct arena *arena)
 {
 	static const struct table_column columns[] = {
 	    {"LEASE", TABLE_LEFT}, {"TIME", TABLE_RIGHT}, {"GRANTED", TABLE_LEFT}, {"KEYS", TABLE_LEFT}};
@@ -117,3 +173,16 @@ enum cli_exit command_lease_list(const struct invocation *invocation, struct are
 		table_print(&table, stdout);
 	return EXIT_OK;
 }
+
+const struct command cmd_lease_list = {
+    .name = "lease list",
+    .group = "Files",
+    .summary = "list the leases and their keys",
+    .options = {OPT_TIMEOUT, OPT_LOCAL},
+    .run = command_lease_list,
+    .help = "Shows each lease with its time to live, when it was granted, and its keys. If a lease backs\n"
+            "file locks, shows the node that holds them.\n"
+            "\n"
+            "Example\n"
+            "  etcfs lease list\n",
+};

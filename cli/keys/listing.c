@@ -178,7 +178,7 @@ static enum cli_exit listing_show_past(const struct invocation *invocation, cons
 	return EXIT_OK;
 }
 
-enum cli_exit command_ls(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_ls(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__ListResponse list = ETCFS__CONTROL__LIST_RESPONSE__INIT;
 	struct moment moment;
@@ -195,3 +195,20 @@ enum cli_exit command_ls(const struct invocation *invocation, struct arena *aren
 		listing_show_response(invocation, &list, arena);
 	return status;
 }
+
+const struct command cmd_ls = {
+    .name = "ls",
+    .group = "Files",
+    .summary = "list a directory",
+    .usage = "[DIRECTORY]",
+    .arguments = {{.type = ARG_RAW_KEY, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_REVISION, OPT_LIST_RECURSIVE, OPT_LONG, OPT_AT},
+    .run = command_ls,
+    .help = "Lists DIRECTORY, or / by default. Subdirectories are shown with a trailing slash. To list a\n"
+            "directory as it was in the past, pass --at or --revision; etcfs restore --help explains WHEN.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs ls /nginx\n"
+            "  etcfs ls --long /\n"
+            "  etcfs ls --at yesterday /nginx\n",
+};

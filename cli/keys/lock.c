@@ -196,7 +196,7 @@ static enum cli_exit lock_check_place(const char *name)
 
 /* The file that it creates stays. Other programs may have opened it to wait for the lock: flock(1) would get the lock
  * of a removed file, while others lock a new one. */
-enum cli_exit command_lock(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_lock(const struct invocation *invocation, struct arena *arena)
 {
 	const char *name = invocation->arguments[0], *once = invocation->once;
 	uint64_t once_ms = 0;
@@ -226,3 +226,28 @@ enum cli_exit command_lock(const struct invocation *invocation, struct arena *ar
 		return command_fail(EXIT_FAILED, "cannot write %s: %s", name, strerror(errno));
 	return lock_run(file, name, invocation->arguments[1], until_ns);
 }
+
+const struct command cmd_lock = {
+    .name = "lock",
+    .group = "Files",
+    .summary = "run a command while holding a cluster-wide lock",
+    .usage = "FILE COMMAND",
+    .arguments = {{.type = ARG_LOCAL_FILE}, {.type = ARG_TEXT}},
+    .options = {OPT_ONCE},
+    .run = command_lock,
+    .help = "Locks a file on the mount, like flock(1), and runs COMMAND in a shell, so that only one machine\n"
+            "runs it at a time. The file is created if necessary and never deleted. The exit status is that\n"
+            "of COMMAND.\n"
+            "\n"
+            "A node that is stopped or disconnected for too long loses its locks. Before another machine can\n"
+            "get the lock, etcfs kills COMMAND and all its children (on a terminal, only COMMAND itself) and\n"
+            "exits with status 1.\n"
+            "\n"
+            "Use --once for a cron job that is installed everywhere but should run on only one machine.\n"
+            "COMMAND is skipped if it is already running, or was started within TIME. Set TIME to half the\n"
+            "interval between runs. FILE records when and where the job last ran.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs lock /etc.d/backup.lock 'backup && rotate'\n"
+            "  etcfs lock --once 30m /etc.d/cron/report 'make-report'\n",
+};

@@ -164,7 +164,7 @@ static enum cli_exit watch_run(const struct invocation *invocation, Etcfs__Contr
 	return status;
 }
 
-enum cli_exit command_watch(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_watch(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__WatchRequest request = ETCFS__CONTROL__WATCH_REQUEST__INIT;
 	enum cli_exit status = EXIT_OK;
@@ -186,3 +186,25 @@ enum cli_exit command_watch(const struct invocation *invocation, struct arena *a
 	return runs ? reload_follow(invocation, proto_bytes(request.path), arena)
 	            : watch_run(invocation, &request, arena);
 }
+
+const struct command cmd_watch = {
+    .name = "watch",
+    .group = "Files",
+    .summary = "print changes as they happen, or run a command on each",
+    .usage = "[KEY]",
+    .arguments = {{.type = ARG_RAW_KEY_TO_WATCH, .optional = true}},
+    .options = {OPT_LOCAL, OPT_START_REVISION, OPT_WATCH_EXEC, OPT_WATCH_RELOAD, OPT_SPREAD},
+    .run = command_watch,
+    .help = "Prints every change at or below KEY (default: all keys) until you interrupt it. Each line ends\n"
+            "with the user who made the change, or with the new value if the output is a pipe.\n"
+            "\n"
+            "To reload a service when its files change, pass --exec with a shell command or --reload with a\n"
+            "systemd unit. The command runs once at startup, and then whenever the files have changed and\n"
+            "been quiet for half a second. Symbolic links are followed. If etcfsd stops or crashes, watch\n"
+            "waits for it and runs the command again. See RELOADING SERVICES in etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs watch /nginx\n"
+            "  etcfs watch --json | jq -r '.change.events[].record.key'\n"
+            "  etcfs watch --exec 'nginx -t && nginx -s reload' --spread 60s /nginx\n",
+};

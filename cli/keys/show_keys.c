@@ -19,7 +19,7 @@ static ProtobufCBinaryData keys_argument(const struct invocation *invocation, si
 
 /* ---- get ---- */
 
-enum cli_exit command_get(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_get(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__GetRequest request = ETCFS__CONTROL__GET_REQUEST__INIT;
 	const Etcfs__Control__GetResponse *response;
@@ -41,6 +41,25 @@ enum cli_exit command_get(const struct invocation *invocation, struct arena *are
 		terminal_print_content(proto_bytes(response->record->value));
 	return EXIT_OK;
 }
+
+const struct command cmd_get = {
+    .name = "get",
+    .alias = "cat",
+    .group = "Files",
+    .summary = "print a file, or the value of a key",
+    .usage = "KEY",
+    .arguments = {{.type = ARG_RAW_KEY}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_REVISION, OPT_AT},
+    .run = command_get,
+    .help = "Prints the contents of a file in the cluster. The file a/b on the mount has the key /a/b. To\n"
+            "see an older version, pass --at or --revision; etcfs restore --help explains WHEN. etcfs cat is\n"
+            "an alias of this command.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs get /nginx/site.conf\n"
+            "  etcfs get --at -10m /nginx/site.conf\n"
+            "  etcfs get /nginx/site.conf --revision 41 > site.conf.old\n",
+};
 
 /* ---- put ---- */
 
@@ -93,7 +112,7 @@ static enum cli_exit keys_put(const struct invocation *invocation, Etcfs__Contro
 	return status == EXIT_OK ? client_change(invocation, "put", &request->base, arena) : status;
 }
 
-enum cli_exit command_put(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_put(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__PutRequest request = ETCFS__CONTROL__PUT_REQUEST__INIT;
 	request.key = keys_argument(invocation, 0);
@@ -107,9 +126,31 @@ enum cli_exit command_put(const struct invocation *invocation, struct arena *are
 	return status == EXIT_OK ? keys_put(invocation, &request, arena) : status;
 }
 
+const struct command cmd_put = {
+    .name = "put",
+    .group = "Files",
+    .summary = "create or overwrite a file or key",
+    .usage = "KEY [VALUE]",
+    .arguments = {{.type = ARG_RAW_KEY_TO_CHANGE}, {.type = ARG_DATA, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_TTL, OPT_LEASE},
+    .run = command_put,
+    .help = "Sets KEY to VALUE, or to standard input if VALUE is missing or '-'. An existing file keeps its\n"
+            "mode and owner. With --ttl, the key expires unless you put it again in time, which lets a\n"
+            "service register itself. With --lease, the key is deleted when that lease expires.\n"
+            "\n"
+            "KEY cannot be a directory, a symbolic link, a special file, or a path below a file. A key that\n"
+            "does not start with '/' is created with a warning, because it is not visible on the mount.\n"
+            "\n"
+            "Examples\n"
+            "  mkdir -p /etc.d/services/web    # or the directory disappears with its last file\n"
+            "  etcfs put --ttl 30s /services/web/$(hostname) 10.0.0.4:80\n"
+            "  etcfs put /motd 'Back at noon.'\n"
+            "  etcfs put /nginx/site.conf < site.conf\n",
+};
+
 /* ---- del ---- */
 
-enum cli_exit command_del(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_del(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__DeleteRequest request = {
 	    .base = PROTO_BASE(etcfs__control__delete_request),
@@ -119,3 +160,21 @@ enum cli_exit command_del(const struct invocation *invocation, struct arena *are
 	};
 	return client_change(invocation, "delete", &request.base, arena);
 }
+
+const struct command cmd_del = {
+    .name = "del",
+    .alias = "rm",
+    .group = "Files",
+    .summary = "delete a file, directory or key",
+    .usage = "KEY",
+    .arguments = {{.type = ARG_RAW_KEY_TO_CHANGE}},
+    .options = {OPT_TIMEOUT, OPT_DELETE_RECURSIVE},
+    .run = command_del,
+    .help = "Deletes KEY on all machines. A directory (KEY with a trailing '/') must be empty, unless you\n"
+            "pass --recursive. Up to 10,000 keys are deleted atomically; a larger tree takes several\n"
+            "revisions, in reverse order of the keys. etcfs rm is an alias of this command.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs del /motd\n"
+            "  etcfs del --recursive /nginx\n",
+};

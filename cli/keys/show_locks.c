@@ -40,7 +40,7 @@ static void locks_print(Etcfs__Control__Lock *const *locks, size_t count, struct
 	table_print(&table, stdout);
 }
 
-enum cli_exit command_locks(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_locks(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__LocksRequest request = ETCFS__CONTROL__LOCKS_REQUEST__INIT;
 	Etcfs__Control__Lock **locks = NULL;
@@ -62,3 +62,18 @@ enum cli_exit command_locks(const struct invocation *invocation, struct arena *a
 		locks_print(locks, count, arena);
 	return EXIT_OK;
 }
+
+const struct command cmd_locks = {
+    .name = "locks",
+    .group = "Files",
+    .summary = "show who holds or waits for file locks",
+    .options = {OPT_TIMEOUT, OPT_LOCAL},
+    .run = command_locks,
+    .help = "Lists the flock(2) and fcntl(2) locks on the mounts of all nodes, both held and requested. FILE\n"
+            "is the name the file had when it was locked. SINCE is the revision at which the lock was taken\n"
+            "or requested; for an exclusive lock, this is its fencing token. See LOCKS in etcfsd(8).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs locks\n"
+            "  etcfs locks --json | jq -r 'select(.waits | not) | .node'\n",
+};

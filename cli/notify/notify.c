@@ -290,7 +290,7 @@ static enum cli_exit notifier_round(struct notifier *notifier)
 	return EXIT_OK;
 }
 
-enum cli_exit command_notify(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_notify(const struct invocation *invocation, struct arena *arena)
 {
 	struct notifier *notifier = arena_zero(arena, 1, sizeof *notifier);
 	const char *directory = client_data_directory(invocation, arena);
@@ -331,3 +331,27 @@ enum cli_exit command_notify(const struct invocation *invocation, struct arena *
 	arena_fini(&notifier->plans_arena);
 	return status;
 }
+
+const struct command cmd_notify = {
+    .name = "notify",
+    .group = "Cluster",
+    .summary = "send a message when something needs attention",
+    .usage = "[PATH...]",
+    .arguments = {{.type = ARG_RAW_KEY, .optional = true}},
+    .repeats_up_to = COMMAND_ARGUMENTS_MAX,
+    .options = {OPT_NOTIFY_EXEC},
+    .run = command_notify,
+    .help = "Runs the shell command of --exec when a health finding appears or clears, a file is put on hold,\n"
+            "a change is reverted, or a rollout waits for approval. With PATH, it also reports the changes\n"
+            "there, with a diff of each file that every user can read. The command gets the message on\n"
+            "standard input (as JSON with --json), and its subject in $ETCFS_SUBJECT. If the command fails,\n"
+            "or takes more than a minute, it is retried, with a shorter text. Each machine sends a greeting\n"
+            "when it first runs with a new command or new paths.\n"
+            "\n"
+            "Run it as root on several members, normally with etcfs-notify.service. Those that have the same\n"
+            "command and paths share the work: only one of them sends each message.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs notify --exec 'mail -s \"$ETCFS_SUBJECT\" root'\n"
+            "  etcfs notify --json --exec 'curl -fsS --json @- https://hooks.example.com/etcfs' /nginx\n",
+};

@@ -298,7 +298,7 @@ static enum cli_exit accept_finish(const struct invocation *invocation, const Et
 	return summary->n_problems == 0 || invocation->dry_run ? EXIT_OK : EXIT_FAILED;
 }
 
-enum cli_exit command_sync_accept(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_accept(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__Acceptance none = ETCFS__CONTROL__ACCEPTANCE__INIT;
 	struct survey before = {0}, after = {0};
@@ -328,3 +328,25 @@ enum cli_exit command_sync_accept(const struct invocation *invocation, struct ar
 	survey_fini(&before);
 	return status;
 }
+
+const struct command cmd_sync_accept = {
+    .name = "sync accept",
+    .group = "Your /etc",
+    .summary = "after a cluster restore, apply its files on all machines",
+    .usage = "[PATH]",
+    .arguments = {{.type = ARG_SYNCED_KEY, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_ONLY, OPT_DRY_RUN, OPT_YES},
+    .run = command_sync_accept,
+    .help = "After the cluster is restored from a backup, every machine puts the files that differ on hold.\n"
+            "This command shows what would change on each member and observer, including the accounts, SSH\n"
+            "keys and sudo rules that would come back. Once you confirm, the machines apply exactly those\n"
+            "changes, and save their old files in /etc/etcfs-sync/.kept. Run it on a member with write\n"
+            "access, after you have run etcfs sync push on the machine that has the newest files.\n"
+            "\n"
+            "Machines that are off stay on hold; run the command again when they are back. Exits with status\n"
+            "0 only if every machine is in sync, or with --dry-run.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync accept --dry-run\n"
+            "  etcfs sync accept --yes --only 3fa1c09b5e7d2468\n",
+};

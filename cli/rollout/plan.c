@@ -355,7 +355,7 @@ static enum cli_exit plan_change(const struct invocation *invocation, Etcfs__Con
 	return EXIT_OK;
 }
 
-enum cli_exit command_rollout_plan(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_rollout_plan(const struct invocation *invocation, struct arena *arena)
 {
 	bool has_settings = invocation->bake != NULL || invocation->stage_timeout != NULL ||
 	                    invocation->approval_timeout != NULL || invocation->trust_observers;
@@ -372,7 +372,33 @@ enum cli_exit command_rollout_plan(const struct invocation *invocation, struct a
 	                   arena);
 }
 
-enum cli_exit command_rollout_promote(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_rollout_plan = {
+    .name = "rollout plan",
+    .group = "Your /etc",
+    .summary = "install changes in stages, and revert those that fail",
+    .usage = "[PATH]",
+    .arguments = {{.type = ARG_PATH_TO_READ, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_STAGES, OPT_BAKE, OPT_STAGE_TIMEOUT, OPT_APPROVAL_TIMEOUT, OPT_TRUST_OBSERVERS,
+                OPT_REMOVE},
+    .run = command_rollout_plan,
+    .help = "With --stages, creates or replaces the plan of PATH. From then on, machines that sync PATH with\n"
+            "--staged install each change stage by stage. If one of them fails its check, reload or test, or\n"
+            "stops responding, the change is reverted in the cluster. Programs that read the mount still see\n"
+            "every change immediately. Accounts, sudo rules and SSH keys are never staged or reverted.\n"
+            "\n"
+            "A stage is a number or a percentage of machines, including those of earlier stages. The stage\n"
+            "ask waits for etcfs rollout promote, and reverts the change if nobody approves it in time. The\n"
+            "last stage is always all.\n"
+            "\n"
+            "Without options, lists the plans. With PATH, also names the machines that it does not protect.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs rollout plan /nginx --stages 1,10%,all --bake 1m\n"
+            "  etcfs rollout plan /nftables.conf --stages 1,ask,all\n"
+            "  etcfs rollout plan --remove /nginx\n",
+};
+
+static enum cli_exit command_rollout_promote(const struct invocation *invocation, struct arena *arena)
 {
 	return plan_change(invocation,
 	                   invocation->all ? ETCFS__CONTROL__PLAN_ACTION__promote_all
@@ -380,12 +406,61 @@ enum cli_exit command_rollout_promote(const struct invocation *invocation, struc
 	                   arena);
 }
 
-enum cli_exit command_rollout_abort(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_rollout_promote = {
+    .name = "rollout promote",
+    .group = "Your /etc",
+    .summary = "continue a staged rollout with its next stage",
+    .usage = "PATH",
+    .arguments = {{.type = ARG_PATH_TO_READ}},
+    .options = {OPT_TIMEOUT, OPT_ALL_STAGES, OPT_EXPECTED_REVISION, OPT_MESSAGE},
+    .run = command_rollout_promote,
+    .help = "Approves a change that is waiting at an ask stage, skips the rest of a running stage, or\n"
+            "continues a stopped rollout. With --all, every machine installs the change immediately. Pass\n"
+            "--revision to be sure that you do not approve someone else's later change.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs rollout promote --revision 57 /nginx\n"
+            "  etcfs rollout promote --all /nginx\n",
+};
+
+static enum cli_exit command_rollout_abort(const struct invocation *invocation, struct arena *arena)
 {
 	return plan_change(invocation, ETCFS__CONTROL__PLAN_ACTION__abort_rollout, arena);
 }
 
-enum cli_exit command_rollout_ack(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_rollout_abort = {
+    .name = "rollout abort",
+    .group = "Your /etc",
+    .summary = "end a staged rollout, and revert its change",
+    .usage = "PATH",
+    .arguments = {{.type = ARG_PATH_TO_READ}},
+    .options = {OPT_TIMEOUT, OPT_EXPECTED_REVISION, OPT_MESSAGE, OPT_YES},
+    .run = command_rollout_abort,
+    .help = "Restores the files that last passed all stages. Machines that have already installed the change\n"
+            "go back to those files immediately. The change remains in the history. On a terminal, it asks\n"
+            "before it undoes the changes of more than one person. If it undoes other people's changes,\n"
+            "etcfs health warns until they save their files again, or until you run etcfs rollout ack.\n"
+            "\n"
+            "Example\n"
+            "  etcfs rollout abort /nginx\n",
+};
+
+static enum cli_exit command_rollout_ack(const struct invocation *invocation, struct arena *arena)
 {
 	return plan_change(invocation, ETCFS__CONTROL__PLAN_ACTION__acknowledge, arena);
 }
+
+const struct command cmd_rollout_ack = {
+    .name = "rollout ack",
+    .group = "Your /etc",
+    .summary = "acknowledge that a change was reverted",
+    .usage = "PATH",
+    .arguments = {{.type = ARG_PATH_TO_READ}},
+    .options = {OPT_TIMEOUT},
+    .run = command_rollout_ack,
+    .help = "After a revert, etcfs health warns and etcfs rollout --wait fails until the author of each\n"
+            "reverted file has saved it again, or until you run this command.\n"
+            "\n"
+            "Example\n"
+            "  etcfs rollout ack /nginx\n",
+};

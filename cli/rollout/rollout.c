@@ -441,7 +441,7 @@ static const char *rollout_key(const struct invocation *invocation, struct arena
 	return SYNCED_USERS_KEY;
 }
 
-enum cli_exit command_rollout(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_rollout(const struct invocation *invocation, struct arena *arena)
 {
 	struct bytes key = bytes_of_string(rollout_key(invocation, arena));
 	uint32_t timeout_ms;
@@ -467,3 +467,28 @@ enum cli_exit command_rollout(const struct invocation *invocation, struct arena 
 	arena_fini(&rollout.history.arena);
 	return status;
 }
+
+const struct command cmd_rollout = {
+    .name = "rollout",
+    .group = "Your /etc",
+    .summary = "show which machines have applied the latest change",
+    .usage = "[PATH]",
+    .arguments = {{.type = ARG_PATH_TO_READ, .optional = true}},
+    .options = {OPT_TIMEOUT, OPT_USERS, OPT_WAIT, OPT_OBSERVERS, OPT_FORGET},
+    .run = command_rollout,
+    .help = "Shows which revision of PATH each member has applied, and the output of any failed check or\n"
+            "reload. Machines report this through etcfs sync or root's etcfs watch --exec; for the others,\n"
+            "it shows what their store has. Without PATH, it covers every synced or watched path. Observers\n"
+            "whose profile includes PATH are counted too, grouped by profile and zone.\n"
+            "\n"
+            "Exits with status 0 only if every machine is done; an unresponsive one counts as not done.\n"
+            "--wait waits up to 3 minutes, or until one fails. To drop a retired observer from the count,\n"
+            "run etcfs rollout --forget PROFILE/NAME. Patterns such as 'web/*' match only those that are gone.\n"
+            "\n"
+            "If PATH has a plan (see etcfs rollout plan), --wait also waits for its stages, and exits with\n"
+            "status 1 if the change was stopped or reverted.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs rollout\n"
+            "  etcfs rollout --wait --timeout 30s /etc/nginx\n",
+};

@@ -302,7 +302,7 @@ static enum cli_exit add_check_overlaps(const struct synced *all, size_t count)
 	return EXIT_OK;
 }
 
-enum cli_exit command_sync_add(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_add(const struct invocation *invocation, struct arena *arena)
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena, .is_adding = true};
 	struct synced *all = arena_zero(arena, invocation->argument_count + 1, sizeof *all);
@@ -328,3 +328,53 @@ enum cli_exit command_sync_add(const struct invocation *invocation, struct arena
 	enum cli_exit finished = session.summary.n_paths != 0 ? add_finish(&session) : EXIT_OK;
 	return status != EXIT_OK ? status : finished;
 }
+
+const struct command cmd_sync_add = {
+    .name = "sync add",
+    .group = "Your /etc",
+    .summary = "start syncing a file or directory",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_LOCAL_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_TIMEOUT, OPT_AS, OPT_EXCEPT, OPT_SYNC_RELOAD, OPT_TEST, OPT_TEST_TIMEOUT, OPT_STOPPED_IF,
+                OPT_STAGED, OPT_GROUPS, OPT_RECEIVE_ONLY, OPT_ALLOW_SYSTEM_FILE, OPT_ON_CONFLICT, OPT_CHECK, OPT_USERS,
+                OPT_DRY_RUN, OPT_YES},
+    .run = command_sync_add,
+    .help = "Run this on each machine. The first one publishes its files: /etc/nginx gets the key /nginx.\n"
+            "The others show how theirs differ and ask before replacing them; the old files are saved in\n"
+            "/etc/etcfs-sync/.kept. If you decline, the differences are held. In scripts, pass --yes,\n"
+            "which also allows publishing private files. Repeating add replaces all options of the path.\n"
+            "With --json, the field \"changed\" says whether the command changed anything.\n"
+            "\n"
+            "--check runs before a change is published, and on each machine before it is applied; sudoers\n"
+            "and sshd_config are always checked. --reload names a systemd unit, or a command if it\n"
+            "contains a space or a slash. --except takes a pattern as in .gitignore, without negation:\n"
+            "'*.key', /local.conf, 'sites/**/secret'. These options and --groups can be repeated.\n"
+            "\n"
+            "--test runs after each reload. If it still fails after --test-timeout, or the machine loses\n"
+            "contact with the cluster, the machine restores its previous files. A local edit is tested\n"
+            "before it is published. With --staged, incoming changes wait for this machine's stage; see\n"
+            "etcfs rollout plan. Accounts, sudo rules and SSH keys are never tested, staged or reverted.\n"
+            "\n"
+            "A machine whose service is stopped on purpose is a standby: it installs changes, but neither\n"
+            "passes nor fails a rollout. Sync recognizes a stopped unit in --reload. For other services,\n"
+            "use --stopped-if with a command that is not also true after a crash: 'test ! -e /run/active'.\n"
+            "\n"
+            "Files are replaced by an atomic rename, which a bind mount of a single file does not follow:\n"
+            "mount the directory into containers. Of a symbolic link, only the link is synced.\n"
+            "\n"
+            "A path outside /etc needs --as, and only root may be able to write to its parent directories.\n"
+            "Files such as resolv.conf and pam.d/sshd need --allow-system-file. SSH private keys, etcfs's\n"
+            "own files and a machine's identity are never synced.\n"
+            "\n"
+            "--users syncs regular users with their passwords and groups. Memberships in system groups\n"
+            "are synced only for --groups. --except then names accounts: debian,admin.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync add --dry-run /etc/hosts\n"
+            "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
+            "  etcfs sync add /etc/nginx --reload nginx --test 'curl -fsS localhost' --staged\n"
+            "  etcfs sync add /etc/nginx --as /staging/nginx --except 'conf.d/local*'\n"
+            "  etcfs sync add /opt/app/conf --as /app\n"
+            "  etcfs sync add --users --groups sudo\n",
+};

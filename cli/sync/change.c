@@ -83,15 +83,47 @@ static enum cli_exit pause_run(const struct invocation *invocation, struct arena
 	return status;
 }
 
-enum cli_exit command_sync_pause(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_pause(const struct invocation *invocation, struct arena *arena)
 {
 	return pause_run(invocation, arena, PAUSE_BEGIN);
 }
 
-enum cli_exit command_sync_resume(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_sync_pause = {
+    .name = "sync pause",
+    .group = "Your /etc",
+    .summary = "work on a path without affecting other machines",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_ALL_SYNCED, OPT_USERS},
+    .run = command_sync_pause,
+    .help = "Stops publishing local edits and applying the cluster's changes until you run etcfs sync\n"
+            "resume. Revocations still get through: locked accounts, and deleted accounts, sudoers files and\n"
+            "authorized keys. A pause survives a reboot and shows in etcfs health. Works without etcfsd.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync pause /etc/nginx\n",
+};
+
+static enum cli_exit command_sync_resume(const struct invocation *invocation, struct arena *arena)
 {
 	return pause_run(invocation, arena, PAUSE_END);
 }
+
+const struct command cmd_sync_resume = {
+    .name = "sync resume",
+    .group = "Your /etc",
+    .summary = "continue syncing a paused path",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_ALL_SYNCED, OPT_USERS},
+    .run = command_sync_resume,
+    .help = "Edits made during the pause are published, so review them first with etcfs sync diff.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync resume /etc/nginx\n",
+};
 
 /* ---- remove ---- */
 
@@ -162,7 +194,7 @@ static bool remove_all_former(struct invocation *rest, struct arena *arena)
 	return count != 0 && rest->argument_count == 0;
 }
 
-enum cli_exit command_sync_remove(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_remove(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncRemoval output = ETCFS__CONTROL__SYNC_REMOVAL__INIT;
 	struct invocation rest = *invocation;
@@ -182,6 +214,22 @@ enum cli_exit command_sync_remove(const struct invocation *invocation, struct ar
 		control_print_json(stdout, &output.base, CONTROL_INDENTED);
 	return status;
 }
+
+const struct command cmd_sync_remove = {
+    .name = "sync remove",
+    .group = "Your /etc",
+    .summary = "stop syncing a path on this machine",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_USERS},
+    .run = command_sync_remove,
+    .help = "The files are kept, both on this machine and in the cluster. Works without etcfsd.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync remove /etc/nginx\n"
+            "  etcfs sync remove --users\n",
+};
 
 /* ---- push, pull ---- */
 
@@ -245,19 +293,54 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 	return status == EXIT_OK && session.has_missed_choice ? EXIT_FAILED : status;
 }
 
-enum cli_exit command_sync_push(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_push(const struct invocation *invocation, struct arena *arena)
 {
 	return choose_all(invocation, arena, SIDE_LOCAL);
 }
 
-enum cli_exit command_sync_pull(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_sync_push = {
+    .name = "sync push",
+    .group = "Your /etc",
+    .summary = "resolve a held change by publishing this machine's version",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_TIMEOUT, OPT_USERS, OPT_MESSAGE, OPT_YES},
+    .run = command_sync_push,
+    .help = "Makes the cluster match this machine at and below FILE, including deletions. It cannot bypass a\n"
+            "failed check. To undo it, use etcfs restore. With --users, name the accounts (default: all).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync push /etc/nginx/nginx.conf\n"
+            "  etcfs sync push --users alice\n",
+};
+
+static enum cli_exit command_sync_pull(const struct invocation *invocation, struct arena *arena)
 {
 	return choose_all(invocation, arena, SIDE_CLUSTER);
 }
 
+const struct command cmd_sync_pull = {
+    .name = "sync pull",
+    .group = "Your /etc",
+    .summary = "resolve a held change by applying the cluster's version",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_TIMEOUT, OPT_ALL_SYNCED, OPT_USERS, OPT_YES},
+    .run = command_sync_pull,
+    .help = "Makes this machine match the cluster at and below FILE, including deletions. It cannot bypass a\n"
+            "failed check. The old files are saved in /etc/etcfs-sync/.kept. With --users, name the accounts\n"
+            "(default: all). Be careful: this can remove the machine's last administrator.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync pull /etc/nginx\n"
+            "  etcfs sync pull --all\n",
+};
+
 /* ---- ack ---- */
 
-enum cli_exit command_sync_ack(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_ack(const struct invocation *invocation, struct arena *arena)
 {
 	struct session session = {.invocation = invocation, .arena = arena};
 	size_t total = 0;
@@ -279,3 +362,21 @@ enum cli_exit command_sync_ack(const struct invocation *invocation, struct arena
 		printf("acknowledged %zu replaced %s\n", total, total == 1 ? "change" : "changes");
 	return status;
 }
+
+const struct command cmd_sync_ack = {
+    .name = "sync ack",
+    .group = "Your /etc",
+    .summary = "acknowledge local edits that the cluster's version replaced",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_ALL_SYNCED, OPT_USERS},
+    .run = command_sync_ack,
+    .help = "When the cluster wins a conflict, the local version is saved in /etc/etcfs-sync/.kept and\n"
+            "reported until you acknowledge it. Read it first: if it revoked somebody's access, repeat\n"
+            "that edit. The saved files are not deleted.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync ack /etc/sudoers.d\n"
+            "  etcfs sync ack --all\n",
+};

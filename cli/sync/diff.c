@@ -77,7 +77,7 @@ enum cli_exit diff_print(struct session *session, const char *below, enum diff_c
 	return status;
 }
 
-enum cli_exit command_sync_diff(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_diff(const struct invocation *invocation, struct arena *arena)
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
 	bool differs = false;
@@ -95,3 +95,19 @@ enum cli_exit command_sync_diff(const struct invocation *invocation, struct aren
 	}
 	return status != EXIT_OK ? difference_trouble() : differs ? EXIT_FAILED : EXIT_OK;
 }
+
+const struct command cmd_sync_diff = {
+    .name = "sync diff",
+    .group = "Your /etc",
+    .summary = "show how the local files differ from the cluster's",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_TIMEOUT, OPT_USERS},
+    .run = command_sync_diff,
+    .help = "Compares FILE, or all synced paths, including private files. Lines marked + are local, and\n"
+            "lines marked - are the cluster's. Exits with 0 if they match, 1 if they differ, 2 on error.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync diff /etc/nginx\n",
+};

@@ -131,7 +131,7 @@ enum cli_exit import_apply(const struct invocation *invocation, struct synced_li
 	return status;
 }
 
-enum cli_exit command_sync_import(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_import(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncImport output = ETCFS__CONTROL__SYNC_IMPORT__INIT;
 	struct synced_list list = {0};
@@ -150,3 +150,24 @@ enum cli_exit command_sync_import(const struct invocation *invocation, struct ar
 		control_print_json(stdout, &output.base, CONTROL_INDENTED);
 	return status;
 }
+
+const struct command cmd_sync_import = {
+    .name = "sync import",
+    .group = "Your /etc",
+    .summary = "sync all the paths in an exported list",
+    .usage = "FILE",
+    .arguments = {{.type = ARG_LOCAL_FILE}},
+    .options = {OPT_IMPORT_ROOT, OPT_DRY_RUN, OPT_YES},
+    .run = command_sync_import,
+    .help = "Adds the paths in FILE (or standard input, if FILE is '-') to this machine's list, and enables\n"
+            "the sync service. Paths that are not in FILE stay in the list. Works without etcfsd, and in a\n"
+            "chroot. Read FILE first, because its check and reload commands will run as root.\n"
+            "\n"
+            "As soon as the machine reaches the cluster, the cluster's files replace the local ones, which\n"
+            "are saved in /etc/etcfs-sync/.kept and are never published. If the cluster does not have a path\n"
+            "yet, that path is held until you publish it from some machine with etcfs sync add or push.\n"
+            "\n"
+            "Examples\n"
+            "  ssh web1 etcfs sync export | etcfs sync import -\n"
+            "  etcfs sync import --root /mnt/image web.list\n",
+};

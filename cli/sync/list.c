@@ -50,7 +50,7 @@ const char *list_line(const struct synced *synced, struct arena *arena)
 	return synced->is_paused ? arena_format(arena, "%s  # paused", line) : line;
 }
 
-enum cli_exit command_sync_list(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_list(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncSettingsList output = ETCFS__CONTROL__SYNC_SETTINGS_LIST__INIT;
 	enum cli_exit status = EXIT_OK;
@@ -75,8 +75,19 @@ enum cli_exit command_sync_list(const struct invocation *invocation, struct aren
 	return status;
 }
 
+const struct command cmd_sync_list = {
+    .name = "sync list",
+    .group = "Your /etc",
+    .summary = "list the synced paths with their options",
+    .run = command_sync_list,
+    .help = "Each line can be pasted after etcfs sync add on another machine. Works without etcfsd.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync list\n",
+};
+
 /* A list that lacks a path would look complete on the next machine. */
-enum cli_exit command_sync_export(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_export(const struct invocation *invocation, struct arena *arena)
 {
 	struct synced_list list;
 	struct problem problem;
@@ -94,3 +105,15 @@ enum cli_exit command_sync_export(const struct invocation *invocation, struct ar
 	fputs(synced_export(&list, arena), stdout);
 	return EXIT_OK;
 }
+
+const struct command cmd_sync_export = {
+    .name = "sync export",
+    .group = "Your /etc",
+    .summary = "print the list of synced paths, for use on a new machine",
+    .run = command_sync_export,
+    .help = "Prints the synced paths with their options, including the check and reload commands, but not\n"
+            "the files. Pass the list to etcfs sync import or etcfs setup --sync-list. Works without etcfsd.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync export > web.list\n",
+};

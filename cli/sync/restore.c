@@ -226,7 +226,7 @@ static enum cli_exit restore_offer(struct session *session)
 
 /* ---- the command ---- */
 
-enum cli_exit command_restore(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_restore(const struct invocation *invocation, struct arena *arena)
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
 	enum cli_exit status = trees_check_restore(invocation, arena);
@@ -251,3 +251,36 @@ enum cli_exit command_restore(const struct invocation *invocation, struct arena 
 	}
 	return status;
 }
+
+const struct command cmd_restore = {
+    .name = "restore",
+    .group = "History",
+    .summary = "undo changes, or recover files from a backup",
+    .usage = "[PATH]",
+    .arguments = {{.type = ARG_PATH_TO_CHANGE, .optional = true, .names_account = true}},
+    .options = {OPT_TIMEOUT, OPT_AT, OPT_FROM, OPT_RESTORE_TO, OPT_RESTORE_LOCAL, OPT_PASSPHRASE_FILE, OPT_CHECK,
+                OPT_USERS, OPT_MESSAGE, OPT_DRY_RUN, OPT_YES},
+    .run = command_restore,
+    .help = "Puts a file or directory back the way it was, on all machines: contents, modes, owners, links\n"
+            "and extended attributes. Files deleted since then come back, and files added since then are\n"
+            "deleted. The restore is atomic, and you can undo it by restoring the revision before it. On a\n"
+            "terminal, it shows the changes and asks first. See PAST REVISIONS in etcfs(1).\n"
+            "\n"
+            "WHEN is a revision from etcfs log (4711), an age (-10m), or a time. A date with a time, such as\n"
+            "2026-12-01T13:00, is UTC unless it has an offset. Anything else that date -d accepts is local\n"
+            "time: 14:05, yesterday, '10 minutes ago'.\n"
+            "\n"
+            "With --from, the files come from a backup of any cluster, and --to restores them to another\n"
+            "path. With --users, it restores the synced accounts, or only the user or group named by PATH,\n"
+            "including passwords, group memberships and deleted accounts.\n"
+            "\n"
+            "Without a quorum, --local restores synced files on this machine from its own copy of the history,\n"
+            "with the usual check and reload. Sync then publishes the result like any other local edit. Edits\n"
+            "that were never published are not in the history; they are moved to /etc/etcfs-sync/.kept.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs restore --at -10m --dry-run /nginx\n"
+            "  etcfs restore --at 4711 /nginx/site.conf\n"
+            "  etcfs restore --at -1h --users anna\n"
+            "  etcfs restore --from monday.etcfs /nginx\n",
+};

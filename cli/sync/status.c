@@ -59,7 +59,7 @@ static enum cli_exit status_warn(const Etcfs__Control__SyncPath *path, const str
 	return path->n_kept != 0 || late != NULL ? EXIT_FAILED : EXIT_OK;
 }
 
-enum cli_exit command_sync(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync(const struct invocation *invocation, struct arena *arena)
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
 	const Etcfs__Control__SyncSummary *summary = &session.summary;
@@ -94,3 +94,39 @@ enum cli_exit command_sync(const struct invocation *invocation, struct arena *ar
 		                                    : "configure your init system to run 'etcfs sync serve'");
 	return status;
 }
+
+const struct command cmd_sync = {
+    .name = "sync",
+    .group = "Your /etc",
+    .summary = "keep files in /etc identical on all machines",
+    .options = {OPT_TIMEOUT},
+    .run = command_sync,
+    .help = "Keeps chosen files and directories of the real /etc identical on all your machines. Run etcfs\n"
+            "sync add once on each machine, then edit the files on any of them as usual. Each edit is\n"
+            "checked and published to the cluster, and the other machines apply it and reload the service.\n"
+            "The files stay on the local disk, so they keep working when the cluster is down.\n"
+            "\n"
+            "If a change conflicts with another, fails its check or looks like an accident, it is held: both\n"
+            "versions stay as they are until you decide. Compare them with etcfs sync diff, then keep this\n"
+            "machine's with push or the cluster's with pull. See SYNCED FILES in etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
+            "  etcfs sync                    # short for etcfs sync status\n",
+};
+
+const struct command cmd_sync_status = {
+    .name = "sync status",
+    .group = "Your /etc",
+    .summary = "show whether each path is in sync, and if not, why",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_TIMEOUT, OPT_USERS},
+    .run = command_sync,
+    .help = "Shows whether each synced path matches the cluster, is waiting, or is held. Exits with status 1\n"
+            "if anything is held, a change is over 30 seconds late, or the sync service is not running.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync status --json | jq -r '.paths[].files[].path'\n",
+};

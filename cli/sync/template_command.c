@@ -93,7 +93,7 @@ static enum cli_exit marking_run(struct session *session, const struct selection
 	return EXIT_OK;
 }
 
-enum cli_exit command_sync_template(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_template(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncTemplates output = ETCFS__CONTROL__SYNC_TEMPLATES__INIT;
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
@@ -117,3 +117,29 @@ enum cli_exit command_sync_template(const struct invocation *invocation, struct 
 		control_print_json(stdout, &output.base, CONTROL_INDENTED);
 	return status;
 }
+
+const struct command cmd_sync_template = {
+    .name = "sync template",
+    .group = "Your /etc",
+    .summary = "give a synced file different values on each machine",
+    .usage = "[FILE...]",
+    .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
+    .repeats_up_to = COMMAND_FILES_MAX,
+    .options = {OPT_TIMEOUT, OPT_OFF, OPT_MESSAGE, OPT_YES},
+    .run = command_sync_template,
+    .help = "Marks FILE as a template on all machines. Without FILE, it lists the templates. Add tags to the\n"
+            "template with etcfs edit, and each machine replaces them when it installs the file:\n"
+            "\n"
+            "  {{etcfs hostname}}                the host name\n"
+            "  {{etcfs shortname}}               the host name up to the first dot\n"
+            "  {{etcfs fqdn}}                    the fully qualified name, from the host name or /etc/hosts\n"
+            "  {{etcfs address 10.0.0.0/24}}     the machine's address in this network\n"
+            "  {{etcfs choose lb1=150 *=100}}    the value of the first pattern that matches the host name\n"
+            "\n"
+            "You can still edit the installed file on any machine, except for the lines that have tags. If a\n"
+            "machine cannot render the template, it keeps its old file, and etcfs sync names the line.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs sync template /etc/postfix/main.cf\n"
+            "  etcfs edit /etc/postfix/main.cf\n",
+};

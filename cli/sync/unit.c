@@ -59,7 +59,7 @@ enum cli_exit unit_enable(struct session *session)
 	                             "or configure your init system to run 'etcfs sync serve'");
 }
 
-enum cli_exit command_sync_serve(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_serve(const struct invocation *invocation, struct arena *arena)
 {
 	struct problem problem;
 	enum cli_exit status = session_prepare(invocation);
@@ -67,3 +67,16 @@ enum cli_exit command_sync_serve(const struct invocation *invocation, struct are
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	return status;
 }
+
+const struct command cmd_sync_serve = {
+    .name = "sync serve",
+    .group = "Your /etc",
+    .summary = "run the service that publishes and applies changes",
+    .options = {OPT_TIMEOUT},
+    .run = command_sync_serve,
+    .help = "You rarely run this yourself: etcfs-sync.service does, and etcfs sync add starts that unit. It\n"
+            "waits for etcfsd and a quorum, logs to standard error, and is safe to kill at any time.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync serve\n",
+};

@@ -123,7 +123,7 @@ static enum cli_exit wait_show(const struct invocation *invocation, const Etcfs_
 	                                                  "this machine's own files; run 'etcfs sync' for details");
 }
 
-enum cli_exit command_sync_wait(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_sync_wait(const struct invocation *invocation, struct arena *arena)
 {
 	uint32_t timeout_ms;
 	enum cli_exit status = session_prepare(invocation);
@@ -140,3 +140,18 @@ enum cli_exit command_sync_wait(const struct invocation *invocation, struct aren
 			return wait_show(invocation, &output);
 	}
 }
+
+const struct command cmd_sync_wait = {
+    .name = "sync wait",
+    .group = "Your /etc",
+    .summary = "wait until every path has been synced once",
+    .options = {OPT_TIMEOUT},
+    .run = command_sync_wait,
+    .help = "Exits with status 0 once the cluster's version of every path has been installed on this machine,\n"
+            "and immediately if that happened earlier. Exits with status 1 after 90 seconds (or --timeout),\n"
+            "or sooner if the remaining paths need an administrator. It does not wait for reloads or later\n"
+            "changes. To make a service wait at boot, order it after etcfs-synced.service.\n"
+            "\n"
+            "Example\n"
+            "  etcfs sync wait --timeout 5m\n",
+};

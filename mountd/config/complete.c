@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers shells that complete the options of etcfsd, in the same way as etcfs does: see cli/complete.h. */
+/* Answers shells that complete the options of etcfsd, in the same way as etcfs does (cli/parser/complete.h). */
 #include <string.h>
 
 #include "mountd/config/option_table.h"

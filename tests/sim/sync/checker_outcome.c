@@ -79,7 +79,7 @@ void checker_see_command(const struct process *process, enum cli_exit status)
 	checker_see_sync(process);
 	if (process->intent == INTENT_ACK || (process->intent == INTENT_ADD && machine->worker == NULL))
 		checker_see_consent(machine, process->chosen);
-	if (process->command == command_sync && strncmp(machine->output, "same ", strlen("same ")) == 0 &&
+	if (process->command == &cmd_sync && strncmp(machine->output, "same ", strlen("same ")) == 0 &&
 	    checker_differences(machine).count != 0)
 		world_fail(PROMISE_NEVER_SILENT, "%s differs from the cluster, but etcfs sync says: %s", machine->label,
 		           machine->output);

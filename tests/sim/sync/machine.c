@@ -219,7 +219,7 @@ WRAP(enum err, channel_send, int socket, const Sync__Progress *progress)
 static void except_unknown_writer(const struct process *process)
 {
 	const struct machine *machine = process->machine;
-	if (process->command == command_sync || machine->boot_ends_ns == machine->booted_ns)
+	if (process->command == &cmd_sync || machine->boot_ends_ns == machine->booted_ns)
 		return;
 	checker_excuse_edits(machine, "unknown-writer");
 	if (world_is(SHAPES_ACCESS))
@@ -231,11 +231,11 @@ static void machine_run_command(struct process *process)
 	AUTO_ARENA struct arena arena = {0};
 	struct machine *machine = process->machine;
 	except_unknown_writer(process);
-	enum cli_exit status = process->command(process->invocation, &arena);
+	enum cli_exit status = process->command->run(process->invocation, &arena);
 	world_show(machine->label, "the command exits with status %d: %s", status, machine->output);
 	except_unknown_writer(process);
 	checker_see_command(process, status);
-	if (process->command != command_sync)
+	if (process->command != &cmd_sync)
 		timer_set(100 * MS, machine_read_list, machine);
 }
 
@@ -269,13 +269,13 @@ bool machine_run(struct machine *machine, const char *word, const char *name)
 	static struct invocation invocations[MACHINES_MAX];
 	static const struct {
 		const char *word;
-		command_run *run;
+		const struct command *declared;
 		enum intent intent;
-	} commands[] = {{"status", command_sync, INTENT_NONE},        {"add", command_sync_add, INTENT_ADD},
-	                {"push", command_sync_push, INTENT_PUSH},     {"pull", command_sync_pull, INTENT_PULL},
-	                {"pause", command_sync_pause, INTENT_NONE},   {"resume", command_sync_resume, INTENT_NONE},
-	                {"remove", command_sync_remove, INTENT_NONE}, {"ack", command_sync_ack, INTENT_ACK},
-	                {"import", command_sync_import, INTENT_NONE}};
+	} commands[] = {{"status", &cmd_sync, INTENT_NONE},        {"add", &cmd_sync_add, INTENT_ADD},
+	                {"push", &cmd_sync_push, INTENT_PUSH},     {"pull", &cmd_sync_pull, INTENT_PULL},
+	                {"pause", &cmd_sync_pause, INTENT_NONE},   {"resume", &cmd_sync_resume, INTENT_NONE},
+	                {"remove", &cmd_sync_remove, INTENT_NONE}, {"ack", &cmd_sync_ack, INTENT_ACK},
+	                {"import", &cmd_sync_import, INTENT_NONE}};
 	size_t at = 0;
 	if (!machine->is_up || machine->command != NULL)
 		return false;
@@ -290,12 +290,12 @@ bool machine_run(struct machine *machine, const char *word, const char *name)
 	if (!invocation->users || name != NULL)
 		invocation->arguments[invocation->argument_count++] =
 		    invocation->users ? name + 1 : view_path(name ?: "");
-	process->command = commands[at].run;
+	process->command = commands[at].declared;
 	process->intent = commands[at].intent;
 	process->chosen = name ?: "";
-	if (process->command == command_sync_add)
+	if (process->command == &cmd_sync_add)
 		machine_add_options(machine, invocation);
-	if (process->command == command_sync_import)
+	if (process->command == &cmd_sync_import)
 		machine_write_list(machine, invocation);
 	machine->output = "";
 	world_trace(machine->label, "$ etcfs sync %s %s", word, invocation->arguments[0] ?: "");

@@ -16,8 +16,8 @@ struct process {
 	struct machine *machine; /* NULL: the slot is free */
 	void (*run)(struct process *process);
 	struct invocation *invocation;
-	struct synced synced; /* of a worker */
-	command_run *command; /* NULL: it is a worker */
+	struct synced synced;          /* of a worker */
+	const struct command *command; /* NULL: it is a worker */
 	enum intent intent;
 	const char *chosen; /* the name that the intent applies to, with all below it */
 	struct open_file {

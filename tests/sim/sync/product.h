@@ -4,7 +4,7 @@
 
 #include "api/control/control.h"
 #include "base/proto.h"
-#include "cli/common/command.h"
+#include "cli/parser/commands.h"
 #include "client/local/preview.h"
 #include "client/local/shell.h"
 #include "client/local/synced.h"

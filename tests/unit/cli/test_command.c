@@ -9,7 +9,10 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cli/command_table.h"
+#include "cli/parser/arguments.h"
+#include "cli/parser/commands.h"
+#include "cli/parser/help.h"
+#include "cli/parser/parse.h"
 #include "cli/remount.h"
 
 static struct invocation invocation;
@@ -165,20 +168,50 @@ static void the_first_of_two_words_may_be_a_command_or_not(void **state)
 	assert_string_equal(command->name, "member");
 }
 
-static void the_table_is_whole(void **state)
+static void expect_usage_to_match_arguments(const struct command *declared)
+{
+	const char *word = declared->usage ?: "";
+	size_t count = 0;
+	for (; word[0] != '\0' && word[0] != '|' && strcmp(word, "[ARG...]") != 0; count++) {
+		assert_true(count < COMMAND_DECLARED_ARGUMENTS_MAX);
+		assert_int_not_equal(declared->arguments[count].type, ARG_NONE);
+		assert_int_equal(declared->arguments[count].optional, word[0] == '[');
+		size_t size = strcspn(word, " ");
+		assert_true(memchr(word, '.', size) == NULL || declared->repeats_up_to > count + 1);
+		word += size + strspn(word + size, " ");
+	}
+	assert_true(count == COMMAND_DECLARED_ARGUMENTS_MAX || declared->arguments[count].type == ARG_NONE);
+}
+
+static void the_declarations_are_consistent(void **state)
 {
 	for (size_t at = 0; at < command_count; at++) {
-		bool parent = commands[at].run == NULL;
-		for (size_t other = 0; other < command_count; other++)
-			parent = parent || command_is_below(&commands[other], &commands[at]);
-		assert_true(commands[at].arguments_max <= COMMAND_FILES_MAX);
-		assert_true(!parent || commands[at].arguments_max == 0 || commands[at].run != NULL);
-		for (const char *letter = commands[at].options; *letter != '\0'; letter++) {
-			size_t option = 0;
-			while (option < command_option_count && command_options[option].letter != *letter)
-				option++;
-			assert_true(option < command_option_count);
+		assert_true(command_arguments_max(command_list[at]) <= COMMAND_FILES_MAX);
+		if (command_list[at]->run != NULL)
+			expect_usage_to_match_arguments(command_list[at]);
+		else
+			assert_true(command_has_below(command_list[at]) &&
+			            command_arguments_max(command_list[at]) == 0);
+	}
+}
+
+static void each_option_is_used_and_unambiguous(void **state)
+{
+	for (enum option_id id = OPT_NONE + 1; id < OPT_END; id++) {
+		const struct command_option *option = command_option_get(id);
+		const char short_name[] = {'-', option->short_name, '\0'};
+		bool is_used = false;
+		assert_int_equal(option->argument == NULL, option->type == ARG_NONE);
+		for (size_t at = 0; at < command_count; at++) {
+			if (!command_takes(command_list[at], option))
+				continue;
+			is_used = true;
+			assert_ptr_equal(command_option_find(command_list[at], option->name, strlen(option->name)),
+			                 option);
+			if (option->short_name != 0)
+				assert_ptr_equal(command_option_find(command_list[at], short_name, 2), option);
 		}
+		assert_true(is_used);
 	}
 }
 
@@ -207,7 +240,8 @@ static void the_help_leads_to_each_command_that_is_not_hidden(void **state)
 	static const char *const hidden[] = {"members", "version", "help"};
 	const struct command *top = NULL;
 	size_t hidden_count = 0;
-	for (const struct command *row = commands; row < commands + command_count; row++) {
+	for (size_t at = 0; at < command_count; at++) {
+		const struct command *row = command_list[at];
 		char column[64];
 		top = command_is_below(row, NULL) ? row : top;
 		snprintf(column, sizeof column, row == top ? " %-9s %s" : "  %-16s  %s", row->name, row->summary);
@@ -368,7 +402,8 @@ int main(void)
 	    CASE(an_unknown_command_finds_the_nearest),
 	    CASE(a_command_may_have_two_words),
 	    CASE(the_first_of_two_words_may_be_a_command_or_not),
-	    CASE(the_table_is_whole),
+	    CASE(the_declarations_are_consistent),
+	    CASE(each_option_is_used_and_unambiguous),
 	    CASE(the_help_of_a_first_word_shows_the_second_ones),
 	    CASE(the_help_leads_to_each_command_that_is_not_hidden),
 	    CASE(the_overview_has_each_group_once_and_fits_a_screen),

@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cli/command_table.h"
+#include "cli/parser/arguments.h"
+#include "cli/parser/commands.h"
+#include "cli/parser/parse.h"
 #include "client/terminal/terminal.h"
 
 enum { WORDS_MAX = COMMAND_FILES_MAX + 32, WORDS_SHOWN = 32, SECONDS_MAX = 30, NOBODY = 65534 };
@@ -95,6 +97,12 @@ static const char *next_argument(const char *argument)
 	return argument + strspn(argument, " ");
 }
 
+static size_t required_count(const struct command *command)
+{
+	static const struct invocation no_options;
+	return command_arguments_min(command, &no_options);
+}
+
 static struct line line_begin(const struct command *command)
 {
 	struct line line = {.words = {"etcfs"}, .count = 1};
@@ -108,8 +116,8 @@ static struct line line_begin(const struct command *command)
 static struct line line_of(const struct command *command, size_t changed, const char *change)
 {
 	struct line line = line_begin(command);
-	const char *argument = command->arguments;
-	size_t count = command->arguments_min > changed ? command->arguments_min : changed;
+	const char *argument = command->usage ?: "";
+	size_t count = required_count(command) > changed ? required_count(command) : changed;
 	for (size_t at = 1; at <= count; at++, argument = next_argument(argument))
 		line_add(&line, at == changed ? change : kinds[kind_of(argument + (argument[0] == '['))].right);
 	for (size_t at = 0; at < sizeof needs / sizeof *needs; at++)
@@ -180,9 +188,9 @@ static void expect_wrong_words(const struct command *command)
 	line_add(&line, "--no-such-option");
 	expect_usage_of_options(command, line);
 	line = line_of(command, 0, NULL);
-	if (command->arguments_min > 0)
+	if (required_count(command) > 0)
 		expect_usage(line_begin(command));
-	for (size_t at = command->arguments_min; at <= command->arguments_max; at++)
+	for (size_t at = required_count(command); at <= command_arguments_max(command); at++)
 		line_add(&line, "more");
 	if (!command_takes_program(command))
 		expect_usage(line);
@@ -190,9 +198,9 @@ static void expect_wrong_words(const struct command *command)
 
 static void expect_wrong_arguments(const struct command *command)
 {
-	const char *argument = command->arguments;
+	const char *argument = command->usage ?: "";
 	for (size_t at = 1; argument[0] != '\0' && argument[0] != '|'; at++, argument = next_argument(argument)) {
-		if (at > command->arguments_max && command_takes_program(command))
+		if (at > command_arguments_max(command) && command_takes_program(command))
 			break;
 		size_t kind = kind_of(argument + (argument[0] == '['));
 		if (kinds[kind].wrong != NULL)
@@ -214,7 +222,7 @@ static void expect_wrong_options(const struct command *command, bool asks_daemon
 			expect_usage_of_options(command, line); /* without its value */
 		else
 			line.words[line.count - 1] = arena_format(&arena, "%s=maybe", option->name);
-		bool is_used = option->letter != 0 && option->letter != COMMAND_REMOTE;
+		bool is_used = option->scope == OPTION_LISTED;
 		size_t kind = option->argument != NULL ? kind_of(option->argument) : 0;
 		if (option->argument != NULL)
 			line_add(&line, kinds[kind].wrong != NULL ? kinds[kind].wrong : "");
@@ -226,7 +234,7 @@ static void expect_wrong_options(const struct command *command, bool asks_daemon
 static void each_command_refuses_wrong_usage(void **state)
 {
 	for (size_t at = 0; at < command_count; at++) {
-		const struct command *command = &commands[at];
+		const struct command *command = command_list[at];
 		if (command->run == NULL) {
 			struct line line = line_begin(command);
 			expect_usage(line);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/alias.h"
+#include "cli/parser/alias.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/complete.h"
+#include "cli/parser/complete.h"
 
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/time.h>
@@ -13,7 +12,8 @@
 
 #include "base/proto.h"
 #include "base/visible.h"
-#include "cli/command_table.h"
+#include "cli/parser/commands.h"
+#include "cli/parser/resolve.h"
 #include "client/local/synced.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
@@ -170,32 +170,25 @@ static void complete_synced(struct completion *completion)
 
 /* ---- what belongs at a place ---- */
 
-/* By the name of the value in the help. */
-static const struct {
-	const char *name;
-	void (*complete)(struct completion *completion);
-} complete_kinds[] = {
-    {"KEY", complete_keys},           {"PATH", complete_keys},
-    {"DIRECTORY", complete_keys},     {"NAME", complete_members},
-    {"ID", complete_leases},          {"N", complete_revisions},
-    {"WHEN", complete_revisions},     {"A", complete_revisions},
-    {"B", complete_revisions},        {"FILE", complete_files},
-    {"NAME=ADDRESS", complete_files}, /* of etcfs setup, which also takes a file */
-    {"DIR", complete_directories},    {"CMD", complete_programs},
-    {"PROFILE", complete_profiles},   {"RULE", complete_conflict_rules},
+static void (*const completers[ARG_TYPE_COUNT])(struct completion *completion) = {
+    [ARG_TIME] = complete_revisions,
+    [ARG_MEMBER] = complete_members,
+    [ARG_LEASE] = complete_leases,
+    [ARG_PROFILE] = complete_profiles,
+    [ARG_CONFLICT_RULE] = complete_conflict_rules,
+    [ARG_PROGRAM] = complete_programs,
+    [ARG_LOCAL_FILE] = complete_files,
+    [ARG_LOCAL_DIRECTORY] = complete_directories,
+    [ARG_SYNCED_FILE] = complete_synced,
+    [ARG_SYNCED_KEY] = complete_synced,
 };
 
-static void complete_value(struct completion *completion, struct bytes name)
+static void complete_value(struct completion *completion, enum argument_type type)
 {
-	for (size_t at = 0; at < sizeof complete_kinds / sizeof *complete_kinds; at++)
-		if (bytes_equal(name, bytes_of_string(complete_kinds[at].name)))
-			complete_kinds[at].complete(completion);
-}
-
-static void complete_option_value(struct completion *completion, const struct command_option *option)
-{
-	if (option->offset != offsetof(struct invocation, limit)) /* a number of changes, not a revision */
-		complete_value(completion, bytes_of_string(option->argument));
+	if (completers[type] != NULL)
+		completers[type](completion);
+	else if (resolve_is_key(type))
+		complete_keys(completion);
 }
 
 static void complete_options(struct completion *completion)
@@ -210,22 +203,8 @@ static void complete_options(struct completion *completion)
 static void complete_commands(struct completion *completion)
 {
 	for (size_t at = 0; at < command_count; at++)
-		if (commands[at].group != NULL && command_is_below(&commands[at], completion->command))
-			completion_offer(completion, command_last_word(&commands[at]), commands[at].summary);
-}
-
-/* command.arguments has the names of the values, such as "KEY [VALUE]". The last one may be repeated. */
-static void complete_argument(struct completion *completion)
-{
-	const char *at = completion->command->arguments;
-	for (size_t skipped = 0; skipped < completion->argument_count && strchr(at, ' ') != NULL; skipped++)
-		at = strchr(at, ' ') + 1;
-	at += strspn(at, "[");
-	if (at[0] != '\0' && strncmp(completion->command->name, "sync ", strlen("sync ")) == 0 &&
-	    completion->command->run != command_sync_add && completion->command->run != command_sync_import)
-		complete_synced(completion);
-	else
-		complete_value(completion, bytes_of(at, strcspn(at, " ].")));
+		if (command_list[at]->group != NULL && command_is_below(command_list[at], completion->command))
+			completion_offer(completion, command_last_word(command_list[at]), command_list[at]->summary);
 }
 
 /* ---- the words before ---- */
@@ -254,7 +233,7 @@ static void completion_read_option(struct completion *completion, const char *wo
 static bool completion_is_in_program(const struct completion *completion)
 {
 	return command_takes_program(completion->command) &&
-	       completion->argument_count >= completion->command->arguments_max;
+	       completion->argument_count >= command_arguments_max(completion->command);
 }
 
 /* False: there is no such command. */
@@ -270,7 +249,7 @@ static bool completion_read(struct completion *completion, const char *word)
 		completion_read_option(completion, word);
 	} else if (command_has_below(completion->command)) {
 		completion->command = command_find(completion->command, word, &nearest);
-		if (completion->command != NULL && completion->command->run == command_help)
+		if (completion->command != NULL && completion->command->arguments[0].type == ARG_COMMAND)
 			completion->command = NULL; /* the names of commands follow */
 		else
 			return completion->command != NULL;
@@ -294,13 +273,13 @@ static void completion_answer(struct completion *completion)
 		completion->word = equals + 1;
 	}
 	if (option != NULL && option->argument != NULL)
-		complete_option_value(completion, option);
+		complete_value(completion, option->type);
 	else if (word[0] == '-')
 		complete_options(completion);
 	else if (command_has_below(completion->command))
 		complete_commands(completion);
 	else
-		complete_argument(completion);
+		complete_value(completion, command_argument_get(completion->command, completion->argument_count)->type);
 }
 
 /* ---- manners ---- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replaces paths of files on a mount by their keys. The mount itself tells the key of a file. */
+#include "cli/parser/resolve.h"
+
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
@@ -10,10 +11,7 @@
 
 #include "base/filename.h"
 #include "base/limits.h"
-#include "cli/alias.h"
-#include "cli/cluster/cert.h"
-#include "cli/command_table.h"
-#include "cli/files/account_keys.h"
+#include "cli/parser/alias.h"
 #include "client/local/synced.h"
 #include "client/node/client.h"
 #include "client/node/locate.h"
@@ -127,8 +125,6 @@ static const char *resolve_synced_relative(const char *word, struct arena *arena
 
 static enum cli_exit resolve_word(struct arena *arena, const char **word)
 {
-	if (*word == NULL)
-		return EXIT_OK;
 	if (**word == '\0') /* an unset variable of a script must not mean everything */
 		return command_fail(EXIT_USAGE, "the key or path is empty; use / to select all keys");
 	if (!command_is_path(*word)) {
@@ -180,57 +176,14 @@ static const char *resolve_cut_at_link(struct arena *arena, const char **word)
 }
 
 /* A path of the past has the key of today's file. So a command that changes files must not accept it. */
-static enum cli_exit resolve_check_past(const struct command *command, const char *word, struct arena *arena)
+static enum cli_exit resolve_check_past(const char *word, struct arena *arena)
 {
-	command_run *const changing[] = {command_put,     command_del,   command_edit,
-	                                 command_restore, command_apply, command_import};
 	char real[PATH_MAX];
-	bool changes = false;
-	for (size_t i = 0; i < sizeof changing / sizeof *changing; i++)
-		changes = changes || command->run == changing[i];
-	if (!changes || word == NULL || word[0] == '\0' || !command_is_path(word) ||
-	    realpath(resolve_directory(word, arena), real) == NULL || strstr(real, "/.etcfs/at/") == NULL)
+	if (!command_is_path(word) || realpath(resolve_directory(word, arena), real) == NULL ||
+	    strstr(real, "/.etcfs/at/") == NULL)
 		return EXIT_OK;
 	return command_fail(EXIT_USAGE, "%s is a past version, which is read-only; specify the current file or its key",
 	                    word);
-}
-
-static bool resolve_is_key(const char *argument)
-{
-	static const char *const names[] = {"KEY", "PATH", "DIRECTORY"};
-	argument += argument[0] == '[';
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		if (strncmp(argument, names[i], strlen(names[i])) == 0)
-			return true;
-	return false;
-}
-
-/* As if a variable of a script were not set. Without an empty certificate or user, those of the environment count. */
-static enum cli_exit resolve_check_options(const struct command *command, const struct invocation *invocation)
-{
-	for (size_t at = 0; at < command_option_count; at++) {
-		const struct command_option *option = &command_options[at];
-		if (option->argument == NULL || option->letter == COMMAND_REMOTE || !command_takes(command, option))
-			continue;
-		const char *value = *(const char *const *)((const char *)invocation + option->offset);
-		if (value != NULL && value[0] == '\0')
-			return command_fail(EXIT_USAGE, "%s must not be empty; usage: %s %s", option->name,
-			                    option->name, option->argument);
-	}
-	return EXIT_OK;
-}
-
-/* The other commands take raw keys, or names that the store need not know: those in a backup, or of future files. */
-static bool resolve_accepts_alias(const struct command *command, const struct invocation *invocation)
-{
-	command_run *const accepting[] = {
-	    command_edit,          command_log,        command_diff,    command_restore,      command_export,
-	    command_apply,         command_import,     command_rollout, command_rollout_plan, command_rollout_promote,
-	    command_rollout_abort, command_rollout_ack};
-	for (size_t i = 0; i < sizeof accepting / sizeof *accepting; i++)
-		if (command->run == accepting[i])
-			return invocation->from == NULL && !client_is_remote(invocation);
-	return false;
 }
 
 /* A link to the mount may itself be a synced file. */
@@ -241,72 +194,33 @@ static bool resolve_alias_is_synced(const char *word, const struct alias *alias,
 	return strcmp(alias->prefix, word) == 0 && resolve_synced_relative(word, arena) != NULL;
 }
 
-static enum cli_exit resolve_key(const struct command *command, const struct invocation *invocation,
-                                 struct arena *arena, const char **word)
+bool resolve_is_key(enum argument_type type)
+{
+	return type >= ARG_RAW_KEY;
+}
+
+enum cli_exit resolve_key(enum argument_type type, const struct invocation *invocation, struct arena *arena,
+                          const char **word)
 {
 	struct alias alias;
 	const char *key = NULL;
 	enum cli_exit status = EXIT_OK;
-	if (*word != NULL && resolve_accepts_alias(command, invocation) && alias_find(*word, arena, &alias) &&
-	    !resolve_alias_is_synced(*word, &alias, arena))
+	if (type == ARG_KEY_TO_SYNC && !command_is_path(*word))
+		return EXIT_OK;
+	bool accepts_alias = (type == ARG_PATH_TO_READ || type == ARG_PATH_TO_CHANGE) && invocation->from == NULL &&
+	                     !client_is_remote(invocation);
+	if (accepts_alias && alias_find(*word, arena, &alias) && !resolve_alias_is_synced(*word, &alias, arena))
 		status = alias_resolve(invocation, *word, alias, arena, &key);
 	if (key != NULL)
 		*word = resolve_slash(*word, key, arena);
 	if (key != NULL || status != EXIT_OK)
 		return status;
-	status = resolve_check_past(command, *word, arena);
-	return status == EXIT_OK ? resolve_word(arena, word) : status;
-}
-
-static enum cli_exit resolve_argument(const struct command *command, const struct invocation *invocation,
-                                      const char *name, struct arena *arena, const char **word)
-{
-	if (resolve_is_key(name))
-		return resolve_key(command, invocation, arena, word);
-	if ((*word)[0] == '\0' && strncmp(name, "[VALUE", 6) != 0)
-		return command_fail(EXIT_USAGE, "arguments must not be empty; usage: etcfs %s %s", command->name,
-		                    command->arguments);
-	return EXIT_OK;
-}
-
-/* With --users, the last argument names an account. The key of all accounts takes its place. */
-static enum cli_exit resolve_account(const struct command *command, struct arena *arena, struct invocation *invocation)
-{
-	const char **last = &invocation->arguments[command->arguments_max - 1];
-	if (*last != NULL && (**last == '\0' || strpbrk(*last, "/:") != NULL))
-		return command_fail(EXIT_USAGE,
-		                    "invalid account name '%s'; with --users, specify a user or group name, or omit it "
-		                    "to select all accounts",
-		                    *last);
-	invocation->account = *last;
-	invocation->argument_count = command->arguments_max;
-	*last = account_keys_top(arena);
-	return EXIT_OK;
-}
-
-enum cli_exit command_resolve(const struct command *command, struct arena *arena, struct invocation *invocation)
-{
-	const char *argument = command->arguments;
-	enum cli_exit status = resolve_check_options(command, invocation);
-	if (status == EXIT_OK && strchr(command->options, 'D') != NULL && cert_check_directory(invocation) != EXIT_OK)
-		return EXIT_FAILED;
-	invocation->takes_local = strchr(command->options, 'L') != NULL;
-	if (status == EXIT_OK && invocation->users &&
-	    (command->run == command_log || command->run == command_diff || command->run == command_restore))
-		return resolve_account(command, arena, invocation);
-	bool follows = command->run == command_watch && (invocation->exec != NULL || invocation->reloads[0] != NULL) &&
-	               invocation->argument_count > 0;
-	const char *rest = follows ? resolve_cut_at_link(arena, &invocation->arguments[0]) : "";
-	for (size_t i = 0; i < invocation->argument_count && status == EXIT_OK; i++) {
-		status = resolve_argument(command, invocation, argument, arena, &invocation->arguments[i]);
-		if (strchr(argument, ' ') != NULL) /* the last one may be repeated */
-			argument = strchr(argument, ' ') + 1;
-	}
-	if (status != EXIT_OK)
-		return command_line_failure(command, status);
-	if (follows)
-		invocation->arguments[0] = arena_format(arena, "%s%s", invocation->arguments[0], rest);
-	if (invocation->as != NULL && command_is_path(invocation->as))
-		return resolve_word(arena, &invocation->as);
-	return resolve_key(command, invocation, arena, &invocation->to);
+	if (type == ARG_RAW_KEY_TO_CHANGE || type == ARG_PATH_TO_CHANGE)
+		status = resolve_check_past(*word, arena);
+	bool follows = type == ARG_RAW_KEY_TO_WATCH && (invocation->exec != NULL || invocation->reloads[0] != NULL);
+	const char *rest = follows ? resolve_cut_at_link(arena, word) : "";
+	if (status == EXIT_OK)
+		status = resolve_word(arena, word);
+	*word = arena_format(arena, "%s%s", *word, rest);
+	return status;
 }

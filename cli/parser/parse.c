@@ -1,69 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the command line by the tables of commands and options. */
+#include "cli/parser/parse.h"
+
 #include <ctype.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/nearest.h"
 #include "base/setting.h"
-#include "cli/command_table.h"
-
-/* ---- the tables ---- */
-
-bool command_takes(const struct command *command, const struct command_option *option)
-{
-	return option->letter == 0 || option->letter == COMMAND_REMOTE ||
-	       (command != NULL && strchr(command->options, option->letter) != NULL);
-}
-
-bool command_takes_program(const struct command *command)
-{
-	return command != NULL && strstr(command->arguments, "CMD") != NULL;
-}
-
-enum cli_exit command_line_failure(const struct command *command, enum cli_exit status)
-{
-	return command != NULL && command->run == command_health ? EXIT_HEALTH_UNKNOWN : status;
-}
-
-bool command_is_below(const struct command *command, const struct command *parent)
-{
-	size_t size = parent != NULL ? strlen(parent->name) : 0;
-	if (parent == NULL)
-		return strchr(command->name, ' ') == NULL;
-	return strncmp(command->name, parent->name, size) == 0 && command->name[size] == ' ' &&
-	       strchr(command->name + size + 1, ' ') == NULL;
-}
-
-const char *command_last_word(const struct command *command)
-{
-	const char *space = strrchr(command->name, ' ');
-	return space != NULL ? space + 1 : command->name;
-}
-
-/* Names that people know from the shell. */
-static const char *command_unalias(const char *word)
-{
-	return strcmp(word, "rm") == 0 ? "del" : strcmp(word, "cat") == 0 ? "get" : word;
-}
-
-const struct command *command_find(const struct command *parent, const char *word, const char **ret_nearest)
-{
-	const char *words[COMMANDS_MAX];
-	size_t count = 0;
-	check(command_count <= COMMANDS_MAX);
-	for (size_t at = 0; at < command_count; at++) {
-		if (!command_is_below(&commands[at], parent))
-			continue;
-		words[count++] = command_last_word(&commands[at]);
-		if (strcmp(words[count - 1], parent == NULL ? command_unalias(word) : word) == 0)
-			return &commands[at];
-	}
-	*ret_nearest = nearest_word(word, words, count);
-	return NULL;
-}
-
-/* ---- parsing ---- */
+#include "cli/parser/commands.h"
+#include "cli/parser/help.h"
 
 struct command_words {
 	char *const *argv;
@@ -74,9 +18,8 @@ struct command_words {
 
 static enum cli_exit command_unknown_option(const struct command_words *words, const char *word)
 {
-	const char *names[COMMANDS_MAX];
+	const char *names[OPT_END];
 	size_t count = 0;
-	check(command_option_count <= COMMANDS_MAX);
 	for (size_t at = 0; at < command_option_count; at++) {
 		if (command_takes(words->command, &command_options[at]))
 			names[count++] = command_options[at].name;
@@ -87,18 +30,6 @@ static enum cli_exit command_unknown_option(const struct command_words *words, c
 		return command_fail(EXIT_USAGE, "%s: unknown option; did you mean %s?", word, nearest);
 	return command_fail(EXIT_USAGE, "%s: unknown option; see 'etcfs %s%s--help'", word, command,
 	                    command[0] != '\0' ? " " : "");
-}
-
-const struct command_option *command_option_find(const struct command *command, const char *word, size_t size)
-{
-	for (size_t at = 0; at < command_option_count; at++) {
-		const struct command_option *option = &command_options[at];
-		bool long_name = strlen(option->name) == size && strncmp(option->name, word, size) == 0;
-		bool short_name = size == 2 && option->short_name != 0 && word[1] == option->short_name;
-		if ((long_name || short_name) && command_takes(command, option))
-			return option;
-	}
-	return NULL;
 }
 
 /* Sets the option to the value; NULL: a switch is on, and another option takes the next word. */
@@ -116,9 +47,7 @@ static enum cli_exit command_set_option(struct command_words *words, const struc
 		return command_fail(EXIT_USAGE, "%s requires a value; usage: %s %s", option->name, option->name,
 		                    option->argument);
 	const char **place = field;
-	bool repeats = field == invocation->except || field == invocation->checks || field == invocation->reloads ||
-	               field == invocation->tests || field == invocation->groups;
-	while (repeats && *place != NULL)
+	while (option->repeats && *place != NULL)
 		place++;
 	if (place - (const char **)field == COMMAND_ARGUMENTS_MAX)
 		return command_fail(EXIT_USAGE, "%s can be given at most %d times", option->name,
@@ -169,36 +98,12 @@ static enum cli_exit command_read_option(struct command_words *words, struct inv
 	                      : command_unknown_option(words, word);
 }
 
-enum cli_exit command_descend(const char *word, const struct command **command)
-{
-	const char *nearest = NULL;
-	const struct command *below = command_find(*command, word, &nearest);
-	if (below == NULL && *command == NULL && strcmp(word, "role") == 0)
-		return command_fail(EXIT_USAGE, "role: unknown command; use 'etcfs profile' to choose which files "
-		                                "observers receive, or 'etcdctl role' to manage user permissions");
-	if (below == NULL && nearest != NULL)
-		return command_fail(EXIT_USAGE, "%s: unknown command; did you mean %s?", word, nearest);
-	if (below == NULL)
-		return command_fail(EXIT_USAGE, "%s: unknown command; see 'etcfs %s%s--help'", word,
-		                    *command != NULL ? (*command)->name : "", *command != NULL ? " " : "");
-	*command = below;
-	return EXIT_OK;
-}
-
-bool command_has_below(const struct command *command)
-{
-	bool found = command == NULL;
-	for (size_t at = 0; at < command_count && !found; at++)
-		found = command_is_below(&commands[at], command);
-	return found;
-}
-
 /* A command with subcommands has an argument. Is the word one? If it resembles a subcommand, it could be a typing
  * mistake. */
 static enum cli_exit command_is_argument(const struct command *command, const char *word, bool *ret_is)
 {
 	const char *nearest = NULL;
-	bool takes = command != NULL && command->run != NULL && command->arguments_max != 0;
+	bool takes = command != NULL && command->run != NULL && command_arguments_max(command) != 0;
 	const struct command *below = takes ? command_find(command, word, &nearest) : NULL;
 	if (takes && below == NULL && nearest != NULL && strchr(word, '/') == NULL)
 		return command_fail(EXIT_USAGE,
@@ -215,15 +120,15 @@ static enum cli_exit command_read_argument(struct command_words *words, struct i
 	enum cli_exit status = is_argument ? EXIT_OK : command_is_argument(words->command, word, &is_argument);
 	if (status != EXIT_OK || !is_argument)
 		return status == EXIT_OK ? command_descend(word, &words->command) : status;
-	if (invocation->argument_count == words->command->arguments_max &&
-	    invocation->argument_count >= COMMAND_ARGUMENTS_MAX)
+	size_t count_max = command_arguments_max(words->command);
+	if (invocation->argument_count == count_max && invocation->argument_count >= COMMAND_ARGUMENTS_MAX)
 		return command_fail(EXIT_USAGE, "too many arguments; 'etcfs %s' takes at most %zu",
 		                    words->command->name, invocation->argument_count);
-	if (invocation->argument_count == words->command->arguments_max)
+	if (invocation->argument_count == count_max)
 		return command_fail(EXIT_USAGE, "unexpected argument '%s'; usage: etcfs %s %s", word,
-		                    words->command->name, words->command->arguments);
+		                    words->command->name, words->command->usage ?: "");
 	invocation->arguments[invocation->argument_count++] = word;
-	if (command_takes_program(words->command) && invocation->argument_count == words->command->arguments_max) {
+	if (command_takes_program(words->command) && invocation->argument_count == count_max) {
 		invocation->program = words->argv + words->at - 1;
 		words->at = words->argc;
 	}
@@ -263,10 +168,10 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
 		command_print_help(command, stderr);
 		return EXIT_USAGE;
 	}
-	bool needs_arguments = !invocation.help && !invocation.publish;
-	if (command != NULL && needs_arguments && invocation.argument_count < command->arguments_min)
+	if (command != NULL && !invocation.help &&
+	    invocation.argument_count < command_arguments_min(command, &invocation))
 		return command_fail(EXIT_USAGE, "usage: etcfs %s %s; see 'etcfs %s --help'", command->name,
-		                    command->arguments, command->name);
+		                    command->usage, command->name);
 	*ret_invocation = invocation;
 	*ret_command = command;
 	return EXIT_OK;

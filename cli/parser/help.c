@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The help of etcfs. */
+#include "cli/parser/help.h"
+
 #include <string.h>
 
-#include "cli/command_table.h"
+#include "cli/parser/commands.h"
 
 enum { HELP_OPTION_COLUMNS = 19 };
 
@@ -23,8 +24,8 @@ static void command_print_options(const struct command *command, FILE *file)
 	fputs(command != NULL ? "\nOptions\n" : "Options\n", file);
 	for (size_t at = 0; at < command_option_count; at++) {
 		const struct command_option *option = &command_options[at];
-		bool is_in_usage = strcmp(option->name, "--help") == 0 || strcmp(option->name, "--version") == 0;
-		bool is_shown = command == NULL ? !is_in_usage : option->letter != COMMAND_REMOTE;
+		bool is_in_usage = option->id == OPT_HELP || option->id == OPT_VERSION;
+		bool is_shown = command == NULL ? !is_in_usage : option->scope != OPTION_REMOTE;
 		if (option->help != NULL && is_shown && command_takes(command, option))
 			command_print_option(option, file);
 	}
@@ -34,17 +35,17 @@ static void command_print_below(const struct command *parent, FILE *file)
 {
 	const char *title = "\nCommands\n";
 	for (size_t at = 0; at < command_count; at++) {
-		if (!command_is_below(&commands[at], parent))
+		if (!command_is_below(command_list[at], parent))
 			continue;
-		fprintf(file, "%s  %-16s  %s\n", title, commands[at].name, commands[at].summary);
+		fprintf(file, "%s  %-16s  %s\n", title, command_list[at]->name, command_list[at]->summary);
 		title = "";
 	}
 }
 
 void command_print_help(const struct command *command, FILE *file)
 {
-	fprintf(file, "Usage: etcfs %s%s%s\n\n%s", command->name, command->arguments[0] != '\0' ? " " : "",
-	        command->arguments, command->help);
+	fprintf(file, "Usage: etcfs %s%s%s\n\n%s", command->name, command->usage != NULL ? " " : "",
+	        command->usage ?: "", command->help);
 	command_print_below(command, file);
 	command_print_options(command, file);
 }
@@ -53,7 +54,8 @@ void command_print_overview(FILE *file)
 {
 	const char *group = "";
 	fputs("Usage: etcfs [OPTIONS] COMMAND … | --help | --version\n", file);
-	for (const struct command *command = commands; command < commands + command_count; command++) {
+	for (size_t at = 0; at < command_count; at++) {
+		const struct command *command = command_list[at];
 		if (command->group == NULL || !command_is_below(command, NULL))
 			continue;
 		fprintf(file, "%-11s %-9s %s\n", strcmp(command->group, group) != 0 ? command->group : "",
@@ -64,7 +66,7 @@ void command_print_overview(FILE *file)
 	fputs("etcfs COMMAND --help explains a command, with examples. See also etcfs(1).\n", file);
 }
 
-enum cli_exit command_help(const struct invocation *invocation, struct arena *arena)
+static enum cli_exit command_help(const struct invocation *invocation, struct arena *arena)
 {
 	const struct command *command = NULL;
 	for (size_t at = 0; at < invocation->argument_count; at++) {
@@ -79,8 +81,29 @@ enum cli_exit command_help(const struct invocation *invocation, struct arena *ar
 	return EXIT_OK;
 }
 
-enum cli_exit command_version(const struct invocation *invocation, struct arena *arena)
+const struct command cmd_help = {
+    .name = "help",
+    .summary = "show how to use a command",
+    .usage = "[COMMAND]",
+    .arguments = {{.type = ARG_COMMAND, .optional = true}},
+    .repeats_up_to = 2,
+    .run = command_help,
+    .help = "Explains COMMAND, with examples. Without COMMAND, lists all commands.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs help watch\n"
+            "  etcfs help member add\n",
+};
+
+static enum cli_exit command_version(const struct invocation *invocation, struct arena *arena)
 {
 	printf(invocation->json ? "{\"version\":\"%s\"}\n" : "etcfs %s\n", ETCFS_VERSION);
 	return EXIT_OK;
 }
+
+const struct command cmd_version = {
+    .name = "version",
+    .summary = "print the version of this program",
+    .run = command_version,
+    .help = "Prints the version of this program.\n",
+};

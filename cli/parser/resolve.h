@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides which key a word on the command line means. With a mount at /etc.d, both /etc.d/nginx/site.conf and, in
+ * /etc.d/nginx, ./site.conf mean /nginx/site.conf. */
+#pragma once
+
+#include "cli/common/command.h"
+
+/* Whether a command receives an argument of this type as a key. */
+bool resolve_is_key(enum argument_type type);
+/* Replaces the word with its key. Prints the reason for a failure. */
+enum cli_exit resolve_key(enum argument_type type, const struct invocation *invocation, struct arena *arena,
+                          const char **word) MUST_USE;
