@@ -134,11 +134,11 @@ static int open_close(int fd)
 	return 0;
 }
 
-/* A running program cannot be opened for writing. Then no close is reported. */
+/* Neither a running program nor a file with a lease (F_SETLEASE) can be opened for writing. No close is reported. */
 static int do_close(int directory, const struct helper_call *call)
 {
 	int error = open_close(open_to_write(directory, call));
-	return error == ETXTBSY ? 0 : error;
+	return error == ETXTBSY || error == EWOULDBLOCK ? 0 : error;
 }
 
 static int do_content(int directory, const struct helper_call *call)
@@ -149,8 +149,9 @@ static int do_content(int directory, const struct helper_call *call)
 	if (refreshed != 0)
 		return refreshed;
 	int fd = open_to_write(directory, call);
-	/* A running program cannot be opened for writing; a symbolic link cannot be opened; a FIFO has no reader. */
-	if (fd < 0 && (errno == ETXTBSY || errno == ELOOP || errno == ENXIO))
+	/* A running program cannot be opened for writing; a symbolic link cannot be opened; a FIFO has no reader.
+	 * The holder of a lease is now asked to give it up, but waiting for that would delay all other events. */
+	if (fd < 0 && (errno == ETXTBSY || errno == ELOOP || errno == ENXIO || errno == EWOULDBLOCK))
 		return do_touch(directory, call, only_mtime);
 	if (fd < 0)
 		return errno;
