@@ -36,7 +36,7 @@ enum { SETUP_PRESETS = sizeof setup_presets / sizeof *setup_presets };
 static const struct setup_preset *preset_find(const char *name)
 {
 	for (size_t at = 0; at < SETUP_PRESETS; at++)
-		if (strcmp(setup_presets[at].name, name) == 0)
+		if (strcasecmp(setup_presets[at].name, name) == 0)
 			return &setup_presets[at];
 	return NULL;
 }

@@ -13,6 +13,7 @@
 
 #include "base/file.h"
 #include "base/quantity.h"
+#include "base/setting.h"
 #include "mountd/config/config.h"
 #include "mountd/config/doubts.pb-c.h"
 #include "mountd/config/option_table.h"
@@ -50,12 +51,17 @@ static const char *doubts_of_number(struct option_set *set, const struct doubts_
 	                    option_origin(set, row->option), text, row->name, text, row->meant, text, row->unit);
 }
 
+static bool doubts_takes_path(enum option option)
+{
+	const char *kind = option_rows[option].argument;
+	return kind != NULL && (strcmp(kind, "DIR") == 0 || strncmp(kind, "FILE", 4) == 0);
+}
+
 /* Only a shell expands ~ and $HOME. */
 static const char *doubts_of_path(struct option_set *set, enum option option)
 {
-	const char *kind = option_rows[option].argument, *text = option_text(set, option);
-	if (text == NULL || kind == NULL || (strcmp(kind, "DIR") != 0 && strncmp(kind, "FILE", 4) != 0) ||
-	    (text[0] != '~' && text[0] != '$') || access(text, F_OK) == 0)
+	const char *text = option_text(set, option);
+	if (text == NULL || !doubts_takes_path(option) || (text[0] != '~' && text[0] != '$') || access(text, F_OK) == 0)
 		return NULL;
 	return arena_format(&set->arena, "%s: the %c in %s is not expanded; use the full path",
 	                    option_origin(set, option), text[0], text);
@@ -77,9 +83,58 @@ static const char *doubts_of_minutes(struct option_set *set, enum option option)
 	                    option_origin(set, option), text, number, number);
 }
 
+/* `copy-to = off` looks like a switch, but names a directory below the working directory. */
+static const char *doubts_of_switch(struct option_set *set, enum option option)
+{
+	static const char *const words[] = {"off",      "no", "false", "none", "null",   "disable",
+	                                    "disabled", "on", "yes",   "true", "enable", "enabled"};
+	const char *text = option_text(set, option);
+	for (size_t at = 0; text != NULL && at < sizeof words / sizeof *words; at++)
+		if (strcasecmp(text, words[at]) == 0)
+			return arena_format(&set->arena,
+			                    "%s: '%s' is taken as the path ./%s, not as a switch; remove the setting "
+			                    "to turn it off, or use a full path",
+			                    option_origin(set, option), text, text);
+	return NULL;
+}
+
+static const char *doubts_of_key(const char *key, const char *mount_point)
+{
+	struct bytes mount = bytes_of_string(mount_point != NULL ? mount_point : "");
+	while (mount.size != 0 && mount.data[mount.size - 1] == '/')
+		mount.size--;
+	if (strstr(key, " /") != NULL || strstr(key, "\t/") != NULL || strstr(key, ";/") != NULL ||
+	    strstr(key, ":/") != NULL)
+		return "is read as a single key; separate keys with commas";
+	if (strpbrk(key, "*?") != NULL)
+		return "contains a wildcard, which is not expanded; name the directory instead";
+	if (mount.size != 0 && bytes_have_prefix(bytes_of_string(key), mount) &&
+	    (key[mount.size] == '/' || key[mount.size] == '\0'))
+		return "looks like a path on the mount; use its key, without the mount point";
+	return NULL;
+}
+
+/* Every user can read the warning, and a key may be in a private directory, so the warning only gives its position. */
+static const char *doubts_of_keys(struct option_set *set, enum option option)
+{
+	const char **keys = setting_list(option_text(set, option) ?: "", &set->arena).words;
+	const char *root_key = option_text(set, OPTION_ROOT_KEY) ?: "";
+	for (size_t at = 0; keys[at] != NULL; at++) {
+		bool is_below_root = strlen(root_key) > 1 && strncmp(keys[at], root_key, strlen(root_key)) == 0;
+		const char *doubt = doubts_of_key(keys[at], is_below_root ? NULL : option_text(set, OPTION_MOUNT));
+		if (doubt != NULL)
+			return arena_format(&set->arena, "%s: entry %zu %s", option_origin(set, option), at + 1, doubt);
+	}
+	return NULL;
+}
+
 /* The doubts that only cause a warning. NULL: there is none. */
 static const char *doubts_tolerated(struct option_set *set, enum option option)
 {
+	if (doubts_takes_path(option))
+		return doubts_of_switch(set, option);
+	if (option == OPTION_ALLOW_EXPOSED_KEYS)
+		return doubts_of_keys(set, option);
 	if (option == OPTION_HISTORY || option == OPTION_BACKUP_EVERY)
 		return doubts_of_minutes(set, option);
 	return option == OPTION_HISTORY_BYTES ? doubts_of_number(set, &doubts_history_bytes) : NULL;

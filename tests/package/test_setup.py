@@ -240,7 +240,7 @@ def a_machine_that_shows_its_copy_can_be_set_up_again(site):
     sh(f"mkdir -p {mount} {files} && touch {files}/motd && mount --bind {files} {mount}")
     try:
         expect(f"run 'umount -l {mount}'" in machine.setup("--name stopped", FAILED), "no daemon would replace it")
-        machine.setup("--preset files --name stopped")
+        machine.setup("--preset Files --name stopped")
     finally:
         sh(f"umount -l {mount}")
 
