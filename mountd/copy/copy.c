@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/metric.h"
+#include "base/visible.h"
 #include "base/wait.h"
 #include "mountd/copy/follower.h"
 
@@ -37,7 +38,7 @@ struct copy {
 	bool has_work, stops;
 	uint64_t next_ns, check_ns;
 	/* for the status and the metrics */
-	bool is_failing;
+	enum err failure;
 	struct trouble trouble;
 };
 
@@ -90,7 +91,7 @@ static void copy_say(struct copy *copy, enum err err)
 	if (waits)
 		return;
 	pthread_mutex_lock(&copy->lock);
-	copy->is_failing = err != ERR_OK;
+	copy->failure = err;
 	copy->trouble = copy->follower.trouble;
 	pthread_mutex_unlock(&copy->lock);
 	if (err == ERR_OK && copy->said_ns != 0) {
@@ -107,26 +108,33 @@ static void copy_say(struct copy *copy, enum err err)
 	          copy->follower.trouble.text, copy->follower.trouble.remedy);
 }
 
-static bool copy_is_failing(struct copy *copy, struct trouble *ret_trouble)
+static enum err copy_get_failure(struct copy *copy, struct trouble *ret_trouble)
 {
 	pthread_mutex_lock(&copy->lock);
-	bool is_failing = copy->is_failing;
+	enum err failure = copy->failure;
 	*ret_trouble = copy->trouble;
 	pthread_mutex_unlock(&copy->lock);
-	return is_failing;
+	return failure;
 }
 
 static void copy_add_status(void *argument, struct arena *arena, struct replica_status *status)
 {
 	struct copy *copy = argument;
 	struct trouble trouble;
-	status->vitals.copy_fails = copy_is_failing(copy, &trouble);
-	if (status->vitals.copy_fails)
-		replica_status_warn(status,
-		                    arena_format(arena, "the local copy is stuck at revision %" PRId64 ": %s; %s",
-		                                 (int64_t)atomic_load(&copy->follower.shown_revision), trouble.text,
-		                                 trouble.remedy),
-		                    arena);
+	enum err failure = copy_get_failure(copy, &trouble);
+	status->vitals.copy_fails = failure != ERR_OK;
+	if (failure == ERR_OK)
+		return;
+	replica_status_warn(status,
+	                    arena_format(arena, "the local copy is %s at revision %" PRId64 ": %s; %s",
+	                                 failure == ERR_QUOTA ? "incomplete" : "stuck",
+	                                 (int64_t)atomic_load(&copy->follower.shown_revision), trouble.summary,
+	                                 trouble.remedy),
+	                    arena);
+	if (strcmp(trouble.text, trouble.summary) != 0)
+		replica_status_warn_root(
+		    status, arena_format(arena, "the local copy failed to %s", visible_string(trouble.text, arena)),
+		    arena);
 }
 
 static enum err copy_metrics(void *argument, struct buffer *buffer)
@@ -137,7 +145,7 @@ static enum err copy_metrics(void *argument, struct buffer *buffer)
 	    {"etcfs_copy_revision", "gauge", "Revision of the local copy.",
 	     (uint64_t)atomic_load(&copy->follower.shown_revision)},
 	    {"etcfs_copy_failing", "gauge", "Whether the local copy cannot be updated.",
-	     copy_is_failing(copy, &trouble)},
+	     copy_get_failure(copy, &trouble) != ERR_OK},
 	};
 	return metrics_write(metrics, sizeof metrics / sizeof *metrics, buffer);
 }

@@ -2,7 +2,8 @@
 /*
  * A plain copy of the files on the local disk, for programs that must find them when the daemon cannot run.
  *
- * 1. DIRECTORY/files always has the files of one whole revision, also after a crash at any moment.
+ * 1. DIRECTORY/files always has the files of one whole revision, also after a crash at any moment. The exception
+ *    is a disk that is nearly full: new names are then skipped (mountd/copy/reserve.h).
  * 2. It follows the changes, and its cost depends on them, not on the number of files. Only after a power cut, after a
  *    snapshot has replaced the state, or if history was compacted too early, all files are compared.
  * 3. Everything stays that cp -a preserves. Keys that cannot be file names, and files that the disk refuses, are

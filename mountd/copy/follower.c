@@ -1,24 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/copy/follower.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/file.h"
 #include "base/label.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "mountd/copy/flush.h"
+#include "mountd/copy/reserve.h"
 #include "mountd/copy/update.h"
 
 /* ---- one tree ---- */
 
+/* The update of one tree, and what decides which new names it gets. */
+struct tree_update {
+	struct follower *follower;
+	struct allowance allowance;
+	struct update_options shown; /* The tree that programs use. Its descriptor is negative in the first run. */
+	struct keys renamed;
+	uint64_t skipped_cost_bytes; /* As in struct follower. */
+};
+
+static bool follower_shows(void *argument, struct bytes key)
+{
+	const struct tree_update *update = argument;
+	return update->shown.tree >= 0 && update_tree_has(&update->shown, key);
+}
+
+static bool follower_admits(void *argument, const struct object *object)
+{
+	struct tree_update *update = argument;
+	uint64_t cost = allowance_cost(&update->allowance, object);
+	if (keys_reach(&update->renamed, object->key) || follower_shows(update, object->key) ||
+	    allowance_take(&update->allowance, cost))
+		return true;
+	if (update->skipped_cost_bytes == 0 || cost < update->skipped_cost_bytes)
+		update->skipped_cost_bytes = cost;
+	return false;
+}
+
 /* Called for each name. */
 static bool follower_gives_up(void *argument)
 {
-	struct follower *follower = argument;
+	struct follower *follower = ((struct tree_update *)argument)->follower;
 	uint64_t now_ns = clock_steady_ns();
 	follower->compared++;
 	if (follower->files != 0 && now_ns > follower->progress_ns + FOLLOWER_PROGRESS_S * CLOCK_NS_PER_S) {
@@ -36,9 +66,29 @@ static enum err follower_sync(struct follower *follower, int tree)
 	return trouble_at(&follower->trouble, "sync", follower->target.directory, ".");
 }
 
-/* Makes files.other the same as the view. */
-static enum err follower_update_other(struct follower *follower, struct kv_view *view, const struct keys *keys)
+/* Files that programs can see must not vanish for lack of space, even if they were renamed. They are added in a second
+ * run, because by then the first one has freed the space of their old names. */
+static enum err follower_add_shown(struct tree_update *update, const struct update_options *options)
 {
+	AUTO_ARENA struct arena arena = {0};
+	struct follower *follower = update->follower;
+	AUTO_FD int shown = openat(options->target, TARGET_FILES, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	const struct keys_renames renames = {options->root, follower->target.mark.revision + 1, follower_shows, update};
+	if (shown < 0)
+		return ERR_OK;
+	update->shown = (struct update_options){.root = options->root, .tree = shown};
+	enum err err = keys_read_renamed(options->view, &renames, &arena, &update->renamed);
+	(void)err; /* Without the history, a renamed file counts as a new one. */
+	follower->compared = 0;
+	if (options->keys == NULL) /* Otherwise this run may not visit every name that was skipped. */
+		update->skipped_cost_bytes = 0;
+	return update_run(options, &follower->left_out, &follower->trouble);
+}
+
+/* Makes files.other the same as the view. */
+static enum err follower_update_other(struct tree_update *update, struct kv_view *view, const struct keys *keys)
+{
+	struct follower *follower = update->follower;
 	int tree;
 	enum err err = target_open_other(&follower->target, &tree, &follower->trouble);
 	if (err != ERR_OK)
@@ -51,10 +101,14 @@ static enum err follower_update_other(struct follower *follower, struct kv_view 
 	    .tree = tree,
 	    .syncs_each = keys != NULL && keys->count <= FOLLOWER_SYNC_KEYS,
 	    .gives_up = follower_gives_up,
-	    .argument = follower,
+	    .admits = follower_admits,
+	    .argument = update,
 	};
 	follower->compared = 0;
+	update->shown.tree = -1;
 	err = update_run(&options, &follower->left_out, &follower->trouble);
+	if (err == ERR_OK && update->skipped_cost_bytes != 0)
+		err = follower_add_shown(update, &options);
 	if (err == ERR_OK && !options.syncs_each)
 		err = follower_sync(follower, tree);
 	close(tree);
@@ -63,11 +117,23 @@ static enum err follower_update_other(struct follower *follower, struct kv_view 
 
 /* ---- one revision ---- */
 
+static enum err follower_report_skipped(struct follower *follower, enum err err)
+{
+	return trouble_set(&follower->trouble, err, "its disk is low on space or inodes, so new files are skipped",
+	                   "free up space on that disk, or delete files from the mount");
+}
+
+/* The next process does not know which names were skipped, so it has to compare all files. */
+static int64_t follower_known_revision(const struct follower *follower, int64_t other_revision)
+{
+	return follower->skipped_cost_bytes != 0 ? TARGET_UNKNOWN : other_revision;
+}
+
 static struct target_mark follower_mark(struct follower *follower, int64_t revision, int64_t other_revision)
 {
 	return (struct target_mark){
 	    .revision = revision,
-	    .other_revision = other_revision,
+	    .other_revision = follower_known_revision(follower, other_revision),
 	    .time_ns = clock_wall_ns(),
 	    .cluster = replica_place(follower->replica).cluster_id,
 	    .root = crc32c(0, bytes_of_string(follower->root)),
@@ -106,11 +172,22 @@ static enum err follower_pass(struct follower *follower, int64_t revision)
 static enum err follower_take_keys(struct follower *follower, struct kv_view *view, const struct keys *keys)
 {
 	int64_t revision = kv_view_revision(view);
-	enum err err = follower_update_other(follower, view, keys);
+	struct tree_update first = {.follower = follower, .allowance = allowance_measure(follower->target.directory)};
+	enum err err = follower_update_other(&first, view, keys);
+	if (err != ERR_OK)
+		return err;
+	uint64_t skipped = first.skipped_cost_bytes;
+	/* A first copy has no revocation to deliver, and might lack any file that the machine needs to boot. */
+	if (skipped != 0 && faccessat(follower->target.directory, TARGET_FILES, F_OK, 0) != 0)
+		return follower_report_skipped(follower, ERR_NO_SPACE);
+	if (keys == NULL || follower->skipped_cost_bytes == 0)
+		follower->skipped_cost_bytes = skipped;
+	/* The second tree gets exactly the names of the first, which is the shown one by then. */
+	struct tree_update second = {.follower = follower,
+	                             .allowance = skipped != 0 ? ALLOWANCE_NONE : ALLOWANCE_UNLIMITED};
+	err = follower_exchange(follower, revision);
 	if (err == ERR_OK)
-		err = follower_exchange(follower, revision);
-	if (err == ERR_OK)
-		err = follower_update_other(follower, view, keys);
+		err = follower_update_other(&second, view, keys);
 	if (err == ERR_OK)
 		follower->other_revision = revision;
 	return err;
@@ -141,7 +218,9 @@ static enum err follower_compare_all(struct follower *follower, struct kv_view *
 		err = follower_pass(follower, kv_view_revision(view));
 	follower->files = 0;
 	atomic_store(&follower->compares, false);
-	if (err == ERR_OK)
+	follower->compared_revision = kv_view_revision(view);
+	follower->catch_up_ns = began_ns + (clock_steady_ns() - began_ns) * FOLLOWER_CATCH_UP_PAUSE;
+	if (err == ERR_OK && follower->skipped_cost_bytes == 0)
 		log_info("copied", "directory=%s revision=%" PRId64 " files=%" PRId64 " after_ms=%" PRIu64,
 		         follower->target.path, follower->revision, stats.keys,
 		         (clock_steady_ns() - began_ns) / CLOCK_NS_PER_MS);
@@ -156,7 +235,9 @@ static enum err follower_advance(struct follower *follower, struct kv_view *view
 	if (follower->other_revision < 0)
 		return follower_compare_all(follower, view);
 	if (follower->other_revision == revision) /* there was time to note it, before the history is compacted */
-		return follower->target.mark.other_revision == revision ? ERR_OK : follower_pass(follower, revision);
+		return follower->target.mark.other_revision == follower_known_revision(follower, revision)
+		           ? ERR_OK
+		           : follower_pass(follower, revision);
 	enum err err = keys_read(view, bytes_of_string(follower->root), follower->other_revision + 1, &arena, &keys);
 	if (err == ERR_COMPACTED || err == ERR_LIMIT)
 		return follower_compare_all(follower, view);
@@ -165,6 +246,19 @@ static enum err follower_advance(struct follower *follower, struct kv_view *view
 		                   "see the previous log messages");
 	/* The changes may have been to other keys, such as locks. */
 	return keys.count == 0 ? follower_pass(follower, revision) : follower_take_keys(follower, view, &keys);
+}
+
+/* Tries the skipped names again if one of them fits now, or if they may have been deleted. */
+static enum err follower_catch_up(struct follower *follower, struct kv_view *view)
+{
+	struct allowance allowance = allowance_measure(follower->target.directory);
+	bool may_help = allowance_take(&allowance, follower->skipped_cost_bytes) ||
+	                follower->compared_revision != kv_view_revision(view);
+	bool is_stopping = atomic_load(&follower->until_ns) != UINT64_MAX;
+	enum err err = ERR_OK;
+	if (may_help && !is_stopping && clock_steady_ns() >= follower->catch_up_ns)
+		err = follower_compare_all(follower, view);
+	return err == ERR_OK && follower->skipped_cost_bytes != 0 ? follower_report_skipped(follower, ERR_QUOTA) : err;
 }
 
 /* ---- what may be shown ---- */
@@ -247,6 +341,8 @@ enum err follower_turn(struct follower *follower)
 	struct kv_view *view = kv_view_open(replica_kv(follower->replica));
 	follower->left_out.count = 0;
 	err = follower_advance(follower, view);
+	if (err == ERR_OK && follower->skipped_cost_bytes != 0)
+		err = follower_catch_up(follower, view);
 	kv_view_close(view);
 	return err;
 }
@@ -266,7 +362,7 @@ void follower_init(struct follower *follower, const char *directory, const char 
 void follower_fini(struct follower *follower)
 {
 	struct target_mark mark = follower->target.mark;
-	mark.other_revision = follower->other_revision;
+	mark.other_revision = follower_known_revision(follower, follower->other_revision);
 	mark.is_stopped = true;
 	if (follower->other_revision >= 0 && target_pass(&follower->target, &mark, &follower->trouble) != ERR_OK)
 		log_warn("copy_compared_later", "directory=%s reason=\"%s\"", follower->target.path,

@@ -7,6 +7,9 @@
  * 3. Update the other tree, too.
  *
  * `files` is whole at any moment. After an error, the next turn begins again with step 1.
+ *
+ * On a disk that is nearly full, both trees skip the same new names (mountd/copy/reserve.h). These are added later, by
+ * comparing all files.
  */
 #pragma once
 
@@ -17,9 +20,10 @@
 #include "replica/replica.h"
 
 enum {
-	FOLLOWER_PROGRESS_S = 10,  /* between log lines while all files are compared */
-	FOLLOWER_SYNC_KEYS = 64,   /* for more changes, it is faster to sync the whole filesystem */
-	FOLLOWER_BARRIER_MS = 500, /* how long the cluster is asked whether an older state is the newest */
+	FOLLOWER_PROGRESS_S = 10,     /* between log lines while all files are compared */
+	FOLLOWER_SYNC_KEYS = 64,      /* for more changes, it is faster to sync the whole filesystem */
+	FOLLOWER_BARRIER_MS = 500,    /* how long the cluster is asked whether an older state is the newest */
+	FOLLOWER_CATCH_UP_PAUSE = 10, /* times as long as the last comparison of all files took */
 };
 
 struct follower {
@@ -33,6 +37,9 @@ struct follower {
 	struct left_out left_out;
 	uint64_t compared, files; /* while all files are compared: so far, and in the store */
 	uint64_t progress_ns;
+	uint64_t skipped_cost_bytes; /* The cost of a name that the trees lack, or 0 if they are complete. */
+	int64_t compared_revision;   /* All files were last compared with this revision. */
+	uint64_t catch_up_ns;        /* Skipped names are not tried again before this time. */
 	/* These may be read or written by other threads. */
 	atomic_int_fast64_t shown_revision; /* 0: there is no copy yet */
 	atomic_bool compares;               /* all files, which may take long */
@@ -45,5 +52,5 @@ void follower_init(struct follower *follower, const char *directory, const char 
 /* Notes the state of the trees, so that the next process can continue. */
 void follower_fini(struct follower *follower);
 /* ERR_DAMAGED, ERR_NO_LEADER: the node has no state that the copy may have; try again later. ERR_STOPPED: until_ns has
- * come. Others: with the trouble. */
+ * come. Others: with the trouble. ERR_QUOTA: the copy is up to date, except for skipped names. */
 enum err follower_turn(struct follower *follower) MUST_USE;

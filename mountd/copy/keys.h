@@ -23,6 +23,19 @@ struct keys {
 enum err keys_read(struct kv_view *view, struct bytes root, int64_t from, struct arena *arena,
                    struct keys *ret_keys) MUST_USE;
 
+/* Like keys_read(), but returns only the keys that a file or directory was renamed to, provided that `was_copied`
+ * accepts its former key. */
+struct keys_renames {
+	struct bytes root;
+	int64_t from;
+	bool (*was_copied)(void *argument, struct bytes key);
+	void *argument;
+};
+enum err keys_read_renamed(struct kv_view *view, const struct keys_renames *renames, struct arena *arena,
+                           struct keys *ret_keys) MUST_USE;
+/* Whether the list has this key or, for the key of a directory, any key below it. */
+bool keys_reach(const struct keys *keys, struct bytes key);
+
 /* Takes the keys from the beginning that have the same name in a directory, whose key has directory_size bytes. There
  * must be one. *ret_name is the name, and *ret_below are the keys below it. */
 void keys_take_name(struct keys *keys, size_t directory_size, struct bytes *ret_name, struct keys *ret_below);

@@ -7,6 +7,7 @@ libcopy_a_SOURCES = \
 	mountd/copy/follower.c mountd/copy/follower.h \
 	mountd/copy/inode.c mountd/copy/inode.h \
 	mountd/copy/keys.c mountd/copy/keys.h \
+	mountd/copy/reserve.c mountd/copy/reserve.h \
 	mountd/copy/show.c \
 	mountd/copy/target.c mountd/copy/target.h \
 	mountd/copy/trouble.c mountd/copy/trouble.h \

@@ -48,6 +48,7 @@ enum err trouble_at(struct trouble *trouble, const char *call, int directory, co
 	folder[size > 0 ? size : 0] = '\0';
 	snprintf(trouble->text, sizeof trouble->text, "%s %.300s%s%.100s: %s", call, folder, size > 0 ? "/" : "", name,
 	         path_strerror(error));
+	snprintf(trouble->summary, sizeof trouble->summary, "%s", path_strerror(error));
 	trouble->remedy = trouble_remedy(error);
 	trouble->refusal = trouble_is_refusal(error) ? error : 0;
 	return err_from_errno(error);
@@ -56,6 +57,7 @@ enum err trouble_at(struct trouble *trouble, const char *call, int directory, co
 enum err trouble_set(struct trouble *trouble, enum err err, const char *text, const char *remedy)
 {
 	snprintf(trouble->text, sizeof trouble->text, "%s", text);
+	snprintf(trouble->summary, sizeof trouble->summary, "%s", text);
 	trouble->remedy = remedy;
 	trouble->refusal = 0;
 	return err;

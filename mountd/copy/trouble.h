@@ -6,6 +6,7 @@
 
 struct trouble {
 	char text[512];
+	char summary[128];  /* The text without its path, which only root may see. */
 	const char *remedy; /* static */
 	int refusal;        /* an errno if the disk refuses just this file, and will do so again; otherwise 0 */
 };

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/directory.h"
+#include "base/file.h"
 #include "base/map.h"
 #include "base/problem.h"
 #include "mountd/copy/flush.h"
@@ -60,14 +61,12 @@ static int open_directory(int directory, const char *name)
 	return openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-/* ---- files with several names ---- */
-
 /* Opens the directory of a key in the tree. -1: there is none. */
-static int several_open_parent(const struct update *update, struct bytes key, struct arena *arena,
-                               const char **ret_name)
+static int update_open_parent(const struct update_options *options, struct bytes key, struct arena *arena,
+                              const char **ret_name)
 {
-	struct bytes rest = bytes_from(key, update->options->root.size);
-	int directory = open_directory(update->options->tree, ".");
+	struct bytes rest = bytes_from(key, options->root.size);
+	int directory = open_directory(options->tree, ".");
 	for (const uint8_t *slash; directory >= 0 && (slash = memchr(rest.data, '/', rest.size)) != NULL;) {
 		struct bytes segment = bytes_of(rest.data, (size_t)(slash - rest.data));
 		const char *name = update_name(segment, arena);
@@ -83,6 +82,18 @@ static int several_open_parent(const struct update *update, struct bytes key, st
 	}
 	return directory;
 }
+
+bool update_tree_has(const struct update_options *options, struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct stat status;
+	const char *name;
+	key.size -= key.size > options->root.size && object_key_is_directory(key);
+	AUTO_FD int parent = update_open_parent(options, key, &arena, &name);
+	return parent >= 0 && fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* ---- files with several names ---- */
 
 /* Is this name of the object the file that all of its names must have? */
 static bool several_fits(struct update *update, const struct spot *spot, const struct object *file)
@@ -106,7 +117,7 @@ static enum err several_link(struct update *update, const struct spot *spot, con
 		struct spot other;
 		if (bytes_equal(key, file->key) || !bytes_have_prefix(key, update->options->root))
 			continue;
-		other.directory = several_open_parent(update, key, &arena, &other.name);
+		other.directory = update_open_parent(update->options, key, &arena, &other.name);
 		if (other.directory < 0)
 			continue;
 		enum err err = ERR_NOT_FOUND;
@@ -213,7 +224,8 @@ static enum err update_segment(struct update *update, const struct object *paren
 			return err;
 		status = NULL;
 	}
-	if (kind == DENTRY_NEGATIVE)
+	if (kind == DENTRY_NEGATIVE ||
+	    (status == NULL && !update->options->admits(update->options->argument, &dentry->object)))
 		return ERR_OK;
 	return kind == DENTRY_FILE ? update_file(update, &spot, status, &dentry->object)
 	                           : update_subdirectory(update, &spot, status, &dentry->object, keys);

@@ -87,7 +87,8 @@ def expect_same(left, right, listing):
 def expect_current(node):
     """Waits until the copy has everything that the node knows now."""
     revision = etcdctl.revision(node)
-    until(lambda: copied_revision(node) >= revision, 20, f"the copy has revision {revision}")
+    until(lambda: copied_revision(node) >= revision and "other_revision=-1" not in load(node.copy / "revision"), 60,
+          f"the copy has all of revision {revision}")
     expect_same(node.mount, node.files, FILES_NOW)
 
 
@@ -168,14 +169,15 @@ def a_full_disk_keeps_the_old_revision(cluster):
     until(lambda: load(node / ".etcfs/health") == "healthy\n", 10, "the node is healthy again")
 
 
-def a_copy_that_has_filled_its_disk_frees_it(cluster):
-    """The names that come are before those that go, and a start needs no space. zz comes and goes in one revision: a
-    part of it that just fits would become the shown tree, and leave no room for the next one."""
+def the_copy_does_not_fill_its_disk(cluster):
+    """It is complete again once the files that do not fit are deleted, also after a power cut."""
     node, many = cluster[2], cluster.folder / "many"
     sh(f"mkdir '{many}' && for name in $(seq {DISK_KIB // 4}); do echo >'{many}'/$name; done")
     expect_current(node)
     cluster[1].etcfs("apply", "--to", "/zz", many)
-    until(lambda: "etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), 20, "the disk is full")
+    until(lambda: "etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), 20, "the files do not fit")
+    disk = os.statvfs(cluster.disk)
+    expect(disk.f_bavail >= disk.f_blocks // 10 - 1, f"a tenth stays free: {disk}")
     node.kill()
     with open(node.copy / "revision", "r+b") as mark:  # as after a power cut
         mark.seek(mark.read().index(b"boot=") + len("boot="))
@@ -185,10 +187,61 @@ def a_copy_that_has_filled_its_disk_frees_it(cluster):
     node.start().wait_ready()
     expect_current(node)
     cluster[1].etcfs("apply", "--to", "/zz", many)
-    until(lambda: "etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), 20, "the disk is full again")
+    until(lambda: "etcfs_copy_failing 1" in load(node / ".etcfs/metrics"), 20, "they do not fit again")
     save(cluster[1] / "ab", "second")
     cluster[1].etcfs("del", "--recursive", "/zz")
     expect_current(node)
+
+
+def a_nearly_full_disk_skips_only_new_names(cluster):
+    node, far, near = cluster[2], cluster[1] / "low", cluster[2].files / "low"
+
+    def is_incomplete():
+        return "the local copy is incomplete" in load(node / ".etcfs/health")
+
+    def wait_copied():
+        revision = etcdctl.revision(node)
+        until(lambda: copied_revision(node) >= revision and is_incomplete(), 30, "the copy follows, and warns")
+
+    for resource in ("blocks", "inodes"):
+        sh(f"mkdir -p '{far}/old/sub' && cd '{far}' && echo anna bert | tee keys open moved old/sub/file && >gone")
+        expect_current(node)
+        sh(f"mount -o remount,nr_inodes=400 '{cluster.disk}' && mkdir '{cluster.disk}/filler'")
+        disk = os.statvfs(cluster.disk)  # Leave a twentieth free.
+        sh(f"head -c {(disk.f_bavail - disk.f_blocks // 20) * disk.f_frsize} /dev/zero >file" if resource == "blocks"
+           else f"touch $(seq {disk.f_favail - disk.f_files // 20})", cwd=cluster.disk / "filler")
+        sh("echo new >added; sed -i 's/ bert//' keys; rm gone; chmod 600 open; mkdir to; mv old to/new", cwd=far)
+        wait_copied()
+        node.stop()
+        sh("mv moved arrived; mv added skipped", cwd=far)
+        node.start().wait_ready()
+        wait_copied()
+        expect(sorted(os.listdir(near)) == ["arrived", "keys", "open", "to"], f"{resource}: {os.listdir(near)}")
+        expect(load(near / "keys") == "anna\n" and (near / "open").stat().st_mode & 0o777 == 0o600, "revocations apply")
+        expect(load(near / "to/new/sub/file") == "anna bert\n", "a renamed directory keeps its files")
+        shutil.rmtree(cluster.disk / "filler")
+        until(lambda: not is_incomplete(), 120, "the copy catches up")
+        expect_current(node)
+        expect_same(node.files, node.copy / "files.other", FILES_NOW)
+        shutil.rmtree(far)
+
+
+def only_root_sees_which_name_cannot_be_copied(cluster):
+    node = cluster[2]
+    os.makedirs(cluster[1] / "private/merger", 0o700)
+    os.chmod(cluster[1] / "private", 0o700)
+    expect_current(node)
+    blocked = os.open(node.files / "private/merger", os.O_PATH)  # The two trees exchange their names.
+    sh(f"mount -t tmpfs etcfs-test '{node.files}/private/merger'")
+    try:
+        os.rmdir(cluster[1] / "private/merger")
+        until(lambda: "merger" in node.status()["warning"], 20, "root is shown the name")
+        public = as_user(f"cd '{node.mount}' && cat .etcfs/health .etcfs/status").stdout
+        expect("the local copy is stuck" in public and "merger" not in public, f"a user is not: {public}")
+    finally:
+        sh(f"umount '{os.readlink(f'/proc/self/fd/{blocked}')}'")
+        os.close(blocked)
+    until(lambda: load(node / ".etcfs/health") == "healthy\n", 20, "the node is healthy again")
 
 
 def programs_find_the_copy_while_the_daemon_does_not_run(cluster):
@@ -317,7 +370,8 @@ def the_copy_hides_no_other_files(cluster):
 
 if __name__ == "__main__":
     run(Copied(), changes_of_another_node_are_copied, a_killed_daemon_leaves_one_whole_revision,
-        a_full_disk_keeps_the_old_revision, a_copy_that_has_filled_its_disk_frees_it,
+        a_full_disk_keeps_the_old_revision, the_copy_does_not_fill_its_disk,
+        a_nearly_full_disk_skips_only_new_names, only_root_sees_which_name_cannot_be_copied,
         programs_find_the_copy_while_the_daemon_does_not_run, a_restart_in_place_keeps_the_mount,
         a_daemon_that_cannot_start_leaves_the_copy, the_copy_stays_until_the_node_has_a_quorum,
         the_mount_point_is_never_empty, a_copy_that_was_removed_while_it_was_shown_is_made_again,
