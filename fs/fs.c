@@ -125,6 +125,7 @@ static struct fs *fs_new(const struct fs_options *options, struct replica *repli
 	fs_init_tables(fs);
 	fs->ledger = options->keeps_ledger ? ledger_new() : NULL;
 	fs->nodes = node_table_new(fs->options.root_key, stage_free, fs->ledger);
+	fs->budget = budget_new(fs->options.file_bytes_max);
 	fs->history = history_table_new();
 	fs->inbox.mailbox = mailbox_new(INBOX_LETTERS_MAX);
 	fs->dirty_list = dirty_list_new(fs);
@@ -185,6 +186,7 @@ static void fs_free(struct fs *fs)
 	cached_names_free(fs->names);
 	watchers_free(fs->watchers);
 	node_table_free(fs->nodes);
+	budget_free(fs->budget);
 	history_table_free(fs->history);
 	ledger_free(fs->ledger);
 	inflight_fini(fs->inflight);

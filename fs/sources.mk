@@ -15,6 +15,7 @@ FS_LEDGER_LIBS = libfs-ledger.a libobject.a
 
 libfs_node_a_SOURCES = \
 	fs/hash.h fs/owned.h fs/options.h \
+	fs/node/budget.c fs/node/budget.h \
 	fs/node/listing.c fs/node/listing.h \
 	fs/node/node.c fs/node/node.h \
 	fs/node/node_follow.c \
@@ -131,6 +132,7 @@ libfs_stage_a_SOURCES = \
 	fs/stage/remains.c fs/stage/remains.h \
 	fs/stage/stage.c fs/stage/stage.h \
 	fs/stage/stage_ledger.c fs/stage/stage_ledger.h \
+	fs/stage/stage_memory.c fs/stage/stage_memory.h \
 	fs/stage/stage_orphan.c \
 	fs/stage/stage_replaced.c \
 	fs/stage/still_open.c fs/stage/still_open.h \

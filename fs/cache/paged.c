@@ -38,6 +38,12 @@ struct paged *paged_find(struct node *inode)
 	return atomic_load(&node_cached(inode)->paged);
 }
 
+size_t paged_size_bytes(struct paged *paged)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&paged->mutex);
+	return paged->content.size;
+}
+
 void paged_end(struct paged *paged)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&paged->mutex);

@@ -98,6 +98,8 @@ void paged_give_way(struct paged *paged);
 /* True: the kernel is shown an older content than this node has applied. */
 bool paged_is_behind(struct paged *paged);
 void paged_leave(struct paged *paged, struct paged_reader *reader);
+/* The size of the content that is kept for the readers. */
+size_t paged_size_bytes(struct paged *paged);
 /* Gives up the content, even if programs are reading it. */
 void paged_end(struct paged *paged);
 

@@ -1,15 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/cache/reader.h"
 
-#include <stdlib.h>
-
 #include "base/crc32c.h"
-#include "base/memory.h"
 #include "fs/options.h"
+
+void reader_init(struct reader *reader, struct account *account, uint64_t inode)
+{
+	*reader = (struct reader){.mutex = PTHREAD_MUTEX_INITIALIZER, .account = account, .inode = inode};
+}
+
+void reader_set_account(struct reader *reader, struct account *account)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
+	reader->account = account;
+}
+
+static struct bytes reader_content(const struct reader *reader)
+{
+	return reader->content != NULL ? bytes_of(reader->content->data, reader->size) : BYTES_NONE;
+}
 
 static void reader_end(struct reader *reader)
 {
-	free(reader->content);
+	shared_content_unref(reader->content);
 	reader->content = NULL;
 	reader->active = reader->has_crc = false;
 }
@@ -23,10 +36,10 @@ static bool reader_is_at(const struct reader *reader, size_t offset)
 static void reader_keep(struct reader *reader, struct bytes content)
 {
 	reader_end(reader);
-	reader->active = content.size <= READER_BYTES_MAX;
+	if (content.size != 0 && content.size <= READER_BYTES_MAX)
+		reader->content = shared_content_ref(reader->account, reader->inode, content);
+	reader->active = content.size == 0 || reader->content != NULL;
 	reader->size = content.size;
-	if (reader->active && content.size != 0)
-		reader->content = memory_dup(content.data, content.size);
 }
 
 enum reader_reach reader_reach(struct reader *reader, size_t offset, size_t size)
@@ -40,8 +53,7 @@ enum reader_reach reader_reach(struct reader *reader, size_t offset, size_t size
 void reader_grow(struct reader *reader, struct bytes current)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
-	if (reader->content && current.size > reader->size &&
-	    bytes_have_prefix(current, bytes_of(reader->content, reader->size)))
+	if (reader->content && current.size > reader->size && bytes_have_prefix(current, reader_content(reader)))
 		reader_keep(reader, current);
 }
 
@@ -50,7 +62,7 @@ bool reader_continue(struct reader *reader, size_t offset, size_t size, struct a
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
 	bool goes_on = reader_is_at(reader, offset);
 	if (goes_on) {
-		*ret_data = arena_dup(arena, bytes_part(bytes_of(reader->content, reader->size), offset, size));
+		*ret_data = arena_dup(arena, bytes_part(reader_content(reader), offset, size));
 		reader->last = offset;
 		reader->next = offset + ret_data->size;
 		reader->may_repeat = false;
@@ -72,7 +84,7 @@ bool reader_describe(struct reader *reader, int64_t revision, Ledger__Reading *r
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&reader->mutex);
 	if (reader->content != NULL && !reader->has_crc) {
-		reader->crc = crc32c(0, bytes_of(reader->content, reader->size));
+		reader->crc = reader->content->crc;
 		reader->revision = revision;
 		reader->has_crc = true;
 	}

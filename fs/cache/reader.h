@@ -17,13 +17,17 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "fs/ledger/ledger.h"
+#include "fs/node/node.h"
 
-enum { READER_BYTES_MAX = 1 << 20 }; /* larger contents are not kept: each read sees the current one */
+/* A content is not kept if it is larger, or if the account has no room. Each read then sees the current one. */
+enum { READER_BYTES_MAX = 1 << 20 };
 
 struct reader {
 	pthread_mutex_t mutex; /* protects all */
 	bool active;
-	uint8_t *content; /* owned; NULL: empty, or an older daemon has dropped it after all of it was read */
+	struct account *account;
+	uint64_t inode;
+	struct shared_content *content; /* NULL: empty, or an older daemon has dropped it after all of it was read */
 	size_t size, next;
 	size_t last;     /* The offset of the latest read. */
 	bool may_repeat; /* The daemon has crashed, so the kernel may send that read again. */
@@ -32,7 +36,9 @@ struct reader {
 	int64_t revision;
 };
 
-#define READER_INIT ((struct reader){.mutex = PTHREAD_MUTEX_INITIALIZER})
+void reader_init(struct reader *reader, struct account *account, uint64_t inode);
+/* This account pays for the contents that are kept from now on. */
+void reader_set_account(struct reader *reader, struct account *account);
 enum reader_reach {
 	READER_ELSEWHERE, /* the read does not continue the previous one */
 	READER_INSIDE,    /* the reader's content has all of its bytes */

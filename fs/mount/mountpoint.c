@@ -68,14 +68,18 @@ bool mountpoint_parse(char *line, struct mountpoint_line *ret_line)
 	const char *label = mountpoint_take_label(type);
 	*separator = '\0';
 	type[strcspn(type, " \n")] = '\0';
-	char *point = line;
+	char *point = line, *root = line;
 	for (int field = 0; field < MOUNTPOINT_FIELDS_BEFORE_POINT; field++) {
+		root = point;
 		point = strchr(point, ' ');
 		if (point == NULL)
 			return false;
 		point++;
 	}
 	bool is_shared = strstr(point, " shared:") != NULL;
+	bool is_writable = strstr(point, " rw") != NULL;
+	root[strcspn(root, " ")] = '\0';
+	mountpoint_unescape(root);
 	point[strcspn(point, " ")] = '\0';
 	mountpoint_unescape(point);
 	*ret_line = (struct mountpoint_line){.id = id,
@@ -84,6 +88,8 @@ bool mountpoint_parse(char *line, struct mountpoint_line *ret_line)
 	                                     .mount_point = point,
 	                                     .type = type,
 	                                     .label = label,
+	                                     .root = root,
+	                                     .is_writable = is_writable,
 	                                     .is_shared = is_shared};
 	return true;
 }

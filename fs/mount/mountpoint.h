@@ -56,7 +56,8 @@ struct mountpoint_line {
 	dev_t device;
 	const char *mount_point, *type;
 	const char *label; /* the value of the option context=; NULL: it has none */
-	bool is_shared;
+	const char *root;  /* the file or directory that is mounted, as a path within its filesystem */
+	bool is_shared, is_writable;
 };
 bool mountpoint_parse(char *line, struct mountpoint_line *ret_line);
 /* st_dev of the filesystem that is mounted at the path, as in stat(2); 0: none. Works without a daemon. */

@@ -48,7 +48,18 @@ void listing_close(struct listing *listing)
 void listing_rewind(struct listing *listing)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&listing->mutex);
-	listing_clear_locked(listing);
+	if (listing->pass > listing->longest_pass)
+		listing->longest_pass = listing->pass;
+	listing->pass = 0;
+	if (listing->count > listing->longest_pass + LISTING_KEPT_MAX)
+		listing_clear_locked(listing);
+}
+
+size_t listing_size_bytes(struct listing *listing)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&listing->mutex);
+	return listing->capacity * sizeof *listing->places + listing->numbers.capacity * sizeof(struct map_slot) +
+	       listing->names_capacity + listing->names_size;
 }
 
 /* ---- children and their numbers ---- */
@@ -80,6 +91,7 @@ static void listing_reserve(struct listing *listing, size_t size)
 size_t listing_number(struct listing *listing, struct bytes segment, bool is_directory)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&listing->mutex);
+	listing->pass++;
 	uint64_t hash = child_hash(segment, is_directory);
 	for (size_t number; (number = (uintptr_t)map_find(&listing->numbers, hash)) != 0;
 	     hash = hash != UINT64_MAX ? hash + 1 : 1) {

@@ -39,6 +39,7 @@ struct listing {
 	unsigned readers;      /* open directories */
 	struct listing_place *places;
 	size_t count, capacity;
+	size_t pass, longest_pass; /* Entries that were listed since the last rewind, and the most so far. */
 	char *names;
 	size_t names_size, names_capacity;
 	struct map numbers; /* hash of a child → its number */
@@ -52,8 +53,11 @@ void listing_fini(struct listing *listing);
 /* Adds a reader to a shared listing. False: it has no numbers, so the kernel must not show its cached listing. */
 bool listing_open(struct listing *listing);
 void listing_close(struct listing *listing);
-/* Starts again, for a listing with a single reader: the numbers begin again. */
+/* The only reader has returned to the start. It may still use seekdir(3), so the numbers stay valid, unless a great
+ * many of them belong to children that have gone. */
 void listing_rewind(struct listing *listing);
+/* An estimate of its memory, including its records in the ledger. */
+size_t listing_size_bytes(struct listing *listing);
 size_t listing_number(struct listing *listing, struct bytes segment, bool is_directory);
 /* Adds the new positions to the ledger. `owner` names the open directory, or the inode of a shared listing. */
 void listing_record(struct listing *listing, struct ledger *ledger, const Ledger__Listing *owner);

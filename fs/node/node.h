@@ -32,6 +32,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "fs/node/budget.h"
 #include "fs/node/listing.h"
 #include "store/kv.h"
 

@@ -6,11 +6,13 @@
  */
 #include "fs/op/op.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
 
 #include "fs/op/temporary.h"
+#include "fs/stage/stage.h"
 #include "store/object/acl.h"
 #include "store/object/xattr.h"
 
@@ -32,6 +34,24 @@ static void answer_init(void *userdata, struct fuse_conn_info *connection)
 static struct replay *replay_of(fuse_req_t req)
 {
 	return fs_of(req)->replay;
+}
+
+/* True: the caller has too many open files, and the request is answered. */
+static bool open_is_refused(fuse_req_t req)
+{
+	if (account_may_open(budget_account(fs_of(req)->budget, fuse_req_ctx(req)->uid)))
+		return false;
+	fuse_reply_err(req, ENFILE);
+	return true;
+}
+
+/* True: the caller has no room for more positions in a directory, and the request is answered. */
+static bool readdir_is_refused(fuse_req_t req, const struct fuse_file_info *info)
+{
+	if (handle_charge(fs_of(req), handle_of(fs_of(req), info), fuse_req_ctx(req)->uid))
+		return false;
+	fuse_reply_err(req, ENOMEM);
+	return true;
 }
 
 /* ---- nodes ---- */
@@ -145,7 +165,8 @@ static void answer_link(fuse_req_t req, fuse_ino_t id, fuse_ino_t new_parent, co
 static void answer_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *info)
 {
 	AUTO_NAME struct name at = name_begin(req, parent, name);
-	if (!op_virtual_refuse(req, at.parent) && !replay_create(replay_of(req), req, at.parent, at.name, info) &&
+	if (!open_is_refused(req) && !op_virtual_refuse(req, at.parent) &&
+	    !replay_create(replay_of(req), req, at.parent, at.name, info) &&
 	    !temporary_refuse(req, at.parent, at.name, info->flags))
 		op_create(req, at.parent, at.name, mode, info);
 }
@@ -185,7 +206,7 @@ static void answer_rename(fuse_req_t req, fuse_ino_t parent, const char *name, f
 
 static void answer_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
-	if (!op_virtual_open(req, id, info) && !replay_open(replay_of(req), req, id, info) &&
+	if (!open_is_refused(req) && !op_virtual_open(req, id, info) && !replay_open(replay_of(req), req, id, info) &&
 	    !pages_open(fs_of(req)->pages, req, info))
 		op_open(req, id, info);
 }
@@ -237,21 +258,21 @@ static void answer_flock(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *i
 
 static void answer_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
-	if (!op_virtual_opendir(req, id, info))
+	if (!open_is_refused(req) && !op_virtual_opendir(req, id, info))
 		op_opendir(req, id, info);
 }
 
 static void answer_readdir(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
 {
 	const struct op_readdir asked = {id, size, offset, OP_READDIR_NAMES};
-	if (!op_virtual_readdir(req, &asked, info))
+	if (!readdir_is_refused(req, info) && !op_virtual_readdir(req, &asked, info))
 		op_readdir(req, &asked, info);
 }
 
 static void answer_readdirplus(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fuse_file_info *info)
 {
 	const struct op_readdir asked = {id, size, offset, OP_READDIR_PLUS};
-	if (!op_virtual_readdir(req, &asked, info))
+	if (!readdir_is_refused(req, info) && !op_virtual_readdir(req, &asked, info))
 		op_readdir(req, &asked, info);
 }
 

@@ -31,6 +31,7 @@ static void create_reply(struct call *call)
 	struct fuse_entry_param param = reply_param(call, node_id(call->nodes[0]), call->name, &call->found);
 	struct handle *handle = call->handle;
 	handle->opener = call->thread;
+	handle_claim(fs, handle, call->caller.uid);
 	call->info.fh = handle->number;
 	call->info.direct_io = handle->past_cache;
 	call->handle = NULL;

@@ -298,6 +298,7 @@ static enum verdict readdir_look(struct call *call, struct kv_view *view)
 	readdir.counted = arena_zero(&call->scratch, readdir.entries.size / 24 + 1, sizeof(uint64_t));
 	enum verdict verdict = readdir_enter(&readdir) ? readdir_from(&readdir) : VERDICT_ABSENT;
 	handle_record_listing(call->fs, call->handle);
+	handle_charge(call->fs, call->handle, call->caller.uid);
 	answer->entries = bytes_of(readdir.entries.data, readdir.entries.used);
 	answer->counted = readdir.counted;
 	answer->counted_count = readdir.counted_count;
@@ -352,6 +353,7 @@ void op_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		return;
 	}
 	struct handle *handle = handle_new_directory(fs, node);
+	handle_claim(fs, handle, fuse_req_ctx(req)->uid);
 	/* With --reads=local, the kernel may show its cached list again. Each change of the directory, also a replayed
 	 * one, makes the kernel check the times again and drop the list. Do not allow it while a file is staged there:
 	 * if that file is never saved, it disappears without a change. */

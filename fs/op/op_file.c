@@ -30,8 +30,8 @@ static enum verdict file_check_space(struct call *call, struct kv_view *view, co
 {
 	struct kv_put put;
 	struct fs *fs = call->fs;
-	enum verdict verdict = VERDICT_GO;
-	if (stage_look(call->stage).is_empty)
+	enum verdict verdict = stage_check_memory(call);
+	if (verdict == VERDICT_GO && stage_look(call->stage).is_empty)
 		verdict = stage_load(call->stage, view, &call->scratch);
 	if (verdict != VERDICT_GO || !stage_predict_put(call->stage, write, &call->scratch, &put) ||
 	    node_key(fs->nodes, call->stage->node, &call->scratch, &put.key, NULL) != ERR_OK)
@@ -51,11 +51,13 @@ enum verdict file_open(struct call *call, struct kv_view *view, struct node *nod
 {
 	if (!call->handle)
 		call->handle = handle_new_file(call->fs, node, call->info.flags);
+	handle_claim(call->fs, call->handle, call->caller.uid);
 	call->stage = call->handle->stage;
 	if (!stage_admit(call->stage, call))
 		return VERDICT_FORBIDDEN;
 	/* The file may have been deleted before it had this handle. */
 	enum verdict verdict = stage_recover(call->stage, &call->scratch);
+	stage_trim(call->stage);
 	if (verdict != VERDICT_GO || !(call->info.flags & O_TRUNC))
 		return verdict == VERDICT_STALE ? VERDICT_ABSENT : verdict;
 	verdict = file_check_space(call, view, &(struct stage_write){.cuts = true});
@@ -140,8 +142,10 @@ static bool open_known(struct fs *fs, fuse_req_t req, fuse_ino_t id, struct fuse
 		return false;
 	int64_t revision;
 	struct handle *handle = handle_new_known(fs, node, info->flags, &revision);
-	if (handle)
+	if (handle) {
+		handle_claim(fs, handle, fuse_req_ctx(req)->uid);
 		open_reply(fs, req, info, handle, revision);
+	}
 	node_unpin(fs->nodes, node);
 	return handle != NULL;
 }
@@ -171,14 +175,14 @@ struct read_call {
 	struct bytes data; /* the answer */
 };
 
-/* Small contents are read from the store for each request. The stage keeps larger ones. */
+/* Small contents are read from the store for each request. The stage keeps larger ones if it has room. */
 static enum verdict read_committed(struct call *call, struct kv_view *view, size_t offset, size_t size)
 {
 	struct object object;
 	enum verdict verdict = fs_object(call->fs, view, call->stage->node, &call->scratch, &object);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	if (object.record.value.size >= STAGE_KEEP_BYTES_MIN) {
+	if (object.record.value.size >= STAGE_KEEP_BYTES_MIN && stage_has_room(call->stage, BUDGET_CACHE)) {
 		verdict = stage_load(call->stage, view, &call->scratch);
 		return verdict == VERDICT_GO ? VERDICT_AGAIN : verdict;
 	}
@@ -191,12 +195,23 @@ static enum verdict read_committed(struct call *call, struct kv_view *view, size
 	return VERDICT_GO;
 }
 
+static enum verdict read_from_history(struct call *call, size_t offset, size_t size)
+{
+	struct bytes content;
+	enum verdict verdict = stage_read_history(call->stage, &call->scratch, &content);
+	if (verdict == VERDICT_GO)
+		CALL_AS(read_call, call)->data = bytes_part(content, offset, size);
+	return verdict;
+}
+
 static enum verdict read_now(struct call *call, struct kv_view *view, size_t offset, size_t size)
 {
 	struct bytes *data = &CALL_AS(read_call, call)->data;
 	if (stage_read(call->stage, offset, size, &call->scratch, data) == STAGE_DONE)
 		return VERDICT_GO;
 	enum verdict verdict = read_committed(call, view, offset, size);
+	if (verdict == VERDICT_STALE && stage_look(call->stage).is_in_history)
+		return read_from_history(call, offset, size);
 	/* The object may have been deleted meanwhile, which moves its content into the stage. */
 	bool is_staged =
 	    verdict == VERDICT_STALE && stage_read(call->stage, offset, size, &call->scratch, data) == STAGE_DONE;
@@ -285,6 +300,7 @@ void op_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t offset, struct fu
 {
 	struct fs *fs = fs_of(req);
 	struct handle *handle = handle_of(fs, info);
+	handle_claim(fs, handle, fuse_req_ctx(req)->uid);
 	bool continues = reader_reach(&handle->reader, (size_t)offset, size) == READER_INSIDE;
 	bool is_fresh = !continues && read_needs_barrier(handle, info);
 	struct call *call = call_new(fs, req, is_fresh ? &read_fresh_kind : &read_kind);
@@ -326,9 +342,11 @@ static void write_answer(struct call *call)
 }
 
 /* The kernel writes back the pages that programs changed in mappings, and would drop them if the write were refused.
- * So they are kept here until they can be saved. */
+ * So they are kept here until they can be saved. A deleted file is never saved, so it needs room. */
 static enum verdict write_back_look(struct call *call, struct kv_view *view)
 {
+	if (stage_look(call->stage).is_orphan && !stage_has_room(call->stage, BUDGET_REQUIRED))
+		return VERDICT_NO_SPACE;
 	return stage_ask_for(call, view, write_ask);
 }
 
@@ -350,7 +368,9 @@ static const struct call_kind *write_kind_of(struct fs *fs, const struct fuse_fi
 void op_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t size, off_t offset, struct fuse_file_info *info)
 {
 	struct fs *fs = fs_of(req);
-	const struct handle *handle = handle_of(fs, info);
+	struct handle *handle = handle_of(fs, info);
+	if (!info->writepage)
+		handle_claim(fs, handle, fuse_req_ctx(req)->uid);
 	int error = op_lock_failure(fs, handle);
 	if (error != 0) {
 		fuse_reply_err(req, error);
@@ -497,6 +517,8 @@ static enum stage_answer fallocate_ask(struct call *call)
 static enum verdict fallocate_look(struct call *call, struct kv_view *view)
 {
 	enum verdict refused = stage_refused(call->stage, call->info.fh);
+	if (refused == VERDICT_GO)
+		refused = stage_check_memory(call);
 	return refused == VERDICT_GO ? stage_ask_for(call, view, fallocate_ask) : refused;
 }
 

@@ -32,6 +32,13 @@ static enum stage_answer setattr_ask(struct call *call)
 	return answer;
 }
 
+static enum verdict setattr_staged_look(struct call *call, struct kv_view *view)
+{
+	bool resizes = CALL_AS(setattr_call, call)->to_set & FUSE_SET_ATTR_SIZE;
+	enum verdict verdict = resizes ? stage_check_memory(call) : VERDICT_GO;
+	return verdict == VERDICT_GO ? stage_ask_for(call, view, setattr_ask) : verdict;
+}
+
 /* ---- at once ---- */
 
 static enum verdict setattr_resize(struct call *call, struct kv_view *view, struct plan *plan,
@@ -63,7 +70,7 @@ static enum verdict setattr_orphan(struct call *call, struct kv_view *view)
 	call->stage = remains_find(call->fs, call->nodes[0]);
 	if (!call->stage)
 		return VERDICT_STALE;
-	enum verdict verdict = stage_ask_for(call, view, setattr_ask);
+	enum verdict verdict = setattr_staged_look(call, view);
 	return verdict == VERDICT_GO ? VERDICT_DONE : verdict;
 }
 
@@ -118,11 +125,6 @@ static const struct call_kind setattr_kind = {.need = REQUEST_CHANGE,
                                               .finish = setattr_finish};
 
 /* ---- staged ---- */
-
-static enum verdict setattr_staged_look(struct call *call, struct kv_view *view)
-{
-	return stage_ask_for(call, view, setattr_ask);
-}
 
 static const struct call_kind setattr_staged_kind = {.need = REQUEST_NO_BARRIER,
                                                      .size = sizeof(struct setattr_call),

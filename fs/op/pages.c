@@ -142,6 +142,7 @@ enum verdict pages_admit(struct call *call, struct kv_view *view, struct handle 
 	call->paged.file = &call->stage->paged;
 	call->paged.has_handle = handle != NULL;
 	enum paged_answer answer = paged_admit(&call->paged, reader, view, &call->scratch);
+	stage_trim(call->stage);
 	bool is_behind = answer == PAGED_BEHIND || answer == PAGED_WITHIN;
 	if (answer == PAGED_AGAIN)
 		return VERDICT_AGAIN;
@@ -166,6 +167,7 @@ void pages_admit_opened(struct call *call, struct kv_view *view)
 	if (!HAS_BUG(OPENED_WHILE_LEASED) &&
 	    !paged_open(&call->paged, reader, call->found.revision, view, &call->scratch))
 		cache_drop_paged(call->fs->cache, call->nodes[0]);
+	stage_trim(call->handle->stage);
 }
 
 bool pages_stat_past(struct call *call, struct kv_view *view, struct stat *ret_stat)

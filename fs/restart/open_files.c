@@ -10,24 +10,58 @@
 #include "base/buffer.h"
 #include "base/cursor.h"
 
-static void reader_save(const struct reader *reader, struct buffer *buffer)
+/* Thousands of handles can share one content, so it cannot be written for each of them. Beyond this many repeated
+ * bytes, a reader refers to an earlier handle instead: its size is READER_SAME_AS plus that handle's number. It is
+ * marked as inactive, so versions up to 0.6.0 let it read the current content. */
+enum { READER_REPEATED_BYTES_MAX = 8 << 20 };
+#define READER_SAME_AS (UINT64_C(1) << 62)
+
+struct serialized {
+	struct map first_handles; /* By the address of a shared content or listing. */
+	size_t repeated_bytes;
+};
+
+/* Returns the earlier handle that shares the object, or NULL if this one is the first. */
+static const struct handle *serialized_add(struct serialized *serialized, const void *object, struct handle *handle)
 {
-	buffer_put_u8(buffer, reader->active);
-	buffer_put_varint(buffer, reader->size);
-	buffer_put_varint(buffer, reader->next);
-	buffer_put_sized(buffer, reader->content ? bytes_of(reader->content, reader->size) : BYTES_NONE);
+	const struct handle *first = map_find(&serialized->first_handles, (uintptr_t)object);
+	if (first == NULL)
+		map_set(&serialized->first_handles, (uintptr_t)object, handle);
+	return first;
 }
 
-static bool reader_load(struct reader *reader, struct cursor *cursor)
+static void reader_save(struct handle *handle, struct serialized *serialized, struct buffer *buffer)
 {
+	const struct reader *reader = &handle->reader;
+	const struct handle *first = reader->content ? serialized_add(serialized, reader->content, handle) : NULL;
+	serialized->repeated_bytes += first != NULL ? reader->size : 0;
+	bool refers = first != NULL && serialized->repeated_bytes > READER_REPEATED_BYTES_MAX;
+	buffer_put_u8(buffer, reader->active && !refers);
+	buffer_put_varint(buffer, refers ? READER_SAME_AS + first->number : reader->size);
+	buffer_put_varint(buffer, reader->next);
+	buffer_put_sized(buffer,
+	                 reader->content && !refers ? bytes_of(reader->content->data, reader->size) : BYTES_NONE);
+}
+
+static bool reader_load(struct fs *fs, struct handle *handle, struct cursor *cursor)
+{
+	struct reader *reader = &handle->reader;
 	reader->active = cursor_u8(cursor) != 0;
-	reader->size = cursor_varint(cursor);
+	uint64_t size = cursor_varint(cursor);
+	reader->size = size;
 	reader->next = cursor_varint(cursor);
 	struct bytes content = cursor_sized(cursor);
-	if (content.size != 0)
-		reader->content = memory_dup(content.data, content.size);
+	const struct handle *first = size > READER_SAME_AS ? map_find(&fs->handles, size - READER_SAME_AS) : NULL;
+	if (first != NULL && first->node == handle->node && first->reader.content != NULL &&
+	    reader->next <= first->reader.size) {
+		reader->content = shared_content_dup(first->reader.content);
+		reader->size = first->reader.size;
+		reader->active = true;
+	} else if (content.size != 0) {
+		reader->content = shared_content_ref(reader->account, reader->inode, content);
+	}
 	return !cursor->bad && (content.size == reader->size || content.size == 0) &&
-	       (!reader->active || content.size != 0 || reader->next >= reader->size);
+	       (!reader->active || reader->content != NULL || reader->next >= reader->size);
 }
 
 static void listing_save(struct listing *listing, struct buffer *buffer)
@@ -94,7 +128,7 @@ static void handle_load_author(struct handle *handle, uint8_t writing)
 	stage_record_locked(handle->stage);
 }
 
-static void handle_save(struct handle *handle, struct buffer *buffer)
+static void handle_save(struct handle *handle, struct serialized *serialized, struct buffer *buffer)
 {
 	buffer_put_varint(buffer, handle->number);
 	buffer_put_u8(buffer, (uint8_t)handle->kind);
@@ -105,11 +139,14 @@ static void handle_save(struct handle *handle, struct buffer *buffer)
 	buffer_put_u8(buffer, handle->in_pieces);
 	switch (handle->kind) {
 	case HANDLE_FILE:
-		reader_save(&handle->reader, buffer);
+		reader_save(handle, serialized, buffer);
 		break;
 	case HANDLE_DIRECTORY:
 		buffer_put_u8(buffer, handle_shares_listing(handle));
-		listing_save(handle->listing, buffer);
+		if (serialized_add(serialized, handle->listing, handle) == NULL)
+			listing_save(handle->listing, buffer);
+		else
+			buffer_put_varint(buffer, 0); /* no further positions */
 		break;
 	case HANDLE_VIRTUAL:
 		buffer_put_sized(buffer, handle->content);
@@ -121,11 +158,13 @@ void handle_save_all(struct fs *fs, struct buffer *buffer)
 {
 	uint64_t number;
 	void *handle;
+	struct serialized serialized = {0};
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&fs->handles_mutex);
 	buffer_put_varint(buffer, fs->handles_given);
 	buffer_put_varint(buffer, fs->handles.count);
 	for (size_t at = 0; map_next(&fs->handles, &at, &number, &handle);)
-		handle_save(handle, buffer);
+		handle_save(handle, &serialized, buffer);
+	map_fini(&serialized.first_handles);
 }
 
 struct handle *handle_reopen(struct fs *fs, enum handle_kind kind, struct node *node, int flags)
@@ -165,7 +204,7 @@ static bool handle_load(struct fs *fs, struct cursor *cursor)
 	handle->past_cache = past_cache;
 	handle->in_pieces = in_pieces;
 	if (kind == HANDLE_FILE) {
-		bool is_whole = reader_load(&handle->reader, cursor);
+		bool is_whole = reader_load(fs, handle, cursor);
 		if (is_whole)
 			handle_record_reader(fs, handle, node_table_revision(fs->nodes));
 		return is_whole;

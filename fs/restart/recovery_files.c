@@ -119,6 +119,9 @@ static bool file_survives(struct recovery *recovery, struct handle *handle, cons
 	if ((file->writes && (was_unsaved || map_find(&recovery->locked, file->inode) != NULL)) ||
 	    (was_unsaved && stage_look(handle->stage).is_orphan))
 		return false;
+	/* Loading a deleted file that its user had no room for would get around the limit. */
+	if (file->reading == NULL && stage_look(handle->stage).is_in_history)
+		return true;
 	return stage_recover(handle->stage, &arena) == VERDICT_GO &&
 	       (file->reading == NULL || file_recover_reader(recovery, handle, file->reading));
 }

@@ -369,6 +369,7 @@ static void commit_finish(struct call *call, int error)
 	bool lost = look.state == NODE_STAGED && stage->state == STAGE_EMPTY;
 	if (stage->handles == 0 && stage->state == STAGE_LOADED)
 		stage_move(stage, STAGE_EMPTY);
+	stage_trim_locked(stage);
 	struct call *waiters = stage->waiters;
 	stage->waiters = NULL;
 	stage->waiters_end = &stage->waiters;

@@ -26,7 +26,7 @@ struct handle *handle_new_file(struct fs *fs, struct node *node, int flags)
 	handle->append = (flags & O_APPEND) != 0;
 	handle->past_cache = fs->init.direct_reads && (handle->writable || !fs_is_local(fs));
 	handle->in_pieces = handle->past_cache && !handle->writable;
-	handle->reader = READER_INIT;
+	reader_init(&handle->reader, budget_account(fs->budget, 0), node_id(node));
 	stage_open(handle->stage);
 	if (handle->writable)
 		stage_begin_writing(handle->stage);
@@ -69,6 +69,29 @@ struct handle *handle_new_virtual(struct fs *fs)
 	struct handle *handle = handle_new(fs, HANDLE_VIRTUAL);
 	handle_record(fs, handle, NULL);
 	return handle;
+}
+
+void handle_claim(struct fs *fs, struct handle *handle, uint32_t uid)
+{
+	if (atomic_load(&handle->account) != NULL)
+		return;
+	struct account *none = NULL, *account = budget_account(fs->budget, uid);
+	if (!atomic_compare_exchange_strong(&handle->account, &none, account))
+		return;
+	account_add_descriptors(account, 1);
+	handle->charge.account = account;
+	if (handle->kind == HANDLE_FILE) {
+		reader_set_account(&handle->reader, account);
+		stage_add_holder(handle->stage, account);
+	}
+}
+
+bool handle_charge(struct fs *fs, struct handle *handle, uint32_t uid)
+{
+	handle_claim(fs, handle, uid);
+	charge_set(&handle->charge, handle->kind == HANDLE_DIRECTORY ? listing_size_bytes(&handle->own_listing)
+	                                                             : arena_size_bytes(&handle->arena));
+	return charge_has_room(&handle->charge, BUDGET_REQUIRED);
 }
 
 void handle_record(struct fs *fs, struct handle *handle, Ledger__Reading *reading)
@@ -124,7 +147,12 @@ void handle_free(struct fs *fs, struct handle *handle)
 	pthread_mutex_lock(&fs->handles_mutex);
 	map_remove(&fs->handles, handle->number);
 	pthread_mutex_unlock(&fs->handles_mutex);
+	charge_set(&handle->charge, 0);
+	if (handle->account != NULL)
+		account_add_descriptors(handle->account, -1);
 	if (handle->kind == HANDLE_FILE) {
+		if (handle->account != NULL)
+			stage_remove_holder(handle->stage, handle->account);
 		if (handle->writable)
 			stage_end_writing(handle->stage);
 		paged_leave(&handle->stage->paged, &handle->paged);

@@ -27,8 +27,10 @@ struct handle {
 	enum handle_kind kind;
 	_Atomic enum handle_state state;
 	struct ledger_entry entry;
-	struct node *node;   /* pinned; NULL: VIRTUAL */
-	struct stage *stage; /* FILE: open */
+	_Atomic(struct account *) account; /* NULL until handle_claim(). */
+	struct charge charge;              /* Pays for own_listing or arena. */
+	struct node *node;                 /* pinned; NULL: VIRTUAL */
+	struct stage *stage;               /* FILE: open */
 	bool writable, append;
 	int32_t opener; /* FILE: the thread that opened it; 0: unknown */
 	/* FILE: bypasses the kernel's page cache. Handles that write do so too, because the kernel asks for
@@ -50,6 +52,11 @@ struct handle *handle_new_file(struct fs *fs, struct node *node, int flags);
 struct handle *handle_new_known(struct fs *fs, struct node *node, int flags, int64_t *ret_revision);
 struct handle *handle_new_directory(struct fs *fs, struct node *node);
 struct handle *handle_new_virtual(struct fs *fs);
+/* Makes this user pay for the handle, unless somebody already does. Reads and writes call it too, because the next
+ * daemon is not told who opened a file. */
+void handle_claim(struct fs *fs, struct handle *handle, uint32_t uid);
+/* For directories and virtual files: claims the handle, and charges what it holds now. False: the user has no room. */
+bool handle_charge(struct fs *fs, struct handle *handle, uint32_t uid);
 /* For a directory that has a node: uses the listing of the node, because the kernel shows its cached list to other
  * programs, too. Returns the result of listing_open(). */
 bool handle_share_listing(struct fs *fs, struct handle *handle);

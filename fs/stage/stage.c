@@ -24,6 +24,7 @@ struct stage *stage_of(struct fs *fs, struct node *node)
 	stage = memory_new(sizeof *stage);
 	stage->fs = fs;
 	stage->node = node;
+	stage->unheld.account = budget_account(fs->budget, BUDGET_NO_USER);
 	stage->waiters_end = &stage->waiters;
 	pthread_mutex_init(&stage->mutex, NULL);
 	working_copy_init(&stage->copy, BYTES_NONE);
@@ -37,6 +38,7 @@ struct stage *stage_of(struct fs *fs, struct node *node)
 void stage_free(struct stage *stage)
 {
 	check(!stage->waiters);
+	charge_set(&stage->unheld, 0);
 	ledger_remove(stage->fs->ledger, &stage->entry);
 	working_copy_fini(&stage->copy);
 	page_copies_fini(&stage->page_copies);
@@ -96,6 +98,7 @@ void stage_move(struct stage *stage, enum stage_state to)
 		bytes_replace(&stage->doubted, BYTES_NONE);
 		authors_clear(&stage->authors);
 	}
+	stage_charge_locked(stage);
 	stage_record_locked(stage);
 }
 
@@ -138,6 +141,7 @@ void stage_close(struct stage *stage, uint64_t handle)
 		stage_move(stage, STAGE_EMPTY);
 	if (last)
 		stage->failure = 0;
+	stage_trim_locked(stage);
 	if (stage->entry.offset != 0 && stage->state <= STAGE_LOADED)
 		stage_record_locked(stage);
 	bool has_emptied = stage->unsaved.emptier == handle;
@@ -166,6 +170,11 @@ void stage_end_writing(struct stage *stage)
 }
 
 /* ---- content ---- */
+
+static bool stage_is_in_history(const struct stage *stage)
+{
+	return stage->state == STAGE_ORPHAN && stage->orphan.lost && stage->orphan.key.size != 0;
+}
 
 /* The loaded content is the newest that this node has seen. */
 static bool stage_is_current(const struct stage *stage)
@@ -385,6 +394,7 @@ static bool stage_refuse_locked(struct stage *stage, const struct call *call, en
 static enum stage_answer stage_changed(struct stage *stage, enum stage_answer answer)
 {
 	bool dirty = stage->state == STAGE_DIRTY;
+	stage_charge_locked(stage);
 	pthread_mutex_unlock(&stage->mutex);
 	if (dirty && answer == STAGE_DONE)
 		dirty_list_add(stage->fs->dirty_list, stage);
@@ -405,7 +415,7 @@ enum stage_answer stage_write(struct stage *stage, const struct stage_write *wri
 	size_t max = stage->fs->options.file_bytes_max;
 	int64_t fence = lock_fence_of(stage->fs, stage->node);
 	pthread_mutex_lock(&stage->mutex);
-	enum stage_answer answer = stage_ask(stage, call);
+	enum stage_answer answer = stage_is_in_history(stage) ? STAGE_LOAD : stage_ask(stage, call);
 	bool adds = answer == STAGE_IN_DOUBT && write->is_page; /* otherwise the kernel drops the page */
 	if (adds)
 		answer = STAGE_DONE;
@@ -501,7 +511,7 @@ enum stage_answer stage_reserve(struct stage *stage, const struct stage_range *r
 	size_t max = stage->fs->options.file_bytes_max;
 	int64_t fence = lock_fence_of(stage->fs, stage->node);
 	pthread_mutex_lock(&stage->mutex);
-	enum stage_answer answer = stage_ask(stage, call);
+	enum stage_answer answer = stage_is_in_history(stage) ? STAGE_LOAD : stage_ask(stage, call);
 	bool too_large = range->offset > max || range->size > max - range->offset;
 	if (answer == STAGE_DONE && range->grows && !too_large)
 		stage_begin_change(stage, call);
@@ -590,7 +600,8 @@ enum stage_answer stage_read(struct stage *stage, size_t offset, size_t size, st
                              struct bytes *ret_data)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	bool current = stage->state != STAGE_EMPTY && (stage->state != STAGE_LOADED || stage_is_current(stage));
+	bool current = stage->state != STAGE_EMPTY && !stage_is_in_history(stage) &&
+	               (stage->state != STAGE_LOADED || stage_is_current(stage));
 	if (current) {
 		*ret_data = arena_dup(arena, bytes_part(working_copy_content(&stage->copy), offset, size));
 		stage_paged_locked(stage, stage->state == STAGE_LOADED ? stage->content_revision : -1);
@@ -654,6 +665,7 @@ struct stage_look stage_look(struct stage *stage)
 	                           .is_cut_off = !is_orphan && stage->unsaved.cut_off,
 	                           .is_orphan = is_orphan,
 	                           .is_lost = is_orphan && stage->orphan.lost,
+	                           .is_in_history = stage_is_in_history(stage),
 	                           .is_open = stage->handles != 0,
 	                           .is_mapped = stage->mapped,
 	                           .had_ranges = stage->had_ranges};
@@ -686,6 +698,7 @@ void stage_give_pages(struct stage *stage, size_t offset, struct bytes data)
 	stage->mapped = true;
 	if (stage->writers != 0)
 		page_copies_set(&stage->page_copies, offset, data);
+	stage_trim_locked(stage);
 }
 
 void stage_note_ranges(struct stage *stage)

@@ -9,7 +9,7 @@
  *  EMPTY       DIRTY       stage_create         a new file, which is not in the store yet
  *  LOADED      LOADED      stage_load           a newer committed content was read
  *  LOADED      DIRTY       stage_write, …       the content or the attributes were changed
- *  LOADED      EMPTY       stage_close, commit  no program has the file open
+ *  LOADED      EMPTY       stage_close, commit  no program has the file open, or none has room for it
  *  DIRTY       COMMITTING  stage_commit, …
  *  DIRTY       EMPTY       stage_refuse, …      a write was refused, and the staged content was dropped with it
  *  DIRTY       EMPTY       stage_close          the last program that wrote the file knows that it is not saved
@@ -21,7 +21,7 @@
  *  ORPHAN      DIRTY       stage_revive         the same, and it was changed here
  *
  * Invariants:
- *  1. Outside EMPTY the content is in memory, except of an orphan that no program had open.
+ *  1. Outside EMPTY the content is in memory, except of an orphan that no program had open, or had room for.
  *  2. While COMMITTING the content does not change: a call that wants to change it waits.
  *  3. After a commit without an answer the stage is DIRTY and in doubt. It accepts no change until the content is
  *     committed, or known to be, so no commit mixes two contents.
@@ -99,6 +99,8 @@ struct stage {
 	pthread_mutex_t mutex; /* protects all below, except `paged`; takes only leaves */
 	enum stage_state state;
 	unsigned handles, writers; /* all, and those that write */
+	struct holder *holders;
+	struct charge unheld; /* Pays for the buffer while the file is not open. */
 
 	/* The content. */
 	struct working_copy copy;
@@ -239,7 +241,8 @@ struct stage_look {
 	bool has_writes; /* the file was not only created or emptied */
 	bool is_cut_off; /* an orphan needs no quorum */
 	bool is_orphan;
-	bool is_lost; /* an orphan whose content is not in memory, because no program had it open */
+	bool is_lost;       /* an orphan whose content is not in memory */
+	bool is_in_history; /* It is lost, but its place in the history is known. */
 	bool is_open, is_mapped, had_ranges;
 };
 struct stage_look stage_look(struct stage *stage);
@@ -264,6 +267,8 @@ bool stage_wants_last(struct stage *stage, const struct kv_record *last);
 void stage_orphan(struct stage *stage, const struct kv_record *last);
 /* Reads the content of a lost orphan from the history. GO; STALE: its removal is compacted. */
 enum verdict stage_recover(struct stage *stage, struct arena *arena) MUST_USE;
+/* The same without keeping the content, which is in the arena. */
+enum verdict stage_read_history(struct stage *stage, struct arena *arena, struct bytes *ret_content) MUST_USE;
 /* The object is in the store after all: a snapshot had hidden where it was moved to, or it was moved out of the mounted
  * directory and back (--root-key). */
 void stage_revive(struct stage *stage);
@@ -305,4 +310,5 @@ void stage_saved(struct call *call, int error);
 #include "fs/stage/mode.h"
 #include "fs/stage/remains.h"
 #include "fs/stage/stage_ledger.h"
+#include "fs/stage/stage_memory.h"
 #include "fs/stage/still_open.h"

@@ -2,12 +2,9 @@
 /* The buffer of a deleted file, which programs can still have open. */
 #include "fs/stage/stage.h"
 
-/* No program had the file open: keep only the place of its content in the history. */
-static void stage_lose(struct stage *stage, const struct kv_record *last)
+/* Notes where the history has the content, for when it is not in memory. */
+static void stage_note_history(struct stage *stage, const struct kv_record *last)
 {
-	stage->orphan.lost = true;
-	if (!last)
-		return;
 	bytes_replace(&stage->orphan.key, last->key);
 	stage->orphan.revision = last->mod_revision;
 	stage->orphan.size = last->value.size;
@@ -42,26 +39,26 @@ void stage_orphan(struct stage *stage, const struct kv_record *last)
 		working_copy_fini(&stage->copy);
 		working_copy_init(&stage->copy, keeps ? last->value : BYTES_NONE);
 		if (!keeps)
-			stage_lose(stage, last);
+			stage->orphan.lost = true;
 	}
+	if (last && stage->state <= STAGE_LOADED)
+		stage_note_history(stage, last);
 	if (is_old && last && attr_of_file(last, &attr) == ERR_OK)
 		stage_set_attributes(stage, &attr);
 	stage->attr.ctime_ns = fs_now_ns(stage->fs);
 	/* A running commit notices it by itself. */
 	if (stage->state != STAGE_COMMITTING)
 		stage_move(stage, STAGE_ORPHAN);
+	stage_trim_locked(stage);
 }
 
-enum verdict stage_recover(struct stage *stage, struct arena *arena)
+enum verdict stage_read_history(struct stage *stage, struct arena *arena, struct bytes *ret_content)
 {
 	struct kv_record record;
 	pthread_mutex_lock(&stage->mutex);
-	bool lost = stage->state == STAGE_ORPHAN && stage->orphan.lost;
 	struct bytes key = arena_dup(arena, stage->orphan.key);
 	int64_t revision = stage->orphan.revision;
 	pthread_mutex_unlock(&stage->mutex);
-	if (!lost)
-		return VERDICT_GO;
 	/* Read the latest state of the store, because the file may have been saved again since the request began. */
 	struct kv_view *view = kv_view_open(stage->fs->kv);
 	/* The revision may have been compacted. The record is still readable at the compaction's revision if the key
@@ -71,11 +68,24 @@ enum verdict stage_recover(struct stage *stage, struct arena *arena)
 	kv_view_close(view);
 	if (!is_found || record.mod_revision != revision)
 		return VERDICT_STALE;
+	*ret_content = record.value;
+	return VERDICT_GO;
+}
+
+enum verdict stage_recover(struct stage *stage, struct arena *arena)
+{
+	struct bytes content;
+	if (!stage_look(stage).is_lost)
+		return VERDICT_GO;
+	enum verdict verdict = stage_read_history(stage, arena, &content);
+	if (verdict != VERDICT_GO)
+		return verdict;
 	pthread_mutex_lock(&stage->mutex);
 	if (stage->state == STAGE_ORPHAN && stage->orphan.lost) {
 		working_copy_fini(&stage->copy);
-		working_copy_init(&stage->copy, record.value);
+		working_copy_init(&stage->copy, content);
 		stage->orphan.lost = false;
+		stage_charge_locked(stage);
 		stage_record_locked(stage);
 	}
 	pthread_mutex_unlock(&stage->mutex);
@@ -90,6 +100,8 @@ void stage_revive(struct stage *stage)
 	if (stage->state == STAGE_ORPHAN)
 		stage_move(stage, changed ? STAGE_DIRTY : STAGE_EMPTY);
 	stage->orphan.lost = false;
+	if (S_ISREG(stage->attr.mode))
+		bytes_replace(&stage->orphan.key, BYTES_NONE);
 	pthread_mutex_unlock(&stage->mutex);
 	if (changed)
 		dirty_list_add(stage->fs->dirty_list, stage);

@@ -32,6 +32,7 @@ struct fs {
 	struct ledger_entry start_entry, revision_entry;
 	unsigned quick_crashes; /* As in struct crash. */
 	struct node_table *nodes;
+	struct budget *budget;
 	struct history_table *history;
 	struct replay *replay;
 	struct watchers *watchers;

@@ -332,11 +332,8 @@ void op_history_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	if (error == 0) {
 		struct handle *handle = handle_new_virtual(request.fs);
 		handle->content = arena_dup(&handle->arena, object.record.value);
-		info->fh = handle->number;
 		info->keep_cache = 1; /* the content never changes */
-		info->noflush = 1;
-		if (fuse_reply_open(req, info) != 0)
-			handle_free(request.fs, handle);
+		op_virtual_reply_open(req, handle, info);
 	} else {
 		fuse_reply_err(req, error);
 	}
@@ -438,14 +435,15 @@ static int history_fill(struct history_listing *list)
 void op_history_readdir(fuse_req_t req, const struct op_readdir *asked, struct fuse_file_info *info)
 {
 	struct history_request request;
-	struct listing *listing = handle_of(fs_of(req), info)->listing;
-	struct history_listing list = {.request = &request, .listing = listing};
+	struct handle *handle = handle_of(fs_of(req), info);
+	struct history_listing list = {.request = &request, .listing = handle->listing};
 	int error = history_begin(&request, req, asked->id);
 	if (error == 0) {
 		list.entries = op_entries_new(req, asked, &request.arena);
 		if (asked->offset == LISTING_START)
 			listing_rewind(list.listing);
 		error = history_fill(&list);
+		handle_charge(request.fs, handle, fuse_req_ctx(req)->uid);
 	}
 	if (error == 0)
 		fuse_reply_buf(req, list.entries.data, list.entries.used);

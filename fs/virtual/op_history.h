@@ -14,3 +14,7 @@ void op_history_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 void op_history_readdir(fuse_req_t req, const struct op_readdir *asked, struct fuse_file_info *info);
 /* 0, or an errno. */
 int op_history_may_list(fuse_req_t req, fuse_ino_t id);
+
+struct handle;
+/* Answers the OPEN of a file below `.etcfs/` whose content is in the handle. The handle is taken. */
+void op_virtual_reply_open(fuse_req_t req, struct handle *handle, struct fuse_file_info *info);

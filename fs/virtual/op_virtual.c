@@ -80,6 +80,18 @@ bool op_virtual_getattr(fuse_req_t req, fuse_ino_t id)
 	return true;
 }
 
+void op_virtual_reply_open(fuse_req_t req, struct handle *handle, struct fuse_file_info *info)
+{
+	struct fs *fs = fs_of(req);
+	info->fh = handle->number;
+	info->noflush = 1;
+	if (!handle_charge(fs, handle, fuse_req_ctx(req)->uid))
+		fuse_reply_err(req, ENOMEM);
+	else if (fuse_reply_open(req, info) == 0)
+		return;
+	handle_free(fs, handle);
+}
+
 bool op_virtual_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	if (history_is(id)) {
@@ -100,11 +112,8 @@ bool op_virtual_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 	if (!fs_caller(req, &handle->arena, &reader.caller))
 		reader.caller = (struct caller){.kind = CALLER_STRANGER, .uid = CALLER_NOBODY, .gid = CALLER_NOBODY};
 	handle->content = virtual_render(virtual_of(id), fs->replica, &reader, &handle->arena);
-	info->fh = handle->number;
 	info->direct_io = 1; /* the size is not known before */
-	info->noflush = 1;
-	if (fuse_reply_open(req, info) != 0)
-		handle_free(fs, handle);
+	op_virtual_reply_open(req, handle, info);
 	return true;
 }
 
@@ -218,6 +227,7 @@ bool op_virtual_opendir(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *in
 		return true;
 	}
 	struct handle *handle = handle_new_directory(fs, NULL);
+	handle_claim(fs, handle, fuse_req_ctx(req)->uid);
 	info->fh = handle->number;
 	if (fuse_reply_open(req, info) != 0)
 		handle_free(fs, handle);

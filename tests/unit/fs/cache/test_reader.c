@@ -4,6 +4,7 @@
 #include "tests/unit/unit.h"
 
 struct world {
+	struct budget *budget;
 	struct reader reader;
 	struct arena arena;
 };
@@ -12,7 +13,8 @@ static struct world world;
 
 static int setup(void **state)
 {
-	world.reader = READER_INIT;
+	world.budget = budget_new(READER_BYTES_MAX);
+	reader_init(&world.reader, budget_account(world.budget, 1), 1);
 	arena_init(&world.arena);
 	return 0;
 }
@@ -20,6 +22,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
 	reader_stop(&world.reader);
+	budget_free(world.budget);
 	arena_fini(&world.arena);
 	return 0;
 }

@@ -62,9 +62,18 @@ static void an_unknown_number_is_refused(void **state)
 	bool is_directory;
 	assert_false(listing_child(listing, LISTING_DOT, &arena, &segment, &is_directory));
 	assert_false(listing_child(listing, LISTING_FIRST, &arena, &segment, &is_directory));
-	listing_number(listing, BYTES_LITERAL("a"), false);
+}
+
+static void numbers_outlast_a_rewind_until_too_many_children_have_gone(void **state)
+{
+	struct listing *listing = *state;
+	size_t first = listing_number(listing, BYTES_LITERAL("a"), false);
+	for (uint32_t child = 0; child <= LISTING_KEPT_MAX; child++) {
+		listing_rewind(listing);
+		assert_child(listing, first, "a", false);
+		listing_number(listing, bytes_of(&child, sizeof child), false);
+	}
 	listing_rewind(listing);
-	assert_false(listing_child(listing, LISTING_FIRST, &arena, &segment, &is_directory));
 	assert_int_equal(listing_number(listing, BYTES_LITERAL("b"), false), LISTING_FIRST);
 }
 
@@ -95,6 +104,7 @@ int main(void)
 	    CASE(a_child_has_the_same_number_for_all_readers),
 	    CASE(a_file_and_a_directory_with_the_same_segment_have_two_numbers),
 	    CASE(an_unknown_number_is_refused),
+	    CASE(numbers_outlast_a_rewind_until_too_many_children_have_gone),
 	    CASE(numbers_are_kept_without_readers_up_to_a_maximum),
 	};
 	return UNIT_RUN(tests);
