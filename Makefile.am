@@ -31,6 +31,7 @@ include mountd/audit/sources.mk
 include mountd/backups/sources.mk
 include mountd/copy/sources.mk
 include mountd/exposed/sources.mk
+include mountd/old_mount/sources.mk
 include mountd/supervisor/sources.mk
 include api/sources.mk
 include client/sources.mk

@@ -9,6 +9,7 @@ libbase_a_SOURCES = \
 	base/calendar.c base/calendar.h \
 	base/caller.h \
 	base/bytes.c base/bytes.h \
+	base/cgroup.c base/cgroup.h \
 	base/check.c base/check.h \
 	base/clock.c base/clock.h \
 	base/container.h \

@@ -20,6 +20,7 @@
 #include "mountd/config/secret_files.h"
 #include "mountd/copy/copy.h"
 #include "mountd/exposed/exposed.h"
+#include "mountd/old_mount/old_mount.h"
 #include "mountd/restart/reliance.h"
 #include "mountd/root_key.h"
 #include "mountd/shown.h"
@@ -38,6 +39,7 @@ struct node {
 	struct schedule *schedule; /* also NULL without --backup-dir */
 	struct copy *copy;         /* also NULL without --copy-to */
 	struct exposed *exposed;   /* also NULL on an observer */
+	struct old_mount *old_mount;
 	struct api *api;
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
@@ -289,6 +291,8 @@ static enum err node_open_fs(const struct config *config, struct fs_takeover *ta
 	    .keeps_ledger = supervised_is_active() && !node->covers_etc, /* a new daemon needs /etc to start */
 	    .takeover = takeover,
 	};
+	const struct old_mount_options old = {config->data_directory, config->mount_point, config->copy_directory};
+	node->old_mount = old_mount_new(&old, node->replica);
 	return fs_open(&options, node->replica, &node->fs);
 }
 
@@ -414,7 +418,7 @@ static enum err node_start_fs(struct node *node, enum err (*start)(struct fs *fs
 	node->fs_started = err == ERR_OK;
 	if (err == ERR_OK)
 		supervised_share_mount(fs_recovery_state(node->fs));
-	return err;
+	return err == ERR_OK ? old_mount_start(node->old_mount) : err;
 }
 
 /* Somebody may have unmounted the copy in the meantime. */
@@ -536,6 +540,7 @@ static void node_stop_others(struct node *node)
 {
 	node_stop_api(node, false);
 	exposed_stop(node->exposed);
+	old_mount_stop(node->old_mount);
 	if (node->copy != NULL)
 		copy_stop(node->copy);
 	if (node->replica_started)
@@ -556,6 +561,7 @@ static void node_close(struct node *node)
 	schedule_free(node->schedule);
 	copy_free(node->copy);
 	exposed_free(node->exposed);
+	old_mount_free(node->old_mount);
 	if (node->replica != NULL) {
 		root_key_fini(&node->root_key);
 		trial_fini(&node->trial);

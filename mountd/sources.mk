@@ -35,7 +35,8 @@ etcfsd_SOURCES = mountd/main.c mountd/node.c mountd/node.h mountd/root_key.c mou
 	mountd/restart/running.c mountd/restart/running.h \
 	mountd/restart/successor.c mountd/restart/successor.h
 etcfsd_LDADD = libsupervisor.a libmountd.a $(API_LIBS) libaudit.a libcopy.a libexposed.a libschedule.a libtree.a \
-	$(FS_LIBS) $(REPLICA_LIBS) $(BACKUP_LIBS) $(FUSE3_LIBS) $(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(JANSSON_LIBS)
+	libold-mount.a $(FS_LIBS) $(REPLICA_LIBS) $(BACKUP_LIBS) $(FUSE3_LIBS) \
+	$(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(JANSSON_LIBS)
 
 # The units name where the programs and their options are. As in base/sources.mk, a changed prefix changes them.
 systemdsystemunit_DATA = mountd/systemd/etcfsd.service mountd/systemd/etcfs-copy.service \

@@ -37,7 +37,10 @@ enum {
 	RELOAD_SETTLE_MAX_MS = 5000, /* for files that do not stop changing */
 	RELOAD_AGAIN_MS = 1000,      /* between two questions whether the node serves */
 	RELOAD_RECONNECT_MS = 20,
+	RELOAD_OLD_MOUNT_MS = 2000, /* between two checks whether a unit with an old mount was restarted */
 };
+
+#define RELOAD_NEEDS_RESTART "the service needs a restart, because it still has an old mount; see 'etcfs status' there"
 
 struct reload {
 	const struct invocation *invocation;
@@ -49,6 +52,7 @@ struct reload {
 	bool is_due;              /* the files have to be read */
 	bool must_run;            /* even if they are as before */
 	bool was_cut_off, has_failed, has_run, said_why, is_on_observer;
+	bool has_old_mount;          /* The unit cannot see the current files until it is restarted. */
 	uint32_t checksum;           /* of the files before the last run */
 	uint64_t first_ms, delay_ms; /* of the changes that the command has not seen */
 	uint64_t due_ms;             /* by clock_steady_ms() */
@@ -60,13 +64,12 @@ struct reload {
 static void reload_set_state(struct reload *reload)
 {
 	Etcfs__Control__Followed *state = &reload->report.state;
-	bool shows_failure = reload->has_failed && !reload->is_due;
+	bool shows_failure = (reload->has_failed || reload->has_old_mount) && !reload->is_due;
+	const char *failure = reload->has_old_mount ? RELOAD_NEEDS_RESTART : reload->failure.text;
 	state->state = shows_failure    ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
 	               : reload->is_due ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
 	                                : ETCFS__CONTROL__FOLLOWED_STATE__done;
-	state->reason = (char *)(shows_failure    ? reload->failure.text
-	                         : reload->is_due ? "the command is pending or running"
-	                                          : "");
+	state->reason = (char *)(shows_failure ? failure : reload->is_due ? "the command is pending or running" : "");
 	state->output = (char *)(shows_failure ? reload->output.kept : "");
 }
 
@@ -227,6 +230,34 @@ static void reload_warn_of_absence(const struct reload *reload)
 		command_fail(EXIT_FAILED, "warning: %s", problem.text);
 }
 
+/* A service with an old mount may accept its reload, although it cannot read the new files. */
+static void reload_check_mount(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__StatusResponse *status =
+	    reload->invocation->exec == NULL ? reload_get_status(reload, &arena) : NULL;
+	bool had_old_mount = reload->has_old_mount;
+	if (status != NULL)
+		reload->has_old_mount = reload_has_process(reload->invocation->reloads[0], status->old_mount_pids,
+		                                           status->n_old_mount_pids);
+	if (reload->has_old_mount && !had_old_mount)
+		command_fail(EXIT_FAILED, "%s", RELOAD_NEEDS_RESTART);
+	reload->due_ms = clock_steady_ms() + RELOAD_OLD_MOUNT_MS;
+}
+
+/* If the last reload failed, the old mount was the likely cause, so it is repeated after the restart. */
+static void reload_await_restart(struct reload *reload)
+{
+	reload_check_mount(reload);
+	if (reload->has_old_mount)
+		return;
+	if (reload->has_failed) {
+		reload->must_run = true;
+		reload_note_change(reload);
+	}
+	reload_tell(reload);
+}
+
 /* Changes that come while the command runs wait in the connection. False: the watch is for the wrong keys. */
 static bool reload_run_if_served(struct reload *reload)
 {
@@ -253,6 +284,7 @@ static bool reload_run_if_served(struct reload *reload)
 	reload->checksum = now.checksum;
 	reload->has_run = true;
 	reload->is_due = reload->must_run = reload->was_cut_off = false;
+	reload_check_mount(reload);
 	reload_tell(reload);
 	return true;
 }
@@ -272,9 +304,11 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 	arena_init(&arena);
 	for (bool has_begun = false;; has_begun = true) {
 		uint64_t now_ms = clock_steady_ms();
-		if (has_begun && reload->is_due &&
+		if (has_begun && (reload->is_due || reload->has_old_mount) &&
 		    (now_ms >= reload->due_ms || !client_hears(client, reload->due_ms - now_ms))) {
-			if (!reload_run_if_served(reload))
+			if (!reload->is_due)
+				reload_await_restart(reload);
+			else if (!reload_run_if_served(reload))
 				return EXIT_OK;
 			continue;
 		}

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/cgroup.h"
 #include "base/clock.h"
 
 enum { RELOAD_IDLE_SECONDS = 1, RELOAD_TICK_US = 4000 /* by which the timestamp of a file can be early */ };
@@ -187,6 +188,25 @@ bool reload_keeps_running(const struct synced *synced)
 			return true;
 	}
 	return false;
+}
+
+bool reload_has_process(const char *reload, const uint32_t *pids, size_t count)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *unit = reload_parse(reload).name, *cgroups = "";
+	if (unit == NULL || count == 0)
+		return false;
+	for (size_t at = 0; at < count; at++)
+		cgroups = arena_format(
+		    &arena, "%s %s", cgroups,
+		    synced_quote(arena_format(&arena, "%.300s/", cgroup_of_process(pids[at], &arena)), &arena));
+	const char *script =
+	    arena_format(&arena,
+	                 "own=$(timeout 2 systemctl show -P ControlGroup -- '%s') && [ \"$own\" ] || exit 1\n"
+	                 "for cgroup in%s; do case $cgroup in \"$own\"/*) exit 0 ;; esac; done\n"
+	                 "exit 1",
+	                 unit, cgroups);
+	return shell_run(&(struct shell_job){.command = script}, &arena).failure == NULL;
 }
 
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */

@@ -22,6 +22,9 @@ bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns);
 /* Whether one of the path's units is reloaded without a restart. */
 bool reload_keeps_running(const struct synced *synced);
 
+/* Whether this value of --reload names a unit, and one of these processes belongs to that unit. */
+bool reload_has_process(const char *reload, const uint32_t *pids, size_t count);
+
 /* False: the value of --reload is a command. */
 bool reload_is_unit(const char *reload);
 /* The shell script for a value of --reload. A failed unit is started again, and a stopped one stays stopped. */

@@ -45,10 +45,11 @@ PARTS = {
                        "store/kv.h"],
     "mountd/copy": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "mountd/exposed": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
+    "mountd/old_mount": ["base/", "replica/replica.h", "fs/mount/mountpoint.h"],
     "mountd": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
                "replica/replica.h", "store/object/law.h", "store/object/root.h", "fs/fs.h", "api/api.h",
                "store/object/profile.h", "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h",
-               "mountd/copy/copy.h", "mountd/exposed/exposed.h"],
+               "mountd/copy/copy.h", "mountd/exposed/exposed.h", "mountd/old_mount/old_mount.h"],
 }
 
 # The folders inside a part, from the ground up. Each is a layer: it may include the layers before it, and the headers

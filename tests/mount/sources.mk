@@ -98,6 +98,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_long_history.py \
 	tests/mount/files/test_many_names.py \
 	tests/mount/files/test_mount_point.py \
+	tests/mount/files/test_open_files.py \
 	tests/mount/files/test_open_reads.py \
 	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_paged_reads.py \
@@ -109,6 +110,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_talk.py \
 	tests/mount/files/test_whole_files.py \
 	tests/mount/health/test_environment.py \
+	tests/mount/health/test_old_mount.py \
 	tests/mount/health/test_machine_findings.py \
 	tests/mount/members/test_learners.py \
 	tests/mount/members/test_renewal.py \
