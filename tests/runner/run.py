@@ -36,6 +36,12 @@ class Run:
         self.source, self.waiting, self.running, self.results = source, list(tests), {}, []
         self.tiers = tiers
         self.is_stopped, self._signalled = False, set()
+        # Python runs a handler only between bytecodes, so a blocking wait4() would miss a signal that arrives just
+        # before it. We block on this pipe instead, to which each signal writes a byte.
+        self._wakeups, writer = os.pipe()
+        os.set_blocking(writer, False)
+        signal.set_wakeup_fd(writer, warn_on_full_buffer=False)
+        signal.signal(signal.SIGCHLD, lambda *_: None)
 
     def through(self, *lanes):
         """A lane is a set of tests, and how many of them may run at a time. Returns when those of the first lane have
@@ -77,7 +83,9 @@ class Run:
             self.stop()
 
     def _wait(self):
-        pid, status, usage = os.wait4(-1, 0)
+        while not (ended := os.wait4(-1, os.WNOHANG))[0]:
+            os.read(self._wakeups, 4096)
+        pid, status, usage = ended
         process, test, log, began = self.running.pop(pid)
         process.returncode = os.waitstatus_to_exitcode(status)
         cases = read_cases(log.read_text(errors="replace"), process.returncode)
