@@ -47,6 +47,14 @@ jobs:
       EXPECTED_SKIPS: >-
         tests/mount/events/test_promise.py:watchers_follow_changes_after_being_idle
         tests/mount/events/test_watched.py:only_watched_changes_are_repeated
+        tests/mount/commands/test_together.py:keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them
+        tests/mount/commands/test_together.py:ssh_of_a_user_takes_the_files_of_root
+        tests/mount/commands/test_together.py:no_attribute_is_lost_in_silence_where_the_copy_has_none
+        tests/mount/commands/test_together.py:a_user_gets_the_same_result_as_on_the_mount
+        tests/mount/commands/test_together.py:a_user_swaps_a_directory_only_in_a_writable_parent
+        tests/mount/commands/test_together.py:a_user_gets_past_no_permission
+        tests/mount/commands/test_together.py:a_user_copies_a_tree_of_several_pages_and_applies_kept_work
+        tests/mount/commands/test_together.py:with_users_of_etcd_the_roles_decide
         tests/package/test_demo.py:an_ordinary_user_sees_everything_and_can_join_in
         tests/package/test_demo.py:a_container_is_told_what_it_lacks_and_sees_the_keys
     steps:

@@ -13,6 +13,13 @@ UID, GID = pwd.getpwnam("games")[2:4]
 SECONDS_MAX = 60
 
 
+def need_user_namespaces():
+    """Skips the case unless an ordinary user can create a user namespace and mount in it."""
+    command = ["setpriv", f"--reuid={UID}", f"--regid={GID}", "--clear-groups", "unshare", "-Urm", "true"]
+    if subprocess.run(command, check=False, stderr=subprocess.DEVNULL).returncode:
+        raise Skip("ordinary users cannot create user namespaces")
+
+
 def logged_in(uid, script):
     """A shell command that runs the script as root after this user's login, as sudo would. Skips the case if the kernel
     does not allow that."""

@@ -10,8 +10,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from lib.harness import BUILDDIR, DROP_MOUNTS, Skip, expect, load, scaled, sh, spawn, until
+from lib.harness import BUILDDIR, DROP_MOUNTS, expect, load, scaled, sh, spawn, until
 from lib.runner import Group, run_groups
+from lib.users import need_user_namespaces
 
 TOP = Path(__file__).resolve().parents[2]
 ENVIRONMENT = f"""{DROP_MOUNTS}; set -e; ip link set lo up; mount -t tmpfs -o mode=755 tmpfs /dev
@@ -60,18 +61,13 @@ class Demo(tempfile.TemporaryDirectory):
         expect(shown == parts and said.endswith("The demo is done.\n"), said)
 
 
-def _need_user_namespaces():
-    if subprocess.run([*USER, "unshare", "--map-root-user", "--mount", "true"], check=False).returncode:
-        raise Skip("ordinary users cannot create user namespaces")
-
-
 def root_sees_everything(demo):
     expect(demo.output("fuse", [], "--probe") == "", "nothing is left out")
     demo.expect_parts("fuse", [], MOUNT, CRASH, OUTAGE, SYNC, FAILOVER)
 
 
 def an_ordinary_user_sees_everything_and_can_join_in(demo):
-    _need_user_namespaces()
+    need_user_namespaces()
     process, place = demo.start("fuse", USER, demo.top)
     try:
         until(lambda: "PATH=" in load(place / "output") or process.poll() is not None, 120, "the demo has ended")
@@ -87,7 +83,7 @@ def an_ordinary_user_sees_everything_and_can_join_in(demo):
 
 
 def a_container_is_told_what_it_lacks_and_sees_the_keys(demo):
-    _need_user_namespaces()
+    need_user_namespaces()
     said = " ".join(demo.output("none", CONTAINER, "--probe").split())
     expect("lacks CAP_SYS_ADMIN" in said and "/dev/fuse is missing" in said and "leaves out etcfs sync" in said, said)
     said = " ".join(demo.output("none", [], "--probe").split())

@@ -17,6 +17,7 @@ from lib.cluster import Cluster, expect_same_text, is_sanitized
 from lib.harness import BUILDDIR, expect, load, save, scaled, sh, until
 from lib.recorder import Recorder
 from lib.runner import run
+from lib.users import need_user_namespaces
 
 USER, OTHER = pwd.getpwnam("games"), pwd.getpwnam("man")
 AS_USER = ["setpriv", "--reuid", str(USER.pw_uid), "--regid", str(USER.pw_gid), "--clear-groups"]
@@ -253,6 +254,7 @@ def work_beyond_a_limit_is_kept(site):
 
 
 def keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them(site):
+    need_user_namespaces()
     n1 = site[1]
     keys = ["/odd/deep/" + "a/" * 300 + "x", "/odd/long/" + ("n" * 250 + "/") * 20 + "x", "/odd/wide/" + "n" * 5000]
     for key in keys:
@@ -292,6 +294,7 @@ def work_is_kept_if_memory_is_short(site):
 
 def ssh_of_a_user_takes_the_files_of_root(site):
     """In a mount namespace, so that the machine's /etc/ssh stays as it is. ssh -G only prints its settings."""
+    need_user_namespaces()
     folder, etc = home(site[1], "ssh"), site.scratch / "ssh"
     sh(f"mkdir -p {etc}/ssh_config.d && cd {etc} && echo 'Include /etc/ssh/ssh_config.d/*.conf' >ssh_config && "
        "printf 'Port 2222\\n  include = none \"more settings\" # why\\n' >linked && "
@@ -310,6 +313,7 @@ def ssh_of_a_user_takes_the_files_of_root(site):
 
 def no_attribute_is_lost_in_silence_where_the_copy_has_none(site):
     """As on Linux before 6.6. On a newer one, strace lets the calls fail."""
+    need_user_namespaces()
     n1 = site[1]
     folder, source = n1 / "xattrs", site.scratch / "noted"
     old = ["env", "ASAN_OPTIONS=detect_leaks=0",  # it does not work under ptrace
@@ -343,6 +347,7 @@ def home(node, name):
 
 
 def a_user_gets_the_same_result_as_on_the_mount(site):
+    need_user_namespaces()
     n1 = site[1]
     script = ("echo more >>shared; sed -i s/l/L/ listed; chmod 444 own; mv own sub/moved; ln sub/moved again; "
               "mkdir team/d ro; echo x >team/d/x; echo x >ro/x; chmod 555 ro; echo x >sticky/mine; mv root sub; "
@@ -355,6 +360,7 @@ def a_user_gets_the_same_result_as_on_the_mount(site):
 
 
 def a_user_swaps_a_directory_only_in_a_writable_parent(site):
+    need_user_namespaces()
     folder = home(site[1], "user-swaps")
     sh(f"install -d -o {USER.pw_uid} -g {USER.pw_gid} conf roots/conf", cwd=folder)
     script = "cp -a {0} new; echo x >new/file; rmdir {0}; mv new {0}"
@@ -365,6 +371,7 @@ def a_user_swaps_a_directory_only_in_a_writable_parent(site):
 
 
 def a_user_gets_past_no_permission(site):
+    need_user_namespaces()
     n1 = site[1]
     folder = home(n1, "user")
     said = makes_revisions(n1, 0, together, folder, "! cat sub/secret; ! ls closed; cat root", user=AS_USER)
@@ -385,6 +392,7 @@ def a_user_gets_past_no_permission(site):
 
 
 def a_user_copies_a_tree_of_several_pages_and_applies_kept_work(site):
+    need_user_namespaces()
     n1 = site[1]
     folder = home(n1, "pages")
     together(folder, "seq -f closed/%g 1500 | xargs touch; seq -f roots/%g 1100 | xargs touch")
@@ -397,6 +405,7 @@ def a_user_copies_a_tree_of_several_pages_and_applies_kept_work(site):
 
 
 def with_users_of_etcd_the_roles_decide(site):
+    need_user_namespaces()
     n1 = site[1]
     folder, etcdctl = home(n1, "roles"), f"etcdctl --endpoints {n1.client_url}"
     paused = Paused(folder, "echo x >new", user=AS_USER)
