@@ -49,7 +49,6 @@ jobs:
         tests/mount/events/test_watched.py:only_watched_changes_are_repeated
         tests/mount/commands/test_together.py:keys_that_fit_in_no_copy_stop_only_a_command_that_would_lose_them
         tests/mount/commands/test_together.py:ssh_of_a_user_takes_the_files_of_root
-        tests/mount/commands/test_together.py:no_attribute_is_lost_in_silence_where_the_copy_has_none
         tests/mount/commands/test_together.py:a_user_gets_the_same_result_as_on_the_mount
         tests/mount/commands/test_together.py:a_user_swaps_a_directory_only_in_a_writable_parent
         tests/mount/commands/test_together.py:a_user_gets_past_no_permission

@@ -313,7 +313,6 @@ def ssh_of_a_user_takes_the_files_of_root(site):
 
 def no_attribute_is_lost_in_silence_where_the_copy_has_none(site):
     """As on Linux before 6.6. On a newer one, strace lets the calls fail."""
-    need_user_namespaces()
     n1 = site[1]
     folder, source = n1 / "xattrs", site.scratch / "noted"
     old = ["env", "ASAN_OPTIONS=detect_leaks=0",  # it does not work under ptrace
