@@ -6,7 +6,6 @@ looks at which parts it chose. Each run has its own network and /dev."""
 import os
 import shutil
 import signal
-import subprocess
 import tempfile
 from pathlib import Path
 
