@@ -92,11 +92,13 @@ libcli_a_SOURCES = \
 	cli/notify/survey.c cli/notify/survey.h \
 	cli/notify/text.c cli/notify/text.h \
 	cli/parser/alias.c cli/parser/alias.h \
+	cli/parser/alias_note.c cli/parser/alias_note.h \
 	cli/parser/arguments.c cli/parser/arguments.h \
 	cli/parser/commands.c cli/parser/commands.h cli/parser/commands.inc \
 	cli/parser/complete.c cli/parser/complete.h \
 	cli/parser/help.c cli/parser/help.h \
 	cli/parser/parse.c cli/parser/parse.h \
+	cli/parser/path_key.c cli/parser/path_key.h \
 	cli/parser/resolve.c cli/parser/resolve.h \
 	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \

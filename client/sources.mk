@@ -4,6 +4,7 @@ libclient_a_SOURCES = \
 	client/local/capture.c client/local/capture.h \
 	client/local/checks.c client/local/checks.h \
 	client/local/except.c client/local/except.h \
+	client/local/mounts.c client/local/mounts.h \
 	client/local/namespace.c client/local/namespace.h \
 	client/local/preview.c client/local/preview.h \
 	client/local/reload.c client/local/reload.h \

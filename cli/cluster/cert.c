@@ -331,7 +331,7 @@ const struct command cmd_cert_user = {
     .group = "Setup",
     .summary = "issue a certificate for a client",
     .usage = "NAME",
-    .arguments = {{.type = ARG_MEMBER}},
+    .arguments = {{.type = ARG_TEXT}},
     .options = {OPT_ADMIN, OPT_CERT_DIR},
     .precondition = cert_check_directory,
     .run = command_cert_user,

@@ -15,7 +15,7 @@ OPTION(OPT_KEY, .name = "--key", .argument = "FILE", .type = ARG_LOCAL_FILE, FIE
        .help = "for https: the private key of your certificate")
 OPTION(OPT_CERTIFICATES, .name = "--certificates", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(certificates),
        .scope = OPTION_REMOTE, .help = "for https: all three, as written by etcfs cert user")
-OPTION(OPT_USER, .name = "--user", .argument = "NAME", .type = ARG_MEMBER, FIELD(user), .scope = OPTION_REMOTE,
+OPTION(OPT_USER, .name = "--user", .argument = "NAME", .type = ARG_TEXT, FIELD(user), .scope = OPTION_REMOTE,
        .help = "log in as this user, if users are enabled")
 OPTION(OPT_JSON, .name = "--json", FIELD(json), .scope = OPTION_GLOBAL,
        .help = "print JSON instead of text")
@@ -71,7 +71,7 @@ OPTION(OPT_CERT_DIR, .name = "--dir", .argument = "DIR", .type = ARG_LOCAL_DIREC
        .help = "the CA directory (default: ./certificates, or else /etc/etcfs-ca)")
 OPTION(OPT_SETUP_DIR, .name = "--dir", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(directory),
        .help = "the CA directory (default: /etc/etcfs-ca)")
-OPTION(OPT_PRESET, .name = "--preset", .argument = "NAME", .type = ARG_MEMBER, FIELD(preset),
+OPTION(OPT_PRESET, .name = "--preset", .argument = "NAME", .type = ARG_TEXT, FIELD(preset),
        .help = "files: no etcd port, and a mount that survives outages")
 OPTION(OPT_MOUNT, .name = "--mount", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(mount),
        .help = "the mount point (default: /etc.d)")

@@ -144,7 +144,8 @@ static enum cli_exit checked_run_given(const struct checked *checked)
 		return command_fail(EXIT_FAILED,
 		                    "cannot run --check on these files, because they are neither mounted nor synced on "
 		                    "this machine; run the command on a machine that has them");
-	struct shell_job job = {.previews = previews, .preview_count = list.count + 1, .is_attended = true};
+	struct shell_job job = {.preview_count = list.count + 1, .is_attended = true};
+	job.previews = preview_extend_to_mounts(previews, &job.preview_count, checked->arena);
 	for (size_t at = 0; (job.command = checked->invocation->checks[at]) != NULL; at++) {
 		const char *failure = shell_run(&job, checked->arena).failure;
 		if (failure != NULL)

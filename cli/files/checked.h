@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The option --check of edit, apply, together and restore. The command sees the new files wherever programs of this
- * machine will find them: on the node's mount, and at the paths of etcfs sync. Nobody else sees them yet.
+ * machine will find them: on the node's mount, at the paths of etcfs sync, and in bind mounts of either. Nobody else
+ * sees them yet.
  *
  * Without --check, the checks of this machine's synced paths apply. A change that fails them would be held on every
  * machine, and later changes with it.

@@ -322,7 +322,7 @@ const struct command cmd_edit = {
     .group = "Files",
     .summary = "edit a file or directory, and save it atomically",
     .usage = "PATH",
-    .arguments = {{.type = ARG_PATH_TO_CHANGE}},
+    .arguments = {{.type = ARG_PATH_TO_EDIT}},
     .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE},
     .run = command_edit,
     .help = "Opens a temporary copy of a file or directory in your editor ($VISUAL, $EDITOR or vi), and\n"

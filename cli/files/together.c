@@ -200,7 +200,9 @@ static enum cli_exit together_prepare(struct together *together)
 	work->copy = together->room.path;
 	work->owner.is_alone = together->room.has_one_user;
 	work->owner.lacks_user_xattrs = together->room.lacks_user_xattrs;
-	return status == EXIT_OK ? work_write(work) : status;
+	if (status == EXIT_OK)
+		status = work_write(work);
+	return status == EXIT_OK ? room_cover_binds(&together->room, together->arena) : status;
 }
 
 /* ---- the end ---- */

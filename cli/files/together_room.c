@@ -4,18 +4,22 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <mntent.h>
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "cli/files/together_ssh.h"
+#include "client/local/mounts.h"
 #include "client/local/namespace.h"
 #include "client/terminal/signals.h"
 
@@ -44,47 +48,74 @@ bool room_is_around(void)
 	return found;
 }
 
-/* A later mount hides the earlier ones at and below its mount point. Returns one below the directory, or NULL. */
-static const char *room_read_mounts(struct room *room, FILE *mounts, struct arena *arena)
+/* Returns the flags that a remount must repeat. */
+static unsigned long room_flags(const struct statvfs *facts)
 {
-	const char *below = NULL;
-	for (const struct mntent *entry; (entry = getmntent(mounts)) != NULL;) {
-		bool is_above = path_is_within(room->directory, entry->mnt_dir);
-		if (is_above && strcmp(entry->mnt_type, "fuse.etcfs") == 0) {
-			room->mount_point = arena_format(arena, "%s", entry->mnt_dir);
-			below = NULL;
-		} else if (!is_above && path_is_within(entry->mnt_dir, room->directory)) {
-			below = arena_format(arena, "%s", entry->mnt_dir);
-		}
+	return (facts->f_flag & ST_NOSUID ? MS_NOSUID : 0) | (facts->f_flag & ST_NODEV ? MS_NODEV : 0) |
+	       (facts->f_flag & ST_NOEXEC ? MS_NOEXEC : 0) | (facts->f_flag & ST_RDONLY ? MS_RDONLY : 0);
+}
+
+static enum cli_exit room_check_nothing_below(const struct mounts *mounts, const char *directory)
+{
+	for (size_t at = 0; at < mounts->count; at++) {
+		const char *point = mounts->all[at].point;
+		if (path_is_within(point, directory) && strcmp(point, directory) != 0 &&
+		    mounts_find(mounts, point) == &mounts->all[at])
+			return command_fail(
+			    EXIT_FAILED,
+			    "%s is a separate mount, which would be hidden while the command runs; choose a "
+			    "directory that does not contain it",
+			    point);
 	}
-	return below;
+	return EXIT_OK;
+}
+
+/* The other mount can show the whole directory, a part of it, or nothing of it. */
+static enum cli_exit room_add_bind(struct room *room, const struct mounts *mounts, const struct mount_entry *other,
+                                   struct arena *arena)
+{
+	const struct mount_entry *home = mounts_find(mounts, room->directory);
+	struct statvfs facts;
+	if (statvfs(other->point, &facts) != 0) {
+		bool is_unreachable = errno == EACCES || errno == ENOENT || errno == ESTALE;
+		return is_unreachable ? EXIT_OK : command_fail(EXIT_FAILED, "%s: %s", other->point, strerror(errno));
+	}
+	struct room_bind bind = {.point = other->point,
+	                         .flags = room_flags(&facts),
+	                         .source = ".",
+	                         .target = mounts_translate(mounts, room->directory, home, other, arena)};
+	const char *part = mounts_translate(mounts, other->point, other, home, arena);
+	if (bind.target == NULL && part != NULL && path_is_within(part, room->directory)) {
+		bind.source = arena_format(arena, ".%s", part + strlen(room->directory));
+		bind.target = other->point;
+	}
+	room->binds = arena_more(arena, room->binds, room->bind_count, sizeof bind);
+	room->binds[room->bind_count++] = bind;
+	return bind.target != NULL ? room_check_nothing_below(mounts, bind.target) : EXIT_OK;
 }
 
 enum cli_exit room_find(const char *directory, struct arena *arena, struct room *ret_room)
 {
-	struct room room = {.directory = directory, .fd = -1};
 	struct statvfs facts;
 	if (statvfs(directory, &facts) != 0)
 		return command_fail(EXIT_FAILED, "%s: %s", directory, strerror(errno));
-	FILE *mounts = setmntent(ROOM_MOUNTS, "re");
-	if (mounts == NULL)
-		return command_fail(EXIT_FAILED, ROOM_MOUNTS ": %s; mount /proc", strerror(errno));
-	const char *below = room_read_mounts(&room, mounts, arena);
-	endmntent(mounts);
-	if (room.mount_point == NULL)
+	const struct mounts mounts = mounts_read(arena);
+	const struct mount_entry *home = mounts_find(&mounts, directory);
+	if (mounts.count == 0)
+		return command_fail(EXIT_FAILED, "cannot read the list of mounts; mount /proc");
+	if (home == NULL || !home->is_etcfs)
 		return command_fail(EXIT_FAILED, "%s is not on an etcfs mount; specify a path such as /etc.d/nginx",
 		                    directory);
-	if (below != NULL)
-		return command_fail(EXIT_FAILED,
-		                    "%s is a separate mount, which would be hidden while the command runs; choose a "
-		                    "directory that does not contain it",
-		                    below);
 	if (facts.f_flag & ST_RDONLY)
-		return command_fail(EXIT_FAILED, "%s is mounted read-only", room.mount_point);
-	room.flags = (facts.f_flag & ST_NOSUID ? MS_NOSUID : 0) | (facts.f_flag & ST_NODEV ? MS_NODEV : 0) |
-	             (facts.f_flag & ST_NOEXEC ? MS_NOEXEC : 0);
-	*ret_room = room;
-	return EXIT_OK;
+		return command_fail(EXIT_FAILED, "%s is mounted read-only", home->point);
+	struct room room = {.directory = directory, .mount_point = home->point, .flags = room_flags(&facts), .fd = -1};
+	enum cli_exit status = room_check_nothing_below(&mounts, directory);
+	for (size_t at = 0; at < mounts.count && status == EXIT_OK; at++)
+		if (mounts_are_related(&mounts, home, &mounts.all[at]))
+			status = room_add_bind(&room, &mounts, &mounts.all[at], arena);
+	if (status == EXIT_OK)
+		*ret_room = room;
+	return status;
 }
 
 /* ---- the namespace ---- */
@@ -115,10 +146,53 @@ enum cli_exit room_enter(struct room *room, struct arena *arena)
 	return EXIT_OK;
 }
 
+/* The copy lacks the files that the user may not see. A mount of those only becomes read-only. */
+static bool room_cover_bind(const struct room *room, const struct room_bind *bind, struct arena *arena)
+{
+	if (mount(NULL, bind->point, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | bind->flags, NULL) != 0)
+		return false;
+	if (bind->target == NULL)
+		return true;
+	int source = path_open_direct(room->fd, bind->source, O_PATH);
+	if (source < 0)
+		return errno == ENOENT;
+	bool is_covered =
+	    namespace_mount(arena_format(arena, "/proc/self/fd/%d", source), bind->target, NULL, MS_BIND, NULL) &&
+	    mount(NULL, bind->target, NULL, MS_REMOUNT | MS_BIND | bind->flags, NULL) == 0;
+	close(source);
+	return is_covered;
+}
+
+enum cli_exit room_cover_binds(const struct room *room, struct arena *arena)
+{
+	for (size_t at = 0; at < room->bind_count; at++)
+		if (!room_cover_bind(room, &room->binds[at], arena))
+			return command_fail(
+			    EXIT_FAILED,
+			    "cannot show the private copy in the bind mount %s: %s; unmount it and mount it again",
+			    room->binds[at].point, strerror(errno));
+	return EXIT_OK;
+}
+
+/* The kernel may already have taken the copy away from this path, and the real mount below must stay. */
+static void room_uncover(const char *path)
+{
+	struct statfs filesystem;
+	if (path != NULL && statfs(path, &filesystem) == 0 && filesystem.f_type == TMPFS_MAGIC)
+		umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
+}
+
+/* The copy cannot become read-only while a bind mount holds on to a file that the command has replaced, so those mounts
+ * go first. The directory is then uncovered too, because --check finds the bind mounts through the real files. */
 enum cli_exit room_seal(const struct room *room)
 {
-	if (mount(NULL, room->path, NULL, MS_REMOUNT | MS_RDONLY | MS_NOATIME | room->flags, NULL) == 0)
+	for (size_t at = 0; at < room->bind_count; at++)
+		room_uncover(room->binds[at].target);
+	if (mount(NULL, room->path, NULL, MS_REMOUNT | MS_RDONLY | MS_NOATIME | room->flags, NULL) == 0) {
+		if (room->bind_count != 0)
+			room_uncover(room->directory);
 		return EXIT_OK;
+	}
 	if (errno == EBUSY)
 		return command_fail(EXIT_FAILED,
 		                    "the command left a background process that is still writing in %s; make the "
@@ -135,6 +209,14 @@ enum cli_exit room_seal(const struct room *room)
 
 /* ---- the command ---- */
 
+static bool room_covers(const struct room *room, const char *path)
+{
+	for (size_t at = 0; at < room->bind_count; at++)
+		if (room->binds[at].target != NULL && path_is_within(path, room->binds[at].target))
+			return true;
+	return path_is_within(path, room->directory);
+}
+
 /* The working directory is still the real one, below the tmpfs. */
 static void room_exec(const struct room *room, char *const *program, pid_t parent)
 {
@@ -142,7 +224,7 @@ static void room_exec(const struct room *room, char *const *program, pid_t paren
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(EXIT_FAILED);
-	if (getcwd(here, sizeof here) != NULL && path_is_within(here, room->directory) && chdir(here) != 0)
+	if (getcwd(here, sizeof here) != NULL && room_covers(room, here) && chdir(here) != 0)
 		_exit(command_fail(EXIT_FAILED, "%s: %s", here, strerror(errno)));
 	execvp(program[0], program);
 	int status = errno == ENOENT ? ROOM_NOT_FOUND : ROOM_NOT_EXECUTABLE;

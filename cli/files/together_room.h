@@ -11,6 +11,14 @@
 
 #include "cli/common/command.h"
 
+/* Another mount of the same filesystem. */
+struct room_bind {
+	const char *point;
+	unsigned long flags;
+	const char *target; /* Where it shows files of the directory, or NULL if it shows none. */
+	const char *source; /* The path of those files within the copy. */
+};
+
 struct room {
 	const char *directory;   /* on the mount: it exists, and its path has no symbolic links */
 	const char *mount_point; /* above it */
@@ -20,6 +28,8 @@ struct room {
 	int fd;                  /* of the tmpfs */
 	const char *path;        /* of the tmpfs, even if it was taken away */
 	int signal;              /* one that this process got while the command ran; 0: none */
+	struct room_bind *binds;
+	size_t bind_count;
 };
 
 /* Whether this process runs in a room. */
@@ -28,6 +38,8 @@ bool room_is_around(void);
 enum cli_exit room_find(const char *directory, struct arena *arena, struct room *ret_room) MUST_USE;
 /* Moves this process into the namespace. The tmpfs is empty. */
 enum cli_exit room_enter(struct room *room, struct arena *arena) MUST_USE;
+/* Once the tmpfs is filled, shows its files in all other mounts of them, and makes the rest of those read-only. */
+enum cli_exit room_cover_binds(const struct room *room, struct arena *arena) MUST_USE;
 /* Returns the command's exit status as a shell does, and never 0 after a signal. From then on, the signals that end a
  * program are blocked, so that the user always learns whether the work was saved. */
 int room_run(struct room *room, char *const *program);

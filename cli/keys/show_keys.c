@@ -106,7 +106,8 @@ static enum cli_exit keys_put(const struct invocation *invocation, Etcfs__Contro
 	request->keep_files = true;
 	if (request->key.len > 0 && request->key.data[0] != '/')
 		fprintf(stderr,
-		        "etcfs: %s does not start with '/', so this key will not appear as a file on the mount\n",
+		        "etcfs: %s does not start with '/', so this key will not appear as a file on the mount, "
+		        "except in .etcfs/keys/\n",
 		        visible_string(invocation->arguments[0], arena));
 	enum cli_exit status = keys_lease(invocation, arena, request);
 	return status == EXIT_OK ? client_change(invocation, "put", &request->base, arena) : status;
@@ -139,7 +140,7 @@ const struct command cmd_put = {
             "service register itself. With --lease, the key is deleted when that lease expires.\n"
             "\n"
             "KEY cannot be a directory, a symbolic link, a special file, or a path below a file. A key that\n"
-            "does not start with '/' is created with a warning, because it is not visible on the mount.\n"
+            "does not start with '/' gets a warning, and appears only in .etcfs/keys/ on the mount.\n"
             "\n"
             "Examples\n"
             "  mkdir -p /etc.d/services/web    # or the directory disappears with its last file\n"

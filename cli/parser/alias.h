@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * An alias is a local path that leads into the mount without naming it: /etc/nginx/site.conf if /etc/nginx is a link to
- * /etc.d/nginx. Such a word is also a valid key. It keeps that meaning if the store has anything at or below its prefix
- * (here /etc/nginx), now or in the history.
+ * /etc.d/nginx, or site.conf if the working directory is on the mount. Such a word is also a valid key, so
+ * cli/parser/resolve.c has to choose between the two meanings.
  */
 #pragma once
 
+#include "api/control/control.h"
 #include "cli/common/command.h"
 
 struct alias {
@@ -16,9 +17,14 @@ struct alias {
 	bool is_foreign; /* Another user controls one of the links. */
 };
 
+enum alias_links { ALIAS_FOLLOW_LINKS, ALIAS_ASSUME_NO_LINKS };
+
 /* Returns false if the word is not an alias. This accesses neither the mount nor the node. */
 bool alias_find(const char *word, struct arena *arena, struct alias *ret_alias) MUST_USE;
-/* Asks the node which key the word stands for. *ret_key is NULL if the word keeps its usual meaning. Prints the reason
- * for a failure. */
-enum cli_exit alias_resolve(const struct invocation *invocation, const char *word, struct alias alias,
-                            struct arena *arena, const char **ret_key) MUST_USE;
+/* Walks the rest of the path. Following links accesses the mount. A link at the end always stands for itself. */
+void alias_finish(struct alias *alias, enum alias_links links, struct arena *arena);
+/* Returns the key of a finished alias. Returns NULL if it ends outside the node's mount and its bind mounts, or in a
+ * virtual file or an escaped name, whose key only the mount knows. */
+const char *alias_key(const struct alias *alias, const Etcfs__Control__StatusResponse *node, struct arena *arena);
+/* Whether both meanings of the word are the same. The key may be NULL. */
+bool alias_is_own_key(const char *word, const char *key);

@@ -1,197 +1,172 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/parser/resolve.h"
 
-#include <errno.h>
-#include <libgen.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/xattr.h>
 
-#include "base/filename.h"
-#include "base/limits.h"
+#include "base/proto.h"
 #include "cli/parser/alias.h"
-#include "client/local/synced.h"
+#include "cli/parser/alias_note.h"
+#include "cli/parser/path_key.h"
 #include "client/node/client.h"
-#include "client/node/locate.h"
 
-#define RESOLVE_ATTRIBUTE "user.etcfs.key"
+static const struct resolve_rules {
+	bool changes;
+	bool follows_aliases; /* Otherwise an alias is a key, and only gets a note. */
+	bool ignores_history; /* Only a key that exists now, under exactly this name, outranks an alias. */
+	bool ignores_synced;
+	bool keeps_links; /* With --exec or --reload, the command follows the links on the mount itself. */
+} resolve_rules[ARG_TYPE_COUNT] = {
+    [ARG_RAW_KEY_TO_CHANGE] = {.changes = true},
+    [ARG_RAW_KEY_TO_WATCH] = {.keeps_links = true},
+    [ARG_KEY_TO_SYNC] = {.ignores_synced = true},
+    [ARG_PATH_TO_READ] = {.follows_aliases = true},
+    [ARG_PATH_TO_CHANGE] = {.follows_aliases = true, .changes = true},
+    [ARG_PATH_TO_EDIT] = {.follows_aliases = true, .changes = true, .ignores_history = true},
+};
 
-/* Returns NULL with EILSEQ if the key, as an argument of a command, would mean something else: an argument ends at a
- * zero byte, and an empty last name gives the key of the directory above. */
-static const char *resolve_text(struct bytes key, struct arena *arena)
+struct resolver {
+	struct resolve_rules rules;
+	struct invocation lookup; /* A copy for our own calls to the node. */
+	struct arena *arena;
+	const char *word;
+	bool is_path; /* The word begins with ./ or with a mount point, so it cannot be a key. */
+	const Etcfs__Control__StatusResponse *node;
+	const char *key; /* The result, or NULL until a rule has applied. */
+};
+
+/* ---- words with two meanings ---- */
+
+/* Returns ERR_OK if the store knows a key at or below the name, and ERR_NOT_FOUND if it does not. */
+static enum err resolve_look_up(const struct resolver *resolver, const char *name)
 {
-	bool has_name = key.size == 1 || (key.size != 0 && key.data[key.size - 1] != '/');
-	if (has_name && memchr(key.data, 0, key.size) == NULL)
-		return arena_dup_string(arena, key);
-	errno = EILSEQ;
-	return NULL;
+	const ProtobufCBinaryData key = proto_data(bytes_of_string(name));
+	const Etcfs__Control__GetRequest get = {.base = PROTO_BASE(etcfs__control__get_request), .key = key};
+	const Etcfs__Control__ListRequest list = {
+	    .base = PROTO_BASE(etcfs__control__list_request), .directory = key, .limit = 1};
+	const Etcfs__Control__LogRequest log = {
+	    .base = PROTO_BASE(etcfs__control__log_request), .path = key, .limit = 1, .seeks = true};
+	const Etcfs__Control__GetResponse *file;
+	const Etcfs__Control__ListResponse *directory;
+	const Etcfs__Control__LogResponse *history;
+	enum err err = client_try(&resolver->lookup, "list", &list.base, resolver->arena, &directory);
+	if (err == ERR_NOT_FOUND)
+		err = client_try(&resolver->lookup, "get", &get.base, resolver->arena, &file);
+	if (err != ERR_NOT_FOUND || resolver->rules.ignores_history)
+		return err;
+	TRY(client_try(&resolver->lookup, "log", &log.base, resolver->arena, &history));
+	return history->n_changes != 0 ? ERR_OK : ERR_NOT_FOUND;
 }
 
-/* The key of an existing file. The key of a directory has no '/' at its end, except that of the root. That of
- * .etcfs/keys is empty. NULL: see errno. */
-static const char *resolve_object(const char *path, struct arena *arena)
+/* Asks the node for its status, and whether it knows the name. If so, the word is a key. */
+static enum cli_exit resolve_known_key(struct resolver *resolver, const char *name)
 {
-	char key[LIMIT_KEY_BYTES + 1];
-	ssize_t size = lgetxattr(path, RESOLVE_ATTRIBUTE, key, LIMIT_KEY_BYTES);
-	if (size < 0 || !locate_is_on_mount(path))
-		return NULL;
-	if (size == 0)
-		return "";
-	if (size > 1 && key[size - 1] == '/')
-		size--;
-	return resolve_text(bytes_of(key, (size_t)size), arena);
-}
-
-static const char *resolve_directory(const char *path, struct arena *arena)
-{
-	return dirname(arena_dup_string(arena, bytes_of_string(path))); /* dirname() changes its argument */
-}
-
-static const char *resolve_last(const char *path, struct arena *arena)
-{
-	return basename(arena_dup_string(arena, bytes_of_string(path)));
-}
-
-/* A folder that holds a part of a long name has no key of its own. */
-static bool resolve_is_folder(const char *path, struct arena *arena)
-{
-	return filename_parse(resolve_last(path, arena), arena).kind == FILENAME_FOLDER;
-}
-
-/* The key of a file that does not exist or cannot tell its key: that of its directory, which may not exist either, and
- * its name. */
-static const char *resolve_name(const char *path, struct arena *arena)
-{
-	const char *directory = resolve_directory(path, arena), *name = resolve_last(path, arena);
-	for (; resolve_is_folder(directory, arena); directory = resolve_directory(directory, arena))
-		name = arena_format(arena, "%s/%s", resolve_last(directory, arena), name);
-	const char *key = resolve_object(directory, arena);
-	if (key == NULL && errno == ENOENT && strcmp(directory, path) != 0)
-		key = resolve_name(directory, arena);
-	if (key == NULL)
-		return NULL;
-	struct filename_meaning meaning = filename_parse(name, arena);
-	if (meaning.kind == FILENAME_ORDINARY || meaning.kind == FILENAME_SHADOWED)
-		name = resolve_text(meaning.segment, arena);
-	if (name == NULL)
-		return NULL;
-	return arena_format(arena, "%s%s%s", key, key[0] == '\0' || key[strlen(key) - 1] == '/' ? "" : "/", name);
-}
-
-/* A '/' at the end of the word means a directory, even if it does not exist. */
-static const char *resolve_slash(const char *word, const char *key, struct arena *arena)
-{
-	bool wants_slash = word[strlen(word) - 1] == '/' && key[strlen(key) - 1] != '/';
-	return wants_slash ? arena_format(arena, "%s/", key) : key;
-}
-
-/* The key of a path that this machine syncs. NULL: it does not. */
-static const char *resolve_synced_path(const struct synced_list *list, const char *path, struct arena *arena)
-{
-	for (size_t at = list->count; at-- > 0;)
-		if (list->all[at].mistake == NULL && synced_rest(list->all[at].path, path) != NULL)
-			return arena_format(arena, "%s%s", list->all[at].key, synced_rest(list->all[at].path, path));
-	return NULL;
-}
-
-/* A path that this machine syncs stands for its key. Outside /etc, a word that is also in a synced key is that key. */
-static const char *resolve_synced(const char *word, struct arena *arena)
-{
-	struct synced_list list = {0};
-	struct problem problem;
-	if (word[0] != '/' || synced_read(arena, &list, &problem) != ERR_OK)
-		return word;
-	for (size_t at = 0; at < list.count && synced_rest("/etc", word) == NULL; at++)
-		if (list.all[at].mistake == NULL && synced_rest(list.all[at].key, word) != NULL)
-			return word;
-	return resolve_synced_path(&list, word, arena) ?: word;
-}
-
-/* The key for a relative path that is not on a mount. NULL: this machine does not sync it. */
-static const char *resolve_synced_relative(const char *word, struct arena *arena)
-{
-	char real[PATH_MAX];
-	const char *last = resolve_last(word, arena);
-	bool has_name = strcmp(last, ".") != 0 && strcmp(last, "..") != 0; /* the file may be a link, or be removed */
-	if (realpath(has_name ? resolve_directory(word, arena) : word, real) == NULL)
-		return NULL;
-	const char *path = arena_format(arena, "%s%s%s", real, has_name ? "/" : "", has_name ? last : "");
-	struct synced_list list;
-	struct problem problem;
-	return synced_read(arena, &list, &problem) == ERR_OK ? resolve_synced_path(&list, path, arena) : NULL;
-}
-
-static enum cli_exit resolve_word(struct arena *arena, const char **word)
-{
-	if (**word == '\0') /* an unset variable of a script must not mean everything */
-		return command_fail(EXIT_USAGE, "the key or path is empty; use / to select all keys");
-	if (!command_is_path(*word)) {
-		*word = resolve_synced(*word, arena);
-		return EXIT_OK;
-	}
-	if (resolve_is_folder(*word, arena))
-		return command_fail(EXIT_USAGE,
-		                    "%s is a directory that exists only because it contains files; "
-		                    "specify one of those files instead",
-		                    *word);
-	const char *key = resolve_object(*word, arena);
-	if (key == NULL &&
-	    (errno == ENOENT || errno == ENODATA)) /* xattr(7): links, pipes and sockets have no user attributes */
-		key = resolve_name(*word, arena);
-	bool is_elsewhere = key == NULL && (errno == ENODATA || errno == EOPNOTSUPP);
-	if (is_elsewhere && (key = resolve_synced_relative(*word, arena)) == NULL)
-		return command_fail(EXIT_USAGE, "%s is not on an etcfs mount; specify a key, such as /nginx/site.conf",
-		                    *word);
-	if (key == NULL && errno == EILSEQ)
-		return command_fail(
-		    EXIT_USAGE,
-		    "%s cannot be used as an argument, because its key contains a NUL byte or ends with an empty name",
-		    *word);
-	if (key == NULL)
-		return command_fail(EXIT_USAGE, "%s: %s", *word, strerror(errno));
-	if (key[0] == '\0')
-		return command_fail(EXIT_USAGE, "%s does not correspond to a key; specify a file or directory in it",
-		                    *word);
-	*word = resolve_slash(*word, key, arena);
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	enum cli_exit status = client_ask(&resolver->lookup, "status", &request.base, resolver->arena, &resolver->node);
+	if (status != EXIT_OK)
+		return status;
+	resolver->lookup.local |= !resolver->node->has_quorum || resolver->node->out_of_space;
+	enum err err = resolve_look_up(resolver, name);
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return command_fail(EXIT_FAILED, "cannot look up %s: %s; run 'etcfs status' to check the node",
+		                    resolver->word, err_text(err));
+	if (err == ERR_OK && !resolver->is_path)
+		resolver->key = resolver->word;
 	return EXIT_OK;
 }
 
-/* The key of a path through a link on the mount is that of today's target. But watch --exec follows the link itself.
- * Returns the rest of the word after the first such link, and leaves the path of the link. */
-static const char *resolve_cut_at_link(struct arena *arena, const char **word)
+static enum cli_exit resolve_note_known(const struct resolver *resolver, const char *name, const char *path)
 {
-	const char *whole = *word;
-	struct stat facts;
-	for (const char *slash = whole; whole[0] != '\0' && (slash = strchr(slash + 1, '/')) != NULL;) {
-		const char *path = arena_dup_string(arena, bytes_of(whole, (size_t)(slash - whole)));
-		if (command_is_path(path) && lstat(path, &facts) == 0 && S_ISLNK(facts.st_mode) &&
-		    resolve_object(arena_format(arena, "%s/", resolve_directory(path, arena)), arena) != NULL) {
-			*word = path;
-			return slash;
-		}
-	}
-	return "";
+	return command_fail(EXIT_OK,
+	                    "note: %s is treated as a key, because %s exists in the cluster%s; for the %s, specify %s",
+	                    resolver->word, name, resolver->rules.ignores_history ? "" : " or its history",
+	                    resolver->word[0] == '/' ? "link's target" : "local file", path);
 }
 
-/* A path of the past has the key of today's file. So a command that changes files must not accept it. */
-static enum cli_exit resolve_check_past(const char *word, struct arena *arena)
+/* The alias has no key on this node. Taking the word as a key instead would write a file that nobody reads. */
+static enum cli_exit resolve_keyless_alias(const struct resolver *resolver, const struct alias *alias)
 {
-	char real[PATH_MAX];
-	if (!command_is_path(word) || realpath(resolve_directory(word, arena), real) == NULL ||
-	    strstr(real, "/.etcfs/at/") == NULL)
-		return EXIT_OK;
-	return command_fail(EXIT_USAGE, "%s is a past version, which is read-only; specify the current file or its key",
-	                    word);
+	const char *word = resolver->word;
+	if (strstr(alias->resolved, "/.etcfs") != NULL)
+		return command_fail(EXIT_USAGE, "%s contains a special name; specify %s instead", word,
+		                    alias->resolved);
+	if (resolver->rules.changes && !command_is_path(alias->resolved))
+		return command_fail(EXIT_USAGE,
+		                    "%s leaves the mount again, and is the local file %s; change that file directly",
+		                    word, alias->resolved);
+	if (resolver->rules.ignores_history)
+		return command_fail(EXIT_USAGE, "%s is on another node's mount; if that is intended, specify %s", word,
+		                    alias->resolved);
+	return EXIT_OK;
 }
 
-/* A link to the mount may itself be a synced file. */
-static bool resolve_alias_is_synced(const char *word, const struct alias *alias, struct arena *arena)
+static enum cli_exit resolve_alias(struct resolver *resolver, struct alias *alias)
 {
-	if (!command_is_path(word))
-		return resolve_synced(word, arena) != word;
-	return strcmp(alias->prefix, word) == 0 && resolve_synced_relative(word, arena) != NULL;
+	const char *word = resolver->word;
+	const char *name = resolver->rules.ignores_history || alias->link_count == 0 ? word : alias->prefix;
+	enum cli_exit status = resolve_known_key(resolver, name);
+	if (status != EXIT_OK)
+		return status;
+	/* The mount would block without a quorum, so we access it only after the cluster has confirmed a read. */
+	bool is_known = resolver->key != NULL;
+	alias_finish(alias, is_known || resolver->lookup.local ? ALIAS_ASSUME_NO_LINKS : ALIAS_FOLLOW_LINKS,
+	             resolver->arena);
+	const char *key = alias_key(alias, resolver->node, resolver->arena);
+	bool differs = !alias_is_own_key(word, key);
+	if (is_known)
+		return differs && !alias->is_foreign ? resolve_note_known(resolver, name, alias->resolved) : EXIT_OK;
+	if (differs && alias->is_foreign && command_is_path(alias->resolved))
+		return command_fail(EXIT_USAGE,
+		                    "%s leads through a symbolic link that another user controls; if that is intended, "
+		                    "specify the real path",
+		                    word);
+	if (key == NULL)
+		return resolver->is_path ? EXIT_OK : resolve_keyless_alias(resolver, alias);
+	resolver->key = path_key_keep_slash(word, key, resolver->arena);
+	return EXIT_OK;
+}
+
+static enum cli_exit resolve_synced_name(struct resolver *resolver, const char *key)
+{
+	enum cli_exit status = resolve_known_key(resolver, resolver->word);
+	if (resolver->key != NULL)
+		return resolve_note_known(resolver, resolver->word, key);
+	resolver->key = path_key_keep_slash(resolver->word, key, resolver->arena);
+	return status;
+}
+
+/* Handles aliases, and plain names in a synced directory. A link to the mount may itself be a synced file. */
+static enum cli_exit resolve_indirect(struct resolver *resolver)
+{
+	struct alias alias;
+	const char *word = resolver->word;
+	bool is_alias = alias_find(word, resolver->arena, &alias);
+	bool may_be_synced = is_alias ? alias.link_count != 0 && strcmp(alias.prefix, word) == 0 : !resolver->is_path;
+	const char *synced = may_be_synced && word[0] != '/' ? path_key_synced(word, resolver->arena) : NULL;
+	if (synced != NULL)
+		return resolver->is_path ? EXIT_OK : resolve_synced_name(resolver, synced);
+	return is_alias ? resolve_alias(resolver, &alias) : EXIT_OK;
+}
+
+/* ---- all words ---- */
+
+static enum cli_exit resolve_path(struct resolver *resolver)
+{
+	const char *word = resolver->word;
+	enum cli_exit status = resolver->rules.changes ? path_key_check_past(word, resolver->arena) : EXIT_OK;
+	const char *rest = resolver->rules.keeps_links ? path_key_cut_at_link(resolver->arena, &word) : "";
+	if (status == EXIT_OK)
+		status = path_key_ask_mount(resolver->arena, &word);
+	resolver->key = arena_format(resolver->arena, "%s%s", word, rest);
+	return status;
+}
+
+/* This machine's links say nothing about the keys of a backup, or of a remote node. */
+static struct resolve_rules resolve_rules_of(enum argument_type type, const struct invocation *invocation)
+{
+	struct resolve_rules rules = resolve_rules[type];
+	rules.follows_aliases &= invocation->from == NULL && !client_is_remote(invocation);
+	rules.keeps_links &= invocation->exec != NULL || invocation->reloads[0] != NULL;
+	return rules;
 }
 
 bool resolve_is_key(enum argument_type type)
@@ -202,25 +177,25 @@ bool resolve_is_key(enum argument_type type)
 enum cli_exit resolve_key(enum argument_type type, const struct invocation *invocation, struct arena *arena,
                           const char **word)
 {
-	struct alias alias;
-	const char *key = NULL;
+	struct resolver resolver = {.rules = resolve_rules_of(type, invocation),
+	                            .lookup = *invocation,
+	                            .arena = arena,
+	                            .word = *word,
+	                            .is_path = command_is_path(*word)};
 	enum cli_exit status = EXIT_OK;
-	if (type == ARG_KEY_TO_SYNC && !command_is_path(*word))
+	resolver.lookup.message = NULL;
+	if (**word == '\0') /* An unset variable in a script must not select everything. */
+		return command_fail(EXIT_USAGE, "the key or path is empty; use / to select all keys");
+	if (**word != '/' && !resolver.is_path && invocation->forget) /* It is an observer's PROFILE/NAME. */
 		return EXIT_OK;
-	bool accepts_alias = (type == ARG_PATH_TO_READ || type == ARG_PATH_TO_CHANGE) && invocation->from == NULL &&
-	                     !client_is_remote(invocation);
-	if (accepts_alias && alias_find(*word, arena, &alias) && !resolve_alias_is_synced(*word, &alias, arena))
-		status = alias_resolve(invocation, *word, alias, arena, &key);
-	if (key != NULL)
-		*word = resolve_slash(*word, key, arena);
-	if (key != NULL || status != EXIT_OK)
-		return status;
-	if (type == ARG_RAW_KEY_TO_CHANGE || type == ARG_PATH_TO_CHANGE)
-		status = resolve_check_past(*word, arena);
-	bool follows = type == ARG_RAW_KEY_TO_WATCH && (invocation->exec != NULL || invocation->reloads[0] != NULL);
-	const char *rest = follows ? resolve_cut_at_link(arena, word) : "";
-	if (status == EXIT_OK)
-		status = resolve_word(arena, word);
-	*word = arena_format(arena, "%s%s", *word, rest);
+	if (**word == '/' && !resolver.is_path && !resolver.rules.ignores_synced)
+		resolver.key = path_key_synced(*word, arena);
+	if (resolver.key == NULL && resolver.rules.follows_aliases)
+		status = resolve_indirect(&resolver);
+	if (status == EXIT_OK && resolver.key == NULL && resolver.is_path)
+		status = resolve_path(&resolver);
+	if (status == EXIT_OK && resolver.key == NULL)
+		alias_note_print(invocation, *word, arena);
+	*word = resolver.key ?: *word;
 	return status;
 }

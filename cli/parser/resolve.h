@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which key a word on the command line means. With a mount at /etc.d, both /etc.d/nginx/site.conf and, in
- * /etc.d/nginx, ./site.conf mean /nginx/site.conf. */
+ * /etc.d/nginx, ./site.conf mean /nginx/site.conf. The section KEYS AND PATHS of etcfs(1) has all the rules. */
 #pragma once
 
 #include "cli/common/command.h"

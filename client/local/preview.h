@@ -30,5 +30,7 @@ struct preview {
 };
 
 void preview_add(struct preview *preview, const struct preview_file *file, struct arena *arena);
+/* Returns the previews, followed by one for each other mount that shows some of their files. Updates *count. */
+const struct preview *preview_extend_to_mounts(const struct preview *previews, size_t *count, struct arena *arena);
 /* For a child process, which cannot go back. False: see errno. */
 bool preview_enter(const struct preview *previews, size_t count);

@@ -69,8 +69,10 @@ MOUNT_TESTS_ALONE = \
 	tests/mount/health/test_reloaded.py
 # Edge cases, rare failures, whole matrices and soak tests.
 MOUNT_TESTS_EXHAUSTIVE = \
+	tests/mount/commands/test_bind_mounts.py \
 	tests/mount/commands/test_new_options.py \
 	tests/mount/commands/test_own_mount.py \
+	tests/mount/commands/test_path_spellings.py \
 	tests/mount/commands/test_sandbox.py \
 	tests/mount/commands/test_service.py \
 	tests/mount/commands/test_waiting_commands.py \

@@ -19,6 +19,11 @@ check_PROGRAMS += tests/support/watch
 tests_support_watch_SOURCES = tests/support/watch.c
 tests_support_watch_LDADD = libbase.a
 
+# Prints the key that each command of etcfs takes a word for.
+check_PROGRAMS += tests/support/resolve
+tests_support_resolve_SOURCES = tests/support/resolve.c
+tests_support_resolve_LDADD = $(CLI_LIBS)
+
 # An OpenSSL provider that refuses chosen algorithms. It stays loaded, so that a leak checker finds what it holds.
 check_PROGRAMS += tests/support/provider.so
 tests_support_provider_so_SOURCES = tests/support/provider.c

@@ -13,6 +13,7 @@
 #include "cli/parser/commands.h"
 #include "cli/parser/help.h"
 #include "cli/parser/parse.h"
+#include "cli/parser/resolve.h"
 #include "cli/remount.h"
 
 static struct invocation invocation;
@@ -177,6 +178,8 @@ static void expect_usage_to_match_arguments(const struct command *declared)
 		assert_int_not_equal(declared->arguments[count].type, ARG_NONE);
 		assert_int_equal(declared->arguments[count].optional, word[0] == '[');
 		size_t size = strcspn(word, " ");
+		if (memmem(word, size, "KEY", 3) != NULL || memmem(word, size, "PATH", 4) != NULL)
+			assert_true(resolve_is_key(declared->arguments[count].type));
 		assert_true(memchr(word, '.', size) == NULL || declared->repeats_up_to > count + 1);
 		word += size + strspn(word + size, " ");
 	}
