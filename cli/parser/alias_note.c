@@ -41,7 +41,8 @@ static void alias_note_write(int fd, const struct invocation *invocation, const 
 	bool is_alias = alias_find(word, arena, &alias);
 	const char *synced = !is_alias && word[0] != '/' ? path_key_synced(word, arena) : NULL;
 	if (synced != NULL)
-		dprintf(fd, "%s is treated as a key; for the synced file, specify ./%s or its key %s", word, word, synced);
+		dprintf(fd, "%s is treated as a key; for the synced file, specify ./%s or its key %s", word, word,
+		        synced);
 	if (!is_alias || alias.is_foreign)
 		return;
 	alias_finish(&alias, ALIAS_ASSUME_NO_LINKS, arena);
