@@ -315,7 +315,7 @@ def every_command_was_run(_):
     expect_all_run(pages.values(), {
         "apt install ./etcfs": "test_release_long.py",
         "tar -xf etcfs-": "test_release_long.py",
-        "echo 'listen-client-urls = unix:": "test_preset_long.py",
+        "printf '%s\\n' '' 'listen-client-urls = unix:": "test_preset_long.py",
         "dnf install": "needs a RHEL derivative",
         "selinux-context =": "a setting: tests/kernel/test_selinux_long.py",
         " mountd/   config": "a drawing",

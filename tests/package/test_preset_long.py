@@ -109,11 +109,13 @@ def a_lost_member_is_reported_and_its_replacement_has_the_preset(site):
 
 @after(the_guides_create_three_members_and_an_observer)
 def one_line_converts_a_node(site):
-    site[2].run("sed -i /^listen-client-urls/d /etc/etcfsd.conf && systemctl reload etcfsd")
+    site[2].run("sed -i '/^listen-client-urls/d; /^reads/d; /^copy-to/d' /etc/etcfsd.conf && "
+                "printf '# no newline' >>/etc/etcfsd.conf && systemctl reload etcfsd")
     wait_healthy(site[2])
     site[2].run(as_user(put(LOOPBACK, "/by-user")))
     follow(site, INSTALL, "The files preset", machine=2)
     wait_healthy(site[2])
+    wait_for(site[2], "ls /var/lib/etcfs-copy/files", "by-user")
     expect_closed(site, site[2])
 
 
