@@ -352,11 +352,11 @@ enum err fs_start(struct fs *fs)
 	bool is_new = !fs->session;
 	outage_review(fs->outage);
 	enum err err = is_new ? session_mount(fs, &op_table) : ERR_OK;
+	fs->device = mountpoint_device(fs->options.mount_point);
 	if (err == ERR_OK)
 		err = background_start(fs->background);
 	if (err == ERR_OK)
 		err = pages_start(fs->pages);
-	fs->device = mountpoint_device(fs->options.mount_point);
 	if (!is_new)
 		atomic_store(&fs->grace_until_ns, fs_deadline_ns(fs, fs->options.takeover_timeout_ms));
 	if (!is_new && !mountpoint_has_label(fs->options.mount_point, fs->options.label))

@@ -51,8 +51,10 @@ enum err fs_start_instead(struct fs *fs) MUST_USE;
 bool fs_is_taken_over(const struct fs *fs);
 /* True if this is a new mount, although an earlier daemon with the same mount point could have handed over its own. */
 bool fs_has_lost_mount(const struct fs *fs);
-/* After fs_start(): the connection and the ledger, from which the next daemon continues the mount if this one crashes.
- * They are lent. FS_TAKEOVER_NONE if there is no ledger. */
+/* When this daemon last found that a crash had broken an open file or a lock, in seconds since 1970, or 0. */
+int64_t fs_files_broken_s(struct fs *fs);
+/* The connection and the ledger, from which the next daemon continues the mount if this one crashes. They are lent.
+ * FS_TAKEOVER_NONE if there is no ledger, or no mount yet. */
 struct fs_takeover fs_recovery_state(struct fs *fs);
 /* True during an outage with --reads=available. */
 bool fs_serves_last_state(struct fs *fs);

@@ -23,6 +23,10 @@ struct fs_takeover {
 	int requests;            /* only from a daemon that could not start: see fs_takeover_pause() */
 	struct backlog *backlog; /* owned, see fs_takeover_begin(); NULL: none */
 	struct crash *crash; /* Owned. What fs_takeover_begin() has read if the state is a ledger; otherwise NULL. */
+	/* If the daemon that gets this state crashes before it serves, another one can use the state again. That is
+	 * true of a ledger. The state of a hand-over needs a kernel that repeats the requests which the crashed daemon
+	 * had read. */
+	bool survives_crash;
 };
 #define FS_TAKEOVER_NONE ((struct fs_takeover){.state = -1, .connection = -1, .requests = -1})
 

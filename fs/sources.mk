@@ -114,7 +114,6 @@ libfs_lock_a_SOURCES = \
 	fs/lock/lock.h \
 	fs/lock/lock_holder.c \
 	fs/lock/lock_lease.c \
-	fs/lock/lock_legacy.c \
 	fs/lock/lock_table.c
 FS_LOCK_LIBS = libfs-lock.a $(FS_MOUNT_LIBS)
 
@@ -183,6 +182,7 @@ FS_OP_LIBS = libfs-op.a $(FS_VIRTUAL_LIBS)
 libfs_restart_a_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS)
 libfs_restart_a_SOURCES = \
 	fs/restart/backlog.c fs/restart/backlog.h \
+	fs/restart/broken.c fs/restart/broken.h \
 	fs/restart/crash.c fs/restart/crash.h \
 	fs/restart/events.c \
 	fs/restart/file_buffers.c \

@@ -250,6 +250,7 @@ static enum err main_wait(const struct config *config, struct node *node, int si
 			return ERR_OK;
 		}
 		main_report(node, began_ns);
+		node_update_record(node);
 		if (poll(polled, readiness_is_reached() ? 1 : 2, MAIN_POLL_MS) <= 0 || polled[0].revents == 0)
 			continue;
 		struct signalfd_siginfo signal;
@@ -298,6 +299,8 @@ static bool main_take_stop_signal(void)
  * SIGUSR1, and cancels nothing. */
 static bool main_prepare_leave(const struct config *config, struct node *node, int signal)
 {
+	if (signal == SIGUSR2)
+		supervised_note_failed_reload();
 	readiness_send(signal == SIGUSR2 ? "RELOADING=1" : "STOPPING=1");
 	readiness_extend(FS_PREPARE_MS_MAX + main_takeover_ms(config));
 	for (bool is_prepared = false; !is_prepared;) {
@@ -591,7 +594,7 @@ int main(int argc, char **argv)
 		return EXIT_SUCCESS;
 	}
 	supervisor_begin(argc, argv);
-	struct fs_takeover takeover = successor_take();
+	struct fs_takeover takeover = supervised_take_mount();
 	struct option_set options;
 	option_set_init(&options);
 	site_take();
@@ -603,6 +606,8 @@ int main(int argc, char **argv)
 	if (status != EXIT_SUCCESS && main_read_empty_file(&options))
 		status = EXIT_FAILED;
 	option_set_fini(&options);
+	if (status != EXIT_SUCCESS || takeover.connection >= 0)
+		supervised_share_mount(FS_TAKEOVER_NONE);
 	fs_takeover_end(&takeover); /* if it failed before it had taken the mount over */
 	supervised_end();
 	return status;

@@ -132,8 +132,9 @@ static void node_add_status(void *argument, struct arena *arena, struct replica_
 		return;
 	status->vitals.has_doubtful_options = true;
 	replica_status_warn(status,
-	                    "the last reload was refused, so this node still uses its old configuration, and may fail "
-	                    "to start again; correct the error that the reload reported, then reload again",
+	                    "the last reload was refused or has crashed, so this node still uses its old binary and "
+	                    "configuration, and may fail to start again; correct the error that the reload or the log "
+	                    "reports, then reload again",
 	                    arena);
 }
 
@@ -434,12 +435,30 @@ static enum err node_replace_copy(struct node *node)
 	return err;
 }
 
+/* The state that the previous daemon left is valid only until this one applies a change or answers a request. */
+static void node_inform_supervisor(struct node *node)
+{
+	if (node->fs != NULL && fs_is_taken_over(node->fs))
+		supervised_note_broken_files(fs_files_broken_s(node->fs));
+	else if (node->fs != NULL)
+		supervised_note_new_mount(node_has_lost_mount(node) ? REMOUNT_UNEXPECTED : REMOUNT_EXPECTED);
+	supervised_share_mount(node->fs != NULL ? fs_recovery_state(node->fs) : FS_TAKEOVER_NONE);
+}
+
+void node_update_record(struct node *node)
+{
+	if (!node->fs_started)
+		return;
+	supervised_note_broken_files(fs_files_broken_s(node->fs));
+	if (readiness_is_reached())
+		supervised_note_mount_ready();
+}
+
 enum err node_start(struct node *node)
 {
-	if (node->fs != NULL && !fs_is_taken_over(node->fs)) {
+	node_inform_supervisor(node);
+	if (node->fs != NULL && !fs_is_taken_over(node->fs))
 		api_note_new_mount(node->api);
-		supervised_note_new_mount();
-	}
 	enum err err = replica_start(node->replica);
 	node->replica_started = err == ERR_OK;
 	if (err == ERR_OK && node->exposed != NULL)
@@ -623,7 +642,8 @@ enum err node_sign_off(const struct config *config)
 
 void node_free(struct node *node)
 {
-	supervised_withdraw_mount();
+	if (node->fs != NULL) /* Otherwise a mount that this daemon has inherited is still with the caller. */
+		supervised_share_mount(FS_TAKEOVER_NONE);
 	node_stop_schedule(node);
 	/* Under a service manager, the copy follows the mount. Otherwise the directory comes back as it was. But the
 	 * machine's own /etc may have accounts that were removed long ago. */
@@ -660,7 +680,7 @@ struct fs_takeover node_leave(struct node *node)
 	node_stop_api(node, true);
 	if (node->copy != NULL)
 		copy_stop(node->copy); /* this may take a moment, too */
-	supervised_withdraw_mount();
+	supervised_note_pausing();
 	if (node->fs_started && node->covers_etc) {
 		/* The loader of the next daemon reads /etc, and would wait for ever. */
 		shown_leave_etc(node->config);
@@ -671,6 +691,7 @@ struct fs_takeover node_leave(struct node *node)
 	node_stop_others(node);
 	if (node->fs_started && fs_hand_over(node->fs, &takeover) != ERR_OK)
 		log_info("mount_anew", "reason=\"the mount cannot be handed over\"");
+	supervised_share_mount(takeover);
 	node_close(node);
 	return takeover;
 }

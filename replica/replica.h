@@ -338,8 +338,9 @@ struct replica_vitals {
 	 * is older, and does not erase its Raft log. */
 	uint64_t erased_before;
 	uint32_t stale_since_s; /* When its mount began to serve its last state (fs/state/outage.h), or 0. */
-	/* When its daemon last crashed, and when a crash last cost it the mount. 0 if not within the last hour. */
-	uint32_t crashed_s, mount_lost_s;
+	/* When its daemon last crashed, when a crash or a restart last cost it the mount, and when a crash last broke
+	 * a program's open file or lock. Each is 0 if not within the last hour. */
+	uint32_t crashed_s, mount_lost_s, files_broken_s;
 };
 
 enum { REPLICA_LATE_S = 5 };

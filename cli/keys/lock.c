@@ -173,7 +173,8 @@ static enum cli_exit lock_take(int file, const struct invocation *invocation, bo
 	while (flock(file, how) != 0) {
 		if (errno == EWOULDBLOCK)
 			return EXIT_OK;
-		if (errno != EINTR)
+		if (errno != EINTR &&
+		    errno != ECONNABORTED) /* Before Linux 6.9, a crash of the daemon aborts the wait. */
 			return command_fail(
 			    EXIT_FAILED, "cannot lock %s: %s%s", invocation->arguments[0], strerror(errno),
 			    errno == ENOLCK ? "; run this command on a member that has write access and a quorum" : "");
@@ -215,8 +216,14 @@ static enum cli_exit command_lock(const struct invocation *invocation, struct ar
 	if (status != EXIT_OK || !taken)
 		return status;
 	uint64_t until_ns = lock_sure_until_ns(file);
-	if (until_ns == 0 && errno != EIO)
+	if (until_ns == 0 && (errno == ENODATA || errno == EOPNOTSUPP))
 		return command_fail(EXIT_FAILED, "%s is not on an etcfs mount; use flock(1) for local files", name);
+	if (until_ns == 0)
+		return command_fail(
+		    EXIT_FAILED,
+		    "cannot confirm the lock on %s, so the command was not run; check 'etcfs health', and stop any "
+		    "program on this machine that has lost this lock but still has the file open",
+		    name);
 	bool begun = false;
 	if (once != NULL)
 		status = lock_find_begin(file, name, once_ms, &begun);

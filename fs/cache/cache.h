@@ -82,6 +82,7 @@ struct cache_request {
 	enum read_caching caching;       /* What read_policy() allows. */
 	struct paged_access paged;       /* The file whose page cache the request was admitted to, if any. */
 	bool is_current;       /* The answer includes every change that was acknowledged before the request. */
+	bool reads_last_state; /* The request is answered during an outage: see fs/state/outage.h. */
 	bool has_waited;       /* The request has waited for a barrier. */
 	bool awaits_replay;    /* The replay has a queued step that a cached answer would get in the way of. */
 	struct arena *scratch; /* Memory that lasts until the request is answered. */

@@ -38,6 +38,7 @@ struct directory {
 	uint64_t id;
 	LIST_HEAD(, name) names[NAME_STATES];
 	unsigned pins;
+	bool may_have_ttls; /* One of its names in the state NAME_CACHED may belong to a file that expires. */
 };
 
 struct taker {
@@ -156,7 +157,9 @@ static void name_record(struct cached_names *names, struct name *name)
 	                         .directory = name->cached.directory,
 	                         .inode = name->cached.node,
 	                         .name = proto_data(bytes_of_string(name->text)),
-	                         .type = name->cached.type};
+	                         .type = name->cached.type,
+	                         .permissions = name->cached.permissions,
+	                         .was_doubted = name->cached.was_doubted};
 	ledger_put(names->ledger, &name->entry, LEDGER_RECORD(DENTRY, .dentry = &dentry));
 }
 
@@ -255,6 +258,7 @@ bool cached_names_add(struct cached_names *names, const struct cached_name *cach
 	if (entry.offset == 0 && names->by_name.count >= CACHED_NAMES_MAX)
 		return false;
 	name = name_new(names, cached, now_ms);
+	name->directory->may_have_ttls = true;
 	name->thread = thread;
 	name->entry = entry;
 	name_record(names, name);
@@ -348,6 +352,21 @@ static void name_doubt(struct cached_names *names, struct name *name, int64_t re
 	if (revision > name->doubted_revision)
 		name->doubted_revision = revision;
 	name_move(names, name, NAME_DOUBTED);
+	if (name->cached.was_doubted || name->entry.offset == 0)
+		return;
+	name->cached.was_doubted = true;
+	name_record(names, name);
+}
+
+void cached_names_doubt_ttls(struct cached_names *names, uint64_t directory)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
+	struct directory *found = map_find(&names->directories, directory);
+	if (found == NULL || !found->may_have_ttls)
+		return;
+	found->may_have_ttls = false;
+	while (!LIST_EMPTY(&found->names[NAME_CACHED]))
+		name_move(names, LIST_FIRST(&found->names[NAME_CACHED]), NAME_DOUBTED);
 }
 
 void cached_names_doubt(struct cached_names *names, uint64_t directory, struct bytes text, int64_t revision)
@@ -372,7 +391,7 @@ void cached_names_recover(struct cached_names *names, const struct cached_name *
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
 	struct name *name = name_new(names, cached, now_ms);
 	name_record(names, name);
-	name_doubt(names, name, 0);
+	name_move(names, name, NAME_DOUBTED);
 }
 
 size_t cached_names_doubted(struct cached_names *names, uint64_t directory, struct arena *arena,
@@ -393,8 +412,10 @@ void cached_names_confirm(struct cached_names *names, const struct cached_name *
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&names->mutex);
 	struct name *name = name_find(names, cached->directory, bytes_of_string(cached->name));
-	if (name != NULL && name->doubted_revision <= revision)
-		name_move(names, name, NAME_CACHED);
+	if (name == NULL || name->doubted_revision > revision)
+		return;
+	name->directory->may_have_ttls |= cached->has_ttl;
+	name_move(names, name, NAME_CACHED);
 }
 
 /* ---- expiring ---- */

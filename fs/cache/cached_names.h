@@ -52,6 +52,8 @@ struct cached_name {
 	const char *name;
 	mode_t type;
 	uint64_t permissions; /* a hash of those that the kernel got with the name */
+	bool was_doubted; /* The object may have changed since, so the kernel may have seen other permissions too. */
+	bool has_ttl;     /* For cached_names_confirm(): the file expires with a lease. */
 };
 
 struct cached_names;
@@ -81,6 +83,8 @@ void cached_names_sweep(struct cached_names *names, uint64_t now_ms);
 /* The name may have changed at this revision. */
 void cached_names_doubt(struct cached_names *names, uint64_t directory, struct bytes name, int64_t revision);
 void cached_names_doubt_all(struct cached_names *names, int64_t revision);
+/* Doubts the names of a directory, unless it is known that none of them belongs to a file that expires. */
+void cached_names_doubt_ttls(struct cached_names *names, uint64_t directory);
 /* Adds a name that a crashed daemon has let the kernel cache. It is doubted from the start. */
 void cached_names_recover(struct cached_names *names, const struct cached_name *name, uint64_t now_ms);
 /* The doubted names of a directory, in the arena. Returns their number. */

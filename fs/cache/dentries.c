@@ -53,12 +53,16 @@ double cache_name_s(const struct cache_request *request, const struct cache_dent
 	return 0;
 }
 
+/* Also sets name->has_ttl. During an outage, such a file may have expired, so its lookup has to fail. */
 static bool cache_name_is_right(const struct cache_request *request, struct kv_view *view,
-                                const struct object *directory, const struct cached_name *name)
+                                const struct object *directory, struct cached_name *name)
 {
+	AUTO_ARENA struct arena arena = {0};
 	struct dentry dentry;
-	return dentry_read(view, directory, name->name, request->scratch, &dentry) == VERDICT_GO &&
-	       dentry.kind != DENTRY_NEGATIVE && object_id(&dentry.object) == name->node &&
+	if (dentry_read(view, directory, name->name, &arena, &dentry) != VERDICT_GO || dentry.kind == DENTRY_NEGATIVE)
+		return false;
+	name->has_ttl = !dentry.object.is_directory && dentry.object.record.lease != 0;
+	return (request->is_current || !name->has_ttl) && object_id(&dentry.object) == name->node &&
 	       dentry.object.names.count <= 1 && cache_permissions(&dentry.object) == name->permissions &&
 	       (dentry.object.is_directory || HAS_BUG(BUSY_NAME_KEPT) ||
 	        !cache_was_excluded(request->fs->cache, dentry.object.key));
@@ -93,11 +97,16 @@ static void cache_refresh_permissions(const struct cache_request *request)
 
 void cache_revalidate_directory(const struct cache_request *request, struct kv_view *view)
 {
-	/* The root's attributes are also answered without a quorum. That must not make its dentries usable again. */
-	if (!request->is_current) {
+	if (request->is_current) {
+		cache_revalidate_dentries(request, view);
+		cache_refresh_permissions(request);
+	} else if (request->reads_last_state) {
+		/* A name that matches the last state is as good as a new lookup. The directory's attributes are not
+		 * cached during an outage, so the first walk after it comes here again, and waits for a barrier. */
+		cached_names_doubt_ttls(request->fs->names, node_id(request->inode));
+		cache_revalidate_dentries(request, view);
+	} else {
+		/* The root's attributes are also answered without a quorum. That must not make its dentries usable. */
 		cached_names_expire_in(request->fs->names, node_id(request->inode));
-		return;
 	}
-	cache_revalidate_dentries(request, view);
-	cache_refresh_permissions(request);
 }

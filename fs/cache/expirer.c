@@ -32,6 +32,7 @@ struct expirer {
 	struct thread thread, fallback;
 	atomic_bool works;
 	_Atomic uint64_t directory_ms; /* steady clock: see expirer_has_ended_directory() */
+	_Atomic uint64_t progress_ms;  /* See expirer_progress_ms(). */
 	pthread_mutex_t mutex;         /* protects the rest; a leaf, except for cached_names_done() */
 	enum expirer_step step;
 	struct cached_name name; /* of the call; its text is in the thread's arena */
@@ -140,6 +141,8 @@ static void expirer_finish(struct expirer *expirer, uint64_t node)
 	bool was_last = ends && cached_names_done(expirer->options.names, &expirer->name);
 	expirer->is_done |= ends;
 	pthread_mutex_unlock(&expirer->mutex);
+	if (ends)
+		atomic_store(&expirer->progress_ms, clock_steady_ms());
 	if (was_last)
 		expirer->options.ended(expirer->options.argument);
 }
@@ -319,6 +322,11 @@ static void *expirer_run_fallback(void *argument)
 bool expirer_has_ended_directory(struct expirer *expirer)
 {
 	return clock_steady_ms() < atomic_load(&expirer->directory_ms);
+}
+
+uint64_t expirer_progress_ms(struct expirer *expirer)
+{
+	return atomic_load(&expirer->progress_ms);
 }
 
 bool expirer_works(struct expirer *expirer)

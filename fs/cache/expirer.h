@@ -46,6 +46,8 @@ void expirer_free(struct expirer *expirer);
 
 /* False: the kernel must not cache anything new. */
 bool expirer_works(struct expirer *expirer);
+/* When a name last expired, on the steady clock. */
+uint64_t expirer_progress_ms(struct expirer *expirer);
 /* True: the name of a directory has expired in the last seconds. */
 bool expirer_has_ended_directory(struct expirer *expirer);
 /* Ends the helper's present name if the kernel has forgotten its node. Call it now and then. Returns the directory

@@ -28,6 +28,7 @@ struct cache_request call_cache_request(struct call *call)
 	                              .caching = call_rule(call).caching,
 	                              .paged = call->paged,
 	                              .is_current = call->fresh,
+	                              .reads_last_state = call->reads_last_state,
 	                              .has_waited = call->has_waited,
 	                              .scratch = &call->scratch};
 }

@@ -79,7 +79,10 @@ static int held_overdue(struct call *call, uint64_t now_ms, uint64_t stuck)
 		return 0;
 	if (stuck != 0 && call->held.directory == stuck && held_may_have_lock(call))
 		return ESTALE;
-	return now_ms > call->held.since_ms + call->fs->options.read_timeout_ms ? EIO : 0;
+	/* Thousands of names can take longer than the read timeout, so it counts from the last one that has expired. */
+	uint64_t progress_ms = call->held.waits == held_awaits_expiry ? expirer_progress_ms(call->fs->expirer) : 0;
+	uint64_t since_ms = progress_ms > call->held.since_ms ? progress_ms : call->held.since_ms;
+	return now_ms > since_ms + call->fs->options.read_timeout_ms ? EIO : 0;
 }
 
 /* Continues the calls that wait no more, and ends those that are overdue at this time. */

@@ -26,7 +26,7 @@ struct ledger {
 	pthread_mutex_t mutex; /* Protects the rest, and all entries. */
 	uint8_t *memory;       /* The mapped file. It moves when the file grows. */
 	size_t size;
-	bool is_abandoned;
+	bool is_final;         /* The file is frozen or abandoned, and does not change any more. */
 	uint64_t version;      /* The newest version of any record, without SLOT_DEFERRED. */
 	struct map free_lists; /* For each size of slots, a pointer to the offset of the first free one. */
 	unsigned transactions; /* How many are open. */
@@ -107,8 +107,17 @@ int ledger_share(struct ledger *ledger, struct bytes preamble)
 
 static void ledger_abandon_locked(struct ledger *ledger)
 {
-	ledger_header(ledger)->magic = 0;
-	ledger->is_abandoned = true;
+	if (!ledger->is_final)
+		ledger_header(ledger)->magic = 0;
+	ledger->is_final = true;
+}
+
+void ledger_freeze(struct ledger *ledger)
+{
+	if (ledger == NULL)
+		return;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&ledger->mutex);
+	ledger->is_final = true;
 }
 
 void ledger_abandon(struct ledger *ledger)
@@ -175,7 +184,7 @@ static void ledger_write(struct ledger *ledger, struct ledger_entry *entry, cons
 {
 	size_t length = ledger__record__get_packed_size(record);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&ledger->mutex);
-	size_t old = entry->offset, offset = ledger->is_abandoned ? 0 : slot_take(ledger, length);
+	size_t old = entry->offset, offset = ledger->is_final ? 0 : slot_take(ledger, length);
 	if (offset == 0) {
 		ledger_abandon_locked(ledger);
 		return;
@@ -211,7 +220,7 @@ void ledger_remove(struct ledger *ledger, struct ledger_entry *entry)
 	if (ledger == NULL)
 		return;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&ledger->mutex);
-	if (entry->offset != 0)
+	if (entry->offset != 0 && !ledger->is_final)
 		slot_free(ledger, entry->offset);
 	entry->offset = 0;
 }

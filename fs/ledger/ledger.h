@@ -35,7 +35,9 @@ struct ledger *ledger_new(void);
 void ledger_free(struct ledger *ledger);
 /* Writes the preamble, and returns the file's descriptor, which is lent. */
 int ledger_share(struct ledger *ledger, struct bytes preamble);
-/* Makes the file unreadable, because its records will not be kept up to date. */
+/* Ignores all later changes, so that the file keeps describing a paused mount while its tables are freed. */
+void ledger_freeze(struct ledger *ledger);
+/* Unless the file is frozen, makes it unreadable, because its records will not be kept up to date. */
 void ledger_abandon(struct ledger *ledger);
 
 /* Adds or replaces a record. If the file cannot grow, the ledger is abandoned; logged. */

@@ -11,7 +11,7 @@
  *                   └─ PARKED <┘                 it waits in the store until something changes there
  *
  * When a lease ends, its locks are lost. Each owner that held one is marked, and gets an error from its next call on
- * that open file.
+ * that open file. The lease of a daemon that has crashed is left to expire, because its holders may still be running.
  *
  * There is one mutex, a leaf. Calls continue without it.
  */
@@ -95,9 +95,8 @@ struct lock_table {
 	int64_t granting;        /* the lease that is being granted */
 	struct call *waiters;    /* for an answer */
 	atomic_size_t holders;   /* of all places */
-	/* lock_legacy.c */
-	atomic_int legacy;      /* enum lock_legacy */
-	atomic_size_t revoking; /* leases being revoked, plus one while they are collected */
+	/* A program may have been told that its lock is safe until this time of the steady clock. */
+	_Atomic uint64_t promised_until_ns;
 };
 
 struct lock_table *lock_table_new(struct fs *fs);
@@ -155,6 +154,20 @@ enum err lock_state_read(struct lock_table *table, struct kv_view *view, uint64_
 /* The owner, or all owners that locked through the handle, are gone. True: one of them had lost its lock. */
 bool lock_holder_remove(struct lock_table *table, uint64_t object, const struct lock_request *request);
 
+/* Brings the holder's record in the ledger up to date. The mutex is held. */
+void lock_holder_record_locked(struct lock_table *table, struct lock_holder *holder);
+
+/* A holder that lost its lock in a crash: see fs/restart/broken.h. */
+struct lock_broken {
+	uint64_t object, handle;
+	int32_t pid;
+};
+void lock_holder_add_broken(struct lock_table *table, const struct lock_broken *broken);
+/* Lists them in the arena, and returns their number. */
+size_t lock_holders_broken(struct lock_table *table, struct arena *arena, struct lock_broken **ret_holders);
+/* Notes which process has the holder's file open now. If the pid is 0, the holder is removed. */
+void lock_holder_review_broken(struct lock_table *table, const struct lock_broken *broken);
+
 enum lock_status { LOCK_NONE, LOCK_HELD, LOCK_LOST };
 enum lock_status lock_status_of_owner(struct lock_table *table, uint64_t object, const struct lock_owner *owner);
 /* For the locks taken through this handle; 0: for all of this node. LOST while one of the owners has not found out. */
@@ -186,10 +199,7 @@ size_t lock_lose_all_locked(struct lock_table *table, struct arena *arena, struc
 /* Renews the lease while there are holders or requests. Returns the lease if it does so now: then call
  * lock_call_sweep(). Otherwise 0. */
 int64_t lock_lease_turn(struct lock_table *table, uint64_t now_ns);
-/* Releases all locks at once, within a bounded time. */
+/* Notes that a holder relies on the lease for lock_lease_valid_ns() from now. */
+void lock_lease_promise(struct lock_table *table);
+/* Releases all locks at once, within a bounded time. If a holder still relies on the lease, it is left to expire. */
 void lock_lease_revoke(struct lock_table *table);
-
-/* ---- lock_legacy.c ---- */
-
-/* On the background thread: revokes the leases of earlier daemons of this node that were killed. */
-void lock_legacy_turn(struct lock_table *table);

@@ -34,6 +34,13 @@ static void holder_remove_locked(struct lock_table *table, struct lock_holder *h
 	atomic_fetch_sub(&table->holders, 1);
 }
 
+void lock_holder_record_locked(struct lock_table *table, struct lock_holder *holder)
+{
+	Ledger__Record record = *LEDGER_RECORD(LOCKING_FILE, .locking_file = holder->handle);
+	record.locking_pid = holder->pid;
+	ledger_put(table->fs->ledger, &holder->entry, &record);
+}
+
 void lock_holder_update(struct lock_table *table, const struct lock_request *request)
 {
 	struct lock_place *place = request->place;
@@ -51,8 +58,7 @@ void lock_holder_update(struct lock_table *table, const struct lock_request *req
 		}
 		holder->handle = request->handle;
 		holder->pid = request->lock.pid;
-		ledger_put(table->fs->ledger, &holder->entry,
-		           LEDGER_RECORD(LOCKING_FILE, .locking_file = holder->handle));
+		lock_holder_record_locked(table, holder);
 	}
 }
 
@@ -72,6 +78,58 @@ bool lock_holder_remove(struct lock_table *table, uint64_t object, const struct 
 	if (place)
 		lock_place_free_unused_locked(table, place);
 	return lost;
+}
+
+/* ---- holders that lost their locks in a crash ---- */
+
+/* The ledger does not have their owners. No request can name one either, because their open files are broken. */
+static bool holder_is_broken(const struct lock_holder *holder)
+{
+	return holder->lost && holder->owner.number == 0;
+}
+
+void lock_holder_add_broken(struct lock_table *table, const struct lock_broken *broken)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
+	struct lock_place *place =
+	    map_find(&table->places, broken->object) ?: lock_place_new_locked(table, broken->object);
+	struct lock_holder *holder = memory_new(sizeof *holder);
+	*holder = (struct lock_holder){.handle = broken->handle, .pid = broken->pid, .lost = true};
+	LIST_INSERT_HEAD(&place->holders, holder, next);
+	atomic_fetch_add(&table->holders, 1);
+	lock_holder_record_locked(table, holder);
+}
+
+size_t lock_holders_broken(struct lock_table *table, struct arena *arena, struct lock_broken **ret_holders)
+{
+	size_t count = 0;
+	uint64_t object;
+	void *place;
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
+	for (size_t at = 0; map_next(&table->places, &at, &object, &place);) {
+		const struct lock_holder *holder = holders_of_locked(table, object);
+		for (; holder; holder = LIST_NEXT(holder, next)) {
+			if (!holder_is_broken(holder))
+				continue;
+			*ret_holders = arena_more(arena, *ret_holders, count, sizeof **ret_holders);
+			(*ret_holders)[count++] = (struct lock_broken){object, holder->handle, holder->pid};
+		}
+	}
+	return count;
+}
+
+void lock_holder_review_broken(struct lock_table *table, const struct lock_broken *broken)
+{
+	if (broken->pid == 0) {
+		lock_holder_remove(table, broken->object,
+		                   &(struct lock_request){.closing = LOCK_HANDLE_CLOSES, .handle = broken->handle});
+		return;
+	}
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
+	struct lock_holder *holder = holders_of_locked(table, broken->object);
+	for (; holder; holder = LIST_NEXT(holder, next))
+		if (holder->handle == broken->handle)
+			holder->pid = broken->pid;
 }
 
 /* ---- held or lost ---- */

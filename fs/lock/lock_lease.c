@@ -149,6 +149,11 @@ int64_t lock_lease_turn(struct lock_table *table, uint64_t now_ns)
 	return asks ? lease : 0;
 }
 
+void lock_lease_promise(struct lock_table *table)
+{
+	atomic_store(&table->promised_until_ns, clock_steady_ns() + lock_lease_valid_ns(table));
+}
+
 void lock_lease_revoke(struct lock_table *table)
 {
 	pthread_mutex_lock(&table->mutex);
@@ -159,7 +164,9 @@ void lock_lease_revoke(struct lock_table *table)
 	if (command.lease_revoke.id == 0)
 		return;
 	uint64_t deadline_ns = clock_steady_ns() + LEASE_REVOKE_MS * CLOCK_NS_PER_MS;
-	if (replica_propose_wait(table->fs->replica, &command, deadline_ns, &result) == ERR_OK)
+	bool is_promised =
+	    atomic_load(&table->holders) != 0 && clock_steady_ns() < atomic_load(&table->promised_until_ns);
+	if (!is_promised && replica_propose_wait(table->fs->replica, &command, deadline_ns, &result) == ERR_OK)
 		kv_result_free(result);
 	else
 		log_warn("locks_kept", "lease=%" PRIx64 " until=\"the lease expires\"",

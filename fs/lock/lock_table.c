@@ -269,9 +269,7 @@ int64_t lock_table_turn(struct lock_table *table)
 	size_t count = table_take_woken(table, &arena, &objects);
 	for (size_t i = 0; i < count; i++)
 		table_continue(table, objects[i]);
-	int64_t lease = lock_lease_turn(table, clock_steady_ns());
-	lock_legacy_turn(table);
-	return lease;
+	return lock_lease_turn(table, clock_steady_ns());
 }
 
 /* A snapshot was installed: looks for the changes that were missed. */

@@ -64,3 +64,4 @@ bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes li
 #include "fs/op/entry.h"
 #include "fs/op/lock_call.h"
 #include "fs/op/pages.h"
+#include "fs/op/process.h"

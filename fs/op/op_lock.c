@@ -205,6 +205,7 @@ enum verdict op_lock_token(struct call *call, struct kv_view *view)
 	call_arm(call);
 	if (lock_lease_get(fs->locks, call, call->begun_ns) == 0)
 		return VERDICT_WAIT;
+	lock_lease_promise(fs->locks);
 	if (lock_state_read(fs->locks, view, object, NULL, &call->scratch, &state) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	for (size_t i = 0; i < state.own.count; i++)

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,17 +53,36 @@ static bool process_ids_match(void)
 	return readlink("/proc/self", link, sizeof link - 1) > 0 && strtol(link, NULL, 10) == getpid();
 }
 
-enum process_answer process_has_file(int32_t thread, const struct process_file *file)
+static enum process_answer process_search(int32_t thread, const struct process_file *file, int left)
 {
 	char path[64];
 	snprintf(path, sizeof path, "/proc/%d/fdinfo", (int)thread);
 	AUTO_DIRECTORY DIR *directory = thread > 0 && process_ids_match() ? opendir(path) : NULL;
 	enum process_answer answer = directory != NULL ? PROCESS_LACKS_FILE : PROCESS_IS_HIDDEN;
 	const char *name;
-	int left = file->position_min != 0 ? PROCESS_READER_FDS_MAX : PROCESS_FDS_MAX;
 	while (answer == PROCESS_LACKS_FILE && left-- > 0 && (name = directory_next(directory)))
 		answer = fdinfo_is(thread, dirfd(directory), name, file);
 	return answer;
+}
+
+enum process_answer process_has_file(int32_t thread, const struct process_file *file)
+{
+	return process_search(thread, file, file->position_min != 0 ? PROCESS_READER_FDS_MAX : PROCESS_FDS_MAX);
+}
+
+int32_t process_find_file(int32_t likely, const struct process_file *file)
+{
+	bool exists = kill(likely, 0) == 0 || errno != ESRCH;
+	if (exists && process_search(likely, file, INT_MAX) != PROCESS_LACKS_FILE)
+		return likely;
+	AUTO_DIRECTORY DIR *processes = opendir("/proc");
+	for (const char *name; (name = directory_next(processes)) != NULL;) {
+		int32_t pid = (int32_t)strtol(name, NULL, 10);
+		enum process_answer answer = process_search(pid, file, PROCESS_READER_FDS_MAX);
+		if (answer == PROCESS_HAS_FILE || answer == PROCESS_MAY_HAVE_FILE)
+			return pid;
+	}
+	return processes != NULL && process_ids_match() ? 0 : likely;
 }
 
 bool process_is_opener(int32_t thread, int32_t opener)

@@ -29,3 +29,6 @@ enum process_answer {
 };
 /* Whether the process of this thread has a descriptor of the file. */
 enum process_answer process_has_file(int32_t thread, const struct process_file *file);
+/* Returns a process that may have a descriptor of the file, or 0 if none has. Unless the likely one has it, this
+ * searches all processes, which is slow. */
+int32_t process_find_file(int32_t likely, const struct process_file *file);

@@ -81,11 +81,12 @@ static void *backlog_run(void *argument)
 	return NULL;
 }
 
-void backlog_ask_again(int connection)
+bool backlog_ask_again(int connection)
 {
 	int error = backlog_send(connection, 0, BACKLOG_NOTIFY_RESEND, BYTES_NONE);
 	if (error != 0 && error != EINVAL)
 		log_warn("calls_not_repeated", "reason=\"%s\"", strerror(error));
+	return error == 0;
 }
 
 /* Each request begins with its size. */

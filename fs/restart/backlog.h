@@ -19,9 +19,9 @@
 
 struct backlog;
 
-/* Makes the kernel send again the requests that the last daemon has read and not answered. Does nothing before Linux
+/* Makes the kernel send again the requests that the last daemon has read and not answered. Returns false before Linux
  * 6.9, where an orderly hand-over leaves no such request (call_postpone()). */
-void backlog_ask_again(int connection);
+bool backlog_ask_again(int connection);
 /* Starts the thread, with a descriptor of its own. `saved` is from backlog_save(), or -1. */
 struct backlog *backlog_start(int connection, int saved);
 /* Stops it, and moves the requests into a file in memory. -1: there is no room; logged. */

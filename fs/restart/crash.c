@@ -35,8 +35,8 @@ struct crash *crash_read(struct bytes ledger_body)
 void crash_release_requests(struct crash *crash, int connection)
 {
 	uint32_t original = (uint32_t)connection;
-	if (crash->quick_crashes <= CRASH_RESENDS_MAX)
-		backlog_ask_again(connection);
+	if (crash->quick_crashes <= CRASH_RESENDS_MAX && backlog_ask_again(connection))
+		return;
 	int clone = open("/dev/fuse", O_RDWR | O_CLOEXEC);
 	if (clone < 0 || ioctl(clone, FUSE_DEV_IOC_CLONE, &original) != 0 || dup3(clone, connection, O_CLOEXEC) < 0)
 		crash->problem = "the connection of the crashed daemon cannot be cloned";

@@ -13,8 +13,9 @@ struct crash {
 };
 
 struct crash *crash_read(struct bytes ledger_body);
-/* The requests that the dead daemon had read are sent again, or fail if the kernel is older than Linux 6.9. The
- * descriptor is replaced by a new one with the same number. */
+/* The requests that the dead daemon had read are sent again, or fail if the kernel is older than Linux 6.9. In that
+ * case, the descriptor is replaced by a new one with the same number, and they fail once the supervisor has replaced
+ * its copy too. */
 void crash_release_requests(struct crash *crash, int connection);
 /* NULL is allowed. */
 void crash_free(struct crash *crash);

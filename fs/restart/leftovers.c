@@ -13,11 +13,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "fs/stage/stage.h"
+#include "fs/restart/broken.h"
 
 #define REQUEST_IS_RESENT (UINT64_C(1) << 63) /* FUSE_UNIQUE_RESEND of Linux 6.9 */
 
-enum { LEFTOVERS_HELPERS_MAX = 8 /* one for each crash that they outlive */ };
+enum { LEFTOVERS_HELPERS_MAX = 8 /* one for each crash that they outlive */, LEFTOVERS_SEARCH_MS = 2000 };
 
 struct dying_helper {
 	pid_t pid;
@@ -31,6 +31,7 @@ struct leftovers {
 	uint64_t last_handle; /* Open files up to this number are from earlier daemons. */
 	struct dying_helper helpers[LEFTOVERS_HELPERS_MAX];
 	size_t helper_count;
+	uint64_t next_search_ms; /* When broken_review() runs again. */
 };
 
 struct leftovers *leftovers_new(struct fs *fs, enum leftovers_source source)
@@ -78,6 +79,10 @@ void leftovers_review(struct fs *fs)
 			continue;
 		helper->has_ended = true;
 		ledger_remove(fs->ledger, &helper->entry);
+	}
+	if (fs->leftovers != NULL && clock_steady_ms() >= fs->leftovers->next_search_ms) {
+		broken_review(fs);
+		fs->leftovers->next_search_ms = clock_steady_ms() + LEFTOVERS_SEARCH_MS;
 	}
 }
 
@@ -167,7 +172,7 @@ static int leftovers_check_file(struct fs *fs, const struct fuse_in_header *head
 	if (header->opcode == FUSE_RELEASE || header->opcode == FUSE_RELEASEDIR)
 		return 0;
 	if (request_repeats_change(fs->leftovers, header)) /* later writes would be saved without this one */
-		handle_set_state(fs, handle, HANDLE_BROKEN);
+		broken_add(fs, handle);
 	if (handle->state == HANDLE_DORMANT)
 		handle_wake(handle);
 	if (handle->state != HANDLE_BROKEN)

@@ -43,7 +43,8 @@ static void holder_load(struct lock_table *table, struct lock_place *place, stru
 	holder->handle = cursor_u64(cursor);
 	holder->pid = (int32_t)cursor_u32(cursor);
 	holder->lost = cursor_u8(cursor) != 0;
-	ledger_put(table->fs->ledger, &holder->entry, LEDGER_RECORD(LOCKING_FILE, .locking_file = holder->handle));
+	lock_holder_record_locked(table, holder);
+	lock_lease_promise(table); /* The previous daemon may have given this holder a time. */
 	LIST_INSERT_HEAD(&place->holders, holder, next);
 	atomic_fetch_add(&table->holders, 1);
 }

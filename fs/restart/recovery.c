@@ -57,6 +57,7 @@ static const struct pass passes_before[] = {
     {LEDGER__RECORD__KIND_FILE_BUFFER, recover_file_buffer},
     {LEDGER__RECORD__KIND_OPEN_FILE, recover_open_file},
     {LEDGER__RECORD__KIND_LOCKING_FILE, recover_lock},
+    {LEDGER__RECORD__KIND_OPEN_FILE, recover_writer},
     {LEDGER__RECORD__KIND_LISTING, recover_listing},
     {LEDGER__RECORD__KIND_LOST_EVENT_MS, recover_lost_event},
     {LEDGER__RECORD__KIND_STEP, recover_step},

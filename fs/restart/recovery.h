@@ -43,6 +43,7 @@ bool recover_dentry(struct recovery *recovery, const Ledger__Record *record);
 bool recover_file_buffer(struct recovery *recovery, const Ledger__Record *record);
 bool recover_lock(struct recovery *recovery, const Ledger__Record *record);
 bool recover_open_file(struct recovery *recovery, const Ledger__Record *record);
+bool recover_writer(struct recovery *recovery, const Ledger__Record *record);
 bool recover_content(struct recovery *recovery, const Ledger__Record *record);
 bool recover_listing(struct recovery *recovery, const Ledger__Record *record);
 

@@ -4,6 +4,7 @@
 
 #include "base/bug.h"
 #include "base/clock.h"
+#include "fs/restart/broken.h"
 #include "fs/restart/recovery.h"
 #include "fs/restart/sections.h"
 
@@ -69,6 +70,8 @@ bool recover_open_file(struct recovery *recovery, const Ledger__Record *record)
 		handle->in_pieces = false;
 		handle_set_state(fs, handle, HANDLE_DORMANT);
 	}
+	if (file->is_broken)
+		handle_set_state(fs, handle, HANDLE_BROKEN);
 	return true;
 }
 
@@ -78,10 +81,23 @@ bool recover_lock(struct recovery *recovery, const Ledger__Record *record)
 	struct handle *handle = recovery_handle(recovery, record->locking_file);
 	if (handle == NULL)
 		return true;
-	if (handle->kind != HANDLE_FILE)
+	if (handle->kind != HANDLE_FILE || node_record_id(recovery->fs->nodes, handle->node) == 0)
 		return false;
-	handle_set_state(recovery->fs, handle, HANDLE_BROKEN);
-	map_set(&recovery->locked, node_id(handle->node), handle->node);
+	if (handle->state != HANDLE_BROKEN)
+		map_set(&recovery->locked, node_id(handle->node), handle->node);
+	broken_add_locked(recovery->fs, handle, record->locking_pid);
+	return true;
+}
+
+/* A process can write through another descriptor than the one that took its lock, so a lock breaks all writers. This
+ * runs while a new file that was never saved still has its name, which the log needs. */
+bool recover_writer(struct recovery *recovery, const Ledger__Record *record)
+{
+	const Ledger__OpenFile *file = record->open_file;
+	struct handle *handle = recovery_handle(recovery, file->number);
+	if (handle->kind == HANDLE_FILE && file->writes &&
+	    (map_find(&recovery->unsaved, file->inode) != NULL || map_find(&recovery->locked, file->inode) != NULL))
+		broken_add(recovery->fs, handle);
 	return true;
 }
 
@@ -107,17 +123,15 @@ static bool file_recover_reader(struct recovery *recovery, struct handle *handle
 	return is_found;
 }
 
-/* A process can write through another descriptor than the one that took its lock, so a lock breaks all writers. */
 static bool file_survives(struct recovery *recovery, struct handle *handle, const Ledger__OpenFile *file)
 {
 	AUTO_ARENA struct arena arena = {0};
-	if (file->is_broken || handle->state == HANDLE_BROKEN || handle->node == NULL)
+	if (handle->state == HANDLE_BROKEN || handle->node == NULL)
 		return false;
 	if (handle->kind != HANDLE_FILE)
 		return true;
 	bool was_unsaved = map_find(&recovery->unsaved, file->inode) != NULL;
-	if ((file->writes && (was_unsaved || map_find(&recovery->locked, file->inode) != NULL)) ||
-	    (was_unsaved && stage_look(handle->stage).is_orphan))
+	if (was_unsaved && stage_look(handle->stage).is_orphan)
 		return false;
 	/* Loading a deleted file that its user had no room for would get around the limit. */
 	if (file->reading == NULL && stage_look(handle->stage).is_in_history)
@@ -130,7 +144,7 @@ bool recover_content(struct recovery *recovery, const Ledger__Record *record)
 {
 	struct handle *handle = recovery_handle(recovery, record->open_file->number);
 	if (!file_survives(recovery, handle, record->open_file)) {
-		handle_set_state(recovery->fs, handle, HANDLE_BROKEN);
+		broken_add(recovery->fs, handle);
 		recovery->broken++;
 	}
 	return true;

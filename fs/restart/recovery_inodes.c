@@ -107,8 +107,8 @@ bool recover_folder(struct recovery *recovery, const Ledger__Record *record)
 	return true;
 }
 
-/* The name gets no permissions, so it is never confirmed, and expires when its directory is next used. Without read
- * leases, nothing would make it expire. */
+/* The name is compared with the store when its directory is next used, and expires if it differs. Without read leases,
+ * nothing would do that. */
 bool recover_dentry(struct recovery *recovery, const Ledger__Record *record)
 {
 	AUTO_ARENA struct arena arena = {0};
@@ -118,7 +118,14 @@ bool recover_dentry(struct recovery *recovery, const Ledger__Record *record)
 	const struct cached_name name = {.directory = dentry->directory,
 	                                 .node = dentry->inode,
 	                                 .name = arena_dup_string(&arena, proto_bytes(dentry->name)),
-	                                 .type = dentry->type};
+	                                 .type = dentry->type,
+	                                 .permissions = dentry->permissions,
+	                                 .was_doubted = dentry->was_doubted};
+	/* A confirmed name is not looked up again, but its file's attributes are cached only if the kernel is known to
+	 * have its permissions (rule 7 of fs/cache/cache.h). */
+	struct node *inode = recovery_inode(recovery, dentry->inode);
+	if (inode != NULL && !inode->is_directory && !dentry->was_doubted)
+		atomic_store(&node_cached(inode)->permissions, dentry->permissions);
 	if (!HAS_BUG(NAMES_OUTLIVE_CRASH))
 		cached_names_recover(recovery->fs->names, &name, clock_steady_ms());
 	return true;

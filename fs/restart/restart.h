@@ -23,6 +23,7 @@
 #pragma once
 
 #include "fs/restart/backlog.h"
+#include "fs/restart/broken.h"
 #include "fs/restart/leftovers.h"
 #include "fs/restart/recovery.h"
 #include "fs/restart/sections.h"

@@ -117,11 +117,13 @@ enum err takeover_write(struct fs *fs, struct fs_takeover *ret_takeover)
 	    .state = memfd_create("etcfs-takeover", MFD_CLOEXEC),
 	    .connection = fcntl(fuse_session_fd(fs->session), F_DUPFD_CLOEXEC, 0),
 	    .requests = -1,
+	    .survives_crash = fs->init.can_resend,
 	};
 	if (takeover.state >= 0 && takeover.connection >= 0 &&
 	    file_write_all(takeover.state, buffer_bytes(&buffer)) == ERR_OK) {
 		log_info("mount_left", "mount=%s revision=%" PRId64 " open=%zu bytes=%zu", fs->options.mount_point,
 		         node_table_revision(fs->nodes), fs->handles.count, buffer.size);
+		ledger_freeze(fs->ledger);
 		*ret_takeover = takeover;
 		return ERR_OK;
 	}
@@ -142,7 +144,8 @@ static bool init_await(struct fs *fs)
 
 struct fs_takeover fs_recovery_state(struct fs *fs)
 {
-	if (fs->ledger == NULL || geteuid() != 0 || !init_await(fs)) /* fusermount(1) controls a user's mount */
+	/* fusermount(1) controls a user's mount. */
+	if (fs->ledger == NULL || fs->session == NULL || geteuid() != 0 || !init_await(fs))
 		return FS_TAKEOVER_NONE;
 	AUTO_BUFFER struct buffer preamble;
 	buffer_init(&preamble, LEDGER_PREAMBLE_BYTES);
@@ -152,7 +155,8 @@ struct fs_takeover fs_recovery_state(struct fs *fs)
 	ledger_put(fs->ledger, &fs->start_entry, LEDGER_RECORD(START, .start = &start));
 	return (struct fs_takeover){.state = ledger_share(fs->ledger, buffer_bytes(&preamble)),
 	                            .connection = fuse_session_fd(fs->session),
-	                            .requests = -1};
+	                            .requests = -1,
+	                            .survives_crash = true};
 }
 
 /* ---- taking over ---- */
@@ -190,10 +194,11 @@ void fs_takeover_begin(struct fs_takeover *takeover)
 		return;
 	crash_free(takeover->crash);
 	takeover->crash = state_read_crash(takeover);
+	takeover->survives_crash = takeover->crash != NULL;
 	if (takeover->requests < 0 && takeover->crash != NULL)
 		crash_release_requests(takeover->crash, takeover->connection);
 	else if (takeover->requests < 0)
-		backlog_ask_again(takeover->connection);
+		takeover->survives_crash = backlog_ask_again(takeover->connection);
 	takeover->backlog = backlog_start(takeover->connection, takeover->requests);
 	if (takeover->requests >= 0)
 		close(takeover->requests);

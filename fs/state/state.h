@@ -30,7 +30,8 @@ struct fs {
 	struct kv *kv;
 	struct ledger *ledger; /* NULL if the mount does not survive a crash. */
 	struct ledger_entry start_entry, revision_entry;
-	unsigned quick_crashes; /* As in struct crash. */
+	unsigned quick_crashes;         /* As in struct crash. */
+	_Atomic int64_t files_broken_s; /* See fs_files_broken_s(). */
 	struct node_table *nodes;
 	struct budget *budget;
 	struct history_table *history;

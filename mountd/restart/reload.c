@@ -39,7 +39,10 @@ static char *reload_path(const struct config *config)
 
 static enum err reload_wait(const struct config *config, int fifo, int daemon, struct problem *problem)
 {
-	struct pollfd polled[] = {{.fd = fifo, .events = POLLIN}, {.fd = daemon, .events = POLLIN}};
+	/* If the daemon crashes, its supervisor starts another one, which answers instead. */
+	AUTO_FD int supervisor = pidfd_open(running_find_supervisor(running_find(config->data_directory)), 0);
+	struct pollfd polled[] = {{.fd = fifo, .events = POLLIN},
+	                          {.fd = supervisor >= 0 ? supervisor : daemon, .events = POLLIN}};
 	int limit_ms = (int)(2 * config->takeover_timeout_ms) + FS_PREPARE_MS_MAX + RELOAD_SPARE_MS;
 	char result;
 	bool was_mounted = config->mount_point != NULL && fs_mount_point_is_mounted(config->mount_point);
@@ -55,6 +58,10 @@ static enum err reload_wait(const struct config *config, int fifo, int daemon, s
 		                   limit_ms / 1000);
 	if (read(fifo, &result, 1) != 1)
 		return problem_set(problem, "the daemon exited during the reload; check its log, then start it again");
+	if (supervisor >= 0 && poll(&(struct pollfd){.fd = daemon, .events = POLLIN}, 1, 0) == 1)
+		return problem_set(problem,
+		                   "the daemon crashed or hung during the reload, so the old one is running again with "
+		                   "its old configuration; see the log for the reason, and run 'etcfs health'");
 	if (result == RELOAD_DONE || (result == RELOAD_REMOUNTED && !was_mounted))
 		return ERR_OK;
 	if (result == RELOAD_REMOUNTED)

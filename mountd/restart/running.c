@@ -8,13 +8,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/directory.h"
+#include "base/file.h"
 #include "base/memory.h"
 
 enum {
 	RUNNING_PID_BYTES_MAX = 32,
+	RUNNING_STATUS_BYTES = 256, /* The parent is near the start of /proc/PID/status. */
 	/* The columns of /proc/net/tcp: proc_net(5). */
 	RUNNING_COLUMN_LOCAL = 1,
 	RUNNING_COLUMN_STATE = 3,
@@ -48,6 +51,26 @@ pid_t running_find(const char *data_directory)
 	pid_t pid = fgets(text, sizeof text, lock) != NULL ? (pid_t)strtol(text, NULL, 10) : 0;
 	fclose(lock);
 	return pid > 0 && kill(pid, 0) == 0 && running_has_open(pid, real) ? pid : 0;
+}
+
+static bool running_stat_program(pid_t process, struct stat *ret_status)
+{
+	AUTO_FREE char *path = memory_format("/proc/%d/exe", (int)process);
+	return stat(path, ret_status) == 0;
+}
+
+/* A supervisor is the daemon's parent, and runs the same program. */
+pid_t running_find_supervisor(pid_t daemon)
+{
+	static const char label[] = "\nPPid:";
+	char text[RUNNING_STATUS_BYTES];
+	struct stat own, other;
+	AUTO_FREE char *path = memory_format("/proc/%d/status", (int)daemon);
+	file_peek(path, text, sizeof text);
+	const char *line = strstr(text, label);
+	pid_t parent = line != NULL ? (pid_t)strtol(line + sizeof label - 1, NULL, 10) : 0;
+	bool are_known = running_stat_program(daemon, &own) && running_stat_program(parent, &other);
+	return are_known && own.st_dev == other.st_dev && own.st_ino == other.st_ino ? parent : 0;
 }
 
 static bool running_owns_row(pid_t daemon, char *row, unsigned port)

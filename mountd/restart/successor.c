@@ -65,7 +65,7 @@ static void takeover_report_loss(struct fs_takeover *takeover)
 	takeover->state = -1;
 }
 
-struct fs_takeover successor_take(void)
+struct fs_takeover successor_take(enum successor_holder holder)
 {
 	struct fs_takeover takeover = FS_TAKEOVER_NONE;
 	const char *names = getenv("LISTEN_FDNAMES");
@@ -77,7 +77,7 @@ struct fs_takeover successor_take(void)
 			names += size + (names[size] == ':');
 		}
 	environment_clear();
-	if (takeover.connection >= 0 || takeover.state >= 0)
+	if ((takeover.connection >= 0 || takeover.state >= 0) && holder == SUCCESSOR_OF_MANAGER)
 		successor_withdraw(); /* if this daemon ends, programs must get errors at once */
 	if (takeover.connection < 0 && takeover.state >= 0)
 		takeover_report_loss(&takeover);
@@ -85,12 +85,15 @@ struct fs_takeover successor_take(void)
 	return takeover;
 }
 
+bool successor_store(const struct fs_takeover *takeover)
+{
+	return readiness_store(SUCCESSOR_STATE, takeover->state) &&
+	       readiness_store(SUCCESSOR_CONNECTION, takeover->connection);
+}
+
 bool successor_entrust(const struct fs_takeover *takeover)
 {
-	if (takeover->connection < 0)
-		return true;
-	return readiness_store(SUCCESSOR_STATE, takeover->state) &&
-	       readiness_store(SUCCESSOR_CONNECTION, takeover->connection) && readiness_wait();
+	return takeover->connection < 0 || (successor_store(takeover) && readiness_wait());
 }
 
 void successor_withdraw(void)

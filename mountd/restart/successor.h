@@ -13,8 +13,13 @@
 #define SUCCESSOR_STATE "etcfs-state"
 #define SUCCESSOR_CONNECTION "etcfs-connection"
 
+/* Who else may hold the descriptors. A service manager has to close its copies, whereas a supervisor keeps them. */
+enum successor_holder { SUCCESSOR_OF_MANAGER, SUCCESSOR_OF_SUPERVISOR };
+
 /* The descriptors that this process got at its start. Call it once. */
-struct fs_takeover successor_take(void);
+struct fs_takeover successor_take(enum successor_holder holder);
+/* Like successor_entrust(), but does not wait for an answer. */
+bool successor_store(const struct fs_takeover *takeover);
 /* Gives the descriptors to the service manager. False: there is none, or it did not answer; logged. */
 bool successor_entrust(const struct fs_takeover *takeover);
 /* Makes the service manager close its copies. */

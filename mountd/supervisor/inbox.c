@@ -117,13 +117,22 @@ void inbox_flush(void)
 		unsent.first++;
 }
 
-/* FDSTOREREMOVE=1 is relayed, because systemd holds the mount after a restart from 0.5.0. */
-void inbox_relay(const struct inbox_message *message)
+static void inbox_send(const struct inbox_message *message)
 {
-	if (inbox_message_is(message, "FDSTORE=") || inbox_message_is(message, "BARRIER="))
-		return;
 	if (unsent.end - unsent.first == INBOX_UNSENT_MAX)
 		unsent.first++;
 	unsent.messages[unsent.end++ % INBOX_UNSENT_MAX] = *message;
 	inbox_flush();
+}
+
+void inbox_relay(const struct inbox_message *message)
+{
+	if (!inbox_message_is(message, "FDSTORE") && !inbox_message_is(message, "BARRIER="))
+		inbox_send(message);
+}
+
+void inbox_release_manager(void)
+{
+	inbox_send(&(struct inbox_message){"FDSTOREREMOVE=1\nFDNAME=" SUCCESSOR_STATE});
+	inbox_send(&(struct inbox_message){"FDSTOREREMOVE=1\nFDNAME=" SUCCESSOR_CONNECTION});
 }

@@ -26,8 +26,9 @@ enum inherited_fd {
 #define INHERITED_SUPERVISOR_PID "ETCFSD_SUPERVISOR_PID" /* In the daemon's environment. */
 #define INHERITED_DAEMON_PID "ETCFSD_DAEMON_PID"         /* In the supervisor's environment. */
 
-/* The daemon's additions to sd_notify(3): a message, and the name of a stored descriptor. */
+/* The daemon's additions to sd_notify(3): two messages, and the name of a stored descriptor. */
 #define INHERITED_SERVING "X_ETCFS_SERVING=1"
+#define INHERITED_PAUSING "X_ETCFS_PAUSING=1"
 #define INHERITED_OPTIONS_NAME "etcfs-options"
 
 bool inherited_is_open(enum inherited_fd number);

@@ -4,6 +4,7 @@ libsupervisor_a_SOURCES = \
 	mountd/supervisor/inbox.c mountd/supervisor/inbox.h \
 	mountd/supervisor/inherited.c mountd/supervisor/inherited.h \
 	mountd/supervisor/liveness.c mountd/supervisor/liveness.h \
+	mountd/supervisor/oom.c mountd/supervisor/oom.h \
 	mountd/supervisor/record.c mountd/supervisor/record.h \
 	mountd/supervisor/supervised.c mountd/supervisor/supervised.h \
 	mountd/supervisor/supervision.c mountd/supervisor/supervision.h \

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/supervisor/supervision.h"
 
+#include <signal.h>
 #include <sys/wait.h>
 
 enum supervision_action supervision_tick(struct supervision *supervision, enum liveness liveness)
@@ -36,6 +37,14 @@ bool supervision_is_crash(const struct supervision *supervision, int status)
 	return WIFSIGNALED(status) || (status != 0 && (was_serving || supervision->holds_mount));
 }
 
+/* SIGALRM ends a daemon that has not served within --takeover-timeout. Without a mount, the next one has no limit. */
+bool supervision_gives_up_mount(const struct supervision *supervision, int status)
+{
+	bool has_timed_out = WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM;
+	return status != 0 && supervision->daemon.serving_ms == 0 &&
+	       (has_timed_out || supervision->quick_crashes >= SUPERVISION_RECOVERIES_MAX);
+}
+
 enum supervision_action supervision_exited(struct supervision *supervision, int status, uint64_t now_ms)
 {
 	const struct supervision_daemon *daemon = &supervision->daemon;
@@ -48,8 +57,10 @@ enum supervision_action supervision_exited(struct supervision *supervision, int 
 		return ACTION_START;
 	if (daemon->is_stopping || !supervision_is_crash(supervision, status))
 		return ACTION_EXIT;
-	/* With no mount to keep, the unit does better: it shows the local copy first, which a mount on /etc needs. */
-	if (!supervision->holds_mount && supervision->has_manager)
+	supervision->has_failed_reload |= daemon->is_reloading;
+	/* With no mount to keep, the unit does better: it shows the local copy first, which a mount on /etc needs. But
+	 * after a failed reload, it would start the program that has just failed. */
+	if (!supervision->holds_mount && supervision->has_manager && !supervision->has_failed_reload)
 		return ACTION_EXIT;
 	bool is_quick = daemon->serving_ms == 0 || now_ms - daemon->serving_ms < SUPERVISION_QUICK_MS;
 	supervision->quick_crashes = is_quick ? supervision->quick_crashes + 1 : 0;

@@ -15,6 +15,8 @@ enum {
 	/* A crash is quick if the daemon has served for less than this. The supervisor gives up after many in a row. */
 	SUPERVISION_QUICK_MS = 500,
 	SUPERVISION_QUICK_CRASHES_MAX = 10,
+	/* After this many, it suspects that the mount's saved state keeps the daemons from starting. */
+	SUPERVISION_RECOVERIES_MAX = 5,
 };
 
 enum supervision_goal {
@@ -38,6 +40,8 @@ enum supervision_action {
 struct supervision_daemon {
 	bool is_adopted;     /* An earlier supervisor started it, so its exit status is unknown. */
 	bool is_stopping;    /* It has announced that it will exit. */
+	bool is_reloading;   /* It has begun a reload, and the next program does not serve yet. */
+	bool is_paused;      /* It has stopped reading requests for a hand-over, which an alarm limits. */
 	uint64_t serving_ms; /* When it began to serve, or 0. */
 	uint64_t frozen_ms, dying_ms;
 };
@@ -46,6 +50,7 @@ struct supervision {
 	enum supervision_goal goal;
 	bool has_manager; /* A service manager restarts the supervisor if it fails. */
 	bool holds_mount; /* The supervisor has the descriptors with which another daemon can continue the mount. */
+	bool has_failed_reload; /* The installed program or configuration may be unable to start. */
 	uint64_t timeout_ms;
 	unsigned quick_crashes;
 	struct supervision_daemon daemon;
@@ -55,4 +60,6 @@ struct supervision {
 enum supervision_action supervision_tick(struct supervision *supervision, enum liveness liveness);
 /* `status` is from waitpid(2), or 0 for an adopted daemon. */
 bool supervision_is_crash(const struct supervision *supervision, int status);
+/* Whether to end the mount before supervision_exited(), because another attempt to recover it is unlikely to work. */
+bool supervision_gives_up_mount(const struct supervision *supervision, int status);
 enum supervision_action supervision_exited(struct supervision *supervision, int status, uint64_t now_ms);

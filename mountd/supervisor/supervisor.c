@@ -10,7 +10,6 @@
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,6 +22,7 @@
 #include "mountd/restart/successor.h"
 #include "mountd/supervisor/inbox.h"
 #include "mountd/supervisor/inherited.h"
+#include "mountd/supervisor/oom.h"
 #include "mountd/supervisor/record.h"
 #include "mountd/supervisor/supervised.h"
 #include "mountd/supervisor/supervision.h"
@@ -40,7 +40,8 @@ struct supervisor {
 	pid_t daemon;
 	int process; /* The daemon's pidfd. */
 	int signals;
-	bool was_ready; /* A daemon has reported readiness. */
+	bool was_ready;     /* A daemon has reported readiness. */
+	bool is_recovering; /* The last daemon has crashed. */
 	uint64_t next_tick_ms;
 };
 
@@ -66,9 +67,12 @@ static void supervisor_signal(const struct supervisor *supervisor, int signal)
 	pidfd_send_signal(supervisor->process, signal, NULL, 0);
 }
 
-static void supervisor_update_timeout(struct supervisor *supervisor)
+static void supervisor_read_record(struct supervisor *supervisor)
 {
-	supervisor->supervision.timeout_ms = record_read().takeover_timeout_ms ?: SUPERVISOR_TIMEOUT_MS;
+	const Supervisor__Record record = record_read();
+	supervisor->supervision.has_failed_reload =
+	    record.reload_failed && supervisor->supervision.daemon.serving_ms != 0;
+	supervisor->supervision.timeout_ms = record.takeover_timeout_ms ?: SUPERVISOR_TIMEOUT_MS;
 	liveness_resume_after(supervisor->supervision.timeout_ms);
 }
 
@@ -115,6 +119,8 @@ static void supervisor_drop_inheritance(const struct supervisor *supervisor)
 	for (int fd = STDERR_FILENO + 1; fd < INHERITED_FIRST; fd++)
 		if (fd != supervisor->signals)
 			close(fd);
+	if (inherited_pid("LISTEN_PID") == getpid())
+		inbox_release_manager();
 	unsetenv("LISTEN_PID");
 	unsetenv(READINESS_VARIABLE);
 	fallback_clear_environment();
@@ -131,8 +137,11 @@ static bool supervisor_fork(struct supervisor *supervisor)
 		supervisor_become_daemon(supervisor, parent);
 		return true;
 	}
-	close(INHERITED_STATE);
-	close(INHERITED_CONNECTION);
+	/* The state of a hand-over cannot be used twice on every kernel. If it can, the new daemon sends it back. */
+	if (!supervisor->is_recovering) {
+		close(INHERITED_STATE);
+		close(INHERITED_CONNECTION);
+	}
 	supervisor_drop_inheritance(supervisor);
 	supervisor->process = supervisor_require(pidfd_open(supervisor->daemon, 0), "pidfd_open");
 	supervisor->supervision.daemon = (struct supervision_daemon){0};
@@ -154,14 +163,13 @@ static bool supervisor_adopt(struct supervisor *supervisor)
 
 /* ---- upgrades ---- */
 
-/* If the daemon has reloaded into another program, executes that program, which continues in supervisor_resume(). */
+/* After a reload, executes the daemon's program, which continues in supervisor_resume(). Even if that is the same file,
+ * its libraries may have been updated. */
 static void supervisor_follow_program(const struct supervisor *supervisor)
 {
-	struct stat own, other;
-	AUTO_FREE char *program = memory_format("/proc/%d/exe", (int)supervisor->daemon);
-	if (supervisor->supervision.goal != GOAL_SERVE || stat("/proc/self/exe", &own) != 0 ||
-	    stat(program, &other) != 0 || (own.st_dev == other.st_dev && own.st_ino == other.st_ino))
+	if (supervisor->supervision.goal != GOAL_SERVE || !supervisor->supervision.daemon.is_reloading)
 		return;
+	AUTO_FREE char *program = memory_format("/proc/%d/exe", (int)supervisor->daemon);
 	inherited_set_pid(INHERITED_DAEMON_PID, supervisor->daemon);
 	execv(program, supervisor->argv);
 	log_warn("supervisor_not_upgraded", "error=\"%s\" remedy=\"restart etcfsd\"", strerror(errno));
@@ -186,14 +194,21 @@ static void supervisor_handle_message(struct supervisor *supervisor, const struc
 		return;
 	if (inbox_message_is(message, INHERITED_SERVING)) {
 		daemon->serving_ms = daemon->serving_ms ?: clock_steady_ms();
-		supervisor_update_timeout(supervisor);
+		supervisor_read_record(supervisor);
 		supervisor_follow_program(supervisor);
+		daemon->is_reloading = daemon->is_paused = false;
 		return;
 	}
-	supervisor->was_ready |= inbox_message_is(message, "READY=1");
+	if (inbox_message_is(message, "READY=1")) {
+		supervisor->was_ready = true;
+		daemon->is_reloading = false; /* After a downgrade to 0.5.0, this is the only sign of success. */
+	}
+	daemon->is_reloading |= inbox_message_is(message, "RELOADING=1");
 	/* The service does not stop if the daemon only hands over. If it does stop, our exit tells the manager. */
 	if (inbox_message_is(message, "STOPPING=1"))
 		daemon->is_stopping = true;
+	else if (inbox_message_is(message, INHERITED_PAUSING))
+		daemon->is_paused = true;
 	else
 		inbox_relay(message);
 }
@@ -229,7 +244,8 @@ static void supervisor_handle_signal(struct supervisor *supervisor, const struct
 static void supervisor_tick(struct supervisor *supervisor)
 {
 	struct fs_takeover mount = inbox_mount();
-	enum liveness liveness = liveness_sample(supervisor->daemon, mount.connection);
+	bool is_serving = supervisor->supervision.daemon.serving_ms != 0 && !supervisor->supervision.daemon.is_paused;
+	enum liveness liveness = liveness_sample(supervisor->daemon, is_serving ? mount.connection : -1);
 	enum supervision_action action = supervision_tick(&supervisor->supervision, liveness);
 	supervisor->next_tick_ms = clock_steady_ms() + SUPERVISION_TICK_MS;
 	liveness_resume_after(supervisor->supervision.timeout_ms);
@@ -293,7 +309,12 @@ static void supervisor_handle_exit(struct supervisor *supervisor)
 {
 	int status = supervisor_reap(supervisor);
 	struct fs_takeover mount = inbox_mount();
+	if (supervision_gives_up_mount(&supervisor->supervision, status)) {
+		fs_takeover_end(&mount);
+		supervisor->supervision.holds_mount = false;
+	}
 	enum supervision_action action = supervision_exited(&supervisor->supervision, status, clock_steady_ms());
+	supervisor->is_recovering = action == ACTION_RECOVER;
 	if (action == ACTION_START)
 		close(INHERITED_OPTIONS);
 	if (action == ACTION_START || action == ACTION_RECOVER)
@@ -314,6 +335,7 @@ static void supervisor_run(char **argv)
 		supervisor_resume(&supervisor);
 	} else {
 		closefrom(INHERITED_FIRST);
+		oom_protect_supervisor();
 		record_open();
 		inbox_open();
 		unit_take_marker(UNIT_RESTART);
@@ -321,7 +343,7 @@ static void supervisor_run(char **argv)
 		if (!supervisor_adopt(&supervisor) && supervisor_fork(&supervisor))
 			return;
 	}
-	supervisor_update_timeout(&supervisor);
+	supervisor_read_record(&supervisor);
 	do {
 		supervisor_watch(&supervisor);
 		supervisor_handle_exit(&supervisor);

@@ -7,9 +7,11 @@
  *  1. The mount never waits for process 1, which may itself be waiting for the mount. So the supervisor never blocks on
  *     systemd, and during `systemctl restart` the daemon keeps serving until the next supervisor adopts it.
  *  2. The supervisor reads no configuration, and touches neither the mount nor the data directory.
- *  3. It runs the same program as the last daemon that served, so it can start the next one with a plain fork.
- *  4. It closes its copy of the connection as soon as the next daemon has one. If that daemon fails to start, programs
- *     get an error instead of waiting.
+ *  3. It runs the same program and libraries as the last daemon that served, so it can start the next one with a plain
+ *     fork. That also undoes an upgrade to a program that crashes or hangs at its start.
+ *  4. The state that it holds is never older than the last answer to the kernel: a daemon replaces it or takes it back
+ *     before it serves. If several daemons in a row cannot start from that state, the supervisor ends the mount, so
+ *     that programs get an error instead of waiting.
  */
 #pragma once
 

@@ -221,13 +221,19 @@ static void diagnosis_of_count(struct diagnosis *diagnosis, enum finding_kind ki
 static void diagnosis_of_crash(struct diagnosis *diagnosis, const struct replica_member_status *member)
 {
 	const struct replica_vitals *vitals = &member->vitals;
+	/* A restart of all programs that used a lost mount also cures the files that an earlier crash broke. */
+	const char *broken =
+	    vitals->files_broken_s > vitals->mount_lost_s
+	        ? "; programs that lost a lock or an open file need a restart (see file_broken in its log)"
+	        : "";
 	if (vitals->mount_lost_s != 0)
 		diagnosis_add(diagnosis, FINDING_CRASHED, member,
-		              "lost its mount in a crash, so programs that were using it before %s need a restart",
-		              calendar_utc("%F %T UTC", vitals->mount_lost_s).text);
+		              "lost its mount in a %s, so programs that were using it before %s need a restart%s",
+		              vitals->crashed_s != 0 ? "crash" : "restart of etcfsd",
+		              calendar_utc("%F %T UTC", vitals->mount_lost_s).text, broken);
 	else if (vitals->crashed_s != 0)
-		diagnosis_add(diagnosis, FINDING_CRASHED, member, "recovered from a crash of its daemon at %s",
-		              calendar_utc("%F %T UTC", vitals->crashed_s).text);
+		diagnosis_add(diagnosis, FINDING_CRASHED, member, "recovered from a crash of its daemon at %s%s",
+		              calendar_utc("%F %T UTC", vitals->crashed_s).text, broken);
 }
 
 static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replica_member_status *member)

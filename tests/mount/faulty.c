@@ -6,8 +6,10 @@
  * an int64_t, that its wall clock is ahead; the file may change. With FAULTY_SHORT_INIT, INIT is that of Linux 5.15;
  * if the value is "ignored", the daemon does not keep it, like version 0.3.0. While the file that FAULTY_STALL names
  * exists, the daemon applies no entry. FAULTY_CRASH names a directory, in which a file with the name of one of the
- * moments below makes the daemon kill itself there, once.
+ * moments below makes the daemon kill itself there, once; a directory does so every time. With FAULTY_NO_RESEND, the
+ * kernel is not asked to repeat requests, as before Linux 6.9.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
@@ -23,6 +25,7 @@
 #include "base/memory.h"
 #include "fs/call/call.h"
 #include "fs/replay/replay_state.h"
+#include "fs/restart/restart.h"
 #include "store/object/object.h"
 #include "store/store.h"
 
@@ -89,6 +92,16 @@ void faulty_init_asked(struct init *init, const void *request, size_t size)
 		real_init_asked(init, request, size);
 	if (getenv("FAULTY_OLD_KERNEL") != NULL)
 		init->direct_reads = init->has_stable_names = false;
+	if (getenv("FAULTY_NO_RESEND") != NULL)
+		init->can_resend = false;
+}
+
+bool real_backlog_ask_again(int connection) __asm__("__real_backlog_ask_again");
+bool faulty_backlog_ask_again(int connection) __asm__("__wrap_backlog_ask_again");
+
+bool faulty_backlog_ask_again(int connection)
+{
+	return getenv("FAULTY_NO_RESEND") == NULL && real_backlog_ask_again(connection);
 }
 
 enum err real_object_stat(const struct object *object, struct stat *ret_stat) __asm__("__real_object_stat");
@@ -151,7 +164,8 @@ static void faulty_crash_at(const char *moment)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *directory = getenv("FAULTY_CRASH");
-	if (directory != NULL && unlink(arena_format(&arena, "%s/crash-%s", directory, moment)) == 0)
+	if (directory != NULL &&
+	    (unlink(arena_format(&arena, "%s/crash-%s", directory, moment)) == 0 || errno == EISDIR))
 		raise(SIGKILL);
 }
 
@@ -205,4 +219,51 @@ int faulty_helper_do(int root, const struct helper_call *call)
 	int error = real_helper_do(root, call);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	return error;
+}
+
+enum err real_replica_open(const struct replica_options *options,
+                           struct replica **ret_replica) __asm__("__real_replica_open");
+enum err faulty_replica_open(const struct replica_options *options,
+                             struct replica **ret_replica) __asm__("__wrap_replica_open");
+
+enum err faulty_replica_open(const struct replica_options *options, struct replica **ret_replica)
+{
+	faulty_crash_at("opening");
+	return real_replica_open(options, ret_replica);
+}
+
+const char *real_recovery_load(struct fs *fs, const struct crash *crash) __asm__("__real_recovery_load");
+const char *faulty_recovery_load(struct fs *fs, const struct crash *crash) __asm__("__wrap_recovery_load");
+
+const char *faulty_recovery_load(struct fs *fs, const struct crash *crash)
+{
+	faulty_crash_at("recovering");
+	return real_recovery_load(fs, crash);
+}
+
+enum err real_replica_start(struct replica *replica) __asm__("__real_replica_start");
+enum err faulty_replica_start(struct replica *replica) __asm__("__wrap_replica_start");
+
+enum err faulty_replica_start(struct replica *replica)
+{
+	faulty_crash_at("starting");
+	return real_replica_start(replica);
+}
+
+enum err real_cache_start(struct cache *cache) __asm__("__real_cache_start");
+enum err faulty_cache_start(struct cache *cache) __asm__("__wrap_cache_start");
+
+enum err faulty_cache_start(struct cache *cache)
+{
+	faulty_crash_at("serving");
+	return real_cache_start(cache);
+}
+
+void real_op_lock_release(struct fs *fs, const struct handle *handle) __asm__("__real_op_lock_release");
+void faulty_op_lock_release(struct fs *fs, const struct handle *handle) __asm__("__wrap_op_lock_release");
+
+void faulty_op_lock_release(struct fs *fs, const struct handle *handle)
+{
+	faulty_crash_at("before-release");
+	real_op_lock_release(fs, handle);
 }

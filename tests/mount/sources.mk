@@ -88,6 +88,9 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/failures/test_pause.py \
 	tests/mount/failures/test_recovery.py \
 	tests/mount/failures/test_reloads.py \
+	tests/mount/failures/test_failed_starts.py \
+	tests/mount/failures/test_kept_names.py \
+	tests/mount/failures/test_lost_locks.py \
 	tests/mount/failures/test_stall.py \
 	tests/mount/failures/test_stops.py \
 	tests/mount/failures/test_stops_random.py \
@@ -174,7 +177,9 @@ tests_mount_faulty_SOURCES = $(etcfsd_SOURCES) tests/mount/faulty.c \
 tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs \
-	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do
+	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do \
+	-Wl,--wrap=backlog_ask_again,--wrap=replica_open,--wrap=replica_start,--wrap=recovery_load,--wrap=cache_start \
+	-Wl,--wrap=op_lock_release
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

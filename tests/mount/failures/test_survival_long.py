@@ -1,7 +1,9 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Kills supervised daemons at random moments while all members write and all nodes read and watch, also during
-reloads and snapshots. KILLS and SEED in the environment choose how often, and repeat the choices of a run."""
+"""Kills supervised daemons at random moments while all members write and compete for a lock, and all nodes read and
+watch. Half of the kills come during a reload or a recovery, and some during a snapshot.
+
+KILLS and SEED in the environment choose how often, and repeat the choices of a run."""
 
 import collections
 import contextlib
@@ -115,6 +117,30 @@ class Programs:
         expect(files_of(self.node) == files, f"{self.node.name} shows the files")
 
 
+class Jobs:
+    """Two workers on each member compete for one `etcfs lock`. A job also takes a local lock, which the kernel releases
+    when the job is killed. So a job that finds the local lock taken overlaps another one."""
+
+    def __init__(self, cluster):
+        self.log, self.chance = cluster.folder / "jobs", random.Random(SEED)
+        self.log.touch()
+        self.workers = [Worker(lambda node=node: self.run(node)) for node in [*cluster, *cluster]]
+
+    def run(self, node):
+        work = f"echo ran >>{self.log}; sleep {self.chance.choice([0.1, 0.5, 3])}"
+        script = f"flock -n -E 99 {self.log} -c '{work}'; [ $? != 99 ] || echo overlap >>{self.log}"
+        node.etcfs("lock", node / "lock", script, status=None, seconds=KILLS * 30)
+        time.sleep(20 * PAUSE_SECONDS)
+
+    def count(self):
+        expect("overlap" not in load(self.log), "no two jobs have run at the same time")
+        return load(self.log).count("ran")
+
+    def wait_next(self):
+        before = self.count()
+        until(lambda: self.count() > before, SECONDS, "another job gets the lock")
+
+
 def files_of(node):
     return {name: load(node / "d" / name) for name in os.listdir(node / "d")}
 
@@ -128,6 +154,14 @@ def kill_in_reload(cluster, node, chance):
     os.kill(node.daemon_pid(), signal.SIGUSR2)
     node.wait_logged(" stopping ", reloads)
     time.sleep(chance.uniform(0, 0.3))
+
+
+def kill_in_recovery(cluster, node, chance):
+    kill_at_once(cluster, node, chance)
+    crashes = node.logged("daemon_crashed")
+    os.kill(node.daemon_pid(), signal.SIGKILL)
+    node.wait_logged("daemon_crashed", crashes)
+    time.sleep(chance.uniform(0, 0.1))
 
 
 def kill_in_snapshot(cluster, node, chance):
@@ -179,10 +213,12 @@ def random_kills_lose_no_save_and_no_event(cluster):
     observer = cluster.add_observer("all", supervise=True)
     programs = {node: Programs(node, writers, node is not observer) for node in [*cluster, observer]}
     files = files_of(cluster[1])
+    jobs = Jobs(cluster)
     for number in range(KILLS):
+        jobs.wait_next()
         node = chance.choice(list(programs))
-        weights = 85, 12, 3 * (node is not observer)
-        moment = chance.choices([kill_at_once, kill_in_reload, kill_in_snapshot], weights)[0]
+        weights = 47, 25, 25, 3 * (node is not observer)
+        moment = chance.choices([kill_at_once, kill_in_reload, kill_in_recovery, kill_in_snapshot], weights)[0]
         restarts.wait_settled(node)
         workers = [Worker(step) for step in [*(one.step for one in writers), *(one.read for one in programs.values())]]
         moment(cluster, node, chance)
@@ -192,7 +228,7 @@ def random_kills_lose_no_save_and_no_event(cluster):
         is_lost = programs[node].has_lost_mount()
         counts[f"{moment.__name__}, mount {'lost' if is_lost else 'kept'}"] += 1
         if is_lost:
-            expect(moment is not kill_at_once, f"an ordinary crash of {node.name} keeps the mount")
+            expect(moment is kill_in_snapshot, f"{moment.__name__} on {node.name} keeps the mount")
             until(lambda node=node: "restart" in str(faults.health(node)["findings"]), SECONDS, "health says so")
             programs.pop(node).recorder.stop()
         files = rest(cluster, writers, programs.values(), files, number)
@@ -200,15 +236,19 @@ def random_kills_lose_no_save_and_no_event(cluster):
             node.wait_idle()
             programs[node] = Programs(node, writers, node is not observer)
         for program in programs.values():
-            allowed = int(program.node is node and not restarts.KERNEL_RESENDS)
+            kills = 2 if moment is kill_in_recovery else 1
+            allowed = kills * (program.node is node and not restarts.KERNEL_RESENDS)
             expect(len(program.errors) <= allowed, f"reads on {program.node.name} fail: {program.errors[:3]}")
             program.errors.clear()
-        print(number + 1, node.name, dict(counts))
+        print(number + 1, node.name, dict(counts), f"{jobs.count()} jobs")
+    for worker in jobs.workers:
+        worker.stop(SECONDS)
     for program in programs.values():
         program.recorder.stop()
 
 
 if __name__ == "__main__":
     run(ObservedCluster(3, election_timeout="3s" if IS_EMULATED else "1s", supervise=True,
-                        snapshot_count=SNAPSHOT_COUNT, takeover_timeout="600s", read_timeout="30s"),
+                        snapshot_count=SNAPSHOT_COUNT, takeover_timeout="600s", read_timeout="30s",
+                        lock_ttl="10s" if IS_EMULATED else "3s"),
         random_kills_lose_no_save_and_no_event, seconds=KILLS * 30, flags=["--few"])

@@ -341,24 +341,24 @@ def a_killed_daemon_loses_its_locks(cluster):
     victim.start().wait_ready()
 
 
-def a_restarted_daemon_releases_the_locks_of_the_killed_one(cluster):
-    """This frees the locks long before the lease would end. But locks that a restart in place has taken over stay."""
+def a_stop_releases_locks_and_a_reload_keeps_them(cluster):
+    """tests/mount/failures/test_lost_locks.py covers crashes, and holders that were promised a time."""
     victim = cluster.followers()[0]
     other, usual = next(node for node in cluster if node is not victim), victim.options["lock_ttl"]
     victim.stop()
     victim.options["lock_ttl"] = "600s"
     victim.start().wait_ready()
     with holder(victim):
-        victim.kill()
-        expect(not is_free(other), "nobody else gets the lock before the lease ends")
+        victim.stop()
         victim.start().wait_ready()
-        until(lambda: is_free(other), 30, "the lock of the killed daemon is free")
+        until(lambda: is_free(other), 30, "the lock of the stopped daemon is free")
     with holder(victim, "kept"):
         taken_over = victim.logged("taken_over")
         restart(victim)
         victim.wait_logged("taken_over", taken_over)
         with holder(victim, "new"):
             expect(not is_free(other, "kept"), "the lock stays during a restart in place")
+    no_lock_is_left(cluster)
     victim.stop()
     victim.options["lock_ttl"] = usual
     victim.start().wait_ready()
@@ -464,7 +464,7 @@ if __name__ == "__main__":
               one_command_at_a_time_runs_with_a_new_file, a_lease_with_locks_is_not_revoked_by_mistake,
               no_lock_is_left),
         Group(Cluster(3, lock_ttl=f"{TTL}s"), a_shared_number_is_correct_while_leadership_moves,
-              a_killed_daemon_loses_its_locks, a_restarted_daemon_releases_the_locks_of_the_killed_one,
+              a_killed_daemon_loses_its_locks, a_stop_releases_locks_and_a_reload_keeps_them,
               a_command_ends_before_others_have_its_lock, a_paused_node_loses_its_locks, no_lock_is_left,
               label="expiry"),
         needs=["flock"],

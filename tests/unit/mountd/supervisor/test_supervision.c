@@ -75,6 +75,8 @@ static void each_exit_has_its_action(void **state)
 	    {{.holds_mount = true, .goal = GOAL_ENTRUST}, 0, ACTION_ENTRUST},
 	    {{.holds_mount = true, .daemon.is_stopping = true}, 0, ACTION_START},
 	    {{.has_manager = true, .daemon.serving_ms = 1}, KILLED, ACTION_EXIT},
+	    {{.has_manager = true, .daemon = {.serving_ms = 1, .is_reloading = true}}, KILLED, ACTION_RECOVER},
+	    {{.has_manager = true, .has_failed_reload = true}, KILLED, ACTION_RECOVER},
 	    {{.daemon.serving_ms = 1}, FAILED, ACTION_RECOVER},
 	    {{.daemon.serving_ms = 0}, FAILED, ACTION_EXIT},
 	    {{.daemon = {.serving_ms = 1, .is_stopping = true}}, 0, ACTION_EXIT},
@@ -99,6 +101,14 @@ static void only_quick_crashes_in_a_row_make_it_give_up(void **state)
 	assert_int_equal(supervision_exited(&supervision, KILLED, 2), ACTION_EXIT);
 }
 
+static void a_recovery_that_times_out_ends_the_mount_but_a_reload_does_not(void **state)
+{
+	struct supervision reloading = serving(), recovering = {.holds_mount = true};
+	assert_false(supervision_gives_up_mount(&reloading, W_EXITCODE(0, SIGALRM)));
+	assert_false(supervision_gives_up_mount(&recovering, KILLED));
+	assert_true(supervision_gives_up_mount(&recovering, W_EXITCODE(0, SIGALRM)));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -108,6 +118,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(a_restart_leaves_no_frozen_daemon_behind),
 	    cmocka_unit_test(each_exit_has_its_action),
 	    cmocka_unit_test(only_quick_crashes_in_a_row_make_it_give_up),
+	    cmocka_unit_test(a_recovery_that_times_out_ends_the_mount_but_a_reload_does_not),
 	};
 	return UNIT_RUN(tests);
 }
