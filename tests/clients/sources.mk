@@ -33,14 +33,17 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_upgrade.py \
 	tests/clients/test_upgrade_fourth.py \
 	tests/clients/test_upgrade_fifth.py \
+	tests/clients/test_upgrade_sixth.py \
 	tests/clients/test_upgrade_history.py \
 	tests/clients/test_upgrade_learners.py \
 	tests/clients/test_upgrade_many_long.py \
 	tests/clients/test_upgrade_second.py \
 	tests/clients/test_upgrade_snapshot.py \
+	tests/clients/test_upgrade_supervised.py \
 	tests/clients/test_upgrade_sync.py \
 	tests/clients/test_upgrade_sync_fourth.py \
 	tests/clients/test_upgrade_sync_fifth.py \
+	tests/clients/test_upgrade_sync_sixth.py \
 	tests/clients/test_upgrade_third.py \
 	tests/clients/test_upgrade_watches.py \
 	tests/clients/test_users_long.py \

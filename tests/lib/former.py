@@ -16,10 +16,12 @@ SECOND = "60e5817"  # 0.2.0
 THIRD = "a10bec3a"  # 0.3.0
 FOURTH = "b7734bbb"  # 0.4.0
 FIFTH = "76505e7d"  # 0.5.0
-KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11, FOURTH: 11, FIFTH: 11}  # The newest cluster version of each release.
+SIXTH = "077e243f"  # 0.6.0
+# The newest cluster version of each release.
+KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11, FOURTH: 11, FIFTH: 11, SIXTH: 11}
 COMMITS = {FIRST: "a43422ed0744188861b107369ef8053dec3d7fd5", SECOND: "60e581707db670bd492aa4792feb5dd1357d32ba",
            THIRD: "a10bec3a471e25bfc89b28781762ab1672188549", FOURTH: "b7734bbb55bea89d8877442ee414963b5d4c569a",
-           FIFTH: "76505e7dc008241b6d2052c3d166c633db6c64ef"}
+           FIFTH: "76505e7dc008241b6d2052c3d166c633db6c64ef", SIXTH: "077e243fcc914af894416f0b65af5eba77aea2f4"}
 SOURCE = Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=*", "-C", str(SOURCE)]  # The clone may belong to another user.
 PROGRAMS = ("etcfsd", "etcfs")

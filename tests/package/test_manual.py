@@ -61,6 +61,14 @@ def a_backup_is_made_every_day_or_at_once(site):
     expect("nginx.conf\n" in said and "good\n" in said, f"the commands show what is in the backup:\n{said}")
 
 
+@after(a_cluster_has_worked_for_two_hours)
+def the_unit_keeps_the_mount_through_restarts_and_crashes(site):
+    for event in "systemctl reload etcfsd", "systemctl restart etcfsd", "kill -KILL $(cat /var/lib/etcfs/lock)":
+        site[3].run(f"cd /etc.d && {event} && {{ ls >/dev/null || ls; }}")  # Before Linux 6.9, one call can fail.
+    site[3].run("systemctl stop etcfsd && systemctl start etcfsd")
+    site[3].wait_healthy()
+
+
 @after(a_backup_is_made_every_day_or_at_once)
 def a_lost_directory_comes_back(site):
     for first, last in (("etcfs restore --at", "etcfs restore --at -1h /"), ("etcfs restore --from", None)):
@@ -231,6 +239,7 @@ def every_command_was_run(_):
 
 if __name__ == "__main__":
     run(Site(), a_cluster_has_worked_for_two_hours, a_backup_is_made_every_day_or_at_once, a_lost_directory_comes_back,
+        the_unit_keeps_the_mount_through_restarts_and_crashes,
         a_lost_disk_is_replaced, a_lost_machine_is_replaced, a_machine_is_replaced_at_a_new_address_beside_a_reader,
         one_machine_of_three_becomes_a_cluster, a_node_moves_to_another_address, all_nodes_move_together,
         the_first_node_begins_no_second_cluster_with_a_new_disk,

@@ -107,7 +107,8 @@ def a_silent_node_is_not_blamed_on_tls(site):
     """First its daemon hangs, while the kernel still accepts connections. Then its cable is pulled."""
     n1, n2 = site[1], site[2]
     expect(member(n1, "n2")["voter"], "n2 votes")
-    n2.run("kill -STOP $(cat /run/units/etcfsd)")
+    n2.run("echo 'takeover-timeout = 10m' >>/etc/etcfsd.conf && systemctl reload etcfsd")  # or it would be replaced
+    n2.run("kill -STOP $(cat /var/lib/etcfs/lock)")
     wait_trouble(n1, "n2", "at its peer URL")
     n1.wait_healthy()
     n1.run("for number in $(seq 41); do etcfs put /key $number; done")

@@ -34,6 +34,8 @@ class Supervised(Packages):
         super().__enter__()
         self.new = repack(self.package, self.folder, "1.0")
         self.old = former_package(self.folder, former.FIFTH, "0.5.0")
+        (self.folder / "last").mkdir()
+        self.last = former_package(self.folder / "last", former.SIXTH, "0.6.0")
         return self
 
     def start(self, package):
@@ -254,6 +256,29 @@ def an_upgrade_keeps_the_mount_and_gains_the_protection(site):
     _expect_stopped(machine)
 
 
+def the_last_release_is_upgraded_and_downgraded_with_its_supervisor(site):
+    machine = site.start(site.last)
+    for package, command in (site.new, "true"), (site.last, "systemctl reload etcfsd"), (site.new, "true"):
+        with _mount_kept(machine):
+            site.install(machine, package)
+            machine.run(f"{command} && test /proc/{MAIN}/exe -ef /usr/sbin/etcfsd")
+            for event in f"kill -KILL {DAEMON}", "systemctl restart etcfsd":
+                with _daemon_replaced(machine):
+                    machine.run(event)
+    _expect_stopped(machine)
+
+
+def an_upgrade_that_crashes_returns_to_the_running_release(site):
+    machine = site.start(site.new)
+    machine.run("cp /usr/sbin/etcfsd /opt/etcfsd")
+    crashing = ('#!/bin/bash\ncase "$*" in *--check | *--reload | *--show-copy) ;; *) kill -ABRT $$ ;; esac\n'
+                'exec -a "$0" /opt/etcfsd "$@"\n')
+    with _mount_kept(machine):
+        said = site.install(machine, repack(site.package, site.folder, "1.1", crashing))
+        expect("keeps running" in said, f"the package says so:\n{said}")
+        wait_for(machine, "etcfs health", "failed to reload")
+
+
 def a_failed_upgrade_falls_back_and_says_so(site):
     machine = site.start(site.old)
     sh(f"dpkg-deb --extract {site.new} {machine / 'opt/new'}")
@@ -314,6 +339,7 @@ if __name__ == "__main__":
                      a_shutdown_stops_the_daemon_in_order, an_upgrade_keeps_the_mount_and_gains_the_protection,
                      a_failed_upgrade_falls_back_and_says_so, a_downgrade_keeps_the_mount,
                      a_downgrade_disables_the_settings_that_the_older_daemon_rejects,
-                     an_old_unit_file_gets_no_supervisor),
+                     the_last_release_is_upgraded_and_downgraded_with_its_supervisor,
+                     an_upgrade_that_crashes_returns_to_the_running_release, an_old_unit_file_gets_no_supervisor),
                seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"],
                prepare=need_control_groups)
