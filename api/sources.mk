@@ -112,17 +112,21 @@ API_GRPC_LIBS = libapi-grpc.a $(API_GATEWAY_LIBS)
 
 # The control protocol: first the part that client and daemon share, then the daemon's part.
 CONTROL_PROTO = api/control/control.pb-c.c api/control/control.pb-c.h \
+	api/control/history.pb-c.c api/control/history.pb-c.h \
 	api/control/output.pb-c.c api/control/output.pb-c.h \
 	api/control/rollout.pb-c.c api/control/rollout.pb-c.h \
 	api/control/stages.pb-c.c api/control/stages.pb-c.h
 BUILT_SOURCES += $(CONTROL_PROTO)
 api/control/control.pb-c.h: api/control/control.pb-c.c
+api/control/history.pb-c.h: api/control/history.pb-c.c
 api/control/output.pb-c.h: api/control/output.pb-c.c
 api/control/rollout.pb-c.h: api/control/rollout.pb-c.c
 api/control/stages.pb-c.h: api/control/stages.pb-c.c
-EXTRA_DIST += api/control/control.proto api/control/output.proto api/control/rollout.proto api/control/stages.proto
+EXTRA_DIST += api/control/control.proto api/control/history.proto api/control/output.proto \
+	api/control/rollout.proto api/control/stages.proto
 libcontrol_a_SOURCES = \
 	api/control/control.c api/control/control.h \
+	api/control/digest.c \
 	api/control/names.c \
 	api/control/observer_names.c \
 	api/control/socket.c
@@ -145,6 +149,7 @@ libapi_control_a_SOURCES = \
 	api/control/compact.c \
 	api/control/recover.c \
 	api/control/crl.c \
+	api/control/details.c api/control/details.h \
 	api/control/door.c \
 	api/control/export.c \
 	api/control/keys.c \
@@ -162,6 +167,7 @@ libapi_control_a_SOURCES = \
 	api/control/shape.c api/control/shape.h \
 	api/control/status.c \
 	api/control/sync.c \
+	api/control/tree_list.c \
 	api/control/trees.c api/control/trees.h \
 	api/control/watch.c
 API_CONTROL_LIBS = libapi-control.a libapi-rollout.a libcontrol.a $(API_GRPC_LIBS)

@@ -44,6 +44,9 @@ struct bytes control_pack(const ProtobufCMessage *message, struct arena *arena);
 /* A copy shares nothing with the original, and none of its strings is NULL. */
 void *control_copy(const ProtobufCMessage *message, struct arena *arena);
 
+/* Computes FileDetails.digest, in the arena. */
+struct bytes control_digest(struct bytes content, struct arena *arena);
+
 /* The error of this name; ERR_PROTOCOL if this program does not know it. "" is ERR_OK. */
 enum err control_err_of_name(const char *name);
 
@@ -105,6 +108,7 @@ struct replica_status;
 struct service;
 struct rollouts *rollouts_new(const struct service *service);
 void rollouts_free(struct rollouts *rollouts);
+#define CRL_KEY "/etcfs-crl.pem" /* the published revocation lists */
 /* The thread that distributes revocation lists (api/control/crl.c). */
 struct control_crl_options {
 	struct tls_published *published; /* NULL: this node has no certificate */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists the changes of a path, newest first. */
+#include "api/control/details.h"
 #include "api/control/rows.h"
 #include "api/control/scope.h"
 #include "api/control/shape.h"
@@ -8,8 +9,10 @@
 #include "base/problem.h"
 
 enum {
-	LOG_SCANNED_MAX = 2000,          /* in one call, so that it ends soon even if the path changes rarely */
-	LOG_NAMES_SCANNED_MAX = 1 << 20, /* the same for names, or one larger change */
+	LOG_SCANNED_MAX = 2000,           /* in one call, so that it ends soon even if the path changes rarely */
+	LOG_NAMES_SCANNED_MAX = 1 << 20,  /* the same for names, or one larger change */
+	LOG_DETAILS_BYTES_MAX = 16 << 20, /* the same for the values that are read for details */
+	LOG_DETAILS_EVENTS_MAX = 2000,
 };
 
 struct log_reading {
@@ -22,6 +25,8 @@ struct log_reading {
 	struct bytes after; /* the events up to this key are left out; empty: none, or they have passed */
 	size_t names;       /* read so far */
 	bool follows_file;  /* The path is a single file, and we can jump from each version to the previous one. */
+	bool with_details;
+	size_t detail_bytes, detail_events;
 };
 
 /* The permissions of the record count, or of the one that was deleted. */
@@ -104,6 +109,20 @@ static enum err log_add_message(struct log_reading *reading, Etcfs__Control__Cha
 	return err == ERR_NOT_FOUND || err == ERR_COMPACTED ? ERR_OK : err; /* in doubt it is hidden */
 }
 
+static enum err log_add_details(struct log_reading *reading, const struct kv_change *change,
+                                const Etcfs__Control__Change *message)
+{
+	struct details_source source = {
+	    .call = reading->call, .view = reading->view, .reader = reading->reader, .change = change};
+	for (size_t at = 0; at < message->n_events; at++) {
+		arena_reset(&reading->call->scratch);
+		TRY(rpc_is_over(reading->call) ? ERR_CANCELED : details_add_to_event(&source, message->events[at]));
+	}
+	reading->detail_bytes += source.read_bytes;
+	reading->detail_events += message->n_events;
+	return ERR_OK;
+}
+
 /* Reads the first events of a change that are at or below the path. *ret_message is NULL if there are none. */
 static enum err log_change(struct log_reading *reading, const struct kv_change *change,
                            Etcfs__Control__Change **ret_message)
@@ -130,6 +149,8 @@ static enum err log_change(struct log_reading *reading, const struct kv_change *
 	*ret_message = message;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
+	if (message != NULL && reading->with_details)
+		TRY(log_add_details(reading, change, message));
 	return message != NULL && change->message.size != 0 ? log_add_message(reading, message) : ERR_OK;
 }
 
@@ -165,6 +186,12 @@ static enum err log_jump(struct log_reading *reading, int64_t *revision)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+static bool log_has_read_enough(const struct log_reading *reading)
+{
+	return reading->names >= LOG_NAMES_SCANNED_MAX || reading->detail_bytes >= LOG_DETAILS_BYTES_MAX ||
+	       reading->detail_events >= LOG_DETAILS_EVENTS_MAX;
+}
+
 /* Reads backwards from the revision. The next call continues at response->next. */
 static enum err log_gather(struct log_reading *reading, int64_t revision, size_t max,
                            Etcfs__Control__LogResponse *response)
@@ -172,8 +199,7 @@ static enum err log_gather(struct log_reading *reading, int64_t revision, size_t
 	enum err err = log_detect_file(reading);
 	bool jumps = reading->follows_file;
 	int turns = reading->after.size != 0 ? 1 : LOG_SCANNED_MAX;
-	for (int turn = 0;
-	     turn < turns && reading->names < LOG_NAMES_SCANNED_MAX && response->n_changes < max && err == ERR_OK;
+	for (int turn = 0; turn < turns && !log_has_read_enough(reading) && response->n_changes < max && err == ERR_OK;
 	     turn++) {
 		struct kv_change change;
 		Etcfs__Control__Change *message = NULL;
@@ -229,12 +255,15 @@ enum err control_log(struct rpc_call *call, struct kv_view *view, void *answer)
 	enum err err = control_check_size(call, request->path.len);
 	if (err != ERR_OK)
 		return err;
+	if (request->details)
+		TRY(details_of_history(view, &call->arena, &response->start));
 	response->changes = arena_take(&call->arena, max * sizeof *response->changes);
 	struct log_reading reading = {.call = call,
 	                              .view = view,
 	                              .log = kv_changes_open(view),
 	                              .reader = control_reader(view, call->caller),
 	                              .path = proto_bytes(request->path),
+	                              .with_details = request->details,
 	                              .after = proto_bytes(request->after)};
 	bool is_root = kv_obeys_roles(view, call->caller) ? kv_may_administer(view, call->caller) == ERR_OK
 	                                                  : !caller_is_judged(call->caller);

@@ -6,8 +6,6 @@
 #include "api/control/control.h"
 #include "api/rpc/rpc.h"
 
-#define CRL_KEY "/etcfs-crl.pem" /* the published revocation lists: see api/control/crl.c */
-
 extern const struct rpc_method control_methods[];
 extern const size_t control_method_count;
 

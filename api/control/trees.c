@@ -89,7 +89,7 @@ enum err tree_check_past(struct rpc_call *call, struct kv_view *view, const char
 
 /* ---- hidden names ---- */
 
-static bool tree_judges(const struct rpc_call *call, struct kv_view *view)
+bool tree_judges(const struct rpc_call *call, struct kv_view *view)
 {
 	return caller_is_judged(call->caller) && !kv_obeys_roles(view, call->caller);
 }
@@ -123,103 +123,6 @@ enum err tree_sights_check(struct rpc_call *call, struct tree_sights *sights, st
 	return err == ERR_OK && directory.size != 0 ? rpc_refuse(call, "list", directory) : err;
 }
 
-/* ---- tree ---- */
-
-enum err tree_shape_xattrs(struct rpc_call *call, struct kv_view *view, struct bytes xattrs, size_t *ret_count,
-                           Etcfs__Control__Xattr ***ret_xattrs)
-{
-	struct arena *arena = &call->arena;
-	struct cursor cursor = cursor_over(xattrs);
-	Etcfs__Control__Xattr **list = NULL;
-	size_t count = 0;
-	while (!cursor.bad && cursor.rest.size != 0) {
-		Etcfs__Control__Xattr *xattr = arena_take(arena, sizeof *xattr);
-		etcfs__control__xattr__init(xattr);
-		xattr->name = proto_data(cursor_sized(&cursor));
-		xattr->value = proto_data(cursor_sized(&cursor));
-		if (tree_xattr_is_secret(proto_bytes(xattr->name)) && tree_judges(call, view))
-			continue;
-		list = arena_more(arena, list, count, sizeof xattr);
-		list[count++] = xattr;
-	}
-	*ret_count = count;
-	*ret_xattrs = list;
-	return cursor.bad ? ERR_CORRUPT : ERR_OK;
-}
-
-static enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, const struct kv_record *record,
-                                 Etcfs__Control__TreeEntry **ret_entry)
-{
-	struct arena *arena = &call->arena;
-	struct attr attr;
-	enum err err = tree_attr(record, &attr);
-	if (err != ERR_OK)
-		return err;
-	Etcfs__Control__TreeEntry *entry = arena_take(arena, sizeof *entry);
-	*entry = (Etcfs__Control__TreeEntry){
-	    .base = PROTO_BASE(etcfs__control__tree_entry),
-	    .key = proto_data(record->key),
-	    .mode = attr.mode,
-	    .uid = attr.uid,
-	    .gid = attr.gid,
-	    .revision = record->mod_revision,
-	    .time = shape_time(record->time_ns, arena),
-	    .too_old = record->is_gone,
-	    .leased = record->lease != 0,
-	};
-	*ret_entry = entry;
-	return tree_shape_xattrs(call, view, attr.xattrs, &entry->n_xattrs, &entry->xattrs);
-}
-
-static enum err tree_list(struct rpc_call *call, struct kv_view *view, Etcfs__Control__TreeResponse *response)
-{
-	const Etcfs__Control__TreeRequest *request = (const Etcfs__Control__TreeRequest *)call->request;
-	struct tree_range range = {.path = tree_path(request->path),
-	                           .after = proto_bytes(request->after),
-	                           .until = proto_bytes(request->until),
-	                           .max = CONTROL_PAGE_MAX};
-	struct tree_records found = {0};
-	enum err err = control_check_list(call, view, tree_with(range.path, '/', &call->arena));
-	if (err == ERR_OK)
-		err = tree_find_when(call, view, request->when, &response->revision);
-	range.revision = response->revision;
-	int64_t time_ns = 0;
-	if (err == ERR_OK)
-		err = kv_revision_time(view, range.revision, &time_ns);
-	response->time = shape_time(time_ns, &call->arena);
-	struct tree_sights sights = tree_sights_of(call, view, range.path, range.revision);
-	if (err == ERR_OK)
-		err = tree_sights_check(call, &sights, tree_with(range.path, '/', &call->arena));
-	if (err == ERR_OK)
-		err = tree_sights_check(call, &sights, range.after);
-	if (err == ERR_OK)
-		err = tree_read(view, &range, &call->arena, &found);
-	if (err != ERR_OK)
-		return err;
-	response->entries = arena_take(&call->arena, (found.count + 1) * sizeof *response->entries);
-	for (; response->n_entries < found.count && err == ERR_OK; response->n_entries++) {
-		const struct kv_record *record = &found.records[response->n_entries];
-		err = tree_sights_check(call, &sights, record->key);
-		if (err == ERR_OK)
-			err = control_check_read(call, view, record->key, record);
-		if (err == ERR_OK)
-			err = tree_shape_entry(call, view, record, &response->entries[response->n_entries]);
-	}
-	response->more = found.count == range.max;
-	return err;
-}
-
-enum err control_tree(struct rpc_call *call, struct kv_view *view, void *answer)
-{
-	const Etcfs__Control__TreeRequest *request = (const Etcfs__Control__TreeRequest *)call->request;
-	enum err err = tree_check_path(call, request->path);
-	if (err == ERR_OK)
-		err = control_check_size(call, request->after.len);
-	if (err == ERR_OK)
-		err = control_check_size(call, request->until.len);
-	return err == ERR_OK ? tree_list(call, view, answer) : err;
-}
-
 /* ---- plans ---- */
 
 static uint64_t planned_id(void *call)
@@ -243,6 +146,23 @@ static void planned_begin(struct rpc_call *call, struct planned *planned, struct
 	    .give_up = tree_is_unwanted,
 	    .argument = call,
 	};
+}
+
+/* `shown` may be NULL. */
+static enum err planned_check_shown(struct tree_plan *tree, const Etcfs__Control__Shown *shown)
+{
+	if (shown == NULL)
+		return ERR_OK;
+	TRY(tree_check_shown(tree, shown->revision));
+	for (size_t at = 0; at < shown->n_keys + shown->n_directories; at++) {
+		bool is_key = at < shown->n_keys;
+		struct bytes key = proto_bytes(is_key ? shown->keys[at] : shown->directories[at - shown->n_keys]);
+		if (key.size == 0 || key.size > LIMIT_KEY_BYTES)
+			return ERR_INVALID;
+		TRY(tree_require_unchanged(tree, is_key ? (struct kv_range){.start = key} : kv_prefix(key, tree->arena),
+		                           shown->revision));
+	}
+	return ERR_OK;
 }
 
 /* Closes the view: the plan has copies of everything that it needs. */
@@ -354,6 +274,8 @@ static enum err restore_make(struct rpc_call *call, struct kv_command *ret_comma
 	err = restore_find(call, request->when, planned);
 	if (err == ERR_OK)
 		err = tree_restore(&planned->tree, planned->at_revision);
+	if (err == ERR_OK)
+		err = planned_check_shown(&planned->tree, request->shown);
 	return planned_finish(call, err, request->dry_run, ret_command);
 }
 
@@ -541,6 +463,18 @@ static enum err import_wants(struct rpc_call *call, const Etcfs__Control__ApplyR
 	return err;
 }
 
+static int import_removed_order(const void *key, const void *removed)
+{
+	return bytes_compare(*(const struct bytes *)key, proto_bytes(*(const ProtobufCBinaryData *)removed));
+}
+
+static bool import_spares_unlisted(void *call, struct bytes key)
+{
+	const Etcfs__Control__ImportRequest *request = (const void *)((const struct rpc_call *)call)->request;
+	return bsearch(&key, request->removed, request->n_removed, sizeof *request->removed, import_removed_order) ==
+	       NULL;
+}
+
 /* Plans both methods. `import` has the fields that only an import has; without it, all must fit one revision. */
 static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyRequest *request,
                            const Etcfs__Control__ImportRequest *import, struct kv_command *ret_command)
@@ -561,6 +495,8 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 		return err;
 	planned_begin(call, planned, path);
 	planned->tree.spares = path.size == 0 ? planned_spares_own : NULL;
+	if (import != NULL && import->n_removed != 0)
+		planned->tree.spares = import_spares_unlisted;
 	for (size_t at = 0; at < request->n_files && path.size == 0; at++)
 		wants[at].is_left |= planned_spares_own(call, wants[at].key);
 	planned->at_revision = kv_view_revision(planned->tree.view);
@@ -576,7 +512,10 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	                                 .leaves_leased = import != NULL && import->leaves_leased,
 	                                 .keeps_attributes = import != NULL && import->keeps_attributes,
 	                                 .part = import != NULL ? &planned->part : NULL};
-	return planned_finish(call, tree_apply(&planned->tree, &asked), request->dry_run, ret_command);
+	err = tree_apply(&planned->tree, &asked);
+	if (err == ERR_OK)
+		err = planned_check_shown(&planned->tree, request->shown);
+	return planned_finish(call, err, request->dry_run, ret_command);
 }
 
 static enum err apply_make(struct rpc_call *call, struct kv_command *ret_command)
@@ -611,7 +550,9 @@ static enum err import_make(struct rpc_call *call, struct kv_command *ret_comman
 	                                            .n_files = request->n_files,
 	                                            .files = request->files,
 	                                            .archive = true,
-	                                            .remove = request->remove && !request->existing,
+	                                            .remove = (request->remove || request->n_removed != 0) &&
+	                                                      !request->existing,
+	                                            .shown = request->shown,
 	                                            .existing = request->existing,
 	                                            .dry_run = request->dry_run};
 	((struct planned *)call->state)->part = (struct tree_part){.after = proto_bytes(request->after),

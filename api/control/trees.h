@@ -16,6 +16,9 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
  * because it is probably a mistake. ERR_FUTURE, explained. */
 enum err tree_check_past(struct rpc_call *call, struct kv_view *view, const char *text) MUST_USE;
 
+/* Whether the permissions of files apply to the caller. */
+bool tree_judges(const struct rpc_call *call, struct kv_view *view);
+
 /* The names below a path that a caller may know: the permissions of then and of now must both allow it. */
 struct tree_sights {
 	struct tree_sight then, now;
@@ -26,6 +29,9 @@ enum err tree_sights_find(struct tree_sights *sights, struct bytes key, struct b
 /* ERR_PERMISSION: the key is hidden. The refusal names only the directory. */
 enum err tree_sights_check(struct rpc_call *call, struct tree_sights *sights, struct bytes key) MUST_USE;
 
+/* The entry borrows from the record. */
+enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, const struct kv_record *record,
+                          Etcfs__Control__TreeEntry **ret_entry) MUST_USE;
 /* Splits the packed attributes of a file. Only root gets trusted.*. ERR_CORRUPT. */
 enum err tree_shape_xattrs(struct rpc_call *call, struct kv_view *view, struct bytes xattrs, size_t *ret_count,
                            Etcfs__Control__Xattr ***ret_xattrs) MUST_USE;

@@ -60,6 +60,24 @@ bool trees_asks_first(const struct invocation *invocation)
 	return terminal_has_person() && !invocation->yes && !invocation->dry_run && !invocation->json;
 }
 
+enum cli_exit trees_begin_change(const struct invocation *invocation, struct arena *arena, int64_t *ret_revision)
+{
+	const Etcfs__Control__ImportRequest nothing = {
+	    .base = PROTO_BASE(etcfs__control__import_request), .more = true, .dry_run = true};
+	const Etcfs__Control__ImportResponse *response;
+	enum cli_exit status = client_ask(invocation, "import", &nothing.base, arena, &response);
+	if (status == EXIT_OK)
+		*ret_revision = response->at_revision;
+	return status;
+}
+
+Etcfs__Control__Shown *trees_shown_at(int64_t revision, struct arena *arena)
+{
+	Etcfs__Control__Shown *shown = arena_take(arena, sizeof *shown);
+	*shown = (Etcfs__Control__Shown){.base = PROTO_BASE(etcfs__control__shown), .revision = revision};
+	return shown;
+}
+
 enum cli_exit trees_declined(void)
 {
 	return command_fail(EXIT_FAILED, "nothing was changed");
@@ -155,14 +173,19 @@ void trees_print_end_of_restore(const struct invocation *invocation, const struc
 	restore_say_staged(invocation, response, arena);
 }
 
-/* Shows the changes and asks. Afterwards `when` is the revision that was shown. */
+/* Shows the changes and asks. Afterwards, the request can make only those changes. */
 static enum cli_exit restore_confirm(const struct invocation *invocation, Etcfs__Control__RestoreRequest *request,
                                      struct trees_restored *restored, struct arena *arena)
 {
 	const Etcfs__Control__RestoreResponse *response;
+	int64_t revision;
+	enum cli_exit status = trees_begin_change(invocation, arena, &revision);
+	if (status != EXIT_OK)
+		return status;
 	request->dry_run = true;
-	enum cli_exit status = client_ask(invocation, "restore", &request->base, arena, &response);
+	status = client_ask(invocation, "restore", &request->base, arena, &response);
 	request->dry_run = false;
+	request->shown = trees_shown_at(revision, arena);
 	if (status != EXIT_OK || response->n_changes == 0)
 		return status;
 	restored->response = *response;
@@ -232,7 +255,7 @@ static size_t apply_count_removed(const Etcfs__Control__ApplyResponse *response)
 	return count;
 }
 
-/* Shows the changes, and asks if files would be removed or --to is missing. Then only what was shown is removed. */
+/* Shows the changes, and asks if files would be removed or --to is missing. Then only what was shown is changed. */
 static enum cli_exit apply_confirm(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
                                    struct arena *arena)
 {
@@ -243,6 +266,8 @@ static enum cli_exit apply_confirm(const struct invocation *invocation, Etcfs__C
 	if (status != EXIT_OK)
 		return status;
 	size_t removed = apply_count_removed(response);
+	if (request->remove || invocation->to == NULL)
+		request->shown = trees_shown_at(response->at_revision, arena);
 	if (removed == 0 && (invocation->to != NULL || response->n_changes == 0))
 		return EXIT_OK;
 	trees_print(response->changes, response->n_changes, arena);
@@ -297,6 +322,7 @@ static enum cli_exit apply_directory_times(const struct invocation *invocation,
 	request.remove = false;
 	request.existing = true; /* somebody may have removed one since */
 	request.base_revision = 0;
+	request.shown = NULL;
 	for (size_t at = 0; at < whole->n_files; at++)
 		if (S_ISDIR(whole->files[at]->mode))
 			request.files[request.n_files++] = whole->files[at];

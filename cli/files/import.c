@@ -51,6 +51,7 @@ struct import {
 	uint64_t missing;   /* files that were left out in this step */
 	uint64_t counts[4]; /* of changes, by kind */
 	Etcfs__Control__ImportSummary summary;
+	Etcfs__Control__Shown *shown; /* NULL unless the user has confirmed a preview */
 	struct progress progress;
 	/* The next request. Its files are in pages[0]; the ones that the daemon did not take move to pages[1], which
 	 * then comes first. */
@@ -329,6 +330,7 @@ static enum cli_exit import_walk(struct import *import, enum import_step step, c
 	import->request.existing = step == IMPORT_TIMES;
 	import->request.remove = import->invocation->remove && step != IMPORT_TIMES && !import->is_partial;
 	import->request.dry_run = step == IMPORT_SHOWS;
+	import->request.shown = step == IMPORT_COPIES ? import->shown : NULL;
 	links_init(&import->links);
 	for (size_t at = 0; at < 2; at++)
 		arena_init(&import->pages[at]);
@@ -391,6 +393,7 @@ static enum cli_exit import_confirm(struct import *import)
 	memset(import->counts, 0, sizeof import->counts);
 	if (status != EXIT_OK || all == 0 || (removed == 0 && invocation->to != NULL))
 		return status;
+	import->shown = trees_shown_at(import->request.seen_revision, import->arena);
 	return trees_confirm(invocation, all, removed, "Import this?", import->arena);
 }
 

@@ -103,6 +103,7 @@ enum cli_exit restore_send(const struct invocation *invocation, Etcfs__Control__
 		if (!terminal_confirm("Restore this?"))
 			return trees_declined();
 		request->dry_run = false;
+		request->shown = trees_shown_at(response->at_revision, arena);
 		if (request->seen_revision == 0) /* files that somebody adds meanwhile stay */
 			request->seen_revision = response->at_revision;
 		status = client_ask(invocation, "import", &request->base, arena, &response);

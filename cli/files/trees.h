@@ -10,6 +10,11 @@
 void trees_print(Etcfs__Control__PlannedChange *const *changes, size_t count, struct arena *arena);
 /* Whether to show the changes and ask before making them. */
 bool trees_asks_first(const struct invocation *invocation);
+/* Checks that the user may restore files through this node, and finds the cluster's current revision. */
+enum cli_exit trees_begin_change(const struct invocation *invocation, struct arena *arena,
+                                 int64_t *ret_revision) MUST_USE;
+/* The condition for a request whose preview was made at this revision. It is in the arena. */
+Etcfs__Control__Shown *trees_shown_at(int64_t revision, struct arena *arena);
 /* Says that nothing was changed. */
 enum cli_exit trees_declined(void);
 /* Asks whether to make so many changes at --to. `question`: "Apply them?" */

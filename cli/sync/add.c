@@ -173,7 +173,11 @@ static enum cli_exit add_ask(struct session *session, const struct choice **ret_
 	    arena_format(session->arena, "Replace %s with the cluster's version? The old files will be saved.",
 	                 session->round.synced->path);
 	enum cli_exit status = add_show_differences(session);
-	if (status == EXIT_OK && session_confirms(session, question))
+	if (status != EXIT_OK || !session_confirms(session, question))
+		return status;
+	if (!session->invocation->yes)
+		status = session_look_again(session);
+	if (status == EXIT_OK)
 		*ret_choice = &add_pull;
 	return status;
 }

@@ -262,7 +262,7 @@ static enum cli_exit choose_one(struct session *session, const struct selection 
 		             selection->synced->path);
 	if (status == EXIT_OK && trees_asks_first(session->invocation) && (removes || skips_stage)) {
 		show_steps(&session->round);
-		status = session_confirms(session, question) ? EXIT_OK : trees_declined();
+		status = session_confirms(session, question) ? session_look_again(session) : trees_declined();
 	}
 	if (status == EXIT_OK && winner == SIDE_LOCAL)
 		status = session_confirm_private(session);

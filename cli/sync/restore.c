@@ -152,6 +152,15 @@ static void restore_print(const struct trees_restored *restored, struct arena *a
 	trees_print(response->changes, response->n_changes, arena);
 }
 
+static enum cli_exit restore_confirm(struct session *session, const struct synced *synced, struct undo *undo)
+{
+	struct bytes shown = session_digest(&undo->past, undo->choice.below, session->arena);
+	if (!session_confirms(session, "Restore this on this machine only?"))
+		return trees_declined();
+	enum cli_exit status = restore_run(session, synced, ROUND_DRY_RUN, undo);
+	return status == EXIT_OK ? session_check_shown(&undo->past, undo->choice.below, shown) : status;
+}
+
 static enum cli_exit restore_undo(struct session *session, const struct synced *synced, struct undo *undo,
                                   struct trees_restored *restored)
 {
@@ -165,8 +174,8 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 	bool asks = changes && trees_asks_first(invocation);
 	if (asks && !invocation->json)
 		restore_print(restored, session->arena);
-	if (asks && !session_confirms(session, "Restore this on this machine only?"))
-		return trees_declined();
+	if (asks && (status = restore_confirm(session, synced, undo)) != EXIT_OK)
+		return status;
 	if (!invocation->dry_run && (status = restore_run(session, synced, ROUND_WHOLE, undo)) != EXIT_OK)
 		return status;
 	if (!asks && !invocation->json)

@@ -210,6 +210,44 @@ bool session_confirms(const struct session *session, const char *question)
 	return session->invocation->yes || (terminal_has_person() && terminal_confirm(question));
 }
 
+struct bytes session_digest(const struct round *look, const char *below, struct arena *arena)
+{
+	AUTO_BUFFER struct buffer versions;
+	buffer_init(&versions, SIZE_MAX);
+	FOR_EACH_NAME(name, &look->state.names) {
+		if (name_is_same(name) || !policy_is_below(look->synced, name, below))
+			continue;
+		buffer_put_sized(&versions, bytes_of_string(name->text));
+		for (const struct version *version = name->at; version < name->at + SIDES; version++) {
+			buffer_put_varint(&versions, version->mode);
+			if (version->mode == 0)
+				continue;
+			buffer_put_sized(&versions, bytes_of_string(version->owner));
+			buffer_put_sized(&versions, bytes_of(version->digest, sizeof version->digest));
+		}
+	}
+	return control_digest(buffer_bytes(&versions), arena);
+}
+
+enum cli_exit session_check_shown(const struct round *look, const char *below, struct bytes shown)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (bytes_equal(session_digest(look, below, &arena), shown))
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "%s was changed in the meantime; run the command again to see what it would change now",
+	                    look->synced->path);
+}
+
+enum cli_exit session_look_again(struct session *session)
+{
+	const struct round *look = &session->round;
+	const char *below = look->choice != NULL ? look->choice->below : "";
+	struct bytes shown = session_digest(look, below, session->arena);
+	enum cli_exit status = session_look(session, look->synced, below, look->choice);
+	return status == EXIT_OK ? session_check_shown(look, below, shown) : status;
+}
+
 bool session_is_private(const struct session *session, const struct name *name, enum side side)
 {
 	bool is_reachable =
@@ -220,7 +258,7 @@ bool session_is_private(const struct session *session, const struct name *name, 
 	return is_private;
 }
 
-enum cli_exit session_confirm_private(const struct session *session)
+enum cli_exit session_confirm_private(struct session *session)
 {
 	const struct round *look = &session->round;
 	const struct name *first = NULL;
@@ -239,7 +277,7 @@ enum cli_exit session_confirm_private(const struct session *session)
 	command_fail(EXIT_FAILED,
 	             "access to %s is restricted here, but root on every member could read the published copy", what);
 	if (session_confirms(session, "Publish anyway?"))
-		return EXIT_OK;
+		return session_look_again(session);
 	return command_fail(
 	    EXIT_FAILED,
 	    "nothing was changed; pass --yes to publish anyway, or --except to keep the restricted files local");

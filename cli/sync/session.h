@@ -61,6 +61,12 @@ enum cli_exit session_change(struct session *session, const struct synced *synce
 /* Whether some users cannot read this side's version of a name in the last round. */
 bool session_is_private(const struct session *session, const struct name *name, enum side side);
 /* Asks for a yes if the last round, a dry run, would publish such files. */
-enum cli_exit session_confirm_private(const struct session *session) MUST_USE;
+enum cli_exit session_confirm_private(struct session *session) MUST_USE;
+/* A digest of both versions of every file at or below `below` whose sides differ. */
+struct bytes session_digest(const struct round *look, const char *below, struct arena *arena);
+/* Call this with a new dry run after a question. It fails unless that still has the digest of the one that was shown. */
+enum cli_exit session_check_shown(const struct round *look, const char *below, struct bytes shown) MUST_USE;
+/* Repeats the last round, a dry run, and makes that check. */
+enum cli_exit session_look_again(struct session *session) MUST_USE;
 /* --yes, or a person's answer. */
 bool session_confirms(const struct session *session, const char *question);

@@ -91,8 +91,8 @@ static enum err match_remove(struct tree_plan *plan, const struct tree_match *ma
 	struct bytes directory = match_unwanted(plan, match, kept, now->key);
 	if (directory.size == 0) {
 		++*at;
-		bool is_for_spared =
-		    plan->spares != NULL && !tree_has_prefix(match->wanted, match->wanted_count, now->key);
+		bool spares = plan->spares != NULL || (match->part != NULL && match->part->seen != 0);
+		bool is_for_spared = spares && !tree_has_prefix(match->wanted, match->wanted_count, now->key);
 		if (tree_is_directory(now->key))
 			return match->keeps_attributes || is_for_spared ? ERR_OK : match_reset(plan, now);
 		tree_plan_delete(plan, now);

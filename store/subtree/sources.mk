@@ -9,6 +9,7 @@ libtree_a_SOURCES = \
 	store/subtree/publish.c store/subtree/publish.h \
 	store/subtree/read.c \
 	store/subtree/restore.c \
+	store/subtree/shown.c \
 	store/subtree/sight.c \
 	store/subtree/single.c \
 	store/subtree/synced_key.c store/subtree/synced_key.h \

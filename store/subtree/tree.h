@@ -205,6 +205,12 @@ struct tree_amend {
 /* Errors: see tree_restore(). Also ERR_INVALID, ERR_PERMISSION. */
 enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked) MUST_USE;
 
+/* Call this on a finished plan whose preview was made at `revision`. ERR_CONFLICT: the plan would overwrite or remove a
+ * later change. ERR_COMPACTED: that can no longer be determined. */
+enum err tree_check_shown(struct tree_plan *plan, int64_t revision) MUST_USE;
+/* The same for keys that the plan depends on, but may not change. The range is lent as long as the plan is used. */
+enum err tree_require_unchanged(struct tree_plan *plan, struct kv_range range, int64_t revision) MUST_USE;
+
 /* ---- one key ---- */
 
 /* For callers that put or delete one key and mean a file or a directory. Adds guards, or returns ERR_CONFLICT with the

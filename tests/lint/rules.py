@@ -32,7 +32,7 @@ PARTS = {
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
             "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h", "replica/census/record.h",
             "store/object/sync_attr.h", "store/object/xattr.h", "store/subtree/publish.h",
-            "store/subtree/synced_key.h", "store/object/sync_owner.h", "store/object/top.h"],
+            "store/subtree/synced_key.h", "store/object/sync_owner.h", "store/object/top.h", "store/object/note.h"],
     "client": ["base/", "base/tls/issue.h", "base/tls/pem.h", "base/tls/tls.h", "base/http_client/",
                "api/control/control.h"],
     "sync": ["base/", "client/", "store/kv.h", "store/object/sync_attr.h", "api/control/control.h",

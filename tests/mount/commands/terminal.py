@@ -11,9 +11,9 @@ from lib.harness import BUILDDIR, expect, scaled
 SECONDS = 30
 
 
-def typed(node, *words, answer="", status=0):
+def typed(node, *words, answer="", status=0, meanwhile=lambda: None):
     """Returns everything that is shown. The answer is typed when the question appears. Without an answer, there must be
-    no question. A list has one answer for each question."""
+    no question. A list has one answer for each question. meanwhile() runs before each answer."""
     here, there = pty.openpty()
     command = [BUILDDIR / "etcfs", "--data-dir", node.data, *words]
     process = subprocess.Popen([str(word) for word in command], stdin=there, stdout=there, stderr=there,
@@ -24,6 +24,7 @@ def typed(node, *words, answer="", status=0):
         while more := _read(here):
             shown += more
             if answer and shown.endswith((b"[y/N] ", b"[yes/no] ")):
+                meanwhile()
                 os.write(here, f"{next(answers)}\n".encode())
         shown = shown.decode(errors="surrogateescape")
         expect(process.wait(scaled(SECONDS)) == status, f"etcfs {words} ended with {process.returncode}:\n{shown}")
