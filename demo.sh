@@ -192,7 +192,17 @@ show_mounts() {
 	stop TERM events
 	printf '\nMeanwhile, n3 received these inotify events:\n'
 	cat events
-	show 'etcfs --data-dir n3/data log --limit 3'
+}
+
+show_undo() {
+	heading "A mistake is undone, and later work stays"
+	show 'printf "%s\n" "workers 4" "user www" "gzip off" > n1/mnt/app.conf'
+	show 'sed -i s/workers/wrokers/ n3/mnt/app.conf'
+	mistake=$(etcfs --data-dir n1/data log --edits --limit 1 /app.conf | awk 'NR == 1 {print $1}')
+	show 'sed -i s/off/on/ n2/mnt/app.conf'
+	show 'etcfs --data-dir n1/data log --edits /app.conf'
+	show "etcfs --data-dir n1/data undo --yes --edit $mistake"
+	show_and_expect 'paste -s -d , n3/mnt/app.conf' "workers 4,user www,gzip on"
 }
 
 show_keys() {
@@ -207,6 +217,8 @@ show_keys() {
 	printf '\nMeanwhile, etcfs watch printed on n3:\n'
 	cat events
 	show 'etcfs --data-dir n3/data log --limit 3'
+	show 'etcfs --data-dir n3/data undo --yes /greeting'
+	show_and_expect 'etcfs --data-dir n2/data get /greeting' "hello from n1"
 }
 
 # Replaces this process with a shell command that sees the node's own /etc, and nothing of this machine's.
@@ -363,6 +375,7 @@ done
 for node in $nodes; do await "$node to start" is_serving "$node"; done
 if [ -z "$no_fuse" ]; then
 	show_mounts
+	show_undo
 	show_crash
 	show_outage
 else

@@ -37,6 +37,7 @@ libcli_a_SOURCES = \
 	cli/common/stale_reads.h \
 	cli/common/tree_client.c cli/common/tree_client.h \
 	cli/files/account_keys.c cli/files/account_keys.h \
+	cli/files/authors.c cli/files/authors.h \
 	cli/files/backup.c \
 	cli/files/change_trees.c \
 	cli/files/checked.c cli/files/checked.h \
@@ -65,6 +66,20 @@ libcli_a_SOURCES = \
 	cli/files/together_ssh.c cli/files/together_ssh.h \
 	cli/files/together_work.c cli/files/together_work.h \
 	cli/files/trees.h \
+	cli/history/conflicts.c cli/history/conflicts.h \
+	cli/history/content.c cli/history/content.h \
+	cli/history/file_role.c cli/history/file_role.h \
+	cli/history/file_version.c cli/history/file_version.h \
+	cli/history/group.c cli/history/group.h \
+	cli/history/log_command.c \
+	cli/history/merge.c cli/history/merge.h \
+	cli/history/net.c cli/history/net.h \
+	cli/history/reader.c cli/history/reader.h \
+	cli/history/revert.c cli/history/revert.h \
+	cli/history/show_edits.c cli/history/show_edits.h \
+	cli/history/undo.c \
+	cli/history/undo_request.c cli/history/undo_request.h \
+	cli/history/undo_select.c cli/history/undo_select.h \
 	cli/keys/followed.c cli/keys/followed.h \
 	cli/keys/leases.c cli/keys/leases.h \
 	cli/keys/listing.c cli/keys/listing.h \
@@ -113,7 +128,7 @@ libcli_a_SOURCES = \
 	cli/sync/entry.c cli/sync/entry.h \
 	cli/sync/import.c cli/sync/import.h \
 	cli/sync/list.c cli/sync/list.h \
-	cli/sync/restore.c \
+	cli/sync/restore.c cli/sync/restore.h \
 	cli/sync/session.c cli/sync/session.h \
 	cli/sync/show.c cli/sync/show.h \
 	cli/sync/status.c \
@@ -126,6 +141,10 @@ BUILT_SOURCES += cli/cluster/setup.pb-c.c cli/cluster/setup.pb-c.h
 EXTRA_DIST += cli/cluster/setup.proto
 cli/cluster/setup.pb-c.h: cli/cluster/setup.pb-c.c
 cli/cluster/setup_tell.$(OBJEXT): cli/cluster/setup.pb-c.h
+nodist_libcli_a_SOURCES += cli/history/edits.pb-c.c cli/history/edits.pb-c.h
+BUILT_SOURCES += cli/history/edits.pb-c.c cli/history/edits.pb-c.h
+EXTRA_DIST += cli/history/edits.proto
+cli/history/show_edits.$(OBJEXT): cli/history/edits.pb-c.h
 nodist_libcli_a_SOURCES += cli/notify/notify.pb-c.c cli/notify/notify.pb-c.h
 BUILT_SOURCES += cli/notify/notify.pb-c.c cli/notify/notify.pb-c.h
 EXTRA_DIST += cli/notify/notify.proto

@@ -4,6 +4,14 @@
 
 #include "client/terminal/invocation.h"
 
+/* Like TRY(), for steps that print their own errors: returns the status of the first one that fails. */
+#define TRY_EXIT(call)                                                                                                 \
+	do {                                                                                                           \
+		enum cli_exit try_status = (call);                                                                     \
+		if (try_status != EXIT_OK)                                                                             \
+			return try_status;                                                                             \
+	} while (0)
+
 /* The type of an argument or of an option's value. It determines how the word is checked, resolved and completed. */
 enum argument_type {
 	ARG_NONE,
@@ -65,7 +73,7 @@ struct command_argument {
 	bool names_account; /* With --users, the argument is the name of an account instead. */
 };
 
-enum { COMMAND_DECLARED_ARGUMENTS_MAX = 3, COMMAND_OPTIONS_MAX = 24 };
+enum { COMMAND_DECLARED_ARGUMENTS_MAX = 3, COMMAND_OPTIONS_MAX = 24, COMMAND_SUGGESTED_MAX = 2 };
 
 /* Runs a command that was parsed. Prints its errors. */
 typedef enum cli_exit command_run(const struct invocation *invocation, struct arena *arena);
@@ -75,6 +83,7 @@ struct command {
 	const char *name;  /* One or two words: "member add" is a subcommand of "member". */
 	const char *alias; /* Another spelling of the name's last word, or NULL. */
 	const char *group; /* Its heading in the overview. Without one, the command is neither listed nor completed. */
+	const char *suggested_for[COMMAND_SUGGESTED_MAX]; /* What other tools call this command. */
 	const char *summary;
 	const char *usage; /* The arguments as the help shows them, or NULL if there are none. */
 	struct command_argument arguments[COMMAND_DECLARED_ARGUMENTS_MAX];

@@ -27,6 +27,8 @@ OPTION(OPT_TIMEOUT, .name = "--timeout", .argument = "TIME", .type = ARG_TEXT, F
        .help = "how long to wait for the other nodes: 500ms, 10s, 2m")
 OPTION(OPT_LOCAL, .name = "--local", FIELD(local),
        .help = "read this node's copy: needs no quorum, but may be stale")
+OPTION(OPT_EDIT, .name = "--edit", .argument = "RANGE", .type = ARG_TEXT, FIELD(edit),
+       .help = "undo this edit from etcfs log, such as 41-56 or 57")
 OPTION(OPT_REVISION, .name = "--revision", .argument = "N", .type = ARG_TIME, FIELD(revision),
        .help = "show the state at this revision")
 OPTION(OPT_START_REVISION, .name = "--revision", .argument = "N", .type = ARG_TIME, FIELD(revision),
@@ -183,6 +185,10 @@ OPTION(OPT_MESSAGE, .name = "--message", .short_name = 'm', .argument = "TEXT", 
        .help = "record a reason, shown by etcfs log (up to 4096 bytes)")
 OPTION(OPT_PATCH, .name = "--patch", .short_name = 'p', FIELD(patch),
        .help = "also show a diff of each change")
+OPTION(OPT_EDITS, .name = "--edits", FIELD(edits),
+       .help = "list edits, each with its net effect")
+OPTION(OPT_REVISIONS, .name = "--revisions", FIELD(revisions),
+       .help = "list every revision, including temporary files")
 OPTION(OPT_GIT, .name = "--git", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(git),
        .help = "export the history to this git repository instead")
 OPTION(OPT_ROLLED_BACK, .name = "--rolled-back", .argument = "yes|no", .type = ARG_TEXT, FIELD(rolled_back),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/files/account_keys.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "base/proto.h"
@@ -15,6 +16,13 @@ const char *account_keys_top(struct arena *arena)
 			if (synced_is_users(&list.all[at]))
 				return list.all[at].key;
 	return SYNCED_USERS_KEY;
+}
+
+bool account_keys_hold_accounts(struct bytes key, struct arena *arena)
+{
+	return scope_holds(BYTES_LITERAL(CONTROL_USERS_KEY), key) ||
+	       scope_holds(bytes_of_string(account_keys_top(arena)), key) ||
+	       fnmatch("*/?(n)@(passwd|shadow|group|gshadow)?([-+~])", arena_dup_string(arena, key), FNM_EXTMATCH) == 0;
 }
 
 bool account_keys_match(const char *account, ProtobufCBinaryData key)

@@ -10,6 +10,7 @@
 #include "base/visible.h"
 #include "base/when.h"
 #include "cli/common/message.h"
+#include "cli/files/authors.h"
 #include "cli/files/checked.h"
 #include "cli/files/foreign.h"
 #include "cli/files/trees.h"
@@ -120,11 +121,30 @@ static void restore_say_too_old(const Etcfs__Control__RestoreResponse *response,
 		        : "");
 }
 
-void trees_print_restored(const struct trees_restored *restored, struct arena *arena)
+/* A restore also takes back what colleagues have done since, which is easy to overlook in a list of files. The revision
+ * of a backup may be another cluster's, so it does not tell us where to look. */
+static void restore_say_authors(const struct invocation *invocation, const Etcfs__Control__RestoreResponse *response,
+                                struct arena *arena)
+{
+	if (response->revision != 0 || response->n_changes == 0 || invocation->from != NULL)
+		return;
+	const struct authors_query query = {.path = bytes_of_string(invocation->arguments[0]),
+	                                    .after = response->at_revision,
+	                                    .changes = response->changes,
+	                                    .change_count = response->n_changes};
+	const char *authors = authors_describe(invocation, &query, arena);
+	fflush(stdout);
+	if (authors[0] != '\0')
+		fprintf(stderr, "this undoes changes by %s\n", authors);
+}
+
+void trees_print_restored(const struct invocation *invocation, const struct trees_restored *restored,
+                          struct arena *arena)
 {
 	restore_say_moment(&restored->moment, &restored->response, arena);
 	trees_print(restored->response.changes, restored->response.n_changes, arena);
 	restore_say_too_old(&restored->response, arena);
+	restore_say_authors(invocation, &restored->response, arena);
 }
 
 static bool restore_is_staged(const Etcfs__Control__RestoreResponse *response, const Etcfs__Control__PlanStatus *status)
@@ -167,7 +187,7 @@ void trees_print_end_of_restore(const struct invocation *invocation, const struc
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
 	} else {
 		if (!restored->is_shown)
-			trees_print_restored(restored, arena);
+			trees_print_restored(invocation, restored, arena);
 		trees_print_end(invocation, response->n_changes, response->revision);
 	}
 	restore_say_staged(invocation, response, arena);
@@ -190,7 +210,7 @@ static enum cli_exit restore_confirm(const struct invocation *invocation, Etcfs_
 		return status;
 	restored->response = *response;
 	restored->is_shown = true;
-	trees_print_restored(restored, arena);
+	trees_print_restored(invocation, restored, arena);
 	request->when = arena_format(arena, "%" PRId64, response->at_revision);
 	return terminal_confirm("Restore this?") ? EXIT_OK : trees_declined();
 }

@@ -106,8 +106,9 @@ static struct lines difference_lines(const struct difference *difference, const 
 {
 	if (entry == NULL)
 		return (struct lines){.label = "/dev/null"};
-	const char *label = arena_format(difference->piece, "%s\t%s (revision %" PRId64 ")",
-	                                 difference_name(difference, entry), entry->time, entry->revision);
+	const char *label = arena_format(difference->piece, "%s\t%s", difference_name(difference, entry), entry->time);
+	if (entry->revision != 0) /* A version that is only planned has none yet. */
+		label = arena_format(difference->piece, "%s (revision %" PRId64 ")", label, entry->revision);
 	return (struct lines){.content = content, .label = label};
 }
 
@@ -292,11 +293,18 @@ enum cli_exit difference_show_file(const struct invocation *invocation, int64_t 
                                    const Etcfs__Control__TreeEntry *before, const Etcfs__Control__TreeEntry *after,
                                    struct arena *arena)
 {
-	const struct difference_side left = {
-	    .listing.revision = revision - 1, .source = invocation, .content = difference_content};
-	const struct difference_side right = {
-	    .listing.revision = revision, .source = invocation, .content = difference_content};
-	struct difference difference = {.invocation = invocation, .before = &left, .after = &right, .piece = arena};
+	const struct difference_side sides[] = {
+	    {.listing.revision = revision - 1, .source = invocation, .content = difference_content},
+	    {.listing.revision = revision, .source = invocation, .content = difference_content}};
+	return difference_show_pair(invocation, sides, before, after, arena);
+}
+
+enum cli_exit difference_show_pair(const struct invocation *invocation, const struct difference_side sides[2],
+                                   const Etcfs__Control__TreeEntry *before, const Etcfs__Control__TreeEntry *after,
+                                   struct arena *arena)
+{
+	struct difference difference = {
+	    .invocation = invocation, .before = &sides[0], .after = &sides[1], .piece = arena};
 	if (before == NULL && after == NULL)
 		return EXIT_OK;
 	return (before != NULL && after != NULL ? difference_both : difference_alone)(&difference, before, after);

@@ -23,5 +23,9 @@ enum cli_exit difference_show(const struct invocation *invocation, const struct 
 enum cli_exit difference_show_file(const struct invocation *invocation, int64_t revision,
                                    const Etcfs__Control__TreeEntry *before, const Etcfs__Control__TreeEntry *after,
                                    struct arena *arena) MUST_USE;
+/* The same for any two versions. The sides only provide their contents. */
+enum cli_exit difference_show_pair(const struct invocation *invocation, const struct difference_side sides[2],
+                                   const Etcfs__Control__TreeEntry *before, const Etcfs__Control__TreeEntry *after,
+                                   struct arena *arena) MUST_USE;
 /* The exit status after an error, which was printed. */
 enum cli_exit difference_trouble(void);

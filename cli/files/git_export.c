@@ -375,7 +375,7 @@ static enum err export_change(struct git_export *export, const Etcfs__Control__L
 	__attribute__((cleanup(export_change_fini))) struct export_change change = {.commit.stream =
 	                                                                                export->repository.stream};
 	struct arena *arena = &change.commit.arena;
-	if (log_complete(&export->invocation, *request, &logged, arena) != EXIT_OK)
+	if (log_complete(&export->invocation, *request, SIZE_MAX, &logged, arena) != EXIT_OK)
 		return ERR_UNREACHABLE;
 	if (logged.n_events >= CONTROL_LOG_EVENTS_MAX)
 		TRY(export_check(export, &export->position));

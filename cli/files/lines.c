@@ -127,3 +127,33 @@ enum cli_exit lines_write_difference(int file, const struct lines *before, const
 		return command_fail(EXIT_FAILED, "diff failed, so the differences shown are incomplete");
 	return EXIT_OK;
 }
+
+enum cli_exit lines_merge(const struct bytes texts[3], struct arena *arena, struct bytes *ret_merged,
+                          bool *ret_is_clean)
+{
+	AUTO_FD int ours = lines_file(&(struct lines){.content = texts[0]});
+	AUTO_FD int base = lines_file(&(struct lines){.content = texts[1]});
+	AUTO_FD int theirs = lines_file(&(struct lines){.content = texts[2]});
+	AUTO_FD int output = memfd_create("etcfs-merge", MFD_CLOEXEC);
+	int status = 0, error = ours < 0 || base < 0 || theirs < 0 || output < 0 ? errno : 0;
+	char *const words[] = {
+	    (char *)"diff3",
+	    (char *)"--merge",
+	    (char *)"--show-overlap", /* Without it, diff3 reports a conflict where both sides made the same change. */
+	    (char *)"--text",
+	    arena_format(arena, "/dev/fd/%d", ours),
+	    arena_format(arena, "/dev/fd/%d", base),
+	    arena_format(arena, "/dev/fd/%d", theirs),
+	    NULL,
+	};
+	if (error == 0)
+		error = lines_run_diff(words, output, &status);
+	if (error != 0)
+		return command_fail(EXIT_FAILED, "cannot run diff3: %s; install diffutils", strerror(error));
+	*ret_is_clean = status == 0;
+	if (!WIFEXITED(status) || WEXITSTATUS(status) > DIFF_FOUND ||
+	    (status == 0 && file_read(arena_format(arena, "/dev/fd/%d", output), texts[0].size + texts[2].size + 1,
+	                              arena, ret_merged) != ERR_OK))
+		return command_fail(EXIT_FAILED, "diff3 failed, so nothing was changed");
+	return EXIT_OK;
+}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Prints how two texts differ. */
+/* Compares and merges texts, with the programs of diffutils. */
 #pragma once
 
 #include "base/bytes.h"
@@ -23,3 +23,8 @@ enum cli_exit lines_print_difference(const struct lines *before, const struct li
 /* The same into an open file. */
 enum cli_exit lines_write_difference(int file, const struct lines *before, const struct lines *after,
                                      struct arena *arena);
+
+/* Runs diff3(1) to apply the difference between texts[1] and texts[2] to texts[0]. If that conflicts, *ret_is_clean is
+ * false, and there is no result. Otherwise the result is in the arena. */
+enum cli_exit lines_merge(const struct bytes texts[3], struct arena *arena, struct bytes *ret_merged,
+                          bool *ret_is_clean) MUST_USE;

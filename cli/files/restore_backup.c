@@ -13,8 +13,6 @@
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
 
-enum { RESTORE_BYTES_MAX = CONTROL_FRAME_BYTES_MAX - (1 << 20) };
-
 struct restoring {
 	const char *path; /* in the backup */
 	struct backup *backup;
@@ -99,7 +97,7 @@ enum cli_exit restore_send(const struct invocation *invocation, Etcfs__Control__
 	restored->response.changes = response->changes;
 	restored->response.n_changes = response->n_changes;
 	if (asks && response->n_changes != 0) {
-		trees_print_restored(restored, arena);
+		trees_print_restored(invocation, restored, arena);
 		if (!terminal_confirm("Restore this?"))
 			return trees_declined();
 		request->dry_run = false;

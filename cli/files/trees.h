@@ -6,6 +6,8 @@
 #include "cli/common/command.h"
 #include "cli/common/moment.h"
 
+enum { RESTORE_BYTES_MAX = CONTROL_FRAME_BYTES_MAX - (1 << 20) /* for the files in one request */ };
+
 /* Prints one line for each change. */
 void trees_print(Etcfs__Control__PlannedChange *const *changes, size_t count, struct arena *arena);
 /* Whether to show the changes and ask before making them. */
@@ -28,7 +30,8 @@ struct trees_restored {
 	bool is_shown; /* the changes were printed before the question */
 };
 /* Prints the restored moment and the changes. */
-void trees_print_restored(const struct trees_restored *restored, struct arena *arena);
+void trees_print_restored(const struct invocation *invocation, const struct trees_restored *restored,
+                          struct arena *arena);
 /* Prints everything that was not shown yet, or JSON. */
 void trees_print_end_of_restore(const struct invocation *invocation, const struct trees_restored *restored,
                                 struct arena *arena);

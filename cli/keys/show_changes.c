@@ -61,7 +61,7 @@ const char *changes_profile_paths(const Etcfs__Control__Profile *profile, struct
 	return profile->n_paths > 0 ? arena_format(arena, "%s", text + 1) : "no paths";
 }
 
-static const char *changes_subject(const Etcfs__Control__Event *event, struct arena *arena)
+const char *changes_subject(const Etcfs__Control__Event *event, struct arena *arena)
 {
 	if (event->profile == NULL)
 		return table_escape(proto_bytes(event->record->key), 0, arena);
@@ -77,8 +77,10 @@ static void changes_print_event(const Etcfs__Control__Change *change, const Etcf
 	const Etcfs__Control__Record *record = event->record;
 	bool deleted = event->type == ETCFS__CONTROL__EVENT_TYPE__delete;
 	enum colour colour = deleted ? COLOUR_BAD : event->created ? COLOUR_GOOD : COLOUR_NONE;
-	printf("%8" PRId64 "  %s%.19sZ%s  %-8s  %s%-6s%s  %s", change->revision, terminal_begin(COLOUR_FAINT),
-	       change->time, terminal_end(COLOUR_FAINT), visible_string(change->node, arena), terminal_begin(colour),
+	/* People copy the time to --at, where whole seconds would select an older version. */
+	const char *when = isatty(STDOUT_FILENO) == 1 ? change->time : arena_format(arena, "%.19sZ", change->time);
+	printf("%8" PRId64 "  %s%s%s  %-8s  %s%-6s%s  %s", change->revision, terminal_begin(COLOUR_FAINT), when,
+	       terminal_end(COLOUR_FAINT), visible_string(change->node, arena), terminal_begin(colour),
 	       changes_verb(event), terminal_end(colour), changes_subject(event, arena));
 	if (record->value.len > 0)
 		printf("  %s", table_escape(proto_bytes(record->value), CHANGES_VALUE_COLUMNS, arena));

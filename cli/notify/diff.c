@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/notify/diff.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -34,14 +33,6 @@ bool diff_may_retry(enum err err)
 	return err == ERR_UNREACHABLE || err == ERR_TIMEOUT || err == ERR_NO_LEADER;
 }
 
-static bool key_has_accounts(ProtobufCBinaryData key, struct arena *arena)
-{
-	return scope_holds(BYTES_LITERAL(CONTROL_USERS_KEY), proto_bytes(key)) ||
-	       scope_holds(bytes_of_string(account_keys_top(arena)), proto_bytes(key)) ||
-	       fnmatch("*/?(n)@(passwd|shadow|group|gshadow)?([-+~])", arena_dup_string(arena, proto_bytes(key)),
-	               FNM_EXTMATCH) == 0;
-}
-
 /* Finds the mode of the file at a revision (0: now), or 0 if there is none. ERR_PERMISSION: on the mount, the file or a
  * directory above it is closed to other users, or the file has accounts. An access control list cannot take away what
  * the mode gives to other users. */
@@ -52,7 +43,7 @@ static enum err key_find_public(const struct invocation *invocation, ProtobufCBi
 	    .base = PROTO_BASE(etcfs__control__sync_list_request), .path = key, .revision = revision};
 	const Etcfs__Control__SyncListResponse *page;
 	size_t unchecked = 0;
-	if (key.data[0] != '/' || key_has_accounts(key, arena))
+	if (key.data[0] != '/' || account_keys_hold_accounts(proto_bytes(key), arena))
 		return ERR_PERMISSION;
 	TRY(client_try(invocation, "sync_list", &request.base, arena, &page));
 	for (size_t at = 1; at < key.len; at++)

@@ -4,21 +4,10 @@
 
 #include "api/control/control.h"
 #include "cli/common/command.h"
+#include "cli/history/net.h"
 #include "cli/notify/notify.pb-c.h"
 
 enum { DIFFS_MAX = 30 /* in one message */ };
-
-/* What one revision did to a key. */
-struct key_edit {
-	const Etcfs__Control__Change *change;
-	const Etcfs__Control__Event *event;
-};
-
-/* Consecutive edits of one key, the oldest first. There is at least one. */
-struct key_history {
-	const struct key_edit *edits;
-	size_t count;
-};
 
 /* Sets the file's diff across all the edits, or its note. Fails only if diff_may_retry(). */
 enum err diff_add(const struct invocation *invocation, struct key_history history, size_t *diffs_left,

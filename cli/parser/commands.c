@@ -41,9 +41,17 @@ bool command_has_below(const struct command *command)
 	return found;
 }
 
+static bool command_is_suggested_for(const struct command *command, const char *word)
+{
+	for (size_t at = 0; at < COMMAND_SUGGESTED_MAX && command->suggested_for[at] != NULL; at++)
+		if (strcmp(word, command->suggested_for[at]) == 0)
+			return true;
+	return false;
+}
+
 const struct command *command_find(const struct command *parent, const char *word, const char **ret_nearest)
 {
-	const char *words[COMMAND_COUNT];
+	const char *words[COMMAND_COUNT], *suggested = NULL;
 	size_t count = 0;
 	for (size_t at = 0; at < command_count; at++) {
 		const struct command *command = command_list[at];
@@ -52,9 +60,11 @@ const struct command *command_find(const struct command *parent, const char *wor
 		const char *name = command_last_word(command);
 		if (strcmp(word, name) == 0 || (command->alias != NULL && strcmp(word, command->alias) == 0))
 			return command;
+		if (command_is_suggested_for(command, word))
+			suggested = name;
 		words[count++] = name;
 	}
-	*ret_nearest = nearest_word(word, words, count);
+	*ret_nearest = suggested ?: nearest_word(word, words, count);
 	return NULL;
 }
 

@@ -10,7 +10,7 @@ COMMAND(sync) COMMAND(sync_status) COMMAND(sync_list) COMMAND(sync_add) COMMAND(
     COMMAND(sync_template) COMMAND(sync_pause) COMMAND(sync_resume) COMMAND(sync_remove) COMMAND(sync_serve)
 COMMAND(rollout) COMMAND(rollout_plan) COMMAND(rollout_promote) COMMAND(rollout_abort) COMMAND(rollout_ack)
 
-COMMAND(log) COMMAND(diff) COMMAND(restore) COMMAND(compact)
+COMMAND(log) COMMAND(diff) COMMAND(undo) COMMAND(restore) COMMAND(compact)
 
 COMMAND(together) COMMAND(apply) COMMAND(import) COMMAND(export)
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs restore on a machine that syncs the files. It normally changes only the cluster, and names the unpublished
  * local edits that it therefore has not undone. With --local, it changes only this machine. */
+#include "cli/sync/restore.h"
+
 #include <inttypes.h>
 
 #include "api/control/scope.h"
@@ -24,7 +26,8 @@ static bool restore_leaves_edit(const struct name *name)
 }
 
 /* `below` is as in struct choice. */
-static void restore_warn_of_path(struct session *session, const struct synced *synced, const char *below)
+static void restore_warn_of_path(struct session *session, const char *command, const struct synced *synced,
+                                 const char *below)
 {
 	const struct round *look = &session->round;
 	size_t count = 0;
@@ -39,21 +42,32 @@ static void restore_warn_of_path(struct session *session, const struct synced *s
 		below = arena_format(session->arena, " %s", below + 1);
 	if (count != 0)
 		command_fail(EXIT_OK,
-		             "warning: restore does not undo local changes; to discard them, run: etcfs sync pull %s%s",
-		             synced->path, below);
+		             "warning: %s does not undo local changes; to discard them, run: etcfs sync pull %s%s",
+		             command, synced->path, below);
 }
 
 /* The part of the path that the command restores, as in struct choice. NULL: none. */
-static const char *restore_part_of(const struct invocation *invocation, const struct synced *synced,
+static const char *restore_part_of(const struct invocation *invocation, const char *key, const struct synced *synced,
                                    struct arena *arena)
 {
-	const char *target = invocation->to != NULL ? invocation->to : invocation->arguments[0];
-	const char *key = arena_dup_string(arena, scope_trim(bytes_of_string(target)));
 	if (synced->mistake != NULL)
 		return NULL;
 	if (synced_rest(key, synced->key) == NULL)
 		return synced_rest(synced->key, key);
 	return invocation->account != NULL ? arena_format(arena, "/%s", invocation->account) : "";
+}
+
+void restore_warn_unpublished(const struct invocation *invocation, const char *command, struct bytes key,
+                              struct arena *arena)
+{
+	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
+	const char *top = arena_dup_string(arena, scope_trim(key));
+	bool is_open = checked_knows_paths(invocation) && session_open(&session) == EXIT_OK;
+	for (size_t at = 0; is_open && at < session.list.count; at++) {
+		const char *below = restore_part_of(invocation, top, &session.list.all[at], arena);
+		if (below != NULL)
+			restore_warn_of_path(&session, command, &session.list.all[at], below);
+	}
 }
 
 /* ---- on this machine only ---- */
@@ -249,22 +263,18 @@ static enum cli_exit command_restore(const struct invocation *invocation, struct
 	status = trees_restore(invocation, arena);
 	if (status == EXIT_FAILED)
 		return restore_offer(&session);
-	if (status != EXIT_OK || invocation->dry_run || !checked_knows_paths(invocation))
+	if (status != EXIT_OK || invocation->dry_run)
 		return status;
 	status = command_flush();
-	bool is_open = session_open(&session) == EXIT_OK;
-	for (size_t at = 0; is_open && at < session.list.count; at++) {
-		const char *below = restore_part_of(invocation, &session.list.all[at], arena);
-		if (below != NULL)
-			restore_warn_of_path(&session, &session.list.all[at], below);
-	}
+	restore_warn_unpublished(invocation, "restore", bytes_of_string(invocation->to ?: invocation->arguments[0]),
+	                         arena);
 	return status;
 }
 
 const struct command cmd_restore = {
     .name = "restore",
     .group = "History",
-    .summary = "undo changes, or recover files from a backup",
+    .summary = "reset files to an earlier time, or from a backup",
     .usage = "[PATH]",
     .arguments = {{.type = ARG_PATH_TO_CHANGE, .optional = true, .names_account = true}},
     .options = {OPT_TIMEOUT, OPT_AT, OPT_FROM, OPT_RESTORE_TO, OPT_RESTORE_LOCAL, OPT_PASSPHRASE_FILE, OPT_CHECK,
@@ -272,8 +282,8 @@ const struct command cmd_restore = {
     .run = command_restore,
     .help = "Puts a file or directory back the way it was, on all machines: contents, modes, owners, links\n"
             "and extended attributes. Files deleted since then come back, and files added since then are\n"
-            "deleted. The restore is atomic, and you can undo it by restoring the revision before it. On a\n"
-            "terminal, it shows the changes and asks first. See PAST REVISIONS in etcfs(1).\n"
+            "deleted. To take back one edit and keep later work, use etcfs undo instead. The restore is atomic.\n"
+            "On a terminal, it shows the changes and asks first. See PAST REVISIONS in etcfs(1).\n"
             "\n"
             "WHEN is a revision from etcfs log (4711), an age (-10m), or a time. A date with a time, such as\n"
             "2026-12-01T13:00, is UTC unless it has an offset. Anything else that date -d accepts is local\n"

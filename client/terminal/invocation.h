@@ -37,7 +37,7 @@ struct invocation {
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict, *test_timeout, *stopped_if;
 	const char *only, *rolled_back;
-	const char *message, *git;
+	const char *message, *git, *edit;
 	const char *stages, *bake, *stage_timeout, *approval_timeout;
 	const char *account; /* the NAME after --users of log, diff and restore; NULL: all accounts */
 	/* These options can be repeated. Each array ends with a NULL. */
@@ -47,7 +47,7 @@ struct invocation {
 	bool receive_only, staged, all, allow_system_file;
 	bool with_secrets, users, wait, forget, observers, trust_observers;
 	bool publish, former;
-	bool history, etcd, bare, patch;
+	bool history, etcd, bare, patch, edits, revisions;
 	bool takes_local; /* the command has --local */
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };

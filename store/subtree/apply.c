@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/subtree/match.h"
+#include "store/subtree/synced_key.h"
 
 enum { APPLY_MODE_ABOVE = S_IFDIR | 0755 };
 
@@ -138,7 +139,7 @@ static enum err apply_is_there(struct tree_plan *plan, struct bytes key, struct 
 	                              : kv_look(plan->view, key, scratch, &record);
 }
 
-/* If nothing may be deleted: a file and a directory cannot have the same name, unless both exist already. */
+/* If the other one may not be deleted: a file and a directory cannot have the same name, unless both exist already. */
 static enum err apply_sibling(struct tree_plan *plan, const struct tree_want *want, struct arena *scratch)
 {
 	bool is_directory = tree_is_directory(want->key);
@@ -166,8 +167,11 @@ static enum err apply_siblings(struct tree_plan *plan, const struct tree_apply *
 	AUTO_ARENA struct arena scratch;
 	arena_init(&scratch);
 	enum err err = ERR_OK;
-	for (size_t at = 0; at < asked->count && err == ERR_OK && !asked->remove; at++) {
+	for (size_t at = 0; at < asked->count && err == ERR_OK; at++) {
 		arena_reset(&scratch);
+		if (asked->remove &&
+		    (plan->spares == NULL || !plan->spares(plan->argument, synced_key_twin(keys[at], &scratch))))
+			continue;
 		if (!asked->wants[at].has_twin && !apply_wants_both(asked, keys, keys[at], &scratch))
 			err = apply_sibling(plan, &asked->wants[at], &scratch);
 	}

@@ -105,6 +105,8 @@ def _grow(cluster):
 
 def _commands(options, node):
     commands = {"`log` of a directory": ("log", "/etc/d7"),
+                "`log --edits` of a directory": ("log", "--edits", "/etc/d7"),
+                "`undo --dry-run` of a directory": ("undo", "--dry-run", "/etc/d7"),
                 "`log` of a file that last changed a year ago": ("log", "/etc/rare"),
                 "`log` of all changes of a file": ("log", "--limit", 10**6, "/etc/d7/f7"),
                 "`restore --at -180d --dry-run` of all files": ("restore", "--at", "-180d", "--dry-run", "/etc"),

@@ -14,12 +14,14 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_import.py \
 	tests/mount/commands/test_linked_paths.py \
 	tests/mount/commands/test_log.py \
+	tests/mount/commands/test_log_edits.py \
 	tests/mount/commands/test_log_git.py \
 	tests/mount/commands/test_mount_etc.py \
 	tests/mount/commands/test_profile.py \
 	tests/mount/commands/test_restore.py \
 	tests/mount/commands/test_takeover.py \
 	tests/mount/commands/test_together.py \
+	tests/mount/commands/test_undo.py \
 	tests/mount/events/test_events.py \
 	tests/mount/events/test_reload.py \
 	tests/mount/events/test_watched.py \
@@ -126,6 +128,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/observers/test_voters.py
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \
+	tests/mount/commands/test_log_edits_long.py \
 	tests/mount/commands/test_own_mount_long.py \
 	tests/mount/events/test_events_kept_long.py \
 	tests/mount/events/test_events_many.py \
@@ -188,6 +191,7 @@ ALONE_TESTS += $(MOUNT_TESTS_ALONE)
 EXHAUSTIVE_ALONE_TESTS += tests/mount/events/test_promise.py
 EXTRA_DIST += $(MOUNT_TESTS) $(MOUNT_TESTS_ALONE) $(MOUNT_TESTS_LONG)
 EXTRA_DIST += \
+	tests/mount/commands/edits.py \
 	tests/mount/commands/sandbox.py \
 	tests/mount/commands/terminal.py \
 	tests/mount/events/promise/__init__.py \

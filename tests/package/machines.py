@@ -92,9 +92,9 @@ class Machine:
                f"{self.name}# {command}\n{done.stdout}(exit status {done.returncode}, not {status})")
         return done.stdout
 
-    def answer(self, command, words):
-        """Runs a command on a terminal, and types these words when it asks: when its output ends with ': '."""
-        return on_terminal(self._inside(command), words, ": ", f"{self.name}# {command}")
+    def answer(self, command, words, prompt=": "):
+        """Runs a command on a terminal, and types these words when it asks: when its output ends with `prompt`."""
+        return on_terminal(self._inside(command), words, prompt, f"{self.name}# {command}")
 
     def start(self, command):
         """Starts a command that runs until the machine is off. It has a session of its own, as in another terminal, so

@@ -6,7 +6,6 @@ The page's output is an example, so only the words that its text relies on are c
 from which the page can be updated.
 """
 
-import dataclasses
 import shlex
 
 from lib.harness import expect
@@ -46,10 +45,10 @@ def use_the_mount(site):
 
 
 def undo_a_change(site):
-    log, restore, read = PAGE.take("Undo a change")
-    shown, real = (text.splitlines()[1].split()[0] for text in (log.output, run_item(site, log)))
-    expect(f"--at {shown} " in restore.text, "the page restores the previous revision of its log")
-    run_item(site, dataclasses.replace(restore, text=restore.text.replace(f"--at {shown} ", f"--at {real} ")))
+    log, undo, read = PAGE.take("Undo a change")
+    for item, answers, words in ((log, [], ("(before: ", "changed  /motd")), (undo, ["y"], ("+Back at noon.",))):
+        said = site[item.machine].answer(f"NO_COLOR=1 {item.text}", answers, "[y/N] ")
+        expect(all(word in said and word in item.output for word in words), f"both have {words}: {item}\n{said}")
     run_item(site, read, read.output)
 
 
@@ -98,11 +97,9 @@ def the_tutorial_works_as_written(site):
 
 
 def the_readme_works_as_written(site):
-    """The files are younger than the minute of the example, so the undo goes back to a revision."""
-    watch, save, read, undo = README.take("etcfs", last="etcfs restore")
-    before = site[1].run("cat /etc.d/.etcfs/revision").strip()
+    watch, save, read, undo = README.take("etcfs", last="etcfs undo")
     expect_event(site, watch, save, read)
-    run_item(site, dataclasses.replace(undo, text=undo.text.replace("-1m", before)))
+    run_item(site, undo)
     site[1].run("test ! -e /etc.d/motd")
     add, edit, read = README.take("etcfs", first="etcfs sync add")
     for machine in (site[1], site[2]):

@@ -165,7 +165,8 @@ def each_command_keeps_its_message(cluster):
     plain = cluster[1].etcfs(*words)
     expect(re.fullmatch(r" +\d+  \S+Z  n1        put     /why/a  by root \(0\)\n", plain), f"a pipe gets {plain!r}")
     whole = f"{plain[:-1]} for games ({UID})\n{SHOWN}"
-    expect((said := typed(cluster[1], *words)) == whole, f"a terminal gets {said!r}")
+    exact = re.sub(r"\S+Z", change["time"], whole, count=1)
+    expect((said := typed(cluster[1], *words, "--revisions")) == exact, f"a terminal gets {said!r}")
     expect((said := cluster[1].etcfs(*words, "-p")).startswith(whole + "--- /why/a"), f"-p prints {said!r}")
 
 

@@ -42,7 +42,7 @@ def _try_all_commands(cluster, node):
     for cwd, word, raw_meaning in _spellings(node.mount):
         said = shell(cwd, f"{BUILDDIR}/tests/support/resolve {word}")
         results = re.findall(r"(?:etcfs: (.*)\n)?(.*): (.*)\n", said)
-        expect(RAW | {"edit", "log", "apply --to"} < {command for _, command, _ in results}, said)
+        expect(RAW | {"edit", "log", "undo", "apply --to"} < {command for _, command, _ in results}, said)
         for note, command, key in results:
             meaning = raw_meaning if command in RAW else "file"
             if command == "sync add --as" and word.startswith("/etc/synced"):
@@ -68,6 +68,7 @@ def commands_act_on_the_file_that_was_named(cluster):
     for cwd, word, _ in _spellings(node.mount):
         said = shell(cwd, f"VISUAL='sed -i s/first/second/' etcfs edit {word}; etcfs log -p -n1 {word}")
         expect("+second" in said and load(node / KEY[1:]) == "second\n", f"edit and log of {word} in {cwd}: {said}")
+        expect("+first" in shell(cwd, f"etcfs undo --dry-run {word}"), f"undo of {word} in {cwd}")
         shell(cwd, f"etcfs restore --yes --at {before} {word}")
         expect(load(node / KEY[1:]) == "first\n", f"restore of {word} in {cwd}")
         script = f"etcfs lock {word} 'echo locked' || :; etcfs together $(dirname {word}) cat {word} || :"

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs log: chooses between the list of edits, the list of revisions, and the export to git. */
+#include <unistd.h>
+
+#include "cli/files/git_export.h"
+#include "cli/files/log.h"
+#include "cli/history/show_edits.h"
+
+enum { LOG_LIMIT_DEFAULT = 20 };
+
+static enum cli_exit log_show(const struct invocation *invocation, int64_t limit, bool *ret_has_any)
+{
+	bool is_for_person = isatty(STDOUT_FILENO) == 1 && !invocation->json;
+	if (invocation->edits || (is_for_person && !invocation->revisions)) {
+		AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(invocation, limit);
+		reader.request.profiles = invocation->argument_count == 0;
+		TRY_EXIT(edits_show(&reader, limit, ret_has_any));
+		if (!reader.is_unsupported)
+			return EXIT_OK;
+		if (invocation->edits)
+			return edit_reader_fail_unsupported();
+	}
+	return log_show_revisions(invocation, limit, ret_has_any);
+}
+
+static enum cli_exit command_log(const struct invocation *invocation, struct arena *arena)
+{
+	int64_t limit = LOG_LIMIT_DEFAULT;
+	bool has_any = false;
+	if (invocation->edits && (invocation->revisions || invocation->git != NULL))
+		return command_fail(EXIT_USAGE, "--edits cannot be combined with --revisions or --git");
+	if (invocation->git != NULL)
+		return git_export(invocation, arena);
+	if (invocation->patch && invocation->json)
+		return command_fail(EXIT_USAGE, "--patch and --json cannot be used together");
+	if (invocation->limit != NULL)
+		TRY_EXIT(command_number("--limit", invocation->limit, &limit));
+	TRY_EXIT(log_show(invocation, limit, &has_any));
+	if (has_any || invocation->argument_count == 0)
+		return EXIT_OK;
+	return command_fail(EXIT_NOT_FOUND, "the history contains no changes to %s",
+	                    invocation->account ?: invocation->arguments[0]);
+}
+
+const struct command cmd_log = {
+    .name = "log",
+    .suggested_for = {"history"},
+    .group = "History",
+    .summary = "show who changed what, newest first",
+    .usage = "[KEY]",
+    .arguments = {{.type = ARG_PATH_TO_READ, .optional = true, .names_account = true}},
+    .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_USERS, OPT_PATCH, OPT_EDITS, OPT_REVISIONS, OPT_GIT, OPT_LIMIT},
+    .run = command_log,
+    .help = "On a terminal, shows the last 20 edits at or below KEY (default: all keys): their revisions, time,\n"
+            "node, author, message and files. An edit is one etcfs command, or one person's changes on a mount\n"
+            "until they pause for 2 seconds or save a file again. To take one back, pass its revisions to\n"
+            "etcfs undo --edit. In a pipe and with --json, the default is --revisions instead.\n"
+            "\n"
+            "KEY can also be the path of a file on the mount. With --users, it shows changes to synced\n"
+            "accounts, and KEY is a user or group name. Clients on other machines appear as nobody.\n"
+            "\n"
+            "With --git, it exports the history of KEY to the branch etcfs of a bare git repository, with one\n"
+            "commit for each revision. DIR is created if it is missing, and only you can access it. Run the\n"
+            "command again to add the newer revisions. Owners and most permissions are not exported.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs log\n"
+            "  etcfs log --git /srv/etc.git\n"
+            "  etcfs log --users anna\n"
+            "  etcfs log -p ./site.conf\n"
+            "  etcfs log --limit 100 /nginx\n",
+};

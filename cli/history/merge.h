@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Takes an edit out of a file that may have changed again since. */
+#pragma once
+
+#include "cli/history/revert.h"
+
+/* All three versions exist. Sets either the file's wanted version, or its conflict. */
+enum cli_exit merge_file(const struct revert *revert, const struct file_versions *versions,
+                         struct revert_file *file) MUST_USE;

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The view of etcfs log that lists edits. */
+#pragma once
+
+#include "cli/history/reader.h"
+
+/* Prints at most `limit` edits. *ret_has_any: the path has a history. */
+enum cli_exit edits_show(struct edit_reader *reader, int64_t limit, bool *ret_has_any) MUST_USE;
+/* Prints the revisions, the time, the author and the messages. */
+void edit_print_heading(const struct edit_reader *reader, const struct edit *edit);
+/* "41-56", or "41" for a single revision. */
+const char *edit_name(const struct edit *edit, struct arena *arena);

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs undo: reverts one edit, and keeps all other changes. */
+#include "base/proto.h"
+#include "cli/common/message.h"
+#include "cli/files/account_keys.h"
+#include "cli/files/authors.h"
+#include "cli/files/checked.h"
+#include "cli/files/trees.h"
+#include "cli/history/conflicts.h"
+#include "cli/history/content.h"
+#include "cli/history/show_edits.h"
+#include "cli/history/undo_request.h"
+#include "cli/history/undo_select.h"
+#include "cli/sync/restore.h"
+#include "client/node/client.h"
+#include "client/terminal/table.h"
+#include "client/terminal/terminal.h"
+
+static enum cli_exit undo_print_file(const struct revert *revert, const struct revert_file *file)
+{
+	const struct revert_file *current = file->moved_from ?: file;
+	struct file_version wanted = file->wanted;
+	Etcfs__Control__TreeEntry labelled = *wanted.entry;
+	labelled.key = proto_data(file->key);
+	labelled.time = (char *)"(after the undo)";
+	labelled.revision = 0;
+	wanted.entry = &labelled;
+	if (current != file)
+		printf("renamed %s -> %s\n", table_escape(current->key, 0, revert->arena),
+		       table_escape(file->key, 0, revert->arena));
+	return content_print_difference(revert->invocation, &current->now, &wanted);
+}
+
+static enum cli_exit undo_print_plan(const struct revert *revert)
+{
+	puts("Undoing this edit makes these changes:");
+	for (size_t at = 0; at < revert->count; at++) {
+		const struct revert_file *file = &revert->files[at];
+		if (revert_changes(file) && (file_exists(&file->wanted) || !file->is_moved_away))
+			TRY_EXIT(undo_print_file(revert, file));
+	}
+	return command_flush();
+}
+
+static const char *undo_message(const struct revert *revert)
+{
+	struct arena *arena = revert->arena;
+	const Etcfs__Control__Change *change = revert->edit.changes[0];
+	const char *reason = revert->invocation->message ?: "";
+	const char *text = arena_format(arena, "%s%sUndo edit %s by %s on %s", reason, reason[0] != '\0' ? "\n" : "",
+	                                edit_name(&revert->edit, arena), author_name(change, arena), change->node);
+	return strlen(text) <= LIMIT_MESSAGE_BYTES ? text : reason;
+}
+
+static enum cli_exit undo_commit(const struct revert *revert, Etcfs__Control__ImportRequest *request,
+                                 const Etcfs__Control__ImportResponse **ret_response)
+{
+	struct invocation invocation = *revert->invocation;
+	bool keeps_messages;
+	if (!invocation.yes && !trees_asks_first(&invocation))
+		return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to undo this edit");
+	if (!invocation.yes && !terminal_confirm("Undo this edit?"))
+		return trees_declined();
+	TRY_EXIT(message_is_supported(&invocation, revert->arena, &keeps_messages));
+	if (keeps_messages)
+		invocation.message = undo_message(revert);
+	request->dry_run = false;
+	return client_ask(&invocation, "import", &request->base, revert->arena, ret_response);
+}
+
+static enum cli_exit undo_carry_out(const struct revert *revert)
+{
+	const struct invocation *invocation = revert->invocation;
+	struct trees_restored outcome = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT, .is_shown = true};
+	Etcfs__Control__ImportRequest request;
+	const Etcfs__Control__ImportResponse *response;
+	TRY_EXIT(undo_request_build(revert, &request));
+	request.dry_run = true;
+	TRY_EXIT(client_ask(invocation, "import", &request.base, revert->arena, &response));
+	if (response->n_changes != 0 && !invocation->json)
+		TRY_EXIT(undo_print_plan(revert));
+	if (response->n_changes == 0 && invocation->edit == NULL)
+		command_fail(EXIT_OK, "this edit has changed nothing; to undo an earlier one, find it with 'etcfs "
+		                      "log', and pass it to --edit");
+	/* The user's mistake may be a local edit that sync has held back. They should learn that before they answer. */
+	restore_warn_unpublished(invocation, "undo", invocation->argument_count != 0 ? revert->path : revert->top,
+	                         revert->arena);
+	if (response->n_changes != 0)
+		TRY_EXIT(checked_import(invocation, &request, revert->arena));
+	if (response->n_changes != 0 && !invocation->dry_run)
+		TRY_EXIT(undo_commit(revert, &request, &response));
+	outcome.response.at_revision = revert->edit.first - 1;
+	outcome.response.revision = response->revision;
+	outcome.response.changes = response->changes;
+	outcome.response.n_changes = response->n_changes;
+	trees_print_end_of_restore(invocation, &outcome, revert->arena);
+	return EXIT_OK;
+}
+
+static enum cli_exit command_undo(const struct invocation *invocation, struct arena *arena)
+{
+	AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(invocation, 1);
+	struct revert revert = {.invocation = invocation,
+	                        .arena = arena,
+	                        .path = scope_trim(proto_bytes(reader.request.path)),
+	                        .accounts = bytes_of_string(account_keys_top(arena))};
+	if (invocation->edit != NULL)
+		TRY_EXIT(undo_parse_range(invocation->edit, &revert.edit));
+	if (reader.request.path.len == 0 && (invocation->edit == NULL || invocation->argument_count != 0))
+		return command_fail(EXIT_USAGE,
+		                    "specify a PATH to undo its newest edit, or --edit with an edit from 'etcfs log'");
+	if (invocation->users && invocation->checks[0] != NULL)
+		return command_fail(EXIT_USAGE, "--users cannot be combined with --check");
+	TRY_EXIT(message_check(invocation, arena));
+	TRY_EXIT(trees_begin_change(invocation, arena, &revert.revision));
+	TRY_EXIT(undo_select(&revert, &reader));
+	if (!invocation->json)
+		edit_print_heading(&reader, &revert.edit);
+	TRY_EXIT(command_flush());
+	TRY_EXIT(revert_plan(&revert));
+	TRY_EXIT(conflicts_check(&revert));
+	return undo_carry_out(&revert);
+}
+
+const struct command cmd_undo = {
+    .name = "undo",
+    .suggested_for = {"revert", "rollback"},
+    .group = "History",
+    .summary = "undo one edit from the log, and keep later changes",
+    .usage = "[PATH]",
+    .arguments = {{.type = ARG_PATH_TO_CHANGE, .optional = true, .names_account = true}},
+    .options = {OPT_TIMEOUT, OPT_EDIT, OPT_CHECK, OPT_USERS, OPT_MESSAGE, OPT_DRY_RUN, OPT_YES},
+    .run = command_undo,
+    .help = "Undoes the newest edit at or below PATH, whoever made it: a save, a sed -i, an rm -r, a chown -R.\n"
+            "To undo an older one, find it with etcfs log PATH, and pass its revisions to --edit. Any range\n"
+            "works, and means the changes of its first author. Nothing outside PATH is changed.\n"
+            "\n"
+            "Only what that edit changed is reverted. Later changes stay, even in other lines of the same\n"
+            "text file, except that sudo rules, SSH keys and accounts are never merged. If a later change is\n"
+            "in the way, nothing is changed, and the command names the files and their authors.\n"
+            "\n"
+            "It shows the author and the diff, and asks first; without a terminal, pass --yes. The undo is\n"
+            "atomic, and is itself an edit, so running the command twice brings the change back. With --users,\n"
+            "it works on the synced accounts, and PATH is a user or group name.\n"
+            "\n"
+            "Examples\n"
+            "  etcfs undo /nginx/nginx.conf\n"
+            "  etcfs undo --dry-run /nginx\n"
+            "  etcfs undo --edit 41-56\n"
+            "  etcfs undo --edit 41-56 /nginx/sites\n",
+};

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/history/undo_select.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/proto.h"
+#include "cli/common/tree_client.h"
+#include "cli/history/file_role.h"
+#include "cli/history/show_edits.h"
+#include "client/local/synced.h"
+#include "client/terminal/table.h"
+
+enum { SKIPPED_EVENTS_MAX = 20000 /* An etcd client that keeps rewriting its keys must not make us read forever. */ };
+
+enum cli_exit undo_parse_range(const char *text, struct edit *edit)
+{
+	char *rest;
+	edit->first = strtoll(text, &rest, 10);
+	edit->last = *rest == '-' ? strtoll(rest + 1, &rest, 10) : edit->first;
+	if (*rest != '\0' || edit->first <= 0 || edit->first > edit->last)
+		return command_fail(
+		    EXIT_USAGE,
+		    "invalid --edit '%s'; expected a range of revisions from 'etcfs log' (41-56), or a single revision",
+		    text);
+	return EXIT_OK;
+}
+
+static const char *path_quote(struct bytes path, struct arena *arena)
+{
+	return path.size != 0 ? synced_quote(arena_dup_string(arena, path), arena) : "/";
+}
+
+/* A save that has changed nothing still counts, or a script that undoes its own save could take back somebody's older
+ * edit. The times of directories do not count, because an import sets them in an extra revision. */
+static bool select_is_wanted(const struct revert *revert, const struct net *net)
+{
+	bool wants_any_role = file_role_of(revert->path) != FILE_ORDINARY;
+	for (const struct net_file *file = net->files; file < net->files + net->count; file++) {
+		if (file_exists(&file->after) && S_ISDIR(file->after.entry->mode) &&
+		    file_is_same(&file->before, &file->after))
+			continue;
+		if (revert_may_change(revert, file) && (wants_any_role || file_role_of(file->key) == FILE_ORDINARY))
+			return true;
+	}
+	return false;
+}
+
+static enum cli_exit select_newest(struct revert *revert, struct edit_reader *reader)
+{
+	reader->request.before = revert->revision + 1;
+	for (size_t skipped = 0; skipped < SKIPPED_EVENTS_MAX;) {
+		AUTO_ARENA struct arena arena = {0};
+		bool is_whole;
+		TRY_EXIT(edit_reader_next(reader, &revert->edit));
+		struct edit edit = revert->edit;
+		if (edit.count == 0)
+			return EXIT_OK;
+		TRY_EXIT(edit_reader_complete(reader, &edit, EDIT_EVENTS_MAX, &arena, &is_whole));
+		const struct net net = net_of(edit.changes, edit.count, &arena);
+		if (!is_whole || select_is_wanted(revert, &net))
+			return EXIT_OK;
+		for (size_t at = 0; at < edit.count; at++)
+			skipped += edit.changes[at]->n_events;
+	}
+	return command_fail(
+	    EXIT_FAILED, "the last %d changes under %s contain nothing to undo; name the file itself, or pass --edit",
+	    SKIPPED_EVENTS_MAX, path_quote(revert->path, revert->arena));
+}
+
+/* Returns the other end if a rename has brought the file into the path or taken it out, and otherwise nothing. When the
+ * path is a single file, most saves involve such a rename, of a temporary file or to a backup. Those do not count. */
+static struct bytes select_find_crossing(const struct revert *revert, const struct net_file *file)
+{
+	for (const struct key_edit *step = file->history.edits; step <= net_last_edit(file); step++) {
+		struct bytes other = proto_bytes(step->event->operation->other_key);
+		if (other.size == 0 || scope_holds(revert->path, other))
+			continue;
+		bool is_save = file_exists(&file->before) && file_exists(&file->after) &&
+		               (event_deletes(step->event) || event_renames_temporary_file(step->event));
+		if (!is_save)
+			return other;
+	}
+	return BYTES_NONE;
+}
+
+static enum cli_exit select_check_renames(const struct revert *revert, const struct net *net)
+{
+	struct arena *arena = revert->arena;
+	struct bytes cover = revert->path, inside = BYTES_NONE, outside = BYTES_NONE;
+	for (const struct net_file *file = net->files; file < net->files + net->count; file++) {
+		struct bytes other = select_find_crossing(revert, file);
+		if (other.size == 0 || scope_holds(cover, other))
+			continue;
+		cover = key_common_path(cover, other);
+		inside = file->key;
+		outside = other;
+	}
+	if (outside.size == 0)
+		return EXIT_OK;
+	const char *name = edit_name(&revert->edit, arena);
+	return command_fail(EXIT_FAILED,
+	                    "nothing was changed, because edit %s has a rename between %s and %s, which is outside the "
+	                    "path; to cover both, run: etcfs undo --edit %s %s",
+	                    name, table_escape(inside, 0, arena), table_escape(outside, 0, arena), name,
+	                    path_quote(cover, arena));
+}
+
+static enum cli_exit select_fail_compacted(const struct revert *revert)
+{
+	return command_fail(EXIT_FAILED,
+	                    "cannot undo edit %s, because the history before it has been compacted; get the old files "
+	                    "with 'etcfs restore --from BACKUP'",
+	                    edit_name(&revert->edit, revert->arena));
+}
+
+static enum cli_exit select_check_versions(const struct revert *revert, const struct net_file *file)
+{
+	for (const struct key_edit *step = file->history.edits; step <= net_last_edit(file); step++) {
+		const Etcfs__Control__TreeEntry *before = step->event->before, *after = step->event->after;
+		if (before == NULL || after == NULL)
+			return select_fail_compacted(revert);
+		if ((before->too_old && !before->leased) || (after->too_old && !after->leased)) {
+			tree_say_too_old(file->key, revert->arena);
+			return EXIT_FAILED;
+		}
+	}
+	return EXIT_OK;
+}
+
+static enum cli_exit select_check(struct revert *revert, const struct edit_reader *reader)
+{
+	struct edit *edit = &revert->edit;
+	const char *name = edit_name(edit, revert->arena);
+	bool is_whole;
+	TRY_EXIT(edit_reader_complete(reader, edit, EDIT_EVENTS_MAX, revert->arena, &is_whole));
+	if (!is_whole || (edit->lacks_start && !reader->is_at_start))
+		return command_fail(EXIT_FAILED, "edit %s spans too many changes to undo; choose a smaller directory",
+		                    name);
+	if (edit->lacks_start)
+		return command_fail(EXIT_FAILED,
+		                    "cannot undo edit %s, because its beginning may have been compacted; if 'etcfs log "
+		                    "-p' shows all of it, pass --edit %s",
+		                    name, name);
+	const struct net net = net_of(edit->changes, edit->count, revert->arena);
+	for (size_t at = 0; at < net.count; at++)
+		TRY_EXIT(select_check_versions(revert, &net.files[at]));
+	return select_check_renames(revert, &net);
+}
+
+enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
+{
+	struct edit *edit = &revert->edit;
+	const char *path = revert->invocation->account ?: path_quote(revert->path, revert->arena);
+	bool has_range = edit->first != 0;
+	if (edit->last > revert->revision)
+		return command_fail(EXIT_FAILED, "revision %" PRId64 " is in the future; the latest is %" PRId64,
+		                    edit->last, revert->revision);
+	/* Revision 1 is the empty store, so there is no state before it. */
+	if (edit->first == 1 && edit->last > 1)
+		edit->first = 2;
+	TRY_EXIT(has_range ? edit_reader_range(reader, edit->first, edit->last, edit) : select_newest(revert, reader));
+	if (reader->is_unsupported)
+		return edit_reader_fail_unsupported();
+	if (edit->first != 0 && edit->first <= reader->history_start.revision)
+		return select_fail_compacted(revert);
+	if (edit->count != 0)
+		return select_check(revert, reader);
+	if (has_range)
+		return command_fail(
+		    EXIT_NOT_FOUND,
+		    "the first author of edit %s changed nothing under %s in it; choose an edit from 'etcfs log'",
+		    edit_name(edit, revert->arena), path);
+	return command_fail(EXIT_NOT_FOUND, "the history contains no edit of %s to undo", path);
+}

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Selects the edit for etcfs undo, and refuses one that cannot be undone completely and within the path. */
+#pragma once
+
+#include "cli/history/reader.h"
+#include "cli/history/revert.h"
+
+/* Parses --edit into the first and last revision of an edit. EXIT_USAGE. */
+enum cli_exit undo_parse_range(const char *text, struct edit *edit) MUST_USE;
+/* Reads revert->edit: the parsed range if there is one, and otherwise the newest edit. It borrows from the reader. */
+enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader) MUST_USE;

@@ -1,0 +1,245 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""etcfs undo takes back one edit, and keeps everything else."""
+
+import itertools
+import json
+import os
+import random
+import re
+
+from edits import VIM, File, Team, differences, snapshot
+from lib.harness import expect, load, sh
+from lib.runner import run
+from lib.users import User
+from terminal import typed
+
+TREE = "for d in a b c; do mkdir $d; for f in $(seq 0 9); do seq -f line%g 20 >$d/$f; done; done; chmod 640 a/*"
+SMALL = "mkdir sub; seq 9 | tee f g sub/h"
+
+
+def _expect_undone(team, start, mistake, later):
+    """The result must be what the later script would have made without the mistake. It may be a pair of scripts: the
+    one that runs after the mistake, and its equivalent without it."""
+    later, equivalent = (later, later) if isinstance(later, str) else later
+    team.begin(start)
+    team.edit(mistake)
+    edit = team.edits()[0]
+    team.edit(later, node=2)
+    before = team.revision()
+    team.undo("--edit", f"{edit['first_revision']}-{edit['last_revision']}")
+    model = team.folder / team.key[1:]
+    model.mkdir()
+    sh(f"umask 022; {start}; {equivalent}", cwd=model)
+    team.expect_files(snapshot(model), mistake)
+    expect(team.revision() == before + 1, "the undo is one revision")
+
+
+def _expect_refused(team, words, *reasons, status=1):
+    before = team.revision()
+    said = team.undo(*words, status=status).replace(f"{team.key}/", "")
+    expect(all(reason in said for reason in reasons) and team.revision() == before, f"{reasons}: {said}")
+    return said
+
+
+def four_mistakes_are_undone_and_later_edits_stay(team):
+    for mistake in (f"{VIM} -c 3s/line/typo/ -c wq a/1", "sed -i 3s/line/typo/ */*", "rm -r c", "chown -R 5:60 ."):
+        _expect_undone(team, TREE, mistake, "sed -i 15s/line/later/ a/1; echo later >>b/2; echo new >b/new")
+
+
+def only_what_the_edit_changed_is_reverted(team):
+    for mistake, later in (
+            ("echo bad >f", "chmod 600 f"), ("chmod 666 f", "echo later >f; chown 5 f"), ("chown 5 f", "chgrp 60 f"),
+            ("mv f renamed", ("echo later >renamed", "echo later >f")),
+            ("mv sub renamed", ("echo later >renamed/h", "echo later >sub/h")),
+            ("mv f g", "echo later >sub/h"), ("rm f; mkdir f; touch f/new", "rm g"), ("rm -r sub; touch sub", "rm g"),
+            ("ln -sf g f; mkfifo pipe", "echo later >g"), ("setfacl -m u:5:rw f", "echo later >f"),
+            ("chmod 700 sub", "chmod 664 sub/h"), ("sed -i '1s/$/x/;5s/$/x/' f", "sed -i '1s/x//;9d' f"),
+            ("cp f f~; sed -i 1d f", "echo later >f~; echo later >>f")):
+        _expect_undone(team, SMALL, mistake, later)
+
+
+def attributes_links_and_plain_keys_come_back(team):
+    team.begin("echo 1 >f; ln f link; setfattr -n user.a -v 1 f; etcfs put $KEY/implicit/key 1")
+    start = snapshot(team.top)
+    for mistake in ("chown -R 5 .", "rm -r f link implicit", "rm implicit/key", "mv implicit other",
+                    "etcfs del -r $KEY", "etcfs put $KEY/implicit/key 2", "etcfs put $KEY/new/key 1"):
+        team.edit(mistake)
+        team.undo(team.key)
+        team.expect_files(start, mistake)
+        expect((team.top / "f").samefile(team.top / "link"), f"the hard link has survived {mistake}")
+    mistake = team.edit("setfattr -x user.a f; setfattr -n user.b -v 2 f")
+    team.edit("setfattr -n user.c -v 3 f")
+    team.undo("--edit", mistake)
+    expect(snapshot(team.top)["f"].xattrs == {"user.a": b"1", "user.c": b"3"}, "each attribute is reverted by itself")
+
+
+def a_conflict_changes_nothing(team):
+    start = rf"{SMALL} sudoers authorized_keys shadow; printf '\0' | cat f - >binary; sed '5c ssh-rsa AAAA' f >keys"
+    unmerged = [(f"sed -i 1d {name}", f"echo x >>{name}", f"{name} was changed later, and")
+                for name in ("sudoers", "authorized_keys", "shadow", "keys", "binary")]
+    for mistake, later, reason in (
+            ("sed -i s/5/a/ f", "sed -i s/a/b/ f", "f was changed later in the same"), *unmerged,
+            ("echo bad >f", "rm f", "f was removed"), ("rm f", "echo new >f", "f was created again"),
+            ("echo 1 >new", "echo 2 >new", "new would be removed"), ("echo 1 >new", "mv new old", "new was renamed"),
+            ("mkdir new", "touch new/file", "new/file was added"), ("rm sub/h", "rmdir sub", "sub/ was removed"),
+            ("mv f new", "touch f", "f was created again"), ("rm f", "mkdir f", "f/ was created later"),
+            ("chmod 666 f", "chmod 600 f", "f had its mode"), ("chmod 600 f", "echo secret >f", "f has later content"),
+            ("chmod 700 sub", "echo secret >sub/new", "sub/new has later content"),
+            ("mkdir -m 700 safe; mv f safe", "echo secret >safe/f", "safe/f has later content")):
+        team.begin(start)
+        revisions = team.edit(f"{mistake}; echo bad >g")
+        team.edit(later, node=2)
+        _expect_refused(team, ["--edit", revisions], f"conflict: {reason}", " on n2 (revision", "etcfs restore --at")
+    team.undo("--edit", revisions, f"{team.key}/g")
+    expect(load(team.top / "g").startswith("1\n") and not (team.top / "f").exists(), "a part can be undone")
+
+
+def a_range_means_its_first_author(team):
+    team.begin(SMALL)
+    other = team[2] / team.key[1:]
+    revisions = team.edit(f"sed -i 1s/$/a/ f; sed -i 5s/$/b/ {other}/f {other}/g; sed -i 9s/$/c/ f; etcfs del ./sub/h")
+    _expect_refused(team, ["--edit", revisions, f"{team.key}/g"], "changed nothing under", status=3)
+    team.undo("--edit", revisions)
+    expect(load(team.top / "f") == load(team.top / "g") == load(team.top / "sub/h").replace("5", "5b"), "only b stays")
+    expect("nothing to do" in team.undo("--edit", revisions), "it has been undone already")
+
+
+def nothing_outside_the_path_changes(team):
+    for mistake, name in (("mv f sub/f", "sub"), ("mv sub/h h", "sub"), ("mv f g", "g"), ("mv sub new", "new/h")):
+        team.begin(SMALL)
+        start = snapshot(team.top)
+        team.edit(mistake)
+        said = _expect_refused(team, [f"{team.key}/{name}"], "outside the path")
+        team.undo(*said.split("run: etcfs undo")[1].split())
+        team.expect_files(start, mistake)
+    team.edit("sed -i 1d f")
+    team.undo("--edit", typed(team[1], "log", f"{team.key}/f").split()[0])
+    team.expect_files(start, "the range from a file's log leaves no temporary file")
+    team.edit("rm -r sub")
+    _expect_refused(team, [f"{team.key}/sub/h"], "directory sub no longer exists")
+
+
+def editors_files_and_leased_keys_are_left_alone(team):
+    team.begin("echo good >f; echo open >.f.swp")
+    for script in ("echo bad >f; rm .f.swp", "echo open >.g.swp", "touch .", "etcfs put --ttl 1h $KEY/leased 1"):
+        team.edit(script)
+    team.undo(team.key)
+    expect(load(team.top / "f") == "good\n" and sorted(os.listdir(team.top)) == [".g.swp", "f", "leased"], "only f")
+    team.edit("sed -i s/absent/x/ f")
+    _expect_refused(team, [team.key], "this edit has changed nothing", status=0)
+
+
+def it_shows_the_edit_and_asks(team):
+    team.begin("echo good >f")
+    team.edit("echo bad >f", node=2)
+    node, revision = team[1], team.revision()
+    expect("pass --yes" in node.etcfs("undo", team.key, status=1), "a script must agree explicitly")
+    expect("-bad\n+good\n" in node.etcfs("undo", "--dry-run", team.key), "a dry run shows the diff")
+    typed(node, "undo", team.key, answer="n", status=1)
+    _expect_refused(team, ["--check", f"grep -q bad {team.top}/f", team.key], "the check")
+    User(node).is_refused("etcfs", "undo", "--yes", team.key)
+    expect(team.revision() == revision, "nothing has changed so far")
+    said = typed(node, "undo", "-m", "Typo", "--check", f"grep -q good {team.top}/f", team.key, answer="y")
+    expect(re.search(r"(?s)n2  root for uid.*-bad\n\+good\n.*\[y/N\]", said), said)
+    expect(re.fullmatch(rf"Typo\nUndo edit \S*{revision} by root for uid \d+ on n2", team.edits()[0]["message"]), said)
+    expect(json.loads(team.undo("--json", team.key))["changes"][0]["key"] == f"{team.key}/f", "JSON names the file")
+
+
+def it_commits_only_if_the_files_are_as_shown(team):
+    for mistake, late, status in (("echo bad >f", "echo late >f", 1), ("rm f", "echo late >f", 1),
+                                  ("mkdir new", "touch new/late", 1), ("mv f new", "rm new", 1),
+                                  ("chmod 700 sub", "echo secret >sub/late", 1), ("rm sub/h", "rmdir sub", 1),
+                                  ("rm f; touch new", "mkdir f", 1), ("rm f; touch new", "echo late | tee g late", 0)):
+        team.begin(SMALL)
+        team.edit(mistake)
+        typed(team[1], "undo", team.key, answer="y", status=status, meanwhile=lambda: team.edit(late, node=2))
+        expect(team.edits()[0]["node"] == ("n2" if status else "n1"), f"{mistake}, and then {late}")
+    expect(sorted(os.listdir(team.top)) == ["f", "g", "late", "sub"], "unrelated changes are no obstacle")
+
+
+def other_questions_do_not_cover_later_changes_either(team):
+    for command, late in itertools.product(("at", "from", "import", "apply"), ("echo revoked >g", "rm g")):
+        team.begin("echo 1 | tee f g; cp -a . $HOME$KEY.copy; etcfs backup $HOME$KEY.backup")
+        saved = f"{team.folder}{team.key}"
+        words = {"at": ["restore", "--at", team.revision()], "from": ["restore", "--from", f"{saved}.backup"]}.get(
+            command, [command, "--delete", f"{saved}.copy", "--to"])
+        # A restore from a backup does not even send the files that were unchanged at first.
+        team.edit("echo bad | tee f extra" + (" g" if command == "from" else ""), node=2)
+        said = typed(team[1], *words, team.key, answer="y", status=1, meanwhile=lambda: team.edit(late, node=2))
+        expect("/g in the meantime" in said and load(team.top / "f") == "bad\n", said)
+        expect(command != "at" or re.search(r"undoes changes by root for uid \d+ on n2 \(revision \d+\)\n", said), said)
+
+
+def mistaken_commands_get_advice(team):
+    for word, meant in (("revert", "undo"), ("rollback", "undo"), ("history", "log")):
+        expect(f"did you mean {meant}?" in team[1].etcfs(word, status=2), word)
+    _expect_refused(team, [], "specify a PATH", status=2)
+    for text in ("0", "-3", "3-", "5-4", "3..4", "x"):
+        _expect_refused(team, [f"--edit={text}"], "invalid --edit", status=2)
+    _expect_refused(team, ["--edit", "9" * 30], "in the future")
+    _expect_refused(team, ["/never"], "no edit of /never", status=3)
+
+
+def _random_edit(chance, files, number):
+    """A script that changes up to three different files, or one directory."""
+    directories = [name for name, file in sorted(files.items()) if file.content is None]
+    names = [name for name, file in sorted(files.items()) if file.content is not None]
+    if len(names) < 3 or len(directories) < 2:
+        return f"mkdir d{number}; seq 20 | tee d{number}/a d{number}/b f{number}"
+    if chance.random() < 0.25:
+        name = chance.choice(directories[1:])
+        return chance.choice([f"rm -r {name}", f"mv {name} d{number}", f"chown -R {number} {name}"])
+    steps = []
+    for at, name in enumerate(chance.sample(names, chance.randint(1, 3))):
+        new = f"{chance.choice(directories)}/f{number}-{at}"
+        steps.append(chance.choice([
+            f"sed -i {chance.randint(1, 20)}s/$/-{number}/ {name}", f"echo {number} >>{name}", f"rm {name}",
+            f"mv {name} {new}", f"seq 20 >{new}", f"chmod {files[name].mode & 0o777 ^ 0o44:o} {name}",
+            f"chgrp {number} {name}", f"setfattr -n user.{chance.choice('ab')} -v v{number} {name}"]))
+    return "; ".join(steps)
+
+
+def _changed_parts(before, after):
+    return {(name, part) for name, (old, new) in differences(before, after).items() for part in File._fields
+            if not old or not new or getattr(old, part) != getattr(new, part)}
+
+
+def random_edits_are_undone_exactly(team):
+    """SEED=N and EDITS=N try others."""
+    chance, history, outcomes = random.Random(os.environ.get("SEED", "1")), [], set()
+    team.begin(":")
+    for number in range(100, 100 + int(os.environ.get("EDITS", 30))):
+        before = snapshot(team.top)
+        script = _random_edit(chance, before, number)
+        revisions, after = team.edit(script, node=chance.randint(1, 2)), snapshot(team.top)
+        for wanted in (before, after):
+            team.undo(team.key)
+            team.expect_files(wanted, script)
+        history.append((revisions, _changed_parts(before, after)))
+        if number % 2:
+            revisions, parts = chance.choice(history[-6:-1])
+            said = team.undo("--edit", revisions, status=None)
+            outcomes.add(is_conflict := "conflict: " in said)
+            changed = _changed_parts(after, snapshot(team.top))
+            expect(not changed if is_conflict else changed <= parts and "etcfs: " not in said, f"{changed}: {said}")
+    expect(outcomes == {True, False}, "some older edits were undone, and some had conflicts")
+
+
+def a_partly_compacted_edit_is_refused(team):
+    team.begin(SMALL)
+    revisions = team.edit("rm f g sub/h")
+    team[1].etcfs("compact", team.revision() - 1)
+    for words in ([team.key], ["--edit", revisions], [f"{team.key}/sub"]):
+        _expect_refused(team, words, "compacted")
+    expect("(before: unknown)" in typed(team[1], "log", "-p", team.key), "the log names no revision to restore")
+
+
+if __name__ == "__main__":
+    run(Team(), four_mistakes_are_undone_and_later_edits_stay, only_what_the_edit_changed_is_reverted,
+        attributes_links_and_plain_keys_come_back, a_conflict_changes_nothing, a_range_means_its_first_author,
+        nothing_outside_the_path_changes, editors_files_and_leased_keys_are_left_alone, it_shows_the_edit_and_asks,
+        it_commits_only_if_the_files_are_as_shown, other_questions_do_not_cover_later_changes_either,
+        mistaken_commands_get_advice, random_edits_are_undone_exactly, a_partly_compacted_edit_is_refused,
+        needs=["vim.tiny", "setfacl", "setfattr"],
+        essential=[four_mistakes_are_undone_and_later_edits_stay, it_shows_the_edit_and_asks])

@@ -1,0 +1,77 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""etcfs undo on synced files and accounts, and changes that are made while a command of sync waits for its answer."""
+
+import shlex
+import subprocess
+
+from lib.harness import expect, scaled
+from lib.runner import run
+from lib.synced import Site
+
+
+def _revision(site):
+    return site[1].status()["revision"]
+
+
+def an_undo_passes_the_checks_and_keeps_the_owner(site):
+    with site.machines(1) as (m1,):
+        m1.sh("mkdir app; seq 9 >app/f; echo 1 >app/g; chgrp redis app/f; chmod 640 app/f; "
+              "etcfs sync add --yes /etc/app --check 'test ! -e /etc/strict || grep -q bad /etc/app/f'; "
+              "sed -i 1s/1/bad/ app/f; etcfs sync push /etc/app")
+        undo, owner = f"etcfs undo --yes --edit {_revision(site)} /etc/app", m1.owner("app/f")
+        m1.sh("echo later >>app/f; etcfs sync push /etc/app; touch strict")
+        expect("so nothing was changed" in m1.sh(undo, status=1), "the path's check applies")
+        said = m1.sh(f"rm strict; echo unpublished >app/g; {undo}")
+        expect("/etc/app/g has a local change" in said, said)
+        m1.serve()
+        m1.wait_for("app/f", m1.sh("seq 9; echo later"))
+        expect(m1.owner("app/f") == owner, "the file keeps its group")
+
+
+def an_undo_goes_through_the_stages_of_a_rollout(site):
+    with site.syncing(1, "mkdir app; echo 1 >app/f") as (m1,):
+        m1.sh("etcfs put /app/f 2; etcfs rollout plan --stages 1,all --bake 1h /app")
+        said = m1.sh("etcfs undo --yes /")
+        expect("+++ /app/f" in said and "etcfs rollout promote" in said, f"the plan itself is not undone: {said}")
+        m1.sh("etcfs rollout promote --all /app; etcfs rollout plan --remove /app")
+
+
+def a_deleted_account_comes_back(site):
+    with site.machines(1) as (m1,):
+        m1.sh("groupadd team; useradd -G team anna; useradd bert; etcfs sync add --yes --users; "
+              "gpasswd -d anna team; etcfs sync push --yes --users")
+        leave = f"etcfs undo --yes --edit {_revision(site)}"
+        m1.sh("userdel anna; etcfs sync push --yes --users; usermod -c later bert; etcfs sync push --yes --users")
+        expect("a user who does not exist" in m1.sh(leave, status=1), "no membership is left for a future anna")
+        m1.sh(f"etcfs undo --yes --users anna; {leave}; etcfs sync pull --yes --users")
+        expect("team" in m1.sh("id anna") and ":later:" in m1.text("passwd"), m1.text("passwd"))
+
+
+def _expect_late_change_stops(machine, command, late):
+    with machine.begin(f"script -qefc {shlex.quote(command)} /dev/null", stdin=subprocess.PIPE,
+                       stdout=subprocess.PIPE) as process:
+        said = ""
+        while not said.endswith("[y/N] ") and (more := process.stdout.read(1)):
+            said += more
+        machine.sh(late)
+        said += process.communicate("y\n", scaled(30))[0]
+    expect(process.returncode == 1 and "in the meantime" in said, f"{command}: {said}")
+
+
+def an_answer_covers_only_what_was_shown(site):
+    with site.machines(2) as (m1, m2):
+        m1.sh("mkdir app; echo 1 | tee app/f app/g app/h; etcfs sync add /etc/app; echo 1 >app/extra")
+        _expect_late_change_stops(m1, "etcfs sync pull /etc/app", "echo late >app/f")
+        _expect_late_change_stops(m1, f"etcfs restore --local --at {_revision(site)} /etc/app", "echo late >app/g")
+        m1.sh("rm app/h")
+        _expect_late_change_stops(m1, "etcfs sync push /etc/app", "etcfs put /app/f revoked")
+        m2.sh("mkdir app; echo 2 >app/f")
+        _expect_late_change_stops(m2, "etcfs sync add /etc/app", "echo late >app/g")
+        expect({m1.text("app/f"), m1.text("app/g"), m2.text("app/g")} == {"late\n"}, "the late edits stay")
+        expect(site[1].etcfs("get", "/app/f") == "revoked", "so does the one in the cluster")
+
+
+if __name__ == "__main__":
+    run(Site(1), an_undo_passes_the_checks_and_keeps_the_owner, an_undo_goes_through_the_stages_of_a_rollout,
+        a_deleted_account_comes_back, an_answer_covers_only_what_was_shown, needs=["unshare", "script", "useradd"])
