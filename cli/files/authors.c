@@ -25,7 +25,8 @@ static int user_compare(const Etcfs__Control__Author *one, const Etcfs__Control_
 
 int author_compare(const Etcfs__Control__Change *one, const Etcfs__Control__Change *other)
 {
-	return strcmp(one->node, other->node) ?: user_compare(one->author, other->author) ?: user_compare(one->login, other->login);
+	int order = strcmp(one->node, other->node) ?: user_compare(one->author, other->author);
+	return order ?: user_compare(one->login, other->login);
 }
 
 static const char *user_name(const Etcfs__Control__Author *user, struct arena *arena)

@@ -64,7 +64,7 @@ bool session_is_private(const struct session *session, const struct name *name, 
 enum cli_exit session_confirm_private(struct session *session) MUST_USE;
 /* A digest of both versions of every file at or below `below` whose sides differ. */
 struct bytes session_digest(const struct round *look, const char *below, struct arena *arena);
-/* Call this with a new dry run after a question. It fails unless that still has the digest of the one that was shown. */
+/* Call this with a new dry run after a question. It fails unless that still has the digest of the preview. */
 enum cli_exit session_check_shown(const struct round *look, const char *below, struct bytes shown) MUST_USE;
 /* Repeats the last round, a dry run, and makes that check. */
 enum cli_exit session_look_again(struct session *session) MUST_USE;
