@@ -292,7 +292,7 @@ static void complete_give_up(int signal)
 /* Errors would damage the prompt, and so would a question for a password. */
 static void complete_be_quiet(struct invocation *invocation)
 {
-	const struct itimerval limit = {.it_value.tv_usec = COMPLETE_MS_MAX * 1000};
+	const struct itimerval limit = {.it_value.tv_usec = COMPLETE_MS_MAX * 1000L};
 	int nowhere = open("/dev/null", O_RDWR | O_CLOEXEC);
 	if (nowhere < 0 || dup2(nowhere, STDERR_FILENO) < 0 || dup2(nowhere, STDIN_FILENO) < 0)
 		_exit(EXIT_FAILED);

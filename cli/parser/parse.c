@@ -103,7 +103,7 @@ static enum cli_exit command_read_option(struct command_words *words, struct inv
 static enum cli_exit command_is_argument(const struct command *command, const char *word, bool *ret_is)
 {
 	const char *nearest = NULL;
-	bool takes = command != NULL && command->run != NULL && command_arguments_max(command) != 0;
+	bool takes = command->run != NULL && command_arguments_max(command) != 0;
 	const struct command *below = takes ? command_find(command, word, &nearest) : NULL;
 	if (takes && below == NULL && nearest != NULL && strchr(word, '/') == NULL)
 		return command_fail(EXIT_USAGE,
@@ -116,6 +116,8 @@ static enum cli_exit command_is_argument(const struct command *command, const ch
 static enum cli_exit command_read_argument(struct command_words *words, struct invocation *invocation)
 {
 	const char *word = words->argv[words->at++];
+	if (words->command == NULL)
+		return command_descend(word, &words->command);
 	bool is_argument = !command_has_below(words->command) || invocation->argument_count != 0;
 	enum cli_exit status = is_argument ? EXIT_OK : command_is_argument(words->command, word, &is_argument);
 	if (status != EXIT_OK || !is_argument)
