@@ -85,6 +85,7 @@ libcli_a_SOURCES = \
 	cli/keys/listing.c cli/keys/listing.h \
 	cli/keys/lock.c \
 	cli/keys/reload.c cli/keys/reload.h \
+	cli/keys/reload_changes.c cli/keys/reload_changes.h \
 	cli/keys/reload_report.c cli/keys/reload_report.h \
 	cli/keys/show_changes.c cli/keys/show_changes.h \
 	cli/keys/show_keys.c \
@@ -122,6 +123,8 @@ libcli_a_SOURCES = \
 	cli/rollout/staged.c cli/rollout/staged.h \
 	cli/rollout/tally.c cli/rollout/tally.h \
 	cli/rollout/verdict.c cli/rollout/verdict.h \
+	cli/service/service.c \
+	cli/service/units.c cli/service/units.h \
 	cli/sync/add.c \
 	cli/sync/change.c \
 	cli/sync/diff.c cli/sync/diff.h \

@@ -9,6 +9,7 @@ libclient_a_SOURCES = \
 	client/local/preview.c client/local/preview.h \
 	client/local/reload.c client/local/reload.h \
 	client/local/secrets.c client/local/secrets.h \
+	client/local/services.c client/local/services.h \
 	client/local/shell.c client/local/shell.h \
 	client/local/sudoers.c client/local/sudoers.h \
 	client/local/suspect.c client/local/suspect.h \
@@ -30,3 +31,11 @@ libclient_a_SOURCES = \
 	client/terminal/table.c client/terminal/table.h \
 	client/terminal/terminal.c client/terminal/terminal.h
 CLIENT_LIBS = libclient.a $(BACKUP_LIBS) libobject.a $(TLS_LIBS) $(CONTROL_LIBS) $(HTTP_PARSER_LIBS)
+
+# The script as a C string, without its comments.
+BUILT_SOURCES += client/local/reload_unit.inc
+CLEANFILES += client/local/reload_unit.inc
+EXTRA_DIST += client/local/reload_unit.sh
+client/local/reload.$(OBJEXT): client/local/reload_unit.inc
+client/local/reload_unit.inc: client/local/reload_unit.sh
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) -e '/^#/d' -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' $< >$@

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/proto.h"
+#include "base/visible.h"
 #include "cli/cluster/show_observers.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
@@ -149,6 +151,39 @@ static enum cli_exit health_ask(const struct invocation *invocation, struct aren
 	return EXIT_OK;
 }
 
+static void health_print_check(const char *machine, const Etcfs__Control__Followed *followed, struct arena *arena)
+{
+	printf("\n%s: %s\n", visible_string(machine, arena), visible_string(followed->reason, arena));
+	char *rest = followed->output[0] != '\0' ? arena_format(arena, "%s", followed->output) : NULL;
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
+		printf("  | %s\n", visible_string(line, arena));
+}
+
+/* Findings are public, so they lack the output of the services' checks. This adds it for those who may see rollouts.
+ * No member has reached the revision in the request, so each answers with what it already knows. */
+static void health_print_checks(const struct invocation *invocation, const Etcfs__Control__Health *health,
+                                struct arena *arena)
+{
+	const Etcfs__Control__RolloutRequest request = {
+	    .base = PROTO_BASE(etcfs__control__rollout_request), .id = 1, .revision = INT64_MAX};
+	const Etcfs__Control__RolloutResponse *response;
+	bool has_failed = false;
+	for (size_t at = 0; at < health->n_findings; at++)
+		has_failed |= strcmp(health->findings[at]->name, "check_failed") == 0;
+	if (!has_failed || client_try(invocation, "rollout", &request.base, arena, &response) != ERR_OK)
+		return;
+	for (size_t at = 0, shown = 0; at < response->n_machines; at++) {
+		const Etcfs__Control__Machine *machine = response->machines[at];
+		for (size_t path = 0; machine->report != NULL && path < machine->report->n_paths; path++) {
+			const Etcfs__Control__Followed *followed = machine->report->paths[path];
+			if (followed->by == ETCFS__CONTROL__FOLLOWED_BY__watch &&
+			    followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed &&
+			    shown++ < HEALTH_ALIKE_MAX)
+				health_print_check(machine->name, followed, arena);
+		}
+	}
+}
+
 /* As a monitoring plug-in, it also says on standard output why it cannot tell. */
 static enum cli_exit command_health(const struct invocation *invocation, struct arena *arena)
 {
@@ -166,8 +201,10 @@ static enum cli_exit command_health(const struct invocation *invocation, struct 
 		health_print(&health, arena);
 	else
 		health_print_level(health.verdict, health.summary, arena);
-	if (!invocation->json)
+	if (!invocation->json) {
 		observers_print_groups(health.observers, arena);
+		health_print_checks(&quiet, &health, arena);
+	}
 	return command_flush() == EXIT_OK && is_known ? health_exit(health.verdict) : EXIT_HEALTH_UNKNOWN;
 }
 

@@ -103,6 +103,10 @@ OPTION(OPT_WATCH_EXEC, .name = "--exec", .argument = "COMMAND", .type = ARG_TEXT
        .help = "run this command after changes")
 OPTION(OPT_WATCH_RELOAD, .name = "--reload", .argument = "UNIT", .type = ARG_TEXT, FIELD(reloads), .repeats = true,
        .help = "reload this systemd unit after changes")
+OPTION(OPT_RELOAD_CHECK, .name = "--check", .argument = "COMMAND", .type = ARG_TEXT, FIELD(checks), .repeats = true,
+       .help = "skip the reload if this command fails")
+OPTION(OPT_RESTART, .name = "--restart", FIELD(restart),
+       .help = "restart the service instead of reloading it")
 OPTION(OPT_SPREAD, .name = "--spread", .argument = "TIME", .type = ARG_TEXT, FIELD(spread),
        .help = "stagger machines by a random delay of up to this long: 60s")
 OPTION(OPT_NOTIFY_EXEC, .name = "--exec", .argument = "COMMAND", .type = ARG_TEXT, FIELD(exec),

@@ -15,6 +15,7 @@
 #include "cli/common/tree_client.h"
 #include "cli/files/trees.h"
 #include "client/local/checks.h"
+#include "client/local/services.h"
 #include "client/local/template_facts.h"
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
@@ -34,9 +35,10 @@ struct checked {
 		struct bytes rendered;
 	} * changes;
 	size_t change_count;
-	struct synced_list guarded;    /* without --check: the synced paths at `top` that have checks */
-	struct tree_listing templates; /* at `top`, if they must keep their tags */
-	bool is_from_past;             /* a restore or an import, whose templates were stored before */
+	struct synced_list guarded;     /* without --check: the synced paths at `top` that have checks */
+	struct local_services services; /* the same for `etcfs service` */
+	struct tree_listing templates;  /* at `top`, if they must keep their tags */
+	bool is_from_past;              /* a restore or an import, whose templates were stored before */
 };
 
 static const char *checked_key(const struct checked *checked, struct bytes name)
@@ -157,27 +159,64 @@ static enum cli_exit checked_run_given(const struct checked *checked)
 
 /* Files that fail already, perhaps by an unrelated local typo, say nothing about the change. It may be a revocation, so
  * it goes ahead: each machine still checks it before applying it. */
+static enum cli_exit checked_report(const struct checked *checked, const struct checked_place *place,
+                                    const struct shell_result *result, const struct shell_result *before)
+{
+	char *rest = result->output != NULL ? arena_format(checked->arena, "%s", result->output) : NULL;
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
+		fprintf(stderr, "%s\n", visible_string(line, checked->arena));
+	if (before->failure != NULL)
+		return command_fail(EXIT_OK,
+		                    "warning: %s. The checks for %s already failed on this machine before this change, "
+		                    "so it is saved anyway; run 'etcfs rollout %s' to see whether machines apply it",
+		                    result->failure, place->path, place->key);
+	return command_fail(
+	    EXIT_FAILED,
+	    "%s: %s, so nothing was changed; fix the error, or pass '--check true' to skip this path's checks",
+	    place->path, result->failure);
+}
+
 static enum cli_exit checked_run_path(const struct checked *checked, const struct synced *synced)
 {
-	const struct preview preview =
-	    checked_preview(checked, &(struct checked_place){synced->key, synced->path, synced});
+	const struct checked_place place = {synced->key, synced->path, synced};
+	const struct preview preview = checked_preview(checked, &place);
 	if (preview.count == 0)
 		return EXIT_OK;
 	const struct shell_result result = checks_run(synced, &preview, checked->arena);
 	if (result.failure == NULL)
 		return EXIT_OK;
-	char *rest = result.output != NULL ? arena_format(checked->arena, "%s", result.output) : NULL;
-	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
-		fprintf(stderr, "%s\n", visible_string(line, checked->arena));
-	if (checks_run(synced, NULL, checked->arena).failure != NULL)
-		return command_fail(EXIT_OK,
-		                    "warning: %s. The checks for %s already failed on this machine before this change, "
-		                    "so it is saved anyway; run 'etcfs rollout %s' to see whether machines apply it",
-		                    result.failure, synced->path, synced->key);
-	return command_fail(
-	    EXIT_FAILED,
-	    "%s: %s, so nothing was changed; fix the error, or pass '--check true' to skip this path's checks",
-	    synced->path, result.failure);
+	const struct shell_result before = checks_run(synced, NULL, checked->arena);
+	return checked_report(checked, &place, &result, &before);
+}
+
+static bool checked_concerns(const struct checked *checked, const struct local_service *service)
+{
+	for (size_t at = 0; at < checked->change_count; at++) {
+		const struct checked_change *change = &checked->changes[at];
+		if (synced_rest(service->key, change->key) != NULL ||
+		    (change->file == NULL && synced_rest(change->key, service->key) != NULL))
+			return true;
+	}
+	return false;
+}
+
+static enum cli_exit checked_run_service(const struct checked *checked, const struct local_service *service)
+{
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *node;
+	if (!checked_concerns(checked, service))
+		return EXIT_OK;
+	enum cli_exit status = client_ask(checked->invocation, "status", &request.base, checked->arena, &node);
+	AUTO_FREE char *mount = status == EXIT_OK && command_is_path(node->mount) ? realpath(node->mount, NULL) : NULL;
+	if (mount == NULL)
+		return status;
+	const struct preview preview = checked_preview(checked, &(struct checked_place){node->mount_key, mount, NULL});
+	const struct shell_result result = services_check(service->checks, &preview, checked->arena);
+	if (result.failure == NULL)
+		return EXIT_OK;
+	const struct shell_result before = services_check(service->checks, NULL, checked->arena);
+	return checked_report(checked, &(struct checked_place){.key = service->key, .path = service->name}, &result,
+	                      &before);
 }
 
 bool checked_has_mark(Etcfs__Control__Xattr *const *xattrs, size_t count)
@@ -291,6 +330,8 @@ static enum cli_exit checked_run(const struct checked *checked)
 		status = checked_run_given(checked);
 	for (size_t at = 0; at < checked->guarded.count && status == EXIT_OK; at++)
 		status = checked_run_path(checked, &checked->guarded.all[at]);
+	for (size_t at = 0; at < checked->services.count && status == EXIT_OK; at++)
+		status = checked_run_service(checked, &checked->services.all[at]);
 	return status;
 }
 
@@ -299,14 +340,28 @@ bool checked_knows_paths(const struct invocation *invocation)
 	return geteuid() == 0 && !client_is_remote(invocation);
 }
 
+static void checked_find_services(struct checked *checked)
+{
+	const struct local_services list = services_list(checked->arena);
+	checked->services.all = list.all;
+	for (size_t at = 0; at < list.count; at++) {
+		const struct local_service service = list.all[at];
+		if (service.checks[0] != NULL &&
+		    (synced_rest(service.key, checked->top) != NULL || synced_rest(checked->top, service.key) != NULL))
+			checked->services.all[checked->services.count++] = service;
+	}
+}
+
 static struct checked checked_of(const struct invocation *invocation, ProtobufCBinaryData path, struct arena *arena)
 {
 	struct checked checked = {
 	    .invocation = invocation, .arena = arena, .top = arena_dup_string(arena, scope_trim(proto_bytes(path)))};
 	struct synced_list list;
 	struct problem problem;
-	if (invocation->checks[0] != NULL || invocation->dry_run || !checked_knows_paths(invocation) ||
-	    synced_read(arena, &list, &problem) != ERR_OK)
+	if (invocation->checks[0] != NULL || invocation->dry_run || !checked_knows_paths(invocation))
+		return checked;
+	checked_find_services(&checked);
+	if (synced_read(arena, &list, &problem) != ERR_OK)
 		return checked;
 	checked.guarded.all = list.all;
 	for (size_t at = 0; at < list.count; at++) {
@@ -320,7 +375,8 @@ static struct checked checked_of(const struct invocation *invocation, ProtobufCB
 
 static bool checked_has_checks(const struct checked *checked)
 {
-	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0 || checked->templates.count != 0;
+	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0 || checked->services.count != 0 ||
+	       checked->templates.count != 0;
 }
 
 /* The syntax of a template is checked even if its path has no checks. */

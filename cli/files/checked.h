@@ -4,8 +4,8 @@
  * machine will find them: on the node's mount, at the paths of etcfs sync, and in bind mounts of either. Nobody else
  * sees them yet.
  *
- * Without --check, the checks of this machine's synced paths apply. A change that fails them would be held on every
- * machine, and later changes with it.
+ * Without --check, the checks of this machine's synced paths and services apply. A change that fails them would be held
+ * on every machine, and later changes with it.
  */
 #pragma once
 

@@ -5,6 +5,7 @@
  */
 #include "cli/keys/followed.h"
 
+#include <fnmatch.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -14,6 +15,7 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/proto.h"
+#include "client/local/synced.h"
 #include "client/node/client.h"
 
 enum { FOLLOWED_LINKS_MAX = 40 /* in one path, as in Linux */ };
@@ -49,6 +51,29 @@ bool followed_has(const struct followed *followed, struct bytes key)
 		if (bytes_equal(followed->keys[at].key, key))
 			return true;
 	return followed_has_below(followed, key);
+}
+
+/* vim's test file 4913 is missing here, because it could be a real name, and is removed again at once. */
+static bool path_is_temporary(struct bytes path)
+{
+	static const char *const patterns[] = {"*~", ".*.sw?", ".#*", "#*#", "*.dpkg-*", "*.ucf-*", SYNCED_RPM_FILES};
+	AUTO_ARENA struct arena arena = {0};
+	char *rest = arena_dup_string(&arena, path);
+	for (const char *name; (name = strsep(&rest, "/")) != NULL;)
+		for (size_t at = 0; at < sizeof patterns / sizeof *patterns; at++)
+			if (fnmatch(patterns[at], name, 0) == 0)
+				return true;
+	return false;
+}
+
+bool followed_is_temporary(const struct followed *followed, struct bytes key)
+{
+	for (const struct followed_key *one = followed->keys; one < followed->keys + followed->count; one++) {
+		bool covers = one->has_below ? scope_holds(one->key, key) : bytes_equal(one->key, key);
+		if (covers && !path_is_temporary(bytes_part(key, one->key.size, key.size)))
+			return false;
+	}
+	return true;
 }
 
 static void followed_add(struct followed *followed, struct followed_key key)
@@ -123,6 +148,40 @@ static void search_count(struct search *search, const ProtobufCMessage *message,
 	search->found.has_files = true;
 }
 
+/* Adds a key that has no permissions of a file. */
+static void search_count_other(struct search *search, const ProtobufCMessage *message, struct arena *arena)
+{
+	search_count(search, message, arena);
+	search->found.digest = crc32c(search->found.digest, control_pack(message, arena));
+	search->found.has_private = true;
+}
+
+/* Notes the file's content, and who has access to it. */
+static void search_inspect(struct search *search, const char *key, const Etcfs__Control__ApplyFile *file,
+                           struct arena *arena)
+{
+	struct followed *found = &search->found;
+	const Etcfs__Control__ApplyFile essence = {.base = PROTO_BASE(etcfs__control__apply_file),
+	                                           .name = file->name,
+	                                           .value = file->value,
+	                                           .mode = file->mode,
+	                                           .uid = file->uid,
+	                                           .gid = file->gid};
+	bool has_acl = false;
+	found->digest = crc32c(found->digest, control_pack(&essence.base, arena));
+	for (size_t at = 0; at < file->n_xattrs; at++)
+		if (bytes_have_prefix(proto_bytes(file->xattrs[at]->name), BYTES_LITERAL("system."))) {
+			found->digest = crc32c(found->digest, proto_bytes(file->xattrs[at]->value));
+			has_acl = true;
+		}
+	if (S_ISLNK(file->mode))
+		return;
+	found->has_private |= has_acl || (file->mode & S_IROTH) == 0;
+	uint32_t writers = S_IWOTH | (file->gid != 0 || has_acl ? S_IWGRP : 0);
+	if (found->writable == NULL && (file->uid != 0 || file->open || (file->mode & writers) != 0))
+		found->writable = arena_dup_string(&found->arena, scope_trim(bytes_of_string(key)));
+}
+
 static const char *way_parent(const char *path, struct arena *arena)
 {
 	const char *slash = strrchr(path, '/');
@@ -133,12 +192,15 @@ static void search_note_file(struct search *search, const char *top, Etcfs__Cont
                              struct arena *scratch)
 {
 	struct arena *arena = &search->found.arena;
+	const char *key = arena_format(scratch, "%s/%s", top, arena_dup_string(scratch, proto_bytes(file->name)));
+	if (path_is_temporary(proto_bytes(file->name)))
+		return;
+	search_inspect(search, key, file, scratch);
 	if (S_ISDIR(file->mode)) /* one without a record has the time of the newest revision */
 		file->accessed_ns = file->modified_ns = 0;
 	search_count(search, &file->base, scratch);
 	if (!S_ISLNK(file->mode) || file->name.len == 0)
 		return;
-	const char *key = arena_format(scratch, "%s/%s", top, arena_dup_string(scratch, proto_bytes(file->name)));
 	search->ways = arena_more(arena, search->ways, search->way_count, sizeof *search->ways);
 	search->ways[search->way_count++] =
 	    (struct way){.at = way_parent(key, arena), .rest = arena_dup_string(arena, proto_bytes(file->value))};
@@ -178,10 +240,10 @@ static void search_other_keys(struct search *search, struct bytes path)
 	const Etcfs__Control__ListResponse *page;
 	followed_add(&search->found, (struct followed_key){.key = path, .has_below = true});
 	if (search_ask(search, "get", &get.base, &arena, &got))
-		search_count(search, &got->record->base, &arena);
+		search_count_other(search, &got->record->base, &arena);
 	for (bool more = true; more && search_ask(search, "list", &list.base, &arena, &page);) {
 		for (size_t at = 0; at < page->n_entries; at++) {
-			search_count(search, &page->entries[at]->base, &arena);
+			search_count_other(search, &page->entries[at]->base, &arena);
 			list.after = page->entries[at]->name;
 		}
 		more = page->more && page->n_entries != 0;
@@ -194,10 +256,11 @@ static void search_everything(struct search *search)
 	const Etcfs__Control__LogRequest request = {.base = PROTO_BASE(etcfs__control__log_request), .limit = 1};
 	const Etcfs__Control__LogResponse *newest;
 	struct followed *found = &search->found;
-	*found = (struct followed){.arena = found->arena, .has_files = true};
+	*found =
+	    (struct followed){.arena = found->arena, .has_files = true, .is_everything = true, .has_private = true};
 	followed_add(found, (struct followed_key){.key = BYTES_LITERAL(""), .has_below = true});
 	if (search_ask(search, "log", &request.base, &found->arena, &newest) && newest->n_changes != 0)
-		found->checksum = (uint32_t)newest->changes[0]->revision;
+		found->checksum = found->digest = (uint32_t)newest->changes[0]->revision;
 }
 
 /* If there are files, all names above them are directories, and stay so until these files are gone. */
@@ -232,6 +295,7 @@ static const char *search_target(struct search *search, const char *key, struct 
 	struct bytes target = proto_bytes(page->files[0]->value);
 	followed_add_way(&search->found, bytes_of_string(key));
 	search->found.checksum = crc32c(search->found.checksum, target);
+	search->found.digest = crc32c(search->found.digest, target);
 	return arena_dup_string(arena, target);
 }
 
@@ -335,6 +399,25 @@ bool followed_find(const struct invocation *invocation, struct bytes path, struc
 	else
 		*ret_followed = search.found;
 	return !search.is_cut_off;
+}
+
+void followed_inspect_parents(struct followed *followed, const Etcfs__Control__StatusResponse *node)
+{
+	struct arena *arena = &followed->arena;
+	for (size_t at = 0; at < followed->count; at++)
+		for (const char *key = arena_dup_string(arena, followed->keys[at].key);
+		     strlen(key) > strlen(node->mount_key);) {
+			struct stat status = {0};
+			key = way_parent(key, arena);
+			const char *rest = synced_rest(node->mount_key, key);
+			bool is_known = rest != NULL && node->mount[0] != '\0' &&
+			                stat(arena_format(arena, "%s%s", node->mount, rest), &status) == 0;
+			mode_t writers =
+			    (status.st_mode & S_ISVTX) != 0 ? 0 : S_IWOTH | (status.st_gid != 0 ? S_IWGRP : 0);
+			followed->has_private |= !is_known || (status.st_mode & S_IXOTH) == 0;
+			if (followed->writable == NULL && (status.st_uid != 0 || (status.st_mode & writers) != 0))
+				followed->writable = key[0] != '\0' ? key : "/";
+		}
 }
 
 bool followed_may_have_other_keys(const struct invocation *invocation, struct bytes path)

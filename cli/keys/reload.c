@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@
 #include "base/random.h"
 #include "cli/common/stale_reads.h"
 #include "cli/keys/followed.h"
+#include "cli/keys/reload_changes.h"
 #include "cli/keys/reload_report.h"
 #include "cli/keys/tee.h"
 #include "client/local/reload.h"
@@ -37,6 +39,7 @@ enum {
 	RELOAD_SETTLE_MAX_MS = 5000, /* for files that do not stop changing */
 	RELOAD_AGAIN_MS = 1000,      /* between two questions whether the node serves */
 	RELOAD_RECONNECT_MS = 20,
+	RELOAD_RECHECKS_MAX = 3,    /* in a row, for files that change during each check */
 	RELOAD_OLD_MOUNT_MS = 2000, /* between two checks whether a unit with an old mount was restarted */
 };
 
@@ -45,6 +48,12 @@ enum {
 struct reload {
 	const struct invocation *invocation;
 	const char *command;
+	const char *const *checks;    /* ends with NULL */
+	struct local_service service; /* Its name is NULL unless `etcfs service add` has set this watcher up. */
+	struct reload_changes changes;
+	unsigned rechecks;
+	bool check_has_failed; /* It is the reason for `has_failed`. */
+	bool has_gap; /* The watch has begun anew since the files were last read, so it may have missed changes. */
 	uint64_t spread_ms;
 	struct random random;
 	struct bytes path;
@@ -65,10 +74,13 @@ static void reload_set_state(struct reload *reload)
 {
 	Etcfs__Control__Followed *state = &reload->report.state;
 	bool shows_failure = (reload->has_failed || reload->has_old_mount) && !reload->is_due;
-	const char *failure = reload->has_old_mount ? RELOAD_NEEDS_RESTART : reload->failure.text;
-	state->state = shows_failure    ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
-	               : reload->is_due ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
-	                                : ETCFS__CONTROL__FOLLOWED_STATE__done;
+	const char *failure =
+	    reload->has_old_mount && !reload->check_has_failed ? RELOAD_NEEDS_RESTART : reload->failure.text;
+	state->output_is_public = shows_failure && reload->check_has_failed && !reload->followed.has_private;
+	state->state = shows_failure && reload->check_has_failed ? ETCFS__CONTROL__FOLLOWED_STATE__check_failed
+	               : shows_failure                           ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
+	               : reload->is_due                          ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
+	                                                         : ETCFS__CONTROL__FOLLOWED_STATE__done;
 	state->reason = (char *)(shows_failure ? failure : reload->is_due ? "the command is pending or running" : "");
 	state->output = (char *)(shows_failure ? reload->output.kept : "");
 }
@@ -132,6 +144,8 @@ static bool reload_read_files(struct reload *reload, struct followed *ret_follow
 		reload_explain_wait(reload, status);
 		return false;
 	}
+	if (reload->checks[0] != NULL)
+		followed_inspect_parents(ret_followed, status);
 	reload->said_why = false;
 	return true;
 }
@@ -197,6 +211,60 @@ static enum err reload_execute(const char *command, struct tee *output, struct p
 	return ERR_OK;
 }
 
+static bool reload_passes_checks(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct shell_result result = services_check(reload->checks, NULL, &arena);
+	if (result.failure == NULL)
+		return true;
+	const char *output = result.output ?: "";
+	size_t size = strlen(output);
+	if (size != 0)
+		fprintf(stderr, "%s\n", output);
+	snprintf(reload->output.kept, sizeof reload->output.kept, "%s",
+	         output + (size > TEE_BYTES_MAX ? size - TEE_BYTES_MAX : 0));
+	snprintf(reload->failure.text, sizeof reload->failure.text,
+	         "%.200s, so the reload was skipped; correct the files, or run 'etcfs undo %.100s'", result.failure,
+	         synced_quote(table_escape(reload->path, 0, &arena), &arena));
+	return false;
+}
+
+/* A typo that is saved while the check runs must not reach the service. But files that never stop changing must not
+ * keep it from reloading either. */
+static bool reload_needs_recheck(struct reload *reload)
+{
+	struct followed now;
+	if (reload->checks[0] == NULL || reload->rechecks == RELOAD_RECHECKS_MAX || !reload_read_files(reload, &now))
+		return false;
+	bool differs = now.digest != reload->followed.digest;
+	followed_fini(&now);
+	return differs;
+}
+
+/* Runs the checks, and then the command. False: the files have changed in between, so begin again. */
+static bool reload_run_checked(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	reload_tell(reload);
+	reload->has_failed = reload->check_has_failed = !reload_passes_checks(reload);
+	if (!reload->has_failed && reload_needs_recheck(reload)) {
+		reload->rechecks++;
+		reload->must_run = true;
+		return false;
+	}
+	if (!reload->has_failed) {
+		const char *command = reload->service.name != NULL
+		                          ? reload_script_of_service(&reload->service, reload->followed.digest, &arena)
+		                          : reload->command;
+		reload->has_failed = reload_execute(command, &reload->output, &reload->failure) != ERR_OK;
+	}
+	if (reload->has_failed)
+		command_fail(EXIT_FAILED, "%s", reload->failure.text);
+	reload->checksum = reload->followed.checksum;
+	reload->rechecks = 0;
+	return true;
+}
+
 /* ---- changes ---- */
 
 static void reload_warn(const struct reload *reload)
@@ -231,13 +299,10 @@ static void reload_warn_of_absence(const struct reload *reload)
 }
 
 /* A service with an old mount may accept its reload, although it cannot read the new files. */
-static void reload_check_mount(struct reload *reload)
+static void reload_check_mount(struct reload *reload, const Etcfs__Control__StatusResponse *status)
 {
-	AUTO_ARENA struct arena arena = {0};
-	const Etcfs__Control__StatusResponse *status =
-	    reload->invocation->exec == NULL ? reload_get_status(reload, &arena) : NULL;
 	bool had_old_mount = reload->has_old_mount;
-	if (status != NULL)
+	if (status != NULL && reload->invocation->exec == NULL)
 		reload->has_old_mount = reload_has_process(reload->invocation->reloads[0], status->old_mount_pids,
 		                                           status->n_old_mount_pids);
 	if (reload->has_old_mount && !had_old_mount)
@@ -248,7 +313,8 @@ static void reload_check_mount(struct reload *reload)
 /* If the last reload failed, the old mount was the likely cause, so it is repeated after the restart. */
 static void reload_await_restart(struct reload *reload)
 {
-	reload_check_mount(reload);
+	AUTO_ARENA struct arena arena = {0};
+	reload_check_mount(reload, reload_get_status(reload, &arena));
 	if (reload->has_old_mount)
 		return;
 	if (reload->has_failed) {
@@ -261,6 +327,7 @@ static void reload_await_restart(struct reload *reload)
 /* Changes that come while the command runs wait in the connection. False: the watch is for the wrong keys. */
 static bool reload_run_if_served(struct reload *reload)
 {
+	AUTO_ARENA struct arena arena = {0};
 	struct followed now;
 	if (!reload_read_files(reload, &now)) {
 		reload->due_ms = clock_steady_ms() + RELOAD_AGAIN_MS;
@@ -275,26 +342,34 @@ static bool reload_run_if_served(struct reload *reload)
 		reload_warn_of_absence(reload);
 	else if (!reload->has_run)
 		reload_warn(reload);
-	if (reload->must_run || now.refusal != ERR_OK || now.checksum != reload->checksum) {
-		reload_tell(reload);
-		reload->has_failed = reload_execute(reload->command, &reload->output, &reload->failure) != ERR_OK;
-		if (reload->has_failed)
-			command_fail(EXIT_FAILED, "%s", reload->failure.text);
-	}
-	reload->checksum = now.checksum;
+	bool differs = now.checksum != reload->checksum && (reload->has_gap || !now.is_everything);
+	bool runs = reload->must_run || reload_changes_matter(&reload->changes) || now.refusal != ERR_OK || differs;
+	if (runs && !reload_run_checked(reload))
+		return true;
+	reload_changes_clear(&reload->changes);
 	reload->has_run = true;
-	reload->is_due = reload->must_run = reload->was_cut_off = false;
-	reload_check_mount(reload);
+	reload->is_due = reload->must_run = reload->was_cut_off = reload->has_gap = false;
+	const Etcfs__Control__StatusResponse *status = reload_get_status(reload, &arena);
+	if (runs)
+		reload->changes.run_revision = status != NULL ? status->revision : INT64_MAX;
+	reload_check_mount(reload, status);
 	reload_tell(reload);
 	return true;
 }
 
-static bool reload_cares(const struct reload *reload, const Etcfs__Control__Change *change)
+/* False: none of the events matters. A temporary file can be the cause of a failure, so after one, all of them do. */
+static bool reload_add_events(struct reload *reload, const Etcfs__Control__Change *change)
 {
-	for (size_t at = 0; at < change->n_events; at++)
-		if (followed_has(&reload->followed, proto_bytes(change->events[at]->record->key)))
-			return true;
-	return false;
+	bool cares = false;
+	for (size_t at = 0; at < change->n_events; at++) {
+		struct bytes key = proto_bytes(change->events[at]->record->key);
+		if (!followed_has(&reload->followed, key) ||
+		    (!reload->has_failed && followed_is_temporary(&reload->followed, key)))
+			continue;
+		reload_changes_add(&reload->changes, change->events[at]);
+		cares = true;
+	}
+	return cares;
 }
 
 /* Returns when the connection ends, or with EXIT_OK when the watch is for the wrong keys. */
@@ -317,8 +392,8 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 		enum cli_exit status = client_receive(client, -1, &arena, &answer);
 		if (status != EXIT_OK)
 			return status;
-		bool cares = answer->repaired || (answer->change != NULL && reload_cares(reload, answer->change));
-		reload->must_run |= cares;
+		bool cares = answer->repaired || (answer->change != NULL && reload_add_events(reload, answer->change));
+		reload->must_run |= answer->repaired || (cares && reload->has_failed);
 		if (cares || (!has_begun && (reload->was_cut_off || !reload->is_due)))
 			reload_note_change(reload);
 		reload->report.state.seen = answer->revision;
@@ -340,6 +415,7 @@ static enum cli_exit reload_watch(struct reload *reload)
 	if (status != EXIT_OK)
 		return status;
 	client.resumes = client.accepts_gaps = client.awaits_quorum = true;
+	reload->has_gap = true;
 	reload_set_state(reload);
 	request.follower = reload_report_begin(&reload->report, &client, &reload->followed);
 	status = client_send(&client, "watch", reload->invocation->local, &request.base);
@@ -364,6 +440,10 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 		    EXIT_USAGE,
 		    "--spread: invalid duration '%s'; expected a duration of up to 24h (for example, 10s or 2m)",
 		    invocation->spread);
+	const char *service = invocation->exec == NULL ? getenv(SERVICES_VARIABLE) : NULL;
+	if (service != NULL && services_read(service, arena, &reload.service, &reload.failure) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", reload.failure.text);
+	reload.checks = service != NULL ? reload.service.checks : invocation->checks;
 	reload.command = invocation->exec != NULL ? invocation->exec : reload_script(invocation->reloads[0], arena);
 	random_init(&reload.random, random_from_system());
 	reload_report_init(&reload.report, invocation, reload.path, arena);
@@ -371,6 +451,7 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 	reload.followed = followed_of_path(reload.path);
 	while (status == EXIT_OK)
 		status = reload_watch(&reload);
+	reload_changes_clear(&reload.changes);
 	followed_fini(&reload.followed);
 	return status;
 }

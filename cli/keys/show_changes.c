@@ -185,6 +185,8 @@ static enum cli_exit command_watch(const struct invocation *invocation, struct a
 		                    reloads ? "--reload" : "--exec");
 	if (invocation->spread != NULL && !runs)
 		return command_fail(EXIT_USAGE, "--spread requires --exec or --reload");
+	if (invocation->checks[0] != NULL && !runs)
+		return command_fail(EXIT_USAGE, "--check requires --exec or --reload");
 	return runs ? reload_follow(invocation, proto_bytes(request.path), arena)
 	            : watch_run(invocation, &request, arena);
 }
@@ -195,7 +197,7 @@ const struct command cmd_watch = {
     .summary = "print changes as they happen, or run a command on each",
     .usage = "[KEY]",
     .arguments = {{.type = ARG_RAW_KEY_TO_WATCH, .optional = true}},
-    .options = {OPT_LOCAL, OPT_START_REVISION, OPT_WATCH_EXEC, OPT_WATCH_RELOAD, OPT_SPREAD},
+    .options = {OPT_LOCAL, OPT_START_REVISION, OPT_WATCH_EXEC, OPT_WATCH_RELOAD, OPT_RELOAD_CHECK, OPT_SPREAD},
     .run = command_watch,
     .help = "Prints every change at or below KEY (default: all keys) until you interrupt it. Each line ends\n"
             "with the user who made the change, or with the new value if the output is a pipe.\n"
@@ -208,5 +210,5 @@ const struct command cmd_watch = {
             "Examples\n"
             "  etcfs watch /nginx\n"
             "  etcfs watch --json | jq -r '.change.events[].record.key'\n"
-            "  etcfs watch --exec 'nginx -t && nginx -s reload' --spread 60s /nginx\n",
+            "  etcfs watch --check 'nginx -t' --exec 'nginx -s reload' --spread 60s /nginx\n",
 };

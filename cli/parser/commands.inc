@@ -5,6 +5,7 @@
 COMMAND(get) COMMAND(put) COMMAND(del) COMMAND(ls) COMMAND(edit) COMMAND(watch) COMMAND(lock) COMMAND(locks)
 COMMAND(lease) COMMAND(lease_grant) COMMAND(lease_keep_alive) COMMAND(lease_revoke) COMMAND(lease_list)
 
+COMMAND(service) COMMAND(service_add) COMMAND(service_remove) COMMAND(service_starting)
 COMMAND(sync) COMMAND(sync_status) COMMAND(sync_list) COMMAND(sync_add) COMMAND(sync_export) COMMAND(sync_import)
     COMMAND(sync_wait) COMMAND(sync_diff) COMMAND(sync_push) COMMAND(sync_pull) COMMAND(sync_accept) COMMAND(sync_ack)
     COMMAND(sync_template) COMMAND(sync_pause) COMMAND(sync_resume) COMMAND(sync_remove) COMMAND(sync_serve)

@@ -11,56 +11,11 @@
 
 enum { RELOAD_IDLE_SECONDS = 1, RELOAD_TICK_US = 4000 /* by which the timestamp of a file can be early */ };
 
-#define RELOAD_EXITED " exited after its reload"
+#define RELOAD_EXITED " exited after its reload" /* as in reload_unit.sh */
 
-/*
- * Runs `systemctl $verb $unit`. If the unit has failed or $has_exited, it is restarted instead, provided it $may_start.
- *
- * Restarts on request count towards a unit's start limit (systemd.unit(5), StartLimitBurst=), so a few quick saves
- * would stop it. reset-failed clears that count, but it also makes a failed unit look as if it was stopped on purpose.
- * So a failed unit is reset only if systemd got as far as trying to start it, not if a dependency or its file is bad.
- *
- * systemctl returns as soon as it has forked a service of Type=simple, or sent SIGHUP to one. The service gets a second
- * to reject its files. With Restart=, it may then be in a restart loop and not yet failed.
- *
- * A running service that exits has failed even with status 0, unless it is meant to exit: it runs once, a socket or
- * a timer starts it again, its ExecCondition= is false, or somebody has queued a job to stop it.
- */
 static const char reload_unit_script[] =
-    "unit() { systemctl \"$@\" -- \"$unit\"; }\n"
-    "is_running() { case $(unit show -P ActiveState) in active | reloading) ;; *) false ;; esac; }\n"
-    "fail_if_exited() {\n"
-    "  [ \"$was_running$has_exited\" ] || return 0\n"
-    "  case $(unit show -P ActiveState) in\n"
-    "  inactive | deactivating) [ -z \"$(unit show -P Job)\" ] ;;\n"
-    "  activating) [ \"$(unit show -P SubState)\" = auto-restart ] ;;\n"
-    "  *) false ;;\n"
-    "  esac || return 0\n"
-    "  [ \"$(unit show -P Result)\" = success ] || return 0\n"
-    "  case \"$(unit show -P Type) $(unit show -P TriggeredBy)\" in oneshot* | *.socket* | *.timer*) return ;; esac\n"
-    "  echo \"$unit" RELOAD_EXITED ": see journalctl -u $unit\" >&2\n"
-    "  exit 1\n"
-    "}\n"
-    "was_running= crashed=\n"
-    "if is_running; then was_running=yes has_exited=; fi\n"
-    "if [ -z \"$has_exited\" ] && ! unit is-failed --quiet; then\n"
-    "  unit reset-failed 2>/dev/null\n"
-    "  systemctl $verb \"$unit\" || { status=$?; fail_if_exited; exit $status; }\n"
-    "elif [ -z \"$may_start\" ]; then\n"
-    "  echo \"$unit has failed, and was not restarted: see journalctl -u $unit\" >&2\n"
-    "  exit 1\n"
-    "elif since=$(unit show -P StateChangeTimestampMonotonic); ! said=$(unit restart 2>&1); then\n"
-    "  [ \"$since\" != \"$(unit show -P StateChangeTimestampMonotonic)\" ] || { echo \"$said\" >&2; exit 1; }\n"
-    "  unit reset-failed && unit restart || exit\n"
-    "fi\n"
-    "sleep $idle\n"
-    "fail_if_exited\n"
-    "for fact in $(unit show -p Result -p NRestarts); do\n"
-    "  case $fact in Result=success | Result=exec-condition | NRestarts=[01]) ;; *) crashed=yes ;; esac\n"
-    "done\n"
-    "[ \"$crashed\" ] || unit is-failed --quiet || exit 0\n"
-    "echo \"$unit failed after its reload: see journalctl -u $unit\" >&2\n"
-    "exit 1";
+#include "client/local/reload_unit.inc"
+    ;
 
 bool reload_is_unit(const char *reload)
 {
@@ -84,7 +39,7 @@ static const struct reload_form {
 struct reload_unit {
 	const char *name; /* NULL: the value is another command */
 	const struct reload_form *form;
-	bool is_standby, has_exited;
+	bool is_standby, has_exited, never_restarts;
 };
 
 static struct reload_unit reload_parse(const char *reload)
@@ -100,16 +55,27 @@ static struct reload_unit reload_parse(const char *reload)
 static const char *reload_script_of_unit(struct reload_unit unit, struct arena *arena)
 {
 	const struct reload_form *form = unit.form;
-	return arena_format(arena, "verb='%s' unit='%s' idle=%d may_start=%s has_exited=%s\n%s",
+	return arena_format(arena, "verb='%s' unit='%s' idle=%d may_start=%s has_exited=%s never_restarts=%s\n%s",
 	                    unit.is_standby && form->standby_verb != NULL ? form->standby_verb : form->verb, unit.name,
 	                    RELOAD_IDLE_SECONDS, form->restarts_failed && !unit.is_standby ? "yes" : "",
-	                    unit.has_exited ? "yes" : "", reload_unit_script);
+	                    unit.has_exited ? "yes" : "", unit.never_restarts ? "yes" : "", reload_unit_script);
 }
 
 const char *reload_script(const char *reload, struct arena *arena)
 {
 	const struct reload_unit unit = reload_parse(reload);
 	return unit.name != NULL ? reload_script_of_unit(unit, arena) : reload;
+}
+
+const char *reload_script_of_service(const struct local_service *service, uint32_t digest, struct arena *arena)
+{
+	static const struct reload_form restart = {.verb = "try-restart --", .restarts_failed = true};
+	static const struct reload_form leave = {.verb = "", .restarts_failed = true};
+	struct reload_unit unit = reload_parse(arena_format(arena, "%s.service", service->name));
+	unit.never_restarts = !service->restarts;
+	if (service->restarts)
+		unit.form = services_started_with(service->name, digest) ? &leave : &restart;
+	return reload_script_of_unit(unit, arena);
 }
 
 /* A unit that has crashed is `failed`, or has a Result. But a unit is also inactive while it waits for its turn or for
@@ -202,9 +168,10 @@ bool reload_has_process(const char *reload, const uint32_t *pids, size_t count)
 		    synced_quote(arena_format(&arena, "%.300s/", cgroup_of_process(pids[at], &arena)), &arena));
 	const char *script =
 	    arena_format(&arena,
-	                 "own=$(timeout 2 systemctl show -P ControlGroup -- '%s') && [ \"$own\" ] || exit 1\n"
-	                 "for cgroup in%s; do case $cgroup in \"$own\"/*) exit 0 ;; esac; done\n"
-	                 "exit 1",
+	                 "unit='%s'; show() { timeout 2 systemctl show -P \"$@\"; }\n"
+	                 "for own in $(show ControlGroup -- \"$unit\" $(show PropagatesReloadTo -- \"$unit\")); do\n"
+	                 "  for cgroup in%s; do case $cgroup in \"$own\"/*) exit 0 ;; esac; done\n"
+	                 "done; exit 1",
 	                 unit, cgroups);
 	return shell_run(&(struct shell_job){.command = script}, &arena).failure == NULL;
 }

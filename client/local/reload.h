@@ -2,6 +2,7 @@
 /* Makes services use the new files of a synced path: systemd's daemon-reload for unit files, and then each --reload. */
 #pragma once
 
+#include "client/local/services.h"
 #include "client/local/shell.h"
 #include "client/local/synced.h"
 
@@ -29,3 +30,6 @@ bool reload_has_process(const char *reload, const uint32_t *pids, size_t count);
 bool reload_is_unit(const char *reload);
 /* The shell script for a value of --reload. A failed unit is started again, and a stopped one stays stopped. */
 const char *reload_script(const char *reload, struct arena *arena);
+/* The same for `etcfs service`. A running unit is restarted only if the service allows that, and if it was not started
+ * with the files that have this digest. */
+const char *reload_script_of_service(const struct local_service *service, uint32_t digest, struct arena *arena);

@@ -29,8 +29,6 @@ enum {
 #define SYNCED_CERTIFICATES "/etc/ssl/certs"
 
 #define PATTERNS(...) .patterns = ((const char *const[]){__VA_ARGS__, NULL})
-/* rpm unpacks a file under its name and the id of the transaction. */
-#define RPM_DRAFT "*;[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 /* With its backups, drafts and locks, but without passwdqc.conf or shadowsocks. */
 #define ACCOUNT_FILE(name) name, name "[-+]", name "[._0-9]*"
 #define SSH_KEY(name) name, name ".pub", name "-cert.pub"
@@ -86,7 +84,7 @@ static const struct synced_rule synced_newly_own[] = {
      PATTERNS("/authselect/*-auth", "/authselect/postlogin", "/authselect/nsswitch.conf", "/authselect/dconf-*",
               "/authselect/authselect.conf"),
      .is_system = true},
-    {"it is a temporary file or a backup that rpm has made", PATTERNS("*.rpmnew", "*.rpmsave", "*.rpmorig", RPM_DRAFT)},
+    {"it is a temporary file or a backup that rpm has made", PATTERNS(SYNCED_RPM_FILES)},
     {0},
 };
 

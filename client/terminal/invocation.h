@@ -33,7 +33,7 @@ struct invocation {
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
 	const char *name, *mount, *join, *replace, *root, *sync_list, *preset;
 	const char *profile, *observer, *relay, *observe, *zone;
-	bool ephemeral;
+	bool ephemeral, restart;
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict, *test_timeout, *stopped_if;
 	const char *only, *rolled_back;

@@ -7,6 +7,7 @@ EXTRA_DIST += \
 	packaging/ansible/roles/etcfs/tasks/install.yml \
 	packaging/ansible/roles/etcfs/tasks/join.yml \
 	packaging/ansible/roles/etcfs/tasks/main.yml \
+	packaging/ansible/roles/etcfs/tasks/services.yml \
 	packaging/ansible/roles/etcfs/tasks/start.yml \
 	packaging/ansible/roles/etcfs/tasks/sync.yml \
 	packaging/ansible/roles/etcfs/tasks/upgrade.yml \

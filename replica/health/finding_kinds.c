@@ -39,7 +39,7 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
                                .needs_member = true},
     [FINDING_CHECK_FAILED] = {"check_failed",
                               FINDING_ASK_ROLLOUT
-                              "if a change has caused it, correct the change or undo it with 'etcfs restore'; if the "
+                              "if a change has caused it, correct the change or take it back with 'etcfs undo'; if the "
                               "test was already failing, start or repair the service (for a standby, see "
                               "--stopped-if in 'etcfs sync add --help')",
                               .needs_member = true},

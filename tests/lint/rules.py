@@ -65,7 +65,7 @@ LAYERS = {
             "rollout", "control"],
     "client": ["terminal", "node", "local"],
     "sync": ["policy", "machine", "state", "cluster", "source", "round", "service"],
-    "cli": ["common", "local", "keys", "files", "sync", "history", "rollout", "cluster", "notify", "parser"],
+    "cli": ["common", "local", "keys", "service", "files", "sync", "history", "rollout", "cluster", "notify", "parser"],
     "mountd": ["config", "systemd", "restart", "supervisor"],
 }
 

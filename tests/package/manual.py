@@ -109,7 +109,7 @@ def etcfs_commands(parent=""):
 
 def confirmed(text):
     """The commands for a test without a terminal, as if the reader answered each question with yes."""
-    return re.sub(r"etcfs sync (add|push|pull)(?! --yes)", r"\g<0> --yes", text)
+    return re.sub(r"etcfs (undo|sync (add|push|pull))(?! --yes)", r"\g<0> --yes", text)
 
 
 def paste(machine, text):

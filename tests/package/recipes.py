@@ -10,7 +10,7 @@ on small machines (test_recipes.py), and with systemd and the package (test_pack
 import shlex
 
 from lib.harness import expect, until
-from manual import Page, paste
+from manual import Page, confirmed, paste
 
 SOFTWARE, SECONDS = Page("docs/software.md"), 60
 LOGIN = "ssh -F none -i /root/anna -o BatchMode=yes -o StrictHostKeyChecking=no anna@127.0.0.1 echo logged in"
@@ -45,7 +45,7 @@ def wait_for(machine, command, text):
     until(lambda: text in machine.run(command, None), SECONDS, f"{machine.name}# {command}: {text}")
 
 
-def expect_served(site, text, path="/etc.d/nginx/conf.d/test.conf"):
+def expect_served(site, text, path="/etc.d/sites/test.conf"):
     site[1].run(f"echo 'server {{ listen 127.0.0.1:8080; return 200 {text}; }}' >{path}")
     wait_for(site[2], "curl -s http://127.0.0.1:8080/", text)
 
@@ -53,22 +53,31 @@ def expect_served(site, text, path="/etc.d/nginx/conf.d/test.conf"):
 def nginx_follows_the_files_of_another_machine(site):
     site[2].run("systemctl start nginx")
     wait_for(site[2], "test -s /run/nginx.pid && echo started", "started")  # before that, a reload would end it
-    paste(site[1], block(SOFTWARE, "Reloading a service", "etcfs import"))
-    paste(site[2], block(SOFTWARE, "Reloading a service", "mv"))
-    expect_served(site, "by-the-link")
-    site[2].run("systemctl stop etcfs-reload@nginx && systemctl enable --now etcfs-reload@nginx")
-    expect_served(site, "by-the-unit")
-
-
-def nginx_follows_another_directory(site):
     folder = "/etc/systemd/system/etcfs-reload@nginx.service.d"
-    site[1].run("mkdir /etc.d/web && cp -a /etc.d/nginx /etc.d/web")
-    site[2].run(f"ln -sfn /etc.d/web/nginx /etc/nginx && mkdir -p {folder} && "
-                f"echo {shlex.quote(block(SOFTWARE, 'Reloading a service', '[Service]'))} >{folder}/override.conf && "
-                "systemctl daemon-reload && systemctl restart etcfs-reload@nginx")
-    for text in ("at-the-start", "after-a-change"):
-        expect_served(site, text, "/etc.d/web/nginx/conf.d/test.conf")
-    site[2].run(f"systemctl stop etcfs-reload@nginx && rm -r {folder} && ln -sfn /etc.d/nginx /etc/nginx")
+    site[2].run(f"mkdir -p {folder} && "
+                f"echo {shlex.quote(block(SOFTWARE, 'Reloading a service', '[Service]'))} >{folder}/override.conf")
+    paste(site[2], block(SOFTWARE, "Reloading a service", "mkdir"))
+    expect_served(site, "by-the-include")
+    said = site[2].run("echo typo >/root/bad && etcfs apply /root/bad --to /sites/bad.conf", 1)
+    expect("bad.conf" in said and "nothing was changed" in said, f"a command runs the check first: {said}")
+    site[2].run("echo typo >/etc.d/sites/bad.conf")
+    for command in ("etcfs rollout /sites", "etcfs health"):
+        for text in ("bad.conf", "etcfs undo /sites"):
+            wait_for(site[1], command, text)
+    paste(site[1], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")))
+    site[1].run("etcfs rollout --wait /sites")
+    expect("nginx -t" in site[2].run("etcfs service"), "the service is listed")
+    site[2].run(f"etcfs service remove nginx && rm {folder}/override.conf && rmdir {folder} && "
+                "! grep -rs etcfs /etc/systemd/system/nginx.service.d")
+
+
+def nginx_follows_a_linked_directory_and_leaves_it(site):
+    paste(site[1], block(SOFTWARE, "Linking a whole directory", "etcfs import"))
+    for text in ("by-the-link", "after-the-return"):
+        paste(site[2], block(SOFTWARE, "Linking a whole directory", "mv"))
+        expect_served(site, text, "/etc.d/nginx/conf.d/test.conf")
+        paste(site[2], block(SOFTWARE, "Linking a whole directory", "etcfs service remove"))
+        site[2].run("test ! -L /etc/nginx && diff -r /etc/nginx /etc.d/nginx && rm -r /etc/nginx.local")
 
 
 def a_command_reloads_nginx(site):
@@ -112,5 +121,6 @@ def a_job_of_cron_runs_on_one_machine(site):
     expect(site[1].run("cat /etc.d/reports") == "made\n", "the job ran once")
 
 
-CASES = (nginx_follows_the_files_of_another_machine, nginx_follows_another_directory, a_command_reloads_nginx,
+CASES = (nginx_follows_the_files_of_another_machine, a_command_reloads_nginx,
+         nginx_follows_a_linked_directory_and_leaves_it,
          a_user_logs_in_and_has_sudo_also_without_the_daemon, a_job_of_cron_runs_on_one_machine)

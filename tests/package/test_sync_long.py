@@ -427,13 +427,13 @@ def a_link_to_the_mount_is_replaced(site):
     for machine in site.machines:
         machine.run("etcfs sync remove /etc/nginx && nginx -t && test -f /etc.d/nginx/nginx.conf")
     site[1].run("rm -r /etc.d/nginx")
-    paste(site[1], block(SOFTWARE, "Reloading a service", "etcfs import"))
+    paste(site[1], block(SOFTWARE, "Linking a whole directory", "etcfs import"))
     for machine in site.machines:
-        paste(machine, block(SOFTWARE, "Reloading a service", "mv"))
+        paste(machine, block(SOFTWARE, "Linking a whole directory", "mv"))
     expect_shared(site, site[2])
     for machine in site.machines:
         expect("remove the link and try again" in machine.run(add, 1), "the command names the remedy")
-        paste(machine, f"systemctl disable --now etcfs-reload@nginx\nrm /etc/nginx\n{add}")
+        paste(machine, f"etcfs service remove nginx\nrm /etc/nginx\n{add}")
         machine.run("test ! -L /etc/nginx && diff -r --no-dereference /etc/nginx /etc.d/nginx")
         for sender in (machine, site[3]):  # n3 keeps its link the longest
             expect_shared(site, sender)

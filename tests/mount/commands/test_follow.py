@@ -263,10 +263,44 @@ def a_job_of_all_machines_runs_once(cluster):
     expect("other data" in said and load(cluster[1] / "precious") == "2001 things\n", said)
 
 
+def only_a_real_change_runs_the_command(cluster):
+    """`etcfs rollout --wait` returns once the watcher has dealt with the changes so far."""
+    n1 = cluster[1]
+    os.mkdir(n1 / "real")
+    save(n1 / "real/conf", "")
+    with following(cluster, n1, "/real", f"echo $PPID; test ! -e {n1.mount}/real/fails") as said:
+        pid = int(until(said, SECONDS, "it runs at the start")[0])
+        n1.etcfs("rollout", "--wait", "/real")
+        for change, counts in (("touch .conf.swp conf~ '#conf#' conf.dpkg-new conf.rpmnew", False),
+                               ("rm .conf.swp; echo >4913; echo >>4913; rm 4913", False), ("touch conf", True),
+                               ("mkdir .git", True), ("mv conf.dpkg-new conf", True), ("touch 4913", True),
+                               ("echo >new; mv new conf; rm conf", True), ("touch fails", True), ("rm conf~", True)):
+            before = len(runs_of(said))
+            sh(f"kill -STOP {pid}; {change}; kill -CONT {pid}", cwd=n1 / "real")
+            n1.etcfs("rollout", "--wait", "/real", status=int((n1 / "real/fails").exists()))
+            until(lambda: (len(runs_of(said)) > before) == counts, SECONDS, f"{change} counts: {counts}")
+
+
+def a_typo_that_is_saved_during_the_check_is_not_loaded(cluster):
+    n1 = cluster[1]
+    save(n1 / "checked", "good")
+    check = f"cd {n1.mount}; ! grep typo checked && if grep -q good checked; then echo typo >checked; fi"
+    with watching(n1, "--check", check, "--exec", f"cat {n1.mount}/checked", "/checked") as watch:
+        said = watch.stdout.readline() + watch.stdout.readline()
+        expect(said.startswith("typo\netcfs: the check") and "was skipped" in said, f"only the check ran: {said}")
+        expect("check_failed" in n1.etcfs("rollout", "--wait", "/checked", status=1), "the rollout fails")
+        save(n1 / "checked", "corrected\n")
+        expect("corrected\n" in iter(watch.stdout.readline, ""), "the next good change is loaded")
+        n1.etcfs("rollout", "--wait", "/checked")
+        watch.terminate()
+        watch.wait(scaled(SECONDS))
+
+
 def wrong_options_are_refused(cluster):
     n1 = cluster[1]
     expect("--spread" in n1.etcfs("watch", "--exec", "true", "--spread", "soon", "/", status=2), "no time")
     expect("--exec" in n1.etcfs("watch", "--spread", "10s", "/", status=2), "nothing to delay")
+    expect("--exec" in n1.etcfs("watch", "--check", "true", "/", status=2), "nothing to skip")
     expect("--exec" in n1.etcfs("watch", "--exec", "true", "--json", "/", status=2), "no changes to print")
     expect("--once" in n1.etcfs("lock", "--once", "0", n1 / "job", "true", status=2), "no time")
 
@@ -278,7 +312,8 @@ if __name__ == "__main__":
         a_watch_outlasts_a_daemon_that_starts_without_a_quorum, a_link_may_lead_to_keys_without_a_slash,
         the_path_may_lead_through_a_link, a_user_follows_links_beside_files_of_others,
         a_path_without_a_slash_is_a_key_or_a_directory, in_a_pipe_a_line_ends_with_the_value,
-        as_process_1_it_ends_by_a_signal,
+        as_process_1_it_ends_by_a_signal, only_a_real_change_runs_the_command,
+        a_typo_that_is_saved_during_the_check_is_not_loaded,
         a_command_that_hangs_ends_with_the_watch, a_job_of_all_machines_runs_once, wrong_options_are_refused,
         needs=["setpriv", "unshare"],
         essential=[a_command_runs_at_the_start_and_after_changes_at_any_depth, a_job_of_all_machines_runs_once])

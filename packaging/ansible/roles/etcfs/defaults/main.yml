@@ -18,6 +18,8 @@ etcfs_preset: ""
 etcfs_profiles: {}
 # The paths to sync.
 etcfs_sync: []
+# The services whose files are on the mount.
+etcfs_services: []
 # Whether a new observer signs off when its machine is powered off.
 etcfs_ephemeral: false
 # The members that were rebuilt, as a list or separated by commas.

@@ -63,3 +63,7 @@
 - name: Sync paths
   ansible.builtin.import_tasks: sync.yml
   when: etcfs_sync | length > 0 and not (ansible_check_mode and etcfs_is_outdated)
+
+- name: Set up services
+  ansible.builtin.import_tasks: services.yml
+  when: etcfs_services | length > 0

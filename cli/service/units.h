@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What `etcfs service` asks systemd, and what it changes there. Names lack ".service". Errors are printed. */
+#pragma once
+
+#include "cli/common/command.h"
+#include "client/local/services.h"
+
+/* Refuses a service that is missing, that starts before the mount exists, or that cannot pick up its files. */
+enum cli_exit units_check(const struct local_service *service, struct arena *arena) MUST_USE;
+/* Runs `systemctl QUESTION` for the service's reload unit. */
+bool units_watcher_is(const char *question, const char *name, struct arena *arena);
+/* Writes the drop-ins, and enables and starts the reload unit. Leaves a running watcher alone if nothing differs. */
+enum cli_exit units_install(const struct local_service *service, struct arena *arena, bool *ret_changed) MUST_USE;
+enum cli_exit units_remove(const struct local_service *service, struct arena *arena) MUST_USE;
