@@ -27,6 +27,11 @@ struct tree_update {
 	uint64_t skipped_cost_bytes; /* As in struct follower. */
 };
 
+static int follower_open_shown(const struct follower *follower)
+{
+	return openat(follower->target.directory, TARGET_FILES, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
 static bool follower_shows(void *argument, struct bytes key)
 {
 	const struct tree_update *update = argument;
@@ -37,7 +42,8 @@ static bool follower_admits(void *argument, const struct object *object)
 {
 	struct tree_update *update = argument;
 	uint64_t cost = allowance_cost(&update->allowance, object);
-	if (keys_reach(&update->renamed, object->key) || follower_shows(update, object->key) ||
+	bool returns = update->shown.tree >= 0 && keys_reach(&update->follower->recent, object->key);
+	if (returns || keys_reach(&update->renamed, object->key) || follower_shows(update, object->key) ||
 	    allowance_take(&update->allowance, cost))
 		return true;
 	if (update->skipped_cost_bytes == 0 || cost < update->skipped_cost_bytes)
@@ -72,7 +78,7 @@ static enum err follower_add_shown(struct tree_update *update, const struct upda
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct follower *follower = update->follower;
-	AUTO_FD int shown = openat(options->target, TARGET_FILES, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	AUTO_FD int shown = follower_open_shown(follower);
 	const struct keys_renames renames = {options->root, follower->target.mark.revision + 1, follower_shows, update};
 	if (shown < 0)
 		return ERR_OK;
@@ -169,10 +175,29 @@ static enum err follower_pass(struct follower *follower, int64_t revision)
 	return err;
 }
 
+/* Editors and deployments often remove a name first, and create it again a moment later. If a turn falls in between,
+ * that is still a replacement, so the name may come back even on a disk that is nearly full. */
+static void follower_note_recent(struct follower *follower, const struct keys *keys)
+{
+	AUTO_FD int tree = follower_open_shown(follower);
+	const struct update_options shown = {.root = bytes_of_string(follower->root), .tree = tree};
+	if (follower->recent.count >= FOLLOWER_RECENT_MAX) {
+		arena_reset(&follower->recent_arena);
+		follower->recent = (struct keys){0};
+	}
+	const struct keys known = follower->recent;
+	for (size_t at = 0; tree >= 0 && at < keys->count && at < FOLLOWER_RECENT_MAX; at++)
+		if (!keys_reach(&known, keys->all[at]) && update_tree_has(&shown, keys->all[at]))
+			keys_add(&follower->recent, keys->all[at], &follower->recent_arena);
+	keys_sort(&follower->recent);
+}
+
 static enum err follower_take_keys(struct follower *follower, struct kv_view *view, const struct keys *keys)
 {
 	int64_t revision = kv_view_revision(view);
 	struct tree_update first = {.follower = follower, .allowance = allowance_measure(follower->target.directory)};
+	if (keys != NULL)
+		follower_note_recent(follower, keys);
 	enum err err = follower_update_other(&first, view, keys);
 	if (err != ERR_OK)
 		return err;
@@ -368,5 +393,6 @@ void follower_fini(struct follower *follower)
 		log_warn("copy_compared_later", "directory=%s reason=\"%s\"", follower->target.path,
 		         follower->trouble.text);
 	target_close(&follower->target);
+	arena_fini(&follower->recent_arena);
 	free(follower->root);
 }

@@ -16,13 +16,15 @@
 #include <stdatomic.h>
 
 #include "mountd/copy/attributes.h"
+#include "mountd/copy/keys.h"
 #include "mountd/copy/target.h"
 #include "replica/replica.h"
 
 enum {
-	FOLLOWER_PROGRESS_S = 10,     /* between log lines while all files are compared */
-	FOLLOWER_SYNC_KEYS = 64,      /* for more changes, it is faster to sync the whole filesystem */
-	FOLLOWER_BARRIER_MS = 500,    /* how long the cluster is asked whether an older state is the newest */
+	FOLLOWER_PROGRESS_S = 10,  /* between log lines while all files are compared */
+	FOLLOWER_SYNC_KEYS = 64,   /* for more changes, it is faster to sync the whole filesystem */
+	FOLLOWER_BARRIER_MS = 500, /* how long the cluster is asked whether an older state is the newest */
+	FOLLOWER_RECENT_MAX = 4096,
 	FOLLOWER_CATCH_UP_PAUSE = 10, /* times as long as the last comparison of all files took */
 };
 
@@ -40,6 +42,8 @@ struct follower {
 	uint64_t skipped_cost_bytes; /* The cost of a name that the trees lack, or 0 if they are complete. */
 	int64_t compared_revision;   /* All files were last compared with this revision. */
 	uint64_t catch_up_ns;        /* Skipped names are not tried again before this time. */
+	struct keys recent;          /* Keys that the copy had when they last changed: see follower_note_recent(). */
+	struct arena recent_arena;
 	/* These may be read or written by other threads. */
 	atomic_int_fast64_t shown_revision; /* 0: there is no copy yet */
 	atomic_bool compares;               /* all files, which may take long */

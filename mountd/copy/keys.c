@@ -11,6 +11,13 @@ static int key_compare(const void *left, const void *right)
 	return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
 }
 
+void keys_add(struct keys *keys, struct bytes key, struct arena *arena)
+{
+	struct bytes *all = arena_more(arena, (void *)keys->all, keys->count, sizeof *all);
+	all[keys->count++] = arena_dup(arena, key);
+	keys->all = all;
+}
+
 struct keys_walk {
 	struct bytes root;
 	int64_t from;
@@ -30,14 +37,12 @@ static enum err keys_add_change(struct kv_changes *log, struct keys_walk *walk, 
 			continue;
 		if (keys->count == KEYS_COUNT_MAX || arena_size_bytes(arena) > KEYS_BYTES_MAX)
 			return ERR_LIMIT;
-		struct bytes *all = arena_more(arena, (void *)keys->all, keys->count, sizeof *all);
-		all[keys->count++] = arena_dup(arena, event.record.key);
-		keys->all = all;
+		keys_add(keys, event.record.key, arena);
 	}
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static void keys_sort(struct keys *keys)
+void keys_sort(struct keys *keys)
 {
 	struct bytes *all = (struct bytes *)keys->all;
 	size_t kept = 0;

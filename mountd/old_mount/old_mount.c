@@ -38,6 +38,9 @@ struct old_mount {
 static const char *old_mount_describe(const struct old_mount *old_mount, const struct old_program *program,
                                       struct arena *arena)
 {
+	if (program->pid == 0)
+		return arena_format(arena, "the bind mount at %s is dead; unmount it, and mount it again",
+		                    visible_string(program->path, arena));
 	const char *unit = strrchr(program->cgroup, '/');
 	const char *who = unit != NULL && unit[1] != '\0'
 	                      ? arena_format(arena, "%s (pid %u, in %s)", program->name, program->pid, unit + 1)

@@ -71,11 +71,22 @@ static bool mount_shows_same(const struct mountpoint_line *mount, const struct m
 	return other != NULL && mount->device == other->device && strcmp(mount->root, other->root) == 0;
 }
 
-/* True if the mount is below the host's root directory, in a place where the host has or had it. */
+static bool mount_has_child(const struct mount_table *table, const struct mountpoint_line *mount)
+{
+	for (size_t at = 0; at < table->count; at++)
+		if (table->mounts[at].parent == mount->id)
+			return true;
+	return false;
+}
+
+/* True if the mount is below the host's root directory, in a place where the host has or had it. A sandbox that has
+ * mounted something inside, as InaccessiblePaths= does, has not merely inherited it. */
 static bool scan_is_inherited(const struct scan *scan, const struct mount_table *table,
                               const struct mountpoint_line *mount)
 {
 	const struct mountpoint_line *above = mount;
+	if (strcmp(mount->mount_point, scan->options->mount_point) == 0 && mount_has_child(table, mount))
+		return false;
 	for (int depth = 0; depth < MOUNT_TABLE_DEPTH_MAX; depth++) {
 		above = mount_table_find(table, above->parent);
 		if (above == NULL || scan_is_old(scan, above))
@@ -201,6 +212,21 @@ static void scan_process(struct scan *scan, const char *process)
 	}
 }
 
+/* No restart of a program repairs a dead bind mount of the host itself. */
+static void scan_host(struct scan *scan)
+{
+	struct old_programs *found = &scan->found;
+	const struct view *view = scan_find_view(scan, "self");
+	for (const struct suspect *suspect = view != NULL ? view->suspects : NULL; suspect != NULL;
+	     suspect = suspect->next) {
+		if (suspect->is_copy)
+			continue;
+		found->all = arena_more(scan->arena, found->all, found->count, sizeof *found->all);
+		found->all[found->count++] = (struct old_program){
+		    .mount_id = suspect->mount_id, .name = "", .cgroup = "", .path = suspect->path};
+	}
+}
+
 struct old_programs scan_find_programs(const struct scan_options *options, struct arena *arena)
 {
 	AUTO_ARENA struct arena tables = {0};
@@ -209,6 +235,7 @@ struct old_programs scan_find_programs(const struct scan_options *options, struc
 	scan.host_roots[0] = mount_table_resolve(&scan.own, "/");
 	scan.host_roots[1] = mount_table_resolve(&init, "/");
 	scan_locate_copy(&scan);
+	scan_host(&scan);
 	AUTO_DIRECTORY DIR *processes = opendir("/proc");
 	for (const char *name; !atomic_load(options->is_stopping) && (name = directory_next(processes)) != NULL;)
 		scan_process(&scan, name);

@@ -6,6 +6,7 @@
  * 2. A mount that was set up for a service or container counts for all of its processes.
  * 3. A mount that only came along with the host's root directory, or that the host has itself, counts for the processes
  *    that have an open file or their working directory there.
+ * 4. A mount that was detached is in no mount table, so the programs that still use it are not found.
  */
 #pragma once
 
@@ -25,7 +26,7 @@ struct scan_options {
 
 /* Stands for all processes of one cgroup that have the same old mount. */
 struct old_program {
-	uint32_t pid;
+	uint32_t pid; /* 0 stands for the host itself. */
 	int mount_id;
 	const char *name, *cgroup;
 	const char *path; /* where the program sees the mount */

@@ -211,7 +211,9 @@ def a_nearly_full_disk_skips_only_new_names(cluster):
         sh(f"head -c {(disk.f_bavail - disk.f_blocks // 20) * disk.f_frsize} /dev/zero >file" if resource == "blocks"
            else f"touch $(seq {disk.f_favail - disk.f_files // 20})", cwd=cluster.disk / "filler")
         sh("echo new >added; sed -i 's/ bert//' keys; rm gone; chmod 600 open; mkdir to; mv old to/new", cwd=far)
-        wait_copied()
+        for step in ("mv keys keys~", "cp keys~ keys; rm keys~"):  # as vim saves
+            sh(step, cwd=far)
+            wait_copied()
         node.stop()
         sh("mv moved arrived; mv added skipped", cwd=far)
         node.start().wait_ready()

@@ -60,7 +60,7 @@ def a_dead_mount_counts_unless_it_is_covered_or_only_inherited(cluster):
             container(node, 'mount --bind $M/app "$V"; mount -t tmpfs cover "$V"'), \
             container(node, 'mount --bind $M/app "$V"; mount -t tmpfs cover "$V/.."'):
         with container(node, 'mount --bind $M/app "$V"') as volume, \
-                container(node, "mount --bind $M/app $M/app") as sandbox, \
+                container(node, "mount -t tmpfs inaccessible $M/app") as sandbox, \
                 container(node, 'mount --rbind / "$V"; cd "$V$M"') as visitor, \
                 container(node, "exec 3<$M/app/conf") as reader:
             node.stop()
@@ -71,6 +71,17 @@ def a_dead_mount_counts_unless_it_is_covered_or_only_inherited(cluster):
             restart(node)
             expect_named(node.wait_ready(), volume, sandbox, visitor, reader)
         wait_ended(node, "old_mount")
+
+
+def a_dead_bind_mount_of_the_host_counts(cluster):
+    node = cluster[1]
+    sh(f"mount --bind {node.mount}/app 'a volume'", cwd=node.folder)
+    try:
+        node.stop()
+        expect("a volume is dead" in expect_named(node.start().wait_ready()), "the mount is named")
+    finally:
+        sh("umount -l 'a volume'", cwd=node.folder)
+    wait_ended(node, "old_mount")
 
 
 def the_copy_counts_where_it_is_writable(cluster):
@@ -115,5 +126,5 @@ def a_rollout_is_not_done_until_the_unit_is_restarted(cluster):
 
 if __name__ == "__main__":
     run(Host(), a_dead_mount_counts_unless_it_is_covered_or_only_inherited, the_copy_counts_where_it_is_writable,
-        a_rollout_is_not_done_until_the_unit_is_restarted, needs=["setpriv", "unshare"],
-        prepare=hide_other_processes)
+        a_rollout_is_not_done_until_the_unit_is_restarted, a_dead_bind_mount_of_the_host_counts,
+        needs=["setpriv", "unshare"], prepare=hide_other_processes)

@@ -96,6 +96,7 @@ void copied_apply(struct copied *copied, const struct kv_op *ops, size_t count)
 void copied_die(struct follower *follower)
 {
 	target_close(&follower->target);
+	arena_fini(&follower->recent_arena);
 	free(follower->root);
 }
 
