@@ -34,10 +34,9 @@ static enum cli_exit service_parse_name(const struct invocation *invocation, str
 		return command_fail(EXIT_USAGE,
 		                    "'%.80s' is not the name of a service, such as nginx or postgresql@15-main",
 		                    invocation->arguments[0]);
-	if (geteuid() != 0 || client_is_remote(invocation))
-		return command_fail(EXIT_FAILED,
-		                    "this command changes the local machine; run it as root, and without --endpoint");
-	return EXIT_OK;
+	if (invocation->endpoint != NULL || client_is_remote(invocation))
+		return command_fail(EXIT_USAGE, "this command changes the local machine, so it cannot use an endpoint");
+	return geteuid() == 0 ? EXIT_OK : command_fail(EXIT_FAILED, "only root can set up services");
 }
 
 /* ---- the list ---- */
@@ -289,7 +288,7 @@ const struct command cmd_service_remove = {
 /* ---- the start of a service ---- */
 
 /* This records what the node has now, even if it is behind, because that is what the service is about to read. If the
- * local copy is shown instead, or the node does not answer, nothing is recorded, and the watcher restarts the service. */
+ * local copy is shown instead, or the node does not answer, nothing is recorded, and the service is restarted. */
 static enum cli_exit command_service_starting(const struct invocation *invocation, struct arena *arena)
 {
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;

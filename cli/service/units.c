@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,7 +14,7 @@
 #include "base/memory.h"
 #include "client/local/synced.h"
 
-enum { UNITS_FILE_MODE = 0644, UNITS_DIRECTORY_MODE = 0755, UNITS_UMASK = 022 };
+enum { UNITS_FILE_MODE = 0644, UNITS_DIRECTORY_MODE = 0755, UNITS_UMASK = 022, UNITS_OUTPUT_BYTES_MAX = 16 << 20 };
 
 /* ---- asking ---- */
 
@@ -51,13 +52,13 @@ static void units_show(struct words units, const char *property, struct words *v
 	const char *command = arena_format(arena, "systemctl show -P %s --", property);
 	for (size_t at = 0; at < units.count; at++)
 		command = arena_format(arena, "%s %s", command, synced_quote(units.all[at], arena));
-	FILE *output = popen(command, "re");
-	if (output == NULL)
+	AUTO_FD int output = memfd_create("systemctl", 0);
+	const char *path = arena_format(arena, "/proc/self/fd/%d", output);
+	const struct shell_job job = {.command = arena_format(arena, "%s >%s", command, path), .is_attended = true};
+	struct bytes text;
+	if (shell_run(&job, arena).failure != NULL || file_read(path, UNITS_OUTPUT_BYTES_MAX, arena, &text) != ERR_OK)
 		return;
-	AUTO_FREE char *text = NULL;
-	size_t capacity = 0;
-	char *rest = getdelim(&text, &capacity, '\0', output) > 0 ? text : NULL;
-	pclose(output);
+	char *rest = arena_dup_string(arena, text);
 	for (const char *word; (word = strsep(&rest, " \n")) != NULL;)
 		if (word[0] != '"')
 			words_add(values, word, arena);
