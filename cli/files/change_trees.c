@@ -126,7 +126,8 @@ static void restore_say_too_old(const Etcfs__Control__RestoreResponse *response,
 static void restore_say_authors(const struct invocation *invocation, const Etcfs__Control__RestoreResponse *response,
                                 struct arena *arena)
 {
-	if (response->revision != 0 || response->n_changes == 0 || invocation->from != NULL)
+	if (response->revision != 0 || response->n_changes == 0 || invocation->from != NULL ||
+	    isatty(STDERR_FILENO) != 1)
 		return;
 	const struct authors_query query = {.path = bytes_of_string(invocation->arguments[0]),
 	                                    .after = response->at_revision,

@@ -66,6 +66,7 @@ static const struct {
 	const char *command, *words[4];
 } needs[] = {
     {"restore", {"--at", "1", "--users"}},
+    {"undo", {"--edit", "2"}},
     {"setup", {"--dry-run", "--root", "folder", "--name=n1"}},
     {"cert node", {"--dir", "folder"}},
     {"cert user", {"--dir", "folder"}},
