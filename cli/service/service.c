@@ -34,8 +34,9 @@ static enum cli_exit service_parse_name(const struct invocation *invocation, str
 		return command_fail(EXIT_USAGE,
 		                    "'%.80s' is not the name of a service, such as nginx or postgresql@15-main",
 		                    invocation->arguments[0]);
-	if (invocation->endpoint != NULL || client_is_remote(invocation))
-		return command_fail(EXIT_USAGE, "this command changes the local machine, so it cannot use an endpoint");
+	if (client_is_remote(invocation))
+		return command_fail(EXIT_FAILED,
+		                    "this command changes the local machine, so it cannot use an endpoint");
 	return geteuid() == 0 ? EXIT_OK : command_fail(EXIT_FAILED, "only root can set up services");
 }
 
@@ -235,7 +236,7 @@ const struct command cmd_service_add = {
     .group = "Your /etc",
     .summary = "check and reload a service after each change",
     .usage = "UNIT [PATH]",
-    .arguments = {{.type = ARG_TEXT}, {.type = ARG_PATH_TO_READ, .optional = true}},
+    .arguments = {{.type = ARG_TEXT}, {.type = ARG_PATH_TO_EDIT, .optional = true}},
     .options = {OPT_RELOAD_CHECK, OPT_RESTART},
     .run = command_service_add,
     .help = "Makes a systemd service start after etcfsd, and reloads it now and whenever the files at PATH\n"

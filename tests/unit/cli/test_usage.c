@@ -154,8 +154,9 @@ static void line_run(const struct line *line)
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		dup2(nowhere, fd);
 	alarm((unsigned)slow_scaled(SECONDS_MAX));
-	bool is_sync = line->count > 1 && strcmp(line->words[1], "sync") == 0; /* as root, it would change /etc */
-	if (is_sync && geteuid() == 0 && setuid(NOBODY) != 0)
+	bool changes_etc =
+	    line->count > 1 && (strcmp(line->words[1], "sync") == 0 || strcmp(line->words[1], "service") == 0);
+	if (changes_etc && geteuid() == 0 && setuid(NOBODY) != 0)
 		_exit(EXIT_FAILURE);
 	terminal_init();
 	enum cli_exit status = command_parse((int)line->count, (char *const *)line->words, &invocation, &command);
