@@ -16,6 +16,8 @@
 #include "client/terminal/table.h"
 #include "client/terminal/terminal.h"
 
+#define UNDO_OTHER_EDIT "to undo another edit, find it with 'etcfs log --edits', and pass it to --edit"
+
 static enum cli_exit undo_print_file(const struct revert *revert, const struct revert_file *file)
 {
 	const struct revert_file *current = file->moved_from ?: file;
@@ -60,7 +62,7 @@ static enum cli_exit undo_commit(const struct revert *revert, Etcfs__Control__Im
 	if (!invocation.yes && !trees_asks_first(&invocation))
 		return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to undo this edit");
 	if (!invocation.yes && !terminal_confirm("Undo this edit?"))
-		return trees_declined();
+		return command_fail(EXIT_FAILED, "nothing was changed; " UNDO_OTHER_EDIT);
 	TRY_EXIT(message_is_supported(&invocation, revert->arena, &keeps_messages));
 	if (keeps_messages)
 		invocation.message = undo_message(revert);
@@ -80,8 +82,8 @@ static enum cli_exit undo_carry_out(const struct revert *revert)
 	if (response->n_changes != 0 && !invocation->json)
 		TRY_EXIT(undo_print_plan(revert));
 	if (response->n_changes == 0 && invocation->edit == NULL)
-		command_fail(EXIT_OK, "this edit has changed nothing; to undo an earlier one, find it with 'etcfs "
-		                      "log', and pass it to --edit");
+		command_fail(EXIT_OK, "this edit has changed nothing; " UNDO_OTHER_EDIT);
+	TRY_EXIT(undo_warn_of_fragment(revert));
 	/* The user's mistake may be a local edit that sync has held back. They should learn that before they answer. */
 	restore_warn_unpublished(invocation, "undo", invocation->argument_count != 0 ? revert->path : revert->top,
 	                         revert->arena);
@@ -118,8 +120,11 @@ static enum cli_exit command_undo(const struct invocation *invocation, struct ar
 		edit_print_heading(&reader, &revert.edit);
 	TRY_EXIT(command_flush());
 	TRY_EXIT(revert_plan(&revert));
-	TRY_EXIT(conflicts_check(&revert));
-	return undo_carry_out(&revert);
+	enum cli_exit status = conflicts_check(&revert);
+	if (status == EXIT_OK)
+		return undo_carry_out(&revert);
+	TRY_EXIT(undo_warn_of_fragment(&revert));
+	return status;
 }
 
 const struct command cmd_undo = {
@@ -132,7 +137,7 @@ const struct command cmd_undo = {
     .options = {OPT_TIMEOUT, OPT_EDIT, OPT_CHECK, OPT_USERS, OPT_MESSAGE, OPT_DRY_RUN, OPT_YES},
     .run = command_undo,
     .help = "Undoes the newest edit at or below PATH, whoever made it: a save, a sed -i, an rm -r, a chown -R.\n"
-            "To undo an older one, find it with etcfs log PATH, and pass its revisions to --edit. Any range\n"
+            "For an older one, find it with etcfs log --edits, and pass its revisions to --edit. Any range\n"
             "works, and means the changes of its first author. Nothing outside PATH is changed.\n"
             "\n"
             "Only what that edit changed is reverted. Later changes stay, even in other lines of the same\n"

@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/history/undo_select.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
 #include "base/proto.h"
 #include "cli/common/tree_client.h"
+#include "cli/files/authors.h"
 #include "cli/history/file_role.h"
 #include "cli/history/show_edits.h"
 #include "client/local/synced.h"
 #include "client/terminal/table.h"
 
-enum { SKIPPED_EVENTS_MAX = 20000 /* An etcd client that keeps rewriting its keys must not make us read forever. */ };
+enum {
+	SKIPPED_EVENTS_MAX = 20000, /* An etcd client that keeps rewriting its keys must not make us read forever. */
+	NEARBY_REVISIONS = 200,     /* Reading this far past a range shows whether it ends inside an edit. */
+	FAR_REVISIONS = 10000,      /* If it does, we read this far to find the end of that edit. */
+};
 
 enum cli_exit undo_parse_range(const char *text, struct edit *edit)
 {
@@ -149,6 +155,52 @@ static enum cli_exit select_check(struct revert *revert, const struct edit_reade
 	return select_check_renames(revert, &net);
 }
 
+/* Whether the range has some of the edit's changes, and leaves out others that matter. */
+static bool range_cuts(const struct edit *range, const struct edit *edit)
+{
+	bool has_some = false, lacks_some = false;
+	for (size_t at = 0; at < edit->count; at++) {
+		const Etcfs__Control__Change *change = edit->changes[at];
+		bool is_inside = change->revision >= range->first && change->revision <= range->last;
+		has_some |= is_inside;
+		for (size_t each = 0; each < change->n_events && !is_inside; each++)
+			lacks_some |= file_role_of(proto_bytes(change->events[each]->record->key)) == FILE_ORDINARY;
+	}
+	return has_some && lacks_some && author_compare(range->changes[0], edit->changes[0]) == 0;
+}
+
+/* *ret_name is the name of an edit that the user's range cuts, or NULL. */
+static enum cli_exit select_find_cut(const struct revert *revert, int64_t lookahead, const char **ret_name)
+{
+	AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(revert->invocation, NEARBY_REVISIONS);
+	reader.request.before = revert->edit.last + lookahead;
+	for (*ret_name = NULL; *ret_name == NULL;) {
+		struct edit edit;
+		TRY_EXIT(edit_reader_next(&reader, &edit));
+		if (edit.last < revert->edit.first)
+			break;
+		if (range_cuts(&revert->edit, &edit))
+			*ret_name = edit_name(&edit, revert->arena);
+	}
+	return EXIT_OK;
+}
+
+/* In a pipe, the log lists single revisions, so it is easy to pass only one step of a save to --edit. */
+enum cli_exit undo_warn_of_fragment(const struct revert *revert)
+{
+	const char *whole = NULL;
+	if (revert->invocation->edit != NULL)
+		TRY_EXIT(select_find_cut(revert, NEARBY_REVISIONS, &whole));
+	if (whole != NULL)
+		TRY_EXIT(select_find_cut(revert, FAR_REVISIONS, &whole));
+	if (whole == NULL)
+		return EXIT_OK;
+	return command_fail(
+	    EXIT_OK,
+	    "warning: %s covers only a part of the edit %s, perhaps half of a save; to undo all of it, use --edit %s",
+	    edit_name(&revert->edit, revert->arena), whole, whole);
+}
+
 enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
 {
 	struct edit *edit = &revert->edit;
@@ -172,5 +224,8 @@ enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
 		    EXIT_NOT_FOUND,
 		    "the first author of edit %s changed nothing under %s in it; choose an edit from 'etcfs log'",
 		    edit_name(edit, revert->arena), path);
+	if (fnmatch("+([0-9])?(-+([0-9]))", basename(path), FNM_EXTMATCH) == 0)
+		return command_fail(EXIT_NOT_FOUND, "the history has no file %s; did you mean --edit %s?", path,
+		                    basename(path));
 	return command_fail(EXIT_NOT_FOUND, "the history contains no edit of %s to undo", path);
 }

@@ -9,3 +9,5 @@
 enum cli_exit undo_parse_range(const char *text, struct edit *edit) MUST_USE;
 /* Reads revert->edit: the parsed range if there is one, and otherwise the newest edit. It borrows from the reader. */
 enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader) MUST_USE;
+/* Warns if the range in --edit begins or ends inside an edit. */
+enum cli_exit undo_warn_of_fragment(const struct revert *revert) MUST_USE;

@@ -179,6 +179,12 @@ def mistaken_commands_get_advice(team):
         _expect_refused(team, [f"--edit={text}"], "invalid --edit", status=2)
     _expect_refused(team, ["--edit", "9" * 30], "in the future")
     _expect_refused(team, ["/never"], "no edit of /never", status=3)
+    _expect_refused(team, ["41-56"], "did you mean --edit 41-56?", status=3)
+    team.begin(SMALL)
+    whole = team.edit("sed -i 1d f g")
+    for part in (*whole.split("-"), whole):
+        said = team.undo("--dry-run", "--edit", part, status=None)
+        expect((f"only a part of the edit {whole}" in said) == (part != whole), said)
 
 
 def _random_edit(chance, files, number):
