@@ -9,14 +9,15 @@ from lib.former import SOURCE
 from lib.harness import expect, save
 from lib.runner import cases_in, run
 from lib.synced import Site, tree
+from sync.test_mounted_services import SYSTEMCTL
 
 FILES = "mkdir app; echo one >app/conf; echo secret >app/tls.key; echo secret >'app/$HOME'"
 
 
-def _play(machine, entries, status=0):
-    role = {"name": str(SOURCE / "packaging/ansible/roles/etcfs"), "tasks_from": "sync.yml"}
+def _play(machine, entries, status=0, tasks="sync"):
+    role = {"name": str(SOURCE / "packaging/ansible/roles/etcfs"), "tasks_from": f"{tasks}.yml"}
     variables = {"ansible_python_interpreter": sys.executable, "ansible_pipelining": True,
-                 "etcfs_first_member": "localhost", "etcfs_sync": entries}
+                 "etcfs_first_member": "localhost", f"etcfs_{tasks}": entries}
     save(machine.root / "play.yml", json.dumps([{"hosts": "localhost", "connection": "local", "gather_facts": False,
                                                  "vars": variables, "tasks": [{"import_role": role}]}]))
     return machine.sh("HOME=$ROOT LC_ALL=C.UTF-8 ansible-playbook -i localhost, $ROOT/play.yml </dev/null", status)
@@ -44,6 +45,20 @@ def a_mistake_in_any_entry_stops_the_play_first(site):
                                  ({"exclude": "*.key"}, "unknown setting")):
             said = _play(a, [{"path": "/etc/first"}, {"path": "/etc/app", **options}], status=2)
             expect(message in said and not (site[1] / "first").exists(), f"{options}: {said}")
+
+
+def services_are_added_once(site):
+    with site.machines(1) as (a,):
+        save(a.root / "bin/systemctl", SYSTEMCTL)
+        a.sh("chmod +x $ROOT/bin/*ctl; mkdir -p systemd/system $ROOT/units; "
+             "echo loaded >$ROOT/units/app.service.LoadState")
+        checks = ["test -n '$HOME'", "true"]
+        for changes in (1, 0):
+            said = _play(a, [{"unit": "app", "path": "/a b", "restart": True, "check": checks}], tasks="services")
+            expect(f"changed={changes}" in said and "does not exist yet" in said, said)
+        (service,) = json.loads(a.sh("etcfs service --json"))["services"]
+        expect((service["key"], service["checks"], service["restart"]) == ("/a b", checks, True), service)
+        expect("is invalid" in _play(a, [{"unit": "app", "checks": "true"}], 2, "services"), "a typo stops the play")
 
 
 if __name__ == "__main__":

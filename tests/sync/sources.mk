@@ -32,6 +32,7 @@ SYNC_TESTS_EXHAUSTIVE = \
 	tests/sync/test_full_node.py \
 	tests/sync/test_full_quota.py \
 	tests/sync/test_keys.py \
+	tests/sync/test_mounted_services.py \
 	tests/sync/test_owners.py \
 	tests/sync/test_places.py \
 	tests/sync/test_random.py \

@@ -7,10 +7,11 @@ import contextlib
 import json
 import re
 import signal
+import subprocess
 import sys
 
 from lib.faults import wait_finding
-from lib.harness import expect, save, sh, until
+from lib.harness import BUILDDIR, expect, save, sh, spawn, until
 from lib.revocations import findings
 from lib.runner import Group, cases_in, run_groups
 from lib.synced import Site
@@ -247,6 +248,19 @@ def a_standby_is_no_news(_):
         wait_finding(site[1], "check_failed", "n1")
         said = notifiers.start(site[1]).next("check_failed /etc/web on n1")
         expect("/etc/app" not in said, said)
+
+
+def the_check_of_a_service_is_quoted_only_for_public_files(_):
+    files = "mkdir -p web private/db; echo typo-public >web/conf; echo typo-secret >private/db/conf; chmod 700 private"
+    with _notifying(files=files) as (site, notifiers), contextlib.ExitStack() as stack:
+        for key in ("/web", "/private/db"):
+            watch = spawn([BUILDDIR / "etcfs", "--data-dir", site[1].data, "watch", "--exec", "true",
+                           "--check", f"! grep typo {site[1].mount}{key}/conf", key], subprocess.DEVNULL)
+            stack.callback(watch.wait)
+            stack.callback(watch.terminate)
+        said = _until_change(notifiers, "undo /web")
+        said += "" if "undo /private/db" in said else _until_change(notifiers, "undo /private/db")
+        expect("typo-public" in said and "typo-secret" not in said, said)
 
 
 if __name__ == "__main__":
