@@ -14,12 +14,19 @@
 #include "base/visible.h"
 #include "cli/common/tree_client.h"
 #include "cli/files/trees.h"
+#include "cli/keys/followed.h"
 #include "client/local/checks.h"
 #include "client/local/services.h"
 #include "client/local/template_facts.h"
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
 #include "store/object/sync_attr.h"
+
+struct checked_service {
+	const struct local_service *service;
+	const char **keys; /* Those that it reads, also through links, and that overlap with the request. */
+	size_t key_count;
+};
 
 /* The files of a request, and what it changes. */
 struct checked {
@@ -35,10 +42,11 @@ struct checked {
 		struct bytes rendered;
 	} * changes;
 	size_t change_count;
-	struct synced_list guarded;     /* without --check: the synced paths at `top` that have checks */
-	struct local_services services; /* the same for `etcfs service` */
-	struct tree_listing templates;  /* at `top`, if they must keep their tags */
-	bool is_from_past;              /* a restore or an import, whose templates were stored before */
+	struct synced_list guarded;       /* without --check: the synced paths at `top` that have checks */
+	struct checked_service *services; /* the same for `etcfs service` */
+	size_t service_count;
+	struct tree_listing templates; /* at `top`, if they must keep their tags */
+	bool is_from_past;             /* a restore or an import, whose templates were stored before */
 };
 
 static const char *checked_key(const struct checked *checked, struct bytes name)
@@ -189,14 +197,15 @@ static enum cli_exit checked_run_path(const struct checked *checked, const struc
 	return checked_report(checked, &place, &result, &before);
 }
 
-static bool checked_concerns(const struct checked *checked, const struct local_service *service)
+/* Whether one of the changes is at or below a key of the service, or removes a directory above one. */
+static bool checked_concerns(const struct checked *checked, const struct checked_service *service)
 {
-	for (size_t at = 0; at < checked->change_count; at++) {
-		const struct checked_change *change = &checked->changes[at];
-		if (synced_rest(service->key, change->key) != NULL ||
-		    (change->file == NULL && synced_rest(change->key, service->key) != NULL))
-			return true;
-	}
+	for (const struct checked_change *change = checked->changes; change < checked->changes + checked->change_count;
+	     change++)
+		for (size_t at = 0; at < service->key_count; at++)
+			if (synced_rest(service->keys[at], change->key) != NULL ||
+			    (change->file == NULL && synced_rest(change->key, service->keys[at]) != NULL))
+				return true;
 	return false;
 }
 
@@ -204,8 +213,6 @@ static enum cli_exit checked_run_service(const struct checked *checked, const st
 {
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *node;
-	if (!checked_concerns(checked, service))
-		return EXIT_OK;
 	enum cli_exit status = client_ask(checked->invocation, "status", &request.base, checked->arena, &node);
 	AUTO_FREE char *mount = status == EXIT_OK && command_is_path(node->mount) ? realpath(node->mount, NULL) : NULL;
 	if (mount == NULL)
@@ -330,8 +337,9 @@ static enum cli_exit checked_run(const struct checked *checked)
 		status = checked_run_given(checked);
 	for (size_t at = 0; at < checked->guarded.count && status == EXIT_OK; at++)
 		status = checked_run_path(checked, &checked->guarded.all[at]);
-	for (size_t at = 0; at < checked->services.count && status == EXIT_OK; at++)
-		status = checked_run_service(checked, &checked->services.all[at]);
+	for (size_t at = 0; at < checked->service_count && status == EXIT_OK; at++)
+		if (checked_concerns(checked, &checked->services[at]))
+			status = checked_run_service(checked, checked->services[at].service);
 	return status;
 }
 
@@ -340,15 +348,33 @@ bool checked_knows_paths(const struct invocation *invocation)
 	return geteuid() == 0 && !client_is_remote(invocation);
 }
 
+static void checked_find_keys(const struct checked *checked, struct checked_service *service)
+{
+	struct bytes path = bytes_of_string(service->service->key);
+	struct followed followed;
+	struct invocation reader = *checked->invocation;
+	reader.local = true; /* Without a quorum, each service would wait for its own timeout. */
+	if (!followed_find(&reader, path, &followed))
+		followed = followed_of_path(path);
+	service->keys = arena_zero(checked->arena, followed.count, sizeof *service->keys);
+	for (size_t at = 0; at < followed.count; at++) {
+		const char *key = arena_dup_string(checked->arena, followed.keys[at].key);
+		if (synced_rest(key, checked->top) != NULL || synced_rest(checked->top, key) != NULL)
+			service->keys[service->key_count++] = key;
+	}
+	followed_fini(&followed);
+}
+
 static void checked_find_services(struct checked *checked)
 {
 	const struct local_services list = services_list(checked->arena);
-	checked->services.all = list.all;
+	checked->services = arena_zero(checked->arena, list.count + 1, sizeof *checked->services);
 	for (size_t at = 0; at < list.count; at++) {
-		const struct local_service service = list.all[at];
-		if (service.checks[0] != NULL &&
-		    (synced_rest(service.key, checked->top) != NULL || synced_rest(checked->top, service.key) != NULL))
-			checked->services.all[checked->services.count++] = service;
+		struct checked_service service = {.service = &list.all[at]};
+		if (list.all[at].checks[0] != NULL)
+			checked_find_keys(checked, &service);
+		if (service.key_count != 0)
+			checked->services[checked->service_count++] = service;
 	}
 }
 
@@ -375,7 +401,7 @@ static struct checked checked_of(const struct invocation *invocation, ProtobufCB
 
 static bool checked_has_checks(const struct checked *checked)
 {
-	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0 || checked->services.count != 0 ||
+	return checked->invocation->checks[0] != NULL || checked->guarded.count != 0 || checked->service_count != 0 ||
 	       checked->templates.count != 0;
 }
 

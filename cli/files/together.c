@@ -238,6 +238,8 @@ static enum cli_exit together_send(struct together *together)
 	                                    *response = &none;
 	enum cli_exit status = work_request(&together->work, request);
 	request->dry_run = together->invocation.dry_run;
+	if (together->invocation.checks[0] == NULL) /* A service's check must also be able to see the old files. */
+		room_leave(&together->room);
 	if (status == EXIT_OK)
 		status = checked_amend(&together->invocation, request, together->arena);
 	if (status == EXIT_OK && request->n_files + request->n_removed != 0)

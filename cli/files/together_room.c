@@ -207,6 +207,11 @@ enum cli_exit room_seal(const struct room *room)
 	                    strerror(errno));
 }
 
+void room_leave(const struct room *room)
+{
+	room_uncover(room->directory);
+}
+
 /* ---- the command ---- */
 
 static bool room_covers(const struct room *room, const char *path)

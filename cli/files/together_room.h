@@ -46,5 +46,7 @@ int room_run(struct room *room, char *const *program);
 /* Makes the tmpfs read-only. So processes that outlive the command get errors, and do not write in vain. Fails if one
  * is writing, or if the command has not seen the tmpfs until its end. */
 enum cli_exit room_seal(const struct room *room) MUST_USE;
+/* After room_seal(): shows the real directory again. The copy stays available at `path`. */
+void room_leave(const struct room *room);
 /* Ends this process by the signal that it got, if any: a shell then leaves its loop. */
 void room_pass_signal(const struct room *room);

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/memory.h"
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "base/random.h"
@@ -39,8 +40,9 @@ enum {
 	RELOAD_SETTLE_MAX_MS = 5000, /* for files that do not stop changing */
 	RELOAD_AGAIN_MS = 1000,      /* between two questions whether the node serves */
 	RELOAD_RECONNECT_MS = 20,
-	RELOAD_RECHECKS_MAX = 3,    /* in a row, for files that change during each check */
-	RELOAD_OLD_MOUNT_MS = 2000, /* between two checks whether a unit with an old mount was restarted */
+	RELOAD_CHECK_AGAIN_MS = 30000, /* after a failed check, whose cause may be outside the mount */
+	RELOAD_RECHECKS_MAX = 3,       /* in a row, for files that change during each check */
+	RELOAD_OLD_MOUNT_MS = 2000,    /* between two checks whether a unit with an old mount was restarted */
 };
 
 #define RELOAD_NEEDS_RESTART "the service needs a restart, because it still has an old mount; see 'etcfs status' there"
@@ -52,6 +54,7 @@ struct reload {
 	struct local_service service; /* Its name is NULL unless `etcfs service add` has set this watcher up. */
 	struct reload_changes changes;
 	unsigned rechecks;
+	char *changed;         /* The path, or the key behind a link, that has changed last. NULL at first. */
 	bool check_has_failed; /* It is the reason for `has_failed`. */
 	bool has_gap; /* The watch has begun anew since the files were last read, so it may have missed changes. */
 	uint64_t spread_ms;
@@ -223,9 +226,11 @@ static bool reload_passes_checks(struct reload *reload)
 		fprintf(stderr, "%s\n", output);
 	snprintf(reload->output.kept, sizeof reload->output.kept, "%s",
 	         output + (size > TEE_BYTES_MAX ? size - TEE_BYTES_MAX : 0));
+	const char *key = reload->changed != NULL ? reload->changed : table_escape(reload->path, 0, &arena);
 	snprintf(reload->failure.text, sizeof reload->failure.text,
-	         "%.200s, so the reload was skipped; correct the files, or run 'etcfs undo %.100s'", result.failure,
-	         synced_quote(table_escape(reload->path, 0, &arena), &arena));
+	         "%.200s, so the reload was skipped; correct the error, or if the latest edit has caused it, run "
+	         "'etcfs undo %.100s'",
+	         result.failure, synced_quote(key, &arena));
 	return false;
 }
 
@@ -307,16 +312,21 @@ static void reload_check_mount(struct reload *reload, const Etcfs__Control__Stat
 		                                           status->n_old_mount_pids);
 	if (reload->has_old_mount && !had_old_mount)
 		command_fail(EXIT_FAILED, "%s", RELOAD_NEEDS_RESTART);
-	reload->due_ms = clock_steady_ms() + RELOAD_OLD_MOUNT_MS;
+	reload->due_ms = clock_steady_ms() + (reload->has_old_mount ? RELOAD_OLD_MOUNT_MS : RELOAD_CHECK_AGAIN_MS);
 }
 
-/* If the last reload failed, the old mount was the likely cause, so it is repeated after the restart. */
-static void reload_await_restart(struct reload *reload)
+/* Restarting the unit, or correcting a local file that the check reads, raises no event. So these are polled, and the
+ * failed run is then repeated. */
+static void reload_await_repair(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
 	reload_check_mount(reload, reload_get_status(reload, &arena));
 	if (reload->has_old_mount)
 		return;
+	if (reload->check_has_failed && services_check(reload->checks, NULL, &arena).failure != NULL) {
+		reload->due_ms = clock_steady_ms() + RELOAD_CHECK_AGAIN_MS; /* The check may have taken long. */
+		return;
+	}
 	if (reload->has_failed) {
 		reload->must_run = true;
 		reload_note_change(reload);
@@ -357,6 +367,14 @@ static bool reload_run_if_served(struct reload *reload)
 	return true;
 }
 
+static void reload_note_key(struct reload *reload, struct bytes key)
+{
+	AUTO_ARENA struct arena arena = {0};
+	free(reload->changed);
+	reload->changed =
+	    memory_dup_string(table_escape(scope_holds(reload->path, key) ? reload->path : key, 0, &arena));
+}
+
 /* False: none of the events matters. A temporary file can be the cause of a failure, so after one, all of them do. */
 static bool reload_add_events(struct reload *reload, const Etcfs__Control__Change *change)
 {
@@ -367,6 +385,7 @@ static bool reload_add_events(struct reload *reload, const Etcfs__Control__Chang
 		    (!reload->has_failed && followed_is_temporary(&reload->followed, key)))
 			continue;
 		reload_changes_add(&reload->changes, change->events[at]);
+		reload_note_key(reload, key);
 		cares = true;
 	}
 	return cares;
@@ -379,10 +398,10 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 	arena_init(&arena);
 	for (bool has_begun = false;; has_begun = true) {
 		uint64_t now_ms = clock_steady_ms();
-		if (has_begun && (reload->is_due || reload->has_old_mount) &&
+		if (has_begun && (reload->is_due || reload->has_old_mount || reload->check_has_failed) &&
 		    (now_ms >= reload->due_ms || !client_hears(client, reload->due_ms - now_ms))) {
 			if (!reload->is_due)
-				reload_await_restart(reload);
+				reload_await_repair(reload);
 			else if (!reload_run_if_served(reload))
 				return EXIT_OK;
 			continue;
@@ -452,6 +471,7 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 	while (status == EXIT_OK)
 		status = reload_watch(&reload);
 	reload_changes_clear(&reload.changes);
+	free(reload.changed);
 	followed_fini(&reload.followed);
 	return status;
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs service: sets up systemd services whose files are on the mount. */
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "api/control/scope.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/proto.h"
 #include "base/visible.h"
@@ -18,6 +20,8 @@ enum {
 	SERVICE_NAME_BYTES_MAX = 200, /* The name of its reload unit must fit into 255 bytes. */
 	SERVICE_CHECK_BYTES_MAX = 2000,
 	SERVICE_STARTING_SECONDS = 10,
+	SERVICE_WATCHER_MS = 3000,
+	SERVICE_AGAIN_MS = 100,
 };
 
 _Static_assert((int)SERVICES_CHECKS_MAX == (int)COMMAND_ARGUMENTS_MAX, "a service holds every --check");
@@ -158,12 +162,20 @@ static enum cli_exit service_find_key(const struct invocation *invocation, const
 	return EXIT_OK;
 }
 
-static void service_warn_of_files(const struct invocation *invocation, const Etcfs__Control__StatusResponse *node,
-                                  const struct local_service *service)
+static enum cli_exit service_inspect_files(const struct invocation *invocation,
+                                           const Etcfs__Control__StatusResponse *node,
+                                           const struct local_service *service, struct arena *arena)
 {
 	struct followed files;
 	if (!followed_find(invocation, bytes_of_string(service->key), &files))
-		return;
+		return EXIT_OK;
+	if (!files.has_files && invocation->argument_count > 1 && access(service->key, F_OK) == 0) {
+		followed_fini(&files);
+		return command_fail(EXIT_FAILED,
+		                    "%s is on the local disk; name the service's files below %s, or use 'etcfs sync "
+		                    "add' to leave them where they are",
+		                    service->key, node->mount);
+	}
 	followed_inspect_parents(&files, node);
 	if (!files.has_files)
 		command_fail(EXIT_OK,
@@ -177,6 +189,41 @@ static void service_warn_of_files(const struct invocation *invocation, const Etc
 		             "may be able to gain root access through it",
 		             files.writable);
 	followed_fini(&files);
+	const struct shell_result result = services_check(service->checks, NULL, arena);
+	if (result.failure != NULL)
+		command_fail(EXIT_OK, "warning: %s, so nothing is reloaded until it passes%s%s", result.failure,
+		             result.output != NULL ? ": " : "", result.output ?: "");
+	return EXIT_OK;
+}
+
+static bool service_is_reported(const Etcfs__Control__Machine *machine, const struct local_service *service,
+                                struct arena *arena)
+{
+	struct bytes unit = bytes_of_string(arena_format(arena, "%s.service", service->name));
+	for (size_t at = 0; machine->report != NULL && at < machine->report->n_paths; at++)
+		if (machine->report->paths[at]->is_connected &&
+		    bytes_equal(proto_bytes(machine->report->paths[at]->path), unit))
+			return true;
+	return false;
+}
+
+/* Until the new watcher has connected, `etcfs rollout` would call this machine done. */
+static void service_await_watcher(const struct invocation *invocation, const Etcfs__Control__StatusResponse *node,
+                                  const struct local_service *service)
+{
+	const Etcfs__Control__RolloutRequest request = {
+	    .base = PROTO_BASE(etcfs__control__rollout_request), .id = 1, .revision = INT64_MAX};
+	for (uint64_t until_ms = clock_steady_ms() + SERVICE_WATCHER_MS; clock_steady_ms() < until_ms;) {
+		AUTO_ARENA struct arena arena = {0};
+		const Etcfs__Control__RolloutResponse *response;
+		poll(NULL, 0, SERVICE_AGAIN_MS);
+		if (client_try(invocation, "rollout", &request.base, &arena, &response) != ERR_OK)
+			return;
+		for (size_t at = 0; at < response->n_machines; at++)
+			if (strcmp(response->machines[at]->name, node->name) == 0 &&
+			    service_is_reported(response->machines[at], service, &arena))
+				return;
+	}
 }
 
 static bool service_kernel_says(const char *path, const char *word)
@@ -210,19 +257,24 @@ static enum cli_exit command_service_add(const struct invocation *invocation, st
 		status = client_ask(invocation, "status", &request.base, arena, &node);
 	if (status == EXIT_OK)
 		status = service_find_key(invocation, node, &service, arena);
+	if (status != EXIT_OK)
+		return status;
+	service.name = units_real_name(service.name, arena);
+	status = units_check(&service, arena);
 	if (status == EXIT_OK)
-		status = units_check(&service, arena);
+		status = service_inspect_files(&reader, node, &service, arena);
 	if (status != EXIT_OK)
 		return status;
 	bool changed, is_new = services_read(service.name, arena, &before, &problem) == ERR_NOT_FOUND;
 	service.was_enabled = is_new ? units_watcher_is("is-enabled", service.name, arena) : before.was_enabled;
-	service_warn_of_files(&reader, node, &service);
 	if (before.checks[0] != NULL && service.checks[0] == NULL)
 		command_fail(EXIT_OK, "warning: the check '%s' is removed, because --check was not repeated",
 		             before.checks[0]);
 	status = units_install(&service, arena, &changed);
 	if (status != EXIT_OK)
 		return status;
+	if (changed)
+		service_await_watcher(invocation, node, &service);
 	service_hint_at_policies();
 	const char *text = arena_format(
 	    arena, "%s %s starts after etcfsd, and is %s when %s changes%s.\nTo see the result, run: etcfs rollout %s",
@@ -263,6 +315,8 @@ static enum cli_exit command_service_remove(const struct invocation *invocation,
 	enum cli_exit status = service_parse_name(invocation, arena, &service.name);
 	if (status != EXIT_OK)
 		return status;
+	if (access(services_path(service.name, arena), F_OK) != 0)
+		service.name = units_real_name(service.name, arena);
 	if (services_read(service.name, arena, &service, &problem) == ERR_NOT_FOUND)
 		return service_print_result(invocation, problem.text, false, arena);
 	status = units_remove(&service, arena);

@@ -71,6 +71,12 @@ static const char *units_property(const char *name, const char *property, struct
 	return values.count != 0 ? values.all[0] : "";
 }
 
+const char *units_real_name(const char *name, struct arena *arena)
+{
+	const char *id = units_property(name, "Id", arena), *suffix = strrchr(id, '.');
+	return suffix != NULL ? arena_dup_string(arena, bytes_of(id, (size_t)(suffix - id))) : name;
+}
+
 /* Ordering such a unit after the daemon would create a cycle, and systemd would then skip some unit at boot. */
 static bool units_start_before_daemon(const char *name, struct arena *arena)
 {

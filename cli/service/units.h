@@ -5,6 +5,8 @@
 #include "cli/common/command.h"
 #include "client/local/services.h"
 
+/* Resolves an alias, such as sshd for ssh. Otherwise returns the name itself. */
+const char *units_real_name(const char *name, struct arena *arena);
 /* Refuses a service that is missing, that starts before the mount exists, or that cannot pick up its files. */
 enum cli_exit units_check(const struct local_service *service, struct arena *arena) MUST_USE;
 /* Runs `systemctl QUESTION` for the service's reload unit. */

@@ -88,6 +88,8 @@ def commands_run_the_check_unless_it_was_already_failing(site):
                         "etcfs together /etc/app cp $ROOT/bad /etc/app/conf", f"etcfs restore --yes --at {bad} /app",
                         "etcfs undo --yes /app"):
             expect("the check" in a.sh(command, 1) and load(site[1] / "app/conf") == "good\n", f"{command} is stopped")
+        said = a.sh("cd -P app; mv conf ../linked; ln -s ../linked conf; etcfs apply $ROOT/bad --to /linked", 1)
+        expect("the check" in said, f"so is a change behind a link: {said}")
         said = a.sh("echo typo >app/conf; etcfs apply $ROOT/good --to /app/other")
         expect("saved anyway" in said, said)
 
@@ -99,7 +101,10 @@ def add_keeps_text_as_it_is_and_refuses_what_cannot_work(site):
         first, second = json.loads(a.sh(add)), json.loads(a.sh(add))
         expect(first["changed"] and not second["changed"] and second["services"][0]["checks"] == [check], second)
         expect('"KEY=/a \\"%%b"' in a.sh("cat systemd/system/etcfs-reload@*/*"), "the key is escaped for systemd")
-        expect("can change /app/conf" in a.sh("chown redis app/conf; etcfs service add app --check true"), "it warns")
+        said = a.sh("chown redis app/conf; echo app.service >$ROOT/units/alias.service.Id; "
+                    "etcfs service add alias /app --check ngnix")
+        expect(all(text in said for text in ("can change /app/conf", "ngnix: not found", "app now starts")), said)
+        expect("on the local disk" in a.sh("etcfs service add app /etc/ssh", 1), "it would never see a change")
         for words in ("../app", "app /", "app --check 'one\n[Service]'"):
             a.sh(f"etcfs service add {words}", 2)
         said = a.sh("cd $ROOT/units; echo early.target >app.service.Before; echo etcfsd.service >early.target.Before; "
