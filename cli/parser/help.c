@@ -35,7 +35,7 @@ static void command_print_below(const struct command *parent, FILE *file)
 {
 	const char *title = "\nCommands\n";
 	for (size_t at = 0; at < command_count; at++) {
-		if (!command_is_below(command_list[at], parent))
+		if (command_list[at]->group == NULL || !command_is_below(command_list[at], parent))
 			continue;
 		fprintf(file, "%s  %-16s  %s\n", title, command_list[at]->name, command_list[at]->summary);
 		title = "";

@@ -251,7 +251,7 @@ static void the_help_leads_to_each_command_that_is_not_hidden(void **state)
 		assert_int_equal(strstr(help_of(row == top ? NULL : top), column) != NULL, row->group != NULL);
 		if (row->group != NULL)
 			assert_string_equal(row->group, top->group);
-		hidden_count += row->group == NULL;
+		hidden_count += row->group == NULL && strcmp(row->name, "service starting") != 0; /* for systemd */
 	}
 	assert_int_equal(hidden_count, sizeof hidden / sizeof *hidden);
 	for (size_t at = 0; at < sizeof hidden / sizeof *hidden; at++) {
