@@ -110,8 +110,8 @@ enum cli_exit lines_write_difference(int file, const struct lines *before, const
 	    (char *)"--text",
 	    arena_format(arena, "--label=%s", before->label),
 	    arena_format(arena, "--label=%s", after->label),
-	    arena_format(arena, "/dev/fd/%d", files[0]),
-	    arena_format(arena, "/dev/fd/%d", files[1]),
+	    arena_format(arena, "/proc/self/fd/%d", files[0]),
+	    arena_format(arena, "/proc/self/fd/%d", files[1]),
 	    NULL,
 	};
 	if (error == 0)
@@ -141,9 +141,9 @@ enum cli_exit lines_merge(const struct bytes texts[3], struct arena *arena, stru
 	    (char *)"--merge",
 	    (char *)"--show-overlap", /* Without it, diff3 reports a conflict where both sides made the same change. */
 	    (char *)"--text",
-	    arena_format(arena, "/dev/fd/%d", ours),
-	    arena_format(arena, "/dev/fd/%d", base),
-	    arena_format(arena, "/dev/fd/%d", theirs),
+	    arena_format(arena, "/proc/self/fd/%d", ours),
+	    arena_format(arena, "/proc/self/fd/%d", base),
+	    arena_format(arena, "/proc/self/fd/%d", theirs),
 	    NULL,
 	};
 	if (error == 0)
@@ -152,8 +152,8 @@ enum cli_exit lines_merge(const struct bytes texts[3], struct arena *arena, stru
 		return command_fail(EXIT_FAILED, "cannot run diff3: %s; install diffutils", strerror(error));
 	*ret_is_clean = status == 0;
 	if (!WIFEXITED(status) || WEXITSTATUS(status) > DIFF_FOUND ||
-	    (status == 0 && file_read(arena_format(arena, "/dev/fd/%d", output), texts[0].size + texts[2].size + 1,
-	                              arena, ret_merged) != ERR_OK))
+	    (status == 0 && file_read(arena_format(arena, "/proc/self/fd/%d", output),
+	                              texts[0].size + texts[2].size + 1, arena, ret_merged) != ERR_OK))
 		return command_fail(EXIT_FAILED, "diff3 failed, so nothing was changed");
 	return EXIT_OK;
 }

@@ -170,7 +170,8 @@ static enum cli_exit conflicts_report(const struct revert *revert)
 	fprintf(stderr,
 	        "  to see the later edits:           etcfs log -p FILE\n"
 	        "  to undo a part without conflicts: etcfs undo --edit %s PATH\n"
-	        "  to discard the later edits too:   etcfs restore --at %" PRId64 " FILE\n",
+	        "  to discard the later edits too:   etcfs restore --at %" PRId64 " FILE\n"
+	        "Look at the later edits before you discard them: one of them may have revoked somebody's access.\n",
 	        edit_name(&revert->edit, arena), revert->edit.first - 1);
 	return EXIT_FAILED;
 }

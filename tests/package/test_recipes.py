@@ -9,7 +9,8 @@ import recipes
 from lib.runner import after, run
 from machines import Site
 from manual import expect_all_run
-from tutorial import the_readme_works_as_written, the_tutorial_works_as_written
+from tutorial import (the_first_example_works_on_a_new_cluster, the_readme_works_as_written,
+                      the_tutorial_works_as_written)
 
 # The part of Debian's files that the recipes rely on.
 FILES = {
@@ -50,7 +51,8 @@ def the_readme_works(site):
     site[1].run("rm -r /etc.d/nginx")
 
 
-CASES = (two_machines_have_the_programs, the_tutorial_works, the_readme_works, *recipes.CASES)
+CASES = (two_machines_have_the_programs, the_first_example_works_on_a_new_cluster, the_tutorial_works,
+         the_readme_works, *recipes.CASES)
 for earlier, case in itertools.pairwise(CASES):
     after(earlier)(case)
 

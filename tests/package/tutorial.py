@@ -96,11 +96,14 @@ def the_tutorial_works_as_written(site):
     expect_all_run([PAGE], {})
 
 
-def the_readme_works_as_written(site):
+def the_first_example_works_on_a_new_cluster(site):
     watch, save, read, undo = README.take("etcfs", last="etcfs undo")
     expect_event(site, watch, save, read)
     run_item(site, undo)
     site[1].run("test ! -e /etc.d/motd")
+
+
+def the_readme_works_as_written(site):
     add, edit, read = README.take("etcfs", first="etcfs sync add")
     for machine in (site[1], site[2]):
         machine.run(add.text)

@@ -18,9 +18,9 @@ def an_undo_passes_the_checks_and_keeps_the_owner(site):
     with site.machines(1) as (m1,):
         m1.sh("mkdir app; seq 9 >app/f; echo 1 >app/g; chgrp redis app/f; chmod 640 app/f; "
               "etcfs sync add --yes /etc/app --check 'test ! -e /etc/strict || grep -q bad /etc/app/f'; "
-              "sed -i 1s/1/bad/ app/f; etcfs sync push /etc/app")
+              "sed -i 1s/1/bad/ app/f; etcfs sync push --yes /etc/app")
         undo, owner = f"etcfs undo --yes --edit {_revision(site)} /etc/app", m1.owner("app/f")
-        m1.sh("echo later >>app/f; etcfs sync push /etc/app; touch strict")
+        m1.sh("echo later >>app/f; etcfs sync push --yes /etc/app; touch strict")
         expect("so nothing was changed" in m1.sh(undo, status=1), "the path's check applies")
         said = m1.sh(f"rm strict; echo unpublished >app/g; {undo}")
         expect("/etc/app/g has a local change" in said, said)
