@@ -114,6 +114,7 @@ API_GRPC_LIBS = libapi-grpc.a $(API_GATEWAY_LIBS)
 CONTROL_PROTO = api/control/control.pb-c.c api/control/control.pb-c.h \
 	api/control/history.pb-c.c api/control/history.pb-c.h \
 	api/control/output.pb-c.c api/control/output.pb-c.h \
+	api/control/owners.pb-c.c api/control/owners.pb-c.h \
 	api/control/rollout.pb-c.c api/control/rollout.pb-c.h \
 	api/control/stages.pb-c.c api/control/stages.pb-c.h
 BUILT_SOURCES += $(CONTROL_PROTO)
@@ -122,6 +123,8 @@ api/control/history.pb-c.h: api/control/history.pb-c.c
 api/control/output.pb-c.h: api/control/output.pb-c.c
 api/control/rollout.pb-c.h: api/control/rollout.pb-c.c
 api/control/stages.pb-c.h: api/control/stages.pb-c.c
+api/control/owners.pb-c.h: api/control/owners.pb-c.c
+EXTRA_DIST += api/control/owners.proto
 EXTRA_DIST += api/control/control.proto api/control/history.proto api/control/output.proto \
 	api/control/rollout.proto api/control/stages.proto
 libcontrol_a_SOURCES = \
@@ -158,6 +161,7 @@ libapi_control_a_SOURCES = \
 	api/control/log.c \
 	api/control/member.c api/control/member.h \
 	api/control/members.c \
+	api/control/owners.c \
 	api/control/profiles.c \
 	api/control/observers.c api/control/observers.h \
 	api/control/rollout.c \

@@ -24,6 +24,7 @@ libbase_a_SOURCES = \
 	base/held.h \
 	base/histogram.c base/histogram.h \
 	base/host.c base/host.h \
+	base/idmap.c base/idmap.h \
 	base/interface.c base/interface.h \
 	base/label.c base/label.h \
 	base/lineage.c base/lineage.h \

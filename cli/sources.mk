@@ -8,6 +8,7 @@ libcli_a_SOURCES = \
 	cli/cluster/cert_publish.c \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
+	cli/cluster/owners.c \
 	cli/cluster/profiles.c \
 	cli/cluster/recover.c \
 	cli/cluster/setup.c cli/cluster/setup.h \
@@ -33,6 +34,7 @@ libcli_a_SOURCES = \
 	cli/common/message.c cli/common/message.h \
 	cli/common/moment.c cli/common/moment.h \
 	cli/common/observer_list.c cli/common/observer_list.h \
+	cli/common/owner_list.c cli/common/owner_list.h \
 	cli/common/progress.c cli/common/progress.h \
 	cli/common/stale_reads.h \
 	cli/common/tree_client.c cli/common/tree_client.h \

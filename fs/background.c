@@ -31,6 +31,8 @@ struct background {
 	struct mailbox_letter *interrupted; /* calls that may still end by themselves; only the thread uses this */
 	struct thread thread;
 	int mountinfo;
+	uint32_t owners;          /* The last idmap_checksum(). */
+	uint64_t owners_again_ms; /* When cached owners are dropped for the second time, or 0. */
 };
 
 struct background *background_new(struct fs *fs)
@@ -109,6 +111,26 @@ static void background_continue_locks(struct fs *fs)
 		lock_call_sweep(fs, lease);
 }
 
+static void background_drop_owner(void *fs, struct node *inode)
+{
+	cache_forget_attr(fs, node_id(inode));
+}
+
+/* The kernel checks permissions against the owners that it has cached, so a new account with a deleted one's number
+ * could read its files. This is repeated once, because the kernel accepts a first LOOKUP that was under way (rule 6 of
+ * fs/cache/cache.h). */
+static void background_follow_owners(struct background *background)
+{
+	uint32_t owners = idmap_checksum(&idmap_of_cluster);
+	bool has_changed = owners != background->owners;
+	if (!has_changed && (background->owners_again_ms == 0 || clock_steady_ms() < background->owners_again_ms))
+		return;
+	background->owners = owners;
+	background->owners_again_ms = has_changed ? clock_steady_ms() + BACKGROUND_TICK_MS / 2 : 0;
+	cache_forget_attr(background->fs, NODE_ID_ROOT);
+	node_each_held(background->fs->nodes, background_drop_owner, background->fs);
+}
+
 static void *background_run(void *argument)
 {
 	struct background *background = argument;
@@ -121,6 +143,7 @@ static void *background_run(void *argument)
 		uint64_t until_ns = clock_steady_ns() + tick_ms * CLOCK_NS_PER_MS;
 		struct mailbox_letter *letters = mailbox_drain(background->fs->inbox.mailbox, until_ns);
 		background_read_inbox(background, letters, clock_steady_ns());
+		background_follow_owners(background);
 		call_answer_overdue(background->fs);
 		outage_review(background->fs->outage);
 		cache_review(background->fs->cache);

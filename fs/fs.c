@@ -391,6 +391,11 @@ bool fs_serves_last_state(struct fs *fs)
 	return outage_is_active(fs->outage);
 }
 
+void fs_review_owners(struct fs *fs)
+{
+	inbox_wake(&fs->inbox);
+}
+
 bool fs_is_unmounted(struct fs *fs)
 {
 	return atomic_load(&fs->is_unmounted);

@@ -58,6 +58,8 @@ int64_t fs_files_broken_s(struct fs *fs);
 struct fs_takeover fs_recovery_state(struct fs *fs);
 /* True during an outage with --reads=available. */
 bool fs_serves_last_state(struct fs *fs);
+/* Makes the mount notice a change of idmap_of_cluster now, instead of at its next tick. */
+void fs_review_owners(struct fs *fs);
 /* True once the kernel has dropped the mount (somebody unmounted it). */
 bool fs_is_unmounted(struct fs *fs);
 void fs_stop(struct fs *fs); /* commits staged content (for at most the write timeout), then unmounts */

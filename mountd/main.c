@@ -229,7 +229,6 @@ static bool main_refuses_successor(const struct config *config, struct node *nod
  * cannot continue. */
 static enum err main_wait(const struct config *config, struct node *node, int signals, char **argv, int *ret_signal)
 {
-	struct pollfd polled[] = {{.fd = signals, .events = POLLIN}, {.fd = node_bell(node), .events = POLLIN}};
 	uint64_t began_ns = clock_steady_ns();
 	while (!node_is_unmounted(node)) {
 		enum err verdict = node_verdict(node);
@@ -250,8 +249,11 @@ static enum err main_wait(const struct config *config, struct node *node, int si
 			return ERR_OK;
 		}
 		main_report(node, began_ns);
-		node_update_record(node);
-		if (poll(polled, readiness_is_reached() ? 1 : 2, MAIN_POLL_MS) <= 0 || polled[0].revents == 0)
+		node_review(node);
+		struct pollfd polled[] = {{.fd = signals, .events = POLLIN},
+		                          {.fd = node_accounts_bell(node), .events = POLLIN},
+		                          {.fd = node_bell(node), .events = POLLIN}};
+		if (poll(polled, readiness_is_reached() ? 2 : 3, MAIN_POLL_MS) <= 0 || polled[0].revents == 0)
 			continue;
 		struct signalfd_siginfo signal;
 		if (read(signals, &signal, sizeof signal) != (ssize_t)sizeof signal)

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/label.h"
 #include "base/log.h"
+#include "mountd/owners.h"
 #include "raft/raft.h"
 #include "base/memory.h"
 #include "base/tls/tls.h"
@@ -40,6 +41,7 @@ struct node {
 	struct copy *copy;         /* also NULL without --copy-to */
 	struct exposed *exposed;   /* also NULL on an observer */
 	struct old_mount *old_mount;
+	struct owners *owners;
 	struct api *api;
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
@@ -133,8 +135,8 @@ static void node_add_status(void *argument, struct arena *arena, struct replica_
 	status->vitals.has_doubtful_options = true;
 	replica_status_warn(status,
 	                    "the last reload was refused or has crashed, so this node still uses its old binary and "
-	                    "configuration, and may fail to start again; correct the error that the reload or the log "
-	                    "reports, then reload again",
+	                    "configuration, and may fail to start again; do not restart it, but correct the error that "
+	                    "the reload or the log reports, and reload again",
 	                    arena);
 }
 
@@ -151,6 +153,7 @@ static enum err node_open_replica(const struct config *config, const struct node
 	enum err err = replica_open(&options, &node->replica);
 	if (err != ERR_OK)
 		return err;
+	node->owners = owners_new(config, node->replica);
 	replica_add_status(node->replica, &(struct replica_status_source){node_add_status, node});
 	atomic_store(&node->reload_was_refused, supervised_inherits_failed_reload());
 	supervised_report_crashes(node->replica);
@@ -445,8 +448,18 @@ static void node_inform_supervisor(struct node *node)
 	supervised_share_mount(node->fs != NULL ? fs_recovery_state(node->fs) : FS_TAKEOVER_NONE);
 }
 
-void node_update_record(struct node *node)
+int node_accounts_bell(struct node *node)
 {
+	return owners_bell(node->owners);
+}
+
+void node_review(struct node *node)
+{
+	bool has_other_owners = owners_review(node->owners);
+	if (has_other_owners && node->copy != NULL)
+		copy_review_owners(node->copy);
+	if (has_other_owners && node->fs_started)
+		fs_review_owners(node->fs);
 	if (!node->fs_started)
 		return;
 	supervised_note_broken_files(fs_files_broken_s(node->fs));
@@ -493,7 +506,8 @@ bool node_is_ready(struct node *node)
 	if (node->shows_copy && (has_quorum || node->serves_at_once || may_fall_back))
 		node->mount_err = node_replace_copy(node);
 	bool serves_alone = node->serves_at_once || (node->fs_started && fs_serves_last_state(node->fs));
-	return node->mount_err == ERR_OK && ((has_quorum && root_key_settle(&node->root_key)) || serves_alone);
+	return node->mount_err == ERR_OK &&
+	       ((has_quorum && root_key_settle(&node->root_key) && owners_settle(node->owners)) || serves_alone);
 }
 
 int node_bell(struct node *node)
@@ -586,6 +600,7 @@ static void node_close(struct node *node)
 		trial_fini(&node->trial);
 		replica_close(node->replica);
 	}
+	owners_free(node->owners);
 	tls_files_close(node->feed_certificate);
 	tls_files_close(node->peer_certificate);
 	if (node->published != NULL)

@@ -34,8 +34,10 @@ enum err node_start(struct node *node) MUST_USE;
  * then on. Asks the cluster if it does not know. Call it also afterwards: it keeps --root-key protected. If the local
  * copy is at the mount point, the mount replaces it now. */
 bool node_is_ready(struct node *node);
-/* Saves what later daemons of the same service must know about the mount. Call it about once a second. */
-void node_update_record(struct node *node);
+/* Follows this machine's accounts, and saves what later daemons of the same service must know about the mount. Call it
+ * about once a second, and whenever node_accounts_bell() is readable. That descriptor can change, and can be -1. */
+void node_review(struct node *node);
+int node_accounts_bell(struct node *node);
 /* a descriptor that becomes readable when the result of node_is_ready() may have changed */
 int node_bell(struct node *node);
 void node_explain(struct node *node, char *text, size_t size); /* the reason why it is not ready */

@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 
 #include "base/clock.h"
+#include "base/idmap.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/visible.h"
@@ -94,7 +95,7 @@ static void root_key_tell_danger(const struct root_key *root)
 	kv_view_close(view);
 	if (err == ERR_OK)
 		log_warn("root_key_unsafe", "key=\"%s\" owner=%u reason=\"%s\" remedy=\"%s\"",
-		         visible_line(danger.key, &arena), danger.uid, danger.reason, danger.remedy);
+		         visible_line(danger.key, &arena), idmap_author(danger.uid), danger.reason, danger.remedy);
 }
 
 /* True, with one warning, while an observer's profile has nothing below the key. */

@@ -109,14 +109,14 @@ after_install() {
 }
 
 # after_replacement NEW_VERSION
-# Runs in the package that has just been replaced. Releases before 0.6.0 reject the settings below, one of which the
-# files preset writes. After a downgrade, the next restart or boot would leave neither the mount nor the local copy.
+# Runs in the package that has just been replaced. Older releases reject the settings below, some of which
+# etcfs setup writes. After a downgrade, the next restart or boot would leave neither the mount nor the local copy.
 after_replacement() {
 	case $1 in
-	0.[1-5].*) ;;
+	0.[1-5].*) newer="^\s*(reads\s*[=:]\s*[\"']?available|(allow-exposed-keys|initial-owners)\s*[=:])" ;;
+	0.6.*) newer='^\s*initial-owners\s*[=:]' ;;
 	*) return 0 ;;
 	esac
-	newer="^\s*(reads\s*[=:]\s*[\"']?available|allow-exposed-keys\s*[=:])"
 	lines=$(grep -HnsiE "$newer" /etc/etcfsd.conf) || return 0
 	if sed -i --follow-symlinks -E "/$newer/I s/^/# /" /etc/etcfsd.conf; then
 		echo "etcfs: etcfsd $1 cannot start with these lines, so they were commented out."

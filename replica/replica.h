@@ -341,6 +341,7 @@ struct replica_vitals {
 	/* When its daemon last crashed, when a crash or a restart last cost it the mount, and when a crash last broke
 	 * a program's open file or lock. Each is 0 if not within the last hour. */
 	uint32_t crashed_s, mount_lost_s, files_broken_s;
+	bool lacks_account_files; /* It could not translate owners that are stored by name. */
 };
 
 enum { REPLICA_LATE_S = 5 };

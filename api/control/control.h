@@ -22,6 +22,7 @@ enum {
 	/* Entries or changes in one answer. The next call gets more. */
 	CONTROL_WITHIN_MAX = 64, /* paths of a watch: each event is compared with all */
 	CONTROL_PAGE_MAX = 1000,
+	CONTROL_OWNERS_MAX = 65536,
 	CONTROL_ACCEPTED_MAX = 512,   /* IDs in an Acceptance: it must fit the question for observers */
 	CONTROL_LOG_EVENTS_MAX = 100, /* of one change in an answer of log */
 	/* All extended attributes of a file; and the most that each needs besides its name and value. */

@@ -8,6 +8,7 @@
 
 #include "api/control/rows.h"
 #include "api/service/service.h"
+#include "base/idmap.h"
 #include "base/log.h"
 #include "base/proto.h"
 
@@ -17,10 +18,12 @@ static enum err door_put(struct buffer *buffer, const ProtobufCMessage *response
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
+	struct idmap_ranges named = idmap_ranges(&idmap_of_cluster);
 	const Etcfs__Control__Answer answer = {
 	    .base = PROTO_BASE(etcfs__control__answer),
 	    .response = proto_data(control_pack(response, &arena)),
 	    .last = last,
+	    .named_ids = named.text,
 	};
 	return control_put_frame(buffer, &answer.base);
 }

@@ -70,6 +70,7 @@ static Etcfs__Control__Observer *observers_one(const struct census_report *repor
 	    .silent_ms = report->silent_ms,
 	    .certificate_serial = shape_string(report->certificate.serial, arena),
 	    .certificate_ca = shape_string(report->certificate.ca, arena),
+	    .maps_owners = (report->flags & CENSUS_MAPS_OWNERS) != 0,
 	    .enforces_crl = (report->flags & CENSUS_ENFORCES_CRL) != 0,
 	};
 	for (enum census_flag flag = 0; flag < CENSUS_FLAGS; flag++)

@@ -49,6 +49,8 @@ const struct rpc_method control_methods[] = {
     {CHANGE(lease_keep, USER), LONG},
     {READ(profiles, ROOT), LONG},
     {CHANGE(profile_change, ROOT), LONG},
+    {READ(owners, ROOT), LONG, OBSERVER},
+    {CHANGE(owners_change, ROOT), LONG},
     {CHANGE(crl, ROOT)},
     {CHANGE(member_change, OPERATOR), .fail = control_member_change_fail},
     {CHANGE(leader_move, OPERATOR)},

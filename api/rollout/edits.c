@@ -5,6 +5,7 @@
 #include <openssl/sha.h>
 #include <string.h>
 
+#include "base/idmap.h"
 #include "base/problem.h"
 #include "base/proto.h"
 #include "base/visible.h"
@@ -134,7 +135,7 @@ const char *edits_name_member(struct kv_view *view, uint64_t id, struct arena *a
 const char *edits_name_author(const struct kv_author *author, const struct login_user *login, struct arena *arena)
 {
 	struct bytes name = login->uid != 0 ? bytes_of_string(login->name) : author->name;
-	uint32_t uid = login->uid != 0 ? login->uid : author->uid;
+	uint32_t uid = login->uid != 0 ? login->uid : idmap_author(author->uid);
 	if (name.size != 0)
 		return visible_line(name, arena);
 	if (uid != 0)

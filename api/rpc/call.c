@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/container.h"
+#include "base/idmap.h"
 #include "base/memory.h"
 #include "base/proto.h"
 
@@ -55,6 +56,13 @@ struct rpc_call *rpc_call_new(const struct service *service, struct credentials 
 	                          .references = 1};
 	arena_init(&call->arena);
 	arena_init(&call->scratch);
+	/* A connection can outlast a change of the accounts or of the cluster's setting, so each call translates
+	 * anew. */
+	if (idmap_of_cluster.is_on) {
+		call->stored = memory_new(sizeof *call->stored + call->caller->group_count * sizeof(uint32_t));
+		*call->stored = idmap_caller(call->caller, (uint32_t *)(call->stored + 1));
+		call->caller = call->stored;
+	}
 	return call;
 }
 
@@ -99,6 +107,7 @@ static void rpc_unref(struct rpc_call *call)
 	arena_fini(&call->arena);
 	credentials_unref(call->credentials);
 	login_unref(call->login);
+	free(call->stored);
 	free((void *)call->token.data);
 	free(call);
 	if (was_large) {

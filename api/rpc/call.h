@@ -146,6 +146,7 @@ struct rpc_call {
 	struct credentials *credentials; /* a reference, for the caller */
 	struct bytes token;              /* from the client, of a user of etcd; empty: none */
 	struct login *login;             /* a reference to what the token says; NULL: it was not accepted yet */
+	struct caller *stored;           /* Owned. The caller with stored ids, followed by its groups; or NULL. */
 	struct caller named;             /* the caller with the name of the login */
 	struct arena arena;              /* for the request and the answer */
 	struct arena scratch;            /* the row may reset it, for example for each answer of a stream */

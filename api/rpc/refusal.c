@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/idmap.h"
 #include "base/log.h"
 #include "base/visible.h"
 
@@ -59,7 +60,7 @@ static const char *refusal_user(const struct refusal *refusal, struct arena *are
 	if (refusal->is_by_roles)
 		return caller->name.size != 0 ? refusal_printable(caller->name, arena) : "nobody";
 	if (caller->kind != CALLER_STRANGER)
-		return arena_format(arena, "%u", caller->uid);
+		return arena_format(arena, "%u", idmap_author(caller->uid));
 	return caller->name.size != 0 ? refusal_printable(caller->name, arena) : "stranger";
 }
 

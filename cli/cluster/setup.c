@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/idmap.h"
 #include "base/places.h"
 
 enum err setup_misused(struct setup *setup, enum err err)
@@ -45,6 +46,19 @@ const char *setup_data_directory(const struct setup *setup, const struct setup_n
 
 /* ---- the command ---- */
 
+static enum err setup_read_owners(struct setup *setup)
+{
+	const char *text = setup->invocation->owners;
+	if (text == NULL || strcasecmp(text, "numbers") == 0)
+		return ERR_OK;
+	setup->owners = strcasecmp(text, "names") == 0 ? IDMAP_SYSTEM_IDS : text;
+	if (idmap_parse(setup->owners, &(struct idmap_ranges){0}) != ERR_OK)
+		return problem_set(&setup->problem,
+		                   "--owners must be 'names', 'numbers' or ranges of ids such as 1-998, not '%.80s'",
+		                   text);
+	return ERR_OK;
+}
+
 static enum err setup_run(struct setup *setup)
 {
 	const struct invocation *invocation = setup->invocation;
@@ -54,6 +68,7 @@ static enum err setup_run(struct setup *setup)
 		return problem_set(&setup->problem, "--mount: '%s' is not an absolute path", mount);
 	TRY(setup_read_observer_options(setup));
 	TRY(setup_preset_read(setup));
+	TRY(setup_read_owners(setup));
 	bool has_file =
 	    setup->profile == NULL && invocation->argument_count == 1 && strchr(invocation->arguments[0], '=') == NULL;
 	bool has_cluster = invocation->join != NULL || setup_machine_is_set_up(&setup->machine);
@@ -106,6 +121,10 @@ static enum cli_exit command_setup(const struct invocation *invocation, struct a
 	if (setup_run(&setup) != ERR_OK)
 		return command_fail(setup.status, "%s", setup.problem.text);
 	setup_preset_warn(&setup);
+	if (invocation->owners != NULL && !setup.creates_cluster)
+		command_fail(
+		    EXIT_OK,
+		    "note: --owners applies only to a new cluster; to see or change the setting, run 'etcfs owners'");
 	bool is_for_others = setup.self == NULL && setup.count + (setup.profile != NULL) != 0;
 	if (!is_for_others && setup_sync_import(&setup) != EXIT_OK)
 		return EXIT_FAILED;
@@ -121,8 +140,9 @@ const struct command cmd_setup = {
     .usage = "[NAME=ADDRESS... | FILE]",
     .arguments = {{.type = ARG_LOCAL_FILE, .optional = true}},
     .repeats_up_to = COMMAND_ARGUMENTS_MAX,
-    .options = {OPT_READ_ONLY, OPT_SETUP_DIR, OPT_PRESET, OPT_MOUNT, OPT_NAME, OPT_JOIN, OPT_REPLACE, OPT_OBSERVER,
-                OPT_RELAY, OPT_OBSERVE, OPT_ZONE, OPT_EPHEMERAL, OPT_SETUP_ROOT, OPT_SYNC_LIST, OPT_DRY_RUN},
+    .options = {OPT_READ_ONLY, OPT_SETUP_DIR, OPT_PRESET, OPT_OWNERS, OPT_MOUNT, OPT_NAME, OPT_JOIN, OPT_REPLACE,
+                OPT_OBSERVER, OPT_RELAY, OPT_OBSERVE, OPT_ZONE, OPT_EPHEMERAL, OPT_SETUP_ROOT, OPT_SYNC_LIST,
+                OPT_DRY_RUN},
     .run = command_setup,
     .help = "Prepares this machine to run etcfsd by creating its configuration file, certificate and mount\n"
             "point. For each other machine, it writes a setup file with everything that machine needs. It\n"
@@ -131,12 +151,15 @@ const struct command cmd_setup = {
             "\n"
             "To create a cluster of three machines, run the first command on one of them. Copy the setup\n"
             "files to the other two, and run the second command there. Then start etcfsd on all three:\n"
-            "  etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
+            "  etcfs setup --preset files --owners names n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
             "  etcfs setup etcfs-n2.setup\n"
             "  systemctl enable --now --no-block etcfsd\n"
             "\n"
             "Machines that you add later inherit the preset. Without it, every local user can create files\n"
             "through the etcd port, so omit it only if you have etcd clients.\n"
+            "\n"
+            "With --owners names, a service owns its files on every machine, even if its account has a\n"
+            "different id on each (see etcfs owners --help).\n"
             "\n"
             "If FILE is -, the setup file is read from standard input, so you need not copy it:\n"
             "  ssh 10.0.0.2 etcfs setup - < etcfs-n2.setup\n"

@@ -33,6 +33,8 @@ struct setup {
 	struct problem problem;
 	enum cli_exit status; /* of a problem */
 	struct setup_machine machine;
+	const char *owners; /* The ranges of --owners, or NULL for numbers. */
+	bool creates_cluster;
 	const struct setup_preset *preset; /* NULL: none */
 	const char *ca_directory;
 	const char *origin; /* for messages: where the setup file is read from */

@@ -90,6 +90,7 @@ static enum err begin_repeat(struct setup *setup, const struct setup_node *node)
 enum err setup_begin(struct setup *setup)
 {
 	struct setup_file own;
+	setup->creates_cluster = !setup_machine_is_set_up(&setup->machine);
 	TRY(setup_check_root(setup));
 	if (setup->count == 0)
 		TRY(setup_members_guess(setup));
@@ -97,6 +98,7 @@ enum err setup_begin(struct setup *setup)
 	const char *list = setup->count > 1 ? setup_members_list(setup) : NULL;
 	struct setup_node node = setup_node_of(setup, setup->self);
 	node.initial_cluster = list;
+	node.initial_owners = setup->owners;
 	if (setup_machine_is_set_up(&setup->machine))
 		return begin_repeat(setup, &node);
 	TRY(setup_check_self(setup, &node));
@@ -110,6 +112,7 @@ enum err setup_begin(struct setup *setup)
 	for (size_t at = 0; at < setup->count; at++) {
 		struct setup_node other = setup_node_of(setup, &setup->members[at]);
 		other.initial_cluster = list;
+		other.initial_owners = setup->owners;
 		if (&setup->members[at] != setup->self)
 			TRY(setup_write_file(setup, &setup->members[at], &other));
 	}

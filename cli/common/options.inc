@@ -14,7 +14,7 @@ OPTION(OPT_CERT, .name = "--cert", .argument = "FILE", .type = ARG_LOCAL_FILE, F
 OPTION(OPT_KEY, .name = "--key", .argument = "FILE", .type = ARG_LOCAL_FILE, FIELD(key), .scope = OPTION_REMOTE,
        .help = "for https: the private key of your certificate")
 OPTION(OPT_CERTIFICATES, .name = "--certificates", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(certificates),
-       .scope = OPTION_REMOTE, .help = "for https: all three, as written by etcfs cert user")
+       .scope = OPTION_REMOTE, .help = "for https: your files; or use --cacert, --cert and --key")
 OPTION(OPT_USER, .name = "--user", .argument = "NAME", .type = ARG_TEXT, FIELD(user), .scope = OPTION_REMOTE,
        .help = "log in as this user, if users are enabled")
 OPTION(OPT_JSON, .name = "--json", FIELD(json), .scope = OPTION_GLOBAL,
@@ -75,6 +75,8 @@ OPTION(OPT_SETUP_DIR, .name = "--dir", .argument = "DIR", .type = ARG_LOCAL_DIRE
        .help = "the CA directory (default: /etc/etcfs-ca)")
 OPTION(OPT_PRESET, .name = "--preset", .argument = "NAME", .type = ARG_TEXT, FIELD(preset),
        .help = "files: no etcd port, and a mount that survives outages")
+OPTION(OPT_OWNERS, .name = "--owners", .argument = "HOW", .type = ARG_TEXT, FIELD(owners),
+       .help = "names, numbers (the default), or ids to store by name")
 OPTION(OPT_MOUNT, .name = "--mount", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(mount),
        .help = "the mount point (default: /etc.d)")
 OPTION(OPT_NAME, .name = "--name", .argument = "NAME", .type = ARG_MEMBER, FIELD(name),

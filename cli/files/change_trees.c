@@ -10,6 +10,7 @@
 #include "base/visible.h"
 #include "base/when.h"
 #include "cli/common/message.h"
+#include "cli/common/owner_list.h"
 #include "cli/files/authors.h"
 #include "cli/files/checked.h"
 #include "cli/files/foreign.h"
@@ -192,6 +193,10 @@ void trees_print_end_of_restore(const struct invocation *invocation, const struc
 		trees_print_end(invocation, response->n_changes, response->revision);
 	}
 	restore_say_staged(invocation, response, arena);
+	if (response->n_changes != 0 && !invocation->users)
+		owner_warn_restored(invocation, invocation->to
+		                                    ?: invocation->argument_count != 0 ? invocation->arguments[0]
+		                                                                       : "/");
 }
 
 /* Shows the changes and asks. Afterwards, the request can make only those changes. */
@@ -367,8 +372,10 @@ static enum cli_exit command_apply(const struct invocation *invocation, struct a
 		status = apply_send(invocation, &request, &report, true, arena);
 	if (status == EXIT_OK && request.archive && !request.dry_run)
 		status = apply_directory_times(invocation, &request, arena);
-	if (status == EXIT_OK)
-		foreign_warn(invocation);
+	if (status != EXIT_OK)
+		return status;
+	foreign_warn(invocation);
+	owner_warn_numeric(&request.base);
 	return status;
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/common/owner_list.h"
 #include "cli/common/progress.h"
 #include "cli/files/foreign.h"
 #include "cli/files/trees.h"
@@ -127,6 +128,7 @@ static enum cli_exit import_send(struct import *import, size_t count, bool more,
 		return status;
 	if (import->step == IMPORT_SHOWS)
 		import_show(import, response, &arena);
+	owner_warn_numeric(&part.base);
 	import_count(import, response);
 	import_keep_rest(import, response);
 	*ret_full = response->full;

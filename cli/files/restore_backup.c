@@ -124,8 +124,12 @@ static enum cli_exit restore_read(struct restoring *restoring, const struct invo
 	restored.response.at_revision = about->revision;
 	restored.response.at_time = (char *)saved_time(about->made_ns, arena);
 	links_init(&restoring->links);
-	enum cli_exit status =
-	    invocation->to == NULL ? tree_list(invocation, restoring->path, NULL, arena, &restoring->now) : EXIT_OK;
+	/* Either answer also says which owners the cluster stores by name, which saved_file() needs to know. */
+	const Etcfs__Control__MembersRequest question = ETCFS__CONTROL__MEMBERS_REQUEST__INIT;
+	const Etcfs__Control__MembersResponse *members;
+	enum cli_exit status = invocation->to == NULL
+	                           ? tree_list(invocation, restoring->path, NULL, arena, &restoring->now)
+	                           : client_ask(invocation, "members", &question.base, arena, &members);
 	if (status == EXIT_OK)
 		status = restoring_read_above(restoring);
 	if (status == EXIT_OK)

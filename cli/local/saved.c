@@ -11,6 +11,7 @@
 #include "base/visible.h"
 #include "client/terminal/table.h"
 #include "store/object/attr.h"
+#include "store/object/owners.h"
 
 enum cli_exit saved_passphrase(const struct invocation *invocation, struct bytes *ret_passphrase)
 {
@@ -34,6 +35,15 @@ enum cli_exit saved_open(const struct invocation *invocation, const char *path, 
 	return status;
 }
 
+/* The setting of the backup that was opened last. */
+static struct idmap saved_owners = IDMAP_INIT;
+
+static enum cli_exit saved_configure_owners(void *argument, const struct kv_record *record, struct arena *arena)
+{
+	idmap_configure(&saved_owners, owners_ranges(record, arena));
+	return EXIT_OK;
+}
+
 enum cli_exit saved_open_files(const struct invocation *invocation, const char *path, struct backup **ret_backup)
 {
 	struct backup *backup;
@@ -45,8 +55,13 @@ enum cli_exit saved_open_files(const struct invocation *invocation, const char *
 		backup_close(backup);
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	}
-	*ret_backup = backup;
-	return EXIT_OK;
+	idmap_configure(&saved_owners, "");
+	status = saved_one(backup, OWNERS_KEY, saved_configure_owners, NULL);
+	if (status == EXIT_OK)
+		*ret_backup = backup;
+	else
+		backup_close(backup);
+	return status;
 }
 
 static enum cli_exit saved_fail(enum err err)
@@ -141,6 +156,9 @@ static enum cli_exit saved_attributes(const struct kv_record *record, struct are
 	                                               : attr_of_file(record, attr);
 	if (err != ERR_OK)
 		return saved_fail(err);
+	/* If the files go to a cluster with names, its setting applies. So a number from an older backup stays a
+	 * number, and does not get the name of whichever account has it here. */
+	*attr = owners_translate(attr, idmap_local, idmap_of_cluster.is_on ? &idmap_of_cluster : &saved_owners, arena);
 	struct cursor cursor = cursor_over(attr->xattrs);
 	while (!cursor.bad && cursor.rest.size != 0) {
 		Etcfs__Control__Xattr *xattr = arena_take(arena, sizeof *xattr);

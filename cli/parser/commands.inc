@@ -24,6 +24,7 @@ COMMAND(member) COMMAND(member_list) COMMAND(member_add) COMMAND(member_remove) 
 COMMAND(leader) COMMAND(leader_move)
 COMMAND(recover)
 COMMAND(profile) COMMAND(profile_add) COMMAND(profile_remove) COMMAND(profile_list)
+COMMAND(owners) COMMAND(owners_names) COMMAND(owners_numbers)
 
 COMMAND(setup)
 COMMAND(cert) COMMAND(cert_init) COMMAND(cert_node) COMMAND(cert_user) COMMAND(cert_observer) COMMAND(cert_relay)

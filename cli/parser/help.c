@@ -24,8 +24,10 @@ static void command_print_options(const struct command *command, FILE *file)
 	fputs(command != NULL ? "\nOptions\n" : "Options\n", file);
 	for (size_t at = 0; at < command_option_count; at++) {
 		const struct command_option *option = &command_options[at];
-		bool is_in_usage = option->id == OPT_HELP || option->id == OPT_VERSION;
-		bool is_shown = command == NULL ? !is_in_usage : option->scope != OPTION_REMOTE;
+		/* To fit a screen, the overview names these in its first line and beside --certificates. */
+		bool is_named = option->id == OPT_HELP || option->id == OPT_VERSION || option->id == OPT_CACERT ||
+		                option->id == OPT_CERT || option->id == OPT_KEY;
+		bool is_shown = command == NULL ? !is_named : option->scope != OPTION_REMOTE;
 		if (option->help != NULL && is_shown && command_takes(command, option))
 			command_print_option(option, file);
 	}

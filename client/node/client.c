@@ -18,6 +18,7 @@
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "client/node/endpoint.h"
+#include "client/node/ids.h"
 #include "client/terminal/terminal.h"
 
 enum {
@@ -30,6 +31,8 @@ enum {
 	CLIENT_PATIENT_AGAIN_MS = 1000,
 	CLIENT_REPEATS_MAX = 3, /* of one read: it may be the read that ends each daemon */
 };
+
+static bool knows_named_ids; /* An answer has configured idmap_of_cluster. */
 
 /* ---- finding the node ---- */
 
@@ -315,9 +318,9 @@ static bool client_calls_one_of(const struct client *client, const char *const *
 /* These have one answer, and change nothing in the store. */
 static bool client_only_reads(const struct client *client)
 {
-	static const char *const methods[] = {"status",    "members",  "get",  "list",   "log",
-	                                      "locks",     "leases",   "tree", "export", "rollout",
-	                                      "observers", "profiles", NULL};
+	static const char *const methods[] = {"status",    "members",  "get",    "list",   "log",
+	                                      "locks",     "leases",   "tree",   "export", "rollout",
+	                                      "observers", "profiles", "owners", NULL};
 	return client_calls_one_of(client, methods);
 }
 
@@ -524,6 +527,12 @@ enum cli_exit client_receive(struct client *client, int patience_ms, struct aren
 		return client_refused(client, answer);
 	if (control_unpack(client->method->output, proto_bytes(answer->response), arena, &response) != ERR_OK)
 		return command_fail_to(client->problem, EXIT_FAILED, "%s: %s", client->path, err_text(ERR_PROTOCOL));
+	if (answer->response.len != 0) { /* The end of a stream does not have the setting. */
+		idmap_configure(&idmap_of_cluster, answer->named_ids);
+		knows_named_ids = true;
+	}
+	if (idmap_of_cluster.is_on)
+		ids_translate(response, idmap_local, &idmap_of_cluster, arena);
 	memcpy(ret_response, &response, sizeof response); /* whatever type the pointer has */
 	return EXIT_OK;
 }
@@ -534,6 +543,28 @@ static bool client_is_told_at_once(const char *method)
 	return strcmp(method, "status") == 0 || strcmp(method, "members") == 0;
 }
 
+/* Replaces the request by a copy with stored ids. Any answer says which ids go by name. */
+static enum cli_exit client_translate(struct client *client, int patience_ms, const ProtobufCMessage **request)
+{
+	const Etcfs__Control__StatusRequest question = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	ProtobufCMessage *copy;
+	if ((knows_named_ids && !idmap_of_cluster.is_on) || !ids_are_present(*request))
+		return EXIT_OK;
+	enum cli_exit status = knows_named_ids ? EXIT_OK : client_send(client, "status", true, &question.base);
+	client->repeats = CLIENT_REPEATS_MAX;
+	if (status == EXIT_OK && !knows_named_ids)
+		status = client_receive(client, patience_ms, client->arena, &copy);
+	if (status != EXIT_OK || !idmap_of_cluster.is_on)
+		return status;
+	enum err err =
+	    control_unpack((*request)->descriptor, control_pack(*request, client->arena), client->arena, &copy);
+	if (err != ERR_OK)
+		return command_fail_to(client->problem, EXIT_FAILED, "cannot prepare the request: %s", err_text(err));
+	ids_translate(copy, idmap_stored, &idmap_of_cluster, client->arena);
+	*request = copy;
+	return EXIT_OK;
+}
+
 /* Closes the client. */
 static enum cli_exit client_call(struct client *client, const struct invocation *invocation, const char *method,
                                  const ProtobufCMessage *request, void *ret_response)
@@ -541,7 +572,9 @@ static enum cli_exit client_call(struct client *client, const struct invocation 
 	int patience_ms = client_is_told_at_once(method) ? CLIENT_IMPATIENT_MS : CLIENT_PATIENT_MS;
 	if (client->timeout_ms != 0)
 		patience_ms = (int)client->timeout_ms + CLIENT_IMPATIENT_MS; /* the daemon gives up first */
-	enum cli_exit status = client_send(client, method, invocation->local, request);
+	enum cli_exit status = client_translate(client, patience_ms, &request);
+	if (status == EXIT_OK)
+		status = client_send(client, method, invocation->local, request);
 	client->changes = !client_only_reads(client);
 	client->repeats = client->changes ? 0 : CLIENT_REPEATS_MAX;
 	if (status == EXIT_OK)

@@ -18,6 +18,7 @@ static const struct setup_row {
     {"initial-advertise-peer-urls", offsetof(struct setup_node, advertise_peer_url)},
     {"initial-cluster", offsetof(struct setup_node, initial_cluster)},
     {"initial-cluster-state", offsetof(struct setup_node, initial_cluster_state)},
+    {"initial-owners", offsetof(struct setup_node, initial_owners)},
     {"join", offsetof(struct setup_node, join)},
     {"replace", offsetof(struct setup_node, replace)},
     {"observe", offsetof(struct setup_node, observe)},

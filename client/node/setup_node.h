@@ -22,7 +22,7 @@ enum { SETUP_CONFIG_BYTES_MAX = 256 << 10 };
 struct setup_node {
 	const char *name, *data_directory, *mount, *certificates;
 	const char *listen_peer_url, *advertise_peer_url, *listen_client_urls;
-	const char *initial_cluster, *initial_cluster_state;
+	const char *initial_cluster, *initial_cluster_state, *initial_owners;
 	const char *reads, *copy_directory;
 	const char *join, *replace;
 	const char *observe, *listen_observer_url, *zone, *ephemeral;

@@ -31,7 +31,7 @@ struct invocation {
 	const char *mount_socket;              /* set by a command that works on a mount: see locate_node() */
 	const char *certificates, *cacert, *cert, *key, *user;
 	const char *revision, *limit, *timeout, *at, *to, *ttl, *lease, *directory, *exec, *spread, *once;
-	const char *name, *mount, *join, *replace, *root, *sync_list, *preset;
+	const char *name, *mount, *join, *replace, *root, *sync_list, *preset, *owners;
 	const char *profile, *observer, *relay, *observe, *zone;
 	bool ephemeral, restart;
 	const char *passphrase_file, *from, *with;

@@ -149,7 +149,7 @@ void cache_reply_attr(const struct cache_request *request, fuse_req_t req, const
 	bool keeps = request->is_current && file != CACHE_FILE_UNSAVED && cache_may_keep_attr(request);
 	uint64_t until_ns = keeps ? cache_keep_attr(request, file) : 0;
 	if (until_ns == 0 || until_ns == UINT64_MAX)
-		fuse_reply_attr(req, stat, until_ns == 0 ? 0 : (double)CACHED_NAMES_FILE_MS / 1000);
+		kernel_reply_attr(req, stat, until_ns == 0 ? 0 : (double)CACHED_NAMES_FILE_MS / 1000);
 	else
 		timed_reply_attr(req, stat, until_ns);
 }

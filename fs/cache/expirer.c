@@ -74,7 +74,7 @@ bool expirer_getattr(struct expirer *expirer, fuse_req_t req, fuse_ino_t id)
 		return true;
 	}
 	const struct stat stat = expirer_stat(expirer, node, S_IFDIR);
-	fuse_reply_attr(req, &stat, 0);
+	kernel_reply_attr(req, &stat, 0);
 	node_unpin(expirer->options.nodes, node);
 	return true;
 }
@@ -102,7 +102,7 @@ bool expirer_lookup(struct expirer *expirer, fuse_req_t req)
 	}
 	const struct fuse_entry_param entry = {.ino = name.node, .attr = expirer_stat(expirer, node, name.type)};
 	node_count_lookup(nodes, node);
-	if (fuse_reply_entry(req, &entry) != 0)
+	if (kernel_reply_entry(req, &entry) != 0)
 		node_forget(nodes, name.node, 1);
 	node_unpin(nodes, node);
 	return true;

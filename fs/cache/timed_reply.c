@@ -65,7 +65,7 @@ void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns
 	uint64_t now_ns = clock_steady_ns();
 	bool is_valid = own.armed_ns == until_ns && now_ns < until_ns;
 	own.is_answering = true;
-	fuse_reply_attr(req, stat, is_valid ? (double)(until_ns - now_ns) / CLOCK_NS_PER_S : 0);
+	kernel_reply_attr(req, stat, is_valid ? (double)(until_ns - now_ns) / CLOCK_NS_PER_S : 0);
 	own.is_answering = false;
 	if (!own.keeps_timer)
 		timed_reply_set(0);

@@ -69,6 +69,7 @@ struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kin
 		const struct fuse_ctx *context = fuse_req_ctx(req);
 		call->thread = context->pid;
 		call->caller = (struct caller){.kind = CALLER_PROGRAM, .uid = context->uid, .gid = context->gid};
+		call->caller = idmap_caller(&call->caller, NULL);
 		if (kind->plan && context->uid == 0) /* now, while the thread waits for the answer */
 			call->caller.login = login_user_of(call->thread);
 		call->umask = context->umask;

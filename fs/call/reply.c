@@ -51,7 +51,7 @@ struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const 
 static void reply_found(struct call *call, const struct fuse_entry_param *param)
 {
 	node_count_lookup(call->fs->nodes, call->found.node);
-	if (fuse_reply_entry(call->req, param) != 0)
+	if (kernel_reply_entry(call->req, param) != 0)
 		node_forget(call->fs->nodes, param->ino, 1);
 }
 
@@ -91,7 +91,7 @@ void reply_lookup(struct call *call)
 void reply_attr(struct call *call, const struct stat *stat)
 {
 	reply_prepare(call, call->nodes[0]);
-	fuse_reply_attr(call->req, stat, reply_local_s(call, call->nodes[0]));
+	kernel_reply_attr(call->req, stat, reply_local_s(call, call->nodes[0]));
 }
 
 void reply_getattr(struct call *call, const struct stat *stat, enum cache_file file)

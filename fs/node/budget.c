@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/held.h"
+#include "base/idmap.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "base/memory.h"
@@ -56,6 +57,7 @@ void budget_free(struct budget *budget)
 
 struct account *budget_account(struct budget *budget, uint32_t uid)
 {
+	uid = idmap_author(uid); /* Callers have either the local or the stored id. */
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&budget->mutex);
 	struct account *account = map_find(&budget->accounts, (uint64_t)uid + 1);
 	if (account != NULL)

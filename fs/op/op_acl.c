@@ -37,7 +37,9 @@ static enum verdict acl_get_look(struct call *call, struct kv_view *view)
 	enum verdict verdict = acl_attr(call, view, &attr);
 	if (verdict != VERDICT_GO)
 		return verdict;
-	enum err err = xattr_find(attr.xattrs, bytes_of_string(call->name), &CALL_AS(xattr_call, call)->answer);
+	struct bytes name = bytes_of_string(call->name), list = BYTES_NONE;
+	enum err err = xattr_find(attr.xattrs, name, &list);
+	CALL_AS(xattr_call, call)->answer = idmap_xattr(idmap_local, &idmap_of_cluster, name, list, &call->scratch);
 	return err == ERR_OK ? VERDICT_GO : err == ERR_NOT_FOUND ? VERDICT_NO_ATTRIBUTE : VERDICT_UNREADABLE;
 }
 
@@ -144,6 +146,7 @@ bool op_acl_set(fuse_req_t req, fuse_ino_t id, const char *name, struct bytes li
 	call->stage = stage;
 	call->fresh = staged; /* as in op_setattr() */
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
+	list = idmap_xattr(idmap_stored, &idmap_of_cluster, bytes_of_string(name), list, &call->arena);
 	CALL_AS(acl_call, call)->list = arena_dup(&call->arena, list);
 	call_start(call, id);
 	node_unpin(fs->nodes, node);

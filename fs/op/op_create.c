@@ -38,7 +38,7 @@ static void create_reply(struct call *call)
 	cache_opened(fs->cache, call->found.node, 0); /* its thread is writing files, not reading them */
 	cache_drop_paged(fs->cache, call->found.node);
 	node_count_lookup(fs->nodes, call->found.node);
-	if (fuse_reply_create(call->req, &param, &call->info) == 0)
+	if (kernel_reply_create(call->req, &param, &call->info) == 0)
 		return;
 	node_forget(fs->nodes, param.ino, 1);
 	handle_free(fs, handle);

@@ -104,7 +104,7 @@ bool op_lookup_keys(fuse_req_t req, fuse_ino_t parent, const char *name)
 	enum verdict verdict = entry_stat_now(fs, node, &arena, &param.attr);
 	check(verdict == VERDICT_GO);
 	node_count_lookup(fs->nodes, node);
-	if (fuse_reply_entry(req, &param) != 0)
+	if (kernel_reply_entry(req, &param) != 0)
 		node_forget(fs->nodes, NODE_ID_KEYS, 1);
 	node_unpin(fs->nodes, node);
 	return true;

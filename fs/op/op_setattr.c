@@ -148,6 +148,8 @@ void op_setattr(fuse_req_t req, fuse_ino_t id, struct stat *asked, int to_set, s
 	struct call *call = call_new(fs, req, staged ? &setattr_staged_kind : &setattr_kind);
 	call->stage = stage;
 	call->fresh = staged; /* also with --reads=local, an old state must not say that nothing changes */
+	asked->st_uid = idmap_stored(&idmap_of_cluster, IDMAP_USER, asked->st_uid);
+	asked->st_gid = idmap_stored(&idmap_of_cluster, IDMAP_GROUP, asked->st_gid);
 	CALL_AS(setattr_call, call)->stat = *asked;
 	if (info)
 		call->info = *info;

@@ -152,7 +152,7 @@ static void reply_node(struct replay *replay, fuse_req_t req, struct step_object
 	}
 	if (node != NULL)
 		node_count_lookup(replay->options.nodes, node);
-	int error = info != NULL ? fuse_reply_create(req, &entry, info) : fuse_reply_entry(req, &entry);
+	int error = info != NULL ? kernel_reply_create(req, &entry, info) : kernel_reply_entry(req, &entry);
 	if (error != 0 && node != NULL)
 		node_forget(replay->options.nodes, object.id, 1);
 	node_unpin(replay->options.nodes, node);
@@ -241,7 +241,7 @@ static void reply_attributes(struct replay *replay, fuse_req_t req, fuse_ino_t i
 	struct stat status;
 	struct node *node = node_find(replay->options.nodes, id);
 	if (node != NULL ? node_stat_of(replay, node, &status) : phantom_find(replay, id, &status))
-		fuse_reply_attr(req, &status, 0);
+		kernel_reply_attr(req, &status, 0);
 	else
 		fuse_reply_err(req, ESTALE);
 	node_unpin(replay->options.nodes, node);

@@ -114,6 +114,6 @@ bool fs_caller(fuse_req_t req, struct arena *arena, struct caller *ret_caller)
 		return false;
 	caller.groups = groups;
 	caller.group_count = (size_t)got;
-	*ret_caller = caller;
+	*ret_caller = idmap_caller(&caller, groups);
 	return true;
 }

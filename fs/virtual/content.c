@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/calendar.h"
 #include "base/check.h"
+#include "base/idmap.h"
 #include "base/visible.h"
 #include "store/object/lock_record.h"
 #include "store/object/note.h"
@@ -177,11 +178,13 @@ static const char *virtual_author(struct virtual_page *page, struct kv_view *vie
 	if (author->name.size != 0)
 		return arena_format(page->arena, " by %s", virtual_key(page, author->name));
 	if (!page->user.is_known || page->user.uid != author->uid) {
-		const char *name = page->reader->user(page->reader, view, author->uid, page->arena);
+		uint32_t uid = idmap_author(author->uid);
+		const char *name = uid != author->uid ? idmap_name(&idmap_of_cluster, IDMAP_USER, uid, page->arena)
+		                                      : page->reader->user(page->reader, view, uid, page->arena);
 		page->user.is_known = true;
 		page->user.uid = author->uid;
-		page->user.text = name ? arena_format(page->arena, " by %s (%u)", name, author->uid)
-		                       : arena_format(page->arena, " by %u", author->uid);
+		page->user.text = name ? arena_format(page->arena, " by %s (%u)", name, uid)
+		                       : arena_format(page->arena, " by %u", uid);
 	}
 	return page->user.text;
 }

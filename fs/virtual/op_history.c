@@ -117,7 +117,7 @@ static void history_reply_entry(struct fs *fs, fuse_req_t req, const struct hist
 {
 	struct fuse_entry_param param = {
 	    .ino = history_look_up(fs->history, place), .attr = *stat, .attr_timeout = REPLY_CACHE_S};
-	if (fuse_reply_entry(req, &param) != 0)
+	if (kernel_reply_entry(req, &param) != 0)
 		history_forget(fs->history, param.ino, 1);
 }
 
@@ -259,7 +259,7 @@ void op_history_getattr(fuse_req_t req, fuse_ino_t id)
 	if (error == 0)
 		error = history_errno(history_stat(&request, &object, &stat));
 	if (error == 0)
-		fuse_reply_attr(req, &stat, REPLY_CACHE_S);
+		kernel_reply_attr(req, &stat, REPLY_CACHE_S);
 	else
 		fuse_reply_err(req, error);
 	history_end(&request);
@@ -294,7 +294,8 @@ void op_history_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t
 		error = history_object(&request, &object);
 	if (error == 0)
 		error = verdict_errno(object_xattr(&object, name, &request.arena, &value));
-	reply_xattr(req, value, size, error);
+	reply_xattr(req, idmap_xattr(idmap_local, &idmap_of_cluster, bytes_of_string(name), value, &request.arena),
+	            size, error);
 	history_end(&request);
 }
 

@@ -29,8 +29,8 @@ static struct stat virtual_stat(struct fs *fs, fuse_ino_t id)
 {
 	struct attr attr = {
 	    .mode = virtual_is_directory(id) ? VIRTUAL_MODE_DIRECTORY : VIRTUAL_MODE_FILE,
-	    .uid = fs->owner_uid,
-	    .gid = fs->owner_gid,
+	    .uid = idmap_stored(&idmap_of_cluster, IDMAP_USER, fs->owner_uid),
+	    .gid = idmap_stored(&idmap_of_cluster, IDMAP_GROUP, fs->owner_gid),
 	    .atime_ns = fs->started_ns,
 	    .mtime_ns = fs->started_ns,
 	    .ctime_ns = fs->started_ns,
@@ -63,7 +63,7 @@ bool op_virtual_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		return true;
 	}
 	struct fuse_entry_param param = {.ino = id, .attr = virtual_stat(fs_of(req), id)};
-	fuse_reply_entry(req, &param);
+	kernel_reply_entry(req, &param);
 	return true;
 }
 
@@ -76,7 +76,7 @@ bool op_virtual_getattr(fuse_req_t req, fuse_ino_t id)
 	if (!op_is_virtual(id))
 		return false;
 	struct stat stat = virtual_stat(fs_of(req), id);
-	fuse_reply_attr(req, &stat, 0.0);
+	kernel_reply_attr(req, &stat, 0.0);
 	return true;
 }
 
@@ -160,7 +160,7 @@ bool op_entries_add(struct op_entries *entries, const char *name, const struct f
 	char *at = entries->data + entries->used;
 	size_t room = entries->size - entries->used;
 	size_t size = entries->kind == OP_READDIR_PLUS
-	                  ? fuse_add_direntry_plus(entries->req, at, room, name, param, next)
+	                  ? kernel_add_direntry_plus(entries->req, at, room, name, param, next)
 	                  : fuse_add_direntry(entries->req, at, room, name, &param->attr, next);
 	if (size > room)
 		return false;

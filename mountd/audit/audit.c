@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/idmap.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/wait.h"
@@ -89,7 +90,7 @@ static void audit_keep(struct audit *audit, const struct caller *caller, const c
 	struct audit_refusal *refusal = memory_new(sizeof *refusal + size);
 	refusal->time_ns = clock_wall_ns();
 	refusal->kind = caller->kind;
-	refusal->uid = caller->uid;
+	refusal->uid = idmap_author(caller->uid);
 	refusal->login = caller->login;
 	refusal->deed = deed;
 	refusal->is_call = is_call;
@@ -176,7 +177,7 @@ static const char *audit_author(struct audit *audit, const struct kv_change *cha
 	if (change->author.name.size != 0)
 		return arena_dup_string(arena, change->author.name);
 	bool is_stranger = change->author.uid == CALLER_NOBODY && change->note.size == 0;
-	return is_stranger ? "stranger" : users_name(&audit->users, change->author.uid);
+	return is_stranger ? "stranger" : users_name(&audit->users, idmap_author(change->author.uid));
 }
 
 static enum err audit_add(struct audit *audit, struct kv_view *view, struct kv_changes *log, struct kv_change *change)
@@ -194,7 +195,7 @@ static enum err audit_add(struct audit *audit, struct kv_view *view, struct kv_c
 	                                .time_ns = change->time_ns,
 	                                .node = audit_member(view, change->proposer, &arena),
 	                                .user = audit_author(audit, change, &arena),
-	                                .uid = change->author.uid,
+	                                .uid = idmap_author(change->author.uid),
 	                                .login = login,
 	                                .change = change});
 	return ERR_OK;

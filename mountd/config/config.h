@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "base/idmap.h"
 #include "base/log.h"
 #include "base/tls/tls.h"
 #include "base/url.h"
@@ -37,6 +38,7 @@ struct config {
 	size_t initial_count;
 	bool names_no_cluster, names_no_url; /* as in struct replica_options */
 	const char *cluster_token;
+	struct idmap_ranges initial_owners;
 	bool must_exist;                /* --initial-cluster-state=existing */
 	bool cluster_exists;            /* the same, with other members: see struct replica_options */
 	const char *join_url;           /* NULL: the node does not join; otherwise initial_cluster has only this node */

@@ -13,6 +13,7 @@
 #include "base/calendar.h"
 #include "base/metadata.h"
 #include "store/object/acl.h"
+#include "store/object/owners.h"
 #include "store/object/xattr.h"
 
 enum {
@@ -132,6 +133,8 @@ static bool attributes_plan_extended(const char *path, struct bytes wanted, stru
 bool attributes_permit_same(const struct spot *spot, const struct stat *status, const struct attr *attr)
 {
 	AUTO_ARENA struct arena arena = {0};
+	const struct attr local = owners_translate(attr, idmap_local, &idmap_of_cluster, &arena);
+	attr = &local;
 	return ((attr->mode ^ status->st_mode) & ATTRIBUTES_MODE) == 0 && attr->uid == status->st_uid &&
 	       attr->gid == status->st_gid &&
 	       attributes_are_extended(metadata_path(spot->directory, spot->name, &arena), attr->xattrs, &arena);
@@ -188,6 +191,8 @@ enum err attributes_set(const struct spot *spot, const struct attr *attr, struct
                         struct trouble *trouble)
 {
 	AUTO_ARENA struct arena arena = {0};
+	const struct attr local = owners_translate(attr, idmap_local, &idmap_of_cluster, &arena);
+	attr = &local;
 	struct attributes_call call = {.spot = spot, .left_out = left_out, .trouble = trouble};
 	struct metadata metadata = {.uid = attr->uid,
 	                            .gid = attr->gid,

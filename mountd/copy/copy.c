@@ -56,6 +56,11 @@ static void copy_changed(void *argument, const struct kv_change *change)
 	copy_wake(copy, &copy->has_work);
 }
 
+void copy_review_owners(struct copy *copy)
+{
+	copy_wake(copy, &copy->has_work);
+}
+
 static void copy_replaced(void *argument, struct kv_view *before)
 {
 	struct copy *copy = argument;

@@ -36,6 +36,8 @@ struct copy;
 /* Call it between replica_open() and replica_start(). The strings must outlive it. */
 struct copy *copy_new(const struct copy_options *options, struct replica *replica);
 void copy_start(struct copy *copy);
+/* Makes the copy follow a change of idmap_of_cluster. */
+void copy_review_owners(struct copy *copy);
 /* First copies the last changes, unless that takes too long. Does nothing if it was not started. */
 void copy_stop(struct copy *copy);
 void copy_free(struct copy *copy); /* after replica_stop(); may be NULL */

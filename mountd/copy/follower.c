@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/file.h"
+#include "base/idmap.h"
 #include "base/label.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -142,7 +143,7 @@ static struct target_mark follower_mark(struct follower *follower, int64_t revis
 	    .other_revision = follower_known_revision(follower, other_revision),
 	    .time_ns = clock_wall_ns(),
 	    .cluster = replica_place(follower->replica).cluster_id,
-	    .root = crc32c(0, bytes_of_string(follower->root)),
+	    .root = crc32c(0, bytes_of_string(follower->root)) ^ follower->owners,
 	};
 }
 
@@ -349,6 +350,10 @@ static enum err follower_label(struct follower *follower)
 
 enum err follower_turn(struct follower *follower)
 {
+	uint32_t owners = idmap_checksum(&idmap_of_cluster);
+	if (owners != follower->owners)
+		follower->revision = follower->other_revision = TARGET_UNKNOWN;
+	follower->owners = owners;
 	enum err err = follower_open(follower);
 	if (err == ERR_OK)
 		err = follower_label(follower);

@@ -30,7 +30,7 @@ struct target_mark {
 	int64_t revision; /* 0: there is no copy yet */
 	int64_t time_ns;  /* wall clock, since 1970 */
 	uint64_t cluster;
-	uint32_t root; /* a checksum of the key that is the root */
+	uint32_t root; /* a checksum of the key that is the root, and of the translation of owners */
 	ino_t inode;
 	int64_t other_revision; /* of files.other; negative: unknown */
 	ino_t other_inode;

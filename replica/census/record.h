@@ -53,7 +53,8 @@ enum census_flag {
 /* The observer enforces the published revocation list as of its revision. This is among the flags because older nodes
  * pass those on. */
 #define CENSUS_ENFORCES_CRL CENSUS_BIT(29)
-/* These two are among the flags for the same reason. */
+/* These are among the flags for the same reason. */
+#define CENSUS_MAPS_OWNERS CENSUS_BIT(28)
 #define CENSUS_EPHEMERAL CENSUS_BIT(30)
 #define CENSUS_SIGNED_OFF CENSUS_BIT(31)
 const char *census_flag_name(enum census_flag flag); /* such as "reload_failed" */

@@ -262,7 +262,7 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	    {vitals->has_exposed_keys, FINDING_KEYS_EXPOSED,
 	     "lets other users read protected keys, or rewrite files that root has saved"},
 	    {vitals->has_doubtful_options, FINDING_OPTIONS,
-	     "has a setting that looks wrong, or failed to reload its configuration"},
+	     "has a setting that looks wrong, or failed to reload its configuration or binary"},
 	    {vitals->events_fail, FINDING_NO_EVENTS,
 	     "has failed to raise inotify events for changes made on other nodes, so programs may be using stale "
 	     "files"},

@@ -6,6 +6,7 @@
 
 #include "base/calendar.h"
 #include "base/clock.h"
+#include "base/idmap.h"
 
 enum {
 	HISTORY_FUTURE_S = 15 * 60, /* a leader's clock may be up to 10 minutes ahead of the others' */
@@ -34,9 +35,9 @@ static const char *history_name_writer(const struct replica_status *status, stru
 	for (size_t at = 0; at < status->member_count; at++)
 		if (status->members[at].id == writer->member)
 			member = status->members[at].name;
-	return writer->has_uid
-	           ? arena_format(arena, "; the busiest writer is uid %" PRIu32 " on %s", writer->uid, member)
-	           : arena_format(arena, "; the busiest writer is a client of %s", member);
+	return writer->has_uid ? arena_format(arena, "; the busiest writer is uid %" PRIu32 " on %s",
+	                                      idmap_author(writer->uid), member)
+	                       : arena_format(arena, "; the busiest writer is a client of %s", member);
 }
 
 struct history_fault history_find_shortage(const struct replica_status *status, struct arena *arena)

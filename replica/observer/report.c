@@ -25,6 +25,7 @@ static unsigned report_flags(const struct replica_vitals *vitals)
 	    [CENSUS_CRL_UNPUBLISHED] = vitals->crl_is_unpublished,
 	};
 	unsigned flags = vitals->enforces_crl ? CENSUS_ENFORCES_CRL : 0;
+	flags |= vitals->lacks_account_files ? 0 : CENSUS_MAPS_OWNERS;
 	for (size_t flag = 0; flag < CENSUS_FLAGS; flag++)
 		flags |= holds[flag] ? CENSUS_BIT(flag) : 0;
 	return flags;

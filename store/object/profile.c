@@ -9,6 +9,7 @@
 #include "base/name.h"
 #include "base/problem.h"
 #include "store/object/object.h"
+#include "store/object/owners.h"
 #include "store/object/xattr.h"
 
 #define PROFILE_XATTR BYTES_LITERAL("trusted.etcfs.paths") /* each path after its size */
@@ -235,7 +236,7 @@ struct kv_txn profile_plan_remove(const struct profile *profile, struct arena *a
 
 static bool key_is_among_profiles(struct bytes key)
 {
-	return bytes_have_prefix(key, BYTES_LITERAL(PROFILE_PREFIX));
+	return bytes_have_prefix(key, BYTES_LITERAL(PROFILE_PREFIX)) || bytes_equal(key, OWNERS_KEY);
 }
 
 static bool range_spans_profiles(const struct kv_range *range)
@@ -254,7 +255,8 @@ static bool op_touches_profiles(const struct kv_op *op, const void *context)
 		return key_is_among_profiles(op->put.key);
 	case KV_DELETE:
 		return key_is_among_profiles(op->del.range.start) ||
-		       (!txn->as_etcd && range_spans_profiles(&op->del.range));
+		       (!txn->as_etcd &&
+		        (range_spans_profiles(&op->del.range) || kv_range_has(op->del.range, OWNERS_KEY)));
 	case KV_MOVE:
 	case KV_EXCHANGE:
 		return key_is_among_profiles(op->move.from) || key_is_among_profiles(op->move.to);

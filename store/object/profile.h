@@ -53,7 +53,7 @@ enum err profile_normalize(struct profile *profile, struct arena *arena) MUST_US
  * KV_CLUSTER_KEPT. */
 struct kv_txn profile_plan_put(const struct profile *profile, struct arena *arena);
 struct kv_txn profile_plan_remove(const struct profile *profile, struct arena *arena);
-/* Whether any branch of the transaction could create, change or remove a profile. */
+/* Whether any branch of the transaction could create, change or remove a profile, or the setting for owners. */
 bool profile_is_touched(const struct kv_txn *txn);
 
 /* Whether the key is one of the paths, or below one. */

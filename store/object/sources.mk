@@ -9,6 +9,8 @@ libobject_a_SOURCES = \
 	store/object/lock_set.c store/object/lock_set.h \
 	store/object/note.c store/object/note.h \
 	store/object/object.c store/object/object.h \
+	store/object/owners.c store/object/owners.h \
+	store/object/owners_walk.c store/object/owners_walk.h \
 	store/object/plan.c store/object/plan.h \
 	store/object/plan_change.c \
 	store/object/plan_make.c \

@@ -32,13 +32,14 @@ PARTS = {
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
             "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h", "replica/census/record.h",
             "store/object/sync_attr.h", "store/object/xattr.h", "store/subtree/publish.h",
-            "store/subtree/synced_key.h", "store/object/sync_owner.h", "store/object/top.h", "store/object/note.h"],
+            "store/subtree/synced_key.h", "store/object/sync_owner.h", "store/object/top.h",
+            "store/object/owners_walk.h", "store/object/note.h"],
     "client": ["base/", "base/tls/issue.h", "base/tls/pem.h", "base/tls/tls.h", "base/http_client/",
                "api/control/control.h"],
     "sync": ["base/", "client/", "store/kv.h", "store/object/sync_attr.h", "api/control/control.h",
              "api/control/scope.h"],
     "cli": ["base/", "base/tls/issue.h", "base/tls/issued.h", "base/tls/pem.h", "base/tls/tls.h", "base/http_client/",
-            "client/", "sync/", "store/kv.h", "store/object/attr.h", "store/backup/backup.h",
+            "client/", "sync/", "store/kv.h", "store/object/attr.h", "store/object/owners.h", "store/backup/backup.h",
             "store/backup/source/seal.h", "api/control/control.h", "api/control/scope.h", "store/object/sync_attr.h"],
     "mountd/audit": ["base/", "replica/replica.h", "store/kv.h"],
     "mountd/backups": ["base/", "store/backup/backup.h", "store/backup/source/seal.h", "replica/replica.h",
@@ -49,7 +50,8 @@ PARTS = {
     "mountd": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
                "replica/replica.h", "store/object/law.h", "store/object/root.h", "fs/fs.h", "api/api.h",
                "store/object/profile.h", "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h",
-               "mountd/copy/copy.h", "mountd/exposed/exposed.h", "mountd/old_mount/old_mount.h"],
+               "mountd/copy/copy.h", "mountd/exposed/exposed.h", "mountd/old_mount/old_mount.h",
+               "store/object/owners_walk.h"],
 }
 
 # The folders inside a part, from the ground up. Each is a layer: it may include the layers before it, and the headers
@@ -234,6 +236,13 @@ def time_from_clock(source):
     yield from _calls(source, {call: "use base/clock.h" for call in CLOCK_CALLS})
 
 
+def owners_are_translated(source):
+    """The mount gives the kernel attributes only through the wrappers that translate their owners."""
+    if source.is_c and source.folder == "fs" and source.path != "fs/helper/fuse.h":
+        calls = "reply_attr", "reply_entry", "reply_create", "add_direntry_plus"
+        yield from _calls(source, {f"fuse_{call}": f"use kernel_{call}()" for call in calls})
+
+
 def _calls(source, reasons):
     for number, name in source.calls:
         if name in reasons:
@@ -315,4 +324,4 @@ def nothing_left_to_do(source):
 
 RULES = [included_from_folders, layer_has_its_place, library_in_its_folder, core_is_pure, only_policy_decides,
          call_is_safe, time_from_clock, file_is_short, body_is_short, nesting_is_shallow, own_header_first,
-         pragma_once, spdx_line, nothing_left_to_do, line_is_narrow]
+         pragma_once, spdx_line, nothing_left_to_do, line_is_narrow, owners_are_translated]

@@ -87,6 +87,9 @@ SAMPLES = {
         (("fs/a.c", body("\tassert (a);")), ("fs/a.c", body('\tassert_int_equal(a, "assert(x)");'))),
         (("tests/a.c", body("\tusleep(3);")), ("tests/a.c", body("\tlist->sleep(3);"))),
     ],
+    rules.owners_are_translated: [
+        (("fs/op/a.c", body("\tfuse_reply_attr(a);")), ("fs/op/a.c", body("\tkernel_reply_attr(a);"))),
+    ],
     rules.time_from_clock: [
         (("store/a.c", body("\ttime(NULL);")), ("base/clock.c", body("\ttime(NULL);"))),
     ],

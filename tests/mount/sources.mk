@@ -42,6 +42,7 @@ MOUNT_TESTS = \
 	tests/mount/files/test_locks.py \
 	tests/mount/files/test_one_world.py \
 	tests/mount/files/test_other_keys.py \
+	tests/mount/files/test_owners.py \
 	tests/mount/files/test_permissions.py \
 	tests/mount/files/test_purge.py \
 	tests/mount/files/test_quota.py \
@@ -109,6 +110,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_open_reads.py \
 	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_paged_reads.py \
+	tests/mount/files/test_owners_convert.py \
 	tests/mount/files/test_permissions_matrix.py \
 	tests/mount/files/test_read_leases_soak.py \
 	tests/mount/files/test_reads_upgrade.py \
@@ -142,6 +144,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_linearizable.py \
 	tests/mount/files/test_idle_long.py \
 	tests/mount/files/test_memory_long.py \
+	tests/mount/files/test_owners_long.py \
 	tests/mount/files/test_reads_upgrade_long.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
@@ -211,6 +214,7 @@ EXTRA_DIST += \
 	tests/mount/failures/networked.py \
 	tests/mount/failures/pause.py \
 	tests/mount/failures/register.py \
+	tests/mount/files/owned.py \
 	tests/mount/failures/stops.py
 LONG_TESTS += $(MOUNT_TESTS_LONG)
 EXHAUSTIVE_TESTS += $(MOUNT_TESTS_EXHAUSTIVE)

@@ -15,6 +15,7 @@ BASE_TESTS = \
 	tests/unit/base/test_filename \
 	tests/unit/base/test_histogram \
 	tests/unit/base/test_host \
+	tests/unit/base/test_idmap \
 	tests/unit/base/test_log \
 	tests/unit/base/test_mailbox \
 	tests/unit/base/test_map \
@@ -46,6 +47,7 @@ tests_unit_base_test_directory_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_err_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_histogram_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_host_LDADD = libbase.a $(UNIT_LIBS)
+tests_unit_base_test_idmap_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_log_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_mailbox_LDADD = libbase.a $(UNIT_LIBS)
 tests_unit_base_test_path_LDADD = libbase.a $(UNIT_LIBS)

@@ -14,6 +14,9 @@
 
 # The preset of `etcfs setup`. Set it to "files" unless programs on the hosts need the etcd API.
 etcfs_preset: ""
+
+# How a new cluster stores owners: "names", or ranges of ids. To convert an existing one, run `etcfs owners names`.
+etcfs_owners: ""
 # Each profile and its paths. Set this for all hosts.
 etcfs_profiles: {}
 # The paths to sync.

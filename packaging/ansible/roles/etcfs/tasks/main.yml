@@ -25,7 +25,7 @@
 
 - name: Create the cluster
   ansible.builtin.command:
-    argv: "{{ etcfs_setup + [etcfs_node ~ '=' ~ etcfs_peer] }}"
+    argv: "{{ etcfs_setup + (['--owners', etcfs_owners] if etcfs_owners else []) + [etcfs_node ~ '=' ~ etcfs_peer] }}"
   when: etcfs_is_new and inventory_hostname == etcfs_first_member
 
 - name: Start the existing members

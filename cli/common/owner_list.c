@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/common/owner_list.h"
+
+#include <stdlib.h>
+
+#include "base/proto.h"
+#include "base/visible.h"
+#include "client/node/ids.h"
+#include "client/terminal/terminal.h"
+
+/* Distributions allocate these ids in the order in which packages are installed. The group `users` is always 100. */
+#define OWNER_DYNAMIC_IDS "100-999"
+enum { OWNER_USERS_GROUP = 100, OWNER_DYNAMIC_END = 1000 };
+
+static int owner_compare(const void *left, const void *right)
+{
+	const Etcfs__Control__Owner *one = *(Etcfs__Control__Owner *const *)left,
+	                            *other = *(Etcfs__Control__Owner *const *)right;
+	if (one->group != other->group)
+		return one->group - other->group;
+	return (one->stored_id > other->stored_id) - (one->stored_id < other->stored_id);
+}
+
+static void owner_list_merge(Etcfs__Control__OwnersResponse *list)
+{
+	size_t count = 0;
+	if (list->n_owners > 1)
+		qsort(list->owners, list->n_owners, sizeof(void *), owner_compare);
+	for (size_t at = 0; at < list->n_owners; at++) {
+		if (count != 0 && owner_compare(&list->owners[count - 1], &list->owners[at]) == 0)
+			list->owners[count - 1]->uses += list->owners[at]->uses;
+		else
+			list->owners[count++] = list->owners[at];
+	}
+	list->n_owners = count;
+}
+
+enum cli_exit owner_list_fetch(const struct invocation *invocation, Etcfs__Control__OwnersRequest request,
+                               struct arena *arena, Etcfs__Control__OwnersResponse *ret_list)
+{
+	Etcfs__Control__OwnersResponse list = ETCFS__CONTROL__OWNERS_RESPONSE__INIT;
+	do {
+		const Etcfs__Control__OwnersResponse *page;
+		enum cli_exit status = client_ask(invocation, "owners", &request.base, arena, &page);
+		if (status != EXIT_OK)
+			return status;
+		for (size_t at = 0; at < page->n_owners; at++) {
+			list.owners = arena_more(arena, list.owners, list.n_owners, sizeof(void *));
+			list.owners[list.n_owners++] = page->owners[at];
+		}
+		list.ranges = page->ranges;
+		list.too_many |= page->too_many;
+		request.after = page->next;
+	} while (request.after.len != 0);
+	owner_list_merge(&list);
+	*ret_list = list;
+	return EXIT_OK;
+}
+
+void owner_warn_restored(const struct invocation *invocation, const char *path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct problem problem; /* An older daemon lacks the method, and has no names either. */
+	const struct invocation quiet = client_quiet(invocation, &problem);
+	const Etcfs__Control__OwnersRequest request = {.base = PROTO_BASE(etcfs__control__owners_request),
+	                                               .path = proto_data(bytes_of_string(path)),
+	                                               .only_if_converted = true};
+	Etcfs__Control__OwnersResponse list;
+	struct idmap_ranges ranges;
+	if (invocation->dry_run || owner_list_fetch(&quiet, request, &arena, &list) != EXIT_OK ||
+	    idmap_parse(list.ranges, &ranges) != ERR_OK)
+		return;
+	fflush(stdout);
+	bool has_names = ranges.count != 0;
+	for (size_t at = 0; at < list.n_owners; at++) {
+		const Etcfs__Control__Owner *owner = list.owners[at];
+		if (has_names ? idmap_includes(&ranges, owner->stored_id) : idmap_is_hash(owner->stored_id))
+			command_fail(
+			    EXIT_OK,
+			    "warning: %s has the %s %u from before owners were converted, so that account is "
+			    "locked out; use chown, or run 'etcfs owners %s' on a machine where this id is right",
+			    visible_line(proto_bytes(owner->example), &arena), owner->group ? "group" : "user",
+			    owner->stored_id, has_names ? "names" : "numbers");
+	}
+}
+
+static uint32_t owner_warn_once(void *accounts, enum idmap_kind kind, uint32_t id)
+{
+	static bool is_seen[IDMAP_KINDS][OWNER_DYNAMIC_END] = {[IDMAP_GROUP][OWNER_USERS_GROUP] = true};
+	AUTO_ARENA struct arena arena = {0};
+	if (id >= OWNER_DYNAMIC_END || is_seen[kind][id])
+		return id;
+	is_seen[kind][id] = true;
+	const char *name = idmap_name(accounts, kind, id, &arena);
+	if (name == NULL)
+		return id;
+	terminal_spin_end();
+	command_fail(
+	    EXIT_OK,
+	    "warning: the %s %s is stored as the id %u, which can belong to another service on other machines; "
+	    "give it the same id everywhere, or run 'etcfs owners names' here",
+	    kind == IDMAP_USER ? "user" : "group", name, id);
+	return id;
+}
+
+void owner_warn_numeric(const ProtobufCMessage *request)
+{
+	static struct idmap accounts = IDMAP_INIT;
+	AUTO_ARENA struct arena arena = {0};
+	idmap_configure(&accounts, OWNER_DYNAMIC_IDS);
+	if (!idmap_of_cluster.is_on)
+		ids_translate((ProtobufCMessage *)request, owner_warn_once, &accounts, &arena);
+}

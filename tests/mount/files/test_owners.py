@@ -1,0 +1,151 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""With owners by name, a file belongs to the same account on machines whose ids differ, and never to another one."""
+
+import os
+import random
+
+from lib import restarts
+from lib.cluster import READY_SECONDS
+from lib.harness import expect, load, until
+from lib.runner import Group, run_groups
+from owned import NAMES, Machines, add_account, expect_readers, on, remove_account, share_mounts, user
+from test_permissions import allowed, gateway, succeeds
+
+COLLIDING = "app15054", "app28021"
+SEED, STEPS = int(os.environ.get("SEED", 1)), int(os.environ.get("STEPS", 40))
+
+
+def _secret(node, name, script):
+    on(node, f"mkdir -p app; cd app; install -m 640 /etc/group {name}; {script} {name}")
+
+
+def every_way_agrees_on_every_machine(site):
+    _secret(site[1], "bind", "chown bind")
+    _secret(site[2], "mysql", "chgrp mysql")
+    _secret(site[3], "redis", "setfacl -m u:redis:r")
+    for site.node in site.settled():
+        said = on(site.node, "stat -c %U:%G app/bind app/mysql; getfacl -c app/redis")
+        expect(said.startswith("bind:root\nroot:mysql\n") and "user:redis:r--" in said, said)
+        for name in NAMES:
+            expect_readers(site.node, f"app/{name}", [name])
+            clients = [other for other in NAMES
+                       if allowed(gateway(site, user(site.node.ids[other]), "range", key=f"/app/{name}"), "range")]
+            expect(clients == [name], f"through the API of {site.node.name}, {clients} can read the file of {name}")
+
+
+def a_service_creates_files_under_its_name(site):
+    on(site[1], "install -d -o redis app/own; setfacl -dm g:bind:r,o::- app/own")
+    on(site[2], "setpriv --reuid redis --regid redis --clear-groups sh -c 'echo 1 >app/own/new; chmod 640 app/own/new'")
+    site.expect_readers("app/own/new", "redis", "bind")
+    said = on(site[3], "etcfs log /app/own/new; etcfs ls -l /app/own")
+    expect("redis" in said and "mysql" not in said, said)
+
+
+def trees_and_backups_keep_the_names(site):
+    on(site[1], "mkdir ../tree; install -m 640 -o bind /etc/group ../tree/key; setfacl -m g:redis:r ../tree/key")
+    said = on(site[1], "etcfs import ../tree --to /app/tree; etcfs backup ../../backup")
+    expect("warning: the user" not in said, said)
+    site.expect_readers("app/tree/key", "bind", "redis")
+    said = on(site[2], "etcfs export /app/tree ../out; getfacl ../out/key")
+    expect("owner: bind" in said and "group:redis:r--" in said, said)
+    for script in ("etcfs together app -- sed -i 1p $PWD/app/tree/key", "rm app/tree/key; etcfs undo --yes /app/tree",
+                   "rm -r app/tree; etcfs restore --yes --from ../../backup /app/tree"):
+        on(site[3], script)
+        site.expect_readers("app/tree/key", "bind", "redis")
+
+
+def a_missing_name_survives_an_edit_and_works_once_it_exists(site):
+    add_account(site[1], "late", 120)
+    add_account(site[2], "other", 120)
+    _secret(site[1], "late", "chown late")
+    on(site[2], "sed -i s/x/y/ app/late")
+    site.expect_readers("app/late", "late")
+    expect("name, unknown here" in on(site[2], "etcfs owners"), "the list marks the name")
+    add_account(site[2], "late", 121)
+    site.expect_readers("app/late", "late")
+    remove_account(site[1], "late")
+    add_account(site[1], "heir", 120)
+    site.expect_readers("app/late", "late")
+
+
+def a_container_keeps_an_id_outside_the_ranges(site):
+    add_account(site[2], "unrelated", 472)
+    _secret(site[1], "fixed", "chown 472")
+    site.expect_readers("app/fixed")
+    on(site[1], "etcfs owners names --yes 1-471,473-999")
+    for node in site.settled():
+        until(lambda node=node: succeeds(user(472), load, node / "app/fixed"), READY_SECONDS, "the container reads")
+
+
+def _expect_locked_out(node, path, warning):
+    expect_readers(node, path, [])
+    expect(warning in node.etcfs("status"), f"the status says that {warning}")
+    until(lambda: "options" in node.etcfs("health", status=None), READY_SECONDS, "health reports it")
+
+
+def colliding_names_are_locked_out_and_reported(site):
+    add_account(site[1], COLLIDING[0], 130)
+    _secret(site[1], "collision", f"chown {COLLIDING[0]}")
+    site.expect_readers("app/collision", COLLIDING[0])
+    add_account(site[1], COLLIDING[1], 131)
+    _expect_locked_out(site[1], "app/collision", "have the same hash")
+    remove_account(site[1], COLLIDING[1])
+    site.expect_readers("app/collision", COLLIDING[0])
+
+
+def account_files_on_the_mount_grant_nothing(site):
+    node = site[1]
+    _secret(node, "key", "chown bind")
+    _secret(node, "number", "chown 140")
+    add_account(node, "later", 140)
+    on(node, "cp /etc/passwd .; ln -sf $PWD/passwd /etc/passwd")
+    restarts.restart(node)
+    for path in "app/key", "app/number":
+        _expect_locked_out(node, path, "cannot be used")
+
+
+def _change_accounts(node, chance):
+    name = chance.choice(NAMES)
+    if name in node.ids:
+        remove_account(node, name)
+    if chance.random() < 0.7:
+        add_account(node, name, chance.choice(sorted(set(range(105, 109)) - set(node.ids.values()))))
+
+
+def random_changes_never_let_the_wrong_account_in(site):
+    chance, files = random.Random(SEED), {name: {} for name in "abc"}
+    ways = {"user": "chown {}", "group": "chgrp {}", "list": "setfacl --set u::rw,g::r,o::-,u:{}:r"}
+    for name in files:
+        _secret(site[1], name, "true")
+    for step in range(STEPS):
+        action = chance.choice([*ways, "accounts", "accounts", "accounts", "edit", "reload", "crash"])
+        node = chance.choice(site.nodes if action in (*ways, "edit") else site.settled())
+        name = chance.choice(sorted(files))
+        print(f"seed {SEED}, step {step}: {action} on {node.name}")
+        if action in ways:
+            files[name][action] = chance.choice(sorted(node.ids) or ["root"])
+            on(node, f"{ways[action].format(files[name][action])} app/{name}")
+        elif action == "edit":
+            on(node, f"sed -i 1p app/{name}")
+        elif action == "accounts":
+            _change_accounts(node, chance)
+        else:
+            restarts.wait_settled(node)
+            (restarts.restart if action == "reload" else restarts.crash)(node)
+            site.start()
+        for node in site.settled():
+            for name, granted in files.items():
+                expect_readers(node, f"app/{name}", granted.values())
+
+
+if __name__ == "__main__":
+    run_groups(Group(Machines(3, ["/app"], initial_owners="1-999"), every_way_agrees_on_every_machine,
+                     a_service_creates_files_under_its_name, trees_and_backups_keep_the_names,
+                     a_missing_name_survives_an_edit_and_works_once_it_exists,
+                     a_container_keeps_an_id_outside_the_ranges, colliding_names_are_locked_out_and_reported),
+               Group(Machines(1, initial_owners="1-999"), account_files_on_the_mount_grant_nothing),
+               Group(Machines(3, ["/app"], initial_owners="1-999", supervise=True),
+                     random_changes_never_let_the_wrong_account_in),
+               needs=["useradd", "setfacl", "curl"], prepare=share_mounts, seconds=STEPS * 10,
+               essential=[every_way_agrees_on_every_machine, a_missing_name_survives_an_edit_and_works_once_it_exists])

@@ -1,0 +1,114 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""etcfs owners converts a cluster between numbers and names, and the setting stays with the cluster's data."""
+
+from lib import former, recovery
+from lib.cluster import READY_SECONDS
+from lib.harness import expect, until
+from lib.observers import revision_of
+from lib.runner import Group, after, run_groups
+from owned import Machines, expect_readers, on, readers, share_mounts
+
+MANY = 4500  # A conversion of so many files takes three steps.
+
+
+def _switch(node, program):
+    node.stop()
+    previous, node.program = node.program, program
+    node.ensure_running()
+    return previous
+
+
+def a_numeric_cluster_warns_about_service_accounts(site):
+    on(site[1], "mkdir ../tree; install -m 640 -g bind /etc/group ../tree/key")
+    for command in "import ../tree --to /app", "apply --archive --yes ../tree --to /applied":
+        said = on(site[1], f"etcfs {command} >/dev/null")
+        expect(said.count("the group bind is stored as the id 105") == 1 and "etcfs owners names" in said, said)
+    expect(readers(site[2], site[2].mount, "app/key") == {"redis"}, "the number means another service on n2")
+    site.numeric = revision_of(site[1])
+
+
+@after(a_numeric_cluster_warns_about_service_accounts)
+def old_members_prevent_a_conversion_and_old_observers_are_named(site):
+    for node, status in (site[2], 1), (site.observers[0], 0):
+        current = _switch(node, former.programs(former.SIXTH) / "etcfsd")
+        until(lambda node=node: node.name in on(site[1], "etcfs owners names --dry-run", None), READY_SECONDS,
+              f"{node.name} is named")
+        on(site[1], f"etcfs owners names {'--yes' if status else '--dry-run'}", status)
+        _switch(node, current)
+    until(lambda: "would be" in on(site[1], "etcfs owners names --dry-run", None), READY_SECONDS, "all are upgraded")
+    expect(revision_of(site[1]) == site.numeric, "nothing has changed")
+
+
+@after(a_numeric_cluster_warns_about_service_accounts)
+def a_conversion_asks_and_then_repairs_the_other_machines(site):
+    said = on(site[1], "etcfs owners names", status=2)
+    expect("number -> name" in said and "--yes" in said and revision_of(site[1]) == site.numeric, said)
+    before = (site[2] / "app/key").stat().st_mtime_ns
+    on(site[1], "ln app/key app/link; etcfs owners names --yes")
+    for path in "app/key", "app/link":
+        site.expect_readers(path, "bind")
+    expect((site[2] / "app/key").stat().st_mtime_ns == before, "the file keeps its time")
+    expect("already" in on(site[2], "rm app/link; etcfs owners names"), "a second run has nothing to do")
+
+
+@after(a_conversion_asks_and_then_repairs_the_other_machines)
+def an_old_number_is_locked_out_and_reported(site):
+    expect(not readers(site[2], site[2].mount, f".etcfs/at/{site.numeric}/app/key"), "the history grants nothing")
+    said = on(site[2], f"etcfs restore --yes --at {site.numeric} /app")
+    expect("the group 105 from before owners were converted" in said, said)
+    site.expect_readers("app/key")
+    on(site[1], "etcfs owners names --yes")
+    said = on(site[2], "etcfs undo --yes /app")
+    expect("the group 105 from before owners were converted" in said, said)
+    on(site[1], "etcfs owners names --yes")
+    site.expect_readers("app/key", "bind")
+
+
+@after(a_conversion_asks_and_then_repairs_the_other_machines)
+def numbers_allow_a_downgrade(site):
+    on(site[2], "etcfs owners numbers --yes")
+    current = _switch(site[2], former.programs(former.SIXTH) / "etcfsd")
+    expect_readers(site[2], "app/key", ["bind"])
+    _switch(site[2], current)
+
+
+def an_interrupted_conversion_can_be_repeated(site):
+    node = site[1]
+    on(node, f"mkdir ../many; cd ../many; seq {MANY} | xargs touch; chown redis *; etcfs import . --to /many")
+    began = revision_of(node)
+    on(node, "etcfs owners names --yes")
+    # Going back to the end of the first step gives the state that an interruption leaves.
+    on(node, f"etcfs owners numbers --yes; etcfs restore --yes --at {began + 1} /many")
+    expect(len(on(node, "stat -c %u many/* | sort -u").split()) == 2, "only some files are converted")
+    on(node, "etcfs owners names --yes")
+    until(lambda: on(node, "stat -c %U many/* | sort -u") == "redis\n", READY_SECONDS, "all files belong to redis")
+
+
+def the_setting_survives_a_recovery_and_a_backup(site):
+    one, two = site
+    on(one, "install -m 600 -o bind /etc/group key; etcfs backup ../backup")
+    site.settled()
+    recovery.lose(two, one)
+    recovery.recover(two)
+    expect_readers(two.wait_ready(), "key", ["bind"])
+    two.stop()
+    two.forget()
+    two.options.update(initial_cluster=None, initial_owners=None, listen_peer_urls=two.peer_url,
+                       restore=one.folder / "backup")
+    expect_readers(two.ensure_running(), "key", ["bind"])
+
+
+def _prepare():
+    share_mounts()
+    former.programs(former.SIXTH)
+
+
+if __name__ == "__main__":
+    run_groups(Group(Machines(2, ["/app"]), a_numeric_cluster_warns_about_service_accounts,
+                     old_members_prevent_a_conversion_and_old_observers_are_named,
+                     a_conversion_asks_and_then_repairs_the_other_machines, an_old_number_is_locked_out_and_reported,
+                     numbers_allow_a_downgrade),
+               Group(Machines(1), an_interrupted_conversion_can_be_repeated),
+               Group(Machines(2, initial_owners="1-999"), the_setting_survives_a_recovery_and_a_backup),
+               needs=["useradd"], prepare=_prepare)
