@@ -32,6 +32,7 @@ EXTRA_DIST += \
 	docs/observers.md \
 	docs/page.png \
 	docs/performance.md \
+	docs/owners.md \
 	docs/permissions.md \
 	docs/picture.svg \
 	docs/recipes.md \
