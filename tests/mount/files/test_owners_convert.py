@@ -94,7 +94,7 @@ def the_setting_survives_a_recovery_and_a_backup(site):
     expect_readers(two.wait_ready(), "key", ["bind"])
     two.stop()
     two.forget()
-    two.options.update(initial_cluster=None, initial_owners=None, listen_peer_urls=two.peer_url,
+    two.options.update(join=None, initial_owners=None, listen_peer_urls=two.peer_url,
                        restore=one.folder / "backup")
     expect_readers(two.ensure_running(), "key", ["bind"])
 
