@@ -35,6 +35,7 @@ NGINX, *OTHERS = SERVICES = (
             "curl -s 127.0.0.1:8080", "nginx/conf.d/test.conf"),
     # It exits if it is reloaded with a typo.
     Service("unbound", "unbound", "--check unbound-checkconf",
+            "rm /etc/unbound/unbound.conf.d/root-auto-trust-anchor-file.conf && "  # There is no internet here.
             "echo 'include-toplevel: /etc.d/unbound-own/*.conf' >/etc/unbound/unbound.conf.d/etcfs.conf",
             "server: port: 5301 version: {}", "dig +short +tries=1 @127.0.0.1 -p 5301 ch txt version.bind",
             "unbound/unbound.conf.d/test.conf"),
@@ -178,10 +179,11 @@ def for_directory(service, begin):
 
 @after(services_include_files_from_the_mount)
 def whole_directories_are_linked_even_after_sync(site):
+    for service in LINKED:
+        site[1].run(f"cd $(dirname /etc/{service.linked}) && rm etcfs.conf && cp {service.own}/test.conf .")
     site[1].run("install -m 640 -g www-data /etc/hostname /etc/nginx/htpasswd && etcfs sync add --yes /etc/nginx && "
                 "etcfs sync wait && etcfs sync remove /etc/nginx")
     for service in LINKED:
-        site[1].run(f"cd $(dirname /etc/{service.linked}) && rm etcfs.conf && cp {service.own}/test.conf .")
         paste(site[1], for_directory(service, "etcfs import"))
         for machine in (site[1], site[2]):
             paste(machine, for_directory(service, "mv"))
