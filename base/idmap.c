@@ -145,12 +145,14 @@ static struct idmap_accounts *idmap_refresh_locked(struct idmap *map, enum idmap
 {
 	struct idmap_accounts *accounts = &map->accounts[kind];
 	char path[PATH_MAX];
-	struct stat status;
+	struct stat status = {0};
+	bool is_usable = map->ranges.count != 0 && idmap_find_file(map, kind, path, &status);
+	if (S_ISLNK(status.st_mode))
+		accounts_clear(accounts);
 	accounts->checked_ns = clock_steady_ns();
-	if (map->ranges.count == 0 || !idmap_find_file(map, kind, path, &status) ||
-	    (accounts->is_settled && status.st_ino == accounts->status.st_ino &&
-	     status.st_size == accounts->status.st_size &&
-	     status_changed_ns(&status) == status_changed_ns(&accounts->status)))
+	if (!is_usable || (accounts->is_settled && status.st_ino == accounts->status.st_ino &&
+	                   status.st_size == accounts->status.st_size &&
+	                   status_changed_ns(&status) == status_changed_ns(&accounts->status)))
 		return accounts;
 	FILE *file = fopen(path, "re");
 	if (file == NULL)

@@ -19,7 +19,7 @@ struct owners {
 	struct replica *replica;
 	int inotify; /* It watches the directory of the account files, once names are in use. */
 	uint32_t checksum;
-	atomic_bool has_setting, ignores_option;
+	atomic_bool has_setting, ignores_option, is_converting;
 };
 
 static void owners_load(struct owners *owners)
@@ -30,6 +30,7 @@ static void owners_load(struct owners *owners)
 	enum err err = kv_look(view, OWNERS_KEY, &arena, &record);
 	kv_view_close(view);
 	owners->has_setting = err != ERR_NOT_FOUND;
+	owners->is_converting = owners_converter(&record, &arena)[0] != '\0';
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		idmap_configure(&idmap_of_cluster, owners_ranges(&record, &arena));
 }
@@ -54,6 +55,9 @@ static void owners_add_status(void *argument, struct arena *arena, struct replic
 		problem =
 		    "--initial-owners was ignored, because this is not a new cluster; run 'etcfs owners names', or "
 		    "remove the option";
+	if (owners->is_converting)
+		problem = "a conversion of owners has not finished, so some services are locked out of their files; "
+		          "if it was interrupted, repeat the 'etcfs owners' command on the same machine";
 	status->vitals.lacks_account_files = !idmap_has_files(&idmap_of_cluster);
 	status->vitals.has_doubtful_options |= problem != NULL;
 	if (problem != NULL)
@@ -125,7 +129,7 @@ static enum err owners_plan_initial(struct owners *owners, struct owners_walk *w
 	while (walk->after.size != 0 && !owners->ignores_option);
 	if (kv_cluster_version(replica_kv(owners->replica)) < KV_CLUSTER_KEPT || replica_reads_only(owners->replica))
 		owners->ignores_option = true;
-	return owners->ignores_option ? ERR_OK : owners_plan_setting(walk, owners->config->initial_owners.text);
+	return owners->ignores_option ? ERR_OK : owners_plan_setting(walk, owners->config->initial_owners.text, "");
 }
 
 bool owners_settle(struct owners *owners)

@@ -79,7 +79,10 @@ enum err control_owners(struct rpc_call *call, struct kv_view *view, void *answe
 
 struct conversion {
 	struct rpc_plan plan;
-	Etcfs__Control__OwnersChangeResponse response; /* Its contents are in call->scratch. */
+	/* The contents of the rest are in call->scratch. */
+	Etcfs__Control__OwnersChangeResponse response;
+	struct kv_record setting;
+	const char *own_name;
 };
 
 static uint32_t conversion_translate(void *argument, enum idmap_kind kind, uint32_t id)
@@ -89,15 +92,24 @@ static uint32_t conversion_translate(void *argument, enum idmap_kind kind, uint3
 	return change != NULL ? change->new_id : id;
 }
 
-/* An older member would show the hashes, which locks its services out. */
-static enum err conversion_check_members(struct rpc_call *call, Etcfs__Control__OwnersChangeResponse *response)
+/* An older member would show the hashes, which locks its services out. A conversion must continue on the member that
+ * began it, because the remaining numbers mean other accounts elsewhere. */
+static enum err conversion_check_members(struct rpc_call *call, struct conversion *conversion)
 {
+	Etcfs__Control__OwnersChangeResponse *response = &conversion->response;
+	const char *converter = owners_converter(&conversion->setting, &call->scratch);
 	struct replica_status status;
 	replica_status(call->service->replica, &call->scratch, &status);
 	response->without_accounts = arena_zero(&call->scratch, status.member_count + 1, sizeof(char *));
 	for (size_t at = 0; at < status.member_count; at++) {
 		const struct replica_member_status *member = &status.members[at];
 		const char *version = member->version != NULL ? member->version : "";
+		if (member->self)
+			conversion->own_name = member->name;
+		else if (converter[0] != '\0' && strcmp(member->name, converter) == 0)
+			return rpc_explain(
+			    call, ERR_UNSUPPORTED,
+			    "a conversion by the accounts of %s has not finished; repeat the command there", converter);
 		if (!member->self && strverscmp(version, OWNERS_FIRST_RELEASE) < 0)
 			return rpc_explain(call, ERR_UNSUPPORTED,
 			                   "owners can be converted only if all members run etcfs " OWNERS_FIRST_RELEASE
@@ -113,10 +125,11 @@ static enum err conversion_check_members(struct rpc_call *call, Etcfs__Control__
 	                         "the cluster's version has not been raised yet; see 'etcfs status'");
 }
 
-/* The setting changes in the last step. Until then, a repeated command finds the same remaining conversions. */
+/* The ranges change in the last step. Until then, a repeated command finds the same remaining conversions. */
 static enum err conversion_plan(struct rpc_call *call, struct owners_walk *walk)
 {
 	const Etcfs__Control__OwnersChangeRequest *request = (const void *)call->request;
+	struct conversion *conversion = call->state;
 	struct map changes[IDMAP_KINDS] = {0};
 	for (size_t at = 0; at < request->n_changes; at++) {
 		Etcfs__Control__Owner *change = request->changes[at];
@@ -128,28 +141,36 @@ static enum err conversion_plan(struct rpc_call *call, struct owners_walk *walk)
 	walk->argument = NULL;
 	for (enum idmap_kind kind = 0; kind < IDMAP_KINDS; kind++)
 		map_fini(&changes[kind]);
-	((struct conversion *)call->state)->response.files = walk->txn.success_count;
-	return err == ERR_OK && walk->after.size == 0 ? owners_plan_setting(walk, request->ranges) : err;
+	conversion->response.files = walk->txn.success_count;
+	if (err == ERR_OK && walk->after.size == 0)
+		return owners_plan_setting(walk, request->ranges, "");
+	if (err == ERR_OK && walk->txn.success_count != 0)
+		return owners_plan_setting(walk, owners_ranges(&conversion->setting, walk->arena),
+		                           conversion->own_name);
+	return err;
 }
 
 static enum err conversion_make(struct rpc_call *call, struct kv_command *ret_command)
 {
 	const Etcfs__Control__OwnersChangeRequest *request = (const void *)call->request;
-	Etcfs__Control__OwnersChangeResponse *response = &((struct conversion *)call->state)->response;
-	etcfs__control__owners_change_response__init(response);
+	struct conversion *conversion = call->state;
+	etcfs__control__owners_change_response__init(&conversion->response);
+	conversion->setting = (struct kv_record){0};
+	conversion->own_name = "";
 	if (idmap_parse(request->ranges, &(struct idmap_ranges){0}) != ERR_OK)
 		return rpc_explain(call, ERR_INVALID, "invalid ranges; " IDMAP_RANGES_RULE);
 	TRY(control_check_size(call, request->after.len));
-	TRY(conversion_check_members(call, response));
-	if (request->dry_run)
-		return ERR_OK;
 	struct owners_walk walk = {.view = kv_view_open(replica_kv(call->service->replica)),
 	                           .arena = &call->scratch,
 	                           .after = proto_bytes(request->after),
 	                           .translate = conversion_translate};
-	enum err err = conversion_plan(call, &walk);
+	enum err err = kv_look(walk.view, OWNERS_KEY, &call->scratch, &conversion->setting);
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		err = conversion_check_members(call, conversion);
+	if (err == ERR_OK && !request->dry_run)
+		err = conversion_plan(call, &walk);
 	kv_view_close(walk.view);
-	response->next = proto_data(walk.after);
+	conversion->response.next = proto_data(walk.after);
 	if (err == ERR_OK && walk.txn.success_count != 0)
 		*ret_command = (struct kv_command){.kind = KV_COMMAND_TXN, .txn = walk.txn};
 	return err;

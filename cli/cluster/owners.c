@@ -199,7 +199,7 @@ static enum cli_exit owners_send(const struct invocation *invocation, Etcfs__Con
 		progress_show(&progress, &(struct progress_step){.files = files});
 	}
 	progress_end();
-	if (!invocation->json)
+	if (!invocation->json && files != 0)
 		printf("Converted %" PRIu64 " %s.\n", files, files == 1 ? "file" : "files");
 	return EXIT_OK;
 }
@@ -242,9 +242,10 @@ static enum cli_exit owners_convert(const struct invocation *invocation, const c
 		                     request.ranges);
 		owners_print(request.changes, request.n_changes, arena);
 	}
-	if (is_done || invocation->dry_run)
+	if (invocation->dry_run)
 		return EXIT_OK;
-	status = owners_confirm(invocation);
+	/* Even without changes, an interrupted conversion may still have to be marked as finished. */
+	status = is_done ? EXIT_OK : owners_confirm(invocation);
 	return status == EXIT_OK ? owners_send(invocation, &request, arena) : status;
 }
 
@@ -267,7 +268,7 @@ const struct command cmd_owners_names = {
     .help = "From now on, each machine stores its accounts with ids in RANGES by name. The default is the\n"
             "cluster's current ranges, or 1-999. Existing owners and ACLs are converted by this machine's\n"
             "accounts, so run the command where ls -l shows the right owners. It shows the changes and asks\n"
-            "first. If it is interrupted, run it again.\n"
+            "first. If it is interrupted, run it again on the same machine.\n"
             "\n"
             "Leave out the ids that containers use. Include people only if they cannot choose their own\n"
             "account names. Afterwards, restart etcd clients that watch the converted files.\n"
@@ -290,7 +291,7 @@ const struct command cmd_owners_numbers = {
     .run = command_owners_numbers,
     .help = "Converts each name to the id that it has on this machine, for example before a downgrade. On a\n"
             "machine with other ids, the files will then belong to other accounts. It shows the changes and\n"
-            "asks first. If it is interrupted, run it again.\n"
+            "asks first. If it is interrupted, run it again on the same machine.\n"
             "\n"
             "Example\n"
             "  etcfs owners numbers\n",

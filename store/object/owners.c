@@ -4,13 +4,23 @@
 #include "store/object/acl.h"
 #include "store/object/xattr.h"
 
-const char *owners_ranges(const struct kv_record *record, struct arena *arena)
+static const char *owners_text(const struct kv_record *record, struct bytes name, struct arena *arena)
 {
 	struct attr attr;
 	struct bytes text;
 	bool has = record->attr.size != 0 && attr_decode(record->attr, &attr) == ERR_OK &&
-	           xattr_find(attr.xattrs, OWNERS_XATTR, &text) == ERR_OK;
+	           xattr_find(attr.xattrs, name, &text) == ERR_OK;
 	return has ? arena_dup_string(arena, text) : "";
+}
+
+const char *owners_ranges(const struct kv_record *record, struct arena *arena)
+{
+	return owners_text(record, OWNERS_XATTR, arena);
+}
+
+const char *owners_converter(const struct kv_record *record, struct arena *arena)
+{
+	return owners_text(record, OWNERS_CONVERTER_XATTR, arena);
 }
 
 struct attr owners_translate(const struct attr *attr, idmap_translate *translate, void *map, struct arena *arena)

@@ -12,8 +12,11 @@
 
 #define OWNERS_KEY BYTES_LITERAL("\0etcfs.top/")
 #define OWNERS_XATTR BYTES_LITERAL("trusted.etcfs.owners")
+#define OWNERS_CONVERTER_XATTR BYTES_LITERAL("trusted.etcfs.converter")
 
 /* The ranges in the record at OWNERS_KEY, in the arena. They are empty if owners are stored as numbers. */
 const char *owners_ranges(const struct kv_record *record, struct arena *arena);
+/* The name of the member on which an unfinished conversion was started, or an empty string. */
+const char *owners_converter(const struct kv_record *record, struct arena *arena);
 /* Translates the owner, the group and both ACLs. */
 struct attr owners_translate(const struct attr *attr, idmap_translate *translate, void *map, struct arena *arena);

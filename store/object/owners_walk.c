@@ -123,16 +123,20 @@ enum err owners_walk(struct owners_walk *walk)
 	return err;
 }
 
-enum err owners_plan_setting(struct owners_walk *walk, const char *ranges)
+enum err owners_plan_setting(struct owners_walk *walk, const char *ranges, const char *converter)
 {
 	struct kv_record record = {0};
 	struct attr attr = {.mode = ATTR_MODE_PRIVATE};
 	enum err err = kv_look(walk->view, OWNERS_KEY, walk->arena, &record);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
-	if (strcmp(owners_ranges(&record, walk->arena), ranges) == 0)
+	if (strcmp(owners_ranges(&record, walk->arena), ranges) == 0 &&
+	    strcmp(owners_converter(&record, walk->arena), converter) == 0)
 		return ERR_OK;
 	TRY(xattr_edit(BYTES_NONE, OWNERS_XATTR, bytes_of_string(ranges), XATTR_SET, walk->arena, &attr.xattrs));
+	if (converter[0] != '\0')
+		TRY(xattr_edit(attr.xattrs, OWNERS_CONVERTER_XATTR, bytes_of_string(converter), XATTR_SET, walk->arena,
+		               &attr.xattrs));
 	const struct kv_compare guard = {
 	    .target = KV_MOD, .result = KV_EQUAL, .range.start = OWNERS_KEY, .number = record.mod_revision};
 	const struct kv_op put = {.kind = KV_PUT,

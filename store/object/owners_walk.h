@@ -17,5 +17,5 @@ struct owners_walk {
 	struct kv_txn txn; /* The result: a guarded transaction with the conversions. */
 };
 enum err owners_walk(struct owners_walk *walk) MUST_USE;
-/* Adds the change of the setting to the walk's transaction, unless the store already has these ranges. */
-enum err owners_plan_setting(struct owners_walk *walk, const char *ranges) MUST_USE;
+/* Adds the change of the setting to the walk's transaction, unless the store already has these values. */
+enum err owners_plan_setting(struct owners_walk *walk, const char *ranges, const char *converter) MUST_USE;

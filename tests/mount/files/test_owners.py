@@ -100,6 +100,7 @@ def account_files_on_the_mount_grant_nothing(site):
     _secret(node, "number", "chown 140")
     add_account(node, "later", 140)
     on(node, "cp /etc/passwd .; ln -sf $PWD/passwd /etc/passwd")
+    _expect_locked_out(node, "app/key", "cannot be used")
     restarts.restart(node)
     for path in "app/key", "app/number":
         _expect_locked_out(node, path, "cannot be used")

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcfs owners converts a cluster between numbers and names, and the setting stays with the cluster's data."""
 
+import socket
+
 from lib import former, recovery
 from lib.cluster import READY_SECONDS
 from lib.harness import expect, until
@@ -9,7 +11,8 @@ from lib.observers import revision_of
 from lib.runner import Group, after, run_groups
 from owned import Machines, expect_readers, on, readers, share_mounts
 
-MANY = 4500  # A conversion of so many files takes three steps.
+MANY = 2100  # A conversion of so many files takes two steps.
+REDIS_BY_NAME = bytes.fromhex("106b4087ed9ee807")  # An Owner message that changes the user 107 to the hash of redis.
 
 
 def _switch(node, program):
@@ -73,16 +76,27 @@ def numbers_allow_a_downgrade(site):
     _switch(site[2], current)
 
 
+def _send_first_step(node):
+    """Acts like a command that is killed after its first call."""
+    def field(number, value):
+        return bytes([number << 3 | 2, len(value)]) + value
+    call = field(1, b"owners_change") + field(3, field(1, b"1-999") + field(2, REDIS_BY_NAME))
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(str(node.data / "control.sock"))
+        connection.sendall(len(call).to_bytes(4, "little") + call)
+        connection.recv(1)
+
+
 def an_interrupted_conversion_can_be_repeated(site):
     node = site[1]
     on(node, f"mkdir ../many; cd ../many; seq {MANY} | xargs touch; chown redis *; etcfs import . --to /many")
-    began = revision_of(node)
-    on(node, "etcfs owners names --yes")
-    # Going back to the end of the first step gives the state that an interruption leaves.
-    on(node, f"etcfs owners numbers --yes; etcfs restore --yes --at {began + 1} /many")
+    _send_first_step(node)
+    expect("accounts of n1 has not finished" in on(site[2], "etcfs owners names --yes", status=1), "n2 refuses")
+    expect("has not finished" in site[2].etcfs("status"), "the status warns")
     expect(len(on(node, "stat -c %u many/* | sort -u").split()) == 2, "only some files are converted")
     on(node, "etcfs owners names --yes")
     until(lambda: on(node, "stat -c %U many/* | sort -u") == "redis\n", READY_SECONDS, "all files belong to redis")
+    expect("has not finished" not in node.etcfs("status"), "the warning ends")
 
 
 def the_setting_survives_a_recovery_and_a_backup(site):
@@ -109,6 +123,6 @@ if __name__ == "__main__":
                      old_members_prevent_a_conversion_and_old_observers_are_named,
                      a_conversion_asks_and_then_repairs_the_other_machines, an_old_number_is_locked_out_and_reported,
                      numbers_allow_a_downgrade),
-               Group(Machines(1), an_interrupted_conversion_can_be_repeated),
+               Group(Machines(2), an_interrupted_conversion_can_be_repeated),
                Group(Machines(2, initial_owners="1-999"), the_setting_survives_a_recovery_and_a_backup),
                needs=["useradd"], prepare=_prepare)
