@@ -220,6 +220,8 @@ def a_restore_says_that_it_is_staged(cluster):
         expect("now go through its stages" in said, said)
         _rollout(cluster, re.search("run: etcfs rollout (.*)", said)[1])
         expect(_plan(cluster)["state"] == "idle", "the command skips them")
+        said = cluster[1].etcfs("undo", "--yes", "/")
+        expect("+++ /app/main" in said and "go through its stages" in said, f"undo leaves the plan alone: {said}")
 
 
 def a_file_that_keeps_restarting_the_rollout_is_named(cluster):

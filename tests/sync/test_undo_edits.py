@@ -29,14 +29,6 @@ def an_undo_passes_the_checks_and_keeps_the_owner(site):
         expect(m1.owner("app/f") == owner, "the file keeps its group")
 
 
-def an_undo_goes_through_the_stages_of_a_rollout(site):
-    with site.syncing(1, "mkdir app; echo 1 >app/f") as (m1,):
-        m1.sh("etcfs put /app/f 2; etcfs rollout plan --stages 1,all --bake 1h /app")
-        said = m1.sh("etcfs undo --yes /")
-        expect("+++ /app/f" in said and "etcfs rollout promote" in said, f"the plan itself is not undone: {said}")
-        m1.sh("etcfs rollout promote --all /app; etcfs rollout plan --remove /app")
-
-
 def a_deleted_account_comes_back(site):
     with site.machines(1) as (m1,):
         m1.sh("groupadd team; useradd -G team anna; useradd bert; etcfs sync add --yes --users; "
@@ -73,5 +65,5 @@ def an_answer_covers_only_what_was_shown(site):
 
 
 if __name__ == "__main__":
-    run(Site(1), an_undo_passes_the_checks_and_keeps_the_owner, an_undo_goes_through_the_stages_of_a_rollout,
-        a_deleted_account_comes_back, an_answer_covers_only_what_was_shown, needs=["unshare", "script", "useradd"])
+    run(Site(1), an_undo_passes_the_checks_and_keeps_the_owner, a_deleted_account_comes_back,
+        an_answer_covers_only_what_was_shown, needs=["unshare", "script", "useradd"])
