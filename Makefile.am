@@ -51,17 +51,3 @@ SUFFIXES = .proto .pb-c.c .pb-c.h
 %.pb-c.h: %.pb-c.c
 	@test -f $@
 CLEANFILES += $(BUILT_SOURCES)
-
-# Shows which branches of the consensus core its tests take (docs/internals/testing.md). check() is left out, because
-# its other branch is a programming error.
-COVERAGE_TESTS = $(RAFT_TESTS) tests/scenario/scenarios.sh tests/sim/sim
-.PHONY: coverage
-coverage:
-	$(MKDIR_P) coverage
-	test -f coverage/Makefile || \
-		(cd coverage && $(abs_top_srcdir)/configure --quiet CC='$(CC)' CFLAGS='-O0 -g --coverage')
-	find coverage -name '*.gcda' -exec rm -f {} +
-	$(MAKE) -C coverage $(AM_MAKEFLAGS) check TESTS='$(COVERAGE_TESTS)' \
-		check_PROGRAMS='$(RAFT_TESTS) tests/scenario/run tests/sim/sim' check_LIBRARIES=
-	gcovr --root $(abs_top_srcdir) --filter $(abs_top_srcdir)/raft/ \
-		--exclude-lines-by-pattern '.*\bcheck\(' --branches coverage/raft

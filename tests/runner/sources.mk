@@ -99,5 +99,23 @@ check-sanitize-short: sanitize-build
 	+$(CHECK_SANITIZED) TESTS='$(SANITIZE_SHORT_TESTS)' check_LIBRARIES= \
 		check_PROGRAMS='$(FUZZ_TARGETS) tests/support/watch'
 
+# gcov writes its counters when a program exits, but the tests kill daemons, and daemons replace themselves. With %c,
+# clang keeps the counters in a mapped file instead. The default ACL lets the tests' other users write to that file.
+COVERAGE_CFLAGS = -O0 -fcoverage-mapping -fprofile-update=atomic -mllvm -runtime-counter-relocation \
+	-fprofile-instr-generate=$(abs_top_builddir)/coverage/profiles/%m%c.profraw -Qunused-arguments -w
+COVERAGE_TESTS = $(filter-out $(LINT_TESTS),$(TESTS) $(if $(filter file,$(origin TESTS)),$(EXHAUSTIVE_TESTS)))
+EXTRA_DIST += tests/runner/coverage_report.py
+.PHONY: coverage
+coverage:
+	@for tool in clang llvm-cov genhtml setfacl; do command -v $$tool >/dev/null || \
+		{ echo "$$tool is missing: apt install clang libclang-rt-dev llvm lcov acl" >&2; exit 1; }; done
+	$(MKDIR_P) coverage/profiles
+	test -f coverage/Makefile || (cd coverage && \
+		$(abs_top_srcdir)/configure --quiet CC=clang CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
+	rm -f coverage/profiles/* && chmod 777 coverage/profiles && setfacl -d -m o::rw coverage/profiles
+	-@ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C coverage $(AM_MAKEFLAGS) check TESTS='$(COVERAGE_TESTS)' \
+		TESTS_PER_CORE=2
+	@$(PYTHON) $(srcdir)/tests/runner/coverage_report.py $(abs_top_srcdir) coverage etcfsd etcfs $(BUILDABLE)
+
 mostlyclean-local:
 	rm -f $(addsuffix .log,$(basename $(TESTS) $(EXHAUSTIVE_TESTS) $(LONG_TESTS)))
