@@ -139,10 +139,10 @@ def a_place_in_a_listing_can_be_gone_back_to():
 @needs_new_tmpfs
 @of("telldir(3) seekdir(3)")
 def a_place_stays_after_a_return_to_the_first_entry():
-    folders([f"{number:0250}" for number in range(150)])  # more than one buffer of readdir(3)
+    folders([f"{number:0250}" for number in range(400)])  # more than one buffer of readdir(3)
     stream = Stream(".")
     start = stream.tell()
-    stream.read(149)
+    stream.read(399)
     place, rest = stream.tell(), stream.read()
     stream.seek(start)
     stream.read(1)
