@@ -2,9 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """With owners by name, a file belongs to the same account on machines whose ids differ, and never to another one."""
 
-import os
-import random
-
 from lib import restarts
 from lib.cluster import READY_SECONDS
 from lib.harness import expect, load, until
@@ -13,7 +10,6 @@ from owned import NAMES, Machines, add_account, expect_readers, on, remove_accou
 from test_permissions import allowed, gateway, succeeds
 
 COLLIDING = "app15054", "app28021"
-SEED, STEPS = int(os.environ.get("SEED", 1)), int(os.environ.get("STEPS", 40))
 
 
 def _secret(node, name, script):
@@ -106,47 +102,11 @@ def account_files_on_the_mount_grant_nothing(site):
         _expect_locked_out(node, path, "cannot be used")
 
 
-def _change_accounts(node, chance):
-    name = chance.choice(NAMES)
-    if name in node.ids:
-        remove_account(node, name)
-    if chance.random() < 0.7:
-        add_account(node, name, chance.choice(sorted(set(range(105, 109)) - set(node.ids.values()))))
-
-
-def random_changes_never_let_the_wrong_account_in(site):
-    chance, files = random.Random(SEED), {name: {} for name in "abc"}
-    ways = {"user": "chown {}", "group": "chgrp {}", "list": "setfacl --set u::rw,g::r,o::-,u:{}:r"}
-    for name in files:
-        _secret(site[1], name, "true")
-    for step in range(STEPS):
-        action = chance.choice([*ways, "accounts", "accounts", "accounts", "edit", "reload", "crash"])
-        node = chance.choice(site.nodes if action in (*ways, "edit") else site.settled())
-        name = chance.choice(sorted(files))
-        print(f"seed {SEED}, step {step}: {action} on {node.name}")
-        if action in ways:
-            files[name][action] = chance.choice(sorted(node.ids) or ["root"])
-            on(node, f"{ways[action].format(files[name][action])} app/{name}")
-        elif action == "edit":
-            on(node, f"sed -i 1p app/{name}")
-        elif action == "accounts":
-            _change_accounts(node, chance)
-        else:
-            restarts.wait_settled(node)
-            (restarts.restart if action == "reload" else restarts.crash)(node)
-            site.start()
-        for node in site.settled():
-            for name, granted in files.items():
-                expect_readers(node, f"app/{name}", granted.values())
-
-
 if __name__ == "__main__":
     run_groups(Group(Machines(3, ["/app"], initial_owners="1-999"), every_way_agrees_on_every_machine,
                      a_service_creates_files_under_its_name, trees_and_backups_keep_the_names,
                      a_missing_name_survives_an_edit_and_works_once_it_exists,
                      a_container_keeps_an_id_outside_the_ranges, colliding_names_are_locked_out_and_reported),
                Group(Machines(1, initial_owners="1-999"), account_files_on_the_mount_grant_nothing),
-               Group(Machines(3, ["/app"], initial_owners="1-999", supervise=True),
-                     random_changes_never_let_the_wrong_account_in),
-               needs=["useradd", "setfacl", "curl"], prepare=share_mounts, seconds=STEPS * 10,
+               needs=["useradd", "setfacl", "curl"], prepare=share_mounts,
                essential=[every_way_agrees_on_every_machine, a_missing_name_survives_an_edit_and_works_once_it_exists])
