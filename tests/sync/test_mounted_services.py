@@ -8,7 +8,8 @@ import sys
 
 from lib.harness import expect, load, save, scaled, until
 from lib.runner import cases_in, run
-from lib.synced import ARRIVAL_SECONDS, Site
+from lib.synced import ARRIVAL_SECONDS
+from test_keys import ObservedSite
 
 # $ROOT/units/UNIT.PROPERTY is a property. A restart runs the drop-in's ExecStartPre=, and fails while `crashes` exists.
 SYSTEMCTL = r"""#!/bin/sh
@@ -39,12 +40,13 @@ def _machine(site, **properties):
 
 
 @contextlib.contextmanager
-def _watching(machine):
+def _watching(site, machine):
     """Runs what the reload unit would run."""
     watcher = machine.begin("ETCFS_SERVICE=app exec etcfs watch --reload app.service /app")
     try:
-        until(lambda: " watch " in machine.sh("etcfs rollout /app", None), ARRIVAL_SECONDS, "the watcher runs")
-        machine.sh("etcfs rollout --wait /app")
+        until(lambda: " watch " in site[1].etcfs("rollout", "--observers", "/app", status=None), ARRIVAL_SECONDS,
+              "the watcher runs")
+        site[1].etcfs("rollout", "--wait", "/app")
         yield
     finally:
         watcher.terminate()
@@ -55,7 +57,7 @@ def a_service_is_restarted_only_for_other_files_than_it_started_with(site):
     with _machine(site, CanReload="no") as a:
         expect("--restart" in a.sh("etcfs service add app", 1), "a restart needs consent")
         a.sh("etcfs service add app /etc/app --restart --check '! grep typo /etc/app/conf'")
-        with _watching(a):
+        with _watching(site, a):
             for change, status, restarts in (("true", 0, 1), ("touch app/conf", 0, 1), ("echo typo >app/conf", 1, 1),
                                              ("echo good >app/conf", 0, 1), ("chmod 600 app/conf", 0, 2),
                                              ("touch $ROOT/units/app.service.failed app/conf", 0, 3)):
@@ -63,14 +65,14 @@ def a_service_is_restarted_only_for_other_files_than_it_started_with(site):
                 expect(load(a.root / "units/calls") == "restart\n" * restarts, f"{restarts} restarts after: {change}")
         for change, restarts in (("true", 3), ("echo other >app/conf; touch -d 2001-01-01 app/conf", 4)):
             a.sh(change)
-            with _watching(a):
+            with _watching(site, a):
                 expect(load(a.root / "units/calls") == "restart\n" * restarts, f"a new watcher after: {change}")
 
 
 def a_wrapper_fails_with_its_instance(site):
     with _machine(site, PropagatesReloadTo="app@main.service") as a:
         a.sh("etcfs service add app; grep -r After=etcfsd systemd/system/app@main.service.d")
-        with _watching(a):
+        with _watching(site, a):
             said = a.sh("cd $ROOT/units; touch crashes app@main.service.failed /etc/app/conf; "
                         "etcfs rollout --wait /app", 1)
             expect("app@main.service failed" in said, said)
@@ -112,5 +114,18 @@ def add_keeps_text_as_it_is_and_refuses_what_cannot_work(site):
         expect("etcfs sync add" in said, said)
 
 
+def an_observer_checks_and_reloads(site):
+    with _machine(site) as a:
+        a.node = site.observers[0]
+        site.settle()
+        a.sh(f"etcfs service add app --check '! grep typo {a.node / 'app/conf'}'")
+        with _watching(site, a):
+            for text, status in ("typo", 1), ("good", 0):
+                save(a.root / "units/calls", "")
+                save(site[1] / "app/conf", text)
+                site[1].etcfs("rollout", "--wait", "/app", status=status)
+                expect(("reload" in load(a.root / "units/calls")) == (status == 0), "only a good change reloads")
+
+
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]))
+    run(ObservedSite(1), *cases_in(sys.modules[__name__]))
