@@ -240,7 +240,8 @@ def new_profile(site):
 
 PROFILES = [
     Attempt("Node.owners", ADMIN, REST),
-    _change("Node.owners_change", ADMIN, REST, {"dry_run": True}),
+    _change("Node.owners_change", ADMIN, REST, {"ranges": "999999"},
+            after=lambda site: site.control("owners_change")),
     _change("Node.profile_change", ADMIN, REST, lambda site: {"name": site.unique("new"), "paths": ["/shadow"]}),
     Attempt("Node.profiles", ADMIN, REST, lambda site: new_profile(site) and {}, shows="hidden-name"),
     Attempt("Node.log", ADMIN, REST, lambda site: new_profile(site) and {"profiles": True, "limit": 1},
