@@ -113,7 +113,6 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_owners_convert.py \
 	tests/mount/files/test_permissions_matrix.py \
 	tests/mount/files/test_read_leases_soak.py \
-	tests/mount/files/test_reads_upgrade.py \
 	tests/mount/files/test_removed.py \
 	tests/mount/files/test_removed_modes.py \
 	tests/mount/files/test_talk.py \

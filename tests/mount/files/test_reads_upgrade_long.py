@@ -16,7 +16,7 @@ from lib.restarts import restart
 from lib.runner import Group, run_groups
 from lib.versions import Versions
 
-STEPS, UPGRADES, READERS, MIXED_SAVES = 24, 3, 3, 100
+STEPS, UPGRADES, READERS, MIXED_SAVES, MIXED_CHECKS = 24, 3, 3, 100, 20_000
 
 
 def _install(node, folder):
@@ -82,6 +82,20 @@ def no_read_is_stale_beside_a_version_without_exclusions_and_subtrees(cluster):
             until(lambda saves=saves: sum(versions.floors) > saves, 60, f"files are saved while {leader.name} leads")
 
 
+def no_read_is_stale_beside_a_version_that_recalls_for_its_own_changes(cluster):
+    """n1 runs version 0.4.0. As the leader, it spares the leases that the others have suspended."""
+    cluster[1].program = former.programs(former.FOURTH) / "etcfsd"
+    cluster.start()
+    with Talk(cluster.nodes, cluster.folder / "local", "talk", 1, count=4) as talk, Versions(cluster.nodes) as versions:
+        for leader in cluster[1], cluster[2]:
+            if cluster.leader() is not leader:
+                cluster[2].etcfs("leader", "move", leader.name)
+            checks = versions.checks + MIXED_CHECKS
+            for _ in range(STEPS):
+                talk.step()
+            until(lambda checks=checks: versions.checks > checks, 300, f"files are read while {leader.name} leads")
+
+
 def programs_do_not_notice_the_end_of_the_mode_open(cluster):
     """The former daemon makes threads walk their path again, and the kernel does that only once."""
     def swap():
@@ -131,6 +145,8 @@ if __name__ == "__main__":
                Group(Cluster(3, starts=False), no_answer_is_old_with_a_share_of_the_lease),
                Group(DistantCluster(3, 14, starts=False),
                      no_read_is_stale_beside_a_version_without_exclusions_and_subtrees),
+               Group(DistantCluster(3, 14, starts=False),
+                     no_read_is_stale_beside_a_version_that_recalls_for_its_own_changes),
                Group(Cluster(3, starts=False), programs_do_not_notice_the_end_of_the_mode_open),
                Group(Cluster(1, starts=False), an_upgrade_keeps_a_mount_with_many_cached_names),
-               prepare=lambda: [former.programs(release) for release in (former.SECOND, former.THIRD)])
+               prepare=lambda: [former.programs(release) for release in (former.SECOND, former.THIRD, former.FOURTH)])
