@@ -9,7 +9,7 @@ import sys
 from lib.harness import expect, load, save, scaled, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS
-from test_keys import ObservedSite
+from sync.test_keys import ObservedSite
 
 # $ROOT/units/UNIT.PROPERTY is a property. A restart runs the drop-in's ExecStartPre=, and fails while `crashes` exists.
 SYSTEMCTL = r"""#!/bin/sh
