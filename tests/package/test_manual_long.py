@@ -222,9 +222,11 @@ def a_node_restarts_in_place(site):
 
 
 @contextlib.contextmanager
-def by_hand(machine, item):
+def by_hand(machine, item, preparations=()):
     """The daemon with these options and, in the place of the dots, those of the service."""
     machine.run("systemctl stop etcfsd")
+    for step in preparations:
+        paste(machine, step.text)
     process = machine.start(item.text.replace("…", "--config-file /etc/etcfsd.conf"))
     machine.wait_healthy()
     yield
@@ -261,11 +263,11 @@ def a_site_makes_its_own_certificates(site):
 
 def clients_have_several_ways_in(site):
     for page, section in ((CLIENTS, "The client port"), (CERTIFICATES, "TLS for clients")):
-        options, *rest = page.take(section)
-        with by_hand(site[1], options):
+        *preparations, options, etcdctl, curl = page.take(section)
+        with by_hand(site[1], options, preparations):
             # /health fails until the node has published its new client URLs.
             wait_for(site[1], "curl -s http://127.0.0.1:2379/health", '"health":"true"')
-            said = "".join(paste(site[1], item.text) for item in rest)
+            said = "".join(paste(site[1], item.text) for item in (etcdctl, curl))
         expect("/motd\ngood" in said and '"health":"true"' in said, said)
     options, probe = MONITORING.take("The metrics port")
     with by_hand(site[1], options):
