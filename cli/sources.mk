@@ -76,6 +76,7 @@ libcli_a_SOURCES = \
 	cli/history/log_command.c \
 	cli/history/merge.c cli/history/merge.h \
 	cli/history/net.c cli/history/net.h \
+	cli/history/owner_change.c cli/history/owner_change.h \
 	cli/history/reader.c cli/history/reader.h \
 	cli/history/revert.c cli/history/revert.h \
 	cli/history/show_edits.c cli/history/show_edits.h \

@@ -71,6 +71,7 @@ struct command_argument {
 	enum option_id optional_with; /* The argument may be omitted if this switch is on. */
 	bool optional;
 	bool names_account; /* With --users, the argument is the name of an account instead. */
+	bool follows_edit;  /* The value of --edit may stand before the argument, without the name of the option. */
 };
 
 enum { COMMAND_DECLARED_ARGUMENTS_MAX = 3, COMMAND_OPTIONS_MAX = 24, COMMAND_SUGGESTED_MAX = 2 };

@@ -15,6 +15,9 @@ static enum cli_exit log_show(const struct invocation *invocation, int64_t limit
 		AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(invocation, limit);
 		reader.request.profiles = invocation->argument_count == 0;
 		TRY_EXIT(edits_show(&reader, limit, ret_has_any));
+		if (is_for_person && *ret_has_any)
+			puts("To undo one edit: etcfs undo N-M. To discard later ones too: etcfs restore --at BEFORE "
+			     "PATH");
 		if (!reader.is_unsupported)
 			return EXIT_OK;
 		if (invocation->edits)
@@ -46,7 +49,7 @@ const struct command cmd_log = {
     .name = "log",
     .suggested_for = {"history"},
     .group = "History",
-    .summary = "show who changed what, newest first",
+    .summary = "show who changed what; in a pipe, add --edits",
     .usage = "[KEY]",
     .arguments = {{.type = ARG_PATH_TO_READ, .optional = true, .names_account = true}},
     .options = {OPT_TIMEOUT, OPT_LOCAL, OPT_USERS, OPT_PATCH, OPT_EDITS, OPT_REVISIONS, OPT_GIT, OPT_LIMIT},
@@ -54,7 +57,7 @@ const struct command cmd_log = {
     .help = "On a terminal, shows the last 20 edits at or below KEY (default: all keys): their revisions, time,\n"
             "node, author, message and files. An edit is one etcfs command, or one person's changes on a mount\n"
             "until they pause for 2 seconds or save a file again. To take one back, pass its revisions to\n"
-            "etcfs undo --edit. In a pipe and with --json, the default is --revisions instead.\n"
+            "etcfs undo. In a pipe and with --json, the default is --revisions instead.\n"
             "\n"
             "KEY can also be the path of a file on the mount. With --users, it shows changes to synced\n"
             "accounts, and KEY is a user or group name. Clients on other machines appear as nobody.\n"

@@ -13,6 +13,7 @@
 #include "cli/history/edits.pb-c.h"
 #include "cli/history/file_role.h"
 #include "cli/history/net.h"
+#include "cli/history/owner_change.h"
 #include "cli/keys/show_changes.h"
 #include "client/terminal/table.h"
 #include "client/terminal/terminal.h"
@@ -76,11 +77,11 @@ static void file_describe_change(const struct file_version *before, const struct
 {
 	const Etcfs__Control__TreeEntry *old = before->entry, *new = after->entry;
 	shown->content = !file_has_same_content(before, after);
-	shown->xattrs = !file_has_same_xattrs(before, after);
 	if ((old->mode & ALLPERMS) != (new->mode &ALLPERMS))
 		shown->mode = arena_format(arena, "%04o -> %04o", old->mode & ALLPERMS, new->mode &ALLPERMS);
-	if (old->uid != new->uid || old->gid != new->gid)
-		shown->owner = arena_format(arena, "%u:%u -> %u:%u", old->uid, old->gid, new->uid, new->gid);
+	const struct owner_change owner = owner_change_of(old, new, arena);
+	shown->owner = (char *)owner.text;
+	shown->xattrs = owner.has_other_xattrs;
 }
 
 /* A rename can also lead into the path or out of it. Then only the event knows its other end. */

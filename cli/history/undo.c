@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs undo: reverts one edit, and keeps all other changes. */
 #include "base/proto.h"
+#include "base/visible.h"
 #include "cli/common/message.h"
 #include "cli/files/account_keys.h"
 #include "cli/files/authors.h"
@@ -8,6 +9,7 @@
 #include "cli/files/trees.h"
 #include "cli/history/conflicts.h"
 #include "cli/history/content.h"
+#include "cli/history/owner_change.h"
 #include "cli/history/show_edits.h"
 #include "cli/history/undo_request.h"
 #include "cli/history/undo_select.h"
@@ -16,7 +18,22 @@
 #include "client/terminal/table.h"
 #include "client/terminal/terminal.h"
 
-#define UNDO_OTHER_EDIT "to undo another edit, find it with 'etcfs log --edits', and pass it to --edit"
+#define UNDO_OTHER_EDIT "to undo another edit, find it with 'etcfs log --edits', and run 'etcfs undo EDIT'"
+
+/* The diff would show owners as numbers, and those of synced files only as "xattrs". So we print them here, and then
+ * remove that difference from the entry. */
+static void undo_print_owner(const struct file_version *now, Etcfs__Control__TreeEntry *wanted, struct arena *arena)
+{
+	const struct owner_change change = owner_change_of(now->entry, wanted, arena);
+	if (change.text[0] != '\0')
+		printf("owner %s %s\n", table_escape(proto_bytes(wanted->key), 0, arena), change.text);
+	wanted->uid = now->entry->uid;
+	wanted->gid = now->entry->gid;
+	if (!change.has_other_xattrs) {
+		wanted->xattrs = now->entry->xattrs;
+		wanted->n_xattrs = now->entry->n_xattrs;
+	}
+}
 
 static enum cli_exit undo_print_file(const struct revert *revert, const struct revert_file *file)
 {
@@ -30,6 +47,8 @@ static enum cli_exit undo_print_file(const struct revert *revert, const struct r
 	if (current != file)
 		printf("renamed %s -> %s\n", table_escape(current->key, 0, revert->arena),
 		       table_escape(file->key, 0, revert->arena));
+	if (file_exists(&current->now) && file_exists(&wanted))
+		undo_print_owner(&current->now, &labelled, revert->arena);
 	return content_print_difference(revert->invocation, &current->now, &wanted);
 }
 
@@ -44,13 +63,21 @@ static enum cli_exit undo_print_plan(const struct revert *revert)
 	return command_flush();
 }
 
-static const char *undo_message(const struct revert *revert)
+/* "edit 41-56 by root for alice on n1" */
+static const char *undo_subject(const struct revert *revert)
 {
 	struct arena *arena = revert->arena;
 	const Etcfs__Control__Change *change = revert->edit.changes[0];
+	return arena_format(arena, "edit %s by %s on %s", edit_name(&revert->edit, arena), author_name(change, arena),
+	                    visible_string(change->node, arena));
+}
+
+static const char *undo_message(const struct revert *revert)
+{
+	struct arena *arena = revert->arena;
 	const char *reason = revert->invocation->message ?: "";
-	const char *text = arena_format(arena, "%s%sUndo edit %s by %s on %s", reason, reason[0] != '\0' ? "\n" : "",
-	                                edit_name(&revert->edit, arena), author_name(change, arena), change->node);
+	const char *text =
+	    arena_format(arena, "%s%sUndo %s", reason, reason[0] != '\0' ? "\n" : "", undo_subject(revert));
 	return strlen(text) <= LIMIT_MESSAGE_BYTES ? text : reason;
 }
 
@@ -61,13 +88,16 @@ static enum cli_exit undo_commit(const struct revert *revert, Etcfs__Control__Im
 	bool keeps_messages;
 	if (!invocation.yes && !trees_asks_first(&invocation))
 		return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to undo this edit");
-	if (!invocation.yes && !terminal_confirm("Undo this edit?"))
+	if (!invocation.yes && !terminal_confirm(arena_format(revert->arena, "Undo %s?", undo_subject(revert))))
 		return command_fail(EXIT_FAILED, "nothing was changed; " UNDO_OTHER_EDIT);
 	TRY_EXIT(message_is_supported(&invocation, revert->arena, &keeps_messages));
 	if (keeps_messages)
 		invocation.message = undo_message(revert);
 	request->dry_run = false;
-	return client_ask(&invocation, "import", &request->base, revert->arena, ret_response);
+	TRY_EXIT(client_ask(&invocation, "import", &request->base, revert->arena, ret_response));
+	if (!invocation.json && (*ret_response)->n_changes != 0)
+		printf("undid %s\n", undo_subject(revert));
+	return EXIT_OK;
 }
 
 static enum cli_exit undo_carry_out(const struct revert *revert)
@@ -89,6 +119,8 @@ static enum cli_exit undo_carry_out(const struct revert *revert)
 	                         revert->arena);
 	if (response->n_changes != 0)
 		TRY_EXIT(checked_import(invocation, &request, revert->arena));
+	if (!invocation->yes && !invocation->json)
+		TRY_EXIT(undo_suggest_own_edit(revert));
 	if (response->n_changes != 0 && !invocation->dry_run)
 		TRY_EXIT(undo_commit(revert, &request, &response));
 	outcome.response.at_revision = revert->edit.first - 1;
@@ -110,7 +142,7 @@ static enum cli_exit command_undo(const struct invocation *invocation, struct ar
 		TRY_EXIT(undo_parse_range(invocation->edit, &revert.edit));
 	if (reader.request.path.len == 0 && (invocation->edit == NULL || invocation->argument_count != 0))
 		return command_fail(EXIT_USAGE,
-		                    "specify a PATH to undo its newest edit, or --edit with an edit from 'etcfs log'");
+		                    "specify a PATH to undo its newest edit, or an edit from 'etcfs log' (41-56)");
 	if (invocation->users && invocation->checks[0] != NULL)
 		return command_fail(EXIT_USAGE, "--users cannot be combined with --check");
 	TRY_EXIT(message_check(invocation, arena));
@@ -131,14 +163,15 @@ const struct command cmd_undo = {
     .name = "undo",
     .suggested_for = {"revert", "rollback"},
     .group = "History",
-    .summary = "undo one edit from the log, and keep later changes",
-    .usage = "[PATH]",
-    .arguments = {{.type = ARG_PATH_TO_CHANGE, .optional = true, .names_account = true}},
+    .summary = "undo an edit from the log, or anyone's newest in a path",
+    .usage = "[EDIT] [PATH]",
+    .arguments = {{.type = ARG_PATH_TO_CHANGE, .optional = true, .names_account = true, .follows_edit = true}},
     .options = {OPT_TIMEOUT, OPT_EDIT, OPT_CHECK, OPT_USERS, OPT_MESSAGE, OPT_DRY_RUN, OPT_YES},
     .run = command_undo,
     .help = "Undoes the newest edit at or below PATH, whoever made it: a save, a sed -i, an rm -r, a chown -R.\n"
-            "For an older one, find it with etcfs log --edits, and pass its revisions to --edit. Any range\n"
-            "works, and means the changes of its first author. Nothing outside PATH is changed.\n"
+            "For an older one, find it with etcfs log --edits, and pass its revisions as EDIT. Any range\n"
+            "works, and means the changes of its first author. Nothing outside PATH is changed. A single\n"
+            "argument is the PATH if there is or was a file of that name, so scripts should use --edit.\n"
             "\n"
             "Only what that edit changed is reverted. Later changes stay, even in other lines of the same\n"
             "text file, except that sudo rules, SSH keys and accounts are never merged. If a later change is\n"
@@ -151,6 +184,6 @@ const struct command cmd_undo = {
             "Examples\n"
             "  etcfs undo /nginx/nginx.conf\n"
             "  etcfs undo --dry-run /nginx\n"
-            "  etcfs undo --edit 41-56\n"
+            "  etcfs undo 41-56\n"
             "  etcfs undo --edit 41-56 /nginx/sites\n",
 };

@@ -1,23 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/history/undo_select.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/login_user.h"
 #include "base/proto.h"
 #include "cli/common/tree_client.h"
 #include "cli/files/authors.h"
 #include "cli/history/file_role.h"
 #include "cli/history/show_edits.h"
 #include "client/local/synced.h"
+#include "client/node/client.h"
 #include "client/terminal/table.h"
 
 enum {
 	SKIPPED_EVENTS_MAX = 20000, /* An etcd client that keeps rewriting its keys must not make us read forever. */
 	NEARBY_REVISIONS = 200,     /* Reading this far past a range shows whether it ends inside an edit. */
 	FAR_REVISIONS = 10000,      /* If it does, we read this far to find the end of that edit. */
+	RECENT_EDITS = 20,          /* We look for the caller's own edit among this many. */
 };
 
 enum cli_exit undo_parse_range(const char *text, struct edit *edit)
@@ -201,6 +204,45 @@ enum cli_exit undo_warn_of_fragment(const struct revert *revert)
 	    edit_name(&revert->edit, revert->arena), whole, whole);
 }
 
+static bool change_is_callers(const Etcfs__Control__Change *change, const char *node)
+{
+	uint32_t login = change->login != NULL ? change->login->uid : 0;
+	return strcmp(change->node, node) == 0 && change->author != NULL && change->author->uid == geteuid() &&
+	       login == login_user_of(getpid()).uid;
+}
+
+enum cli_exit undo_suggest_own_edit(const struct revert *revert)
+{
+	const struct invocation *invocation = revert->invocation;
+	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__StatusResponse *node;
+	struct arena *arena = revert->arena;
+	if (invocation->edit != NULL || client_is_remote(invocation))
+		return EXIT_OK;
+	TRY_EXIT(client_ask(invocation, "status", &request.base, arena, &node));
+	if (change_is_callers(revert->edit.changes[0], node->name))
+		return EXIT_OK;
+	AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(invocation, RECENT_EDITS);
+	reader.request.before = revert->revision + 1;
+	for (size_t count = 0; count < RECENT_EDITS; count++) {
+		AUTO_ARENA struct arena scratch = {0};
+		struct edit edit;
+		TRY_EXIT(edit_reader_next(&reader, &edit));
+		if (edit.count == 0)
+			break;
+		const struct net net = net_of(edit.changes, edit.count, &scratch);
+		if (!change_is_callers(edit.changes[0], node->name) || !select_is_wanted(revert, &net))
+			continue;
+		const char *path = invocation->account != NULL
+		                       ? arena_format(arena, "--users %s", synced_quote(invocation->account, arena))
+		                       : path_quote(revert->path, arena);
+		return command_fail(EXIT_OK,
+		                    "note: to undo your own last edit on this node (%s) instead, run: etcfs undo %s %s",
+		                    edit_reader_time(&reader, &edit, arena), edit_name(&edit, arena), path);
+	}
+	return EXIT_OK;
+}
+
 enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
 {
 	struct edit *edit = &revert->edit;
@@ -224,8 +266,5 @@ enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
 		    EXIT_NOT_FOUND,
 		    "the first author of edit %s changed nothing under %s in it; choose an edit from 'etcfs log'",
 		    edit_name(edit, revert->arena), path);
-	if (fnmatch("+([0-9])?(-+([0-9]))", basename(path), FNM_EXTMATCH) == 0)
-		return command_fail(EXIT_NOT_FOUND, "the history has no file %s; did you mean --edit %s?", path,
-		                    basename(path));
 	return command_fail(EXIT_NOT_FOUND, "the history contains no edit of %s to undo", path);
 }

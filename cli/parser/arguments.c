@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/parser/arguments.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "cli/files/account_keys.h"
@@ -46,10 +47,26 @@ static enum cli_exit arguments_resolve_account(const struct command *command, st
 	return EXIT_OK;
 }
 
+bool arguments_begin_with_edit(const struct command *command, const struct invocation *invocation)
+{
+	return command->arguments[0].follows_edit && invocation->edit == NULL && invocation->argument_count == 1 &&
+	       fnmatch("+([0-9])?(-+([0-9]))", invocation->arguments[0], FNM_EXTMATCH) == 0;
+}
+
+void arguments_take_edit(struct invocation *invocation)
+{
+	invocation->edit = invocation->arguments[0];
+	invocation->arguments[0] = NULL;
+	invocation->argument_count = 0;
+}
+
 static enum cli_exit arguments_resolve(const struct command *command, struct arena *arena,
                                        struct invocation *invocation)
 {
 	enum cli_exit status = EXIT_OK;
+	if (arguments_begin_with_edit(command, invocation) &&
+	    (invocation->users || resolve_names_no_file(invocation, invocation->arguments[0], arena)))
+		arguments_take_edit(invocation);
 	if (invocation->users && command_argument_get(command, SIZE_MAX)->names_account)
 		return arguments_resolve_account(command, arena, invocation);
 	for (size_t at = 0; at < invocation->argument_count && status == EXIT_OK; at++) {

@@ -7,3 +7,8 @@
 /* Afterwards, the command can run. Prints the reason for a failure. */
 enum cli_exit command_resolve(const struct command *command, struct arena *arena,
                               struct invocation *invocation) MUST_USE;
+
+/* Whether the first argument could be meant as the value of --edit, as in `etcfs undo 41-56`. */
+bool arguments_begin_with_edit(const struct command *command, const struct invocation *invocation);
+/* Turns that argument, which must be the only one so far, into the option. */
+void arguments_take_edit(struct invocation *invocation);

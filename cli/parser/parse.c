@@ -6,6 +6,7 @@
 
 #include "base/nearest.h"
 #include "base/setting.h"
+#include "cli/parser/arguments.h"
 #include "cli/parser/commands.h"
 #include "cli/parser/help.h"
 
@@ -122,6 +123,8 @@ static enum cli_exit command_read_argument(struct command_words *words, struct i
 	enum cli_exit status = is_argument ? EXIT_OK : command_is_argument(words->command, word, &is_argument);
 	if (status != EXIT_OK || !is_argument)
 		return status == EXIT_OK ? command_descend(word, &words->command) : status;
+	if (arguments_begin_with_edit(words->command, invocation))
+		arguments_take_edit(invocation);
 	size_t count_max = command_arguments_max(words->command);
 	if (invocation->argument_count == count_max && invocation->argument_count >= COMMAND_ARGUMENTS_MAX)
 		return command_fail(EXIT_USAGE, "too many arguments; 'etcfs %s' takes at most %zu",

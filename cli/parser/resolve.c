@@ -199,3 +199,12 @@ enum cli_exit resolve_key(enum argument_type type, const struct invocation *invo
 	*word = resolver.key ?: *word;
 	return status;
 }
+
+bool resolve_names_no_file(const struct invocation *invocation, const char *name, struct arena *arena)
+{
+	struct resolver resolver = {.lookup = *invocation, .arena = arena};
+	resolver.lookup.message = NULL;
+	if (resolve_key(ARG_PATH_TO_READ, invocation, arena, &name) != EXIT_OK)
+		return false;
+	return name[0] != '/' || resolve_look_up(&resolver, name) == ERR_NOT_FOUND;
+}

@@ -29,6 +29,15 @@ def an_undo_passes_the_checks_and_keeps_the_owner(site):
         expect(m1.owner("app/f") == owner, "the file keeps its group")
 
 
+def the_owner_of_a_synced_file_is_shown(site):
+    with site.machines(1) as (m1,):
+        m1.sh("mkdir app; echo 1 >app/f; chmod 640 app/f; etcfs sync add --yes /etc/app; "
+              "chown redis: app/f; etcfs sync push --yes /etc/app")
+        said = m1.sh("etcfs log --edits -n 1 /etc/app; etcfs undo --dry-run /etc/app")
+        expect("/app/f  owner root:root -> redis:redis\n" in said and "xattrs" not in said, said)
+        expect("owner /app/f redis:redis -> root:root\n" in said and "65535" not in said, said)
+
+
 def a_deleted_account_comes_back(site):
     with site.machines(1) as (m1,):
         m1.sh("groupadd team; useradd -G team anna; useradd bert; etcfs sync add --yes --users; "
@@ -66,4 +75,5 @@ def an_answer_covers_only_what_was_shown(site):
 
 if __name__ == "__main__":
     run(Site(1), an_undo_passes_the_checks_and_keeps_the_owner, a_deleted_account_comes_back,
+        the_owner_of_a_synced_file_is_shown,
         an_answer_covers_only_what_was_shown, needs=["unshare", "script", "useradd"])

@@ -36,12 +36,14 @@ def one_run_of_a_tool_is_one_edit(team):
 
 def a_terminal_gets_edits_and_a_pipe_revisions(team):
     team.begin("mkdir sub; echo 1 | tee a b c sub/d")
-    revisions = team.edit("sed -i s/1/2/ a; chmod 600 b; chown 5:60 b; rm c; mv sub moved; echo stays >.e.swp")
-    heading, *files = typed(team[1], "log", "-n", 1, team.key).replace(team.key, "").splitlines()
+    revisions = team.edit("sed -i s/1/2/ a; chmod 600 b; chown 5:54321 b; rm c; mv sub moved; echo stays >.e.swp")
+    heading, *files, advice = typed(team[1], "log", "-n", 1, team.key).replace(team.key, "").splitlines()
     before = int(revisions.split("-")[0]) - 1
     expect(re.fullmatch(rf"{revisions}  \S+Z  n1  root for uid \d+   \(before: {before}\)", heading), heading)
-    expect(files == ["  added    /.e.swp", "  changed  /a", "  attrs    /b  mode 0644 -> 0600  owner 0:0 -> 5:60",
+    expect(files == ["  added    /.e.swp", "  changed  /a",
+                     "  attrs    /b  mode 0644 -> 0600  owner root:root -> games:54321",
                      "  removed  /c", "  renamed  /sub/ -> /moved/", "  (1 temporary or unchanged file)"], files)
+    expect("etcfs undo" in advice and "etcfs undo" not in team[1].etcfs("log", "--edits"), "only people get advice")
     piped = team[1].etcfs("log", team.key)
     expect(piped == team[1].etcfs("log", "--revisions", team.key) and "  delete  " in piped, piped)
     expect("  delete  " in typed(team[1], "log", "--revisions", team.key), "a terminal can have the revisions")

@@ -146,6 +146,33 @@ def it_shows_the_edit_and_asks(team):
     expect(json.loads(team.undo("--json", team.key))["changes"][0]["key"] == f"{team.key}/f", "JSON names the file")
 
 
+def an_edit_needs_no_option_unless_a_file_has_its_name(team):
+    team.begin(SMALL)
+    start = snapshot(team.top)
+    for directory in ("/", team.top):
+        team[1].etcfs("undo", "--yes", team.edit("rm f g"), cwd=directory)
+        team.expect_files(start, f"undo in {directory}")
+    revisions = team.edit("rm f g")
+    team.undo(revisions, f"{team.key}/f")
+    team.edit(f"touch {revisions}")
+    for names in ({"f", "sub"}, {"f", "sub", revisions}):
+        team[1].etcfs("undo", "--yes", revisions, cwd=team.top)
+        expect(set(os.listdir(team.top)) == names, "the word means the file, even after that has been removed")
+    _expect_refused(team, [team.key, team.key], "unexpected argument", status=2)
+
+
+def the_question_points_to_the_callers_own_edit(team):
+    team.begin(SMALL)
+    team[1].etcfs("del", f"{team.key}/f")
+    expect("your own" not in typed(team[1], "undo", team.key, answer="n", status=1), "it is the newest one")
+    team.edit("rm sub/h")
+    sh(f"rm {team[2].mount}{team.key}/g")
+    said = typed(team[1], "undo", team.key, answer="n", status=1)
+    advice = re.search(r"your own .* run: etcfs undo (.*)\nUndo edit \d+ by root.* on n2\? ", said)
+    expect(advice, said)
+    expect("undid edit" in team.undo(*advice[1].split()) and set(snapshot(team.top)) == {".", "f", "sub"}, "only f")
+
+
 def it_commits_only_if_the_files_are_as_shown(team):
     for mistake, late, status in (("echo bad >f", "echo late >f", 1), ("rm f", "echo late >f", 1),
                                   ("mkdir new", "touch new/late", 1), ("mv f new", "rm new", 1),
@@ -179,7 +206,6 @@ def mistaken_commands_get_advice(team):
         _expect_refused(team, [f"--edit={text}"], "invalid --edit", status=2)
     _expect_refused(team, ["--edit", "9" * 30], "in the future")
     _expect_refused(team, ["/never"], "no edit of /never", status=3)
-    _expect_refused(team, ["41-56"], "did you mean --edit 41-56?", status=3)
     team.begin(SMALL)
     whole = team.edit("sed -i 1d f g")
     for part in (*whole.split("-"), whole):
@@ -245,6 +271,7 @@ if __name__ == "__main__":
     run(Team(), four_mistakes_are_undone_and_later_edits_stay, only_what_the_edit_changed_is_reverted,
         attributes_links_and_plain_keys_come_back, a_conflict_changes_nothing, a_range_means_its_first_author,
         nothing_outside_the_path_changes, editors_files_and_leased_keys_are_left_alone, it_shows_the_edit_and_asks,
+        an_edit_needs_no_option_unless_a_file_has_its_name, the_question_points_to_the_callers_own_edit,
         it_commits_only_if_the_files_are_as_shown, other_questions_do_not_cover_later_changes_either,
         mistaken_commands_get_advice, random_edits_are_undone_exactly, a_partly_compacted_edit_is_refused,
         needs=["vim.tiny", "setfacl", "setfattr"],

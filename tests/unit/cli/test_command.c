@@ -173,6 +173,10 @@ static void expect_usage_to_match_arguments(const struct command *declared)
 {
 	const char *word = declared->usage ?: "";
 	size_t count = 0;
+	if (declared->arguments[0].follows_edit) {
+		assert_memory_equal(word, "[EDIT] ", strlen("[EDIT] "));
+		word += strlen("[EDIT] ");
+	}
 	for (; word[0] != '\0' && word[0] != '|' && strcmp(word, "[ARG...]") != 0; count++) {
 		assert_true(count < COMMAND_DECLARED_ARGUMENTS_MAX);
 		assert_int_not_equal(declared->arguments[count].type, ARG_NONE);

@@ -43,7 +43,7 @@ static const struct {
     {"ZONE", "a", "a/b"},        {"ADDRESSES", "127.0.0.1", "127.0.0.256"},
     {"RULE", "hold", NULL},      {"LIST", "1,all", "1,some"},
     {"IDS", "1f", NULL},         {"yes|no", "no", "maybe"},
-    {"RANGE", "2-3", "3-2"},
+    {"RANGE", "2-3", "3-2"},     {"EDIT", "2-3", NULL},
 };
 
 /* Options that a command needs besides its arguments, or that keep it from changing this machine. */
