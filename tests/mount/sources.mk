@@ -63,7 +63,8 @@ MOUNT_TESTS = \
 	tests/mount/observers/test_border.py \
 	tests/mount/observers/test_census.py \
 	tests/mount/observers/test_daemon.py \
-	tests/mount/observers/test_events.py
+	tests/mount/observers/test_events.py \
+	tests/mount/observers/test_published_crl.py
 # Tests that measure a documented timeout.
 MOUNT_TESTS_ALONE = \
 	tests/mount/failures/test_no_quorum.py \
@@ -125,7 +126,6 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/observers/test_census_limits.py \
 	tests/mount/observers/test_census_refused.py \
 	tests/mount/observers/test_clients.py \
-	tests/mount/observers/test_published_crl.py \
 	tests/mount/observers/test_voters.py
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \

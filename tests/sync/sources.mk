@@ -13,6 +13,7 @@ SYNC_TESTS = \
 	tests/sync/test_labels.py \
 	tests/sync/test_links.py \
 	tests/sync/test_local_restore.py \
+	tests/sync/test_mounted_services.py \
 	tests/sync/test_new_machines.py \
 	tests/sync/test_notify.py \
 	tests/sync/test_outside.py \
@@ -32,7 +33,6 @@ SYNC_TESTS_EXHAUSTIVE = \
 	tests/sync/test_full_node.py \
 	tests/sync/test_full_quota.py \
 	tests/sync/test_keys.py \
-	tests/sync/test_mounted_services.py \
 	tests/sync/test_owners.py \
 	tests/sync/test_places.py \
 	tests/sync/test_random.py \

@@ -128,4 +128,4 @@ def an_observer_checks_and_reloads(site):
 
 
 if __name__ == "__main__":
-    run(ObservedSite(1), *cases_in(sys.modules[__name__]))
+    run(ObservedSite(1), *cases_in(sys.modules[__name__]), essential=[an_observer_checks_and_reloads])

@@ -265,4 +265,4 @@ def the_check_of_a_service_is_quoted_only_for_public_files(_):
 
 if __name__ == "__main__":
     run_groups(Group(contextlib.nullcontext(), *cases_in(sys.modules[__name__])), needs=["curl", "unshare"],
-               essential=[a_change_has_its_author_message_and_diff])
+               essential=[a_change_has_its_author_message_and_diff, a_failed_check_is_sent_without_its_output])

@@ -236,4 +236,4 @@ if __name__ == "__main__":
         Group(ObservedCluster(1), replacing_the_whole_tree_spares_the_list_and_the_plans,
               scripts_see_only_their_own_paths_in_a_profile, machines_that_are_offline_or_keep_their_access_are_named),
         Group(ObservedCluster(3), health_names_the_nodes_that_lack_a_copied_list),
-        needs=["openssl"])
+        needs=["openssl"], essential=[one_observer_behind_a_relay_is_disconnected])
