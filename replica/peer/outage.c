@@ -52,6 +52,12 @@ void outage_miss(struct outage *outage, int error)
 /* The failures of a network may take turns, so they count as one. */
 bool outage_refuse(struct outage *outage, const struct refusal *refusal)
 {
+	/* A node without TLS closes every connection during the handshake. A node that is starting or stopping can do
+	 * that too, but only once, so we wait for the next attempt. */
+	if (refusal == security_refusal(TLS_FAULT_OTHER, true) && !outage->was_cut_short) {
+		outage->was_cut_short = true;
+		return false;
+	}
 	uint64_t now_ns = clock_steady_ns();
 	bool is_same = outage->told == refusal || (outage_is_network(outage->told) && outage_is_network(refusal));
 	outage->trouble = refusal;

@@ -16,6 +16,7 @@ struct outage {
 	uint64_t told_ns;
 	const struct refusal *failure; /* of the network, in this round */
 	bool is_answered;              /* something has answered in this round */
+	bool was_cut_short;            /* The peer has closed a connection during the TLS handshake. */
 };
 
 /* The peer has answered, but for a cluster that continues this one, that this one continues, or for any other. */

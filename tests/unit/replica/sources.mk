@@ -28,6 +28,7 @@ REPLICA_QUICK_TESTS = \
 	tests/unit/replica/member/test_known_peers \
 	tests/unit/replica/member/test_standing \
 	tests/unit/replica/peer/test_address \
+	tests/unit/replica/peer/test_outage \
 	tests/unit/replica/peer/test_security \
 	tests/unit/replica/peer/test_stream \
 	tests/unit/replica/reads/test_grants \
@@ -96,6 +97,7 @@ tests_unit_replica_member_test_join_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_known_peers_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_member_test_standing_LDADD = $(REPLICA_MEMBER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_peer_test_address_LDADD = $(REPLICA_PEER_LIBS) $(UNIT_LIBS)
+tests_unit_replica_peer_test_outage_LDADD = $(REPLICA_PEER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_peer_test_redial_LDADD = libends.a libcertificates.a $(REPLICA_PEER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_peer_test_security_LDADD = libends.a libcertificates.a $(REPLICA_PEER_LIBS) $(UNIT_LIBS)
 tests_unit_replica_peer_test_stream_LDADD = libends.a libcertificates.a $(REPLICA_PEER_LIBS) $(UNIT_LIBS)
