@@ -7,10 +7,13 @@
 
 #include "base/proto.h"
 #include "cli/files/authors.h"
+#include "cli/history/content.h"
+#include "cli/history/merge.h"
 #include "cli/history/show_edits.h"
+#include "client/node/client.h"
 #include "client/terminal/table.h"
 
-enum { CONFLICTS_NAMED_MAX = 20 };
+enum { CONFLICTS_NAMED_MAX = 20, CONFLICTS_LATER_CHANGES_MAX = 1000 };
 
 /* Who besides the owner may read a file or enter a directory. */
 enum audience { AUDIENCE_NOBODY, AUDIENCE_GROUP, AUDIENCE_ALL };
@@ -139,6 +142,46 @@ static enum cli_exit conflicts_check_secret(const struct revert *revert, struct 
 	return EXIT_OK;
 }
 
+/* ---- revocations ---- */
+
+static enum cli_exit conflicts_find_revocation(const struct revert *revert, struct revert_file *file)
+{
+	Etcfs__Control__LogRequest request = {.base = PROTO_BASE(etcfs__control__log_request),
+	                                      .path = proto_data(file->key),
+	                                      .before = revert->revision + 1,
+	                                      .limit = 1,
+	                                      .seeks = true,
+	                                      .details = true};
+	for (size_t count = 0; request.before > revert->edit.last + 1 && file->conflict == NULL; count++) {
+		AUTO_ARENA struct arena arena = {0};
+		const Etcfs__Control__LogResponse *page;
+		TRY_EXIT(client_ask(revert->invocation, "log", &request.base, &arena, &page));
+		bool is_later = page->n_changes != 0 && page->changes[0]->revision > revert->edit.last;
+		const struct file_version replaced = {.entry = is_later ? page->changes[0]->events[0]->before : NULL};
+		if (file_exists(&replaced) && file_has_same_content(&replaced, &file->wanted))
+			file->conflict = "was put back later and then changed again, perhaps to revoke access";
+		else if (count == CONFLICTS_LATER_CHANGES_MAX)
+			file->conflict = "has too many later changes to check them for a revocation";
+		request.before = page->next;
+	}
+	return EXIT_OK;
+}
+
+/* An SSH key that the edit removed by mistake may have been put back, and then revoked on purpose. The file then looks
+ * as if nobody had touched it since the edit, so only its history shows the revocation. */
+static enum cli_exit conflicts_check_revocation(const struct revert *revert, struct revert_file *file)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes text;
+	if (revert->invocation->edit == NULL || !revert_changes(file) || !S_ISREG(file->wanted.entry->mode))
+		return EXIT_OK;
+	if (file_exists(&file->now) &&
+	    (file->now.entry->revision <= revert->edit.last || file_has_same_content(&file->now, &file->wanted)))
+		return EXIT_OK;
+	TRY_EXIT(content_read(revert->invocation, &file->wanted, &arena, &text));
+	return merge_is_access_file(file->key, text) ? conflicts_find_revocation(revert, file) : EXIT_OK;
+}
+
 /* ---- the report ---- */
 
 static enum cli_exit conflicts_report(const struct revert *revert)
@@ -184,6 +227,7 @@ enum cli_exit conflicts_check(const struct revert *revert)
 			continue;
 		TRY_EXIT(conflicts_check_name(revert, file));
 		TRY_EXIT(conflicts_check_secret(revert, file));
+		TRY_EXIT(conflicts_check_revocation(revert, file));
 		conflicts_check_membership(revert, file);
 	}
 	return conflicts_report(revert);

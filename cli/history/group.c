@@ -56,6 +56,20 @@ bool event_renames_temporary_file(const Etcfs__Control__Event *event)
 	       is_within(operation->source_time_ns, operation->time_ns, EDIT_PAUSE_MS);
 }
 
+/* If no file is replaced, only the old name can tell: it is next to the new one, and hidden or has a suffix. */
+bool event_completes_save(const Etcfs__Control__Event *event)
+{
+	struct bytes key = proto_bytes(event->record->key), source = proto_bytes(event->operation->other_key);
+	struct bytes directory = key_parent(key);
+	if (event->before == NULL || !event_renames_temporary_file(event))
+		return false;
+	if (event->before->mode != 0)
+		return true;
+	return bytes_equal(key_parent(source), directory) &&
+	       (bytes_have_prefix(source, key) ||
+	        bytes_have_prefix(bytes_from(source, directory.size), BYTES_LITERAL(".")));
+}
+
 bool events_are_interrupted(const Etcfs__Control__Event *earlier, const Etcfs__Control__Event *later)
 {
 	return earlier->after != NULL && later->before != NULL && earlier->after->revision != later->before->revision;
@@ -176,8 +190,7 @@ static int64_t burst_first_revision(const struct burst *burst, size_t start)
 {
 	const Etcfs__Control__Change *change = burst->changes[start];
 	const Etcfs__Control__Event *event = change->events[0];
-	bool replaces = change->n_events == 1 && event->before != NULL && event->before->mode != 0;
-	if (!replaces || !event_renames_temporary_file(event))
+	if (change->n_events != 1 || !event_completes_save(event))
 		return change->revision;
 	int64_t previous = MAX(event->before->revision, start != 0 ? burst->changes[start - 1]->revision : 0);
 	return event->operation->source_revision > previous ? event->operation->source_revision : change->revision;

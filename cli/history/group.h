@@ -40,5 +40,7 @@ struct edits edits_group(Etcfs__Control__Change *const *changes, size_t count, s
 int64_t change_time_ns(const Etcfs__Control__Change *change);
 /* Whether the event renames a file to its key that the same person has only just created. */
 bool event_renames_temporary_file(const Etcfs__Control__Event *event);
+/* Whether such a rename is the last step of a save, rather than a move of a file that has just been saved. */
+bool event_completes_save(const Etcfs__Control__Event *event);
 /* Whether the key was changed between two of its events. */
 bool events_are_interrupted(const Etcfs__Control__Event *earlier, const Etcfs__Control__Event *later);

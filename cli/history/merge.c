@@ -53,13 +53,18 @@ static bool text_has_ssh_keys(struct bytes text)
 	return false;
 }
 
+bool merge_is_access_file(struct bytes key, struct bytes text)
+{
+	AUTO_ARENA struct arena arena = {0};
+	return key_controls_access(key, &arena) || text_has_ssh_keys(text);
+}
+
 /* A merge of access rules could grant something that none of the authors has ever approved. */
 static const char *merge_find_obstacle(struct bytes key, const struct file_version *version, struct bytes text)
 {
-	AUTO_ARENA struct arena arena = {0};
 	if (!S_ISREG(version->entry->mode) || !lines_are_text(text) || file_role_of(key) != FILE_ORDINARY)
 		return "was changed later, and this kind of file cannot be merged";
-	if (key_controls_access(version->key, &arena) || text_has_ssh_keys(text))
+	if (merge_is_access_file(version->key, text))
 		return "was changed later, and access files and accounts are never merged";
 	return NULL;
 }

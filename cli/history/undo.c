@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcfs undo: reverts one edit, and keeps all other changes. */
+#include <sys/stat.h>
+
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/common/message.h"
@@ -100,6 +102,33 @@ static enum cli_exit undo_commit(const struct revert *revert, Etcfs__Control__Im
 	return EXIT_OK;
 }
 
+/* An editor follows a link such as sites-enabled/default, so the user may expect us to follow it too. */
+static void undo_warn_of_link(const struct revert *revert)
+{
+	const struct revert_file *file = revert->count != 0 ? revert_find(revert, revert->path) : NULL;
+	if (revert->invocation->edit == NULL && file != NULL && S_ISLNK(file->now.entry->mode))
+		command_fail(
+		    EXIT_OK,
+		    "warning: %s is a symbolic link, and this is an edit of the link itself; to undo an edit of "
+		    "its target, pass the target's path",
+		    table_escape(file->key, 0, revert->arena));
+}
+
+/* The user's mistake may be a local edit that sync has held back, or has not published yet. The newest edit in the
+ * history is then a good one, which must not be undone on all machines unless somebody has looked at it. */
+static enum cli_exit undo_check_unpublished(const struct revert *revert)
+{
+	const struct invocation *invocation = revert->invocation;
+	struct bytes path = invocation->argument_count != 0 ? revert->path : revert->top;
+	bool has_any = restore_warn_unpublished(invocation, "undo", path, revert->arena);
+	if (!has_any || invocation->edit != NULL || !invocation->yes)
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "nothing was changed, because the newest edit may be the local one; to undo the published "
+	                    "one, add --edit %s",
+	                    edit_name(&revert->edit, revert->arena));
+}
+
 static enum cli_exit undo_carry_out(const struct revert *revert)
 {
 	const struct invocation *invocation = revert->invocation;
@@ -114,9 +143,8 @@ static enum cli_exit undo_carry_out(const struct revert *revert)
 	if (response->n_changes == 0 && invocation->edit == NULL)
 		command_fail(EXIT_OK, "this edit has changed nothing; " UNDO_OTHER_EDIT);
 	TRY_EXIT(undo_warn_of_fragment(revert));
-	/* The user's mistake may be a local edit that sync has held back. They should learn that before they answer. */
-	restore_warn_unpublished(invocation, "undo", invocation->argument_count != 0 ? revert->path : revert->top,
-	                         revert->arena);
+	undo_warn_of_link(revert);
+	TRY_EXIT(undo_check_unpublished(revert));
 	if (response->n_changes != 0)
 		TRY_EXIT(checked_import(invocation, &request, revert->arena));
 	if (!invocation->yes && !invocation->json)

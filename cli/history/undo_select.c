@@ -88,7 +88,7 @@ static struct bytes select_find_crossing(const struct revert *revert, const stru
 			continue;
 		bool is_save = file_exists(&file->before) && file_exists(&file->after) &&
 		               (event_deletes(step->event) || event_renames_temporary_file(step->event));
-		if (!is_save)
+		if (!is_save && !event_completes_save(step->event))
 			return other;
 	}
 	return BYTES_NONE;

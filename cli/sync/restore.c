@@ -26,14 +26,14 @@ static bool restore_leaves_edit(const struct name *name)
 }
 
 /* `below` is as in struct choice. */
-static void restore_warn_of_path(struct session *session, const char *command, const struct synced *synced,
+static bool restore_warn_of_path(struct session *session, const char *command, const struct synced *synced,
                                  const char *below)
 {
 	const struct round *look = &session->round;
 	size_t count = 0;
 	session_run(session, synced, ROUND_DRY_RUN, NULL);
 	if (!round_has_cluster(look))
-		return;
+		return false;
 	FOR_EACH_NAME(name, &look->state.names)
 		if (policy_is_below(synced, name, below) && restore_leaves_edit(name) && ++count <= RESTORE_NAMED_MAX)
 			command_fail(EXIT_OK, "warning: %s has a local change that was never published",
@@ -44,6 +44,7 @@ static void restore_warn_of_path(struct session *session, const char *command, c
 		command_fail(EXIT_OK,
 		             "warning: %s does not undo local changes; to discard them, run: etcfs sync pull %s%s",
 		             command, synced->path, below);
+	return count != 0;
 }
 
 /* The part of the path that the command restores, as in struct choice. NULL: none. */
@@ -57,17 +58,19 @@ static const char *restore_part_of(const struct invocation *invocation, const ch
 	return invocation->account != NULL ? arena_format(arena, "/%s", invocation->account) : "";
 }
 
-void restore_warn_unpublished(const struct invocation *invocation, const char *command, struct bytes key,
+bool restore_warn_unpublished(const struct invocation *invocation, const char *command, struct bytes key,
                               struct arena *arena)
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
 	const char *top = arena_dup_string(arena, scope_trim(key));
 	bool is_open = checked_knows_paths(invocation) && session_open(&session) == EXIT_OK;
+	bool has_any = false;
 	for (size_t at = 0; is_open && at < session.list.count; at++) {
 		const char *below = restore_part_of(invocation, top, &session.list.all[at], arena);
 		if (below != NULL)
-			restore_warn_of_path(&session, command, &session.list.all[at], below);
+			has_any |= restore_warn_of_path(&session, command, &session.list.all[at], below);
 	}
+	return has_any;
 }
 
 /* ---- on this machine only ---- */

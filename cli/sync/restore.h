@@ -4,6 +4,7 @@
 
 #include "cli/common/command.h"
 
-/* Warns of this machine's unpublished edits below the key, which the named command does not undo. */
-void restore_warn_unpublished(const struct invocation *invocation, const char *command, struct bytes key,
+/* Warns of this machine's unpublished edits below the key, which the named command does not undo. Returns whether
+ * there are any. */
+bool restore_warn_unpublished(const struct invocation *invocation, const char *command, struct bytes key,
                               struct arena *arena);

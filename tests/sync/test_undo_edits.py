@@ -38,6 +38,17 @@ def the_owner_of_a_synced_file_is_shown(site):
         expect("owner /app/f redis:redis -> root:root\n" in said and "65535" not in said, said)
 
 
+def an_unpublished_mistake_does_not_cost_the_previous_edit(site):
+    with site.machines(1) as (m1,):
+        m1.sh("mkdir app; echo old >app/f; etcfs sync add --yes /etc/app; "
+              "echo good >app/f; etcfs sync push --yes /etc/app")
+        for mistake in ("echo bad >app/f", "rm -r app"):
+            said = m1.sh(f"{mistake}; etcfs undo --yes /etc/app", status=1)
+            expect("etcfs sync pull /etc/app" in said and site[1].etcfs("get", "/app/f") == "good\n", said)
+        m1.sh("etcfs sync pull --yes /etc/app; etcfs undo --yes /etc/app")
+        expect(site[1].etcfs("get", "/app/f") == "old\n", "without a local change, the edit is undone")
+
+
 def a_deleted_account_comes_back(site):
     with site.machines(1) as (m1,):
         m1.sh("groupadd team; useradd -G team anna; useradd bert; etcfs sync add --yes --users; "
@@ -75,5 +86,5 @@ def an_answer_covers_only_what_was_shown(site):
 
 if __name__ == "__main__":
     run(Site(1), an_undo_passes_the_checks_and_keeps_the_owner, a_deleted_account_comes_back,
-        the_owner_of_a_synced_file_is_shown,
+        the_owner_of_a_synced_file_is_shown, an_unpublished_mistake_does_not_cost_the_previous_edit,
         an_answer_covers_only_what_was_shown, needs=["unshare", "script", "useradd"])

@@ -120,6 +120,36 @@ def nothing_outside_the_path_changes(team):
     _expect_refused(team, [f"{team.key}/sub/h"], "directory sub no longer exists")
 
 
+def a_new_file_goes_without_leaving_its_temporary_file(team):
+    team.begin(SMALL)
+    start = snapshot(team.top)
+    for temporary, by_range in itertools.product((".new.Ab12Cd", "new.tmp"), (False, True)):
+        team.edit(f"cp f {temporary}; mv {temporary} new")
+        team.undo(typed(team[1], "log", f"{team.key}/new").split()[0] if by_range else f"{team.key}/new")
+        team.expect_files(start, temporary)
+    team.edit("rm f; echo saved >f; mv f new")
+    _expect_refused(team, [f"{team.key}/new"], "outside the path")
+
+
+def a_link_is_not_silently_taken_for_its_target(team):
+    team.begin("echo good >f; ln -s f link")
+    team.edit("echo bad >link")
+    for name in ("link", "f", ""):
+        said = team.undo("--dry-run", f"{team.key}/{name}")
+        expect(("the link itself" in said) == (name == "link"), said)
+
+
+def a_key_that_was_put_back_and_then_revoked_stays_revoked(team):
+    for removal in ("rm keys", "sed -i /bert/d keys"):
+        team.begin("printf 'ssh-rsa AAAA %s\\n' anna bert >keys")
+        revisions = team.edit(removal)
+        team.edit("echo unrelated >>keys")
+        team.undo(team.key)
+        team.undo(revisions)
+        team.edit(removal, node=2)
+        _expect_refused(team, [revisions], "keys was put back later", " on n2 (revision")
+
+
 def editors_files_and_leased_keys_are_left_alone(team):
     team.begin("echo good >f; echo open >.f.swp")
     for script in ("echo bad >f; rm .f.swp", "echo open >.g.swp", "touch .", "etcfs put --ttl 1h $KEY/leased 1"):
@@ -272,6 +302,8 @@ if __name__ == "__main__":
         attributes_links_and_plain_keys_come_back, a_conflict_changes_nothing, a_range_means_its_first_author,
         nothing_outside_the_path_changes, editors_files_and_leased_keys_are_left_alone, it_shows_the_edit_and_asks,
         an_edit_needs_no_option_unless_a_file_has_its_name, the_question_points_to_the_callers_own_edit,
+        a_new_file_goes_without_leaving_its_temporary_file, a_link_is_not_silently_taken_for_its_target,
+        a_key_that_was_put_back_and_then_revoked_stays_revoked,
         it_commits_only_if_the_files_are_as_shown, other_questions_do_not_cover_later_changes_either,
         mistaken_commands_get_advice, random_edits_are_undone_exactly, a_partly_compacted_edit_is_refused,
         needs=["vim.tiny", "setfacl", "setfattr"],
