@@ -37,7 +37,7 @@ from figures import Table
 from lib.harness import BUILDDIR, sh
 
 ROUNDS = 5
-COMPARING = ("short", "writes", "cold", "memory", "floor", "programs", "age", "pauses")
+COMPARING = ("short", "writes", "reads", "cold", "memory", "floor", "programs", "age", "pauses", "history")
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "cold": bench_cold.cold, "readers": bench_files.beside_readers, "container": bench_files.in_a_container,
         "trees": bench_files.trees, "sync": bench_sync.sync, "api": bench_api.calls, "memory": bench_memory.memory,

@@ -13,7 +13,7 @@ from figures import CACHE_SECONDS, LONG_SECONDS, OUTDATED_SECONDS, Table, load, 
 from lib.cluster import Cluster
 from lib.distant import DistantCluster
 from lib.harness import BUILDDIR, Worker, save, sh
-from machine import started
+from machine import AS_SERVICE, started, wait_copied
 from sides import Ours, fill
 
 FAR_MS, NEAR_MS = 60, 2  # round trips between the voters
@@ -36,6 +36,8 @@ def cold(options):
             fill(Ours(cluster), OTHER_FILES // options.divisor)
             _copy(node, tree, "walked")
         copies = [[_copy(node, tree, f"idle{number}") for number in range(options.rounds)] for node in nodes]
+        for cluster in clusters:
+            wait_copied(cluster)
         time.sleep(OUTDATED_SECONDS)
         for folder in itertools.chain(*copies):
             _ms("ls -lR", folder)
@@ -50,7 +52,8 @@ def cold(options):
 
 
 def _start(stack, builds, make_cluster):
-    return [stack.enter_context(started(make_cluster(starts=False), build / "etcfsd")) for build in builds]
+    return [stack.enter_context(started(make_cluster(starts=False), build / "etcfsd", installed=True))
+            for build in builds]
 
 
 def _make_tree(top, folders, files):
@@ -68,11 +71,11 @@ def _copy(node, tree, name):
 
 
 def _ms(command, folder):
-    return 1000 * seconds_of(f"{command} '{folder}' > /dev/null", "/")
+    return 1000 * seconds_of(f"{command} '{folder}' > /dev/null", "/", prefix=AS_SERVICE)
 
 
-def _read_ms(file):
-    return load("read", file, 1, 0)["p50_us"] / 1000
+def _read_ms(file, seconds=0):
+    return load("read", file, 1, seconds, AS_SERVICE)["p50_us"] / 1000
 
 
 def _medians(rounds, sides, pause=0):
@@ -133,8 +136,7 @@ def _busy(options, builds, local):
         return _medians(options.rounds, [partial(listed, *side, pause, write) for side in zip(clusters, nodes)])
 
     def repeated(name):
-        return _medians(options.rounds, [lambda _, file=node / name: load("read", file, 1, 0.1)["p50_us"] / 1000
-                                         for node in nodes])
+        return _medians(options.rounds, [lambda _, file=node / name: _read_ms(file, 0.1) for node in nodes])
 
     tree = _make_tree(local / "busy", 1, 100)
     with contextlib.ExitStack() as stack:

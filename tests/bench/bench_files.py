@@ -20,13 +20,13 @@ from figures import (CACHE_SECONDS, LONG_SECONDS, OUTDATED_SECONDS, Table, by_tu
                      median, per_second, rate, seconds_of, short, tmpfs, wait_idle)
 from lib.cluster import Cluster
 from lib.harness import BUILDDIR, Worker, expect, save, sh
-from machine import GIT, follower_with, in_use, make_project, reading, watching
+from machine import AS_SERVICE, GIT, SERVICE, follower_with, in_use, make_project, reading, wait_copied, watching
 from sides import FOLLOWER, LEADER, TURN_SECONDS, Ours, fill, measured, saves, settle, turn
 
 WRITERS = (1, 16, 64)
 EVENTS = 300  # in each turn
 PROJECT_FILES, TREE_FILES = 1000, 300
-MODES = {"default": {}, "`--read-leases=false`": {"read_leases": "false"}, "`--reads=local`": {"reads": "local"}}
+MODES = {"etcfs": {}, "`--read-leases=false`": {"read_leases": "false"}, "`--reads=local`": {"reads": "local"}}
 READ_SECONDS, LEASE_PAUSE_SECONDS = 0.2, 0.02
 LARGE_FILES, LARGE_BYTES = 4, 15 << 20
 _numbers = itertools.count()
@@ -41,18 +41,43 @@ def _on_disk(cluster):
 
 # ---- saves and puts ----
 
+def _write_table(title):
+    return Table(title, "", "one client, µs p50 / p99", f"{WRITERS[1]} clients, per s", f"{WRITERS[2]} clients, per s",
+                 "µs p50 / p99", "CPU µs")
+
+
 def writes(options):
+    saves_as_installed(options)
+    puts_with_defaults(options)
+
+
+def saves_as_installed(options):
+    programs = {"": None, **({", the former build": options.former / "etcfsd"} if options.former else {})}
+    with contextlib.ExitStack() as stack:
+        sides = {name: Ours(stack.enter_context(in_use(program=program, installed=True)))
+                 for name, program in programs.items()}
+        disk = _on_disk(sides[""].cluster)
+        settle(*sides.values())
+        for side in sides.values():
+            wait_copied(side.cluster)
+        _write_rows(options, _write_table("Saves"), {
+            "local file with `fsync`": lambda writers: load("save-synced", disk, writers, TURN_SECONDS),
+            **{f"save at {place}{name}": partial(_saves, side, where)
+               for place, where in (("the leader", LEADER), ("a follower", FOLLOWER)) for name, side in sides.items()}})
+
+
+def _saves(side, where, writers):
+    return turn(partial(saves, where, writers), side)
+
+
+def puts_with_defaults(options):
     with in_use() as cluster, Etcd(3) as etcd, contextlib.ExitStack() as stack:
-        ours, disk = Ours(cluster), _on_disk(cluster)
+        ours = Ours(cluster)
         formers = [Ours(stack.enter_context(in_use(program=options.former / "etcfsd")))] if options.former else []
         fill(etcd)
         settle(ours, etcd, *formers)
-        table = Table("Saves and puts", "", "one client, µs p50 / p99", f"{WRITERS[1]} clients, per s",
-                      f"{WRITERS[2]} clients, per s", "µs p50 / p99", "CPU µs")
+        table = _write_table("Puts")
         _write_rows(options, table, {
-            "local file with `fsync`": lambda writers: load("save-synced", disk, writers, TURN_SECONDS),
-            "save at the leader": lambda writers: turn(partial(saves, LEADER, writers), ours),
-            "save at a follower": lambda writers: turn(partial(saves, FOLLOWER, writers), ours),
             "put, etcd": partial(_puts, etcd), "put, etcfs": partial(_puts, ours),
             **{"put, the former build": partial(_puts, former) for former in formers}})
         # Afterwards, because changes are repeated for some seconds after their watcher has gone.
@@ -89,7 +114,7 @@ def in_a_container(options):
 # ---- from a save to its event ----
 
 def latency_of_events(options):
-    with in_use() as cluster:
+    with in_use(installed=True) as cluster:
         leader, first, second = Ours(cluster).nodes()
         disk = _on_disk(cluster)
         rows = {"local disk, without `fsync`": (disk, disk)}
@@ -110,18 +135,24 @@ def latency_of_events(options):
 def reads(options):
     files = PROJECT_FILES // options.divisor
     with contextlib.ExitStack() as stack:
-        clusters = {name: stack.enter_context(in_use(**more)) for name, more in MODES.items()}
+        modes = {**MODES, **({"the former build": {"program": options.former / "etcfsd"}} if options.former else {})}
+        clusters = {name: stack.enter_context(in_use(installed=True, **more)) for name, more in modes.items()}
         project = make_project(stack.enter_context(tmpfs()) / "project", files)
         rows = {name: (follower_with(cluster, project) / "project", ()) for name, cluster in clusters.items()}
-        rows = {"tmpfs": (project, ()), "default, at the leader": (clusters["default"].leader() / "project", ()),
-                **rows}
+        rows = {"tmpfs": (project, ()), **rows}
         if gluster.version():
             volume = stack.enter_context(gluster.Gluster())
-            seconds_of(f"cp -r {project} .", volume.mount, prefix=volume.prefix)
+            seconds_of(f"cp -r {project} . && chmod 755 ..", volume.mount, prefix=volume.prefix)
             rows[f"{gluster.version()}, replica 3"] = volume.mount / "project", volume.prefix
-        time.sleep(OUTDATED_SECONDS)  # and git distrusts an index of the same second as the files
         for folder, prefix in rows.values():
-            seconds_of(f'[ -z "$({GIT} status --short)" ] && mkdir -p ../saved', folder, prefix=prefix)
+            seconds_of(f"mkdir ../saved && chown -R {SERVICE}: . ../saved", folder, prefix=prefix)
+        time.sleep(OUTDATED_SECONDS)  # and git distrusts an index of the same second as the files
+        for name, (folder, prefix) in rows.items():
+            rows[name] = folder, (*prefix, *AS_SERVICE)
+            seconds_of(f'changes=$({GIT} status --short) && [ -z "$changes" ]', folder, prefix=rows[name][1])
+        rows["etcfs, at the leader"] = clusters["etcfs"].leader() / "project", AS_SERVICE
+        # git lets root read the repository of the user who ran sudo.
+        rows["etcfs, as root"] = rows["etcfs"][0], ("env", f"SUDO_UID={project.stat().st_uid}")
         table = Table("Reads", "at a follower", "`stat`, µs", "read, µs", "`ls -lR`, ms", "`git status`, ms",
                       "first `stat`, µs", "save, µs")
         results = by_turns(options.rounds, *(partial(_read, *place) for place in rows.values()))
@@ -203,7 +234,7 @@ def _put_with_lease(node, number):
 
 def trees(options):
     files = TREE_FILES // options.divisor
-    with in_use() as cluster, tmpfs() as memory:
+    with in_use(installed=True) as cluster, tmpfs() as memory:
         node, disk = cluster.followers()[0], _on_disk(cluster)
         source, archive = make_project(memory / "source", files), memory / "source.tar"
         sh(f"rm -r .git && tar -cf {archive} .", cwd=source)

@@ -9,12 +9,14 @@ import glob
 import multiprocessing
 import os
 import random
+import shutil
 import socket
 import statistics
+import subprocess
 import time
 from functools import partial
 
-from figures import Table, cpu_seconds, daemons, per_second, ratio, resident_mib
+from figures import Table, by_turns, cpu_seconds, daemons, per_second, ratio, resident_mib
 from lib.cluster import SteadyCluster
 from lib.harness import expect, save, sh, until
 from sides import LEADER, Ours, measured, settle, turns
@@ -94,7 +96,7 @@ def _timed(action):
 
 def _grow(cluster):
     """Returns the time until two more members have all data, and vote."""
-    first = cluster[1].start().wait_ready()
+    first = cluster[1].ensure_running()
 
     def join():
         for node in [cluster.join(first), cluster.join(first)]:
@@ -119,6 +121,26 @@ def _commands(options, node):
     found["first `log --git` of a directory, s"] = _timed(
         partial(node.etcfs, "log", "--git", node.folder / "git", "/etc/d7", seconds=LONG_SECONDS))
     return {name: f"{seconds:.2f}" for name, seconds in found.items()}
+
+
+def _beside_former(options, node):
+    """The former build serves a copy of the stopped node's store, and its log takes turns with our commands."""
+    def run(side, *words):
+        return _timed(partial(subprocess.run, [side.program.with_name("etcfs"), "--data-dir", side.data, *words],
+                              check=True, capture_output=True))
+
+    with SteadyCluster(1, starts=False, history_bytes=HISTORY_BYTES) as cluster:
+        former = cluster[1]
+        shutil.copytree(node.data, former.data, ignore=shutil.ignore_patterns("*.sock"))
+        former.program = options.former / "etcfsd"
+        former.options.update(initial_cluster=None, listen_peer_urls=former.peer_url)
+        for side in former, node:
+            _counted_bytes(side.ensure_running())
+        commands = (former, "log"), (node, "log", "--edits"), (node, "undo", "--dry-run")
+        log, edits, undo = map(statistics.median,
+                               by_turns(options.rounds, *(partial(run, *words, "/etc/d7") for words in commands)))
+    return {"`log --edits` : the former build's `log`": f"{edits / log:.1f}",
+            "`undo --dry-run` : the former build's `log`": f"{undo / log:.1f}"}
 
 
 def _counted_bytes(node):
@@ -147,13 +169,14 @@ def _costs(cluster):
 def _column(options, saves, plain):
     with SteadyCluster(1, starts=False, history_bytes=HISTORY_BYTES) as cluster:
         _live_a_year(cluster[1], saves)
+        compared = _beside_former(options, cluster[1]) if options.former else {}
         joined = _grow(cluster)
         column = {**_commands(options, cluster[1]), **_costs(cluster), "two members join, s": f"{joined:.1f}"}
         sides = Ours(cluster), plain
         settle(*sides)
         ours, theirs = turns(options, sides, partial(measured, "put", LEADER, (10, 10)))
-    return {**column, "puts/s of 100 clients": per_second(ours), "puts/s without history": per_second(theirs),
-            "ratio": ratio(ours, theirs)}
+    return {**column, **compared, "puts/s of 100 clients": per_second(ours),
+            "puts/s without history": per_second(theirs), "ratio": ratio(ours, theirs)}
 
 
 def history(options):

@@ -16,7 +16,7 @@ from lib.distant import DistantCluster
 from lib.harness import BUILDDIR, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
-from machine import follower_with, in_use, make_project, started
+from machine import AS_SERVICE, follower_with, in_use, make_project, started
 from sides import FOLLOWER, LEADER, Ours, fill, measured, settle, turns
 
 FILES, BUSY_LOOPS, READ_SECONDS = 1000, 4, 0.5
@@ -47,22 +47,23 @@ def _read_beside_busy_loops_us(file):
     with contextlib.ExitStack() as stack:
         for _ in range(BUSY_LOOPS):
             stack.callback(stack.enter_context(subprocess.Popen(["sh", "-c", "while :; do :; done"])).kill)
-        one = load("read", file, 1, 2 * READ_SECONDS)
+        one = load("read", file, 1, 2 * READ_SECONDS, AS_SERVICE)
     return 1e6 * one["seconds"] / one["count"]
 
 
 def _read(file, tree, files):
-    grep = 1e6 * seconds_of("! grep -r missing .", tree, CACHE_SECONDS) / files if tree else 0
-    return load("read", file, 1, READ_SECONDS)["p50_us"], _read_beside_busy_loops_us(file), grep
+    grep = 1e6 * seconds_of("! grep -r missing .", tree, CACHE_SECONDS, AS_SERVICE) / files if tree else 0
+    return load("read", file, 1, READ_SECONDS, AS_SERVICE)["p50_us"], _read_beside_busy_loops_us(file), grep
 
 
 def _observer_with(stack, program, project):
     """Returns the project on a new observer."""
-    cluster = stack.enter_context(started(ObservedCluster(1, starts=False), program))
+    cluster = stack.enter_context(started(ObservedCluster(1, starts=False), program, installed=True))
     cluster[1].etcfs("apply", "--to", "/project", project, seconds=LONG_SECONDS)
     cluster.add_profile("project", "/project")
     observer = cluster.add_observer("project", starts=False)
     observer.program = program or observer.program
+    observer.options.update(copy_to=observer.folder / "copy", supervise=cluster[1].options.get("supervise"))
     return observer.ensure_running() / "project"
 
 
@@ -75,7 +76,8 @@ def floor(options):
         rows = {"trivial FUSE filesystem": (stack.enter_context(_floor(memory / "floor")), None),
                 "tmpfs": (project / "d00/f0000.conf", project)}
         for name, program in _programs(options).items():
-            trees = {"a follower": follower_with(stack.enter_context(in_use(program=program)), project) / "project",
+            cluster = stack.enter_context(in_use(program=program, installed=True))
+            trees = {"a follower": follower_with(cluster, project) / "project",
                      "an observer": _observer_with(stack, program, project)}
             for place, tree in trees.items():
                 seconds_of("! grep -r missing .", tree)
@@ -116,7 +118,7 @@ def tree_programs(options):
         memory, rows = stack.enter_context(tmpfs()), {}
         sources = {files: _tree_source(memory / str(files), files) for files in {near, far}}
         for name, program in _programs(options).items():
-            local, distant = (stack.enter_context(started(cluster, program))
+            local, distant = (stack.enter_context(started(cluster, program, installed=True))
                               for cluster in (Cluster(3, starts=False), DistantCluster(3, FAR_MS, starts=False)))
             for cluster in local, distant:
                 os.mkdir(cluster[1] / "trees")

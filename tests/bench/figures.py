@@ -44,11 +44,12 @@ def by_turns(rounds, *sides):
 
 
 def cpu_seconds(pids):
-    """User and system time of processes, with all their threads."""
+    """User and system time of processes, with all their threads. Some children of a daemon exit after a moment."""
     ticks = 0
     for pid in pids:
-        fields = Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rsplit(")", 1)[1].split()
-        ticks += int(fields[11]) + int(fields[12])
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            fields = Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rsplit(")", 1)[1].split()
+            ticks += int(fields[11]) + int(fields[12])
     return ticks / os.sysconf("SC_CLK_TCK")
 
 

@@ -58,7 +58,7 @@ int main(int count, char **words)
 {
 	static const struct fuse_lowlevel_ops operations = {
 	    .lookup = floor_lookup, .getattr = floor_getattr, .open = floor_open, .read = floor_read};
-	char *options[] = {words[0], (char *)"-odefault_permissions"};
+	char *options[] = {words[0], (char *)"-odefault_permissions,allow_other"};
 	struct fuse_args arguments = FUSE_ARGS_INIT(2, options);
 	struct fuse_session *session = fuse_session_new(&arguments, &operations, sizeof operations, NULL);
 	if (count != 2 || session == NULL || fuse_session_mount(session, words[1]) != 0) {

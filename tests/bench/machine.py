@@ -12,7 +12,8 @@ from functools import partial
 from pathlib import Path
 
 import events
-from figures import LONG_SECONDS
+from figures import LONG_SECONDS, daemons, wait_idle
+from lib import certificates
 from lib.cluster import Cluster
 from lib.harness import Worker, children, sh, until
 from sides import Ours, fill
@@ -21,21 +22,44 @@ WATCHED = ("nginx", "systemd", "cron.d")
 FOLDER_FILES = 100
 READER_PAUSE_SECONDS = 0.01
 GIT = "GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 git"
+# Services do not run as root, and the kernel sends more requests for other users. Debian always has this account.
+SERVICE = "www-data"
+AS_SERVICE = ("setpriv", "--reuid", SERVICE, "--regid", SERVICE, "--clear-groups")
 
 
 def has_supervisor(program):
     return "--supervise" in sh(f"'{program}' --help-all")
 
 
+def _follow_install_guide(cluster):
+    """TLS between the nodes, the files preset and owners by name, as far as the release has them. Unlike with the
+    preset, the etcd port stays open, because fill() uses it."""
+    known = sh(f"'{cluster[1].program}' --help-all")
+    if cluster[1].scheme != "https":
+        certificates.secure(cluster, certificates.make(cluster.folder / "made"))
+    for node in cluster:
+        if behind_proxy := node.options.get("listen_peer_urls"):
+            node.options["listen_peer_urls"] = behind_proxy.replace("tcp:", "https:")
+        node.options["copy_to"] = node.folder / "copy"
+        if "--supervise" in known:
+            node.options.setdefault("reads", "available")
+        if "--initial-owners" in known:
+            node.options["initial_owners"] = "1-999"
+
+
 @contextlib.contextmanager
-def started(cluster, program, *prefix):
+def started(cluster, program, *prefix, installed=False):
     """Starts a cluster that has starts=False. `program`: another etcfsd. `prefix`: a command that runs it.
-    Without a prefix, the daemons are supervised, as in the packaged unit."""
+    Without a prefix, the daemons are supervised, as in the packaged unit. `installed`: they have the settings that the
+    install guide recommends, instead of the defaults."""
     with cluster:
         for node in cluster:
             node.program, node.prefix = program or node.program, [*node.prefix, *prefix]
             if not prefix and has_supervisor(node.program):
                 node.options["supervise"] = True
+        if installed:
+            _follow_install_guide(cluster)
+        cluster.folder.chmod(0o755)
         cluster.start()
         yield cluster
 
@@ -48,11 +72,12 @@ def _stop_contained(cluster):
 
 
 @contextlib.contextmanager
-def in_use(count=3, program=None, contained=False, **options):
+def in_use(count=3, program=None, contained=False, installed=False, **options):
     """Nodes with the files of fill(). Each mount was listed once, and has a watcher for each of WATCHED. `contained`:
     each daemon has its own PID namespace."""
     prefix = ["unshare", "--pid", "--fork", "--kill-child"] * contained
-    with started(Cluster(count, starts=False, **options), program, *prefix) as cluster, contextlib.ExitStack() as stack:
+    cluster = Cluster(count, starts=False, **options)
+    with started(cluster, program, *prefix, installed=installed), contextlib.ExitStack() as stack:
         if contained:
             stack.callback(_stop_contained, cluster)
         fill(Ours(cluster))
@@ -63,7 +88,18 @@ def in_use(count=3, program=None, contained=False, **options):
         for node in cluster:
             for name in WATCHED:
                 stack.enter_context(watching(node / name))
+        if installed:
+            wait_copied(cluster)
         yield cluster
+
+
+def wait_copied(cluster):
+    """The local copies are written in the background, which would slow down the side that is measured next."""
+    name = f"copied{time.monotonic_ns()}"
+    (cluster[1] / name).touch()
+    for node in cluster:
+        until((node.folder / "copy/files" / name).exists, LONG_SECONDS, f"{node.name} has its local copy")
+    wait_idle(daemons(cluster))
 
 
 @contextlib.contextmanager
@@ -108,4 +144,6 @@ def follower_with(cluster, project):
     """Returns a follower. The cluster then has the project at /project."""
     node = cluster.followers()[0]
     node.etcfs("apply", "--to", "/project", project, seconds=LONG_SECONDS)
+    if "copy_to" in node.options:
+        wait_copied(cluster)
     return node
