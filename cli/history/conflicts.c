@@ -173,7 +173,7 @@ static enum cli_exit conflicts_check_revocation(const struct revert *revert, str
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct bytes text;
-	if (revert->invocation->edit == NULL || !revert_changes(file) || !S_ISREG(file->wanted.entry->mode))
+	if (revert->edit.last == revert->revision || !revert_changes(file) || !S_ISREG(file->wanted.entry->mode))
 		return EXIT_OK;
 	if (file_exists(&file->now) &&
 	    (file->now.entry->revision <= revert->edit.last || file_has_same_content(&file->now, &file->wanted)))

@@ -54,12 +54,18 @@ static enum cli_exit undo_print_file(const struct revert *revert, const struct r
 	return content_print_difference(revert->invocation, &current->now, &wanted);
 }
 
+/* A renamed file is listed only under the name that it gets back. */
+static bool undo_lists(const struct revert_file *file)
+{
+	return revert_changes(file) && (file_exists(&file->wanted) || !file->is_moved_away);
+}
+
 static enum cli_exit undo_print_plan(const struct revert *revert)
 {
 	puts("Undoing this edit makes these changes:");
 	for (size_t at = 0; at < revert->count; at++) {
 		const struct revert_file *file = &revert->files[at];
-		if (revert_changes(file) && (file_exists(&file->wanted) || !file->is_moved_away))
+		if (undo_lists(file))
 			TRY_EXIT(undo_print_file(revert, file));
 	}
 	return command_flush();
@@ -72,6 +78,14 @@ static const char *undo_subject(const struct revert *revert)
 	const Etcfs__Control__Change *change = revert->edit.changes[0];
 	return arena_format(arena, "edit %s by %s on %s", edit_name(&revert->edit, arena), author_name(change, arena),
 	                    visible_string(change->node, arena));
+}
+
+static const char *undo_question(const struct revert *revert)
+{
+	size_t count = 0;
+	for (size_t at = 0; at < revert->count; at++)
+		count += undo_lists(&revert->files[at]);
+	return arena_format(revert->arena, "Undo %s (%zu file%s)?", undo_subject(revert), count, count == 1 ? "" : "s");
 }
 
 static const char *undo_message(const struct revert *revert)
@@ -90,7 +104,7 @@ static enum cli_exit undo_commit(const struct revert *revert, Etcfs__Control__Im
 	bool keeps_messages;
 	if (!invocation.yes && !trees_asks_first(&invocation))
 		return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to undo this edit");
-	if (!invocation.yes && !terminal_confirm(arena_format(revert->arena, "Undo %s?", undo_subject(revert))))
+	if (!invocation.yes && !terminal_confirm(undo_question(revert)))
 		return command_fail(EXIT_FAILED, "nothing was changed; " UNDO_OTHER_EDIT);
 	TRY_EXIT(message_is_supported(&invocation, revert->arena, &keeps_messages));
 	if (keeps_messages)
@@ -147,7 +161,7 @@ static enum cli_exit undo_carry_out(const struct revert *revert)
 	TRY_EXIT(undo_check_unpublished(revert));
 	if (response->n_changes != 0)
 		TRY_EXIT(checked_import(invocation, &request, revert->arena));
-	if (!invocation->yes && !invocation->json)
+	if (!invocation->yes && !invocation->json && !trees_asks_first(invocation))
 		TRY_EXIT(undo_suggest_own_edit(revert));
 	if (response->n_changes != 0 && !invocation->dry_run)
 		TRY_EXIT(undo_commit(revert, &request, &response));
@@ -197,6 +211,7 @@ const struct command cmd_undo = {
     .options = {OPT_TIMEOUT, OPT_EDIT, OPT_CHECK, OPT_USERS, OPT_MESSAGE, OPT_DRY_RUN, OPT_YES},
     .run = command_undo,
     .help = "Undoes the newest edit at or below PATH, whoever made it: a save, a sed -i, an rm -r, a chown -R.\n"
+            "If that is not yours but a recent one is, a terminal lets you choose between the two.\n"
             "For an older one, find it with etcfs log --edits, and pass its revisions as EDIT. Any range\n"
             "works, and means the changes of its first author. Nothing outside PATH is changed. A single\n"
             "argument is the PATH if there is or was a file of that name, so scripts should use --edit.\n"

@@ -10,6 +10,7 @@
 #include "base/proto.h"
 #include "cli/common/tree_client.h"
 #include "cli/files/authors.h"
+#include "cli/files/trees.h"
 #include "cli/history/file_role.h"
 #include "cli/history/show_edits.h"
 #include "client/local/synced.h"
@@ -211,35 +212,85 @@ static bool change_is_callers(const Etcfs__Control__Change *change, const char *
 	       login == login_user_of(getpid()).uid;
 }
 
-enum cli_exit undo_suggest_own_edit(const struct revert *revert)
+/* Finds the caller's last edit on this node. Its count is 0 if that is the selected one, or is not a recent one. */
+static enum cli_exit select_find_own(const struct revert *revert, struct edit_reader *reader, struct edit *ret_edit)
 {
-	const struct invocation *invocation = revert->invocation;
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *node;
-	struct arena *arena = revert->arena;
-	if (invocation->edit != NULL || client_is_remote(invocation))
+	*ret_edit = (struct edit){0};
+	if (revert->invocation->edit != NULL || client_is_remote(revert->invocation))
 		return EXIT_OK;
-	TRY_EXIT(client_ask(invocation, "status", &request.base, arena, &node));
+	TRY_EXIT(client_ask(revert->invocation, "status", &request.base, revert->arena, &node));
 	if (change_is_callers(revert->edit.changes[0], node->name))
 		return EXIT_OK;
-	AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(invocation, RECENT_EDITS);
-	reader.request.before = revert->revision + 1;
-	for (size_t count = 0; count < RECENT_EDITS; count++) {
-		AUTO_ARENA struct arena scratch = {0};
+	reader->request.before = revert->revision + 1;
+	for (size_t count = 0; count < RECENT_EDITS && ret_edit->count == 0; count++) {
+		AUTO_ARENA struct arena arena = {0};
 		struct edit edit;
-		TRY_EXIT(edit_reader_next(&reader, &edit));
+		TRY_EXIT(edit_reader_next(reader, &edit));
 		if (edit.count == 0)
 			break;
-		const struct net net = net_of(edit.changes, edit.count, &scratch);
-		if (!change_is_callers(edit.changes[0], node->name) || !select_is_wanted(revert, &net))
-			continue;
-		const char *path = invocation->account != NULL
-		                       ? arena_format(arena, "--users %s", synced_quote(invocation->account, arena))
-		                       : path_quote(revert->path, arena);
-		return command_fail(EXIT_OK,
-		                    "note: to undo your own last edit on this node (%s) instead, run: etcfs undo %s %s",
-		                    edit_reader_time(&reader, &edit, arena), edit_name(&edit, arena), path);
+		const struct net net = net_of(edit.changes, edit.count, &arena);
+		if (change_is_callers(edit.changes[0], node->name) && select_is_wanted(revert, &net))
+			*ret_edit = edit;
 	}
+	return EXIT_OK;
+}
+
+enum cli_exit undo_suggest_own_edit(const struct revert *revert)
+{
+	AUTO_EDIT_READER struct edit_reader reader = edit_reader_of(revert->invocation, RECENT_EDITS);
+	struct arena *arena = revert->arena;
+	const char *account = revert->invocation->account;
+	struct edit own;
+	TRY_EXIT(select_find_own(revert, &reader, &own));
+	if (own.count == 0)
+		return EXIT_OK;
+	const char *path = account != NULL ? arena_format(arena, "--users %s", synced_quote(account, arena))
+	                                   : path_quote(revert->path, arena);
+	return command_fail(EXIT_OK,
+	                    "note: to undo your own last edit on this node (%s) instead, run: etcfs undo %s %s",
+	                    edit_reader_time(&reader, &own, arena), edit_name(&own, arena), path);
+}
+
+static enum cli_exit select_print_choice(const char *label, const struct edit_reader *reader, struct edit edit)
+{
+	AUTO_ARENA struct arena arena = {0};
+	size_t count = 0;
+	bool is_whole;
+	TRY_EXIT(edit_reader_complete(reader, &edit, EDIT_EVENTS_MAX, &arena, &is_whole));
+	const struct net net = net_of(edit.changes, edit.count, &arena);
+	for (const struct net_file *file = net.files; file < net.files + net.count; file++)
+		count += file->renamed_to == NULL && !file_is_same(&file->before, &file->after);
+	printf("%s, %s%zu file%s: ", label, is_whole ? "" : "at least ", count, count == 1 ? "" : "s");
+	edit_print_heading(reader, &edit);
+	return command_flush();
+}
+
+/* People usually mean their own mistake, and do not know that a colleague has made an edit since. */
+static enum cli_exit select_offer_own(struct revert *revert, struct edit_reader *reader)
+{
+	AUTO_EDIT_READER struct edit_reader other = edit_reader_of(revert->invocation, RECENT_EDITS);
+	struct edit own;
+	char answer[16] = "";
+	TRY_EXIT(select_find_own(revert, &other, &own));
+	if (own.count == 0)
+		return EXIT_OK;
+	TRY_EXIT(select_print_choice("1) newest", reader, revert->edit));
+	TRY_EXIT(select_print_choice("2) yours", &other, own));
+	fputs("Which edit do you want to undo? [1] ", stderr);
+	fflush(stderr);
+	if (fgets(answer, sizeof answer, stdin) == NULL)
+		fputc('\n', stderr);
+	if (strcmp(answer, "\n") == 0 || strcmp(answer, "1\n") == 0)
+		return EXIT_OK;
+	if (strcmp(answer, "2\n") != 0)
+		return command_fail(EXIT_FAILED, "nothing was changed; answer 1 or 2 to choose an edit");
+	/* The edit borrows from its reader, so the caller gets that one. */
+	const struct edit_reader unused = *reader;
+	*reader = other;
+	other = unused;
+	revert->edit = own;
 	return EXIT_OK;
 }
 
@@ -257,6 +308,8 @@ enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
 	TRY_EXIT(has_range ? edit_reader_range(reader, edit->first, edit->last, edit) : select_newest(revert, reader));
 	if (reader->is_unsupported)
 		return edit_reader_fail_unsupported();
+	if (edit->count != 0 && trees_asks_first(revert->invocation))
+		TRY_EXIT(select_offer_own(revert, reader));
 	if (edit->first != 0 && edit->first <= reader->history_start.revision)
 		return select_fail_compacted(revert);
 	if (edit->count != 0)

@@ -7,7 +7,8 @@
 
 /* Parses --edit into the first and last revision of an edit. EXIT_USAGE. */
 enum cli_exit undo_parse_range(const char *text, struct edit *edit) MUST_USE;
-/* Reads revert->edit: the parsed range if there is one, and otherwise the newest edit. It borrows from the reader. */
+/* Reads revert->edit: the parsed range if there is one, and otherwise the newest edit. On a terminal, the
+ * user may choose their own instead. The edit borrows from the reader. */
 enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader) MUST_USE;
 /* Warns if the range in --edit begins or ends inside an edit. */
 enum cli_exit undo_warn_of_fragment(const struct revert *revert) MUST_USE;

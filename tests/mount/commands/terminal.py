@@ -11,9 +11,10 @@ from lib.harness import BUILDDIR, expect, scaled
 SECONDS = 30
 
 
-def typed(node, *words, answer="", status=0, meanwhile=lambda: None):
+def typed(node, *words, answer="", status=0, meanwhile=lambda: None, choice=""):
     """Returns everything that is shown. The answer is typed when the question appears. Without an answer, there must be
-    no question. A list has one answer for each question. meanwhile() runs before each answer."""
+    no question. A list has one answer for each question. meanwhile() runs before each answer. The choice is typed
+    if a numbered list is offered."""
     here, there = pty.openpty()
     command = [BUILDDIR / "etcfs", "--data-dir", node.data, *words]
     process = subprocess.Popen([str(word) for word in command], stdin=there, stdout=there, stderr=there,
@@ -23,6 +24,8 @@ def typed(node, *words, answer="", status=0, meanwhile=lambda: None):
     try:
         while more := _read(here):
             shown += more
+            if shown.endswith(b"? [1] "):
+                os.write(here, f"{choice}\n".encode())
             if answer and shown.endswith((b"[y/N] ", b"[yes/no] ")):
                 meanwhile()
                 os.write(here, f"{next(answers)}\n".encode())

@@ -194,13 +194,18 @@ def an_edit_needs_no_option_unless_a_file_has_its_name(team):
 def the_question_points_to_the_callers_own_edit(team):
     team.begin(SMALL)
     team[1].etcfs("del", f"{team.key}/f")
-    expect("your own" not in typed(team[1], "undo", team.key, answer="n", status=1), "it is the newest one")
+    expect("yours" not in typed(team[1], "undo", team.key, answer="n", status=1), "it is the newest one")
     team.edit("rm sub/h")
     sh(f"rm {team[2].mount}{team.key}/g")
-    said = typed(team[1], "undo", team.key, answer="n", status=1)
-    advice = re.search(r"your own .* run: etcfs undo (.*)\nUndo edit \d+ by root.* on n2\? ", said)
-    expect(advice, said)
-    expect("undid edit" in team.undo(*advice[1].split()) and set(snapshot(team.top)) == {".", "f", "sub"}, "only f")
+    for choice in ("", "1"):
+        said = typed(team[1], "undo", team.key, choice=choice, answer="n", status=1)
+        expect(re.search(r"(?s)1\) newest, 1 file.* n2 .*2\) yours, 1 file.* n1 .* on n2 \(1 file\)\? ", said), said)
+    for choice in ("y", "\x04"):
+        typed(team[1], "undo", team.key, choice=choice, status=1)
+    advice = re.search("your own .* run: etcfs undo (.*)", typed(team[1], "undo", "--dry-run", team.key))
+    expect(f"added {team.key}/f" in team.undo("--dry-run", *advice[1].split()), "a dry run names the command")
+    said = typed(team[1], "undo", team.key, choice="2", answer="y")
+    expect("undid edit" in said and set(snapshot(team.top)) == {".", "f", "sub"}, said)
 
 
 def it_commits_only_if_the_files_are_as_shown(team):
@@ -229,6 +234,7 @@ def other_questions_do_not_cover_later_changes_either(team):
 
 
 def mistaken_commands_get_advice(team):
+    team.begin(SMALL)
     for word, meant in (("revert", "undo"), ("rollback", "undo"), ("history", "log")):
         expect(f"did you mean {meant}?" in team[1].etcfs(word, status=2), word)
     _expect_refused(team, [], "specify a PATH", status=2)
@@ -236,7 +242,6 @@ def mistaken_commands_get_advice(team):
         _expect_refused(team, [f"--edit={text}"], "invalid --edit", status=2)
     _expect_refused(team, ["--edit", "9" * 30], "in the future")
     _expect_refused(team, ["/never"], "no edit of /never", status=3)
-    team.begin(SMALL)
     whole = team.edit("sed -i 1d f g")
     for part in (*whole.split("-"), whole):
         said = team.undo("--dry-run", "--edit", part, status=None)
