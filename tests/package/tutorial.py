@@ -46,8 +46,10 @@ def use_the_mount(site):
 
 def undo_a_change(site):
     log, undo, read = PAGE.take("Undo a change")
-    for item, answers, words in ((log, [], ("(before: ", "changed  /motd")), (undo, ["y"], ("+Back at noon.",))):
-        said = site[item.machine].answer(f"NO_COLOR=1 {item.text}", answers, "[y/N] ")
+    # After the README's example, n2 has an edit of its own, so undo first asks which one is meant.
+    replies = ["1", "y"] if " n2 " in site[log.machine].run(log.text) else ["y"]
+    for item, answers, words in ((log, [], ("(before: ", "changed  /motd")), (undo, replies, ("+Back at noon.",))):
+        said = site[item.machine].answer(f"NO_COLOR=1 {item.text}", answers, "] ")
         expect(all(word in said and word in item.output for word in words), f"both have {words}: {item}\n{said}")
     run_item(site, read, read.output)
 
