@@ -13,6 +13,7 @@ from lib import former
 from lib.harness import expect, load, save, scaled, sh, until
 from lib.runner import Group, after, run_groups
 from manual import TOP
+from recipes import wait_for
 from test_packages_long import PATIENCE, READY_SECONDS, built, repack, runs_the_installed_program
 
 EXAMPLE = TOP / "packaging/ansible"
@@ -29,6 +30,12 @@ pipelining = true
 control_path_dir = {folder}
 ssh_args = -F /dev/null -i {folder}/key -o IdentitiesOnly=yes -o UserKnownHostsFile={folder}/known_hosts
     -o StrictHostKeyChecking=accept-new -o ControlMaster=auto -o ControlPersist=60s
+"""
+APP = """[Service]
+User=app
+RuntimeDirectory=app
+ExecStart=/bin/sleep infinity
+ExecReload=/bin/cp /etc.d/private/conf /run/app/conf
 """
 
 
@@ -91,6 +98,12 @@ def wait_served(machines, text):
     for machine in machines:
         until(lambda machine=machine: machine.run("curl --silent http://127.0.0.1:8080", None) == text, READY_SECONDS,
               f"{machine.name} serves {text}")
+
+
+def expect_app_reloaded(site, text):
+    site[1].run(f"echo {text} >/etc.d/private/conf")
+    for machine in site.machines:
+        wait_for(machine, "cat /run/app/conf", text)
 
 
 def wait_voters(site):
@@ -168,6 +181,29 @@ def a_path_may_have_another_source_and_more_options(site):
 
 
 @after(an_observer_is_added_later)
+def a_service_reads_its_private_file_although_its_ids_differ(site):
+    for uid, machine in enumerate(site.machines, 501):
+        save(machine / "etc/systemd/system/app.service", APP)
+        machine.run(f"useradd --system --uid {uid} app && systemctl start app")
+    site[1].run("mkdir /etc.d/private && cd /etc.d/private && echo first >conf && chown app conf && chmod 600 conf")
+    save(site.controller / "services.json", json.dumps({
+        "etcfs_profiles": {"web": ["/nginx", "/private"]},
+        "etcfs_services": [{"unit": "app", "path": "/private", "check": "! grep typo /etc.d/private/conf"}]}))
+    site.play("--check --limit n1 -e @services.json")
+    expect(not json.loads(site[1].run("etcfs service --json"))["services"], "check mode adds no service")
+    expect(changed(said := site.play("-e @services.json")) == {"n1", "n2", "n3", "n4"}, said)
+    expect(not changed(said := site.play("-e @services.json")), said)
+    expect_app_reloaded(site, "second")
+    owners = [int(machine.run("stat -c %u /etc.d/private/conf")) for machine in site.machines]
+    expect(owners == [501, 502, 503, 504], f"the file belongs to {owners}")
+    site[1].run("echo a typo >/etc.d/private/conf")
+    for machine in site.machines:
+        wait_for(machine, "journalctl -u etcfs-reload@app", "a typo")
+        expect(machine.run("cat /run/app/conf") == "second\n", f"the check has prevented the reload on {machine.name}")
+    expect_app_reloaded(site, "corrected")
+
+
+@after(an_observer_is_added_later)
 def a_bad_package_reaches_only_one_node(site):
     site.package = repack(site.original, site.folder, "1.1", "#!/bin/sh\nexit 1\n")
     for _ in range(2):
@@ -175,7 +211,7 @@ def a_bad_package_reaches_only_one_node(site):
         expect(versions(site).count("1.1") == 1, f"the versions are {versions(site)}")
 
 
-@after(an_observer_is_added_later)
+@after(a_service_reads_its_private_file_although_its_ids_differ)
 def an_upgrade_keeps_the_mounts_despite_a_held_file(site):
     save(site[2] / "etc/nginx/conf.d/broken.conf", "nonsense")
     until(lambda: re.search("held_files|check_failed", site[1].run("etcfs health", None)), READY_SECONDS, "it is held")
@@ -194,6 +230,7 @@ def an_upgrade_keeps_the_mounts_despite_a_held_file(site):
         reader.communicate("\n", scaled(READY_SECONDS))
         expect("edited" in load(site.folder / f"{machine.name}.read"), f"the file on {machine.name} stayed open")
     (site[2] / "etc/nginx/conf.d/broken.conf").unlink()
+    expect_app_reloaded(site, "upgraded")
 
 
 @after(an_upgrade_keeps_the_mounts_despite_a_held_file)
@@ -250,7 +287,7 @@ def make_crash_at_reload(site, machine):
 def an_upgrade_recovers_if_the_old_daemon_crashes(site):
     site.observers, site.package = True, repack(site.original, site.folder, "0.4.0",
                                                 (former.programs(former.FOURTH) / "etcfsd").read_bytes())
-    site.play("-e etcfs_preset=")  # that daemon does not know the preset's read mode
+    site.play("-e etcfs_preset= -e etcfs_owners=")  # That daemon rejects the settings that these would write.
     programs = make_crash_at_reload(site, site[4])
     site.package = repack(site.original, site.folder, "2.0")
     said = site.play("--verbose --limit n4 -e etcfs_preset=")
@@ -268,7 +305,8 @@ def an_upgrade_recovers_if_the_old_daemon_crashes(site):
 if __name__ == "__main__":
     run_groups(Group(Hosts, no_cluster_is_created_with_limit_or_check, one_command_makes_a_cluster_with_a_synced_nginx,
                      a_node_without_the_preset_fails_the_play, a_second_run_changes_nothing, an_observer_is_added_later,
-                     a_path_may_have_another_source_and_more_options, a_bad_package_reaches_only_one_node,
+                     a_path_may_have_another_source_and_more_options,
+                     a_service_reads_its_private_file_although_its_ids_differ, a_bad_package_reaches_only_one_node,
                      an_upgrade_keeps_the_mounts_despite_a_held_file, no_node_is_upgraded_while_a_voter_is_down,
                      a_rebuilt_member_rejoins_only_on_request, a_rebuilt_first_member_creates_no_second_cluster),
                Group(Hosts, an_upgrade_recovers_if_the_old_daemon_crashes),
