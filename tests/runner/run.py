@@ -74,11 +74,12 @@ class Run:
         log = path.with_suffix(".log").absolute()
         log.parent.mkdir(parents=True, exist_ok=True)
         log.unlink(missing_ok=True)
+        began = time.monotonic()
         with open(log, "ab") as file:
             # In a process group of its own, the test gets no Ctrl-C, which would interrupt its cleanup after stop().
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, process_group=0,
                                        env={**os.environ, "TEST_TIER": self.tiers.get(test, "")})
-        self.running[process.pid] = process, test, log, time.monotonic()
+        self.running[process.pid] = process, test, log, began
         if self.is_stopped:  # during this start
             self.stop()
 
