@@ -227,16 +227,6 @@ static bool read_bool(const struct json_place *place)
 	return true;
 }
 
-static bool read_real(const struct json_place *place)
-{
-	double real = json_number_value(place->value);
-	if (place->field->type == PROTOBUF_C_TYPE_DOUBLE)
-		*(double *)place->to = real;
-	else
-		*(float *)place->to = (float)real;
-	return json_is_number(place->value);
-}
-
 static bool read_scalar(struct json_reader *reader, const struct json_place *place)
 {
 	switch (place->field->type) {
@@ -254,9 +244,6 @@ static bool read_scalar(struct json_reader *reader, const struct json_place *pla
 	case PROTOBUF_C_TYPE_UINT64:
 	case PROTOBUF_C_TYPE_FIXED64:
 		return read_whole(place->value, 64, false, place->to);
-	case PROTOBUF_C_TYPE_FLOAT:
-	case PROTOBUF_C_TYPE_DOUBLE:
-		return read_real(place);
 	case PROTOBUF_C_TYPE_BOOL:
 		return read_bool(place);
 	case PROTOBUF_C_TYPE_ENUM:
@@ -265,6 +252,9 @@ static bool read_scalar(struct json_reader *reader, const struct json_place *pla
 		return read_string(reader, place);
 	case PROTOBUF_C_TYPE_BYTES:
 		return read_bytes(reader, place);
+	case PROTOBUF_C_TYPE_FLOAT:
+	case PROTOBUF_C_TYPE_DOUBLE:
+		return false; /* No message has such a field. */
 	case PROTOBUF_C_TYPE_MESSAGE:
 		break;
 	}
