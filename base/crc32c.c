@@ -18,12 +18,13 @@ static void crc32c_table_init(void)
 	}
 }
 
-static uint32_t crc32c_by_table(uint32_t crc, struct bytes bytes)
+uint32_t crc32c_by_table(uint32_t crc, struct bytes bytes)
 {
 	pthread_once(&crc32c_once, crc32c_table_init);
+	crc = ~crc;
 	for (size_t i = 0; i < bytes.size; i++)
 		crc = crc >> 8 ^ crc32c_table[(crc ^ bytes.data[i]) & 0xff];
-	return crc;
+	return ~crc;
 }
 
 #if defined(__x86_64__)
@@ -68,7 +69,7 @@ uint32_t crc32c(uint32_t crc, struct bytes bytes)
 	if (CRC32C_IS_SUPPORTED)
 		return ~crc32c_by_instruction(~crc, bytes);
 #endif
-	return ~crc32c_by_table(~crc, bytes);
+	return crc32c_by_table(crc, bytes);
 }
 
 /* The product of two polynomials, modulo the checksum's own. */

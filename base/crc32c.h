@@ -10,3 +10,5 @@
 uint32_t crc32c(uint32_t crc, struct bytes bytes);
 /* The checksum of two pieces in a row, from the checksum of each. */
 uint32_t crc32c_join(uint32_t first, uint32_t second, uint64_t second_size);
+/* What crc32c() calls on processors without the instruction. It is public so that every machine can test it. */
+uint32_t crc32c_by_table(uint32_t crc, struct bytes bytes);

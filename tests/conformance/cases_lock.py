@@ -61,6 +61,13 @@ def one_is_elected(s):
     s.call("Election.Resign", leader=leader)
 
 
+def a_leader_campaigns_again_with_another_value(s):
+    s.grant(600, ID)
+    for value in ("one", "two"):
+        s.call("Election.Campaign", name="post", lease=ID, value=value)
+        s.call("Election.Leader", name="post")
+
+
 def elections_that_cannot_be(s):
     s.call("Election.Leader", name="post")
     s.call("Election.Campaign", name="post", lease=ID, value="one")

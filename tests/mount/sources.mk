@@ -74,9 +74,11 @@ MOUNT_TESTS_ALONE = \
 # Edge cases, rare failures, whole matrices and soak tests.
 MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/commands/test_bind_mounts.py \
+	tests/mount/commands/test_local_failures.py \
 	tests/mount/commands/test_new_options.py \
 	tests/mount/commands/test_own_mount.py \
 	tests/mount/commands/test_path_spellings.py \
+	tests/mount/commands/test_prompts.py \
 	tests/mount/commands/test_sandbox.py \
 	tests/mount/commands/test_service.py \
 	tests/mount/commands/test_waiting_commands.py \

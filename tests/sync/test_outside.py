@@ -125,6 +125,13 @@ def ssh_keys_stay_on_their_machine(site):
         a.sync("push --yes /etc/app")  # a key that was shared on purpose can be replaced
 
 
+def an_ssh_key_in_pem_format_is_recognized_by_its_public_key(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; cd {CONF}; for key in deploy tls; do {KEYGEN} ecdsa -m PEM -f $key; done; rm tls.pub")
+        _says(a.sh(f"{ADD} --yes"), "deploy is not synced")
+        expect((site[1] / "app/tls").exists() and not (site[1] / "app/deploy").exists(), "only the TLS key is shared")
+
+
 def a_skipped_key_does_not_hide_the_deletion_of_all_files(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; {KEYGEN} ed25519 -f {CONF}/deploy; {ADD} --yes; rm {CONF}/main {CONF}/other")

@@ -68,6 +68,16 @@ def a_warning_stays_until_each_author_has_saved_again(cluster):
         _wait_findings(cluster)
 
 
+def an_abort_does_not_write_through_a_hard_link(cluster):
+    with _syncing(cluster, [], ASK):
+        good = load(cluster[1] / "app/main")
+        sh("echo unrelated >outside && ln -f outside app/main", cwd=cluster[1].mount)
+        _wait_state(cluster, "approval")
+        _rollout(cluster, "abort --yes /app")
+        texts = [load(cluster[2] / name) for name in ("app/main", "outside")]
+        expect(texts == [good, "unrelated\n"], f"only the file of the rollout is reverted: {texts}")
+
+
 def an_abort_acknowledges_only_the_askers_changes(cluster):
     with _syncing(cluster, [], ASK):
         _save(cluster, BERT, "main", "1")

@@ -51,7 +51,7 @@ def fill(node):
     """Makes something of each kind that a cluster can keep."""
     sh("mkdir -p site/empty && echo one > site/a && ln site/a site/b && ln -s a site/c && chmod 640 site/a"
        " && setfattr -n user.note -v kept site/a && setfacl -m u:33:r site/a && chown -R 33:33 site"
-       " && head -c 300000 /dev/urandom > large && mkfifo pipe", cwd=node.mount)
+       " && seq 130000 > large && tac large > reversed && mkfifo pipe", cwd=node.mount)
     lease = ask(node, "lease/grant", TTL=3600)["ID"]
     ask(node, "kv/put", key=b"no/file", value=b"of a client", lease=lease)
     for path, fields in (("user/add", {"name": "root", "password": PASSWORD}), ("role/add", {"name": "root"}),
@@ -241,9 +241,27 @@ def a_snapshot_for_etcd_keeps_the_owners_of_directories(_):
             expect("permission denied" in sh(put + """'{"key": "L2FwcC9uZXc="}'"""), "the user adds no /app/new")
 
 
+def a_snapshot_for_etcd_keeps_all_roles_of_a_user(_):
+    with Cluster(1) as single:
+        node, roles = single[1], ["web", "db", "mail"]
+        ask(node, "auth/user/add", name="anna")
+        for role in roles:
+            ask(node, "auth/role/add", name=role)
+            ask(node, "auth/user/grant", user="anna", role=role)
+        node.options["restore"] = single.folder / "snapshot"
+        node.etcfs("backup", "--etcd", node.options["restore"])
+        node.stop()
+        node.forget()
+        node.start().wait_ready(JOIN_SECONDS)
+        ask(node, "auth/user/revoke", name="anna", role="mail")
+        anna = ask(node, "auth/user/get", name="anna")
+        expect(anna["roles"] == ["db", "web"], anna)
+
+
 if __name__ == "__main__":
     run(Cluster(3), a_lost_cluster_begins_again_with_everything, a_node_of_the_lost_cluster_is_kept_out,
         a_later_start_needs_no_backup, an_interrupted_restore_is_done_again_or_refused,
         a_passphrase_is_only_for_encrypted_backups, what_roles_protected_is_closed,
         a_server_with_users_asks_for_a_login, a_snapshot_for_etcd_keeps_the_owners_of_directories,
+        a_snapshot_for_etcd_keeps_all_roles_of_a_user,
         needs=["setfattr", "setfacl", "curl"], essential=[a_lost_cluster_begins_again_with_everything])

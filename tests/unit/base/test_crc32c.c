@@ -41,6 +41,7 @@ static void every_size_at_every_address_gives_the_value_of_the_definition(void *
 		uint32_t expected = 4711;
 		for (size_t size = 0; start + size < sizeof data; size++) {
 			assert_int_equal(crc32c(4711, bytes_of(data + start, size)), expected);
+			assert_int_equal(crc32c_by_table(4711, bytes_of(data + start, size)), expected);
 			expected = bit_by_bit(expected, data[start + size]);
 		}
 	}

@@ -83,6 +83,22 @@ static struct bytes decoded(const char *text, uint8_t *room)
 
 /* ---- cases ---- */
 
+static void a_certificate_can_stand_for_the_public_key(void **state)
+{
+	uint8_t signature[SIGN_BYTES_MAX];
+	make_pair("ES256");
+	assert_int_equal(system("openssl req -x509 -key private -subj /CN=tokens -out other"), 0);
+	struct sign_key *certified = key_of("ES256", "other", NULL);
+	for (int is_stranger = 0; is_stranger <= 1; is_stranger++) {
+		struct sign_key *signer = key_of("ES256", "public", "private");
+		size_t size = sign_with_key(signer, MESSAGE, signature);
+		assert_int_equal(sign_is_by_key(certified, MESSAGE, bytes_of(signature, size)), !is_stranger);
+		sign_key_free(signer);
+		make_pair("ES256");
+	}
+	sign_key_free(certified);
+}
+
 static void each_method_signs_and_verifies(void **state)
 {
 	static const struct {
@@ -168,6 +184,7 @@ static void a_secret_seals(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_certificate_can_stand_for_the_public_key),
 	    cmocka_unit_test(each_method_signs_and_verifies),
 	    cmocka_unit_test(examples_of_the_standards_hold),
 	    cmocka_unit_test(wrong_files_are_named),

@@ -2,6 +2,7 @@
 /* Commands other than transactions: sessions, compaction, configurations, time. */
 #include "base/buffer.h"
 #include "base/limits.h"
+#include "store/txn/session.h"
 #include "tests/unit/store/fixture.h"
 
 /* ---- sessions ---- */
@@ -69,6 +70,19 @@ static void a_newer_session_of_the_member_ends_the_older_one(void **state)
 	assert_int_equal(fixture_put(f, "/a", ""), ERR_OK);
 	say_as(f, other, 1, 1);
 	assert_int_equal(fixture_put(f, "/b", ""), ERR_OK);
+}
+
+/* All members must drop the same session, or they would apply different commands. */
+static void a_full_table_drops_only_the_oldest_session(void **state)
+{
+	struct fixture *f = *state;
+	uint64_t oldest = open_session(f, 2, 10), second = open_session(f, 1, 10);
+	for (uint64_t member = 3; member <= SESSIONS_MAX + 1; member++)
+		open_session(f, member, 10);
+	say_as(f, oldest, 1, 1);
+	assert_int_equal(fixture_put(f, "/a", ""), ERR_STALE_SESSION);
+	say_as(f, second, 1, 1);
+	assert_int_equal(fixture_put(f, "/a", ""), ERR_OK);
 }
 
 static void what_was_answered_is_forgotten_and_never_applied_again(void **state)
@@ -292,6 +306,7 @@ int main(void)
 	    FIXTURE_TEST(a_repeated_proposal_has_the_first_ones_outcome_and_no_effect),
 	    FIXTURE_TEST(refusals_are_remembered_too),
 	    FIXTURE_TEST(a_newer_session_of_the_member_ends_the_older_one),
+	    FIXTURE_TEST(a_full_table_drops_only_the_oldest_session),
 	    FIXTURE_TEST(what_was_answered_is_forgotten_and_never_applied_again),
 	    FIXTURE_TEST(sessions_outlive_a_restart),
 	    FIXTURE_TEST(a_floor_that_leaps_does_no_harm),
