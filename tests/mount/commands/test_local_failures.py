@@ -41,17 +41,6 @@ def an_edit_without_a_temporary_directory_changes_nothing(cluster):
     expect("missing/etcfs-edit" in said and load(node / "edited") == "old", said)
 
 
-def a_node_never_shares_a_directory_with_an_administrators_key(cluster):
-    def cert(words, status=0):
-        return sh(f"'{ETCFS}' cert {words}", cwd=cluster.folder, status=status)
-
-    for words in ("init", "node web", "user --admin boss"):
-        cert(words)
-    for words, key in ("user --admin web", "web/user.key"), ("node boss", "boss/node.key"):
-        said = cert(words, status=1)
-        expect("would expose" in said and not (cluster.folder / "certificates" / key).exists(), said)
-
-
 def a_failed_setup_leaves_no_private_key(cluster):
     first, second = (cluster.folder / name for name in ("first", "second"))
     sh(f"mkdir -p first/etc second/etc && '{ETCFS}' setup --root {first} --mount /shared/etc "

@@ -102,11 +102,23 @@ def account_files_on_the_mount_grant_nothing(site):
         _expect_locked_out(node, path, "cannot be used")
 
 
+def the_initial_setting_does_not_lock_out_existing_owners(site):
+    node = site[1]
+    _secret(node, "key", "chown bind")
+    node.stop()
+    node.options["initial_owners"] = "1-999"
+    node.ensure_running()
+    until(lambda: "--initial-owners was ignored" in node.etcfs("status", status=None), READY_SECONDS,
+          "the status explains it")
+    expect_readers(node, "app/key", ["bind"])
+
+
 if __name__ == "__main__":
     run_groups(Group(Machines(3, ["/app"], initial_owners="1-999"), every_way_agrees_on_every_machine,
                      a_service_creates_files_under_its_name, trees_and_backups_keep_the_names,
                      a_missing_name_survives_an_edit_and_works_once_it_exists,
                      a_container_keeps_an_id_outside_the_ranges, colliding_names_are_locked_out_and_reported),
                Group(Machines(1, initial_owners="1-999"), account_files_on_the_mount_grant_nothing),
+               Group(Machines(1), the_initial_setting_does_not_lock_out_existing_owners),
                needs=["useradd", "setfacl", "curl"], prepare=share_mounts,
                essential=[every_way_agrees_on_every_machine, a_missing_name_survives_an_edit_and_works_once_it_exists])

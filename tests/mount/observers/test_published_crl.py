@@ -64,6 +64,9 @@ def the_file_is_repaired(cluster):
                    lambda: save(n1 / CRL, "nonsense"), lambda: n1.etcfs("del", f"/{CRL}")):
         damage()
         wait_published(n1, newest)
+    sh(f"echo unrelated >linked && ln -f linked {CRL}", cwd=n1.mount)
+    wait_published(n1, newest)
+    expect(load(n1 / "linked") == "unrelated\n", "the repair does not write through a hard link")
     cluster.add_profile("later", "/other")
     until(lambda: f"profile later: /{CRL}" in n1.etcfs("log"), READY_SECONDS, "a new profile gets the list")
 

@@ -66,6 +66,55 @@ static void without_history_only_the_newest_records_are_there(void **state)
 	assert_int_equal(all.parts[DUMP_CHANGES], fixture_revision(f) - 1);
 }
 
+/* Deletes a row of the change log or a content behind the store's back, or replaces it if `with` is not empty. */
+static void damage(struct fixture *f, struct bytes row, struct bytes with)
+{
+	struct kv_view *view = kv_view_open(f->kv);
+	struct batch batch;
+	batch_init(&batch);
+	batch_reset(&batch, view);
+	if (with.size != 0)
+		batch_put_bytes(&batch, FAMILY_CHANGES, row, with);
+	else
+		batch_delete_row(&batch, FAMILY_CHANGES, row);
+	assert_int_equal(database_write(view->database, batch.writes), ERR_OK);
+	batch_fini(&batch);
+	kv_view_close(view);
+	assert_int_equal(fixture_put(f, "/later", ""), ERR_OK); /* Only a new view sees the damage. */
+}
+
+static void a_missing_content_fails_the_backup(void **state)
+{
+	struct fixture *f = *state;
+	struct dump_row row;
+	enum err err;
+	if (fixture_version < KV_CLUSTER_FOLDERS)
+		fixture_raise(f, KV_CLUSTER_FOLDERS);
+	put_large(f, "/a", 'a');
+	damage(f, layout_content(fixture_get(f, "/a").content, &f->arena), BYTES_NONE);
+	struct kv_view *view = kv_view_open(f->kv);
+	struct dump *dump = dump_open(view, false);
+	kv_view_close(view);
+	do
+		err = dump_next(dump, &row);
+	while (err == ERR_OK);
+	dump_close(dump);
+	assert_int_equal(err, ERR_CORRUPT);
+}
+
+static void a_damaged_change_is_not_taken_for_the_end_of_the_history(void **state)
+{
+	struct fixture *f = *state;
+	struct kv_change change;
+	assert_int_equal(fixture_put(f, "/a", ""), ERR_OK);
+	int64_t revision = fixture_revision(f);
+	damage(f, layout_change(revision, &f->arena), B("\xff"));
+	struct kv_view *view = kv_view_open(f->kv);
+	enum err err = fixture_change_from(view, revision, &f->arena, &change);
+	kv_view_close(view);
+	assert_int_equal(err, ERR_CORRUPT);
+}
+
 static void a_new_store_has_a_state(void **state)
 {
 	struct counts counts = count_rows(*state, false);
@@ -130,6 +179,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(without_history_only_the_newest_records_are_there),
+	    FIXTURE_TEST(a_missing_content_fails_the_backup),
+	    FIXTURE_TEST(a_damaged_change_is_not_taken_for_the_end_of_the_history),
 	    FIXTURE_TEST(a_new_store_has_a_state),
 	    FIXTURE_TEST(the_first_row_summarizes_the_state),
 	    FIXTURE_TEST(rows_are_those_of_the_view),
