@@ -43,6 +43,18 @@ static void write_pair(EVP_PKEY *pair)
 	EVP_PKEY_free(pair);
 }
 
+static void write_certificate(EVP_PKEY *pair, const char *path)
+{
+	FILE *file = fopen(path, "w");
+	X509 *certificate = X509_new();
+	X509_gmtime_adj(X509_getm_notBefore(certificate), 0);
+	X509_gmtime_adj(X509_getm_notAfter(certificate), 60);
+	assert_true(X509_set_pubkey(certificate, pair) == 1 && X509_sign(certificate, pair, EVP_sha256()) > 0);
+	assert_int_equal(PEM_write_X509(file, certificate), 1);
+	X509_free(certificate);
+	fclose(file);
+}
+
 static void make_pair(const char *method)
 {
 	if (method[0] == 'R' || method[0] == 'P')
@@ -86,8 +98,9 @@ static struct bytes decoded(const char *text, uint8_t *room)
 static void a_certificate_can_stand_for_the_public_key(void **state)
 {
 	uint8_t signature[SIGN_BYTES_MAX];
-	make_pair("ES256");
-	assert_int_equal(system("openssl req -x509 -key private -subj /CN=tokens -out other"), 0);
+	EVP_PKEY *pair = EVP_EC_gen("P-256");
+	write_certificate(pair, "other");
+	write_pair(pair);
 	struct sign_key *certified = key_of("ES256", "other", NULL);
 	for (int is_stranger = 0; is_stranger <= 1; is_stranger++) {
 		struct sign_key *signer = key_of("ES256", "public", "private");
