@@ -27,7 +27,7 @@ GIT = ["git", "-c", "safe.directory=*", "-C", str(SOURCE)]  # The clone may belo
 PROGRAMS = ("etcfsd", "etcfs")
 # Only what the two programs need: automake makes generated files for `all` alone.
 RULE = "include Makefile\nprograms: $(BUILT_SOURCES)\n\t$(MAKE) etcfsd etcfs\n"
-BUILD = ["mkdir -p build-aux build", "autoreconf --install", "cd build && ../configure --quiet CFLAGS='-O1 -g0'",
+BUILD = ["mkdir -p build-aux build", "autoreconf --install", "cd build && ../configure --quiet CFLAGS='-O0 -g0'",
          f"cd build && make --no-print-directory -j{os.cpu_count()} -f programs.mk programs"]
 
 

@@ -41,12 +41,12 @@ NEEDED = $(shell $(PYTHON) $(srcdir)/tests/runner/needs.py --source $(srcdir) --
 check-am: check_PROGRAMS = $(if $(strip $(TESTS)),$(NEEDED),$(BUILDABLE))
 check-am: check_LIBRARIES =
 
-# Building a quick unit test takes longer than running it, so its own source file is not optimized. The code under test
-# comes from the same libraries as the product's.
-QUICK_UNIT_TESTS = $(filter tests/unit/%,$(QUICK_TESTS))
+# Building a unit test usually takes longer than running it, so its own source file is not optimized. The code under
+# test comes from the same libraries as the product's.
+ALL_UNIT_TESTS = $(filter tests/unit/%,$(BUILDABLE))
 if !SANITIZE
-$(addsuffix .o,$(QUICK_UNIT_TESTS)): private CFLAGS += -O0 -U_FORTIFY_SOURCE
-$(QUICK_UNIT_TESTS): private AM_LDFLAGS += $(UNIT_LINKER)
+$(addsuffix .o,$(ALL_UNIT_TESTS)): private CFLAGS += -O0 -U_FORTIFY_SOURCE
+$(ALL_UNIT_TESTS): private AM_LDFLAGS += $(UNIT_LINKER)
 endif
 
 .PHONY: test-programs
@@ -81,10 +81,10 @@ check-long: test-programs
 	@TEST_PART='$(if $(SHARD),$(strip $(call shard_column,4)))' $(MAKE) $(AM_MAKEFLAGS) check $(LONG_TIER) \
 		TESTS_PER_CORE=1
 
-# With sanitizers, gcc gives false warnings. Their reports need only line numbers (-g1), which saves compile time.
+# With sanitizers, gcc gives false warnings. -Og and -g1 save compile time; the reports still have line numbers.
 sanitize-build:
 	$(MKDIR_P) sanitize
-	test -f sanitize/Makefile || (cd sanitize && $(abs_top_srcdir)/configure --quiet CC='$(CC)' CFLAGS='-O1 -g1' \
+	test -f sanitize/Makefile || (cd sanitize && $(abs_top_srcdir)/configure --quiet CC='$(CC)' CFLAGS='-Og -g1' \
 		--enable-sanitize=address,undefined --disable-werror)
 
 CHECK_SANITIZED = ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C sanitize $(AM_MAKEFLAGS) check TESTS_PER_CORE=2
