@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "replica/repair/repair.h"
+#include "store/raftlog/raftlog.h"
 #include "tests/unit/replica/cluster.h"
 #include "tests/unit/store/damage.h"
 #include "tests/unit/unit.h"
@@ -24,13 +25,12 @@ enum { STATUS_FATAL = 1 /* of log_fatal() */, STATUS_PUT, STATUS_REFUSED };
 /* Writes to this log wait. */
 static struct raftlog *_Atomic held_log;
 
-void __real_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
-void __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch);
-void __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch)
+__typeof__(raftlog_write) __real_raftlog_write, __wrap_raftlog_write;
+bool __wrap_raftlog_write(struct raftlog *log, const struct raftlog_batch *batch)
 {
 	while (log == atomic_load(&held_log))
 		poll(NULL, 0, HOLD_LOOK_MS);
-	__real_raftlog_write(log, batch);
+	return __real_raftlog_write(log, batch);
 }
 
 /* The states are compared only while this is set, and then by a clock that runs faster. */
