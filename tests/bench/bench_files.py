@@ -27,6 +27,7 @@ WRITERS = (1, 16, 64)
 EVENTS = 300  # in each turn
 PROJECT_FILES, TREE_FILES = 1000, 300
 MODES = {"etcfs": {}, "`--read-leases=false`": {"read_leases": "false"}, "`--reads=local`": {"reads": "local"}}
+AT_LEADER, AS_ROOT = "etcfs, at the leader", "etcfs, as root"
 READ_SECONDS, LEASE_PAUSE_SECONDS = 0.2, 0.02
 LARGE_FILES, LARGE_BYTES = 4, 15 << 20
 _numbers = itertools.count()
@@ -133,13 +134,16 @@ def latency_of_events(options):
 # ---- reads ----
 
 def reads(options):
+    """Each row has its own cluster. Otherwise, a second node would have the row's files in its cache, and the cost of
+    invalidating them would slow down only that row."""
     files = PROJECT_FILES // options.divisor
     with contextlib.ExitStack() as stack:
-        modes = {**MODES, **({"the former build": {"program": options.former / "etcfsd"}} if options.former else {})}
+        former = {"the former build": {"program": options.former / "etcfsd"}} if options.former else {}
+        modes = {**MODES, **former, AT_LEADER: {}, AS_ROOT: {}}
         clusters = {name: stack.enter_context(in_use(installed=True, **more)) for name, more in modes.items()}
         project = make_project(stack.enter_context(tmpfs()) / "project", files)
         rows = {name: (follower_with(cluster, project) / "project", ()) for name, cluster in clusters.items()}
-        rows = {"tmpfs": (project, ()), **rows}
+        rows = {"tmpfs": (project, ()), **rows, AT_LEADER: (clusters[AT_LEADER].leader() / "project", ())}
         if gluster.version():
             volume = stack.enter_context(gluster.Gluster())
             seconds_of(f"cp -r {project} . && chmod 755 ..", volume.mount, prefix=volume.prefix)
@@ -150,9 +154,8 @@ def reads(options):
         for name, (folder, prefix) in rows.items():
             rows[name] = folder, (*prefix, *AS_SERVICE)
             seconds_of(f'changes=$({GIT} status --short) && [ -z "$changes" ]', folder, prefix=rows[name][1])
-        rows["etcfs, at the leader"] = clusters["etcfs"].leader() / "project", AS_SERVICE
         # git lets root read the repository of the user who ran sudo.
-        rows["etcfs, as root"] = rows["etcfs"][0], ("env", f"SUDO_UID={project.stat().st_uid}")
+        rows[AS_ROOT] = rows[AS_ROOT][0], ("env", f"SUDO_UID={project.stat().st_uid}")
         table = Table("Reads", "at a follower", "`stat`, µs", "read, µs", "`ls -lR`, ms", "`git status`, ms",
                       "first `stat`, µs", "save, µs")
         results = by_turns(options.rounds, *(partial(_read, *place) for place in rows.values()))
