@@ -65,7 +65,7 @@ def random_change(chance):
 
 
 @contextlib.contextmanager
-def _as_nobody():
+def as_nobody():
     os.setresuid(NOBODY, NOBODY, 0)
     try:
         yield
@@ -107,7 +107,7 @@ class Eyes:
         return os.getxattr(f"{self.folder}/{name}", LIST)
 
     def by_nobody(self, name):
-        with _as_nobody():
+        with as_nobody():
             return os.access(name, os.R_OK, dir_fd=self.directory)
 
     def by_nobody_after_stat(self, name):
