@@ -79,11 +79,12 @@ def _read_ms(file, seconds=0):
 
 
 def _medians(rounds, sides, pause=0):
-    """The sides take turns. Each is called with the number of the round, and returns milliseconds."""
+    """The sides take turns. Each is called with the number of the round, and returns milliseconds. Every other round
+    runs backwards, so that no side is always first."""
     results = [[] for _ in sides]
     for number in range(rounds):
         time.sleep(pause)
-        for side, found in zip(sides, results):
+        for side, found in list(zip(sides, results))[::-1 if number % 2 else 1]:
             if not found or found[0] < SLOW_MS:
                 found.append(side(number))
     return [statistics.median(found) for found in results]
