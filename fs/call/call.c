@@ -58,6 +58,13 @@ static uint64_t call_deadline_ns(const struct call *call)
 	return fs_deadline_ns(fs, again && timeout_ms > CALL_FAILED_WAIT_MS ? CALL_FAILED_WAIT_MS : timeout_ms);
 }
 
+static bool call_is_read(const struct call *call)
+{
+	enum request_kind need = call->kind->need;
+	return need == REQUEST_READ || need == REQUEST_READ_AFTER_GETATTR || need == REQUEST_READ_ROOT ||
+	       call->kind->is_read;
+}
+
 struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kind)
 {
 	check(kind->size == 0 || kind->size >= sizeof(struct call));
@@ -69,7 +76,8 @@ struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kin
 		const struct fuse_ctx *context = fuse_req_ctx(req);
 		call->thread = context->pid;
 		call->caller = (struct caller){.kind = CALLER_PROGRAM, .uid = context->uid, .gid = context->gid};
-		call->caller = idmap_caller(&call->caller, NULL);
+		if (!call_is_read(call))
+			call->caller = idmap_caller(&call->caller, NULL);
 		if (kind->plan && context->uid == 0) /* now, while the thread waits for the answer */
 			call->caller.login = login_user_of(call->thread);
 		call->umask = context->umask;
@@ -81,6 +89,12 @@ struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kin
 	call->deadline_ns = call_deadline_ns(call);
 	atomic_fetch_add(&fs->calls, 1);
 	return call;
+}
+
+uint32_t call_stored_uid(const struct call *call)
+{
+	uint32_t uid = call->caller.uid;
+	return call_is_read(call) ? idmap_stored(&idmap_of_cluster, IDMAP_USER, uid) : uid;
 }
 
 static void call_unref(struct call *call)
@@ -154,13 +168,6 @@ static void call_unlist(struct call *call)
 {
 	if (timeouts_remove(call->fs->timeouts, call))
 		call_unref(call);
-}
-
-static bool call_is_read(const struct call *call)
-{
-	enum request_kind need = call->kind->need;
-	return need == REQUEST_READ || need == REQUEST_READ_AFTER_GETATTR || need == REQUEST_READ_ROOT ||
-	       call->kind->is_read;
 }
 
 /* A change that its plan has refused, such as the mkdir of a name that exists, is no save. */

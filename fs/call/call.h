@@ -52,7 +52,7 @@ enum {
 struct call_kind {
 	enum request_kind need;
 	bool is_leased; /* it reads only what a read lease covers of nodes[0], so that one replaces the barrier */
-	bool is_read;   /* with REQUEST_NO_BARRIER: the metrics count it as a read, like a REQUEST_READ */
+	bool is_read;   /* with REQUEST_NO_BARRIER: it counts as a read, like a REQUEST_READ */
 	/* An operation with arguments or findings of its own keeps them in a struct that begins with the call: this is
 	 * its size. 0: `struct call` is enough. */
 	size_t size;
@@ -128,7 +128,9 @@ struct call {
 	struct node *nodes[CALL_NODES_MAX]; /* pinned; [0] the node or the parent, [1] the new parent */
 	const char *name, *new_name;
 	uint32_t umask;
-	struct caller caller; /* without its groups: see fs_caller() */
+	/* Without its groups: see fs_caller(). A read stores nothing, so it keeps the local ids. Translating them
+	 * (base/idmap.h) means checking the account files for changes, which would slow down every service. */
+	struct caller caller;
 	struct handle *handle;
 	struct stage *stage;
 	struct fuse_file_info info;
@@ -149,6 +151,8 @@ static inline struct call *call_sized(struct call *call, size_t size)
 }
 
 struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kind);
+/* The caller's uid in the form that the store uses, also for a read. */
+uint32_t call_stored_uid(const struct call *call);
 /* Finds the node and pins it. False: there is none; the request was answered with ESTALE, and the call is freed. */
 bool call_take_node(struct call *call, size_t at, fuse_ino_t id);
 void call_run(struct call *call);

@@ -273,7 +273,7 @@ void stage_set_creator(struct stage *stage, const struct caller *creator)
 bool stage_admit(struct stage *stage, const struct call *call)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&stage->mutex);
-	if (!stage->unsaved.created || call->caller.uid == 0 || call->caller.uid == stage->creator.uid)
+	if (!stage->unsaved.created || call->caller.uid == 0 || call_stored_uid(call) == stage->creator.uid)
 		return true;
 	stage->unsaved.has_guests = !stage->unsaved.joins_other;
 	return stage->unsaved.has_guests;

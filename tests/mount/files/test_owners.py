@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """With owners by name, a file belongs to the same account on machines whose ids differ, and never to another one."""
 
+import os
+
 from lib import restarts
 from lib.cluster import READY_SECONDS
-from lib.harness import expect, load, until
+from lib.harness import errno_of, expect, load, until
 from lib.runner import Group, run_groups
 from owned import NAMES, Machines, add_account, expect_readers, on, remove_account, share_mounts, user
 from test_permissions import allowed, gateway, succeeds
@@ -36,6 +38,27 @@ def a_service_creates_files_under_its_name(site):
     site.expect_readers("app/own/new", "redis", "bind")
     said = on(site[3], "etcfs log /app/own/new; etcfs ls -l /app/own")
     expect("redis" in said and "mysql" not in said, said)
+
+
+def a_service_that_reads_its_unsaved_file_is_still_its_creator(site):
+    """If two machines create a file at once, the later save joins the other file, unless a third user has opened it."""
+    on(site[1], "install -d -m 777 app/spool")
+    here, there = (node / "app/spool/job" for node in site.settled()[:2])
+    os.seteuid(site[1].ids["redis"])
+    try:
+        writer = os.open(here, os.O_WRONLY | os.O_CREAT, 0o600)
+        reader = os.open(here, os.O_RDONLY)
+    finally:
+        os.seteuid(0)
+    there.touch(0o640, exist_ok=False)
+    os.chown(there, site[2].ids["redis"], -1)
+    site.wait_applied()
+    os.write(writer, b"mine")
+    error = errno_of(os.fsync, writer)
+    for descriptor in reader, writer:
+        errno_of(os.close, descriptor)
+    expect((error, load(there)) == (0, "mine"), f"fsync says {error}, and the file holds {load(there)!r}")
+    expect(there.stat().st_mode & 0o777 == 0o640, "the save went into the other machine's file")
 
 
 def trees_and_backups_keep_the_names(site):
@@ -115,8 +138,8 @@ def the_initial_setting_does_not_lock_out_existing_owners(site):
 
 if __name__ == "__main__":
     run_groups(Group(Machines(3, ["/app"], initial_owners="1-999"), every_way_agrees_on_every_machine,
-                     a_service_creates_files_under_its_name, trees_and_backups_keep_the_names,
-                     a_missing_name_survives_an_edit_and_works_once_it_exists,
+                     a_service_creates_files_under_its_name, a_service_that_reads_its_unsaved_file_is_still_its_creator,
+                     trees_and_backups_keep_the_names, a_missing_name_survives_an_edit_and_works_once_it_exists,
                      a_container_keeps_an_id_outside_the_ranges, colliding_names_are_locked_out_and_reported),
                Group(Machines(1, initial_owners="1-999"), account_files_on_the_mount_grant_nothing),
                Group(Machines(1), the_initial_setting_does_not_lock_out_existing_owners),
