@@ -20,6 +20,9 @@ enum {
 	/* A known account is trusted for this long without a look at its file, which saves most system calls in a burst
 	 * of requests. No tool can delete an account and use its number for another one so quickly. */
 	IDMAP_TRUST_NS = 200000,
+	/* The same for an account that is found by its hash. That result is never stored in the cluster, and the
+	 * kernel's cache and the local copy take much longer than this to follow the account files. */
+	IDMAP_TRUST_HASH_NS = 2000000,
 	IDMAP_SETTLE_MS = 20, /* File times advance in ticks, so two changes within this time can look the same. */
 };
 
@@ -175,7 +178,8 @@ static const struct named_account *idmap_find_locked(struct idmap *map, enum idm
 {
 	const struct idmap_accounts *accounts = &map->accounts[kind];
 	const struct map *table = idmap_is_hash(id) ? &accounts->by_hash : &accounts->by_id;
-	if (map_find(table, id) == NULL || clock_steady_ns() > accounts->checked_ns + IDMAP_TRUST_NS)
+	uint64_t trust_ns = idmap_is_hash(id) ? IDMAP_TRUST_HASH_NS : IDMAP_TRUST_NS;
+	if (map_find(table, id) == NULL || clock_steady_ns() > accounts->checked_ns + trust_ns)
 		idmap_refresh_locked(map, kind);
 	return map_find(table, id);
 }
