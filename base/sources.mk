@@ -59,7 +59,7 @@ libbase_a_SOURCES = \
 # Where the options of the daemon are. The rule runs each time, but changes the file only for another prefix, so that
 # make install prefix=DIR is right, too.
 BUILT_SOURCES += base/places.h
-client/node/client.$(OBJEXT) client/node/locate.$(OBJEXT) cli/cluster/setup.$(OBJEXT) \
+client/node/client.$(OBJEXT) client/node/locate.$(OBJEXT) cli/setup/setup.$(OBJEXT) \
 	mountd/config/site.$(OBJEXT): base/places.h
 .PHONY: places
 places:

@@ -2,34 +2,26 @@
 noinst_LIBRARIES += libcli.a
 libcli_a_SOURCES = \
 	cli/remount.c cli/remount.h \
-	cli/cluster/cert.c cli/cluster/cert.h \
-	cli/cluster/cert_issued.c \
-	cli/cluster/cert_observer.c \
-	cli/cluster/cert_publish.c \
+	cli/backup/backup.c \
+	cli/backup/show_backup.c \
+	cli/cert/cert.c cli/cert/cert.h \
+	cli/cert/cert_issued.c \
+	cli/cert/cert_observer.c \
+	cli/cert/cert_publish.c \
+	cli/change/change_trees.c \
+	cli/change/checked.c cli/change/checked.h \
+	cli/change/trees.h \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/owners.c \
 	cli/cluster/profiles.c \
 	cli/cluster/recover.c \
-	cli/cluster/setup.c cli/cluster/setup.h \
-	cli/cluster/setup_add.c \
-	cli/cluster/setup_address.c cli/cluster/setup_address.h \
-	cli/cluster/setup_begin.c \
-	cli/cluster/setup_file.c cli/cluster/setup_file.h \
-	cli/cluster/setup_issue.c \
-	cli/cluster/setup_machine.c cli/cluster/setup_machine.h \
-	cli/cluster/setup_members.c \
-	cli/cluster/setup_observer.c \
-	cli/cluster/setup_preset.c \
-	cli/cluster/setup_reader.c cli/cluster/setup_reader.h \
-	cli/cluster/setup_repeat.c \
-	cli/cluster/setup_sync.c \
-	cli/cluster/setup_tell.c \
-	cli/cluster/setup_use.c \
 	cli/cluster/show_cas.c cli/cluster/show_cas.h \
 	cli/cluster/show_health.c cli/cluster/show_health.h \
 	cli/cluster/show_observers.c cli/cluster/show_observers.h \
 	cli/cluster/show_status.c \
+	cli/common/account_keys.c cli/common/account_keys.h \
+	cli/common/authors.c cli/common/authors.h \
 	cli/common/command.h cli/common/options.inc \
 	cli/common/message.c cli/common/message.h \
 	cli/common/moment.c cli/common/moment.h \
@@ -38,36 +30,20 @@ libcli_a_SOURCES = \
 	cli/common/progress.c cli/common/progress.h \
 	cli/common/stale_reads.h \
 	cli/common/tree_client.c cli/common/tree_client.h \
-	cli/files/account_keys.c cli/files/account_keys.h \
-	cli/files/authors.c cli/files/authors.h \
-	cli/files/backup.c \
-	cli/files/change_trees.c \
-	cli/files/checked.c cli/files/checked.h \
-	cli/files/compact.c \
-	cli/files/difference.c cli/files/difference.h \
+	cli/diff/difference.c cli/diff/difference.h \
+	cli/diff/lines.c cli/diff/lines.h \
+	cli/diff/log.c cli/diff/log.h \
+	cli/diff/patch.c cli/diff/patch.h \
 	cli/files/edit.c \
 	cli/files/edit_preview.c cli/files/edit_preview.h \
 	cli/files/export.c \
-	cli/files/extraction.c cli/files/extraction.h \
 	cli/files/foreign.c cli/files/foreign.h \
-	cli/files/git_commit.c cli/files/git_commit.h \
-	cli/files/git_directory.c cli/files/git_directory.h \
-	cli/files/git_export.c cli/files/git_export.h \
-	cli/files/git_repository.c cli/files/git_repository.h \
 	cli/files/import.c \
-	cli/files/lines.c cli/files/lines.h \
-	cli/files/log.c cli/files/log.h \
-	cli/files/patch.c cli/files/patch.h \
-	cli/files/restore_accounts.c \
-	cli/files/restore_backup.c \
-	cli/files/show_backup.c \
-	cli/files/together.c \
-	cli/files/together_kept.c cli/files/together_kept.h \
-	cli/files/together_owner.c cli/files/together_owner.h \
-	cli/files/together_room.c cli/files/together_room.h \
-	cli/files/together_ssh.c cli/files/together_ssh.h \
-	cli/files/together_work.c cli/files/together_work.h \
-	cli/files/trees.h \
+	cli/git/git_commit.c cli/git/git_commit.h \
+	cli/git/git_directory.c cli/git/git_directory.h \
+	cli/git/git_export.c cli/git/git_export.h \
+	cli/git/git_repository.c cli/git/git_repository.h \
+	cli/history/compact.c \
 	cli/history/conflicts.c cli/history/conflicts.h \
 	cli/history/content.c cli/history/content.h \
 	cli/history/file_role.c cli/history/file_role.h \
@@ -83,18 +59,14 @@ libcli_a_SOURCES = \
 	cli/history/undo.c \
 	cli/history/undo_request.c cli/history/undo_request.h \
 	cli/history/undo_select.c cli/history/undo_select.h \
-	cli/keys/followed.c cli/keys/followed.h \
 	cli/keys/leases.c cli/keys/leases.h \
 	cli/keys/listing.c cli/keys/listing.h \
 	cli/keys/lock.c \
-	cli/keys/reload.c cli/keys/reload.h \
-	cli/keys/reload_changes.c cli/keys/reload_changes.h \
-	cli/keys/reload_report.c cli/keys/reload_report.h \
 	cli/keys/show_changes.c cli/keys/show_changes.h \
 	cli/keys/show_keys.c \
 	cli/keys/show_locks.c \
-	cli/keys/tee.c cli/keys/tee.h \
 	cli/local/etckeeper.c cli/local/etckeeper.h \
+	cli/local/extraction.c cli/local/extraction.h \
 	cli/local/links.c cli/local/links.h \
 	cli/local/local.c cli/local/local.h \
 	cli/local/local_archive.c \
@@ -119,6 +91,9 @@ libcli_a_SOURCES = \
 	cli/parser/parse.c cli/parser/parse.h \
 	cli/parser/path_key.c cli/parser/path_key.h \
 	cli/parser/resolve.c cli/parser/resolve.h \
+	cli/restore/restore.c cli/restore/restore.h \
+	cli/restore/restore_accounts.c \
+	cli/restore/restore_backup.c \
 	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \
 	cli/rollout/plan.c \
@@ -126,27 +101,52 @@ libcli_a_SOURCES = \
 	cli/rollout/staged.c cli/rollout/staged.h \
 	cli/rollout/tally.c cli/rollout/tally.h \
 	cli/rollout/verdict.c cli/rollout/verdict.h \
+	cli/service/followed.c cli/service/followed.h \
+	cli/service/reload.c cli/service/reload.h \
+	cli/service/reload_changes.c cli/service/reload_changes.h \
+	cli/service/reload_report.c cli/service/reload_report.h \
 	cli/service/service.c \
+	cli/service/tee.c cli/service/tee.h \
 	cli/service/units.c cli/service/units.h \
+	cli/setup/setup.c cli/setup/setup.h \
+	cli/setup/setup_add.c \
+	cli/setup/setup_address.c cli/setup/setup_address.h \
+	cli/setup/setup_begin.c \
+	cli/setup/setup_file.c cli/setup/setup_file.h \
+	cli/setup/setup_issue.c \
+	cli/setup/setup_machine.c cli/setup/setup_machine.h \
+	cli/setup/setup_members.c \
+	cli/setup/setup_observer.c \
+	cli/setup/setup_preset.c \
+	cli/setup/setup_reader.c cli/setup/setup_reader.h \
+	cli/setup/setup_repeat.c \
+	cli/setup/setup_sync.c \
+	cli/setup/setup_tell.c \
+	cli/setup/setup_use.c \
 	cli/sync/add.c \
 	cli/sync/change.c \
 	cli/sync/diff.c cli/sync/diff.h \
 	cli/sync/entry.c cli/sync/entry.h \
 	cli/sync/import.c cli/sync/import.h \
 	cli/sync/list.c cli/sync/list.h \
-	cli/sync/restore.c cli/sync/restore.h \
 	cli/sync/session.c cli/sync/session.h \
 	cli/sync/show.c cli/sync/show.h \
 	cli/sync/status.c \
 	cli/sync/template_command.c \
 	cli/sync/unit.c cli/sync/unit.h \
 	cli/sync/wait.c \
-	cli/sync/warnings.c cli/sync/warnings.h
-nodist_libcli_a_SOURCES = cli/cluster/setup.pb-c.c cli/cluster/setup.pb-c.h
-BUILT_SOURCES += cli/cluster/setup.pb-c.c cli/cluster/setup.pb-c.h
-EXTRA_DIST += cli/cluster/setup.proto
-cli/cluster/setup.pb-c.h: cli/cluster/setup.pb-c.c
-cli/cluster/setup_tell.$(OBJEXT): cli/cluster/setup.pb-c.h
+	cli/sync/warnings.c cli/sync/warnings.h \
+	cli/together/together.c \
+	cli/together/together_kept.c cli/together/together_kept.h \
+	cli/together/together_owner.c cli/together/together_owner.h \
+	cli/together/together_room.c cli/together/together_room.h \
+	cli/together/together_ssh.c cli/together/together_ssh.h \
+	cli/together/together_work.c cli/together/together_work.h
+nodist_libcli_a_SOURCES = cli/setup/setup.pb-c.c cli/setup/setup.pb-c.h
+BUILT_SOURCES += cli/setup/setup.pb-c.c cli/setup/setup.pb-c.h
+EXTRA_DIST += cli/setup/setup.proto
+cli/setup/setup.pb-c.h: cli/setup/setup.pb-c.c
+cli/setup/setup_tell.$(OBJEXT): cli/setup/setup.pb-c.h
 nodist_libcli_a_SOURCES += cli/history/edits.pb-c.c cli/history/edits.pb-c.h
 BUILT_SOURCES += cli/history/edits.pb-c.c cli/history/edits.pb-c.h
 EXTRA_DIST += cli/history/edits.proto

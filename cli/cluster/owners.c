@@ -9,7 +9,7 @@
 #include "cli/common/observer_list.h"
 #include "cli/common/owner_list.h"
 #include "cli/common/progress.h"
-#include "cli/files/trees.h"
+#include "cli/change/trees.h"
 #include "client/terminal/table.h"
 
 /* This machine's accounts: those that go by name now, those that will, and all of them. */

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "base/proto.h"
-#include "cli/cluster/cert.h"
+#include "cli/cert/cert.h"
 #include "cli/keys/show_changes.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"

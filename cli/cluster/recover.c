@@ -14,7 +14,7 @@
 #include "base/url.h"
 #include "base/visible.h"
 #include "cli/common/command.h"
-#include "cli/files/trees.h"
+#include "cli/change/trees.h"
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
 

@@ -6,7 +6,7 @@
 #include "base/proto.h"
 #include "cli/common/moment.h"
 #include "cli/common/tree_client.h"
-#include "cli/files/extraction.h"
+#include "cli/local/extraction.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/proto.h"
-#include "cli/files/authors.h"
+#include "cli/common/authors.h"
 #include "cli/history/content.h"
 #include "cli/history/merge.h"
 #include "cli/history/show_edits.h"

@@ -2,7 +2,7 @@
 #include "cli/history/content.h"
 
 #include "base/proto.h"
-#include "cli/files/difference.h"
+#include "cli/diff/difference.h"
 
 struct content_source {
 	const struct invocation *invocation;

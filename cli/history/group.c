@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/proto.h"
-#include "cli/files/authors.h"
+#include "cli/common/authors.h"
 #include "cli/history/file_role.h"
 #include "cli/history/net.h"
 

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 
 #include "base/proto.h"
-#include "cli/files/account_keys.h"
-#include "cli/files/lines.h"
+#include "cli/common/account_keys.h"
+#include "cli/diff/lines.h"
 #include "cli/history/content.h"
 #include "cli/history/file_role.h"
 #include "client/local/synced.h"

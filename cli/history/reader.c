@@ -6,8 +6,8 @@
 
 #include "base/calendar.h"
 #include "base/proto.h"
-#include "cli/files/authors.h"
-#include "cli/files/log.h"
+#include "cli/common/authors.h"
+#include "cli/diff/log.h"
 #include "client/node/client.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/proto.h"
-#include "cli/files/trees.h"
+#include "cli/change/trees.h"
 #include "cli/history/conflicts.h"
 #include "cli/history/content.h"
 #include "cli/local/local.h"

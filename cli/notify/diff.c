@@ -11,8 +11,8 @@
 #include "base/file.h"
 #include "base/proto.h"
 #include "base/visible.h"
-#include "cli/files/account_keys.h"
-#include "cli/files/lines.h"
+#include "cli/common/account_keys.h"
+#include "cli/diff/lines.h"
 #include "client/node/client.h"
 
 enum { DIFF_BYTES_MAX = 4000 };

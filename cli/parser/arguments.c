@@ -4,7 +4,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "cli/files/account_keys.h"
+#include "cli/common/account_keys.h"
 #include "cli/parser/commands.h"
 #include "cli/parser/resolve.h"
 

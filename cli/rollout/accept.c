@@ -17,7 +17,7 @@
 #include "base/setting.h"
 #include "base/visible.h"
 #include "cli/common/observer_list.h"
-#include "cli/files/trees.h"
+#include "cli/change/trees.h"
 #include "client/terminal/terminal.h"
 
 enum {

@@ -10,7 +10,7 @@
 #include "base/file.h"
 #include "base/proto.h"
 #include "base/visible.h"
-#include "cli/keys/followed.h"
+#include "cli/service/followed.h"
 #include "cli/service/units.h"
 #include "client/local/reload.h"
 #include "client/node/client.h"

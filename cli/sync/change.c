@@ -6,7 +6,7 @@
 
 #include "base/proto.h"
 #include "cli/common/message.h"
-#include "cli/files/trees.h"
+#include "cli/change/trees.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/show.h"
 #include "sync/service/serve.h"

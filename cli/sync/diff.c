@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/visible.h"
-#include "cli/files/difference.h"
-#include "cli/files/lines.h"
+#include "cli/diff/difference.h"
+#include "cli/diff/lines.h"
 
 static const char *diff_describe(const struct version *version, struct arena *arena)
 {

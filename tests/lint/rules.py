@@ -67,7 +67,8 @@ LAYERS = {
             "rollout", "control"],
     "client": ["terminal", "node", "local"],
     "sync": ["policy", "machine", "state", "cluster", "source", "round", "service"],
-    "cli": ["common", "local", "keys", "service", "files", "sync", "history", "rollout", "cluster", "notify", "parser"],
+    "cli": ["common", "local", "service", "keys", "change", "diff", "git", "files", "together", "backup", "sync",
+            "restore", "history", "rollout", "cert", "cluster", "setup", "notify", "parser"],
     "mountd": ["config", "systemd", "restart", "supervisor"],
 }
 

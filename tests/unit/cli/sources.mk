@@ -1,7 +1,7 @@
 # The tests of cli/.
 CLI_TESTS = \
 	tests/unit/cli/test_command \
-	tests/unit/cli/files/test_lines \
+	tests/unit/cli/diff/test_lines \
 	tests/unit/cli/local/test_local \
 	tests/unit/cli/cluster/test_member_note \
 	tests/unit/cli/common/test_moment \
@@ -16,7 +16,7 @@ QUICK_TESTS += $(CLI_TESTS)
 tests_unit_cli_test_command_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=locate_is_on_mount
 tests_unit_cli_test_command_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_common_test_moment_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
-tests_unit_cli_files_test_lines_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
+tests_unit_cli_diff_test_lines_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_local_test_local_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_write_all
 tests_unit_cli_local_test_local_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_cluster_test_member_note_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
