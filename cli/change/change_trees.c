@@ -375,7 +375,8 @@ static enum cli_exit command_apply(const struct invocation *invocation, struct a
 	if (status != EXIT_OK)
 		return status;
 	foreign_warn(invocation);
-	owner_warn_numeric(&request.base);
+	if (request.archive) /* Otherwise the files belong to the caller, as if saved on the mount. */
+		owner_warn_numeric(&request.base);
 	return status;
 }
 

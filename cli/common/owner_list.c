@@ -8,9 +8,11 @@
 #include "client/node/ids.h"
 #include "client/terminal/terminal.h"
 
-/* Distributions allocate these ids in the order in which packages are installed. The group `users` is always 100. */
-#define OWNER_DYNAMIC_IDS "100-999"
-enum { OWNER_USERS_GROUP = 100, OWNER_DYNAMIC_END = 1000 };
+enum {
+	OWNER_WARNINGS_MAX = 20, /* A tree of home directories can have thousands of owners. */
+	OWNER_SYSTEM_END = 1000, /* The ids below this are IDMAP_SYSTEM_IDS. */
+	OWNER_NOBODY_16_BITS = 65535,
+};
 
 static int owner_compare(const void *left, const void *right)
 {
@@ -84,22 +86,42 @@ void owner_warn_restored(const struct invocation *invocation, const char *path)
 	}
 }
 
+/* Says how an owner that is stored as a number can be made to mean the same account on all machines. */
+static const char *owner_advise(uint32_t id, bool has_name, struct arena *arena)
+{
+	const struct idmap_ranges ranges = idmap_ranges(&idmap_of_cluster);
+	if (has_name && ranges.count == 0 && id < OWNER_SYSTEM_END)
+		return "give it the same id everywhere, or run 'etcfs owners names' here";
+	if (has_name)
+		return "give it the same id everywhere, or include its ids in the ranges of 'etcfs owners names'";
+	if (idmap_includes(&ranges, id))
+		return arena_format(
+		    arena,
+		    "a machine with such an account locks this id out, so if a container uses it, leave "
+		    "it out of the ranges (%s) with 'etcfs owners names'",
+		    ranges.text);
+	return "make sure that no machine uses this id for something else";
+}
+
 static uint32_t owner_warn_once(void *accounts, enum idmap_kind kind, uint32_t id)
 {
-	static bool is_seen[IDMAP_KINDS][OWNER_DYNAMIC_END] = {[IDMAP_GROUP][OWNER_USERS_GROUP] = true};
+	static struct map seen[IDMAP_KINDS];
+	static size_t warnings;
 	AUTO_ARENA struct arena arena = {0};
-	if (id >= OWNER_DYNAMIC_END || is_seen[kind][id])
+	if (id == 0 || id == CALLER_NOBODY || id == OWNER_NOBODY_16_BITS || warnings > OWNER_WARNINGS_MAX ||
+	    map_find(&seen[kind], id) != NULL || idmap_is_hash(idmap_stored(&idmap_of_cluster, kind, id)))
 		return id;
-	is_seen[kind][id] = true;
-	const char *name = idmap_name(accounts, kind, id, &arena);
-	if (name == NULL)
-		return id;
+	map_set(&seen[kind], id, seen);
 	terminal_spin_end();
+	if (warnings++ == OWNER_WARNINGS_MAX) {
+		command_fail(EXIT_OK, "warning: more owners are stored as numbers; 'etcfs owners' lists them");
+		return id;
+	}
+	const char *name = idmap_name(accounts, kind, id, &arena), *noun = kind == IDMAP_USER ? "user" : "group";
 	command_fail(
-	    EXIT_OK,
-	    "warning: the %s %s is stored as the id %u, which can belong to another service on other machines; "
-	    "give it the same id everywhere, or run 'etcfs owners names' here",
-	    kind == IDMAP_USER ? "user" : "group", name, id);
+	    EXIT_OK, "warning: %s is stored as the id %u, which can belong to another service on other machines; %s",
+	    name != NULL ? arena_format(&arena, "the %s %s", noun, name) : arena_format(&arena, "an unnamed %s", noun),
+	    id, owner_advise(id, name != NULL, &arena));
 	return id;
 }
 
@@ -107,7 +129,6 @@ void owner_warn_numeric(const ProtobufCMessage *request)
 {
 	static struct idmap accounts = IDMAP_INIT;
 	AUTO_ARENA struct arena arena = {0};
-	idmap_configure(&accounts, OWNER_DYNAMIC_IDS);
-	if (!idmap_of_cluster.is_on)
-		ids_translate((ProtobufCMessage *)request, owner_warn_once, &accounts, &arena);
+	idmap_configure(&accounts, IDMAP_ALL_IDS);
+	ids_translate((ProtobufCMessage *)request, owner_warn_once, &accounts, &arena);
 }

@@ -15,5 +15,5 @@ enum cli_exit owner_list_fetch(const struct invocation *invocation, Etcfs__Contr
                                struct arena *arena, Etcfs__Control__OwnersResponse *ret_list);
 /* After a restore or an undo: warns if the path has got owners from before a conversion. */
 void owner_warn_restored(const struct invocation *invocation, const char *path);
-/* After a request that stored files: on a numeric cluster, warns once about each system account in it. */
+/* After a request that stored files: warns once about each owner that stays a number, except root and nobody. */
 void owner_warn_numeric(const ProtobufCMessage *request);
