@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/label.h"
 #include "base/log.h"
+#include "mountd/lockouts.h"
 #include "mountd/owners.h"
 #include "raft/raft.h"
 #include "base/memory.h"
@@ -42,6 +43,7 @@ struct node {
 	struct exposed *exposed;   /* also NULL on an observer */
 	struct old_mount *old_mount;
 	struct owners *owners;
+	struct lockouts *lockouts;
 	struct api *api;
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
@@ -154,6 +156,7 @@ static enum err node_open_replica(const struct config *config, const struct node
 	if (err != ERR_OK)
 		return err;
 	node->owners = owners_new(config, node->replica);
+	node->lockouts = lockouts_new(config, node->replica);
 	replica_add_status(node->replica, &(struct replica_status_source){node_add_status, node});
 	atomic_store(&node->reload_was_refused, supervised_inherits_failed_reload());
 	supervised_report_crashes(node->replica);
@@ -476,6 +479,8 @@ enum err node_start(struct node *node)
 	node->replica_started = err == ERR_OK;
 	if (err == ERR_OK && node->exposed != NULL)
 		err = exposed_start(node->exposed);
+	if (err == ERR_OK)
+		err = lockouts_start(node->lockouts);
 	if (err == ERR_OK) {
 		root_key_begin(&node->root_key);
 		err = node->listens_late ? ERR_OK : node_start_api(node);
@@ -573,6 +578,7 @@ static void node_stop_others(struct node *node)
 {
 	node_stop_api(node, false);
 	exposed_stop(node->exposed);
+	lockouts_stop(node->lockouts);
 	old_mount_stop(node->old_mount);
 	if (node->copy != NULL)
 		copy_stop(node->copy);
@@ -600,6 +606,7 @@ static void node_close(struct node *node)
 		trial_fini(&node->trial);
 		replica_close(node->replica);
 	}
+	lockouts_free(node->lockouts);
 	owners_free(node->owners);
 	tls_files_close(node->feed_certificate);
 	tls_files_close(node->peer_certificate);

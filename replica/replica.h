@@ -342,6 +342,7 @@ struct replica_vitals {
 	 * a program's open file or lock. Each is 0 if not within the last hour. */
 	uint32_t crashed_s, mount_lost_s, files_broken_s;
 	bool lacks_account_files; /* It could not translate owners that are stored by name. */
+	bool locks_owner_out;     /* Some files have an owner that cannot use them on this machine. */
 };
 
 enum { REPLICA_LATE_S = 5 };

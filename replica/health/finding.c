@@ -263,6 +263,7 @@ static void diagnosis_of_report(struct diagnosis *diagnosis, const struct replic
 	     "lets other users read protected keys, or rewrite files that root has saved"},
 	    {vitals->has_doubtful_options, FINDING_OPTIONS,
 	     "has a setting that looks wrong, or failed to reload its configuration or binary"},
+	    {vitals->locks_owner_out, FINDING_OPTIONS, "locks an owner out of its files"},
 	    {vitals->events_fail, FINDING_NO_EVENTS,
 	     "has failed to raise inotify events for changes made on other nodes, so programs may be using stale "
 	     "files"},
@@ -542,7 +543,7 @@ static void diagnosis_of_group(struct diagnosis *diagnosis, const struct census_
 	} rows[CENSUS_FLAGS] = {
 	    [CENSUS_GONE] = {FINDING_OBSERVERS_GONE, "stopped reporting"},
 	    [CENSUS_BEHIND] = {FINDING_OBSERVERS_BEHIND, "fallen behind"},
-	    [CENSUS_UNHEALTHY] = {FINDING_OBSERVERS_UNHEALTHY, "a disk or certificate problem"},
+	    [CENSUS_UNHEALTHY] = {FINDING_OBSERVERS_UNHEALTHY, "a disk, certificate or ownership problem"},
 	    [CENSUS_RELOAD_FAILED] = {FINDING_RELOAD_FAILED, "a failed reload"},
 	    [CENSUS_CHECK_FAILED] = {FINDING_CHECK_FAILED, "a failed check"},
 	    [CENSUS_HELD] = {FINDING_HELD_FILES, "held files"},

@@ -13,7 +13,7 @@ static unsigned report_flags(const struct replica_vitals *vitals)
 	const bool holds[CENSUS_FLAGS] = {
 	    [CENSUS_UNHEALTHY] = vitals->health == HEALTH_DISK_FULL || vitals->health == HEALTH_UNAUDITED ||
 	                         vitals->copy_fails || vitals->certificate_is_unfit || vitals->crl_is_overdue ||
-	                         vitals->has_old_mount,
+	                         vitals->has_old_mount || vitals->locks_owner_out,
 	    [CENSUS_RELOAD_FAILED] = vitals->failed_reloads != 0,
 	    [CENSUS_CHECK_FAILED] = vitals->failed_checks != 0,
 	    [CENSUS_HELD] = vitals->held_files != 0,

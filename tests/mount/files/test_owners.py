@@ -3,6 +3,7 @@
 """With owners by name, a file belongs to the same account on machines whose ids differ, and never to another one."""
 
 import os
+import re
 
 from lib import restarts
 from lib.cluster import READY_SECONDS
@@ -16,6 +17,14 @@ COLLIDING = "app15054", "app28021"
 
 def _secret(node, name, script):
     on(node, f"mkdir -p app; cd app; install -m 640 /etc/group {name}; {script} {name}")
+
+
+def _expect_findings(site, *wanted):
+    """Waits until the health of n1 has exactly these findings about owners."""
+    def found():
+        return sorted(re.findall(r"^WARN +(options: \w+ locks an owner out|observers_unhealthy: \d+ of \d+)",
+                                 site[1].etcfs("health", status=None), re.MULTILINE))
+    until(lambda: found() == sorted(wanted), READY_SECONDS, f"health reports {wanted}")
 
 
 def every_way_agrees_on_every_machine(site):
@@ -92,9 +101,59 @@ def a_container_keeps_an_id_outside_the_ranges(site):
     add_account(site[2], "unrelated", 472)
     _secret(site[1], "fixed", "chown 472")
     site.expect_readers("app/fixed")
+    _expect_findings(site, "options: n2 locks an owner out")
+    expect("the user 472 is locked out" in site[2].etcfs("status"), "the status names the owner")
     on(site[1], "etcfs owners names --yes 1-471,473-999")
     for node in site.settled():
         until(lambda node=node: succeeds(user(472), load, node / "app/fixed"), READY_SECONDS, "the container reads")
+    _expect_findings(site)
+
+
+def an_account_outside_the_ranges_is_reported(site):
+    observer = site.observers[0]
+    add_account(site[1], "app", 150)
+    add_account(site[3], "app", 1001)
+    on(site[1], "install -d app/etc; setfacl -m g:app:rx app/etc")
+    _expect_findings(site, "options: n3 locks an owner out")
+    add_account(observer, "app", 1001)
+    _expect_findings(site, "options: n3 locks an owner out", "observers_unhealthy: 1 of 1")
+    restarts.restart(site[3])
+    until(lambda: "the group app is locked out" in site[3].etcfs("status"), READY_SECONDS, "a new daemon finds it")
+    on(site[1], "setfacl -b app/etc")
+    _expect_findings(site)
+
+    _secret(site[1], "conf", "chown app")
+    until(lambda: "the user app is locked out" in site[3].etcfs("status"), READY_SECONDS, "the status names the user")
+    on(site[3], re.search(r"run '(etcfs owners names [^']*)'", site[3].etcfs("status"))[1] + " --yes")
+    site.expect_readers("app/conf", "app")
+    _expect_findings(site)
+
+
+def a_name_that_a_user_namespace_lacks_is_reported(site):
+    """Only root exists in the namespace, as if it were a container without the ids above two billion."""
+    node = site[2]
+    node.stop()
+    node.prefix += ["unshare", "--map-root-user"]
+    node.options["mount"] = None
+    node.start()
+    add_account(site[1], "app", 150)
+    _secret(site[1].wait_ready(), "conf", "chown app")
+    _expect_findings(site, "options: n2 locks an owner out")
+    expect("create that account here" in node.etcfs("status"), "the status says what to do")
+    on(site[1], "rm app/conf")
+    _expect_findings(site)
+
+
+def an_import_warns_of_every_owner_that_stays_a_number(site):
+    add_account(site[1], "plain", 1500)
+    on(site[1], "mkdir ../numbers; cd ../numbers; touch a b c d e; chown plain:bind a; chown 65534:65534 b; "
+                "chgrp 160 c; chown 70000 d e")
+    said = on(site[1], "etcfs import ../numbers --to /numbers >/dev/null").splitlines()
+    owners = sorted(re.search("warning: (.*) is stored as the id ([0-9]+)", line).groups() for line in said)
+    expect(owners == [("an unnamed group", "160"), ("an unnamed user", "70000"), ("the user plain", "1500")], said)
+    on(site[1], "cd ../numbers; for id in $(seq 2000 2030); do touch $id; chown $id $id; done")
+    said = on(site[1], "etcfs apply --archive --yes ../numbers --to /numbers >/dev/null").splitlines()
+    expect(len(said) == 21 and "more owners" in said[-1], f"the warnings are limited: {said}")
 
 
 def _expect_locked_out(node, path, warning):
@@ -140,7 +199,9 @@ if __name__ == "__main__":
     run_groups(Group(Machines(3, ["/app"], initial_owners="1-999"), every_way_agrees_on_every_machine,
                      a_service_creates_files_under_its_name, a_service_that_reads_its_unsaved_file_is_still_its_creator,
                      trees_and_backups_keep_the_names, a_missing_name_survives_an_edit_and_works_once_it_exists,
-                     a_container_keeps_an_id_outside_the_ranges, colliding_names_are_locked_out_and_reported),
+                     a_container_keeps_an_id_outside_the_ranges, an_account_outside_the_ranges_is_reported,
+                     an_import_warns_of_every_owner_that_stays_a_number, colliding_names_are_locked_out_and_reported),
+               Group(Machines(2, initial_owners="1-999"), a_name_that_a_user_namespace_lacks_is_reported),
                Group(Machines(1, initial_owners="1-999"), account_files_on_the_mount_grant_nothing),
                Group(Machines(1), the_initial_setting_does_not_lock_out_existing_owners),
                needs=["useradd", "setfacl", "curl"], prepare=share_mounts,
