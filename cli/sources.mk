@@ -61,7 +61,9 @@ libcli_a_SOURCES = \
 	cli/history/undo_select.c cli/history/undo_select.h \
 	cli/keys/leases.c cli/keys/leases.h \
 	cli/keys/listing.c cli/keys/listing.h \
+	cli/keys/descendants.c cli/keys/descendants.h \
 	cli/keys/lock.c \
+	cli/keys/lock_job.c cli/keys/lock_job.h \
 	cli/keys/show_changes.c cli/keys/show_changes.h \
 	cli/keys/show_keys.c \
 	cli/keys/show_locks.c \

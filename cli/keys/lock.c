@@ -2,22 +2,15 @@
 /*
  * etcfs lock: runs a command while its lock is held.
  *
- * flock(1) cannot notice that another node has taken its lock while its own node was stopped or cut off. So a separate
- * process keeps asking the mount how long the lock is safe, counted from the question. It is a separate process because
- * a node that is stopped does not answer. When the last answer has expired, the command is killed.
+ * flock(1) cannot notice that another node has taken its lock while its own node was stopped or cut off. This command
+ * does, and kills its job first: see cli/keys/lock_job.h.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/calendar.h"
@@ -25,112 +18,9 @@
 #include "base/path.h"
 #include "base/quantity.h"
 #include "base/when.h"
-#include "cli/common/command.h"
+#include "cli/keys/lock_job.h"
 
-enum {
-	LOCK_ASKS = 4, /* while the lock is safe */
-	LOCK_DIGITS_MAX = 24,
-	LOCK_STAMP_BYTES_MAX = 128,
-};
-
-/* Until when the lock is safe, by clock_steady_ns(). 0: it is lost, see errno. */
-static uint64_t lock_sure_until_ns(int file)
-{
-	char digits[LOCK_DIGITS_MAX] = "";
-	uint64_t asked_ns = clock_steady_ns();
-	if (fgetxattr(file, "user.etcfs.lock_left", digits, sizeof digits - 1) <= 0)
-		return 0;
-	return asked_ns + strtoull(digits, NULL, 10) * CLOCK_NS_PER_MS;
-}
-
-/* Keeps writing to the pipe until when the lock is safe, until nobody reads it. 0 is the last value. */
-static void lock_ask_on(int file, int pipe)
-{
-	uint64_t until_ns;
-	struct pollfd reader = {.fd = pipe};
-	do {
-		until_ns = lock_sure_until_ns(file);
-		uint64_t now_ns = clock_steady_ns();
-		if (write(pipe, &until_ns, sizeof until_ns) != sizeof until_ns)
-			break;
-		uint64_t pause_ns = until_ns > now_ns ? (until_ns - now_ns) / LOCK_ASKS : 0;
-		poll(&reader, 1, (int)(pause_ns / CLOCK_NS_PER_MS));
-	} while (until_ns != 0 && reader.revents == 0);
-}
-
-/* The child ends with this process, which holds the lock. At a terminal the child stays in the foreground. Then only
- * the command itself is killed with the lock, not the processes that it has started. */
-static pid_t lock_fork(void)
-{
-	pid_t parent = getpid(), child = fork();
-	if (child != 0)
-		return child;
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != parent)
-		_exit(EXIT_FAILED);
-	if (!isatty(STDIN_FILENO))
-		setpgid(0, 0);
-	return 0;
-}
-
-static void lock_end(pid_t child)
-{
-	kill(child, SIGKILL);
-	kill(-child, SIGKILL); /* if it is a process group */
-}
-
-/* Waits for the command or for the end of the lock. True: the lock is lost. */
-static bool lock_watch(int command, int pipe, uint64_t until_ns)
-{
-	struct pollfd waits[] = {{.fd = command, .events = POLLIN}, {.fd = pipe, .events = POLLIN}};
-	for (;;) {
-		uint64_t now_ns = clock_steady_ns();
-		if (now_ns >= until_ns)
-			return true;
-		poll(waits, 2, (int)((until_ns - now_ns) / CLOCK_NS_PER_MS) + 1);
-		if (waits[0].revents != 0)
-			return false;
-		if (waits[1].revents != 0 && read(pipe, &until_ns, sizeof until_ns) != sizeof until_ns)
-			return true;
-	}
-}
-
-static enum cli_exit lock_run(int file, const char *name, const char *command, uint64_t until_ns)
-{
-	int pipes[2], status = 0;
-	if (pipe2(pipes, O_CLOEXEC) != 0)
-		return command_fail(EXIT_FAILED, "cannot create a pipe: %s", strerror(errno));
-	signal(SIGPIPE, SIG_IGN);
-	pid_t asker = lock_fork();
-	if (asker == 0) {
-		/* This process may hang as long as the node does. Readers of our output must not wait for it. */
-		close(pipes[0]);
-		close(STDOUT_FILENO);
-		close(STDERR_FILENO);
-		lock_ask_on(file, pipes[1]);
-		_exit(EXIT_OK);
-	}
-	close(pipes[1]);
-	pid_t child = asker > 0 ? lock_fork() : -1;
-	if (child == 0) {
-		signal(SIGPIPE, SIG_DFL);
-		execl("/bin/sh", "sh", "-c", command, (char *)NULL);
-		_exit(127);
-	}
-	int ended = child > 0 ? (int)syscall(SYS_pidfd_open, child, 0) : -1;
-	bool lost = ended >= 0 && lock_watch(ended, pipes[0], until_ns);
-	if (child > 0 && (lost || ended < 0))
-		lock_end(child);
-	if (asker > 0)
-		kill(asker, SIGKILL);
-	if (ended < 0)
-		return command_fail(EXIT_FAILED, "cannot start the command: %s", strerror(errno));
-	while (waitpid(child, &status, 0) < 0 && errno == EINTR)
-		;
-	if (lost)
-		return command_fail(EXIT_FAILED, "lost the lock on %s, so the command was killed", name);
-	return (enum cli_exit)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
-}
+enum { LOCK_STAMP_BYTES_MAX = 128 };
 
 /* ---- once ---- */
 
@@ -231,7 +121,7 @@ static enum cli_exit command_lock(const struct invocation *invocation, struct ar
 		return status;
 	if (once != NULL && !lock_note_begin(file))
 		return command_fail(EXIT_FAILED, "cannot write %s: %s", name, strerror(errno));
-	return lock_run(file, name, invocation->arguments[1], until_ns);
+	return lock_job_run(file, name, invocation->arguments[1], until_ns);
 }
 
 const struct command cmd_lock = {
@@ -247,8 +137,11 @@ const struct command cmd_lock = {
             "of COMMAND.\n"
             "\n"
             "A node that is stopped or disconnected for too long loses its locks. Before another machine can\n"
-            "get the lock, etcfs kills COMMAND and all its children (on a terminal, only COMMAND itself) and\n"
-            "exits with status 1.\n"
+            "get the lock, etcfs kills COMMAND and every process that it has started, and exits with status 1.\n"
+            "\n"
+            "If etcfs or COMMAND is ended by a signal, these processes get SIGTERM, and SIGKILL after 5 s. The\n"
+            "lock is released when they are gone. If etcfs gets SIGKILL, COMMAND continues and keeps the lock.\n"
+            "Background processes survive a normal exit of COMMAND, but do not keep the lock.\n"
             "\n"
             "Use --once for a cron job that is installed everywhere but should run on only one machine.\n"
             "COMMAND is skipped if it is already running, or was started within TIME. Set TIME to half the\n"

@@ -13,6 +13,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_get_and_ls.py \
 	tests/mount/commands/test_import.py \
 	tests/mount/commands/test_linked_paths.py \
+	tests/mount/commands/test_lock_job.py \
 	tests/mount/commands/test_log.py \
 	tests/mount/commands/test_log_edits.py \
 	tests/mount/commands/test_log_git.py \
