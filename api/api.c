@@ -60,7 +60,8 @@ struct api {
 	struct api_set sets[API_PORTS];
 	size_t set_count;               /* that are open */
 	struct listener control, *http; /* one per address */
-	size_t http_count;
+	size_t http_count, http_count_max;
+	bool has_checked_clients;        /* see clients_check() */
 	bool has_control;                /* its listener is open */
 	struct certificate *certificate; /* NULL: no address has TLS */
 	struct coordinator *coordinator;
@@ -109,36 +110,61 @@ static void api_open_other_addresses(struct api *api, const struct api_address *
 		api->http[api->http_count++].certificate = address->tls ? api->certificate : NULL;
 }
 
-enum err api_listen(struct api *api, const struct api_address *addresses, size_t count)
+static enum err api_open_first_address(struct api *api, const struct api_address *address)
 {
-	bool is_checked = false;
-	check(api->http_count == 0);
-	api->http = memory_resize(api->http, count * (1 + LISTENER_OTHERS_MAX) + 1, sizeof *api->http);
-	for (size_t at = 0; at < count; at++) {
-		const struct api_address *address = &addresses[at];
-		enum api_port port = address->for_metrics ? API_METRICS : API_CLIENTS;
-		enum err err = listener_open(&api->http[at], api_connections(api, port), address);
-		if (err != ERR_OK)
-			return err;
-		api->http[at].certificate = address->tls ? api->certificate : NULL;
-		api->http_count++;
-		if (port == API_METRICS && api->monitoring.sampler == NULL)
-			api->monitoring.sampler = sampler_new(api->service.replica, api->service.ticks);
-		bool asks_kernel = address->path == NULL && port == API_CLIENTS;
-		if (asks_kernel && !is_checked)
-			clients_check(api->service.clients, api->http[at].source.fd);
-		is_checked = is_checked || asks_kernel;
-	}
-	for (size_t at = 0; at < count; at++)
-		api_open_other_addresses(api, &addresses[at]);
+	enum api_port port = address->for_metrics ? API_METRICS : API_CLIENTS;
+	struct listener *listener = &api->http[api->http_count];
+	check(api->http_count + LISTENER_OTHERS_MAX < api->http_count_max);
+	TRY(listener_open(listener, api_connections(api, port), address));
+	listener->certificate = address->tls ? api->certificate : NULL;
+	api->http_count++;
+	if (port == API_METRICS && api->monitoring.sampler == NULL)
+		api->monitoring.sampler = sampler_new(api->service.replica, api->service.ticks);
+	bool asks_kernel = address->path == NULL && port == API_CLIENTS;
+	if (asks_kernel && !api->has_checked_clients)
+		clients_check(api->service.clients, listener->source.fd);
+	api->has_checked_clients |= asks_kernel;
 	return ERR_OK;
+}
+
+struct api_late_listen {
+	struct reactor_task task;
+	struct api *api;
+	const struct api_address *address;
+	enum err err;
+	sem_t done;
+};
+
+static void api_run_late_listen(struct reactor_task *task)
+{
+	struct api_late_listen *late = CONTAINER_OF(task, struct api_late_listen, task);
+	late->err = api_open_first_address(late->api, late->address);
+	if (late->err == ERR_OK)
+		api_open_other_addresses(late->api, late->address);
+	sem_post(&late->done);
+}
+
+enum err api_listen_late(struct api *api, const struct api_address *address)
+{
+	struct api_late_listen late = {.task.run = api_run_late_listen, .api = api, .address = address};
+	sem_init(&late.done, 0, 0);
+	reactor_post(api->service.reactor, &late.task);
+	while (sem_wait(&late.done) != 0)
+		check(errno == EINTR);
+	sem_destroy(&late.done);
+	return late.err;
 }
 
 static enum err api_open_listeners(struct api *api, const struct api_options *options)
 {
-	enum err err = api_listen(api, options->listen, options->listen_count);
-	if (err == ERR_OK)
-		err = listener_open_control(&api->control, api_connections(api, API_CONTROL), options->control_path);
+	/* The event loop has pointers into this array, so it cannot grow later. */
+	api->http_count_max = (options->listen_count + options->late_count) * (1 + LISTENER_OTHERS_MAX);
+	api->http = memory_resize(NULL, api->http_count_max + 1, sizeof *api->http);
+	for (size_t at = 0; at < options->listen_count; at++)
+		TRY(api_open_first_address(api, &options->listen[at]));
+	for (size_t at = 0; at < options->listen_count; at++)
+		api_open_other_addresses(api, &options->listen[at]);
+	enum err err = listener_open_control(&api->control, api_connections(api, API_CONTROL), options->control_path);
 	api->has_control = err == ERR_OK;
 	return err;
 }

@@ -30,6 +30,7 @@ struct api_options {
 	const char *spool;        /* a directory for temporary files as large as the store; must outlive the api */
 	const struct api_address *listen; /* for clients */
 	size_t listen_count;
+	size_t late_count;                  /* how many more addresses api_listen_late() may add */
 	const struct tls_options *tls;      /* for the addresses that want it; NULL: none does; must outlive the api */
 	struct tls_files *peer_certificate; /* see tls_files_follow(); may be NULL */
 	/* The published revocation lists, or NULL; the directories that have copies of them, up to a NULL; and the
@@ -81,8 +82,9 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 struct tls_published *api_load_published(const char *const *directories);
 /* For the status: this daemon does not continue the mount of an earlier one. Call it before api_start(). */
 void api_note_new_mount(struct api *api);
-/* Binds later, before api_start(), if the options had no address. The same errors. */
-enum err api_listen(struct api *api, const struct api_address *addresses, size_t count) MUST_USE;
+/* Listens on one more address, between api_start() and api_stop(). Waits for the event loop. Fails like api_open(), and
+ * may then be called again. */
+enum err api_listen_late(struct api *api, const struct api_address *address) MUST_USE;
 /* Serves on its own thread. */
 enum err api_start(struct api *api) MUST_USE;
 /* Accepts no new client, and answers the calls that have begun, for one second at most. Call it while the replica still

@@ -68,7 +68,7 @@ static int main_exit_status(enum err err)
 	case ERR_EXISTS:
 	case ERR_NOT_FOUND:
 		return EXIT_IN_THE_WAY;
-	case ERR_ADDRESS_INVALID: /* a machine that has just booted may get its address, or its name servers, later */
+	case ERR_ADDRESS_INVALID: /* the address has disappeared during the start */
 	case ERR_CONFLICT:
 	case ERR_TOO_LARGE:
 	case ERR_LIMIT:

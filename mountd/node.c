@@ -22,6 +22,7 @@
 #include "mountd/config/secret_files.h"
 #include "mountd/copy/copy.h"
 #include "mountd/exposed/exposed.h"
+#include "mountd/late_ports.h"
 #include "mountd/old_mount/old_mount.h"
 #include "mountd/restart/reliance.h"
 #include "mountd/root_key.h"
@@ -44,6 +45,7 @@ struct node {
 	struct old_mount *old_mount;
 	struct owners *owners;
 	struct lockouts *lockouts;
+	struct late_ports *late_ports;
 	struct api *api;
 	struct fs *fs;
 	bool replica_started, api_started, fs_started;
@@ -52,7 +54,6 @@ struct node {
 	bool shows_copy;     /* at the mount point, until the node is ready; or the machine's own /etc */
 	enum err mount_err;  /* of the mount that replaces the copy */
 	bool serves_at_once; /* --reads=local, and a state to read: no other node is needed */
-	bool listens_late;   /* see reliance_delays_listening() */
 	bool recovers;       /* see node_wants_recovery() */
 	atomic_bool reload_was_refused;
 	struct trial trial;
@@ -142,6 +143,20 @@ static void node_add_status(void *argument, struct arena *arena, struct replica_
 	                    arena);
 }
 
+/* A member without its address may be a copy of a machine that is still running, such as a restored disk image. If it
+ * connected to the others, it would displace the original, so it stays away until it can listen. The exception is a
+ * host name that comes from the mount, because reading the mount may need a quorum. */
+static void node_omit_late_ports(const struct config *config, const struct node *node, struct replica_options *options)
+{
+	_Static_assert(CONFIG_OBSERVER_URLS_MAX <= 32, "each URL needs a bit in late_urls");
+	bool needs_mount = late_ports_lack_peer_name(node->late_ports) && reliance_resolves_on_mount(config);
+	options->listens_late = late_ports_include(node->late_ports, LATE_PORT_PEERS, 0);
+	options->dials_late = options->listens_late && !needs_mount;
+	for (size_t at = 0; at < config->feed.listen_count; at++)
+		options->feed.late_urls |= (uint32_t)late_ports_include(node->late_ports, LATE_PORT_OBSERVERS, at)
+		                           << at;
+}
+
 static enum err node_open_replica(const struct config *config, const struct node_patience *patience, struct node *node)
 {
 	struct replica_options options = node_replica_options(config);
@@ -151,13 +166,14 @@ static enum err node_open_replica(const struct config *config, const struct node
 	options.replaying = patience->replaying;
 	options.restoring = patience->restoring;
 	options.patience_argument = patience->argument;
-	options.listens_late = node->listens_late;
+	node_omit_late_ports(config, node, &options);
 	enum err err = replica_open(&options, &node->replica);
 	if (err != ERR_OK)
 		return err;
 	node->owners = owners_new(config, node->replica);
 	node->lockouts = lockouts_new(config, node->replica);
 	replica_add_status(node->replica, &(struct replica_status_source){node_add_status, node});
+	replica_add_status(node->replica, &(struct replica_status_source){late_ports_add_status, node->late_ports});
 	atomic_store(&node->reload_was_refused, supervised_inherits_failed_reload());
 	supervised_report_crashes(node->replica);
 	trial_init(&node->trial, node->replica);
@@ -194,29 +210,45 @@ static bool node_lacks_etc(struct node *node)
 
 enum { NODE_ADDRESSES_MAX = CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX };
 
-static size_t node_addresses(const struct config *config, struct api_address addresses[NODE_ADDRESSES_MAX])
+static struct api_address node_address(const struct url *url, enum late_port_kind kind)
 {
+	return (struct api_address){
+	    .host = url->host, .port = url->port, .tls = url->tls, .for_metrics = kind == LATE_PORT_METRICS};
+}
+
+/* The addresses that the API can listen on now. */
+static size_t node_addresses(const struct node *node, struct api_address addresses[NODE_ADDRESSES_MAX])
+{
+	const struct config *config = node->config;
 	size_t count = 0;
 	for (size_t at = 0; at < config->listen_client_count; at++)
-		addresses[count++] = (struct api_address){.host = config->listen_clients[at].host,
-		                                          .port = config->listen_clients[at].port,
-		                                          .tls = config->listen_clients[at].tls};
+		if (!late_ports_include(node->late_ports, LATE_PORT_CLIENTS, at))
+			addresses[count++] = node_address(&config->listen_clients[at], LATE_PORT_CLIENTS);
 	for (size_t at = 0; at < config->client_socket_count; at++)
 		addresses[count++] = (struct api_address){.path = config->client_sockets[at],
 		                                          .socket_mode = config->client_socket_mode,
 		                                          .socket_group = config->client_socket_group};
 	for (size_t at = 0; at < config->listen_metrics_count; at++)
-		addresses[count++] = (struct api_address){.host = config->listen_metrics[at].host,
-		                                          .port = config->listen_metrics[at].port,
-		                                          .tls = config->listen_metrics[at].tls,
-		                                          .for_metrics = true};
+		if (!late_ports_include(node->late_ports, LATE_PORT_METRICS, at))
+			addresses[count++] = node_address(&config->listen_metrics[at], LATE_PORT_METRICS);
 	return count;
+}
+
+static enum err node_open_late_port(void *argument, enum late_port_kind kind, const struct url *url)
+{
+	struct node *node = argument;
+	if (kind == LATE_PORT_PEERS)
+		return replica_listen_late(node->replica);
+	if (kind == LATE_PORT_OBSERVERS)
+		return replica_listen_for_observers(node->replica, url);
+	const struct api_address address = node_address(url, kind);
+	return api_listen_late(node->api, &address);
 }
 
 static enum err node_open_api(const struct config *config, struct node *node)
 {
 	struct api_address addresses[NODE_ADDRESSES_MAX];
-	size_t count = node->listens_late ? 0 : node_addresses(config, addresses);
+	size_t count = node_addresses(node, addresses);
 	if (config->tls.cert_file != NULL && !config->has_tls_port)
 		log_warn("certificate_unused", "file=%s reason=\"--listen-client-urls contains no https URL\"",
 		         config->tls.cert_file);
@@ -225,6 +257,8 @@ static enum err node_open_api(const struct config *config, struct node *node)
 	    .spool = config->data_directory,
 	    .listen = addresses,
 	    .listen_count = count,
+	    .late_count =
+	        config->listen_client_count + config->client_socket_count + config->listen_metrics_count - count,
 	    .tls = config->has_tls_port ? &config->tls : NULL,
 	    .peer_certificate = node->peer_certificate,
 	    .published = node->published,
@@ -367,7 +401,8 @@ enum err node_open(const struct config *config, const struct node_patience *pati
 	struct node *node = memory_new(sizeof *node);
 	node->config = config;
 	enum err err = config->mount_point != NULL ? node_prepare_mount_point(config, takeover, node) : ERR_OK;
-	node->listens_late = err == ERR_OK && reliance_delays_listening(config);
+	if (err == ERR_OK)
+		node->late_ports = late_ports_find(config, node_open_late_port, node);
 	if (err == ERR_OK && config->peer_tls.cert_file != NULL)
 		err = peers_open_certificate(config, &node->peer_certificate);
 	if (err == ERR_OK && config->has_feed)
@@ -410,15 +445,6 @@ static enum err node_start_api(struct node *node)
 	return err;
 }
 
-static enum err node_listen_late(struct node *node)
-{
-	struct api_address addresses[NODE_ADDRESSES_MAX];
-	enum err err = replica_listen_late(node->replica);
-	if (err == ERR_OK)
-		err = api_listen(node->api, addresses, node_addresses(node->config, addresses));
-	return err == ERR_OK ? node_start_api(node) : err;
-}
-
 static enum err node_start_fs(struct node *node, enum err (*start)(struct fs *fs))
 {
 	enum err err = start(node->fs);
@@ -458,6 +484,7 @@ int node_accounts_bell(struct node *node)
 
 void node_review(struct node *node)
 {
+	late_ports_review(node->late_ports);
 	bool has_other_owners = owners_review(node->owners);
 	if (has_other_owners && node->copy != NULL)
 		copy_review_owners(node->copy);
@@ -483,12 +510,12 @@ enum err node_start(struct node *node)
 		err = lockouts_start(node->lockouts);
 	if (err == ERR_OK) {
 		root_key_begin(&node->root_key);
-		err = node->listens_late ? ERR_OK : node_start_api(node);
+		err = node_start_api(node);
 	}
 	if (err == ERR_OK && node->fs != NULL && !node->shows_copy)
 		err = node_start_fs(node, fs_start);
-	if (err == ERR_OK && node->listens_late)
-		err = node_listen_late(node);
+	if (err == ERR_OK && reliance_resolves_on_mount(node->config))
+		late_ports_resolve(node->late_ports);
 	/* It looks up users, perhaps in files of the mount, which is served now. */
 	if (err == ERR_OK && node->audit != NULL)
 		audit_start(node->audit);
@@ -522,7 +549,11 @@ int node_bell(struct node *node)
 
 void node_explain(struct node *node, char *text, size_t size)
 {
-	if (replica_trouble(node->replica) == NULL && node_lacks_etc(node))
+	AUTO_ARENA struct arena arena = {0};
+	const char *no_peer_port = late_ports_explain_peers(node->late_ports, &arena);
+	if (replica_trouble(node->replica) != NULL && no_peer_port != NULL)
+		snprintf(text, size, "%s", no_peer_port);
+	else if (replica_trouble(node->replica) == NULL && node_lacks_etc(node))
 		snprintf(text, size, "waiting for the file %s in %s", SHOWN_ETC_NEEDS,
 		         node->config->is_observer
 		             ? "this observer's profile; on a member, run 'etcfs profile add PROFILE /'"
@@ -608,6 +639,7 @@ static void node_close(struct node *node)
 	}
 	lockouts_free(node->lockouts);
 	owners_free(node->owners);
+	late_ports_free(node->late_ports);
 	tls_files_close(node->feed_certificate);
 	tls_files_close(node->peer_certificate);
 	if (node->published != NULL)
@@ -650,6 +682,8 @@ enum err node_sign_off(const struct config *config)
 	struct node *node = memory_new(sizeof *node);
 	leaving.feed.signs_off = true;
 	leaving.feed.listen_count = 0;
+	leaving.listen_client_count = leaving.listen_metrics_count = 0;
+	node->late_ports = late_ports_find(&leaving, node_open_late_port, node);
 	enum err err = node_open_feed_certificate(&leaving, node);
 	if (err == ERR_OK)
 		err = node_open_replica(&leaving, &(struct node_patience){0}, node);

@@ -29,6 +29,7 @@ mountd/config/doubts.$(OBJEXT): mountd/config/doubts.pb-c.h
 sbin_PROGRAMS += etcfsd
 etcfsd_SOURCES = mountd/main.c mountd/node.c mountd/node.h mountd/root_key.c mountd/root_key.h \
 	mountd/lockouts.c mountd/lockouts.h mountd/owners.c mountd/owners.h \
+	mountd/late_ports.c mountd/late_ports.h \
 	mountd/preflight.c mountd/preflight.h mountd/shown.c mountd/shown.h mountd/trial.c mountd/trial.h \
 	mountd/restart/fallback.c mountd/restart/fallback.h \
 	mountd/restart/reliance.c mountd/restart/reliance.h \

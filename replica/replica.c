@@ -111,8 +111,7 @@ enum err replica_start(struct replica *replica)
 
 enum err replica_listen_late(struct replica *replica)
 {
-	TRY(upstream_listen_late(replica));
-	return replica->operations->listen_late != NULL ? replica->operations->listen_late(replica) : ERR_OK;
+	return transport_listen_late(replica->transport);
 }
 
 void replica_stop(struct replica *replica)

@@ -36,8 +36,11 @@ enum err replica_open(const struct replica_options *options, struct replica **re
 enum err replica_check_identity(const struct replica_options *options) MUST_USE;
 void replica_observe(struct replica *replica, const struct kv_observer *observer);
 enum err replica_start(struct replica *replica) MUST_USE;
-/* With `listens_late`, once after replica_start(). ERR_ADDRESS_IN_USE, ERR_ADDRESS_INVALID, ERR_PERMISSION; logged. */
+/* Opens the peer port of a member with `listens_late`. Call it between replica_start() and replica_stop(), until it
+ * succeeds. ERR_ADDRESS_IN_USE, ERR_ADDRESS_INVALID, ERR_PERMISSION; logged. */
 enum err replica_listen_late(struct replica *replica) MUST_USE;
+/* The same for one of the feed's `late_urls`. */
+enum err replica_listen_for_observers(struct replica *replica, const struct url *url) MUST_USE;
 /* A leader first transfers leadership to the most up-to-date voter. It waits for that for at most 1.4 election
  * timeouts, and serves proposals and reads meanwhile. Then the node refuses new work, and answers waiting work
  * with ERR_STOPPED. ON_MAIN_THREAD */

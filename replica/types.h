@@ -87,6 +87,7 @@ struct replica_feed {
 	size_t upstream_count;
 	const struct url *listen; /* for observers; an observer that listens is a relay */
 	size_t listen_count;
+	uint32_t late_urls;            /* bit N: listen[N] waits for replica_listen_for_observers() */
 	struct tls_files *certificate; /* made with tls_options.for_feed; NULL: there are no URLs */
 	const char *zone;              /* NULL: none */
 	uint64_t forget_s;             /* an observer that is gone for so long is not counted; 0: the default, 1 h */
@@ -98,7 +99,7 @@ struct replica_options {
 	const char *name;
 	const char *data_directory;
 	const char *listen_peer_url;
-	bool listens_late;                  /* not before replica_listen_late() */
+	bool listens_late, dials_late;      /* not before replica_listen_late() has succeeded */
 	struct tls_files *peer_certificate; /* for connections to other nodes; NULL: no TLS; lent until the close */
 	bool plain_peers;                   /* with a certificate: other nodes may still connect without TLS */
 	const char *client_urls;            /* advertised; comma-separated; may be empty */

@@ -2,7 +2,6 @@
 #include "mountd/restart/reliance.h"
 
 #include <ctype.h>
-#include <netdb.h>
 #include <string.h>
 
 #include "fs/fs.h"
@@ -67,31 +66,8 @@ enum err reliance_check(const struct option_set *set, const struct config *confi
 	                   path, config->mount_point);
 }
 
-static bool reliance_is_unknown(const struct url *url)
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
-	struct addrinfo *list;
-	if (getaddrinfo(url->host, NULL, &hints, &list) != 0)
-		return true;
-	freeaddrinfo(list);
-	return false;
-}
-
-bool reliance_delays_listening(const struct config *config)
+bool reliance_resolves_on_mount(const struct config *config)
 {
 	static const char *const sources[] = {"/etc/hosts", "/etc/nsswitch.conf", "/etc/resolv.conf"};
-	AUTO_ARENA struct arena arena = {0};
-	struct problem problem;
-	struct url peers;
-	if (reliance_find(config, sources, sizeof sources / sizeof *sources) == NULL)
-		return false;
-	bool delays =
-	    url_parse(config->listen_peer_url, "", &arena, &peers, &problem) == ERR_OK && reliance_is_unknown(&peers);
-	for (size_t at = 0; at < config->listen_client_count && !delays; at++)
-		delays = reliance_is_unknown(&config->listen_clients[at]);
-	for (size_t at = 0; at < config->listen_metrics_count && !delays; at++)
-		delays = reliance_is_unknown(&config->listen_metrics[at]);
-	for (size_t at = 0; at < config->feed.listen_count && !delays; at++)
-		delays = reliance_is_unknown(&config->feed.listen[at]);
-	return delays;
+	return reliance_find(config, sources, sizeof sources / sizeof *sources) != NULL;
 }

@@ -19,5 +19,5 @@ bool reliance_is_on_etc(const struct config *config);
 /* The same, with --copy-to and --reads=local: the mount hides the machine's own /etc, and the copy takes its place
  * between two daemons (mountd/shown.h). */
 bool reliance_covers_etc(const struct config *config);
-/* True: a name that the node is to listen at has no address now, and may get one from a file of the mount. */
-bool reliance_delays_listening(const struct config *config);
+/* Whether resolving a host name needs a file of the mount. Does not ask the mount. */
+bool reliance_resolves_on_mount(const struct config *config);

@@ -149,6 +149,8 @@ struct feed_server_options {
 struct feed_server *feed_server_new(const struct feed_server_options *options);
 /* ERR_ADDRESS_IN_USE, ERR_ADDRESS_INVALID, ERR_PERMISSION, ERR_LIMIT; logged with the remedy. */
 enum err feed_server_listen(struct feed_server *server) MUST_USE;
+/* Listens on one more URL while the server runs. Call it on the thread that will stop the server. The same errors. */
+enum err feed_server_listen_late(struct feed_server *server, const struct url *url) MUST_USE;
 enum err feed_server_start(struct feed_server *server) MUST_USE;
 void feed_server_stop(struct feed_server *server); /* no function of the source runs after it */
 void feed_server_free(struct feed_server *server); /* may be NULL */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/param.h>
@@ -51,8 +52,9 @@ struct link {
 struct feed_port {
 	struct tls_files *certificate;
 	struct publisher *publisher;
-	int epoll_fd, listeners[PORT_LISTENERS_MAX];
-	size_t listener_count;
+	int epoll_fd;
+	atomic_int listeners[PORT_LISTENERS_MAX]; /* feed_port_listen_at() may add one at any time */
+	atomic_size_t listener_count;
 	bool is_paused; /* accept(2) has failed: until the next sweep */
 	struct map links;
 	struct links anonymous, known, backlog; /* the oldest first */
@@ -376,12 +378,13 @@ static int port_bind(struct feed_port *port, const struct addrinfo *info)
 	int fd = -1, error = tcp_bind(info, TCP_SINGLE_STACK, &fd);
 	if (error != 0)
 		return error;
+	port->listeners[port->listener_count] = fd; /* before epoll can report it */
 	if (listen(fd, SOMAXCONN) != 0 || !port_watch(port, EPOLL_CTL_ADD, fd, port->listener_count, EPOLLIN)) {
 		error = errno;
 		close(fd);
 		return error;
 	}
-	port->listeners[port->listener_count++] = fd;
+	port->listener_count++;
 	return 0;
 }
 
@@ -397,8 +400,7 @@ static enum err port_listen_failed(const struct url *url, int error, const char 
 	return error == EMFILE || error == ENFILE ? ERR_LIMIT : ERR_ADDRESS_INVALID;
 }
 
-/* At each address of the name that this machine has. */
-static enum err port_listen_at(struct feed_port *port, const struct url *url)
+enum err feed_port_listen_at(struct feed_port *port, const struct url *url)
 {
 	struct addrinfo *list;
 	size_t before = port->listener_count;
@@ -422,7 +424,7 @@ enum err feed_port_listen(struct feed_port *port, const struct url *urls, size_t
 	}
 	enum err err = ERR_OK;
 	for (size_t at = 0; at < count && err == ERR_OK; at++)
-		err = port_listen_at(port, &urls[at]);
+		err = feed_port_listen_at(port, &urls[at]);
 	return err;
 }
 

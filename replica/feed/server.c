@@ -153,6 +153,11 @@ enum err feed_server_listen(struct feed_server *server)
 	return feed_port_listen(server->port, server->listen, server->listen_count, server->wake_fd);
 }
 
+enum err feed_server_listen_late(struct feed_server *server, const struct url *url)
+{
+	return feed_port_listen_at(server->port, url);
+}
+
 enum err feed_server_start(struct feed_server *server)
 {
 	return thread_start(&server->thread, "feed", server_run, server);

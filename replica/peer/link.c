@@ -19,6 +19,7 @@ enum link_state { LINK_IDLE, LINK_DIALLING, LINK_GREETING, LINK_UP, LINK_WAITING
 enum {
 	LINK_READ_BYTES = 4096,       /* usually only a hello comes back */
 	LINK_LOST_MS = 1000,          /* a dial that takes this long may never succeed */
+	LINK_NO_PORT_MS = 200,        /* between two checks whether the transport has begun to listen */
 	LINK_OTHER_ADDRESS_MS = 2000, /* the timeout of a dial if the name has another address */
 };
 
@@ -172,6 +173,10 @@ static void link_dial_at(struct link *link, const char *url)
 static void link_dial(struct link *link)
 {
 	const char *url = NULL;
+	if (link->transport->options.dials_late && atomic_load(&link->transport->port_count) == 0) {
+		link_pause(link, LINK_NO_PORT_MS);
+		return;
+	}
 	switch (route_next(link->route, &url)) {
 	case ROUTE_DIAL:
 		link_dial_at(link, url);

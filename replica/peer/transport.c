@@ -261,9 +261,10 @@ void transport_start(struct transport *transport)
 
 enum err transport_listen_late(struct transport *transport)
 {
-	enum err err = transport_listen(transport);
+	check(transport->port_count == 0);
+	TRY(transport_listen(transport));
 	transport_accept_all(transport);
-	return err;
+	return ERR_OK;
 }
 
 void transport_stop(struct transport *transport)

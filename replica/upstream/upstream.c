@@ -230,10 +230,16 @@ enum err upstream_open(struct replica *replica)
 	const struct replica_feed *feed = &replica->options.feed;
 	if (feed->listen_count == 0)
 		return ERR_OK;
+	AUTO_ARENA struct arena arena = {0};
+	struct url *listen = arena_zero(&arena, feed->listen_count, sizeof *listen);
+	size_t listen_count = 0;
+	for (size_t at = 0; at < feed->listen_count; at++)
+		if ((feed->late_urls >> at & 1) == 0)
+			listen[listen_count++] = feed->listen[at];
 	replica->upstream->server = feed_server_new(&(struct feed_server_options){
 	    .self = upstream_self(replica),
-	    .listen = feed->listen,
-	    .listen_count = feed->listen_count,
+	    .listen = listen,
+	    .listen_count = listen_count,
 	    .certificate = feed->certificate,
 	    .upstream = replica->upstream->client,
 	    .source = {.state = upstream_state,
@@ -256,22 +262,17 @@ enum err upstream_open(struct replica *replica)
 		                                                    .replaced = upstream_replaced,
 		                                                    .argument = replica});
 	}
-	return replica->options.listens_late ? ERR_OK : feed_server_listen(replica->upstream->server);
+	return feed_server_listen(replica->upstream->server);
 }
 
 enum err upstream_start(struct replica *replica)
 {
-	return replica->upstream->server != NULL && !replica->options.listens_late
-	           ? feed_server_start(replica->upstream->server)
-	           : ERR_OK;
+	return replica->upstream->server != NULL ? feed_server_start(replica->upstream->server) : ERR_OK;
 }
 
-enum err upstream_listen_late(struct replica *replica)
+enum err replica_listen_for_observers(struct replica *replica, const struct url *url)
 {
-	if (replica->upstream->server == NULL)
-		return ERR_OK;
-	TRY(feed_server_listen(replica->upstream->server));
-	return feed_server_start(replica->upstream->server);
+	return feed_server_listen_late(replica->upstream->server, url);
 }
 
 void upstream_stop(struct replica *replica)

@@ -119,7 +119,7 @@ def the_mount_never_waits_for_systemd(site):
 
 def a_failed_restart_leaves_the_copy_and_no_process(site):
     for mistake in (f"printf '[Service]\\nExecStart=\\nExecStart=/missing\\n' >{DROP_IN}",
-                    f"printf '[Service]\\nEnvironment=ETCFS_LISTEN_CLIENT_URLS=http://10.0.0.99:2379\\n' >{DROP_IN}"):
+                    f"printf '[Service]\\nEnvironment=ETCFS_LISTEN_CLIENT_URLS=unix:///absent/sock\\n' >{DROP_IN}"):
         machine = site.start(site.new)
         machine.run(f"{mistake} && systemctl daemon-reload && ! systemctl restart etcfsd")
         _expect_stopped(machine)

@@ -117,14 +117,6 @@ def ports_that_are_taken(cluster):
     expect(not is_mounted(node.mount) and os.listdir(node.mount) == [], "nothing was mounted")
 
 
-def addresses_that_may_come_later(cluster):
-    """As after a boot: a service manager should try again."""
-    node = cluster[1]
-    for changes in {"listen_peer_urls": "tcp://192.0.2.1:2380"}, {"listen_client_urls": "http://192.0.2.1:2379"}:
-        refused(node.command(allow_plain_peers=True, **changes), FAILED, "192.0.2.1", "of this machine")
-        shutil.rmtree(node.data)
-
-
 def data_directories_that_are_not_ours(cluster):
     node, other = cluster[1], cluster[2]
     node.start().wait_ready()
@@ -251,6 +243,6 @@ def a_command_line_that_is_wrong(cluster):
 
 if __name__ == "__main__":
     run(Strangers(), flags_that_are_wrong, lines_that_are_wrong, flags_that_contradict_each_other, ports_that_are_taken,
-        addresses_that_may_come_later, data_directories_that_are_not_ours, data_of_a_newer_version,
+        data_directories_that_are_not_ours, data_of_a_newer_version,
         refusals_that_no_restart_mends, mount_points_that_cannot_be_used, names_and_files_that_are_too_large,
         a_command_line_that_is_wrong)

@@ -182,7 +182,7 @@ def a_right_reload_returns_when_the_next_daemon_serves(site):
 def the_former_daemon_returns_if_the_next_one_fails(site):
     """The options become wrong after the check: at once, when the replica opens, when the ports open. Or they go."""
     for line in ("echo raed-timeout = 3s >>", "echo initial-cluster-token = another >>",
-                 "echo listen-metrics-urls = http://192.0.2.1:2381 >>", "rm"):
+                 f"echo listen-metrics-urls = http://localhost:{site.node.peer_port} >>", "rm"):
         site.write()
         site.install(f"{line} {site.file}")
         reload = site.reload()
