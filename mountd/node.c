@@ -698,6 +698,8 @@ enum err node_sign_off(const struct config *config)
 
 void node_free(struct node *node)
 {
+	if (node->replica_started)
+		replica_announce_stop(node->replica);
 	if (node->fs != NULL) /* Otherwise a mount that this daemon has inherited is still with the caller. */
 		supervised_share_mount(FS_TAKEOVER_NONE);
 	node_stop_schedule(node);
@@ -731,6 +733,7 @@ bool node_prepare_leave(struct node *node, uint64_t until_ns)
 struct fs_takeover node_leave(struct node *node)
 {
 	struct fs_takeover takeover = FS_TAKEOVER_NONE;
+	replica_announce_stop(node->replica);
 	node_stop_schedule(node);
 	/* the API's clients may take a moment, and the mount's clients need not wait for them */
 	node_stop_api(node, true);

@@ -114,8 +114,15 @@ enum err replica_listen_late(struct replica *replica)
 	return transport_listen_late(replica->transport);
 }
 
+void replica_announce_stop(struct replica *replica)
+{
+	if (!atomic_exchange(&replica->is_stopping, true))
+		replica_send_status(replica);
+}
+
 void replica_stop(struct replica *replica)
 {
+	replica_announce_stop(replica);
 	upstream_stop(replica);
 	replica->operations->stop(replica);
 }

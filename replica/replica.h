@@ -41,6 +41,9 @@ enum err replica_start(struct replica *replica) MUST_USE;
 enum err replica_listen_late(struct replica *replica) MUST_USE;
 /* The same for one of the feed's `late_urls`. */
 enum err replica_listen_for_observers(struct replica *replica, const struct url *url) MUST_USE;
+/* Tells the other members that replica_stop() will follow, so that they do not hand the leadership to this node. It
+ * keeps serving. Optional. ON_MAIN_THREAD */
+void replica_announce_stop(struct replica *replica);
 /* A leader first transfers leadership to the most up-to-date voter. It waits for that for at most 1.4 election
  * timeouts, and serves proposals and reads meanwhile. Then the node refuses new work, and answers waiting work
  * with ERR_STOPPED. ON_MAIN_THREAD */

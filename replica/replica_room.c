@@ -26,32 +26,43 @@ enum {
 	ROOM_LED_MS = 5000, /* time for the members with space to elect another leader on their own */
 };
 
-/* The most up-to-date voter with space; 0: there is none. *ret_full: another voter has none. */
-static uint64_t replica_voter_with_room(struct replica *replica, uint64_t now_ns, struct arena *arena, bool *ret_full)
+/* The other voters as candidates for the leadership, according to their reports. */
+struct candidates {
+	uint64_t with_room, any; /* the most up-to-date ones that are alive, and not stopping; 0: there is none */
+	bool some_decline;       /* a voter is stopping, or is alive but has no space */
+};
+
+static struct candidates replica_candidates(struct replica *replica, uint64_t now_ns, struct arena *arena)
 {
-	uint64_t *voters = NULL, best = 0, last_index = 0;
-	*ret_full = false;
+	struct candidates candidates = {0};
+	uint64_t *voters = NULL, with_room_index = 0, any_index = 0;
 	size_t count = replica_voters(replica, arena, &voters);
 	for (size_t i = 0; i < count; i++) {
 		struct report report = {0};
-		bool alive = voters[i] != replica->identity.member &&
-		             reports_find(replica->reports, voters[i], &report) &&
-		             now_ns < report.heard_ns + ROOM_ALIVE_MS * CLOCK_NS_PER_MS;
-		*ret_full |= alive && report.disk_full;
-		if (!alive || report.disk_full || (best != 0 && report.last_index <= last_index))
+		if (voters[i] == replica->identity.member || !reports_find(replica->reports, voters[i], &report))
 			continue;
-		best = voters[i];
-		last_index = report.last_index;
+		bool alive = now_ns < report.heard_ns + ROOM_ALIVE_MS * CLOCK_NS_PER_MS;
+		candidates.some_decline |= report.is_stopping || (alive && report.disk_full);
+		if (!alive || report.is_stopping)
+			continue;
+		if (candidates.any == 0 || report.last_index > any_index) {
+			candidates.any = voters[i];
+			any_index = report.last_index;
+		}
+		if (!report.disk_full && (candidates.with_room == 0 || report.last_index > with_room_index)) {
+			candidates.with_room = voters[i];
+			with_room_index = report.last_index;
+		}
 	}
-	return best;
+	return candidates;
 }
 
-uint64_t replica_heir(struct replica *replica)
+bool replica_find_heir(struct replica *replica, uint64_t *ret_heir)
 {
 	AUTO_ARENA struct arena arena = {0};
-	bool full = false;
-	uint64_t heir = replica_voter_with_room(replica, clock_steady_ns(), &arena, &full);
-	return full ? heir : 0;
+	const struct candidates candidates = replica_candidates(replica, clock_steady_ns(), &arena);
+	*ret_heir = candidates.some_decline ? candidates.with_room ?: candidates.any : 0;
+	return !candidates.some_decline || *ret_heir != 0;
 }
 
 /* Tells the core whether to take part in elections. While a write takes long, the core does not; this uses the same
@@ -138,9 +149,8 @@ void replica_room_review(struct replica *replica, uint64_t now_ns, struct arena 
 	            !store_has_room(replica->store, ROOM_SAVE_BYTES);
 	atomic_store(&replica->driver->disk_has_plenty, !full && room >= ROOM_BYTES_PLENTY);
 	replica_say_room(replica, full, room, now_ns);
-	bool others_full = false;
 	uint64_t other =
-	    full && replica_is_led(replica, now_ns) ? replica_voter_with_room(replica, now_ns, arena, &others_full) : 0;
+	    full && replica_is_led(replica, now_ns) ? replica_candidates(replica, now_ns, arena).with_room : 0;
 	if (other != 0)
 		replica_leave_the_lead(replica, other, now_ns);
 	else if (replica->driver->stands_back)

@@ -327,17 +327,18 @@ void replica_hand_over(struct replica *replica)
 	uint64_t began_ns = clock_steady_ns();
 	uint64_t deadline_ns = began_ns + (times.wait_ms + times.pause_ms) * CLOCK_NS_PER_MS;
 	struct replica_wait wait;
-	if (atomic_load(&replica->shown.leader) != replica->identity.member)
+	struct replica_change change = {.kind = REPLICA_LEAD, .parting_term = atomic_load(&replica->shown.term)};
+	if (atomic_load(&replica->shown.leader) != replica->identity.member ||
+	    replica_refuses_changes(replica) != ERR_OK || !replica_find_heir(replica, &change.id))
 		return;
 	replica_wait_init(&wait);
-	enum err err = replica_lead(replica, replica_heir(replica), deadline_ns, replica_wait_led, &wait);
-	if (err != ERR_OK)
-		return;
+	replica_ask(replica, &change, deadline_ns, replica_wait_led, &wait);
 	replica_wait_until_done(&wait);
-	if (wait.err == ERR_OK)
-		log_info("handed_over", "leader=%016" PRIx64 " ms=%" PRIu64, atomic_load(&replica->shown.leader),
+	uint64_t leader = atomic_load(&replica->shown.leader);
+	if (leader != 0 && leader != replica->identity.member) /* even if it has stopped before it could answer */
+		log_info("handed_over", "leader=%016" PRIx64 " ms=%" PRIu64, leader,
 		         (clock_steady_ns() - began_ns) / CLOCK_NS_PER_MS);
-	else if (wait.err != ERR_NOT_FOUND)
+	else if (wait.err != ERR_OK && wait.err != ERR_NOT_FOUND)
 		log_warn("not_handed_over",
 		         "condition=%s reason=\"the others elect a leader after an election timeout\"",
 		         err_name(wait.err));

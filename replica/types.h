@@ -203,6 +203,8 @@ struct replica_change {
 	uint64_t replaces;  /* ADD: the member that it replaces once it has caught up; 0: none */
 	bool wants_no_vote; /* ADD: do not promote it automatically */
 	bool reads_only;    /* ADD: as REPLICA_READ_ONLY */
+	/* LEAD by a leader that is stopping: the term that it wants to end. Else 0. Not sent to other members. */
+	uint64_t parting_term;
 };
 
 struct replica_change_outcome {

@@ -35,6 +35,7 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	    .hears_inquiries = replica->inquiries.heard != NULL,
 	    .knows_digests = true,
 	    .disk_full = atomic_load(&replica->disk_full),
+	    .is_stopping = atomic_load(&replica->is_stopping),
 	    .snapshot_done_bytes = progress.busy ? progress.done_bytes : 0,
 	    .snapshot_total_bytes = progress.busy ? progress.total_bytes : 0,
 	    .writing = replica_own_writing(replica, arena),

@@ -430,12 +430,25 @@ static void loop_ask(struct loop *loop, uint64_t leader, const struct change_req
 		change_requests_dropped(loop->change_requests, try->attempt, loop->now_ns);
 }
 
+/* A leader that is stopping hands over once. Afterwards it only waits for its heir to confirm. If the leadership has
+ * moved on, perhaps because the heir is stopping too, repeating the request would take it back to the heir. */
+static bool loop_has_parted(const struct loop *loop, uint64_t leader, const struct replica_change *change)
+{
+	return change->parting_term != 0 && change->parting_term != atomic_load(&loop->shown->term) &&
+	       leader != change->id;
+}
+
 static void loop_ask_some(struct loop *loop)
 {
 	uint64_t leader = atomic_load(&loop->shown->leader);
 	struct change_request_try try;
 	while (leader != 0 && change_requests_next(loop->change_requests, loop->now_ns, &try)) {
-		if (leader == loop->member)
+		if (loop_has_parted(loop, leader, try.change))
+			change_requests_answered(loop->change_requests, try.attempt,
+			                         &(struct replica_change_outcome){
+			                             .err = leader != loop->member ? ERR_OK : ERR_TIMEOUT, .why = ""},
+			                         loop->now_ns);
+		else if (leader == loop->member)
 			loop_consider(
 			    loop, try.change,
 			    &(struct asker){.from = loop->member, .nonce = loop->nonce, .attempt = try.attempt});

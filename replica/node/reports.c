@@ -119,6 +119,7 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	    .knows_digests = status->knows_digests,
 	    .knows = status->knows != 0 ? status->knows : KV_CLUSTER_LINKS,
 	    .disk_full = status->disk_full,
+	    .is_stopping = status->is_stopping,
 	    .sent_ns = status->sent_ns,
 	};
 	report.round_trip_ns = report_round_trip_ns(status, report.heard_ns);

@@ -59,7 +59,7 @@ struct report {
 	uint64_t valid_until_ns;     /* a voter has said that the member counts as reachable until then */
 	int role;
 	unsigned knows; /* newest enum kv_cluster_version */
-	bool disk_full;
+	bool disk_full, is_stopping;
 	char version[REPORT_VERSION_BYTES_MAX];
 	struct report_marks marks;
 	uint64_t sent_ns;             /* by the member's steady clock; 0: its program does not tell */

@@ -97,10 +97,12 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/failures/test_reloads.py \
 	tests/mount/failures/test_failed_starts.py \
 	tests/mount/failures/test_kept_names.py \
+	tests/mount/failures/test_late_addresses.py \
 	tests/mount/failures/test_lost_locks.py \
 	tests/mount/failures/test_stall.py \
 	tests/mount/failures/test_stops.py \
 	tests/mount/failures/test_stops_random.py \
+	tests/mount/failures/test_stops_together.py \
 	tests/mount/failures/test_survival.py \
 	tests/mount/files/test_burst.py \
 	tests/mount/files/test_emptied.py \

@@ -83,6 +83,37 @@ static void a_leader_that_stops_hands_over_first(void **state)
 	cluster_fini(&cluster);
 }
 
+static void note_err(void *argument, const struct replica_change_outcome *outcome)
+{
+	atomic_store((atomic_int *)argument, (int)outcome->err);
+}
+
+/* The election timeout is long, so that only transfers change the leader. */
+static void a_node_that_is_stopping_is_not_chosen_to_lead_and_declines(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct cluster cluster;
+	struct replica_status status;
+	atomic_int answer = -1;
+	cluster_init(&cluster, NODES);
+	cluster.election_timeout_ms = 4000;
+	cluster_start_all(&cluster);
+	size_t leader = cluster_leader(&cluster), stopping = (leader + 1) % NODES, heir = (leader + 2) % NODES;
+	replica_announce_stop(cluster.nodes[stopping]);
+	assert_int_equal(cluster_get(cluster.nodes[stopping], "/none"), -1); /* the read follows the announcement */
+	assert_int_equal(cluster_get(cluster.nodes[heir], "/none"), -1);
+	cluster_stop(&cluster, leader);
+	assert_int_equal(cluster_leader(&cluster), heir);
+
+	cluster_status(cluster.nodes[stopping], &arena, &status);
+	uint64_t deadline_ns = clock_steady_ns() + CLOCK_NS_PER_S;
+	assert_int_equal(replica_lead(cluster.nodes[heir], status.member_id, deadline_ns, note_err, &answer), ERR_OK);
+	WAIT_FOR(atomic_load(&answer) != -1);
+	assert_int_not_equal(atomic_load(&answer), ERR_OK);
+	assert_int_equal(cluster_leader(&cluster), heir);
+	cluster_fini(&cluster);
+}
+
 static void all_stopped_and_started_again_nothing_is_lost(void **state)
 {
 	struct cluster cluster;
@@ -393,6 +424,7 @@ int main(void)
 	    cmocka_unit_test(what_one_writes_all_read),
 	    cmocka_unit_test(when_the_leader_stops_another_one_leads),
 	    cmocka_unit_test(a_leader_that_stops_hands_over_first),
+	    cmocka_unit_test(a_node_that_is_stopping_is_not_chosen_to_lead_and_declines),
 	    cmocka_unit_test(all_stopped_and_started_again_nothing_is_lost),
 	    cmocka_unit_test(each_write_happens_exactly_once_while_leaders_change),
 	    cmocka_unit_test(a_barrier_sees_every_write_that_finished),

@@ -430,6 +430,41 @@ static void a_leader_that_removes_itself_answers_and_steps_down(void **state)
 	world_fini(&world);
 }
 
+/* Member 2 leads in term 2, after this node has asked in term 1 for a transfer to `heir`. */
+static void world_part(struct world *world, uint64_t heir, struct changed *changed)
+{
+	world_init(world, 3);
+	world_lead(world, 3);
+	world_change(world, (struct replica_change){.kind = REPLICA_LEAD, .id = heir, .parting_term = 1}, changed);
+	world_forget(world);
+	world_hear(world, raft_of(RAFT_HEARTBEAT, 2));
+	world_sync(world);
+	world_run(world, CHANGE_REQUESTS_PAUSE_MS);
+}
+
+static size_t world_count_changes(const struct world *world)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < world->frame_count; i++)
+		count += world->frames[i]->body_case == PEER__ENVELOPE__BODY_CHANGE;
+	return count;
+}
+
+static void a_stopping_leader_waits_for_its_heir_but_asks_no_other_leader(void **state)
+{
+	struct world world;
+	struct changed changed;
+	world_part(&world, LEADER, &changed);
+	assert_int_equal(world_count_changes(&world), 1);
+	assert_int_equal(changed.times, 0);
+	world_fini(&world);
+	world_part(&world, 3, &changed);
+	assert_int_equal(world_count_changes(&world), 0);
+	assert_int_equal(changed.times, 1);
+	assert_int_equal(changed.err, ERR_OK);
+	world_fini(&world);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -446,6 +481,7 @@ int main(void)
 	    cmocka_unit_test(a_new_leader_applies_the_configuration_before_it_makes_another),
 	    cmocka_unit_test(an_uncommitted_change_has_an_unknown_outcome_at_its_deadline),
 	    cmocka_unit_test(a_leader_that_removes_itself_answers_and_steps_down),
+	    cmocka_unit_test(a_stopping_leader_waits_for_its_heir_but_asks_no_other_leader),
 	};
 	return UNIT_RUN(tests);
 }
