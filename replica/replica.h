@@ -378,7 +378,9 @@ struct replica_member_status {
 	const char *remedy; /* for that trouble, if the member is running but is refused; static. Else NULL */
 	/* The cluster's version cannot be raised until this member is updated, answers, or is removed. */
 	bool holds_version;
-	bool is_late;                 /* reachable, but it has not applied what was committed REPLICA_LATE_S ago */
+	bool is_late; /* reachable, but it has not applied what was committed REPLICA_LATE_S ago */
+	/* It is a voter, and does not hear this other voter, although this node hears both. 0: there is none. */
+	uint64_t unheard_voter;
 	int64_t clock_ahead_ms;       /* of this node's, less the time that its last report was under way */
 	struct replica_vitals vitals; /* by its last report */
 };
@@ -474,7 +476,7 @@ void replica_status(struct replica *replica, struct arena *arena, struct replica
 
 /* A part of the program that uses the replica, and adds to its status. Call replica_add_status() before
  * replica_start(); the source is asked until replica_close(). */
-enum { REPLICA_STATUS_SOURCES_MAX = 16 };
+enum { REPLICA_STATUS_SOURCES_MAX = 24 };
 struct replica_status_source {
 	/* The added texts are static or in the arena. Must be short. ON_ANY_THREAD */
 	void (*add)(void *argument, struct arena *arena, struct replica_status *status);

@@ -196,6 +196,23 @@ static void diagnosis_of_silence(struct diagnosis *diagnosis, const struct repli
 		                  "good, run 'etcfs recover'";
 }
 
+/* A cluster works with a broken link between two voters, but only while the others that connect them are running. */
+static void diagnosis_of_links(struct diagnosis *diagnosis, const struct replica_member_status *member)
+{
+	const struct replica_status *status = diagnosis->status;
+	const char *names = NULL;
+	for (size_t at = 0; at < status->member_count; at++) {
+		if (status->members[at].unheard_voter != member->id)
+			continue;
+		const char *name = member_word(&status->members[at], diagnosis->arena);
+		names = names != NULL ? arena_format(diagnosis->arena, "%s, %s", names, name) : name;
+	}
+	if (names != NULL && member->reachable)
+		diagnosis_add(diagnosis, FINDING_VOTER_DOWN, member, "is running, but is not responding to %s", names)
+		    ->remedy = "check the firewalls, routes and MTU between these machines; until then, do not stop "
+		               "another voter, because the cluster may lose its quorum";
+}
+
 static void diagnosis_of_trouble(struct diagnosis *diagnosis, const struct replica_member_status *member)
 {
 	static const struct replica_trouble unknown = {
@@ -636,6 +653,7 @@ struct findings findings_of(const struct replica_status *status, struct arena *a
 			diagnosis_of_report(&diagnosis, member);
 		else if (member->is_voter || diagnosis.voters_heard != 0) /* only voters hear the learners */
 			diagnosis_of_silence(&diagnosis, member);
+		diagnosis_of_links(&diagnosis, member);
 		diagnosis_of_certificate(&diagnosis, member);
 	}
 	for (size_t at = 0; at < status->dropped.count; at++)

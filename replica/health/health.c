@@ -30,7 +30,8 @@ static const struct replica_trouble health_troubles[HEALTH_KINDS] = {
                          "wait a moment"},
     [HEALTH_UNANSWERED] = {"unanswered",
                            "no quorum: this node receives messages from the leader, but no replies to its requests",
-                           "check whether the leader is overloaded, or the peer ports are blocked in one direction"},
+                           "check whether the leader is overloaded, the peer ports are blocked in one direction, or "
+                           "the network drops large packets because the MTU is too high"},
     [HEALTH_DISPUTED] = {"states_disputed", "members have different data, and no majority agrees on one version",
                          "compare the members' files, and save again any file that a member is missing; then add a "
                          "third member if there are only two, or otherwise rejoin one of the members with --replace"},

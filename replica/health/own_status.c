@@ -6,6 +6,20 @@
 
 #include "base/proto.h"
 
+/* One is enough: another member either passes it on, or does not hear that voter either, and warns in both cases. */
+static uint64_t replica_unheard_voter(struct replica *replica, struct arena *arena)
+{
+	uint64_t *voters, self = replica->identity.member;
+	size_t count = replica_is_voter(replica, self) ? replica_voters(replica, arena, &voters) : 0;
+	for (size_t at = 0; at < count; at++) {
+		struct report report;
+		if (voters[at] != self &&
+		    !(reports_find(replica->reports, voters[at], &report) && report_is_fresh(&report)))
+			return voters[at];
+	}
+	return 0;
+}
+
 Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 {
 	const struct loop_published *shown = &replica->shown;
@@ -36,6 +50,7 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	    .knows_digests = true,
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .is_stopping = atomic_load(&replica->is_stopping),
+	    .unheard_voter = replica_unheard_voter(replica, arena),
 	    .snapshot_done_bytes = progress.busy ? progress.done_bytes : 0,
 	    .snapshot_total_bytes = progress.busy ? progress.total_bytes : 0,
 	    .writing = replica_own_writing(replica, arena),

@@ -34,6 +34,19 @@ static struct refusal status_trouble(struct replica *replica, uint64_t member)
 	return (struct refusal){trouble->reason, outage_is_network(trouble) ? NULL : trouble->remedy};
 }
 
+/* After a member has returned, the others need a moment to hear it, and to say so. That is not a broken link. */
+static uint64_t status_unheard_voter(struct replica *replica, const struct report *report)
+{
+	struct report unheard;
+	if (report->unheard_voter == 0 || !report_is_steady(report) || !replica_is_voter(replica, report->member) ||
+	    !replica_is_voter(replica, report->unheard_voter))
+		return 0;
+	bool is_running = report->unheard_voter == replica->identity.member ||
+	                  (reports_find(replica->reports, report->unheard_voter, &unheard) &&
+	                   report_is_steady(&unheard) && !unheard.is_stopping);
+	return is_running ? report->unheard_voter : 0;
+}
+
 static struct replica_member_status status_member(struct replica *replica, const struct kv_member *known,
                                                   const Peer__Status *own, struct arena *arena)
 {
@@ -89,6 +102,7 @@ static struct replica_member_status status_member(struct replica *replica, const
 	    .checksum_index = mark.index,
 	    .knows = report.knows,
 	    .is_late = reachable && is_late,
+	    .unheard_voter = self ? 0 : status_unheard_voter(replica, &report),
 	    .clock_ahead_ms = self ? 0 : report.clock_ahead_ms,
 	    .vitals = report.vitals,
 	    .trouble = trouble.reason,

@@ -120,8 +120,10 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 	    .knows = status->knows != 0 ? status->knows : KV_CLUSTER_LINKS,
 	    .disk_full = status->disk_full,
 	    .is_stopping = status->is_stopping,
+	    .unheard_voter = status->unheard_voter,
 	    .sent_ns = status->sent_ns,
 	};
+	report.steady_since_ns = report.heard_ns;
 	report.round_trip_ns = report_round_trip_ns(status, report.heard_ns);
 	const Peer__Census *census = status->census;
 	if (census != NULL) {
@@ -145,6 +147,12 @@ bool report_is_fresh(const struct report *report)
 	return now_ns - report->heard_ns < REPORT_FRESH_MS * CLOCK_NS_PER_MS || now_ns < report->valid_until_ns;
 }
 
+bool report_is_steady(const struct report *report)
+{
+	return report_is_fresh(report) &&
+	       report->heard_ns >= report->steady_since_ns + REPORT_STEADY_MS * CLOCK_NS_PER_MS;
+}
+
 /* The member's report, or NULL. The mutex is held. */
 static struct report *reports_entry(struct reports *reports, uint64_t member)
 {
@@ -159,6 +167,8 @@ static void reports_put(struct reports *reports, struct report *known, struct re
 {
 	if (known != NULL)
 		report->round_trips = known->round_trips;
+	if (known != NULL && report_is_fresh(known) && known->started_ns == report->started_ns)
+		report->steady_since_ns = known->steady_since_ns;
 	if (report->round_trip_ns != 0)
 		histogram_add(&report->round_trips, report->round_trip_ns);
 	if (known != NULL)

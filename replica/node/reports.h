@@ -12,9 +12,10 @@
 #include "replica/replica.h"
 
 enum {
-	REPORT_FRESH_MS = 3000, /* three statuses of a second each */
-	REPORT_DELAY_MS = 1000, /* by which the times of one status may differ if it comes on two paths */
-	REPORT_MARKS = 8,       /* the newest checksums in a status */
+	REPORT_FRESH_MS = 3000,  /* three statuses of a second each */
+	REPORT_STEADY_MS = 5000, /* for members to reconnect to one that has returned, and to report that */
+	REPORT_DELAY_MS = 1000,  /* by which the times of one status may differ if it comes on two paths */
+	REPORT_MARKS = 8,        /* the newest checksums in a status */
 	REPORT_VERSION_BYTES_MAX = 64,
 	REPORT_WITNESSES_MIN = 2, /* needed against a member: one against one proves nothing */
 };
@@ -48,7 +49,9 @@ Peer__Mark **report_marks_pack(const struct report_marks *marks, struct arena *a
 
 struct report {
 	uint64_t member;
-	uint64_t heard_ns; /* steady clock */
+	uint64_t heard_ns;        /* steady clock */
+	uint64_t steady_since_ns; /* since then, this start of the member has been reachable without a break */
+	uint64_t unheard_voter;   /* as in Peer__Status */
 	int64_t heard_wall_ns, started_ns, revision;
 	uint64_t term, commit, applied, first_index, last_index, leader;
 	uint64_t commit_here; /* the commit index that this node knew when the report came */
@@ -91,6 +94,8 @@ struct report report_of(uint64_t member, const Peer__Status *status, uint64_t co
 void reports_stamp(struct reports *reports, uint64_t member, Peer__Status *status);
 /* True if the report is recent, or a voter vouches for it: the member is reachable. */
 bool report_is_fresh(const struct report *report);
+/* True if it has also been reachable for so long that its reports cannot be about its last absence. */
+bool report_is_steady(const struct report *report);
 /* Forgets the reports of all members except these, and those that a voter vouches for: this node may not have caught
  * up with their joining. ON_ANY_THREAD */
 void reports_keep(struct reports *reports, const uint64_t *members, size_t count);

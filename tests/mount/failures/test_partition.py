@@ -7,6 +7,7 @@ import fcntl
 import os
 import time
 
+from lib.faults import findings, wait_ended, wait_finding
 from lib.harness import errno_of, expect, load, save, until
 from lib.runner import run
 from networked import Networked
@@ -82,6 +83,18 @@ def a_leader_that_only_receives_is_replaced(cluster):
     _replace_leader(cluster, cluster.mute)
 
 
+def the_leader_reports_a_broken_link_between_its_followers(cluster):
+    leader, (one, other) = cluster.leader(), cluster.followers()
+    cluster.part(one, other)
+    for silent, listener in (one, other), (other, one):
+        said = wait_finding(leader, "voter_down", silent.name)
+        expect(f"{silent.name} is running, but is not responding to {listener.name}" in said and "MTU" in said, said)
+    expect(leader.name not in findings(leader, "voter_down"), "nobody misses the leader")
+    cluster.heal()
+    for node in cluster:
+        wait_ended(node, "voter_down")
+
+
 def a_broken_link_between_two_nodes_does_not_stop_saves(cluster):
     leader, (one, other) = cluster.leader(), cluster.followers()
     for pair in ((one, other), (leader, one)):
@@ -130,6 +143,6 @@ if __name__ == "__main__":
     run(Networked(read_timeout="2s", write_timeout="3s", lock_ttl="3s"),
         a_leader_that_is_cut_off_reports_it_and_shows_no_old_data, a_lock_of_a_node_that_is_cut_off_is_lost,
         a_leader_that_only_sends_is_replaced, a_leader_that_only_receives_is_replaced,
-        a_broken_link_between_two_nodes_does_not_stop_saves,
+        the_leader_reports_a_broken_link_between_its_followers, a_broken_link_between_two_nodes_does_not_stop_saves,
         a_node_that_cannot_connect_uses_the_connections_of_the_others, a_node_without_answers_reports_it_everywhere,
         needs=["ip", "bridge", "nsenter"], essential=[a_leader_that_is_cut_off_reports_it_and_shows_no_old_data])
