@@ -25,18 +25,24 @@ struct arena_block {
 	_Alignas(max_align_t) uint8_t data[];
 };
 
+/* A block that is reused would hide stale pointers from a sanitizer. So a sanitized build frees every block, and marks
+ * the parts of a block that were not handed out, including the padding, as inaccessible. */
+#ifndef __has_feature
+#define __has_feature(feature) 0 /* NOLINT(bugprone-reserved-identifier): clang's test, which gcc 12 lacks */
+#endif
+#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
+#include <sanitizer/asan_interface.h>
+#define ARENA_REUSES_BLOCKS false
+#else
+#define ARENA_REUSES_BLOCKS (!__has_feature(memory_sanitizer))
+#define ASAN_POISON_MEMORY_REGION(address, size_bytes) ((void)0)
+#define ASAN_UNPOISON_MEMORY_REGION(address, size_bytes) ((void)0)
+#endif
+
 /* ---- blocks ---- */
 
 /* Most arenas need one block for one request. malloc() would merge and split these blocks each time, so a thread
- * keeps freed blocks for its next arenas. Sanitizers that look for memory used after free() get it back at once. */
-#if defined(__SANITIZE_ADDRESS__)
-#define ARENA_KEEPS_SPARES false
-#elif defined(__has_feature)
-#define ARENA_KEEPS_SPARES (!__has_feature(address_sanitizer) && !__has_feature(memory_sanitizer))
-#else
-#define ARENA_KEEPS_SPARES true
-#endif
-
+ * keeps freed blocks for its next arenas. */
 struct spares {
 	struct arena_block *newest;
 	size_t count;
@@ -84,7 +90,7 @@ static struct arena_block *arena_block_new(size_t capacity)
 
 static void arena_block_free(struct arena_block *block)
 {
-	if (!ARENA_KEEPS_SPARES || block->size_bytes != ARENA_BLOCK_BYTES_MIN || spares.count == ARENA_SPARES_MAX) {
+	if (!ARENA_REUSES_BLOCKS || block->size_bytes != ARENA_BLOCK_BYTES_MIN || spares.count == ARENA_SPARES_MAX) {
 		free(block);
 		return;
 	}
@@ -119,6 +125,8 @@ void arena_fini(struct arena *arena)
 
 void arena_reset(struct arena *arena)
 {
+	if (!ARENA_REUSES_BLOCKS)
+		arena_fini(arena);
 	if (arena->newest == NULL)
 		return;
 	arena_free_from(arena->newest->older);
@@ -136,6 +144,7 @@ static void arena_grow(struct arena *arena, size_t size_bytes)
 	check(capacity < SIZE_MAX - sizeof(struct arena_block));
 	struct arena_block *block = arena_block_new(capacity);
 	*block = (struct arena_block){.older = arena->newest, .size_bytes = capacity};
+	ASAN_POISON_MEMORY_REGION(block->data, capacity);
 	arena->newest = block;
 }
 
@@ -150,6 +159,7 @@ void *arena_take(struct arena *arena, size_t size_bytes)
 	}
 	void *memory = block->data + block->used_bytes;
 	block->used_bytes += rounded;
+	ASAN_UNPOISON_MEMORY_REGION(memory, size_bytes);
 	return memory;
 }
 

@@ -7,6 +7,10 @@
 
 #include "tests/unit/unit.h"
 
+#if defined(__SANITIZE_ADDRESS__)
+#include <sanitizer/asan_interface.h>
+#endif
+
 static void memory_is_aligned_and_distinct(void **state)
 {
 	AUTO_ARENA struct arena arena;
@@ -56,6 +60,18 @@ static void an_array_grows_without_a_word_of_its_size(void **state)
 	arena_fini(&arena);
 }
 
+#if defined(__SANITIZE_ADDRESS__)
+static void the_sanitizer_sees_reads_after_a_reset_and_past_the_end(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	uint8_t *before = arena_take(&arena, 5);
+	assert_false(__asan_address_is_poisoned(before + 4));
+	assert_true(__asan_address_is_poisoned(before + 5));
+	arena_reset(&arena);
+	arena_take(&arena, 5);
+	assert_true(__asan_address_is_poisoned(before));
+}
+#else
 static void reset_keeps_one_block(void **state)
 {
 	AUTO_ARENA struct arena arena;
@@ -68,6 +84,7 @@ static void reset_keeps_one_block(void **state)
 	assert_true(arena_size_bytes(&arena) > 0);
 	assert_string_equal(arena_format(&arena, "%s-%d", "a", 7), "a-7");
 }
+#endif
 
 static void a_block_is_kept_for_the_next_arena(void **state)
 {
@@ -114,13 +131,17 @@ static void blocks_of_arenas_that_end_together_are_apart(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(memory_is_aligned_and_distinct),
-	    cmocka_unit_test(a_block_larger_than_the_usual_one_fits),
-	    cmocka_unit_test(copies_keep_their_bytes_over_growth),
-	    cmocka_unit_test(an_array_grows_without_a_word_of_its_size),
-	    cmocka_unit_test(reset_keeps_one_block),
-	    cmocka_unit_test(a_block_is_kept_for_the_next_arena),
-	    cmocka_unit_test(blocks_of_arenas_that_end_together_are_apart),
+		cmocka_unit_test(memory_is_aligned_and_distinct),
+		cmocka_unit_test(a_block_larger_than_the_usual_one_fits),
+		cmocka_unit_test(copies_keep_their_bytes_over_growth),
+		cmocka_unit_test(an_array_grows_without_a_word_of_its_size),
+#if defined(__SANITIZE_ADDRESS__)
+		cmocka_unit_test(the_sanitizer_sees_reads_after_a_reset_and_past_the_end),
+#else
+		cmocka_unit_test(reset_keeps_one_block),
+#endif
+		cmocka_unit_test(a_block_is_kept_for_the_next_arena),
+		cmocka_unit_test(blocks_of_arenas_that_end_together_are_apart),
 	};
 	return UNIT_RUN(tests);
 }
