@@ -138,17 +138,13 @@ static void survey_add_hold(struct observation *seen, const char *name, const ch
 	}
 }
 
-/* A check's output can quote the files, so it is only sent if every user may read them. */
-static void survey_advise_undo(Notify__Notice *notice, const Etcfs__Control__Followed *followed, struct arena *arena)
+/* A check can read and quote any file on its machine, not only the watched ones, so its output is never sent. */
+static void survey_advise_undo(Notify__Notice *notice, struct arena *arena)
 {
-	const char *output =
-	    followed->output_is_public && followed->output[0] != '\0'
-	        ? arena_format(arena, "The check said: \"%s\". ", survey_string(followed->output, arena))
-	        : "";
 	notice->remedy = arena_format(arena,
-	                              "%sThe service was not reloaded. For details, run 'etcfs rollout'. Correct the "
+	                              "The service was not reloaded. For details, run 'etcfs rollout'. Correct the "
 	                              "files, or run 'etcfs undo %s'.",
-	                              output, synced_quote(notice->path, arena));
+	                              synced_quote(notice->path, arena));
 }
 
 static void survey_add_followed(struct observation *seen, const char *member, const Etcfs__Control__Followed *followed,
@@ -169,7 +165,7 @@ static void survey_add_followed(struct observation *seen, const char *member, co
 		survey_add_hold(seen, name, member, &whole, arena);
 	if (followed->by == ETCFS__CONTROL__FOLLOWED_BY__watch &&
 	    followed->state == ETCFS__CONTROL__FOLLOWED_STATE__check_failed)
-		survey_advise_undo(seen->notices[seen->notice_count - 1], followed, arena);
+		survey_advise_undo(seen->notices[seen->notice_count - 1], arena);
 	for (size_t at = 0; at < followed->n_files && seen->notice_count < SURVEY_HOLDS_MAX; at++)
 		survey_add_hold(seen, "held_files", member, followed->files[at], arena);
 }

@@ -153,7 +153,6 @@ static void search_count_other(struct search *search, const ProtobufCMessage *me
 {
 	search_count(search, message, arena);
 	search->found.digest = crc32c(search->found.digest, control_pack(message, arena));
-	search->found.has_private = true;
 }
 
 /* Notes the file's content, and who has access to it. */
@@ -176,7 +175,6 @@ static void search_inspect(struct search *search, const char *key, const Etcfs__
 		}
 	if (S_ISLNK(file->mode))
 		return;
-	found->has_private |= has_acl || (file->mode & S_IROTH) == 0;
 	uint32_t writers = S_IWOTH | (file->gid != 0 || has_acl ? S_IWGRP : 0);
 	if (found->writable == NULL && (file->uid != 0 || file->open || (file->mode & writers) != 0))
 		found->writable = arena_dup_string(&found->arena, scope_trim(bytes_of_string(key)));
@@ -257,7 +255,7 @@ static void search_everything(struct search *search)
 	const Etcfs__Control__LogResponse *newest;
 	struct followed *found = &search->found;
 	*found =
-	    (struct followed){.arena = found->arena, .has_files = true, .is_everything = true, .has_private = true};
+	    (struct followed){.arena = found->arena, .has_files = true, .is_everything = true};
 	followed_add(found, (struct followed_key){.key = BYTES_LITERAL(""), .has_below = true});
 	if (search_ask(search, "log", &request.base, &found->arena, &newest) && newest->n_changes != 0)
 		found->checksum = found->digest = (uint32_t)newest->changes[0]->revision;
@@ -410,11 +408,11 @@ void followed_inspect_parents(struct followed *followed, const Etcfs__Control__S
 			struct stat status = {0};
 			key = way_parent(key, arena);
 			const char *rest = synced_rest(node->mount_key, key);
-			bool is_known = rest != NULL && node->mount[0] != '\0' &&
-			                stat(arena_format(arena, "%s%s", node->mount, rest), &status) == 0;
+			if (rest == NULL || node->mount[0] == '\0' ||
+			    stat(arena_format(arena, "%s%s", node->mount, rest), &status) != 0)
+				continue;
 			mode_t writers =
 			    (status.st_mode & S_ISVTX) != 0 ? 0 : S_IWOTH | (status.st_gid != 0 ? S_IWGRP : 0);
-			followed->has_private |= !is_known || (status.st_mode & S_IXOTH) == 0;
 			if (followed->writable == NULL && (status.st_uid != 0 || (status.st_mode & writers) != 0))
 				followed->writable = key[0] != '\0' ? key : "/";
 		}

@@ -20,7 +20,6 @@ struct followed {
 	uint32_t checksum;    /* of all that it leads to, except temporary files */
 	uint32_t digest;      /* The same without times and extended attributes other than ACLs. */
 	bool is_everything;   /* All keys are followed. The files were not read, so both sums are just the revision. */
-	bool has_private;     /* Not every user may read all the files. */
 	const char *writable; /* A key that another user than root can change, or NULL. */
 	enum err refusal;     /* why a part could not be read: the checksum lacks it, and its links are not followed */
 };
@@ -37,7 +36,7 @@ bool followed_has(const struct followed *followed, struct bytes key);
 /* Whether the key is only followed as a temporary file of an editor or a package manager, or as a part of one. */
 bool followed_is_temporary(const struct followed *followed, struct bytes key);
 bool followed_have_same_keys(const struct followed *left, const struct followed *right);
-/* Adds the directories above the keys to `has_private` and `writable`. They are inspected on the node's mount. */
+/* Adds the directories above the keys to `writable`. They are inspected on the node's mount. */
 void followed_inspect_parents(struct followed *followed, const Etcfs__Control__StatusResponse *node);
 /* A watch that gets all changes of these keys, and perhaps others. */
 Etcfs__Control__WatchRequest followed_request(const struct followed *followed, struct arena *arena);

@@ -79,7 +79,6 @@ static void reload_set_state(struct reload *reload)
 	bool shows_failure = (reload->has_failed || reload->has_old_mount) && !reload->is_due;
 	const char *failure =
 	    reload->has_old_mount && !reload->check_has_failed ? RELOAD_NEEDS_RESTART : reload->failure.text;
-	state->output_is_public = shows_failure && reload->check_has_failed && !reload->followed.has_private;
 	state->state = shows_failure && reload->check_has_failed ? ETCFS__CONTROL__FOLLOWED_STATE__check_failed
 	               : shows_failure                           ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
 	               : reload->is_due                          ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
@@ -147,8 +146,6 @@ static bool reload_read_files(struct reload *reload, struct followed *ret_follow
 		reload_explain_wait(reload, status);
 		return false;
 	}
-	if (reload->checks[0] != NULL)
-		followed_inspect_parents(ret_followed, status);
 	reload->said_why = false;
 	return true;
 }

@@ -250,17 +250,17 @@ def a_standby_is_no_news(_):
         expect("/etc/app" not in said, said)
 
 
-def the_check_of_a_service_is_quoted_only_for_public_files(_):
-    files = "mkdir -p web private/db; echo typo-public >web/conf; echo typo-secret >private/db/conf; chmod 700 private"
+def the_check_of_a_service_is_not_quoted(_):
+    """The watched files are public, but the check also reads a private one."""
+    files = "mkdir web private; echo good >web/conf; echo typo-secret >private/conf; chmod 700 private"
     with _notifying(files=files) as (site, notifiers), contextlib.ExitStack() as stack:
-        for key in ("/web", "/private/db"):
-            watch = spawn([BUILDDIR / "etcfs", "--data-dir", site[1].data, "watch", "--exec", "true",
-                           "--check", f"! grep typo {site[1].mount}{key}/conf", key], subprocess.DEVNULL)
-            stack.callback(watch.wait)
-            stack.callback(watch.terminate)
+        watch = spawn([BUILDDIR / "etcfs", "--data-dir", site[1].data, "watch", "--exec", "true",
+                       "--check", f"! grep -r typo {site[1].mount}", "/web"], subprocess.DEVNULL)
+        stack.callback(watch.wait)
+        stack.callback(watch.terminate)
         said = _until_change(notifiers, "undo /web")
-        said += "" if "undo /private/db" in said else _until_change(notifiers, "undo /private/db")
-        expect("typo-public" in said and "typo-secret" not in said, said)
+        expect("typo-secret" not in said, said)
+        expect("typo-secret" in site[1].etcfs("rollout", "/web", status=1), "root still sees the output")
 
 
 if __name__ == "__main__":
