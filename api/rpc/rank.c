@@ -7,7 +7,7 @@
 
 #define RANK_FOR_ADMINISTRATORS                                                                                        \
 	"only administrators may do this; run the command as root on a node, or use a certificate from `etcfs cert "   \
-	"user NAME --admin`"
+	"user NAME --admin`, which gives root access to all files"
 #define RANK_FOR_KUBERNETES                                                                                            \
 	"Kubernetes crashes if this key disappears, so leave it out of the request; the API server itself needs a "    \
 	"client certificate"

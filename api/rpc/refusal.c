@@ -46,10 +46,11 @@ static const char *refusal_remedy(const struct refusal *refusal)
 {
 	if (refusal->remedy != NULL)
 		return refusal->remedy;
-	/* New permissions end the sharing. So a certificate comes first: it locks nobody out. */
+	/* New permissions end the sharing. So a certificate comes first: it locks nobody out. People follow this advice
+	 * on web servers, so it never names an administrator's certificate, which is root on every machine. */
 	if (refusal->caller->kind == CALLER_STRANGER)
 		return refusal->caller->is_certified
-		           ? "use a certificate from `etcfs cert user NAME --admin`, or " BY_PERMISSIONS
+		           ? "give the certificate's user an etcd role for these keys, or " BY_PERMISSIONS
 		           : "use a client on this machine, or " BY_CERTIFICATE;
 	return refusal->caller->is_certified ? "use sudo, or " BY_PERMISSIONS : "use sudo, or " BY_CERTIFICATE;
 }

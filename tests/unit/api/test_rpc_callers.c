@@ -300,6 +300,11 @@ static void only_root_calls_what_is_for_operators(void **state)
 	certified.is_certified = true;
 	caller = &certified;
 	rpc_answer_of(KV "Compact", &compact, &etcdserverpb__compaction_response__descriptor);
+	Etcdserverpb__PutRequest put = put_of("/private/new");
+	assert_refused(
+	    KV "Put", &put, RPC_PERMISSION_DENIED,
+	    "etcdserver: permission denied: a client on another machine may not write /private/new: give the "
+	    "certificate's user an etcd role for these keys, or change the permissions on the mount");
 }
 
 /* Otherwise everybody could keep a leader that is gone, whose key is in a closed directory. */

@@ -154,7 +154,7 @@ static void without_users_only_administrators_add_users(void **state)
 		    state, NULL, "/v3/auth/user/add", "{\"name\":\"root\",\"password\":\"pw\"}", RPC_PERMISSION_DENIED,
 		    "etcdserver: permission denied: a client on another machine may not call UserAdd: only "
 		    "administrators may do this; run the command as root on a node, or use a certificate from "
-		    "`etcfs cert user NAME --admin`");
+		    "`etcfs cert user NAME --admin`, which gives root access to all files");
 	}
 	users_caller = (struct caller){.kind = CALLER_CLIENT, .uid = 1000, .obeys_roles = true};
 	assert_denied(state, NULL, "/v3/auth/user/list", "{}", RPC_PERMISSION_DENIED,
