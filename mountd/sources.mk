@@ -1,6 +1,7 @@
 # The files of mountd/.
 noinst_LIBRARIES += libmountd.a
 libmountd_a_SOURCES = \
+	mountd/systemd/old_drop_ins.c mountd/systemd/old_drop_ins.h \
 	mountd/systemd/readiness.c mountd/systemd/readiness.h \
 	mountd/config/advertised.c \
 	mountd/config/backups.c mountd/config/backups.h \
@@ -43,7 +44,7 @@ etcfsd_LDADD = libsupervisor.a libmountd.a $(API_LIBS) libaudit.a libcopy.a libe
 # The units name where the programs and their options are. As in base/sources.mk, a changed prefix changes them.
 systemdsystemunit_DATA = mountd/systemd/etcfsd.service mountd/systemd/etcfs-copy.service \
 	mountd/systemd/etcfs-reload@.service mountd/systemd/etcfs-sync.service mountd/systemd/etcfs-synced.service \
-	mountd/systemd/etcfs-sign-off.service mountd/systemd/etcfs-notify.service
+	mountd/systemd/etcfs-sign-off.service mountd/systemd/etcfs-notify.service mountd/systemd/etcfs-starting@.service
 CLEANFILES += $(systemdsystemunit_DATA)
 $(systemdsystemunit_DATA): %: %.in places
 	$(AM_V_at)$(MKDIR_P) $(@D) && unit=$$($(SED) -e 's|@bindir[@]|$(bindir)|g' -e 's|@sbindir[@]|$(sbindir)|g' \

@@ -65,6 +65,29 @@ start_reload_units() {
 	done
 }
 
+# In 0.7.0, `etcfs service add --restart` wrote a drop-in that runs etcfs as root inside the service's unit. This gives
+# it the text that the command writes now. The second expression is for a drop-in to which somebody has added lines.
+repair_drop_ins() {
+	command='ExecStartPre=[^\n]* service starting ([^\n]*)\n'
+	order='Wants=etcfs-starting@\1.service\nAfter=etcfs-starting@\1.service\n'
+	grep -ls '^ExecStartPre=.* service starting ' /etc/systemd/system/*.d/etcfs-service-*.conf |
+		while read -r file; do
+			sed -i -z -E --follow-symlinks -e "s/\\n\\[Service]\\n$command\$/$order/" \
+				-e "s/$command/[Unit]\\n${order}[Service]\\n/" "$file" ||
+				echo "etcfs: $file is unsafe. To replace it, run 'etcfs service add' again."
+		done
+}
+
+# A new watcher begins with a reload. If it was enabled by hand for a service that cannot reload, it would restart that
+# service instead, so such a watcher keeps running.
+restart_reload_units() {
+	systemctl list-units --plain --no-legend --state=active 'etcfs-reload@*.service' | while read -r unit _; do
+		[ -f "/etc/systemd/system/$unit.d/service.conf" ] ||
+			[ "$(systemctl show --property CanReload --value -- "${unit#*@}")" = yes ] || continue
+		control_units try-restart "$unit" || true
+	done
+}
+
 reload_daemon() {
 	case $(systemctl show --property ActiveState --value etcfsd.service) in
 	active) ;;
@@ -96,12 +119,14 @@ reload_daemon() {
 # after_install OLD_VERSION upgrade|downgrade
 # Reloads the running daemon, which keeps the mount, open files and watches.
 after_install() {
+	repair_drop_ins
 	has_systemd || return 0
 	systemctl --system daemon-reload || true
 	# Unlike a start, a reload does not pull in this unit, which 0.3.0 did not have. Starting it runs no program.
 	[ "$(systemctl show --property ActiveState --value etcfsd.service)" = inactive ] ||
 		systemctl start --no-block etcfs-sign-off.service || true
 	reload_daemon "etcfsd${1:+ $1}" "$2"
+	restart_reload_units
 	! systemctl --quiet is-enabled etcfs-sync.service 2>/dev/null ||
 		control_units restart etcfs-sync.service || true
 	! systemctl --quiet is-enabled etcfs-notify.service 2>/dev/null ||
@@ -163,7 +188,7 @@ list_references() {
 # list_dependents DIRECTORY FSTAB
 # systemd does not start a unit or a mount that requires a unit which no longer exists.
 list_dependents() {
-	units='etcfs(d|-copy|-notify|-sign-off|-synced|-sync|-reload@[^[:space:]]*)\.service'
+	units='etcfs(d|-copy|-notify|-sign-off|-synced|-sync|-(reload|starting)@[^[:space:]]*)\.service'
 	{
 		grep -HnrsE "^\s*(Requires|Requisite|BindsTo)\s*=(.*\s)?$units" "$1" \
 			--exclude='etcfs*.service' --exclude-dir='etcfs*.service.d' || true

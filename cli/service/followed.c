@@ -254,8 +254,7 @@ static void search_everything(struct search *search)
 	const Etcfs__Control__LogRequest request = {.base = PROTO_BASE(etcfs__control__log_request), .limit = 1};
 	const Etcfs__Control__LogResponse *newest;
 	struct followed *found = &search->found;
-	*found =
-	    (struct followed){.arena = found->arena, .has_files = true, .is_everything = true};
+	*found = (struct followed){.arena = found->arena, .has_files = true, .is_everything = true};
 	followed_add(found, (struct followed_key){.key = BYTES_LITERAL(""), .has_below = true});
 	if (search_ask(search, "log", &request.base, &found->arena, &newest) && newest->n_changes != 0)
 		found->checksum = found->digest = (uint32_t)newest->changes[0]->revision;

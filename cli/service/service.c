@@ -379,7 +379,8 @@ const struct command cmd_service_starting = {
     .usage = "UNIT",
     .arguments = {{.type = ARG_TEXT}},
     .run = command_service_starting,
-    .help = "systemd runs this before it starts a service that was added with --restart.\n"
+    .help = "etcfs-starting@UNIT.service runs this before each start of a service that was added with\n"
+            "--restart.\n"
             "\n"
             "Examples\n"
             "  etcfs service starting redis-server\n",

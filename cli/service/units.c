@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/memory.h"
 #include "client/local/synced.h"
 
 enum { UNITS_FILE_MODE = 0644, UNITS_DIRECTORY_MODE = 0755, UNITS_UMASK = 022, UNITS_OUTPUT_BYTES_MAX = 16 << 20 };
@@ -154,16 +153,15 @@ static enum cli_exit units_write(const char *path, const char *text, bool *chang
 	return err == ERR_OK ? EXIT_OK : command_fail(EXIT_FAILED, "cannot write %s: %s", path, err_text(err));
 }
 
-/* A wrapper such as postfix.service starts after the instances that do its work, so these need the order, too. The
- * prefixes of ExecStartPre= run the command as root outside the sandbox, and ignore its failure. */
+/* A wrapper such as postfix.service starts after the instances that do its work, so these need the order, too.
+ * The drop-ins contain no command, because it would run with an environment that the service's account may control. */
 static enum cli_exit units_write_order(const struct local_service *service, bool *changed, struct arena *arena)
 {
 	const char *order = arena_format(
 	    arena, "# To undo this, run: etcfs service remove %s\n[Unit]\nWants=etcfsd.service\nAfter=etcfsd.service\n",
 	    service->name);
-	AUTO_FREE char *program = realpath("/proc/self/exe", NULL);
-	const char *with_start = arena_format(arena, "%s\n[Service]\nExecStartPre=-+%s service starting %s\n", order,
-	                                      program ?: "etcfs", service->name);
+	const char *recorder = arena_format(arena, "etcfs-starting@%s.service", service->name);
+	const char *with_start = arena_format(arena, "%sWants=%s\nAfter=%s\n", order, recorder, recorder);
 	struct words units = units_named(service->name, arena);
 	units_show(units, "PropagatesReloadTo", &units, arena);
 	enum cli_exit status = EXIT_OK;

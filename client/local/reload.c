@@ -75,6 +75,8 @@ const char *reload_script_of_service(const struct local_service *service, uint32
 	unit.never_restarts = !service->restarts;
 	if (service->restarts)
 		unit.form = services_started_with(service->name, digest) ? &leave : &restart;
+	if (unit.form == &restart) /* If the restart records nothing, the old record must not stand for the new run. */
+		services_forget_start(service->name);
 	return reload_script_of_unit(unit, arena);
 }
 

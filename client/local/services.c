@@ -14,6 +14,7 @@
 #define SERVICES_AFTER_NAME ".service.d/service.conf" /* It sorts after override.conf, so its KEY applies. */
 #define SERVICES_SECTION "\n[X-Etcfs]\n"
 #define SERVICES_STARTS "/run/etcfs-services"
+enum { SERVICES_RECORD_BYTES_MAX = 64 };
 
 const char *services_path(const char *name, struct arena *arena)
 {
@@ -142,8 +143,7 @@ void services_forget_start(const char *name)
 bool services_started_with(const char *name, uint32_t digest)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const char *script = arena_format(
-	    &arena, "grep -qxF \"$(systemctl show -P InvocationID -- '%s.service') %08x\" '" SERVICES_STARTS "/%s'",
-	    name, digest, name);
-	return shell_run(&(struct shell_job){.command = script}, &arena).failure == NULL;
+	char record[SERVICES_RECORD_BYTES_MAX] = "";
+	file_peek(arena_format(&arena, SERVICES_STARTS "/%s", name), record, sizeof record);
+	return strstr(record, arena_format(&arena, " %08x", digest)) != NULL;
 }

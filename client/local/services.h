@@ -40,7 +40,7 @@ struct local_services services_list(struct arena *arena);
 /* Runs all of these commands, up to a NULL, with the changes of `preview`, or without any if that is NULL. */
 struct shell_result services_check(const char *const *checks, const struct preview *preview, struct arena *arena);
 
-/* Records the digest of the files with which this run of the service (systemd's INVOCATION_ID) starts. */
+/* Records the digest of the files with which the service starts. Only watchers of 0.7.0 read systemd's ID. */
 enum err services_note_start(const char *name, const char *invocation_id, uint32_t digest) MUST_USE;
 void services_forget_start(const char *name);
 /* False if the running service has started with other files, or if that is unknown. */

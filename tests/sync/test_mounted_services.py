@@ -6,12 +6,16 @@ import contextlib
 import json
 import sys
 
+from lib.cluster import Cluster
+from lib.faults import wait_finding
+from lib.former import SOURCE
 from lib.harness import expect, load, save, scaled, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS
 from sync.test_keys import ObservedSite
 
-# $ROOT/units/UNIT.PROPERTY is a property. A restart runs the drop-in's ExecStartPre=, and fails while `crashes` exists.
+# $ROOT/units/UNIT.PROPERTY is a property. A restart runs the command of the etcfs-starting@ unit that a drop-in
+# wants, and fails while `crashes` exists.
 SYSTEMCTL = r"""#!/bin/sh
 cd "$ROOT/units"; for unit; do :; done
 case "$1 $2" in
@@ -22,8 +26,9 @@ case "$1 $2" in
 is-failed*) test -e "$unit.failed" ;;
 try-reload*) echo reload >>calls ;;
 restart* | try-restart*)
-    echo restart >>calls; echo $$ >"$unit.InvocationID"; [ -e crashes ] || rm -f "$unit.failed"
-    sed -n 's/^ExecStartPre=-+//p' /etc/systemd/system/"$unit".d/*.conf | INVOCATION_ID=$$ sh ;;
+    echo restart >>calls; [ -e crashes ] || rm -f "$unit.failed"
+    [ -e masked ] || sed -n 's/^Wants=etcfs-starting@\(.*\).service/etcfs service starting \1/p' \
+        /etc/systemd/system/"$unit".d/*.conf | sh ;;
 esac
 """
 
@@ -67,6 +72,47 @@ def a_service_is_restarted_only_for_other_files_than_it_started_with(site):
             a.sh(change)
             with _watching(site, a):
                 expect(load(a.root / "units/calls") == "restart\n" * restarts, f"a new watcher after: {change}")
+        with _watching(site, a):
+            a.sh("touch $ROOT/units/masked; for text in third other; do echo $text >app/conf; "
+                 "etcfs rollout --wait /app; done")
+            expect(load(a.root / "units/calls") == "restart\n" * 6, "a start that was not recorded counts as unknown")
+
+
+def _old_drop_in(machine):
+    """Writes the drop-in of 0.7.0, and returns its path and the text that has to replace it."""
+    machine.sh("etcfs service add app --restart")
+    path = machine / "systemd/system/app.service.d/etcfs-service-app.conf"
+    text = load(path)
+    expect("Exec" not in text and "etcfs-starting@app.service" in text, f"no command runs in the unit: {text}")
+    save(path, "# To undo this, run: etcfs service remove app\n[Unit]\nWants=etcfsd.service\nAfter=etcfsd.service\n\n"
+               "[Service]\nExecStartPre=-+/usr/bin/etcfs service starting app\n")
+    return path, text
+
+
+def the_package_repairs_a_drop_in_that_runs_etcfs_in_the_service(site):
+    repair = f". '{SOURCE}/packaging/maintainer.sh'; repair_drop_ins"
+    with _machine(site) as a:
+        path, text = _old_drop_in(a)
+        a.sh(repair)
+        expect(load(path) == text, f"it is what the command writes: {load(path)}")
+        _old_drop_in(a)
+        save(path, load(path) + "Nice=5\n")
+        a.sh(repair)
+        expect("Exec" not in load(path) and "[Unit]\nWants=etcfs-starting@app.service\n" in load(path) and
+               load(path).endswith("[Service]\nNice=5\n"), f"an added line stays in its section: {load(path)}")
+
+
+def health_names_a_drop_in_that_runs_etcfs_in_the_service(site):
+    with _machine(site) as a, Cluster(1, starts=False, mount=None) as cluster:
+        path, text = _old_drop_in(a)
+        cluster[1].prefix += a.enter("env", "ETCFSD_UNIT=etcfsd.service")
+        cluster[1].start()
+        wait_finding(cluster[1], "options", "n1")
+        said = cluster[1].etcfs("status")
+        expect("/etc/systemd/system/app.service.d/etcfs-service-app.conf runs etcfs as root" in said, said)
+        a.sh("etcfs service add app --restart")
+        expect(load(path) == text, "the advised command replaces it")
+        until(lambda: "options" not in cluster[1].etcfs("health", status=None), ARRIVAL_SECONDS, "the finding ends")
 
 
 def a_wrapper_fails_with_its_instance(site):
