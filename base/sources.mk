@@ -50,6 +50,7 @@ libbase_a_SOURCES = \
 	base/standard_streams.c base/standard_streams.h \
 	base/setting.c base/setting.h \
 	base/tcp.c base/tcp.h \
+	base/temporary_name.c base/temporary_name.h \
 	base/thread.c base/thread.h \
 	base/url.c base/url.h \
 	base/visible.c base/visible.h \

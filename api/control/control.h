@@ -74,8 +74,6 @@ enum { CONTROL_SYNC_LATE_MS = 30000 /* a synced path that is further behind rais
 #define CONTROL_PLANS "/etcfs-rollouts"
 /* Begins the reason of a failed test. The cluster's own revert names only the cause that follows. */
 #define CONTROL_REVERTED "the change was reverted locally because "
-/* Patterns of names that are never synced, so they are no part of a rollout either. */
-#define CONTROL_EDITOR_FILES ".git", "*~", ".*.sw?", "4913", ".#*", "#*#"
 
 /* The key of the file in CONTROL_PLANS that has the plan of this key, if there is one. */
 const char *control_plan_key(struct bytes key, struct arena *arena);

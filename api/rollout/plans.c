@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/rollout/plans.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <openssl/sha.h>
 #include <string.h>
@@ -10,6 +9,7 @@
 #include "base/base64.h"
 #include "base/problem.h"
 #include "base/proto.h"
+#include "base/temporary_name.h"
 #include "base/visible.h"
 #include "replica/replica.h"
 #include "store/object/sync_attr.h"
@@ -27,15 +27,13 @@ enum {
 
 static bool key_is_ignored(struct bytes key, enum access_names names)
 {
-	static const char *const temporary[] = {CONTROL_EDITOR_FILES};
 	AUTO_ARENA struct arena arena = {0};
 	char *path = arena_format(&arena, "/etc%s", arena_dup_string(&arena, key));
 	if (scope_holds(BYTES_LITERAL(CONTROL_USERS_KEY), key) || layouts_is_usual_access(path, names))
 		return true;
 	for (const char *name; (name = strsep(&path, "/")) != NULL;)
-		for (size_t at = 0; at < sizeof temporary / sizeof *temporary; at++)
-			if (fnmatch(temporary[at], name, 0) == 0)
-				return true;
+		if (temporary_name_is(name, TEMPORARY_OF_EDIT))
+			return true;
 	return false;
 }
 

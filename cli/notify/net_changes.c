@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/notify/net_changes.h"
 
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/proto.h"
+#include "base/temporary_name.h"
 #include "cli/history/file_role.h"
 #include "cli/notify/diff.h"
 #include "cli/notify/survey.h"
@@ -113,9 +113,8 @@ static enum err report_add_file(struct report *report, const struct net_file *ch
 	const struct key_history history = changed->history;
 	const struct key_edit *first = history.edits, *last = net_last_edit(changed);
 	bool is_new = first->event->created, is_gone = event_deletes(last->event);
-	/* Vim's swap file exists while somebody has the file open, even if they only read it. */
-	bool is_swap =
-	    fnmatch(".*.sw[a-p]?(x)", basename(arena_dup_string(report->arena, changed->key)), FNM_EXTMATCH) == 0;
+	/* An editor's swap, lock and auto-save files exist while somebody has the file open, and hold unsaved text. */
+	bool is_swap = temporary_name_is(basename(arena_dup_string(report->arena, changed->key)), TEMPORARY_DRAFT);
 	if (is_swap || !changes_is_news(last->event) || (is_new && is_gone && edit_ends_temporary_file(last)))
 		return ERR_OK;
 	if (++report->file_count > NET_FILES_MAX) {

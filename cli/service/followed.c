@@ -5,7 +5,6 @@
  */
 #include "cli/service/followed.h"
 
-#include <fnmatch.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,6 +14,7 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/proto.h"
+#include "base/temporary_name.h"
 #include "client/local/synced.h"
 #include "client/node/client.h"
 
@@ -53,16 +53,13 @@ bool followed_has(const struct followed *followed, struct bytes key)
 	return followed_has_below(followed, key);
 }
 
-/* vim's test file 4913 is missing here, because it could be a real name, and is removed again at once. */
 static bool path_is_temporary(struct bytes path)
 {
-	static const char *const patterns[] = {"*~", ".*.sw?", ".#*", "#*#", "*.dpkg-*", "*.ucf-*", SYNCED_RPM_FILES};
 	AUTO_ARENA struct arena arena = {0};
 	char *rest = arena_dup_string(&arena, path);
 	for (const char *name; (name = strsep(&rest, "/")) != NULL;)
-		for (size_t at = 0; at < sizeof patterns / sizeof *patterns; at++)
-			if (fnmatch(patterns[at], name, 0) == 0)
-				return true;
+		if (temporary_name_is(name, TEMPORARY_UNREAD))
+			return true;
 	return false;
 }
 

@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/label.h"
 #include "base/quantity.h"
+#include "base/temporary_name.h"
 #include "base/visible.h"
 #include "client/local/except.h"
 
@@ -38,6 +39,7 @@ enum {
 struct synced_rule {
 	const char *reason, *const *patterns; /* NULL ends a table */
 	bool is_system;                       /* --allow-system-file overrides it: it protects no secret or identity */
+	unsigned temporary;                   /* It also applies to the temporary names in these columns. */
 };
 
 static const struct synced_rule synced_own[] = {
@@ -62,7 +64,7 @@ static const struct synced_rule synced_own[] = {
      PATTERNS(ACCOUNT_FILE("/passwd"), ACCOUNT_FILE("/shadow"), ACCOUNT_FILE("/group"), ACCOUNT_FILE("/gshadow"),
               ACCOUNT_FILE("/subuid"), ACCOUNT_FILE("/subgid"), "/.pwd.lock")},
     {"it is a temporary or internal file created by an editor, git or dpkg",
-     PATTERNS(CONTROL_EDITOR_FILES, "*.dpkg-*", "*.ucf-*", "/sudoers.tmp", "/sudoers.d/*.tmp")},
+     PATTERNS("/sudoers.tmp", "/sudoers.d/*.tmp"), .temporary = TEMPORARY_OF_EDIT | TEMPORARY_OF_DPKG},
     {0},
 };
 
@@ -84,7 +86,7 @@ static const struct synced_rule synced_newly_own[] = {
      PATTERNS("/authselect/*-auth", "/authselect/postlogin", "/authselect/nsswitch.conf", "/authselect/dconf-*",
               "/authselect/authselect.conf"),
      .is_system = true},
-    {"it is a temporary file or a backup that rpm has made", PATTERNS(SYNCED_RPM_FILES)},
+    {"it is a temporary file or a backup that rpm has made", PATTERNS(NULL), .temporary = TEMPORARY_OF_RPM},
     {0},
 };
 
@@ -120,10 +122,13 @@ static const struct synced_rule *synced_find(const struct synced_rule *rules, co
 	if (rules == synced_outside && below != NULL)
 		return NULL;
 	below = rules == synced_outside ? path : below ?: "";
-	for (const struct synced_rule *rule = rules; rule->reason != NULL; rule++)
+	for (const struct synced_rule *rule = rules; rule->reason != NULL; rule++) {
 		for (const char *const *pattern = rule->patterns; *pattern != NULL; pattern++)
 			if (synced_matches(*pattern, below, name))
 				return rule;
+		if (rule->temporary != 0 && temporary_name_is(name, rule->temporary))
+			return rule;
+	}
 	return NULL;
 }
 

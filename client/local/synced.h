@@ -18,9 +18,6 @@
 #define SYNCED_HIDDEN ".etcfs-sync:"
 #define SYNCED_USERS CONTROL_USERS /* in place of a path: people's accounts */
 #define SYNCED_USERS_KEY CONTROL_USERS_KEY
-/* The patterns of rpm's backups, and of the files that it is still unpacking. */
-#define SYNCED_RPM_FILES                                                                                               \
-	"*.rpmnew", "*.rpmsave", "*.rpmorig", "*;[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 
 enum { SYNCED_MAX = CONTROL_WITHIN_MAX /* paths of a machine: one watch has all their keys */ };
 

@@ -3,26 +3,18 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <string.h>
 
 #include "base/filename.h"
 #include "base/log.h"
+#include "base/temporary_name.h"
 #include "store/object/top.h"
-
-/* Swap files, locks, backups and unsaved changes of vim, emacs, nano, JetBrains' editors, patch and rsync. vim creates
- * 4913 to test whether it can create files. */
-static const char *const temporary_names[] = {".*",     "#*#",   "*~",          "*.bak", "*.orig",
-                                              "*.save", "*.tmp", "*___jb_*___", "4913"};
 
 /* The names from mkstemp(3), which sed -i and perl -i use, can look like any other. But cp and tar, which also pass
  * O_EXCL, open their files only for writing. */
 static bool temporary_is(const char *segment, int flags)
 {
-	bool is = (flags & (O_ACCMODE | O_EXCL)) == (O_RDWR | O_EXCL);
-	for (size_t i = 0; i < sizeof temporary_names / sizeof *temporary_names && !is; i++)
-		is = fnmatch(temporary_names[i], segment, 0) == 0;
-	return is;
+	return (flags & (O_ACCMODE | O_EXCL)) == (O_RDWR | O_EXCL) || temporary_name_is(segment, TEMPORARY_NO_OBJECT);
 }
 
 static bool directory_is_of_kubernetes(struct fs *fs, fuse_ino_t id, struct arena *arena)

@@ -64,7 +64,8 @@ def each_file_is_reported_once_with_all_its_authors(_):
                   touch .$name.swp 4913; rm 4913; mv $name $name~; echo new-$name >$name; rm $name~ .$name.swp
               done
               echo between >back; echo old-back >back; echo between >brief; rm brief; sed -i s/old/new/ sed
-              touch .open.swp .open.swx .open.swpx; rm .open.swx .open.swpx""", cwd=site[1] / "app")
+              touch .open.swp .open.swx .open.swpx; rm .open.swx .open.swpx
+              ln -s root@n1.1:1 .#open; echo unsaved >'#open#'""", cwd=site[1] / "app")
         said = notifiers.start(site[1]).next("/app/sed changed", "by nobody on n1, root on n1\n  changed /app/a\n",
                                              "changed /app/back: same content", "created and deleted /app/brief",
                                              *(f"-old-{name}\n    +new-{name}\n" for name in ("a", "b", "c", "sed")))
