@@ -41,6 +41,24 @@ enum cli_exit command_fail_to(struct problem *problem, enum cli_exit status, con
 	return status;
 }
 
+void command_warn(const char *format, ...)
+{
+	AUTO_ARENA struct arena arena = {0};
+	va_list arguments;
+	va_start(arguments, format);
+	command_note("warning: %s", arena_format_list(&arena, format, arguments));
+	va_end(arguments);
+}
+
+void command_note(const char *format, ...)
+{
+	va_list arguments;
+	va_start(arguments, format);
+	fflush(stdout);
+	command_report(NULL, format, arguments);
+	va_end(arguments);
+}
+
 enum cli_exit command_flush(void)
 {
 	if (fflush(stdout) != 0)

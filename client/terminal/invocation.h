@@ -47,7 +47,7 @@ struct invocation {
 	bool receive_only, staged, all, allow_system_file;
 	bool with_secrets, users, wait, forget, observers, trust_observers;
 	bool publish, former;
-	bool history, etcd, bare, patch, edits, revisions;
+	bool keep_modes, history, etcd, bare, patch, edits, revisions;
 	bool takes_local; /* the command has --local */
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
@@ -57,6 +57,10 @@ enum cli_exit command_fail(enum cli_exit status, const char *format, ...) __attr
 /* The same, but stores the message in the problem instead, unless that is NULL. */
 enum cli_exit command_fail_to(struct problem *problem, enum cli_exit status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Prints "etcfs: warning: …" on standard error, after any pending output. */
+void command_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* The same for "etcfs: …", when it is neither an error nor a warning. */
+void command_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Flushes standard output. Prints an error if something could not be written. */
 enum cli_exit command_flush(void);
 /* Whether the word is a path of a file, and not a key: it begins with a dot or with the mount point. */
